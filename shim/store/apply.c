@@ -87,6 +87,12 @@ enum err apply_next_revision(struct apply *apply)
 	return batch_end_revision(apply->batch);
 }
 
+void apply_on_undo(struct apply *apply, struct apply_undo *undo)
+{
+	undo->older = apply->batch->undos;
+	apply->batch->undos = undo;
+}
+
 uint64_t apply_guard_version(const struct apply *apply)
 {
 	return apply->batch->store->guard_written;

@@ -117,6 +117,7 @@ void batch_clear(struct batch *batch)
 	batch->told = 0;
 	batch->state_count = 0;
 	batch->revision_changes = 0;
+	batch->undos = NULL;
 	batch->has_guarded = batch->has_savepoint = batch->settles = false;
 	batch->compacted = NEVER_COMPACTED;
 	batch->alarms_raised = batch->alarms_cleared = 0;
@@ -145,10 +146,21 @@ static void undo_change(struct batch *batch)
 	pthread_rwlock_unlock(&store->index_lock);
 }
 
+static void undo_beside(struct batch *batch, const struct apply_undo *kept)
+{
+	while (batch->undos != kept) {
+		struct apply_undo *undo = batch->undos;
+
+		batch->undos = undo->older;
+		undo->fn(undo);
+	}
+}
+
 static void undo_op(struct batch *batch)
 {
 	sqlite3_stmt *stmt;
 
+	undo_beside(batch, batch->op.undos);
 	if (batch->op.has_savepoint) {
 		if (batch->has_guarded)
 			batch_guarded(batch);
@@ -184,6 +196,7 @@ void batch_begin_op(struct batch *batch)
 		.event_count = batch->event_count,
 		.lease_steps = batch->leases.count,
 		.state_count = batch->state_count,
+		.undos = batch->undos,
 		.head = batch->head,
 	};
 }
@@ -212,6 +225,7 @@ enum err batch_abort(struct batch *batch)
 {
 	enum err e = ERR_OK;
 
+	undo_beside(batch, NULL);
 	if (batch->has_guarded)
 		batch_guarded(batch);
 	if (conn_in_transaction(batch->conn))

@@ -24,6 +24,7 @@ struct op_start {
 	size_t event_count;
 	size_t lease_steps;
 	size_t state_count;
+	struct apply_undo *undos;
 	int64_t head;
 	bool has_savepoint;
 };
@@ -56,6 +57,8 @@ struct batch {
 	size_t state_capacity;
 
 	size_t told; /* changes that others know already */
+
+	struct apply_undo *undos; /* the newest */
 
 	struct op_start op; /* the op in progress */
 

@@ -52,6 +52,16 @@ int64_t apply_revision(const struct apply *apply);
  * none was written in it.  Each revision is one batch of events.  Not for the hook. */
 enum err apply_next_revision(struct apply *apply);
 
+/* For what a function changes in memory, beside the store: `fn` is called on the writer, before any
+ * other op runs, if the op is undone or its group taken back; the newest first.  The struct is the
+ * caller's, and stays until the op is answered. */
+struct apply_undo {
+	void (*fn)(struct apply_undo *undo);
+	struct apply_undo *older; /* the store's */
+};
+
+void apply_on_undo(struct apply *apply, struct apply_undo *undo);
+
 /* Small durable records, by name in the order of its bytes: cursors, clocks, superseded siblings.
  * REQUEST_TOO_LARGE beyond STATE_NAME_BYTES_MAX and STATE_VALUE_BYTES_MAX. */
 enum err apply_set_state(struct apply *apply, struct bytes name, struct bytes value);
@@ -112,7 +122,7 @@ struct log_op {
 	size_t bytes_max; /* keys, values and metas */
 	bool no_values;	  /* value.data is NULL, its size is known: long values cost no reading */
 	/* Only rows of keys in the range (see range_contains()), and only those count for the
-	 * limits; of the others nothing but the key is read.  An empty key: all rows. */
+	 * limits; of the others the key is read at most.  An empty key: all rows. */
 	struct bytes key;
 	struct bytes end;
 };

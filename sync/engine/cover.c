@@ -117,7 +117,7 @@ static enum err run_end_sweep(struct pass *pass, struct space_apply *apply)
 	enum err e = cover_put(apply, &sweep->cover);
 
 	if (!e)
-		sweep->before = stamper_end_before(pass->engine->stamper);
+		stamper_end_before(pass->engine->stamper, apply, &sweep->before);
 	return e;
 }
 
@@ -167,7 +167,6 @@ struct cover_job {
 	struct job job;
 	struct cover cover;
 	struct scope *scope; /* what the writer gets; then one that is no longer needed */
-	bool is_taken;	     /* the writer has it */
 	int64_t head;	     /* the peer has all up to it */
 };
 
@@ -181,11 +180,9 @@ static enum err run_change(struct job *base, struct space_apply *apply)
 		if (atomic_load(&stamper->written[group]) > job->head)
 			return ERR_BUSY; /* a client wrote meanwhile */
 	e = cover_put(apply, &job->cover);
-	if (e)
-		return e;
-	job->scope = stamper_exchange_scope(stamper, job->scope);
-	job->is_taken = true;
-	return ERR_OK;
+	if (!e)
+		stamper_exchange_scope(stamper, apply, &job->scope);
+	return e;
 }
 
 static void change_done(struct job *base, enum err e)
@@ -194,9 +191,6 @@ static void change_done(struct job *base, enum err e)
 	struct engine *engine = base->engine;
 
 	engine->cover.phase = COVER_RESTS;
-	/* A writer that stamps by what the record does not say would lose writes. */
-	if (e && job->is_taken)
-		engine_die(engine, e);
 	if (e)
 		return;
 	memcpy(job->cover.wanted, engine->cover.wanted, sizeof(job->cover.wanted));

@@ -11,7 +11,8 @@
  * of the identity says so.
  *
  * The watermark file is of the old incarnation until 1. is durable: what it says may be the reason
- * for the new one, and a full disk may refuse it. */
+ * for the new one, and a full disk may refuse it.  What clients write meanwhile is the old one's,
+ * and in doubt (stamper.h). */
 #include "sync/engine/rollback.h"
 
 #include <stdlib.h>
@@ -161,12 +162,12 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 		e = claims_put(apply, &job->known);
 	if (!e && (job->is_first || job->is_clone))
 		e = rollback_put(base->engine, apply, ROLLBACK_NONE);
-	if (e)
-		return e;
-	stamper_become(stamper, &job->identity);
-	stamper->reserved_end = 0; /* the watermark names the new one before the next row */
-	if (job->is_first)
+	if (!e)
+		e = stamper_become(stamper, apply, &job->identity);
+	if (!e && job->is_first) {
+		stamper_note_all(stamper, space_revision(apply) - 1);
 		e = stamper_reserve(stamper, space_revision(apply));
+	}
 	return e ? e
 		 : stampers_attach(base->engine->config.stampers, stamper, space_revision(apply));
 }
@@ -337,13 +338,16 @@ static int64_t own_end(const struct engine *engine)
 }
 
 /* One that was not whole yet leaves its rows to the next. */
-static void begin_again(struct engine *engine, int64_t seen, const char *why)
+static void begin_again(struct engine *engine, int64_t seen, int64_t doubt_from, const char *why)
 {
 	struct actor old = engine->heal.old.incarnation ? engine->heal.old : engine->clock.self;
 	int64_t common = own_end(engine);
 
 	if (engine->heal.old.incarnation && engine->heal.common < common)
 		common = engine->heal.common;
+	if (doubt_from && doubt_from <= common)
+		common = doubt_from - 1;
+	engine->stamper->doubt_from = common + 1;
 	begin(engine, &old, common, seen, why);
 }
 
@@ -355,18 +359,26 @@ void heal_start(struct engine *engine)
 	const char *why;
 	int64_t seen =
 		is_there ? watermark.end : store_settled(engine->store) + WATERMARK_LEASE_REVISIONS;
+	int64_t doubt_from = stamper->doubt_from; /* of the engine before this one */
+	enum err e = record_get_number(&engine->reader, record_doubt(), &doubt_from);
 
+	if (e) {
+		engine_die(engine, e);
+		return;
+	}
 	if (!stamper->has_identity) {
 		begin_first(engine);
 		return;
 	}
 	why = engine->config.is_handed_over ? NULL : suspicion(engine, &watermark, is_there);
+	if (!why && doubt_from)
+		why = "clients wrote while the disk had no room for a new incarnation";
 	if (engine->heal.old.incarnation && !why) {
 		jump(engine, store_settled(engine->store) + INCARNATION_JUMP);
 		return;
 	}
 	if (why && !mistake(&engine->config.ledger, MISTAKE_NO_BUMP)) {
-		begin_again(engine, seen, why);
+		begin_again(engine, seen, doubt_from, why);
 		return;
 	}
 	if (!stamper->is_attached) { /* else the writer may have reserved more by now */

@@ -86,7 +86,7 @@ static enum err end_show(struct pass *pass, struct space_apply *apply)
 {
 	struct stamper *stamper = pass->engine->stamper;
 
-	container_of(pass, struct show_pass, pass)->before = stamper_end_before(stamper);
+	stamper_end_before(stamper, apply, &container_of(pass, struct show_pass, pass)->before);
 	stamper->is_before_unknown = false;
 	return put_note(stamper->scope, apply);
 }
@@ -143,8 +143,7 @@ static enum err run_scope(struct job *base, struct space_apply *apply)
 {
 	struct scope_job *job = container_of(base, struct scope_job, job);
 
-	(void)apply;
-	job->scope = stamper_exchange_scope(base->engine->stamper, job->scope);
+	stamper_exchange_scope(base->engine->stamper, apply, &job->scope);
 	return ERR_OK;
 }
 

@@ -81,6 +81,11 @@ struct record_name record_rollback(void)
 	return record_named("rollback");
 }
 
+struct record_name record_doubt(void)
+{
+	return record_named("doubt");
+}
+
 struct record_name record_stamp(void)
 {
 	return record_named("stamp");

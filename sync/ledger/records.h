@@ -7,6 +7,7 @@
  *   clock/GROUP/barrier         cursors of peers below it are no good
  *   identity                    site, incarnation and where it began
  *   healing                     an incarnation that began and is not whole yet
+ *   doubt                       clients wrote while one was due, from which revision on
  *   rollback                    the restore whose undoing is done, or began (rollback.h)
  *   cover                       which namespaces this site takes (cover.h)
  *   shown                       the hash of the rules and the hubs by which things are shown
@@ -49,6 +50,7 @@ bool record_step_revision(struct bytes name, int64_t *ret_revision);
 
 struct record_name record_named(const char *text); /* of those that there are once */
 struct record_name record_rollback(void);
+struct record_name record_doubt(void);
 struct record_name record_stamp(void);
 struct record_name record_peer(const struct site *site);
 struct record_name record_linked(const struct site *site);

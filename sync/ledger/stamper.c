@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/stamper.h"
 
+#include "shim/base/list.h"
 #include "sync/ledger/records.h"
 
 #include <assert.h>
@@ -16,41 +17,88 @@ bool stamper_begins(const struct stamper *stamper, struct bytes key, struct byte
 			      (stamper->before && !scope_has(stamper->before, key, &group)));
 }
 
-struct scope *stamper_exchange_scope(struct stamper *stamper, struct scope *scope)
-{
-	struct scope *former = atomic_exchange(&stamper->scope, scope);
+/* --- changes inside an op --------------------------------------------------------------------- */
 
+static void take_back(struct apply_undo *node)
+{
+	struct stamper *stamper = container_of(node, struct stamper, undo.undo);
+	const struct stamper_undo *undo = &stamper->undo;
+
+	if (stamper->identity != undo->identity)
+		stamper->reserved_end = 0; /* the watermark may name the other one */
+	stamper->identity = undo->identity;
+	stamper->has_identity = undo->had_identity;
+	stamper->doubt_from = undo->doubt_from;
+	if (atomic_exchange(&stamper->scope, undo->scope) != undo->scope)
+		atomic_fetch_add(&stamper->scope_changes, 1);
+	stamper->before = undo->before;
+	stamper->is_before_unknown = undo->was_before_unknown;
+	if (undo->spare)
+		*undo->spare = undo->spare_was;
+}
+
+static void begin_change(struct stamper *stamper, struct space_apply *apply, struct scope **spare)
+{
+	stamper->undo = (struct stamper_undo){
+		.undo.fn = take_back,
+		.identity = stamper->identity,
+		.had_identity = stamper->has_identity,
+		.doubt_from = stamper->doubt_from,
+		.scope = stamper->scope,
+		.before = stamper->before,
+		.was_before_unknown = stamper->is_before_unknown,
+		.spare = spare,
+		.spare_was = spare ? *spare : NULL,
+	};
+	apply_on_undo(apply->store, &stamper->undo.undo);
+}
+
+void stamper_exchange_scope(struct stamper *stamper, struct space_apply *apply,
+			    struct scope **scope)
+{
+	begin_change(stamper, apply, scope);
+	*scope = atomic_exchange(&stamper->scope, *scope);
 	atomic_fetch_add(&stamper->scope_changes, 1);
 	if (stamper->before || stamper->is_before_unknown)
-		return former;
-	stamper->before = former;
-	return NULL;
+		return;
+	stamper->before = *scope;
+	*scope = NULL;
 }
 
-struct scope *stamper_end_before(struct stamper *stamper)
+void stamper_end_before(struct stamper *stamper, struct space_apply *apply, struct scope **scope)
 {
-	struct scope *before = stamper->before;
-
+	begin_change(stamper, apply, scope);
+	*scope = stamper->before;
 	stamper->before = NULL;
-	return before;
 }
 
-void stamper_become(struct stamper *stamper, const struct identity *identity)
+enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
+			const struct identity *identity)
 {
 	struct identity *next = &stamper->identities[stamper->identity == stamper->identities];
+	struct record_name doubt = record_doubt();
 
+	begin_change(stamper, apply, NULL);
 	*next = *identity;
 	stamper->identity = next;
 	stamper->has_identity = true;
+	stamper->reserved_end = 0; /* the watermark names the new one before the next row */
+	return atomic_exchange(&stamper->doubt_from, 0)
+		       ? space_delete_state(apply, record_bytes(&doubt))
+		       : ERR_OK;
 }
+
+/* --- rows ------------------------------------------------------------------------------------- */
 
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp)
 {
 	int64_t wall_ms = ledger_wall_ms(&stamper->config);
 	struct record_name name = record_stamp();
-	int64_t ceiling_ms;
-	enum err e;
+	int64_t doubt_from = stamper->doubt_from, ceiling_ms;
+	enum err e = doubt_from ? record_put_number(apply, record_doubt(), doubt_from) : ERR_OK;
 
+	if (e)
+		return e;
 	while (!hlc_next(&stamper->hlc, wall_ms, ret_stamp)) {
 		ceiling_ms = hlc_ceiling_wanted(&stamper->hlc, wall_ms);
 		e = space_set_state(apply, record_bytes(&name),
@@ -76,7 +124,8 @@ enum err stamper_reserve(struct stamper *stamper, int64_t revision)
 	struct buffer buffer = BUFFER_INIT(WATERMARK_BYTES_MAX);
 	enum err e;
 
-	if (revision >= stamper->reserved_from && revision < stamper->reserved_end)
+	if ((revision >= stamper->reserved_from && revision < stamper->reserved_end) ||
+	    stamper->doubt_from)
 		return ERR_OK;
 	if (config->disk.size)
 		memcpy(watermark.disk, config->disk.data, config->disk.size);
@@ -146,6 +195,7 @@ void stamper_succeed(struct stamper *former, struct stamper *next)
 		next->hlc = former->hlc;
 	next->reserved_from = former->reserved_from;
 	next->reserved_end = former->reserved_end;
+	next->doubt_from = atomic_load(&former->doubt_from);
 	next->has_held |= former->has_held;
 	next->staged |= former->staged;
 	if (atomic_load(&former->has_unread))

@@ -18,6 +18,19 @@
 
 #include <stdatomic.h>
 
+/* What was before the op that is under way, should it be taken back. */
+struct stamper_undo {
+	struct apply_undo undo;
+	struct identity *identity;
+	bool had_identity;
+	int64_t doubt_from;
+	struct scope *scope;
+	struct scope *before;
+	bool was_before_unknown;
+	struct scope **spare; /* the job's; or NULL */
+	struct scope *spare_was;
+};
+
 struct stamper {
 	struct ledger_config config;
 	struct space space;
@@ -35,11 +48,16 @@ struct stamper {
 	 * whole one; it asks for the one after only when this one has begun. */
 	struct identity identities[2];
 	struct identity *_Atomic identity;
+	/* An incarnation is due, for revisions from this one on may have been given out before; 0:
+	 * none is.  Until it has begun the watermark stays as it is, and each write says so in the
+	 * record "doubt": the next start tells it anew, whatever the watermark says by then. */
+	_Atomic int64_t doubt_from;
+	struct stamper_undo undo;
 	struct hlc hlc;
 	uint64_t tag;	       /* of the newest row in scope */
 	int64_t reserved_from; /* by the watermark */
 	int64_t reserved_end;  /* 0: nothing; taken anew before the next row */
-	bool has_identity;
+	bool has_identity;     /* else nothing is stamped */
 	bool has_held; /* keys may be held; never unset, for an op that lets one in may be undone */
 	bool staged;   /* some of them until more has come: after_cut.h */
 	atomic_bool has_unread; /* ... until this site's apiserver reads them: reads.h */
@@ -65,14 +83,17 @@ struct store_stamp stamper_hook(struct stamper *stamper);
  * revision as seen and never saw it. */
 bool stamper_begins(const struct stamper *stamper, struct bytes key, struct bytes meta);
 
-/* On the writer: other keys travel from here on, and `before` is the scope until now, unless an
- * older one is.  Both return a scope that is no longer needed, or NULL. */
-struct scope *stamper_exchange_scope(struct stamper *stamper, struct scope *scope);
+/* The next three change the stamper inside an op, one of them at most, and are undone with it.
+ *
+ * Other keys travel from here on, those of *scope, and `before` is the scope until now, unless an
+ * older one is.  Both leave in *scope one that is no longer needed, or NULL. */
+void stamper_exchange_scope(struct stamper *stamper, struct space_apply *apply,
+			    struct scope **scope);
 /* All keys that travel since then were told anew. */
-struct scope *stamper_end_before(struct stamper *stamper);
-
-/* On the writer: who this site is from here on. */
-void stamper_become(struct stamper *stamper, const struct identity *identity);
+void stamper_end_before(struct stamper *stamper, struct space_apply *apply, struct scope **scope);
+/* Who this site is from here on, without a doubt. */
+enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
+			const struct identity *identity);
 
 /* A stamp for a write now, in the transaction that makes a new ceiling durable. */
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp);

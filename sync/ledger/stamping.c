@@ -11,7 +11,7 @@ const struct rule *stamper_rule(const struct stamper *stamper, struct bytes key)
 {
 	uint8_t room[SPACE_NAME_BYTES];
 
-	if (!space_holds(&stamper->space, key))
+	if (!stamper->has_identity || !space_holds(&stamper->space, key))
 		return NULL;
 	return scope_rule(stamper->scope, space_inside(&stamper->space, key, room));
 }

@@ -275,6 +275,37 @@ static void test_an_apply_that_fails_leaves_nothing(void **state)
 	assert_null(rig_get(rig, "s1", 0));
 }
 
+struct beside {
+	struct apply_undo undo;
+	enum err outcome;
+	int value;
+};
+
+static void take_back(struct apply_undo *undo)
+{
+	((struct beside *)undo)->value--;
+}
+
+static enum err change_beside(struct apply *a, void *context)
+{
+	struct beside *beside = context;
+
+	beside->value++;
+	apply_on_undo(a, &beside->undo);
+	return beside->outcome;
+}
+
+static void test_what_an_apply_changed_in_memory_is_undone_with_it(void **state)
+{
+	struct beside kept = {.undo.fn = take_back};
+	struct beside failing = {.undo.fn = take_back, .outcome = ERR_COMPACTED};
+
+	assert_int_equal(apply(*state, change_beside, &kept), ERR_OK);
+	assert_int_equal(apply(*state, change_beside, &failing), ERR_COMPACTED);
+	assert_int_equal(kept.value, 1);
+	assert_int_equal(failing.value, 0);
+}
+
 static void test_invisible_rows_survive_compaction_while_they_are_the_newest(void **state)
 {
 	struct rig *rig = *state;
@@ -516,6 +547,7 @@ int main(void)
 		TEST(test_a_key_that_is_written_often_leaves_the_others_in_memory),
 		TEST(test_an_invisible_merge_takes_a_revision_and_nothing_else),
 		TEST(test_an_apply_that_fails_leaves_nothing),
+		TEST(test_what_an_apply_changed_in_memory_is_undone_with_it),
 		TEST(test_invisible_rows_survive_compaction_while_they_are_the_newest),
 		TEST(test_an_apply_may_write_several_revisions),
 		TEST(test_an_apply_that_fails_takes_all_its_revisions_back),

@@ -146,6 +146,20 @@ static void turn(struct rig_site *site)
 	}
 }
 
+static enum err before_commit(void *context, const struct store_group *group)
+{
+	struct engine_rig *rig = context;
+
+	(void)group;
+	for (size_t i = 0; i < rig->site_count; i++) {
+		struct rig_site *site = &rig->sites[i];
+
+		if (site->op && !site->is_op_done && site->takes_back && !--site->takes_back)
+			return ERR_NO_SPACE;
+	}
+	return ERR_OK;
+}
+
 static void open_store(struct rig_site *site)
 {
 	struct store_config config = {
@@ -153,6 +167,7 @@ static void open_store(struct rig_site *site)
 		.no_fsync = !site->is_synced,
 		.quota_bytes = site->quota_bytes,
 		.clock = &clock_system,
+		.consent = {.before_commit = before_commit, .context = site->rig},
 	};
 	char problem[STORE_PROBLEM_BYTES];
 
@@ -245,6 +260,7 @@ void rig_hub_start(struct engine_rig *rig)
 
 	assert_int_equal(stampers_new(&hub->stampers), ERR_OK);
 	config.stamp = stampers_hook(hub->stampers);
+	config.consent = (struct store_consent){.before_commit = before_commit, .context = rig};
 	if (store_open(&config, &hub->store, problem))
 		fail_msg("%s", problem);
 	assert_int_equal(store_reader_new(hub->store, &hub->reader), ERR_OK);

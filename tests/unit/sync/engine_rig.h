@@ -42,6 +42,7 @@ struct rig_site {
 	bool breaks_off;	/* the next incarnation, when its first op is durable */
 	unsigned refused;	/* ops of the engine that are yet to be refused for want of room */
 	enum err refusal;	/* why; OK: NO_SPACE */
+	unsigned takes_back;	/* its op of this number, from now on, runs and is not committed */
 	bool completes_nothing; /* refused is what deletes objects whose finalizers are gone */
 	/* Called while a client's row is written, as if the engine's thread ran beside it. */
 	void (*beside)(struct rig_site *site);

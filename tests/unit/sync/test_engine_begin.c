@@ -126,6 +126,81 @@ static void test_an_incarnation_leaves_its_rows_to_the_next(void **state)
 	expect_both(&rig);
 }
 
+/* --- a disk that has no room for the incarnation ---------------------------------------------- */
+
+/* The engine dies, and the server serves on. */
+static void start_without_room(struct rig_site *site, bool at_the_commit)
+{
+	rig_open_engine(site);
+	site->takes_back = at_the_commit;
+	site->refused = !at_the_commit;
+	(void)engine_start(site->engine);
+	rig_step(site->rig);
+	assert_true(engine_is_dead(site->engine));
+}
+
+static void test_nothing_is_stamped_by_an_identity_that_was_refused(void **state)
+{
+	struct engine_rig rig;
+	struct rig_site *site = &rig.sites[1];
+
+	(void)state;
+	rig_new(&rig, 2, true);
+	rig_stop(site);
+	rig_remove_folder(site->dir);
+	start_without_room(site, true);
+	rig_put(site, KEY, WIDGET("common"));
+	write_some(site, WIDGET("first"));
+	rig_stop(site);
+	rig_start(site);
+	rig_connect(&rig, 0, 1);
+	rig_settle(&rig);
+	rig_delete(&rig.sites[0], FOLDER "w0"); /* goes only if the hub's vector has its dot */
+	rig_settle(&rig);
+	assert_null(rig_get(site, FOLDER "w0"));
+	rig_disconnect(&rig, 0, 1);
+	write_some(site, WIDGET("second"));
+	expect_both(&rig);
+}
+
+/* An old database on another disk gives out revisions that site 0 knows otherwise.  Site 2, which
+ * it meets first, cannot tell. */
+static void test_what_is_written_in_doubt_is_told_anew(void **state)
+{
+	struct engine_rig rig;
+	struct rig_site *site = &rig.sites[1];
+	char folder[sizeof(site->dir) + 8];
+
+	(void)state;
+	for (int at_the_commit = 0; at_the_commit < 2; at_the_commit++) {
+		rig_new(&rig, 3, false);
+		snprintf(folder, sizeof(folder), "%s.saved", site->dir);
+		rig_put(site, KEY, WIDGET("common"));
+		rig_stop(site);
+		rig_copy_folder(site->dir, folder);
+		rig_start(site);
+		rig_connect(&rig, 0, 1);
+		for (int i = 0; i < WRITES; i++)
+			rig_put(site, FOLDER "forgotten", WIDGET("first"));
+		rig_settle(&rig);
+		rig_disconnect(&rig, 0, 1);
+		rig_stop(site);
+		rig_copy_folder(folder, site->dir);
+		rig_remove_folder(folder);
+		site->disk[0]++;
+		start_without_room(site, at_the_commit);
+		write_some(site, WIDGET("second"));
+		rig_stop(site);
+		rig_start(site);
+		rig_connect(&rig, 1, 2);
+		rig_settle(&rig);
+		rig_connect(&rig, 0, 2);
+		rig_settle(&rig);
+		assert_non_null(rig_get(site, FOLDER "forgotten"));
+		expect_both(&rig);
+	}
+}
+
 /* --- a site that is set back, watermark and all, while a copy of it runs ---------------------- */
 
 enum { HUB, SITE, COPY };
@@ -331,6 +406,8 @@ int main(void)
 		cmocka_unit_test(
 			test_a_watermark_that_is_one_incarnation_late_is_no_reason_for_another),
 		cmocka_unit_test(test_an_incarnation_leaves_its_rows_to_the_next),
+		cmocka_unit_test(test_nothing_is_stamped_by_an_identity_that_was_refused),
+		cmocka_unit_test(test_what_is_written_in_doubt_is_told_anew),
 		cmocka_unit_test(test_no_dot_is_given_out_that_a_copy_has_told),
 		cmocka_unit_test(test_nor_one_that_a_site_has_told_which_was_a_copy),
 	};

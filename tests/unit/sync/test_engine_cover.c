@@ -175,6 +175,39 @@ static void test_what_is_taken_again_is_as_it_is_now(void **state)
 	rig_free(&rig);
 }
 
+/* A disk that is full at the commit takes back each op of the change in turn; a client writes
+ * right after it. */
+static void test_a_change_that_is_taken_back_is_done_again(void **state)
+{
+	struct engine_rig rig;
+	struct rig_site *hub = &rig.sites[HUB];
+	bool was_refused = true;
+
+	(void)state;
+	for (unsigned op = 1; was_refused; op++) {
+		begin(&rig);
+		take(&rig, "shop");
+		settle(&rig, "shop");
+		rig_put(hub, KEY("dev", "old"), WIDGET("old", "hub"));
+		settle(&rig, "shop");
+		hub->takes_back = op;
+		take(&rig, "shop,dev");
+		for (int round = 0; round < 20 && hub->takes_back; round++)
+			if (!rig_step(&rig))
+				pass(&rig);
+		was_refused = !hub->takes_back;
+		assert_true(was_refused || op > 3);
+		hub->takes_back = 0;
+		assert_false(engine_is_dead(hub->engine));
+		rig_put(hub, KEY("dev", "new"), WIDGET("new", "hub"));
+		settle(&rig, "shop,dev");
+		expect(&rig.sites[SITE], KEY("dev", "old"), WIDGET("old", "hub"));
+		expect(&rig.sites[SITE], KEY("dev", "new"), WIDGET("new", "hub"));
+		rig_expect_same(&rig.sites[SITE], hub);
+		rig_free(&rig);
+	}
+}
+
 /* What was written at the hub while the site was away is told before it goes. */
 static void test_nothing_goes_before_the_site_has_it(void **state)
 {
@@ -562,6 +595,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_the_hub_lets_go_of_stays_at_the_site),
 		cmocka_unit_test(test_what_is_taken_again_is_as_it_is_now),
+		cmocka_unit_test(test_a_change_that_is_taken_back_is_done_again),
 		cmocka_unit_test(test_nothing_goes_before_the_site_has_it),
 		cmocka_unit_test(test_a_change_amid_a_comparison_deletes_nothing),
 		cmocka_unit_test(test_other_rules_amid_a_change_lose_nothing),

@@ -63,6 +63,7 @@ static struct stamper *stamper_at(struct engine_rig *rig, const char *space)
 	config.space = bytes_of_string(space);
 	config.is_hub = true;
 	assert_int_equal(stamper_new(&config, &stamper), ERR_OK);
+	stamper->has_identity = true;
 	return stamper;
 }
 
@@ -122,6 +123,7 @@ static void test_one_has_what_no_space_holds(void **state)
 	hook = stampers_hook(all);
 	twin = stamper_at(&rig, "/sites/a");
 	assert_int_equal(stamper_new(&config, &rest), ERR_OK);
+	rest->has_identity = true;
 	assert_int_equal(stampers_add(all, rest), ERR_OK);
 	assert_int_equal(stampers_add(all, twin), ERR_OK);
 	assert_non_null(hook.in_scope(hook.context, BYTES_LITERAL("/registry/pods/x")));
