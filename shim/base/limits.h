@@ -70,6 +70,7 @@
 #define KEYS_SLICE_KEYS 256		 /* keys that a scan of all keys has ready ... */
 #define KEYS_SLICE_BYTES (1 * MIB)	 /* ... and bytes of them, and one row more */
 #define LOG_LOOKED_AT_MAX 4096		 /* rows of the log in one reading of some keys: 5 ms */
+#define LOG_KEYS_PER_ROW 4		 /* ... or so many keys of the index instead of each */
 #define KEYS_LOOKED_AT_MAX 4096		 /* by it under one lock of the index, about 0.5 ms */
 #define STATE_SLICE_BYTES (1 * MIB)	 /* ... and bytes of them, and one record more */
 

@@ -86,6 +86,19 @@ typedef bool index_pair_fn(void *context, struct bytes key, const struct index_p
 void index_scan_pairs(const struct index *index, struct bytes key, struct bytes end,
 		      int64_t revision, index_pair_fn *fn, void *context);
 
+/* The rows of any kind that the keys in (key, end) have in the main revisions (from, to], in no
+ * order.  False where there are more than keys_max keys or rows_max rows. */
+struct index_rows {
+	struct bytes key;
+	struct bytes end; /* not empty */
+	int64_t from;
+	int64_t to;
+	size_t keys_max;
+	size_t rows_max;
+};
+bool index_rows(const struct index *index, const struct index_rows *op, int64_t *rows,
+		size_t *ret_count);
+
 int64_t index_count(const struct index *index, struct bytes key, struct bytes end,
 		    int64_t revision);
 

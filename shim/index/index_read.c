@@ -140,6 +140,32 @@ void index_scan_pairs(const struct index *index, struct bytes key, struct bytes 
 	}
 }
 
+bool index_rows(const struct index *index, const struct index_rows *op, int64_t *rows,
+		size_t *ret_count)
+{
+	int64_t above = row_limit(op->from), limit = row_limit(op->to);
+	struct tree_place place, to;
+	size_t count = 0, keys = 0;
+	bool has_any = range_places(index, op->key, op->end, &place, &to);
+
+	for (; has_any && !place_is(place, to); place.slot++, place = place_settle(place)) {
+		const struct index_key *key = place.leaf->keys[place.slot];
+		uint32_t at, upto;
+
+		if (++keys > op->keys_max)
+			return false;
+		scan_prefetch(place, place.leaf->node.count);
+		at = key_upto(key, above);
+		upto = key_upto(key, limit);
+		if (upto - at > op->rows_max - count)
+			return false;
+		while (at < upto)
+			rows[count++] = key_version(key, at++).row;
+	}
+	*ret_count = count;
+	return true;
+}
+
 int64_t index_count(const struct index *index, struct bytes key, struct bytes end, int64_t revision)
 {
 	int64_t limit = row_limit(revision);

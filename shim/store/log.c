@@ -84,9 +84,9 @@ static bool is_full(const struct reading *reading)
 }
 
 /* Another revision begins and the limits are reached. */
-static bool ends_before(const struct reading *reading, const struct row *row)
+static bool ends_before(const struct reading *reading, int64_t row)
 {
-	return reading->revision && row_main(row->rev) != reading->revision && is_full(reading);
+	return reading->revision && row_main(row) != reading->revision && is_full(reading);
 }
 
 static enum err read_rows(struct reading *reading, struct conn *conn, sqlite3_stmt *stmt,
@@ -98,7 +98,7 @@ static enum err read_rows(struct reading *reading, struct conn *conn, sqlite3_st
 
 	while (!(e = conn_step(conn, stmt, &found)) && found) {
 		e = conn_row_read(conn, stmt, !reading->op->no_values, &row);
-		if (!e && ends_before(reading, &row)) {
+		if (!e && ends_before(reading, row.rev)) {
 			*ret_to = reading->revision;
 			return ERR_OK;
 		}
@@ -110,7 +110,7 @@ static enum err read_rows(struct reading *reading, struct conn *conn, sqlite3_st
 	return e;
 }
 
-/* The row of a key that is wanted: its page was just read.  Its statements are no one else's, for
+/* The row of a key that is wanted.  Its statements are no one else's, for
  * the row lives in them while its visitor may ask for other rows. */
 static enum err read_one(struct reading *reading, struct conn *conn, int64_t rev)
 {
@@ -183,6 +183,60 @@ static enum err read_range(struct reading *reading, struct conn *conn, int64_t f
 	return e;
 }
 
+/* --- rows of some keys, by the index --------------------------------------------------------- */
+
+static int row_order(const void *a, const void *b)
+{
+	int64_t left = *(const int64_t *)a, right = *(const int64_t *)b;
+
+	return (left > right) - (left < right);
+}
+
+/* A hub has the rows of thousands of sites in one log.  If each site passed over those of all the
+ * others, they would take the square of their number when they come back together.  False where
+ * the keys are so many that the log is the shorter way. */
+static bool find_rows(struct store *store, const struct log_op *op, int64_t from, int64_t to,
+		      int64_t rows[LOG_LOOKED_AT_MAX], size_t *ret_count)
+{
+	size_t span = to - from < LOG_LOOKED_AT_MAX ? (size_t)(to - from) : LOG_LOOKED_AT_MAX;
+	const struct index_rows wanted = {.key = op->key,
+					  .end = op->end,
+					  .from = from,
+					  .to = to,
+					  .keys_max = span * LOG_KEYS_PER_ROW,
+					  .rows_max = LOG_LOOKED_AT_MAX};
+	bool found;
+
+	if (!op->key.size || range_is_single(op->end))
+		return false;
+	pthread_rwlock_rdlock(&store->index_lock);
+	found = index_rows(store->index, &wanted, rows, ret_count);
+	pthread_rwlock_unlock(&store->index_lock);
+	if (found)
+		qsort(rows, *ret_count, sizeof(*rows), row_order);
+	return found;
+}
+
+/* Of (from, ret_to]. */
+static enum err read_log(struct reading *reading, struct store_reader *reader, int64_t from,
+			 int64_t *ret_to)
+{
+	int64_t rows[LOG_LOOKED_AT_MAX];
+	size_t count;
+	enum err e = ERR_OK;
+
+	if (!find_rows(reader->store, reading->op, from, *ret_to, rows, &count))
+		return read_range(reading, &reader->conn, from, ret_to);
+	for (size_t i = 0; i < count && !e; i++) {
+		if (ends_before(reading, rows[i])) {
+			*ret_to = reading->revision;
+			break;
+		}
+		e = read_one(reading, &reader->conn, rows[i]);
+	}
+	return e;
+}
+
 enum err store_log(struct store_reader *reader, const struct log_op *op, log_visit_fn *fn,
 		   void *context, int64_t *ret_to)
 {
@@ -198,7 +252,7 @@ enum err store_log(struct store_reader *reader, const struct log_op *op, log_vis
 	if (to <= from)
 		to = from;
 	else
-		e = read_range(&reading, &reader->conn, from, &to);
+		e = read_log(&reading, reader, from, &to);
 	pins_release(&reader->store->pins, &pin);
 	if (!e)
 		*ret_to = to;

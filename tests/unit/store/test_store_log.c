@@ -126,13 +126,27 @@ static enum err write_others(struct apply *apply, void *context)
 	return e;
 }
 
+static enum err write_many(struct apply *apply, void *context)
+{
+	enum err e = ERR_OK;
+
+	for (int i = 0; !e && i < *(int *)context; i++) {
+		char key[16];
+
+		snprintf(key, sizeof(key), "/b/k%d", i);
+		e = apply_put(apply, &(struct kv){.key = bytes_of_string(key)}, bytes_of(NULL, 0),
+			      true);
+	}
+	return e;
+}
+
+/* Few keys are found by the index, however much others wrote; many in the log, piece by piece. */
 static void test_a_reading_of_some_keys_looks_at_so_many_rows(void **state)
 {
 	struct rig *rig = *state;
-	int count = LOG_LOOKED_AT_MAX + 10;
-	struct op op = {.kind = OP_APPLY, .in.apply = {write_others, &count}};
+	int others = LOG_LOOKED_AT_MAX + 10, keys = LOG_LOOKED_AT_MAX * LOG_KEYS_PER_ROW;
+	struct op op = {.kind = OP_APPLY, .in.apply = {write_others, &others}};
 	struct log_op reading = {.from = 1,
-				 .to = INT64_MAX,
 				 .rows_max = 9,
 				 .bytes_max = 99,
 				 .key = BYTES_LITERAL("/b/"),
@@ -141,14 +155,22 @@ static void test_a_reading_of_some_keys_looks_at_so_many_rows(void **state)
 	int64_t to;
 
 	assert_int_equal(rig_do(rig, &op), ERR_OK);
+	rig_put(rig, "/b/1", "v");
 	rig_put(rig, "/b/0", "v");
+	rig_put(rig, "/b/1", "w");
+	reading.to = store_head(rig->store);
+	rig_put(rig, "/b/2", "v");
 	assert_int_equal(store_log(rig->reader, &reading, note_last_byte, &seen, &to), ERR_OK);
-	assert_int_equal(seen.count, 0);
+	assert_int_equal(to, reading.to);
+	op = (struct op){.kind = OP_APPLY, .in.apply = {write_many, &keys}};
+	assert_int_equal(rig_do(rig, &op), ERR_OK);
+	assert_int_equal(store_log(rig->reader, &reading, note_last_byte, &seen, &to), ERR_OK);
 	assert_int_equal(to, LOG_LOOKED_AT_MAX + 1);
 	reading.from = to;
 	assert_int_equal(store_log(rig->reader, &reading, note_last_byte, &seen, &to), ERR_OK);
-	assert_int_equal(seen.count, 1);
-	assert_int_equal(to, store_head(rig->store));
+	assert_int_equal(to, reading.to);
+	assert_int_equal(seen.count, 6);
+	assert_memory_equal(seen.keys, "101101", 6);
 }
 
 #define MANY_KEYS 20
