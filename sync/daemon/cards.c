@@ -172,19 +172,19 @@ static bool write_of(struct daemon_site *site, int64_t now_ms)
 static void write_next(struct sync_daemon *daemon)
 {
 	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
-	size_t at = 0;
+	struct cards *cards = &daemon->cards;
+	struct daemon_site *last = cards->is_amid ? daemon_find_site(daemon, cards->name) : NULL;
 
-	list_for_each (node, &daemon->sites) {
+	cards->is_amid = true;
+	for (struct list *node = last ? &last->node : daemon->sites.next; node != &daemon->sites;
+	     node = node->next) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-		if (at++ < daemon->cards.passed)
-			continue;
 		if (site->space[0] && engine_is_ready(sync_site_engine(site->site)) &&
 		    write_of(site, now_ms))
 			return;
-		daemon->cards.passed = at;
 	}
-	daemon->cards.passed = 0;
+	cards->is_amid = false;
 }
 
 void cards_tick(struct sync_daemon *daemon)

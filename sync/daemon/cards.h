@@ -31,7 +31,7 @@ struct card_record { /* of one site in one place */
 
 struct cards {
 	struct object_write write;
-	size_t passed; /* sites that this round has looked at */
+	bool is_amid; /* a round goes on at the site of `name` */
 	/* What is written now.  The site may be gone when it is done. */
 	char name[ENROL_NAME_BYTES_MAX + 1];
 	char key[CARD_KEY_BYTES];
