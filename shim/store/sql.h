@@ -6,6 +6,11 @@
 #ifndef SHIM_STORE_SQL_H
 #define SHIM_STORE_SQL_H
 
+/* With an end and without are two statements: at an end that only may be one SQLite does not stop,
+ * it reads all the rest of the table. */
+#define STATE_RANGE(columns, end)                                                                  \
+	"SELECT " columns " FROM state WHERE name >= ?1" end " ORDER BY name LIMIT ?2"
+
 #define STORE_SQL(X)                                                                               \
 	X(BEGIN, "BEGIN IMMEDIATE")                                                                \
 	X(COMMIT, "COMMIT")                                                                        \
@@ -51,13 +56,12 @@
 	X(STATE_SET, "INSERT OR REPLACE INTO state(name, value, crc)"                              \
 		     " VALUES(?1, ?2, row_crc('state', ?1, ?2))")                                  \
 	X(STATE_GET, "SELECT value FROM state WHERE name = ?1")                                    \
-	X(STATE_SLICE,                                                                             \
-	  "SELECT name, value FROM state WHERE name >= ?1 AND (?2 OR name < ?3) ORDER BY name"     \
-	  " LIMIT ?4")                                                                             \
+	X(STATE_SLICE, STATE_RANGE("name, value", " AND name < ?3"))                               \
+	X(STATE_TAIL, STATE_RANGE("name, value", ""))                                              \
 	X(STATE_DELETE, "DELETE FROM state WHERE name = ?1")                                       \
 	X(STATE_DELETE_SLICE,                                                                      \
-	  "DELETE FROM state WHERE name IN (SELECT name FROM state WHERE name >= ?1 AND"           \
-	  " (?2 OR name < ?3) ORDER BY name LIMIT ?4)")                                            \
+	  "DELETE FROM state WHERE name IN (" STATE_RANGE("name", " AND name < ?3") ")")           \
+	X(STATE_DELETE_TAIL, "DELETE FROM state WHERE name IN (" STATE_RANGE("name", "") ")")      \
 	X(PAGE_COUNT, "PRAGMA page_count")                                                         \
 	X(FREE_COUNT, "PRAGMA freelist_count")
 

@@ -14,9 +14,9 @@ static void bind_blob(sqlite3_stmt *stmt, int index, struct bytes bytes)
 static void bind_range(sqlite3_stmt *stmt, struct bytes from, struct bytes end, int64_t limit)
 {
 	bind_blob(stmt, 1, from);
-	sqlite3_bind_int(stmt, 2, !end.size);
-	bind_blob(stmt, 3, end);
-	sqlite3_bind_int64(stmt, 4, limit);
+	sqlite3_bind_int64(stmt, 2, limit);
+	if (end.size)
+		bind_blob(stmt, 3, end);
 }
 
 static struct bytes column(sqlite3_stmt *stmt, int index)
@@ -93,7 +93,7 @@ static enum err note_deletes(struct batch *batch, struct bytes from, struct byte
 
 	if (!batch->store->config.consent.before_commit)
 		return ERR_OK;
-	stmt = conn_stmt(batch->conn, STMT_STATE_SLICE);
+	stmt = conn_stmt(batch->conn, end.size ? STMT_STATE_SLICE : STMT_STATE_TAIL);
 	if (!stmt)
 		return ERR_STORAGE;
 	bind_range(stmt, from, end, limit);
@@ -115,7 +115,7 @@ enum err apply_delete_states(struct apply *apply, struct bytes from, struct byte
 	if (e)
 		return e;
 	look_for_guarded(batch, from, end);
-	stmt = conn_stmt(batch->conn, STMT_STATE_DELETE_SLICE);
+	stmt = conn_stmt(batch->conn, end.size ? STMT_STATE_DELETE_SLICE : STMT_STATE_DELETE_TAIL);
 	if (stmt)
 		bind_range(stmt, from, end, limit);
 	e = batch_broken(batch, conn_run(batch->conn, stmt));
@@ -174,7 +174,7 @@ struct state_slice {
 static enum err read_slice(struct conn *conn, struct bytes from, struct bytes end,
 			   struct state_slice *slice)
 {
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SLICE);
+	sqlite3_stmt *stmt = conn_stmt(conn, end.size ? STMT_STATE_SLICE : STMT_STATE_TAIL);
 	bool found = true;
 	enum err e = ERR_OK;
 

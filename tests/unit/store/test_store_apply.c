@@ -2,7 +2,7 @@
 /* test_store_apply.c - what sync has of the store: the batch that runs on the writer, invisible
  * rows, and the hook that stamps local writes. */
 #include "shim/base/limits.h"
-#include "shim/store/internal.h"
+#include "shim/store/batch.h"
 #include "shim/store/sync.h"
 #include "tests/harness/store_rig.h"
 
@@ -538,6 +538,35 @@ static void test_state_records_are_read_in_the_order_of_their_names(void **state
 	assert_false(found);
 }
 
+static int steps_of(struct conn *conn, enum stmt which)
+{
+	return sqlite3_stmt_status(conn_stmt(conn, which), SQLITE_STMTSTATUS_VM_STEP, true);
+}
+
+static enum err delete_one_range(struct apply *a, void *context)
+{
+	int64_t deleted;
+	enum err e =
+		apply_delete_states(a, BYTES_LITERAL("r0001"), BYTES_LITERAL("r0002"), 9, &deleted);
+
+	*(int *)context = steps_of(a->batch->conn, STMT_STATE_DELETE_SLICE);
+	return e;
+}
+
+/* A hub has those of all its sites in one table. */
+static void test_a_range_of_records_costs_nothing_for_those_behind_it(void **state)
+{
+	struct rig *rig = *state;
+	enum err outcome = ERR_OK;
+	int steps;
+
+	assert_int_equal(apply(rig, write_records, &outcome), ERR_OK);
+	assert_int_equal(list_records(rig, "r0001", "r0003", (struct listed){.next = 1}), 2);
+	assert_in_range(steps_of(&rig->reader->conn, STMT_STATE_SLICE), 1, MANY / 4);
+	assert_int_equal(apply(rig, delete_one_range, &steps), ERR_OK);
+	assert_in_range(steps, 1, MANY / 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -554,6 +583,7 @@ int main(void)
 		TEST(test_an_error_of_the_hook_undoes_the_op_and_its_records),
 		TEST(test_a_lease_whose_key_cannot_be_stamped_is_revoked_later),
 		TEST(test_state_records_are_read_in_the_order_of_their_names),
+		TEST(test_a_range_of_records_costs_nothing_for_those_behind_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
