@@ -94,17 +94,25 @@ static bool make_room(struct stampers *stampers)
 	return true;
 }
 
-/* Where the space's keys belong; false when others have some of them: it lies in another space, or
- * the next one in it. */
-static bool find_room(const struct stampers *stampers, const struct space *space, size_t *ret_at)
+/* As find(), of the space's first key. */
+static size_t find_space(const struct stampers *stampers, const struct space *space,
+			 bool *ret_found)
 {
 	uint8_t first[SPACE_BYTES_MAX + 1];
-	bool found;
 
 	if (space->keys.size)
 		memcpy(first, space->keys.data, space->keys.size);
 	first[space->keys.size] = '/';
-	*ret_at = find(stampers, bytes_of(first, space->keys.size + 1), &found);
+	return find(stampers, bytes_of(first, space->keys.size + 1), ret_found);
+}
+
+/* Where the space's keys belong; false when others have some of them: it lies in another space, or
+ * the next one in it. */
+static bool find_room(const struct stampers *stampers, const struct space *space, size_t *ret_at)
+{
+	bool found;
+
+	*ret_at = find_space(stampers, space, &found);
 	return !found && (*ret_at == stampers->count ||
 			  !space_holds(space, stampers->list[*ret_at]->space.keys));
 }
@@ -112,11 +120,10 @@ static bool find_room(const struct stampers *stampers, const struct space *space
 /* Where the stamper stands that has left the space to this one; or NULL. */
 static struct stamper **find_former(struct stampers *stampers, const struct space *space)
 {
-	struct stamper **place = &stampers->rest;
+	bool found;
+	size_t at = find_space(stampers, space, &found);
+	struct stamper **place = found && space->keys.size ? &stampers->list[at] : &stampers->rest;
 
-	for (size_t i = 0; space->keys.size && i < stampers->count; i++)
-		if (bytes_equal(stampers->list[i]->space.keys, space->keys))
-			place = &stampers->list[i];
 	return *place && (*place)->is_left && bytes_equal((*place)->space.keys, space->keys) ? place
 											     : NULL;
 }

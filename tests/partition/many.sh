@@ -39,12 +39,13 @@ until_even() {
 	shift
 	before=$(hub_cpu_ms) begun=$(now_ms)
 	ask "$@" >/dev/null
-	until_true 300 all_are_even || die "not all sites get even: $(ask state)"
+	until_true 600 all_are_even || die "not all sites get even: $(ask state)"
 	echo "many_${name}_ms $(($(now_ms) - begun)) ms"
 	echo "many_${name}_cpu_us $((($(hub_cpu_ms) - before) * 1000 / sites)) us/site"
 }
 
-hub_start --quota-backend-bytes $((8 << 30))
+admin_url=http://127.0.0.1:$(free_port)
+hub_start --quota-backend-bytes $((8 << 30)) --listen-admin-urls "$admin_url"
 alone=$(hub_kib VmRSS)
 mkdir "$work/scratch"
 coproc fleet { exec "$root/build/release/tests/bench/fleet" "$work/hub/data" "$work/scratch" "$sites" \
@@ -53,7 +54,7 @@ echo "${fleet_PID:?}" >"$work/fleet.pid"
 read -r _ <&"${fleet[0]}" || die "the sites do not start: $(tail -n 1 "$work/fleet.log")"
 sleep 2 # the hub looks at its list once a second
 until_even dial dial
-sleep 30 # until their objects of kind Site are written
+sleep 70 # until their objects of kind Site are written, which is twice
 before=$(hub_cpu_ms)
 sleep "$seconds"
 echo "many_idle_cpu_us $((($(hub_cpu_ms) - before) * 1000 / seconds / sites)) us/s/site"
@@ -61,9 +62,18 @@ echo "many_site_kib $((($(hub_kib VmRSS) - alone) / sites)) KiB"
 
 # Every site has ten changes when the hub comes back.
 ask cut >/dev/null
+kedge_stop "$work/hub"
 ask put 10 1000 >/dev/null
+begun=$(now_ms)
+hub_start
+echo "many_start_ms $(($(now_ms) - begun)) ms"
 until_even back dial
 begun=$(now_ms)
 status_of "$work/hub" >"$work/status"
 echo "many_status_ms $(($(now_ms) - begun)) ms"
+fetch() { # NAME URL
+	curl -fsS -o /dev/null -w "many_$1_s %{time_total} s\nmany_$1_bytes %{size_download} B\n" "$2"
+}
+fetch metrics "$(endpoint_of "$work/hub")/metrics"
+fetch page "$admin_url/"
 echo "many_peak_kib $(hub_kib VmHWM) KiB"
