@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# run.sh [--kedge PATH] [FLAGS of tenants, see main.go]: 50 control planes by prefix on one kedge and on one etcd, both at
-# the same time: what each server costs. TENANTS_DATA is where the data goes (default: the folder for temporary files).
+# run.sh [--kedge PATH] [--together] [FLAGS of tenants, see main.go]: 50 control planes by prefix on one etcd, then on one
+# kedge: what each server costs. With --together at the same time: a busy machine is then the same for both, but each waits
+# for the other's syncs. TENANTS_DATA is where the data goes (default: the folder for temporary files).
 # Ends with "N passed, N failed[, N skipped]": a write that is refused or a watch that ends is a failure, a figure is not.
 set -eu
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -14,6 +15,8 @@ root=$(cd "$here/../.." && pwd)
 
 kedge=$root/build/kedge
 [ "${1:-}" != --kedge ] || { kedge=$2 && shift 2; }
+together=
+[ "${1:-}" != --together ] || { together=yes && shift; }
 need_kedge
 reference_etcd
 go_tool tenants
@@ -31,6 +34,13 @@ echo $! >"$data/kedge.pid"
 for url in "$etcd_url" "$kedge_url"; do
 	until_true 60 curl -sf "$url/readyz" || die "no server at $url"
 done
-"$tool" "$@" "etcd=$(cat "$data/etcd.pid")=$etcd_url" "kedge=$(cat "$data/kedge.pid")=$kedge_url" | tee "$data/said"
+stores=("etcd=$(cat "$data/etcd.pid")=$etcd_url" "kedge=$(cat "$data/kedge.pid")=$kedge_url")
+if [ -n "$together" ]; then
+	"$tool" "$@" "${stores[@]}"
+else
+	for store in "${stores[@]}"; do
+		"$tool" "$@" "$store"
+	done
+fi | tee "$data/said"
 if grep -q '^kedge .* errors 0$' "$data/said"; then passed=1; else failed=1; fi
 finish
