@@ -94,6 +94,7 @@ help:
 	@echo "make test-long  the same tests for hours; tests/long.sh names the knobs"
 	@echo "make test-kube  a real Kubernetes control plane on kedge (KUBE=v1.37.2, SHORT=1)"
 	@echo "make demo       an edge cluster and its twin in the cloud: cut apart, changed, and equal again"
+	@echo "                (HUB=etcd KILLS=1: with two hubs over three members of etcd, which die all the while)"
 	@echo "make test-partition  the same with 300 pods, and faults of all kinds (SHORT=1)"
 	@echo "make bench      against etcd and kine (QUICK=1: 5 minutes, ROWS=put_1x1,get_*: some rows,"
 	@echo "                DISK=\"sync=5ms rate=10M\": on a disk of that speed)"
@@ -327,7 +328,7 @@ test-kube: deps
 .PHONY: demo test-partition
 demo: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/partition/twin.sh
+	@tests/partition/twin.sh $(if $(KILLS),--kills)
 
 test-partition: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The wire between two sites, which a test may cut: proxy.py LISTEN_PORT TARGET_PORT CONTROL_SOCKET
+"""The wire between two sites, which a test may cut: proxy.py LISTEN_PORT TARGET_PORTS CONTROL_SOCKET
+
+Of several targets, with commas between them, the first that listens gets the connection.
 
 Commands, one per connection to the control socket, each answered with "ok" or the figures:
   up            everything passes
@@ -17,8 +19,8 @@ CHUNK = 16384
 
 
 class Wire:
-    def __init__(self, target):
-        self.target = target
+    def __init__(self, targets):
+        self.targets = targets
         self.cut = False
         self.holes = {"up": False, "down": False}
         self.rate = 0
@@ -47,9 +49,13 @@ class Wire:
         if self.cut:
             writer.transport.abort()
             return
-        try:
-            to_reader, to_writer = await asyncio.open_connection("127.0.0.1", self.target)
-        except OSError:
+        for target in self.targets:
+            try:
+                to_reader, to_writer = await asyncio.open_connection("127.0.0.1", target)
+                break
+            except OSError:
+                continue
+        else:
             writer.transport.abort()
             return
         pair = (writer, to_writer)
@@ -81,8 +87,8 @@ class Wire:
 
 
 async def main():
-    listen, target, socket = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
-    wire = Wire(target)
+    listen, socket = int(sys.argv[1]), sys.argv[3]
+    wire = Wire([int(port) for port in sys.argv[2].split(",")])
     server = await asyncio.start_server(wire.accept, "127.0.0.1", listen)
     await asyncio.start_unix_server(wire.control, socket)
     async with server:

@@ -16,6 +16,7 @@ else
 	part paired-hub tests/partition/paired_hub.sh
 fi
 if [ "${HUB:-}" = etcd ]; then # `make test` has them with a hub's own database
+	part kills tests/partition/twin.sh --kills
 	part pair tests/partition/pair.sh
 	part gates tests/partition/gates.sh
 	part restore tests/partition/restore.sh

@@ -36,6 +36,7 @@ kedge_start() {
 		</dev/null >"$log" 2>&1 &
 	pid=$!
 	echo "$pid" >"$dir/kedge.pid"
+	disown # so that the shell does not tell of its end
 	until grep -qs 'ready to serve client requests' "$log"; do
 		alive "$pid" || {
 			tail -n 5 "$log" >&2
@@ -179,8 +180,8 @@ at_site() { # NAME kubectl arguments
 		--request-timeout=20s "${@:2}"
 }
 
-at_cloud() {
-	"$KUBE_BIN/kubectl" --kubeconfig "$work/$1.cloud/pki/admin.conf" --cache-dir "$work/kubectl" \
+at_cloud() { # the lock: kills.sh
+	flock --shared "$work/cloud.lock" "$KUBE_BIN/kubectl" --kubeconfig "$work/$1.cloud/pki/admin.conf" --cache-dir "$work/kubectl" \
 		--request-timeout=20s "${@:2}"
 }
 

@@ -10,11 +10,12 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
 usage() {
 	cat <<'TEXT'
-usage: twin.sh [--pods N] [--cut SECONDS] [--kedge PROGRAM] [--keep]
+usage: twin.sh [--pods N] [--cut SECONDS] [--kedge PROGRAM] [--keep] [--kills]
 
   --pods    pods of the edge cluster (60)
   --cut     how long the link stays cut (20)
   --keep    keep both control planes running afterwards, and say how to reach them
+  --kills   with HUB=etcd: two hubs and three members of etcd, which are killed in turn all the while
 
 With HUB=etcd the hub keeps the twin in an etcd, which has no Site objects and no Events of conflicts.
 
@@ -22,18 +23,20 @@ Exit status: 0 passed, 1 failed, 77 skipped.
 TEXT
 }
 
-pods=60 cut=20 keep='' kedge=$root/build/kedge
+pods=60 cut=20 keep='' kills='' kedge=$root/build/kedge
 while [ $# -gt 0 ]; do
 	case $1 in
 	--pods) pods=$2; shift ;;
 	--cut) cut=$2; shift ;;
 	--kedge) kedge=$2; shift ;;
 	--keep) keep=yes ;;
+	--kills) kills=yes ;;
 	-h | --help) usage; exit 0 ;;
 	*) usage >&2; exit 2 ;;
 	esac
 	shift
 done
+[ -z "$kills" ] || [ "${HUB:-}" = etcd ] || die "--kills is for HUB=etcd"
 need_tool jq jq
 need_tool python3 python3
 [ -x "$kedge" ] || die "there is no program $kedge; run 'make' first"
@@ -48,6 +51,8 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-twin.XXXXXX")
 . "$root/tests/partition/sites.sh"
 # shellcheck source=tests/story.sh
 . "$root/tests/story.sh"
+# shellcheck source=tests/partition/kills.sh
+. "$root/tests/partition/kills.sh"
 
 cleanup() {
 	local status=$?
@@ -57,7 +62,9 @@ cleanup() {
 		printf '  kubectl --kubeconfig %s/berlin.cloud/pki/admin.conf  (cloud)\n' "$work"
 		exit 0
 	fi
+	kills_end || true
 	sites_stop || true
+	members_stop
 	if [ "$status" -eq 0 ]; then rm -rf "$work"; else say "data and logs are in $work"; fi
 	exit "$status"
 }
@@ -163,10 +170,15 @@ steady_pods() { # those that no node lost
 # --- before the cut -----------------------------------------------------------------------------
 
 tell "A hub in the cloud, and a site that joins it with one token."
-hub_start --sync-events
+if [ -n "$kills" ]; then hubs_start --sync-events; else hub_start --sync-events; fi
 site_invite berlin
 site_start berlin --sync-events
 check "the site is linked" within 120 is_even berlin
+
+if [ -n "$kills" ]; then
+	tell "From now on the hub that has the site is killed every few seconds, and the members of its etcd in turn."
+	kills_begin
+fi
 
 tell "The edge gets a control plane, six nodes and $pods pods."
 control_plane_start berlin
@@ -278,6 +290,13 @@ check "no pod was restarted without a reason" bash -c "
 	work='$work' KUBE_BIN='$KUBE_BIN'
 	comm -23 '$work/steady.before' <(steady_pods '$lost') | grep . && exit 1; exit 0"
 check "no apiserver ended, no controller was revived" test ! -e "$work/berlin/unexpected"
+
+if [ -n "$kills" ]; then
+	kills_end
+	tell "$(grep -c hub "$work/killed") hubs and $(grep -c member "$work/killed") members were killed. That ends here."
+	check "each of the hubs died with the site" test "$(grep hub "$work/killed" | sort -u | wc -l)" -eq 2
+	check "the site is at the hub that is left" within 120 is_even berlin
+fi
 
 tell "Every conflict is listed, explained, and can be decided otherwise:"
 "$kedge" conflicts list --data-dir "$work/berlin/data" | sed 's/^/       /'
