@@ -4,10 +4,10 @@
  * Most of what a quiet cluster writes are heartbeats, each of them a commit that costs some pages
  * and a sync.  Where a user permits it (light_rule.h), a group of nothing but
  * heartbeats is taken back from SQLite.  Its rows stay here, clients see them and are answered.  So
- * do leases that are granted, or end without a key: an apiserver's address hangs on a new one every
- * 10 s, and what is durable and hangs on one brings it to the disk.  The
- * next commit of anything else writes them before its own; one that comes LIGHT_HOLD_NS after the
- * oldest of them does so alone.
+ * do short leases that are granted, and those that end without a key: an apiserver's address hangs
+ * on a new one every 10 s, and what is durable and hangs on one brings it to the disk.  The next
+ * commit of anything else writes them before its own; one that comes LIGHT_HOLD_NS after the oldest
+ * of them does so alone.
  *
  *     revisions   1 ........ settled ........ head ............ reserved
  *                 on the disk       | here   |  not given out  |
@@ -36,6 +36,9 @@
 #define LIGHT_AGAIN_NS NS_PER_SECOND /* after a commit that the disk refused */
 #define LIGHT_ROWS_MAX 256
 #define LIGHT_LEASES_MAX 64
+/* kube-apiserver uses a lease again for a twentieth of its time, in whole seconds
+ * (lease_manager.go): if a crash took a longer one, its next writes would be refused. */
+#define LIGHT_LEASE_SECONDS_MAX 19
 #define LIGHT_BYTES_MAX ((size_t)512 * 1024)
 #define LIGHT_RESERVE 1000000 /* revisions; on the disk again when half of them are used */
 

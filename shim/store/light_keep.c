@@ -48,6 +48,13 @@ static bool has_heartbeats_only(struct batch *batch)
 	return is_light;
 }
 
+static bool are_short(const struct group_lease *leases, size_t count)
+{
+	while (count && leases[count - 1].ttl_seconds <= LIGHT_LEASE_SECONDS_MAX)
+		count--;
+	return !count;
+}
+
 /* --- keeping ---------------------------------------------------------------------------------- */
 
 static size_t row_bytes(const struct row *row)
@@ -152,7 +159,8 @@ bool light_keeps(struct light *light, struct batch *batch)
 	    !lease_count) /* a commit would write what is here, for nobody */
 		return !was_empty;
 	if (batch->head > light->reserved || light->count + batch->change_count > LIGHT_ROWS_MAX ||
-	    light->lease_count + lease_count > LIGHT_LEASES_MAX || !has_heartbeats_only(batch) ||
+	    light->lease_count + lease_count > LIGHT_LEASES_MAX ||
+	    !are_short(leases, lease_count) || !has_heartbeats_only(batch) ||
 	    !add_rows(light, batch))
 		return false;
 	for (size_t i = 0; i < lease_count; i++)

@@ -177,7 +177,7 @@ static void test_leases_of_heartbeats_wait_and_others_do_not(void **state)
 
 	assert_int_equal(rig_grant(rig, 7, 5), ERR_OK);
 	assert_int_equal(rig_do(rig, &put), ERR_OK);
-	assert_int_equal(rig_grant(rig, 8, 60), ERR_OK);
+	assert_int_equal(rig_grant(rig, 8, 15), ERR_OK);
 	put.in.put.lease = 8;
 	assert_int_equal(rig_do(rig, &put), ERR_OK);
 	rig_advance(rig, 6 * NS_PER_SECOND);
@@ -186,12 +186,24 @@ static void test_leases_of_heartbeats_wait_and_others_do_not(void **state)
 	assert_int_equal(unsettled(rig), 2);
 	put.in.put.key = BYTES_LITERAL("pod");
 	assert_int_equal(rig_do(rig, &put), ERR_OK);
-	assert_int_equal(rig_grant(rig, 9, 60), ERR_OK);
+	assert_int_equal(rig_grant(rig, 9, 15), ERR_OK);
 	crash(rig);
 	store_stats(rig->store, &stats);
 	assert_int_equal(stats.lease_count, 1); /* not 9 */
 	assert_int_equal(rig_get(rig, "pod", 0)->lease, 8);
 	assert_int_equal(rig_get(rig, "beat/a", 0)->lease, 8);
+}
+
+/* An apiserver hangs all Events of a minute on it. */
+static void test_a_lease_that_is_used_again_is_on_the_disk_at_once(void **state)
+{
+	struct rig *rig = *state;
+	struct op put = {.kind = OP_PUT,
+			 .in.put = {BYTES_LITERAL("beat/a"), BYTES_LITERAL("new"), .lease = 7}};
+
+	assert_int_equal(rig_grant(rig, 7, 3660), ERR_OK);
+	crash(rig);
+	assert_int_equal(rig_do(rig, &put), ERR_OK);
 }
 
 static void test_a_delete_a_revocation_and_a_mixed_transaction_are_no_heartbeats(void **state)
@@ -207,7 +219,7 @@ static void test_a_delete_a_revocation_and_a_mixed_transaction_are_no_heartbeats
 	txn.in.txn.success_count = 1;
 	assert_int_equal(rig_do(rig, &txn), ERR_OK);
 	assert_int_equal(unsettled(rig), 1);
-	assert_int_equal(rig_grant(rig, 7, 60), ERR_OK);
+	assert_int_equal(rig_grant(rig, 7, 15), ERR_OK);
 	assert_int_equal(unsettled(rig), 1);
 	assert_int_equal(rig_do(rig, &revoke), ERR_OK);
 	assert_int_equal(unsettled(rig), 0);
@@ -324,6 +336,7 @@ int main(void)
 		TEST(test_no_more_than_a_bound_are_held_back),
 		TEST(test_a_new_holder_is_on_the_disk_at_once),
 		TEST(test_leases_of_heartbeats_wait_and_others_do_not),
+		TEST(test_a_lease_that_is_used_again_is_on_the_disk_at_once),
 		TEST(test_a_delete_a_revocation_and_a_mixed_transaction_are_no_heartbeats),
 		TEST(test_values_are_read_without_the_cache),
 		TEST(test_lists_are_whole_while_rows_come_to_the_disk),
