@@ -215,27 +215,38 @@ void pair_on_jumped(struct loop_task *task)
 		return;
 	if (e && e != ERR_NOT_LEADER && e != ERR_TIMEOUT && pair->jump.kind == OP_JUMP) {
 		jump_later(pair);
+		telling_go_on(pair);
 		return;
 	}
 	if (e != ERR_NOT_LEADER && e != ERR_TIMEOUT)
 		heed_jump(pair);
-	if (!jump_first(pair))
-		tell_clients(pair);
+	if (jump_first(pair))
+		return;
+	tell_clients(pair);
+	telling_go_on(pair);
+}
+
+/* Whoever led, the newest group may be on this disk alone: a follower commits beside its leader.
+ * That is to be noted until the head has moved, also over a start. */
+static int64_t find_common(struct pair *pair)
+{
+	struct stream_state stream;
+
+	stream_state(pair->stream, &stream);
+	if (!pair->rules.facts.unsure || stream.head > rules_apart_from(&pair->rules))
+		return -1;
+	return stream.common;
 }
 
 static void take_role(struct pair *pair)
 {
 	const struct rules *rules = &pair->rules;
-	struct stream_state stream;
 	bool waits;
 
 	if (pair->set == rules->role && pair->set_turn == rules->facts.turn)
 		return;
-	stream_state(pair->stream, &stream);
-	/* What one that followed has, the other has, too. */
-	pair->common = rules->facts.unsure && rules->led && pair->set == PAIR_WAITS
-			       ? stream.published
-			       : -1;
+	if (pair->set == PAIR_WAITS && !pair->is_jumping)
+		pair->common = find_common(pair);
 	waits = jump_first(pair);
 	stream_set_role(pair->stream, rules->role, rules->facts.turn);
 	if (pair->set != PAIR_ALONE && rules->role == PAIR_ALONE)

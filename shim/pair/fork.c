@@ -146,6 +146,18 @@ static enum err stamp(void *context, struct apply *apply, const struct stamp_row
 	return log->inner.stamp(log->inner.context, apply, row, ret_meta);
 }
 
+/* What was under way is part of what this box went on with. */
+static struct fork_before noted_in(const Kedge__Stream__PairBefore *noted)
+{
+	const Kedge__Stream__PairLate *late = noted->late;
+
+	if (late)
+		return (struct fork_before){late->is, bytes_in(late->value), bytes_in(late->meta),
+					    late->revision};
+	return (struct fork_before){noted->was, bytes_in(noted->value), bytes_in(noted->meta),
+				    noted->revision};
+}
+
 /* What is neither noted nor written since is as it was. */
 enum err fork_before(const struct fork_log *log, struct apply *apply, struct bytes key,
 		     struct arena *arena, struct fork_before *ret_before)
@@ -164,9 +176,9 @@ enum err fork_before(const struct fork_log *log, struct apply *apply, struct byt
 			*ret_before = found_in(&row);
 		return e;
 	}
-	*ret_before = (struct fork_before){.was = noted->was, .revision = noted->revision};
-	if (!arena_copy(arena, bytes_in(noted->value), &ret_before->value) ||
-	    !arena_copy(arena, bytes_in(noted->meta), &ret_before->meta))
+	*ret_before = noted_in(noted);
+	if (!arena_copy(arena, ret_before->value, &ret_before->value) ||
+	    !arena_copy(arena, ret_before->meta, &ret_before->meta))
 		e = fault(ERR_NOMEM, "what a key was");
 	kedge__stream__pair_before__free_unpacked(noted, NULL);
 	return e;
@@ -288,7 +300,7 @@ static enum err read_now(struct reading *reading, Kedge__Stream__PairChange *cha
 	struct apply_row row = {0};
 	enum err e = store_range(reading->reader, &op, reading->arena, &now);
 
-	if (!e && change->before_meta.len)
+	if (!e && (change->before_meta.len || (change->late && change->late->meta.len)))
 		e = store_key_at(reading->reader, op.key, now.revision, reading->arena, &row);
 	if (e)
 		return e;
@@ -319,11 +331,11 @@ static enum err add(struct reading *reading, const Kedge__Stream__PairBefore *be
 	change->was = before->was;
 	change->before = data_of(value);
 	change->before_meta = data_of(meta);
+	if (!copy_late(reading, before->late, change))
+		return fault(ERR_NOMEM, "a change for the other box");
 	e = read_now(reading, change);
 	if (e)
 		return e;
-	if (!copy_late(reading, before->late, change))
-		return fault(ERR_NOMEM, "a change for the other box");
 	reading->changes.list[reading->changes.count++] = change;
 	reading->changes.bytes +=
 		key.size + value.size + change->after.len + meta.size + change->after_meta.len;

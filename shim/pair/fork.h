@@ -43,7 +43,7 @@ void fork_note_since(struct fork_log *log, int64_t since);
 enum err fork_note_late(const struct fork_log *log, struct apply *apply, struct store *store,
 			int64_t common);
 
-/* On the writer; the value may be in the arena. */
+/* On the writer: the key when this box went on by itself; the value may be in the arena. */
 enum err fork_before(const struct fork_log *log, struct apply *apply, struct bytes key,
 		     struct arena *arena, struct fork_before *ret_before);
 

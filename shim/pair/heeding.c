@@ -9,6 +9,7 @@
 #include "shim/pair/mistakes.h"
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/telling.h"
+#include "shim/pair/terms.h"
 
 #include <stdlib.h>
 
@@ -62,34 +63,65 @@ static const Kedge__Stream__PairChange *find(const Kedge__Stream__PairApart *tol
 	return found || !told ? found : find_in(told->carried, told->n_carried, change);
 }
 
-static bool is_it(const struct apply_row *row, const Kedge__Stream__PairLate *late)
+/* The newest revision that both boxes had; -1: the terms do not go back so far, or the other box
+ * is of a release that tells none. */
+static enum err find_parting(struct apply *apply, const Kedge__Stream__PairApart *question,
+			     int64_t *ret_revision)
 {
-	return row->visible_revision == late->revision && row->live == (bool)late->is &&
-	       (!row->live || bytes_equal(row->kv.value, bytes_in(late->value)));
+	struct terms own, other;
+	struct bytes record;
+	bool found = false;
+	enum err e = apply_get_state(apply, TERMS_NAME, &found, &record);
+
+	if (e)
+		return e;
+	found = found && terms_read(record, &own) && terms_read(bytes_in(question->terms), &other);
+	*ret_revision =
+		found ? terms_common(&own, apply_revision(apply) - 1, &other, question->fork) : -1;
+	return ERR_OK;
 }
 
-/* What was under way when the boxes parted may have come here, and was written over since: then
- * both knew it.  Where the log does not go back so far it counts as the other's alone. */
-static bool is_here(struct pair *pair, struct apply *apply, const Kedge__Stream__PairChange *change)
+static bool is_it(const Kedge__Stream__PairLate *late, int64_t revision, bool is,
+		  struct bytes value)
 {
-	struct bytes key = bytes_in(change->key);
-	struct store_reader *reader = NULL;
-	struct apply_row row = {0};
-	struct arena arena;
-	bool is;
+	return revision == late->revision && is == (bool)late->is &&
+	       (!is || bytes_equal(value, bytes_in(late->value)));
+}
 
-	if (!change->late)
-		return false;
-	if (!apply_get(apply, key, &row) && is_it(&row, change->late))
+/* Whether the key has that write, or had it.  Where neither a record nor the log goes back so far
+ * it counts as the other's alone. */
+static bool has_row(struct pair *pair, struct apply *apply, struct bytes key,
+		    const Kedge__Stream__PairLate *late, struct arena *arena)
+{
+	struct store_reader *reader = NULL;
+	struct fork_before before;
+	struct apply_row row = {0};
+	bool has;
+
+	if (!apply_get(apply, key, &row) &&
+	    is_it(late, row.visible_revision, row.live, row.kv.value))
+		return true;
+	if (!fork_before(&pair->fork, apply, key, arena, &before) &&
+	    is_it(late, before.revision, before.was, before.value))
 		return true;
 	if (store_reader_new(pair->store, &reader))
 		return false;
-	arena_init(&arena, STATE_VALUE_BYTES_MAX);
-	is = !store_key_at(reader, key, change->late->revision, &arena, &row) &&
-	     is_it(&row, change->late);
-	arena_fini(&arena);
+	has = !store_key_at(reader, key, late->revision, arena, &row) &&
+	      is_it(late, row.visible_revision, row.live, row.kv.value);
 	store_reader_free(reader);
-	return is;
+	return has;
+}
+
+/* What was under way when the boxes parted may have come here: then both knew it, whatever became
+ * of the key since. */
+static bool is_here(struct pair *pair, struct apply *apply, const Kedge__Stream__PairChange *change,
+		    int64_t parting, struct arena *arena)
+{
+	if (!change->late)
+		return false;
+	if (parting >= 0)
+		return change->late->revision <= parting;
+	return has_row(pair, apply, bytes_in(change->key), change->late, arena);
 }
 
 /* This box had begun to take the other's log when it was left alone: what came from there is
@@ -114,7 +146,8 @@ static enum err find_common(struct pair *pair, struct apply *apply, struct arena
 static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream__PairApart *told)
 {
 	const Kedge__Stream__PairApart *question = pair->heeding.question;
-	enum err e = ERR_OK;
+	int64_t parting = -1;
+	enum err e = find_parting(apply, question, &parting);
 
 	for (size_t i = 0; i < question->n_changes && !e; i++) {
 		const Kedge__Stream__PairChange *change = question->changes[i];
@@ -136,7 +169,7 @@ static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream
 			taken.was = known->is;
 			taken.before = bytes_in(known->after);
 			taken.before_meta = bytes_in(known->after_meta);
-		} else if (is_here(pair, apply, change)) {
+		} else if (is_here(pair, apply, change, parting, &arena)) {
 			taken.was = change->late->is;
 			taken.before = bytes_in(change->late->value);
 			taken.before_meta = bytes_in(change->late->meta);

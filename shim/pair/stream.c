@@ -239,7 +239,7 @@ static enum err after_commit(void *context, enum err committed)
 	}
 	if (!e) {
 		stream->stage = STAGE_NONE;
-		stream->answered = stream->disk_head;
+		stream->answered = stream->common = stream->disk_head;
 		if (stream_leads(stream))
 			lead_stored(stream);
 		else
@@ -422,12 +422,15 @@ enum err stream_open(struct stream *stream, struct store *store, struct line *li
 
 	if (!e)
 		e = store_hold_open(store, &stream->hold);
+	if (!e)
+		e = twin_before_newest(stream->reader, &stream->common);
 	if (e)
 		return e;
 	stream->store = store;
 	stream->line = line;
 	stream->loop = loop;
-	stream->disk_head = stream->answered = stream->shown = stream->kept = store_head(store);
+	stream->disk_head = stream->answered = stream->shown = store_head(store);
+	stream->kept = stream->common;
 	store_hold_move(stream->hold, store_swept(store));
 	store_follow(store);
 	return ERR_OK;
@@ -473,7 +476,7 @@ void stream_state(struct stream *stream, struct stream_state *ret_state)
 	pthread_mutex_lock(&stream->lock);
 	*ret_state = (struct stream_state){
 		.head = stream->disk_head,
-		.published = stream->answered,
+		.common = stream->common,
 		.other = stream->is_in_step ? stream->other_has : -1,
 		.copied_rows = stream->copied_rows,
 		.copied_bytes = stream->copied_bytes,

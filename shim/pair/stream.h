@@ -89,9 +89,9 @@ void stream_end_line(struct stream *stream);
 int64_t stream_stalled_ms(const struct stream *stream);
 
 struct stream_state {
-	int64_t head;	   /* on this disk, shown or not */
-	int64_t published; /* shown to clients */
-	int64_t other;	   /* at a leader: what the other has on its disk; -1: not in step */
+	int64_t head;	/* on this disk, shown or not */
+	int64_t common; /* ... and settled; after a start all but the newest group */
+	int64_t other;	/* at a leader: what the other has on its disk; -1: not in step */
 	int64_t copied_rows, copied_bytes; /* of a catching up or a copy under way; 0: none is */
 	double settle_seconds; /* sum of what leaders waited for the other after their own COMMIT */
 	uint64_t settled;      /* groups */

@@ -93,6 +93,7 @@ struct stream {
 	int64_t disk_head;  /* on this disk */
 	int64_t answered;   /* ... and settled */
 	int64_t shown;	    /* ... and seen by readers */
+	int64_t common;	    /* see struct stream_state */
 	bool owes_rest;
 	struct loop_task tell;
 	bool is_telling;

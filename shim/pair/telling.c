@@ -6,6 +6,7 @@
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/pair/terms.h"
 
 #include <openssl/rand.h>
 #include <stdlib.h>
@@ -59,11 +60,13 @@ static bool is_aside(const struct rules *rules)
 	       rules->head >= 0;
 }
 
+/* Not before it is noted what was under way. */
 static bool must_tell(const struct pair *pair)
 {
 	const struct rules *rules = &pair->rules;
 
-	if (!rules->linked || !rules->other.merges || rules->other.role != PAIR_ALONE)
+	if (!rules->linked || !rules->other.merges || rules->other.role != PAIR_ALONE ||
+	    pair->is_jumping)
 		return false;
 	return is_aside(rules) ? !pair->telling.is_told
 			       : rules_yields(rules) && rules->facts.fork && !rules->is_told;
@@ -73,6 +76,7 @@ static void end_question(struct telling *telling)
 {
 	arena_fini(&telling->arena);
 	telling->changes = (struct fork_changes){0};
+	telling->terms = bytes_of(NULL, 0);
 	telling->stage = TELLS_NOTHING;
 }
 
@@ -95,8 +99,12 @@ static void read_changes(struct loop_job *job)
 {
 	struct pair *pair = container_of(job, struct pair, telling.reading);
 	struct telling *telling = &pair->telling;
+	bool found;
 
 	telling->e = telling->reader ? ERR_OK : store_reader_new(pair->store, &telling->reader);
+	if (!telling->e)
+		telling->e = store_state_get(telling->reader, TERMS_NAME, &telling->arena, &found,
+					     &telling->terms);
 	if (!telling->e && telling->fork && !(telling->is_last && errs(HALF_TOLD)))
 		telling->e = fork_read(telling->reader, telling->fork,
 				       telling->is_last ? SIZE_MAX : TELLING_BYTES, &telling->arena,
@@ -146,6 +154,8 @@ static void ask(struct pair *pair)
 	question->head = telling->is_last ? pair->rules.head : 0;
 	question->changes = telling->changes.list;
 	question->n_changes = telling->changes.count;
+	question->terms.data = (uint8_t *)(uintptr_t)telling->terms.data;
+	question->terms.len = telling->terms.size;
 	e = add_leases(pair, question);
 	telling->session = line_session(pair->line);
 	telling->stage = TELLS_WAITS;

@@ -42,6 +42,7 @@ struct telling {
 	struct arena arena; /* of the question */
 	Kedge__Stream__PairApart question;
 	struct fork_changes changes;
+	struct bytes terms; /* the record of this box (terms.h) */
 	enum err e;
 	struct op op;
 	struct loop_task settled;

@@ -85,6 +85,8 @@ void batch_fini(struct batch *batch);
 enum err batch_begin(struct batch *batch);
 /* The group as others are told of it; dies with the batch. */
 enum err batch_describe(struct batch *batch, struct store_group *ret_group);
+/* After its last op: so that a start knows where it began (twin_before_newest()). */
+enum err batch_mark_group(struct batch *batch);
 /* Before the next op runs: others may take what those before it did. */
 void batch_tell_rows(struct batch *batch);
 /* COMMIT alone: publishing is the writer's. */

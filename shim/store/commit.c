@@ -204,6 +204,8 @@ static enum err run(struct writer *writer, size_t due_count)
 	}
 	for (size_t i = 0; i < due_count && !batch->failed; i++)
 		batch_expire(batch, writer->due[i]); /* an error is tried again */
+	if (!batch->failed && writer->store->config.consent.before_commit)
+		batch_broken(batch, batch_mark_group(batch));
 	if (!batch->failed)
 		batch_broken(batch, writer_count_free(writer));
 	if (!batch->failed && writer->store->config.consent.before_commit)

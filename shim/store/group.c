@@ -67,6 +67,18 @@ enum err batch_describe(struct batch *batch, struct store_group *ret_group)
 				&ret_group->lease_count);
 }
 
+/* A lone write costs no page more. */
+enum err batch_mark_group(struct batch *batch)
+{
+	int64_t before = store_head(batch->store);
+	enum err e;
+
+	if (batch->head <= before + 1)
+		return ERR_OK;
+	e = conn_setting_set(batch->conn, SETTING_GROUP_BEFORE, before);
+	return e ? e : conn_setting_set(batch->conn, SETTING_GROUP_HEAD, batch->head);
+}
+
 /* Rows hang on leases that are there already: who replays them has no other yet. */
 void batch_tell_rows(struct batch *batch)
 {

@@ -84,5 +84,8 @@ enum stmt {
 #define SETTING_MOVED "moved_revision"	     /* to which a start moved the head (set_back.h) */
 #define SETTING_LIGHT "light_revision"	     /* up to here clients may have seen what is gone */
 #define SETTING_SWEEPING "sweep_revision"    /* ... may be gone; rows above it are there */
+/* Of a pair: the head without and with the newest group that had several revisions (twin.h). */
+#define SETTING_GROUP_BEFORE "group_before"
+#define SETTING_GROUP_HEAD "group_head"
 
 #endif

@@ -2,6 +2,7 @@
 #include "shim/store/twin.h"
 
 #include "shim/store/internal.h"
+#include "shim/store/sync.h"
 #include "shim/store/walk.h"
 
 #include <stdlib.h>
@@ -165,6 +166,19 @@ enum err twin_rows(struct store_reader *reader, int64_t *next, int64_t to, twin_
 	sqlite3_reset(stmt);
 	if (!found)
 		*next = INT64_MAX;
+	return e;
+}
+
+enum err twin_before_newest(struct store_reader *reader, int64_t *ret_revision)
+{
+	int64_t head = store_head(reader->store), swept = store_swept(reader->store);
+	int64_t marked = 0, before = head - 1;
+	enum err e = conn_setting_get(&reader->conn, SETTING_GROUP_HEAD, 0, &marked);
+
+	if (!e && marked == head)
+		e = conn_setting_get(&reader->conn, SETTING_GROUP_BEFORE, before, &before);
+	if (!e)
+		*ret_revision = before > swept ? before : swept;
 	return e;
 }
 

@@ -34,6 +34,10 @@ typedef enum err twin_row_fn(void *context, const struct row *row);
 enum err twin_rows(struct store_reader *reader, int64_t *next, int64_t to, twin_row_fn *fn,
 		   void *context);
 
+/* Before store_start(): the head without the newest group that gave out revisions.  The other store
+ * may lack that one, unless it is swept. */
+enum err twin_before_newest(struct store_reader *reader, int64_t *ret_revision);
+
 /* The time of leases stands still until store_lead(). */
 void store_follow(struct store *store);
 

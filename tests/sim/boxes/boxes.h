@@ -8,8 +8,8 @@
  *   P3  a linearizable read, and each write, knows all that was answered or shown before it
  *   P4  what clients saw under a revision stays, at either box
  *   P6  when faults end both serve as a pair, with one log
- *   P7  what was answered while both were alone is shown in the end, or in the journal, unless its
- *       own box has overwritten it
+ *   P7  what was answered or shown while both were alone is shown in the end, or in the journal,
+ *       unless its own box has overwritten it; nothing is taken in twice
  *
  * Everything follows from the plan.  One thread.  A broken invariant ends the run with
  * boxes_fail(), which does not return. */
@@ -199,6 +199,8 @@ struct boxes {
 	size_t lease_count;
 	bool kept[BOXES_WRITES_MAX]; /* in the log in the end, or in one that was kept apart */
 	bool has_lost;		     /* a dead box took writes along */
+
+	bool shown_apart[BOXES_WRITES_MAX]; /* by a box when it stood aside, answered or not */
 };
 
 /* The box whose event it is; the files of shim/pair know no other. */

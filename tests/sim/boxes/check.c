@@ -300,8 +300,10 @@ void check_overwritten(struct box *box)
 		for (size_t i = 0; i < result.kv_count; i++)
 			is_shown[box_number_of(result.kvs[i].value)] = true;
 	arena_fini(&arena);
-	for (uint32_t i = 0; i <= world->last_write; i++)
+	for (uint32_t i = 0; i <= world->last_write; i++) {
 		world->kept[i] |= box->has[i] && !is_shown[i];
+		world->shown_apart[i] |= box->has[i] && is_shown[i];
+	}
 }
 
 /* What either wrote apart and is not shown. */
@@ -387,4 +389,8 @@ void check_pair(struct boxes *world)
 			boxes_fail(world, world->forked ? "P7" : "P1",
 				   "write %u, answered as revision %lld, is nowhere",
 				   world->acked[i].number, (long long)world->acked[i].revision);
+	for (uint32_t i = 1; i <= world->last_write && !world->has_lost; i++)
+		if (world->shown_apart[i] && !world->kept[i])
+			boxes_fail(world, "P7", "write %u, shown while both were alone, is nowhere",
+				   i);
 }

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"fmt"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// goOn says that the other box is off, as soon as this one listens.
+func (b *box) goOn() {
+	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+		out, err := b.verb("pair", "go-on")
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			die("kedge pair go-on: %v\n%s", err, out)
+		}
+	}
+}
+
+func (b *box) put(key, value string, options ...clientv3.OpOption) {
+	_, err := b.client().Put(within(patience), key, value, options...)
+	check(err)
+}
+
+func (b *box) shows(key, value string) error {
+	got, err := b.client().Get(within(patience), key)
+	check(err)
+	if len(got.Kvs) != 1 || string(got.Kvs[0].Value) != value {
+		return fmt.Errorf("%s has %v for %s, not %s", b.name, got.Kvs, key, value)
+	}
+	return nil
+}
+
+func unansweredAndShown(p *pair) error {
+	had, lacks := p.unanswered("shown/x")
+	had.start()
+	had.goOn()
+	check(had.shows("shown/x", "lost"))
+	had.kill()
+	lacks.start()
+	lacks.goOn()
+	had.start()
+	p.settled()
+	return lacks.shows("shown/x", "lost")
+}
