@@ -235,6 +235,9 @@ static enum err take_all(struct apply *apply, void *context)
 		kedge__stream__pair_apart__free_unpacked(told, NULL);
 		told = NULL;
 	}
+	for (size_t i = 0; i < heeding->question->n_leases && !e; i++)
+		e = apply_lease(apply, heeding->question->leases[i]->id,
+				heeding->question->leases[i]->ttl_seconds);
 	if (!e)
 		e = take(pair, apply, told);
 	if (!e)
@@ -253,13 +256,6 @@ static void on_op_done(struct op *op)
 	loop_post(pair->loop, &pair->heeding.done);
 }
 
-/* This box may have the lease still.  With an alarm it grants none, and takes the keys all the
- * same: who has no room waits for the other box to join. */
-static bool may_lack(enum err e)
-{
-	return e == ERR_LEASE_EXISTS || e == ERR_NO_SPACE;
-}
-
 static void after_op(struct loop_task *task)
 {
 	struct pair *pair = container_of(task, struct pair, heeding.done);
@@ -273,14 +269,11 @@ static void after_op(struct loop_task *task)
 		finish(pair, pair->is_stopping ? ERR_STOPPED : e);
 		return;
 	}
-	if (e && !(heeding->op.kind == OP_LEASE_GRANT && may_lack(e))) {
+	if (e) {
 		finish(pair, e); /* which may begin with the next question */
 		return;
 	}
-	if (heeding->op.kind == OP_LEASE_GRANT)
-		heeding->leases++;
-	else
-		heeding->has_jumped = true;
+	heeding->has_jumped = true;
 	go_on(pair);
 }
 
@@ -299,11 +292,7 @@ static void go_on(struct pair *pair)
 	struct op *op = &heeding->op;
 
 	*op = (struct op){.kind = OP_APPLY, .on_done = on_op_done};
-	if (heeding->leases < question->n_leases) {
-		op->kind = OP_LEASE_GRANT;
-		op->in.lease_grant.id = question->leases[heeding->leases]->id;
-		op->in.lease_grant.ttl_seconds = question->leases[heeding->leases]->ttl_seconds;
-	} else if (question->head && !heeding->has_jumped && !errs(NO_RELIST)) {
+	if (question->head && !heeding->has_jumped && !errs(NO_RELIST)) {
 		op->kind = OP_JUMP;
 		op->in.jump.revision = beyond_both(pair);
 	} else {

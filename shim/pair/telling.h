@@ -54,7 +54,6 @@ struct heeding {
 	uint64_t session;
 	Kedge__Stream__PairApart *question;
 	struct buffer bytes; /* the same */
-	size_t leases;	     /* that are granted */
 	bool has_jumped;
 	int64_t apart_from; /* for the writer: rules_apart_from() */
 	struct op op;

@@ -257,6 +257,17 @@ static enum err grant(struct batch *batch, int64_t asked_id, int64_t ttl_seconds
 	return ERR_OK;
 }
 
+enum err apply_lease(struct apply *apply, int64_t id, int64_t ttl_seconds)
+{
+	enum err e;
+
+	assert(!apply->in_hook);
+	if (!id || lease_group_has(&apply->batch->leases, id))
+		return ERR_OK;
+	e = batch_savepoint(apply->batch); /* the function may fail later */
+	return e ? e : grant(apply->batch, id, ttl_seconds, &id, &ttl_seconds);
+}
+
 static bool collect_lease_key(void *context, struct bytes key)
 {
 	struct key_list *list = context;

@@ -45,6 +45,9 @@ enum err apply_delete(struct apply *apply, struct bytes key, struct bytes meta, 
 enum err apply_own_put(struct apply *apply, const struct kv *kv, struct bytes meta);
 enum err apply_own_delete(struct apply *apply, struct bytes key, struct bytes meta, bool visible);
 enum err apply_note(struct apply *apply, struct bytes key);
+/* A lease that another store granted, for keys that follow: no alarm parts it from them.  One of
+ * this id that is there stays as it is. */
+enum err apply_lease(struct apply *apply, int64_t id, int64_t ttl_seconds);
 
 /* The main revision that the next row gets, or in the hook that its row has. */
 int64_t apply_revision(const struct apply *apply);

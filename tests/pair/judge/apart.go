@@ -3,9 +3,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -47,4 +49,33 @@ func unansweredAndShown(p *pair) error {
 	had.start()
 	p.settled()
 	return lacks.shows("shown/x", "lost")
+}
+
+func leaseUnderAlarm(p *pair) error {
+	first, second := p.silence()
+	second.goOn()
+	lease, err := second.client().Grant(within(patience), 600)
+	check(err)
+	second.put("leased", "x", clientv3.WithLease(lease.ID))
+	second.kill()
+	first.start()
+	first.put("leased/not", "x")
+	time.Sleep(time.Second) // who takes over lowers the alarm once
+	c := first.client()
+	_, err = pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(within(patience),
+		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
+	check(err)
+	defer c.AlarmDisarm(within(patience), &clientv3.AlarmMember{Alarm: pb.AlarmType_NOSPACE})
+	second.start()
+	p.settled()
+	check(first.shows("leased", "x"))
+	if _, err = c.Revoke(within(patience), lease.ID); err != nil {
+		return fmt.Errorf("the key has come, and its lease: %w", err)
+	}
+	got, err := second.client().Get(within(patience), "leased")
+	check(err)
+	if len(got.Kvs) > 0 {
+		return errors.New("the key outlives its lease")
+	}
+	return nil
 }

@@ -26,6 +26,7 @@ var scenarios = []struct {
 	{"after the leader's death the other has all that was acknowledged", deathOfLeader, false},
 	{"what only a dead leader had is shown by nobody", unansweredWrite, true},
 	{"what only a dead leader had stays, if that goes on and shows it", unansweredAndShown, false},
+	{"a key that was written apart comes with its lease, also under an alarm", leaseUnderAlarm, false},
 	{"what is asked while nobody leads for 3 s is answered", shortSilence, true},
 	{"while nobody leads for 9 s, writes fail as in etcd and the rest goes on", longSilence, true},
 }
