@@ -125,6 +125,7 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 	pair->hooks = *hooks;
 	pair->jumped.fn = pair_on_jumped;
 	pair->ready.fn = pair_on_ready;
+	pair->pause.begin.fn = pair_on_pause;
 	pair->telling.must_clean = true;
 	pair->data_dir = strdup(data_dir);
 	stream.box = pair->state.box.box;
@@ -317,6 +318,7 @@ static void close_all(struct pair *pair)
 	loop_timer_stop(&pair->save_again);
 	loop_timer_stop(&pair->replacing);
 	loop_timer_stop(&pair->room);
+	loop_timer_stop(&pair->pause.timer);
 	telling_stop(pair);
 	pair_witness_stop(pair);
 	if (pair->line)

@@ -85,6 +85,10 @@ enum pair_role pair_role(const struct pair *pair);
 /* What the store shows counts.  After a start it may show a group that nobody was answered and that
  * the other box went on without: until this box leads, or follows. */
 bool pair_is_sure(const struct pair *pair);
+/* The writer is to defragment, and would hold up both boxes: this one leaves the work to the other.
+ * True when it has, or there is nobody to do it.  To be asked each 50 ms until then; the box comes
+ * back when nobody asks, and nothing is defragmented any more. */
+bool pair_may_pause(struct pair *pair);
 struct line *pair_line(struct pair *pair);
 
 /* --- for people ------------------------------------------------------------------------------- */

@@ -82,11 +82,20 @@ struct pair {
 	/* --- room.c */
 	struct loop_timer room;
 	struct loop_job looking;
-	bool is_looking, has_room;
-	bool stands_back;    /* the wish to stop is for want of room */
+	bool is_looking;
+	atomic_bool has_room;
+	bool stands_back;    /* the wish to stop is for want of room, or for a pause */
 	uint64_t eased_turn; /* in which the alarm was looked at */
 	struct op lowering;
 	atomic_int lowered;
+	struct pause {
+		struct loop_task begin;
+		struct loop_timer timer; /* runs while it lasts */
+		atomic_bool is_asked;	 /* since the last look */
+		atomic_bool is_posted;
+		atomic_bool may;
+		unsigned looks, idle_looks;
+	} pause;
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t left;
@@ -113,6 +122,7 @@ const char *pair_replace(struct pair *pair, struct buffer *token);
 void pair_set_aside(struct pair *pair);
 
 void pair_room_start(struct pair *pair);
+void pair_on_pause(struct loop_task *task);
 
 enum err pair_witness_start(struct pair *pair);
 void pair_witness_stop(struct pair *pair);

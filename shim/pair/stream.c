@@ -95,8 +95,9 @@ static enum err may_commit(struct stream *stream, const struct store_group *grou
 		return ERR_AGAIN;
 	case PAIR_JOINS:
 	case PAIR_FOLLOWS:
-		if (follow_is_current(stream, group) &&
-		    !atomic_load(&stream->current->op.is_forsaken))
+		stream->is_taking = follow_is_current(stream, group) &&
+				    !atomic_load(&stream->current->op.is_forsaken);
+		if (stream->is_taking)
 			stream->doing = stream->current->in.number;
 		else if (!is_empty(group))
 			return ERR_NOT_LEADER;
@@ -140,6 +141,7 @@ static enum err before_commit(void *context, const struct store_group *group)
 	stream->stage = STAGE_ASKS;
 	stream->is_shipped = false;
 	stream->doing = 0;
+	stream->is_taking = false;
 	stream->is_led = stream_leads(stream);
 	stream->has_revisions = group->head > group->before;
 	note_rest(stream);
@@ -202,10 +204,10 @@ static void end_commit(struct stream *stream, enum err committed)
 	stream->stage = committed ? STAGE_NONE : STAGE_STORED;
 	if (!committed) {
 		stream->disk_head = stream->group_head;
-		if (stream_follows(stream))
-			follow_say_have(stream);
-		else
+		if (!stream_follows(stream))
 			stream->owes_term = false;
+		else if (stream->is_taking) /* from this word on the leader waits for this box */
+			follow_say_have(stream);
 	} else if (stream->is_shipped || stream_follows(stream)) {
 		stream->has_doubt = stream->is_shipped;
 		stream->news.doubt = committed;

@@ -131,6 +131,7 @@ struct stream {
 	struct arrival *current;      /* the store has it */
 	struct arrival *open;	      /* the one of them whose rest is to come */
 	uint64_t doing;	   /* number of the other's group that the writer's is; 0: it is none */
+	bool is_taking;	   /* it is the other's, also where it is a catching up, which has none */
 	bool awaits_begin; /* what is missing here comes before any group, ... */
 	struct arrival *catching_up; /* ... and its parts arrive */
 	struct copying *copying;     /* the loop's */

@@ -95,8 +95,14 @@ static void defragment_reply(struct call *call, const struct op *op)
 
 void maintenance_defragment(struct call *call, struct bytes message)
 {
+	const struct rpc_config *config = &rpc_of(call)->config;
+
 	if (!rpc_take_numbers(call, message, NULL, 0))
 		return;
+	if (config->may_pause && !config->may_pause(config->pause_context)) {
+		rpc_serve_again(call);
+		return;
+	}
 	log_info("starting defragment");
 	rpc_op(call, OP_DEFRAGMENT);
 	rpc_submit(call, defragment_reply);

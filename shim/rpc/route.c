@@ -379,8 +379,11 @@ enum way { WAY_RUN, WAY_HOLD, WAY_ASK, WAY_FORWARD };
 static inline enum way way_of(const struct rpc_server *server, enum rpc_answers answers)
 {
 	const struct lead_port *lead = &server->config.lead;
-	enum lead who = lead->who ? lead->who(lead->context) : LEAD_ALONE;
+	enum lead who;
 
+	if (answers == ANSWERS_THIS)
+		return WAY_RUN;
+	who = lead->who ? lead->who(lead->context) : LEAD_ALONE;
 	if (answers == ANSWERS_SHOWN)
 		return who == LEAD_UNSURE ? WAY_HOLD : WAY_RUN;
 	if (who >= LEAD_NOBODY || (answers == ANSWERS_LEVEL && server->is_hanging))
@@ -449,7 +452,7 @@ void rpc_serve(struct call *call, struct bytes message)
 	const char *version = call_metadata(call, "client-api-version");
 	enum rpc_answers answers = route->answers;
 	enum err e = readers_check(call, message);
-	enum way way = WAY_RUN;
+	enum way way;
 
 	if (version && !utf8_is_valid(bytes_of_string(version))) {
 		call_finish(call, STATUS_INVALID_ARGUMENT,
@@ -460,8 +463,7 @@ void rpc_serve(struct call *call, struct bytes message)
 		call_fail(call, e);
 		return;
 	}
-	if (answers != ANSWERS_THIS)
-		way = way_of(server, answers);
+	way = way_of(server, answers);
 	if (way != WAY_RUN && answers == ANSWERS_LEVEL && is_serializable(message)) {
 		answers = ANSWERS_SHOWN;
 		way = way_of(server, answers);

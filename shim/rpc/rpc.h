@@ -43,6 +43,9 @@ struct rpc_config {
 	void (*on_written)(const void *writer, const struct op *op);
 	const char *readers; /* common names of who may only read, comma-separated; or NULL */
 	struct lead_port lead;
+	/* Whether the writer may be away to defragment; asked until it may.  NULL: always. */
+	bool (*may_pause)(void *context);
+	void *pause_context;
 	/* For who is a user of etcd. */
 	struct jwt *jwt;	      /* taken; NULL: tokens are simple */
 	int64_t token_ttl_ns;	      /* of simple ones; 0: etcd's, like ... */

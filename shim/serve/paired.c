@@ -53,6 +53,13 @@ struct lead_port paired_port(struct program *program)
 	return program->forward ? forward_port(program->forward) : (struct lead_port){0};
 }
 
+bool paired_may_pause(void *context)
+{
+	struct program *program = context;
+
+	return !program->pair || pair_may_pause(program->pair);
+}
+
 void paired_meet_clients(struct program *program)
 {
 	const struct forward_place place = {

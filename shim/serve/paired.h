@@ -13,6 +13,7 @@
 bool paired_open(struct program *program);
 /* For rpc_config; zeroed without a pair. */
 struct lead_port paired_port(struct program *program);
+bool paired_may_pause(void *context); /* the same; its context is the program */
 /* After the clients' port was made, and before the loops run. */
 void paired_meet_clients(struct program *program);
 /* The store stopped because nobody knows who has its newest writes, and a start finds that out. */

@@ -140,6 +140,8 @@ static bool open_rpc(struct program *program)
 		.writer_of = config->audit_writes ? audit_writer_of : NULL,
 		.on_written = audit_written,
 		.lead = paired_port(program),
+		.may_pause = paired_may_pause,
+		.pause_context = program,
 	};
 	enum err e;
 

@@ -191,3 +191,8 @@ void store_follow(struct store *store)
 	pthread_mutex_unlock(&store->lease_lock);
 	value_cache_follow(store->values, true);
 }
+
+bool store_is_defragmenting(const struct store *store)
+{
+	return atomic_load(&store->defragment_from_ns);
+}

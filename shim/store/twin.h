@@ -40,5 +40,7 @@ enum err twin_before_newest(struct store_reader *reader, int64_t *ret_revision);
 
 /* The time of leases stands still until store_lead(). */
 void store_follow(struct store *store);
+/* Then the writer takes no group.  Any thread, and at once. */
+bool store_is_defragmenting(const struct store *store);
 
 #endif

@@ -29,6 +29,7 @@ var scenarios = []struct {
 	{"a key that was written apart comes with its lease, also under an alarm", leaseUnderAlarm, false},
 	{"what is asked while nobody leads for 3 s is answered", shortSilence, true},
 	{"while nobody leads for 9 s, writes fail as in etcd and the rest goes on", longSilence, true},
+	{"while one box defragments the other writes", defragmentation, false},
 }
 
 func die(format string, args ...any) {
