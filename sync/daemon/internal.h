@@ -64,6 +64,7 @@ struct sync_daemon {
 	struct rules *former[FORMER_RULES_MAX]; /* merges under way may point into them */
 	size_t former_count;
 	struct buffer rules_text; /* of the file, as it is in effect */
+	struct rules_exchange *exchange;
 	struct loop_task reload;
 	atomic_bool reload_is_posted;
 	struct loop *loop;

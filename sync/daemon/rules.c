@@ -2,21 +2,35 @@
 /* rules.c - the tables by which sites merge: read at the start, and again while they run.
  *
  * Engines read them on the loop and on the store's writer, so they are exchanged while both stand
- * still: the writer does it, and the loop waits for it.  Merges that were prepared before still
- * point into the former ones, which stay until the end. */
+ * still: the writer does it, and the loop waits for it, but not for long.  Merges that were
+ * prepared before still point into the former ones, which stay until the end. */
 #include "sync/daemon/internal.h"
 
+#include "shim/base/clock.h"
+#include "shim/base/condition.h"
 #include "shim/base/input.h"
 #include "shim/base/log.h"
 #include "sync/mirror/mirrors.h"
 #include "sync/rules/gates.h"
 
 #include <errno.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* The loop answers people, and in a pair the writer may wait for one of them. */
+#define WRITER_PATIENCE_NS NS_PER_SECOND
+
+/* New rules take the place of the old on the writer, while the loop waits. */
+struct rules_exchange {
+	struct op op;
+	pthread_mutex_t lock; /* guards what follows, and is held during the exchange */
+	pthread_cond_t changed;
+	struct rules **fresh; /* NULL: the loop does not wait */
+	bool is_out;	      /* the store has the op */
+	bool is_owed;	      /* the file is read again when that is back */
+};
 
 static void rules_reload(struct loop_task *task);
 
@@ -173,6 +187,11 @@ enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]
 	const char *path = daemon->options.rules_file;
 	enum err e = ERR_OK;
 
+	daemon->exchange = calloc(1, sizeof(*daemon->exchange));
+	if (!daemon->exchange)
+		return fault(ERR_NOMEM, "the rules");
+	pthread_mutex_init(&daemon->exchange->lock, NULL);
+	condition_init(&daemon->exchange->changed);
 	daemon->reload.fn = rules_reload;
 	daemon->rules_text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	if (path && path[0])
@@ -191,6 +210,11 @@ void rules_close(struct sync_daemon *daemon)
 	for (size_t i = 0; i < daemon->former_count; i++)
 		rules_free(daemon->former[i]);
 	buffer_fini(&daemon->rules_text);
+	if (!daemon->exchange)
+		return;
+	pthread_cond_destroy(&daemon->exchange->changed);
+	pthread_mutex_destroy(&daemon->exchange->lock);
+	free(daemon->exchange);
 }
 
 const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct daemon_site *site)
@@ -202,24 +226,12 @@ const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct
 
 /* --- again, while sites run ------------------------------------------------------------------- */
 
-struct exchange {
-	struct op op;
-	struct sync_daemon *daemon;
-	struct rules **fresh;
-	sem_t done;
-};
-
-/* On the writer, while the loop waits. */
-static enum err exchange_tables(struct apply *apply, void *context)
+static void swap_tables(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
 {
-	struct exchange *exchange = context;
-	struct sync_daemon *daemon = exchange->daemon;
-
-	(void)apply;
 	for (int profile = 0; profile < PROFILES; profile++) {
 		daemon->former[daemon->former_count++] = daemon->rules[profile];
-		daemon->rules[profile] = exchange->fresh[profile];
-		exchange->fresh[profile] = NULL;
+		daemon->rules[profile] = fresh[profile];
+		fresh[profile] = NULL;
 	}
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
@@ -228,35 +240,72 @@ static enum err exchange_tables(struct apply *apply, void *context)
 		engine_exchange_rules(sync_site_engine(site->site), rules,
 				      rules_gates(rules, bytes_of_string(site->enrolled.name)));
 	}
+}
+
+/* On the writer.  It writes nothing, so the loop need not wait for the commit. */
+static enum err exchange_tables(struct apply *apply, void *context)
+{
+	struct sync_daemon *daemon = context;
+	struct rules_exchange *exchange = daemon->exchange;
+
+	(void)apply;
+	pthread_mutex_lock(&exchange->lock);
+	if (exchange->fresh)
+		swap_tables(daemon, exchange->fresh);
+	pthread_cond_signal(&exchange->changed);
+	pthread_mutex_unlock(&exchange->lock);
 	return ERR_OK;
 }
 
 static void on_exchanged(struct op *op)
 {
-	sem_post(&container_of(op, struct exchange, op)->done);
+	struct rules_exchange *exchange = container_of(op, struct rules_exchange, op);
+
+	pthread_mutex_lock(&exchange->lock);
+	if (exchange->is_owed)
+		sync_daemon_reload(op->owner);
+	exchange->is_out = exchange->is_owed = false;
+	pthread_cond_signal(&exchange->changed);
+	pthread_mutex_unlock(&exchange->lock);
 }
 
-static bool exchange(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
+/* Under its lock. */
+static void meet_writer(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
 {
-	struct exchange exchange = {
-		.op = {.kind = OP_APPLY,
-		       .in.apply = {.fn = exchange_tables, .context = &exchange},
-		       .on_done = on_exchanged},
-		.daemon = daemon,
-		.fresh = fresh,
-	};
+	struct rules_exchange *exchange = daemon->exchange;
+	int64_t end_ns = clock_now_ns(&clock_system) + WRITER_PATIENCE_NS;
 
-	if (daemon->former_count + PROFILES > FORMER_RULES_MAX || sem_init(&exchange.done, 0, 0))
-		return false;
+	exchange->op = (struct op){.kind = OP_APPLY,
+				   .owner = daemon,
+				   .in.apply = {.fn = exchange_tables, .context = daemon},
+				   .on_done = on_exchanged};
+	exchange->is_out = !store_submit(daemon->store, &exchange->op);
+	exchange->fresh = fresh;
+	while (exchange->is_out && fresh[0] &&
+	       condition_wait_until(&exchange->changed, &exchange->lock, end_ns))
+		;
+	exchange->fresh = NULL;
+}
+
+/* AGAIN: the writer is held up, and the file is read anew when it goes on. */
+static enum err exchange(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
+{
+	struct rules_exchange *exchange = daemon->exchange;
+	enum err e;
+
+	if (daemon->former_count + PROFILES > FORMER_RULES_MAX)
+		return ERR_STOPPED;
 	if (daemon->options.mirrors)
 		mirrors_hold(daemon->options.mirrors);
-	if (!store_submit(daemon->store, &exchange.op))
-		while (sem_wait(&exchange.done))
-			; /* a signal */
+	pthread_mutex_lock(&exchange->lock);
+	if (!exchange->is_out)
+		meet_writer(daemon, fresh);
+	exchange->is_owed = exchange->is_out && fresh[0];
+	e = exchange->is_owed ? ERR_AGAIN : fresh[0] ? ERR_STOPPED : ERR_OK;
+	pthread_mutex_unlock(&exchange->lock);
 	if (daemon->options.mirrors)
 		mirrors_go_on(daemon->options.mirrors);
-	sem_destroy(&exchange.done);
-	return !fresh[0];
+	return e;
 }
 
 static void show_anew(struct sync_daemon *daemon)
@@ -274,10 +323,15 @@ static void take_over(struct sync_daemon *daemon, struct buffer *text)
 	const char *path = daemon->options.rules_file;
 	struct rules *fresh[PROFILES] = {NULL};
 	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
+	enum err wrong = make_tables(path, buffer_bytes(text), fresh, problem);
+	enum err e = wrong ? wrong : exchange(daemon, fresh);
 
-	if (make_tables(path, buffer_bytes(text), fresh, problem)) {
+	if (wrong) {
 		log_warn("keeping the former rules", LOG_STRING("error", problem));
-	} else if (!exchange(daemon, fresh)) {
+	} else if (e == ERR_AGAIN) {
+		log_info("the rules are read again when the store writes",
+			 LOG_STRING("file", path));
+	} else if (e) {
 		log_warn("keeping the former rules: the store does not write now, or they were"
 			 " changed too often since the start; restart kedge");
 	} else {

@@ -18,8 +18,8 @@ refused() { # NAME WORD VERB...
 	ok "$name is refused" [ $? = 1 ]
 	ok "... with a word" says "$word" out
 }
-box() { # NAME : starts it
-	"$kedge" serve --data-dir "$1" --listen-client-urls "${urls[$1]}" --advertise-client-urls "${urls[$1]}" 2>>"$1.log" &
+box() { # NAME [FLAG...] : starts it
+	"$kedge" serve --data-dir "$1" --listen-client-urls "${urls[$1]}" --advertise-client-urls "${urls[$1]}" "${@:2}" 2>>"$1.log" &
 	boxes[$1]=$!
 	pids+=($!)
 }
@@ -138,4 +138,29 @@ mv pair-of-d d/pair
 box d
 ok "then the box is in its pair again" until_true 20 is d follows
 ok "... and what was written there is kept" [ -n "$(compgen -G 'd/kedge.db.apart-*')" ]
+
+# --- new rules while a box waits for a person -----------------------------------------------------
+new_rules() { # FLOW
+	printf 'rules:\n  - {key: secrets, flow: %s, why: a test}\n' "$1" >rules.yaml
+	[ -z "${boxes[f]:-}" ] || kill -HUP "${boxes[f]}"
+}
+has_taken() { [ "$(grep -c 'other rules are in effect' f.log)" = "$1" ]; }
+go_on() { timeout 20 "$kedge" pair go-on --data-dir "$1" >out 2>&1; }
+urls[e]=http://127.0.0.1:$(free_port) urls[f]=http://127.0.0.1:$(free_port)
+new_rules never
+pair create --data-dir e --address "127.0.0.1:$(free_port)" --output json
+token=$(grep -o 'kedgepair1[^"]*' out)
+pair join "$token" --data-dir f
+for name in e f; do
+	box $name --sync-listen "127.0.0.1:$(free_port)" --sync-rules rules.yaml
+done
+ok "a hub is a pair" until_true 20 is f follows
+kill_box e
+until_true 10 is f waits
+new_rules up
+ok "a box that waits takes new rules" until_true 10 has_taken 1
+new_rules never
+ok "... or puts them off while its store is held up" until_true 10 grep -q 'read again when' f.log
+ok "a person lets it go on all the same" go_on f
+ok "... and then they are in effect" until_true 10 has_taken 2
 count_end
