@@ -56,12 +56,12 @@ ack-alone 20
 boot-first 20
 ping 20
 no-jump 100
-discard 100
+discard 200
 witness-forgets 300
-half-told 100
+half-told 400
 no-relist 100
 publish-early 50
-not-synced 100
+not-synced 400
 compare-heads 100
 by-revision 500
 told-early 300
