@@ -30,6 +30,7 @@ part chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
 part hubs tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
 part heal tests/hub/heal.sh 5000
 part hub-moves tests/hub/move.sh
+part hub-list tests/hub/list.sh
 part hub-troubles tests/hub/troubles.sh
 part hub-large tests/hub/large.sh
 part hub-yaml tests/hub/yaml.sh

@@ -382,7 +382,7 @@ enum err hosted_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES
 	struct keeper_config config = {.hub = daemon->hub};
 
 	if (!daemon->options.mirrors)
-		return ERR_OK;
+		return enrol_hub_unshare(daemon->hub, problem);
 	mirrors = mirrors_config(daemon->options.mirrors);
 	config.access = mirrors->access;
 	config.leader = mirrors->leader;

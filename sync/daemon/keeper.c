@@ -30,8 +30,7 @@ struct keeper {
 	struct keeper_config config;
 	struct etcd_client *client;
 	pthread_t thread;
-	int64_t lease;	      /* 0: none */
-	struct buffer agreed; /* the list, as both sides have it */
+	int64_t lease; /* 0: none */
 	char (*live)[PLACE_LEADER_BYTES];
 	size_t live_count;
 	struct buffer hearing; /* what they say, until all of it is there */
@@ -65,59 +64,13 @@ static int64_t wall_s(void)
 
 /* --- the list --------------------------------------------------------------------------------- */
 
-/* Where another hub was faster the next look has its list. */
-static enum status put_list(struct keeper *keeper, const struct kv *found, struct bytes text,
-			    bool *ret_is_done)
-{
-	const struct etcd_condition condition = {.key = BYTES_LITERAL(KEEPER_LIST),
-						 .mod_revision = found->mod_revision};
-	struct buffer value = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	struct kv put = {.key = BYTES_LITERAL(KEEPER_LIST)};
-	const struct etcd_txn txn = {
-		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
-	struct etcd_txn_answer answer = {.is_done = false};
-	enum status status = STATUS_RESOURCE_EXHAUSTED;
-
-	if (list_value_make(text, &value)) {
-		put.value = buffer_bytes(&value);
-		status = etcd_txn(keeper->client, &txn, NULL, &answer, keeper->problem);
-	}
-	buffer_fini(&value);
-	*ret_is_done = answer.is_done;
-	return status;
-}
-
+/* Where other hubs are faster the next look goes on. */
 static enum status share_list(struct keeper *keeper)
 {
-	const struct range_op op = {.key = BYTES_LITERAL(KEEPER_LIST)};
-	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	struct buffer theirs = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	struct etcd_page page = {.capacity = 0};
-	enum status status = etcd_range(keeper->client, &op, &page, keeper->problem);
-	struct kv found = {.mod_revision = 0};
-	bool is_done = true;
+	const struct enrol_place place = list_value_place(keeper->client);
+	enum err e = enrol_hub_share(keeper->config.hub, &place, wall_s(), keeper->problem);
 
-	if (status == STATUS_OK && page.result.kv_count)
-		found = page.result.kvs[0];
-	if (status == STATUS_OK && !list_value_read(found.value, &theirs)) {
-		schema_problem(keeper->problem, ERR_DAMAGED, KEEPER_LIST " cannot be read");
-		status = STATUS_INTERNAL;
-	}
-	if (status == STATUS_OK &&
-	    enrol_hub_share(keeper->config.hub, buffer_bytes(&keeper->agreed),
-			    buffer_bytes(&theirs), wall_s(), &text, keeper->problem))
-		status = STATUS_INTERNAL;
-	if (status == STATUS_OK && !bytes_equal(buffer_bytes(&text), buffer_bytes(&theirs)))
-		status = put_list(keeper, &found, buffer_bytes(&text), &is_done);
-	if (status == STATUS_OK && is_done) {
-		buffer_fini(&keeper->agreed);
-		keeper->agreed = text;
-		text = BUFFER_INIT(0);
-	}
-	buffer_fini(&text);
-	buffer_fini(&theirs);
-	etcd_page_fini(&page);
-	return status;
+	return !e || e == ERR_AGAIN ? STATUS_OK : STATUS_UNAVAILABLE;
 }
 
 /* --- this hub lives --------------------------------------------------------------------------- */
@@ -376,7 +329,6 @@ enum err keeper_open(const struct keeper_config *config, struct keeper **ret_kee
 	if (!keeper)
 		return fault(ERR_NOMEM, "the keeper");
 	keeper->config = *config;
-	keeper->agreed = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	keeper->said = BUFFER_INIT(OTHERS_BYTES_MAX);
 	keeper->heard = keeper->hearing = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
 	keeper->heard_ms = now_ms();
@@ -411,7 +363,6 @@ void keeper_close(struct keeper *keeper)
 	}
 	pthread_cond_destroy(&keeper->changed);
 	pthread_mutex_destroy(&keeper->lock);
-	buffer_fini(&keeper->agreed);
 	buffer_fini(&keeper->said);
 	buffer_fini(&keeper->heard);
 	buffer_fini(&keeper->hearing);

@@ -17,7 +17,6 @@
 #include "sync/enrol/hub.h"
 #include "sync/etcd/health.h"
 
-#define KEEPER_LIST "/sites.hub/list"
 #define KEEPER_LIVE "/sites.hub/live/"
 
 struct keeper;

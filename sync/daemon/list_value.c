@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/list_value.h"
 
+#include "shim/store/schema.h"
+#include "sync/etcd/kv.h"
+#include "sync/etcd/txn.h"
+
+#include <assert.h>
 #include <zstd.h>
 
 #define LEVEL 3
+
+static_assert(ENROL_PROBLEM_BYTES >= STORE_PROBLEM_BYTES, "the client's words fit");
 
 static bool is_packed(struct bytes value)
 {
@@ -39,4 +46,54 @@ bool list_value_read(struct bytes value, struct buffer *text)
 		return false;
 	text->size += size;
 	return true;
+}
+
+/* --- the place -------------------------------------------------------------------------------- */
+
+static enum err read_list(void *client, struct buffer *text, int64_t *ret_revision,
+			  char problem[ENROL_PROBLEM_BYTES])
+{
+	const struct range_op op = {.key = BYTES_LITERAL(LIST_KEY)};
+	struct etcd_page page = {.capacity = 0};
+	struct kv found = {.mod_revision = 0};
+	enum err e = etcd_range(client, &op, &page, problem) == STATUS_OK ? ERR_OK : ERR_TIMEOUT;
+
+	if (!e && page.result.kv_count)
+		found = page.result.kvs[0];
+	if (!e && !list_value_read(found.value, text))
+		e = schema_problem(problem, ERR_DAMAGED, LIST_KEY " cannot be read");
+	if (!e)
+		*ret_revision = found.mod_revision;
+	etcd_page_fini(&page);
+	return e;
+}
+
+static enum err write_list(void *client, struct bytes text, int64_t *revision,
+			   char problem[ENROL_PROBLEM_BYTES])
+{
+	const struct etcd_condition condition = {.key = BYTES_LITERAL(LIST_KEY),
+						 .mod_revision = *revision};
+	struct buffer value = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	struct kv put = {.key = BYTES_LITERAL(LIST_KEY)};
+	const struct etcd_txn txn = {
+		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
+	struct etcd_txn_answer answer = {.is_done = false};
+	enum err e = ERR_OK;
+
+	if (!list_value_make(text, &value))
+		e = schema_problem(problem, fault(ERR_NOMEM, "a list of sites"), "out of memory");
+	put.value = buffer_bytes(&value);
+	if (!e && etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
+		e = ERR_TIMEOUT;
+	if (!e && !answer.is_done)
+		e = ERR_AGAIN;
+	if (!e)
+		*revision = answer.revision;
+	buffer_fini(&value);
+	return e;
+}
+
+struct enrol_place list_value_place(struct etcd_client *client)
+{
+	return (struct enrol_place){.read = read_list, .write = write_list, .context = client};
 }

@@ -6,8 +6,6 @@
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
-#include "sync/etcd/txn.h"
 
 static int64_t wall_s(void)
 {
@@ -38,29 +36,11 @@ enum err move_no_hubs(struct etcd_client *client, char problem[STORE_PROBLEM_BYT
 enum err move_list(struct etcd_client *client, struct enrol_hub *hub,
 		   char problem[STORE_PROBLEM_BYTES])
 {
-	const struct range_op op = {.key = BYTES_LITERAL(KEEPER_LIST)};
-	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX), theirs = text, value = text;
-	struct kv put = {.key = BYTES_LITERAL(KEEPER_LIST)};
-	const struct etcd_txn txn = {.puts = &put, .put_count = 1};
-	struct etcd_page page = {.capacity = 0};
-	struct etcd_txn_answer answer;
-	char why[ENROL_PROBLEM_BYTES] = "";
-	bool is_done = etcd_range(client, &op, &page, problem) == STATUS_OK;
+	const struct enrol_place place = list_value_place(client);
+	/* The folder may have agreed with another etcd; afterwards it is on its own. */
+	enum err e = enrol_hub_unshare(hub, problem);
 
-	if (is_done &&
-	    ((page.result.kv_count && !list_value_read(page.result.kvs[0].value, &theirs)) ||
-	     enrol_hub_share(hub, bytes_of(NULL, 0), buffer_bytes(&theirs), wall_s(), &text, why) ||
-	     !list_value_make(buffer_bytes(&text), &value))) {
-		schema_problem(problem, ERR_MALFORMED, "%s",
-			       why[0] ? why : KEEPER_LIST " cannot be read");
-		is_done = false;
-	}
-	put.value = buffer_bytes(&value);
-	if (is_done)
-		is_done = etcd_txn(client, &txn, NULL, &answer, problem) == STATUS_OK;
-	etcd_page_fini(&page);
-	buffer_fini(&text);
-	buffer_fini(&theirs);
-	buffer_fini(&value);
-	return is_done ? ERR_OK : ERR_MALFORMED;
+	if (!e)
+		e = enrol_hub_share(hub, &place, wall_s(), problem);
+	return e ? e : enrol_hub_unshare(hub, problem);
 }

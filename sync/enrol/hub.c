@@ -197,7 +197,10 @@ static enum err make_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTE
 	list_init(&list);
 	if (RAND_bytes(list.shared_cluster.bytes, SITE_BYTES) != 1)
 		return problem_of_openssl(problem, "give random numbers");
-	e = write_list(hub, &list, problem);
+	/* An empty list beside an agreement would say that all its sites were removed. */
+	e = hub_is_shared(hub) ? file_remove(hub->folder, AGREED_FILE, problem) : ERR_OK;
+	if (!e)
+		e = write_list(hub, &list, problem);
 	return e ? e : read_list(hub, problem);
 }
 
@@ -290,6 +293,7 @@ static struct enrol_hub *hub_new(void)
 	pthread_mutex_init(&hub->lock, NULL);
 	list_init(&hub->list);
 	list_init(&hub->told);
+	hub->agreed.text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	hub->ca_pem = hub->own_pem = hub->own_key_pem = BUFFER_INIT(PEM_BYTES_MAX);
 	return hub;
 }
@@ -322,6 +326,7 @@ void enrol_hub_close(struct enrol_hub *hub)
 	pair_fini(&hub->ca);
 	list_fini(&hub->list);
 	list_fini(&hub->told);
+	buffer_fini(&hub->agreed.text);
 	buffer_fini(&hub->ca_pem);
 	buffer_fini(&hub->own_pem);
 	secret_fini(&hub->own_key_pem);

@@ -6,6 +6,7 @@
  *	ca.pem		the CA's private key and certificate
  *	hub.pem		private key and certificate of the hub's port
  *	sites.txt	the list: text for people, read again when it changed
+ *	sites.agreed	of several hubs: "revision: N", and their list as this one saw it last
  *	enrol.lock	held while one of them is changed
  *
  * The list alone says who may come: a certificate is admitted whose serial number names the key
@@ -49,7 +50,7 @@ struct enrol_site {
 	enum rules_profile profile;
 	struct site cluster; /* twin: its own, made by `add`; shared: the hub's, the same for all */
 	char namespaces[COVER_BYTES_MAX + 1]; /* that the hub has of a twin; "": all */
-	int64_t added_s;
+	int64_t added_s;		      /* when its newest token was made */
 	int64_t token_expires_s;
 	uint8_t verifier[32]; /* public half of the token's secret */
 	/* From here on: once joined. */
@@ -116,12 +117,23 @@ enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, si
 enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 			   char problem[ENROL_PROBLEM_BYTES]);
 
-/* What becomes of the list where it is kept elsewhere, too: `agreed` is the text on which both
- * sides agreed last (empty: never), `theirs` what is there now.  What changed on one side alone
- * is taken from there; of a site that both changed the later change counts.  Puts the result in
- * force here and gives its text, which is `theirs` where there is nothing to tell. */
-enum err enrol_hub_share(struct enrol_hub *hub, struct bytes agreed, struct bytes theirs,
-			 int64_t now_s, struct buffer *ret_text, char problem[ENROL_PROBLEM_BYTES]);
+/* Where the list of all hubs is, with a revision that grows. */
+struct enrol_place {
+	/* Appends the text; nothing, and revision 0: there is none yet. */
+	enum err (*read)(void *context, struct buffer *text, int64_t *ret_revision,
+			 char problem[ENROL_PROBLEM_BYTES]);
+	/* If it still has that revision, which becomes the new one; else AGAIN. */
+	enum err (*write)(void *context, struct bytes text, int64_t *revision,
+			  char problem[ENROL_PROBLEM_BYTES]);
+	void *context;
+};
+
+/* The list here and that of the place become one (list_merge.h).  AGAIN: others were faster each
+ * time. */
+enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
+			 char problem[ENROL_PROBLEM_BYTES]);
+/* The list is this hub's own from now on: what it agreed on is forgotten. */
+enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES]);
 
 /* --- for the daemon --------------------------------------------------------------------------- */
 

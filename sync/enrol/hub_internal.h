@@ -15,6 +15,14 @@
 
 #define DAY_S INT64_C(86400)
 #define LIST_FILE "sites.txt"
+#define AGREED_FILE "sites.agreed"
+
+/* The list of several hubs, as this one saw it last. */
+struct agreement {
+	bool is_loaded;
+	int64_t revision;
+	struct buffer text;
+};
 
 struct enrol_hub {
 	char *folder;
@@ -27,6 +35,7 @@ struct enrol_hub {
 	int64_t own_until_s;	    /* of hub.pem; change */
 	struct file_look look;	    /* of the list as it was read; change */
 	struct file_look shared;    /* ... as other hubs have it, too; change */
+	struct agreement agreed;    /* change */
 	struct site_list told;	    /* what refresh has told; change */
 	bool is_told;		    /* ... is the list of now; change */
 	pthread_mutex_t lock;
@@ -58,6 +67,10 @@ enum err hub_check_clock(int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 /* Makes or renews hub.pem where it is time.  Under change and the folder's lock. */
 enum err hub_load_own(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 bool hub_own_is_due(const struct enrol_hub *hub, int64_t now_s);
+
+/* --- hub_share.c ------------------------------------------------------------------------------ */
+
+bool hub_is_shared(const struct enrol_hub *hub); /* by its folder: also while it does not run */
 
 /* --- hub_ca.c --------------------------------------------------------------------------------- */
 

@@ -117,9 +117,7 @@ static enum err place_for(const struct enrol_invitation *invitation, struct site
 static enum err fill_in(const struct enrol_invitation *invitation, const struct site_list *list,
 			struct enrol_site *site, char problem[ENROL_PROBLEM_BYTES])
 {
-	assert(site); /* place_for() has found one */
 	if (!site->added_s) {
-		site->added_s = invitation->now_s;
 		site->profile = invitation->profile;
 		if (site->profile == PROFILE_SHARED)
 			site->cluster = list->shared_cluster;
@@ -128,6 +126,8 @@ static enum err fill_in(const struct enrol_invitation *invitation, const struct 
 	}
 	if (invitation->namespaces)
 		snprintf(site->namespaces, sizeof(site->namespaces), "%s", invitation->namespaces);
+	/* Later than the token before, whatever the clock says: other hubs go by it. */
+	site->added_s = invitation->now_s > site->added_s ? invitation->now_s : site->added_s + 1;
 	site->token_expires_s = invitation->now_s + invitation->valid_s;
 	return ERR_OK;
 }
@@ -168,6 +168,7 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 		e = take_addresses(invitation, &change.draft, problem);
 	if (!e)
 		e = place_for(invitation, &change.draft, &site, problem);
+	assert(e || site);
 	if (!e)
 		e = fill_in(invitation, &change.draft, site, problem);
 	if (!e)

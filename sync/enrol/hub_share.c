@@ -2,7 +2,9 @@
 /* hub_share.c - one CA and one list of sites for several hubs. */
 #include "sync/enrol/hub_internal.h"
 
+#include "sync/enrol/list_merge.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +13,7 @@
 
 #define CA_FILE "ca.pem"
 #define CA_BYTES_MAX (32 * KIB)
+#define TRIES_MAX 8 /* while other hubs are faster */
 
 /* --- the CA ----------------------------------------------------------------------------------- */
 
@@ -73,116 +76,105 @@ enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 	return e;
 }
 
-/* --- the list --------------------------------------------------------------------------------- */
+/* --- what was agreed -------------------------------------------------------------------------- */
 
-/* As the list has it: bytes behind the ends of texts do not count. */
-static bool is_equal(const struct enrol_site *a, const struct enrol_site *b)
+/* A file that is none counts as no agreement.  Under change. */
+static enum err load_agreed(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct site_list lists[2];
-	struct buffer texts[2] = {BUFFER_INIT(ENROL_FILE_BYTES_MAX),
-				  BUFFER_INIT(ENROL_FILE_BYTES_MAX)};
-	bool is_same;
+	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	struct bytes rest, line, name, value;
+	struct site_list list;
+	char number[24];
+	bool found = false;
+	enum err e;
 
-	if (!a || !b)
-		return a == b;
-	for (int i = 0; i < 2; i++) {
-		struct enrol_site one = i ? *b : *a;
-
-		list_init(&lists[i]);
-		lists[i].sites = &one;
-		lists[i].count = 1;
-		if (list_print(&lists[i], &texts[i]))
-			texts[i].size = 0;
+	if (hub->agreed.is_loaded)
+		return ERR_OK;
+	list_init(&list);
+	hub->agreed.text.size = 0;
+	hub->agreed.revision = 0;
+	e = file_read(hub->folder, AGREED_FILE, &file, &found, problem);
+	rest = buffer_bytes(&file);
+	if (!e && line_next(&rest, &line) && line_split(line, &name, &value) &&
+	    take_text(value, number, sizeof(number)) &&
+	    !list_parse(rest, &list, (char[ENROL_PROBLEM_BYTES]){""})) {
+		hub->agreed.revision = strtoll(number, NULL, 10);
+		e = buffer_append(&hub->agreed.text, rest) ? ERR_OK : problem_no_memory(problem);
 	}
-	is_same = texts[0].size && bytes_equal(buffer_bytes(&texts[0]), buffer_bytes(&texts[1]));
-	buffer_fini(&texts[0]);
-	buffer_fini(&texts[1]);
-	return is_same;
+	hub->agreed.is_loaded = !e;
+	list_fini(&list);
+	buffer_fini(&file);
+	return e;
 }
 
-static int64_t changed_s(const struct enrol_site *site)
+static bool is_agreed(const struct enrol_hub *hub, struct bytes text, int64_t revision)
 {
-	int64_t last = site->added_s > site->joined_s ? site->added_s : site->joined_s;
-
-	return site->removed_s > last ? site->removed_s : last;
+	return revision == hub->agreed.revision &&
+	       bytes_equal(text, buffer_bytes(&hub->agreed.text));
 }
 
-/* NULL: it is not on the list. */
-static const struct enrol_site *choose(const struct enrol_site *agreed,
-				       const struct enrol_site *ours,
-				       const struct enrol_site *theirs)
+/* After the list has all of it: what it lacked would count as removed here.  Under change. */
+static enum err save_agreed(struct enrol_hub *hub, struct bytes text, int64_t revision,
+			    char problem[ENROL_PROBLEM_BYTES])
 {
-	if (is_equal(ours, agreed))
-		return theirs;
-	if (is_equal(theirs, agreed) || !theirs)
-		return ours;
-	return !ours || changed_s(theirs) >= changed_s(ours) ? theirs : ours;
+	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	int lock;
+	enum err e = folder_lock(hub->folder, &lock, problem);
+
+	if (e)
+		return e;
+	e = buffer_append_format(&file, "revision: %lld\n", (long long)revision) &&
+			    buffer_append(&file, text)
+		    ? file_replace(hub->folder, AGREED_FILE, buffer_bytes(&file), problem)
+		    : problem_no_memory(problem);
+	folder_unlock(lock);
+	buffer_fini(&file);
+	hub->agreed.text.size = 0;
+	hub->agreed.revision = revision;
+	hub->agreed.is_loaded = !e && buffer_append(&hub->agreed.text, text);
+	return e;
 }
 
-/* All of `from` that `into` has not yet. */
-static enum err merge(const struct site_list *from, const struct site_list *lists[3],
-		      struct site_list *into, char problem[ENROL_PROBLEM_BYTES])
+bool hub_is_shared(const struct enrol_hub *hub)
 {
-	for (size_t i = 0; i < from->count; i++) {
-		struct bytes name = bytes_of_string(from->sites[i].name);
-		const struct enrol_site *chosen =
-			choose(list_find(lists[0], name), list_find(lists[1], name),
-			       list_find(lists[2], name));
-		struct enrol_site *place;
+	struct file_look look;
 
-		if (!chosen || list_find(into, name))
-			continue;
-		place = into->count < ENROL_SITES_MAX ? list_insert(into, chosen->name) : NULL;
-		if (!place)
-			return problem_no_memory(problem);
-		*place = *chosen;
-	}
-	return ERR_OK;
+	file_look(hub->folder, AGREED_FILE, &look);
+	return look.inode != 0;
 }
 
-static bool has_addresses_of(const struct site_list *a, const struct site_list *b)
+enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
-	bool is_same = a->address_count == b->address_count;
+	enum err e;
 
-	for (size_t i = 0; is_same && i < a->address_count; i++)
-		is_same = !strcmp(a->addresses[i], b->addresses[i]);
-	return is_same;
+	pthread_mutex_lock(&hub->change);
+	e = hub_is_shared(hub) ? file_remove(hub->folder, AGREED_FILE, problem) : ERR_OK;
+	hub->agreed.is_loaded = false;
+	pthread_mutex_unlock(&hub->change);
+	return e;
 }
 
-/* The cluster of shared sites is that of the first hub. */
-static void merge_head(const struct site_list *lists[3], bool has_theirs, struct site_list *into)
-{
-	const struct site_list *from =
-		has_theirs && has_addresses_of(lists[1], lists[0]) ? lists[2] : lists[1];
-
-	into->shared_cluster = lists[has_theirs ? 2 : 1]->shared_cluster;
-	memcpy(into->addresses, from->addresses, sizeof(into->addresses));
-	into->address_count = from->address_count;
-}
-
-static enum err parse(struct bytes text, struct site_list *list, char problem[ENROL_PROBLEM_BYTES])
-{
-	list_init(list);
-	return text.size ? list_parse(text, list, problem) : ERR_OK;
-}
+/* --- their list comes here -------------------------------------------------------------------- */
 
 /* The draft becomes what all three come to. */
-static enum err share(struct hub_change *change, struct bytes agreed_text, struct bytes theirs_text,
+static enum err merge(struct hub_change *change, struct bytes agreed_text, struct bytes theirs_text,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct site_list agreed, theirs, merged;
-	const struct site_list *lists[3] = {&agreed, &change->draft, &theirs};
-	enum err e = parse(agreed_text, &agreed, problem), failed;
+	const struct list_sides sides = {&agreed, &change->draft, &theirs};
+	enum err e;
 
+	if (!theirs_text.size)
+		return ERR_OK; /* this is the first hub */
+	list_init(&agreed);
+	list_init(&theirs);
 	list_init(&merged);
-	failed = parse(theirs_text, &theirs, problem);
-	e = e ? e : failed;
+	e = list_parse(theirs_text, &theirs, problem);
+	if (!e && agreed_text.size)
+		e = list_parse(agreed_text, &agreed, problem);
 	if (!e)
-		e = merge(&change->draft, lists, &merged, problem);
-	if (!e)
-		e = merge(&theirs, lists, &merged, problem);
+		e = list_merge(&sides, &merged, problem);
 	if (!e) {
-		merge_head(lists, theirs_text.size > 0, &merged);
 		list_fini(&change->draft);
 		change->draft = merged;
 		list_init(&merged);
@@ -193,44 +185,136 @@ static enum err share(struct hub_change *change, struct bytes agreed_text, struc
 	return e;
 }
 
-static enum err share_all(struct enrol_hub *hub, struct bytes agreed, struct bytes theirs,
-			  int64_t now_s, struct buffer *ret_text, char problem[ENROL_PROBLEM_BYTES])
+/* One sharing, and the list as the place has it. */
+struct round {
+	struct enrol_hub *hub;
+	const struct enrol_place *place;
+	int64_t now_s;
+	char *problem;
+	struct buffer theirs;
+	int64_t revision;
+	struct buffer wanted; /* what the place is to have */
+	struct buffer told;   /* the list here as it was then, once the place has it */
+};
+
+/* A place that was set back has not removed what it lacks. */
+static struct bytes agreed_before(const struct round *round)
+{
+	const struct enrol_hub *hub = round->hub;
+
+	if (round->told.size)
+		return buffer_bytes(&round->told);
+	return round->revision > hub->agreed.revision ||
+			       is_agreed(hub, buffer_bytes(&round->theirs), round->revision)
+		       ? buffer_bytes(&hub->agreed.text)
+		       : bytes_of(NULL, 0);
+}
+
+static enum err put_in_force(struct round *round)
 {
 	struct buffer before = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	char *problem = round->problem;
 	struct hub_change change;
 	bool is_same;
-	enum err failed, e = hub_change_begin(hub, &change, problem);
+	enum err failed, e = hub_change_begin(round->hub, &change, problem);
 
 	if (!e && list_print(&change.draft, &before))
 		e = problem_no_memory(problem);
 	if (!e)
-		e = share(&change, agreed, theirs, problem);
-	if (!e && list_print(&change.draft, ret_text))
+		e = merge(&change, agreed_before(round), buffer_bytes(&round->theirs), problem);
+	if (!e && list_print(&change.draft, &round->wanted))
 		e = problem_no_memory(problem);
-	is_same = !e && bytes_equal(buffer_bytes(&before), buffer_bytes(ret_text));
+	is_same = !e && bytes_equal(buffer_bytes(&before), buffer_bytes(&round->wanted));
 	/* Then there is nothing to write. */
-	failed = hub_change_end(&change, is_same ? ERR_AGAIN : e, now_s, problem);
-	e = is_same ? ERR_OK : failed;
+	failed = hub_change_end(&change, is_same ? ERR_AGAIN : e, round->now_s, problem);
 	buffer_fini(&before);
+	return is_same ? ERR_OK : failed;
+}
+
+/* Afterwards the list here differs from theirs by what they have yet to hear.  Under change. */
+static enum err take(struct round *round)
+{
+	struct enrol_hub *hub = round->hub;
+	struct bytes theirs = buffer_bytes(&round->theirs);
+	struct file_look look;
+	enum err e = load_agreed(hub, round->problem);
+	bool is_known = !e && is_agreed(hub, theirs, round->revision);
+
+	round->wanted.size = 0;
+	file_look(hub->folder, LIST_FILE, &look);
+	if (is_known && file_is_same(&hub->shared, &look))
+		return buffer_append(&round->wanted, theirs) ? ERR_OK
+							     : problem_no_memory(round->problem);
+	if (!e)
+		e = put_in_force(round);
+	if (!e && !is_known)
+		e = save_agreed(hub, theirs, round->revision, round->problem);
+	hub->shared = !e && bytes_equal(buffer_bytes(&round->wanted), theirs)
+			      ? hub->look
+			      : (struct file_look){.size = 0};
 	return e;
 }
 
-enum err enrol_hub_share(struct enrol_hub *hub, struct bytes agreed, struct bytes theirs,
-			 int64_t now_s, struct buffer *ret_text, char problem[ENROL_PROBLEM_BYTES])
+/* --- and ours goes there ---------------------------------------------------------------------- */
+
+static enum err fetch(struct round *round)
 {
-	struct file_look look;
+	const struct enrol_place *place = round->place;
+	struct enrol_hub *hub = round->hub;
 	enum err e;
 
+	round->theirs.size = 0;
+	e = place->read(place->context, &round->theirs, &round->revision, round->problem);
+	if (e)
+		return e;
 	pthread_mutex_lock(&hub->change);
-	file_look(hub->folder, LIST_FILE, &look);
-	if (bytes_equal(agreed, theirs) && file_is_same(&hub->shared, &look)) {
-		e = buffer_append(ret_text, theirs) ? ERR_OK : problem_no_memory(problem);
-	} else {
-		e = share_all(hub, agreed, theirs, now_s, ret_text, problem);
-		hub->shared = !e && bytes_equal(buffer_bytes(ret_text), theirs)
-				      ? hub->look
-				      : (struct file_look){.size = 0};
-	}
+	e = take(round);
 	pthread_mutex_unlock(&hub->change);
 	return e;
+}
+
+static enum err deliver(struct round *round)
+{
+	const struct enrol_place *place = round->place;
+	struct enrol_hub *hub = round->hub;
+	struct buffer before = round->theirs;
+	enum err e = place->write(place->context, buffer_bytes(&round->wanted), &round->revision,
+				  round->problem);
+
+	if (e)
+		return e;
+	if (!buffer_append(&round->told, buffer_bytes(&round->wanted)))
+		return problem_no_memory(round->problem);
+	round->theirs = round->wanted;
+	round->wanted = before;
+	pthread_mutex_lock(&hub->change);
+	e = take(round);
+	pthread_mutex_unlock(&hub->change);
+	return e;
+}
+
+enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
+			 char problem[ENROL_PROBLEM_BYTES])
+{
+	struct round round = {.hub = hub,
+			      .place = place,
+			      .now_s = now_s,
+			      .problem = problem,
+			      .theirs = BUFFER_INIT(ENROL_FILE_BYTES_MAX),
+			      .wanted = BUFFER_INIT(ENROL_FILE_BYTES_MAX),
+			      .told = BUFFER_INIT(ENROL_FILE_BYTES_MAX)};
+	enum err e = ERR_AGAIN;
+
+	for (int i = 0; e == ERR_AGAIN && i < TRIES_MAX; i++) {
+		e = fetch(&round);
+		if (!e && !bytes_equal(buffer_bytes(&round.wanted), buffer_bytes(&round.theirs)))
+			e = deliver(&round);
+	}
+	buffer_fini(&round.theirs);
+	buffer_fini(&round.wanted);
+	buffer_fini(&round.told);
+	return e != ERR_AGAIN
+		       ? e
+		       : problem_say(problem, e,
+				     "other hubs keep changing the list of sites: try again");
 }

@@ -1,73 +1,150 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One list for two hubs: what either changes is at both, and a site that both changed is as the
- * later change has it. */
+/* One list for two hubs: what either changes is at both, also after one was off, and what a person
+ * decided stands. */
 #include "tests/unit/sync/enrol_rig.h"
 
 #include <unistd.h>
 
-struct hub {
-	struct enrol_rig *rig;
-	struct buffer agreed;
-};
+static struct enrol_rig hubs[2];
 
-static struct enrol_rig first, second;
-static struct hub hubs[2] = {{.rig = &first}, {.rig = &second}};
-static struct buffer kept; /* where both can read it */
+/* Where both can read it. */
+static struct {
+	struct buffer text;
+	int64_t revision;
+	bool refuses_writes;
+	void (*meanwhile)(void); /* once, while a write is on its way */
+} kept;
+
+static enum err read_kept(void *context, struct buffer *text, int64_t *ret_revision,
+			  char problem[ENROL_PROBLEM_BYTES])
+{
+	(void)context;
+	(void)problem;
+	assert_true(buffer_append(text, buffer_bytes(&kept.text)));
+	*ret_revision = kept.revision;
+	return ERR_OK;
+}
+
+static enum err write_kept(void *context, struct bytes text, int64_t *revision,
+			   char problem[ENROL_PROBLEM_BYTES])
+{
+	void (*meanwhile)(void) = kept.meanwhile;
+
+	(void)context;
+	kept.meanwhile = NULL;
+	if (meanwhile)
+		meanwhile();
+	if (kept.refuses_writes) {
+		snprintf(problem, ENROL_PROBLEM_BYTES, "it is away");
+		return ERR_TIMEOUT;
+	}
+	if (*revision != kept.revision)
+		return ERR_AGAIN;
+	kept.text.size = 0;
+	assert_true(buffer_append(&kept.text, text));
+	*revision = ++kept.revision;
+	return ERR_OK;
+}
+
+static const struct enrol_place place = {.read = read_kept, .write = write_kept};
+
+static void path_of(int hub, const char *name, char path[2 * RIG_PATH_BYTES])
+{
+	snprintf(path, 2 * RIG_PATH_BYTES, "%s/sync/%s", hubs[hub].hub_dir, name);
+}
 
 static int setup(void **state)
 {
+	char ca[2 * RIG_PATH_BYTES];
+
 	(void)state;
-	kept = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	enrol_rig_open(&first);
-	enrol_rig_open(&second);
-	for (int i = 0; i < 2; i++)
-		hubs[i].agreed = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	memset(&kept, 0, sizeof(kept));
+	kept.text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	enrol_rig_open(&hubs[0]);
+	enrol_rig_folders(&hubs[1]);
+	path_of(0, "ca.pem", ca);
+	assert_int_equal(enrol_hub_take_ca(hubs[1].hub_dir, ca, hubs[1].problem), ERR_OK);
+	enrol_rig_reopen(&hubs[1]);
 	return 0;
 }
 
 static int teardown(void **state)
 {
 	(void)state;
-	for (int i = 0; i < 2; i++) {
-		enrol_rig_close(hubs[i].rig);
-		buffer_fini(&hubs[i].agreed);
-	}
-	buffer_fini(&kept);
+	for (int i = 0; i < 2; i++)
+		enrol_rig_close(&hubs[i]);
+	buffer_fini(&kept.text);
 	return 0;
 }
 
-static void invite(int hub, const char *name, int64_t now_s)
+static struct token token_for(int hub, const char *name, int64_t now_s, bool replace)
 {
 	const char *address = "hub.example.com:2390";
 	const struct enrol_invitation invitation = {.name = name,
+						    .replace = replace,
 						    .profile = PROFILE_TWIN,
 						    .addresses = &address,
 						    .address_count = 1,
-						    .valid_s = HOUR_S,
+						    .valid_s = DAY,
 						    .now_s = now_s};
-	struct buffer token = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
+	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
+	struct token token;
 
-	if (enrol_hub_add(hubs[hub].rig->hub, &invitation, &token, hubs[hub].rig->problem))
-		fail_msg("%s", hubs[hub].rig->problem);
-	buffer_fini(&token);
+	if (enrol_hub_add(hubs[hub].hub, &invitation, &text, hubs[hub].problem) ||
+	    token_parse(buffer_bytes(&text), &token, hubs[hub].problem))
+		fail_msg("%s", hubs[hub].problem);
+	buffer_fini(&text);
+	return token;
 }
 
-/* As the keeper does it; true: there was something to tell the other hub. */
-static bool share(int number)
+static struct token invite(int hub, const char *name, int64_t now_s)
 {
-	struct hub *hub = &hubs[number];
-	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	bool tells;
+	return token_for(hub, name, now_s, false);
+}
 
-	if (enrol_hub_share(hub->rig->hub, buffer_bytes(&hub->agreed), buffer_bytes(&kept), NOW_S,
-			    &text, hub->rig->problem))
-		fail_msg("%s", hub->rig->problem);
-	tells = !bytes_equal(buffer_bytes(&text), buffer_bytes(&kept));
-	kept.size = hub->agreed.size = 0;
-	assert_true(buffer_append(&kept, buffer_bytes(&text)));
-	assert_true(buffer_append(&hub->agreed, buffer_bytes(&text)));
-	buffer_fini(&text);
-	return tells;
+/* The box is that of the hub's rig. */
+static enum err join(int hub, const struct token *token)
+{
+	rig_now = &hubs[hub];
+	return enrol_rig_join(&hubs[hub], token, true);
+}
+
+/* True: there was something to tell the other hub. */
+static bool share(int hub)
+{
+	int64_t before = kept.revision;
+
+	if (enrol_hub_share(hubs[hub].hub, &place, NOW_S, hubs[hub].problem))
+		fail_msg("%s", hubs[hub].problem);
+	return kept.revision != before;
+}
+
+static struct enrol_site site_at(int hub, const char *name)
+{
+	struct enrol_site site = {.added_s = 0};
+
+	assert_true(enrol_rig_find(&hubs[hub], name, &site));
+	return site;
+}
+
+/* Both know it; its box is that of the second hub's rig. */
+static void have_berlin(void)
+{
+	struct token token = invite(1, "berlin", NOW_S);
+
+	hubs[1].now_s += 10;
+	assert_int_equal(join(1, &token), ERR_OK);
+	share(1);
+	share(0);
+}
+
+static void renew_berlin(void)
+{
+	struct enrol_self *self = enrol_rig_self(&hubs[1]);
+
+	hubs[1].now_s += HOUR_S;
+	assert_int_equal(enrol_rig_renew(&hubs[1], self), ERR_OK);
+	enrol_self_close(self);
 }
 
 static void check(int hub, const char *names)
@@ -76,7 +153,7 @@ static void check(int hub, const char *names)
 	char found[256] = "";
 	size_t count;
 
-	assert_int_equal(enrol_hub_list(hubs[hub].rig->hub, &sites, &count), ERR_OK);
+	assert_int_equal(enrol_hub_list(hubs[hub].hub, &sites, &count), ERR_OK);
 	for (size_t i = 0; i < count; i++)
 		snprintf(found + strlen(found), sizeof(found) - strlen(found), "%s%s", i ? " " : "",
 			 sites[i].name);
@@ -103,9 +180,8 @@ static void a_site_that_one_hub_removed_does_not_come_back(void **state)
 	invite(0, "berlin", NOW_S);
 	share(0);
 	share(1);
-	assert_int_equal(
-		enrol_hub_remove(hubs[1].rig->hub, "berlin", NOW_S + 1, hubs[1].rig->problem),
-		ERR_OK);
+	assert_int_equal(enrol_hub_remove(hubs[1].hub, "berlin", NOW_S + 1, hubs[1].problem),
+			 ERR_OK);
 	assert_true(share(1));
 	share(0);
 	check(0, "");
@@ -123,13 +199,13 @@ static void of_two_changes_the_later_one_counts(void **state)
 	share(0);
 	share(1);
 	/* Both let go of it, and one has invited it again since. */
-	enrol_hub_remove(hubs[0].rig->hub, "berlin", NOW_S, hubs[0].rig->problem);
-	enrol_hub_remove(hubs[1].rig->hub, "berlin", NOW_S, hubs[1].rig->problem);
+	enrol_hub_remove(hubs[0].hub, "berlin", NOW_S, hubs[0].problem);
+	enrol_hub_remove(hubs[1].hub, "berlin", NOW_S, hubs[1].problem);
 	invite(1, "berlin", NOW_S + 10);
 	share(0);
 	share(1);
 	share(0);
-	assert_int_equal(enrol_hub_list(hubs[0].rig->hub, &sites, &count), ERR_OK);
+	assert_int_equal(enrol_hub_list(hubs[0].hub, &sites, &count), ERR_OK);
 	assert_int_equal(count, 1);
 	assert_int_equal(sites[0].added_s, NOW_S + 10);
 	free(sites);
@@ -145,20 +221,133 @@ static void what_another_hub_came_before_is_told_the_next_time(void **state)
 	assert_false(share(0));
 	assert_false(share(0));
 	invite(0, "accra", NOW_S);
+	kept.refuses_writes = true;
 	for (int i = 0; i < 2; i++) {
-		struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-
-		assert_int_equal(enrol_hub_share(hubs[0].rig->hub, buffer_bytes(&hubs[0].agreed),
-						 buffer_bytes(&kept), NOW_S, &text,
-						 hubs[0].rig->problem),
-				 ERR_OK);
-		assert_false(bytes_equal(buffer_bytes(&text), buffer_bytes(&kept)));
-		buffer_fini(&text); /* the etcd did not take it */
+		assert_int_equal(enrol_hub_share(hubs[0].hub, &place, NOW_S, hubs[0].problem),
+				 ERR_TIMEOUT);
 		sleep(2);
 	}
+	kept.refuses_writes = false;
 	share(0);
 	share(1);
 	check(1, "accra berlin");
+}
+
+static void remove_paris(void)
+{
+	assert_int_equal(enrol_hub_remove(hubs[0].hub, "paris", NOW_S, hubs[0].problem), ERR_OK);
+}
+
+static void what_changes_while_the_list_is_on_its_way_stays(void **state)
+{
+	(void)state;
+	invite(0, "paris", NOW_S);
+	kept.meanwhile = remove_paris;
+	share(0);
+	assert_true(share(0));
+	check(0, "");
+}
+
+/* --- a hub that was off ----------------------------------------------------------------------- */
+
+static void a_hub_that_was_off_undoes_nothing(void **state)
+{
+	(void)state;
+	invite(1, "paris", NOW_S);
+	have_berlin();
+	token_for(0, "berlin", NOW_S + 20, true);
+	assert_int_equal(enrol_hub_remove(hubs[0].hub, "paris", NOW_S, hubs[0].problem), ERR_OK);
+	share(0);
+	enrol_rig_reopen(&hubs[1]);
+	assert_false(share(1));
+	check(1, "berlin");
+	assert_int_equal(site_at(1, "berlin").state, SITE_INVITED);
+}
+
+static void what_was_decided_at_a_hub_while_it_was_off_counts(void **state)
+{
+	(void)state;
+	invite(1, "paris", NOW_S);
+	have_berlin();
+	token_for(0, "berlin", NOW_S + 20, true);
+	assert_int_equal(enrol_hub_remove(hubs[0].hub, "paris", NOW_S, hubs[0].problem), ERR_OK);
+	enrol_rig_reopen(&hubs[0]);
+	assert_true(share(0));
+	share(1);
+	check(1, "berlin");
+	assert_int_equal(site_at(1, "berlin").state, SITE_INVITED);
+}
+
+/* As after an upgrade; and the clock of the hub that replaces is behind. */
+static void without_an_agreement_the_newer_token_counts(void **state)
+{
+	(void)state;
+	have_berlin();
+	token_for(0, "berlin", NOW_S - HOUR_S, true);
+	share(0);
+	assert_int_equal(enrol_hub_unshare(hubs[1].hub, hubs[1].problem), ERR_OK);
+	assert_false(share(1));
+	assert_int_equal(site_at(1, "berlin").state, SITE_INVITED);
+}
+
+static void a_list_that_was_lost_removes_nobody(void **state)
+{
+	char path[2 * RIG_PATH_BYTES];
+
+	(void)state;
+	have_berlin();
+	path_of(0, "sites.txt", path);
+	assert_int_equal(unlink(path), 0);
+	enrol_rig_reopen(&hubs[0]);
+	invite(0, "berlin", NOW_S + 20); /* for it knows no better */
+	share(0);
+	assert_int_equal(site_at(0, "berlin").state, SITE_JOINED);
+}
+
+static void a_place_that_was_set_back_removes_nobody(void **state)
+{
+	struct buffer snapshot = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+
+	(void)state;
+	invite(0, "paris", NOW_S);
+	share(0);
+	assert_true(buffer_append(&snapshot, buffer_bytes(&kept.text)));
+	have_berlin();
+	buffer_fini(&kept.text);
+	kept.text = snapshot;
+	kept.revision = 1;
+	assert_true(share(0));
+	check(0, "berlin paris");
+}
+
+/* --- both change one site --------------------------------------------------------------------- */
+
+static void a_renewal_does_not_undo_a_replacement(void **state)
+{
+	(void)state;
+	have_berlin();
+	token_for(0, "berlin", NOW_S + 20, true);
+	renew_berlin();
+	share(1);
+	share(0);
+	share(1);
+	assert_int_equal(site_at(1, "berlin").state, SITE_INVITED);
+}
+
+static void a_renewal_and_other_namespaces_both_count(void **state)
+{
+	int64_t expires_s;
+
+	(void)state;
+	have_berlin();
+	assert_int_equal(enrol_hub_take(hubs[0].hub, "berlin", "shop", NOW_S, hubs[0].problem),
+			 ERR_OK);
+	renew_berlin();
+	expires_s = site_at(1, "berlin").expires_s;
+	share(1);
+	share(0);
+	assert_string_equal(site_at(0, "berlin").namespaces, "shop");
+	assert_int_equal(site_at(0, "berlin").expires_s, expires_s);
 }
 
 int main(void)
@@ -169,6 +358,14 @@ int main(void)
 		CASE(a_site_that_one_hub_removed_does_not_come_back),
 		CASE(of_two_changes_the_later_one_counts),
 		CASE(what_another_hub_came_before_is_told_the_next_time),
+		CASE(what_changes_while_the_list_is_on_its_way_stays),
+		CASE(a_hub_that_was_off_undoes_nothing),
+		CASE(what_was_decided_at_a_hub_while_it_was_off_counts),
+		CASE(without_an_agreement_the_newer_token_counts),
+		CASE(a_list_that_was_lost_removes_nobody),
+		CASE(a_place_that_was_set_back_removes_nobody),
+		CASE(a_renewal_does_not_undo_a_replacement),
+		CASE(a_renewal_and_other_namespaces_both_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

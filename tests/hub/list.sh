@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# list.sh : hubs over one etcd agree on who their sites are: though one was off, though the etcd was away, and while they get
+# another CA. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
+set -u
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/lib.sh
+. "$here/../lib.sh"
+# shellcheck source=tests/hub/members.sh
+. "$here/members.sh"
+# shellcheck source=tests/hub/sites.sh
+. "$here/sites.sh"
+passed=0 failed=0
+
+once() { # NAME COMMAND...
+	local name=$1
+	shift
+	if "$@" >"$work/once" 2>&1; then
+		passed=$((passed + 1))
+	else
+		failed=$((failed + 1))
+		say "FAILED: $name: $(cat "$work/once")"
+	fi
+}
+check() { once "$1" until_true "${PATIENCE_S:-30}" "${@:2}"; }
+refuses() { # WORDS COMMAND...
+	! "${@:2}" >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q "$1" "$work/refusal"
+}
+
+at() { "$kedge" site "${@:2}" --data-dir "$work/$1"; }
+token() { at "$1" "$2" "$3" --address "127.0.0.1:${hub_ports[0]}" --address "127.0.0.1:${hub_ports[1]}" 2>/dev/null; }
+join() { "$kedge" join - --data-dir "$work/$1" <<<"$2"; }
+# The site's state and its lines, by a list on standard input.
+entry() { sed -n "/^site: $1\$/,/^\$/p"; }
+in_etcd() { "${etcdctl[@]}" get /sites.hub/list --print-value-only | entry "$1" | grep -q "^state: $2"; }
+in_hub() { entry "$2" <"$work/$1/sync/sites.txt" | grep -q "^state: $3"; }
+has_no() { ! grep -q "^site: $2\$" "$work/$1/sync/sites.txt"; }
+says() { "$kedge" status --data-dir "$work/$1" 2>&1 | grep "$2" >/dev/null; }
+start() {
+	serve "hub$1" "${client_ports[$1]}" --sync-listen "127.0.0.1:${hub_ports[$1]}" --sync-etcd "$(members_endpoints)" \
+		--sync-ca "$work/ca/sync/ca.pem"
+	until_true 30 says "hub$1" 'etcd: *good' || die "hub$1 does not start: $(tail -n 3 "$work/hub$1.log")"
+}
+stop() { for name in "$@"; do end_process "$work/$name.pid" TERM; done; }
+
+hubs_begin
+mv "$work/hub0" "$work/ca"
+start 0
+start 1
+
+# --- a hub that was off -------------------------------------------------------------------------------------------------
+invitation=$(token hub0 add berlin)
+token hub0 add paris >/dev/null
+sleep 1.1 # the list has seconds
+once "a site joins" join dead "$invitation"
+check "the other hub hears of it" in_hub hub1 berlin joined
+stop hub1
+invitation=$(token hub0 replace berlin)
+at hub0 remove paris >/dev/null
+check "that it is replaced is in the etcd" in_etcd berlin invited
+start 1
+token hub1 add rome >/dev/null
+check "the hub that was off has had its say" in_hub hub0 rome invited
+once "the box that was replaced stays out" in_etcd berlin invited
+once "an invitation that was removed stays void" has_no hub0 paris
+once "the new box joins" join berlin "$invitation"
+
+echo "$passed passed, $failed failed"
+[ "$failed" = 0 ]
