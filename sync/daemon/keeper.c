@@ -29,6 +29,8 @@ static const struct etcd_patience patience = {.call_ms = 3000, .again_ms = 1000}
 struct keeper {
 	struct keeper_config config;
 	struct etcd_client *client;
+	pthread_mutex_t asking; /* guards the client, for a look or a call of a join; before lock */
+	struct enrol_place joins;
 	pthread_t thread;
 	int64_t lease; /* 0: none */
 	char (*live)[PLACE_LEADER_BYTES];
@@ -71,6 +73,55 @@ static enum status share_list(struct keeper *keeper)
 	enum err e = enrol_hub_share(keeper->config.hub, &place, wall_s(), keeper->problem);
 
 	return !e || e == ERR_AGAIN ? STATUS_OK : STATUS_UNAVAILABLE;
+}
+
+/* The words go to the site, which need not know the etcd. */
+static enum err refuse_join(char problem[ENROL_PROBLEM_BYTES])
+{
+	log_warn("hub: a site cannot join while the etcd cannot be used",
+		 LOG_STRING("why", problem));
+	return schema_problem(problem, ERR_TIMEOUT,
+			      "this hub cannot use its etcd now, and its log says why: try again"
+			      " with the same token");
+}
+
+static bool is_good(struct keeper *keeper, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct keeper_view view;
+
+	keeper_look(keeper, &view);
+	snprintf(problem, ENROL_PROBLEM_BYTES, "%s", view.problem);
+	return !problem[0];
+}
+
+/* The looks know which member answers, and an etcd that they found to be away is not waited for. */
+static enum err read_for_join(void *context, struct buffer *text, int64_t *ret_revision,
+			      char problem[ENROL_PROBLEM_BYTES])
+{
+	struct keeper *keeper = context;
+	const struct enrol_place place = list_value_place(keeper->client);
+	bool is_read;
+
+	if (!is_good(keeper, problem))
+		return refuse_join(problem);
+	pthread_mutex_lock(&keeper->asking);
+	is_read = is_good(keeper, problem) && keeper_has_begun(keeper) &&
+		  !place.read(place.context, text, ret_revision, problem);
+	pthread_mutex_unlock(&keeper->asking);
+	return is_read ? ERR_OK : refuse_join(problem);
+}
+
+static enum err write_for_join(void *context, struct bytes text, int64_t *revision,
+			       char problem[ENROL_PROBLEM_BYTES])
+{
+	struct keeper *keeper = context;
+	const struct enrol_place place = list_value_place(keeper->client);
+	enum err e;
+
+	pthread_mutex_lock(&keeper->asking);
+	e = place.write(place.context, text, revision, problem);
+	pthread_mutex_unlock(&keeper->asking);
+	return e && e != ERR_AGAIN ? refuse_join(problem) : e;
 }
 
 /* --- this hub lives --------------------------------------------------------------------------- */
@@ -310,9 +361,11 @@ static void *run(void *context)
 	struct keeper *keeper = context;
 	unsigned number = 0;
 
-	do
+	do {
+		pthread_mutex_lock(&keeper->asking);
 		tell(keeper, look(keeper, number++));
-	while (wait_for_next(keeper));
+		pthread_mutex_unlock(&keeper->asking);
+	} while (wait_for_next(keeper));
 	if (keeper->lease) /* others need not wait for its end */
 		etcd_lease_revoke(keeper->client, keeper->lease, keeper->problem);
 	return NULL;
@@ -334,7 +387,12 @@ enum err keeper_open(const struct keeper_config *config, struct keeper **ret_kee
 	keeper->heard_ms = now_ms();
 	pthread_mutex_init(&keeper->lock, NULL);
 	condition_init(&keeper->changed);
-	e = etcd_client_new(config->access, &keeper->client, problem);
+	pthread_mutex_init(&keeper->asking, NULL);
+	keeper->joins = (struct enrol_place){
+		.read = read_for_join, .write = write_for_join, .context = keeper};
+	e = enrol_hub_keep_in(config->hub, &keeper->joins, problem);
+	if (!e)
+		e = etcd_client_new(config->access, &keeper->client, problem);
 	if (!e)
 		etcd_client_be_patient(keeper->client, &patience);
 	if (!e && pthread_create(&keeper->thread, NULL, run, keeper)) {
@@ -361,6 +419,8 @@ void keeper_close(struct keeper *keeper)
 		pthread_join(keeper->thread, NULL);
 		etcd_client_free(keeper->client);
 	}
+	enrol_hub_keep_in(keeper->config.hub, NULL, keeper->problem);
+	pthread_mutex_destroy(&keeper->asking);
 	pthread_cond_destroy(&keeper->changed);
 	pthread_mutex_destroy(&keeper->lock);
 	buffer_fini(&keeper->said);

@@ -6,7 +6,8 @@
  *   /sites.hub/live/HUB   hangs on a lease: this hub lives, and has these sites (others.h)
  *
  * A thread of its own looks each second, and goes on whatever the etcd says.  A site whose head
- * names a hub that is gone is told to the daemon, which takes it.
+ * names a hub that is gone is told to the daemon, which takes it.  A join is confirmed when the
+ * list in the etcd has it: who answers it waits for that (enrol_hub_keep_in()).
  *
  * Ownership: keeper_open() .. keeper_close().  Threads: any. */
 #ifndef SYNC_DAEMON_KEEPER_H

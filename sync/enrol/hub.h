@@ -132,6 +132,11 @@ struct enrol_place {
  * time. */
 enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
 			 char problem[ENROL_PROBLEM_BYTES]);
+/* From now on enrol_hub_answer() lets a site join only when the place has that, so a token is for
+ * one key at all hubs.  It waits for the place only for who has shown a valid token.  The place is
+ * borrowed until this is called with NULL; not while an answer is under way. */
+enum err enrol_hub_keep_in(struct enrol_hub *hub, const struct enrol_place *place,
+			   char problem[ENROL_PROBLEM_BYTES]);
 /* The list is this hub's own from now on: what it agreed on is forgotten. */
 enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES]);
 

@@ -13,6 +13,7 @@ struct asking {
 	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
 	char name[ENROL_NAME_BYTES_MAX + 1];
 	int64_t now_s;
+	struct buffer *answer;
 	char *problem;
 };
 
@@ -189,7 +190,7 @@ static enum err print_answer(const struct asking *asking, const struct enrol_sit
 	return e;
 }
 
-static enum err give(const struct asking *asking, struct enrol_site *site, struct buffer *answer)
+static enum err give(const struct asking *asking, struct enrol_site *site)
 {
 	X509 *certificate = NULL;
 	enum err e = make_certificate(asking, site, &certificate);
@@ -203,51 +204,67 @@ static enum err give(const struct asking *asking, struct enrol_site *site, struc
 	}
 	if (!e) {
 		site->expires_s = certificate_until_s(certificate);
-		e = print_answer(asking, site, certificate, answer);
+		e = print_answer(asking, site, certificate, asking->answer);
 	}
 	X509_free(certificate);
 	return e;
 }
 
-/* Under change. */
-static enum err answer_locked(const struct asking *asking, struct buffer *answer)
+static enum err answer_by(void *context, struct site_list *draft)
 {
-	struct enrol_hub *hub = asking->hub;
-	struct hub_change change;
-	struct enrol_site *site;
-	/* Anybody can ask; so first by what is in memory. */
-	enum err e = hub_reload(hub, asking->problem);
+	const struct asking *asking = context;
+	struct enrol_site *site = list_find(draft, asking->request.name);
+	enum err e = judge(asking, site);
 
-	if (!e)
-		e = judge(asking, list_find(&hub->list, asking->request.name));
-	if (e)
-		return e;
-	e = hub_change_begin(hub, &change, asking->problem);
+	asking->answer->size = 0;
+	return e ? e : give(asking, site);
+}
+
+/* Under change. */
+static enum err answer_here(struct asking *asking)
+{
+	struct hub_change change;
+	enum err e = hub_change_begin(asking->hub, &change, asking->problem);
+
 	if (!e) /* one by the old CA would count as by the new one */
-		e = hub_see_ca(hub, asking->now_s, asking->problem);
-	site = e ? NULL : list_find(&change.draft, asking->request.name);
+		e = hub_see_ca(asking->hub, asking->now_s, asking->problem);
 	if (!e)
+		e = answer_by(asking, &change.draft);
+	return hub_change_end(&change, e, asking->now_s, asking->problem);
+}
+
+/* A renewal needs no other hub: they admit a site by its key, whichever certificate it has. */
+static enum err answer_anybody(struct asking *asking)
+{
+	const struct hub_edit edit = {.fn = answer_by, .context = asking};
+	struct enrol_hub *hub = asking->hub;
+	const struct enrol_site *site;
+	bool is_for_all;
+	enum err e;
+
+	pthread_mutex_lock(&hub->change);
+	e = hub_reload(hub, asking->problem);
+	site = list_find(&hub->list, asking->request.name);
+	if (!e) /* anybody can ask; so first by what is in memory */
 		e = judge(asking, site);
-	if (!e)
-		e = give(asking, site, answer);
-	e = hub_change_end(&change, e, asking->now_s, asking->problem);
-	return e;
+	is_for_all = !e && hub->place && site && site->state == SITE_INVITED;
+	if (!e && !is_for_all)
+		e = answer_here(asking);
+	pthread_mutex_unlock(&hub->change);
+	return is_for_all ? hub_edit_shared(hub, &edit, asking->now_s, asking->problem) : e;
 }
 
 enum err enrol_hub_answer(struct enrol_hub *hub, struct bytes request, int64_t now_s,
 			  struct buffer *answer, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer text = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
-	struct asking asking = {.hub = hub, .now_s = now_s, .problem = problem};
+	struct asking asking = {.hub = hub, .now_s = now_s, .answer = &text, .problem = problem};
 	enum err e = hub_check_clock(now_s, problem);
 
 	if (!e)
 		e = take_request(&asking, request);
-	if (!e) {
-		pthread_mutex_lock(&hub->change);
-		e = answer_locked(&asking, &text);
-		pthread_mutex_unlock(&hub->change);
-	}
+	if (!e)
+		e = answer_anybody(&asking);
 	if (!e && !buffer_append(answer, buffer_bytes(&text)))
 		e = problem_no_memory(problem);
 	buffer_fini(&text);

@@ -26,6 +26,7 @@ struct agreement {
 
 struct enrol_hub {
 	char *folder;
+	const struct enrol_place *place; /* of joins; NULL: the folder alone */
 	pthread_mutex_t change;
 	struct pair ca;		    /* and its successor; change */
 	struct file_look next_look; /* of that one's file, as it was read; change */
@@ -71,6 +72,17 @@ bool hub_own_is_due(const struct enrol_hub *hub, int64_t now_s);
 /* --- hub_share.c ------------------------------------------------------------------------------ */
 
 bool hub_is_shared(const struct enrol_hub *hub); /* by its folder: also while it does not run */
+
+/* A change that counts once the hub's place has it.  fn runs under change, on the newest list, and
+ * again if another hub was faster. */
+struct hub_edit {
+	enum err (*fn)(void *context, struct site_list *draft);
+	void *context;
+};
+
+/* Not under change. */
+enum err hub_edit_shared(struct enrol_hub *hub, const struct hub_edit *edit, int64_t now_s,
+			 char problem[ENROL_PROBLEM_BYTES]);
 
 /* --- hub_ca.c --------------------------------------------------------------------------------- */
 

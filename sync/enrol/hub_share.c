@@ -189,12 +189,13 @@ static enum err merge(struct hub_change *change, struct bytes agreed_text, struc
 struct round {
 	struct enrol_hub *hub;
 	const struct enrol_place *place;
+	const struct hub_edit *edit; /* NULL: none */
 	int64_t now_s;
 	char *problem;
 	struct buffer theirs;
 	int64_t revision;
 	struct buffer wanted; /* what the place is to have */
-	struct buffer told;   /* the list here as it was then, once the place has it */
+	struct buffer told;   /* the list here when that was made; empty before */
 };
 
 /* A place that was set back has not removed what it lacks. */
@@ -257,18 +258,44 @@ static enum err take(struct round *round)
 
 /* --- and ours goes there ---------------------------------------------------------------------- */
 
+/* In a copy: it counts here when it comes back from the place.  Under change. */
+static enum err want_edit(struct round *round)
+{
+	struct site_list draft;
+	enum err e;
+
+	list_init(&draft);
+	e = list_copy(&round->hub->list, &draft) ? round->edit->fn(round->edit->context, &draft)
+						 : problem_no_memory(round->problem);
+	round->wanted.size = 0;
+	if (!e && list_print(&draft, &round->wanted))
+		e = problem_no_memory(round->problem);
+	list_fini(&draft);
+	return e;
+}
+
+/* No lock is held while the place is asked, so another thread may have seen a newer list since. */
 static enum err fetch(struct round *round)
 {
 	const struct enrol_place *place = round->place;
 	struct enrol_hub *hub = round->hub;
+	int64_t before;
 	enum err e;
 
-	round->theirs.size = 0;
+	pthread_mutex_lock(&hub->change);
+	before = hub->agreed.revision;
+	pthread_mutex_unlock(&hub->change);
+	round->theirs.size = round->told.size = 0;
 	e = place->read(place->context, &round->theirs, &round->revision, round->problem);
 	if (e)
 		return e;
 	pthread_mutex_lock(&hub->change);
-	e = take(round);
+	e = hub->agreed.revision != before && hub->agreed.revision > round->revision ? ERR_AGAIN
+										     : take(round);
+	if (!e && !buffer_append(&round->told, buffer_bytes(&round->wanted)))
+		e = problem_no_memory(round->problem);
+	if (!e && round->edit)
+		e = want_edit(round);
 	pthread_mutex_unlock(&hub->change);
 	return e;
 }
@@ -283,28 +310,20 @@ static enum err deliver(struct round *round)
 
 	if (e)
 		return e;
-	if (!buffer_append(&round->told, buffer_bytes(&round->wanted)))
-		return problem_no_memory(round->problem);
 	round->theirs = round->wanted;
 	round->wanted = before;
 	pthread_mutex_lock(&hub->change);
-	e = take(round);
+	if (hub->agreed.revision < round->revision)
+		e = take(round);
 	pthread_mutex_unlock(&hub->change);
 	return e;
 }
 
-enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
-			 char problem[ENROL_PROBLEM_BYTES])
+static enum err share(struct round round)
 {
-	struct round round = {.hub = hub,
-			      .place = place,
-			      .now_s = now_s,
-			      .problem = problem,
-			      .theirs = BUFFER_INIT(ENROL_FILE_BYTES_MAX),
-			      .wanted = BUFFER_INIT(ENROL_FILE_BYTES_MAX),
-			      .told = BUFFER_INIT(ENROL_FILE_BYTES_MAX)};
 	enum err e = ERR_AGAIN;
 
+	round.theirs = round.wanted = round.told = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	for (int i = 0; e == ERR_AGAIN && i < TRIES_MAX; i++) {
 		e = fetch(&round);
 		if (!e && !bytes_equal(buffer_bytes(&round.wanted), buffer_bytes(&round.theirs)))
@@ -315,6 +334,33 @@ enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place,
 	buffer_fini(&round.told);
 	return e != ERR_AGAIN
 		       ? e
-		       : problem_say(problem, e,
+		       : problem_say(round.problem, e,
 				     "other hubs keep changing the list of sites: try again");
+}
+
+enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
+			 char problem[ENROL_PROBLEM_BYTES])
+{
+	return share(
+		(struct round){.hub = hub, .place = place, .now_s = now_s, .problem = problem});
+}
+
+enum err hub_edit_shared(struct enrol_hub *hub, const struct hub_edit *edit, int64_t now_s,
+			 char problem[ENROL_PROBLEM_BYTES])
+{
+	return share((struct round){
+		.hub = hub, .place = hub->place, .edit = edit, .now_s = now_s, .problem = problem});
+}
+
+enum err enrol_hub_keep_in(struct enrol_hub *hub, const struct enrol_place *place,
+			   char problem[ENROL_PROBLEM_BYTES])
+{
+	enum err e = ERR_OK;
+
+	hub->place = place;
+	pthread_mutex_lock(&hub->change);
+	if (place && !hub_is_shared(hub))
+		e = save_agreed(hub, bytes_of(NULL, 0), 0, problem);
+	pthread_mutex_unlock(&hub->change);
+	return e;
 }

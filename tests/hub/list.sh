@@ -65,6 +65,22 @@ check "the hub that was off has had its say" in_hub hub0 rome invited
 once "the box that was replaced stays out" in_etcd berlin invited
 once "an invitation that was removed stays void" has_no hub0 paris
 once "the new box joins" join berlin "$invitation"
+once "and that is in the etcd when it hears so" in_etcd berlin joined
+
+# --- the etcd is away ---------------------------------------------------------------------------------------------------
+at hub0 remove rome >/dev/null
+invitation=$(token hub0 add oslo)
+check "both hubs know a token" in_hub hub1 oslo invited
+members_stop
+once "no join is confirmed without the etcd" refuses 'cannot use its etcd' join early "$invitation"
+for i in 0 1 2; do member_start "$i"; done
+for i in 0 1; do check "hub$i has its etcd again" says "hub$i" 'etcd: *good'; done
+check "the token is not used up" join oslo "$invitation"
+stop hub0
+once "and no other box has it at the other hub" refuses 'used already' join early "$invitation"
+at hub1 remove oslo >/dev/null
+check "it is removed" in_etcd oslo removed
+start 0
 
 echo "$passed passed, $failed failed"
 [ "$failed" = 0 ]

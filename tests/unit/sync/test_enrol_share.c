@@ -350,6 +350,74 @@ static void a_renewal_and_other_namespaces_both_count(void **state)
 	assert_int_equal(site_at(0, "berlin").expires_s, expires_s);
 }
 
+/* --- joins ------------------------------------------------------------------------------------ */
+
+static struct token only_token;
+
+static void invite_at_both(void)
+{
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(enrol_hub_keep_in(hubs[i].hub, &place, hubs[i].problem), ERR_OK);
+	only_token = invite(0, "berlin", NOW_S);
+	share(0);
+	share(1);
+}
+
+static void a_join_counts_when_all_hubs_can_know_it(void **state)
+{
+	(void)state;
+	invite_at_both();
+	kept.refuses_writes = true;
+	assert_int_not_equal(join(0, &only_token), ERR_OK);
+	assert_int_equal(site_at(0, "berlin").state, SITE_INVITED);
+	kept.refuses_writes = false;
+	assert_int_equal(join(0, &only_token), ERR_OK);
+	assert_int_equal(site_at(0, "berlin").state, SITE_JOINED);
+	assert_int_not_equal(join(1, &only_token), ERR_OK);
+	assert_says(&hubs[1], "used already");
+}
+
+static void join_at_the_second(void)
+{
+	assert_int_equal(join(1, &only_token), ERR_OK);
+	rig_now = &hubs[0];
+}
+
+static void of_two_boxes_that_join_at_once_one_is_let_in(void **state)
+{
+	(void)state;
+	invite_at_both();
+	kept.meanwhile = join_at_the_second;
+	assert_int_not_equal(join(0, &only_token), ERR_OK);
+	assert_says(&hubs[0], "used already");
+	assert_memory_equal(site_at(0, "berlin").key, site_at(1, "berlin").key, ENROL_KEY_BYTES);
+}
+
+/* Its answer was on the way while this hub saw a newer list. */
+static enum err read_late(void *context, struct buffer *text, int64_t *ret_revision,
+			  char problem[ENROL_PROBLEM_BYTES])
+{
+	enum err e = read_kept(context, text, ret_revision, problem);
+
+	if (kept.revision == 1) {
+		assert_int_equal(enrol_hub_remove(hubs[1].hub, "berlin", NOW_S, problem), ERR_OK);
+		share(1);
+		share(0);
+	}
+	return e;
+}
+
+static void an_answer_that_was_overtaken_brings_nothing_back(void **state)
+{
+	const struct enrol_place late = {.read = read_late, .write = write_kept};
+
+	(void)state;
+	invite_at_both();
+	assert_int_equal(enrol_hub_share(hubs[0].hub, &late, NOW_S, hubs[0].problem), ERR_OK);
+	assert_int_equal(kept.revision, 2);
+	check(0, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -366,6 +434,9 @@ int main(void)
 		CASE(a_place_that_was_set_back_removes_nobody),
 		CASE(a_renewal_does_not_undo_a_replacement),
 		CASE(a_renewal_and_other_namespaces_both_count),
+		CASE(a_join_counts_when_all_hubs_can_know_it),
+		CASE(of_two_boxes_that_join_at_once_one_is_let_in),
+		CASE(an_answer_that_was_overtaken_brings_nothing_back),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
