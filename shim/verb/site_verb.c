@@ -82,6 +82,8 @@ static int usage(FILE *out, int status)
 		"      until each site has come with a certificate by the new one; none joins "
 		"anew.\n"
 		"      --end: does not wait for the others, which must join anew then.\n"
+		"      For hubs over an etcd, say both with the folder in which their CA was "
+		"made.\n"
 		"\n"
 		"DIR is the data folder of the hub's kedge, which may be running; without "
 		"--data-dir\n"
@@ -337,6 +339,10 @@ static void tell_rotation(const struct rotation *rotation)
 			   " one: %s%s",
 			   rotation->waiting, rotation->first,
 			   rotation->waiting > 1 ? ", ..." : "");
+	else if (rotation->is_given)
+		plain_line(stdout,
+			   "Every site was given a certificate by the new CA.  It takes over when"
+			   " the hubs start with it as --sync-ca");
 	else
 		plain_line(stdout, "The new CA takes over within a minute, while this hub runs");
 }

@@ -9,8 +9,6 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 
-#define CA_FILE "ca.pem"
-#define OWN_FILE "hub.pem"
 #define PEM_BYTES_MAX (16 * KIB) /* one certificate or key */
 
 enum err hub_check_clock(int64_t now_s, char problem[ENROL_PROBLEM_BYTES])

@@ -112,7 +112,8 @@ enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, si
 
 /* --- several hubs of one list ----------------------------------------------------------------- */
 
-/* Puts the CA of a file (ca.pem of another hub) into a folder that has none yet.
+/* Puts the CA of a file (ca.pem of another hub) into a folder that has none yet, or has it as
+ * its CA's successor; and a ca.next.pem that is beside the file (rotation.h).
  * PEER_URL_EXISTS: it has another one. */
 enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 			   char problem[ENROL_PROBLEM_BYTES]);

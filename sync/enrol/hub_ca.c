@@ -9,9 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CA_FILE "ca.pem"
-#define NEXT_FILE "ca.next.pem"
-#define OWN_FILE "hub.pem"
 #define LOOK_S 60 /* between two looks at the records of all sites */
 #define PEM_BYTES_MAX (16 * KIB)
 
@@ -113,16 +110,18 @@ static int64_t begun_s(const struct enrol_hub *hub)
 			    : 0;
 }
 
-/* Its newest certificate is by the new CA, and it has come with it: so it has the answer. */
+/* Its newest certificate is by the new CA, and it has come with it: so it has the answer.  One of
+ * several hubs (data_dir NULL) does not see who comes to the others. */
 static bool has_turned(const struct enrol_hub *hub, const char *data_dir,
 		       const struct enrol_site *site)
 {
 	char problem[ENROL_PROBLEM_BYTES];
 	struct box_record record;
 
-	return site->expires_s > begun_s(hub) + ENROL_SITE_DAYS * DAY_S &&
-	       !box_load(data_dir, site->name, site->serial, &record, problem) &&
-	       !strcmp(record.serial, site->serial);
+	if (site->expires_s <= begun_s(hub) + ENROL_SITE_DAYS * DAY_S)
+		return false;
+	return !data_dir || (!box_load(data_dir, site->name, site->serial, &record, problem) &&
+			     !strcmp(record.serial, site->serial));
 }
 
 static bool waits(const struct enrol_hub *hub, const char *data_dir, const struct enrol_site *site,
@@ -139,12 +138,13 @@ static void look(struct enrol_hub *hub, int64_t now_s, struct rotation *ret_rota
 {
 	char data_dir[4096];
 
-	*ret_rotation = (struct rotation){.begun_s = begun_s(hub)};
+	*ret_rotation = (struct rotation){.begun_s = begun_s(hub), .is_given = hub_is_shared(hub)};
 	snprintf(data_dir, sizeof(data_dir), "%s/..", hub->folder);
 	for (size_t i = 0; ret_rotation->begun_s && i < hub->list.count; i++) {
 		const struct enrol_site *site = &hub->list.sites[i];
 
-		if (waits(hub, data_dir, site, now_s) && !ret_rotation->waiting++)
+		if (waits(hub, ret_rotation->is_given ? NULL : data_dir, site, now_s) &&
+		    !ret_rotation->waiting++)
 			memcpy(ret_rotation->first, site->name, sizeof(site->name));
 	}
 }
@@ -177,7 +177,18 @@ enum err hub_turn(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBL
 		return e;
 	hub->looked_s = now_s;
 	look(hub, now_s, &rotation);
-	return rotation.waiting ? ERR_OK : end(hub, now_s, problem);
+	return rotation.waiting || rotation.is_given ? ERR_OK : end(hub, now_s, problem);
+}
+
+/* The others would lock out each site that this one gave a certificate. */
+static enum err check_alone(const struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!hub_is_shared(hub))
+		return ERR_OK;
+	return problem_say(problem, ERR_MALFORMED,
+			   "the hubs over an etcd have one CA, that of --sync-ca: say this with the"
+			   " folder in which that was made, and start them all with its ca.pem, and"
+			   " its ca.next.pem beside that while there is one (docs/hub-on-etcd.md)");
 }
 
 static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES])
@@ -207,6 +218,8 @@ enum err enrol_hub_rotate(struct enrol_hub *hub, int64_t now_s, char problem[ENR
 
 	pthread_mutex_lock(&hub->change);
 	if (!e)
+		e = check_alone(hub, problem);
+	if (!e)
 		e = reload(hub, now_s, problem);
 	if (!e)
 		e = begin(hub, now_s, problem);
@@ -220,7 +233,9 @@ enum err enrol_hub_end_rotation(struct enrol_hub *hub, int64_t now_s,
 	enum err e;
 
 	pthread_mutex_lock(&hub->change);
-	e = reload(hub, now_s, problem);
+	e = check_alone(hub, problem);
+	if (!e)
+		e = reload(hub, now_s, problem);
 	if (!e && !hub->ca.next)
 		e = problem_say(problem, ERR_MALFORMED, "this hub gets no other CA");
 	if (!e)

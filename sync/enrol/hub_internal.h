@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hub_internal.h - what hub.c, hub_list.c and hub_answer.c share, nobody else.
+/* hub_internal.h - what the files hub*.c share, nobody else.
  *
  * Two locks, `change` before `lock`.  change is held over reading and writing files, with the
  * folder's own lock inside; lock only over memory. */
@@ -14,6 +14,9 @@
 #include <pthread.h>
 
 #define DAY_S INT64_C(86400)
+#define CA_FILE "ca.pem"
+#define NEXT_FILE "ca.next.pem"
+#define OWN_FILE "hub.pem"
 #define LIST_FILE "sites.txt"
 #define AGREED_FILE "sites.agreed"
 

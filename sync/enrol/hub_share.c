@@ -1,80 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hub_share.c - one CA and one list of sites for several hubs. */
+/* hub_share.c - one list of sites for several hubs. */
 #include "sync/enrol/hub_internal.h"
 
 #include "sync/enrol/list_merge.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#define CA_FILE "ca.pem"
-#define CA_BYTES_MAX (32 * KIB)
 #define TRIES_MAX 8 /* while other hubs are faster */
-
-/* --- the CA ----------------------------------------------------------------------------------- */
-
-static enum err read_given(const char *path, struct buffer *text, char problem[ENROL_PROBLEM_BYTES])
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t size = -1;
-
-	if (fd >= 0 && buffer_reserve(text, CA_BYTES_MAX))
-		size = read(fd, buffer_end(text), CA_BYTES_MAX);
-	if (fd >= 0)
-		close(fd);
-	if (size <= 0)
-		return problem_say(problem, ERR_MALFORMED, "the CA %.200s cannot be read: %s", path,
-				   size ? strerror(errno) : "it is empty");
-	text->size = (size_t)size;
-	return ERR_OK;
-}
-
-/* Under the folder's lock. */
-static enum err give_ca(const char *folder, const char *path, char problem[ENROL_PROBLEM_BYTES])
-{
-	struct buffer given = BUFFER_INIT(CA_BYTES_MAX), own = BUFFER_INIT(CA_BYTES_MAX);
-	struct pair pair = {0};
-	bool found = false;
-	enum err e = read_given(path, &given, problem);
-
-	if (!e)
-		e = file_read(folder, CA_FILE, &own, &found, problem);
-	if (!e && found && !bytes_equal(buffer_bytes(&given), buffer_bytes(&own)))
-		e = problem_say(problem, ERR_PEER_URL_EXISTS,
-				"%.200s/" CA_FILE
-				" is another CA than %.200s: sites that trust the one"
-				" would not trust the other; take another --data-dir",
-				folder, path);
-	if (!e && !found)
-		e = file_replace(folder, CA_FILE, buffer_bytes(&given), problem);
-	if (!e && !found && (e = pair_load(folder, CA_FILE, &pair, problem)))
-		file_remove(folder, CA_FILE, (char[ENROL_PROBLEM_BYTES]){""});
-	pair_fini(&pair);
-	secret_fini(&given);
-	secret_fini(&own);
-	return e;
-}
-
-enum err enrol_hub_take_ca(const char *data_dir, const char *path,
-			   char problem[ENROL_PROBLEM_BYTES])
-{
-	char *folder = NULL;
-	int lock;
-	enum err e = folder_open(data_dir, FOLDER_MAKE_ALL, &folder, problem);
-
-	if (!e)
-		e = folder_lock(folder, &lock, problem);
-	if (!e) {
-		e = give_ca(folder, path, problem);
-		folder_unlock(lock);
-	}
-	free(folder);
-	return e;
-}
 
 /* --- what was agreed -------------------------------------------------------------------------- */
 

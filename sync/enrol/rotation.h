@@ -9,6 +9,8 @@
  *
  * The daemon ends it by itself (enrol_hub_refresh()); a person may do so before, and then sites
  * that have not been linked since it began join anew.
+ * Several hubs of one list take both steps when they start, from the files that they are given
+ * (enrol_hub_take_ca()), and neither by themselves.
  * Threads, errors: as hub.h. */
 #ifndef SYNC_ENROL_ROTATION_H
 #define SYNC_ENROL_ROTATION_H
@@ -19,6 +21,7 @@ struct rotation {
 	int64_t begun_s; /* 0: there is none */
 	size_t waiting;	 /* sites that have not got the new CA, and tokens of the old one */
 	char first[ENROL_NAME_BYTES_MAX + 1]; /* of them */
+	bool is_given;			      /* the hub is one of several */
 };
 
 /* BUSY: one is under way. */

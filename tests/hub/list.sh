@@ -33,8 +33,8 @@ token() { at "$1" "$2" "$3" --address "127.0.0.1:${hub_ports[0]}" --address "127
 join() { "$kedge" join - --data-dir "$work/$1" <<<"$2"; }
 # The site's state and its lines, by a list on standard input.
 entry() { sed -n "/^site: $1\$/,/^\$/p"; }
-in_etcd() { "${etcdctl[@]}" get /sites.hub/list --print-value-only | entry "$1" | grep -q "^state: $2"; }
-in_hub() { entry "$2" <"$work/$1/sync/sites.txt" | grep -q "^state: $3"; }
+in_etcd() { "${etcdctl[@]}" get /sites.hub/list --print-value-only | entry "$1" | grep "^state: $2" >/dev/null; }
+in_hub() { entry "$2" <"$work/$1/sync/sites.txt" | grep "^state: $3" >/dev/null; }
 has_no() { ! grep -q "^site: $2\$" "$work/$1/sync/sites.txt"; }
 says() { "$kedge" status --data-dir "$work/$1" 2>&1 | grep "$2" >/dev/null; }
 start() {
@@ -81,6 +81,42 @@ once "and no other box has it at the other hub" refuses 'used already' join earl
 at hub1 remove oslo >/dev/null
 check "it is removed" in_etcd oslo removed
 start 0
+
+# --- another CA, as docs/hub-on-etcd.md has it --------------------------------------------------------------------------
+cas() { grep -c 'BEGIN CERTIFICATE' "$work/berlin/sync/site.pem"; }
+trusts() { [ "$(cas)" = $(($1 + 1)) ]; }
+rotation() { at "$1" rotate-ca | grep "$2"; }
+arrives() { "${etcdctl[@]}" get "/sites/berlin/registry/configmaps/shop/$1" --print-value-only | grep . >/dev/null; }
+travels() {
+	"${bare[@]}" "$etcd_bin/etcdctl" --endpoints "127.0.0.1:${site_ports[berlin]}" put "/registry/configmaps/shop/$1" \
+		"{\"kind\":\"ConfigMap\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"$1\",\"namespace\":\"shop\",\"uid\":\"$1\"}}" &&
+		until_true "${PATIENCE_S:-30}" arrives "$1"
+}
+
+site_start berlin
+once "the site syncs" travels first
+once "one hub alone gets no other CA" refuses 'sync-ca' at hub0 rotate-ca --begin
+stop hub0 hub1 berlin
+once "it is made where the first one was" at ca rotate-ca --begin
+start 0
+start 1
+check "a site that is away is waited for" rotation hub1 berlin
+site_start berlin
+check "it gets both CAs" trusts 2
+check "each hub knows that" rotation hub1 'Every site'
+once "no hub ends it alone" refuses 'sync-ca' at hub0 rotate-ca --end
+once "it ends where it began" at ca rotate-ca --end
+stop hub0
+start 0
+stop hub1 berlin
+rm -rf "$work/hub1"
+start 1
+for i in 0 1; do once "hub$i has the new CA alone" rotation "hub$i" 'one CA'; done
+site_start berlin
+check "so has the site" trusts 1
+once "it syncs" travels second
+stop hub0
+once "at the other hub, too" travels third
 
 echo "$passed passed, $failed failed"
 [ "$failed" = 0 ]

@@ -171,9 +171,53 @@ static void test_who_asks_right_after_the_beginning_hears_of_it(void **state)
 	enrol_rig_close(&rig);
 }
 
+static void start_with(struct enrol_rig *rig, const struct enrol_rig *source)
+{
+	static const struct enrol_place never_asked;
+	char path[2 * RIG_PATH_BYTES];
+
+	snprintf(path, sizeof(path), "%s/sync/ca.pem", source->hub_dir);
+	if (enrol_hub_take_ca(rig->hub_dir, path, rig->problem))
+		fail_msg("%s", rig->problem);
+	enrol_rig_reopen(rig);
+	assert_int_equal(enrol_hub_keep_in(rig->hub, &never_asked, rig->problem), ERR_OK);
+	assert_int_equal(enrol_hub_keep_in(rig->hub, NULL, rig->problem), ERR_OK);
+	refresh(rig);
+}
+
+static void test_one_of_several_hubs_is_given_both_steps(void **state)
+{
+	struct enrol_rig source, rig;
+	struct enrol_self *berlin;
+
+	(void)state;
+	enrol_rig_open(&source);
+	enrol_rig_folders(&rig);
+	start_with(&rig, &source);
+	berlin = join(&rig, "berlin");
+	assert_int_equal(enrol_hub_rotate(rig.hub, rig.now_s, rig.problem), ERR_MALFORMED);
+	assert_says(&rig, "--sync-ca");
+	assert_int_equal(enrol_hub_rotate(source.hub, rig.now_s, rig.problem), ERR_OK);
+	start_with(&rig, &source);
+	assert_int_equal(waiting(&rig), 1);
+	assert_true(can_link(&rig, berlin));
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_OK);
+	refresh(&rig);
+	assert_int_equal(waiting(&rig), 0); /* and it has not ended by itself */
+	assert_int_equal(enrol_hub_end_rotation(rig.hub, rig.now_s, rig.problem), ERR_MALFORMED);
+	assert_int_equal(enrol_hub_end_rotation(source.hub, rig.now_s, rig.problem), ERR_OK);
+	start_with(&rig, &source);
+	assert_int_equal(waiting(&rig), SIZE_MAX);
+	assert_true(can_link(&rig, berlin));
+	enrol_self_close(berlin);
+	enrol_rig_close(&rig);
+	enrol_rig_close(&source);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_one_of_several_hubs_is_given_both_steps),
 		cmocka_unit_test(test_a_hub_gets_another_ca_and_its_sites_go_on),
 		cmocka_unit_test(test_another_process_begins_and_ends_it),
 		cmocka_unit_test(test_who_asks_right_after_the_beginning_hears_of_it),
