@@ -363,7 +363,7 @@ static void adjust_progress_interval(struct config *config)
 	}
 }
 
-static bool name_data_dir(struct config *config)
+bool config_name_data_dir(struct config *config)
 {
 	char *folder;
 
@@ -460,7 +460,7 @@ bool config_load(struct config *config, int arg_count, char *const *args, char *
 	else if (!load_file(config, file, environment, findings))
 		return false;
 	adjust_progress_interval(config);
-	if (!name_data_dir(config) || !name_certificates(config))
+	if (!config_name_data_dir(config) || !name_certificates(config))
 		return false;
 	config_check(config, findings);
 	return !findings->wrong_count;

@@ -64,6 +64,8 @@ bool config_load(struct config *config, int arg_count, char *const *args, char *
 
 /* What the file says, without a look at what goes together.  False: it could not be read. */
 bool config_load_file(struct config *config, const char *path, struct findings *findings);
+/* After that: the default, where it names no data folder.  False: out of memory. */
+bool config_name_data_dir(struct config *config);
 
 /* "/etc/kedge/kedge.yaml, line 4", "--data-dir", "ETCD_DATA_DIR" or "default". */
 void config_where(const struct config *config, enum config_option option, char *where,

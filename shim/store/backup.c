@@ -43,15 +43,14 @@ enum err part_create(const char *part_path)
 	return ERR_OK;
 }
 
-static enum err part_open(struct fresh_file *fresh)
+static enum err part_connect(struct conn *conn, const char *part_path)
 {
-	struct conn *conn = &fresh->conn;
 	char pragmas[sizeof(FRESH_PRAGMAS) + 32];
 	int code;
 
 	conn_configure_library();
-	code = sqlite3_open_v2(fresh->part_path, &conn->db,
-			       SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, PAGES_VFS);
+	code = sqlite3_open_v2(part_path, &conn->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+			       PAGES_VFS);
 
 	if (code == SQLITE_OK)
 		code = pages_reserve(conn->db);
@@ -60,6 +59,16 @@ static enum err part_open(struct fresh_file *fresh)
 	sqlite3_extended_result_codes(conn->db, 1);
 	snprintf(pragmas, sizeof(pragmas), FRESH_PRAGMAS, DB_PAGE_BYTES, DB_CACHE_KIB);
 	return conn_exec(conn, pragmas);
+}
+
+static enum err part_begin(struct conn *conn, const char *part_path,
+			   const struct store_identity *identity)
+{
+	enum err e = part_connect(conn, part_path);
+
+	if (!e)
+		e = schema_create(conn, identity);
+	return e ? e : conn_do(conn, STMT_BEGIN);
 }
 
 enum err fresh_open(struct fresh_file *fresh, const char *path,
@@ -75,11 +84,7 @@ enum err fresh_open(struct fresh_file *fresh, const char *path,
 	}
 	e = part_create(fresh->part_path);
 	if (!e)
-		e = part_open(fresh);
-	if (!e)
-		e = schema_create(&fresh->conn, identity);
-	if (!e)
-		e = conn_do(&fresh->conn, STMT_BEGIN);
+		e = part_begin(&fresh->conn, fresh->part_path, identity);
 	if (e)
 		fresh_fini(fresh);
 	return e;
@@ -247,7 +252,7 @@ enum err contents_small(struct contents *contents, struct conn *source, struct c
 struct backup {
 	struct index *index;
 	struct conn *source;
-	struct fresh_file target;
+	struct conn target;
 	struct contents contents;
 	int64_t head;
 };
@@ -263,7 +268,7 @@ static enum err backup_row(void *context, struct conn *conn, sqlite3_stmt *stmt,
 	if (!backup_needs(&pair, row))
 		return ERR_OK;
 	e = conn_row_read(conn, stmt, true, &full);
-	return e ? e : contents_row(&backup->contents, &full, &backup->target.conn);
+	return e ? e : contents_row(&backup->contents, &full, &backup->target);
 }
 
 static enum err newest_row(struct conn *conn, int64_t *ret_row)
@@ -318,17 +323,17 @@ static enum err backup_begin(struct backup *backup, const char *path)
 	enum err e = backup_moment(backup->source, 0, &numbers, &backup->head);
 
 	if (!e)
-		e = fresh_open(&backup->target, path, &numbers.identity);
+		e = part_begin(&backup->target, path, &numbers.identity);
 	if (!e)
-		e = contents_small(&backup->contents, backup->source, &backup->target.conn);
+		e = contents_small(&backup->contents, backup->source, &backup->target);
 	if (!e)
-		e = backup_alarms(&backup->target.conn, numbers.alarms);
+		e = backup_alarms(&backup->target, numbers.alarms);
 	return e;
 }
 
 static enum err backup_end(struct backup *backup)
 {
-	struct conn *conn = &backup->target.conn;
+	struct conn *conn = &backup->target;
 	enum err e = conn_setting_set(conn, SETTING_HEAD, backup->head);
 
 	if (!e)
@@ -339,7 +344,7 @@ static enum err backup_end(struct backup *backup)
 		e = conn_setting_set(conn, SETTING_SNAPSHOT_ROWS, backup->contents.rows);
 	if (!e)
 		e = conn_setting_set(conn, SETTING_SNAPSHOT_HASH, contents_hash(&backup->contents));
-	return e ? e : fresh_finish(&backup->target);
+	return e ? e : conn_do(conn, STMT_COMMIT);
 }
 
 static enum err backup_rows(struct backup *backup)
@@ -357,6 +362,6 @@ enum err backup_write(struct index *index, struct conn *source, const char *path
 
 	if (!e)
 		e = backup_rows(&backup);
-	fresh_fini(&backup.target);
+	conn_close(&backup.target);
 	return e;
 }

@@ -70,7 +70,8 @@ static inline bool backup_needs(const struct index_pair *pair, const struct row 
 enum err backup_moment(struct conn *source, int64_t published, struct schema_numbers *ret_numbers,
 		       int64_t *ret_head);
 
-/* Writes all that `source` sees in its open read transaction, whose keys are in the index. */
+/* Writes all that `source` sees in its open read transaction, whose keys are in the index, into an
+ * empty file that is there.  Syncs nothing. */
 enum err backup_write(struct index *index, struct conn *source, const char *path);
 
 enum err folder_sync(const char *path); /* of the folder itself */

@@ -2,6 +2,7 @@
 #include "shim/verb/snapshot_keep.h"
 
 #include "shim/base/plain.h"
+#include "shim/copy/part.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -30,6 +31,7 @@ bool snapshot_name(const char *folder, char *path, size_t path_bytes)
 			   strerror(errno));
 		return false;
 	}
+	part_remove_left(folder, NAME_PATTERN ".part"); /* as earlier releases named them */
 	if (!gmtime_r(&now, &date) || !strftime(name, sizeof(name), NAME_FORMAT, &date) ||
 	    snprintf(path, path_bytes, "%s/%s", folder, name) >= (int)path_bytes) {
 		plain_line(stderr, "kedge snapshot: the path of %s is too long", folder);

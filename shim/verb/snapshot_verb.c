@@ -3,9 +3,9 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/config_values.h"
+#include "shim/config/config.h"
 #include "shim/config/flag.h"
-#include "shim/store/store.h"
+#include "shim/copy/save.h"
 #include "shim/verb/snapshot_keep.h"
 
 #include <assert.h>
@@ -18,6 +18,7 @@
 struct snapshot_args {
 	const char *file;
 	const char *data_dir;
+	const char *config_file; /* which names it */
 	struct restore_how how;
 	int64_t keep; /* 0: file is a file, else a folder */
 	bool json;
@@ -29,7 +30,8 @@ static int usage(FILE *out, int status)
 		"Usage:\n"
 		"  kedge snapshot save FILE --data-dir DIR\n"
 		"      Copies the data of DIR, whose kedge may be running, into FILE, and reads\n"
-		"      it back.\n"
+		"      it back before it replaces an older FILE.  --config-file CONFIG instead of\n"
+		"      --data-dir: the DIR that this configuration of `kedge serve` names.\n"
 		"      From another machine: etcdctl --endpoints URL snapshot save FILE\n"
 		"  kedge snapshot save FOLDER --keep N --data-dir DIR\n"
 		"      The same into a new file of FOLDER, named by the time; then removes the\n"
@@ -68,6 +70,8 @@ static bool parse(int count, char **args, struct snapshot_args *parsed)
 
 		if ((value = flag_value(count, args, &i, "--data-dir"))) {
 			parsed->data_dir = value;
+		} else if ((value = flag_value(count, args, &i, "--config-file"))) {
+			parsed->config_file = value;
 		} else if ((value = flag_value(count, args, &i, "--bump-revision"))) {
 			if (!flag_revisions(value, &parsed->how.bump_revision))
 				return false;
@@ -102,20 +106,14 @@ static int finish(enum err e, const char *problem)
 	return EXIT_FAILED;
 }
 
-/* What cannot be read back is no snapshot: it is better missed now than on the day it is needed. */
 static int save_file(const char *data_dir, const char *path)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct snapshot_status found;
-	enum err e = store_snapshot_save(data_dir, path, problem);
+	enum err e = save_snapshot(data_dir, path, &found, problem);
 
 	if (e)
 		return finish(e, problem);
-	e = store_snapshot_status(path, &found, problem);
-	if (e) {
-		unlink(path);
-		return finish(e, problem);
-	}
 	plain_line(stdout, "Snapshot saved at %s", path);
 	printf("revision %lld, %lld keys, %lld bytes, read back\n", (long long)found.revision,
 	       (long long)found.total_keys, (long long)found.total_bytes);
@@ -134,6 +132,30 @@ static int save(const struct snapshot_args *args)
 	status = save_file(args->data_dir, path);
 	if (!status && !snapshot_remove_old(args->file, path, (int)args->keep))
 		status = EXIT_FAILED;
+	return status;
+}
+
+/* A mistake in another option, or a file that only the server may read, stops no backup. */
+static int save_configured(struct snapshot_args args)
+{
+	struct findings findings = {0};
+	struct config config;
+	char line[8192];
+	int status = EXIT_USAGE;
+
+	if (!config_init(&config))
+		return finish(ERR_NOMEM, "out of memory");
+	if (config_load_file(&config, args.config_file, &findings) &&
+	    (config.data_dir[0] || !findings.wrong_count) && config_name_data_dir(&config)) {
+		args.data_dir = config.data_dir;
+		status = save(&args);
+	}
+	for (size_t i = 0; !args.data_dir && i < findings.count; i++) {
+		finding_line(&findings.list[i], line, sizeof(line));
+		plain_line(stderr, "kedge snapshot: %s", line);
+	}
+	config_fini(&config);
+	findings_fini(&findings);
 	return status;
 }
 
@@ -188,6 +210,10 @@ int snapshot_main(int arg_count, char **args)
 	if (!strcmp(verb, "--help") || !strcmp(verb, "-h"))
 		return usage(stdout, EXIT_OK);
 	if (arg_count < 1 || !parse(arg_count - 1, args + 1, &parsed))
+		return usage(stderr, EXIT_USAGE);
+	if (!strcmp(verb, "save") && parsed.file && parsed.config_file && !parsed.data_dir)
+		return save_configured(parsed);
+	if (parsed.config_file)
 		return usage(stderr, EXIT_USAGE);
 	if (!strcmp(verb, "save") && parsed.file && parsed.data_dir)
 		return save(&parsed);

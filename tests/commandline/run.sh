@@ -161,6 +161,16 @@ touch "$work/nightly"/kedge-2999010{1,2}T030000Z.db
 saved=$(sed -n 's/^Snapshot saved at //p' "$work/out")
 ok "with a clock that is behind the new one stays" [ -s "${saved:-none}" ]
 ok "and an older one goes" [ "$(ls "$work/nightly"/kedge-* | wc -l)" = 2 ]
+touch "$work/nightly"/{kedge-20260101T030000Z.db.part,kedge-20260102T030000Z.db.kedge.part,mine.db.part}
+printf 'data-dir: %s\ncert-file: /not/for/this/user\n' "$work/data" >"$work/nightly.yaml"
+read -ra nightly < <(sed -n "s|^ExecStart=/usr/bin/kedge ||; T; s|/var/lib/kedge/snapshots|$work/nightly|; s|/etc/kedge/kedge.yaml|$work/nightly.yaml|; p" \
+	"$(dirname "${BASH_SOURCE[0]}")/../../deploy/systemd/kedge-snapshot.service")
+"$kedge" "${nightly[@]}" >"$work/out" 2>&1
+ok "the nightly unit saves the data folder that is configured" says '1 keys, .* read back' "$work/out"
+ok "what killed runs left goes, and nothing else" [ "$(cd "$work/nightly" && echo ./*.part)" = ./mine.db.part ]
+"$kedge" snapshot save "$work/snap" --config-file "$work/none.yaml" >"$work/out" 2>&1
+ok "a configuration that is not there is exit status 2" [ $? = 2 ]
+ok "and is named" says 'none.yaml' "$work/out"
 "$kedge" snapshot save "$work/nightly" --keep 0 --data-dir "$work/data" >"$work/out" 2>&1
 ok "to keep none is exit status 2" [ $? = 2 ]
 echo rubbish >"$work/rubbish"

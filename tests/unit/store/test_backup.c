@@ -129,7 +129,7 @@ static struct paths snapshot_make(struct fixture *fixture)
 static void a_snapshot_is_whole_and_private(void **state)
 {
 	struct paths paths = snapshot_make(*state);
-	char part[FIXTURE_PATH_BYTES + 8];
+	char part[FIXTURE_PATH_BYTES + 16];
 	struct snapshot_status info;
 	char problem[STORE_PROBLEM_BYTES];
 	struct stat status;
@@ -137,7 +137,7 @@ static void a_snapshot_is_whole_and_private(void **state)
 	assert_int_equal(stat(paths.snapshot, &status), 0);
 	assert_int_equal(status.st_mode & 0777, 0600);
 	assert_int_equal(status.st_size % 512, 0);
-	snprintf(part, sizeof(part), "%s.part", paths.snapshot);
+	snprintf(part, sizeof(part), "%s.kedge.part", paths.snapshot);
 	assert_false(path_exists(part));
 	assert_int_equal(store_snapshot_status(paths.snapshot, &info, problem), ERR_OK);
 	assert_int_equal(info.revision, 9);
@@ -201,8 +201,56 @@ static void a_snapshot_that_cannot_be_written_leaves_nothing(void **state)
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
 	assert_int_equal(e, ERR_STORAGE);
 	assert_false(path_exists(paths.snapshot));
-	strncat(paths.snapshot, ".part", sizeof(paths.snapshot) - strlen(paths.snapshot) - 1);
+	strncat(paths.snapshot, ".kedge.part", sizeof(paths.snapshot) - strlen(paths.snapshot) - 1);
 	assert_false(path_exists(paths.snapshot));
+}
+
+/* A disk that says it has written a page of values, and has written something else. */
+static ssize_t write_wrongly(int fd, const void *data, size_t size, off_t offset)
+{
+	ssize_t written = pwrite(fd, data, size, offset);
+
+	if (memmem(data, size, "xxxxxxxx", 8))
+		assert_int_equal(pwrite(fd, "y", 1, offset + (off_t)size / 2), 1);
+	return written;
+}
+
+static void one_that_cannot_be_read_back_replaces_none(void **state)
+{
+	struct fixture *fixture = *state;
+	struct paths paths = snapshot_make(fixture);
+	sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+	const char *call = vfs->xGetSystemCall(vfs, "pwrite") ? "pwrite" : "pwrite64";
+	char problem[STORE_PROBLEM_BYTES];
+	struct snapshot_status info;
+	enum err e;
+
+	fixture_put(fixture, "a", "newer", 0);
+	assert_int_equal(vfs->xSetSystemCall(vfs, call, (sqlite3_syscall_ptr)write_wrongly), 0);
+	e = save(fixture, paths.snapshot);
+	assert_int_equal(vfs->xSetSystemCall(vfs, call, NULL), 0);
+	assert_int_equal(store_snapshot_status(paths.snapshot, &info, problem), ERR_OK);
+	assert_int_equal(info.revision, 9);
+	assert_int_equal(e, ERR_DAMAGED);
+}
+
+static void parts_of_killed_runs_go_and_those_of_living_ones_stay(void **state)
+{
+	struct fixture *fixture = *state;
+	struct paths paths = paths_in(fixture);
+	struct flock all = {.l_type = F_WRLCK};
+	char part[FIXTURE_PATH_BYTES + 16];
+	int living;
+
+	snprintf(part, sizeof(part), "%s.kedge.part", paths.other);
+	living = open(part, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+	assert_int_equal(fcntl(living, F_OFD_SETLK, &all), 0);
+	assert_int_equal(save(fixture, paths.snapshot), ERR_OK);
+	assert_int_equal(save(fixture, paths.other), ERR_BUSY);
+	assert_true(path_exists(part));
+	close(living);
+	assert_int_equal(save(fixture, paths.snapshot), ERR_OK);
+	assert_false(path_exists(part));
 }
 
 static void a_damaged_store_gives_no_snapshot(void **state)
@@ -758,6 +806,8 @@ int main(void)
 		WITH_STORE(the_same_contents_have_the_same_hash),
 		WITH_STORE(an_empty_store_has_a_snapshot),
 		WITH_STORE(a_snapshot_that_cannot_be_written_leaves_nothing),
+		WITH_STORE(one_that_cannot_be_read_back_replaces_none),
+		WITH_STORE(parts_of_killed_runs_go_and_those_of_living_ones_stay),
 		WITH_STORE(a_damaged_store_gives_no_snapshot),
 		WITH_STORE(a_restore_is_a_new_store_further_on),
 		WITH_STORE(the_bump_is_the_callers_choice),
