@@ -5,9 +5,6 @@
 #include "shim/base/list.h"
 #include "shim/base/version.h"
 #include "shim/figures/process.h"
-#include "shim/store/datadir.h"
-
-#include <stdlib.h>
 
 #define SAMPLES_PER_MINUTE (60000 / VITALS_EVERY_MS)
 
@@ -122,7 +119,7 @@ static void make_health(struct vitals *vitals, const struct vitals_sample *sampl
 		.nospace_alarm = alarms >> ALARM_NOSPACE & 1,
 		.corrupt_alarm = alarms >> ALARM_CORRUPT & 1,
 		.certificate_expiry_timestamp_seconds =
-			earlier(disk->certificate_expiry_s, disk->ca_expiry_s),
+			earlier(vitals->expiry.certificate_s, vitals->expiry.ca_s),
 		.backup_timestamp_seconds = disk->backup_s,
 		.control_plane_certificate_expiry_timestamp_seconds =
 			vitals->kube.count ? vitals->kube.soonest[0].expiry_s : 0,
@@ -134,10 +131,12 @@ static void on_tick(struct loop_timer *timer)
 	struct vitals *vitals = container_of(timer, struct vitals, timer);
 	struct vitals_sample sample = look(vitals);
 	struct disk_figures disk = vitals->disk; /* only this thread changes it */
+	struct server_expiry expiry = server_expiry(vitals->sources.server);
 
 	disk_look_take(vitals->look, &disk);
 	pthread_mutex_lock(&vitals->lock);
 	vitals->disk = disk;
+	vitals->expiry = expiry;
 	kube_look_tick(&vitals->kube_look, &vitals->kube);
 	vitals->samples[vitals->sample_count++ % VITALS_SAMPLES] = sample;
 	make_health(vitals, &sample);
@@ -148,13 +147,7 @@ static void on_tick(struct loop_timer *timer)
 
 void vitals_start(struct vitals *vitals, const struct vitals_sources *sources, struct loop *loop)
 {
-	bool is_made = !sources->certificate_file[0] && sources->is_auto_tls;
-	char *made = is_made ? datadir_path(sources->data_dir, "cert.pem") : NULL;
-
-	/* Without it there are no such figures. */
-	disk_look_new(sources->data_dir, made ? made : sources->certificate_file, sources->ca_file,
-		      &vitals->look);
-	free(made);
+	disk_look_new(sources->data_dir, &vitals->look); /* without it there are no such figures */
 	vitals->sources = *sources;
 	vitals->timer.fn = on_tick;
 	store_stats(sources->store, &vitals->before);
@@ -186,8 +179,8 @@ void vitals_kube(struct vitals *vitals, struct kube_certificates *ret_certificat
 void vitals_expiry(struct vitals *vitals, int64_t *ret_certificate_s, int64_t *ret_ca_s)
 {
 	pthread_mutex_lock(&vitals->lock);
-	*ret_certificate_s = vitals->disk.certificate_expiry_s;
-	*ret_ca_s = vitals->disk.ca_expiry_s;
+	*ret_certificate_s = vitals->expiry.certificate_s;
+	*ret_ca_s = vitals->expiry.ca_s;
 	pthread_mutex_unlock(&vitals->lock);
 }
 

@@ -39,10 +39,6 @@ struct vitals_sources {
 	const struct server *server;
 	const struct call_metrics *calls;
 	const char *data_dir;
-	/* Of the client port, as they are configured; "": none. */
-	const char *certificate_file;
-	const char *ca_file;
-	bool is_auto_tls; /* then the certificate is in data_dir */
 };
 
 struct vitals {
@@ -55,6 +51,7 @@ struct vitals {
 	pthread_mutex_t lock; /* guards the rest */
 	struct health health;
 	struct disk_figures disk;
+	struct server_expiry expiry;
 	struct kube_certificates kube;
 	size_t sample_count;
 	struct vitals_sample samples[VITALS_SAMPLES]; /* by count, a ring */

@@ -393,3 +393,8 @@ void server_stats(const struct server *server, struct server_stats *ret_stats)
 	ret_stats->memory_closed = memory->closed;
 	ret_stats->memory_refused = memory->refused;
 }
+
+struct server_expiry server_expiry(const struct server *server)
+{
+	return server->host.tls ? tls_context_expiry(server->host.tls) : (struct server_expiry){0};
+}

@@ -138,4 +138,13 @@ struct server_stats {
 /* On the loop's thread, or when it has ended. */
 void server_stats(const struct server *server, struct server_stats *ret_stats);
 
+/* Unix time; 0: there is none. */
+struct server_expiry {
+	int64_t certificate_s;
+	int64_t ca_s;
+};
+/* Of what is in service, which is not what the files have while those cannot be used.  On the
+ * loop's thread, or before it runs. */
+struct server_expiry server_expiry(const struct server *server);
+
 #endif

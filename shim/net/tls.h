@@ -31,6 +31,8 @@ void tls_set_options(struct ssl_ctx_st *ssl);
 /* For sessions that last: reads the files again, as each new session does.  Whether there is
  * another list of revoked certificates (tls_config.crl_file) than at the last such look. */
 bool tls_context_look(struct tls_context *context);
+/* Reads them again, too: of what a session would get now. */
+struct server_expiry tls_context_expiry(struct tls_context *context);
 
 enum err tls_session_new(struct tls_context *context, struct tls_session **ret_session);
 /* Before anything else: this end speaks first, as a client. */

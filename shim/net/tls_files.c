@@ -184,6 +184,30 @@ static void read_revocations(struct tls_files *files)
 	files->has_revocations = true;
 }
 
+static int64_t expiry_of(const X509 *certificate)
+{
+	struct tm time = {0};
+	int64_t expiry_s = 0;
+
+	if (certificate && ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) == 1)
+		expiry_s = timegm(&time);
+	return expiry_s > 0 ? expiry_s : 0;
+}
+
+/* The CA is the one that its file begins with, which an SSL_CTX does not remember. */
+static void read_expiry(struct tls_files *files)
+{
+	FILE *file = files->ca.path ? fopen(files->ca.path, "re") : NULL;
+	X509 *ca = file ? PEM_read_X509(file, NULL, NULL, NULL) : NULL;
+
+	files->expiry.certificate_s = expiry_of(SSL_CTX_get0_certificate(files->ssl));
+	files->expiry.ca_s = expiry_of(ca);
+	X509_free(ca);
+	if (file)
+		fclose(file);
+	ERR_clear_error();
+}
+
 static void look(void *argument)
 {
 	struct tls_context *context = argument;
@@ -201,6 +225,8 @@ static void look(void *argument)
 	SSL_CTX_free(files->ssl);
 	files->ssl = make_ssl(context, files->problem);
 	files->has_failed = !files->ssl;
+	if (files->ssl)
+		read_expiry(files);
 }
 
 /* --- and back --------------------------------------------------------------------------------- */
@@ -222,6 +248,7 @@ static void take_ssl(struct tls_context *context)
 {
 	SSL_CTX_free(context->ssl); /* sessions under way hold their own reference */
 	context->ssl = context->files.ssl;
+	context->expiry = context->files.expiry;
 	context->files.ssl = NULL;
 }
 
@@ -261,6 +288,13 @@ bool tls_context_look(struct tls_context *context)
 	is_new = context->has_new_revocations;
 	context->has_new_revocations = false;
 	return is_new;
+}
+
+struct server_expiry tls_context_expiry(struct tls_context *context)
+{
+	if (context->files.aside)
+		tls_context_refresh(context);
+	return context->expiry;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

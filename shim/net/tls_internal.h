@@ -40,6 +40,7 @@ struct tls_files {
 
 	/* What it found, for the loop to take. */
 	SSL_CTX *ssl;
+	struct server_expiry expiry; /* of that */
 	STACK_OF(X509_CRL) * revocations;
 	bool has_revocations; /* read anew, NULL where they cannot be read */
 	bool has_failed;
@@ -48,6 +49,7 @@ struct tls_files {
 
 struct tls_context {
 	SSL_CTX *ssl;			     /* in service */
+	struct server_expiry expiry;	     /* of that */
 	SSL_CTX *(*next_ssl)(void *context); /* see tls_config; then there are no files */
 	void *next_ssl_context;
 	struct tls_files files;

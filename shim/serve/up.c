@@ -257,9 +257,6 @@ static void start_vitals(struct program *program)
 		.server = program->server,
 		.calls = &program->calls,
 		.data_dir = config->data_dir,
-		.certificate_file = config->cert_file,
-		.ca_file = config->trusted_ca_file,
-		.is_auto_tls = config->auto_tls,
 	};
 
 	vitals_start(&program->vitals, &sources, program->loop);

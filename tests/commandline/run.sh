@@ -241,6 +241,9 @@ fi
 ok "serves TLS and a unix socket" start "$work/tls" --listen-client-urls "$url,unix://$sock" \
 	--cert-file "$work/server.crt" --key-file "$work/server.key" \
 	--trusted-ca-file "$work/ca.crt" --client-cert-auth
+ends=$(date +%s -d "$(openssl x509 -in "$work/server.crt" -noout -enddate | cut -d= -f2)")
+curl -s --unix-socket "$sock" http://localhost/metrics >"$work/out"
+ok "a metric has the end of its certificate" says "^kedge_certificate_expiry_timestamp_seconds{file=.cert-file.} $ends" "$work/out"
 ok "refuses a client without certificate" [ "$(curl -s $tls $url/livez 2>/dev/null)" != ok ]
 ok "HTTP/1.1 over TLS" [ "$(curl -s --http1.1 $tls --cert $work/client.crt --key $work/client.key $url/livez)" = ok ]
 ok "HTTP/2 over TLS" [ "$(curl -s --http2 $tls --cert $work/client.crt --key $work/client.key $url/livez)" = ok ]

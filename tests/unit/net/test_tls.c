@@ -508,6 +508,39 @@ static void test_allowed_hostname_may_be_an_address(void **state)
 
 /* --- renewal ---------------------------------------------------------------------------------- */
 
+static int64_t end_after(struct identity *identity, const struct identity *issuer, time_t until_s)
+{
+	ASN1_TIME_set(X509_getm_notAfter(identity->certificate), until_s);
+	assert_true(X509_sign(identity->certificate, issuer->key, EVP_sha256()) > 0);
+	return until_s;
+}
+
+static void test_the_end_is_that_of_the_certificate_in_service(void **state)
+{
+	struct world *world = *state;
+	struct identity next = identity_new("server", SERVER_NAMES, 4, &world->ca);
+	int64_t first_s = end_after(&world->server, &world->ca, 2000000000);
+	int64_t next_s = end_after(&next, &world->ca, 2000000001);
+	int64_t ca_s = end_after(&world->ca, &world->ca, 2000000002);
+	const struct server *server;
+
+	identity_write(&world->ca, world->ca_file, NULL);
+	identity_write(&world->server, world->cert_file, world->key_file);
+	world->config.tls.trusted_ca_file = world->ca_file;
+	assert_int_equal(fixture_listen(world->fixture, &world->config), ERR_OK);
+	server = world->fixture->server;
+	wait_for_new_time_stamp();
+	identity_write(&next, world->cert_file, NULL); /* without its key */
+	assert_int_equal(server_expiry(server).certificate_s, first_s);
+	assert_int_equal(server_expiry(server).ca_s, ca_s);
+	wait_for_new_time_stamp();
+	identity_write(&next, world->cert_file, world->key_file);
+	for (int i = 0; i < 1000 && server_expiry(server).certificate_s != next_s; i++)
+		wait_for_new_time_stamp(); /* a look that is late is taken by the next */
+	assert_int_equal(server_expiry(server).certificate_s, next_s);
+	identity_free(&next);
+}
+
 static void test_certificate_is_renewed_without_restart(void **state)
 {
 	struct world *world = *state;
@@ -685,6 +718,7 @@ int main(void)
 		T(test_who_is_revoked_loses_the_connection),
 		T(test_allowed_hostnames),
 		T(test_allowed_hostname_may_be_an_address),
+		T(test_the_end_is_that_of_the_certificate_in_service),
 		T(test_certificate_is_renewed_without_restart),
 		T(test_auto_tls_makes_a_certificate_once),
 		T(test_one_port_for_tls_and_plaintext),
