@@ -99,7 +99,7 @@ static enum err may_commit(struct stream *stream, const struct store_group *grou
 				    !atomic_load(&stream->current->op.is_forsaken);
 		if (stream->is_taking)
 			stream->doing = stream->current->in.number;
-		else if (!is_empty(group))
+		else if (!is_empty(group) || group->is_asked) /* this box may be behind */
 			return ERR_NOT_LEADER;
 		if (errs(NOT_SYNCED)) {
 			stream->disk_head = group->head;

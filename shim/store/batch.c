@@ -118,7 +118,7 @@ void batch_clear(struct batch *batch)
 	batch->state_count = 0;
 	batch->revision_changes = 0;
 	batch->undos = NULL;
-	batch->has_guarded = batch->has_savepoint = batch->settles = false;
+	batch->has_guarded = batch->has_savepoint = batch->settles = batch->is_asked = false;
 	batch->compacted = NEVER_COMPACTED;
 	batch->alarms_raised = batch->alarms_cleared = 0;
 	batch->puts = batch->deletes = batch->txns = 0;

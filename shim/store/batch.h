@@ -64,6 +64,7 @@ struct batch {
 
 	bool has_savepoint;	/* a state record may have been written */
 	bool settles;		/* somebody waits for the disk */
+	bool is_asked;		/* see struct store_group */
 	bool has_guarded;	/* the guard's record was written */
 	int64_t compacted;	/* NEVER_COMPACTED: no compaction in this batch */
 	unsigned alarms_raised; /* bits to set and to clear after the commit */

@@ -62,6 +62,7 @@ enum err batch_describe(struct batch *batch, struct store_group *ret_group)
 		.compacted = batch->compacted,
 		.alarms_raised = batch->alarms_raised,
 		.alarms_cleared = batch->alarms_cleared,
+		.is_asked = batch->is_asked,
 	};
 	return lease_group_list(&batch->leases, &batch->scratch, &ret_group->leases,
 				&ret_group->lease_count);

@@ -61,6 +61,7 @@ struct store_group {
 	size_t state_count;
 	int64_t compacted;			/* NEVER_COMPACTED: not by this group */
 	unsigned alarms_raised, alarms_cleared; /* bits, as in store_alarms() */
+	bool is_asked; /* an op's answer tells how the store is, as that of a failed compare does */
 };
 
 /* Who else must agree to each group, also to one that changes nothing and answers a failed compare.

@@ -470,12 +470,20 @@ static enum err run(struct batch *batch, struct op *op)
 	return ERR_STORAGE;
 }
 
+/* Nobody learns anything from its answer but that it is done. */
+static bool is_upkeep(const struct op *op)
+{
+	return !op->asker && (op->kind == OP_APPLY || op->kind == OP_SETTLE ||
+			      op->kind == OP_REPLAY || op->kind == OP_LEASE_EXPIRE);
+}
+
 void batch_run(struct batch *batch, struct op *op)
 {
 	enum err e = atomic_load_explicit(&op->is_forsaken, memory_order_relaxed)
 			     ? ERR_TIMEOUT
 			     : alarm_refuses(batch, op);
 
+	batch->is_asked |= !is_upkeep(op);
 	batch_tell_rows(batch);
 	batch_begin_op(batch);
 	if (!e)
