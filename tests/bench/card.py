@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """What matters at the edge, on the machine's disk and on one as slow as an SD card, for kedge and etcd alike."""
+import contextlib
 import os
 import shutil
 import sys
+import tempfile
 import time
 from concurrent import futures
 
@@ -14,6 +16,18 @@ from slowdisk import SlowDisk, is_possible  # noqa: E402
 
 CARD = ("sync=5ms", "rate=20M")
 PUTS_BEFORE_CUT = 2  # seconds of them
+
+
+@contextlib.contextmanager
+def disks_of_machines(bench, count):
+    """A folder for each: on the bench's disk, or where that is a slow one on another like it for all but the first."""
+    settings = os.environ.get("DISK", "").split()
+    with contextlib.ExitStack() as stack:
+        folders = [bench.data] * count
+        for number in range(1, count if settings else 1):
+            folder = stack.enter_context(tempfile.TemporaryDirectory(dir=bench.own_data))
+            folders[number] = stack.enter_context(contextlib.closing(SlowDisk(folder, *settings))).path
+        yield folders
 
 
 class Disk:

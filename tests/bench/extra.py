@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measurements that are not one run of the load client: disk, start, idle, growth, steady load."""
+import contextlib
 import json
 import os
 import shutil
@@ -7,6 +8,7 @@ import statistics
 import subprocess
 import time
 
+import card
 from servers import Members, Pair
 
 IDLE_SECONDS = 10
@@ -39,7 +41,8 @@ def run_round(bench, round_number):
     if bench.wants("sync", True):
         run_synced(bench, round_number)
     if bench.wants("pair", True):
-        run_pair(bench, round_number)
+        with card.disks_of_machines(bench, 3) as disks:
+            run_pair(bench, disks, round_number)
 
 
 def run_disk(bench, round_number):
@@ -114,24 +117,40 @@ def run_synced(bench, round_number):
             server.remove()
 
 
-def run_pair(bench, round_number):
+def keep_on(pid, core):
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), {core})
+
+
+def compare_with_pair(bench, servers, prefix, round_number, core=None):
+    for shape, load in (("1x1", {"conns": 1}), ("10x100", {"conns": 10, "streams": 100})):
+        name = f"{prefix}_{shape}"
+        alone, pair, *members = compare_in_turns(bench, servers, name, round_number,
+                                                 {"workload": "put", "core": core, **load})
+        bench.record(f"{name}_share", "kedge", round_number,
+                     {"times": alone / pair, "slower_percent": 100 * (1 - pair / alone)})
+        bench.say(f"round {round_number} {name}: {pair:.0f}/s at a pair, {alone:.0f}/s alone"
+                  + "".join(f", {rate:.0f}/s at three members of etcd" for rate in members))
+
+
+def run_pair(bench, disks, round_number):
     """Puts at two boxes with one history, next to one kedge and to three members of etcd."""
     options = {"keys": 10000, "value": 256}
-    folder = os.path.join(bench.data, "pair")
-    servers = [bench.server("kedge", "pair", **options), Pair(bench.programs, folder, **options)]
+    servers = [bench.server("kedge", "pair", **options), Pair(bench.programs, disks, **options)]
     if "etcd" in bench.programs:
-        servers.append(Members(bench.programs, folder, **options))
-    loads = {"pair_1x1": {"conns": 1}, "pair_10x100": {"conns": 10, "streams": 100}}
+        servers.append(Members(bench.programs, disks, **options))
     try:
         for server in servers:
             bench.fill(server.start())
-        for name, load in loads.items():
-            alone, pair, *members = compare_in_turns(bench, servers, name, round_number,
-                                                     {"workload": "put", **load})
-            bench.record(f"{name}_share", "kedge", round_number,
-                         {"times": alone / pair, "slower_percent": 100 * (1 - pair / alone)})
-            bench.say(f"round {round_number} {name}: {pair:.0f}/s at a pair, {alone:.0f}/s alone"
-                      + "".join(f", {rate:.0f}/s at three members of etcd" for rate in members))
+        compare_with_pair(bench, servers, "pair", round_number)
+        cores = sorted(os.sched_getaffinity(0))
+        if len(cores) > 1:
+            # Real boxes do not share a processor. The client is at the one that follows.
+            alone, pair = servers[:2]
+            for box in (alone, *pair.servers):
+                keep_on(box.pid(), cores[box not in (alone, pair.leader)])
+            compare_with_pair(bench, [alone, pair], "pair_apart", round_number, core=cores[1])
     finally:
         for server in servers:
             server.remove()

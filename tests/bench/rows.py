@@ -108,6 +108,10 @@ FIGURES = [
     ("pair_1x1_share", "a put takes longer at a pair than at one kedge, 1 client", "times", "x", 2.2, 2.2,
      False),
     ("pair_10x100_share", "puts at a pair are slower, 10 x 100", "slower_percent", "%", 25, 25, False),
+    ("pair_apart_1x1_share", "with a core for each box: a put takes longer, 1 client", "times", "x", 2.2, 2.2,
+     False),
+    ("pair_apart_10x100_share", "with a core for each box: puts are slower, 10 x 100", "slower_percent", "%",
+     25, 25, False),
     ("sites", "a key of 1 KB that heals after a cut, of two servers", "heal_us", "us", 50, 50, False),
     ("sites", "its CPU at the hub", "heal_cpu_hub_us", "us", None, None, False),
     ("sites", "its CPU at the site", "heal_cpu_site_us", "us", None, None, False),
@@ -123,7 +127,8 @@ FIGURES = [
 ]
 
 # Two boxes with one history, next to one, and to three members of etcd; all on this machine.
-PAIR = [("pair_1x1", "put, 1 client"), ("pair_10x100", "put, 10 connections x 100 streams")]
+PAIR = [("pair_1x1", "put, 1 client"), ("pair_10x100", "put, 10 connections x 100 streams"),
+        ("pair_apart_1x1", "a core each: put, 1 client"), ("pair_apart_10x100", "a core each: put, 10 x 100")]
 
 # Through kube-apiserver: (row, title); its own cost is most of it, so there is no bar.
 KUBE = [("kube_8", "object writes through kube-apiserver, 8 workers"),

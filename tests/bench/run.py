@@ -68,7 +68,7 @@ class Bench:
         self.machine_program = os.path.join(ROOT, "build/release/tests/bench/machine")
         self.programs["echo"] = self.machine_program
         self.results_file = os.path.join(OUT, "results.jsonl")
-        self.data = os.environ.get("BENCH_DATA", os.path.join(OUT, "data"))
+        self.data = self.own_data = os.environ.get("BENCH_DATA", os.path.join(OUT, "data"))
         self.failures = 0
         self.gate = (0.0, False)
         os.makedirs(self.data, exist_ok=True)
@@ -115,7 +115,7 @@ class Bench:
             self.failures += server == "kedge"
             self.say(f"{row} on {server} FAILED: {line['problem']}")
 
-    def load(self, server, workload, on_line=None, **options):
+    def load(self, server, workload, on_line=None, core=None, **options):
         """One run of the client; its figures, with "problem" set when anything was wrong."""
         options.setdefault("seconds", self.seconds)
         options.setdefault("warmup_ms", self.warmup_ms)
@@ -123,6 +123,8 @@ class Bench:
         options.setdefault("value", server.value)
         command = [self.load_program, workload, f"port={server.port}", f"pid={server.pid()}",
                    *(f"{name}={value}" for name, value in options.items())]
+        if core is not None:
+            command = ["taskset", "-c", str(core), *command]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                               text=True) as client:
             try:
@@ -188,6 +190,7 @@ class Bench:
         chosen = [r for r in plan.ROWS if r.group == group and self.wants(r.name, r.quick)]
         if not chosen:
             return
+        is_whole = len(chosen) == sum(row.group == group for row in plan.ROWS)
         servers = [self.server(kind, group, **plan.GROUPS[group])
                    for kind in self.kinds(round_number)]
         try:
@@ -198,7 +201,7 @@ class Bench:
                 self.run_row(row, servers, round_number)
             for server in servers:
                 # The peak of some rows is no peak of all.
-                if server.kind != "echo" and not self.patterns:
+                if server.kind != "echo" and (not self.patterns or is_whole):
                     peak = extra.peak_rss_mib(server.pid())
                     self.record(f"peak_{group}", server.kind, round_number,
                                 {"rss_peak_mib": peak})

@@ -218,8 +218,8 @@ class Several:
 class Pair(Several):
     """Two boxes; the second has no data yet."""
 
-    def __init__(self, programs, folder, **size):
-        super().__init__("pair", [Server("kedge", programs, f"{folder}-{name}", **size) for name in ("a", "b")])
+    def __init__(self, programs, disks, **size):
+        super().__init__("pair", [Server("kedge", programs, f"{disks[n]}/box-{n}", **size) for n in range(2)])
         first, second = self.servers
         self.program = programs["kedge"]
         made = self.verb(first, "create", "--address", f"127.0.0.1:{first.peer_port}")
@@ -238,8 +238,8 @@ class Pair(Several):
 class Members(Several):
     """Three members of etcd."""
 
-    def __init__(self, programs, folder, **size):
-        super().__init__("members", [Server("etcd", programs, f"{folder}-{n}", **size) for n in range(3)])
+    def __init__(self, programs, disks, **size):
+        super().__init__("members", [Server("etcd", programs, f"{disks[n]}/member-{n}", **size) for n in range(3)])
         cluster = ",".join(f"m{n}=http://127.0.0.1:{s.peer_port}" for n, s in enumerate(self.servers))
         for server in self.servers:
             server.cluster = cluster
