@@ -169,6 +169,9 @@ enum err batch_lease_end(struct batch *batch, int64_t id);
 /* ... and what either of them writes; of a lease that ended the TTL is 0. */
 enum err batch_lease_write(struct conn *conn, const struct group_lease *lease);
 enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise);
+/* As a client does it: nothing is written where there is none to clear. */
+enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed);
+enum err batch_alarm_refuses(const struct batch *batch, const struct op *op);
 /* Before the guard's record is written, or a write of it is taken back. */
 void batch_guarded(struct batch *batch);
 /* What was done to a record of sync, for batch_describe(). */

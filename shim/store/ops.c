@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ops.c - what each kind of op does inside a batch, but for transactions (txn.c) and sync
- * (apply.c).
+/* ops.c - what each kind of op does inside a batch, but for transactions (txn.c), alarms
+ * (alarms.c) and sync (apply.c).
  *
  * Rule: an op is checked before its first write, so that an answer leaves nothing to undo.
  * Source: etcd's server/etcdserver/txn/put.go, delete.go, apply/ and server/lease/lessor.go. */
@@ -334,7 +334,7 @@ enum err batch_expire(struct batch *batch, int64_t lease)
 	return batch_end_op(batch, expire(batch, lease));
 }
 
-/* --- compaction, alarms ---------------------------------------------------------------------- */
+/* --- compaction ------------------------------------------------------------------------------ */
 
 enum err batch_set_compacted(struct batch *batch, int64_t revision)
 {
@@ -356,68 +356,7 @@ static enum err compact(struct batch *batch, int64_t revision)
 	return batch_set_compacted(batch, revision);
 }
 
-enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise)
-{
-	unsigned bit = 1u << alarm;
-	sqlite3_stmt *stmt;
-	enum err e;
-
-	stmt = conn_stmt(batch->conn, raise ? STMT_ALARM_SET : STMT_ALARM_DELETE);
-	if (stmt)
-		sqlite3_bind_int(stmt, 1, (int)alarm);
-	e = batch_broken(batch, conn_run(batch->conn, stmt));
-	batch->alarms_raised = raise ? batch->alarms_raised | bit : batch->alarms_raised & ~bit;
-	batch->alarms_cleared = raise ? batch->alarms_cleared & ~bit : batch->alarms_cleared | bit;
-	return e;
-}
-
-static enum err set_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed)
-{
-	bool is_raised = batch_alarms(batch) & 1u << alarm;
-
-	*ret_changed = false;
-	if (alarm == ALARM_NONE || (!raise && !is_raised))
-		return ERR_OK;
-	*ret_changed = is_raised != raise;
-	return batch_set_alarm(batch, alarm, raise);
-}
-
 /* --- one op ---------------------------------------------------------------------------------- */
-
-/* etcd's applierV3Corrupt and applierV3Capped. */
-static enum err alarm_refuses(const struct batch *batch, const struct op *op)
-{
-	unsigned alarms = batch_alarms(batch);
-	bool corrupt = alarms & (1u << ALARM_CORRUPT);
-	bool no_space = alarms & (1u << ALARM_NOSPACE);
-
-	if (!alarms)
-		return ERR_OK;
-	switch (op->kind) {
-	case OP_PUT:
-	case OP_LEASE_GRANT:
-		return corrupt ? ERR_CORRUPT : no_space ? ERR_NO_SPACE : ERR_OK;
-	case OP_TXN:
-		if (corrupt && !txn_is_readonly(&op->in.txn))
-			return ERR_CORRUPT;
-		return no_space && txn_has_put(&op->in.txn) ? ERR_NO_SPACE : ERR_OK;
-	case OP_DELETE:
-	case OP_COMPACT:
-	case OP_LEASE_REVOKE:
-	case OP_LEASE_EXPIRE:
-	case OP_JUMP:
-		return corrupt ? ERR_CORRUPT : ERR_OK;
-	case OP_APPLY: /* a client's is a change of users, which no alarm stops */
-		return corrupt && !op->asker ? ERR_CORRUPT : ERR_OK;
-	case OP_ALARM_SET:
-	case OP_ALARM_CLEAR:
-	case OP_DEFRAGMENT:
-	case OP_SETTLE:
-	case OP_REPLAY: /* it may be what clears it */
-		return ERR_OK;
-	}
-	return ERR_OK;
-}
 
 static enum err run(struct batch *batch, struct op *op)
 {
@@ -445,9 +384,9 @@ static enum err run(struct batch *batch, struct op *op)
 	case OP_LEASE_EXPIRE:
 		return expire(batch, op->in.lease_revoke.id);
 	case OP_ALARM_SET:
-		return set_alarm(batch, op->in.alarm, true, &op->out.alarm_changed);
+		return batch_change_alarm(batch, op->in.alarm, true, &op->out.alarm_changed);
 	case OP_ALARM_CLEAR:
-		return set_alarm(batch, op->in.alarm, false, &op->out.alarm_changed);
+		return batch_change_alarm(batch, op->in.alarm, false, &op->out.alarm_changed);
 	case OP_APPLY: {
 		size_t changes = batch->change_count;
 		enum err e = batch_apply(batch, op->in.apply.fn, op->in.apply.context);
@@ -481,7 +420,7 @@ void batch_run(struct batch *batch, struct op *op)
 {
 	enum err e = atomic_load_explicit(&op->is_forsaken, memory_order_relaxed)
 			     ? ERR_TIMEOUT
-			     : alarm_refuses(batch, op);
+			     : batch_alarm_refuses(batch, op);
 
 	batch->is_asked |= !is_upkeep(op);
 	batch_tell_rows(batch);

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* alarms.c - alarms inside a batch: raised, cleared, and which ops they refuse. */
+#include "shim/store/batch.h"
+
+enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise)
+{
+	unsigned bit = 1u << alarm;
+	sqlite3_stmt *stmt;
+	enum err e;
+
+	stmt = conn_stmt(batch->conn, raise ? STMT_ALARM_SET : STMT_ALARM_DELETE);
+	if (stmt)
+		sqlite3_bind_int(stmt, 1, (int)alarm);
+	e = batch_broken(batch, conn_run(batch->conn, stmt));
+	batch->alarms_raised = raise ? batch->alarms_raised | bit : batch->alarms_raised & ~bit;
+	batch->alarms_cleared = raise ? batch->alarms_cleared & ~bit : batch->alarms_cleared | bit;
+	return e;
+}
+
+enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed)
+{
+	bool is_raised = batch_alarms(batch) & 1u << alarm;
+
+	*ret_changed = false;
+	if (alarm == ALARM_NONE || (!raise && !is_raised))
+		return ERR_OK;
+	*ret_changed = is_raised != raise;
+	return batch_set_alarm(batch, alarm, raise);
+}
+
+/* etcd's applierV3Corrupt and applierV3Capped. */
+enum err batch_alarm_refuses(const struct batch *batch, const struct op *op)
+{
+	unsigned alarms = batch_alarms(batch);
+	bool corrupt = alarms & (1u << ALARM_CORRUPT);
+	bool no_space = alarms & (1u << ALARM_NOSPACE);
+
+	if (!alarms)
+		return ERR_OK;
+	switch (op->kind) {
+	case OP_PUT:
+	case OP_LEASE_GRANT:
+		return corrupt ? ERR_CORRUPT : no_space ? ERR_NO_SPACE : ERR_OK;
+	case OP_TXN:
+		if (corrupt && !txn_is_readonly(&op->in.txn))
+			return ERR_CORRUPT;
+		return no_space && txn_has_put(&op->in.txn) ? ERR_NO_SPACE : ERR_OK;
+	case OP_DELETE:
+	case OP_COMPACT:
+	case OP_LEASE_REVOKE:
+	case OP_LEASE_EXPIRE:
+	case OP_JUMP:
+		return corrupt ? ERR_CORRUPT : ERR_OK;
+	case OP_APPLY: /* a client's is a change of users, which no alarm stops */
+		return corrupt && !op->asker ? ERR_CORRUPT : ERR_OK;
+	case OP_ALARM_SET:
+	case OP_ALARM_CLEAR:
+	case OP_DEFRAGMENT:
+	case OP_SETTLE:
+	case OP_REPLAY: /* it may be what clears it */
+		return ERR_OK;
+	}
+	return ERR_OK;
+}
