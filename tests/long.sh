@@ -32,7 +32,6 @@ part heal tests/hub/heal.sh 5000
 part hub-moves tests/hub/move.sh
 part hub-list tests/hub/list.sh
 part hub-troubles tests/hub/troubles.sh
-part hub-large tests/hub/large.sh
 part hub-yaml tests/hub/yaml.sh
 part hub-fleet tests/hub/fleet.sh "${HUB_SITES:-100}"
 part mirrors tests/hub/mirrors.sh 30

@@ -53,8 +53,10 @@ enum err parts_cut(const struct entry *entries, size_t count, struct arena *aren
 	reach(places, placed, reaches);
 	for (size_t i = 0; i < count; i++) { /* no end is written over a reach that is to come */
 		furthest = reaches[i] > furthest ? reaches[i] : furthest;
-		if (furthest == i)
-			reaches[parts++] = i + 1;
+		if (furthest != i)
+			continue;
+		*ret_fits &= i + 1 - (parts ? reaches[parts - 1] : 0) <= PART_KEYS_MAX;
+		reaches[parts++] = i + 1;
 	}
 	*ret_ends = reaches;
 	*ret_count = parts;

@@ -18,8 +18,11 @@
 #define PARTS_ALONE_MAX 32
 #endif
 
+#define PART_KEYS_MAX 56 /* each takes two of the 128 operations of an etcd's transaction */
+
 /* Where each part ends, ascending, the last at `count`; in the arena.  false: an entry stands for
- * dots that nobody can list, so it cannot be parted from the others. */
+ * dots that nobody can list, so it cannot be parted from the others; or a part has more than
+ * PART_KEYS_MAX entries, as when a lease ends on which the Events of a minute hang. */
 enum err parts_cut(const struct entry *entries, size_t count, struct arena *arena,
 		   size_t **ret_ends, size_t *ret_count, bool *ret_fits);
 /* The dots that the entries name; the caller's to end. */

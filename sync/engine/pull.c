@@ -31,6 +31,14 @@ void pull_retry(struct engine_peer *peer, enum group group, enum retry_reason re
 	engine_send(peer, &message);
 }
 
+/* No window goes on from here: states are to be compared. */
+static void compare_instead(struct pull *pull)
+{
+	pull->on = false;
+	pull->wanted = true;
+	pull->is_periodic = false;
+}
+
 static void window_failed(struct merge_job *job, enum err e)
 {
 	struct engine *engine = job->job.engine;
@@ -42,6 +50,9 @@ static void window_failed(struct merge_job *job, enum err e)
 		pull_retry(peer, group, RETRY_BASE_UNKNOWN);
 	} else if (e == ERR_MALFORMED && peer) {
 		engine_refuse(peer, REFUSED_PROTOCOL, "a window holds what no site writes");
+	} else if (e == ERR_REQUEST_TOO_LARGE && peer && engine->config.one_change &&
+		   job->entry_count > 1) {
+		compare_instead(&peer->pulls[group]); /* which brings them one by one */
 	} else if (err_is_fault(e) || e == ERR_STOPPED) {
 		engine_die(engine, e);
 	} else if (peer && !job->is_late) { /* a full disk, a busy store: later again */
@@ -232,9 +243,7 @@ static void add_parts(struct engine_peer *peer, struct inbound *inbound)
 		for (count = 0; count < window->entry_count; count++)
 			ends[count] = count + 1;
 	if (!fits) { /* a comparison brings them one by one */
-		pull->on = false;
-		pull->wanted = true;
-		pull->is_periodic = false;
+		compare_instead(pull);
 		return;
 	}
 	if (count > PARTS_ALONE_MAX) {
@@ -268,9 +277,7 @@ static void heed_barrier(struct engine_peer *peer, enum group group, int64_t bar
 	struct pull *pull = &peer->pulls[group];
 
 	pull->barrier = barrier;
-	pull->on = false;
-	pull->wanted = true;
-	pull->is_periodic = false;
+	compare_instead(pull);
 }
 
 /* A whole vector is taken even where its entries came before: what follows builds on it, and at one

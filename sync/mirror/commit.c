@@ -47,7 +47,8 @@ enum err commit_refused(struct mirror *mirror, enum status status)
 	mirror->is_asked = false;
 	if (strstr(mirror->problem, "space exceeded"))
 		return ERR_NO_SPACE;
-	if (strstr(mirror->problem, "too large") || strstr(mirror->problem, "larger than max"))
+	if (strstr(mirror->problem, "too large") || strstr(mirror->problem, "larger than max") ||
+	    strstr(mirror->problem, "too many operations"))
 		return ERR_REQUEST_TOO_LARGE;
 	return mirror_lose(mirror, mirror->problem);
 }

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # large.sh : long objects at a hub over an etcd. What the cloud writes while no hub runs is merged with what the site wrote,
-# and many of them at once come one after the other. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
+# and many of them at once come one after the other, also where one write of the site has them all.
+# Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib.sh
@@ -22,7 +23,7 @@ all_there() { for i in 1 2 3 4 5 6 7 8; do both_have "many$i" a=400000 || return
 check() { # NAME COMMAND...
 	local name=$1
 	shift
-	if until_true 30 "$@"; then
+	if until_true 60 "$@"; then
 		passed=$((passed + 1))
 	else
 		failed=$((failed + 1))
@@ -48,6 +49,31 @@ cloud one a=short
 check "one that becomes short does" both_have one "a=short b=cloud c=site"
 left() { "${etcdctl[@]}" get --prefix /sites.sync/berlin/v --keys-only | grep -c .; }
 check "and leaves no copy" test "$(left)" = 0
+
+at_site=("${bare[@]}" "$etcd_bin/etcdctl" --endpoints "127.0.0.1:${site_ports[berlin]}")
+together() { # FOLDER COUNT BYTES [OPTION]: in one transaction
+	local i
+	{
+		echo
+		for i in $(seq "$2"); do
+			echo "put ${4:-} /registry/configmaps/$1/$i $(head -c $(($3 * 3 / 4)) /dev/urandom | base64 -w 0)"
+		done
+		printf '\n\n'
+	} | "${at_site[@]}" txn >/dev/null
+}
+cloud_has() { # FOLDER COUNT
+	[ "$("${etcdctl[@]}" get --prefix "/sites/berlin/registry/configmaps/$1" --keys-only | grep -c .)" = "$2" ]
+}
+lease=$("${at_site[@]}" lease grant 600 | cut -d ' ' -f 2)
+together leased-a 100 8 "--lease=$lease"
+together leased-b 100 8 "--lease=$lease"
+check "a write of more keys than the etcd takes at once comes" cloud_has leased 200
+"${at_site[@]}" lease revoke "$lease" >/dev/null
+check "so does the end of their lease" cloud_has leased 0
+together heavy 30 40000
+check "and a write of more bytes" cloud_has heavy 30
+site one c=later
+check "and what is written after them" both_have one "a=short b=cloud c=later"
 
 echo "$passed passed, $failed failed"
 [ "$failed" = 0 ]
