@@ -151,6 +151,11 @@ is_by_another() { # DIR FILE ISSUER
 rotate() { # FLAGS...
 	"$kedge" site rotate-ca --data-dir "$work/hub/data" "$@"
 }
+if [ "${HUB:-}" = etcd ]; then # tests/hub/list.sh has their steps
+	check "a hub over an etcd does not change its CA alone" says "over an etcd" rotate --begin
+	checks_end
+	exit
+fi
 before=$(issuer_of "$work/live/data/sync/site.pem")
 check "the hub gets another CA" says "an old and a new CA" rotate --begin
 check "the site gets a certificate by it over its link" soon is_by_another live site.pem "$before"

@@ -35,18 +35,26 @@ line() { # RATE: a new line of so many bits a second; without one there is none
 	disown
 	until_true 30 test -f "$work/bytes" || die "the line does not come up"
 }
-# write DIR PREFIX COUNT: ConfigMaps of 4 kB in one transaction, half of which compression takes away
+# write DIR PREFIX COUNT [FIRST]: ConfigMaps of 4 kB in one transaction, half of which compression takes away
 write() {
-	python3 - "$2" "$3" <<'EOF' | ip netns exec "$(space_of "$1")" "$ETCD_BIN/etcdctl" --endpoints "$(keys_endpoint "$1")" txn
+	python3 - "$2" "$3" "${4:-0}" <<'EOF' | ip netns exec "$(space_of "$1")" "$ETCD_BIN/etcdctl" --endpoints "$(keys_endpoint "$1")" txn
 import random, sys
 print()
-for i in range(int(sys.argv[2])):
+for i in range(int(sys.argv[3]), int(sys.argv[3]) + int(sys.argv[2])):
     data = "%08000x" % random.getrandbits(16000)
     print("put %s/registry/configmaps/default/%s%d '{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":"
           "{\"name\":\"%d\",\"namespace\":\"default\"},\"data\":{\"a\":\"%s\"}}'"
           % (sys.argv[1], "cloud" if sys.argv[1] else "edge", i, i, data[-4000:]))
 print("\n")
 EOF
+}
+# What one transaction of an etcd does not hold comes once more, by a comparison (tests/hub/large.sh).
+site_writes_120() {
+	if [ "${HUB:-}" != etcd ]; then
+		write "$work/berlin" "" 120
+	else
+		write "$work/berlin" "" 40 && write "$work/berlin" "" 40 40 && write "$work/berlin" "" 40 80
+	fi
 }
 space_of() { [ "$1" = "$work/hub" ] && echo "$hub_space" || echo "$site_space"; }
 links() { grep -hs 'sync: link is up' "$work"/hub/kedge.*.log | wc -l; }
@@ -81,7 +89,7 @@ meet 15 15 0
 if [ "$is_short" != --short ]; then
 	line
 	check "both sides write while there is no line" write "$work/hub" /sites/berlin 120
-	check "... as much as each other" write "$work/berlin" "" 120
+	check "... as much as each other" site_writes_120
 	meet "twice 120" 120 120
 fi
 checks_end
