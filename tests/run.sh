@@ -40,6 +40,7 @@ part faults tests/disk/faults.sh
 part pair tests/partition/pair.sh
 part hubs tests/hub/hubs.sh 25 6 11
 part hub_large tests/hub/large.sh
+part hub_cover tests/hub/cover.sh
 part observe tests/observe/run.sh
 part text tests/observe/text.sh
 part gates tests/partition/gates.sh

@@ -223,7 +223,14 @@ static enum err add_change(struct commit *commit, const struct change *change)
 
 	if (change->is_shown && !outside)
 		add_value(commit, change);
-	return !e && change->newest.meta.size ? add_record(commit, change, outside) : e;
+	if (e || change->newest.meta.size)
+		return e ? e : add_record(commit, change, outside);
+	/* It travels no more.  Its record would make the next hub take what is gone for deleted. */
+	return place_name(commit->mirror->config.site, PLACE_KEYS,
+			  tail_of(commit->mirror, change->key), &commit->arena,
+			  &commit->deletes[commit->delete_count++])
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "a name");
 }
 
 enum err content_add(struct commit *commit)

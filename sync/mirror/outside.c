@@ -4,6 +4,8 @@
  * revision. */
 #include "sync/mirror/find.h"
 
+#include "shim/store/sync.h"
+
 #include <stdlib.h>
 
 struct outside *outside_new(struct bytes key, const struct bytes *value, int64_t mod_revision)
@@ -79,10 +81,25 @@ static bool is_news(const struct mirror *mirror, const struct outside *outside)
 	       (!before || outside->mod_revision > before->mod_revision);
 }
 
+/* The engine has yet to let go of it, and would try that with an old version for ever. */
+static bool has_travelled(const struct mirror *mirror, struct bytes key)
+{
+	struct apply_row row;
+	struct arena arena;
+	bool has;
+
+	arena_init(&arena, CALL_ARENA_BYTES_MAX);
+	has = !store_key_at(mirror->reader, key, store_settled(mirror->store), &arena, &row) &&
+	      row.live && row.meta.size;
+	arena_fini(&arena);
+	return has;
+}
+
 /* Of a key that never travels nothing is kept but where it stands. */
 bool outside_travels(const struct mirror *mirror, struct bytes key)
 {
-	return mirror->config.stamp.in_scope(mirror->config.stamp.context, key) != NULL;
+	return mirror->config.stamp.in_scope(mirror->config.stamp.context, key) ||
+	       has_travelled(mirror, key);
 }
 
 /* The next one that the store has to hear of, unless it is longer; what is no news goes. */
