@@ -283,6 +283,7 @@ enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon 
 	list_init(&daemon->sites);
 	list_init(&daemon->missing);
 	list_init(&daemon->past);
+	list_init(&daemon->joins);
 	list_init(&daemon->hosted);
 	events_init(&daemon->events, options->events);
 	pthread_mutex_init(&daemon->lock, NULL);

@@ -105,7 +105,7 @@ static void on_enrol(void *context, struct bytes request, struct link_reply *rep
 	if (leading_is_elsewhere(context))
 		link_reply_send(reply, false, BYTES_LITERAL(LEADING_ELSEWHERE));
 	else if (!asked_witness(context, request, reply))
-		sites_enrol(context, request, reply);
+		joins_add(context, request, reply);
 }
 
 enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])

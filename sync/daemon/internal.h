@@ -82,6 +82,7 @@ struct sync_daemon {
 	struct keeper *keeper;	  /* with it: what hubs have in common */
 	struct list hosted;	  /* all twins, where an etcd has them: hosted.h */
 	struct list past;	  /* the same, of removed sites; without engines */
+	struct list joins;	  /* that wait; the first is being answered */
 	struct fleet fleet;
 	size_t not_ready; /* sites whose identity is not certain yet */
 	struct loop_timer timer;
@@ -182,7 +183,10 @@ void sites_tick(struct sync_daemon *daemon);
 bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 		 char why[LINK_PROBLEM_BYTES]);
 struct daemon_site *sites_of_peer(struct sync_daemon *daemon, const struct link_peer *peer);
-void sites_enrol(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply);
+
+/* --- joins.c ------------------------------------------------------------------------------- */
+
+void joins_add(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply);
 
 /* --- edge.c -------------------------------------------------------------------------------- */
 

@@ -5,7 +5,6 @@
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
 #include "sync/daemon/hosted.h"
-#include "sync/enrol/request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -175,33 +174,4 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 		return false;
 	}
 	return true;
-}
-
-/* Who was given one, and who was not: anybody may ask. */
-static void tell_enrolled(struct bytes request, const char *address, const char *why)
-{
-	const struct enrol_asker asker = enrol_asker_of(request);
-	const struct audit_entry entry = {
-		.verb = asker.is_renewal ? "renew certificate" : "join",
-		.object = bytes_of_string(asker.name),
-		.source = address,
-		.result = why,
-	};
-
-	if (why)
-		audit_refuse(&entry);
-	else
-		audit_put(&entry);
-}
-
-void sites_enrol(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply)
-{
-	struct buffer answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
-	char problem[ENROL_PROBLEM_BYTES] = "";
-	enum err e = enrol_hub_answer(daemon->hub, request, daemon_wall_s(), &answer, problem);
-
-	tell_enrolled(request, link_reply_address(reply), e ? problem : NULL);
-	link_reply_send(reply, !e, e ? bytes_of_string(problem) : buffer_bytes(&answer));
-	buffer_fini(&answer);
-	sites_tick(daemon);
 }
