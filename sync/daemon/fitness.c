@@ -38,36 +38,44 @@ static enum status check_leader(const struct etcd_client *client, const struct e
 
 /* --- whose it is ------------------------------------------------------------------------------ */
 
-static bool has_line(struct bytes text, const char *line)
+/* Where it begins; SIZE_MAX: it is not there. */
+static size_t find_line(struct bytes text, const char *line)
 {
 	size_t size = strlen(line);
 
 	for (size_t at = 0; at + size < text.size; at++)
 		if (!memcmp(text.data + at, line, size) && text.data[at + size] == '\n' &&
 		    (!at || text.data[at - 1] == '\n'))
-			return true;
-	return false;
+			return at;
+	return SIZE_MAX;
 }
 
-/* Adds our CAs, of which there are two while one follows the other; ret_known: how many of them
- * were there. */
-static bool add_ours(struct enrol_hub *hub, struct buffer *all, size_t *ret_known)
+/* The etcd lists CAs, the oldest first.  We have two while one follows the other.  Those before
+ * ours have ended and go, and ours that are newer than all come; ret_is_ours: one was there. */
+static bool list_ours(struct enrol_hub *hub, struct bytes found, struct buffer *all,
+		      bool *ret_is_ours)
 {
 	struct enrol_credentials ours;
 	char serial[2 * ENROL_SERIAL_BYTES + 1];
 	bool fits = true;
 	X509 *ca;
 
-	*ret_known = 0;
+	*ret_is_ours = false;
 	if (!enrol_hub_credentials(hub, &ours))
 		return false;
 	for (size_t i = 0; fits && (ca = certificate_read(bytes_of_string(ours.ca), i)); i++) {
+		size_t at;
+
 		fits = certificate_serial(ca, serial);
 		X509_free(ca);
-		if (fits && has_line(buffer_bytes(all), serial))
-			++*ret_known;
-		else
+		at = fits ? find_line(found, serial) : SIZE_MAX;
+		if (at == SIZE_MAX) {
 			fits = fits && buffer_append_format(all, "%s\n", serial);
+		} else if (!*ret_is_ours) {
+			*ret_is_ours = true;
+			all->size = 0;
+			fits = buffer_append(all, bytes_of(found.data + at, found.size - at));
+		}
 	}
 	free(ours.ca);
 	free(ours.certificate);
@@ -94,21 +102,20 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, c
 	struct etcd_page page = {.capacity = 0};
 	enum status status = etcd_range(client, &op, &page, problem);
 	struct kv found = {.mod_revision = 0};
-	size_t known = 0;
+	bool is_ours = false;
 
 	if (status == STATUS_OK && page.result.kv_count)
 		found = page.result.kvs[0];
-	if (status == STATUS_OK &&
-	    (!buffer_append(&all, found.value) || !add_ours(hub, &all, &known))) {
+	if (status == STATUS_OK && !list_ours(hub, found.value, &all, &is_ours)) {
 		schema_problem(problem, ERR_NOMEM, "the hub's CA cannot be compared");
 		status = STATUS_RESOURCE_EXHAUSTED;
-	} else if (status == STATUS_OK && found.mod_revision && !known) {
+	} else if (status == STATUS_OK && found.mod_revision && !is_ours) {
 		schema_problem(problem, ERR_MALFORMED,
 			       "%s has the sites of hubs with another CA: give this one theirs with"
 			       " --sync-ca, or an etcd of its own",
 			       etcd_client_name(client));
 		status = STATUS_FAILED_PRECONDITION;
-	} else if (status == STATUS_OK && all.size != found.value.size) {
+	} else if (status == STATUS_OK && !bytes_equal(buffer_bytes(&all), found.value)) {
 		status = put_ca(client, found.mod_revision, buffer_bytes(&all), problem);
 	}
 	etcd_page_fini(&page);

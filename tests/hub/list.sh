@@ -112,8 +112,10 @@ stop hub1 berlin
 rm -rf "$work/hub1"
 start 1
 for i in 0 1; do once "hub$i has the new CA alone" rotation "hub$i" 'one CA'; done
+has_one_ca() { [ "$("${etcdctl[@]}" get /sites.hub/ca --print-value-only | grep -c .)" = 1 ]; }
+check "the etcd no longer knows the old one" has_one_ca
 site_start berlin
-check "so has the site" trusts 1
+check "the site has the new one alone" trusts 1
 once "it syncs" travels second
 stop hub0
 once "at the other hub, too" travels third
