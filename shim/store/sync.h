@@ -91,6 +91,7 @@ struct stamp_row {
 	struct bytes old_meta;	/* of the newest row of the key, visible or not */
 	struct bytes old_value; /* of the visible version before */
 	bool old_present;	/* there was one, and it was no deletion */
+	bool was_hidden;	/* ... but its writer could not see it (sync/mirror/commit.c) */
 	bool tombstone;
 	struct bytes value;
 	int64_t revision; /* main revision being written */

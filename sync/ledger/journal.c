@@ -48,7 +48,7 @@ static bool was_seen(const struct write *write, const struct birth *birth, const
 {
 	const struct object *seen = write->closes ? write->object : write->old_object;
 
-	if (write->closes ? write->deleted : !write->old_present)
+	if (write->was_hidden || (write->closes ? write->deleted : !write->old_present))
 		return false;
 	if (!bytes_equal(seen->uid, birth->uid))
 		return false;
@@ -173,7 +173,7 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 	const struct cell *kept = NULL;
 	enum err e = ERR_OK;
 
-	if (cell->count == 1 && write->old_present && !write->closes &&
+	if (cell->count == 1 && write->old_present && !write->was_hidden && !write->closes &&
 	    points_into(write->old_value, cell->siblings[0].value))
 		return ERR_OK;
 	kept = find_cell(closing->new, &birth->dot, &cell->id);

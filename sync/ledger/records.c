@@ -116,6 +116,15 @@ struct record_name record_journal(int64_t revision, uint32_t number)
 	return name;
 }
 
+bool record_is_journal(struct bytes name)
+{
+	struct record_name from, end;
+
+	record_range(RECORD_JOURNAL, &from, &end);
+	return bytes_compare(name, record_bytes(&from)) >= 0 &&
+	       bytes_compare(name, record_bytes(&end)) < 0;
+}
+
 static bool name_of_key(struct bytes prefix, struct bytes key, struct arena *arena,
 			struct bytes *ret_name)
 {

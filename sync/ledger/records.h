@@ -56,6 +56,7 @@ struct record_name record_peer(const struct site *site);
 struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
 struct record_name record_journal(int64_t revision, uint32_t number);
+bool record_is_journal(struct bytes name);
 bool record_due(struct bytes key, struct arena *arena, struct bytes *ret_name);
 bool record_held(struct bytes key, struct arena *arena, struct bytes *ret_name);
 bool record_siblings(struct bytes key, struct arena *arena, struct bytes *ret_name);

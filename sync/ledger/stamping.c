@@ -137,6 +137,7 @@ static enum err write_state(struct stamping *stamping)
 		.old = &stamping->old,
 		.old_value = stamping->seen.value,
 		.old_present = stamping->was_there,
+		.was_hidden = row->was_hidden,
 		.value = stamping->written.value,
 		.deleted = row->tombstone,
 		.old_object = &stamping->seen.object,
@@ -179,7 +180,7 @@ static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 	enum err e = row_meta_decode(row->old_meta, &stamper->arena, &old);
 
 	*ret_meta = bytes_of(NULL, 0);
-	if (e || !old.state.size || old.overlaid || stamper->has_held)
+	if (e || !old.state.size || old.overlaid || stamper->has_held || row->was_hidden)
 		return e;
 	meta = (struct row_meta){.claims = old.claims, .claim_count = old.claim_count};
 	e = meta_write(&write, &stamping->policy.policy, old.state, &stamper->arena, &meta.state);

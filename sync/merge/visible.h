@@ -98,6 +98,7 @@ struct write {
 	const struct state *old;
 	struct bytes old_value; /* visible before; counts where old_present */
 	bool old_present;
+	bool was_hidden;    /* from the client, all the same; for the journal alone */
 	struct bytes value; /* counts where not deleted */
 	bool deleted;
 	const struct object *old_object; /* both values split, where the caller has that; or NULL */

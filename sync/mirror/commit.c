@@ -3,8 +3,8 @@
  *
  * An etcd takes each key once in a transaction, and TXN_OPS_MAX operations.  So of the rows of one
  * key the last one counts.  Three things go before or after it, in transactions of their own: the
- * delete of an object in whose place another one comes, which watchers must see; copies of long
- * values; and deletes of records beyond that number, which harm nobody while they are there. */
+ * delete of an object in whose place another one comes, which watchers must see; what is too long
+ * (ahead.c); and deletes of records beyond that number, which harm nobody while they are there. */
 #include "sync/mirror/commit.h"
 
 #include <sys/random.h>
@@ -29,7 +29,7 @@ static enum err add_watermark(struct commit *commit)
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-static void draw(struct mirror *mirror, int64_t number)
+void commit_draw(struct mirror *mirror, int64_t number)
 {
 	mirror->next = mirror->head;
 	mirror->next.number = number;
@@ -129,9 +129,10 @@ static enum err begin(struct commit *commit)
 	return ERR_OK;
 }
 
-/* Watchers of the etcd must see the old object go; where apiservers did both, they have.  Should
- * this hub end before the rest is there, the next one finds a key that is gone, as if it had been
- * deleted by hand. */
+/* Watchers of the etcd must see the old object go; where apiservers did both, they have.  The rest
+ * may never come, for this hub ends or an apiserver takes the name.  Then the key's next write is a
+ * client's, this delete if there is no other.  So a gap is noted with it: that write has not seen
+ * the object, which goes into the journal. */
 static enum err delete_first(struct commit *commit, const struct change *change)
 {
 	struct mirror *mirror = commit->mirror;
@@ -142,71 +143,21 @@ static enum err delete_first(struct commit *commit, const struct change *change)
 		return ERR_OK;
 	commit->watermark = mirror->watermark_stored;
 	e = begin(commit);
+	if (!e)
+		e = content_name(commit, PLACE_GAPS, change->key,
+				 &commit->puts[commit->put_count++].key);
 	if (e)
 		return e;
 	if (!mirror->is_asked)
-		draw(mirror, mirror->head.number);
+		commit_draw(mirror, mirror->head.number);
 	content_condition(commit, change->key, version);
 	commit->deletes[commit->delete_count++] = change->key;
 	e = send(commit, &revision);
-	/* The event of it is news until the group is there. */
-	return e ? e : known_set(mirror, change->key, 0, revision - 1);
-}
-
-/* It takes the place that does not count.  Who has lost the site changes nothing here, and hears of
- * it with what comes next; so does who had asked for all of it before. */
-static enum err copy_first(struct commit *commit, struct change *change)
-{
-	struct mirror *mirror = commit->mirror;
-	struct bytes tail = bytes_of(change->key.data + strlen(mirror->space),
-				     change->key.size - strlen(mirror->space));
-	char head[PLACE_HEAD_BYTES + 1];
-	struct etcd_condition condition = {.has_value = true};
-	struct kv put = {.lease = 0}, found;
-	const struct etcd_txn txn = {
-		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
-	struct etcd_txn_answer answer;
-	enum status status;
-	enum err e;
-
-	change->copy = change->copy == PLACE_COPIES ? PLACE_OTHER_COPIES : PLACE_COPIES;
-	if (!place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), &commit->arena,
-			&condition.key) ||
-	    !place_name(mirror->config.site, change->copy, tail, &commit->arena, &put.key))
-		return fault(ERR_NOMEM, "a copy");
-	e = key_copy_encode(change->shown.value, &commit->arena, &put.value);
 	if (e)
 		return e;
-	if (!mirror->is_asked)
-		draw(mirror, commit->group->head);
-	mirror->is_asked = true;
-	head_encode(&mirror->head, head);
-	condition.value = bytes_of_string(head);
-	status = etcd_txn(mirror->client, &txn, &found, &answer, mirror->problem);
-	e = status == STATUS_OK ? ERR_OK : commit_refused(mirror, status);
-	if (e != ERR_REQUEST_TOO_LARGE)
-		return e;
-	change->copy = 0; /* the value alone may fit */
-	return ERR_OK;
-}
-
-enum err commit_copies(struct commit *commit)
-{
-	enum err e = ERR_OK;
-
-	for (size_t i = 0; !e && i < commit->change_count; i++) {
-		struct change *change = &commit->changes[i];
-		const struct known *known = known_find(commit->mirror, change->key);
-
-		change->copy = known ? known->copy : 0;
-		if (!change->is_shown)
-			continue;
-		if (!change->shown.tombstone && change->shown.value.size > PLACE_COPY_BYTES_MAX)
-			e = copy_first(commit, change);
-		else
-			change->copy = 0;
-	}
-	return e;
+	known_find(mirror, change->key)->is_gap = true;
+	/* The event of it is news until the group is there. */
+	return known_set(mirror, change->key, 0, revision - 1);
 }
 
 /* Nobody misses them, so one try will do. */
@@ -238,7 +189,7 @@ static enum err run(struct commit *commit)
 	for (size_t i = 0; !e && i < commit->change_count; i++)
 		e = delete_first(commit, &commit->changes[i]);
 	if (!e)
-		e = commit_copies(commit);
+		e = ahead_send(commit);
 	if (!e)
 		e = begin(commit);
 	if (!e)
@@ -248,7 +199,7 @@ static enum err run(struct commit *commit)
 	if (e)
 		return e;
 	if (!mirror->is_asked)
-		draw(mirror, commit->group->head);
+		commit_draw(mirror, commit->group->head);
 	e = send(commit, &revision);
 	if (e)
 		return e;

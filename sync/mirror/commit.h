@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* commit.h - what commit.c, content.c and flight.c share: a group of the store, or a part of it, as
- * a transaction of the etcd. */
+/* commit.h - what commit.c, ahead.c, content.c and flight.c share: a group of the store, or a part
+ * of it, as a transaction of the etcd. */
 #ifndef SYNC_MIRROR_COMMIT_H
 #define SYNC_MIRROR_COMMIT_H
 
@@ -41,6 +41,7 @@ struct commit {
 	struct bytes *late; /* deletes that may come after it */
 	size_t late_count;
 	unsigned watermark; /* which one goes along */
+	bool is_journal_ahead;
 };
 
 /* content.c: what the part changes; then room for the transaction; then what it says. */
@@ -48,17 +49,24 @@ enum err content_gather(struct commit *commit);
 enum err content_begin(struct commit *commit);
 enum err content_add(struct commit *commit);
 void content_condition(struct commit *commit, struct bytes key, int64_t mod_revision);
+/* In the etcd: of what a part of the place says of a key; of a record of the engine. */
+enum err content_name(struct commit *commit, enum place_part part, struct bytes key,
+		      struct bytes *ret_name);
+enum err content_record_name(struct commit *commit, struct bytes record, struct bytes *ret_name);
+bool content_is_journal(const struct commit *commit, const struct group_state *state);
 /* The etcd has it as of the revision. */
 enum err content_note(struct commit *commit, int64_t revision);
 
 /* commit.c: one transaction that replaces the head, after what must come before it. */
 enum err commit_part(struct mirror *mirror, const struct store_group *group,
 		     const struct part *part);
-/* Of what was gathered: long values do not fit into one transaction twice, so their copies go
- * first. */
-enum err commit_copies(struct commit *commit);
+/* The head that is to come next. */
+void commit_draw(struct mirror *mirror, int64_t number);
 /* What a refusal means for the store; ERR_AGAIN: the same is to be sent again. */
 enum err commit_refused(struct mirror *mirror, enum status status);
+
+/* ahead.c: of what was gathered, that which does not fit into its transaction. */
+enum err ahead_send(struct commit *commit);
 
 /* flight.c: the parts of a group; the last is the rest of it. */
 enum err flight_cut(const struct mirror *mirror, const struct store_group *group,

@@ -3,6 +3,7 @@
 #include "sync/mirror/commit.h"
 
 #include "shim/store/sync.h"
+#include "sync/ledger/records.h"
 #include "sync/ledger/row_meta.h"
 
 #include <stdlib.h>
@@ -45,14 +46,44 @@ enum err content_gather(struct commit *commit)
 	return ERR_OK;
 }
 
-/* --- what is known of a key ------------------------------------------------------------------- */
+/* --- names ------------------------------------------------------------------------------------ */
 
-static struct bytes tail_of(const struct mirror *mirror, struct bytes key)
+static struct bytes tail_of(struct bytes name, const char *prefix)
 {
-	size_t size = strlen(mirror->space);
-
-	return bytes_of(key.data + size, key.size - size);
+	return bytes_of(name.data + strlen(prefix), name.size - strlen(prefix));
 }
+
+static enum err name_tail(struct commit *commit, enum place_part part, struct bytes tail,
+			  struct bytes *ret_name)
+{
+	return place_name(commit->mirror->config.site, part, tail, &commit->arena, ret_name)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "a name");
+}
+
+enum err content_name(struct commit *commit, enum place_part part, struct bytes key,
+		      struct bytes *ret_name)
+{
+	return name_tail(commit, part, tail_of(key, commit->mirror->space), ret_name);
+}
+
+enum err content_record_name(struct commit *commit, struct bytes record, struct bytes *ret_name)
+{
+	return name_tail(commit, PLACE_RECORDS, tail_of(record, commit->mirror->records), ret_name);
+}
+
+bool content_is_journal(const struct commit *commit, const struct group_state *state)
+{
+	return !state->is_deleted &&
+	       record_is_journal(tail_of(state->name, commit->mirror->records));
+}
+
+static enum err add_delete(struct commit *commit, enum place_part part, struct bytes key)
+{
+	return content_name(commit, part, key, &commit->deletes[commit->delete_count++]);
+}
+
+/* --- what is known of a key ------------------------------------------------------------------- */
 
 /* What the version says that clients see while the newest row is not for them. */
 static enum err find_shown(const struct commit *commit, const struct change *change,
@@ -96,15 +127,11 @@ static enum err add_record(struct commit *commit, const struct change *change,
 	}
 	if (!e)
 		e = says_nothing(&record, arena, &is_empty);
-	if (!e && !place_name(commit->mirror->config.site, PLACE_KEYS,
-			      tail_of(commit->mirror, change->key), arena, &name))
-		e = fault(ERR_NOMEM, "a name");
-	if (e || is_empty) {
-		if (!e)
-			commit->deletes[commit->delete_count++] = name;
-		return e;
-	}
-	e = key_record_encode(&record, arena, &value);
+	if (e || is_empty)
+		return e ? e : add_delete(commit, PLACE_KEYS, change->key);
+	e = content_name(commit, PLACE_KEYS, change->key, &name);
+	if (!e)
+		e = key_record_encode(&record, arena, &value);
 	if (!e)
 		commit->puts[commit->put_count++] = (struct kv){.key = name, .value = value};
 	return e;
@@ -150,11 +177,11 @@ static int compare_states(const void *a, const void *b)
 
 static enum err add_state(struct commit *commit, const struct group_state *state)
 {
-	size_t prefix = strlen(commit->mirror->records);
-	struct bytes tail = bytes_of(state->name.data + prefix, state->name.size - prefix), name;
+	struct bytes name;
+	enum err e = content_record_name(commit, state->name, &name);
 
-	if (!place_name(commit->mirror->config.site, PLACE_RECORDS, tail, &commit->arena, &name))
-		return fault(ERR_NOMEM, "a name");
+	if (e || (commit->is_journal_ahead && content_is_journal(commit, state)))
+		return e;
 	if (!state->is_deleted)
 		commit->puts[commit->put_count++] = (struct kv){.key = name, .value = state->value};
 	else if (commit->put_count + commit->delete_count < TXN_OPS_MAX / 2)
@@ -186,7 +213,7 @@ static enum err add_states(struct commit *commit)
 
 enum err content_begin(struct commit *commit)
 {
-	size_t room = 4 * commit->change_count + commit->part.state_end - commit->part.state + 3;
+	size_t room = 5 * commit->change_count + commit->part.state_end - commit->part.state + 3;
 	struct arena *arena = &commit->arena;
 
 	commit->conditions = arena_calloc(arena, room, sizeof(*commit->conditions));
@@ -203,17 +230,15 @@ enum err content_begin(struct commit *commit)
 /* With the one that counted go those that never did. */
 static enum err drop_copies(struct commit *commit, const struct change *change)
 {
-	const struct mirror *mirror = commit->mirror;
-	const struct known *known = known_find(mirror, change->key);
+	const struct known *known = known_find(commit->mirror, change->key);
+	enum err e = ERR_OK;
 
 	if (!known || !known->copy || known->copy == change->copy)
 		return ERR_OK;
-	for (enum place_part copy = PLACE_COPIES; copy <= PLACE_OTHER_COPIES; copy++)
-		if (copy != change->copy &&
-		    !place_name(mirror->config.site, copy, tail_of(mirror, change->key),
-				&commit->arena, &commit->deletes[commit->delete_count++]))
-			return fault(ERR_NOMEM, "a name");
-	return ERR_OK;
+	for (enum place_part copy = PLACE_COPIES; !e && copy <= PLACE_OTHER_COPIES; copy++)
+		if (copy != change->copy)
+			e = add_delete(commit, copy, change->key);
+	return e;
 }
 
 static enum err add_change(struct commit *commit, const struct change *change)
@@ -221,16 +246,14 @@ static enum err add_change(struct commit *commit, const struct change *change)
 	const struct outside *outside = outside_of(commit->mirror, change->key);
 	enum err e = drop_copies(commit, change);
 
+	if (!e && change->is_shown && known_is_gap(commit->mirror, change->key))
+		e = add_delete(commit, PLACE_GAPS, change->key);
 	if (change->is_shown && !outside)
 		add_value(commit, change);
 	if (e || change->newest.meta.size)
 		return e ? e : add_record(commit, change, outside);
 	/* It travels no more.  Its record would make the next hub take what is gone for deleted. */
-	return place_name(commit->mirror->config.site, PLACE_KEYS,
-			  tail_of(commit->mirror, change->key), &commit->arena,
-			  &commit->deletes[commit->delete_count++])
-		       ? ERR_OK
-		       : fault(ERR_NOMEM, "a name");
+	return add_delete(commit, PLACE_KEYS, change->key);
 }
 
 enum err content_add(struct commit *commit)
@@ -250,12 +273,17 @@ enum err content_note(struct commit *commit, int64_t revision)
 		const struct change *change = &commit->changes[i];
 		const struct outside *outside = outside_of(commit->mirror, change->key);
 		int64_t version = outside ? outside->mod_revision : revision;
+		struct known *known;
 
-		if (change->is_shown)
-			e = known_set(commit->mirror, change->key,
-				      change->shown.tombstone ? 0 : version, version);
-		if (!e && change->is_shown)
-			known_find(commit->mirror, change->key)->copy = change->copy;
+		if (!change->is_shown)
+			continue;
+		e = known_set(commit->mirror, change->key, change->shown.tombstone ? 0 : version,
+			      version);
+		if (e)
+			break;
+		known = known_find(commit->mirror, change->key);
+		known->copy = change->copy;
+		known->is_gap = false;
 	}
 	return e;
 }

@@ -222,7 +222,7 @@ static enum err on_state(void *context, const struct kv *kv, char *problem)
 	enum err e = ERR_OK;
 
 	if (!place_part_of(config->site, kv->key, &part, &tail) ||
-	    (part != PLACE_KEYS && part != PLACE_RECORDS))
+	    (part != PLACE_KEYS && part != PLACE_RECORDS && part != PLACE_GAPS))
 		return ERR_OK;
 	row.is_record = part == PLACE_RECORDS;
 	if (row.is_record && bytes_equal(tail, WATERMARK_RECORD))
@@ -231,7 +231,9 @@ static enum err on_state(void *context, const struct kv *kv, char *problem)
 	if (!name_of(filling, row.is_record, tail, &row.name) ||
 	    (row.is_record && !arena_copy(&filling->arena, kv->value, &row.value)))
 		e = fault(ERR_NOMEM, "a row");
-	if (!e)
+	if (!e && part == PLACE_GAPS)
+		e = config->on_gap ? config->on_gap(config->context, row.name) : ERR_OK;
+	else if (!e)
 		e = row.is_record ? add_row(filling, &row) : add_key(filling, kv, &row);
 	return e ? schema_problem(problem, e, "what the etcd has of site %s cannot be taken in: %s",
 				  config->site, err_text(e))

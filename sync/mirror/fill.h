@@ -17,6 +17,7 @@ struct fill_config {
 	 * long (place.h). */
 	enum err (*on_key)(void *context, struct bytes key, int64_t version, bool is_live,
 			   enum place_part copy);
+	enum err (*on_gap)(void *context, struct bytes key);
 	enum err (*on_watermark)(void *context, struct bytes watermark);
 	void *context;
 };

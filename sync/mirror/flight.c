@@ -151,12 +151,10 @@ static enum err add_conditions(const struct flight *flight, struct commit *commi
 {
 	const struct mirror *mirror = flight->mirror;
 	struct bytes step = commit->group->states[commit->part.state_end - 1].name, head;
-	size_t prefix = strlen(mirror->records);
 
 	if (!place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), &commit->arena,
 			&head) ||
-	    !place_name(mirror->config.site, PLACE_RECORDS,
-			bytes_of(step.data + prefix, step.size - prefix), &commit->arena, &step))
+	    content_record_name(commit, step, &step))
 		return fault(ERR_NOMEM, "a part of a group");
 	commit->conditions[commit->condition_count++] = (struct etcd_condition){
 		.key = head, .has_value = true, .value = bytes_of_string(flight->head)};
@@ -174,7 +172,7 @@ static enum err board(struct flight *flight, const struct store_group *group,
 	arena_init(&commit->arena, CALL_ARENA_BYTES_MAX);
 	e = content_gather(commit);
 	if (!e)
-		e = commit_copies(commit);
+		e = ahead_send(commit);
 	if (!e)
 		e = content_begin(commit);
 	if (!e)

@@ -27,6 +27,7 @@ struct known {
 	int64_t mod_revision; /* 0: it is not there */
 	int64_t as_of;	      /* all that happened to it up to this revision was taken in */
 	bool is_there;	      /* take.c: at the moment at which the site was taken */
+	bool is_gap;	      /* the store shows an object that a hub has deleted (place.h) */
 	enum place_part copy; /* of its value, where that is long (place.h) */
 	size_t size;
 	uint8_t key[];
@@ -91,6 +92,7 @@ struct mirror {
 
 struct known *known_find(const struct mirror *mirror, struct bytes key);
 int64_t known_version(const struct mirror *mirror, struct bytes key);
+bool known_is_gap(const struct mirror *mirror, struct bytes key);
 enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of);
 
 /* commit.c: before_commit() of the store, and after_commit(). */
@@ -101,6 +103,8 @@ enum err commit_end(void *context, enum err committed);
 struct outside *outside_new(struct bytes key, const struct bytes *value, int64_t mod_revision);
 void outside_free(struct outside *outside);
 void outside_drop(struct list *list);
+/* The store's hook: the config's, which is told what apiservers could not see. */
+struct store_stamp outside_hook(struct mirror *mirror);
 /* Gives those that are news to the store. */
 void outside_submit(struct mirror *mirror);
 /* Of the ops under way: the newest that wrote the key; NULL: none did. */

@@ -32,6 +32,13 @@ int64_t known_version(const struct mirror *mirror, struct bytes key)
 	return known ? known->mod_revision : 0;
 }
 
+bool known_is_gap(const struct mirror *mirror, struct bytes key)
+{
+	const struct known *known = known_find(mirror, key);
+
+	return known && known->is_gap;
+}
+
 enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of)
 {
 	struct known *known = known_find(mirror, key);

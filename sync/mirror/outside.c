@@ -123,8 +123,31 @@ static struct outside *next_of(struct mirror *mirror, size_t bytes_max)
 	}
 }
 
-/* One of them has each key: what a transaction says of a key twice is the second alone.  All of
- * them have to fit into one. */
+static const void *in_scope(void *context, struct bytes key)
+{
+	const struct store_stamp *hook = &((const struct mirror *)context)->config.stamp;
+
+	return hook->in_scope(hook->context, key);
+}
+
+static enum err stamp(void *context, struct apply *apply, const struct stamp_row *row,
+		      struct bytes *ret_meta)
+{
+	const struct mirror *mirror = context;
+	const struct store_stamp *hook = &mirror->config.stamp;
+	struct stamp_row told = *row;
+
+	told.was_hidden = known_is_gap(mirror, row->key);
+	return hook->stamp(hook->context, apply, &told, ret_meta);
+}
+
+struct store_stamp outside_hook(struct mirror *mirror)
+{
+	return (struct store_stamp){.in_scope = in_scope, .stamp = stamp, .context = mirror};
+}
+
+/* All of them have to fit into one transaction.  One that closes a gap is its last, for the next
+ * write of that key has seen it. */
 void outside_submit(struct mirror *mirror)
 {
 	size_t bytes = 0;
@@ -141,5 +164,7 @@ void outside_submit(struct mirror *mirror)
 			return;
 		}
 		list_append(&mirror->under_way, &outside->node);
+		if (known_is_gap(mirror, outside->key))
+			return;
 	}
 }

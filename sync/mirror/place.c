@@ -44,7 +44,7 @@ static const struct {
 	const char *text;
 } parts[] = {
 	[PLACE_HEAD] = {"/head"}, [PLACE_KEYS] = {"/k"},	  [PLACE_RECORDS] = {"/r/"},
-	[PLACE_COPIES] = {"/v1"}, [PLACE_OTHER_COPIES] = {"/v2"},
+	[PLACE_COPIES] = {"/v1"}, [PLACE_OTHER_COPIES] = {"/v2"}, [PLACE_GAPS] = {"/g"},
 };
 
 bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,

@@ -7,6 +7,7 @@
  *   /sites.sync/NAME/r/RECORD   the engine's records (sync/ledger/records.h)
  *   /sites.sync/NAME/v1KEY      a copy of a long value, which does not fit into the key's record;
  *                  .../v2KEY    or here, so that the next one leaves it alone until it counts
+ *   /sites.sync/NAME/g/KEY      a gap: a hub has deleted the object, and its successor is not there
  *
  * All of it is in the range "/sites" to "/sitet".
  *
@@ -34,7 +35,14 @@ struct head {
 void head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1]);
 bool head_decode(struct bytes text, struct head *ret_head);
 
-enum place_part { PLACE_HEAD, PLACE_KEYS, PLACE_RECORDS, PLACE_COPIES, PLACE_OTHER_COPIES };
+enum place_part {
+	PLACE_HEAD,
+	PLACE_KEYS,
+	PLACE_RECORDS,
+	PLACE_COPIES,
+	PLACE_OTHER_COPIES,
+	PLACE_GAPS
+};
 
 /* Of the part's key that ends with the tail; with an empty one: where the part begins. */
 bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,

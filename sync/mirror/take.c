@@ -111,7 +111,7 @@ static enum err store_make(struct mirror *mirror, char *problem)
 		.no_fsync = true, /* the etcd has it */
 		.clock = &clock_system,
 		.listener = {.on_commit = on_commit, .context = mirror},
-		.stamp = mirror->config.stamp,
+		.stamp = outside_hook(mirror),
 		.consent = {.before_commit = commit_ask,
 			    .after_commit = commit_end,
 			    .context = mirror},
@@ -155,6 +155,16 @@ static enum err on_key(void *context, struct bytes key, int64_t version, bool is
 	return e;
 }
 
+/* Before on_key() of the same key. */
+static enum err on_gap(void *context, struct bytes key)
+{
+	enum err e = known_set(context, key, 0, 0);
+
+	if (!e)
+		known_find(context, key)->is_gap = true;
+	return e;
+}
+
 static enum err on_watermark(void *context, struct bytes watermark)
 {
 	struct mirror *mirror = context;
@@ -170,6 +180,7 @@ static enum err read_states(struct mirror *mirror, struct etcd_client *client, i
 		.store = mirror->store,
 		.site = mirror->config.site,
 		.on_key = on_key,
+		.on_gap = on_gap,
 		.on_watermark = on_watermark,
 		.context = mirror,
 	};

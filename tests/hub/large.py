@@ -30,7 +30,7 @@ found = call("range", {"key": text(key)}).get("kvs")
 thing = json.loads(base64.b64decode(found[0]["value"])) if found else {
     "kind": "ConfigMap",
     "apiVersion": "v1",
-    "metadata": {"name": key.rsplit("/", 1)[1], "namespace": "shop", "uid": key},
+    "metadata": {"name": key.rsplit("/", 1)[1], "namespace": "shop", "uid": f"{key} at {port}"},
     "data": {},
 }
 for entry in sys.argv[3:]:

@@ -50,6 +50,18 @@ check "one that becomes short does" both_have one "a=short b=cloud c=site"
 left() { "${etcdctl[@]}" get --prefix /sites.sync/berlin/v --keys-only | grep -c .; }
 check "and leaves no copy" test "$(left)" = 0
 
+# Two objects of one name, at both ends. The one that is not shown goes into the journal, entry by entry.
+end_process "$work/hub0.pid" TERM
+mapfile -t entries < <(seq -f 'e%03g=1' 300)
+cloud twice "${entries[@]}" long=@700000
+site twice "${entries[@]}" long=@700000
+hub_start 0
+has_conflict() { "$kedge" conflicts list --data-dir "$work/hub0" --site berlin 2>&1 | grep twice >/dev/null; }
+check "two long objects of one name meet" has_conflict
+"${etcdctl[@]}" del /sites/berlin/registry/configmaps/shop/twice >/dev/null
+cloud after a=1
+check "a write of the cloud that closes 300 siblings holds nothing up" both_have after a=1
+
 at_site=("${bare[@]}" "$etcd_bin/etcdctl" --endpoints "127.0.0.1:${site_ports[berlin]}")
 together() { # FOLDER COUNT BYTES [OPTION]: in one transaction
 	local i

@@ -16,6 +16,7 @@
  *   B6  when all is silent, etcd, mirror and site hold the same
  *   B7  changes of one resource share no revision, but for those of one write of the site
  *   B8  nothing outside the range "/sites" to "/sitet" is read or written
+ *   B9  an object that a hub deleted for another one, which then did not come, is in the journal
  * B1 is what I1, I3 and I4 say.
  *
  * Ownership: etcd_new() .. etcd_free(), with the site that it is of. */
@@ -35,6 +36,7 @@ struct content {
 	struct bytes value; /* owned */
 	bool is_deleted;
 	bool is_outside; /* an apiserver's */
+	bool is_gap;	 /* a hub's delete of which the key's record says nothing yet */
 };
 
 struct stored { /* a key, which stays when it is deleted */

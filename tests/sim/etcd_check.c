@@ -2,6 +2,7 @@
 /* etcd_check.c - what hubs may do to an etcd, by the letters in etcd.h, and which rows of theirs it
  * has. */
 #include "sync/etcd/txn.h"
+#include "sync/ledger/journal.h"
 #include "sync/mirror/place.h"
 #include "tests/sim/etcd.h"
 
@@ -106,7 +107,7 @@ static bool is_it(const struct content *version, const struct log_row *row)
 }
 
 /* Where an object goes first because another one comes in its place, and the hub ends in between,
- * the next one takes that for a client's delete (sync/mirror/commit.c). */
+ * the next one names that as a client's delete (check_gap()). */
 static bool is_left_over(const struct stored *stored, const struct log_row *row)
 {
 	for (size_t i = 0; stored && row->tombstone && i < stored->count; i++)
@@ -142,6 +143,51 @@ static void note_name(const struct sim_etcd *etcd, struct stored *stored, const 
 		   "revision %lld names a write of %.*s that no apiserver made,"
 		   " or one that has a name",
 		   (long long)row->revision, (int)row->key.size, (const char *)row->key.data);
+}
+
+/* --- gaps ------------------------------------------------------------------------------------- */
+
+static bool is_in_journal(const struct sim_etcd *etcd, struct bytes tail, int64_t revision)
+{
+	for (size_t i = 0; i < etcd->key_count; i++) {
+		const struct content *record = etcd_newest(etcd->keys[i]);
+		struct journal_entry entry;
+		enum place_part part;
+		struct bytes name;
+
+		if (record && place_part_of(name_of(etcd), etcd->keys[i]->name, &part, &name) &&
+		    begins_with(name, "journal/") && journal_decode(record->value, &entry) &&
+		    bytes_equal(entry.key, tail) && entry.by.revision == revision)
+			return true;
+	}
+	return false;
+}
+
+/* The first write that is named after it closes the gap. */
+static void check_gap(const struct sim_etcd *etcd, const struct log_row *row, struct bytes tail)
+{
+	struct stored *stored = etcd_find(etcd, row->key);
+	size_t after = after_hubs(stored);
+
+	if (!after || !stored->versions[after - 1].is_gap)
+		return;
+	stored->versions[after - 1].is_gap = false;
+	if (!is_in_journal(etcd, tail, row->revision))
+		world_fail(etcd->world, "B9", "a hub deleted %.*s, and no journal has it",
+			   (int)row->key.size, (const char *)row->key.data);
+}
+
+static void note_gap(const struct sim_etcd *etcd, const struct etcd_txn *txn, struct bytes name)
+{
+	struct stored *stored = etcd_find(etcd, name);
+	char record[256];
+	size_t prefix = sizeof(PLACE_VALUES) - 1 + strlen(name_of(etcd));
+
+	if (!stored || !stored->count || !begins_with(name, PLACE_VALUES))
+		return;
+	snprintf(record, sizeof record, PLACE_STATES "%s/k%.*s", name_of(etcd),
+		 (int)(name.size - prefix), (const char *)name.data + prefix);
+	stored->versions[stored->count - 1].is_gap = !writes(txn, bytes_of_string(record));
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */
@@ -198,6 +244,7 @@ static bool note_rows(const struct hold *hold, const struct etcd_txn *txn, struc
 			continue;
 		if (!row.merged && !writes(txn, row.key)) {
 			note_name(etcd, etcd_find(etcd, row.key), &row);
+			check_gap(etcd, &row, tail);
 			names = true;
 		}
 		keep(etcd, &row);
@@ -347,6 +394,8 @@ void etcd_check_applied(struct hold *hold, const struct etcd_txn *txn)
 		if (place_part_of(name_of(etcd), txn->deletes[i], &part, &tail) &&
 		    part == PLACE_KEYS)
 			note_rows(hold, txn, tail);
+		else
+			note_gap(etcd, txn, txn->deletes[i]);
 }
 
 /* --- at rest ---------------------------------------------------------------------------------- */
