@@ -122,6 +122,12 @@ enum status {
 	X(BUSY, ANSWER, STATUS_UNKNOWN, "etcdserver: too many requests")                           \
 	X(AGAIN, ANSWER, STATUS_OK, "more to come")                                                \
 	X(OVERTAKEN, ANSWER, STATUS_UNAVAILABLE, "kedge: somebody else wrote first")               \
+	X(PAIR_INSTEAD, ANSWER, STATUS_FAILED_PRECONDITION,                                        \
+	  "kedge: no member can be added; for a second machine see `kedge pair create`")           \
+	X(PAIR_STAYS, ANSWER, STATUS_FAILED_PRECONDITION,                                          \
+	  "kedge: a box leaves its pair by `kedge pair leave` or `kedge pair replace`")            \
+	X(PAIR_SWITCH, ANSWER, STATUS_FAILED_PRECONDITION,                                         \
+	  "kedge: the lead of a pair is handed over by `kedge pair switch`")                       \
 	X(LOCKED, ANSWER, STATUS_UNAVAILABLE,                                                      \
 	  "kedge: another process locks the database, see `kedge status`")                         \
 	X(HELD, ANSWER, STATUS_UNAVAILABLE,                                                        \

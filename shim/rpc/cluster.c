@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cluster.c - the service etcdserverpb.Cluster, for one member or two, which stay as they are.
  *
- * What etcd refuses is refused with its words.  What etcd would do, growing the cluster or giving
- * its member another peer URL, is refused with the words that come nearest. */
+ * What etcd refuses is refused with its words.  What etcd would do, growing or shrinking the
+ * cluster, is refused with the verb of kedge that does the like. */
 #include "shim/rpc/rpc_internal.h"
 
 #include <assert.h>
@@ -69,7 +69,7 @@ uint64_t rpc_leader(const struct rpc_server *server)
 	return 0;
 }
 
-static bool is_member(const struct rpc_server *server, uint64_t id)
+bool rpc_is_member(const struct rpc_server *server, uint64_t id)
 {
 	const struct lead_member *other = other_member(server);
 
@@ -226,7 +226,7 @@ static enum err check_peer_urls(struct call *call, char *const *urls, size_t cou
 		if (is_peer_url_of_member(server, urls[i]))
 			return ERR_PEER_URL_EXISTS;
 	}
-	return ERR_NOT_ENOUGH_MEMBERS;
+	return ERR_PAIR_INSTEAD;
 }
 
 void cluster_member_add(struct call *call, struct bytes message)
@@ -244,8 +244,11 @@ void cluster_member_remove(struct call *call, struct bytes message)
 
 	if (!rpc_take_numbers(call, message, &id, 1))
 		return;
-	call_fail(call,
-		  is_member(rpc_of(call), id) ? ERR_NOT_ENOUGH_MEMBERS : ERR_MEMBER_NOT_FOUND);
+	if (!rpc_is_member(rpc_of(call), id))
+		call_fail(call, ERR_MEMBER_NOT_FOUND);
+	else
+		call_fail(call,
+			  other_member(rpc_of(call)) ? ERR_PAIR_STAYS : ERR_NOT_ENOUGH_MEMBERS);
 }
 
 void cluster_member_update(struct call *call, struct bytes message)
@@ -255,7 +258,7 @@ void cluster_member_update(struct call *call, struct bytes message)
 
 	if (!request)
 		return;
-	if (!is_member(rpc_of(call), request->id))
+	if (!rpc_is_member(rpc_of(call), request->id))
 		call_fail(call, ERR_MEMBER_NOT_FOUND);
 	else
 		call_finish(call, STATUS_UNIMPLEMENTED,
@@ -268,5 +271,5 @@ void cluster_member_promote(struct call *call, struct bytes message)
 
 	if (!rpc_take_numbers(call, message, &id, 1))
 		return;
-	call_fail(call, is_member(rpc_of(call), id) ? ERR_NOT_LEARNER : ERR_MEMBER_NOT_FOUND);
+	call_fail(call, rpc_is_member(rpc_of(call), id) ? ERR_NOT_LEARNER : ERR_MEMBER_NOT_FOUND);
 }

@@ -121,6 +121,8 @@ void maintenance_move_leader(struct call *call, struct bytes message)
 		call_fail(call, ERR_NOT_LEADER);
 	else if (target == rpc_of(call)->identity.member_id)
 		call_reply(call, &out); /* it leads already */
+	else if (rpc_is_member(rpc_of(call), target))
+		call_fail(call, ERR_PAIR_SWITCH);
 	else
 		call_fail(call, ERR_BAD_LEADER_TRANSFEREE);
 }

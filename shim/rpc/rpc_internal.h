@@ -76,6 +76,7 @@ void rpc_write_end(struct call *call);
 
 /* By id, as etcd has them. */
 size_t rpc_members(const struct rpc_server *server, struct lead_member members[RPC_MEMBERS_MAX]);
+bool rpc_is_member(const struct rpc_server *server, uint64_t id);
 /* 0: nobody leads. */
 uint64_t rpc_leader(const struct rpc_server *server);
 

@@ -486,6 +486,23 @@ static void test_status_names_who_leads_and_the_list_has_both(void **state)
 	etcdserverpb__member_list_response__free_unpacked(list, NULL);
 }
 
+static void test_what_a_pair_does_by_its_own_verbs_names_them(void **state)
+{
+	struct rpc_rig *rig = *state;
+	Etcdserverpb__MemberRemoveRequest leave = ETCDSERVERPB__MEMBER_REMOVE_REQUEST__INIT;
+	Etcdserverpb__MoveLeaderRequest move = ETCDSERVERPB__MOVE_LEADER_REQUEST__INIT;
+
+	rig->rpc.config.lead.other = tell_other;
+	other.who = LEAD_HERE;
+	leave.id = move.targetid = 77;
+	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberRemove"), &leave.base), ERR_PAIR_STAYS);
+	assert_answer(rpc_rig_call(rig, MAINTENANCE_PATH("MoveLeader"), &move.base),
+		      ERR_PAIR_SWITCH);
+	move.targetid = 78;
+	assert_answer(rpc_rig_call(rig, MAINTENANCE_PATH("MoveLeader"), &move.base),
+		      ERR_BAD_LEADER_TRANSFEREE);
+}
+
 static void test_a_watch_that_requires_a_leader_survives_a_takeover_but_not_more(void **state)
 {
 	static const struct peer_header require[] = {{"hasleader", "true"}, {NULL, NULL}};
@@ -523,6 +540,7 @@ int main(void)
 		TEST(test_a_write_that_may_have_been_done_is_not_repeated),
 		TEST(test_a_write_that_was_taken_back_goes_to_the_new_leader),
 		TEST(test_status_names_who_leads_and_the_list_has_both),
+		TEST(test_what_a_pair_does_by_its_own_verbs_names_them),
 		TEST(test_a_watch_that_requires_a_leader_survives_a_takeover_but_not_more),
 		TEST(test_renewals_of_one_stream_go_to_whoever_leads),
 	};

@@ -190,9 +190,9 @@ static void test_members_cannot_change(void **state)
 	add(rig, "http://[::1]", ERR_BAD_MEMBER_URLS);
 	add(rig, "ftp://127.0.0.1:1", ERR_BAD_MEMBER_URLS);
 	add(rig, "http://localhost:2380", ERR_PEER_URL_EXISTS);
-	add(rig, "http://[::1]:1", ERR_NOT_ENOUGH_MEMBERS);
-	add(rig, " https://host:1", ERR_NOT_ENOUGH_MEMBERS);
-	add(rig, "unix:///a/b", ERR_NOT_ENOUGH_MEMBERS);
+	add(rig, "http://[::1]:1", ERR_PAIR_INSTEAD);
+	add(rig, " https://host:1", ERR_PAIR_INSTEAD);
+	add(rig, "unix:///a/b", ERR_PAIR_INSTEAD);
 	remove_request.id = promote.id = update.id = 1;
 	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberRemove"), &remove_request.base),
 		      ERR_MEMBER_NOT_FOUND);
