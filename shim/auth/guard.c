@@ -176,7 +176,7 @@ static enum err may_run(struct question *question, const struct op *op)
 	}
 	case OP_LEASE_REVOKE:
 		return may_use_lease(question, op->in.lease_revoke.id);
-	case OP_APPLY: /* a change of users */
+	case OP_APPLY: /* a change of users, or of the cluster's record */
 		return may_manage(question->may, question->asker);
 	case OP_COMPACT:
 	case OP_LEASE_GRANT:
@@ -203,8 +203,10 @@ static enum err on_op(void *context, struct apply *apply, const struct op *op)
 	return may_run(&question, op);
 }
 
-void guard_store(struct guard *guard, struct store *store)
+void guard_store(struct guard *guard, struct store *store, const char *beside)
 {
-	store_set_guard(store, &(struct store_guard){
-				       .record = USERS_RECORD, .may = on_op, .context = guard});
+	store_set_guard(store, &(struct store_guard){.record = USERS_RECORD,
+						     .beside = beside,
+						     .may = on_op,
+						     .context = guard});
 }

@@ -21,7 +21,7 @@ void guard_init(struct guard *guard);
 void guard_fini(struct guard *guard);
 
 /* Makes it the store's, see store_set_guard(). */
-void guard_store(struct guard *guard, struct store *store);
+void guard_store(struct guard *guard, struct store *store, const char *beside);
 
 /* As of now, for who reads. */
 enum err guard_look(struct guard *guard, const struct store *store, struct store_reader *reader);

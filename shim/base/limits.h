@@ -63,6 +63,10 @@
 #define LEASE_EXPIRE_PER_TICK 500 /* leases revoked per tick, as etcd */
 #define LEASE_TICK_MS 500
 
+/* --- members ---------------------------------------------------------------------------------- */
+#define PEER_URLS_MAX 64	       /* of a MemberUpdate: as many as a flag takes, ... */
+#define PEER_URLS_BYTES_MAX (64 * KIB) /* ... and all together: they stay in memory */
+
 /* --- sync's records in the store -------------------------------------------------------------- */
 #define STATE_NAME_BYTES_MAX (64 * KIB)	 /* names are searched by; a longer one is a mistake */
 #define STATE_VALUE_BYTES_MAX (32 * MIB) /* the biggest meta of a key (16 MiB), and room */

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster.c - the service etcdserverpb.Cluster, for one member or two, which stay as they are.
+/* cluster.c - the service etcdserverpb.Cluster, for one member or two, of which clients can change
+ * the peer URLs and no more.
  *
  * What etcd refuses is refused with its words.  What etcd would do, growing or shrinking the
  * cluster, is refused with the verb of kedge that does the like. */
 #include "shim/rpc/rpc_internal.h"
+
+#include "shim/base/limits.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -121,27 +124,210 @@ static bool fill_member(struct arena *arena, const struct lead_member *from,
 	return true;
 }
 
+/* --- the list --- */
+
+/* In the call's memory, by id. */
+struct member_list {
+	Etcdserverpb__Member members[RPC_MEMBERS_MAX];
+	Etcdserverpb__Member *pointers[RPC_MEMBERS_MAX];
+	size_t count;
+};
+
+/* With the peer URLs that the members were started with. */
+static enum err list_as_started(struct call *call, struct member_list *list)
+{
+	struct lead_member from[RPC_MEMBERS_MAX];
+
+	list->count = rpc_members(rpc_of(call), from);
+	for (size_t i = 0; i < list->count; i++) {
+		list->pointers[i] = &list->members[i];
+		if (!fill_member(call_arena(call), &from[i], &list->members[i]))
+			return fault(ERR_NOMEM, "the list of members");
+	}
+	return ERR_OK;
+}
+
+/* Who starts a server with other peer URLs than before waits until the list has those. */
+static bool is_update_of(const Kedge__Cluster__Update *update, const Etcdserverpb__Member *member)
+{
+	if (update->id != member->id || update->n_started_with != member->n_peerurls)
+		return false;
+	for (size_t i = 0; i < member->n_peerurls; i++)
+		if (strcmp(update->started_with[i], member->peerurls[i]) != 0)
+			return false;
+	return true;
+}
+
+/* The member then points into the record. */
+static void update_member(Etcdserverpb__Member *member, const Kedge__Cluster__Record *record)
+{
+	for (size_t i = 0; i < record->n_updates; i++) {
+		if (is_update_of(record->updates[i], member)) {
+			member->peerurls = record->updates[i]->peer_urls;
+			member->n_peerurls = record->updates[i]->n_peer_urls;
+			return;
+		}
+	}
+}
+
+/* For this turn of the loop. */
+static enum err list_as_it_is(struct call *call, struct member_list *list)
+{
+	const Kedge__Cluster__Record *record;
+	enum err e = cluster_record_look(&rpc_of(call)->cluster, &record);
+
+	if (!e)
+		e = list_as_started(call, list);
+	for (size_t i = 0; !e && i < list->count; i++)
+		update_member(&list->members[i], record);
+	return e;
+}
+
+static bool has_one_of(const Etcdserverpb__Member *member, char *const *urls, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; k < member->n_peerurls; k++)
+			if (!strcmp(member->peerurls[k], urls[i]))
+				return true;
+	return false;
+}
+
 void cluster_member_list(struct call *call, struct bytes message)
 {
 	Etcdserverpb__MemberListResponse response = ETCDSERVERPB__MEMBER_LIST_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(call), 0);
-	Etcdserverpb__Member members[RPC_MEMBERS_MAX], *pointers[RPC_MEMBERS_MAX];
-	struct lead_member from[RPC_MEMBERS_MAX];
-	size_t count = rpc_members(rpc_of(call), from);
+	struct member_list list;
+	enum err e;
 
 	if (!rpc_take_numbers(call, message, NULL, 0))
 		return;
-	for (size_t i = 0; i < count; i++) {
-		pointers[i] = &members[i];
-		if (!fill_member(call_arena(call), &from[i], &members[i])) {
-			call_fail(call, fault(ERR_NOMEM, "the list of members"));
-			return;
-		}
+	e = list_as_it_is(call, &list);
+	if (e) {
+		call_fail(call, e);
+		return;
 	}
 	response.header = &header;
-	response.members = pointers;
-	response.n_members = count;
+	response.members = list.pointers;
+	response.n_members = list.count;
 	rpc_reply_packed(call, &response.base);
+}
+
+/* --- MemberUpdate --- */
+
+struct updating {
+	struct rpc_write write;	 /* first: the state of a write's call begins with it */
+	struct member_list list; /* as started; the writer makes it the answer */
+	Kedge__Cluster__Update update;
+	Kedge__Cluster__Update *updates[RPC_MEMBERS_MAX]; /* of the new record */
+};
+
+static_assert(sizeof(struct updating) <= CLUSTER_STATE_BYTES, "room of the call");
+
+/* That of the other box stays, also while it is away; those of boxes that were replaced go. */
+static Kedge__Cluster__Update *update_to_keep(const struct updating *updating,
+					      const Kedge__Cluster__Record *record)
+{
+	const struct member_list *list = &updating->list;
+
+	for (size_t i = 0; i < record->n_updates; i++) {
+		uint64_t id = record->updates[i]->id;
+
+		if (id != updating->update.id &&
+		    (list->count == 1 || id == list->members[0].id || id == list->members[1].id))
+			return record->updates[i];
+	}
+	return NULL;
+}
+
+static enum err update_on_writer(struct apply *apply, void *context)
+{
+	struct updating *updating = context;
+	const Kedge__Cluster__Update *update = &updating->update;
+	Kedge__Cluster__Record *record;
+	enum err e = cluster_record_read(apply, &updating->write.results, &record);
+
+	if (e)
+		return e;
+	updating->updates[0] = &updating->update;
+	updating->updates[1] = update_to_keep(updating, record);
+	record->updates = updating->updates;
+	record->n_updates = updating->updates[1] ? 2 : 1;
+	for (size_t i = 0; i < updating->list.count; i++) {
+		Etcdserverpb__Member *member = &updating->list.members[i];
+
+		update_member(member, record);
+		if (member->id != update->id &&
+		    has_one_of(member, update->peer_urls, update->n_peer_urls))
+			return ERR_PEER_URL_EXISTS;
+	}
+	return cluster_record_write(apply, &updating->write.results, record);
+}
+
+static void update_reply(struct call *call, const struct op *op)
+{
+	Etcdserverpb__MemberUpdateResponse response = ETCDSERVERPB__MEMBER_UPDATE_RESPONSE__INIT;
+	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(call), 0);
+	struct updating *updating = call_state(call);
+
+	(void)op;
+	response.header = &header;
+	response.members = updating->list.pointers;
+	response.n_members = updating->list.count;
+	rpc_reply_packed(call, &response.base);
+}
+
+static bool are_too_many(char *const *urls, size_t count)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < count; i++)
+		size += strlen(urls[i]);
+	return count > PEER_URLS_MAX || size > PEER_URLS_BYTES_MAX;
+}
+
+/* etcd takes any text for a URL here, in any order, and none at all: its client checks them. */
+static enum err update_prepare(struct call *call, const Etcdserverpb__MemberUpdateRequest *request)
+{
+	struct updating *updating = call_state(call);
+	Kedge__Cluster__Update *update = &updating->update;
+	enum err e = list_as_started(call, &updating->list);
+
+	for (size_t i = 0; !e && i < updating->list.count; i++) {
+		const Etcdserverpb__Member *member = &updating->list.members[i];
+
+		if (member->id != request->id)
+			continue;
+		if (are_too_many(request->peerurls, request->n_peerurls))
+			return ERR_REQUEST_TOO_LARGE;
+		kedge__cluster__update__init(update);
+		update->id = member->id;
+		update->started_with = member->peerurls;
+		update->n_started_with = member->n_peerurls;
+		update->peer_urls = request->peerurls;
+		update->n_peer_urls = request->n_peerurls;
+		return rpc_know_asker(call);
+	}
+	return e ? e : ERR_MEMBER_NOT_FOUND;
+}
+
+void cluster_member_update(struct call *call, struct bytes message)
+{
+	const Etcdserverpb__MemberUpdateRequest *request =
+		rpc_take_request(call, &etcdserverpb__member_update_request__descriptor, message);
+	struct op *op;
+	enum err e;
+
+	if (!request)
+		return;
+	e = update_prepare(call, request);
+	if (e) {
+		call_fail(call, e);
+		return;
+	}
+	op = rpc_op(call, OP_APPLY);
+	op->in.apply.fn = update_on_writer;
+	op->in.apply.context = call_state(call);
+	rpc_submit(call, update_reply);
 }
 
 /* --- what cannot be done --- */
@@ -198,21 +384,9 @@ static bool is_peer_url(const char *url)
 	return is_scheme(url, "https://") && is_host_and_port(url + strlen("https://"));
 }
 
-static bool is_peer_url_of_member(const struct rpc_server *server, const char *url)
-{
-	struct lead_member members[RPC_MEMBERS_MAX];
-	size_t count = rpc_members(server, members);
-
-	for (size_t i = 0; i < count; i++)
-		for (const char *const *own = members[i].peer_urls; *own; own++)
-			if (!strcmp(*own, url))
-				return true;
-	return false;
-}
-
 static enum err check_peer_urls(struct call *call, char *const *urls, size_t count)
 {
-	const struct rpc_server *server = rpc_of(call);
+	struct member_list list;
 	enum err e = count ? ERR_OK : ERR_BAD_MEMBER_URLS;
 
 	for (size_t i = 0; i < count && !e; i++)
@@ -220,12 +394,13 @@ static enum err check_peer_urls(struct call *call, char *const *urls, size_t cou
 			e = ERR_BAD_MEMBER_URLS;
 	if (!e)
 		e = asker_check(call, NEEDS_ROOT);
+	if (!e)
+		e = list_as_it_is(call, &list);
 	if (e)
 		return e;
-	for (size_t i = 0; i < count; i++) {
-		if (is_peer_url_of_member(server, urls[i]))
+	for (size_t i = 0; i < list.count; i++)
+		if (has_one_of(&list.members[i], urls, count))
 			return ERR_PEER_URL_EXISTS;
-	}
 	return ERR_PAIR_INSTEAD;
 }
 
@@ -249,20 +424,6 @@ void cluster_member_remove(struct call *call, struct bytes message)
 	else
 		call_fail(call,
 			  other_member(rpc_of(call)) ? ERR_PAIR_STAYS : ERR_NOT_ENOUGH_MEMBERS);
-}
-
-void cluster_member_update(struct call *call, struct bytes message)
-{
-	const Etcdserverpb__MemberUpdateRequest *request =
-		rpc_take_request(call, &etcdserverpb__member_update_request__descriptor, message);
-
-	if (!request)
-		return;
-	if (!rpc_is_member(rpc_of(call), request->id))
-		call_fail(call, ERR_MEMBER_NOT_FOUND);
-	else
-		call_finish(call, STATUS_UNIMPLEMENTED,
-			    "kedge: a server without peers has no peer URLs to change");
 }
 
 void cluster_member_promote(struct call *call, struct bytes message)

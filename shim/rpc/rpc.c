@@ -417,7 +417,8 @@ enum err rpc_server_init(struct rpc_server *server, const struct rpc_config *con
 	};
 	guard_init(&server->users);
 	guard_init(&server->writer_users);
-	guard_store(&server->writer_users, config->store);
+	guard_store(&server->writer_users, config->store, CLUSTER_RECORD);
+	cluster_record_init(&server->cluster, config->store, reader);
 	rpc_errands_init(&server->errands);
 	list_init(&server->requiring);
 	list_init(&server->writes);
@@ -434,6 +435,7 @@ void rpc_server_fini(struct rpc_server *server)
 		return;
 	assert(server->jobs == 0 && !server->submitted.first && !server->done.first);
 	store_reader_free(server->reader);
+	cluster_record_fini(&server->cluster);
 	guard_fini(&server->users);
 	guard_fini(&server->writer_users);
 	tokens_free(server->tokens);

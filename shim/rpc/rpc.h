@@ -16,6 +16,7 @@
 #include "shim/base/list.h"
 #include "shim/base/meter.h"
 #include "shim/net/call.h"
+#include "shim/rpc/cluster_record.h"
 #include "shim/rpc/lead.h"
 #include "shim/rpc/passwords.h"
 #include "shim/store/store.h"
@@ -94,6 +95,7 @@ struct rpc_server {
 	struct meter results; /* of writes, until they are answered */
 	struct guard users;   /* for reads */
 	struct guard writer_users;
+	struct cluster_record cluster;
 	struct tokens *tokens;
 	struct passwords passwords;
 	struct rpc_alarms alarms;

@@ -74,7 +74,7 @@ void rpc_write_end(struct call *call);
 
 #define RPC_MEMBERS_MAX 2
 
-/* By id, as etcd has them. */
+/* By id, as etcd has them; with the peer URLs that they were started with. */
 size_t rpc_members(const struct rpc_server *server, struct lead_member members[RPC_MEMBERS_MAX]);
 bool rpc_is_member(const struct rpc_server *server, uint64_t id);
 /* 0: nobody leads. */
@@ -189,6 +189,7 @@ void lease_time_to_live(struct call *call, struct bytes message);
 void lease_leases(struct call *call, struct bytes message);
 
 /* cluster.c */
+#define CLUSTER_STATE_BYTES 2048
 void cluster_member_list(struct call *call, struct bytes message);
 void cluster_member_add(struct call *call, struct bytes message);
 void cluster_member_remove(struct call *call, struct bytes message);

@@ -3,7 +3,8 @@
  * etcd waits until the list says what it asked for.
  *
  * They are kept in the data folder, since they are only said at the first start: etcd's members
- * know theirs afterwards.  Where they are said again, they count.
+ * know theirs afterwards.  Where they are said again, they count.  A MemberUpdate is laid over
+ * them by shim/rpc/cluster.c, for as long as they are the same.
  * Errors: a file that cannot be written or read is a line in the log and no more. */
 #ifndef SHIM_SERVE_PEER_URLS_H
 #define SHIM_SERVE_PEER_URLS_H

@@ -51,7 +51,7 @@ enum err batch_alarm_refuses(const struct batch *batch, const struct op *op)
 	case OP_LEASE_EXPIRE:
 	case OP_JUMP:
 		return corrupt ? ERR_CORRUPT : ERR_OK;
-	case OP_APPLY: /* a client's is a change of users, which no alarm stops */
+	case OP_APPLY: /* a client's changes users or members, which no alarm stops */
 		return corrupt && !op->asker ? ERR_CORRUPT : ERR_OK;
 	case OP_ALARM_SET:
 	case OP_ALARM_CLEAR:

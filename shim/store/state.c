@@ -28,21 +28,31 @@ static struct bytes column(sqlite3_stmt *stmt, int index)
 
 /* --- on the writer --------------------------------------------------------------------------- */
 
+static bool is_within(const char *record, struct bytes from, struct bytes end)
+{
+	return record && bytes_compare(from, bytes_of_string(record)) <= 0 &&
+	       (!end.size || bytes_compare(bytes_of_string(record), end) < 0);
+}
+
 /* Some of [from, end) are written; an empty end: all from `from` on. */
 static void look_for_guarded(struct batch *batch, struct bytes from, struct bytes end)
 {
-	const char *record = batch->store->guard.record;
+	const struct store_guard *guard = &batch->store->guard;
 
-	if (record && bytes_compare(from, bytes_of_string(record)) <= 0 &&
-	    (!end.size || bytes_compare(bytes_of_string(record), end) < 0))
+	if (is_within(guard->record, from, end) || is_within(guard->beside, from, end))
 		batch_guarded(batch);
+}
+
+static bool is_named(const char *record, struct bytes name)
+{
+	return record && bytes_equal(name, bytes_of_string(record));
 }
 
 static void look_whether_guarded(struct batch *batch, struct bytes name)
 {
-	const char *record = batch->store->guard.record;
+	const struct store_guard *guard = &batch->store->guard;
 
-	if (record && bytes_equal(name, bytes_of_string(record)))
+	if (is_named(guard->record, name) || is_named(guard->beside, name))
 		batch_guarded(batch);
 }
 

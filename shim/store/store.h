@@ -116,7 +116,7 @@ bool store_has_room(const struct store *store);
 /* Who may write what.  One state record says it (sync.h), and somebody above the store understands
  * it: he is asked on the writer before each op that has an asker.  An error is the op's answer. */
 struct store_guard {
-	const char *record; /* its name */
+	const char *record, *beside; /* its name; one whose changes count as its own, or NULL */
 	enum err (*may)(void *context, struct apply *apply, const struct op *op);
 	void *context;
 };

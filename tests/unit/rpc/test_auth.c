@@ -261,6 +261,7 @@ static void test_root_alone_manages(void **state)
 		{MAINTENANCE_PATH("Alarm"), ERR_OK},
 		{CLUSTER_PATH("MemberList"), ERR_OK},
 		{CLUSTER_PATH("MemberRemove"), ERR_AUTH_DENIED},
+		{CLUSTER_PATH("MemberUpdate"), ERR_AUTH_DENIED},
 		{AUTH_PATH("UserList"), ERR_AUTH_DENIED},
 		{AUTH_PATH("RoleList"), ERR_AUTH_DENIED},
 		{AUTH_PATH("AuthDisable"), ERR_AUTH_DENIED},

@@ -173,7 +173,7 @@ static void add(struct rpc_rig *rig, const char *url, enum err wanted)
 	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberAdd"), &request.base), wanted);
 }
 
-static void test_members_cannot_change(void **state)
+static void test_members_neither_come_nor_go(void **state)
 {
 	struct rpc_rig *rig = *state;
 	Etcdserverpb__MemberRemoveRequest remove_request =
@@ -200,13 +200,11 @@ static void test_members_cannot_change(void **state)
 		      ERR_MEMBER_NOT_FOUND);
 	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberUpdate"), &update.base),
 		      ERR_MEMBER_NOT_FOUND);
-	remove_request.id = promote.id = update.id = rig->rpc.identity.member_id;
+	remove_request.id = promote.id = rig->rpc.identity.member_id;
 	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberRemove"), &remove_request.base),
 		      ERR_NOT_ENOUGH_MEMBERS);
 	assert_answer(rpc_rig_call(rig, CLUSTER_PATH("MemberPromote"), &promote.base),
 		      ERR_NOT_LEARNER);
-	assert_int_equal(rpc_rig_call(rig, CLUSTER_PATH("MemberUpdate"), &update.base)->grpc_status,
-			 STATUS_UNIMPLEMENTED);
 }
 
 /* --- Maintenance: Status and alarms --- */
@@ -609,7 +607,7 @@ int main(void)
 		TEST(test_keep_alive_answers_each_request_in_order),
 		TEST(test_keep_alive_ends_with_a_malformed_request),
 		TEST(test_member_list),
-		TEST(test_members_cannot_change),
+		TEST(test_members_neither_come_nor_go),
 		TEST(test_status),
 		TEST(test_alarms),
 		TEST(test_an_enum_is_32_bits),
