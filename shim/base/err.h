@@ -107,6 +107,8 @@ enum status {
 	  "etcdserver: wrong downgrade target version format")                                     \
 	X(DOWNGRADE_TARGET, ANSWER, STATUS_INVALID_ARGUMENT,                                       \
 	  "etcdserver: invalid downgrade target version")                                          \
+	X(DOWNGRADE_ENABLED, ANSWER, STATUS_FAILED_PRECONDITION,                                   \
+	  "etcdserver: cluster has a downgrade job in progress")                                   \
 	X(UNKNOWN_METHOD, ANSWER, STATUS_UNKNOWN, "etcdserver: unknown method")                    \
 	X(STOPPED, ANSWER, STATUS_UNAVAILABLE, "etcdserver: server stopped")                       \
 	X(TIMEOUT, ANSWER, STATUS_UNAVAILABLE, "etcdserver: request timed out")                    \

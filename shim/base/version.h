@@ -10,6 +10,6 @@
 #define KEDGE_VERSION "0.3.0"
 #define ETCD_API_VERSION "3.7.3"
 #define ETCD_CLUSTER_VERSION "3.7.0"
-#define ETCD_STORAGE_VERSION "3.7.0"
+#define ETCD_DOWNGRADE_VERSION "3.6.0" /* the one before, which must take kedge's snapshots */
 
 #endif

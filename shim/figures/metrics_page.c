@@ -117,19 +117,20 @@ struct label_row {
 	const char *help;
 };
 
-static bool write_versions(const struct store *store, struct buffer *out)
+static bool write_versions(const struct store *store, const char *version, struct buffer *out)
 {
-	char member[24];
+	char member[24], cluster[24];
 	const struct label_row rows[] = {
 		{"etcd_server_version", "server_version", ETCD_API_VERSION,
 		 "Which version is running."},
-		{"etcd_cluster_version", "cluster_version", "3.7", "Which version is running."},
+		{"etcd_cluster_version", "cluster_version", cluster, "Which version is running."},
 		{"etcd_server_id", "server_id", member, "Member ID in hexadecimal format."},
 		{"kedge_version", "version", KEDGE_VERSION, "Version of kedge."},
 		{"kedge_commit", "commit", version_build(), "Commit that kedge was built from."},
 	};
 	bool ok = true;
 
+	snprintf(cluster, sizeof cluster, "%.*s", (int)(strrchr(version, '.') - version), version);
 	snprintf(member, sizeof member, "%llx",
 		 (unsigned long long)store_identity(store).member_id);
 	for (size_t i = 0; ok && i < sizeof rows / sizeof *rows; i++)
@@ -336,7 +337,8 @@ bool metrics_page_write(const struct metrics_sources *sources, struct buffer *ou
 
 	store_stats(sources->store, &stats);
 	return write_raft(&stats, out) && write_server(sources, &stats, out) &&
-	       write_versions(sources->store, out) && write_store(sources->store, &stats, out) &&
+	       write_versions(sources->store, sources->cluster_version, out) &&
+	       write_store(sources->store, &stats, out) &&
 	       write_commit_histogram(&stats, "etcd_disk_wal_fsync_duration_seconds",
 				      "The latency distributions of fsync: one per group commit.",
 				      out) &&

@@ -24,6 +24,7 @@ struct metrics_sources {
 	const struct call_metrics *calls;
 	const struct health_counts *health;
 	struct vitals *vitals;
+	const char *cluster_version; /* "3.7.0" */
 	bool extensive;
 };
 

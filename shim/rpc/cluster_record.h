@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster_record.h - what clients have changed of the cluster.
+/* cluster_record.h - what clients have changed of the cluster: peer URLs, a downgrade.
  *
  * It is one record of the store, like that of users: it is written by a commit, goes to the other
  * box of a pair and into snapshots, and a kedge that does not know it leaves it alone.  The loop

@@ -128,12 +128,19 @@ static bool query_has(const char *query, const char *name, const char *value)
 
 static void serve_version(struct exchange *exchange)
 {
+	const struct http_endpoints *endpoints = exchange->endpoints;
+	const char *version;
+
 	if (!is_get(exchange))
 		return;
+	version =
+		endpoints->version ? endpoints->version(endpoints->context) : ETCD_CLUSTER_VERSION;
 	exchange->reply->content_type = "application/json";
-	append(exchange,
-	       "{\"etcdserver\":\"" ETCD_API_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION
-	       "\",\"storage\":\"" ETCD_STORAGE_VERSION "\"}");
+	append(exchange, "{\"etcdserver\":\"" ETCD_API_VERSION "\",\"etcdcluster\":\"");
+	append(exchange, version);
+	append(exchange, "\",\"storage\":\"");
+	append(exchange, version);
+	append(exchange, "\"}");
 }
 
 /* --- /health ---------------------------------------------------------------------------------- */

@@ -19,7 +19,8 @@ struct rpc_alarms;
 /* What the paths tell about; main fills it in. */
 struct http_endpoints {
 	bool (*has_alarm)(void *context, enum alarm alarm);
-	const struct rpc_alarms *alarms; /* for those of an unknown number; may be NULL */
+	const struct rpc_alarms *alarms;       /* for those of an unknown number; may be NULL */
+	const char *(*version)(void *context); /* of cluster and storage; may be NULL */
 	/* Whether one key can be read, as a client would. */
 	enum err (*read)(void *context, bool is_serializable);
 	/* Appends the Prometheus text; false without memory. */

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* maintenance.c - the service etcdserverpb.Maintenance: its short methods.  Alarms, hashes and the
- * snapshot have files of their own. */
+/* maintenance.c - the service etcdserverpb.Maintenance: its short methods.  Alarms, hashes, the
+ * snapshot and the downgrade have files of their own. */
 #include "shim/rpc/rpc_internal.h"
 
 #include "shim/base/log.h"
 #include "shim/base/version.h"
+#include "shim/rpc/downgrade.h"
 
-#include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* --- Status --- */
@@ -64,7 +63,7 @@ void maintenance_status(struct call *call, struct bytes message)
 	etcdserverpb__downgrade_info__init(&downgrade);
 	response.leader = rpc_leader(server);
 	response.version = copy_text(call_arena(call), ETCD_API_VERSION);
-	response.storageversion = copy_text(call_arena(call), ETCD_STORAGE_VERSION);
+	response.storageversion = copy_text(call_arena(call), downgrade_version(&server->cluster));
 	if (!response.version || !response.storageversion || !fill_errors(call, &response)) {
 		call_fail(call, fault(ERR_NOMEM, "the status"));
 		return;
@@ -78,6 +77,9 @@ void maintenance_status(struct call *call, struct bytes message)
 	response.raftindex = (uint64_t)head;
 	response.raftappliedindex = (uint64_t)head;
 	response.raftterm = server->identity.term;
+	downgrade.enabled = downgrade_is_enabled(&server->cluster);
+	if (downgrade.enabled)
+		downgrade.targetversion = response.storageversion;
 	response.downgradeinfo = &downgrade;
 	rpc_reply_packed(call, &response.base);
 }
@@ -125,110 +127,4 @@ void maintenance_move_leader(struct call *call, struct bytes message)
 		call_fail(call, ERR_PAIR_SWITCH);
 	else
 		call_fail(call, ERR_BAD_LEADER_TRANSFEREE);
-}
-
-/* --- Downgrade --- */
-
-struct version {
-	long long number[3]; /* major, minor, patch */
-};
-
-/* "-..." and "+..." of a semantic version: nothing, or letters, digits, dots and hyphens. */
-static bool is_suffix(const char *text)
-{
-	if (*text == '-') {
-		for (text++; *text && *text != '+'; text++) {
-			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
-				return false;
-		}
-	}
-	if (*text == '+') {
-		for (text++; *text; text++) {
-			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
-				return false;
-		}
-	}
-	return !*text;
-}
-
-/* Numbers divided by dots, and a suffix only behind the third. */
-static bool parse_version(const char *text, size_t parts, struct version *ret_version)
-{
-	struct version version = {0};
-
-	for (size_t i = 0; i < parts; i++) {
-		char *end;
-
-		if (!isdigit((unsigned char)*text) || strspn(text, "0123456789") > 18)
-			return false;
-		version.number[i] = strtoll(text, &end, 10);
-		text = end;
-		if (i + 1 < parts && *text++ != '.')
-			return false;
-	}
-	*ret_version = version;
-	return parts == 3 ? is_suffix(text) : !*text;
-}
-
-static enum err check_target(const char *text)
-{
-	struct version target, ours;
-
-	if (!parse_version(text, 3, &target) && !parse_version(text, 2, &target))
-		return ERR_DOWNGRADE_FORMAT;
-	if (!parse_version(ETCD_CLUSTER_VERSION, 3, &ours) || target.number[0] != ours.number[0] ||
-	    target.number[1] != ours.number[1] - 1)
-		return ERR_DOWNGRADE_TARGET;
-	return ERR_OK;
-}
-
-static void downgrade_reply(struct call *call)
-{
-	struct rpc_server *server = rpc_of(call);
-	Etcdserverpb__ResponseHeader header =
-		rpc_pb_header(server, store_head(server->config.store));
-	Etcdserverpb__DowngradeResponse response;
-
-	etcdserverpb__downgrade_response__init(&response);
-	response.header = &header;
-	response.version = copy_text(call_arena(call), ETCD_CLUSTER_VERSION);
-	if (!response.version) {
-		call_fail(call, fault(ERR_NOMEM, "the answer of a downgrade"));
-		return;
-	}
-	*strrchr(response.version, '.') = 0; /* here it is major and minor alone */
-	rpc_reply_packed(call, &response.base);
-}
-
-static void downgrade(struct call *call, const Etcdserverpb__DowngradeRequest *request)
-{
-	enum err e = ERR_OK;
-
-	switch ((int)request->action) {
-	case ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__VALIDATE:
-	case ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__ENABLE:
-		e = check_target(request->version);
-		break;
-	case ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__CANCEL:
-		break; /* succeeds without a job, too */
-	default:
-		e = ERR_UNKNOWN_METHOD;
-		break;
-	}
-	if (e)
-		call_fail(call, e);
-	else if (request->action == ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__ENABLE)
-		call_finish(call, STATUS_UNIMPLEMENTED,
-			    "kedge: there is no older version of the data to go back to");
-	else
-		downgrade_reply(call);
-}
-
-void maintenance_downgrade(struct call *call, struct bytes message)
-{
-	const Etcdserverpb__DowngradeRequest *request =
-		rpc_take_request(call, &etcdserverpb__downgrade_request__descriptor, message);
-
-	if (request)
-		downgrade(call, request);
 }

@@ -204,6 +204,8 @@ void maintenance_alarm(struct call *call, struct bytes message);
 void maintenance_status(struct call *call, struct bytes message);
 void maintenance_defragment(struct call *call, struct bytes message);
 void maintenance_move_leader(struct call *call, struct bytes message);
+
+/* downgrade.c; its state is CLUSTER_STATE_BYTES too */
 void maintenance_downgrade(struct call *call, struct bytes message);
 
 /* hash.c */

@@ -10,8 +10,8 @@
 #include "shim/rpc/rpc_internal.h"
 
 #include "shim/base/log.h"
-#include "shim/base/version.h"
 #include "shim/copy/etcd_image.h"
+#include "shim/rpc/downgrade.h"
 #include "shim/store/datadir.h"
 
 #include <assert.h>
@@ -43,6 +43,7 @@ struct snapshot {
 	enum err err;
 	int64_t total_bytes; /* 0: not known yet */
 	int64_t sent_bytes;
+	const char *version; /* of the storage, from the first piece on */
 };
 
 static_assert(sizeof(struct snapshot) <= SNAPSHOT_STATE_BYTES, "room of the call");
@@ -146,7 +147,7 @@ static uint8_t *put_message_head(uint8_t *to, uint64_t remaining_bytes, size_t b
 
 static enum err send_blob(struct snapshot *snapshot, struct bytes blob)
 {
-	struct bytes version = BYTES_LITERAL(ETCD_STORAGE_VERSION);
+	struct bytes version = bytes_of_string(snapshot->version);
 	struct buffer out = BUFFER_INIT(ANSWER_BYTES_MAX);
 	uint64_t remaining = (uint64_t)(snapshot->total_bytes - snapshot->sent_bytes);
 	uint8_t *to;
@@ -218,7 +219,7 @@ static void snapshot_finish(struct snapshot *snapshot)
 	}
 	log_info("successfully sent database snapshot to client",
 		 LOG_INT("total-bytes", snapshot->total_bytes),
-		 LOG_STRING("storage-version", ETCD_STORAGE_VERSION));
+		 LOG_STRING("storage-version", snapshot->version));
 	mark_backup(snapshot);
 	call_finish(snapshot->call, STATUS_OK, NULL);
 }
@@ -259,9 +260,10 @@ static void snapshot_expire(struct loop_timer *timer)
 static void snapshot_begin(struct snapshot *snapshot)
 {
 	snapshot->total_bytes = etcd_image_bytes(snapshot->image);
+	snapshot->version = downgrade_version(&rpc_of(snapshot->call)->cluster);
 	log_info("sending database snapshot to client",
 		 LOG_INT("total-bytes", snapshot->total_bytes),
-		 LOG_STRING("storage-version", ETCD_STORAGE_VERSION));
+		 LOG_STRING("storage-version", snapshot->version));
 	snapshot->deadline.fn = snapshot_expire;
 	loop_timer_start(call_loop(snapshot->call), &snapshot->deadline,
 			 range_time_ms((uint64_t)snapshot->total_bytes), 0);

@@ -5,6 +5,7 @@
 #include "shim/base/list.h"
 #include "shim/figures/vars_page.h"
 #include "shim/program/program.h"
+#include "shim/rpc/downgrade.h"
 #include "shim/rpc/http.h"
 #include "shim/serve/paired.h"
 #include "shim/store/obstacle.h"
@@ -26,6 +27,13 @@ struct asking {
 
 /* --- what the paths ask ----------------------------------------------------------------------- */
 
+static const char *cluster_version(void *context)
+{
+	const struct asking *asking = context;
+
+	return downgrade_version(&asking->program->rpc.cluster);
+}
+
 static bool write_metrics(void *context, struct buffer *out)
 {
 	const struct asking *asking = context;
@@ -37,6 +45,7 @@ static bool write_metrics(void *context, struct buffer *out)
 		.calls = &program->calls,
 		.health = &program->health,
 		.vitals = &program->vitals,
+		.cluster_version = cluster_version(context),
 		.extensive = !strcmp(program->config.metrics, "extensive"),
 	};
 
@@ -97,6 +106,7 @@ static void serve(struct asking *asking, const struct http_request *request,
 	const struct http_endpoints endpoints = {
 		.has_alarm = has_alarm,
 		.alarms = &asking->program->rpc.alarms,
+		.version = cluster_version,
 		.read = read_one,
 		.write_metrics = write_metrics,
 		.write_vars = vars_page_write,

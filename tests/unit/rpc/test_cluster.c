@@ -168,6 +168,81 @@ static void test_each_box_of_a_pair_has_its_own_peer_urls(void **state)
 	assert_listed(rig, self, URLS("http://z:1"));
 }
 
+/* --- Downgrade --- */
+
+enum { VALIDATE, ENABLE, CANCEL };
+
+static Etcdserverpb__DowngradeRequest request_of(int action, const char *version)
+{
+	Etcdserverpb__DowngradeRequest request = ETCDSERVERPB__DOWNGRADE_REQUEST__INIT;
+
+	request.action = action;
+	request.version = (char *)(uintptr_t)version;
+	return request;
+}
+
+static void downgrade(struct rpc_rig *rig, int action, const char *version, const char *answer)
+{
+	Etcdserverpb__DowngradeRequest request = request_of(action, version);
+	Etcdserverpb__DowngradeResponse *response;
+
+	RPC_ANSWER(rig, MAINTENANCE_PATH("Downgrade"), &request,
+		   etcdserverpb__downgrade_response__unpack, response);
+	assert_string_equal(response->version, answer);
+	assert_int_equal(response->header->revision, store_head(rig->store.store));
+	etcdserverpb__downgrade_response__free_unpacked(response, NULL);
+}
+
+static void refused(struct rpc_rig *rig, int action, const char *version, enum err wanted)
+{
+	Etcdserverpb__DowngradeRequest request = request_of(action, version);
+
+	assert_answer(rpc_rig_call(rig, MAINTENANCE_PATH("Downgrade"), &request.base), wanted);
+}
+
+static void assert_status(struct rpc_rig *rig, const char *storage, const char *target)
+{
+	Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+	Etcdserverpb__StatusResponse *status;
+
+	RPC_ANSWER(rig, MAINTENANCE_PATH("Status"), &request, etcdserverpb__status_response__unpack,
+		   status);
+	assert_string_equal(status->version, "3.7.3");
+	assert_string_equal(status->storageversion, storage);
+	assert_int_equal(status->downgradeinfo->enabled, *target != 0);
+	assert_string_equal(status->downgradeinfo->targetversion, target);
+	etcdserverpb__status_response__free_unpacked(status, NULL);
+}
+
+static void test_a_downgrade_lasts_until_it_is_cancelled(void **state)
+{
+	struct rpc_rig *rig = *state;
+
+	rig_put(&rig->store, "k", "v");
+	downgrade(rig, VALIDATE, "3.6", "3.7");
+	assert_status(rig, "3.7.0", "");
+	downgrade(rig, ENABLE, "3.6.9", "3.7");
+	assert_status(rig, "3.6.0", "3.6.0");
+	refused(rig, ENABLE, "3.6", ERR_DOWNGRADE_TARGET);
+	refused(rig, ENABLE, "3.5", ERR_DOWNGRADE_ENABLED);
+	refused(rig, VALIDATE, "3.5", ERR_DOWNGRADE_ENABLED);
+	downgrade(rig, CANCEL, "anything", "3.6");
+	assert_status(rig, "3.7.0", "");
+	downgrade(rig, CANCEL, "", "3.7");
+	assert_int_equal(store_head(rig->store.store), 2);
+}
+
+static void test_downgrade_and_update_leave_each_other_alone(void **state)
+{
+	struct rpc_rig *rig = *state;
+	uint64_t self = rig->rpc.identity.member_id;
+
+	downgrade(rig, ENABLE, "3.6", "3.7");
+	update(rig, self, URLS("http://z:1"), ERR_OK);
+	downgrade(rig, CANCEL, "", "3.6");
+	assert_listed(rig, self, URLS("http://z:1"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -176,6 +251,8 @@ int main(void)
 		TEST(test_an_update_gives_way_to_another_flag),
 		TEST(test_peer_urls_are_bounded),
 		TEST(test_each_box_of_a_pair_has_its_own_peer_urls),
+		TEST(test_a_downgrade_lasts_until_it_is_cancelled),
+		TEST(test_downgrade_and_update_leave_each_other_alone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

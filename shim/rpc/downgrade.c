@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* downgrade.c - source of the rules: server/etcdserver/version/version.go. */
+#include "shim/rpc/downgrade.h"
+
+#include "shim/base/version.h"
+#include "shim/rpc/rpc_internal.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ACTION(name) ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__##name
+
+/* --- what is told --- */
+
+/* One that another kedge enabled, to another version, is over. */
+static bool is_enabled(const Kedge__Cluster__Record *record)
+{
+	return !strcmp(record->downgrade_target, ETCD_DOWNGRADE_VERSION);
+}
+
+static const char *version_of(bool is_downgraded)
+{
+	return is_downgraded ? ETCD_DOWNGRADE_VERSION : ETCD_CLUSTER_VERSION;
+}
+
+bool downgrade_is_enabled(struct cluster_record *record)
+{
+	const Kedge__Cluster__Record *now;
+
+	return !cluster_record_look(record, &now) && is_enabled(now);
+}
+
+const char *downgrade_version(struct cluster_record *record)
+{
+	return version_of(downgrade_is_enabled(record));
+}
+
+/* --- versions --- */
+
+struct version {
+	long long number[3]; /* major, minor, patch */
+};
+
+/* "-..." and "+..." of a semantic version: nothing, or letters, digits, dots and hyphens. */
+static bool is_suffix(const char *text)
+{
+	if (*text == '-') {
+		for (text++; *text && *text != '+'; text++) {
+			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
+				return false;
+		}
+	}
+	if (*text == '+') {
+		for (text++; *text; text++) {
+			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
+				return false;
+		}
+	}
+	return !*text;
+}
+
+/* Numbers divided by dots, and a suffix only behind the third. */
+static bool parse_version(const char *text, size_t parts, struct version *ret_version)
+{
+	struct version version = {0};
+
+	for (size_t i = 0; i < parts; i++) {
+		char *end;
+
+		if (!isdigit((unsigned char)*text) || strspn(text, "0123456789") > 18)
+			return false;
+		version.number[i] = strtoll(text, &end, 10);
+		text = end;
+		if (i + 1 < parts && *text++ != '.')
+			return false;
+	}
+	*ret_version = version;
+	return parts == 3 ? is_suffix(text) : !*text;
+}
+
+/* --- the call --- */
+
+struct downgrading {
+	struct rpc_write write; /* first: the state of a write's call begins with it */
+	int action;
+	struct version target;
+	struct version found; /* of the cluster, before the change */
+};
+
+static_assert(sizeof(struct downgrading) <= CLUSTER_STATE_BYTES, "room of the call");
+
+/* VALIDATE comes here too, and so sees all that was acknowledged. */
+static enum err on_writer(struct apply *apply, void *context)
+{
+	static char none[] = "", target[] = ETCD_DOWNGRADE_VERSION;
+	struct downgrading *job = context;
+	Kedge__Cluster__Record *record;
+	enum err e = cluster_record_read(apply, &job->write.results, &record);
+
+	if (e)
+		return e;
+	parse_version(version_of(is_enabled(record)), 3, &job->found);
+	if (job->action == ACTION(CANCEL)) {
+		if (!*record->downgrade_target)
+			return ERR_OK; /* etcd only logs that there is none */
+		record->downgrade_target = none;
+		return cluster_record_write(apply, &job->write.results, record);
+	}
+	if (job->target.number[0] != job->found.number[0] ||
+	    job->target.number[1] != job->found.number[1] - 1)
+		return ERR_DOWNGRADE_TARGET;
+	if (is_enabled(record))
+		return ERR_DOWNGRADE_ENABLED;
+	if (job->action == ACTION(VALIDATE))
+		return ERR_OK;
+	record->downgrade_target = target;
+	return cluster_record_write(apply, &job->write.results, record);
+}
+
+static void reply(struct call *call, const struct op *op)
+{
+	const struct downgrading *job = call_state(call);
+	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(call), op->revision);
+	Etcdserverpb__DowngradeResponse response = ETCDSERVERPB__DOWNGRADE_RESPONSE__INIT;
+	char version[48];
+
+	snprintf(version, sizeof(version), "%lld.%lld", job->found.number[0], job->found.number[1]);
+	response.header = &header;
+	response.version = version;
+	rpc_reply_packed(call, &response.base);
+}
+
+static enum err prepare(struct call *call, const Etcdserverpb__DowngradeRequest *request)
+{
+	struct downgrading *job = call_state(call);
+
+	job->action = (int)request->action;
+	if (job->action < ACTION(VALIDATE) || job->action > ACTION(CANCEL))
+		return ERR_UNKNOWN_METHOD;
+	if (job->action != ACTION(CANCEL) && !parse_version(request->version, 3, &job->target) &&
+	    !parse_version(request->version, 2, &job->target))
+		return ERR_DOWNGRADE_FORMAT;
+	return rpc_know_asker(call);
+}
+
+void maintenance_downgrade(struct call *call, struct bytes message)
+{
+	const Etcdserverpb__DowngradeRequest *request =
+		rpc_take_request(call, &etcdserverpb__downgrade_request__descriptor, message);
+	struct op *op;
+	enum err e;
+
+	if (!request)
+		return;
+	e = prepare(call, request);
+	if (e) {
+		call_fail(call, e);
+		return;
+	}
+	op = rpc_op(call, OP_APPLY);
+	op->in.apply.fn = on_writer;
+	op->in.apply.context = call_state(call);
+	rpc_submit(call, reply);
+}
