@@ -92,6 +92,24 @@ ok "the member list has the peer URLs it was given" eval 'members | grep "one .*
 stop
 start "$work/data" --name one
 ok "also after a start that says none" eval 'members | grep "one .*http://a:2380 .*http://b:2380" >/dev/null'
+json() { curl -s -m 5 "$url/v3/$1" -d "$2" >out; }
+json cluster/member/list '{}'
+json cluster/member/update "{\"ID\":$(jq '.members[0].ID' out),\"peerURLs\":[\"http://c:2380\"]}"
+json maintenance/downgrade '{"action":"ENABLE","version":"3.6"}'
+{ kill -9 "$pid" && wait "$pid"; } 2>/dev/null
+start "$work/data" --name one --initial-advertise-peer-urls http://a:2380,http://b:2380
+ok "a member's update outlasts kill -9 and the same flag" eval 'members | grep "one .*http://c:2380" >/dev/null'
+curl -s -m 5 "$url/version" >out
+ok "and so does a downgrade" says '"etcdserver":"3.7.3","etcdcluster":"3.6.0","storage":"3.6.0"' out
+json maintenance/downgrade '{"action":"CANCEL"}'
+stop
+start "$work/data" --name one
+ok "the update outlasts a start that says none" eval 'members | grep "one .*http://c:2380" >/dev/null'
+curl -s -m 5 "$url/version" >out
+ok "a downgrade that was cancelled stays so" says '"etcdcluster":"3.7.0"' out
+stop
+start "$work/data" --name one --initial-advertise-peer-urls http://d:2380
+ok "other peer URLs at a start count" eval 'members | grep "one .*http://d:2380" >/dev/null'
 stop
 
 # what etcd 3.7.3 answers to the same requests

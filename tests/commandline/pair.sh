@@ -35,6 +35,9 @@ put_first() { grpc etcdserverpb.KV/Put "0a0165120166" | grep . >/dev/null; } # e
 put_second() { grpc etcdserverpb.KV/Put "0a0165120167" | grep . >/dev/null; } # e=g
 shows_first() { grpc etcdserverpb.KV/Range "0a0165" | grep 2a0166 >/dev/null; }
 shows_second() { grpc etcdserverpb.KV/Range "0a0165" | grep 2a0167 >/dev/null; }
+json() { # NAME PATH BODY WORD : whether the answer has it
+	curl -s -m 5 "${urls[$1]}/v3/$2" -d "$3" >out && grep -q "$4" out
+}
 at() { # NAME put|has_data
 	url=${urls[$1]}
 	"$2"
@@ -66,6 +69,14 @@ ok "the first leads" until_true 20 is a leads
 ok "the second follows" until_true 20 is b follows
 at b put
 ok "what is written at the one is at the other" at a has_data
+json b cluster/member/list '{}' members
+id=$(jq .header.member_id out)
+ok "the box that follows takes a member's update" json b cluster/member/update "{\"ID\":$id,\"peerURLs\":[\"http://b:1\"]}" http://b:1
+ok "and a downgrade" json b maintenance/downgrade '{"action":"ENABLE","version":"3.6"}' '"version":"3.7"'
+for name in b a; do
+	ok "$name lists the update" until_true 10 json $name cluster/member/list '{}' "\"ID\":$id,[^}]*http://b:1"
+	ok "$name tells of the downgrade" until_true 10 json $name maintenance/status '{}' '"targetVersion":"3.6.0"'
+done
 refused "to go on while the other is here" 'at work' go-on --data-dir b
 refused "to replace a box that is here" 'is here' replace --data-dir a
 refused "to leave while the server runs" 'stop the server' leave --data-dir a

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"regexp"
 	"sort"
 	"strings"
 
@@ -45,13 +46,18 @@ func positive[T int64 | uint64](v T) T {
 	return v
 }
 
+// firstPeerURL is what a server has before a MemberUpdate: a free port, or the default.
+var firstPeerURL = regexp.MustCompile(`^http://(127\.0\.0\.1|localhost):\d{4,5}$`)
+
 func (s *side) normalMembers(members []*pb.Member) {
 	for _, m := range members {
 		if m.ID == s.memberID {
 			m.ID = 1
 		}
-		for i := range m.PeerURLs {
-			m.PeerURLs[i] = "PEER"
+		for i, u := range m.PeerURLs {
+			if firstPeerURL.MatchString(u) {
+				m.PeerURLs[i] = "PEER"
+			}
 		}
 		for i, u := range m.ClientURLs {
 			if u == s.url {

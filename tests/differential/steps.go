@@ -192,7 +192,7 @@ func (g *generator) memberID() uint64 {
 	return pick(g, []uint64{0, 1, 12345, selfID, selfID, math.MaxUint64})
 }
 
-// member asks what a cluster of one must refuse; what would change the cluster is left out.
+// member changes peer URLs, and asks what a cluster of one must refuse; what would grow the cluster is left out.
 func (g *generator) member() {
 	urls := pick(g, [][]string{nil, {""}, {"127.0.0.1:1"}, {"ftp://127.0.0.1:1"}, {"http://127.0.0.1"}, {"http://127.0.0.1:1/path"}, {"://"}, {"http://127.0.0.1:1", "bad"}})
 	switch g.n(6) {
@@ -203,8 +203,10 @@ func (g *generator) member() {
 	case 3:
 		g.unary(&pb.MemberRemoveRequest{ID: g.memberID()})
 	case 4:
-		// etcd takes any text as the peer URL of a member it knows, so its own is left out.
-		g.unary(&pb.MemberUpdateRequest{ID: pick(g, []uint64{0, 1, 12345, math.MaxUint64}), PeerURLs: urls})
+		if g.one(2) {
+			urls = []string{"https://b:2", " http://a:1", "https://b:2", "a,b\n"}[g.n(4):]
+		}
+		g.unary(&pb.MemberUpdateRequest{ID: g.memberID(), PeerURLs: urls})
 	case 5:
 		g.unary(&pb.MemberPromoteRequest{ID: g.memberID()})
 	}
@@ -232,7 +234,7 @@ func (g *generator) downgrade() {
 	q := &pb.DowngradeRequest{Action: pb.DowngradeRequest_DowngradeAction(g.n(4)),
 		Version: pick(g, []string{"", "abc", "3", "3.6", "3.6.0", "3.7.0", "3.8.0", "3.5.0", "2.3.0", "4.0.0", "3.6.1", "v3.6.0", "3.6.0-rc.1"})}
 	if q.Action == pb.DowngradeRequest_ENABLE && len(q.Version) > 2 && q.Version[:3] == "3.6" {
-		q.Version = "3.5.0" // a downgrade that starts would change the cluster while it is compared
+		q.Version = "3.5.0" // etcd lowers its versions some seconds later: tests/etcdctl waits for that
 	}
 	g.unary(q)
 }

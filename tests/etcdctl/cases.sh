@@ -318,6 +318,26 @@ case_maintenance() {
 	ctl downgrade cancel
 }
 
+# etcd takes up to 8 s to lower its versions, so once is enough.
+case_downgrade() {
+	[[ $endpoint == 127.* ]] || return 0
+	ctl downgrade enable 3.5
+	ctl downgrade enable 3.6
+	for _ in $(seq 100); do
+		curl -s -m 5 "http://$endpoint/version" | grep '"storage":"3.6' && break
+		sleep 0.2
+	done
+	curl -s -m 5 "http://$endpoint/metrics" | grep '^etcd_cluster_version.* 1$'
+	ctl endpoint status -w json
+	ctl snapshot save "$work/snap.db" | grep '^Server version'
+	ctl downgrade validate 3.6
+	ctl downgrade validate 3.5
+	ctl downgrade enable 3.6
+	ctl downgrade enable 3.5
+	ctl downgrade cancel
+	ctl endpoint status -w fields | grep Downgrade
+}
+
 case_member() {
 	local id
 	id=$(ctl member list -w fields | sed -n 's/^"ID" : //p')
@@ -331,6 +351,10 @@ case_member() {
 	ctl member promote 123
 	ctl member update 123 --peer-urls=http://127.0.0.1:1
 	ctl member update "$id" --peer-urls=nonsense
+	ctl member update "$id" --peer-urls=https://b.example:2380,http://a.example:2380 | tr -s " " # ids are padded
+	ctl member list
+	ctl member update "$id" --peer-urls=http://a.example:2380 -w json
+	ctl member add new --peer-urls=http://a.example:2380
 	ctl member add new --peer-urls=nonsense
 	ctl move-leader "$id"
 	ctl move-leader 123
