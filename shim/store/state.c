@@ -99,7 +99,7 @@ static enum err note_deletes(struct batch *batch, struct bytes from, struct byte
 {
 	sqlite3_stmt *stmt;
 	bool found = false;
-	enum err e;
+	enum err e = ERR_OK;
 
 	if (!batch->store->config.consent.before_commit)
 		return ERR_OK;
@@ -107,7 +107,7 @@ static enum err note_deletes(struct batch *batch, struct bytes from, struct byte
 	if (!stmt)
 		return ERR_STORAGE;
 	bind_range(stmt, from, end, limit);
-	while (!(e = conn_step(batch->conn, stmt, &found)) && found && !e)
+	while (!e && !(e = conn_step(batch->conn, stmt, &found)) && found)
 		e = batch_note_state(batch, column(stmt, 0), NULL);
 	sqlite3_reset(stmt);
 	return e;
