@@ -107,7 +107,7 @@ static bool is_it(const struct content *version, const struct log_row *row)
 }
 
 /* Where an object goes first because another one comes in its place, and the hub ends in between,
- * the next one names that as a client's delete (check_gap()). */
+ * the next one names that as a client's delete (close_gap()). */
 static bool is_left_over(const struct stored *stored, const struct log_row *row)
 {
 	for (size_t i = 0; stored && row->tombstone && i < stored->count; i++)
@@ -163,18 +163,20 @@ static bool is_in_journal(const struct sim_etcd *etcd, struct bytes tail, int64_
 	return false;
 }
 
-/* The first write that is named after it closes the gap. */
-static void check_gap(const struct sim_etcd *etcd, const struct log_row *row, struct bytes tail)
+/* The first write that is named after it closes the gap; true: it is the hub's own delete, or an
+ * apiserver's that looks the same. */
+static bool close_gap(const struct sim_etcd *etcd, const struct log_row *row, struct bytes tail)
 {
 	struct stored *stored = etcd_find(etcd, row->key);
 	size_t after = after_hubs(stored);
 
 	if (!after || !stored->versions[after - 1].is_gap)
-		return;
+		return false;
 	stored->versions[after - 1].is_gap = false;
 	if (!is_in_journal(etcd, tail, row->revision))
 		world_fail(etcd->world, "B9", "a hub deleted %.*s, and no journal has it",
 			   (int)row->key.size, (const char *)row->key.data);
+	return row->tombstone;
 }
 
 static void note_gap(const struct sim_etcd *etcd, const struct etcd_txn *txn, struct bytes name)
@@ -243,8 +245,8 @@ static bool note_rows(const struct hold *hold, const struct etcd_txn *txn, struc
 		    !bytes_equal(bytes_of(row.key.data + prefix, row.key.size - prefix), tail))
 			continue;
 		if (!row.merged && !writes(txn, row.key)) {
-			note_name(etcd, etcd_find(etcd, row.key), &row);
-			check_gap(etcd, &row, tail);
+			if (!close_gap(etcd, &row, tail))
+				note_name(etcd, etcd_find(etcd, row.key), &row);
 			names = true;
 		}
 		keep(etcd, &row);
@@ -431,13 +433,22 @@ static bool is_ours(const struct sim_etcd *etcd, unsigned key)
 	       world->keys[key].circle == world->sites[etcd->site]->circle;
 }
 
+/* Also while its watch is about to find that history is gone, which ends the hub's hold. */
+static bool is_behind(const struct sim_site *site)
+{
+	const struct sim_etcd *etcd = site->etcd;
+
+	for (unsigned key = 0; key < site->world->key_count; key++)
+		if (is_ours(etcd, key) && !is_known(etcd, key))
+			return true;
+	return site->hold && etcd->is_watch_due && site->hold->told < etcd->compacted;
+}
+
 static const struct sim_site *find_behind(const struct world *world)
 {
 	for (unsigned i = 0; i < world->site_count; i++)
-		for (unsigned key = 0; world->sites[i]->etcd && key < world->key_count; key++)
-			if (is_ours(world->sites[i]->etcd, key) &&
-			    !is_known(world->sites[i]->etcd, key))
-				return world->sites[i];
+		if (world->sites[i]->etcd && is_behind(world->sites[i]))
+			return world->sites[i];
 	return NULL;
 }
 

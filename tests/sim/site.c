@@ -747,20 +747,22 @@ void site_receive(struct sim_site *site, unsigned link, unsigned end, struct byt
 	site_after_input(site);
 }
 
-/* As a server does: it ends when an engine has, which may only be for want of room on the disk, or
- * because the hub that it is at has lost the site. */
+/* As a server does: it ends when an engine has, which may only be for want of room on the disk or in
+ * the etcd, or because the hub that it is at has lost the site. */
 static void heed_death(struct sim_site *host)
 {
-	bool is_dead = false;
+	const char *why = NULL;
 
 	if (!host->running)
 		return;
 	for_each_guest (site, host)
-		is_dead |= engine_is_dead(site->engine);
-	if (!is_dead)
+		if (engine_is_dead(site->engine))
+			why = engine_why_dead(site->engine);
+	if (!why)
 		return;
-	if (!host->full && !(host->hold && host->hold->rest == MIRROR_LOST))
-		world_fail(host->world, "host", "%s: its engine is dead", site_name(host));
+	if (!host->full &&
+	    !(host->hold && (host->hold->rest == MIRROR_LOST || host->etcd->is_full)))
+		world_fail(host->world, "host", "%s: its engine is dead: %s", site_name(host), why);
 	world_count(host->world, SEEN_ENDED);
 	site_stop(host);
 }
