@@ -230,22 +230,22 @@ static void on_patience_over(struct loop_timer *timer)
 	struct rpc_server *server = container_of(timer, struct rpc_server, patience);
 	int64_t timeout_ns = server->config.request_timeout_ms * NS_PER_MS;
 	int64_t now_ns = clock_now_ns(&clock_system);
-	struct rpc_write *first = NULL;
 
 	while (!list_is_empty(&server->writes)) {
-		first = container_of(server->writes.next, struct rpc_write, node);
-		if (first->given_ns + timeout_ns > now_ns)
-			break;
+		struct rpc_write *first = container_of(server->writes.next, struct rpc_write, node);
+		int64_t left_ns = first->given_ns + timeout_ns - now_ns;
+
+		if (left_ns > 0) {
+			loop_timer_start(call_loop(first->call), timer,
+					 (uint64_t)(left_ns / NS_PER_MS) + 1, 0);
+			return;
+		}
 		list_remove(&first->node);
 		if (is_sweeping(server, &first->op))
 			continue;
 		call_fail(first->call, ERR_TIMEOUT);
 		server->is_hanging = !is_defragmenting(server);
 	}
-	if (!list_is_empty(&server->writes))
-		loop_timer_start(
-			call_loop(first->call), timer,
-			(uint64_t)((first->given_ns + timeout_ns - now_ns) / NS_PER_MS) + 1, 0);
 }
 
 static void write_wait(struct rpc_server *server, struct rpc_write *write)
