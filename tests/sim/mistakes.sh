@@ -59,6 +59,7 @@ no-jump 100
 discard 200
 witness-forgets 300
 half-told 400
+told-twice 300
 no-relist 100
 publish-early 50
 not-synced 400
@@ -72,7 +73,6 @@ MISTAKES
 if [ "$factor" -gt 1 ]; then
 	must_fail all-common 800 --topology boxes
 	must_fail join-order 800 --topology boxes
-	must_fail told-twice 1000 --topology boxes
 fi
 
 echo "$passed passed, $failed failed"

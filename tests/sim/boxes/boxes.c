@@ -120,6 +120,7 @@ static struct boxes *world_new(struct plan *plan, struct result *result, FILE *t
 	world->result = result;
 	world->trace = trace;
 	world->chance = chance_of(plan->seed, 3);
+	world->breaks = chance_of(plan->seed, 5);
 	world->passes[0] = world->passes[1] = true;
 	world->slow_ms = 2;
 	quiet_trace = trace;

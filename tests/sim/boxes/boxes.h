@@ -57,6 +57,7 @@
 	X(BEHIND, "... and without all that was answered", true)                                   \
 	X(MERGED, "changes taken in that were written apart", true)                                \
 	X(JOURNAL, "... that are in the journal", true)                                            \
+	X(UNTOLD, "a question or an answer about them was lost", true)                             \
 	X(APART, "a log was kept apart", true)                                                     \
 	X(TWINS, "a copy of the box that leads alone came", true)                                  \
 	X(REPLACED, "a dead box was replaced", true)                                               \
@@ -180,6 +181,7 @@ struct boxes {
 	int64_t slow_ms;
 	struct pipe pipes[2][1 + LINE_CHANNELS]; /* to a box */
 	uint64_t last_connection;
+	struct chance breaks; /* of connections by themselves */
 
 	bool is_available; /* the policy */
 	bool has_witness, witness_is_up;

@@ -85,12 +85,28 @@ static void post(struct line *line, unsigned kind, struct bytes message)
 	boxes_later(world, DUE_PARCEL, letter->at_ms - world->now_ms, !line->box->number, 0);
 }
 
+/* What was written apart is told in a moment, and mostly when the faults of a run are over: by
+ * themselves they hardly ever take a question or an answer of it. */
+static bool breaks_under(struct line *line, enum line_channel channel)
+{
+	struct boxes *world = line->box->world;
+
+	if (channel != LINE_APART || !both_ways(world) || !chance_one_in(&world->breaks, 3))
+		return false;
+	boxes_count(world, BOXES_UNTOLD);
+	box_tell(line->box, "loses the connection, and a word of what was written apart");
+	for (unsigned box = 0; box < 2; box++)
+		boxes_later(world, DUE_BROKEN, 0, box, line->connection);
+	return true;
+}
+
 enum err line_send(struct line *line, uint64_t session, enum line_channel channel,
 		   struct bytes message)
 {
 	if (!line->session || line->box->is_over || (session && session != line->session))
 		return ERR_STOPPED;
-	post(line, 1 + channel, message);
+	if (!breaks_under(line, channel))
+		post(line, 1 + channel, message);
 	return ERR_OK;
 }
 
