@@ -390,6 +390,11 @@ bool pair_is_sure(const struct pair *pair)
 	return atomic_load(&pair->is_sure);
 }
 
+bool pair_is_stalled(const struct pair *pair)
+{
+	return stream_stalled_ms(pair->stream) >= PAIR_STALLED_MS;
+}
+
 void pair_ready(struct pair *pair, uint64_t turn)
 {
 	atomic_store(&pair->ready_turn, turn);

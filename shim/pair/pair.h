@@ -19,6 +19,9 @@
 #include "shim/pair/witness.h"
 
 #define PAIR_LEAVE_MS 3000
+/* Half of LINE_STALLED_MS: an address takes its time to move, and is to be there when the other box
+ * goes on.  Who leads does not depend on it. */
+#define PAIR_STALLED_MS 1000
 #define PAIR_HUB "hub" /* as the witness's address: the hub whose site the pair is */
 
 struct pair;
@@ -85,6 +88,8 @@ enum pair_role pair_role(const struct pair *pair);
 /* What the store shows counts.  After a start it may show a group that nobody was answered and that
  * the other box went on without: until this box leads, or follows. */
 bool pair_is_sure(const struct pair *pair);
+/* A commit has waited for this box's own disk for PAIR_STALLED_MS, and still does. */
+bool pair_is_stalled(const struct pair *pair);
 /* The writer is to defragment, and would hold up both boxes: this one leaves the work to the other.
  * True when it has, or there is nobody to do it.  To be asked each 50 ms until then; the box comes
  * back when nobody asks, and nothing is defragmented any more. */

@@ -260,12 +260,19 @@ static const char *check_non_learner(const struct http_endpoints *endpoints)
 	return NULL;
 }
 
+/* At once, and of this disk alone: linearizable_read waits, also for the other box of a pair. */
+static const char *check_disk(const struct http_endpoints *endpoints)
+{
+	return endpoints->is_stalled(endpoints->context) ? "a commit waits for the disk" : NULL;
+}
+
 static const struct check checks[] = {
 	{"livez", "serializable_read", check_serializable_read},
 	{"readyz", "data_corruption", check_corruption},
 	{"readyz", "serializable_read", check_serializable_read},
 	{"readyz", "linearizable_read", check_linearizable_read},
 	{"readyz", "non_learner", check_non_learner},
+	{"readyz", "disk", check_disk},
 };
 
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
@@ -318,7 +325,8 @@ static void serve_checks(struct exchange *exchange, const char *type, const char
 			continue;
 		if (name && strcmp(checks[i].name, name) != 0)
 			continue;
-		if (!name && query_has(query, "exclude", checks[i].name))
+		if (!name &&
+		    (checks[i].run == check_disk || query_has(query, "exclude", checks[i].name)))
 			continue;
 		is_well &= run_check(exchange, &checks[i], &report);
 	}
@@ -338,6 +346,8 @@ static bool try_checks(struct exchange *exchange, const char *path)
 		size_t size = strlen(checks[i].type);
 
 		if (path[0] != '/' || strncmp(path + 1, checks[i].type, size) != 0)
+			continue;
+		if (checks[i].run == check_disk && !exchange->endpoints->is_stalled)
 			continue;
 		if (!path[1 + size]) {
 			serve_checks(exchange, checks[i].type, NULL);

@@ -4,6 +4,7 @@
  *
  * Bodies, headers and status codes are those of etcd 3.7 (server/etcdserver/api/etcdhttp), since
  * probes and scrapers compare them; the checks of a verbose answer come in a fixed order.
+ * /readyz/disk is kedge's own, and no part of /readyz.
  * Ownership: the caller owns the struct and what its context points to.
  * Threads: the loop's; the functions below must not block. */
 #ifndef SHIM_RPC_HTTP_H
@@ -30,6 +31,8 @@ struct http_endpoints {
 	void (*on_health)(void *context, bool is_healthy); /* a /health answer; may be NULL */
 	/* Why writes are refused, where they are; may be NULL. */
 	bool (*refuses)(void *context, struct store_obstacle *ret_obstacle);
+	/* Whether a commit waits for this machine's disk for long; NULL: no /readyz/disk. */
+	bool (*is_stalled)(void *context);
 	/* A check of "livez" or "readyz"; may be NULL. */
 	void (*on_check)(void *context, const char *type, const char *name, bool is_ok);
 	void *context;

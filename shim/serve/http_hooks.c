@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/figures/vars_page.h"
+#include "shim/pair/pair.h"
 #include "shim/program/program.h"
 #include "shim/rpc/downgrade.h"
 #include "shim/rpc/http.h"
@@ -89,6 +90,13 @@ static bool refuses(void *context, struct store_obstacle *ret_obstacle)
 	return store_refuses(asking->program->store, ret_obstacle);
 }
 
+static bool is_stalled(void *context)
+{
+	const struct asking *asking = context;
+
+	return pair_is_stalled(asking->program->pair);
+}
+
 static void on_health(void *context, bool is_healthy)
 {
 	const struct asking *asking = context;
@@ -112,6 +120,7 @@ static void serve(struct asking *asking, const struct http_request *request,
 		.write_vars = vars_page_write,
 		.on_health = on_health,
 		.refuses = refuses,
+		.is_stalled = asking->program->pair ? is_stalled : NULL,
 		.context = asking,
 		.gateway = asking->program->config.enable_grpc_gateway ? &gateway : NULL,
 		.host_list = asking->program->config.host_whitelist,

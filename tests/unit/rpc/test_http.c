@@ -16,6 +16,7 @@ struct fixture {
 	struct http_endpoints endpoints;
 	bool is_full;
 	bool is_corrupt;
+	bool is_stalled;
 	enum err read_result;
 	unsigned linearizable_reads;
 	char events[512]; /* what was counted */
@@ -36,6 +37,13 @@ static enum err read_one(void *context, bool is_serializable)
 
 	fixture->linearizable_reads += !is_serializable;
 	return fixture->read_result;
+}
+
+static bool is_stalled(void *context)
+{
+	const struct fixture *fixture = context;
+
+	return fixture->is_stalled;
 }
 
 static bool write_metrics(void *context, struct buffer *out)
@@ -300,6 +308,28 @@ static void test_failed_checks(void **state)
 			    "livez/serializable_read- ");
 }
 
+/* Who does not ask for it by name sees etcd's checks alone. */
+static void test_disk_check(void **state)
+{
+	const struct http_request request = {.method = "GET", .path = "/readyz/disk", .query = ""};
+	struct fixture *fixture = *state;
+
+	get(fixture, "/readyz/disk", "");
+	assert_int_equal(fixture->reply.status, 404);
+	fixture->endpoints.is_stalled = is_stalled;
+	get(fixture, "/readyz/disk", "");
+	assert_int_equal(fixture->reply.status, 200);
+	fixture->is_stalled = true;
+	get(fixture, "/readyz/disk", "");
+	assert_int_equal(fixture->reply.status, 503);
+	assert_string_equal(fixture->body, "[-]disk failed: a commit waits for the disk\n\n");
+	assert_false(http_endpoints_ask_writer(&request));
+	assert_int_equal(fixture->linearizable_reads, 0);
+	get(fixture, "/readyz", "verbose");
+	assert_int_equal(fixture->reply.status, 200);
+	assert_null(strstr(fixture->body, "disk"));
+}
+
 /* --- the rest --------------------------------------------------------------------------------- */
 
 static void test_metrics(void **state)
@@ -489,6 +519,7 @@ int main(void)
 		T(test_health_when_the_writer_hangs),
 		T(test_which_answers_wait_for_the_writer),
 		T(test_livez_and_readyz),
+		T(test_disk_check),
 		T(test_failed_checks),
 		T(test_metrics),
 		T(test_unknown_paths),
