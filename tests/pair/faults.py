@@ -165,6 +165,9 @@ def strike(hosts, load, fault, target, witness):
         else:
             until("the other box leads", lambda: left.role().startswith("leads"))
         load.wait_for_answers("while the fault lasts")
+        if fault == "stall":
+            until("the box whose disk hangs says so, and the other does not",
+                  lambda: (boxes[0].says_of_disk(), left.says_of_disk()) == ("503", "200"))
     if must_part:
         write_apart(hosts, load)
     mend()

@@ -22,6 +22,7 @@ NET = "10.79.0."
 ADDRESS = NET + "10"  # the one that moves
 PATIENCE_S = 90  # of a busy machine
 DISK_MB = 192
+METRICS = "http://127.0.0.1:2381"  # of each box, as the package has it
 
 
 def run(*words, **options):
@@ -106,7 +107,7 @@ class Box(Host):
         """As a service: when it ends by itself, it is started again."""
         self.start("kedge", "sh", "-c", 'while :; do "$@"; sleep 1; done', "sh", self.kedge, "serve", "--data-dir",
                    self.data, "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", self.url,
-                   "--control-socket", self.socket)
+                   "--listen-metrics-urls", METRICS, "--control-socket", self.socket)
 
     def status(self):
         """Of `kedge pair status`; {}: it does not answer."""
@@ -117,6 +118,11 @@ class Box(Host):
 
     def role(self):
         return self.status().get("role", "")
+
+    def says_of_disk(self):
+        """The HTTP status of what keepalived asks."""
+        words = self.inside("curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", METRICS + "/readyz/disk")
+        return subprocess.run(words, capture_output=True, text=True, check=False).stdout
 
     def switch(self):
         self.verb("pair", "switch", "--control-socket", self.socket)
