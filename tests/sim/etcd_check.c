@@ -194,9 +194,11 @@ static void note_gap(const struct sim_etcd *etcd, const struct etcd_txn *txn, st
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
+/* After a restore a hub that had lost the site may find the head its own again, and go on. */
 static void drop_seen(struct sim_etcd *etcd)
 {
-	int64_t head = etcd->world->sites[etcd->site]->now.head;
+	const struct sim_site *site = etcd->world->sites[etcd->site];
+	int64_t head = etcd->is_set_back ? site->backup_history.head : site->now.head;
 	size_t left = 0;
 
 	for (size_t i = 0; i < etcd->applied_count; i++)
