@@ -39,7 +39,7 @@ static enum match match_point(struct engine *engine, const struct chain_point *p
 	int64_t to;
 	enum err e;
 
-	if (!point->hash || op.from < store_swept(engine->store))
+	if (point->hash <= CHAIN_OF_NO_ROW || op.from < store_swept(engine->store))
 		return MATCH_UNKNOWN;
 	op.bytes_max = 1;
 	arena_init(&matching.arena, KEY_ARENA_BYTES);
@@ -213,12 +213,14 @@ static bool doubts_cursors(const struct comparing *comparing)
 	return false;
 }
 
-/* What a peer knows of an incarnation that this site does not, it may have from a copy. */
+/* What a peer knows of an incarnation that this site does not, it may have from a copy.  One
+ * whose first comparison broke off has points, and no cursor of any. */
 static int64_t told_to(struct engine *engine, const struct hello *hello)
 {
 	const struct peer_record *record = peer_record_of(engine, &hello->self.site);
 
-	if (!record || !find_incarnation(engine->stamper->identity, hello->cursor_incarnation))
+	if (!record || (hello->cursor_incarnation &&
+			!find_incarnation(engine->stamper->identity, hello->cursor_incarnation)))
 		return HORIZON_OPEN;
 	return record->horizon;
 }

@@ -18,6 +18,24 @@ static void note_row(struct snapshot *snapshot, const struct keys_row *row, uint
 	};
 }
 
+/* A row from before the log's beginning proves nothing later on, and at a hub over an etcd its
+ * revision is not the one that it was written at.  What the peer hears reaches up to that
+ * beginning: so this is its point, which the horizon judges (horizon.h). */
+static void note_beginning(struct snapshot *snapshot)
+{
+	const struct identity *identity = snapshot->engine->stamper->identity;
+	int64_t swept = store_swept(snapshot->engine->store);
+
+	if (!snapshot->chain.revision || snapshot->chain.revision >= swept ||
+	    swept > snapshot->revision)
+		return;
+	snapshot->chain = (struct chain_point){
+		.revision = swept,
+		.hash = CHAIN_OF_NO_ROW,
+		.incarnation = identity_actor_at(identity, swept).incarnation,
+	};
+}
+
 /* Neither a value nor a state, and no claim under which either is deleted.  Clients may still see a
  * value whose deletion is held. */
 static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *row,
@@ -79,6 +97,7 @@ static enum err read_keys(struct snapshot *snapshot)
 		if (!e && found)
 			e = add_key(snapshot, &row);
 	}
+	note_beginning(snapshot);
 	return e;
 }
 

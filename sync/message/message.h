@@ -37,6 +37,8 @@ struct chain_point {
 	uint32_t incarnation;
 };
 
+#define CHAIN_OF_NO_ROW 1 /* a hash that proves nothing; a point with 0 is not kept */
+
 struct key_range { /* [key, end); an empty end: to the last key */
 	struct bytes key;
 	struct bytes end;
@@ -173,7 +175,7 @@ struct session_opened {
 	uint32_t incarnation;
 	int64_t revision;	  /* pinned */
 	struct vector vector;	  /* at it */
-	struct chain_point chain; /* the newest row of the group that still is; 0: none */
+	struct chain_point chain; /* the group's newest row, or where the log begins; 0: none */
 	uint64_t key_count;
 	uint8_t root[STATE_HASH_BYTES];
 };
