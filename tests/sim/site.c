@@ -747,8 +747,8 @@ void site_receive(struct sim_site *site, unsigned link, unsigned end, struct byt
 	site_after_input(site);
 }
 
-/* As a server does: it ends when an engine has, which may only be for want of room on the disk or in
- * the etcd, or because the hub that it is at has lost the site. */
+/* As a server does: it ends when an engine has, which may only be for want of room on the disk or
+ * in the etcd, or because the hub that it is at has lost the site. */
 static void heed_death(struct sim_site *host)
 {
 	const char *why = NULL;
