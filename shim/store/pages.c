@@ -5,6 +5,7 @@
 #include "shim/store/ahead.h"
 #include "shim/store/schema.h"
 #include "shim/store/seal.h"
+#include "shim/store/wal_format.h"
 #include "shim/store/wal_gather.h"
 #include "shim/store/wal_lock.h"
 
@@ -32,6 +33,7 @@ struct pages_file {
 	int portion; /* pages that are written before they are synced; 0: as SQLite has it */
 	int unsynced;
 	struct ahead ahead;
+	struct fold_run run;
 	struct wal_lock lock;
 	struct wal_gather *wal; /* NULL: not open */
 };
@@ -128,9 +130,12 @@ static int pages_sync(sqlite3_file *file, int flags)
 }
 
 /* Many writes on their way to the disk hold up those of the WAL, which clients wait for. */
-static int sync_portion(struct pages_file *own)
+static int sync_portion(struct pages_file *own, int pages)
 {
-	if (!own->portion || ++own->unsynced < own->portion)
+	if (!own->portion)
+		return SQLITE_OK;
+	own->unsynced += pages;
+	if (own->unsynced < own->portion)
 		return SQLITE_OK;
 	own->unsynced = 0;
 	return pages_sync(&own->base, SQLITE_SYNC_NORMAL);
@@ -139,17 +144,22 @@ static int sync_portion(struct pages_file *own)
 static int pages_write(sqlite3_file *file, const void *from, int size, sqlite3_int64 offset)
 {
 	struct pages_file *own = file_of(file);
+	int64_t number = offset / DB_PAGE_BYTES + 1;
 	uint8_t page[DB_PAGE_BYTES];
-	int code;
+	int code, pages = 1;
 
 	ahead_forget(&own->ahead);
 	if (!own->ours || !is_page(size, offset))
 		return own->real->pMethods->xWrite(own->real, from, size, offset);
-	memcpy(page, from,
-	       PAGE_SUMMED_BYTES); /* the caller's stays as it is: it may be in the WAL */
-	page_sum_set(page, offset / DB_PAGE_BYTES + 1);
-	code = own->real->pMethods->xWrite(own->real, page, size, offset);
-	return code == SQLITE_OK ? sync_portion(own) : code;
+	if (fold_run_has(&own->run, from, number)) {
+		code = fold_run_write(&own->run, own->real, &pages);
+	} else {
+		/* The caller's stays as it is: it may be in the WAL. */
+		memcpy(page, from, PAGE_SUMMED_BYTES);
+		page_sum_set(page, number);
+		code = own->real->pMethods->xWrite(own->real, page, size, offset);
+	}
+	return code == SQLITE_OK ? sync_portion(own, pages) : code;
 }
 
 /* --- all pages at once ------------------------------------------------------------------------ */
@@ -314,6 +324,10 @@ static int pages_shm_lock(sqlite3_file *file, int offset, int count, int flags)
 	code = wal_lock_change(&own->lock, own->real, offset, count, flags);
 	if (wal && code == SQLITE_OK && flags == (SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE))
 		wal_gather_begin(wal);
+	if (own->wal)
+		own->wal->run = own->ours && own->lock.is_folding ? &own->run : NULL;
+	if (!own->lock.is_folding)
+		fold_run_end(&own->run);
 	return code;
 }
 
@@ -352,12 +366,6 @@ static const sqlite3_io_methods methods = {
 };
 
 /* --- opening ---------------------------------------------------------------------------------- */
-
-static uint32_t load_be32(const uint8_t *from)
-{
-	return (uint32_t)from[0] << 24 | (uint32_t)from[1] << 16 | (uint32_t)from[2] << 8 |
-	       (uint32_t)from[3];
-}
 
 /* No single flipped bit makes our file look like another's, and a read that fails decides nothing:
  * pages written without sums would be damage. */

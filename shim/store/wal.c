@@ -3,6 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/store/schema.h"
+#include "shim/store/wal_format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,10 +17,8 @@
 /* https://www.sqlite.org/fileformat2.html, section 4.1. */
 #define WAL_MAGIC 0x377f0682u /* the lowest bit: checksums are over big-endian words */
 #define WAL_VERSION 3007000u
-#define WAL_HEADER_BYTES 32
 #define WAL_PAGE_BYTES_MIN 512
 #define WAL_PAGE_BYTES_MAX 65536
-#define FRAME_HEADER_BYTES 24
 #define SECTOR_BYTES 512 /* the least that a disk writes as one */
 /* In a frame's header; before them page number and size after commit. */
 #define SALT_OFFSET 8
@@ -43,12 +42,6 @@ struct walk {
 	int64_t commit_frame;  /* the last good one that is a commit; 0: none */
 	uint32_t commit_pages; /* as many as the database has after it, as it says */
 };
-
-static uint32_t load_be32(const uint8_t *from)
-{
-	return (uint32_t)from[0] << 24 | (uint32_t)from[1] << 16 | (uint32_t)from[2] << 8 |
-	       (uint32_t)from[3];
-}
 
 static uint32_t load_word(const uint8_t *from, bool is_big_endian)
 {
@@ -116,17 +109,17 @@ static bool look_at(struct walk *walk, int64_t number, const uint8_t *frame)
 	struct sum stored = sum_stored(frame + SUM_OFFSET);
 	bool is_own = !memcmp(frame + SALT_OFFSET, walk->salt, sizeof(walk->salt));
 	bool follows = is_own && sum_equal(frame_sum(walk, walk->stored, frame), stored);
-	bool says_commit = is_own && load_be32(frame) && load_be32(frame + 4);
+	bool says_commit = is_own && frame_page(frame) && frame_pages_after(frame);
 
 	if (walk->damaged_frame && walk->after_commit && follows)
 		return true;
 	if (!walk->damaged_frame) {
 		walk->chain = frame_sum(walk, walk->chain, frame);
-		if (!is_own || !load_be32(frame) || !sum_equal(walk->chain, stored)) {
+		if (!is_own || !frame_page(frame) || !sum_equal(walk->chain, stored)) {
 			walk->damaged_frame = number;
 		} else if (says_commit) {
 			walk->commit_frame = number;
-			walk->commit_pages = load_be32(frame + 4);
+			walk->commit_pages = frame_pages_after(frame);
 		}
 	}
 	walk->stored = stored;

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/wal_gather.h"
 
+#include "shim/store/wal_format.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-/* https://www.sqlite.org/fileformat2.html, section 4.1. */
-#define FRAME_HEADER_BYTES 24
-#define COMMIT_OFFSET 4 /* in it: pages of the database after a commit; 0: it is none */
 
 static struct wal_gather *gather_of(sqlite3_file *file)
 {
@@ -30,23 +28,12 @@ static bool follows(const struct wal_gather *own, int size, sqlite3_int64 offset
 	return offset == own->offset + own->count && size <= GATHER_BYTES_MAX - own->count;
 }
 
-/* 0: it is no frame's header, or that frame commits nothing. */
-static uint32_t pages_after(const uint8_t *from, int size)
-{
-	const uint8_t *pages = from + COMMIT_OFFSET;
-
-	if (size != FRAME_HEADER_BYTES)
-		return 0;
-	return (uint32_t)pages[0] << 24 | (uint32_t)pages[1] << 16 | (uint32_t)pages[2] << 8 |
-	       (uint32_t)pages[3];
-}
-
 static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_int64 offset)
 {
 	struct wal_gather *own = gather_of(file);
 	bool is_last = own->commits;
 	int code = own->count && !follows(own, size, offset) ? flush(own) : SQLITE_OK;
-	uint32_t pages = pages_after(from, size);
+	uint32_t pages = size == FRAME_HEADER_BYTES ? frame_pages_after(from) : 0;
 
 	if (code != SQLITE_OK)
 		return code;
@@ -86,7 +73,9 @@ static int gather_read(sqlite3_file *file, void *to, int size, sqlite3_int64 off
 	struct wal_gather *own = gather_of(file);
 	int code = flush(own);
 
-	return code == SQLITE_OK ? own->real->pMethods->xRead(own->real, to, size, offset) : code;
+	if (code != SQLITE_OK || (own->run && fold_run_read(own->run, own->real, to, size, offset)))
+		return code;
+	return own->real->pMethods->xRead(own->real, to, size, offset);
 }
 
 static int gather_truncate(sqlite3_file *file, sqlite3_int64 size)

@@ -17,6 +17,7 @@
 #ifndef SHIM_STORE_WAL_GATHER_H
 #define SHIM_STORE_WAL_GATHER_H
 
+#include "shim/store/fold_run.h"
 #include "shim/store/wal_stride.h"
 
 #include <sqlite3.h>
@@ -34,8 +35,9 @@ struct wal_gather {
 	int count;
 	uint32_t pages; /* of the database after the newest commit from here; 0: none yet */
 	struct wal_stride stride;
-	bool gathers; /* between the lock and the frame that commits */
-	bool commits; /* the page that comes next is that frame's */
+	struct fold_run *run; /* the database's, while this connection folds */
+	bool gathers;	      /* between the lock and the frame that commits */
+	bool commits;	      /* the page that comes next is that frame's */
 };
 
 /* Opens a WAL in memory that has room for a struct wal_gather and the system's file. */
