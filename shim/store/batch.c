@@ -225,6 +225,7 @@ enum err batch_abort(struct batch *batch)
 {
 	enum err e = ERR_OK;
 
+	conn_rows_forget(batch->conn);
 	undo_beside(batch, NULL);
 	if (batch->has_guarded)
 		batch_guarded(batch);
@@ -373,7 +374,7 @@ enum err batch_write(struct batch *batch, const struct row_write *write)
 	if (e)
 		return e;
 	fill_change(&batch->changes[batch->change_count], &row, previous);
-	e = batch_broken(batch, conn_row_insert(batch->conn, &row));
+	e = batch_broken(batch, conn_row_queue(batch->conn, &row));
 	if (!e)
 		e = batch_broken(batch, add_to_index(batch, key, &row));
 	if (e)

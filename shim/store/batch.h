@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* batch.h - one group commit in the making: rows go into SQLite and into the index at once, with
- * revisions above the published head, so that readers do not see them before the commit.
+/* batch.h - one group commit in the making: rows go to the connection and into the index at once,
+ * with revisions above the published head, so that readers do not see them before the commit.
  *
  * Threads: the writer's alone.
  * Undo: an op that fails after its first write takes back its own rows, of all its revisions, and

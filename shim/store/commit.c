@@ -22,6 +22,7 @@ static void end(struct writer *writer, enum err e)
 /* Nobody can say what is where: a restart finds out. */
 static void end_broken(struct writer *writer, const char *message, enum err e)
 {
+	conn_rows_forget(&writer->conn); /* their bytes go with the ops */
 	writer_fail(writer, message, e);
 	end(writer, ERR_STOPPED);
 }

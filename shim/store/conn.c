@@ -203,13 +203,19 @@ void conn_close(struct conn *conn)
 	free(conn->scratch);
 	conn->scratch = NULL;
 	conn->scratch_bytes = 0;
+	free(conn->queued);
+	conn->queued = NULL;
 }
 
 sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id)
 {
-	sqlite3_stmt *stmt = conn->stmt[id];
+	sqlite3_stmt *stmt;
 	int code;
 
+	conn->unprepared = conn_rows_flush(conn);
+	if (conn->unprepared)
+		return NULL;
+	stmt = conn->stmt[id];
 	if (stmt) {
 		sqlite3_reset(stmt);
 		return stmt;

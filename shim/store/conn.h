@@ -57,6 +57,9 @@ struct conn {
 	struct light *light;	    /* ... then here; NULL: what is asked for is on the disk */
 	bool is_over_quota;	    /* the latest NO_SPACE: of the user, not the disk */
 	enum err unprepared;	    /* why conn_stmt() gave none */
+	struct row *queued;	    /* see conn_row_queue(); NULL until first used */
+	size_t queued_count;
+	enum err unqueued; /* why some of them are not in the log */
 };
 
 #define BUSY_TIMEOUT_MS 10000	/* only a WAL recovery or a foreign sqlite3 shell makes us wait */
@@ -94,6 +97,13 @@ enum err conn_error(struct conn *conn, int code, const char *doing);
 /* --- rows ------------------------------------------------------------------------------------ */
 
 enum err conn_row_insert(struct conn *conn, const struct row *row);
+
+/* The same inside a transaction, and cheaper: small rows wait until ROWS_AT_ONCE go in together, or
+ * until any other statement is asked for; so long their bytes must stay.  Where that fails every
+ * statement does, COMMIT too, until conn_rows_forget(), which is due before a ROLLBACK. */
+enum err conn_row_queue(struct conn *conn, const struct row *row);
+enum err conn_rows_flush(struct conn *conn);
+void conn_rows_forget(struct conn *conn);
 
 /* The row a scan (ROW_AT, ROW_SCAN, HEADER_SCAN) stands on, checksums verified.  Slices live until
  * the statement moves. */

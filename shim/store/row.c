@@ -9,6 +9,9 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#define ROW_COLUMNS 9
+#define QUEUED_VALUE_BYTES_MAX 4096 /* a larger one costs more than its statement */
+
 /* The columns of the scans in sql.h. */
 enum {
 	COLUMN_REV,
@@ -87,36 +90,80 @@ static void bind_bytes(sqlite3_stmt *stmt, int index, struct bytes bytes)
 			    SQLITE_STATIC);
 }
 
-enum err conn_row_insert(struct conn *conn, const struct row *row)
+/* To the parameters behind `before`.  Value and checksum go to `room`; gives what is left. */
+static uint8_t *bind_row(sqlite3_stmt *stmt, int before, const struct row *row, uint8_t *room)
 {
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_ROW_INSERT);
-	size_t stored_bytes = row->value.size + ROW_VALUE_CRC_BYTES;
+	sqlite3_bind_int64(stmt, before + 1, row->rev);
+	bind_bytes(stmt, before + 2, row->key);
+	sqlite3_bind_int64(stmt, before + 3, row->create_revision);
+	sqlite3_bind_int64(stmt, before + 4, row->version);
+	sqlite3_bind_int64(stmt, before + 5, row->lease);
+	sqlite3_bind_int64(stmt, before + 6, row->flags);
+	sqlite3_bind_int64(stmt, before + 7, (int32_t)header_crc(row));
+	if (row->meta.size)
+		bind_bytes(stmt, before + 8, row->meta);
+	else
+		sqlite3_bind_null(stmt, before + 8);
+	if (row->flags & ROW_TOMBSTONE) {
+		sqlite3_bind_null(stmt, before + 9);
+		return room;
+	}
+	if (row->value.size)
+		memcpy(room, row->value.data, row->value.size);
+	bind_bytes(stmt, before + 9, bytes_of(room, row->value.size + ROW_VALUE_CRC_BYTES));
+	return put_number(room + row->value.size, value_crc(row->rev, row->value),
+			  ROW_VALUE_CRC_BYTES);
+}
+
+/* count: 1 or ROWS_AT_ONCE. */
+static enum err insert(struct conn *conn, const struct row *rows, int count)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, count == 1 ? STMT_ROW_INSERT : STMT_ROWS_INSERT);
+	size_t stored_bytes = 0;
+	uint8_t *room;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
+	for (int i = 0; i < count; i++)
+		stored_bytes += rows[i].value.size + ROW_VALUE_CRC_BYTES;
 	if (!scratch_reserve(conn, stored_bytes))
-		return fault(ERR_NOMEM, "a value of %zu bytes", row->value.size);
-	sqlite3_bind_int64(stmt, 1, row->rev);
-	bind_bytes(stmt, 2, row->key);
-	sqlite3_bind_int64(stmt, 3, row->create_revision);
-	sqlite3_bind_int64(stmt, 4, row->version);
-	sqlite3_bind_int64(stmt, 5, row->lease);
-	sqlite3_bind_int64(stmt, 6, row->flags);
-	sqlite3_bind_int64(stmt, 7, (int32_t)header_crc(row));
-	if (row->meta.size)
-		bind_bytes(stmt, 8, row->meta);
-	else
-		sqlite3_bind_null(stmt, 8);
-	if (row->flags & ROW_TOMBSTONE) {
-		sqlite3_bind_null(stmt, 9);
-	} else {
-		if (row->value.size)
-			memcpy(conn->scratch, row->value.data, row->value.size);
-		put_number(conn->scratch + row->value.size, value_crc(row->rev, row->value),
-			   ROW_VALUE_CRC_BYTES);
-		bind_bytes(stmt, 9, bytes_of(conn->scratch, stored_bytes));
-	}
+		return fault(ERR_NOMEM, "a value of %zu bytes", stored_bytes);
+	room = conn->scratch;
+	for (int i = 0; i < count; i++)
+		room = bind_row(stmt, i * ROW_COLUMNS, &rows[i], room);
 	return conn_run(conn, stmt);
+}
+
+enum err conn_row_insert(struct conn *conn, const struct row *row)
+{
+	return insert(conn, row, 1);
+}
+
+enum err conn_row_queue(struct conn *conn, const struct row *row)
+{
+	if (!conn->queued)
+		conn->queued = calloc(ROWS_AT_ONCE, sizeof(*conn->queued));
+	if (!conn->queued || row->value.size > QUEUED_VALUE_BYTES_MAX)
+		return insert(conn, row, 1);
+	conn->queued[conn->queued_count++] = *row;
+	return conn->queued_count < ROWS_AT_ONCE ? conn->unqueued : conn_rows_flush(conn);
+}
+
+enum err conn_rows_flush(struct conn *conn)
+{
+	size_t count = conn->queued_count;
+	int step = count == ROWS_AT_ONCE ? ROWS_AT_ONCE : 1;
+
+	conn->queued_count = 0;
+	for (size_t i = 0; i < count && !conn->unqueued; i += (size_t)step)
+		conn->unqueued = insert(conn, &conn->queued[i], step);
+	return conn->unqueued;
+}
+
+void conn_rows_forget(struct conn *conn)
+{
+	conn->queued_count = 0;
+	conn->unqueued = ERR_OK;
 }
 
 static enum err damaged(int64_t rev)
@@ -252,9 +299,13 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 			  uint8_t *room)
 {
 	size_t stored_bytes = wish->value_bytes + ROW_VALUE_CRC_BYTES;
-	int code = *blob ? sqlite3_blob_reopen(*blob, wish->row)
-			 : sqlite3_blob_open(conn->db, "main", "log", "value", wish->row, 0, blob);
+	enum err e = conn_rows_flush(conn);
+	int code;
 
+	if (e)
+		return e;
+	code = *blob ? sqlite3_blob_reopen(*blob, wish->row)
+		     : sqlite3_blob_open(conn->db, "main", "log", "value", wish->row, 0, blob);
 	if (code == SQLITE_ERROR) /* no such row, or a NULL in it */
 		return damaged(wish->row);
 	if (code != SQLITE_OK)

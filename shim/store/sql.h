@@ -11,6 +11,14 @@
 #define STATE_RANGE(columns, end)                                                                  \
 	"SELECT " columns " FROM state WHERE name >= ?1" end " ORDER BY name LIMIT ?2"
 
+/* FAIL: else SQLite keeps a journal to take back half a statement; all of the transaction goes. */
+#define ROW_INSERT_SQL                                                                             \
+	"INSERT OR FAIL INTO log(rev, key, create_rev, version, lease, flags, crc, meta, value)"   \
+	" VALUES"
+#define ROW_SQL "(?, ?, ?, ?, ?, ?, ?, ?, ?)"
+#define FOUR_SQL(sql) sql "," sql "," sql "," sql
+#define ROWS_AT_ONCE 16
+
 #define STORE_SQL(X)                                                                               \
 	X(BEGIN, "BEGIN IMMEDIATE")                                                                \
 	X(COMMIT, "COMMIT")                                                                        \
@@ -19,9 +27,8 @@
 	X(OP_BEGIN, "SAVEPOINT op")                                                                \
 	X(OP_UNDO, "ROLLBACK TO op")                                                               \
 	X(OP_KEEP, "RELEASE op")                                                                   \
-	X(ROW_INSERT,                                                                              \
-	  "INSERT INTO log(rev, key, create_rev, version, lease, flags, crc, meta, value)"         \
-	  " VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)")                                           \
+	X(ROW_INSERT, ROW_INSERT_SQL ROW_SQL)                                                      \
+	X(ROWS_INSERT, ROW_INSERT_SQL FOUR_SQL(FOUR_SQL(ROW_SQL)))                                 \
 	X(ROW_NEWEST, "SELECT max(rev) FROM log WHERE rev >= ?1 AND rev <= ?2")                    \
 	X(ROW_DELETE, "DELETE FROM log WHERE rev = ?1")                                            \
 	X(ROWS_UNDO, "DELETE FROM log WHERE rev > ?1")                                             \
