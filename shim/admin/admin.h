@@ -17,7 +17,6 @@
 #include "shim/net/server.h"
 
 #define ADMIN_CONNECTIONS_MAX 32
-#define ADMIN_ANSWER_BYTES_MAX (16 * 1024 * 1024)
 #define ADMIN_FRESH_MS 1000
 
 struct admin;

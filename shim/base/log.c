@@ -68,10 +68,6 @@ static bool line_add_value(struct line *line, const struct log_field *field)
 		return line_add_quoted(line, field->as.bytes);
 	case LOG_FIELD_INT:
 		return line_add(line, "%lld", (long long)field->as.number);
-	case LOG_FIELD_FLOAT:
-		return line_add(line, "%g", field->as.real);
-	case LOG_FIELD_BOOL:
-		return line_add(line, field->as.flag ? "true" : "false");
 	}
 	return false;
 }

@@ -23,19 +23,11 @@ enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
 
 struct log_field {
 	const char *name; /* NULL ends the list */
-	enum {
-		LOG_FIELD_STRING,
-		LOG_FIELD_BYTES,
-		LOG_FIELD_INT,
-		LOG_FIELD_FLOAT,
-		LOG_FIELD_BOOL
-	} kind;
+	enum { LOG_FIELD_STRING, LOG_FIELD_BYTES, LOG_FIELD_INT } kind;
 	union {
 		const char *string;
 		struct bytes bytes;
 		int64_t number;
-		double real;
-		bool flag;
 	} as;
 };
 
@@ -58,20 +50,6 @@ struct log_field {
 		(n), LOG_FIELD_INT,                                                                \
 		{                                                                                  \
 			.number = (v)                                                              \
-		}                                                                                  \
-	}
-#define LOG_FLOAT(n, v)                                                                            \
-	{                                                                                          \
-		(n), LOG_FIELD_FLOAT,                                                              \
-		{                                                                                  \
-			.real = (v)                                                                \
-		}                                                                                  \
-	}
-#define LOG_BOOL(n, v)                                                                             \
-	{                                                                                          \
-		(n), LOG_FIELD_BOOL,                                                               \
-		{                                                                                  \
-			.flag = (v)                                                                \
 		}                                                                                  \
 	}
 

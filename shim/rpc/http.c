@@ -280,8 +280,7 @@ static const struct check checks[] = {
 /* Appends the check's line to report; whether it passed. */
 static bool run_check(struct exchange *exchange, const struct check *check, struct buffer *report)
 {
-	const struct http_endpoints *endpoints = exchange->endpoints;
-	const char *problem = check->run(endpoints);
+	const char *problem = check->run(exchange->endpoints);
 	bool ok;
 
 	if (problem)
@@ -290,8 +289,6 @@ static bool run_check(struct exchange *exchange, const struct check *check, stru
 		ok = buffer_append_format(report, "[+]%s ok\n", check->name);
 	if (!ok)
 		exchange->is_out_of_memory = true;
-	if (endpoints->on_check)
-		endpoints->on_check(endpoints->context, check->type, check->name, !problem);
 	return !problem;
 }
 

@@ -33,8 +33,6 @@ struct http_endpoints {
 	bool (*refuses)(void *context, struct store_obstacle *ret_obstacle);
 	/* Whether a commit waits for this machine's disk for long; NULL: no /readyz/disk. */
 	bool (*is_stalled)(void *context);
-	/* A check of "livez" or "readyz"; may be NULL. */
-	void (*on_check)(void *context, const char *type, const char *name, bool is_ok);
 	void *context;
 	const struct gateway *gateway; /* NULL: there is no /v3/ */
 	const char *host_list;	       /* --host-whitelist, see access.h */

@@ -248,8 +248,7 @@ static void capture_log(char *line, size_t size, const char *hostile)
 
 	assert_int_equal(pipe(ends), 0);
 	dup2(ends[1], STDERR_FILENO);
-	log_warn("a \"quoted\" message", LOG_STRING("text", hostile), LOG_INT("n", -5),
-		 LOG_BOOL("yes", true), LOG_FLOAT("f", 0.5));
+	log_warn("a \"quoted\" message", LOG_STRING("text", hostile), LOG_INT("n", -5));
 	dup2(saved, STDERR_FILENO);
 	close(saved);
 	close(ends[1]);
@@ -267,7 +266,7 @@ static void test_a_log_line_is_json_whatever_it_is_told(void **state)
 	capture_log(line, sizeof line, "tab\tquote\" back\\ new\n end");
 	assert_non_null(strstr(line, "\"msg\":\"a \\\"quoted\\\" message\""));
 	assert_non_null(strstr(line, "\"text\":\"tab\\tquote\\\" back\\\\ new\\n end\""));
-	assert_non_null(strstr(line, "\"n\":-5,\"yes\":true,\"f\":0.5}\n"));
+	assert_non_null(strstr(line, "\"n\":-5}\n"));
 	assert_non_null(strstr(line, "\"caller\":\"base/test_base.c:"));
 }
 

@@ -7,7 +7,6 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -60,15 +59,6 @@ static void on_health(void *context, bool is_healthy)
 		sizeof(fixture->events) - strlen(fixture->events) - 1);
 }
 
-static void on_check(void *context, const char *type, const char *name, bool is_ok)
-{
-	struct fixture *fixture = context;
-	size_t used = strlen(fixture->events);
-
-	snprintf(fixture->events + used, sizeof(fixture->events) - used, "%s/%s%c ", type, name,
-		 is_ok ? '+' : '-');
-}
-
 static int setup(void **state)
 {
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
@@ -79,7 +69,6 @@ static int setup(void **state)
 		.read = read_one,
 		.write_metrics = write_metrics,
 		.on_health = on_health,
-		.on_check = on_check,
 		.context = fixture,
 	};
 	*state = fixture;
@@ -303,9 +292,6 @@ static void test_failed_checks(void **state)
 	assert_int_equal(fixture->reply.status, 503);
 	assert_string_equal(fixture->body, "[-]serializable_read failed: kedge: storage fault, see "
 					   "the server's log\n\n");
-	assert_string_equal(fixture->events,
-			    "livez/serializable_read+ readyz/data_corruption- readyz/non_learner+ "
-			    "livez/serializable_read- ");
 }
 
 /* Who does not ask for it by name sees etcd's checks alone. */
