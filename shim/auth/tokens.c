@@ -209,7 +209,7 @@ static enum err find_simple(struct tokens *tokens, const struct users *users, co
 {
 	int64_t now_ns = clock_now_ns(&clock_system);
 	struct entry *entry;
-	struct bytes name;
+	const char *name;
 
 	forget_ended(tokens, now_ns);
 	entry = find(tokens, token);
@@ -218,9 +218,10 @@ static enum err find_simple(struct tokens *tokens, const struct users *users, co
 	entry->ends_ns = now_ns + tokens->ttl_ns;
 	list_remove(&entry->shown);
 	list_append(&tokens->shown, &entry->shown);
-	if (!arena_copy(arena, bytes_of(entry->told.name, strlen(entry->told.name) + 1), &name))
+	name = arena_text(arena, bytes_of_string(entry->told.name));
+	if (!name)
 		return fault(ERR_NOMEM, "a user's name");
-	*ret_asker = (struct asker){(const char *)name.data, users->record->revision};
+	*ret_asker = (struct asker){name, users->record->revision};
 	return ERR_OK;
 }
 

@@ -45,12 +45,10 @@ static struct bytes of_binary(ProtobufCBinaryData data)
 
 static bool to_binary(struct arena *arena, struct bytes from, ProtobufCBinaryData *ret_data)
 {
-	uint8_t *data = arena_alloc(arena, from.size ? from.size : 1);
+	uint8_t *data = (uint8_t *)arena_text(arena, from);
 
 	if (!data)
 		return false;
-	if (from.size)
-		memcpy(data, from.data, from.size);
 	*ret_data = (ProtobufCBinaryData){from.size, data};
 	return true;
 }

@@ -135,3 +135,12 @@ bool arena_copy(struct arena *arena, struct bytes source, struct bytes *ret_copy
 	*ret_copy = bytes_of(memory, source.size);
 	return true;
 }
+
+char *arena_text(struct arena *arena, struct bytes source)
+{
+	char *text = arena_calloc(arena, source.size + 1, 1);
+
+	if (text && source.size)
+		memcpy(text, source.data, source.size);
+	return text;
+}

@@ -34,6 +34,8 @@ void *arena_alloc(struct arena *arena, size_t size);
 void *arena_calloc(struct arena *arena, size_t count, size_t size);
 /* A private copy of the slice; ret_copy gets {NULL, 0} for an empty one. */
 bool arena_copy(struct arena *arena, struct bytes source, struct bytes *ret_copy);
+/* The same as a string, with a NUL behind it. */
+char *arena_text(struct arena *arena, struct bytes source);
 
 #define arena_new(arena, type) ((type *)arena_calloc((arena), 1, sizeof(type)))
 

@@ -279,13 +279,10 @@ enum err cert_dir_make(const char *folder, const char *const *hosts,
 	size_t count = 0;
 	enum err e;
 
-	while (hosts[count])
-		count++;
-	names = calloc(count + OWN_HOSTS + 1, sizeof(*names));
+	names = calloc(strings_count(hosts) + OWN_HOSTS + 1, sizeof(*names));
 	if (!names)
 		return fault(ERR_NOMEM, "no memory for host names");
 	gethostname(machine, sizeof(machine) - 1);
-	count = 0;
 	for (; *hosts; hosts++)
 		add_name(names, &count, *hosts);
 	for (size_t i = 0; i < OWN_HOSTS; i++)

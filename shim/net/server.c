@@ -29,13 +29,25 @@ struct server {
 
 /* --- configuration ---------------------------------------------------------------------------- */
 
-static size_t count_strings(const char *const *strings)
+size_t strings_count(const char *const *strings)
 {
 	size_t count = 0;
 
 	while (strings && strings[count])
 		count++;
 	return count;
+}
+
+const struct method *server_method(const struct server_config *config, const char *service,
+				   const char *name)
+{
+	for (size_t i = 0; i < config->method_count; i++) {
+		const struct method *method = &config->methods[i];
+
+		if (!strcmp(method->service, service) && !strcmp(method->name, name))
+			return method;
+	}
+	return NULL;
 }
 
 static bool is_same_place(const struct listen_url *a, const struct listen_url *b)
@@ -86,9 +98,9 @@ static enum err add_listener(struct server *server, const char *text,
 static enum err add_listeners(struct server *server, char *problem)
 {
 	const struct server_config *config = &server->config;
-	size_t client_count = count_strings(config->client_urls);
-	size_t client_http_count = count_strings(config->client_http_urls);
-	size_t http_count = count_strings(config->http_urls);
+	size_t client_count = strings_count(config->client_urls);
+	size_t client_http_count = strings_count(config->client_http_urls);
+	size_t http_count = strings_count(config->http_urls);
 	enum err e = ERR_OK;
 
 	server->listeners = calloc(client_count + client_http_count + http_count + 1,

@@ -107,6 +107,12 @@ static inline size_t http_body_max(const struct server_config *config, bool is_k
 	return is_kept ? 2 * config->message_bytes_max : HTTP_BODY_BYTES_MAX;
 }
 
+/* Of a list that ends with NULL, as those of URLs do; it may be NULL itself. */
+size_t strings_count(const char *const *strings);
+/* NULL: there is no such method. */
+const struct method *server_method(const struct server_config *config, const char *service,
+				   const char *name);
+
 #define SERVER_PROBLEM_BYTES 512
 
 enum err server_new(struct loop *loop, const struct server_config *config,

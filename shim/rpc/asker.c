@@ -18,15 +18,15 @@ static enum err of_certificate(const struct rpc_server *server, const struct cal
 			       struct arena *arena, struct asker *ret_asker)
 {
 	const char *said = peer->common_name ? peer->common_name : "";
-	struct bytes name;
+	const char *name;
 
 	if (!server->config.certificates_name_users || peer->by_gateway ||
 	    (!peer->common_name && !peer->certificate))
 		return ERR_OK;
-	if (!arena_copy(arena, bytes_of(said, strlen(said) + 1), &name))
+	name = arena_text(arena, bytes_of_string(said));
+	if (!name)
 		return fault(ERR_NOMEM, "a user's name");
-	*ret_asker =
-		(struct asker){(const char *)name.data, server->users.may.users.record->revision};
+	*ret_asker = (struct asker){name, server->users.may.users.record->revision};
 	return ERR_OK;
 }
 

@@ -8,11 +8,7 @@
 /* For the name of a user or role, which has no NUL behind it. */
 static char *copy_name(struct call *call, ProtobufCBinaryData name)
 {
-	char *copy = arena_calloc(call_arena(call), name.len + 1, 1);
-
-	if (copy && name.len)
-		memcpy(copy, name.data, name.len);
-	return copy;
+	return arena_text(call_arena(call), bytes_of(name.data, name.len));
 }
 
 /* The request and who asks for it; NULL: the call is answered. */

@@ -7,6 +7,7 @@
 #include "shim/rpc/rpc_internal.h"
 
 #include "shim/base/limits.h"
+#include "shim/net/server.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -79,49 +80,30 @@ bool rpc_is_member(const struct rpc_server *server, uint64_t id)
 	return id == server->identity.member_id || (other && id == other->id);
 }
 
-static size_t count_urls(const char *const *urls)
-{
-	size_t count = 0;
-
-	while (urls[count])
-		count++;
-	return count;
-}
-
 /* protobuf-c wants pointers to what it does not change. */
-static char **copy_urls(struct arena *arena, const char *const *urls, size_t count)
+static char **copy_urls(struct arena *arena, const char *const *urls, size_t *ret_count)
 {
+	size_t count = strings_count(urls);
 	char **copy = arena_calloc(arena, count + 1, sizeof(*copy));
 
 	for (size_t i = 0; copy && i < count; i++) {
-		size_t size;
-
-		assert(urls[i]);
-		size = strlen(urls[i]) + 1;
-		copy[i] = arena_alloc(arena, size);
+		copy[i] = arena_text(arena, bytes_of_string(urls[i]));
 		if (!copy[i])
 			return NULL;
-		memcpy(copy[i], urls[i], size);
 	}
+	*ret_count = count;
 	return copy;
 }
 
 static bool fill_member(struct arena *arena, const struct lead_member *from,
 			Etcdserverpb__Member *member)
 {
-	const char *name[] = {from->name, NULL};
-	char **name_copy = copy_urls(arena, name, 1);
-
 	etcdserverpb__member__init(member);
-	member->n_peerurls = count_urls(from->peer_urls);
-	member->n_clienturls = count_urls(from->client_urls);
-	member->peerurls = copy_urls(arena, from->peer_urls, member->n_peerurls);
-	member->clienturls = copy_urls(arena, from->client_urls, member->n_clienturls);
-	if (!name_copy || !member->peerurls || !member->clienturls)
-		return false;
 	member->id = from->id;
-	member->name = name_copy[0];
-	return true;
+	member->name = arena_text(arena, bytes_of_string(from->name));
+	member->peerurls = copy_urls(arena, from->peer_urls, &member->n_peerurls);
+	member->clienturls = copy_urls(arena, from->client_urls, &member->n_clienturls);
+	return member->name && member->peerurls && member->clienturls;
 }
 
 /* --- the list --- */

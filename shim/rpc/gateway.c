@@ -40,23 +40,12 @@ static const struct gateway_path *find_path(const char *path)
 	return NULL;
 }
 
-static const struct method *find_method(const struct server_config *server,
-					const struct gateway_path *path)
-{
-	for (size_t i = 0; i < server->method_count; i++) {
-		const struct method *method = &server->methods[i];
-
-		if (!strcmp(method->service, path->service) && !strcmp(method->name, path->method))
-			return method;
-	}
-	return NULL;
-}
-
 void gateway_serve(const struct gateway *gateway, const char *path,
 		   const struct http_request *request, struct http_reply *reply)
 {
 	const struct gateway_path *found = find_path(path);
-	const struct method *method = found ? find_method(gateway->server, found) : NULL;
+	const struct method *method =
+		found ? server_method(gateway->server, found->service, found->method) : NULL;
 
 	if (!method)
 		gateway_refuse(reply, STATUS_NOT_FOUND, BYTES_LITERAL("Not Found"));

@@ -7,23 +7,11 @@
 #include "shim/base/version.h"
 #include "shim/rpc/downgrade.h"
 
-#include <string.h>
-
 /* --- Status --- */
-
-static char *copy_text(struct arena *arena, const char *text)
-{
-	size_t size = strlen(text) + 1;
-	char *copy = arena_alloc(arena, size);
-
-	if (copy)
-		memcpy(copy, text, size);
-	return copy;
-}
 
 static bool add_error(struct call *call, Etcdserverpb__StatusResponse *response, const char *text)
 {
-	char *copy = copy_text(call_arena(call), text);
+	char *copy = arena_text(call_arena(call), bytes_of_string(text));
 
 	if (copy)
 		response->errors[response->n_errors++] = copy;
@@ -62,8 +50,9 @@ void maintenance_status(struct call *call, struct bytes message)
 	etcdserverpb__status_response__init(&response);
 	etcdserverpb__downgrade_info__init(&downgrade);
 	response.leader = rpc_leader(server);
-	response.version = copy_text(call_arena(call), ETCD_API_VERSION);
-	response.storageversion = copy_text(call_arena(call), downgrade_version(&server->cluster));
+	response.version = arena_text(call_arena(call), BYTES_LITERAL(ETCD_API_VERSION));
+	response.storageversion =
+		arena_text(call_arena(call), bytes_of_string(downgrade_version(&server->cluster)));
 	if (!response.version || !response.storageversion || !fill_errors(call, &response)) {
 		call_fail(call, fault(ERR_NOMEM, "the status"));
 		return;

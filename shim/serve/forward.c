@@ -216,15 +216,9 @@ static void on_relay_answer(struct call_relay *relay, enum status status, const 
 static const struct method *find_method(const struct server_config *server,
 					const Kedge__Forward__Request *request)
 {
-	for (size_t i = 0; i < server->method_count; i++) {
-		const struct method *method = &server->methods[i];
+	const struct method *method = server_method(server, request->service, request->method);
 
-		if (!strcmp(method->service, request->service) &&
-		    !strcmp(method->name, request->method))
-			return method->on_open || method->kind == METHOD_SERVER_STREAM ? NULL
-										       : method;
-	}
-	return NULL;
+	return method && !method->on_open && method->kind != METHOD_SERVER_STREAM ? method : NULL;
 }
 
 static void serve_request(struct forward *forward, uint64_t session, const forward_words *words)
@@ -259,15 +253,6 @@ static void serve_request(struct forward *forward, uint64_t session, const forwa
 
 /* --- members ---------------------------------------------------------------------------------- */
 
-static size_t count_urls(const char *const *urls)
-{
-	size_t count = 0;
-
-	while (urls[count])
-		count++;
-	return count;
-}
-
 static void tell_member(struct forward *forward, uint64_t session)
 {
 	const struct lead_member own = rpc_lead_self(forward->place.server->handler_context);
@@ -278,9 +263,9 @@ static void tell_member(struct forward *forward, uint64_t session)
 	member.id = own.id;
 	member.name = text(own.name);
 	member.client_urls = (char **)(uintptr_t)own.client_urls;
-	member.n_client_urls = count_urls(own.client_urls);
+	member.n_client_urls = strings_count(own.client_urls);
 	member.peer_urls = (char **)(uintptr_t)own.peer_urls;
-	member.n_peer_urls = count_urls(own.peer_urls);
+	member.n_peer_urls = strings_count(own.peer_urls);
 	if (!say(forward, session, &words))
 		forward->told_session = session;
 }
