@@ -4,6 +4,7 @@
 #include "shim/base/audit_file.h"
 #include "shim/base/buffer.h"
 #include "shim/base/log.h"
+#include "shim/base/small_file.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -58,25 +59,13 @@ void audit_put(const struct audit_entry *entry)
 
 /* --- who -------------------------------------------------------------------------------------- */
 
-static uint32_t login_of(pid_t pid)
-{
-	char path[64], text[32] = "";
-	int fd;
-
-	snprintf(path, sizeof(path), "/proc/%d/loginuid", (int)pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return NO_LOGIN;
-	if (read(fd, text, sizeof(text) - 1) <= 0)
-		text[0] = 0;
-	close(fd);
-	return text[0] ? (uint32_t)strtoul(text, NULL, 10) : NO_LOGIN;
-}
-
 void audit_user(uid_t uid, pid_t pid, char ret_user[AUDIT_USER_BYTES])
 {
-	uint32_t login = login_of(pid);
+	char path[64];
+	uint32_t login;
 
+	snprintf(path, sizeof(path), "/proc/%d/loginuid", (int)pid);
+	login = (uint32_t)small_file_number(path, "", NO_LOGIN);
 	if (login == NO_LOGIN || login == uid)
 		snprintf(ret_user, AUDIT_USER_BYTES, "uid %u", uid);
 	else

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/container.h"
 
-#include <inttypes.h>
+#include "shim/base/small_file.h"
+
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -11,17 +12,9 @@
 static uint64_t read_limit(const char *root, const char *tree, const char *group, const char *name)
 {
 	char path[PATH_MAX];
-	uint64_t bytes = UINT64_MAX;
-	FILE *file;
 
 	snprintf(path, sizeof(path), "%s/sys/fs/cgroup%s%s/%s", root, tree, group, name);
-	file = fopen(path, "re");
-	if (!file)
-		return UINT64_MAX;
-	if (fscanf(file, "%" SCNu64, &bytes) != 1)
-		bytes = UINT64_MAX; /* "max" */
-	fclose(file);
-	return bytes;
+	return small_file_number(path, "", UINT64_MAX); /* also for "max" */
 }
 
 /* From the group outwards: a container may see itself as the outermost, whatever it is called. */

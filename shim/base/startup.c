@@ -1,24 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/startup.h"
 
+#include "shim/base/small_file.h"
+
 #include <link.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+/* Where it is not known, nothing is lost by a yes. */
 static bool is_debugged(void)
 {
-	FILE *status = fopen("/proc/self/status", "re");
-	char line[256];
-	long tracer = 0;
-
-	if (!status)
-		return true; /* not known, and nothing is lost without */
-	while (fgets(line, sizeof line, status) && sscanf(line, "TracerPid: %ld", &tracer) != 1)
-		;
-	fclose(status);
-	return tracer != 0;
+	return small_file_number("/proc/self/status", "\nTracerPid:", 1) != 0;
 }
 
 /* Segments without the right to write are as in the file: relocated data lies in others. */

@@ -4,13 +4,13 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/input.h"
+#include "shim/base/small_file.h"
 #include "shim/base/yaml_text.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 void config_complain_of_line(const struct config *config, size_t line, struct findings *findings,
 			     const struct finding *finding)
@@ -25,48 +25,15 @@ void config_complain_of_line(const struct config *config, size_t line, struct fi
 	findings_add(findings, &complete);
 }
 
-/* Up to one byte more than is allowed, which tells.  0, or errno. */
-static int read_all(const char *path, struct buffer *ret_text)
-{
-	int fd = input_open(path, INPUT_WAIT_MS);
-	FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
-	int error = file ? 0 : errno;
-
-	while (!error && ret_text->size < ret_text->bytes_max) {
-		size_t wanted = ret_text->bytes_max - ret_text->size;
-		size_t size;
-
-		if (!buffer_reserve(ret_text, wanted)) {
-			error = ENOMEM;
-			break;
-		}
-		errno = 0;
-		size = fread(buffer_end(ret_text), 1, wanted, file);
-		ret_text->size += size;
-		if (ferror(file))
-			error = errno ? errno : EIO;
-		if (size < wanted)
-			break;
-	}
-	if (file)
-		fclose(file);
-	else if (fd >= 0)
-		close(fd);
-	return error;
-}
-
-static bool read_text(struct config *config, struct bytes text, struct findings *findings)
-{
-	return config_is_variables(text) ? config_read_variables(config, text, findings)
-					 : config_read_yaml(config, text, findings);
-}
-
 bool config_load_file(struct config *config, const char *path, struct findings *findings)
 {
+	/* One byte more than is allowed tells the readers that it is too long. */
 	struct buffer text = BUFFER_INIT(YAML_TEXT_BYTES_MAX + 1);
-	int error = read_all(path, &text);
+	int error = small_file_take(input_open(path, INPUT_WAIT_MS), &text);
 	bool ok = false;
 
+	if (error == EFBIG)
+		error = 0;
 	config->file = strdup(path);
 	if (error || !config->file)
 		findings_add(findings, &(struct finding){
@@ -76,8 +43,10 @@ bool config_load_file(struct config *config, const char *path, struct findings *
 					       .text = strerror(error ? error : ENOMEM),
 					       .mend = "check its name, owner and mode",
 				       });
+	else if (config_is_variables(buffer_bytes(&text)))
+		ok = config_read_variables(config, buffer_bytes(&text), findings);
 	else
-		ok = read_text(config, buffer_bytes(&text), findings);
+		ok = config_read_yaml(config, buffer_bytes(&text), findings);
 	buffer_fini(&text);
 	return ok;
 }

@@ -3,15 +3,14 @@
 
 #include "api/reader.h"
 #include "shim/base/crc32c.h"
+#include "shim/base/small_file.h"
 #include "shim/copy/etcd_rows.h"
 #include "shim/copy/etcd_small.h"
 #include "shim/copy/etcd_users.h"
 #include "shim/store/backup.h"
 #include "shim/store/load.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 struct etcd_snapshot {
 	struct bolt *bolt;
@@ -25,14 +24,10 @@ struct etcd_snapshot {
 
 bool etcd_snapshot_is_one(const char *path)
 {
-	uint8_t beginning[32];
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	bool is_one = fd >= 0 && file_read_fully(fd, beginning, sizeof(beginning), 0) &&
-		      bolt_is_one(bytes_of(beginning, sizeof(beginning)));
+	uint8_t beginning[32 + 1];
+	ssize_t size = small_file_read(path, beginning, sizeof(beginning));
 
-	if (fd >= 0)
-		close(fd);
-	return is_one;
+	return size == sizeof(beginning) - 1 && bolt_is_one(bytes_of(beginning, (size_t)size));
 }
 
 /* --- leases and state ------------------------------------------------------------------------- */

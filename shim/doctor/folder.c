@@ -2,12 +2,12 @@
 /* folder.c - whether the data folder is there, whose it is, and what is in it. */
 #include "shim/doctor/doctor.h"
 
+#include "shim/base/small_file.h"
 #include "shim/store/internal.h"
 #include "shim/store/schema.h"
 #include "shim/store/seal.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,25 +24,15 @@
 /* The kernel lets a lock go when its process ends, the number in the file stays. */
 static pid_t running_server(const char *data_dir)
 {
-	char path[4200], text[32] = "", name[32] = "";
-	FILE *file;
+	char path[4200], name[32];
 	long pid;
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, STORE_LOCK_NAME);
-	file = fopen(path, "re");
-	if (!file || !fgets(text, sizeof(text), file))
-		text[0] = 0;
-	if (file)
-		fclose(file);
-	pid = strtol(text, NULL, 10);
+	pid = (long)small_file_number(path, "", 0);
 	if (pid <= 0)
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%ld/comm", pid);
-	file = fopen(path, "re");
-	if (!file || !fgets(name, sizeof(name), file))
-		name[0] = 0;
-	if (file)
-		fclose(file);
+	small_file_read(path, name, sizeof(name));
 	return !strncmp(name, "kedge", 5) || !strncmp(name, "etcd", 4) ? (pid_t)pid : 0;
 }
 
@@ -79,12 +69,9 @@ static void say_ours(struct doctor *doctor, const char *path, bool has_mark)
 /* Its first page, as far as it is folded into the file; whoever opens a database changes it. */
 static void look_at_database(struct doctor *doctor, const char *path)
 {
-	static uint8_t header[FIRST_PAGE_BYTES_MAX];
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t size = fd < 0 ? -1 : read(fd, header, sizeof(header));
+	static uint8_t header[FIRST_PAGE_BYTES_MAX + 1];
+	ssize_t size = small_file_read(path, header, sizeof(header));
 
-	if (fd >= 0)
-		close(fd);
 	if (size < 0 && errno != ENOENT) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
 			     "run this as root, or as the owner of the file",

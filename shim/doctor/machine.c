@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the date, file descriptors, and whether the server answers. */
+#include "shim/base/small_file.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/timex.h>
@@ -53,20 +53,12 @@ void doctor_clock(struct doctor *doctor)
 static uint64_t descriptors_of(pid_t server)
 {
 	struct rlimit limit = {0};
-	uint64_t found = 0;
-	char line[256];
-	FILE *file;
+	char path[64];
 
 	if (!server)
 		return getrlimit(RLIMIT_NOFILE, &limit) ? 0 : (uint64_t)limit.rlim_cur;
-	snprintf(line, sizeof(line), "/proc/%d/limits", (int)server);
-	file = fopen(line, "re");
-	while (file && fgets(line, sizeof(line), file))
-		if (!strncmp(line, "Max open files", 14))
-			found = strtoull(line + 14, NULL, 10);
-	if (file)
-		fclose(file);
-	return found;
+	snprintf(path, sizeof(path), "/proc/%d/limits", (int)server);
+	return small_file_number(path, "Max open files", 0);
 }
 
 void doctor_descriptors(struct doctor *doctor)

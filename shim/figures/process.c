@@ -2,6 +2,7 @@
 #include "shim/figures/process.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/small_file.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -13,13 +14,11 @@
 double process_resident_bytes(void)
 {
 	long total = 0, resident = 0;
-	FILE *file = fopen("/proc/self/statm", "re");
+	char text[256];
 
-	if (!file)
+	small_file_read("/proc/self/statm", text, sizeof(text));
+	if (sscanf(text, "%ld %ld", &total, &resident) != 2)
 		return 0;
-	if (fscanf(file, "%ld %ld", &total, &resident) != 2)
-		resident = 0;
-	fclose(file);
 	return (double)resident * (double)sysconf(_SC_PAGESIZE);
 }
 
@@ -47,16 +46,7 @@ double process_open_files(void)
 
 double process_written_bytes(void)
 {
-	FILE *file = fopen("/proc/self/io", "re");
-	char line[128];
-	double written = 0;
-
-	if (!file)
-		return 0;
-	while (fgets(line, sizeof(line), file) && sscanf(line, "write_bytes: %lf", &written) != 1)
-		;
-	fclose(file);
-	return written;
+	return (double)small_file_number("/proc/self/io", "\nwrite_bytes:", 0);
 }
 
 static int64_t ms_of(clockid_t clock)
@@ -82,15 +72,14 @@ static double boot_seconds(void)
 double process_start_seconds(void)
 {
 	unsigned long long ticks = 0; /* from boot to our start */
-	FILE *file = fopen("/proc/self/stat", "re");
+	char text[1024];
 
-	if (!file)
+	if (small_file_read("/proc/self/stat", text, sizeof(text)) < 0)
 		return 0;
-	if (fscanf(file,
+	if (sscanf(text,
 		   "%*d (%*[^)]) %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d "
 		   "%*d %*d %*d %*d %llu",
 		   &ticks) != 1)
 		ticks = 0;
-	fclose(file);
 	return boot_seconds() + (double)ticks / (double)sysconf(_SC_CLK_TCK);
 }

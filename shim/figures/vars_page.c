@@ -2,31 +2,18 @@
 #include "shim/figures/vars_page.h"
 
 #include "api/json.h"
+#include "shim/base/small_file.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <malloc.h>
-#include <stdio.h>
 #include <sys/resource.h>
-
-#define PIECE_BYTES 4096
-
-static bool read_command(struct buffer *words)
-{
-	FILE *file = fopen("/proc/self/cmdline", "re");
-	char piece[PIECE_BYTES];
-	bool fits = true;
-	size_t size;
-
-	while (file && fits && (size = fread(piece, 1, sizeof(piece), file)))
-		fits = buffer_append(words, bytes_of(piece, size));
-	if (file)
-		fclose(file);
-	return fits;
-}
 
 static bool write_command(struct buffer *out)
 {
 	struct buffer words = BUFFER_INIT(SIZE_MAX / 4);
-	bool fits = read_command(&words) && buffer_append(out, BYTES_LITERAL("\"cmdline\": ["));
+	int error = small_file_take(open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC), &words);
+	bool fits = error != ENOMEM && buffer_append(out, BYTES_LITERAL("\"cmdline\": ["));
 	const char *at = (const char *)buffer_bytes(&words).data;
 	const char *end = at + words.size;
 

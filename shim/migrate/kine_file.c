@@ -2,6 +2,7 @@
 #include "shim/migrate/kine_file.h"
 
 #include "shim/base/buffer.h"
+#include "shim/base/small_file.h"
 #include "shim/store/conn.h"
 #include "shim/store/schema.h"
 #include "shim/store/trailer.h"
@@ -199,16 +200,12 @@ void kine_file_close(struct kine_file *file)
 
 static void remark_user(const struct kine_file *file, struct source *source)
 {
-	char name[32] = "another process", path[64];
-	FILE *comm;
+	char name[32], path[64];
 
 	snprintf(path, sizeof(path), "/proc/%d/comm", (int)file->user);
-	comm = file->user > 0 ? fopen(path, "re") : NULL;
-	if (comm) {
-		if (fgets(name, sizeof(name), comm))
-			name[strcspn(name, "\n")] = 0;
-		fclose(comm);
-	}
+	if (small_file_read(path, name, sizeof(name)) <= 0)
+		snprintf(name, sizeof(name), "another process");
+	name[strcspn(name, "\n")] = 0;
 	source_remark(source, EXTENT_SHORT,
 		      "%s is open in %s (process %d), which may write to it: what it writes after"
 		      " revision %lld is NOT here. To move for good, stop it (`systemctl stop"

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/migrate/source.h"
 
+#include "shim/base/small_file.h"
 #include "shim/copy/bolt.h"
 #include "shim/store/schema.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define BEGINNING_BYTES 72
 #define SQLITE_MAGIC "SQLite format 3"
@@ -35,17 +34,13 @@ static const char *packed_with(const uint8_t *beginning)
 enum err source_open_file(const char *path, const char *prefix, struct source **ret_source,
 			  char problem[STORE_PROBLEM_BYTES])
 {
-	uint8_t beginning[BEGINNING_BYTES] = {0};
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t size = fd < 0 ? -1 : read(fd, beginning, sizeof(beginning));
-	int number = errno;
+	uint8_t beginning[BEGINNING_BYTES + 1] = {0};
+	ssize_t size = small_file_read(path, beginning, sizeof(beginning));
 
-	if (fd >= 0)
-		close(fd);
 	if (size < 0)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s cannot be read (%s): check its name, owner and mode",
-				      path, strerror(number));
+				      path, strerror(errno));
 	if (bolt_is_one(bytes_of(beginning, (size_t)size)))
 		return source_open_bolt(path, prefix, ret_source, problem);
 	if (packed_with(beginning))

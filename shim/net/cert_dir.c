@@ -2,6 +2,7 @@
 #include "shim/net/cert_dir.h"
 
 #include "shim/base/log.h"
+#include "shim/base/small_file.h"
 #include "shim/net/tls_internal.h"
 
 #include <arpa/inet.h>
@@ -65,24 +66,12 @@ static struct pair load(const char *folder, const char *name)
 static bool replace(const char *folder, const char *name, const char *ending, BIO *text)
 {
 	char path[PATH_MAX];
-	char fresh[PATH_MAX + 4];
 	char *data = NULL;
 	long size = BIO_get_mem_data(text, &data);
-	mode_t mode = strcmp(ending, "key") ? 0644 : 0600;
-	bool ok;
-	int fd;
 
 	snprintf(path, sizeof(path), "%s/%s.%s", folder, name, ending);
-	snprintf(fresh, sizeof(fresh), "%s.new", path);
-	unlink(fresh);
-	fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	if (fd < 0)
-		return false;
-	ok = write(fd, data, (size_t)size) == size && !fsync(fd);
-	ok = !close(fd) && ok && !rename(fresh, path);
-	if (!ok)
-		unlink(fresh);
-	return ok;
+	return small_file_replace(path, bytes_of(data, (size_t)size),
+				  strcmp(ending, "key") ? 0644 : 0600);
 }
 
 static bool sync_names(const char *folder)

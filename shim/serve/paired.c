@@ -3,6 +3,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
+#include "shim/base/small_file.h"
 #include "shim/pair/pair.h"
 #include "shim/serve/forward.h"
 #include "shim/serve/hub_witness.h"
@@ -277,24 +278,19 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 /* As the kernel has them: a NUL after each. */
 static char **read_list(const char *path)
 {
-	char *text = malloc(ARGUMENTS_BYTES_MAX + 1), **list = NULL;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	size_t size = 0, count = 0;
-	ssize_t got;
+	struct buffer all = BUFFER_INIT(ARGUMENTS_BYTES_MAX + 1);
+	char **list = NULL, *text;
+	size_t count = 0;
 
-	while (text && fd >= 0 && size < ARGUMENTS_BYTES_MAX &&
-	       (got = read(fd, text + size, ARGUMENTS_BYTES_MAX - size)) > 0)
-		size += (size_t)got;
-	if (fd >= 0)
-		close(fd);
-	if (size)
-		list = calloc(size + 1, sizeof(*list));
+	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) && all.size &&
+	    buffer_append(&all, bytes_of("", 1)))
+		list = calloc(all.size, sizeof(*list));
 	if (!list) {
-		free(text);
+		buffer_fini(&all);
 		return NULL;
 	}
-	text[size] = 0;
-	for (size_t at = 0; at < size; at += strlen(text + at) + 1)
+	text = (char *)all.data + BUFFER_HEADROOM;
+	for (size_t at = 0; at < all.size - 1; at += strlen(text + at) + 1)
 		list[count++] = text + at;
 	return list;
 }

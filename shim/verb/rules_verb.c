@@ -3,10 +3,12 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/small_file.h"
 #include "sync/inspect/question.h"
 #include "sync/inspect/rules_verbs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -33,25 +35,16 @@ static int usage(FILE *out, int status)
 
 static bool read_file(const char *path, struct buffer *text)
 {
-	FILE *file = fopen(path, "re");
-	uint8_t piece[4096];
-	bool fits = file;
-	size_t size;
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int error = small_file_take(fd, text);
 
-	if (!file) {
-		plain_line(stderr, "kedge rules: %s cannot be opened: %s", path, strerror(errno));
-		return false;
-	}
-	while (fits && (size = fread(piece, 1, sizeof(piece), file)) > 0)
-		fits = buffer_append(text, bytes_of(piece, size));
-	if (!fits)
+	if (error == EFBIG)
 		plain_line(stderr, "kedge rules: %s is larger than %d bytes, no rule file is", path,
 			   RULES_FILE_BYTES_MAX);
-	else if (ferror(file))
-		plain_line(stderr, "kedge rules: %s cannot be read: %s", path, strerror(errno));
-	fits = fits && !ferror(file);
-	fclose(file);
-	return fits;
+	else if (error)
+		plain_line(stderr, "kedge rules: %s cannot be %s: %s", path,
+			   fd < 0 ? "opened" : "read", strerror(error));
+	return !error;
 }
 
 static enum err parse_file(const char *path, struct rules **ret_rules)
