@@ -4,27 +4,10 @@
 #include "shim/base/plain.h"
 #include "shim/figures/version.h"
 #include "shim/serve/serve.h"
-#include "shim/verb/ask_verb.h"
-#include "shim/verb/check_verb.h"
-#include "shim/verb/config_verb.h"
-#include "shim/verb/doctor_verb.h"
-#include "shim/verb/join_verb.h"
-#include "shim/verb/migrate_verb.h"
-#include "shim/verb/pair_verb.h"
-#include "shim/verb/rules_verb.h"
-#include "shim/verb/site_verb.h"
-#include "shim/verb/snapshot_verb.h"
-#include "shim/verb/witness_verb.h"
+#include "shim/verb/verb.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static const char *base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
 
 static int print_version(int arg_count, char **args)
 {
@@ -38,7 +21,7 @@ static int print_help(int arg_count, char **args);
 
 static const struct {
 	const char *word;
-	int (*run)(int arg_count, char **args); /* NULL: a running server answers, see ask_verb.h */
+	int (*run)(int arg_count, char **args); /* NULL: a running server answers, see ask_main() */
 	const char *help;
 } verbs[] = {
 	{"serve", serve_main, "serve the etcd v3 API from a folder on this machine"},
@@ -87,7 +70,7 @@ static int print_help(int arg_count, char **args)
 
 int main(int arg_count, char **args)
 {
-	if (!strcmp(base_name(args[0]), "etcd"))
+	if (!strcmp(basename(args[0]), "etcd"))
 		return serve_main(arg_count - 1, args + 1);
 	if (arg_count < 2) {
 		print_help(0, NULL);
@@ -100,7 +83,7 @@ int main(int arg_count, char **args)
 	}
 	if (!strcmp(args[1], "--version") || !strcmp(args[1], "-version"))
 		return print_version(0, NULL);
-	if (!strcmp(args[1], "--help") || !strcmp(args[1], "-h"))
+	if (verb_wants_help(1, args + 1))
 		return print_help(0, NULL);
 	plain_line(stderr, "kedge: unknown verb \"%s\"; kedge help lists them", args[1]);
 	return EXIT_USAGE;

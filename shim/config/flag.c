@@ -21,6 +21,30 @@ const char *flag_value(int count, char **args, int *i, const char *flag)
 	return !arg[length] && *i + 1 < count ? args[++*i] : NULL;
 }
 
+bool flag_take(int count, char **args, int *i, const struct flag *flags)
+{
+	for (const struct flag *flag = flags; flag->name; flag++) {
+		const char *value = flag->value ? flag_value(count, args, i, flag->name) : NULL;
+
+		if (value)
+			*flag->value = value;
+		else if (flag->is_said && !strcmp(args[*i], flag->name))
+			*flag->is_said = true;
+		else
+			continue;
+		return true;
+	}
+	return false;
+}
+
+char *flag_take_all(int count, char **args, const struct flag *flags)
+{
+	for (int i = 0; i < count; i++)
+		if (!flag_take(count, args, &i, flags))
+			return args[i];
+	return NULL;
+}
+
 bool flag_revisions(const char *text, int64_t *ret_revisions)
 {
 	char *end;

@@ -5,6 +5,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/config/config.h"
+#include "shim/config/flag.h"
 #include "sync/daemon/asks.h"
 #include "sync/inspect/inspect.h"
 
@@ -20,18 +21,6 @@ struct waiting {
 	int64_t deadline_ms;
 	struct loop_timer timer;
 };
-
-/* "--flag VALUE" or "--flag=VALUE"; NULL: another word. */
-static const char *flag_value(int count, char **words, int *i, const char *flag)
-{
-	size_t length = strlen(flag);
-
-	if (strncmp(words[*i], flag, length) != 0)
-		return NULL;
-	if (words[*i][length] == '=')
-		return words[*i] + length + 1;
-	return !words[*i][length] && *i + 1 < count ? words[++*i] : NULL;
-}
 
 static int64_t now_ms(void)
 {
@@ -152,18 +141,19 @@ static void wait_for_object(const struct waiting *wanted, const char *site, cons
 void wait_answer(struct sync_daemon *sync, const struct answer_to *to, const char *site,
 		 char **words, int word_count)
 {
-	const char *timeout = "30s", *wanted = NULL, *state = "visible", *value;
+	const char *timeout = "30s", *wanted = NULL, *state = "visible", *form;
+	const struct flag flags[] = {
+		{"--timeout", .value = &timeout},
+		{"--for", .value = &state},
+		{"--output", .value = &form}, /* `to` has it already */
+		{0},
+	};
 	struct waiting waiting = {.sync = sync, .to = *to};
 	int64_t timeout_ns = 0;
 
-	for (int i = 1; i < word_count; i++) {
-		if ((value = flag_value(word_count, words, &i, "--timeout")) != NULL)
-			timeout = value;
-		else if ((value = flag_value(word_count, words, &i, "--for")) != NULL)
-			state = value;
-		else if (flag_value(word_count, words, &i, "--output") == NULL)
+	for (int i = 1; i < word_count; i++)
+		if (!flag_take(word_count, words, &i, flags))
 			wanted = words[i];
-	}
 	waiting.wants_visible = !strcmp(state, "visible");
 	if (!wanted || !duration_parse(timeout, &timeout_ns) ||
 	    (!waiting.wants_visible && strcmp(state, "delivered") != 0)) {

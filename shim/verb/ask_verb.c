@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/ask_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
+#include "shim/config/flag.h"
 #include "shim/program/control.h"
 #include "shim/serve/waits.h"
 
@@ -10,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DEFAULT_DATA_DIR "default.kedge"       /* of `kedge serve` without --name and --data-dir */
 #define SERVICE_DATA_DIR "/var/lib/kedge/data" /* of the service that is installed */
 
 static const struct {
@@ -66,15 +66,6 @@ static const struct {
 	 "  At a hub: --site NAME.  Without it lists are of all sites.\n"},
 };
 
-/* Nobody needs to answer for that. */
-static bool wants_help(int count, char **words)
-{
-	for (int i = 1; i < count; i++)
-		if (!strcmp(words[i], "--help") || !strcmp(words[i], "-h"))
-			return true;
-	return false;
-}
-
 static void print_usage(const char *verb)
 {
 	for (size_t i = 0; i < sizeof(usages) / sizeof(*usages); i++)
@@ -95,28 +86,14 @@ struct asking {
 	int word_count;
 };
 
-/* "--flag value" or "--flag=value"; false: another word. */
-static bool take_flag(int count, char **words, int *i, const char *flag, const char **ret_value)
-{
-	size_t length = strlen(flag);
-
-	if (strncmp(words[*i], flag, length) != 0)
-		return false;
-	if (words[*i][length] == '=') {
-		*ret_value = words[*i] + length + 1;
-		return true;
-	}
-	if (words[*i][length] || *i + 1 == count)
-		return false;
-	*ret_value = words[++*i];
-	return true;
-}
-
 static bool sort_out(int count, char **words, struct asking *asking)
 {
+	const struct flag flags[] = {{"--data-dir", .value = &asking->data_dir},
+				     {"--control-socket", .value = &asking->socket},
+				     {0}};
+
 	for (int i = 0; i < count; i++) {
-		if (take_flag(count, words, &i, "--data-dir", &asking->data_dir) ||
-		    take_flag(count, words, &i, "--control-socket", &asking->socket))
+		if (flag_take(count, words, &i, flags))
 			continue;
 		if (asking->word_count == CONTROL_WORDS_MAX) {
 			fprintf(stderr, "kedge: more than %d words\n", CONTROL_WORDS_MAX);
@@ -141,7 +118,7 @@ int ask_main(int word_count, char **words)
 	struct asking asking = {0};
 	char path[4096];
 
-	if (wants_help(word_count, words)) {
+	if (verb_wants_help(word_count - 1, words + 1)) { /* nobody needs to answer for that */
 		print_usage(words[0]);
 		return EXIT_OK;
 	}

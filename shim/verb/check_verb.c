@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/check_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -8,16 +8,19 @@
 
 #include <string.h>
 
-static int usage(FILE *out, int status)
+static const char usage[] =
+	"Usage:\n"
+	"  kedge check --data-dir DIR\n"
+	"      Reads and verifies all data of DIR, whose kedge may be running, and\n"
+	"      names what is damaged.  Exit status 0: all is sound; 4: it is not.\n"
+	"  kedge repair --data-dir DIR --from SNAPSHOT\n"
+	"      Replaces damaged rows by those of a snapshot, where only rows are\n"
+	"      damaged and all of them are in it.  The server must be stopped.\n";
+
+/* other: a word that is none of the flags; NULL: one of them is missing. */
+static int refuse(const char *other)
 {
-	fprintf(out, "Usage:\n"
-		     "  kedge check --data-dir DIR\n"
-		     "      Reads and verifies all data of DIR, whose kedge may be running, and\n"
-		     "      names what is damaged.  Exit status 0: all is sound; 4: it is not.\n"
-		     "  kedge repair --data-dir DIR --from SNAPSHOT\n"
-		     "      Replaces damaged rows by those of a snapshot, where only rows are\n"
-		     "      damaged and all of them are in it.  The server must be stopped.\n");
-	return status;
+	return verb_usage(usage, other && !strcmp(other, "--help") ? EXIT_OK : EXIT_USAGE);
 }
 
 static int end(const char *verb, enum err e, const char *problem)
@@ -33,18 +36,12 @@ int check_main(int arg_count, char **args)
 	struct check_report report = {.out = stdout};
 	char problem[STORE_PROBLEM_BYTES];
 	const char *data_dir = NULL;
+	const struct flag flags[] = {{"--data-dir", .value = &data_dir}, {0}};
+	const char *other = flag_take_all(arg_count, args, flags);
 	enum err e;
 
-	for (int i = 0; i < arg_count; i++) {
-		const char *value = flag_value(arg_count, args, &i, "--data-dir");
-
-		if (!value)
-			return usage(!strcmp(args[i], "--help") ? stdout : stderr,
-				     !strcmp(args[i], "--help") ? EXIT_OK : EXIT_USAGE);
-		data_dir = value;
-	}
-	if (!data_dir)
-		return usage(stderr, EXIT_USAGE);
+	if (other || !data_dir)
+		return refuse(other);
 	e = store_check(data_dir, &report, problem);
 	if (e == ERR_DAMAGED)
 		plain_line(
@@ -64,20 +61,14 @@ int repair_main(int arg_count, char **args)
 {
 	struct check_report report = {.out = stdout};
 	char problem[STORE_PROBLEM_BYTES];
-	const char *data_dir = NULL, *from = NULL, *value;
+	const char *data_dir = NULL, *from = NULL;
+	const struct flag flags[] = {
+		{"--data-dir", .value = &data_dir}, {"--from", .value = &from}, {0}};
+	const char *other = flag_take_all(arg_count, args, flags);
 	enum err e;
 
-	for (int i = 0; i < arg_count; i++) {
-		if ((value = flag_value(arg_count, args, &i, "--data-dir")))
-			data_dir = value;
-		else if ((value = flag_value(arg_count, args, &i, "--from")))
-			from = value;
-		else
-			return usage(!strcmp(args[i], "--help") ? stdout : stderr,
-				     !strcmp(args[i], "--help") ? EXIT_OK : EXIT_USAGE);
-	}
-	if (!data_dir || !from)
-		return usage(stderr, EXIT_USAGE);
+	if (other || !data_dir || !from)
+		return refuse(other);
 	e = store_repair(data_dir, from, &report, problem);
 	if (!e)
 		printf("%lld of %lld rows were damaged and are repaired; the old database is kept "

@@ -4,6 +4,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/config/config.h"
+#include "shim/verb/verb.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -11,22 +12,18 @@
 #include <string.h>
 #include <unistd.h>
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge config check [FILE]\n"
-		"      Names every mistake of a configuration, with its line and what mends it.\n"
-		"      Exit status 0: it is right; 2: it is not.\n"
-		"  kedge config show [FILE] [--all] [flags of kedge serve]\n"
-		"      What `kedge serve` would take from FILE, or from these flags and the\n"
-		"      ETCD_* variables, and who said it; --all: defaults, too.  It can be\n"
-		"      kept as a file.\n"
-		"\n"
-		"  --output json   for programs\n"
-		"Without FILE and flags: " SERVICE_CONFIG_FILE ", where it exists.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge config check [FILE]\n"
+	"      Names every mistake of a configuration, with its line and what mends it.\n"
+	"      Exit status 0: it is right; 2: it is not.\n"
+	"  kedge config show [FILE] [--all] [flags of kedge serve]\n"
+	"      What `kedge serve` would take from FILE, or from these flags and the\n"
+	"      ETCD_* variables, and who said it; --all: defaults, too.  It can be\n"
+	"      kept as a file.\n"
+	"\n"
+	"  --output json   for programs\n"
+	"Without FILE and flags: " SERVICE_CONFIG_FILE ", where it exists.\n";
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -71,18 +68,8 @@ bool config_asked_read(struct config_asked *asked, int count, char **args)
 
 /* --- check ------------------------------------------------------------------------------------ */
 
-int config_print_json(const struct out *out)
-{
-	struct buffer text = BUFFER_INIT(4 * OUT_BYTES_MAX);
-	enum err e = out_print(out, OUT_JSON, &text);
-
-	if (!e)
-		fwrite(buffer_bytes(&text).data, 1, text.size, stdout);
-	buffer_fini(&text);
-	return e ? EXIT_FAILED : EXIT_OK;
-}
-
-static int tell_findings(const struct config_asked *asked, const struct findings *findings)
+static int check(const struct config_asked *asked, const struct config *config,
+		 const struct findings *findings)
 {
 	char line[8192];
 	struct out out;
@@ -91,26 +78,17 @@ static int tell_findings(const struct config_asked *asked, const struct findings
 		out_init(&out);
 		out_truth(&out, "right", !findings->wrong_count);
 		findings_out(findings, "findings", &out);
-		if (config_print_json(&out))
-			fprintf(stderr, "kedge config: out of memory\n");
-		out_fini(&out);
+		if (verb_print(&out, OUT_JSON))
+			verb_fail("config", "out of memory");
 	}
 	for (size_t i = 0; !asked->json && i < findings->count; i++) {
 		finding_line(&findings->list[i], line, sizeof(line));
 		plain_line(stdout, "%s%s",
 			   findings->list[i].level == FINDING_WARNING ? "warning: " : "", line);
 	}
-	return findings->wrong_count ? EXIT_USAGE : EXIT_OK;
-}
-
-static int check(const struct config_asked *asked, const struct config *config,
-		 const struct findings *findings)
-{
-	int status = tell_findings(asked, findings);
-
-	if (!status && !asked->json)
+	if (!findings->wrong_count && !asked->json)
 		plain_line(stdout, "%s is right", config->file ? config->file : "the command line");
-	return status;
+	return findings->wrong_count ? EXIT_USAGE : EXIT_OK;
 }
 
 /* --- show ------------------------------------------------------------------------------------- */
@@ -159,7 +137,6 @@ static void show_line(const char *flag, const char *value, const char *where)
 static int show(const struct config_asked *asked, const struct config *config)
 {
 	struct out out;
-	int status = EXIT_OK;
 
 	out_init(&out);
 	for (int i = 0; i < CONFIG_OPTION_COUNT; i++) {
@@ -180,9 +157,9 @@ static int show(const struct config_asked *asked, const struct config *config)
 		out_end(&out);
 	}
 	if (asked->json)
-		status = config_print_json(&out);
+		return verb_print(&out, OUT_JSON) ? EXIT_FAILED : EXIT_OK;
 	out_fini(&out);
-	return status;
+	return EXIT_OK;
 }
 
 /* --- which ------------------------------------------------------------------------------------ */
@@ -194,16 +171,13 @@ int config_main(int arg_count, char **args)
 	struct config config;
 	int status;
 
-	for (int i = 0; i < arg_count; i++)
-		if (!strcmp(args[i], "--help") || !strcmp(args[i], "-h"))
-			return usage(stdout, EXIT_OK);
+	if (verb_wants_help(arg_count, args))
+		return verb_usage(usage, EXIT_OK);
 	if (arg_count < 1 || (strcmp(args[0], "check") != 0 && strcmp(args[0], "show") != 0) ||
 	    !config_asked_read(&asked, arg_count - 1, args + 1))
-		return usage(stderr, EXIT_USAGE);
-	if (!config_init(&config)) {
-		fprintf(stderr, "kedge config: out of memory\n");
-		return EXIT_FAILED;
-	}
+		return verb_usage(usage, EXIT_USAGE);
+	if (!config_init(&config))
+		return verb_fail("config", "out of memory");
 	if (config_load(&config, asked.flag_count, asked.flags, environ, &findings) &&
 	    !strcmp(args[0], "show"))
 		status = show(&asked, &config);

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* config_verb.h - `kedge config check` and `kedge config show`, and how they and `kedge doctor` are
- * told which configuration is meant. */
+/* config_verb.h - how `kedge config` and `kedge doctor` are told which configuration is meant. */
 #ifndef SHIM_VERB_CONFIG_VERB_H
 #define SHIM_VERB_CONFIG_VERB_H
-
-#include "sync/inspect/out.h"
 
 #include <stdbool.h>
 
@@ -25,9 +22,5 @@ struct config_asked {
 
 /* False: usage. */
 bool config_asked_read(struct config_asked *asked, int count, char **args);
-/* Prints an answer for programs; an exit status. */
-int config_print_json(const struct out *out);
-
-int config_main(int arg_count, char **args);
 
 #endif

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/doctor_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/config/flag.h"
 #include "shim/doctor/doctor.h"
 #include "shim/verb/config_verb.h"
 
@@ -13,22 +14,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge doctor [FILE] [--bundle BUNDLE] [flags of kedge serve]\n"
-		"      Looks at configuration, data folder, disk (how long a sync takes), space,\n"
-		"      clock, certificates, file descriptors, the server and its sites, and says\n"
-		"      what to do.  Exit status 0: all is well, or there are warnings; 1: not.\n"
-		"      --bundle writes what helps somebody who is not there into BUNDLE, a new\n"
-		"      .tar.gz: configuration, log, metrics, figures of the machine.  Neither\n"
-		"      keys nor stored values are in it.\n"
-		"\n"
-		"  --output json   for programs\n"
-		"Without FILE and flags: " SERVICE_CONFIG_FILE ", where it exists.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge doctor [FILE] [--bundle BUNDLE] [flags of kedge serve]\n"
+	"      Looks at configuration, data folder, disk (how long a sync takes), space,\n"
+	"      clock, certificates, file descriptors, the server and its sites, and says\n"
+	"      what to do.  Exit status 0: all is well, or there are warnings; 1: not.\n"
+	"      --bundle writes what helps somebody who is not there into BUNDLE, a new\n"
+	"      .tar.gz: configuration, log, metrics, figures of the machine.  Neither\n"
+	"      keys nor stored values are in it.\n"
+	"\n"
+	"  --output json   for programs\n"
+	"Without FILE and flags: " SERVICE_CONFIG_FILE ", where it exists.\n";
 
 /* Takes --bundle out of the words; false: its value is missing. */
 static bool take_bundle(int *count, char **args, const char **ret_bundle)
@@ -36,12 +33,12 @@ static bool take_bundle(int *count, char **args, const char **ret_bundle)
 	int kept = 0;
 
 	for (int i = 0; i < *count; i++) {
-		if (!strncmp(args[i], "--bundle=", 9))
-			*ret_bundle = args[i] + 9;
+		const char *value = flag_value(*count, args, &i, "--bundle");
+
+		if (value)
+			*ret_bundle = value;
 		else if (strcmp(args[i], "--bundle") != 0)
 			args[kept++] = args[i];
-		else if (++i < *count)
-			*ret_bundle = args[i];
 		else
 			return false;
 	}
@@ -107,8 +104,7 @@ static int tell(const struct findings *findings, bool json)
 		out_init(&out);
 		out_truth(&out, "well", !findings->wrong_count);
 		findings_out(findings, "findings", &out);
-		status = config_print_json(&out);
-		out_fini(&out);
+		status = verb_print(&out, OUT_JSON) ? EXIT_FAILED : EXIT_OK;
 	} else {
 		print_text(findings);
 	}
@@ -139,15 +135,12 @@ int doctor_main(int arg_count, char **args)
 	const char *bundle = NULL;
 	int status;
 
-	for (int i = 0; i < arg_count; i++)
-		if (!strcmp(args[i], "--help") || !strcmp(args[i], "-h"))
-			return usage(stdout, EXIT_OK);
+	if (verb_wants_help(arg_count, args))
+		return verb_usage(usage, EXIT_OK);
 	if (!take_bundle(&arg_count, args, &bundle) || !config_asked_read(&asked, arg_count, args))
-		return usage(stderr, EXIT_USAGE);
-	if (!config_init(&config)) {
-		fprintf(stderr, "kedge doctor: out of memory\n");
-		return EXIT_FAILED;
-	}
+		return verb_usage(usage, EXIT_USAGE);
+	if (!config_init(&config))
+		return verb_fail("doctor", "out of memory");
 	/* What is right in a configuration with mistakes is looked at all the same. */
 	config_load(&config, asked.flag_count, asked.flags, environ, &findings);
 	look(&doctor);

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/join_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/config/config.h"
+#include "shim/config/flag.h"
 #include "shim/verb/paste.h"
 #include "sync/daemon/join_call.h"
 #include "sync/inspect/out.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct join_args {
@@ -23,43 +23,37 @@ struct join_args {
 	bool json;
 };
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge join - [--data-dir DIR] [--replace] [--output json]\n"
-		"      Makes DIR a site of the hub that invited it, by the token that `kedge site "
-		"add NAME`\n"
-		"      printed there.  It is read from standard input; as an argument, in place of "
-		"the -,\n"
-		"      others may see it.  Asks the hub for a certificate, once; `kedge serve "
-		"--data-dir DIR`\n"
-		"      links to the hub from its next start on.\n"
-		"      Keys that are there stay: they meet those of the hub when both are linked.\n"
-		"      --replace: though DIR is a site already, of this hub or another.\n"
-		"  kedge join --hub HOST:PORT... [--data-dir DIR]\n"
-		"      The hub of this site has moved: links to it there from its next start on.  "
-		"With a\n"
-		"      token: reaches the hub there, and not where the token says.\n"
-		"\n"
-		"Without --data-dir it is $ETCD_DATA_DIR, else default.kedge.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge join - [--data-dir DIR] [--replace] [--output json]\n"
+	"      Makes DIR a site of the hub that invited it, by the token that `kedge site add "
+	"NAME`\n"
+	"      printed there.  It is read from standard input; as an argument, in place of the -,\n"
+	"      others may see it.  Asks the hub for a certificate, once; `kedge serve --data-dir "
+	"DIR`\n"
+	"      links to the hub from its next start on.\n"
+	"      Keys that are there stay: they meet those of the hub when both are linked.\n"
+	"      --replace: though DIR is a site already, of this hub or another.\n"
+	"  kedge join --hub HOST:PORT... [--data-dir DIR]\n"
+	"      The hub of this site has moved: links to it there from its next start on.  With a\n"
+	"      token: reaches the hub there, and not where the token says.\n"
+	"\n"
+	"Without --data-dir it is $ETCD_DATA_DIR, else default.kedge.\n";
 
 static bool parse(int count, char **args, struct join_args *parsed)
 {
+	const struct flag flags[] = {{"--data-dir", .value = &parsed->data_dir},
+				     {"--replace", .is_said = &parsed->replace},
+				     {0}};
+
 	for (int i = 0; i < count; i++) {
-		if (!strcmp(args[i], "--replace"))
-			parsed->replace = true;
-		else if (!strcmp(args[i], "--data-dir") && i + 1 < count)
-			parsed->data_dir = args[++i];
-		else if (!strncmp(args[i], "--data-dir=", 11))
-			parsed->data_dir = args[i] + 11;
-		else if (!strncmp(args[i], "--hub=", 6) && parsed->hub_count < ENROL_ADDRESSES_MAX)
-			parsed->hubs[parsed->hub_count++] = args[i] + 6;
-		else if (!strcmp(args[i], "--hub") && i + 1 < count &&
-			 parsed->hub_count < ENROL_ADDRESSES_MAX)
-			parsed->hubs[parsed->hub_count++] = args[++i];
+		const char *hub;
+
+		if (flag_take(count, args, &i, flags))
+			continue;
+		if (parsed->hub_count < ENROL_ADDRESSES_MAX &&
+		    (hub = flag_value(count, args, &i, "--hub")))
+			parsed->hubs[parsed->hub_count++] = hub;
 		else if (!strcmp(args[i], "--output") && i + 1 < count)
 			parsed->json = !strcmp(args[++i], "json");
 		else if ((args[i][0] != '-' || !args[i][1]) && !parsed->token)
@@ -84,44 +78,20 @@ static bool is_whole(struct bytes text)
 	return !token_parse(text, &token, problem);
 }
 
-/* Who has the token can join, and every user of the machine sees the arguments of a process: one
- * that came so is taken out of them while the hub is asked. */
-static enum err read_token(char *argument, struct token *ret_token,
-			   char problem[ENROL_PROBLEM_BYTES])
-{
-	static char text[PASTE_BYTES_MAX];
-	size_t size = strlen(argument);
-	enum err e;
-
-	if (!strcmp(argument, "-"))
-		return token_parse(paste_read("kedge site add", is_whole, text), ret_token,
-				   problem);
-	e = token_parse(bytes_of(argument, size), ret_token, problem);
-	memset(argument, '.', size);
-	return e;
-}
-
 static void tell(const struct join_args *parsed, const char *name)
 {
-	struct buffer text = BUFFER_INIT(MIB);
 	struct out out;
 
 	if (!parsed->json) {
-		char *word = plain_word(parsed->data_dir);
-
 		plain_line(stdout, "%s is now the site %s.  Start it, or restart it if it runs:",
 			   parsed->data_dir, name);
-		printf("    kedge serve --data-dir %s\n", word ? word : "DIR");
-		free(word);
+		verb_print_command("    kedge serve", parsed->data_dir);
 		return;
 	}
 	out_init(&out);
 	out_bytes(&out, "site", bytes_of_string(name));
 	out_bytes(&out, "data-dir", bytes_of_string(parsed->data_dir));
-	if (!out_print(&out, OUT_JSON, &text))
-		fwrite(buffer_bytes(&text).data, 1, text.size, stdout);
-	out_fini(&out);
-	buffer_fini(&text);
+	verb_print(&out, OUT_JSON);
 }
 
 static void leave_entry(const struct join_options *options, const struct token *token,
@@ -155,10 +125,8 @@ static int move(const struct join_args *parsed)
 					  .result = e ? problem : NULL};
 
 	audit_leave(parsed->data_dir, &entry);
-	if (e) {
-		plain_line(stderr, "kedge join: %s", problem);
-		return EXIT_FAILED;
-	}
+	if (e)
+		return verb_fail("join", problem);
 	if (parsed->json)
 		printf("{\"hub\":\"%s\"}\n", parsed->hubs[0]); /* an address needs no escapes */
 	else
@@ -168,34 +136,31 @@ static int move(const struct join_args *parsed)
 
 int join_main(int arg_count, char **args)
 {
-	struct join_args parsed = {.data_dir = getenv("ETCD_DATA_DIR")};
+	struct join_args parsed = {0};
 	struct join_options options = {.call = join_call};
 	char problem[ENROL_PROBLEM_BYTES] = "";
 	struct token token;
 	enum err e;
 
-	if (arg_count == 1 && (!strcmp(args[0], "--help") || !strcmp(args[0], "-h")))
-		return usage(stdout, EXIT_OK);
+	if (arg_count == 1 && verb_wants_help(1, args))
+		return verb_usage(usage, EXIT_OK);
 	if (!parse(arg_count, args, &parsed))
-		return usage(stderr, EXIT_USAGE);
-	if (!parsed.data_dir || !parsed.data_dir[0])
-		parsed.data_dir = "default.kedge";
+		return verb_usage(usage, EXIT_USAGE);
+	parsed.data_dir = verb_data_dir(parsed.data_dir);
 	if (!parsed.token)
 		return move(&parsed);
 	options.data_dir = parsed.data_dir;
 	options.replace = parsed.replace;
 	options.now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
-	e = read_token(parsed.token, &token, problem);
+	e = token_parse(paste_read(parsed.token, "kedge site add", is_whole), &token, problem);
 	if (!e)
 		e = take_hubs(&parsed, &token, problem);
 	if (!e) {
 		e = enrol_join(&options, &token, problem);
 		leave_entry(&options, &token, e ? problem : NULL);
 	}
-	if (e) {
-		plain_line(stderr, "kedge join: %s", problem);
-		return EXIT_FAILED;
-	}
+	if (e)
+		return verb_fail("join", problem);
 	tell(&parsed, token.name);
 	return EXIT_OK;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/migrate_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -10,7 +10,6 @@
 #include "sync/daemon/move.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define ACCESS_USAGE                                                                               \
 	"  --endpoints URL,...  --cacert FILE --cert FILE --key FILE --user NAME:PASSWORD:\n"      \
@@ -28,89 +27,61 @@ struct migrate_args {
 	bool sites;
 };
 
-static int import_usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge import --endpoints URL --data-dir NEWDIR [flags]\n"
-		"      Makes the data folder NEWDIR from a running etcd.  Stop the apiservers "
-		"first:\n"
-		"      what is written after the beginning is not in it.\n"
-		"  kedge import FILE --data-dir NEWDIR [--prefix P]\n"
-		"      The same from a file: a snapshot that `etcdctl snapshot save` wrote, the\n"
-		"      member/snap/db of a stopped etcd, or the SQLite file of a kine (of k3s:\n"
-		"      /var/lib/rancher/k3s/server/db/state.db, with its -wal beside it).\n"
-		"\n"
-		"  kedge import --sites --endpoints URL --data-dir NEWDIR --sync-ca ca.pem\n"
-		"      Makes the data folder of one hub from the etcd of hubs that are stopped\n"
-		"      (--sync-etcd), with all that they know of their sites.\n"
-		"\n"
-		"Keys keep their values, revisions, versions and leases.  History stays behind, "
-		"and\n"
-		"the new store begins at a revision that is higher by --bump-revision N "
-		"(1000000000),\n"
-		"so that clients list anew.  All keys are compared with the source in the end.\n"
-		"\n" ACCESS_USAGE);
-	return status;
-}
+static const char import_usage[] =
+	"Usage:\n"
+	"  kedge import --endpoints URL --data-dir NEWDIR [flags]\n"
+	"      Makes the data folder NEWDIR from a running etcd.  Stop the apiservers first:\n"
+	"      what is written after the beginning is not in it.\n"
+	"  kedge import FILE --data-dir NEWDIR [--prefix P]\n"
+	"      The same from a file: a snapshot that `etcdctl snapshot save` wrote, the\n"
+	"      member/snap/db of a stopped etcd, or the SQLite file of a kine (of k3s:\n"
+	"      /var/lib/rancher/k3s/server/db/state.db, with its -wal beside it).\n"
+	"\n"
+	"  kedge import --sites --endpoints URL --data-dir NEWDIR --sync-ca ca.pem\n"
+	"      Makes the data folder of one hub from the etcd of hubs that are stopped\n"
+	"      (--sync-etcd), with all that they know of their sites.\n"
+	"\n"
+	"Keys keep their values, revisions, versions and leases.  History stays behind, and\n"
+	"the new store begins at a revision that is higher by --bump-revision N (1000000000),\n"
+	"so that clients list anew.  All keys are compared with the source in the end.\n"
+	"\n" ACCESS_USAGE;
 
-static int export_usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge export --data-dir DIR --endpoints URL [flags]\n"
-		"      Puts the keys of DIR into a running etcd, and compares them in the "
-		"end.  Stop\n"
-		"      the apiservers first.  Keys keep their values and leases; the etcd "
-		"gives them\n"
-		"      revisions of its own, so restart whatever watched the old ones.\n"
-		"  kedge export FILE --data-dir DIR [--prefix P] [--bump-revision N]\n"
-		"      Makes FILE, the SQLite file of a kine: for k3s without etcd the\n"
-		"      /var/lib/rancher/k3s/server/db/state.db.  Objects keep their revisions, "
-		"and\n"
-		"      the file begins at one that is higher by N (1000000000).\n"
-		"  kedge export --sites --data-dir DIR --endpoints URL [flags]\n"
-		"      Puts the sites of a hub that is stopped into an etcd, for hubs that keep\n"
-		"      them there (--sync-etcd), with all that it knows of them.\n"
-		"\n" ACCESS_USAGE "  --overwrite: the etcd may hold keys already; those with "
-		"the same name are replaced\n");
-	return status;
-}
-
-static bool parse_text(int count, char **args, int *i, struct migrate_args *parsed)
-{
-	const struct {
-		const char *flag;
-		const char **value;
-	} texts[] = {
-		{"--data-dir", &parsed->data_dir},
-		{"--prefix", &parsed->prefix},
-		{"--endpoints", &parsed->access.endpoints},
-		{"--cacert", &parsed->access.ca_file},
-		{"--cert", &parsed->access.certificate_file},
-		{"--key", &parsed->access.key_file},
-		{"--user", &parsed->access.user},
-		{"--password", &parsed->access.password},
-		{"--sync-ca", &parsed->ca_file},
-	};
-
-	for (size_t t = 0; t < sizeof(texts) / sizeof(*texts); t++) {
-		const char *value = flag_value(count, args, i, texts[t].flag);
-
-		if (value) {
-			*texts[t].value = value;
-			return true;
-		}
-	}
-	return false;
-}
+static const char export_usage[] =
+	"Usage:\n"
+	"  kedge export --data-dir DIR --endpoints URL [flags]\n"
+	"      Puts the keys of DIR into a running etcd, and compares them in the end.  Stop\n"
+	"      the apiservers first.  Keys keep their values and leases; the etcd gives them\n"
+	"      revisions of its own, so restart whatever watched the old ones.\n"
+	"  kedge export FILE --data-dir DIR [--prefix P] [--bump-revision N]\n"
+	"      Makes FILE, the SQLite file of a kine: for k3s without etcd the\n"
+	"      /var/lib/rancher/k3s/server/db/state.db.  Objects keep their revisions, and\n"
+	"      the file begins at one that is higher by N (1000000000).\n"
+	"  kedge export --sites --data-dir DIR --endpoints URL [flags]\n"
+	"      Puts the sites of a hub that is stopped into an etcd, for hubs that keep\n"
+	"      them there (--sync-etcd), with all that it knows of them.\n"
+	"\n" ACCESS_USAGE
+	"  --overwrite: the etcd may hold keys already; those with the same name are replaced\n";
 
 static bool parse(int count, char **args, bool is_import, struct migrate_args *parsed)
 {
+	const struct flag flags[] = {
+		{"--data-dir", .value = &parsed->data_dir},
+		{"--prefix", .value = &parsed->prefix},
+		{"--endpoints", .value = &parsed->access.endpoints},
+		{"--cacert", .value = &parsed->access.ca_file},
+		{"--cert", .value = &parsed->access.certificate_file},
+		{"--key", .value = &parsed->access.key_file},
+		{"--user", .value = &parsed->access.user},
+		{"--password", .value = &parsed->access.password},
+		{"--sync-ca", .value = &parsed->ca_file},
+		{"--sites", .is_said = &parsed->sites},
+		{0},
+	};
+
 	for (int i = 0; i < count; i++) {
 		const char *value;
 
-		if (parse_text(count, args, &i, parsed))
+		if (flag_take(count, args, &i, flags))
 			continue;
 		if ((value = flag_value(count, args, &i, "--bump-revision"))) {
 			if (!flag_revisions(value, &parsed->bump_revision))
@@ -119,8 +90,6 @@ static bool parse(int count, char **args, bool is_import, struct migrate_args *p
 			parsed->file = args[i];
 		} else if (!is_import && !strcmp(args[i], "--overwrite")) {
 			parsed->overwrite = true;
-		} else if (!strcmp(args[i], "--sites")) {
-			parsed->sites = true;
 		} else {
 			plain_line(stderr, "kedge %s: \"%s\" is not understood",
 				   is_import ? "import" : "export", args[i]);
@@ -129,11 +98,6 @@ static bool parse(int count, char **args, bool is_import, struct migrate_args *p
 		}
 	}
 	return true;
-}
-
-static bool wants_help(int count, char **args)
-{
-	return count == 1 && (!strcmp(args[0], "--help") || !strcmp(args[0], "-h"));
 }
 
 /* --- the sites of a hub ----------------------------------------------------------------------- */
@@ -148,11 +112,9 @@ static int move_sites(const struct migrate_args *args, bool is_import)
 	struct moved moved;
 	enum err e = (is_import ? move_in : move_out)(&order, &moved, problem);
 
-	if (e) {
-		plain_line(stderr, "kedge %s: %s", is_import ? "import" : "export",
-			   problem[0] ? problem : err_text(e));
-		return EXIT_FAILED;
-	}
+	if (e)
+		return verb_fail(is_import ? "import" : "export",
+				 problem[0] ? problem : err_text(e));
 	plain_line(stdout, "Moved %zu sites with %lld keys %s %s.", moved.sites,
 		   (long long)moved.keys, is_import ? "into" : "from", args->data_dir);
 	puts(is_import ? "Start its hub without --sync-etcd, and never again one over the etcd."
@@ -179,7 +141,6 @@ static void tell_import(const struct migrate_args *args, const struct source *so
 		[EXTENT_UNSURE] = "which is all that is in the source, but see below",
 		[EXTENT_SHORT] = "which is NOT ALL of it, see below",
 	};
-	char *word;
 
 	plain_line(stdout, "Imported %lld keys (%.1f MB) and %lld leases of revision %lld into %s,",
 		   (long long)imported->tally.keys, (double)imported->tally.bytes / 1e6,
@@ -198,9 +159,7 @@ static void tell_import(const struct migrate_args *args, const struct source *so
 		plain_line(stdout, "NOTE: %s", source->users_remark);
 		putchar('\n');
 	}
-	word = plain_word(args->data_dir);
-	printf("Start it with: kedge serve --data-dir %s\n", word ? word : "DIR");
-	free(word);
+	verb_print_command("Start it with: kedge serve", args->data_dir);
 }
 
 int import_main(int arg_count, char **args)
@@ -211,11 +170,11 @@ int import_main(int arg_count, char **args)
 	struct imported imported;
 	enum err e;
 
-	if (wants_help(arg_count, args))
-		return import_usage(stdout, EXIT_OK);
+	if (arg_count == 1 && verb_wants_help(1, args))
+		return verb_usage(import_usage, EXIT_OK);
 	if (!parse(arg_count, args, true, &parsed) || !parsed.data_dir ||
 	    !parsed.file == !parsed.access.endpoints || !are_flags_well(&parsed, true))
-		return import_usage(stderr, EXIT_USAGE);
+		return verb_usage(import_usage, EXIT_USAGE);
 	if (parsed.sites)
 		return move_sites(&parsed, true);
 	etcd_client_allow_tls12();
@@ -227,9 +186,7 @@ int import_main(int arg_count, char **args)
 		tell_import(&parsed, source, &imported);
 	if (source)
 		source->close(source);
-	if (e)
-		plain_line(stderr, "kedge import: %s", problem);
-	return e ? EXIT_FAILED : EXIT_OK;
+	return e ? verb_fail("import", problem) : EXIT_OK;
 }
 
 /* --- export ----------------------------------------------------------------------------------- */
@@ -313,16 +270,14 @@ int export_main(int arg_count, char **args)
 	char problem[STORE_PROBLEM_BYTES] = "";
 	enum err e;
 
-	if (wants_help(arg_count, args))
-		return export_usage(stdout, EXIT_OK);
+	if (arg_count == 1 && verb_wants_help(1, args))
+		return verb_usage(export_usage, EXIT_OK);
 	if (!parse(arg_count, args, false, &parsed) || !parsed.data_dir ||
 	    !parsed.file == !parsed.access.endpoints || (parsed.file && parsed.overwrite) ||
 	    (!parsed.file && parsed.bump_revision) || !are_flags_well(&parsed, false))
-		return export_usage(stderr, EXIT_USAGE);
+		return verb_usage(export_usage, EXIT_USAGE);
 	if (parsed.sites)
 		return move_sites(&parsed, false);
 	e = parsed.file ? export_to_kine(&parsed, problem) : export_to_etcd(&parsed, problem);
-	if (e)
-		plain_line(stderr, "kedge export: %s", problem);
-	return e ? EXIT_FAILED : EXIT_OK;
+	return e ? verb_fail("export", problem) : EXIT_OK;
 }

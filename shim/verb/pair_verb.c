@@ -1,20 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/pair_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/config/flag.h"
 #include "shim/pair/membership.h"
-#include "shim/verb/ask_verb.h"
 #include "shim/verb/paste.h"
 
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct pair_args {
-	const char *verb;
 	const char *data_dir;
 	const char *addresses; /* with commas; NULL: not said */
 	const char *witness;
@@ -24,73 +21,53 @@ struct pair_args {
 	bool json;
 };
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge pair create --address IP:PORT[,IP:PORT] [--witness HOST:PORT|hub]\n"
-		"                    [--policy safe|available]\n"
-		"      Makes DIR the first box of a pair, and prints a token for the second.  The\n"
-		"      addresses are this box's, where the other one finds it: two, over two "
-		"cables, "
-		"are\n"
-		"      better than one.  The witness is a `kedge witness` on a third machine, or "
-		"the\n"
-		"      hub that DIR has joined; without one the first box can go on when the "
-		"second "
-		"is\n"
-		"      gone, and the second cannot.\n"
-		"      With the policy `available` either box goes on when it hears neither the "
-		"other\n"
-		"      nor the witness; what both wrote apart is merged when they meet.\n"
-		"  kedge pair join TOKEN|- [--address IP:PORT[,IP:PORT]] [--overwrite]\n"
-		"      Makes DIR the second box: it gets all that the first one has.  The token is "
-		"read\n"
-		"      from standard input (-), or an argument, which other users of the machine "
-		"may "
-		"see.\n"
-		"      --overwrite: though DIR has data, which the first box's replace.\n"
-		"  kedge pair leave\n"
-		"      Takes DIR out of its pair, with the server stopped.  The box that leads "
-		"alone "
-		"keeps\n"
-		"      its data; at the other one they are set aside.\n"
-		"Each counts from the next start of `kedge serve --data-dir DIR` on.\n"
-		"\n"
-		"  kedge pair status     who leads, who follows, whether the witness answers\n"
-		"  kedge pair switch     the box that follows leads\n"
-		"  kedge pair go-on      this box leads, for a person knows that the other is off\n"
-		"  kedge pair replace    at the box that is left: a token for a new second one\n"
-		"These ask the server that runs.\n"
-		"\n"
-		"  --data-dir DIR        else $ETCD_DATA_DIR, else default.kedge\n"
-		"  --output json         for programs\n");
-	return status;
-}
-
-static bool take(int count, char **args, int *i, const char *flag, const char **ret_value)
-{
-	const char *value = flag_value(count, args, i, flag);
-
-	if (value)
-		*ret_value = value;
-	return value;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge pair create --address IP:PORT[,IP:PORT] [--witness HOST:PORT|hub]\n"
+	"                    [--policy safe|available]\n"
+	"      Makes DIR the first box of a pair, and prints a token for the second.  The\n"
+	"      addresses are this box's, where the other one finds it: two, over two cables, are\n"
+	"      better than one.  The witness is a `kedge witness` on a third machine, or the\n"
+	"      hub that DIR has joined; without one the first box can go on when the second is\n"
+	"      gone, and the second cannot.\n"
+	"      With the policy `available` either box goes on when it hears neither the other\n"
+	"      nor the witness; what both wrote apart is merged when they meet.\n"
+	"  kedge pair join TOKEN|- [--address IP:PORT[,IP:PORT]] [--overwrite]\n"
+	"      Makes DIR the second box: it gets all that the first one has.  The token is read\n"
+	"      from standard input (-), or an argument, which other users of the machine may see.\n"
+	"      --overwrite: though DIR has data, which the first box's replace.\n"
+	"  kedge pair leave\n"
+	"      Takes DIR out of its pair, with the server stopped.  The box that leads alone "
+	"keeps\n"
+	"      its data; at the other one they are set aside.\n"
+	"Each counts from the next start of `kedge serve --data-dir DIR` on.\n"
+	"\n"
+	"  kedge pair status     who leads, who follows, whether the witness answers\n"
+	"  kedge pair switch     the box that follows leads\n"
+	"  kedge pair go-on      this box leads, for a person knows that the other is off\n"
+	"  kedge pair replace    at the box that is left: a token for a new second one\n"
+	"These ask the server that runs.\n"
+	"\n"
+	"  --data-dir DIR        else $ETCD_DATA_DIR, else default.kedge\n"
+	"  --output json         for programs\n";
 
 static bool parse(int count, char **args, struct pair_args *parsed)
 {
 	const char *form = NULL;
+	const struct flag flags[] = {
+		{"--data-dir", .value = &parsed->data_dir},
+		{"--address", .value = &parsed->addresses},
+		{"--witness", .value = &parsed->witness},
+		{"--policy", .value = &parsed->policy},
+		{"--output", .value = &form},
+		{"--overwrite", .is_said = &parsed->overwrite},
+		{0},
+	};
 
 	for (int i = 1; i < count; i++) {
-		if (take(count, args, &i, "--data-dir", &parsed->data_dir) ||
-		    take(count, args, &i, "--address", &parsed->addresses) ||
-		    take(count, args, &i, "--witness", &parsed->witness) ||
-		    take(count, args, &i, "--policy", &parsed->policy) ||
-		    take(count, args, &i, "--output", &form))
+		if (flag_take(count, args, &i, flags))
 			continue;
-		if (!strcmp(args[i], "--overwrite")) {
-			parsed->overwrite = true;
-		} else if ((args[i][0] != '-' || !args[i][1]) && !parsed->token) {
+		if ((args[i][0] != '-' || !args[i][1]) && !parsed->token) {
 			parsed->token = args[i];
 		} else {
 			plain_line(stderr, "kedge pair %s: \"%s\" is not understood", args[0],
@@ -106,35 +83,23 @@ static bool parse(int count, char **args, struct pair_args *parsed)
 	return true;
 }
 
-static int fail(const char *verb, const char *problem)
-{
-	plain_line(stderr, "kedge pair %s: %s", verb, problem);
-	return EXIT_FAILED;
-}
-
 /* --- create, join, leave ---------------------------------------------------------------------- */
 
 static void tell_to_start(const struct pair_args *parsed, const char *which)
 {
-	char *word = plain_word(parsed->data_dir);
-
 	plain_line(stdout, "%s is now the %s box of a pair.  Start it, or restart it if it runs:",
 		   parsed->data_dir, which);
-	printf("    kedge serve --data-dir %s\n", word ? word : "DIR");
-	free(word);
+	verb_print_command("    kedge serve", parsed->data_dir);
 }
 
 /* The folder may well have the same name there. */
 static void tell_token(const struct pair_args *parsed, struct bytes token)
 {
-	char *word = plain_word(parsed->data_dir);
-
-	printf("At the other box, then start it there, too:\n\n"
-	       "    kedge pair join - --data-dir %s\n\n"
-	       "It asks for this token, which counts once; who has it can be the other box:\n\n"
+	printf("At the other box, then start it there, too:\n\n");
+	verb_print_command("    kedge pair join -", parsed->data_dir);
+	printf("\nIt asks for this token, which counts once; who has it can be the other box:\n\n"
 	       "%.*s\n",
-	       word ? word : "DIR", (int)token.size, (const char *)token.data);
-	free(word);
+	       (int)token.size, (const char *)token.data);
 }
 
 static int create(const struct pair_args *parsed)
@@ -149,9 +114,9 @@ static int create(const struct pair_args *parsed)
 	char problem[PAIR_PROBLEM_BYTES] = "";
 
 	if (parsed->token)
-		return fail("create", "it takes no token: `kedge pair join` does");
+		return verb_fail("pair create", "it takes no token: `kedge pair join` does");
 	if (pair_create(&plan, &token, problem))
-		return fail("create", problem);
+		return verb_fail("pair create", problem);
 	if (parsed->json) {
 		printf("{\"token\":\"%.*s\"}\n", (int)token.size,
 		       (const char *)buffer_bytes(&token).data);
@@ -171,21 +136,8 @@ static bool is_whole(struct bytes text)
 	return !invitation_parse(text, &box, problem);
 }
 
-/* One that came as an argument is taken out of them. */
-static struct bytes read_token(char *argument, char text[PASTE_BYTES_MAX])
-{
-	size_t size = strnlen(argument, PASTE_BYTES_MAX);
-
-	if (!strcmp(argument, "-"))
-		return paste_read("kedge pair create", is_whole, text);
-	memcpy(text, argument, size);
-	memset(argument, '.', size);
-	return bytes_of(text, size);
-}
-
 static int join(const struct pair_args *parsed)
 {
-	static char text[PASTE_BYTES_MAX];
 	char problem[PAIR_PROBLEM_BYTES] = "";
 	const struct pair_plan plan = {
 		.data_dir = parsed->data_dir,
@@ -194,13 +146,14 @@ static int join(const struct pair_args *parsed)
 	};
 
 	if (!parsed->token)
-		return fail("join", "there is no token: `kedge pair create` at the first box prints"
-				    " one");
+		return verb_fail("pair join",
+				 "there is no token: `kedge pair create` at the first box prints"
+				 " one");
 	if (parsed->witness || parsed->policy)
-		return fail("join",
-			    "witness and policy are in the token, from `kedge pair create`");
-	if (pair_join(&plan, read_token(parsed->token, text), problem))
-		return fail("join", problem);
+		return verb_fail("pair join",
+				 "witness and policy are in the token, from `kedge pair create`");
+	if (pair_join(&plan, paste_read(parsed->token, "kedge pair create", is_whole), problem))
+		return verb_fail("pair join", problem);
 	if (parsed->json)
 		printf("{\"box\":\"second\"}\n");
 	else
@@ -213,9 +166,9 @@ static int leave(const struct pair_args *parsed)
 	char problem[PAIR_PROBLEM_BYTES] = "", kept[PAIR_PROBLEM_BYTES] = "";
 
 	if (parsed->token || parsed->addresses || parsed->witness || parsed->policy)
-		return fail("leave", "it takes no more than --data-dir");
+		return verb_fail("pair leave", "it takes no more than --data-dir");
 	if (pair_take_out(parsed->data_dir, kept, problem))
-		return fail("leave", problem);
+		return verb_fail("pair leave", problem);
 	if (parsed->json)
 		printf("{\"left\":true}\n");
 	else if (kept[0])
@@ -237,11 +190,10 @@ static const struct {
 
 int pair_main(int arg_count, char **args)
 {
-	struct pair_args parsed = {.data_dir = getenv("ETCD_DATA_DIR")};
+	struct pair_args parsed = {0};
 
-	for (int i = 0; i < arg_count; i++)
-		if (!strcmp(args[i], "--help") || !strcmp(args[i], "-h"))
-			return usage(stdout, EXIT_OK);
+	if (verb_wants_help(arg_count, args))
+		return verb_usage(usage, EXIT_OK);
 	for (size_t i = 0; arg_count && i < sizeof(verbs) / sizeof(*verbs); i++) {
 		if (strcmp(args[0], verbs[i].word) != 0)
 			continue;
@@ -249,12 +201,11 @@ int pair_main(int arg_count, char **args)
 			return ask_main(arg_count + 1, args - 1); /* with "pair" before it */
 		if (!parse(arg_count, args, &parsed))
 			return EXIT_USAGE;
-		if (!parsed.data_dir || !parsed.data_dir[0])
-			parsed.data_dir = "default.kedge";
+		parsed.data_dir = verb_data_dir(parsed.data_dir);
 		signal(SIGPIPE, SIG_IGN);
 		return verbs[i].run(&parsed);
 	}
 	if (arg_count)
 		plain_line(stderr, "kedge pair: \"%s\" is not understood", args[0]);
-	return usage(stderr, EXIT_USAGE);
+	return verb_usage(usage, EXIT_USAGE);
 }

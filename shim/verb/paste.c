@@ -5,12 +5,18 @@
 #include <string.h>
 #include <unistd.h>
 
-struct bytes paste_read(const char *printer, bool (*is_whole)(struct bytes text),
-			char text[PASTE_BYTES_MAX])
+struct bytes paste_read(char *argument, const char *printer, bool (*is_whole)(struct bytes text))
 {
+	static char text[PASTE_BYTES_MAX];
 	bool is_terminal = isatty(STDIN_FILENO);
 	size_t size = 0;
 
+	if (strcmp(argument, "-") != 0) {
+		size = strnlen(argument, PASTE_BYTES_MAX);
+		memcpy(text, argument, size);
+		memset(argument, '.', strlen(argument));
+		return bytes_of(text, size);
+	}
 	if (is_terminal)
 		fprintf(stderr, "The token, as `%s` printed it: ", printer);
 	while (size < PASTE_BYTES_MAX - 1 &&

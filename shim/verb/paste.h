@@ -10,9 +10,10 @@
 
 #define PASTE_BYTES_MAX (64 * 1024)
 
-/* At a terminal it says what it waits for, and ends with the line with which the token is whole, so
- * that nobody has to end the input.  Else all that comes. */
-struct bytes paste_read(const char *printer, bool (*is_whole)(struct bytes text),
-			char text[PASTE_BYTES_MAX]);
+/* "-" reads standard input.  At a terminal it says what it waits for, and ends with the line
+ * with which the token is whole, so that nobody has to end the input; else it takes all that comes.
+ * Any other argument is the token, and is taken out of the arguments.  Valid until the next
+ * call. */
+struct bytes paste_read(char *argument, const char *printer, bool (*is_whole)(struct bytes text));
 
 #endif

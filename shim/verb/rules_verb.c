@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/rules_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -12,24 +12,19 @@
 #include <stdio.h>
 #include <string.h>
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge rules check FILE\n"
-		"      Whether the rule file is right, and this side's gates as they were read; "
-		"else\n"
-		"      where and what is wrong.\n"
-		"  kedge rules explain KEY [--file FILE | --profile twin|shared]\n"
-		"      Which row holds for a key, who wins each field, and why.\n"
-		"      KEY: deployments/shop/web, or a whole key: /registry/pods/shop/web-1\n"
-		"  kedge rules show [--file FILE | --profile twin|shared]\n"
-		"      The whole table, in the order in which rows are looked at.\n"
-		"\n"
-		"  --output json   for programs\n"
-		"Without --file it is the built-in table of the profile, twin if none is said.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge rules check FILE\n"
+	"      Whether the rule file is right, and this side's gates as they were read; else\n"
+	"      where and what is wrong.\n"
+	"  kedge rules explain KEY [--file FILE | --profile twin|shared]\n"
+	"      Which row holds for a key, who wins each field, and why.\n"
+	"      KEY: deployments/shop/web, or a whole key: /registry/pods/shop/web-1\n"
+	"  kedge rules show [--file FILE | --profile twin|shared]\n"
+	"      The whole table, in the order in which rows are looked at.\n"
+	"\n"
+	"  --output json   for programs\n"
+	"Without --file it is the built-in table of the profile, twin if none is said.\n";
 
 /* --- the table -------------------------------------------------------------------------------- */
 
@@ -75,35 +70,21 @@ static enum err load(const struct question *question, struct rules **ret_rules)
 
 /* --- answers ---------------------------------------------------------------------------------- */
 
-static int print(const struct question *question, const struct out *out)
-{
-	struct buffer text = BUFFER_INIT(4 * OUT_BYTES_MAX);
-	enum err e = out_print(out, question->form, &text);
-
-	if (e)
-		plain_line(stderr, "kedge rules: %s", err_text(e));
-	else
-		fwrite(buffer_bytes(&text).data, 1, text.size, stdout);
-	buffer_fini(&text);
-	return e ? EXIT_FAILED : EXIT_OK;
-}
-
 static int answer(const struct question *question,
 		  void (*tell)(const struct question *question, const struct rules *rules,
 			       struct out *out))
 {
 	struct rules *rules = NULL;
 	struct out out;
-	int status;
+	enum err e;
 
 	if (load(question, &rules))
 		return EXIT_FAILED;
 	out_init(&out);
 	tell(question, rules, &out);
-	status = print(question, &out);
-	out_fini(&out);
+	e = verb_print(&out, question->form);
 	rules_free(rules);
-	return status;
+	return e ? verb_fail("rules", err_text(e)) : EXIT_OK;
 }
 
 static void tell_right(const struct question *question, const struct rules *rules, struct out *out)
@@ -155,14 +136,12 @@ int rules_main(int arg_count, char **args)
 	const char *words[INSPECT_WORDS_MAX] = {"rules"};
 	struct question question;
 
-	for (int i = 0; i < arg_count; i++) {
-		if (!strcmp(args[i], "--help") || !strcmp(args[i], "-h"))
-			return usage(stdout, EXIT_OK);
-		if (i + 1 < INSPECT_WORDS_MAX)
-			words[i + 1] = args[i];
-	}
+	if (verb_wants_help(arg_count, args))
+		return verb_usage(usage, EXIT_OK);
 	if (arg_count + 1 > INSPECT_WORDS_MAX)
-		return usage(stderr, EXIT_USAGE);
+		return verb_usage(usage, EXIT_USAGE);
+	for (int i = 0; i < arg_count; i++)
+		words[i + 1] = args[i];
 	if (!question_read(words, (size_t)arg_count + 1, &question, problem)) {
 		plain_line(stderr, "kedge rules: %s", problem);
 		return EXIT_USAGE;
@@ -175,5 +154,5 @@ int rules_main(int arg_count, char **args)
 		return answer(&question, tell_key);
 	if (question.action && !strcmp(question.action, "show") && !question.subject)
 		return answer(&question, tell_table);
-	return usage(stderr, EXIT_USAGE);
+	return verb_usage(usage, EXIT_USAGE);
 }

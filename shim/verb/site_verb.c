@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/site_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
@@ -36,62 +36,40 @@ struct site_args {
 	bool end;
 };
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge site add NAME [--data-dir DIR] [--address HOST:PORT]... [--valid 24h]\n"
-		"                      [--profile twin|shared] [--namespaces LIST] [--output "
-		"json]\n"
-		"      Invites a site to this hub and prints a token, which `kedge join` uses at "
-		"the\n"
-		"      site, once, before it expires (--valid).  Who has the token can join in "
-		"its\n"
-		"      name: treat it as a password.  --address says where sites reach this hub, "
-		"in\n"
-		"      order of preference; left out, it is that of the last token.  A site that "
-		"has\n"
-		"      not joined yet gets a new token, and its older one is void.\n"
-		"      twin: the site is a cluster of its own, seen here under /sites/NAME/.\n"
-		"      shared: it is a part of one cluster with the other shared sites "
-		"(experimental).\n"
-		"      --namespaces: this hub has of the twin only what is in these, and what is "
-		"in "
-		"none:\n"
-		"      names with commas between them, * for any letters: shop,team-*\n"
-		"  kedge site replace NAME [--data-dir DIR] [--address HOST:PORT]... [--valid "
-		"24h]\n"
-		"                      [--output json]\n"
-		"      Prints a token for another box that becomes the site: joined with it, it "
-		"gets all\n"
-		"      that this hub has of the site.  The box before is kept out from now on.\n"
-		"  kedge site set NAME --namespaces LIST [--data-dir DIR]\n"
-		"      Other ones from now on, '*' for all.  What the hub no longer has goes here "
-		"alone;\n"
-		"      at the site nothing is deleted.\n"
-		"  kedge site list [--data-dir DIR] [--output json]\n"
-		"      The sites of this hub, and until when their tokens and certificates are "
-		"valid.\n"
-		"  kedge site remove NAME [--data-dir DIR]\n"
-		"      Its links end within a second, and its certificate and token are void.  Its "
-		"data\n"
-		"      stays, here and there.  The name may be added anew.\n"
-		"  kedge site rotate-ca [--begin | --end] [--data-dir DIR]\n"
-		"      Says how far this hub is with another CA.  --begin: it gets one.  Both are "
-		"trusted\n"
-		"      until each site has come with a certificate by the new one; none joins "
-		"anew.\n"
-		"      --end: does not wait for the others, which must join anew then.\n"
-		"      For hubs over an etcd, say both with the folder in which their CA was "
-		"made.\n"
-		"\n"
-		"DIR is the data folder of the hub's kedge, which may be running; without "
-		"--data-dir\n"
-		"it is $ETCD_DATA_DIR, else default.kedge.  The hub's identity is in DIR/sync: "
-		"keep a\n"
-		"backup of it, and keep it secret.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge site add NAME [--data-dir DIR] [--address HOST:PORT]... [--valid 24h]\n"
+	"                      [--profile twin|shared] [--namespaces LIST] [--output json]\n"
+	"      Invites a site to this hub and prints a token, which `kedge join` uses at the\n"
+	"      site, once, before it expires (--valid).  Who has the token can join in its\n"
+	"      name: treat it as a password.  --address says where sites reach this hub, in\n"
+	"      order of preference; left out, it is that of the last token.  A site that has\n"
+	"      not joined yet gets a new token, and its older one is void.\n"
+	"      twin: the site is a cluster of its own, seen here under /sites/NAME/.\n"
+	"      shared: it is a part of one cluster with the other shared sites (experimental).\n"
+	"      --namespaces: this hub has of the twin only what is in these, and what is in none:\n"
+	"      names with commas between them, * for any letters: shop,team-*\n"
+	"  kedge site replace NAME [--data-dir DIR] [--address HOST:PORT]... [--valid 24h]\n"
+	"                      [--output json]\n"
+	"      Prints a token for another box that becomes the site: joined with it, it gets all\n"
+	"      that this hub has of the site.  The box before is kept out from now on.\n"
+	"  kedge site set NAME --namespaces LIST [--data-dir DIR]\n"
+	"      Other ones from now on, '*' for all.  What the hub no longer has goes here alone;\n"
+	"      at the site nothing is deleted.\n"
+	"  kedge site list [--data-dir DIR] [--output json]\n"
+	"      The sites of this hub, and until when their tokens and certificates are valid.\n"
+	"  kedge site remove NAME [--data-dir DIR]\n"
+	"      Its links end within a second, and its certificate and token are void.  Its data\n"
+	"      stays, here and there.  The name may be added anew.\n"
+	"  kedge site rotate-ca [--begin | --end] [--data-dir DIR]\n"
+	"      Says how far this hub is with another CA.  --begin: it gets one.  Both are trusted\n"
+	"      until each site has come with a certificate by the new one; none joins anew.\n"
+	"      --end: does not wait for the others, which must join anew then.\n"
+	"      For hubs over an etcd, say both with the folder in which their CA was made.\n"
+	"\n"
+	"DIR is the data folder of the hub's kedge, which may be running; without --data-dir\n"
+	"it is $ETCD_DATA_DIR, else default.kedge.  The hub's identity is in DIR/sync: keep a\n"
+	"backup of it, and keep it secret.\n";
 
 /* --- the command line ------------------------------------------------------------------------- */
 
@@ -128,22 +106,22 @@ static bool take_address(const char *value, struct site_args *parsed)
 
 static bool take_arg(int count, char **args, int *i, struct site_args *parsed)
 {
+	const struct flag flags[] = {
+		{"--data-dir", .value = &parsed->data_dir},
+		{"--begin", .is_said = &parsed->begin},
+		{"--end", .is_said = &parsed->end},
+		{0},
+	};
 	const char *value, *arg = args[*i];
 
-	if ((value = flag_value(count, args, i, "--data-dir"))) {
-		parsed->data_dir = value;
+	if (flag_take(count, args, i, flags))
 		return true;
-	}
 	if ((value = flag_value(count, args, i, "--namespaces"))) {
 		parsed->namespaces = strcmp(value, "*") != 0 ? value : "";
 		return true;
 	}
 	if ((value = flag_value(count, args, i, "--output")))
 		return take_output(value, parsed);
-	if (!strcmp(arg, "--begin") || !strcmp(arg, "--end")) {
-		*(arg[2] == 'b' ? &parsed->begin : &parsed->end) = true;
-		return true;
-	}
 	if (arg[0] != '-' && !parsed->name) {
 		parsed->name = arg;
 		return true;
@@ -166,10 +144,7 @@ static bool parse(int count, char **args, struct site_args *parsed)
 	for (int i = 0; i < count; i++)
 		if (!take_arg(count, args, &i, parsed))
 			return false;
-	if (!parsed->data_dir)
-		parsed->data_dir = getenv("ETCD_DATA_DIR");
-	if (!parsed->data_dir || !*parsed->data_dir)
-		parsed->data_dir = "default.kedge";
+	parsed->data_dir = verb_data_dir(parsed->data_dir);
 	return true;
 }
 
@@ -177,10 +152,7 @@ static bool parse(int count, char **args, struct site_args *parsed)
 
 static int finish(enum err e, const char *problem)
 {
-	if (!e)
-		return EXIT_OK;
-	plain_line(stderr, "kedge site: %s", problem);
-	return EXIT_FAILED;
+	return e ? verb_fail("site", problem) : EXIT_OK;
 }
 
 /* Of a verb that changes the list of sites. */
@@ -371,11 +343,10 @@ int site_main(int arg_count, char **args)
 	struct site_args parsed = {.valid = VALID_DEFAULT};
 	const char *verb = parsed.verb = arg_count > 0 ? args[0] : "";
 
-	for (int i = 0; i < arg_count; i++)
-		if (!strcmp(args[i], "--help") || !strcmp(args[i], "-h"))
-			return usage(stdout, EXIT_OK);
+	if (verb_wants_help(arg_count, args))
+		return verb_usage(usage, EXIT_OK);
 	if (arg_count < 1 || !parse(arg_count - 1, args + 1, &parsed))
-		return usage(stderr, EXIT_USAGE);
+		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "add") && parsed.name)
 		return add(&parsed, false);
 	if (!strcmp(verb, "replace") && parsed.name && !parsed.namespaces && !parsed.is_of_profile)
@@ -386,10 +357,10 @@ int site_main(int arg_count, char **args)
 	    !parsed.namespaces && !(parsed.begin && parsed.end))
 		return rotate_ca(&parsed);
 	if (parsed.namespaces || parsed.begin || parsed.end)
-		return usage(stderr, EXIT_USAGE);
+		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "list") && !parsed.name && !parsed.is_for_add)
 		return list(&parsed);
 	if (!strcmp(verb, "remove") && parsed.name && !parsed.is_for_add)
 		return remove_site(&parsed);
-	return usage(stderr, EXIT_USAGE);
+	return verb_usage(usage, EXIT_USAGE);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/snapshot_verb.h"
+#include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -24,32 +23,27 @@ struct snapshot_args {
 	bool json;
 };
 
-static int usage(FILE *out, int status)
-{
-	fprintf(out,
-		"Usage:\n"
-		"  kedge snapshot save FILE --data-dir DIR\n"
-		"      Copies the data of DIR, whose kedge may be running, into FILE, and reads\n"
-		"      it back before it replaces an older FILE.  --config-file CONFIG instead of\n"
-		"      --data-dir: the DIR that this configuration of `kedge serve` names.\n"
-		"      From another machine: etcdctl --endpoints URL snapshot save FILE\n"
-		"  kedge snapshot save FOLDER --keep N --data-dir DIR\n"
-		"      The same into a new file of FOLDER, named by the time; then removes the\n"
-		"      oldest such files until N are left.\n"
-		"  kedge snapshot restore FILE --data-dir NEWDIR [--policy heal|rollback]\n"
-		"                         [--bump-revision N | --keep-history]\n"
-		"      Makes the new data folder NEWDIR from FILE.  It gets an identity of "
-		"its own and\n"
-		"      its revision moves forward by N (1000000000), so that clients notice.\n"
-		"      Where it syncs with others, `heal` takes back from them what came after "
-		"the snapshot,\n"
-		"      and `rollback` undoes it there, too: the snapshot wins over all that the "
-		"other side\n"
-		"      has when both meet again.\n"
-		"  kedge snapshot status FILE [--write-out json]\n"
-		"      Checks FILE and tells its revision, keys and size.\n");
-	return status;
-}
+static const char usage[] =
+	"Usage:\n"
+	"  kedge snapshot save FILE --data-dir DIR\n"
+	"      Copies the data of DIR, whose kedge may be running, into FILE, and reads\n"
+	"      it back before it replaces an older FILE.  --config-file CONFIG instead of\n"
+	"      --data-dir: the DIR that this configuration of `kedge serve` names.\n"
+	"      From another machine: etcdctl --endpoints URL snapshot save FILE\n"
+	"  kedge snapshot save FOLDER --keep N --data-dir DIR\n"
+	"      The same into a new file of FOLDER, named by the time; then removes the\n"
+	"      oldest such files until N are left.\n"
+	"  kedge snapshot restore FILE --data-dir NEWDIR [--policy heal|rollback]\n"
+	"                         [--bump-revision N | --keep-history]\n"
+	"      Makes the new data folder NEWDIR from FILE.  It gets an identity of its own and\n"
+	"      its revision moves forward by N (1000000000), so that clients notice.\n"
+	"      Where it syncs with others, `heal` takes back from them what came after the "
+	"snapshot,\n"
+	"      and `rollback` undoes it there, too: the snapshot wins over all that the other "
+	"side\n"
+	"      has when both meet again.\n"
+	"  kedge snapshot status FILE [--write-out json]\n"
+	"      Checks FILE and tells its revision, keys and size.\n";
 
 static bool parse_policy(const char *text, bool *ret_rolls_back)
 {
@@ -65,14 +59,19 @@ static bool parse_policy(const char *text, bool *ret_rolls_back)
 
 static bool parse(int count, char **args, struct snapshot_args *parsed)
 {
+	const struct flag flags[] = {
+		{"--data-dir", .value = &parsed->data_dir},
+		{"--config-file", .value = &parsed->config_file},
+		{"--keep-history", .is_said = &parsed->how.keeps_history},
+		{0},
+	};
+
 	for (int i = 0; i < count; i++) {
 		const char *value, *arg = args[i];
 
-		if ((value = flag_value(count, args, &i, "--data-dir"))) {
-			parsed->data_dir = value;
-		} else if ((value = flag_value(count, args, &i, "--config-file"))) {
-			parsed->config_file = value;
-		} else if ((value = flag_value(count, args, &i, "--bump-revision"))) {
+		if (flag_take(count, args, &i, flags))
+			continue;
+		if ((value = flag_value(count, args, &i, "--bump-revision"))) {
 			if (!flag_revisions(value, &parsed->how.bump_revision))
 				return false;
 		} else if ((value = flag_value(count, args, &i, "--policy"))) {
@@ -84,8 +83,6 @@ static bool parse(int count, char **args, struct snapshot_args *parsed)
 					   SNAPSHOTS_KEPT_MAX);
 				return false;
 			}
-		} else if (!strcmp(arg, "--keep-history")) {
-			parsed->how.keeps_history = true;
 		} else if ((value = flag_value(count, args, &i, "--write-out"))) {
 			parsed->json = !strcmp(value, "json");
 		} else if (arg[0] != '-' && !parsed->file) {
@@ -98,12 +95,9 @@ static bool parse(int count, char **args, struct snapshot_args *parsed)
 	return true;
 }
 
-static int finish(enum err e, const char *problem)
+static int fail(enum err e, const char *problem)
 {
-	if (!e)
-		return EXIT_OK;
-	plain_line(stderr, "kedge snapshot: %s", problem[0] ? problem : err_text(e));
-	return EXIT_FAILED;
+	return verb_fail("snapshot", problem[0] ? problem : err_text(e));
 }
 
 static int save_file(const char *data_dir, const char *path)
@@ -113,7 +107,7 @@ static int save_file(const char *data_dir, const char *path)
 	enum err e = save_snapshot(data_dir, path, &found, problem);
 
 	if (e)
-		return finish(e, problem);
+		return fail(e, problem);
 	plain_line(stdout, "Snapshot saved at %s", path);
 	printf("revision %lld, %lld keys, %lld bytes, read back\n", (long long)found.revision,
 	       (long long)found.total_keys, (long long)found.total_bytes);
@@ -144,7 +138,7 @@ static int save_configured(struct snapshot_args args)
 	int status = EXIT_USAGE;
 
 	if (!config_init(&config))
-		return finish(ERR_NOMEM, "out of memory");
+		return fail(ERR_NOMEM, "out of memory");
 	if (config_load_file(&config, args.config_file, &findings) &&
 	    (config.data_dir[0] || !findings.wrong_count) && config_name_data_dir(&config)) {
 		args.data_dir = config.data_dir;
@@ -162,7 +156,6 @@ static int save_configured(struct snapshot_args args)
 static int restore(const struct snapshot_args *args)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
-	char *word;
 	enum err e;
 
 	if (args->how.keeps_history && args->how.bump_revision) {
@@ -173,13 +166,11 @@ static int restore(const struct snapshot_args *args)
 	}
 	e = store_snapshot_restore(args->file, args->data_dir, &args->how, problem);
 	if (e)
-		return finish(e, problem);
+		return fail(e, problem);
 	plain_line(stdout, "Restored %s into %s", args->file, args->data_dir);
 	if (problem[0])
 		plain_line(stdout, "NOTE: %s", problem);
-	word = plain_word(args->data_dir);
-	printf("Start it with: kedge serve --data-dir %s\n", word ? word : "DIR");
-	free(word);
+	verb_print_command("Start it with: kedge serve", args->data_dir);
 	return EXIT_OK;
 }
 
@@ -190,7 +181,7 @@ static int status(const struct snapshot_args *args)
 	enum err e = store_snapshot_status(args->file, &found, problem);
 
 	if (e)
-		return finish(e, problem);
+		return fail(e, problem);
 	if (args->json)
 		printf("{\"hash\":%u,\"revision\":%lld,\"totalKey\":%lld,\"totalSize\":%lld}\n",
 		       found.hash, (long long)found.revision, (long long)found.total_keys,
@@ -207,19 +198,19 @@ int snapshot_main(int arg_count, char **args)
 	struct snapshot_args parsed = {0};
 	const char *verb = arg_count > 0 ? args[0] : "";
 
-	if (!strcmp(verb, "--help") || !strcmp(verb, "-h"))
-		return usage(stdout, EXIT_OK);
+	if (arg_count > 0 && verb_wants_help(1, args))
+		return verb_usage(usage, EXIT_OK);
 	if (arg_count < 1 || !parse(arg_count - 1, args + 1, &parsed))
-		return usage(stderr, EXIT_USAGE);
+		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "save") && parsed.file && parsed.config_file && !parsed.data_dir)
 		return save_configured(parsed);
 	if (parsed.config_file)
-		return usage(stderr, EXIT_USAGE);
+		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "save") && parsed.file && parsed.data_dir)
 		return save(&parsed);
 	if (!strcmp(verb, "restore") && parsed.file && parsed.data_dir)
 		return restore(&parsed);
 	if (!strcmp(verb, "status") && parsed.file)
 		return status(&parsed);
-	return usage(stderr, EXIT_USAGE);
+	return verb_usage(usage, EXIT_USAGE);
 }
