@@ -46,6 +46,16 @@ static inline uint64_t bolt_number(const uint8_t *from, size_t bytes)
 	return value;
 }
 
+/* In keys and values numbers are big endian, as SQLite's are in its header. */
+static inline uint64_t big_endian(const uint8_t *from, size_t bytes)
+{
+	uint64_t value = 0;
+
+	for (size_t i = 0; i < bytes; i++)
+		value = value << 8 | from[i];
+	return value;
+}
+
 static inline uint8_t *bolt_put(uint8_t *to, uint64_t value, size_t bytes)
 {
 	for (size_t i = 0; i < bytes; i++)

@@ -3,19 +3,12 @@
 
 #include "api/key_value.h"
 #include "shim/base/crc32c.h"
+#include "shim/copy/bolt_format.h"
+#include "shim/copy/records.h"
 #include "shim/index/index.h"
 #include "shim/store/schema.h"
 
 /* --- one entry -------------------------------------------------------------------------------- */
-
-static int64_t load_be64(const uint8_t *from)
-{
-	uint64_t value = 0;
-
-	for (size_t i = 0; i < 8; i++)
-		value = value << 8 | from[i];
-	return (int64_t)value;
-}
 
 /* The row that a key names.  Revision 0 is one of a compaction alone. */
 static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *ret_number,
@@ -25,8 +18,8 @@ static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *
 
 	if (key.size < ETCD_ROW_KEY_BYTES || key.data[8] != '_')
 		return bolt_damaged(bolt, "a revision is not written as one", problem);
-	revision = load_be64(key.data);
-	sub = load_be64(key.data + 9);
+	revision = (int64_t)big_endian(key.data, 8);
+	sub = (int64_t)big_endian(key.data + 9, 8);
 	if (revision > REV_MAIN_MAX)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s is at revision %lld, beyond the highest that kedge has"
@@ -37,19 +30,6 @@ static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *
 		return bolt_damaged(bolt, "a revision is not written as one", problem);
 	*ret_number = ROW_OF(revision, sub);
 	return ERR_OK;
-}
-
-static struct row row_of(const struct kv *kv, int64_t number, unsigned flags)
-{
-	return (struct row){
-		.rev = number,
-		.key = kv->key,
-		.value = kv->value,
-		.create_revision = kv->create_revision,
-		.version = kv->version,
-		.lease = kv->lease,
-		.flags = flags,
-	};
 }
 
 static bool is_sound(const struct row *row)
@@ -80,7 +60,7 @@ enum err etcd_entry_read(const struct bolt *bolt, struct bytes key, struct bytes
 			return bolt_damaged(bolt, "a change of a key cannot be read", problem);
 		if (!is_tombstone && kv.mod_revision != row_main(row.rev))
 			return bolt_damaged(bolt, "a key stands under another revision", problem);
-		row = row_of(&kv, row.rev, is_tombstone ? ROW_TOMBSTONE : 0);
+		row = records_row(&kv, row.rev, is_tombstone ? ROW_TOMBSTONE : 0);
 		if (!row_main(row.rev) || !is_sound(&row))
 			return bolt_damaged(bolt, "a change of a key cannot be read", problem);
 	}
@@ -130,7 +110,7 @@ static enum err join(struct etcd_rows *rows, struct row *row, char *problem)
 	if (!extra_row_read(rows->extra_value, &extra))
 		return bolt_damaged(rows->bolt, "what sync knew of a key cannot be read", problem);
 	if (!row->key.size && extra.has_kv)
-		*row = row_of(&extra.kv, number, 0);
+		*row = records_row(&extra.kv, number, 0);
 	if (rows->is_changed) {
 		row->flags |= extra.flags & (ROW_TOMBSTONE | ROW_INVISIBLE);
 	} else {

@@ -7,6 +7,7 @@
 #include "shim/copy/etcd_rows.h"
 #include "shim/copy/etcd_small.h"
 #include "shim/copy/etcd_users.h"
+#include "shim/copy/records.h"
 #include "shim/store/backup.h"
 #include "shim/store/load.h"
 
@@ -46,7 +47,6 @@ static enum err on_lease(void *context, struct bytes key, struct bytes value, ch
 	struct reader reader = reader_of(value);
 	int64_t numbers[3] = {0};
 	struct field field;
-	sqlite3_stmt *stmt;
 
 	*copying->sum = crc32c(crc32c(*copying->sum, key), value);
 	while (reader_next(&reader, &field))
@@ -54,41 +54,20 @@ static enum err on_lease(void *context, struct bytes key, struct bytes value, ch
 			numbers[field.number] = (int64_t)field.value;
 	if (reader.malformed || !load_lease_is_sound(numbers[1], numbers[2]))
 		return bolt_damaged(copying->snapshot->bolt, "a lease cannot be read", problem);
-	if (!copying->target)
-		return ERR_OK;
-	stmt = conn_stmt(copying->target, STMT_LEASE_SET);
-	if (!stmt)
-		return ERR_STORAGE;
-	sqlite3_bind_int64(stmt, 1, numbers[1]);
-	sqlite3_bind_int64(stmt, 2, numbers[2]);
-	return conn_run(copying->target, stmt);
-}
-
-static void bind_blob(sqlite3_stmt *stmt, int index, struct bytes bytes)
-{
-	/* A NULL pointer would bind NULL, which is not the empty blob. */
-	sqlite3_bind_blob64(stmt, index, bytes.size ? (const void *)bytes.data : "", bytes.size,
-			    SQLITE_STATIC);
+	return copying->target ? records_set_lease(copying->target, numbers[1], numbers[2])
+			       : ERR_OK;
 }
 
 static enum err on_state(void *context, struct bytes key, struct bytes value, char *problem)
 {
 	const struct copying *copying = context;
 	struct bytes name, record;
-	sqlite3_stmt *stmt;
 
 	*copying->sum = crc32c(crc32c(*copying->sum, key), value);
 	if (!extra_record_read(value, &name, &record))
 		return bolt_damaged(copying->snapshot->bolt, "a record of sync cannot be read",
 				    problem);
-	if (!copying->target)
-		return ERR_OK;
-	stmt = conn_stmt(copying->target, STMT_STATE_SET);
-	if (!stmt)
-		return ERR_STORAGE;
-	bind_blob(stmt, 1, name);
-	bind_blob(stmt, 2, record);
-	return conn_run(copying->target, stmt);
+	return copying->target ? records_set_state(copying->target, name, record) : ERR_OK;
 }
 
 static enum err small_read(struct etcd_snapshot *snapshot, struct conn *target, char *problem)
@@ -289,9 +268,9 @@ static enum err users_copy(struct etcd_snapshot *snapshot, struct conn *target, 
 	if (!e && !stmt)
 		e = ERR_STORAGE;
 	if (!e) {
-		bind_blob(stmt, 1, BYTES_LITERAL(USERS_RECORD));
+		records_bind(stmt, 1, BYTES_LITERAL(USERS_RECORD));
 		if (record.size)
-			bind_blob(stmt, 2, buffer_bytes(&record));
+			records_bind(stmt, 2, buffer_bytes(&record));
 		e = conn_run(target, stmt);
 	}
 	buffer_fini(&record);

@@ -2,8 +2,10 @@
 #include "shim/copy/etcd_users.h"
 
 #include "api/codec.h"
+#include "shim/copy/bolt_format.h"
 #include "shim/store/store.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 #define KEY_ENABLED "authEnabled"
@@ -25,11 +27,8 @@ static enum err on_auth(void *context, struct bytes key, struct bytes value, cha
 	(void)problem;
 	if (bytes_equal(key, BYTES_LITERAL(KEY_ENABLED)))
 		record->enabled = bytes_equal(value, BYTES_LITERAL("\1"));
-	if (bytes_equal(key, BYTES_LITERAL(KEY_REVISION)) && value.size == 8) {
-		record->revision = 0;
-		for (int i = 0; i < 8; i++)
-			record->revision = record->revision << 8 | value.data[i];
-	}
+	if (bytes_equal(key, BYTES_LITERAL(KEY_REVISION)) && value.size == 8)
+		record->revision = big_endian(value.data, 8);
 	return ERR_OK;
 }
 
@@ -120,12 +119,10 @@ enum err etcd_users_read(struct bolt *bolt, struct buffer *ret_record,
 enum err etcd_users_put_auth(const struct users *users, struct bolt_tree *tree)
 {
 	struct bytes enabled = users->record->enabled ? BYTES_LITERAL("\1") : bytes_of("", 1);
-	uint8_t revision[8];
-	struct bytes value = bytes_of(revision, sizeof(revision));
+	uint64_t revision = htobe64(users->record->revision);
+	struct bytes value = bytes_of(&revision, sizeof(revision));
 	enum err e = bolt_tree_add(tree, BYTES_LITERAL(KEY_ENABLED), &enabled, 1);
 
-	for (int i = 0; i < 8; i++)
-		revision[i] = (uint8_t)(users->record->revision >> (56 - 8 * i));
 	return e ? e : bolt_tree_add(tree, BYTES_LITERAL(KEY_REVISION), &value, 1);
 }
 

@@ -2,11 +2,10 @@
 #include "shim/copy/intake.h"
 
 #include "shim/auth/users.h"
+#include "shim/copy/records.h"
 #include "shim/store/load.h"
 #include "shim/store/new_data.h"
 #include "shim/store/walk.h"
-
-#include <stdlib.h>
 
 #define TEXT_OF(number) #number
 #define TEXT(number) TEXT_OF(number)
@@ -14,12 +13,8 @@
 /* Keys come in their own order and are stored in that of revisions: pages are found again here. */
 #define CACHE_PRAGMA "PRAGMA cache_size=-32000"
 
-struct intake {
-	struct new_data data;
-};
-
 /* For what was a fault and has no words yet. */
-static enum err explain(const struct intake *intake, enum err e, char *problem)
+static enum err explain(const struct new_data *data, enum err e, char *problem)
 {
 	if (!e || problem[0])
 		return e;
@@ -27,40 +22,25 @@ static enum err explain(const struct intake *intake, enum err e, char *problem)
 		return schema_problem(problem, ERR_STORAGE,
 				      "no space is left on the disk of %s: make room there, or name"
 				      " a folder on another disk",
-				      intake->data.data_dir);
+				      data->data_dir);
 	return schema_problem(problem, e, "%s cannot be written (%s): check the disk, see above",
-			      intake->data.data_dir, err_text(e));
+			      data->data_dir, err_text(e));
 }
 
-enum err intake_new(const char *data_dir, struct intake **ret_intake, bool *ret_again,
-		    char problem[STORE_PROBLEM_BYTES])
+enum err intake_open(struct new_data *data, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
 {
-	struct intake *intake = calloc(1, sizeof(*intake));
 	enum err e;
 
 	problem[0] = 0;
-	if (!intake)
-		return schema_problem(problem, fault(ERR_NOMEM, "an import"), "out of memory");
-	e = new_data_open(&intake->data, data_dir, problem);
+	e = new_data_open(data, data_dir, problem);
 	if (!e)
-		e = conn_exec(&intake->data.file.conn, CACHE_PRAGMA);
+		e = conn_exec(&data->file.conn, CACHE_PRAGMA);
 	if (e && !problem[0])
 		schema_problem(problem, e, "%s cannot be written (%s): check the disk, see above",
 			       data_dir, err_text(e));
-	if (e) {
-		intake_free(intake);
-		return e;
-	}
-	*ret_again = intake->data.found_part;
-	*ret_intake = intake;
-	return ERR_OK;
-}
-
-void intake_free(struct intake *intake)
-{
-	if (intake)
-		new_data_fini(&intake->data);
-	free(intake);
+	if (e)
+		new_data_fini(data);
+	return e;
 }
 
 /* --- in --------------------------------------------------------------------------------------- */
@@ -89,16 +69,10 @@ static bool is_sound(const struct kv *kv)
 	       kv->version > 0 && kv->value.size <= UINT32_MAX - ROW_VALUE_CRC_BYTES;
 }
 
-enum err intake_key(struct intake *intake, const struct kv *kv, char problem[STORE_PROBLEM_BYTES])
+enum err intake_key(struct new_data *data, const struct kv *kv, char problem[STORE_PROBLEM_BYTES])
 {
-	struct conn *conn = &intake->data.file.conn;
-	struct row row = {
-		.key = kv->key,
-		.value = kv->value,
-		.create_revision = kv->create_revision,
-		.version = kv->version,
-		.lease = kv->lease,
-	};
+	struct conn *conn = &data->file.conn;
+	struct row row = records_row(kv, 0, 0);
 	enum err e;
 
 	if (!is_sound(kv))
@@ -112,31 +86,24 @@ enum err intake_key(struct intake *intake, const struct kv *kv, char problem[STO
 	e = row_number(conn, kv->mod_revision, &row.rev);
 	if (!e)
 		e = conn_row_insert(conn, &row);
-	return explain(intake, e, problem);
+	return explain(data, e, problem);
 }
 
-enum err intake_lease(struct intake *intake, int64_t id, int64_t ttl_seconds,
+enum err intake_lease(struct new_data *data, int64_t id, int64_t ttl_seconds,
 		      char problem[STORE_PROBLEM_BYTES])
 {
-	sqlite3_stmt *stmt;
-
 	if (!load_lease_is_sound(id, ttl_seconds))
 		return schema_problem(
 			problem, ERR_DAMAGED,
 			"the source is damaged: lease %llx has an impossible time of %lld s",
 			(long long)id, (long long)ttl_seconds);
-	stmt = conn_stmt(&intake->data.file.conn, STMT_LEASE_SET);
-	if (!stmt)
-		return explain(intake, ERR_STORAGE, problem);
-	sqlite3_bind_int64(stmt, 1, id);
-	sqlite3_bind_int64(stmt, 2, ttl_seconds);
-	return explain(intake, conn_run(&intake->data.file.conn, stmt), problem);
+	return explain(data, records_set_lease(&data->file.conn, id, ttl_seconds), problem);
 }
 
-enum err intake_settle_leases(struct intake *intake, bool used_only, int64_t *ret_leases,
+enum err intake_settle_leases(struct new_data *data, bool used_only, int64_t *ret_leases,
 			      char problem[STORE_PROBLEM_BYTES])
 {
-	struct conn *conn = &intake->data.file.conn;
+	struct conn *conn = &data->file.conn;
 	sqlite3_stmt *stmt = NULL;
 	enum err e =
 		conn_exec(conn, "INSERT INTO leases(id, ttl) SELECT DISTINCT lease, " TEXT(
@@ -151,18 +118,14 @@ enum err intake_settle_leases(struct intake *intake, bool used_only, int64_t *re
 	if (!e)
 		e = conn_number(conn, stmt, 0, ret_leases);
 	sqlite3_finalize(stmt);
-	return explain(intake, e, problem);
+	return explain(data, e, problem);
 }
 
-enum err intake_users(struct intake *intake, struct bytes record, char problem[STORE_PROBLEM_BYTES])
+enum err intake_users(struct new_data *data, struct bytes record, char problem[STORE_PROBLEM_BYTES])
 {
-	sqlite3_stmt *stmt = conn_stmt(&intake->data.file.conn, STMT_STATE_SET);
+	enum err e = records_set_state(&data->file.conn, BYTES_LITERAL(USERS_RECORD), record);
 
-	if (!stmt)
-		return explain(intake, ERR_STORAGE, problem);
-	sqlite3_bind_blob(stmt, 1, USERS_RECORD, strlen(USERS_RECORD), SQLITE_STATIC);
-	sqlite3_bind_blob64(stmt, 2, record.data, record.size, SQLITE_STATIC);
-	return explain(intake, conn_run(&intake->data.file.conn, stmt), problem);
+	return explain(data, e, problem);
 }
 
 /* --- and back --------------------------------------------------------------------------------- */
@@ -176,39 +139,34 @@ static enum err on_row(void *context, struct conn *conn, sqlite3_stmt *stmt, con
 {
 	const struct reading *reading = context;
 	struct row full;
+	struct kv kv;
 	enum err e = conn_row_read(conn, stmt, true, &full);
 
 	(void)row;
-	if (!e)
-		reading->fn(reading->context, &(struct kv){
-						      .key = full.key,
-						      .value = full.value,
-						      .create_revision = full.create_revision,
-						      .mod_revision = row_main(full.rev),
-						      .version = full.version,
-						      .lease = full.lease,
-					      });
-	return e;
+	if (e)
+		return e;
+	kv = records_kv(&full);
+	reading->fn(reading->context, &kv);
+	return ERR_OK;
 }
 
-enum err intake_read_back(struct intake *intake, intake_fn *fn, void *context,
+enum err intake_read_back(struct new_data *data, intake_fn *fn, void *context,
 			  char problem[STORE_PROBLEM_BYTES])
 {
 	struct reading reading = {.fn = fn, .context = context};
 
-	return explain(intake, walk_rows(&intake->data.file.conn, INT64_MAX, on_row, &reading),
-		       problem);
+	return explain(data, walk_rows(&data->file.conn, INT64_MAX, on_row, &reading), problem);
 }
 
-enum err intake_finish(struct intake *intake, int64_t source_revision, int64_t bump,
+enum err intake_finish(struct new_data *data, int64_t source_revision, int64_t bump,
 		       int64_t *ret_head, char problem[STORE_PROBLEM_BYTES])
 {
 	int64_t head = 0;
 	enum err e = new_data_head(source_revision, bump, &head, problem);
 
 	if (!e)
-		e = new_data_finish(&intake->data, head, head);
+		e = new_data_finish(data, head, head);
 	if (!e)
 		*ret_head = head;
-	return explain(intake, e, problem);
+	return explain(data, e, problem);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/live.h"
 
+#include "shim/copy/records.h"
 #include "shim/copy/shell.h"
 #include "shim/store/schema.h"
 #include "shim/store/walk.h"
@@ -103,18 +104,6 @@ struct walking {
 	char *problem;
 };
 
-static struct kv kv_of(const struct row *row)
-{
-	return (struct kv){
-		.key = row->key,
-		.value = row->value,
-		.create_revision = row->create_revision,
-		.mod_revision = row_main(row->rev),
-		.version = row->version,
-		.lease = row->lease,
-	};
-}
-
 static enum err on_row(void *context, struct conn *conn, sqlite3_stmt *stmt, const struct row *row)
 {
 	const struct walking *walking = context;
@@ -130,7 +119,7 @@ static enum err on_row(void *context, struct conn *conn, sqlite3_stmt *stmt, con
 	e = conn_row_read(conn, stmt, true, &full);
 	if (e)
 		return e;
-	kv = kv_of(&full);
+	kv = records_kv(&full);
 	return walking->fn(walking->context, &kv, walking->problem);
 }
 

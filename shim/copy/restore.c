@@ -4,6 +4,7 @@
  * A restored store is a new member of a new cluster and begins at a revision that the old one never
  * reached: clients and peers that remember the old store must not take a revision or a dot of the
  * new one for one that they have seen.  All history is marked compacted, so watchers list anew. */
+#include "shim/copy/bolt_format.h"
 #include "shim/copy/etcd_snapshot.h"
 #include "shim/store/adopt.h"
 #include "shim/store/backup.h"
@@ -38,37 +39,31 @@ struct snapshot {
 
 /* --- the file --------------------------------------------------------------------------------- */
 
-static uint32_t load_be32(const uint8_t *from)
-{
-	return (uint32_t)from[0] << 24 | (uint32_t)from[1] << 16 | (uint32_t)from[2] << 8 |
-	       (uint32_t)from[3];
-}
-
 /* Offsets: https://www.sqlite.org/fileformat2.html, section 1.3. */
 static enum err header_check(const struct snapshot *snapshot, const uint8_t *header, char *problem)
 {
 	const char *path = snapshot->path;
-	int64_t page_bytes = (int64_t)header[16] << 8 | header[17];
+	int64_t page_bytes = (int64_t)big_endian(header + 16, 2);
 
 	if (memcmp(header, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s is not a snapshot of kedge: " MEND_SAVE, path);
-	if (load_be32(header + 68) != SCHEMA_APPLICATION_ID)
+	if (big_endian(header + 68, 4) != SCHEMA_APPLICATION_ID)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s is an SQLite database of another program, not a snapshot"
 				      " of kedge: " MEND_SAVE,
 				      path);
-	if (load_be32(header + 60) > SCHEMA_VERSION)
+	if (big_endian(header + 60, 4) > SCHEMA_VERSION)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s was made by a newer kedge (schema %u, this one knows %d):"
 				      " restore it with that version",
-				      path, load_be32(header + 60), SCHEMA_VERSION);
+				      path, (unsigned)big_endian(header + 60, 4), SCHEMA_VERSION);
 	if (header[18] != 1 || header[19] != 1)
 		return schema_problem(problem, ERR_STORAGE,
 				      "%s is the live database of a server, not a snapshot: without"
 				      " its -wal file it is not complete; " MEND_SAVE,
 				      path);
-	if (page_bytes * load_be32(header + 28) != snapshot->data_bytes)
+	if (page_bytes * (int64_t)big_endian(header + 28, 4) != snapshot->data_bytes)
 		return schema_problem(
 			problem, ERR_DAMAGED,
 			"%s is cut short or has something appended: copy it again, or " MEND_SAVE,

@@ -3,6 +3,7 @@
 #include "shim/doctor/doctor.h"
 
 #include "shim/base/small_file.h"
+#include "shim/copy/bolt_format.h"
 #include "shim/store/internal.h"
 #include "shim/store/schema.h"
 #include "shim/store/seal.h"
@@ -36,12 +37,6 @@ static pid_t running_server(const char *data_dir)
 	return !strncmp(name, "kedge", 5) || !strncmp(name, "etcd", 4) ? (pid_t)pid : 0;
 }
 
-static uint32_t number_at(const uint8_t *header, size_t at)
-{
-	return (uint32_t)header[at] << 24 | (uint32_t)header[at + 1] << 16 |
-	       (uint32_t)header[at + 2] << 8 | header[at + 3];
-}
-
 /* A young database has all but an empty first page in its WAL. */
 static bool has_wal(const char *path)
 {
@@ -71,25 +66,26 @@ static void look_at_database(struct doctor *doctor, const char *path)
 {
 	static uint8_t header[FIRST_PAGE_BYTES_MAX + 1];
 	ssize_t size = small_file_read(path, header, sizeof(header));
+	uint64_t schema = big_endian(header + 60, 4), application = big_endian(header + 68, 4);
 
 	if (size < 0 && errno != ENOENT) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
 			     "run this as root, or as the owner of the file",
 			     "%s cannot be read: %s", path, strerror(errno));
-	} else if (size >= HEADER_BYTES && !number_at(header, 68) && has_wal(path)) {
+	} else if (size >= HEADER_BYTES && !application && has_wal(path)) {
 		return;
-	} else if (size >= HEADER_BYTES && !number_at(header, 68) &&
+	} else if (size >= HEADER_BYTES && !application &&
 		   memmem(header, (size_t)size, OUR_TABLE, strlen(OUR_TABLE))) {
 		say_ours(doctor, path, false);
-	} else if (size >= HEADER_BYTES && number_at(header, 68) != SCHEMA_APPLICATION_ID) {
+	} else if (size >= HEADER_BYTES && application != SCHEMA_APPLICATION_ID) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
 			     "choose another data-dir, or restore a snapshot into a fresh one",
 			     "%s is not kedge's, or damaged", path);
-	} else if (size >= HEADER_BYTES && number_at(header, 60) > SCHEMA_VERSION) {
+	} else if (size >= HEADER_BYTES && schema > SCHEMA_VERSION) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
 			     "install that version again, or restore a snapshot made by this one",
 			     "%s was written by a newer kedge (schema %u, this one knows %d)", path,
-			     number_at(header, 60), SCHEMA_VERSION);
+			     (unsigned)schema, SCHEMA_VERSION);
 	} else if (size >= 0) {
 		say_ours(doctor, path, true);
 	}

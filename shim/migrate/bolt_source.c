@@ -7,6 +7,9 @@
 #include "shim/migrate/wal_tail.h"
 
 #include "api/reader.h"
+#include "shim/copy/bolt_format.h"
+#include "shim/copy/etcd_small.h"
+#include "shim/copy/records.h"
 #include "shim/index/index.h"
 #include "shim/store/schema.h"
 
@@ -32,15 +35,6 @@ static struct bolt_source *of(struct source *source)
 	return (struct bolt_source *)source;
 }
 
-static int64_t number(const uint8_t *from)
-{
-	uint64_t value = 0;
-
-	for (size_t i = 0; i < 8; i++)
-		value = value << 8 | from[i];
-	return (int64_t)value;
-}
-
 /* --- the first reading ------------------------------------------------------------------------ */
 
 static enum err row_count(struct bolt_source *self, const struct row *row, char *problem)
@@ -55,7 +49,7 @@ static enum err row_count(struct bolt_source *self, const struct row *row, char 
 	if (revision > (self->source.revision ? self->source.revision : FIRST) + 1)
 		self->gap_end = revision;
 	self->source.revision = revision;
-	if (source_has(&self->source, row->key) && index_add(self->index, row->key, &version))
+	if (prefix_has(self->source.prefix, row->key) && index_add(self->index, row->key, &version))
 		return schema_problem(problem, ERR_NOMEM, "out of memory");
 	return ERR_OK;
 }
@@ -74,15 +68,15 @@ static enum err rows_count(struct bolt_source *self, char *problem)
 static enum err on_meta(void *context, struct bytes key, struct bytes value, char *problem)
 {
 	struct bolt_source *self = context;
+	int64_t number = value.size >= 8 ? (int64_t)big_endian(value.data, 8) : 0;
 
 	(void)problem;
-	if (bytes_equal(key, BYTES_LITERAL("consistent_index")) && value.size == 8)
-		self->applied = number(value.data);
-	if ((bytes_equal(key, BYTES_LITERAL("scheduledCompactRev")) ||
-	     bytes_equal(key, BYTES_LITERAL("finishedCompactRev"))) &&
-	    value.size >= 8 && number(value.data) > self->compacted &&
-	    number(value.data) <= REV_MAIN_MAX)
-		self->compacted = number(value.data);
+	if (bytes_equal(key, BYTES_LITERAL(ETCD_META_INDEX)) && value.size == 8)
+		self->applied = number;
+	if ((bytes_equal(key, BYTES_LITERAL(ETCD_META_SCHEDULED)) ||
+	     bytes_equal(key, BYTES_LITERAL(ETCD_META_FINISHED))) &&
+	    number > self->compacted && number <= REV_MAIN_MAX)
+		self->compacted = number;
 	if (self->compacted > self->source.revision)
 		self->source.revision = self->compacted;
 	return ERR_OK;
@@ -105,14 +99,7 @@ static enum err row_give(struct bolt_source *self, const struct row *row, char *
 {
 	struct version room;
 	const struct version *newest = index_get(self->index, row->key, REV_MAIN_MAX, &room);
-	struct kv kv = {
-		.key = row->key,
-		.value = row->value,
-		.create_revision = row->create_revision,
-		.mod_revision = row_main(row->rev),
-		.version = row->version,
-		.lease = row->lease,
-	};
+	struct kv kv = records_kv(row);
 
 	if (!newest || newest->row != row->rev || newest->tombstone)
 		return ERR_OK;
@@ -142,7 +129,7 @@ static enum err read_again(struct source *source, const struct sink *sink, char 
 
 	self->sink = sink;
 	while (!e && !(e = etcd_rows_next(&self->rows, &row, problem)) && row.rev)
-		if (source_has(source, row.key))
+		if (prefix_has(source->prefix, row.key))
 			e = row_give(self, &row, problem);
 	return e;
 }

@@ -38,10 +38,7 @@ struct export
 
 static bool is_wanted(const struct export *export, struct bytes key)
 {
-	size_t size = strlen(export->order->prefix);
-
-	return key.size >= size && !memcmp(key.data, export->order->prefix, size) &&
-	       !bytes_equal(key, APISERVER_COMPACTION);
+	return prefix_has(export->order->prefix, key) && !bytes_equal(key, APISERVER_COMPACTION);
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */
@@ -121,7 +118,7 @@ static enum err on_key(void *context, const struct kv *kv, char *problem)
 	export->bytes += bytes;
 	export->result.keys++;
 	export->leased += kv->lease != 0;
-	progress_step(&export->progress, (int64_t)bytes);
+	progress_step(&export->progress, kv);
 	return ERR_OK;
 }
 
@@ -164,7 +161,7 @@ static enum err on_theirs(void *context, const struct kv *kv, char *problem)
 
 	if (e)
 		return e;
-	progress_step(&export->progress, (int64_t)(kv->key.size + kv->value.size));
+	progress_step(&export->progress, kv);
 	if (!found || !is_wanted(export, kv->key)) {
 		export->result.others++;
 		return ERR_OK;

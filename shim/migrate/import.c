@@ -10,31 +10,26 @@
 
 struct import {
 	struct source *source;
-	struct intake *intake;
+	struct new_data data;
 	struct progress progress;
 	struct tally theirs; /* read a second time */
 	struct tally ours;   /* read back from the disk */
 	int64_t leases;
 };
 
-static int64_t size_of(const struct kv *kv)
-{
-	return (int64_t)(kv->key.size + kv->value.size);
-}
-
 static enum err copy_key(void *context, const struct kv *kv, char *problem)
 {
 	struct import *import = context;
 
-	progress_step(&import->progress, size_of(kv));
-	return intake_key(import->intake, kv, problem);
+	progress_step(&import->progress, kv);
+	return intake_key(&import->data, kv, problem);
 }
 
 static enum err copy_lease(void *context, int64_t id, int64_t ttl_seconds, char *problem)
 {
 	struct import *import = context;
 
-	return intake_lease(import->intake, id, ttl_seconds, problem);
+	return intake_lease(&import->data, id, ttl_seconds, problem);
 }
 
 static enum err count_theirs(void *context, const struct kv *kv, char *problem)
@@ -42,7 +37,7 @@ static enum err count_theirs(void *context, const struct kv *kv, char *problem)
 	struct import *import = context;
 
 	(void)problem;
-	progress_step(&import->progress, size_of(kv));
+	progress_step(&import->progress, kv);
 	tally_add(&import->theirs, kv);
 	return ERR_OK;
 }
@@ -68,7 +63,7 @@ static enum err copy(struct import *import, char *problem)
 			      "There is no key in %s: is it the one that the apiservers use?",
 			      source->name);
 	return e ? e
-		 : intake_settle_leases(import->intake, source->prefix[0] != 0, &import->leases,
+		 : intake_settle_leases(&import->data, source->prefix[0] != 0, &import->leases,
 					problem);
 }
 
@@ -76,7 +71,7 @@ static enum err compare(struct import *import, char *problem)
 {
 	const struct sink sink = {.key = count_theirs, .context = import};
 	struct source *source = import->source;
-	enum err e = intake_read_back(import->intake, count_ours, import, problem);
+	enum err e = intake_read_back(&import->data, count_ours, import, problem);
 
 	if (e)
 		return e;
@@ -97,13 +92,12 @@ enum err import_run(struct source *source, const char *data_dir, int64_t bump_re
 		    struct imported *ret_imported, char problem[STORE_PROBLEM_BYTES])
 {
 	struct import import = {.source = source};
-	bool again = false;
 	int64_t head = 0;
-	enum err e = intake_new(data_dir, &import.intake, &again, problem);
+	enum err e = intake_open(&import.data, data_dir, problem);
 
 	if (e)
 		return e;
-	if (again)
+	if (import.data.found_part)
 		plain_line(stderr, "an import into %s was cut off before: starting over", data_dir);
 	if (source->read_users)
 		source->read_users(source, data_dir);
@@ -111,10 +105,10 @@ enum err import_run(struct source *source, const char *data_dir, int64_t bump_re
 	if (!e)
 		e = compare(&import, problem);
 	if (!e && source->users.size)
-		e = intake_users(import.intake, buffer_bytes(&source->users), problem);
+		e = intake_users(&import.data, buffer_bytes(&source->users), problem);
 	if (!e)
-		e = intake_finish(import.intake, source->revision, bump_revision, &head, problem);
-	intake_free(import.intake);
+		e = intake_finish(&import.data, source->revision, bump_revision, &head, problem);
+	new_data_fini(&import.data);
 	tally_fini(&import.ours);
 	tally_fini(&import.theirs);
 	if (!e)

@@ -24,10 +24,7 @@ struct kine_export {
 
 static bool is_wanted(const struct kine_export *export, struct bytes key)
 {
-	size_t size = strlen(export->order->prefix);
-
-	return key.size >= size && !memcmp(key.data, export->order->prefix, size) &&
-	       !kine_rows_is_own(key);
+	return prefix_has(export->order->prefix, key) && !kine_rows_is_own(key);
 }
 
 static enum err on_key(void *context, const struct kv *kv, char *problem)
@@ -45,7 +42,7 @@ static enum err on_key(void *context, const struct kv *kv, char *problem)
 		return e;
 	export->result.moved += row.mod_revision != kv->mod_revision;
 	tally_add(&export->result.tally, &row);
-	progress_step(&export->progress, (int64_t)(kv->key.size + kv->value.size));
+	progress_step(&export->progress, kv);
 	return ERR_OK;
 }
 
@@ -76,7 +73,7 @@ static enum err on_theirs(void *context, const struct kv *kv, char *problem)
 	struct kine_export *export = context;
 
 	(void)problem;
-	progress_step(&export->progress, (int64_t)(kv->key.size + kv->value.size));
+	progress_step(&export->progress, kv);
 	tally_add(&export->theirs, kv);
 	return ERR_OK;
 }

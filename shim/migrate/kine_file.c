@@ -217,19 +217,11 @@ static void remark_user(const struct kine_file *file, struct source *source)
  * takes the WAL away when all of it is in the file, and nobody else does. */
 static bool is_at_home(const char *path)
 {
-	static const char *const beside[] = {"tls", "pki"}; /* of k3s, of k0s */
-	const char *slash = strrchr(path, '/');
-	int folder_size = slash ? (int)(slash - path) + 1 : 0;
-	bool found = false;
+	char *of_k3s = path_beside(path, "../tls"), *of_k0s = path_beside(path, "../pki");
+	bool found = (of_k3s && !access(of_k3s, F_OK)) || (of_k0s && !access(of_k0s, F_OK));
 
-	for (size_t i = 0; i < sizeof(beside) / sizeof(*beside) && !found; i++) {
-		char *folder = NULL;
-
-		if (asprintf(&folder, "%.*s../%s", folder_size, path, beside[i]) < 0)
-			return false;
-		found = !access(folder, F_OK);
-		free(folder);
-	}
+	free(of_k3s);
+	free(of_k0s);
 	return found;
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/migrate/kine_rows.h"
 
+#include "shim/copy/records.h"
+#include "shim/migrate/source.h"
 #include "shim/store/backup.h"
 #include "shim/store/conn.h"
 
@@ -79,21 +81,10 @@ static enum err check_free(const char *path, char *problem)
 	return ERR_OK;
 }
 
-/* "FOLDER/.", for the caller to free; NULL: no memory. */
-static char *folder_of(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	char *folder = NULL;
-
-	if (asprintf(&folder, "%.*s.", slash ? (int)(slash - path) + 1 : 0, path) < 0)
-		return NULL;
-	return folder;
-}
-
 /* Root gives the file to the owner of its folder, as an import does: a kine may run as that. */
 static bool give(const struct kine_rows *rows)
 {
-	char *folder = folder_of(rows->path);
+	char *folder = path_beside(rows->path, ".");
 	struct stat status;
 	bool given = folder && !stat(folder, &status) &&
 		     (geteuid() || !fchown(rows->lock_fd, status.st_uid, status.st_gid));
@@ -183,8 +174,7 @@ static enum err insert(struct kine_rows *rows, const struct kv *kv, int64_t prev
 	sqlite3_bind_int64(stmt, 4, is_created ? 0 : kv->create_revision);
 	sqlite3_bind_int64(stmt, 5, previous);
 	sqlite3_bind_int64(stmt, 6, kv->lease);
-	sqlite3_bind_blob64(stmt, 7, kv->value.size ? (const void *)kv->value.data : "",
-			    kv->value.size, SQLITE_STATIC);
+	records_bind(stmt, 7, kv->value);
 	code = sqlite3_step(stmt);
 	sqlite3_reset(stmt);
 	return code == SQLITE_DONE ? ERR_OK : failed(rows, code, problem);
@@ -223,7 +213,7 @@ enum err kine_rows_end(struct kine_rows *rows, int64_t head, char problem[STORE_
 /* That the file has its name is in its folder. */
 static enum err name_sync(const struct kine_rows *rows, char *problem)
 {
-	char *folder = folder_of(rows->path);
+	char *folder = path_beside(rows->path, ".");
 	enum err e;
 
 	if (!folder)

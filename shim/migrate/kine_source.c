@@ -2,6 +2,7 @@
 /* Keys out of the SQLite file of a kine, as k3s has one.  Its table is a log: each change is a row,
  * whose id is the revision.  kine counts no versions, and has no leases but a time to live at each
  * key, which its API gives out as the lease's id: so it stays one, with that time. */
+#include "shim/copy/records.h"
 #include "shim/migrate/kine_file.h"
 #include "shim/migrate/source.h"
 #include "shim/store/schema.h"
@@ -34,8 +35,7 @@ static enum err prepare(const struct kine_source *self, const char *sql, sqlite3
 	if (code != SQLITE_OK)
 		return kine_file_failed(&self->file, code, problem);
 	if (sqlite3_bind_parameter_count(*ret_stmt))
-		sqlite3_bind_blob(*ret_stmt, 1, self->source.prefix,
-				  (int)strlen(self->source.prefix), SQLITE_STATIC);
+		records_bind(*ret_stmt, 1, bytes_of_string(self->source.prefix));
 	return ERR_OK;
 }
 
@@ -55,13 +55,6 @@ static enum err one_number(const struct kine_source *self, const char *sql, int6
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
-
-static struct bytes column(sqlite3_stmt *stmt, int index)
-{
-	const void *data = sqlite3_column_blob(stmt, index);
-
-	return bytes_of(data, (size_t)sqlite3_column_bytes(stmt, index));
-}
 
 static enum err give(const struct kine_source *self, const struct sink *sink, const char *sql,
 		     enum err (*row)(const struct sink *sink, sqlite3_stmt *stmt, char *problem),
@@ -83,10 +76,10 @@ static enum err give_key(const struct sink *sink, sqlite3_stmt *stmt, char *prob
 {
 	struct kv kv = {
 		.mod_revision = sqlite3_column_int64(stmt, 0),
-		.key = column(stmt, 1),
+		.key = records_column(stmt, 1),
 		.create_revision = sqlite3_column_int64(stmt, 2),
 		.lease = sqlite3_column_int64(stmt, 3),
-		.value = column(stmt, 4),
+		.value = records_column(stmt, 4),
 	};
 
 	if (!kv.create_revision) /* as kine does in the row that creates */

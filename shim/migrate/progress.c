@@ -30,12 +30,12 @@ static void tell(const struct progress *progress, int64_t now_ns, const char *en
 		(long long)progress->keys_total, (double)progress->bytes / MB, seconds, end);
 }
 
-void progress_step(struct progress *progress, int64_t bytes)
+void progress_step(struct progress *progress, const struct kv *kv)
 {
 	int64_t now_ns;
 
 	progress->keys++;
-	progress->bytes += bytes;
+	progress->bytes += (int64_t)(kv->key.size + kv->value.size);
 	if (progress->keys % LOOK_KEYS)
 		return;
 	now_ns = clock_now_ns(&clock_system);

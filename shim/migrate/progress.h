@@ -4,8 +4,7 @@
 #ifndef SHIM_MIGRATE_PROGRESS_H
 #define SHIM_MIGRATE_PROGRESS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "shim/store/op.h"
 
 #define PROGRESS_LINE_S 10
 
@@ -20,7 +19,7 @@ struct progress {
 };
 
 void progress_begin(struct progress *progress, const char *doing, int64_t keys_total);
-void progress_step(struct progress *progress, int64_t bytes); /* one key more */
+void progress_step(struct progress *progress, const struct kv *kv); /* one key more */
 void progress_end(struct progress *progress);
 
 #endif

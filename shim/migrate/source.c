@@ -73,6 +73,16 @@ void source_remark(struct source *source, enum extent extent, const char *format
 	va_end(arguments);
 }
 
+char *path_beside(const char *path, const char *name)
+{
+	const char *slash = strrchr(path, '/');
+	char *beside;
+
+	return asprintf(&beside, "%.*s%s", slash ? (int)(slash - path) + 1 : 0, path, name) < 0
+		       ? NULL
+		       : beside;
+}
+
 enum err prefix_unknown(const char *name, const char *prefix, char problem[STORE_PROBLEM_BYTES])
 {
 	return schema_problem(problem, ERR_KEY_NOT_FOUND,

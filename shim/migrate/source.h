@@ -60,14 +60,17 @@ enum err source_open_bolt(const char *path, const char *prefix, struct source **
 enum err source_open_kine(const char *path, const char *prefix, struct source **ret_source,
 			  char problem[STORE_PROBLEM_BYTES]);
 
+/* A name in the folder of that file, for the caller to free; NULL: no memory. */
+char *path_beside(const char *path, const char *name);
+
 /* For a prefix that no key begins with: a typo, or another cluster's. */
 enum err prefix_unknown(const char *name, const char *prefix, char problem[STORE_PROBLEM_BYTES]);
 
-static inline bool source_has(const struct source *source, struct bytes key)
+static inline bool prefix_has(const char *prefix, struct bytes key)
 {
-	size_t size = strlen(source->prefix);
+	size_t size = strlen(prefix);
 
-	return !size || (key.size >= size && !memcmp(key.data, source->prefix, size));
+	return !size || (key.size >= size && !memcmp(key.data, prefix, size));
 }
 
 #endif

@@ -2,6 +2,7 @@
 #include "shim/migrate/wal_tail.h"
 
 #include "api/reader.h"
+#include "shim/copy/bolt_format.h"
 #include "shim/store/trailer.h"
 
 #include <dirent.h>
@@ -47,14 +48,13 @@ static int64_t entry_index(struct bytes record)
 static bool record_read(int fd, int64_t *at, int64_t *newest)
 {
 	uint8_t head[SIZE_BYTES];
-	uint64_t size = 0;
+	uint64_t size;
 	uint8_t *data;
 	bool read;
 
 	if (!file_read_fully(fd, head, sizeof(head), *at))
 		return false;
-	for (size_t i = 0; i < SIZE_BYTES - 1; i++)
-		size |= (uint64_t)head[i] << (8 * i);
+	size = bolt_number(head, SIZE_BYTES - 1);
 	if (!size || size > RECORD_BYTES_MAX)
 		return false;
 	data = malloc(size);
@@ -112,14 +112,12 @@ static int64_t entry_before(const char *name)
 
 void wal_tail_look(struct source *source, int64_t applied)
 {
-	const char *slash = strrchr(source->name, '/');
-	int folder_size = slash ? (int)(slash - source->name) + 1 : 0;
 	char name[WAL_NAME_BYTES];
-	char *folder = NULL, *path = NULL;
+	char *folder = path_beside(source->name, "../wal"), *path = NULL;
 	int64_t newest = 0;
 	bool found;
 
-	if (asprintf(&folder, "%.*s../wal", folder_size, source->name) < 0)
+	if (!folder)
 		return;
 	found = last_file(folder, name);
 	if (found && asprintf(&path, "%s/%s", folder, name) >= 0) {
