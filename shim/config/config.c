@@ -44,43 +44,21 @@ void config_where(const struct config *config, enum config_option option, char *
 		   *origin, where, where_bytes);
 }
 
-/* The finding has level, text and mend. */
-static void add_finding(const struct config *config, const struct written *written,
-			struct findings *findings, struct finding finding)
+void config_tell(enum finding_level level, const struct config *config,
+		 const struct written *written, struct findings *findings, const char *mend,
+		 const char *format, ...)
 {
-	char where[4200];
+	char text[1024], where[4200];
+	struct finding finding = {.level = level, .where = where, .text = text, .mend = mend};
+	va_list arguments;
 
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
 	name_place(config, written->name, written->origin, where, sizeof(where));
-	finding.where = where;
 	/* Flags and variables have their name for a place. */
 	finding.subject = written->origin.from == CONFIG_FROM_FILE ? written->name : NULL;
 	findings_add(findings, &finding);
-}
-
-void config_complain(const struct config *config, const struct written *written,
-		     struct findings *findings, const char *mend, const char *format, ...)
-{
-	char text[1024];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(text, sizeof(text), format, arguments);
-	va_end(arguments);
-	add_finding(config, written, findings,
-		    (struct finding){.level = FINDING_WRONG, .text = text, .mend = mend});
-}
-
-void config_warn(const struct config *config, const struct written *written,
-		 struct findings *findings, const char *mend, const char *format, ...)
-{
-	char text[1024];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(text, sizeof(text), format, arguments);
-	va_end(arguments);
-	add_finding(config, written, findings,
-		    (struct finding){.level = FINDING_WARNING, .text = text, .mend = mend});
 }
 
 /* --- values ----------------------------------------------------------------------------------- */
@@ -193,7 +171,7 @@ static void set_option(struct config *config, const struct option *option,
 }
 
 /* Today's name wins over an old one, whichever comes first. */
-static void set_renamed(struct config *config, const struct renamed *renamed,
+static void set_renamed(struct config *config, const struct config_name *renamed,
 			const struct written *written, struct findings *findings)
 {
 	const struct option *option = config_find(renamed->successor);
@@ -218,13 +196,13 @@ static void set_renamed(struct config *config, const struct renamed *renamed,
 void config_set(struct config *config, const struct written *written, struct findings *findings)
 {
 	const struct option *option = config_find(written->name);
-	const struct renamed *renamed = config_find_renamed(written->name);
+	const struct config_name *name = config_find_name(written->name);
 
 	if (option)
 		set_option(config, option, written, findings);
-	else if (renamed)
-		set_renamed(config, renamed, written, findings);
-	else if (config_is_ignored(written->name))
+	else if (name && name->successor)
+		set_renamed(config, name, written, findings);
+	else if (name)
 		note_ignored(config, written->name);
 	else
 		complain_unknown(config, written, findings);
@@ -318,6 +296,7 @@ static void take_flag(struct config *config, int arg_count, char *const *args, i
 {
 	const char *arg = args[*index];
 	struct written written = {.value = strchr(arg, '='), .origin.from = CONFIG_FROM_FLAG};
+	const struct config_name *name;
 	char flag[80];
 
 	if (arg[0] != '-' || !arg[1] || !strcmp(arg, "--")) {
@@ -332,6 +311,7 @@ static void take_flag(struct config *config, int arg_count, char *const *args, i
 	snprintf(flag, sizeof flag, "%.*s",
 		 written.value ? (int)(written.value - arg) : (int)sizeof flag - 1, arg);
 	written.name = flag;
+	name = config_find_name(flag);
 	if (!strcmp(flag, "help") || !strcmp(flag, "h") || !strcmp(flag, "version")) {
 		config->show_version |= !strcmp(flag, "version");
 		config->show_help |= strcmp(flag, "version") != 0;
@@ -339,7 +319,7 @@ static void take_flag(struct config *config, int arg_count, char *const *args, i
 	}
 	if (written.value)
 		written.value++;
-	else if (config_is_bool(flag))
+	else if (name && name->is_bool) /* one that is not known has a value, as most have */
 		written.value = "true";
 	else if (*index + 1 < arg_count)
 		written.value = args[++*index];

@@ -75,6 +75,6 @@ const char *config_flag(enum config_option option);
 void config_text(const struct config *config, enum config_option option, char *text,
 		 size_t text_bytes);
 
-void config_print_help(const char *program);
+void config_print_help(void);
 
 #endif

@@ -9,26 +9,17 @@
 #include "shim/config/url_list.h"
 #include "shim/net/url.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 /* A complaint about an option that is set, or ought to be. */
-__attribute__((format(printf, 5, 6))) static void
-complain(const struct config *config, enum config_option option, struct findings *findings,
-	 const char *mend, const char *format, ...)
-{
-	const struct written written = {config_flag(option), NULL, config->origins[option]};
-	char text[1024];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(text, sizeof(text), format, arguments);
-	va_end(arguments);
-	config_complain(config, &written, findings, mend, "%s", text);
-}
+#define complain(config, option, ...)                                                              \
+	config_complain(                                                                           \
+		(config),                                                                          \
+		&(const struct written){config_flag(option), NULL, (config)->origins[option]},     \
+		__VA_ARGS__)
 
 /* --- one of a few words ----------------------------------------------------------------------- */
 

@@ -54,7 +54,7 @@ static bool is_known(const char *name)
 		if (!strcmp(name, known[i]))
 			return true;
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++) {
-		config_variable(config_names[i], variable, sizeof(variable));
+		config_variable(config_names[i].flag, variable, sizeof(variable));
 		if (!strcmp(name, variable))
 			return true;
 	}
@@ -116,7 +116,7 @@ void config_load_environment(struct config *config, char *const *environment,
 			     struct findings *findings)
 {
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++)
-		take_variable(config, config_names[i], environment, findings);
+		take_variable(config, config_names[i].flag, environment, findings);
 	for (; environment && *environment; environment++)
 		look_at_name(*environment, findings);
 }

@@ -8,22 +8,8 @@
 #include "shim/base/yaml_text.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-void config_complain_of_line(const struct config *config, size_t line, struct findings *findings,
-			     const struct finding *finding)
-{
-	struct finding complete = *finding;
-	char where[4200];
-
-	snprintf(where, sizeof(where), "%s, line %zu", config->file, line);
-	complete.where = where;
-	if (complete.level == FINDING_OK)
-		complete.level = FINDING_WRONG;
-	findings_add(findings, &complete);
-}
 
 bool config_load_file(struct config *config, const char *path, struct findings *findings)
 {

@@ -27,23 +27,23 @@ struct written {
 /* Sets it, or says what is wrong with it. */
 void config_set(struct config *config, const struct written *written, struct findings *findings);
 
+/* A line of the file, whatever stands there. */
+#define WRITTEN_LINE(number)                                                                       \
+	(&(const struct written){.origin = {.from = CONFIG_FROM_FILE, .line = (number)}})
+
+void config_tell(enum finding_level level, const struct config *config,
+		 const struct written *written, struct findings *findings, const char *mend,
+		 const char *format, ...) __attribute__((format(printf, 6, 7)));
 /* A mistake in what was written. */
-void config_complain(const struct config *config, const struct written *written,
-		     struct findings *findings, const char *mend, const char *format, ...)
-	__attribute__((format(printf, 5, 6)));
+#define config_complain(...) config_tell(FINDING_WRONG, __VA_ARGS__)
 /* What is taken as it stands, and seldom meant. */
-void config_warn(const struct config *config, const struct written *written,
-		 struct findings *findings, const char *mend, const char *format, ...)
-	__attribute__((format(printf, 5, 6)));
+#define config_warn(...) config_tell(FINDING_WARNING, __VA_ARGS__)
 
 /* Back to its default. */
 void config_unset(struct config *config, const char *name);
 
 /* --- config_file.c, config_yaml.c, config_variables.c ----------------------------------------- */
 
-/* The finding has text and mend, and a level unless it is a mistake. */
-void config_complain_of_line(const struct config *config, size_t line, struct findings *findings,
-			     const struct finding *finding);
 /* False: it is no YAML at all. */
 bool config_read_yaml(struct config *config, struct bytes text, struct findings *findings);
 /* Whether its first line is one of the form NAME=value. */
@@ -60,23 +60,19 @@ enum {
 		RENAMED_OPTIONS(CONFIG_ONE_MORE)
 };
 
-/* All there are, those with an effect first. */
-extern const char *const config_names[CONFIG_NAME_COUNT];
-
-const struct option *config_find(const char *flag);
-/* Whether it is accepted for etcd's sake. */
-bool config_is_ignored(const char *flag);
-
-struct renamed {
+/* Of an option, or what older etcds called one, or what is accepted for etcd's sake alone. */
+struct config_name {
 	const char *flag;
-	bool is_bool;
-	const char *successor;
-	const char *value; /* that "true" stands for; NULL: the successor takes the same */
+	bool is_bool;	       /* it stands for "true" without a value */
+	const char *successor; /* of an old name; else NULL */
+	const char *value;     /* that "true" stands for; NULL: the successor takes the same */
 };
-const struct renamed *config_find_renamed(const char *flag);
 
-/* Whether a flag stands for "true" without a value; one that is not known has one, as most have. */
-bool config_is_bool(const char *flag);
+/* All there are, those with an effect first. */
+extern const struct config_name config_names[CONFIG_NAME_COUNT];
+
+const struct config_name *config_find_name(const char *flag);
+const struct option *config_find(const char *flag);
 /* As it is called, where only capitals are other ones, else the text itself. */
 const char *config_canonical(const char *text);
 /* The name that was probably meant; NULL: none is near. */

@@ -15,36 +15,12 @@ const struct option config_options[CONFIG_OPTION_COUNT] = {
 #undef OPTION_ROW
 };
 
-const char *const config_names[CONFIG_NAME_COUNT] = {
-#define OPTION_NAME(flag, field, kind, fallback, help) flag,
-	SERVE_OPTIONS(OPTION_NAME)
-#undef OPTION_NAME
-#define IGNORED_NAME(flag, is_bool) flag,
-		IGNORED_OPTIONS(IGNORED_NAME)
-#undef IGNORED_NAME
-#define RENAMED_NAME(flag, is_bool, successor, value) flag,
-			RENAMED_OPTIONS(RENAMED_NAME)
-#undef RENAMED_NAME
-};
+#define OPTION_NAME(name, field, kind, fallback, help) {(name), .is_bool = (kind) == BOOL},
+#define IGNORED_NAME(name, is_alone) {(name), .is_bool = (is_alone)},
+#define RENAMED_NAME(flag, is_bool, successor, value) {flag, is_bool, successor, value},
 
-static const struct ignored {
-	const char *flag;
-	bool is_bool;
-} ignored_options[] = {
-#define IGNORED_ROW(flag, is_bool) {flag, is_bool},
-	IGNORED_OPTIONS(IGNORED_ROW)
-#undef IGNORED_ROW
-};
-
-#define IGNORED_COUNT (sizeof(ignored_options) / sizeof(*ignored_options))
-
-static const struct renamed renamed_options[] = {
-#define RENAMED_ROW(flag, is_bool, successor, value) {flag, is_bool, successor, value},
-	RENAMED_OPTIONS(RENAMED_ROW)
-#undef RENAMED_ROW
-};
-
-#define RENAMED_COUNT (sizeof(renamed_options) / sizeof(*renamed_options))
+const struct config_name config_names[CONFIG_NAME_COUNT] = {
+	SERVE_OPTIONS(OPTION_NAME) IGNORED_OPTIONS(IGNORED_NAME) RENAMED_OPTIONS(RENAMED_NAME)};
 
 const struct option *config_find(const char *flag)
 {
@@ -54,42 +30,19 @@ const struct option *config_find(const char *flag)
 	return NULL;
 }
 
-static const struct ignored *find_ignored(const char *flag)
+const struct config_name *config_find_name(const char *flag)
 {
-	for (size_t i = 0; i < IGNORED_COUNT; i++)
-		if (!strcmp(ignored_options[i].flag, flag))
-			return &ignored_options[i];
+	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++)
+		if (!strcmp(config_names[i].flag, flag))
+			return &config_names[i];
 	return NULL;
-}
-
-bool config_is_ignored(const char *flag)
-{
-	return find_ignored(flag);
-}
-
-const struct renamed *config_find_renamed(const char *flag)
-{
-	for (size_t i = 0; i < RENAMED_COUNT; i++)
-		if (!strcmp(renamed_options[i].flag, flag))
-			return &renamed_options[i];
-	return NULL;
-}
-
-bool config_is_bool(const char *flag)
-{
-	const struct option *option = config_find(flag);
-	const struct ignored *ignored = find_ignored(flag);
-	const struct renamed *renamed = config_find_renamed(flag);
-
-	return (option && option->kind == BOOL) || (ignored && ignored->is_bool) ||
-	       (renamed && renamed->is_bool);
 }
 
 const char *config_canonical(const char *text)
 {
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++)
-		if (!strcasecmp(text, config_names[i]))
-			return config_names[i];
+		if (!strcasecmp(text, config_names[i].flag))
+			return config_names[i].flag;
 	return text;
 }
 
@@ -145,11 +98,11 @@ const char *config_nearest(const char *flag)
 	const char *found = NULL;
 
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++) {
-		size_t far = distance(flag, config_names[i]);
+		size_t far = distance(flag, config_names[i].flag);
 
 		if (far < nearest) {
 			nearest = far;
-			found = config_names[i];
+			found = config_names[i].flag;
 		}
 	}
 	return found;
@@ -157,20 +110,25 @@ const char *config_nearest(const char *flag)
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
-void config_print_help(const char *program)
+void config_print_help(void)
 {
-	printf("Usage:\n  %s serve [flags]\n\nServes the etcd v3 API from a folder on this machine."
-	       "\nEvery flag is also a variable: --data-dir is ETCD_DATA_DIR.\n\nFlags:\n",
-	       program);
+	const struct config_name *end = config_names + CONFIG_NAME_COUNT;
+
+	printf("Usage:\n  kedge serve [flags]\n\n"
+	       "Serves the etcd v3 API from a folder on this machine.\n"
+	       "Every flag is also a variable: --data-dir is ETCD_DATA_DIR.\n\nFlags:\n");
 	for (size_t i = 0; i < CONFIG_OPTION_COUNT; i++)
 		printf("  --%s '%s'\n    %s\n", config_options[i].flag, config_options[i].fallback,
 		       config_options[i].help);
 	printf("\nNames of older etcds:\n");
-	for (size_t i = 0; i < RENAMED_COUNT; i++)
-		printf("  --%s: --%s%s%s\n", renamed_options[i].flag, renamed_options[i].successor,
-		       renamed_options[i].value ? "=" : "",
-		       renamed_options[i].value ? renamed_options[i].value : "");
+	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
+	     name++)
+		if (name->successor)
+			printf("  --%s: --%s%s%s\n", name->flag, name->successor,
+			       name->value ? "=" : "", name->value ? name->value : "");
 	printf("\nAccepted for etcd's sake and without effect (kedge has no raft peers):\n");
-	for (size_t i = 0; i < IGNORED_COUNT; i++)
-		printf("  --%s\n", ignored_options[i].flag);
+	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
+	     name++)
+		if (!name->successor)
+			printf("  --%s\n", name->flag);
 }

@@ -168,9 +168,7 @@ static bool take_value(struct cursor *cursor, struct buffer *value)
 
 static void warn(struct reader *reader, size_t line, const char *text, const char *mend)
 {
-	config_complain_of_line(
-		reader->config, line, reader->findings,
-		&(struct finding){.level = FINDING_WARNING, .text = text, .mend = mend});
+	config_warn(reader->config, WRITTEN_LINE(line), reader->findings, mend, "%s", text);
 }
 
 /* Appends "NAME=value" with a zero byte behind it. */
@@ -244,8 +242,8 @@ bool config_read_variables(struct config *config, struct bytes text, struct find
 	if (ok && count)
 		load(&reader, count);
 	if (!ok)
-		config_complain_of_line(config, reader.cursor.line, findings,
-					&(struct finding){.text = "out of memory"});
+		config_complain(config, WRITTEN_LINE(reader.cursor.line), findings, NULL,
+				"out of memory");
 	buffer_fini(&reader.text);
 	return ok;
 }

@@ -25,8 +25,8 @@ struct reader {
 static void complain_at(struct reader *reader, const yaml_node_t *node, const char *mend,
 			const char *text)
 {
-	config_complain_of_line(reader->config, node->start_mark.line + 1, reader->findings,
-				&(struct finding){.text = text, .mend = mend});
+	config_complain(reader->config, WRITTEN_LINE(node->start_mark.line + 1), reader->findings,
+			mend, "%s", text);
 }
 
 /* --- nodes ------------------------------------------------------------------------------------ */
@@ -153,11 +153,9 @@ static void read_entry(struct reader *reader, const char *section, const yaml_no
 			    "a section may not be inside of another");
 	} else if (!strcasecmp(name, TLS_SECTION)) {
 		if (reader->has_section)
-			config_complain_of_line(
-				reader->config, key->start_mark.line + 1, reader->findings,
-				&(struct finding){.level = FINDING_WARNING,
-						  .text = TLS_SECTION " is there twice",
-						  .mend = "make them one"});
+			config_warn(reader->config, WRITTEN_LINE(key->start_mark.line + 1),
+				    reader->findings, "make them one",
+				    TLS_SECTION " is there twice");
 		reader->has_section = true;
 		read_mapping(reader, TLS_SECTION, value);
 	} else {
@@ -201,21 +199,15 @@ bool config_read_yaml(struct config *config, struct bytes text, struct findings 
 	size_t next_line = 0;
 
 	if (yaml_text_load(text, &reader.document, &next_line, &problem)) {
-		config_complain_of_line(
-			config, problem.line, findings,
-			&(struct finding){.text = problem.text[0] ? problem.text : "out of memory",
-					  .mend = problem.mend});
+		config_complain(config, WRITTEN_LINE(problem.line), findings, problem.mend, "%s",
+				problem.text[0] ? problem.text : "out of memory");
 		return false;
 	}
 	read_document(&reader);
 	yaml_document_delete(&reader.document);
 	if (next_line)
-		config_complain_of_line(config, next_line, findings,
-					&(struct finding){
-						.level = FINDING_WARNING,
-						.text = "a second document begins here, and only"
-							" the first counts",
-						.mend = "join them into one: leave out the ---",
-					});
+		config_warn(config, WRITTEN_LINE(next_line), findings,
+			    "join them into one: leave out the ---",
+			    "a second document begins here, and only the first counts");
 	return true;
 }

@@ -245,7 +245,7 @@ int serve_main(int arg_count, char **args)
 		config_say_mistakes(&findings);
 		status = EXIT_USAGE;
 	} else if (program->config.show_help) {
-		config_print_help("kedge");
+		config_print_help();
 		status = EXIT_OK;
 	} else if (program->config.show_version) {
 		version_print(true);

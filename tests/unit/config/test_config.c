@@ -130,8 +130,8 @@ static void test_an_option_is_listed_once(void **state)
 	(void)state;
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++)
 		for (size_t j = 0; j < i; j++)
-			if (!strcmp(config_names[i], config_names[j]))
-				fail_msg("%s is listed twice", config_names[i]);
+			if (!strcmp(config_names[i].flag, config_names[j].flag))
+				fail_msg("%s is listed twice", config_names[i].flag);
 }
 
 static void test_what_older_etcds_called_otherwise_has_its_effect(void **state)
