@@ -13,8 +13,6 @@
 #include <stdio.h>
 
 enum alarm_action { ALARM_GET, ALARM_ACTIVATE, ALARM_DEACTIVATE };
-enum alarm_field { ALARM_HEADER = 1, ALARM_ALARMS };
-enum member_field { MEMBER_ID = 1, MEMBER_ALARM };
 
 struct alarm_call {
 	struct rpc_write write; /* first: the state of a write's call begins with it */
@@ -96,12 +94,10 @@ static void set_up(struct rpc_server *server, int32_t alarm, uint64_t member_id)
 
 	if (is_up(server, alarm, member_id))
 		return;
-	if (is_kept_as_own(server, alarm, member_id)) {
+	if (is_kept_as_own(server, alarm, member_id))
 		alarms->is_own[alarm] = true;
-	} else if (alarms->foreign_count < RPC_FOREIGN_ALARMS_MAX) {
-		alarms->foreign[alarms->foreign_count].alarm = alarm;
-		alarms->foreign[alarms->foreign_count++].member_id = member_id;
-	}
+	else if (alarms->foreign_count < RPC_FOREIGN_ALARMS_MAX)
+		alarms->foreign[alarms->foreign_count++] = (struct rpc_alarm){alarm, member_id};
 }
 
 static void set_down(struct rpc_server *server, int32_t alarm, uint64_t member_id)
@@ -124,8 +120,7 @@ size_t rpc_alarm_list(struct rpc_server *server, struct rpc_alarm *list)
 			list[count++] =
 				(struct rpc_alarm){(int32_t)alarm, server->identity.member_id};
 	for (size_t i = 0; i < server->alarms.foreign_count; i++)
-		list[count++] = (struct rpc_alarm){server->alarms.foreign[i].alarm,
-						   server->alarms.foreign[i].member_id};
+		list[count++] = server->alarms.foreign[i];
 	return count;
 }
 
@@ -146,41 +141,24 @@ void rpc_alarm_text(const struct rpc_alarm *alarm, char text[RPC_ALARM_TEXT_BYTE
 
 /* --- the call --- */
 
-/* protobuf writes a negative number of an enum as one of 64 bits. */
-static uint64_t enum_bits(int32_t number)
-{
-	return (uint64_t)(int64_t)number;
-}
-
-static size_t member_size(const struct rpc_alarm *alarm)
-{
-	return wire_uint_size(MEMBER_ID, alarm->member_id) +
-	       wire_uint_size(MEMBER_ALARM, enum_bits(alarm->alarm));
-}
-
 static void reply_alarms(struct call *call, const struct rpc_alarm *list, size_t count)
 {
 	struct rpc_server *server = rpc_of(call);
-	struct wire_header header = rpc_header(server, store_head(server->config.store));
-	struct buffer out = BUFFER_INIT(ANSWER_BYTES_MAX);
-	size_t size = wire_message_size(ALARM_HEADER, wire_header_size(&header));
-	uint8_t *to;
+	Etcdserverpb__ResponseHeader header =
+		rpc_pb_header(server, store_head(server->config.store));
+	Etcdserverpb__AlarmResponse response = ETCDSERVERPB__ALARM_RESPONSE__INIT;
+	Etcdserverpb__AlarmMember members[RPC_ALARMS_MAX], *pointers[RPC_ALARMS_MAX];
 
-	for (size_t i = 0; i < count; i++)
-		size += wire_message_size(ALARM_ALARMS, member_size(&list[i]));
-	if (!buffer_reserve(&out, size)) {
-		call_fail(call, fault(ERR_NOMEM, "a list of %zu alarms", count));
-		return;
-	}
-	to = wire_put_message(buffer_end(&out), ALARM_HEADER, wire_header_size(&header));
-	to = wire_put_header(to, &header);
 	for (size_t i = 0; i < count; i++) {
-		to = wire_put_message(to, ALARM_ALARMS, member_size(&list[i]));
-		to = wire_put_uint(to, MEMBER_ID, list[i].member_id);
-		to = wire_put_uint(to, MEMBER_ALARM, enum_bits(list[i].alarm));
+		etcdserverpb__alarm_member__init(&members[i]);
+		members[i].memberid = list[i].member_id;
+		members[i].alarm = (Etcdserverpb__AlarmType)list[i].alarm;
+		pointers[i] = &members[i];
 	}
-	out.size = size;
-	call_reply(call, &out);
+	response.header = &header;
+	response.alarms = pointers;
+	response.n_alarms = count;
+	rpc_reply_packed(call, &response.base);
 }
 
 static void reply_changed(struct call *call)

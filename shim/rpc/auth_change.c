@@ -104,43 +104,38 @@ static void run(struct call *call, const ProtobufCMessageDescriptor *type, struc
 }
 
 /* A row for each that is nothing but a function of users.h. */
-#define CHANGE(name, type, expression)                                                             \
-	static enum err make_##name(struct users *users, const struct change *change)              \
+#define CHANGE(handler, type, name, expression)                                                    \
+	static enum err make_##handler(struct users *users, const struct change *change)           \
 	{                                                                                          \
 		const Etcdserverpb__##type *request = (const void *)change->request;               \
                                                                                                    \
 		(void)request;                                                                     \
 		return expression;                                                                 \
-	}
-
-CHANGE(enable, AuthEnableRequest, users_enable(users))
-CHANGE(disable, AuthDisableRequest, users_disable(users))
-CHANGE(delete, AuthUserDeleteRequest, users_delete(users, request->name))
-CHANGE(grant_role, AuthUserGrantRoleRequest, users_grant_role(users, request->user, request->role))
-CHANGE(revoke_role, AuthUserRevokeRoleRequest,
-       users_revoke_role(users, request->name, request->role))
-CHANGE(add_role, AuthRoleAddRequest, users_add_role(users, request->name))
-CHANGE(delete_role, AuthRoleDeleteRequest, users_delete_role(users, request->role))
-CHANGE(grant, AuthRoleGrantPermissionRequest, users_grant(users, request->name, request->perm))
-CHANGE(revoke, AuthRoleRevokePermissionRequest,
-       users_revoke(users, request->role, bytes_of(request->key.data, request->key.len),
-		    bytes_of(request->range_end.data, request->range_end.len)))
-
-#define HANDLER(handler, name, type)                                                               \
+	}                                                                                          \
+                                                                                                   \
 	void handler(struct call *call, struct bytes message)                                      \
 	{                                                                                          \
-		run(call, &etcdserverpb__##type##__descriptor, message, make_##name);              \
+		run(call, &etcdserverpb__##name##__descriptor, message, make_##handler);           \
 	}
 
-HANDLER(auth_enable, enable, auth_enable_request)
-HANDLER(auth_disable, disable, auth_disable_request)
-HANDLER(auth_user_delete, delete, auth_user_delete_request)
-HANDLER(auth_user_grant_role, grant_role, auth_user_grant_role_request)
-HANDLER(auth_user_revoke_role, revoke_role, auth_user_revoke_role_request)
-HANDLER(auth_role_add, add_role, auth_role_add_request)
-HANDLER(auth_role_delete, delete_role, auth_role_delete_request)
-HANDLER(auth_role_grant_permission, grant, auth_role_grant_permission_request)
-HANDLER(auth_role_revoke_permission, revoke, auth_role_revoke_permission_request)
+CHANGE(auth_enable, AuthEnableRequest, auth_enable_request, users_enable(users))
+CHANGE(auth_disable, AuthDisableRequest, auth_disable_request, users_disable(users))
+CHANGE(auth_user_delete, AuthUserDeleteRequest, auth_user_delete_request,
+       users_delete(users, request->name))
+CHANGE(auth_user_grant_role, AuthUserGrantRoleRequest, auth_user_grant_role_request,
+       users_grant_role(users, request->user, request->role))
+CHANGE(auth_user_revoke_role, AuthUserRevokeRoleRequest, auth_user_revoke_role_request,
+       users_revoke_role(users, request->name, request->role))
+CHANGE(auth_role_add, AuthRoleAddRequest, auth_role_add_request,
+       users_add_role(users, request->name))
+CHANGE(auth_role_delete, AuthRoleDeleteRequest, auth_role_delete_request,
+       users_delete_role(users, request->role))
+CHANGE(auth_role_grant_permission, AuthRoleGrantPermissionRequest,
+       auth_role_grant_permission_request, users_grant(users, request->name, request->perm))
+CHANGE(auth_role_revoke_permission, AuthRoleRevokePermissionRequest,
+       auth_role_revoke_permission_request,
+       users_revoke(users, request->role, bytes_of(request->key.data, request->key.len),
+		    bytes_of(request->range_end.data, request->range_end.len)))
 
 /* --- passwords -------------------------------------------------------------------------------- */
 

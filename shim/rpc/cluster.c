@@ -10,7 +10,6 @@
 #include "shim/net/server.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -335,13 +334,8 @@ static bool is_host_and_port(const char *text)
 	} else {
 		colon = memchr(host, ':', (size_t)(end - host));
 	}
-	if (!colon)
-		return false;
-	for (const char *digit = colon + 1; digit < end; digit++) {
-		if (!isdigit((unsigned char)*digit))
-			return false;
-	}
-	return *end != '/'; /* no path */
+	return colon && colon + 1 + strspn(colon + 1, "0123456789") == end &&
+	       *end != '/'; /* no path */
 }
 
 static bool has_control_characters(const char *text)

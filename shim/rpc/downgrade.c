@@ -47,18 +47,13 @@ struct version {
 /* "-..." and "+..." of a semantic version: nothing, or letters, digits, dots and hyphens. */
 static bool is_suffix(const char *text)
 {
-	if (*text == '-') {
-		for (text++; *text && *text != '+'; text++) {
-			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
-				return false;
-		}
-	}
-	if (*text == '+') {
-		for (text++; *text; text++) {
-			if (!isalnum((unsigned char)*text) && *text != '.' && *text != '-')
-				return false;
-		}
-	}
+	static const char allowed[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-";
+
+	if (*text == '-')
+		text += strspn(text, allowed);
+	if (*text == '+')
+		text += 1 + strspn(text + 1, allowed);
 	return !*text;
 }
 

@@ -5,91 +5,92 @@
 #include <assert.h>
 
 struct hash_job {
-	struct rpc_job base; /* first: the state of a job's call begins with it */
-	int64_t revision;    /* asked for */
-	int64_t head;	     /* the newest when the answer was made */
+	struct loop_job job;
+	struct call *call;
+	bool is_kv;
+	int64_t revision; /* that HashKV asked for */
+	int64_t head;	  /* the newest when the answer was made */
 	struct store_hash result;
+	enum err err;
 };
 
 static_assert(sizeof(struct hash_job) <= HASH_STATE_BYTES, "room of the call");
 
-static struct hash_job *hash_of(struct rpc_job *job)
+static void work(struct loop_job *job) /* pool thread */
 {
-	return container_of(job, struct hash_job, base);
+	struct hash_job *hash = container_of(job, struct hash_job, job);
+	struct store *store = rpc_of(hash->call)->config.store;
+	struct store_reader *reader = NULL;
+
+	hash->err = store_reader_new(store, &reader);
+	if (!hash->err && hash->is_kv) {
+		hash->err = store_hash_kv(reader, hash->revision, &hash->result);
+		hash->head = store_head(store);
+	} else if (!hash->err) {
+		hash->head = store_head(store);
+		hash->err = store_hash(reader, &hash->result.hash);
+	}
+	store_reader_free(reader);
 }
 
-/* What both end with: true when there is an answer to give. */
-static bool finish(struct rpc_job *job)
+static void reply(const struct hash_job *hash)
 {
-	rpc_job_give(rpc_of(job->call));
-	if (job->err)
-		call_fail(job->call, job->err);
-	return !job->err && !call_is_ended(job->call);
+	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(hash->call), hash->head);
+	Etcdserverpb__HashResponse of_all = ETCDSERVERPB__HASH_RESPONSE__INIT;
+	Etcdserverpb__HashKVResponse of_kv = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
+
+	of_all.header = of_kv.header = &header;
+	of_all.hash = of_kv.hash = hash->result.hash;
+	of_kv.compact_revision = hash->result.compact_revision;
+	of_kv.hash_revision = hash->result.hash_revision;
+	rpc_reply_packed(hash->call, hash->is_kv ? &of_kv.base : &of_all.base);
 }
 
-static void hash_work(struct rpc_job *job) /* pool thread */
+/* Whatever came of it, also when the call is over. */
+static void done(struct loop_job *job)
 {
-	struct hash_job *hash = hash_of(job);
+	const struct hash_job *hash = container_of(job, struct hash_job, job);
+	struct call *call = hash->call;
 
-	hash->head = store_head(job->store);
-	job->err = store_hash(job->reader, &hash->result.hash);
+	rpc_job_give(rpc_of(call));
+	if (hash->err)
+		call_fail(call, hash->err);
+	else if (!call_is_ended(call))
+		reply(hash);
+	call_release(call);
 }
 
-static void hash_reply(struct rpc_job *job)
+static void start(struct call *call, bool is_kv, int64_t revision)
 {
-	Etcdserverpb__HashResponse response = ETCDSERVERPB__HASH_RESPONSE__INIT;
-	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(job->call), hash_of(job)->head);
+	struct hash_job *hash = call_state(call);
+	enum err e;
 
-	if (!finish(job))
+	if (!rpc_job_take(rpc_of(call))) {
+		call_fail(call, ERR_TOO_MANY_REQUESTS);
 		return;
-	response.header = &header;
-	response.hash = hash_of(job)->result.hash;
-	rpc_reply_packed(job->call, &response.base);
+	}
+	*hash = (struct hash_job){.job = {.work = work, .done = done},
+				  .call = call,
+				  .is_kv = is_kv,
+				  .revision = revision};
+	call_hold(call);
+	e = loop_offload(call_loop(call), &hash->job);
+	if (e) {
+		hash->err = e;
+		done(&hash->job);
+	}
 }
 
 void maintenance_hash(struct call *call, struct bytes message)
 {
-	enum err e;
-
-	if (!rpc_take_numbers(call, message, NULL, 0))
-		return;
-	e = rpc_start_job(call, hash_work, hash_reply);
-	if (e)
-		call_fail(call, e);
-}
-
-static void hash_kv_work(struct rpc_job *job) /* pool thread */
-{
-	struct hash_job *hash = hash_of(job);
-
-	job->err = store_hash_kv(job->reader, hash->revision, &hash->result);
-	hash->head = store_head(job->store);
-}
-
-static void hash_kv_reply(struct rpc_job *job)
-{
-	const struct hash_job *hash = hash_of(job);
-	Etcdserverpb__HashKVResponse response = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
-	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(job->call), hash->head);
-
-	if (!finish(job))
-		return;
-	response.header = &header;
-	response.hash = hash->result.hash;
-	response.compact_revision = hash->result.compact_revision;
-	response.hash_revision = hash->result.hash_revision;
-	rpc_reply_packed(job->call, &response.base);
+	if (rpc_take_numbers(call, message, NULL, 0))
+		start(call, false, 0);
 }
 
 void maintenance_hash_kv(struct call *call, struct bytes message)
 {
 	uint64_t revision;
-	enum err e;
 
-	if (!rpc_take_numbers(call, message, &revision, 1))
-		return;
-	((struct hash_job *)call_state(call))->revision = (int64_t)revision;
-	e = rpc_start_job(call, hash_kv_work, hash_kv_reply);
-	if (e)
-		call_fail(call, e);
+	if (rpc_take_numbers(call, message, &revision, 1))
+		start(call, true, (int64_t)revision);
 }

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <openssl/crypto.h>
 #include <stdio.h>
 
 #define PARAMETER_BYTES 256 /* of a name or value in a query; longer ones match nothing we know */
@@ -66,15 +67,6 @@ static bool is_get(struct exchange *exchange)
 	return false;
 }
 
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 /* Undoes percent-encoding; false where it is wrong or the text too long. */
 static bool decode(const char *text, size_t size, bool plus_is_space, char out[PARAMETER_BYTES])
 {
@@ -84,8 +76,10 @@ static bool decode(const char *text, size_t size, bool plus_is_space, char out[P
 		char c = text[i];
 
 		if (c == '%') {
-			int high = i + 1 < size ? hex_digit(text[i + 1]) : -1;
-			int low = i + 2 < size ? hex_digit(text[i + 2]) : -1;
+			int high =
+				i + 1 < size ? OPENSSL_hexchar2int((unsigned char)text[i + 1]) : -1;
+			int low =
+				i + 2 < size ? OPENSSL_hexchar2int((unsigned char)text[i + 2]) : -1;
 
 			if (high < 0 || low < 0)
 				return false;
@@ -136,11 +130,10 @@ static void serve_version(struct exchange *exchange)
 	version =
 		endpoints->version ? endpoints->version(endpoints->context) : ETCD_CLUSTER_VERSION;
 	exchange->reply->content_type = "application/json";
-	append(exchange, "{\"etcdserver\":\"" ETCD_API_VERSION "\",\"etcdcluster\":\"");
-	append(exchange, version);
-	append(exchange, "\",\"storage\":\"");
-	append(exchange, version);
-	append(exchange, "\"}");
+	exchange->is_out_of_memory = !buffer_append_format(
+		&exchange->reply->body,
+		"{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\"}",
+		ETCD_API_VERSION, version, version);
 }
 
 /* --- /health ---------------------------------------------------------------------------------- */

@@ -332,26 +332,6 @@ void rpc_write_end(struct call *call)
 
 /* --- jobs that read everything --- */
 
-static void job_work(struct loop_job *loop_job) /* pool thread */
-{
-	struct rpc_job *job = container_of(loop_job, struct rpc_job, job);
-
-	job->err = store_reader_new(job->store, &job->reader);
-	if (!job->err)
-		job->work(job);
-	store_reader_free(job->reader);
-	job->reader = NULL;
-}
-
-static void job_done(struct loop_job *loop_job)
-{
-	struct rpc_job *job = container_of(loop_job, struct rpc_job, job);
-	struct call *call = job->call;
-
-	job->reply(job);
-	call_release(call);
-}
-
 bool rpc_job_take(struct rpc_server *server)
 {
 	if (server->jobs == RPC_JOBS_MAX)
@@ -364,31 +344,6 @@ void rpc_job_give(struct rpc_server *server)
 {
 	assert(server->jobs > 0);
 	server->jobs--;
-}
-
-enum err rpc_start_job(struct call *call, void (*work)(struct rpc_job *job),
-		       void (*reply)(struct rpc_job *job))
-{
-	struct rpc_server *server = rpc_of(call);
-	struct rpc_job *job = call_state(call);
-	enum err e;
-
-	if (!rpc_job_take(server))
-		return ERR_TOO_MANY_REQUESTS;
-	*job = (struct rpc_job){
-		.job = {.work = job_work, .done = job_done},
-		.call = call,
-		.store = server->config.store,
-		.work = work,
-		.reply = reply,
-	};
-	call_hold(call);
-	e = loop_offload(call_loop(call), &job->job);
-	if (e) {
-		call_release(call);
-		rpc_job_give(server);
-	}
-	return e;
 }
 
 /* --- life --- */

@@ -58,11 +58,13 @@ struct rpc_config {
  * not exist: etcd allows both. */
 #define RPC_FOREIGN_ALARMS_MAX 16
 
+struct rpc_alarm {
+	int32_t alarm; /* enum alarm, or any other number */
+	uint64_t member_id;
+};
+
 struct rpc_alarms {
-	struct {
-		int32_t alarm; /* enum alarm, or any other number */
-		uint64_t member_id;
-	} foreign[RPC_FOREIGN_ALARMS_MAX];
+	struct rpc_alarm foreign[RPC_FOREIGN_ALARMS_MAX];
 	size_t foreign_count;
 	bool is_own[ALARM_CORRUPT + 1];
 };

@@ -105,36 +105,16 @@ void rpc_serve_again(struct call *call);
 void rpc_errands_init(struct rpc_errands *errands);
 void rpc_errands_shown(struct rpc_server *server); /* writer: the head has moved */
 
-/* --- a job on a pool thread: the state of its call begins with it --- */
-
-struct rpc_job {
-	struct loop_job job;
-	struct call *call;
-	struct store *store;
-	struct store_reader *reader; /* the job's own, while it works */
-	enum err err;		     /* of work */
-	void (*work)(struct rpc_job *job);
-	/* On the loop, whatever came of it, also when the call is over; calls rpc_job_give(). */
-	void (*reply)(struct rpc_job *job);
-};
+/* --- jobs that read everything --- */
 
 /* One of RPC_JOBS_MAX places; false: all are taken. */
 bool rpc_job_take(struct rpc_server *server);
 void rpc_job_give(struct rpc_server *server);
 
-/* Takes a place and starts; on an error nothing was started and the call is still to be failed. */
-enum err rpc_start_job(struct call *call, void (*work)(struct rpc_job *job),
-		       void (*reply)(struct rpc_job *job));
-
 /* --- alarms that are up (alarm.c) --- */
 
 #define RPC_ALARMS_MAX (RPC_FOREIGN_ALARMS_MAX + ALARM_CORRUPT)
 #define RPC_ALARM_TEXT_BYTES 64
-
-struct rpc_alarm {
-	int32_t alarm; /* enum alarm, or what a client made up */
-	uint64_t member_id;
-};
 
 /* list has room for RPC_ALARMS_MAX. */
 size_t rpc_alarm_list(struct rpc_server *server, struct rpc_alarm *list);
