@@ -141,13 +141,12 @@ static enum err make(const char *folder, const struct order *order, const struct
 		     struct pair *pair, char *problem)
 {
 	pair_fini(pair);
-	if (ca && !ca->key) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "%s: %s.crt must be made, and %.200s has no ca.key to sign it: bring it "
-			 "back, or remove the folder and give the clients their new files",
-			 OPTION, order->name, folder);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (ca && !ca->key)
+		return server_refuse(
+			problem,
+			"%s: %s.crt must be made, and %.200s has no ca.key to sign it: bring it "
+			"back, or remove the folder and give the clients their new files",
+			OPTION, order->name, folder);
 	pair->key = EVP_EC_gen("P-256");
 	pair->certificate = X509_new();
 	if (!pair->key || !pair->certificate || !fill(pair->certificate, pair->key, order, ca) ||
@@ -208,10 +207,10 @@ static enum err load_ca(const char *folder, struct pair *ca, char *problem)
 		return ERR_OK;
 	if (access(path, F_OK))
 		return make(folder, &order, NULL, ca, problem);
-	snprintf(problem, SERVER_PROBLEM_BYTES,
-		 "%s: %.200s cannot be read by this user, or does not fit the ca.key beside it",
-		 OPTION, path);
-	return ERR_BAD_MEMBER_URLS;
+	return server_refuse(
+		problem,
+		"%s: %.200s cannot be read by this user, or does not fit the ca.key beside it",
+		OPTION, path);
 }
 
 /* The machine's own name is known by its address among the hosts, unless a URL has it, too. */

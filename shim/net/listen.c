@@ -36,11 +36,10 @@ static enum err refuse(const struct listener *listener, int error, char *problem
 		reason = "no such file or directory";
 		mend = "make the folder of the socket first";
 	}
-	snprintf(problem, SERVER_PROBLEM_BYTES,
-		 "cannot listen on %.150s: listen %s %.150s: bind: %s; %s", listener->text,
-		 url->is_unix ? "unix" : "tcp",
-		 url->is_unix ? url->path : strstr(listener->text, "//") + 2, reason, mend);
-	return ERR_BAD_MEMBER_URLS;
+	return server_refuse(problem, "cannot listen on %.150s: listen %s %.150s: bind: %s; %s",
+			     listener->text, url->is_unix ? "unix" : "tcp",
+			     url->is_unix ? url->path : strstr(listener->text, "//") + 2, reason,
+			     mend);
 }
 
 /* What the listener is called, before its address is known and after. */
@@ -166,14 +165,13 @@ static enum err open_tcp(struct listener *listener, char *problem)
 	int result = resolve(&listener->url, &address);
 	uv_os_fd_t fd;
 
-	if (result) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "cannot listen on %.150s: no address for host \"%.150s\" (%s); write an "
-			 "IP address "
-			 "of this machine",
-			 listener->text, listener->url.host, gai_strerror(result));
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (result)
+		return server_refuse(
+			problem,
+			"cannot listen on %.150s: no address for host \"%.150s\" (%s); write an "
+			"IP address "
+			"of this machine",
+			listener->text, listener->url.host, gai_strerror(result));
 	if (!listener->url.host[0] && !family_works(address.ss_family)) {
 		struct sockaddr_in any = {.sin_family = AF_INET,
 					  .sin_port = htons(listener->url.port)};
@@ -209,14 +207,12 @@ static enum err remove_stale(const struct listener *listener, const struct socka
 
 	if (lstat(address->sun_path, &status))
 		return ERR_OK; /* bind() tells what else is wrong */
-	if (!S_ISSOCK(status.st_mode)) {
-		snprintf(
-			problem, SERVER_PROBLEM_BYTES,
+	if (!S_ISSOCK(status.st_mode))
+		return server_refuse(
+			problem,
 			"cannot listen on %s: the file exists and is not a socket; move it away or "
 			"choose another path",
 			listener->text);
-		return ERR_BAD_MEMBER_URLS;
-	}
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return refuse(listener, uv_translate_sys_error(errno), problem);

@@ -5,6 +5,7 @@
 #include "shim/net/listen.h"
 
 #include <assert.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,16 @@ struct server {
 };
 
 /* --- configuration ---------------------------------------------------------------------------- */
+
+enum err server_refuse(char problem[SERVER_PROBLEM_BYTES], const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(problem, SERVER_PROBLEM_BYTES, format, arguments);
+	va_end(arguments);
+	return ERR_BAD_MEMBER_URLS;
+}
 
 size_t strings_count(const char *const *strings)
 {
@@ -138,12 +149,11 @@ static enum err prepare_tls(struct server *server, char *problem)
 		is_needed = true;
 		if (tls->cert_file || tls->auto_tls || tls->next_ssl)
 			continue;
-		snprintf(
-			problem, SERVER_PROBLEM_BYTES,
+		e = server_refuse(
+			problem,
 			"TLS key/cert (--cert-file, --key-file) must be provided for client url %s "
 			"with HTTPS scheme",
 			name);
-		e = ERR_BAD_MEMBER_URLS;
 	}
 	if (!e && is_needed)
 		e = tls_context_new(tls, hosts, &server->host.tls, problem);
@@ -158,13 +168,12 @@ static enum err limit_connections(struct server *server, char *problem)
 
 	if (!getrlimit(RLIMIT_NOFILE, &files) && files.rlim_cur != RLIM_INFINITY)
 		most = files.rlim_cur;
-	if (most <= RESERVED_FDS) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "the limit of open files is %llu, too low to serve; set it above %d "
-			 "(ulimit -n, or LimitNOFILE= of the service)",
-			 (unsigned long long)most, RESERVED_FDS);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (most <= RESERVED_FDS)
+		return server_refuse(
+			problem,
+			"the limit of open files is %llu, too low to serve; set it above %d "
+			"(ulimit -n, or LimitNOFILE= of the service)",
+			(unsigned long long)most, RESERVED_FDS);
 	most -= RESERVED_FDS;
 	if (server->config.shares_files)
 		most -= most / 4;

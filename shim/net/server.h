@@ -115,6 +115,10 @@ const struct method *server_method(const struct server_config *config, const cha
 
 #define SERVER_PROBLEM_BYTES 512
 
+/* Says what is wrong with a configuration, and gives the error for that. */
+enum err server_refuse(char problem[SERVER_PROBLEM_BYTES], const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
 enum err server_new(struct loop *loop, const struct server_config *config,
 		    struct server **ret_server, char problem[SERVER_PROBLEM_BYTES]);
 /* Binds all listeners and accepts; call before loop_start(). */

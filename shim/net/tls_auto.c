@@ -25,9 +25,8 @@ enum err tls_cannot(char *problem, const char *option, const char *what, const c
 	char reason[256];
 
 	tls_take_error(reason, sizeof(reason));
-	snprintf(problem, SERVER_PROBLEM_BYTES, "%s: cannot %s %.200s: %.200s", option, what, path,
-		 errno ? strerror(errno) : reason);
-	return ERR_BAD_MEMBER_URLS;
+	return server_refuse(problem, "%s: cannot %s %.200s: %.200s", option, what, path,
+			     errno ? strerror(errno) : reason);
 }
 
 enum err tls_make_folders(const char *folder, const char *option, char *problem)
@@ -160,12 +159,10 @@ enum err tls_make_certificate(const struct tls_config *config, const char *const
 	snprintf(key_path, sizeof(key_path), "%s/key.pem", config->auto_tls_dir);
 	if (!access(cert_path, F_OK) && !access(key_path, F_OK))
 		return ERR_OK;
-	if (config->self_signed_years < 1 || config->self_signed_years > SELF_SIGNED_YEARS_MAX) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "--self-signed-cert-validity must be from 1 to %d years, not %d",
-			 SELF_SIGNED_YEARS_MAX, config->self_signed_years);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (config->self_signed_years < 1 || config->self_signed_years > SELF_SIGNED_YEARS_MAX)
+		return server_refuse(
+			problem, "--self-signed-cert-validity must be from 1 to %d years, not %d",
+			SELF_SIGNED_YEARS_MAX, config->self_signed_years);
 	e = tls_make_folders(config->auto_tls_dir, OPTION, problem);
 	if (e)
 		return e;

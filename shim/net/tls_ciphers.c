@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/tls_internal.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define LIST_BYTES_MAX (16 * 1024) /* all suites that OpenSSL knows need a quarter */
@@ -49,13 +48,12 @@ static enum err map_one(SSL_CTX *all, const char *name, struct cipher_lists *lis
 	const SSL_CIPHER *cipher = find_cipher(all, name);
 	bool is_suite;
 
-	if (!cipher) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "unexpected TLS cipher suite \"%.100s\" (--cipher-suites): use IANA names "
-			 "that this OpenSSL has, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
-			 name);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (!cipher)
+		return server_refuse(
+			problem,
+			"unexpected TLS cipher suite \"%.100s\" (--cipher-suites): use IANA names "
+			"that this OpenSSL has, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+			name);
 	is_suite = SSL_CIPHER_get_protocol_id(cipher) >> 8 == TLS13_SUITE_HIGH_BYTE;
 	if (append_name(is_suite ? &lists->suites : &lists->ciphers, SSL_CIPHER_get_name(cipher)))
 		return ERR_OK;

@@ -19,11 +19,10 @@ static enum err parse_version(const char *text, int without, int *ret_version, c
 		*ret_version = TLS1_2_VERSION;
 	else if (!strcmp(text, "TLS1.3"))
 		*ret_version = TLS1_3_VERSION;
-	else {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "unexpected TLS version \"%.50s\" (must be one of: TLS1.2, TLS1.3)", text);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	else
+		return server_refuse(
+			problem,
+			"unexpected TLS version \"%.50s\" (must be one of: TLS1.2, TLS1.3)", text);
 	return ERR_OK;
 }
 
@@ -37,21 +36,17 @@ static enum err set_versions(const struct tls_config *config, struct tls_context
 		e = parse_version(config->max_version, 0, &context->max_version, problem);
 	if (e)
 		return e;
-	if (context->max_version && context->max_version < context->min_version) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "the lowest TLS version (--tls-min-version) is above the highest "
-			 "(--tls-max-version)");
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (context->max_version && context->max_version < context->min_version)
+		return server_refuse(
+			problem, "the lowest TLS version (--tls-min-version) is above the highest "
+				 "(--tls-max-version)");
 	if (!config->cipher_suites)
 		return ERR_OK;
-	if (context->min_version == TLS1_3_VERSION) {
-		snprintf(
-			problem, SERVER_PROBLEM_BYTES,
+	if (context->min_version == TLS1_3_VERSION)
+		return server_refuse(
+			problem,
 			"cipher suites cannot be configured when only TLS1.3 is enabled; leave out "
 			"--cipher-suites or lower --tls-min-version");
-		return ERR_BAD_MEMBER_URLS;
-	}
 	return tls_map_ciphers(config->cipher_suites, context, problem);
 }
 
@@ -72,11 +67,9 @@ static enum err set_names(const char *text, const char *separators, const char *
 		name += strspn(name, " ");
 		if (!name[0])
 			continue;
-		if (names->count == TLS_NAMES_MAX) {
-			snprintf(problem, SERVER_PROBLEM_BYTES, "--%s takes %d names at most",
-				 option, TLS_NAMES_MAX);
-			return ERR_BAD_MEMBER_URLS;
-		}
+		if (names->count == TLS_NAMES_MAX)
+			return server_refuse(problem, "--%s takes %d names at most", option,
+					     TLS_NAMES_MAX);
 		names->name[names->count++] = name;
 	}
 	return ERR_OK;
@@ -116,14 +109,12 @@ static enum err set_paths(const struct tls_config *config, struct tls_context *c
 	snprintf(cert, sizeof(cert), "%s/cert.pem",
 		 config->auto_tls_dir ? config->auto_tls_dir : "");
 	snprintf(key, sizeof(key), "%s/key.pem", config->auto_tls_dir ? config->auto_tls_dir : "");
-	if (!is_auto && (!config->cert_file || !config->key_file)) {
-		snprintf(
-			problem, SERVER_PROBLEM_BYTES,
+	if (!is_auto && (!config->cert_file || !config->key_file))
+		return server_refuse(
+			problem,
 			"--cert-file and --key-file must both be given [key: %.150s, cert: %.150s]",
 			config->key_file ? config->key_file : "",
 			config->cert_file ? config->cert_file : "");
-		return ERR_BAD_MEMBER_URLS;
-	}
 	if (copy_path(&context->files.cert, is_auto ? cert : config->cert_file) &&
 	    copy_path(&context->files.key, is_auto ? key : config->key_file) &&
 	    copy_path(&context->files.ca, config->trusted_ca_file) &&

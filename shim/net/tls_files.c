@@ -39,24 +39,17 @@ void tls_take_error(char *text, size_t text_bytes)
  * before it is read, so that a change in between is found at the next call. */
 static bool file_has_changed(struct tls_file *file)
 {
-	struct stat now = {0};
-	bool is_same;
+	const struct stat before = file->seen, *now = &file->seen;
 
 	if (!file->path)
 		return false;
-	if (stat(file->path, &now))
-		now = (struct stat){0};
-	is_same = now.st_mtim.tv_sec == file->modified.tv_sec &&
-		  now.st_mtim.tv_nsec == file->modified.tv_nsec &&
-		  now.st_ctim.tv_sec == file->changed.tv_sec &&
-		  now.st_ctim.tv_nsec == file->changed.tv_nsec && now.st_size == file->size &&
-		  now.st_dev == file->device && now.st_ino == file->inode;
-	file->modified = now.st_mtim;
-	file->changed = now.st_ctim;
-	file->size = now.st_size;
-	file->device = now.st_dev;
-	file->inode = now.st_ino;
-	return !is_same;
+	if (stat(file->path, &file->seen))
+		file->seen = (struct stat){0};
+	return now->st_mtim.tv_sec != before.st_mtim.tv_sec ||
+	       now->st_mtim.tv_nsec != before.st_mtim.tv_nsec ||
+	       now->st_ctim.tv_sec != before.st_ctim.tv_sec ||
+	       now->st_ctim.tv_nsec != before.st_ctim.tv_nsec || now->st_size != before.st_size ||
+	       now->st_dev != before.st_dev || now->st_ino != before.st_ino;
 }
 
 /* --- one SSL_CTX per set of files ------------------------------------------------------------- */
@@ -306,26 +299,23 @@ enum err tls_files_open(struct tls_context *context, char *problem)
 
 	if (e)
 		return e;
-	if (!aside_run(files->aside, FIRST_LOOK_MS)) {
-		snprintf(problem, SERVER_PROBLEM_BYTES,
-			 "one of the TLS files cannot be read, it takes too long: a disk hangs, or"
-			 " it is a pipe that nobody writes to [key: %.150s, cert: %.150s]",
-			 files->key.path, files->cert.path);
-		return ERR_BAD_MEMBER_URLS;
-	}
-	if (files->has_failed) {
-		snprintf(problem, SERVER_PROBLEM_BYTES, "%s", files->problem);
-		return ERR_BAD_MEMBER_URLS;
-	}
+	if (!aside_run(files->aside, FIRST_LOOK_MS))
+		return server_refuse(
+			problem,
+			"one of the TLS files cannot be read, it takes too long: a disk hangs, or"
+			" it is a pipe that nobody writes to [key: %.150s, cert: %.150s]",
+			files->key.path, files->cert.path);
+	if (files->has_failed)
+		return server_refuse(problem, "%s", files->problem);
 	take_ssl(context);
 	take_revocations(context);
 	if (!files->crl.path || context->revocations)
 		return ERR_OK;
-	snprintf(problem, SERVER_PROBLEM_BYTES,
-		 "cannot read the revocation list (--client-crl-file) %.300s: it must be a CRL in "
-		 "PEM or DER form",
-		 files->crl.path);
-	return ERR_BAD_MEMBER_URLS;
+	return server_refuse(
+		problem,
+		"cannot read the revocation list (--client-crl-file) %.300s: it must be a CRL in "
+		"PEM or DER form",
+		files->crl.path);
 }
 
 bool tls_files_close(struct tls_context *context)

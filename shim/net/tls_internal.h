@@ -22,11 +22,7 @@ struct tls_names {
 /* One file, and what it looked like when it was last read or tried. */
 struct tls_file {
 	char *path; /* NULL: not configured */
-	struct timespec modified;
-	struct timespec changed;
-	off_t size;
-	dev_t device;
-	ino_t inode;
+	struct stat seen;
 };
 
 /* Paths stay as they are; the rest belongs to the thread aside while it looks, see aside.h. */

@@ -26,11 +26,6 @@ static bool say(struct program *program, const char *text)
 	return false;
 }
 
-static const char *or_null(const char *text)
-{
-	return text[0] ? text : NULL;
-}
-
 static bool parse_urls(struct program *program)
 {
 	const struct config *config = &program->config;
@@ -166,22 +161,22 @@ static bool open_rpc(struct program *program)
 	return true;
 }
 
-static struct tls_config tls_of(const struct config *config, const char *auto_tls_dir)
+static struct tls_config tls_of(const struct config *config)
 {
 	return (struct tls_config){
-		.cert_file = or_null(config->cert_file),
-		.key_file = or_null(config->key_file),
-		.trusted_ca_file = or_null(config->trusted_ca_file),
-		.crl_file = or_null(config->client_crl_file),
+		.cert_file = config->cert_file,
+		.key_file = config->key_file,
+		.trusted_ca_file = config->trusted_ca_file,
+		.crl_file = config->client_crl_file,
 		.client_cert_auth = config->client_cert_auth,
 		.auto_tls = config->auto_tls,
-		.auto_tls_dir = auto_tls_dir,
+		.auto_tls_dir = config->data_dir,
 		.self_signed_years = (int)config->self_signed_years,
-		.allowed_hostnames = or_null(config->client_cert_allowed_hostname),
-		.allowed_common_names = or_null(config->client_cert_allowed_cn),
-		.min_version = or_null(config->tls_min_version),
-		.max_version = or_null(config->tls_max_version),
-		.cipher_suites = or_null(config->cipher_suites),
+		.allowed_hostnames = config->client_cert_allowed_hostname,
+		.allowed_common_names = config->client_cert_allowed_cn,
+		.min_version = config->tls_min_version,
+		.max_version = config->tls_max_version,
+		.cipher_suites = config->cipher_suites,
 	};
 }
 
@@ -195,7 +190,7 @@ static bool open_port(struct program *program)
 		.client_http_urls = program->client_http_urls.urls,
 		.http_urls = program->metrics_urls.urls,
 		.inherited = &program->systemd.sockets,
-		.tls = tls_of(config, config->data_dir),
+		.tls = tls_of(config),
 		.methods = rpc_methods,
 		.method_count = rpc_method_count,
 		.handler_context = &program->rpc,
@@ -265,7 +260,7 @@ static void start_vitals(struct program *program)
 /* A cluster must not stand still because a port for people is taken. */
 static void open_admin(struct program *program)
 {
-	const struct tls_config tls = tls_of(&program->config, program->config.data_dir);
+	const struct tls_config tls = tls_of(&program->config);
 	char problem[SERVER_PROBLEM_BYTES] = "";
 
 	if (admin_open(program, &tls, &program->admin, problem))
