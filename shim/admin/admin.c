@@ -184,8 +184,7 @@ static enum err listen_on(struct admin *admin, const struct tls_config *tls,
 		if (!strncmp(admin->urls.urls[i], "https", 5) ||
 		    !strncmp(admin->urls.urls[i], "unixs", 5))
 			config.tls = *tls;
-	e = server_new(program->sync ? sync_daemon_loop(program->sync) : program->loop, &config,
-		       &admin->server, problem);
+	e = server_new(program_control_loop(program), &config, &admin->server, problem);
 	return e ? e : server_listen(admin->server, problem);
 }
 

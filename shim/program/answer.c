@@ -37,3 +37,16 @@ void answer_error(const struct answer_to *to, int exit_status, const char *probl
 {
 	answer(to, exit_status, "error", problem);
 }
+
+int answer_exit_status(enum answer_status status)
+{
+	static const int exits[] = {
+		[ANSWER_OK] = EXIT_OK,
+		[ANSWER_FAILED] = EXIT_FAILED,
+		[ANSWER_USAGE] = EXIT_USAGE,
+		[ANSWER_NOT_YET] = EXIT_FAILED,
+		[ANSWER_OVERRULED] = EXIT_OVERRULED,
+	};
+
+	return exits[status];
+}

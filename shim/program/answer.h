@@ -9,6 +9,7 @@
 #define SHIM_PROGRAM_ANSWER_H
 
 #include "shim/program/control.h"
+#include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
 
 struct answer_to {
@@ -18,5 +19,7 @@ struct answer_to {
 
 void answer_say(const struct answer_to *to, const char *name, const char *text);
 void answer_error(const struct answer_to *to, int exit_status, const char *problem);
+/* For an answer of sync's. */
+int answer_exit_status(enum answer_status status);
 
 #endif

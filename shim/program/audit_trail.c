@@ -22,11 +22,6 @@ enum err audit_open(const struct config *config, char problem[AUDIT_PROBLEM_BYTE
 	return file.path[0] ? audit_file_open(&file, problem) : ERR_OK;
 }
 
-void audit_close(void)
-{
-	audit_file_close();
-}
-
 /* --- what people ask of the server ------------------------------------------------------------ */
 
 #define VERB_BYTES_MAX 64

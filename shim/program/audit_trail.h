@@ -10,9 +10,8 @@
 #include "shim/store/op.h"
 #include "sync/daemon/daemon.h"
 
-/* By --audit-log-path and its like; problem says why not. */
+/* By --audit-log-path and its like; problem says why not.  Ends with audit_file_close(). */
 enum err audit_open(const struct config *config, char problem[AUDIT_PROBLEM_BYTES]);
-void audit_close(void);
 
 /* A question by the control socket: told when it is answered, unless it only looks.  Before its
  * words are taken apart. */

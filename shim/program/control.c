@@ -364,17 +364,12 @@ enum err control_new(const struct control_config *config, struct control **ret_c
 								  : ERR_STORAGE;
 }
 
-static void on_server_closed(uv_handle_t *handle)
-{
-	(void)handle; /* its memory is control_free()'s */
-}
-
 void control_stop(struct control *control)
 {
 	if (!control || control->is_stopping)
 		return;
 	control->is_stopping = true;
-	uv_close((uv_handle_t *)&control->server, on_server_closed);
+	uv_close((uv_handle_t *)&control->server, NULL); /* its memory is control_free()'s */
 	list_for_each_safe (node, next, &control->calls)
 		hang_up(container_of(node, struct control_call, node));
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* program.h - the graph of `kedge serve` as its files share it: serve.c builds it and ends it,
- * hooks.c has what the layers below call back, answers.c what people ask over the control socket.
+/* program.h - the graph of `kedge serve`, as the files of shim/serve and the status page share it.
  *
  * Ownership: serve_main()'s.  Threads: what is not atomic is set before the threads start. */
 #ifndef SHIM_PROGRAM_PROGRAM_H
@@ -77,25 +76,10 @@ struct program {
 	char problem[PROBLEM_BYTES];
 };
 
-/* --- hooks.c ------------------------------------------------------------------------------- */
-
-struct store_listener program_listener(struct program *program);
-/* Sets what the server calls: net hands its hooks the context of the handlers, the rpc_server. */
-void program_hook(struct server_config *server);
-
-/* --- certs.c ------------------------------------------------------------------------------- */
-
-/* Those of --cert-dir, for the hosts of all URLs; problem says what went wrong. */
-enum err program_make_certificates(struct program *program);
-
-/* --- reload.c ------------------------------------------------------------------------------ */
-
-/* What SIGHUP asks for: log level and sync's rules; names what else changed and takes a restart. */
-void program_reload(struct program *program);
-
-/* --- answers.c ----------------------------------------------------------------------------- */
-
-/* What `kedge status` and its like ask; context is the program. */
-void answers_on_call(void *context, struct control_call *call, char **words, int word_count);
+/* People's questions are answered where sync runs, for most are about it. */
+static inline struct loop *program_control_loop(const struct program *program)
+{
+	return program->sync ? sync_daemon_loop(program->sync) : program->loop;
+}
 
 #endif

@@ -7,10 +7,9 @@
 #include "shim/config/flag.h"
 #include "shim/program/answer.h"
 #include "shim/program/audit_trail.h"
-#include "shim/program/program.h"
+#include "shim/serve/internal.h"
 #include "shim/serve/paired.h"
 #include "shim/serve/reunited.h"
-#include "shim/serve/trace_answer.h"
 #include "shim/serve/waits.h"
 #include "shim/store/obstacle.h"
 #include "sync/daemon/asks.h"
@@ -31,28 +30,27 @@
 
 struct asked {
 	struct program *program;
-	struct control_call *call;
+	struct answer_to to;
 	char **words; /* without --site */
 	int word_count;
-	enum out_form form;
 	const char *site; /* --site; NULL: not said */
 };
 
 static void answer_text(struct asked *asked, int exit_status, const char *text)
 {
-	control_answer(asked->call, exit_status, bytes_of_string(text));
+	control_answer(asked->to.call, exit_status, bytes_of_string(text));
 }
 
 static void answer_out(struct asked *asked, struct out *out)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	enum err e = out_print(out, asked->form, &text);
+	enum err e = out_print(out, asked->to.form, &text);
 
 	if (e)
 		answer_text(asked, EXIT_FAILED,
 			    "kedge: the answer is too long, or memory is out\n");
 	else
-		control_answer(asked->call, EXIT_OK, buffer_bytes(&text));
+		control_answer(asked->to.call, EXIT_OK, buffer_bytes(&text));
 	buffer_fini(&text);
 	out_fini(out);
 }
@@ -121,7 +119,7 @@ static void status(struct asked *asked)
 	status_put_pair(asked->program, &out);
 	if (asked->program->sync) {
 		status_put(asked->program->sync, &out);
-		if (asked->form == OUT_TEXT)
+		if (asked->to.form == OUT_TEXT)
 			status_shorten(&out);
 	} else {
 		say_off(asked->program, off);
@@ -142,53 +140,37 @@ static void peers(struct asked *asked)
 
 /* --- pause, tokens ---------------------------------------------------------------------------- */
 
-static struct answer_to to_of(const struct asked *asked)
-{
-	return (struct answer_to){asked->call, asked->form};
-}
-
 static bool has_sync(struct asked *asked)
 {
-	struct answer_to to = to_of(asked);
 	char text[OFF_BYTES + 16] = "sync is ";
 
 	if (asked->program->sync && !sync_daemon_is_elsewhere(asked->program->sync))
 		return true;
 	if (!asked->program->sync)
 		say_off(asked->program, text + strlen(text));
-	answer_error(&to, EXIT_FAILED,
+	answer_error(&asked->to, EXIT_FAILED,
 		     asked->program->sync ? "this box does not lead its pair: ask the other one"
 					  : text);
 	return false;
 }
 
-/* Then each of them has a list of its own, and that of the box that leads on counts. */
-static bool is_apart(const struct program *program)
-{
-	struct pair_status status = {0};
-
-	if (program->pair)
-		pair_peek(program->pair, &status);
-	return status.facts.unsure;
-}
-
+/* Boxes that work apart have a list each, and that of the one that leads on counts. */
 static void say_paused(struct asked *asked, bool on)
 {
-	struct answer_to to = to_of(asked);
 	char text[256];
 
 	snprintf(text, sizeof(text), "%s%s",
 		 on ? "Paused: both sides work on by themselves until `kedge resume`." : "Resumed.",
-		 is_apart(asked->program) ? "  The boxes of this pair work apart: say it at the"
-					    " other one, too, or it may not last."
-					  : "");
-	answer_say(&to, "text", text);
+		 paired_is_unsure(asked->program)
+			 ? "  The boxes of this pair work apart: say it at the"
+			   " other one, too, or it may not last."
+			 : "");
+	answer_say(&asked->to, "text", text);
 }
 
 static void pause_or_resume(struct asked *asked)
 {
 	bool on = !strcmp(asked->words[0], "pause"), holds = false;
-	struct answer_to to = to_of(asked);
 	char problem[SYNC_PROBLEM_BYTES];
 
 	if (!has_sync(asked))
@@ -196,11 +178,11 @@ static void pause_or_resume(struct asked *asked)
 	for (int i = 1; i < asked->word_count; i++)
 		holds |= !strcmp(asked->words[i], "--hold");
 	if (!on && holds && sync_daemon_hold_next(asked->program->sync, asked->site, problem)) {
-		answer_error(&to, EXIT_FAILED, problem);
+		answer_error(&asked->to, EXIT_FAILED, problem);
 		return;
 	}
 	if (sync_daemon_pause(asked->program->sync, asked->site, on, problem))
-		answer_error(&to, EXIT_FAILED, problem);
+		answer_error(&asked->to, EXIT_FAILED, problem);
 	else
 		say_paused(asked, on);
 }
@@ -208,57 +190,46 @@ static void pause_or_resume(struct asked *asked)
 static void token(struct asked *asked)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	struct answer_to to = to_of(asked);
 	char problem[SYNC_PROBLEM_BYTES] = "memory is out";
 
 	if (!has_sync(asked))
 		return;
 	if (sync_daemon_token(asked->program->sync, asked->site, &text, problem) ||
 	    !buffer_append(&text, BYTES_LITERAL("\0")))
-		answer_error(&to, EXIT_FAILED, problem);
+		answer_error(&asked->to, EXIT_FAILED, problem);
 	else
-		answer_say(&to, "token", (const char *)buffer_bytes(&text).data);
+		answer_say(&asked->to, "token", (const char *)buffer_bytes(&text).data);
 	buffer_fini(&text);
 }
 
 static void wait_for(struct asked *asked)
 {
-	struct answer_to to = to_of(asked);
-
 	if (has_sync(asked))
-		wait_answer(asked->program->sync, &to, asked->site, asked->words,
+		wait_answer(asked->program->sync, &asked->to, asked->site, asked->words,
 			    asked->word_count);
 }
 
 static void pair(struct asked *asked)
 {
-	struct answer_to to = to_of(asked);
-
-	paired_answer(asked->program, &to, asked->words, asked->word_count);
+	paired_answer(asked->program, &asked->to, asked->words, asked->word_count);
 }
 
 static void trace(struct asked *asked)
 {
-	struct answer_to to = to_of(asked);
-
 	if (has_sync(asked))
-		trace_answer(asked->program->sync, &to);
+		trace_answer(asked->program->sync, &asked->to);
 }
 
 /* --- conflicts, pending, rules ---------------------------------------------------------------- */
 
 static void on_inspected(void *context, enum answer_status status, struct bytes answer)
 {
-	static const int exits[] = {
-		[ANSWER_OK] = EXIT_OK, [ANSWER_FAILED] = EXIT_FAILED, [ANSWER_USAGE] = EXIT_USAGE};
-
-	control_answer(context, exits[status], answer);
+	control_answer(context, answer_exit_status(status), answer);
 }
 
 /* A hub with several sites, of which none is named. */
 static void inspect_all(struct asked *asked)
 {
-	struct answer_to to = to_of(asked);
 	char problem[SYNC_PROBLEM_BYTES];
 	struct out out;
 
@@ -269,28 +240,22 @@ static void inspect_all(struct asked *asked)
 		return;
 	}
 	out_fini(&out);
-	answer_error(&to, EXIT_USAGE, problem);
+	answer_error(&asked->to, EXIT_USAGE, problem);
 }
 
 static void inspect(struct asked *asked)
 {
-	struct inspect *inspect;
-	struct answer_to to = to_of(asked);
+	struct inspect *inspect = reunited_inspect(asked->program);
 
-	inspect = asked->program->sync ? NULL : reunited_inspect(asked->program);
-	if (inspect) {
-		inspect_ask(inspect, (const char *const *)asked->words, (size_t)asked->word_count,
-			    on_inspected, asked->call);
+	if (!inspect && !has_sync(asked))
 		return;
-	}
-	if (!has_sync(asked))
-		return;
-	inspect = sync_daemon_inspect(asked->program->sync, asked->site);
+	if (!inspect)
+		inspect = sync_daemon_inspect(asked->program->sync, asked->site);
 	if (inspect)
 		inspect_ask(inspect, (const char *const *)asked->words, (size_t)asked->word_count,
-			    on_inspected, asked->call);
+			    on_inspected, asked->to.call);
 	else if (asked->site)
-		answer_error(&to, EXIT_USAGE, "no such site; `kedge site list` names them");
+		answer_error(&asked->to, EXIT_USAGE, "no such site; `kedge site list` names them");
 	else
 		inspect_all(asked);
 }
@@ -357,14 +322,14 @@ static bool take_flags(struct asked *asked, int count, char **words)
 		if (form && strcmp(form, "json") != 0 && strcmp(form, "text") != 0)
 			return false;
 		if (form)
-			asked->form = form[0] == 'j' ? OUT_JSON : OUT_TEXT;
+			asked->to.form = form[0] == 'j' ? OUT_JSON : OUT_TEXT;
 	}
 	return true;
 }
 
 void answers_on_call(void *context, struct control_call *call, char **words, int word_count)
 {
-	struct asked asked = {.program = context, .call = call};
+	struct asked asked = {.program = context, .to.call = call};
 
 	audit_call(call, words, word_count);
 	if (!take_flags(&asked, word_count, words)) {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hooks.c - what store and server call back; for HTTP's paths see http_hooks.c. */
 #include "shim/base/list.h"
-#include "shim/program/program.h"
 #include "shim/rpc/gateway.h"
 #include "shim/serve/http_hooks.h"
+#include "shim/serve/internal.h"
 #include "shim/serve/paired.h"
 
 #include <signal.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/hosting.h"
+/* hosting.c - a hub that keeps its sites in an etcd. */
+#include "shim/serve/internal.h"
 
 #include "shim/base/log.h"
 #include "shim/store/datadir.h"

@@ -2,6 +2,7 @@
 #include "shim/serve/hub_witness.h"
 
 #include "shim/pair/pair.h"
+#include "shim/serve/paired.h"
 #include "shim/store/datadir.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
@@ -138,18 +139,10 @@ static struct register_book *find_book(struct hub_witness *witness)
 }
 
 /* Two boxes of a hub that went on apart would both say yes. */
-static bool is_unsure(const struct hub_witness *witness)
-{
-	struct pair_status status = {0};
-
-	if (witness->program->pair)
-		pair_peek(witness->program->pair, &status);
-	return status.facts.unsure;
-}
-
 static bool on_question(void *context, struct bytes question, bool is_ours, struct buffer *answer)
 {
-	struct register_book *book = is_unsure(context) ? NULL : find_book(context);
+	struct hub_witness *witness = context;
+	struct register_book *book = paired_is_unsure(witness->program) ? NULL : find_book(witness);
 
 	return book && witness_answer(book, question, is_ours, answer);
 }

@@ -61,6 +61,15 @@ bool paired_may_pause(void *context)
 	return !program->pair || pair_may_pause(program->pair);
 }
 
+bool paired_is_unsure(const struct program *program)
+{
+	struct pair_status status = {0};
+
+	if (program->pair)
+		pair_peek(program->pair, &status);
+	return status.facts.unsure;
+}
+
 void paired_meet_clients(struct program *program)
 {
 	const struct forward_place place = {

@@ -19,6 +19,8 @@ void paired_meet_clients(struct program *program);
 /* The store stopped because nobody knows who has its newest writes, and a start finds that out. */
 bool paired_takes(struct program *program, enum err e);
 
+/* Whether this box leads without a yes, so that the other one may lead, too. */
+bool paired_is_unsure(const struct program *program);
 /* Tells the watchdog of the pair. */
 void paired_watch(struct program *program);
 /* kedge_pair_*, for the metrics page; nothing without a pair. */

@@ -182,7 +182,7 @@ static void on_done(struct pair_asked *asked, const char *why_not)
 	loop_post(question->loop, &question->answer);
 }
 
-static const struct {
+static const struct pair_question {
 	const char *word;
 	enum pair_wish wish;
 	bool invites;
@@ -193,32 +193,26 @@ static const struct {
 	{"replace", WISH_NOTHING, true},
 };
 
-static const char *find_wish(char **words, int word_count, enum pair_wish *ret_wish,
-			     bool *ret_invites)
+static const struct pair_question *find_question(char **words, int word_count)
 {
 	int at = 1;
 
 	for (; at < word_count && !strncmp(words[at], "--output", 8); at++)
 		at += !words[at][8];
 	for (size_t i = 0; at < word_count && i < sizeof(questions) / sizeof(*questions); i++)
-		if (!strcmp(words[at], questions[i].word)) {
-			*ret_wish = questions[i].wish;
-			*ret_invites = questions[i].invites;
-			return NULL;
-		}
-	return "a pair is asked for: status, switch, go-on, replace";
+		if (!strcmp(words[at], questions[i].word))
+			return &questions[i];
+	return NULL;
 }
 
 void paired_answer(struct program *program, const struct answer_to *to, char **words,
 		   int word_count)
 {
-	enum pair_wish wish = WISH_NOTHING;
-	bool invites = false;
-	const char *problem = find_wish(words, word_count, &wish, &invites);
+	const struct pair_question *kind = find_question(words, word_count);
 	struct question_of *question;
 
-	if (problem) {
-		answer_error(to, EXIT_USAGE, problem);
+	if (!kind) {
+		answer_error(to, EXIT_USAGE, "a pair is asked for: status, switch, go-on, replace");
 		return;
 	}
 	if (!program->pair) {
@@ -233,12 +227,12 @@ void paired_answer(struct program *program, const struct answer_to *to, char **w
 		answer_error(to, EXIT_FAILED, "memory is out");
 		return;
 	}
-	question->asked.wish = wish;
+	question->asked.wish = kind->wish;
 	question->token = BUFFER_INIT(INVITATION_BYTES_MAX + 1);
-	question->asked.token = invites ? &question->token : NULL;
+	question->asked.token = kind->invites ? &question->token : NULL;
 	question->asked.done = on_done;
 	question->answer.fn = answer;
-	question->loop = program->sync ? sync_daemon_loop(program->sync) : program->loop;
+	question->loop = program_control_loop(program);
 	question->store = program->store;
 	question->to = *to;
 	pair_ask(program->pair, &question->asked);

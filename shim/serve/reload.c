@@ -2,7 +2,7 @@
 /* reload.c - what a server takes over of its configuration while it runs.  Certificates need none
  * of this: they are read whenever their files change. */
 #include "shim/base/log.h"
-#include "shim/program/program.h"
+#include "shim/serve/internal.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,6 +2,7 @@
 #include "shim/serve/serve.h"
 
 #include "shim/admin/admin.h"
+#include "shim/base/audit_file.h"
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
@@ -15,14 +16,13 @@
 #include "shim/pair/pair.h"
 #include "shim/program/program.h"
 #include "shim/serve/forward.h"
-#include "shim/serve/hosting.h"
 #include "shim/serve/hub_witness.h"
+#include "shim/serve/internal.h"
 #include "shim/serve/members.h"
 #include "shim/serve/owner.h"
 #include "shim/serve/paired.h"
 #include "shim/serve/reunited.h"
 #include "shim/serve/shared.h"
-#include "shim/serve/up.h"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -81,8 +81,7 @@ static void stop_all(struct program *program)
 	admin_stop(program->admin);
 	program->stop_control.fn = stop_control;
 	if (program->control || program->audit_left.data_dir)
-		loop_post(program->sync ? sync_daemon_loop(program->sync) : program->loop,
-			  &program->stop_control);
+		loop_post(program_control_loop(program), &program->stop_control);
 	if (program->loop_started) {
 		program->stop_timers.fn = stop_timers;
 		loop_post(program->loop, &program->stop_timers);
@@ -120,7 +119,7 @@ static void stop_all(struct program *program)
 	url_list_fini(&program->metrics_urls);
 	url_list_fini(&program->advertise_urls);
 	url_list_fini(&program->peer_urls);
-	audit_close();
+	audit_file_close();
 }
 
 /* --- run --- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/trace_answer.h"
+/* trace_answer.c - `kedge trace`, the server's side. */
+#include "shim/serve/internal.h"
 
 #include "shim/base/exit.h"
 #include "sync/daemon/trace.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/up.h"
+/* up.c - `kedge serve` comes up. */
+#include "shim/serve/internal.h"
 
 #include "shim/admin/admin.h"
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/hosting.h"
 #include "shim/serve/members.h"
 #include "shim/serve/paired.h"
 #include "shim/serve/peer_urls.h"
@@ -217,14 +217,13 @@ static bool open_port(struct program *program)
 	return e ? say(program, err_text(e)) : true;
 }
 
-/* People's questions are answered where sync runs, for most are about it. */
 static bool open_control(struct program *program)
 {
 	const char *said = program->config.control_socket;
 	char *path = said[0] ? strdup(said)
 			     : datadir_path(program->config.data_dir, CONTROL_SOCKET_NAME);
 	const struct control_config config = {
-		.loop = program->sync ? sync_daemon_loop(program->sync) : program->loop,
+		.loop = program_control_loop(program),
 		.path = path,
 		.on_call = answers_on_call,
 		.context = program,

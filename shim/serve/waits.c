@@ -70,18 +70,11 @@ static void end(struct waiting *waiting)
 
 static void on_looked(void *context, enum answer_status status, struct bytes answer)
 {
-	static const int exits[] = {
-		[ANSWER_OK] = EXIT_OK,
-		[ANSWER_FAILED] = EXIT_FAILED,
-		[ANSWER_USAGE] = EXIT_USAGE,
-		[ANSWER_NOT_YET] = EXIT_FAILED,
-		[ANSWER_OVERRULED] = EXIT_OVERRULED,
-	};
 	struct waiting *waiting = context;
 
 	if (status == ANSWER_NOT_YET && now_ms() < waiting->deadline_ms)
 		return;
-	control_answer(waiting->to.call, exits[status], answer);
+	control_answer(waiting->to.call, answer_exit_status(status), answer);
 	end(waiting);
 }
 
