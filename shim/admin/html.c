@@ -42,6 +42,13 @@ void html_text(struct html *html, const char *text)
 		html->has_failed = true;
 }
 
+void html_within(struct html *html, const char *before, const char *text, const char *after)
+{
+	html_raw(html, before);
+	html_text(html, text);
+	html_raw(html, after);
+}
+
 /* --- figures ---------------------------------------------------------------------------------- */
 
 void html_bytes(struct html *html, int64_t bytes)

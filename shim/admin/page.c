@@ -130,11 +130,9 @@ static void put_tiles(struct html *html, const json_t *status)
 	int64_t disk = number_of(status, "disk-bytes");
 
 	html_raw(html, "<h2>Now</h2><dl class=tiles>");
-	if (json_object_get(status, "pair")) {
-		html_raw(html, "<div><dt>This box</dt><dd><small>");
-		html_text(html, text_of(status, "pair"));
-		html_raw(html, "</small></dd></div>");
-	}
+	if (json_object_get(status, "pair"))
+		html_within(html, "<div><dt>This box</dt><dd><small>", text_of(status, "pair"),
+			    "</small></dd></div>");
 	put_number_tile(html, status, "revision", "Revision", "the newest change");
 	put_number_tile(html, status, "keys", "Keys", "objects stored");
 	put_space_tile(html, "Database", number_of(status, "database-bytes"),

@@ -155,9 +155,7 @@ static void put_column(struct html *html, const json_t *column)
 	const json_t *because;
 	size_t i;
 
-	html_raw(html, "<li><code>");
-	html_text(html, text_of(column, "column"));
-	html_raw(html, "</code>: ");
+	html_within(html, "<li><code>", text_of(column, "column"), "</code>: ");
 	html_text(html, text_of(column, "rule"));
 	json_array_foreach(json_object_get(column, "because"), i, because)
 	{
@@ -187,22 +185,16 @@ static void put_conflict(struct html *html, const json_t *conflict, size_t numbe
 	{
 		put_column(html, column);
 	}
-	if (json_object_get(explained, "text")) {
-		html_raw(html, "<li>");
-		html_text(html, text_of(explained, "text"));
-		html_raw(html, "</li>");
-	}
+	if (json_object_get(explained, "text"))
+		html_within(html, "<li>", text_of(explained, "text"), "</li>");
 	if (json_array_size(json_object_get(explained, "changes"))) {
-		html_raw(html, "<li>To take the other one ");
-		html_text(html, json_string_value(
-					json_array_get(json_object_get(explained, "changes"), 0)));
-		html_raw(html, "</li>");
+		html_within(
+			html, "<li>To take the other one ",
+			json_string_value(json_array_get(json_object_get(explained, "changes"), 0)),
+			"</li>");
 	}
-	if (json_object_get(conflict, "why")) {
-		html_raw(html, "<li>");
-		html_text(html, text_of(conflict, "why"));
-		html_raw(html, "</li>");
-	}
+	if (json_object_get(conflict, "why"))
+		html_within(html, "<li>", text_of(conflict, "why"), "</li>");
 	html_raw(html, "</ul></details>");
 }
 

@@ -45,16 +45,21 @@ static void make_header(const char *name, size_t size, char header[TAR_BLOCK_BYT
 	snprintf(header + 148, 8, "%06o", sum);
 }
 
-static bool add(gzFile archive, const char *name, struct bytes text)
+/* Takes the buffer. */
+static bool add(gzFile archive, const char *name, struct buffer *buffer)
 {
+	struct bytes text = buffer_bytes(buffer);
 	static const char zeros[TAR_BLOCK_BYTES];
 	size_t rest = text.size % TAR_BLOCK_BYTES;
 	char header[TAR_BLOCK_BYTES];
+	bool ok;
 
 	make_header(name, text.size, header);
-	return gzwrite(archive, header, sizeof(header)) > 0 &&
-	       (!text.size || gzwrite(archive, text.data, (unsigned)text.size) > 0) &&
-	       (!rest || gzwrite(archive, zeros, (unsigned)(TAR_BLOCK_BYTES - rest)) > 0);
+	ok = gzwrite(archive, header, sizeof(header)) > 0 &&
+	     (!text.size || gzwrite(archive, text.data, (unsigned)text.size) > 0) &&
+	     (!rest || gzwrite(archive, zeros, (unsigned)(TAR_BLOCK_BYTES - rest)) > 0);
+	buffer_fini(buffer);
+	return ok;
 }
 
 /* --- parts ------------------------------------------------------------------------------------ */
@@ -96,8 +101,7 @@ static bool add_commands(const struct doctor *doctor, gzFile archive)
 		result = bounded_command(PART_TIMEOUT_S, words, &text);
 		if (result)
 			buffer_append_format(&text, "(%s: status %d)\n", words[0], result);
-		ok = add(archive, commands[i].name, buffer_bytes(&text));
-		buffer_fini(&text);
+		ok = add(archive, commands[i].name, &text);
 	}
 	return ok;
 }
@@ -130,7 +134,6 @@ static bool add_metrics(const struct doctor *doctor, gzFile archive)
 	char urls[8192], problem[512];
 	struct listen_url url;
 	struct url_list list;
-	bool ok;
 
 	snprintf(urls, sizeof(urls), "%s,%s", config->listen_metrics_urls,
 		 config->listen_client_urls);
@@ -142,15 +145,12 @@ static bool add_metrics(const struct doctor *doctor, gzFile archive)
 	url_list_fini(&list);
 	if (!text.size)
 		buffer_append_format(&text, "(no address without TLS answers)\n");
-	ok = add(archive, "metrics.txt", buffer_bytes(&text));
-	buffer_fini(&text);
-	return ok;
+	return add(archive, "metrics.txt", &text);
 }
 
 static bool add_config(const struct doctor *doctor, gzFile archive)
 {
 	struct buffer text = BUFFER_INIT(PART_BYTES_MAX);
-	bool ok;
 
 	for (int i = 0; i < CONFIG_OPTION_COUNT; i++) {
 		char value[4096], where[4200];
@@ -160,9 +160,7 @@ static bool add_config(const struct doctor *doctor, gzFile archive)
 		buffer_append_format(&text, "%s: %s   # %s\n", config_flag((enum config_option)i),
 				     value, where);
 	}
-	ok = add(archive, "config.txt", buffer_bytes(&text));
-	buffer_fini(&text);
-	return ok;
+	return add(archive, "config.txt", &text);
 }
 
 static bool add_findings(const struct doctor *doctor, gzFile archive)
@@ -173,7 +171,7 @@ static bool add_findings(const struct doctor *doctor, gzFile archive)
 
 	out_init(&out);
 	findings_out(doctor->findings, "findings", &out);
-	ok = !out_print(&out, OUT_JSON, &text) && add(archive, "doctor.json", buffer_bytes(&text));
+	ok = !out_print(&out, OUT_JSON, &text) && add(archive, "doctor.json", &text);
 	out_fini(&out);
 	buffer_fini(&text);
 	return ok;

@@ -13,8 +13,8 @@
 /* The thread's while it looks. */
 struct disk_look {
 	struct aside *aside;
-	char *data_dir;
 	struct disk_figures figures;
+	char data_dir[];
 };
 
 static void look_around(void *context)
@@ -31,16 +31,13 @@ static void look_around(void *context)
 
 enum err disk_look_new(const char *data_dir, struct disk_look **ret_look)
 {
-	struct disk_look *look = calloc(1, sizeof(*look));
-	enum err e = ERR_OK;
+	struct disk_look *look = calloc(1, sizeof(*look) + strlen(data_dir) + 1);
+	enum err e;
 
 	if (!look)
 		return fault(ERR_NOMEM, "figures of the disk");
-	look->data_dir = strdup(data_dir);
-	if (!look->data_dir)
-		e = fault(ERR_NOMEM, "figures of the disk");
-	if (!e)
-		e = aside_new(look_around, look, &look->aside);
+	memcpy(look->data_dir, data_dir, strlen(data_dir) + 1);
+	e = aside_new(look_around, look, &look->aside);
 	if (e)
 		disk_look_free(look);
 	else
@@ -52,7 +49,6 @@ void disk_look_free(struct disk_look *look)
 {
 	if (!look || !aside_free(look->aside))
 		return; /* it hangs, and ends with the process */
-	free(look->data_dir);
 	free(look);
 }
 

@@ -8,13 +8,9 @@
 
 #define EVERY_MS 600000
 
-struct kube_look_work {
-	struct kube_certificates certificates;
-};
-
 static void read_them(void *context)
 {
-	kube_certificates_read("", &((struct kube_look_work *)context)->certificates);
+	kube_certificates_read("", context);
 }
 
 static void start(struct kube_look *look)
@@ -63,7 +59,7 @@ void kube_look_tick(struct kube_look *look, struct kube_certificates *certificat
 	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
 
 	if (look->aside && aside_is_done(look->aside)) {
-		*certificates = look->work->certificates;
+		*certificates = *look->work;
 		stop(look);
 		tell(look, certificates);
 	}

@@ -10,11 +10,9 @@
 #include "shim/base/aside.h"
 #include "shim/figures/kube_certificates.h"
 
-struct kube_look_work;
-
 struct kube_look {
-	struct aside *aside;	     /* while it reads */
-	struct kube_look_work *work; /* the thread's meanwhile */
+	struct aside *aside;		/* while it reads */
+	struct kube_certificates *work; /* the thread's meanwhile */
 	int64_t due_ms;
 	bool is_told; /* once: some cannot be read */
 	bool was_soon;
