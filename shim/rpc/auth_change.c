@@ -64,20 +64,6 @@ static enum err on_writer(struct apply *apply, void *context)
 
 /* --- on the loop ------------------------------------------------------------------------------ */
 
-static void reply(struct call *call, const struct op *op)
-{
-	rpc_reply_header(call, op->revision);
-}
-
-static void submit(struct call *call)
-{
-	struct op *op = rpc_op(call, OP_APPLY);
-
-	op->in.apply.fn = on_writer;
-	op->in.apply.context = call_state(call);
-	rpc_submit(call, reply);
-}
-
 /* The request; NULL: the call is answered. */
 static const void *begin(struct call *call, const ProtobufCMessageDescriptor *type,
 			 struct bytes message, make_fn *make)
@@ -100,7 +86,7 @@ static void run(struct call *call, const ProtobufCMessageDescriptor *type, struc
 	if (e)
 		call_fail(call, e);
 	else
-		submit(call);
+		rpc_apply(call, on_writer, rpc_reply_revision);
 }
 
 /* A row for each that is nothing but a function of users.h. */
@@ -148,7 +134,7 @@ static void on_hashed(struct call *call, enum err e)
 		return;
 	}
 	change->hash = bytes_of_string(change->password.hash);
-	submit(call);
+	rpc_apply(call, on_writer, rpc_reply_revision);
 }
 
 /* Nobody but root has a password hashed: the answer of the others is known, and hashes are dear. */

@@ -295,20 +295,15 @@ void cluster_member_update(struct call *call, struct bytes message)
 {
 	const Etcdserverpb__MemberUpdateRequest *request =
 		rpc_take_request(call, &etcdserverpb__member_update_request__descriptor, message);
-	struct op *op;
 	enum err e;
 
 	if (!request)
 		return;
 	e = update_prepare(call, request);
-	if (e) {
+	if (e)
 		call_fail(call, e);
-		return;
-	}
-	op = rpc_op(call, OP_APPLY);
-	op->in.apply.fn = update_on_writer;
-	op->in.apply.context = call_state(call);
-	rpc_submit(call, update_reply);
+	else
+		rpc_apply(call, update_on_writer, update_reply);
 }
 
 /* --- what cannot be done --- */

@@ -145,18 +145,13 @@ void maintenance_downgrade(struct call *call, struct bytes message)
 {
 	const Etcdserverpb__DowngradeRequest *request =
 		rpc_take_request(call, &etcdserverpb__downgrade_request__descriptor, message);
-	struct op *op;
 	enum err e;
 
 	if (!request)
 		return;
 	e = prepare(call, request);
-	if (e) {
+	if (e)
 		call_fail(call, e);
-		return;
-	}
-	op = rpc_op(call, OP_APPLY);
-	op->in.apply.fn = on_writer;
-	op->in.apply.context = call_state(call);
-	rpc_submit(call, reply);
+	else
+		rpc_apply(call, on_writer, reply);
 }

@@ -191,11 +191,6 @@ void kv_txn(struct call *call, struct bytes message)
 
 /* --- Compact --- */
 
-static void compact_reply(struct call *call, const struct op *op)
-{
-	rpc_reply_header(call, op->revision);
-}
-
 void kv_compact(struct call *call, struct bytes message)
 {
 	struct op *op = rpc_op(call, OP_COMPACT);
@@ -210,5 +205,5 @@ void kv_compact(struct call *call, struct bytes message)
 	if (e)
 		call_fail(call, e);
 	else
-		rpc_submit(call, compact_reply);
+		rpc_submit(call, rpc_reply_revision);
 }

@@ -80,11 +80,6 @@ void lease_grant(struct call *call, struct bytes message)
 		rpc_submit(call, grant_reply);
 }
 
-static void revoke_reply(struct call *call, const struct op *op)
-{
-	rpc_reply_header(call, op->revision);
-}
-
 void lease_revoke(struct call *call, struct bytes message)
 {
 	struct op *op = rpc_op(call, OP_LEASE_REVOKE);
@@ -98,7 +93,7 @@ void lease_revoke(struct call *call, struct bytes message)
 	if (e)
 		call_fail(call, e);
 	else
-		rpc_submit(call, revoke_reply);
+		rpc_submit(call, rpc_reply_revision);
 }
 
 /* --- LeaseKeepAlive: one answer for each request, in order --- */

@@ -323,6 +323,21 @@ void rpc_submit(struct call *call, void (*reply)(struct call *call, const struct
 		submit_all(server);
 }
 
+void rpc_apply(struct call *call, enum err (*fn)(struct apply *apply, void *context),
+	       void (*reply)(struct call *call, const struct op *op))
+{
+	struct op *op = rpc_op(call, OP_APPLY);
+
+	op->in.apply.fn = fn;
+	op->in.apply.context = call_state(call);
+	rpc_submit(call, reply);
+}
+
+void rpc_reply_revision(struct call *call, const struct op *op)
+{
+	rpc_reply_header(call, op->revision);
+}
+
 void rpc_write_end(struct call *call)
 {
 	struct rpc_write *write = call_state(call);

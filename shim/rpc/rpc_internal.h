@@ -66,6 +66,11 @@ struct op *rpc_op(struct call *call, enum op_kind kind);
  * than a request may, the client is told ERR_TIMEOUT and the op stays the writer's: what it has
  * begun may still be done, what has not begun is left out. */
 void rpc_submit(struct call *call, void (*reply)(struct call *call, const struct op *op));
+/* rpc_op() and rpc_submit() for a function of the writer's, which gets the call's state. */
+void rpc_apply(struct call *call, enum err (*fn)(struct apply *apply, void *context),
+	       void (*reply)(struct call *call, const struct op *op));
+/* The reply that is a header with the op's revision. */
+void rpc_reply_revision(struct call *call, const struct op *op);
 /* on_end of each call that writes: a write that still waits for its turn is not done for a client
  * that has gone, or those who are there would wait for all that it left behind. */
 void rpc_write_end(struct call *call);
