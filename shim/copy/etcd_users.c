@@ -13,16 +13,19 @@
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-struct reading {
+/* Users or roles; they come in the order of their names. */
+struct listing {
 	struct bolt *bolt;
-	struct users users;
-	size_t capacity; /* of the list that is being read */
+	struct arena *arena;
+	const ProtobufCMessageDescriptor *type;
+	void *list; /* of pointers, in the arena */
+	size_t count;
+	size_t capacity;
 };
 
 static enum err on_auth(void *context, struct bytes key, struct bytes value, char *problem)
 {
-	struct reading *reading = context;
-	Kedge__Users__Record *record = reading->users.record;
+	Kedge__Users__Record *record = context;
 
 	(void)problem;
 	if (bytes_equal(key, BYTES_LITERAL(KEY_ENABLED)))
@@ -32,84 +35,58 @@ static enum err on_auth(void *context, struct bytes key, struct bytes value, cha
 	return ERR_OK;
 }
 
-static enum err read_one(struct reading *reading, const ProtobufCMessageDescriptor *type,
-			 struct bytes value, ProtobufCMessage **ret_message, char *problem)
+static enum err on_listed(void *context, struct bytes key, struct bytes value, char *problem)
 {
-	struct codec codec = CODEC_INIT(reading->users.arena);
-	enum err e = codec_unpack(&codec, type, value, ret_message);
+	struct listing *listing = context;
+	struct codec codec = CODEC_INIT(listing->arena);
+	ProtobufCMessage *one;
+	enum err e = codec_unpack(&codec, listing->type, value, &one);
 
+	(void)key;
 	if (e == ERR_MALFORMED)
-		return bolt_damaged(reading->bolt, "a user or role cannot be read", problem);
-	return e;
-}
-
-/* The list with room for one more; they come in the order of their names. */
-static void *grow(struct reading *reading, void *list, size_t count)
-{
-	void *grown;
-
-	if (count < reading->capacity)
-		return list;
-	reading->capacity = count ? 2 * count : 16;
-	grown = arena_calloc(reading->users.arena, reading->capacity, sizeof(void *));
-	if (grown && count)
-		memcpy(grown, list, count * sizeof(void *));
-	return grown;
-}
-
-static enum err on_user(void *context, struct bytes key, struct bytes value, char *problem)
-{
-	struct reading *reading = context;
-	Kedge__Users__Record *record = reading->users.record;
-	ProtobufCMessage *user;
-	enum err e = read_one(reading, &authpb__user__descriptor, value, &user, problem);
-
-	(void)key;
+		return bolt_damaged(listing->bolt, "a user or role cannot be read", problem);
 	if (e)
 		return e;
-	record->users = grow(reading, record->users, record->n_users);
-	if (!record->users)
-		return fault(ERR_NOMEM, "a list of users");
-	record->users[record->n_users++] = (Authpb__User *)user;
-	return ERR_OK;
-}
+	if (listing->count == listing->capacity) {
+		void *grown;
 
-static enum err on_role(void *context, struct bytes key, struct bytes value, char *problem)
-{
-	struct reading *reading = context;
-	Kedge__Users__Record *record = reading->users.record;
-	ProtobufCMessage *role;
-	enum err e = read_one(reading, &authpb__role__descriptor, value, &role, problem);
-
-	(void)key;
-	if (e)
-		return e;
-	record->roles = grow(reading, record->roles, record->n_roles);
-	if (!record->roles)
-		return fault(ERR_NOMEM, "a list of roles");
-	record->roles[record->n_roles++] = (Authpb__Role *)role;
+		listing->capacity = listing->count ? 2 * listing->count : 16;
+		grown = arena_calloc(listing->arena, listing->capacity, sizeof(void *));
+		if (!grown)
+			return fault(ERR_NOMEM, "a list of users or roles");
+		if (listing->count)
+			memcpy(grown, listing->list, listing->count * sizeof(void *));
+		listing->list = grown;
+	}
+	memcpy((void **)listing->list + listing->count++, &one, sizeof(void *));
 	return ERR_OK;
 }
 
 enum err etcd_users_read(struct bolt *bolt, struct buffer *ret_record,
 			 char problem[STORE_PROBLEM_BYTES])
 {
-	struct reading reading = {.bolt = bolt};
 	struct arena arena;
+	struct listing names = {bolt, &arena, .type = &authpb__user__descriptor};
+	struct listing roles = {bolt, &arena, .type = &authpb__role__descriptor};
+	struct users users;
 	enum err e;
 
 	arena_init(&arena, SIZE_MAX);
-	e = users_read(&reading.users, &arena, bytes_of(NULL, 0));
+	e = users_read(&users, &arena, bytes_of(NULL, 0));
 	if (!e)
-		e = bolt_scan(bolt, "auth", on_auth, &reading, problem);
+		e = bolt_scan(bolt, "auth", on_auth, users.record, problem);
 	if (!e)
-		e = bolt_scan(bolt, "authUsers", on_user, &reading, problem);
-	reading.capacity = 0;
+		e = bolt_scan(bolt, "authUsers", on_listed, &names, problem);
 	if (!e)
-		e = bolt_scan(bolt, "authRoles", on_role, &reading, problem);
-	reading.users.record->since = reading.users.record->enabled;
-	if (!e && (reading.users.record->enabled || reading.users.record->revision > 1))
-		e = users_write(&reading.users, ret_record);
+		e = bolt_scan(bolt, "authRoles", on_listed, &roles, problem);
+	if (!e && (users.record->enabled || users.record->revision > 1)) {
+		users.record->since = users.record->enabled;
+		users.record->users = names.list;
+		users.record->n_users = names.count;
+		users.record->roles = roles.list;
+		users.record->n_roles = roles.count;
+		e = users_write(&users, ret_record);
+	}
 	arena_fini(&arena);
 	return e;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/live.h"
 
+#include "shim/base/buffer.h"
 #include "shim/copy/records.h"
 #include "shim/copy/shell.h"
 #include "shim/store/schema.h"
@@ -10,8 +11,7 @@
 
 struct live {
 	struct shell shell;
-	uint8_t *value; /* of live_get() */
-	size_t value_bytes;
+	struct buffer value; /* room for that of live_get() */
 };
 
 static enum err explain(const struct live *live, enum err e, char *problem)
@@ -30,6 +30,7 @@ enum err live_open(const char *data_dir, struct live **ret_live, char problem[ST
 
 	if (!live)
 		return schema_problem(problem, fault(ERR_NOMEM, "a reader"), "out of memory");
+	live->value = BUFFER_INIT(SIZE_MAX / 2);
 	e = shell_open(&live->shell, data_dir, problem);
 	if (e && !problem[0])
 		schema_problem(problem, e, "%s cannot be read (%s), see above", data_dir,
@@ -45,7 +46,7 @@ void live_close(struct live *live)
 {
 	if (live) {
 		shell_close(&live->shell);
-		free(live->value);
+		buffer_fini(&live->value);
 	}
 	free(live);
 }
@@ -131,20 +132,6 @@ enum err live_keys(struct live *live, live_key_fn *fn, void *context,
 	return explain(live, walk_rows(&live->shell.conn, INT64_MAX, on_row, &walking), problem);
 }
 
-static bool value_reserve(struct live *live, size_t bytes)
-{
-	uint8_t *grown;
-
-	if (live->value && bytes <= live->value_bytes)
-		return true;
-	grown = realloc(live->value, bytes + 1);
-	if (!grown)
-		return false;
-	live->value = grown;
-	live->value_bytes = bytes;
-	return true;
-}
-
 enum err live_get(struct live *live, struct bytes key, struct kv *ret_kv, bool *ret_found,
 		  char problem[STORE_PROBLEM_BYTES])
 {
@@ -155,13 +142,14 @@ enum err live_get(struct live *live, struct bytes key, struct kv *ret_kv, bool *
 	*ret_found = newest && !newest->tombstone;
 	if (!*ret_found)
 		return ERR_OK;
-	if (!value_reserve(live, newest->value_bytes))
+	if (!buffer_reserve(&live->value, newest->value_bytes))
 		return schema_problem(problem, fault(ERR_NOMEM, "a value"), "out of memory");
-	e = conn_value_read(&live->shell.conn, newest->row, newest->value_bytes, live->value);
+	e = conn_value_read(&live->shell.conn, newest->row, newest->value_bytes,
+			    buffer_end(&live->value));
 	if (!e)
 		*ret_kv = (struct kv){
 			.key = key,
-			.value = bytes_of(live->value, newest->value_bytes),
+			.value = bytes_of(buffer_end(&live->value), newest->value_bytes),
 			.create_revision = newest->create_revision,
 			.mod_revision = row_main(newest->row),
 			.version = newest->version,
