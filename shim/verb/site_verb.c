@@ -27,6 +27,7 @@ struct site_args {
 	const char *addresses[ENROL_ADDRESSES_MAX];
 	size_t address_count;
 	const char *valid;
+	int64_t valid_s;
 	enum rules_profile profile;
 	const char *namespaces;
 	bool json;
@@ -150,23 +151,17 @@ static bool parse(int count, char **args, struct site_args *parsed)
 
 /* --- the verbs -------------------------------------------------------------------------------- */
 
-static int finish(enum err e, const char *problem)
-{
-	return e ? verb_fail("site", problem) : EXIT_OK;
-}
-
 /* Of a verb that changes the list of sites. */
-static int finish_deed(const struct site_args *args, enum err e, const char *problem)
+static void leave_entry(const struct site_args *args, const char *problem)
 {
 	char verb[32];
 	const struct audit_entry entry = {.verb = verb,
 					  .object = bytes_of_string(args->name ? args->name : ""),
-					  .result = e ? problem : NULL,
+					  .result = problem,
 					  .detail = args->namespaces};
 
 	snprintf(verb, sizeof(verb), "site %s", args->verb);
 	audit_leave(args->data_dir, &entry);
-	return finish(e, problem);
 }
 
 static int64_t wall_s(void)
@@ -174,13 +169,13 @@ static int64_t wall_s(void)
 	return clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
 }
 
-static void print_token(const struct site_args *args, const struct buffer *token, int64_t valid_s)
+static void print_token(const struct site_args *args, const struct buffer *token)
 {
 	struct bytes text = buffer_bytes(token);
 
 	if (args->json) {
 		printf("{\"name\":\"%s\",\"validSeconds\":%lld,\"token\":\"%.*s\"}\n", args->name,
-		       (long long)valid_s, (int)text.size, (const char *)text.data);
+		       (long long)args->valid_s, (int)text.size, (const char *)text.data);
 		return;
 	}
 	printf("%.*s\n", (int)text.size, (const char *)text.data);
@@ -192,112 +187,110 @@ static void print_token(const struct site_args *args, const struct buffer *token
 		args->valid);
 }
 
-static enum err open_any(const struct site_args *args, struct enrol_hub **ret_hub,
+/* Only `add` makes a hub of a folder that is none. */
+static enum err open_hub(const struct site_args *args, struct enrol_hub **ret_hub,
 			 char problem[ENROL_PROBLEM_BYTES])
 {
-	if (!papers_do_follow(args->data_dir))
+	if (strcmp(args->verb, "add") != 0 && !enrol_hub_exists(args->data_dir))
+		snprintf(problem, ENROL_PROBLEM_BYTES,
+			 "%.300s is not the data folder of a hub: name that with --data-dir, or "
+			 "make it one with `kedge site add`",
+			 args->data_dir);
+	else if (papers_do_follow(args->data_dir))
+		snprintf(problem, ENROL_PROBLEM_BYTES,
+			 "this box follows the other one of its pair: say it there, or `kedge pair "
+			 "switch` before");
+	else
 		return enrol_hub_open(args->data_dir, wall_s(), ret_hub, problem);
-	snprintf(problem, ENROL_PROBLEM_BYTES,
-		 "this box follows the other one of its pair: say it there, or `kedge pair switch`"
-		 " before");
 	return ERR_MALFORMED;
 }
 
-/* Unlike `add`, the others make no hub of a folder that is none. */
-static enum err open_existing(const struct site_args *args, struct enrol_hub **ret_hub,
-			      char problem[ENROL_PROBLEM_BYTES])
+typedef enum err site_fn(const struct site_args *args, struct enrol_hub *hub, char *problem);
+
+static int run(const struct site_args *args, site_fn *fn, bool changes)
 {
-	if (enrol_hub_exists(args->data_dir))
-		return open_any(args, ret_hub, problem);
-	snprintf(problem, ENROL_PROBLEM_BYTES,
-		 "%.300s is not the data folder of a hub: name that with --data-dir, or make it one"
-		 " with `kedge site add`",
-		 args->data_dir);
-	return ERR_MALFORMED;
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	struct enrol_hub *hub = NULL;
+	enum err e = open_hub(args, &hub, problem);
+
+	if (!e)
+		e = fn(args, hub, problem);
+	enrol_hub_close(hub);
+	if (changes)
+		leave_entry(args, e ? problem : NULL);
+	return e ? verb_fail("site", problem) : EXIT_OK;
 }
 
-static int add(const struct site_args *args, bool replace)
+static enum err invite(const struct site_args *args, struct enrol_hub *hub, char *problem)
 {
 	struct enrol_invitation invitation = {.name = args->name,
-					      .replace = replace,
+					      .replace = !strcmp(args->verb, "replace"),
 					      .profile = args->profile,
 					      .namespaces = args->namespaces,
 					      .addresses = args->addresses,
 					      .address_count = args->address_count,
+					      .valid_s = args->valid_s,
 					      .now_s = wall_s()};
 	struct buffer token = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
-	char problem[ENROL_PROBLEM_BYTES] = "";
-	struct enrol_hub *hub = NULL;
+	enum err e = enrol_hub_add(hub, &invitation, &token, problem);
+
+	if (!e)
+		print_token(args, &token);
+	if (token.data)
+		OPENSSL_cleanse(token.data, BUFFER_HEADROOM + token.capacity);
+	buffer_fini(&token);
+	return e;
+}
+
+static int add(struct site_args *args)
+{
 	int64_t valid_ns;
-	enum err e;
 
 	if (!duration_parse(args->valid, &valid_ns)) {
 		complain("--valid", args->valid, "say a time such as 30m, 24h or 168h");
 		return EXIT_USAGE;
 	}
-	invitation.valid_s = valid_ns / NS_PER_SECOND;
-	e = replace ? open_existing(args, &hub, problem) : open_any(args, &hub, problem);
-	if (!e)
-		e = enrol_hub_add(hub, &invitation, &token, problem);
-	if (!e)
-		print_token(args, &token, invitation.valid_s);
-	if (token.data)
-		OPENSSL_cleanse(token.data, BUFFER_HEADROOM + token.capacity);
-	buffer_fini(&token);
-	enrol_hub_close(hub);
-	return finish_deed(args, e, problem);
+	args->valid_s = valid_ns / NS_PER_SECOND;
+	return run(args, invite, true);
 }
 
-static int list(const struct site_args *args)
+static enum err list(const struct site_args *args, struct enrol_hub *hub, char *problem)
 {
 	struct buffer text = BUFFER_INIT(LIST_BYTES_MAX);
-	char problem[ENROL_PROBLEM_BYTES] = "out of memory";
 	struct enrol_site *sites = NULL;
-	struct enrol_hub *hub = NULL;
 	size_t count = 0;
-	enum err e = open_existing(args, &hub, problem);
+	enum err e = enrol_hub_list(hub, &sites, &count);
 
-	if (!e)
-		e = enrol_hub_list(hub, &sites, &count);
 	if (!e)
 		e = args->json ? enrol_print_json(sites, count, &text)
 			       : enrol_print_table(sites, count, &text);
 	if (!e)
 		fwrite(buffer_bytes(&text).data, 1, text.size, stdout);
+	else
+		snprintf(problem, ENROL_PROBLEM_BYTES, "out of memory");
 	free(sites);
 	buffer_fini(&text);
-	enrol_hub_close(hub);
-	return finish(e, problem);
+	return e;
 }
 
-static int remove_site(const struct site_args *args)
+static enum err remove_site(const struct site_args *args, struct enrol_hub *hub, char *problem)
 {
-	char problem[ENROL_PROBLEM_BYTES] = "";
-	struct enrol_hub *hub = NULL;
-	enum err e = open_existing(args, &hub, problem);
+	enum err e = enrol_hub_remove(hub, args->name, wall_s(), problem);
 
-	if (!e)
-		e = enrol_hub_remove(hub, args->name, wall_s(), problem);
 	if (!e)
 		plain_line(stdout, "%s is removed: its token and its certificates are void",
 			   args->name);
-	enrol_hub_close(hub);
-	return finish_deed(args, e, problem);
+	return e;
 }
 
-static int set(const struct site_args *args)
+static enum err set(const struct site_args *args, struct enrol_hub *hub, char *problem)
 {
-	char problem[ENROL_PROBLEM_BYTES] = "";
-	struct enrol_hub *hub = NULL;
-	enum err e = open_existing(args, &hub, problem);
+	enum err e = enrol_hub_take(hub, args->name, args->namespaces, wall_s(), problem);
 
-	if (!e)
-		e = enrol_hub_take(hub, args->name, args->namespaces, wall_s(), problem);
 	if (!e)
 		plain_line(stdout, "Once %s is linked, this hub has of it: %s", args->name,
 			   args->namespaces[0] ? args->namespaces : "all namespaces");
-	enrol_hub_close(hub);
-	return finish_deed(args, e, problem);
+	return e;
 }
 
 static void tell_rotation(const struct rotation *rotation)
@@ -319,23 +312,20 @@ static void tell_rotation(const struct rotation *rotation)
 		plain_line(stdout, "The new CA takes over within a minute, while this hub runs");
 }
 
-static int rotate_ca(const struct site_args *args)
+static enum err rotate_ca(const struct site_args *args, struct enrol_hub *hub, char *problem)
 {
-	char problem[ENROL_PROBLEM_BYTES] = "";
 	struct rotation rotation = {.begun_s = 0};
-	struct enrol_hub *hub = NULL;
-	enum err e = open_existing(args, &hub, problem);
+	enum err e = ERR_OK;
 
-	if (!e && args->begin)
+	if (args->begin)
 		e = enrol_hub_rotate(hub, wall_s(), problem);
-	else if (!e && args->end)
+	else if (args->end)
 		e = enrol_hub_end_rotation(hub, wall_s(), problem);
 	if (!e)
 		e = enrol_hub_rotation(hub, wall_s(), &rotation, problem);
 	if (!e)
 		tell_rotation(&rotation);
-	enrol_hub_close(hub);
-	return args->begin || args->end ? finish_deed(args, e, problem) : finish(e, problem);
+	return e;
 }
 
 int site_main(int arg_count, char **args)
@@ -348,19 +338,19 @@ int site_main(int arg_count, char **args)
 	if (arg_count < 1 || !parse(arg_count - 1, args + 1, &parsed))
 		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "add") && parsed.name)
-		return add(&parsed, false);
+		return add(&parsed);
 	if (!strcmp(verb, "replace") && parsed.name && !parsed.namespaces && !parsed.is_of_profile)
-		return add(&parsed, true);
+		return add(&parsed);
 	if (!strcmp(verb, "set") && parsed.name && parsed.namespaces && !parsed.is_for_add)
-		return set(&parsed);
+		return run(&parsed, set, true);
 	if (!strcmp(verb, "rotate-ca") && !parsed.name && !parsed.is_for_add &&
 	    !parsed.namespaces && !(parsed.begin && parsed.end))
-		return rotate_ca(&parsed);
+		return run(&parsed, rotate_ca, parsed.begin || parsed.end);
 	if (parsed.namespaces || parsed.begin || parsed.end)
 		return verb_usage(usage, EXIT_USAGE);
 	if (!strcmp(verb, "list") && !parsed.name && !parsed.is_for_add)
-		return list(&parsed);
+		return run(&parsed, list, false);
 	if (!strcmp(verb, "remove") && parsed.name && !parsed.is_for_add)
-		return remove_site(&parsed);
+		return run(&parsed, remove_site, true);
 	return verb_usage(usage, EXIT_USAGE);
 }
