@@ -75,6 +75,8 @@ const char *config_flag(enum config_option option);
 void config_text(const struct config *config, enum config_option option, char *text,
 		 size_t text_bytes);
 
+/* For the log of a server that starts: warnings, and options that have no effect. */
+void config_say_warnings(const struct config *config, const struct findings *findings);
 void config_print_help(void);
 
 #endif

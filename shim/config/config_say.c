@@ -1,21 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/config_say.h"
+/* config_say.c - what a start says of its configuration. */
+#include "shim/config/config.h"
 
 #include "shim/base/log.h"
-#include "shim/base/plain.h"
-
-/* All of them at once, so that one look mends the whole file. */
-void config_say_mistakes(const struct findings *findings)
-{
-	char line[8192];
-
-	for (size_t i = 0; i < findings->count; i++) {
-		bool is_wrong = findings->list[i].level == FINDING_WRONG;
-
-		finding_line(&findings->list[i], line, sizeof(line));
-		plain_line(stderr, "kedge: %s%s", is_wrong ? "" : "warning: ", line);
-	}
-}
 
 static const char *or_empty(const char *text)
 {

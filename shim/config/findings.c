@@ -86,6 +86,17 @@ void finding_line(const struct finding *finding, char *line, size_t line_bytes)
 		 finding->mend ? "; " : "", finding->mend ? finding->mend : "");
 }
 
+void findings_print(const struct findings *findings, FILE *to, const char *before)
+{
+	char line[8192];
+
+	for (size_t i = 0; i < findings->count; i++) {
+		finding_line(&findings->list[i], line, sizeof(line));
+		plain_line(to, "%s%s%s", before,
+			   findings->list[i].level == FINDING_WARNING ? "warning: " : "", line);
+	}
+}
+
 static void out_text(struct out *out, const char *name, const char *text)
 {
 	if (text)

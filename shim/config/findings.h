@@ -16,6 +16,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #define FINDINGS_MAX 1000
 
@@ -49,6 +50,8 @@ char *findings_command(const char *before, const char *path, const char *after);
 /* "where: subject: text; mend", for one line of a log or a terminal. */
 void finding_line(const struct finding *finding, char *line, size_t line_bytes);
 
+/* A line for each, behind `before`; warnings are called so. */
+void findings_print(const struct findings *findings, FILE *to, const char *before);
 /* A list under `name`, for programs. */
 void findings_out(const struct findings *findings, const char *name, struct out *out);
 

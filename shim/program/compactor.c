@@ -13,14 +13,13 @@
 
 struct compactor {
 	struct store *store;
-	struct loop *loop;
 	struct loop_timer timer;
 	struct op op;
 	atomic_bool op_busy; /* the writer has it */
 	struct retention retention;
 	int ticks; /* since the last compaction */
 	size_t sample_count;
-	int64_t *samples; /* heads, oldest first; retention.samples of them */
+	int64_t samples[]; /* heads, oldest first; retention.samples of them */
 };
 
 static void compacted(struct op *op)
@@ -81,32 +80,25 @@ enum err compactor_new(struct store *store, const char *mode, const char *retent
 		       struct compactor **ret_compactor, char *problem, size_t problem_bytes)
 {
 	struct compactor *compactor;
+	struct retention parsed;
 
 	if (retention_is_off(retention)) {
 		*ret_compactor = NULL;
 		return ERR_OK;
 	}
-	compactor = calloc(1, sizeof *compactor);
-	if (!compactor)
-		return fault(ERR_NOMEM, "auto compaction");
-	compactor->store = store;
-	if (!retention_parse(mode, retention, &compactor->retention)) {
+	if (!retention_parse(mode, retention, &parsed)) {
 		snprintf(problem, problem_bytes,
 			 "--auto-compaction-retention=%s does not fit mode %s: say %s", retention,
 			 mode,
 			 !strcmp(mode, "periodic") ? "a time such as 30m or 8h"
 						   : "a count above 0");
-		free(compactor);
 		return ERR_MALFORMED;
 	}
-	if (compactor->retention.is_periodic) {
-		compactor->samples =
-			calloc(compactor->retention.samples, sizeof *compactor->samples);
-		if (!compactor->samples) {
-			free(compactor);
-			return fault(ERR_NOMEM, "auto compaction");
-		}
-	}
+	compactor = calloc(1, sizeof *compactor + parsed.samples * sizeof *compactor->samples);
+	if (!compactor)
+		return fault(ERR_NOMEM, "auto compaction");
+	compactor->store = store;
+	compactor->retention = parsed;
 	*ret_compactor = compactor;
 	return ERR_OK;
 }
@@ -115,7 +107,6 @@ void compactor_start(struct compactor *compactor, struct loop *loop)
 {
 	if (!compactor)
 		return;
-	compactor->loop = loop;
 	compactor->timer.fn = on_tick;
 	loop_timer_start(loop, &compactor->timer, compactor->retention.period_ms,
 			 compactor->retention.period_ms);
@@ -123,14 +114,11 @@ void compactor_start(struct compactor *compactor, struct loop *loop)
 
 void compactor_stop(struct compactor *compactor)
 {
-	if (compactor && compactor->loop)
+	if (compactor)
 		loop_timer_stop(&compactor->timer);
 }
 
 void compactor_free(struct compactor *compactor)
 {
-	if (!compactor)
-		return;
-	free(compactor->samples);
 	free(compactor);
 }

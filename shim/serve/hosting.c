@@ -24,14 +24,7 @@ static struct hosting hosting; /* of the one program that runs */
 
 static const char *or_null(const char *text)
 {
-	return text[0] ? text : NULL;
-}
-
-static const char *from_environment(const char *name)
-{
-	const char *value = getenv(name);
-
-	return value && *value ? value : NULL;
+	return text && text[0] ? text : NULL;
 }
 
 /* One that starts anew is another one: what the former had under way is nobody's. */
@@ -63,8 +56,8 @@ bool hosting_open(struct program *program)
 		.ca_file = or_null(config->sync_etcd_cacert),
 		.certificate_file = or_null(config->sync_etcd_cert),
 		.key_file = or_null(config->sync_etcd_key),
-		.user = from_environment("ETCD_SYNC_ETCD_USER"),
-		.password = from_environment("ETCD_SYNC_ETCD_PASSWORD"),
+		.user = or_null(getenv("ETCD_SYNC_ETCD_USER")),
+		.password = or_null(getenv("ETCD_SYNC_ETCD_PASSWORD")),
 	};
 	hosting.folder = datadir_path(config->data_dir, SCRATCH);
 	mirrors.folder = hosting.folder;

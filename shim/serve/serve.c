@@ -11,7 +11,6 @@
 #include "shim/base/plain.h"
 #include "shim/base/startup.h"
 #include "shim/base/version.h"
-#include "shim/config/config_say.h"
 #include "shim/figures/version.h"
 #include "shim/pair/pair.h"
 #include "shim/program/program.h"
@@ -241,7 +240,8 @@ int serve_main(int arg_count, char **args)
 	program->arg_count = arg_count;
 	program->args = args;
 	if (!config_load(&program->config, arg_count, args, environ, &findings)) {
-		config_say_mistakes(&findings);
+		/* All at once, so that one look mends the whole file. */
+		findings_print(&findings, stderr, "kedge: ");
 		status = EXIT_USAGE;
 	} else if (program->config.show_help) {
 		config_print_help();

@@ -71,7 +71,6 @@ bool config_asked_read(struct config_asked *asked, int count, char **args)
 static int check(const struct config_asked *asked, const struct config *config,
 		 const struct findings *findings)
 {
-	char line[8192];
 	struct out out;
 
 	if (asked->json) {
@@ -80,11 +79,8 @@ static int check(const struct config_asked *asked, const struct config *config,
 		findings_out(findings, "findings", &out);
 		if (verb_print(&out, OUT_JSON))
 			verb_fail("config", "out of memory");
-	}
-	for (size_t i = 0; !asked->json && i < findings->count; i++) {
-		finding_line(&findings->list[i], line, sizeof(line));
-		plain_line(stdout, "%s%s",
-			   findings->list[i].level == FINDING_WARNING ? "warning: " : "", line);
+	} else {
+		findings_print(findings, stdout, "");
 	}
 	if (!findings->wrong_count && !asked->json)
 		plain_line(stdout, "%s is right", config->file ? config->file : "the command line");
