@@ -36,6 +36,7 @@ static const struct {
 	{"trace", NULL},       {"status", NULL},	 {"peers", NULL},     {"diff", NULL},
 	{"token", NULL},       {"wait", NULL},		 {"rules", NULL},     {"conflicts", "list"},
 	{"conflicts", "show"}, {"conflicts", "explain"}, {"pending", "list"}, {"pending", "diff"},
+	{"pair", "status"},
 };
 
 struct deed {

@@ -83,6 +83,8 @@ refused "to leave while the server runs" 'stop the server' leave --data-dir a
 pair switch --data-dir a
 ok "the lead can be handed over" until_true 10 is b leads
 ok "and the other follows" until_true 10 is a follows
+ok "the audit trail has the switch" until_true 10 grep -q '"verb":"pair","object":"switch' a.log
+ok "and no look at the status" [ "$(grep -c '"verb":"pair","object":"status' a.log)" = 0 ]
 
 pair join "$token" --data-dir c
 box c
