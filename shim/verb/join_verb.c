@@ -42,7 +42,9 @@ static const char usage[] =
 
 static bool parse(int count, char **args, struct join_args *parsed)
 {
+	const char *form = "text";
 	const struct flag flags[] = {{"--data-dir", .value = &parsed->data_dir},
+				     {"--output", .value = &form},
 				     {"--replace", .is_said = &parsed->replace},
 				     {0}};
 
@@ -54,8 +56,6 @@ static bool parse(int count, char **args, struct join_args *parsed)
 		if (parsed->hub_count < ENROL_ADDRESSES_MAX &&
 		    (hub = flag_value(count, args, &i, "--hub")))
 			parsed->hubs[parsed->hub_count++] = hub;
-		else if (!strcmp(args[i], "--output") && i + 1 < count)
-			parsed->json = !strcmp(args[++i], "json");
 		else if ((args[i][0] != '-' || !args[i][1]) && !parsed->token)
 			parsed->token = args[i];
 		else {
@@ -64,6 +64,7 @@ static bool parse(int count, char **args, struct join_args *parsed)
 			return false;
 		}
 	}
+	parsed->json = !strcmp(form, "json");
 	if (!parsed->token && !parsed->hub_count)
 		fprintf(stderr, "kedge join: no token: `kedge site add NAME` at the hub prints"
 				" one\n\n");
