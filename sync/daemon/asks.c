@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/asks.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
 #include "sync/enrol/box.h"
@@ -169,7 +168,7 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 			  int64_t timeout_ms, void (*done)(void *context, enum err e),
 			  void *context, char problem[SYNC_PROBLEM_BYTES])
 {
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 	struct vector vector = {0};
 	struct daemon_site *site = find(daemon, name, problem);
 	enum err e;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/boxes.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/site.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/text.h"
@@ -10,11 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-
-static int64_t wall_ms(void)
-{
-	return clock_system.wall_ms(clock_system.context);
-}
 
 static void complain(const char *problem)
 {
@@ -64,7 +59,7 @@ static bool has_place(void *context, struct engine_peer *engine_peer)
 	if (conn->is_kept_out || !box_take(&record, status.run, status.run_before))
 		return !conn->is_kept_out;
 	snprintf(record.address, sizeof(record.address), "%s", peer->address);
-	record.since_s = wall_ms() / MS_PER_SECOND;
+	record.since_s = daemon_wall_ms() / MS_PER_SECOND;
 	save(boxes, peer, &record);
 	return true;
 }
@@ -100,12 +95,12 @@ static void keep_out(void *context, struct engine_peer *engine_peer, char why[EN
 	conn->is_kept_out = true;
 	snprintf(boxes->name, sizeof(boxes->name), "%s", peer->name);
 	snprintf(boxes->address, sizeof(boxes->address), "%s", peer->address);
-	boxes->out_ms = wall_ms();
+	boxes->out_ms = daemon_wall_ms();
 }
 
 bool boxes_has_other(const struct boxes *boxes)
 {
-	int64_t ago_ms = wall_ms() - boxes->out_ms;
+	int64_t ago_ms = daemon_wall_ms() - boxes->out_ms;
 
 	return boxes->out_ms && ago_ms < 3 * BOX_PAUSE_S * MS_PER_SECOND;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/cards.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
 
@@ -171,7 +170,7 @@ static bool write_of(struct daemon_site *site, int64_t now_ms)
 /* Goes on where it stopped, or a write for each of thousands of sites would look at all of them. */
 static void write_next(struct sync_daemon *daemon)
 {
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 	struct cards *cards = &daemon->cards;
 	struct daemon_site *last = cards->is_amid ? daemon_find_site(daemon, cards->name) : NULL;
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* come_again.c - a site that has come again has given up its older link, which may look alive here
  * for long.  A copy of it has not: the engine asks there, and the copy answers. */
+#include "sync/daemon/dates.h"
 #include "sync/daemon/site.h"
 
 #include <string.h>
@@ -15,7 +16,7 @@ static bool has_come_again(const struct sync_conn *conn, const struct sync_conn 
 
 void conn_close_given_up(const struct sync_conn *conn)
 {
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 
 	list_for_each (node, (struct list *)sync_site_conns(conn->site)) {
 		const struct sync_conn *newer = container_of(node, struct sync_conn, node);

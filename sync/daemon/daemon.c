@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/dates.h"
 #include "sync/daemon/internal.h"
 
 #include "shim/base/background.h"
-#include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "sync/daemon/hosted.h"
@@ -23,11 +21,6 @@
  * thread, which costs that write 20 us of its 250. */
 #define PAUSE_MS 2
 #define PAUSE_SHARE 4 /* ... and so many times as long as a look took: there may be 10,000 sites */
-
-int64_t daemon_wall_s(void)
-{
-	return clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
-}
 
 enum err daemon_say(char problem[SYNC_PROBLEM_BYTES], const char *format, ...)
 {

@@ -2,6 +2,7 @@
 /* daemon_links.c - what links call: who may come, and to which site a message goes. */
 #include "shim/base/log.h"
 #include "sync/daemon/asked_witness.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/hosted.h"
 #include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/dates.h"
 
-#include "shim/base/clock.h"
 #include "sync/daemon/internal.h"
 
 #include <stdlib.h>
@@ -13,8 +12,7 @@ static int64_t boot_ms(void)
 	struct timespec now = {0};
 
 	clock_gettime(CLOCK_BOOTTIME, &now);
-	return clock_system.wall_ms(clock_system.context) -
-	       (now.tv_sec * MS_PER_SECOND + now.tv_nsec / NS_PER_MS);
+	return daemon_wall_ms() - (now.tv_sec * MS_PER_SECOND + now.tv_nsec / NS_PER_MS);
 }
 
 void dates_begin(struct sync_daemon *daemon)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* edge.c - a site that joined a hub: its one engine, and its certificate, which is renewed by the
  * same call by which it was got. */
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
 #include "sync/daemon/join_call.h"
@@ -50,11 +49,6 @@ struct renewal_call {
 	char problem[ENROL_PROBLEM_BYTES];
 };
 
-static int64_t now_ms(void)
-{
-	return clock_now_ns(&clock_system) / NS_PER_MS;
-}
-
 /* One that was reached and refuses says more than one that was not.  Who stops waits for none. */
 static void call_hubs(struct loop_job *job)
 {
@@ -94,7 +88,7 @@ static void renewed(struct loop_job *job)
 
 	if (!e)
 		e = enrol_self_take(daemon->self, buffer_bytes(&call->answer), call->problem);
-	if (renewal_end(&daemon->renewal, now_ms(), e, call->problem) && e)
+	if (renewal_end(&daemon->renewal, daemon_now_ms(), e, call->problem) && e)
 		log_warn("sync: the certificate was not renewed; it is tried again by itself",
 			 LOG_STRING("why", call->problem));
 	if (!e) {
@@ -132,9 +126,9 @@ static void renew(struct sync_daemon *daemon)
 {
 	enum err e;
 
-	renewal_begin(&daemon->renewal, now_ms());
+	renewal_begin(&daemon->renewal, daemon_now_ms());
 	e = start_renewal(daemon);
-	if (e && renewal_end(&daemon->renewal, now_ms(), e, err_text(e)))
+	if (e && renewal_end(&daemon->renewal, daemon_now_ms(), e, err_text(e)))
 		log_warn("sync: the certificate's renewal could not be asked for",
 			 LOG_STRING("why", err_text(e)));
 }
@@ -152,8 +146,8 @@ static bool is_due(struct sync_daemon *daemon)
 void edge_tick(struct sync_daemon *daemon)
 {
 	struct renewal_seen seen = {
-		.now_ms = now_ms(),
-		.wall_ms = clock_system.wall_ms(clock_system.context),
+		.now_ms = daemon_now_ms(),
+		.wall_ms = daemon_wall_ms(),
 		.is_due = is_due(daemon) || turn_is_due(daemon),
 		.is_linked = links_count(daemon->links) > 0,
 		.words = daemon->hub_state,

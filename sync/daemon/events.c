@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/events.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
 #include "sync/daemon/internal.h"
@@ -205,7 +204,7 @@ static void grant(struct sync_daemon *daemon, int64_t now_ms)
 static void go_on(struct sync_daemon *daemon)
 {
 	struct events *events = &daemon->events;
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 	struct telling telling = {.daemon = daemon};
 
 	if ((list_is_empty(&events->waiting) && !events->is_owed) || events->is_granting ||

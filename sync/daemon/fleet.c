@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/fleet.h"
 
-#include "shim/base/clock.h"
 #include "sync/daemon/internal.h"
 
 #include <stdio.h>
@@ -9,11 +8,6 @@
 
 #define LIST_TICKS 5  /* between looks at the list of sites */
 #define TELL_TICKS 15 /* between words on our own health */
-
-static int64_t wall_ms(void)
-{
-	return clock_system.wall_ms(clock_system.context);
-}
 
 /* --- who there is ----------------------------------------------------------------------------- */
 
@@ -99,7 +93,7 @@ static void look_at(struct sync_daemon *daemon, const struct sync_conn *conn)
 		return;
 	site->is_linked = true;
 	site->is_even = conn->status.is_even;
-	site->seen_ms = wall_ms();
+	site->seen_ms = daemon_wall_ms();
 	site->lag_revisions = conn->status.lag_revisions;
 	site->lag_ms = conn->uneven_ms;
 }
@@ -170,7 +164,7 @@ void fleet_hear(void *context, const struct sync_conn *conn, const struct health
 		return;
 	site->health = *health;
 	site->health.version = bytes_of(NULL, 0);
-	site->told_ms = wall_ms();
+	site->told_ms = daemon_wall_ms();
 	/* It goes into metrics and onto pages: versions have no other characters. */
 	for (size_t i = 0; i < health->version.size; i++) {
 		char c = (char)health->version.data[i];

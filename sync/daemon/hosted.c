@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/hosted.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/keeper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/mirror/mirrors.h"
@@ -41,11 +41,6 @@ struct hosted {
 	struct mirror *mirror;
 	char problem[STORE_PROBLEM_BYTES];
 };
-
-static int64_t now_ms(void)
-{
-	return clock_now_ns(&clock_system) / NS_PER_MS;
-}
 
 static struct hosted *find(struct sync_daemon *daemon, const char *name)
 {
@@ -102,7 +97,7 @@ static void away(struct hosted *hosted)
 	hosted->stampers = NULL;
 	hosted->mirror = NULL;
 	hosted->phase = HOSTED_ELSEWHERE;
-	hosted->again_ms = now_ms() + AGAIN_MS;
+	hosted->again_ms = daemon_now_ms() + AGAIN_MS;
 }
 
 static void let_in(struct hosted *hosted);
@@ -184,7 +179,7 @@ static void take(struct hosted *hosted)
 				    .context = hosted};
 
 	if (hosted->phase != HOSTED_ELSEWHERE || hosted->is_removed ||
-	    !keeper_has_begun(hosted->daemon->keeper) || now_ms() < hosted->again_ms ||
+	    !keeper_has_begun(hosted->daemon->keeper) || daemon_now_ms() < hosted->again_ms ||
 	    stampers_new(&hosted->stampers))
 		return;
 	site.stamp = stampers_hook(hosted->stampers);

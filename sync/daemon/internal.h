@@ -9,6 +9,7 @@
 #include "shim/base/table.h"
 #include "sync/daemon/cards.h"
 #include "sync/daemon/daemon.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/events.h"
 #include "sync/daemon/fleet.h"
 #include "sync/daemon/leading.h"
@@ -132,7 +133,6 @@ struct daemon_site *daemon_find_site(struct sync_daemon *daemon, const char *nam
 /* Among the daemon's sites, and out of them. */
 void daemon_keep_site(struct sync_daemon *daemon, struct daemon_site *site);
 void daemon_drop_site(struct daemon_site *site);
-int64_t daemon_wall_s(void);
 /* Puts a problem into words; ERR_STORAGE. */
 enum err daemon_say(char problem[SYNC_PROBLEM_BYTES], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/keeper.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/condition.h"
 #include "shim/base/log.h"
 #include "shim/store/schema.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/fitness.h"
 #include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
@@ -54,23 +54,13 @@ struct keeper {
 	size_t orphan_count;
 };
 
-static int64_t now_ms(void)
-{
-	return clock_now_ns(&clock_system) / NS_PER_MS;
-}
-
-static int64_t wall_s(void)
-{
-	return clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
-}
-
 /* --- the list --------------------------------------------------------------------------------- */
 
 /* Where other hubs are faster the next look goes on. */
 static enum status share_list(struct keeper *keeper)
 {
 	const struct enrol_place place = list_value_place(keeper->client);
-	enum err e = enrol_hub_share(keeper->config.hub, &place, wall_s(), keeper->problem);
+	enum err e = enrol_hub_share(keeper->config.hub, &place, daemon_wall_s(), keeper->problem);
 
 	return !e || e == ERR_AGAIN ? STATUS_OK : STATUS_UNAVAILABLE;
 }
@@ -305,7 +295,7 @@ static void tell(struct keeper *keeper, enum status status)
 	view->health = keeper->health;
 	memcpy(view->stray, keeper->strays.key, sizeof(view->stray));
 	if (status == STATUS_OK) {
-		keeper->heard_ms = now_ms();
+		keeper->heard_ms = daemon_now_ms();
 		keeper->has_begun = true;
 	}
 	pthread_mutex_unlock(&keeper->lock);
@@ -384,7 +374,7 @@ enum err keeper_open(const struct keeper_config *config, struct keeper **ret_kee
 	keeper->config = *config;
 	keeper->said = BUFFER_INIT(OTHERS_BYTES_MAX);
 	keeper->heard = keeper->hearing = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
-	keeper->heard_ms = now_ms();
+	keeper->heard_ms = daemon_now_ms();
 	pthread_mutex_init(&keeper->lock, NULL);
 	condition_init(&keeper->changed);
 	pthread_mutex_init(&keeper->asking, NULL);
@@ -448,7 +438,7 @@ bool keeper_is_cut(struct keeper *keeper)
 	bool is_cut;
 
 	pthread_mutex_lock(&keeper->lock);
-	is_cut = now_ms() - keeper->heard_ms > CUT_MS ||
+	is_cut = daemon_now_ms() - keeper->heard_ms > CUT_MS ||
 		 (!keeper->has_begun && keeper->view.problem[0]);
 	pthread_mutex_unlock(&keeper->lock);
 	return is_cut;
@@ -468,7 +458,7 @@ void keeper_look(struct keeper *keeper, struct keeper_view *ret_view)
 {
 	pthread_mutex_lock(&keeper->lock);
 	*ret_view = keeper->view;
-	ret_view->silent_ms = now_ms() - keeper->heard_ms;
+	ret_view->silent_ms = daemon_now_ms() - keeper->heard_ms;
 	pthread_mutex_unlock(&keeper->lock);
 }
 

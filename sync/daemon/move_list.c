@@ -1,22 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/move_list.h"
 
-#include "shim/base/clock.h"
 #include "shim/store/schema.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
-
-static int64_t wall_s(void)
-{
-	return clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
-}
 
 enum err move_open_hub(const char *data_dir, struct enrol_hub **ret_hub,
 		       char problem[STORE_PROBLEM_BYTES])
 {
 	char why[ENROL_PROBLEM_BYTES] = "";
-	enum err e = enrol_hub_open(data_dir, wall_s(), ret_hub, why);
+	enum err e = enrol_hub_open(data_dir, daemon_wall_s(), ret_hub, why);
 
 	return e ? schema_problem(problem, e, "%s", why) : ERR_OK;
 }
@@ -41,6 +36,6 @@ enum err move_list(struct etcd_client *client, struct enrol_hub *hub,
 	enum err e = enrol_hub_unshare(hub, problem);
 
 	if (!e)
-		e = enrol_hub_share(hub, &place, wall_s(), problem);
+		e = enrol_hub_share(hub, &place, daemon_wall_s(), problem);
 	return e ? e : enrol_hub_unshare(hub, problem);
 }

@@ -4,7 +4,6 @@
  *
  * Nearly all failures end an engine that is there: it stays until the next one takes its place, for
  * status and questions.  Where not even an engine could be made, the site is `missing`. */
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
 #include "sync/engine/succession.h"
@@ -14,11 +13,6 @@
 
 #define PAUSE_MIN_MS 10000
 #define PAUSE_MAX_MS 600000
-
-static int64_t now_ms(void)
-{
-	return clock_now_ns(&clock_system) / NS_PER_MS;
-}
 
 /* Of a new failure it begins small, of the same one again it doubles. */
 static int64_t next_pause(int64_t pause_ms)
@@ -63,7 +57,7 @@ static void note_missing(struct sync_daemon *daemon, const struct enrol_site *en
 	snprintf(missing->why, sizeof(missing->why), "%s",
 		 err_is_fault(e) ? fault_last() : err_text(e));
 	missing->pause_ms = next_pause(missing->pause_ms);
-	missing->retry_ms = now_ms() + missing->pause_ms;
+	missing->retry_ms = daemon_now_ms() + missing->pause_ms;
 	log_error("sync: this site has no engine; it is tried again by itself",
 		  LOG_STRING("site", enrolled->name), LOG_STRING("error", missing->why));
 }
@@ -89,7 +83,7 @@ bool retry_missing_now(struct sync_daemon *daemon, const char *name)
 	if (!missing)
 		return false;
 	missing->pause_ms = 0;
-	missing->retry_ms = now_ms();
+	missing->retry_ms = daemon_now_ms();
 	return true;
 }
 
@@ -140,7 +134,7 @@ void retry_now(struct daemon_site *site)
 {
 	site->pause_ms = 0;
 	if (sync_site_failure(site->site))
-		site->retry_ms = now_ms();
+		site->retry_ms = daemon_now_ms();
 }
 
 static void look_at(struct daemon_site *site)
@@ -155,11 +149,11 @@ static void look_at(struct daemon_site *site)
 	}
 	if (!site->retry_ms) {
 		site->pause_ms = next_pause(site->pause_ms);
-		site->retry_ms = now_ms() + site->pause_ms;
+		site->retry_ms = daemon_now_ms() + site->pause_ms;
 		list_for_each_safe (node, next, sync_site_conns(site->site))
 			link_close(container_of(node, struct sync_conn, node)->link,
 				   "sync has failed at this side; it is tried again");
-	} else if (now_ms() >= site->retry_ms) {
+	} else if (daemon_now_ms() >= site->retry_ms) {
 		site->successor = site->enrolled;
 		site->is_replaced = true;
 	}
@@ -180,7 +174,7 @@ void retry_tick(struct sync_daemon *daemon)
 	list_for_each_safe (node, next, &daemon->missing) {
 		struct missing_site *missing = container_of(node, struct missing_site, node);
 
-		if (now_ms() >= missing->retry_ms)
+		if (daemon_now_ms() >= missing->retry_ms)
 			retry_add(daemon, &missing->enrolled);
 	}
 }

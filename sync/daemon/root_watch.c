@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/root_watch.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 
 #include <string.h>
 
@@ -12,7 +12,7 @@ static void take_over(struct root_watch *watch, struct sync_conn *conn,
 		      const struct root_check *check)
 {
 	conn->checks = check->count;
-	watch->wall_ms = clock_system.wall_ms(clock_system.context);
+	watch->wall_ms = daemon_wall_ms();
 	watch->is_equal = check->is_equal;
 	memcpy(watch->root, check->root, sizeof(watch->root));
 	if (check->is_equal)
@@ -26,7 +26,7 @@ static void take_over(struct root_watch *watch, struct sync_conn *conn,
 void root_watch_look(struct root_watch *watch, struct sync_conn *conn,
 		     const struct peer_status *status, int64_t every_ms)
 {
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 
 	if (status->check.count != conn->checks)
 		take_over(watch, conn, &status->check);

@@ -6,7 +6,6 @@
  * prepared before still point into the former ones, which stay until the end. */
 #include "sync/daemon/internal.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/condition.h"
 #include "shim/base/input.h"
 #include "shim/base/log.h"

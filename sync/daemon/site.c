@@ -98,7 +98,7 @@ static enum err host_submit(void *context, struct op *op)
 /* A clock that was never set counts as unknown. */
 static int64_t host_wall_ms(void *context)
 {
-	int64_t wall_ms = site_wall_ms();
+	int64_t wall_ms = daemon_wall_ms();
 
 	(void)context;
 	return wall_ms < ENROL_CLOCK_MIN_S * 1000 ? 0 : wall_ms;
@@ -107,7 +107,7 @@ static int64_t host_wall_ms(void *context)
 static int64_t host_now_ms(void *context)
 {
 	(void)context;
-	return site_now_ms();
+	return daemon_now_ms();
 }
 
 static int64_t host_quiet_ms(void *context, struct engine_peer *peer)
@@ -157,7 +157,7 @@ static void host_health(void *context, struct engine_peer *peer, const struct he
 
 static bool look_at(struct sync_site *site, struct sync_conn *conn)
 {
-	int64_t now_ms = site_now_ms();
+	int64_t now_ms = daemon_now_ms();
 	const struct peer_status *status = &conn->status;
 
 	engine_peer_status(conn->peer, &conn->status);
@@ -170,7 +170,7 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 	if (status->is_even) {
 		conn->was_even = true;
 		conn->uneven_from_ms = now_ms;
-		site->counters.even_ms = site_wall_ms();
+		site->counters.even_ms = daemon_wall_ms();
 	}
 	conn->uneven_ms = now_ms - conn->uneven_from_ms;
 	return status->is_even;
@@ -179,7 +179,7 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 /* What merges show before the site is even, they show as it is. */
 static void look_at_overlay(struct sync_site *site, bool is_even)
 {
-	int64_t away_ms = site_now_ms() - site->away_from_ms;
+	int64_t away_ms = daemon_now_ms() - site->away_from_ms;
 
 	if (!site->config.is_hub || !site->config.space.size || !site->is_ready)
 		return;
@@ -210,7 +210,7 @@ static bool is_still(const struct sync_site *site, bool is_even)
 void sync_site_stir(struct sync_site *site)
 {
 	if (site->is_still && !list_is_empty(&site->conns))
-		site->counters.even_ms = site_wall_ms();
+		site->counters.even_ms = daemon_wall_ms();
 	site->is_still = false;
 }
 
@@ -360,7 +360,7 @@ enum err sync_site_open(const struct sync_site_config *config, struct store *sto
 
 	if (!site)
 		return fault(ERR_NOMEM, "a site");
-	site->away_from_ms = site_now_ms();
+	site->away_from_ms = daemon_now_ms();
 	site->may_be_overlaid = true;
 	e = prepare(site, config);
 	if (!e)

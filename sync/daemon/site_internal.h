@@ -38,14 +38,4 @@ struct sync_site {
 	bool is_dead;
 };
 
-static inline int64_t site_wall_ms(void)
-{
-	return clock_system.wall_ms(clock_system.context);
-}
-
-static inline int64_t site_now_ms(void) /* not the wall's */
-{
-	return clock_now_ns(&clock_system) / NS_PER_MS;
-}
-
 #endif

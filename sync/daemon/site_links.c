@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_links.c - a site's peers, each from the moment its link is up until it is down. */
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/site_internal.h"
 
 #include <stdlib.h>
@@ -14,8 +15,8 @@ enum err sync_site_up(struct sync_site *site, struct link *link)
 		return fault(ERR_NOMEM, "a link");
 	conn->site = site;
 	conn->link = link;
-	conn->since_ms = site_wall_ms();
-	conn->up_ms = conn->heard_ms = conn->uneven_from_ms = site_now_ms();
+	conn->since_ms = daemon_wall_ms();
+	conn->up_ms = conn->heard_ms = conn->uneven_from_ms = daemon_now_ms();
 	link_set_context(link, conn);
 	site->connecting = conn;
 	e = engine_connected(site->engine, &conn->peer);
@@ -37,8 +38,8 @@ void sync_site_message(struct link *link, struct bytes message)
 	if (!conn)
 		return;
 	sync_site_stir(conn->site);
-	conn->site->counters.last_message_ms = site_wall_ms();
-	conn->heard_ms = site_now_ms();
+	conn->site->counters.last_message_ms = daemon_wall_ms();
+	conn->heard_ms = daemon_now_ms();
 	engine_receive(conn->site->engine, conn->peer, message);
 }
 
@@ -52,7 +53,7 @@ void sync_site_down(struct link *link)
 	sync_site_stir(conn->site);
 	engine_disconnected(conn->site->engine, conn->peer); /* which asks for its name */
 	list_remove(&conn->node);
-	conn->site->away_from_ms = site_now_ms();
+	conn->site->away_from_ms = daemon_now_ms();
 	conn->site->is_overlaid = false;
 	free(conn);
 }

@@ -4,6 +4,7 @@
  * below /sites/NAME; those of profile shared have one together. */
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/hosted.h"
 
 #include <stdio.h>

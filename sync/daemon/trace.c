@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/trace.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/plain.h"
 #include "sync/daemon/internal.h"
 #include "sync/ledger/row_meta.h"
@@ -45,7 +44,7 @@ struct rows {
 __attribute__((format(printf, 2, 3))) static void tell(const struct trace *trace,
 						       const char *format, ...)
 {
-	int64_t wall_ms = clock_system.wall_ms(clock_system.context);
+	int64_t wall_ms = daemon_wall_ms();
 	time_t wall_s = (time_t)(wall_ms / 1000);
 	char line[LINE_BYTES];
 	struct tm date;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/turn.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
+#include "sync/daemon/dates.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/rotation.h"
 
@@ -21,7 +21,7 @@ static void close_all(struct sync_daemon *daemon, const char *why)
 /* The successor of a CA takes over when all have come with a certificate by it. */
 static void note_certificates(struct sync_daemon *daemon)
 {
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	int64_t now_ms = daemon_now_ms();
 
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
