@@ -53,7 +53,7 @@ static void on_done(struct loop_job *job)
 
 static bool is_of_a_site(const struct sync_daemon *daemon, uint64_t pair)
 {
-	list_for_each (node, (struct list *)&daemon->sites) {
+	list_for_each (node, &daemon->sites) {
 		const struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		if (sync_site_has_pair(site->site, pair))

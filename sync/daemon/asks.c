@@ -28,11 +28,8 @@ __attribute__((format(printf, 2, 3))) static enum err say(char problem[SYNC_PROB
 static struct daemon_site *find(struct sync_daemon *daemon, const char *name,
 				char problem[SYNC_PROBLEM_BYTES])
 {
-	struct list *sites = &daemon->sites;
-	struct daemon_site *site = name ? daemon_find_site(daemon, name) : NULL;
+	struct daemon_site *site = name ? daemon_find_site(daemon, name) : daemon_only_site(daemon);
 
-	if (!name && !list_is_empty(sites) && sites->next->next == sites)
-		site = container_of(sites->next, struct daemon_site, node);
 	if (!site && name)
 		say(problem, "no site %s here; `kedge site list` names them", name);
 	else if (!site)
@@ -42,13 +39,11 @@ static struct daemon_site *find(struct sync_daemon *daemon, const char *name,
 
 struct inspect *sync_daemon_inspect(struct sync_daemon *daemon, const char *name)
 {
-	struct daemon_site *site = NULL;
+	bool is_named = name && (daemon->hub || strcmp(name, "hub") != 0); /* a site's one peer */
+	struct daemon_site *site =
+		is_named ? daemon_find_site(daemon, name) : daemon_only_site(daemon);
 
-	if (name && (daemon->hub || strcmp(name, "hub") != 0)) /* a site's one peer */
-		site = daemon_find_site(daemon, name);
-	else if (daemon->sites.next != &daemon->sites && daemon->sites.next->next == &daemon->sites)
-		site = container_of(daemon->sites.next, struct daemon_site, node);
-	return site ? sync_site_inspect(site->site) : NULL;
+	return site ? site->site->inspect : NULL;
 }
 
 /* --- pause ------------------------------------------------------------------------------------ */
@@ -67,13 +62,6 @@ bool pause_is_on(struct sync_daemon *daemon, const char *name)
 	return !access(path, F_OK);
 }
 
-static void close_links(struct daemon_site *site)
-{
-	list_for_each_safe (node, next, sync_site_conns(site->site))
-		link_close(container_of(node, struct sync_conn, node)->link,
-			   "sync was paused by a person; `kedge resume` ends that");
-}
-
 enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on,
 			   char problem[SYNC_PROBLEM_BYTES])
 {
@@ -83,7 +71,7 @@ enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on
 
 	if (!site)
 		return !on && retry_missing_now(daemon, name) ? ERR_OK : ERR_MALFORMED;
-	pause_path(daemon, sync_site_name(site->site), path, sizeof(path));
+	pause_path(daemon, site->site->name, path, sizeof(path));
 	if (on)
 		fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (on ? fd < 0 : unlink(path) && errno != ENOENT)
@@ -92,9 +80,10 @@ enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on
 	if (fd >= 0)
 		close(fd);
 	log_info(on ? "sync: paused by a person" : "sync: resumed by a person",
-		 LOG_STRING("site", sync_site_name(site->site)));
+		 LOG_STRING("site", site->site->name));
 	if (on) {
-		close_links(site);
+		sync_site_close_links(site->site,
+				      "sync was paused by a person; `kedge resume` ends that");
 	} else {
 		retry_now(site);
 		box_let_in(daemon->data_dir);
@@ -110,11 +99,11 @@ enum err sync_daemon_hold_next(struct sync_daemon *daemon, const char *name,
 
 	if (!site)
 		return ERR_MALFORMED;
-	if (!pause_is_on(daemon, sync_site_name(site->site)))
+	if (!pause_is_on(daemon, site->site->name))
 		return say(problem, "sync is not paused, so what is written comes in as it is;"
 				    " `kedge pause` first");
 	sync_site_stir(site->site);
-	engine_hold_next(sync_site_engine(site->site));
+	engine_hold_next(site->site->engine);
 	return ERR_OK;
 }
 
@@ -130,7 +119,7 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 
 	if (!site)
 		return ERR_MALFORMED;
-	e = engine_vector(sync_site_engine(site->site), GROUP_CORE, &vector);
+	e = engine_vector(site->site->engine, GROUP_CORE, &vector);
 	if (!e && !vector_encode(&vector, &encoded))
 		e = ERR_NOMEM;
 	if (!e && !buffer_append(token, BYTES_LITERAL(TOKEN_PREFIX_TEXT)))
@@ -179,8 +168,8 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 	if (!read_token(token, &vector))
 		e = say(problem, "this is no token; `kedge token` at the other site prints one");
 	else
-		e = engine_wait(sync_site_engine(site->site), GROUP_CORE, &vector,
-				now_ms + timeout_ms, done, context);
+		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + timeout_ms, done,
+				context);
 	vector_fini(&vector);
 	if (e == ERR_BUSY)
 		say(problem, "more than %d wait already", WAITERS_MAX);

@@ -45,7 +45,7 @@ static void save(struct boxes *boxes, const struct link_peer *peer, const struct
 /* An older release does not say its run, and is told apart only while both are there. */
 static bool has_place(void *context, struct engine_peer *engine_peer)
 {
-	struct boxes *boxes = sync_site_boxes(context);
+	struct boxes *boxes = &((struct sync_site *)context)->boxes;
 	struct sync_conn *conn = sync_site_conn(context, engine_peer);
 	const struct link_peer *peer = link_peer(conn->link);
 	struct peer_status status;
@@ -81,7 +81,7 @@ static void say_why(const struct box_record *record, const char *name, char why[
 
 static void keep_out(void *context, struct engine_peer *engine_peer, char why[ENGINE_WHY_BYTES])
 {
-	struct boxes *boxes = sync_site_boxes(context);
+	struct boxes *boxes = &((struct sync_site *)context)->boxes;
 	struct sync_conn *conn = sync_site_conn(context, engine_peer);
 	const struct link_peer *peer = link_peer(conn->link);
 	struct peer_status status;
@@ -127,7 +127,7 @@ void boxes_note(struct boxes *boxes)
 
 static void is_kept_out(void *context, struct engine_peer *peer, const char *why)
 {
-	struct boxes *boxes = sync_site_boxes(context);
+	struct boxes *boxes = &((struct sync_site *)context)->boxes;
 	char problem[ENROL_PROBLEM_BYTES];
 
 	note_run(boxes);

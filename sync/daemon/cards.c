@@ -16,13 +16,13 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 {
 	if (site->is_removed)
 		return CARD_REMOVED;
-	if (engine_is_dead(sync_site_engine(site->site)))
+	if (engine_is_dead(site->site->engine))
 		return CARD_FAILED;
-	if (!conn && pause_is_on(site->daemon, sync_site_name(site->site)))
+	if (!conn && pause_is_on(site->daemon, site->site->name))
 		return CARD_PAUSED;
 	if (!conn)
 		return site->enrolled.state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
-	if (sync_site_counters(site->site)->conflicts.deletes)
+	if (site->site->counters.conflicts.deletes)
 		return CARD_DELETES_HELD;
 	return conn->was_even && conn->uneven_ms < CARD_LAG_MS ? CARD_IN_SYNC : CARD_CATCHING_UP;
 }
@@ -38,13 +38,13 @@ static void fill_root(const struct root_watch *root, struct site_card *card)
 /* What it lacks for less than a second is no lag, but work. */
 static void make_card(struct daemon_site *site, struct site_card *card)
 {
-	const struct sync_site_counters *counters = sync_site_counters(site->site);
-	const struct list *conns = sync_site_conns(site->site);
+	const struct sync_site_counters *counters = &site->site->counters;
+	const struct list *conns = &site->site->conns;
 	const struct sync_conn *conn =
 		list_is_empty(conns) ? NULL : container_of(conns->next, struct sync_conn, node);
 
 	*card = (struct site_card){
-		.name = sync_site_name(site->site),
+		.name = site->site->name,
 		.profile = "twin",
 		.state = state_of(site, conn),
 		.linked_since_ms = conn ? conn->since_ms : 0,
@@ -128,7 +128,7 @@ static void start(struct sync_daemon *daemon, struct daemon_site *site, enum pla
 	const char *space = place == PLACE_HUB ? "" : site->space;
 	uint8_t random[16];
 
-	snprintf(cards->name, sizeof(cards->name), "%s", sync_site_name(site->site));
+	snprintf(cards->name, sizeof(cards->name), "%s", site->site->name);
 	cards->card.name = cards->name;
 	cards->place = place;
 	cards->is_definition =
@@ -179,8 +179,7 @@ static void write_next(struct sync_daemon *daemon)
 	     node = node->next) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-		if (site->space[0] && engine_is_ready(sync_site_engine(site->site)) &&
-		    write_of(site, now_ms))
+		if (site->space[0] && engine_is_ready(site->site->engine) && write_of(site, now_ms))
 			return;
 	}
 	cards->is_amid = false;

@@ -45,7 +45,7 @@ static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 {
 	char limit[24];
 	const char *const words[] = {"conflicts", "list", "--limit", limit, "--output", "json"};
-	struct inspect *inspect = sync_site_inspect(site->site);
+	struct inspect *inspect = site->site->inspect;
 	json_t *answer, *conflict;
 	size_t put = 0, i;
 
@@ -60,7 +60,7 @@ static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 		why = is_state(conflict, "open") ? explain(inspect, conflict) : NULL;
 		if (why)
 			json_object_set_new(conflict, "explained", why);
-		json_object_set_new(conflict, "site", json_string(sync_site_name(site->site)));
+		json_object_set_new(conflict, "site", json_string(site->site->name));
 		out_json(out, NULL, json_incref(conflict));
 		put++;
 	}
@@ -75,7 +75,7 @@ void status_put_conflicts(struct sync_daemon *daemon, struct out *out, size_t ma
 	out_begin_list(out, "conflicts");
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		const struct conflict_counts *counts = &sync_site_counters(site->site)->conflicts;
+		const struct conflict_counts *counts = &site->site->counters.conflicts;
 
 		open += counts->open;
 		held += counts->held;
@@ -103,7 +103,7 @@ static json_t *ask_one(struct daemon_site *site, const char *const *words, size_
 	}
 	asked[kept++] = "--output";
 	asked[kept++] = "json";
-	return ask(sync_site_inspect(site->site), asked, kept);
+	return ask(site->site->inspect, asked, kept);
 }
 
 /* The site first, then all that the other object has. */
@@ -112,7 +112,7 @@ static void put_members(struct out *out, const struct daemon_site *site, json_t 
 	const char *name;
 	json_t *value;
 
-	out_format(out, "site", "%s", sync_site_name(site->site));
+	out_format(out, "site", "%s", site->site->name);
 	json_object_foreach(object, name, value) out_json(out, name, json_incref(value));
 }
 
@@ -135,8 +135,8 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 			out_end(out);
 		}
 		if (from)
-			json_array_append_new(more, json_sprintf("--site %s %s",
-								 sync_site_name(site->site), from));
+			json_array_append_new(more,
+					      json_sprintf("--site %s %s", site->site->name, from));
 		json_decref(answer);
 	}
 	out_end(out);
@@ -160,7 +160,7 @@ static bool find_one(struct sync_daemon *daemon, const char *const *words, size_
 			put_members(out, site, answer);
 		if (answer && used < SYNC_PROBLEM_BYTES / 2)
 			used += (size_t)snprintf(problem + used, SYNC_PROBLEM_BYTES - used, "%s%s",
-						 found ? ", " : "", sync_site_name(site->site));
+						 found ? ", " : "", site->site->name);
 		found += answer != NULL;
 		json_decref(answer);
 	}

@@ -64,16 +64,25 @@ struct daemon_site *daemon_find_site(struct sync_daemon *daemon, const char *nam
 	for (; node; node = node->next) {
 		struct daemon_site *site = container_of(node, struct daemon_site, by_name);
 
-		if (!strcmp(sync_site_name(site->site), name))
+		if (!strcmp(site->site->name, name))
 			return site;
 	}
 	return NULL;
 }
 
+struct daemon_site *daemon_only_site(struct sync_daemon *daemon)
+{
+	struct list *sites = &daemon->sites;
+
+	if (list_is_empty(sites) || sites->next != sites->prev)
+		return NULL;
+	return container_of(sites->next, struct daemon_site, node);
+}
+
 void daemon_keep_site(struct sync_daemon *daemon, struct daemon_site *site)
 {
 	list_append(&daemon->sites, &site->node);
-	table_add(&daemon->by_name, &site->by_name, hash_of(sync_site_name(site->site)));
+	table_add(&daemon->by_name, &site->by_name, hash_of(site->site->name));
 }
 
 void daemon_drop_site(struct daemon_site *site)
@@ -82,9 +91,29 @@ void daemon_drop_site(struct daemon_site *site)
 	table_remove(&site->daemon->by_name, &site->by_name);
 }
 
+void daemon_free_site(struct daemon_site *site)
+{
+	list_remove(&site->node);
+	sync_site_free(site->site);
+	free(site);
+}
+
+bool daemon_end_site(struct daemon_site *site)
+{
+	if (!list_is_empty(&site->site->conns))
+		return false;
+	engine_stop(site->site->engine);
+	if (!engine_is_stopped(site->site->engine))
+		return false;
+	daemon_drop_site(site);
+	sync_site_stop(site->site);
+	daemon_free_site(site);
+	return true;
+}
+
 static void on_conflict(void *context, struct sync_site *site, struct bytes key)
 {
-	events_add(context, sync_site_name(site), key);
+	events_add(context, site->name, key);
 }
 
 /* "peer/" may be a site's prefix or a record's, so the records of the engine that shared sites have
@@ -275,6 +304,7 @@ enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon 
 	daemon->listen = strdup(options->listen ? options->listen : "");
 	list_init(&daemon->sites);
 	list_init(&daemon->missing);
+	list_init(&daemon->left);
 	list_init(&daemon->past);
 	list_init(&daemon->joins);
 	list_init(&daemon->hosted);
@@ -416,6 +446,12 @@ static void stop_timers(struct sync_daemon *daemon)
 		sync_site_stop(container_of(node, struct daemon_site, node)->site);
 }
 
+static void free_sites(struct list *sites)
+{
+	list_for_each_safe (node, next, sites)
+		daemon_free_site(container_of(node, struct daemon_site, node));
+}
+
 void sync_daemon_free(struct sync_daemon *daemon)
 {
 	if (!daemon)
@@ -425,15 +461,10 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	loop_free(daemon->loop);
 	hosted_fini(daemon);
 	stampers_free(daemon->stampers); /* lets go of the sites' stampers */
-	list_for_each_safe (node, next, &daemon->sites) {
-		struct daemon_site *site = container_of(node, struct daemon_site, node);
-
-		daemon_drop_site(site);
-		sync_site_free(site->site);
-		free(site);
-	}
+	free_sites(&daemon->sites);
+	free_sites(&daemon->left);
+	free_sites(&daemon->past);
 	retry_fini(daemon);
-	past_fini(daemon);
 	delta_context_free(daemon->deltas);
 	delta_context_free(daemon->writer_deltas);
 	store_reader_free(daemon->reader);

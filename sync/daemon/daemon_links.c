@@ -49,11 +49,9 @@ static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_
 /* Of an edge; NULL while it has none, or another one is about to come. */
 static struct daemon_site *own_site(struct sync_daemon *daemon)
 {
-	struct daemon_site *site = container_of(daemon->sites.next, struct daemon_site, node);
+	struct daemon_site *site = daemon_only_site(daemon);
 
-	return list_is_empty(&daemon->sites) || site->is_removed || leading_is_elsewhere(daemon)
-		       ? NULL
-		       : site;
+	return !site || site->is_removed || leading_is_elsewhere(daemon) ? NULL : site;
 }
 
 static void on_up(void *context, struct link *link)
@@ -139,4 +137,10 @@ enum err daemon_start_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 
 	daemon->has_links = !e;
 	return e;
+}
+
+void daemon_close_links(struct sync_daemon *daemon, const char *why)
+{
+	list_for_each (node, &daemon->sites)
+		sync_site_close_links(container_of(node, struct daemon_site, node)->site, why);
 }

@@ -74,7 +74,7 @@ struct telling {
 static void put_text(const struct telling *telling, const struct conflict_brief *brief,
 		     char text[EVENT_TEXT_BYTES_MAX])
 {
-	const char *site = telling->daemon->hub ? sync_site_name(telling->site->site) : "";
+	const char *site = telling->daemon->hub ? telling->site->site->name : "";
 	struct buffer more = BUFFER_INIT(EVENT_TEXT_BYTES_MAX / 2);
 	struct bytes what = brief->text;
 	size_t used = plain_copy(text, EVENT_TEXT_BYTES_MAX / 2, PLAIN_TEXT, &what);
@@ -221,7 +221,7 @@ static void go_on(struct sync_daemon *daemon)
 
 		telling.site = daemon_find_site(daemon, waiting->site);
 		if (telling.site)
-			inspect_brief(sync_site_inspect(telling.site->site),
+			inspect_brief(telling.site->site->inspect,
 				      bytes_of(waiting->key, waiting->size), tell, &telling);
 		drop(events, waiting);
 	}

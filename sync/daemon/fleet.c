@@ -101,13 +101,13 @@ static void look_at(struct sync_daemon *daemon, const struct sync_conn *conn)
 static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *engine)
 {
 	struct fleet_site *site =
-		fleet_find(&daemon->fleet, daemon->hub ? sync_site_name(engine) : FLEET_HUB_NAME);
+		fleet_find(&daemon->fleet, daemon->hub ? engine->name : FLEET_HUB_NAME);
 
 	if (site) {
-		site->held_deletes = sync_site_counters(engine)->conflicts.deletes;
+		site->held_deletes = engine->counters.conflicts.deletes;
 		site->is_elsewhere = false;
 	}
-	list_for_each (node, sync_site_conns(engine))
+	list_for_each (node, &engine->conns)
 		look_at(daemon, container_of(node, struct sync_conn, node));
 }
 
@@ -141,12 +141,11 @@ static void tell(struct sync_daemon *daemon)
 	daemon->options.health(daemon->options.health_context, &health);
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		const struct conflict_counts *conflicts =
-			&sync_site_counters(site->site)->conflicts;
+		const struct conflict_counts *conflicts = &site->site->counters.conflicts;
 
 		health.conflicts = conflicts->open;
 		health.held = conflicts->held;
-		list_for_each (at, sync_site_conns(site->site)) {
+		list_for_each (at, &site->site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
 			health.unsent_seconds = conn->uneven_ms / 1000;

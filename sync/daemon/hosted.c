@@ -281,10 +281,9 @@ static void turn_away(struct hosted *hosted, const char *why)
 
 static void close_links(struct hosted *hosted)
 {
-	list_for_each_safe (node, next, sync_site_conns(hosted->site->site))
-		link_close(container_of(node, struct sync_conn, node)->link,
-			   hosted->is_removed ? "the site was removed from the hub"
-					      : "another hub has the site, or the etcd is away");
+	sync_site_close_links(hosted->site->site,
+			      hosted->is_removed ? "the site was removed from the hub"
+						 : "another hub has the site, or the etcd is away");
 }
 
 static void free_site(struct hosted *hosted)
@@ -296,8 +295,7 @@ static void free_site(struct hosted *hosted)
 	stampers_free(hosted->stampers); /* lets go of the site's */
 	hosted->stampers = NULL;
 	daemon_drop_site(site);
-	sync_site_free(site->site);
-	free(site);
+	daemon_free_site(site);
 	hosted->site = NULL;
 }
 
@@ -321,13 +319,13 @@ static void step(struct hosted *hosted)
 		return;
 	hosted->site->is_replaced = true; /* it is not linked any more */
 	close_links(hosted);
-	if (!list_is_empty(sync_site_conns(hosted->site->site)))
+	if (!list_is_empty(&hosted->site->site->conns))
 		return;
 	if (hosted->phase == HOSTED_LEAVING) {
 		sync_site_stop(hosted->site->site);
 		mirrors_rest(hosted->daemon->options.mirrors, hosted->enrolled.name);
 		hosted->phase = HOSTED_RESTING;
-	} else if (!sync_site_awaits_op(hosted->site->site)) {
+	} else if (!hosted->site->site->op) {
 		free_site(hosted);
 		away(hosted);
 	}

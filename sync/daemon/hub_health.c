@@ -18,7 +18,7 @@ void hub_health_tick(struct sync_daemon *daemon)
 	list_for_each (node, &daemon->sites) {
 		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
 
-		list_for_each (at, sync_site_conns(site))
+		list_for_each (at, &site->conns)
 			engine_tell_health(container_of(at, struct sync_conn, node)->peer, &health);
 	}
 }

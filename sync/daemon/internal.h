@@ -44,7 +44,6 @@ struct daemon_site {
 	int64_t retry_ms; /* of one that failed: when it is tried again, and how long that waits */
 	int64_t pause_ms;
 	struct card_record cards[CARD_PLACES];
-	struct daemon_site *next_left; /* of those that have left (succession.h) */
 };
 
 /* An enrolled site for which no engine could be made. */
@@ -79,11 +78,11 @@ struct sync_daemon {
 	struct list sites;
 	struct table by_name; /* the same: 10,000 of them may dial at once */
 	struct list missing;
-	struct daemon_site *left; /* stamp on until their successors have the space */
-	struct keeper *keeper;	  /* with it: what hubs have in common */
-	struct list hosted;	  /* all twins, where an etcd has them: hosted.h */
-	struct list past;	  /* the same, of removed sites; without engines */
-	struct list joins;	  /* that wait; the first is being answered */
+	struct list left;      /* stamp on until their successors have the space (succession.h) */
+	struct keeper *keeper; /* with it: what hubs have in common */
+	struct list hosted;    /* all twins, where an etcd has them: hosted.h */
+	struct list past;      /* the same, of removed sites; without engines */
+	struct list joins;     /* that wait; the first is being answered */
 	struct fleet fleet;
 	size_t not_ready; /* sites whose identity is not certain yet */
 	struct loop_timer timer;
@@ -130,9 +129,15 @@ enum err daemon_start_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct daemon_site *site,
 					   const struct enrol_site *enrolled);
 struct daemon_site *daemon_find_site(struct sync_daemon *daemon, const char *name);
+struct daemon_site *daemon_only_site(struct sync_daemon *daemon); /* NULL: none, or several */
 /* Among the daemon's sites, and out of them. */
 void daemon_keep_site(struct sync_daemon *daemon, struct daemon_site *site);
 void daemon_drop_site(struct daemon_site *site);
+/* One that was dropped, and may be in another list. */
+void daemon_free_site(struct daemon_site *site);
+/* Stops its engine, and drops and frees it; false: not yet, for links or work are left. */
+bool daemon_end_site(struct daemon_site *site);
+void daemon_close_links(struct sync_daemon *daemon, const char *why); /* of all sites */
 /* Puts a problem into words; ERR_STORAGE. */
 enum err daemon_say(char problem[SYNC_PROBLEM_BYTES], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
@@ -173,7 +178,6 @@ void retry_fini(struct sync_daemon *daemon);
 
 enum err past_open(struct sync_daemon *daemon);
 void past_tick(struct sync_daemon *daemon);
-void past_fini(struct sync_daemon *daemon); /* the stampers' hook is gone by then */
 
 /* --- sites.c ------------------------------------------------------------------------------- */
 

@@ -13,40 +13,13 @@
 
 /* --- the end of an engine --------------------------------------------------------------------- */
 
-static void close_links(struct sync_daemon *daemon)
-{
-	list_for_each (node, &daemon->sites) {
-		struct daemon_site *site = container_of(node, struct daemon_site, node);
-
-		list_for_each_safe (at, next, sync_site_conns(site->site))
-			link_close(container_of(at, struct sync_conn, node)->link,
-				   LEADING_ELSEWHERE);
-	}
-}
-
-static bool end_site(struct daemon_site *site)
-{
-	struct engine *engine = sync_site_engine(site->site);
-
-	if (!list_is_empty(sync_site_conns(site->site)))
-		return false;
-	engine_stop(engine);
-	if (!engine_is_stopped(engine))
-		return false;
-	daemon_drop_site(site);
-	sync_site_stop(site->site);
-	sync_site_free(site->site);
-	free(site);
-	return true;
-}
-
 static bool end_all(struct sync_daemon *daemon)
 {
 	bool has_ended = true;
 
-	close_links(daemon);
+	daemon_close_links(daemon, LEADING_ELSEWHERE);
 	list_for_each_safe (node, next, &daemon->sites)
-		has_ended &= end_site(container_of(node, struct daemon_site, node));
+		has_ended &= daemon_end_site(container_of(node, struct daemon_site, node));
 	if (has_ended)
 		daemon->not_ready = 0;
 	return has_ended;
@@ -168,10 +141,8 @@ static void lead(struct sync_daemon *daemon)
 		edge_open_again(daemon);
 	else
 		list_for_each (node, &daemon->sites)
-			engine_take_turn(
-				sync_site_engine(
-					container_of(node, struct daemon_site, node)->site),
-				leading->turn);
+			engine_take_turn(container_of(node, struct daemon_site, node)->site->engine,
+					 leading->turn);
 	if (!daemon->not_ready)
 		leading_ready(daemon);
 	links_kick(daemon->links);
@@ -207,7 +178,7 @@ static void look(struct sync_daemon *daemon)
 		return;
 	}
 	if (leading_is_elsewhere(daemon))
-		close_links(daemon);
+		daemon_close_links(daemon, LEADING_ELSEWHERE);
 	else
 		lead(daemon);
 }

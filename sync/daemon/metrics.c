@@ -25,12 +25,12 @@ struct metric {
 
 static uint64_t notices(struct daemon_site *site, enum notice_kind kind)
 {
-	return sync_site_counters(site->site)->notices[kind];
+	return site->site->counters.notices[kind];
 }
 
 static const struct root_watch *root_of(struct daemon_site *site)
 {
-	return &sync_site_counters(site->site)->root;
+	return &site->site->counters.root;
 }
 
 #define METRIC_VALUE(name, expression)                                                             \
@@ -47,7 +47,7 @@ METRIC_VALUE(connected, conn != NULL)
 METRIC_VALUE(even, conn && status->is_even)
 METRIC_VALUE(lag_revisions, status->lag_revisions)
 METRIC_VALUE(lag_seconds, conn ? (double)conn->uneven_ms / 1000 : 0)
-METRIC_VALUE(last_even, (double)sync_site_counters(site->site)->even_ms / 1000)
+METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)
 METRIC_VALUE(too_large, status->too_large[0] != 0)
 METRIC_VALUE(bytes_sent, status->bytes_sent)
 METRIC_VALUE(bytes_received, status->bytes_received)
@@ -65,15 +65,15 @@ METRIC_VALUE(incarnations, notices(site, NOTICE_INCARNATION))
 METRIC_VALUE(bad_messages, notices(site, NOTICE_BAD_MESSAGE))
 METRIC_VALUE(refused, notices(site, NOTICE_PEER_REFUSED))
 METRIC_VALUE(clock_ahead, notices(site, NOTICE_CLOCK_AHEAD))
-METRIC_VALUE(copy_kept_out, boxes_has_other(sync_site_boxes(site->site)))
-METRIC_VALUE(open_conflicts, sync_site_counters(site->site)->conflicts.open)
-METRIC_VALUE(held_records, sync_site_counters(site->site)->conflicts.held)
-METRIC_VALUE(held_deletes, sync_site_counters(site->site)->conflicts.deletes)
+METRIC_VALUE(copy_kept_out, boxes_has_other(&site->site->boxes))
+METRIC_VALUE(open_conflicts, site->site->counters.conflicts.open)
+METRIC_VALUE(held_records, site->site->counters.conflicts.held)
+METRIC_VALUE(held_deletes, site->site->counters.conflicts.deletes)
 METRIC_VALUE(root_equal, root_of(site)->wall_ms &&root_of(site)->is_equal)
 METRIC_VALUE(root_time, (double)root_of(site)->wall_ms / 1000)
-METRIC_VALUE(incarnation, engine_self(sync_site_engine(site->site)).incarnation)
+METRIC_VALUE(incarnation, engine_self(site->site->engine).incarnation)
 METRIC_VALUE(certificate_expiry, site->daemon->identity.expires_s)
-METRIC_VALUE(dead, engine_is_dead(sync_site_engine(site->site)))
+METRIC_VALUE(dead, engine_is_dead(site->site->engine))
 
 static const struct metric metrics[] = {
 	{"connected", GAUGE, "Whether the site is linked.", connected},
@@ -129,7 +129,7 @@ static const struct sync_conn *worst_conn(struct daemon_site *site)
 {
 	const struct sync_conn *worst = NULL;
 
-	list_for_each (node, sync_site_conns(site->site)) {
+	list_for_each (node, &site->site->conns) {
 		const struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
 		if (!worst || conn->status.lag_revisions > worst->status.lag_revisions)
@@ -163,9 +163,8 @@ static bool write_metric(struct sync_daemon *daemon, const struct metric *metric
 		const struct sync_conn *conn = worst_conn(site);
 		static const struct peer_status none;
 
-		fits = fits &&
-		       site_metric(out, "kedge_sync_", metric->name, sync_site_name(site->site),
-				   metric->value(site, conn ? &conn->status : &none, conn));
+		fits = fits && site_metric(out, "kedge_sync_", metric->name, site->site->name,
+					   metric->value(site, conn ? &conn->status : &none, conn));
 	}
 	return fits && (metric->value != dead || write_missing(daemon, metric, out));
 }
@@ -229,8 +228,8 @@ static void make_summary(struct sync_daemon *daemon, char summary[SUMMARY_BYTES_
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		sites += !site->is_removed;
-		linked += !list_is_empty(sync_site_conns(site->site));
-		list_for_each (at, sync_site_conns(site->site)) {
+		linked += !list_is_empty(&site->site->conns);
+		list_for_each (at, &site->site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
 			if (conn->uneven_ms > behind_ms)

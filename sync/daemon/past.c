@@ -39,14 +39,7 @@ static bool is_told(const struct daemon_site *site)
 static bool may_leave(struct daemon_site *site)
 {
 	return site->is_removed && !site->is_replaced && (site->is_past || is_told(site)) &&
-	       (engine_is_ready(sync_site_engine(site->site)) || sync_site_failure(site->site));
-}
-
-static void drop(struct daemon_site *site)
-{
-	list_remove(&site->node);
-	sync_site_free(site->site);
-	free(site);
+	       (engine_is_ready(site->site->engine) || sync_site_failure(site->site));
 }
 
 void past_tick(struct sync_daemon *daemon)
@@ -57,7 +50,7 @@ void past_tick(struct sync_daemon *daemon)
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		if (sync_site_is_succeeded(site->site))
-			drop(site);
+			daemon_free_site(site);
 	}
 	list_for_each_safe (node, next, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
@@ -70,10 +63,4 @@ void past_tick(struct sync_daemon *daemon)
 	}
 	if (any)
 		malloc_trim(0); /* all of them had an engine at once */
-}
-
-void past_fini(struct sync_daemon *daemon)
-{
-	list_for_each_safe (node, next, &daemon->past)
-		drop(container_of(node, struct daemon_site, node));
 }

@@ -226,21 +226,12 @@ struct bytes registry_below(const struct daemon_site *site)
 /* The next engine chooses anew. */
 static void replace(struct sync_daemon *daemon, struct daemon_site *site)
 {
-	struct engine *engine = sync_site_engine(site->site);
 	struct enrol_site enrolled = site->enrolled;
 
-	list_for_each_safe (node, next, sync_site_conns(site->site))
-		link_close(container_of(node, struct sync_conn, node)->link,
-			   "the apiserver's prefix was found: this site begins with its objects");
-	if (!list_is_empty(sync_site_conns(site->site)))
+	sync_site_close_links(
+		site->site, "the apiserver's prefix was found: this site begins with its objects");
+	if (!daemon_end_site(site))
 		return;
-	engine_stop(engine);
-	if (!engine_is_stopped(engine))
-		return;
-	daemon_drop_site(site);
-	sync_site_stop(site->site);
-	sync_site_free(site->site);
-	free(site);
 	retry_add(daemon, &enrolled);
 	links_kick(daemon->links);
 }
@@ -248,10 +239,8 @@ static void replace(struct sync_daemon *daemon, struct daemon_site *site)
 void registry_tick(struct sync_daemon *daemon)
 {
 	struct registry *registry = &daemon->registry;
-	struct daemon_site *site = NULL;
+	struct daemon_site *site = daemon_only_site(daemon);
 
-	if (!list_is_empty(&daemon->sites))
-		site = container_of(daemon->sites.next, struct daemon_site, node);
 	if (!site || site->is_replaced || is_said(daemon, site))
 		return;
 	if (!registry->is_sure && !site->is_removed &&

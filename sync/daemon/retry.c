@@ -99,34 +99,25 @@ static void replace(struct sync_daemon *daemon, struct daemon_site *site)
 {
 	struct daemon_site *next;
 
-	if (!list_is_empty(sync_site_conns(site->site)) ||
-	    !engine_leave(sync_site_engine(site->site)))
+	if (!list_is_empty(&site->site->conns) || !engine_leave(site->site->engine))
 		return;
 	daemon_drop_site(site);
 	sync_site_stop(site->site);
-	site->next_left = daemon->left;
-	daemon->left = site;
+	list_append(&daemon->left, &site->node);
 	next = retry_add(daemon, &site->successor);
 	if (!next)
 		return;
 	next->pause_ms = site->pause_ms;
-	engine_take_over(sync_site_engine(next->site), sync_site_engine(site->site));
+	engine_take_over(next->site->engine, site->site->engine);
 }
 
-static void free_left(struct sync_daemon *daemon, bool all)
+static void free_succeeded(struct sync_daemon *daemon)
 {
-	struct daemon_site **place = &daemon->left;
+	list_for_each_safe (node, next, &daemon->left) {
+		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-	while (*place) {
-		struct daemon_site *site = *place;
-
-		if (!all && !engine_is_succeeded(sync_site_engine(site->site))) {
-			place = &site->next_left;
-			continue;
-		}
-		*place = site->next_left;
-		sync_site_free(site->site);
-		free(site);
+		if (engine_is_succeeded(site->site->engine))
+			daemon_free_site(site);
 	}
 }
 
@@ -142,17 +133,16 @@ static void look_at(struct daemon_site *site)
 	if (site->is_removed || site->is_replaced)
 		return;
 	if (!sync_site_failure(site->site)) {
-		if (site->pause_ms && !list_is_empty(sync_site_conns(site->site)) &&
-		    engine_is_ready(sync_site_engine(site->site)))
+		if (site->pause_ms && !list_is_empty(&site->site->conns) &&
+		    engine_is_ready(site->site->engine))
 			site->pause_ms = 0; /* it works again */
 		return;
 	}
 	if (!site->retry_ms) {
 		site->pause_ms = next_pause(site->pause_ms);
 		site->retry_ms = daemon_now_ms() + site->pause_ms;
-		list_for_each_safe (node, next, sync_site_conns(site->site))
-			link_close(container_of(node, struct sync_conn, node)->link,
-				   "sync has failed at this side; it is tried again");
+		sync_site_close_links(site->site,
+				      "sync has failed at this side; it is tried again");
 	} else if (daemon_now_ms() >= site->retry_ms) {
 		site->successor = site->enrolled;
 		site->is_replaced = true;
@@ -161,7 +151,7 @@ static void look_at(struct daemon_site *site)
 
 void retry_tick(struct sync_daemon *daemon)
 {
-	free_left(daemon, false);
+	free_succeeded(daemon);
 	list_for_each_safe (node, next, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
@@ -181,7 +171,6 @@ void retry_tick(struct sync_daemon *daemon)
 
 void retry_fini(struct sync_daemon *daemon)
 {
-	free_left(daemon, true);
 	list_for_each_safe (node, next, &daemon->missing)
 		drop(container_of(node, struct missing_site, node));
 }

@@ -41,5 +41,5 @@ void root_watch_look(struct root_watch *watch, struct sync_conn *conn,
 		return;
 	watch->tried_ms = now_ms;
 	watch->pause_ms = watch->pause_ms < every_ms / 2 ? watch->pause_ms * 2 : every_ms;
-	engine_check(sync_site_engine(conn->site), conn->peer);
+	engine_check(conn->site->engine, conn->peer);
 }

@@ -236,7 +236,7 @@ static void swap_tables(struct sync_daemon *daemon, struct rules *fresh[PROFILES
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 		const struct rules *rules = rules_of_site(daemon, site);
 
-		engine_exchange_rules(sync_site_engine(site->site), rules,
+		engine_exchange_rules(site->site->engine, rules,
 				      rules_gates(rules, bytes_of_string(site->enrolled.name)));
 	}
 }
@@ -312,7 +312,7 @@ static void show_anew(struct sync_daemon *daemon)
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-		engine_set_rules(sync_site_engine(site->site), rules_of_site(daemon, site));
+		engine_set_rules(site->site->engine, rules_of_site(daemon, site));
 	}
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/site_internal.h"
+#include "sync/daemon/site.h"
 
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
@@ -202,9 +202,8 @@ static bool is_still(const struct sync_site *site, bool is_even)
 {
 	if (!engine_is_silent(site->engine) || engine_is_awaited(site->engine) || site->is_dead)
 		return false;
-	return list_is_empty((struct list *)&site->conns)
-		       ? site->is_overlaid
-		       : is_even && site->conns.next->next == &site->conns;
+	return list_is_empty(&site->conns) ? site->is_overlaid
+					   : is_even && site->conns.next->next == &site->conns;
 }
 
 void sync_site_stir(struct sync_site *site)
@@ -386,11 +385,6 @@ void sync_site_stop(struct sync_site *site)
 	loop_timer_stop(&site->timer);
 }
 
-bool sync_site_awaits_op(const struct sync_site *site)
-{
-	return site->op;
-}
-
 bool sync_site_leave(struct sync_site *site)
 {
 	if (!list_is_empty(&site->conns) || !engine_leave(site->engine))
@@ -423,7 +417,6 @@ void sync_site_free(struct sync_site *site)
 
 void sync_site_date_set(struct sync_site *site, int64_t by_ms)
 {
-	date_move(&site->counters.last_message_ms, by_ms);
 	date_move(&site->counters.even_ms, by_ms);
 	date_move(&site->counters.root.wall_ms, by_ms);
 	date_move(&site->boxes.out_ms, by_ms);
@@ -444,39 +437,4 @@ void sync_site_head_moved(struct sync_site *site)
 	site->head_seen = head;
 	sync_site_stir(site);
 	engine_head_moved(site->engine);
-}
-
-struct engine *sync_site_engine(struct sync_site *site)
-{
-	return site->engine;
-}
-
-struct inspect *sync_site_inspect(struct sync_site *site)
-{
-	return site->inspect;
-}
-
-const char *sync_site_name(const struct sync_site *site)
-{
-	return site->name;
-}
-
-struct store *sync_site_store(const struct sync_site *site)
-{
-	return site->store;
-}
-
-struct boxes *sync_site_boxes(struct sync_site *site)
-{
-	return &site->boxes;
-}
-
-const struct list *sync_site_conns(const struct sync_site *site)
-{
-	return &site->conns;
-}
-
-const struct sync_site_counters *sync_site_counters(const struct sync_site *site)
-{
-	return &site->counters;
 }

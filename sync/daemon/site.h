@@ -21,6 +21,7 @@
 #include "sync/engine/engine.h"
 #include "sync/enrol/name.h"
 #include "sync/inspect/inspect.h"
+#include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/link/link.h"
 #include "sync/mirror/mirror.h"
@@ -81,9 +82,6 @@ struct sync_conn {
 	uint64_t checks;	   /* peer_status.check that were taken over */
 };
 
-/* Where its site has another link by now (come_again.c). */
-void conn_close_given_up(const struct sync_conn *conn);
-
 /* root_watch.h */
 struct root_watch {
 	int64_t wall_ms; /* when the roots were last compared; 0: not since the start */
@@ -97,10 +95,41 @@ struct root_watch {
 /* What happened, for the metrics page and `kedge status`; counts since the start. */
 struct sync_site_counters {
 	uint64_t notices[NOTICE_KINDS];
-	int64_t last_message_ms;	  /* wall; 0: none */
 	struct conflict_counts conflicts; /* counted each few seconds */
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
+};
+
+/* The daemon's files read it; site.c and site_links.c write it. */
+struct sync_site {
+	struct sync_site_config config;
+	char name[ENROL_NAME_BYTES_MAX + 1];
+	struct engine_config engine_config;
+	struct stamper *stamper;
+	struct engine *engine; /* NULL after leave */
+	struct inspect *inspect;
+	struct store *store; /* that has its keys */
+	struct watermark_file watermark_file;
+	struct buffer watermark;
+	uint8_t disk[WATERMARK_DISK_BYTES];
+	size_t disk_size;
+	struct loop_timer timer;
+	/* The engine has one op with the store at a time; meanwhile it must not be freed. */
+	struct op *op;
+	struct loop_task op_done;
+	struct list conns;
+	struct sync_conn *connecting; /* inside engine_connected() */
+	struct sync_site_counters counters;
+	struct boxes boxes;
+	unsigned ticks;
+	bool is_still; /* nothing is under way, and nothing has happened since */
+	int64_t head_seen;
+	/* Of a hub's twin: what it says of the site's nodes while nobody hears of the site. */
+	int64_t away_from_ms; /* without a link since */
+	bool is_overlaid;     /* since the last link went */
+	bool may_be_overlaid; /* by a start before this one, too */
+	bool is_ready;
+	bool is_dead;
 };
 
 enum err sync_site_open(const struct sync_site_config *config, struct store *store,
@@ -108,8 +137,6 @@ enum err sync_site_open(const struct sync_site_config *config, struct store *sto
 /* NULL while it works, else what went wrong. */
 const char *sync_site_failure(const struct sync_site *site);
 void sync_site_stop(struct sync_site *site);
-/* Whether the writer has an op of its engine: it must not be freed. */
-bool sync_site_awaits_op(const struct sync_site *site);
 /* Ends its engine, and what clients write is stamped on; false: not yet.  Nothing but the next
  * function and free may be called after that. */
 bool sync_site_leave(struct sync_site *site);
@@ -125,6 +152,10 @@ enum err sync_site_up(struct sync_site *site, struct link *link);
 /* Of a link that is up at a site; nothing happens for another. */
 void sync_site_message(struct link *link, struct bytes message);
 void sync_site_down(struct link *link);
+/* All of them; each is down a little later. */
+void sync_site_close_links(struct sync_site *site, const char *why);
+/* Where its site has another link by now. */
+void conn_close_given_up(const struct sync_conn *conn);
 /* Whether a peer is linked that is a box of this pair (engine_config.run). */
 bool sync_site_has_pair(const struct sync_site *site, uint64_t number);
 
@@ -133,14 +164,7 @@ bool sync_site_has_pair(const struct sync_site *site, uint64_t number);
 void sync_site_head_moved(struct sync_site *site);
 /* Its next tick does all there is to do: for what is asked of its engine and waits for that. */
 void sync_site_stir(struct sync_site *site);
-struct engine *sync_site_engine(struct sync_site *site); /* NULL after leave */
-struct inspect *sync_site_inspect(struct sync_site *site);
-const char *sync_site_name(const struct sync_site *site);
-struct store *sync_site_store(const struct sync_site *site); /* that has its keys */
-const struct list *sync_site_conns(const struct sync_site *site);
-struct boxes *sync_site_boxes(struct sync_site *site);
 /* NULL: its link is gone. */
 struct sync_conn *sync_site_conn(struct sync_site *site, const struct engine_peer *peer);
-const struct sync_site_counters *sync_site_counters(const struct sync_site *site);
 
 #endif

@@ -2,9 +2,11 @@
 /* site_links.c - a site's peers, each from the moment its link is up until it is down. */
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
-#include "sync/daemon/site_internal.h"
+#include "sync/daemon/site.h"
 
 #include <stdlib.h>
+
+#define GIVEN_UP_MS 2000 /* a link on which nothing came since its site came again */
 
 enum err sync_site_up(struct sync_site *site, struct link *link)
 {
@@ -38,7 +40,6 @@ void sync_site_message(struct link *link, struct bytes message)
 	if (!conn)
 		return;
 	sync_site_stir(conn->site);
-	conn->site->counters.last_message_ms = daemon_wall_ms();
 	conn->heard_ms = daemon_now_ms();
 	engine_receive(conn->site->engine, conn->peer, message);
 }
@@ -60,7 +61,7 @@ void sync_site_down(struct link *link)
 
 bool sync_site_has_pair(const struct sync_site *site, uint64_t number)
 {
-	list_for_each (node, (struct list *)&site->conns) {
+	list_for_each (node, &site->conns) {
 		struct peer_status status;
 
 		engine_peer_status(container_of(node, struct sync_conn, node)->peer, &status);
@@ -68,4 +69,33 @@ bool sync_site_has_pair(const struct sync_site *site, uint64_t number)
 			return true;
 	}
 	return false;
+}
+
+void sync_site_close_links(struct sync_site *site, const char *why)
+{
+	list_for_each (node, &site->conns)
+		link_close(container_of(node, struct sync_conn, node)->link, why);
+}
+
+static bool has_come_again(const struct sync_conn *conn, const struct sync_conn *newer)
+{
+	return newer->up_ms > conn->up_ms && !newer->is_kept_out &&
+	       !strcmp(link_peer(conn->link)->name, link_peer(newer->link)->name);
+}
+
+/* A site that has come again has given up its older link, which may look alive here for long.  A
+ * copy of it has not: the engine asks there, and the copy answers. */
+void conn_close_given_up(const struct sync_conn *conn)
+{
+	int64_t now_ms = daemon_now_ms();
+
+	list_for_each (node, &conn->site->conns) {
+		const struct sync_conn *newer = container_of(node, struct sync_conn, node);
+
+		if (now_ms - newer->up_ms >= GIVEN_UP_MS && conn->heard_ms < newer->up_ms &&
+		    has_come_again(conn, newer)) {
+			link_close(conn->link, "the site has come again");
+			return;
+		}
+	}
 }

@@ -15,7 +15,7 @@
 
 static void close_links_of(struct daemon_site *site, const char *name, const char *why)
 {
-	list_for_each_safe (node, next, sync_site_conns(site->site)) {
+	list_for_each_safe (node, next, &site->site->conns) {
 		struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
 		if (!strcmp(link_peer(conn->link)->name, name))
@@ -38,7 +38,7 @@ static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 	if (twin && daemon->options.mirrors) {
 		hosted_add(daemon, enrolled);
 		if (site && !is_another(site, enrolled))
-			engine_take_namespaces(sync_site_engine(site->site),
+			engine_take_namespaces(site->site->engine,
 					       bytes_of_string(enrolled->namespaces));
 		return;
 	}
@@ -54,8 +54,7 @@ static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 	}
 	site->enrolled = *enrolled;
 	site->is_removed = site->is_past = false;
-	engine_take_namespaces(sync_site_engine(site->site),
-			       bytes_of_string(site->enrolled.namespaces));
+	engine_take_namespaces(site->site->engine, bytes_of_string(site->enrolled.namespaces));
 }
 
 static void went(struct sync_daemon *daemon, const struct enrol_site *enrolled)
@@ -170,7 +169,7 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 			 sync_site_failure(site->site));
 		return false;
 	}
-	if (pause_is_on(daemon, sync_site_name(site->site))) {
+	if (pause_is_on(daemon, site->site->name)) {
 		snprintf(why, LINK_PROBLEM_BYTES, "sync with this site is paused at the hub");
 		return false;
 	}

@@ -17,7 +17,7 @@ static const char *engine_state(struct daemon_site *site)
 		return "removed";
 	if (sync_site_failure(site->site))
 		return "failed";
-	return engine_is_ready(sync_site_engine(site->site)) ? "ready" : "starting";
+	return engine_is_ready(site->site->engine) ? "ready" : "starting";
 }
 
 static void put_failure(struct out *out, const char *why)
@@ -61,7 +61,7 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 {
 	struct conflict_counts counts;
 
-	if (engine_conflicts(sync_site_engine(site->site), &counts))
+	if (engine_conflicts(site->site->engine, &counts))
 		return;
 	out_number(out, "conflicts", counts.open);
 	out_number(out, "held", counts.held);
@@ -77,7 +77,7 @@ static void put_root(struct out *out, const struct root_watch *root)
 
 static const struct sync_conn *first_conn(const struct daemon_site *site)
 {
-	list_for_each (node, sync_site_conns(site->site)) {
+	list_for_each (node, &site->site->conns) {
 		const struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
 		if (!conn->is_kept_out)
@@ -105,18 +105,17 @@ static void put_site(struct out *out, struct daemon_site *site)
 	out_begin(out, NULL);
 	if (!site->daemon->is_hub) /* whose name alone would be taken for whom it talks to */
 		out_format(out, "peer", "hub");
-	out_format(out, "site", "%s",
-		   sync_site_name(site->site)[0] ? sync_site_name(site->site) : "(all shared)");
+	out_format(out, "site", "%s", site->site->name[0] ? site->site->name : "(all shared)");
 	out_format(out, "engine", "%s", engine_state(site));
 	put_failure(out, site->is_removed ? NULL : sync_site_failure(site->site));
 	if (conn)
 		put_conn(site->daemon, out, conn);
 	else
 		out_format(out, "state", "not linked");
-	put_other_box(out, sync_site_boxes(site->site));
+	put_other_box(out, &site->site->boxes);
 	put_conflicts(out, site);
-	put_root(out, &sync_site_counters(site->site)->root);
-	out_time(out, "last-even", sync_site_counters(site->site)->even_ms);
+	put_root(out, &site->site->counters.root);
+	out_time(out, "last-even", site->site->counters.even_ms);
 	out_end(out);
 }
 
@@ -158,11 +157,11 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 /* Without what changes all the time. */
 static void put_brief(struct out *out, struct daemon_site *site)
 {
-	const struct conflict_counts *conflicts = &sync_site_counters(site->site)->conflicts;
+	const struct conflict_counts *conflicts = &site->site->counters.conflicts;
 	const struct sync_conn *conn = first_conn(site);
 
 	out_begin(out, NULL);
-	out_format(out, "site", "%s", sync_site_name(site->site));
+	out_format(out, "site", "%s", site->site->name);
 	out_format(out, "engine", "%s", engine_state(site));
 	if (conn) {
 		out_format(out, "link", "%s", link_peer(conn->link)->address);
@@ -279,8 +278,7 @@ void status_put_peers(struct sync_daemon *daemon, struct out *out)
 {
 	out_begin_list(out, "peers");
 	list_for_each (node, &daemon->sites)
-		list_for_each (conn,
-			       sync_site_conns(container_of(node, struct daemon_site, node)->site))
+		list_for_each (conn, &container_of(node, struct daemon_site, node)->site->conns)
 			put_counts(daemon, out, container_of(conn, struct sync_conn, node));
 	out_end(out);
 }

@@ -72,11 +72,11 @@ static const char *name_of(const struct trace *trace, const struct site *number,
 {
 	list_for_each (node, &trace->daemon->sites) {
 		const struct daemon_site *site = container_of(node, struct daemon_site, node);
-		struct actor self = engine_self(sync_site_engine(site->site));
+		struct actor self = engine_self(site->site->engine);
 
 		if (!memcmp(&self.site, number, sizeof(*number)))
 			return own_name(trace);
-		list_for_each (at, sync_site_conns(site->site)) {
+		list_for_each (at, &site->site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 			struct peer_status status;
 
@@ -213,7 +213,7 @@ static void look(const struct trace *trace, struct store *store, struct store_re
 /* A site with a store of its own may leave, so none of its readers stays. */
 static void look_at_site(const struct trace *trace, struct daemon_site *site)
 {
-	struct store *store = sync_site_store(site->site);
+	struct store *store = site->site->store;
 	int64_t settled = store_settled(store);
 	struct store_reader *reader;
 

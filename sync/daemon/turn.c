@@ -8,16 +8,6 @@
 
 #define NEW_MS 10000 /* some ticks */
 
-static void close_all(struct sync_daemon *daemon, const char *why)
-{
-	list_for_each (node, &daemon->sites) {
-		struct daemon_site *site = container_of(node, struct daemon_site, node);
-
-		list_for_each_safe (at, next, sync_site_conns(site->site))
-			link_close(container_of(at, struct sync_conn, node)->link, why);
-	}
-}
-
 /* The successor of a CA takes over when all have come with a certificate by it. */
 static void note_certificates(struct sync_daemon *daemon)
 {
@@ -26,7 +16,7 @@ static void note_certificates(struct sync_daemon *daemon)
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-		list_for_each (at, sync_site_conns(site->site)) {
+		list_for_each (at, &site->site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 			const struct link_peer *peer = link_peer(conn->link);
 
@@ -45,7 +35,7 @@ void turn_tick(struct sync_daemon *daemon)
 	if (!enrol_hub_has_turned(daemon->hub))
 		return;
 	log_info("sync: this hub has other certificates; its sites link anew");
-	close_all(daemon, "the hub has another certificate");
+	daemon_close_links(daemon, "the hub has another certificate");
 }
 
 /* Its serial number; NULL: there is no link. */
@@ -53,7 +43,7 @@ static const char *hub_certificate(struct sync_daemon *daemon)
 {
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		const struct list *conns = sync_site_conns(site->site);
+		const struct list *conns = &site->site->conns;
 
 		if (!list_is_empty(conns))
 			return link_peer(container_of(conns->next, struct sync_conn, node)->link)
@@ -81,5 +71,5 @@ void turn_is_taken(struct sync_daemon *daemon)
 	if (!turn_is_due(daemon))
 		return;
 	enrol_self_note_hub(daemon->self, hub_certificate(daemon));
-	close_all(daemon, "this site has another certificate");
+	daemon_close_links(daemon, "this site has another certificate");
 }

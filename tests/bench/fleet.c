@@ -214,7 +214,6 @@ static void stay_awake(void)
 
 static void open_links(void)
 {
-
 	const char *const hubs[] = {"127.0.0.1:1"}; /* nobody dials it: links are not started */
 	const struct links_config config = {
 		.loop = loop,
@@ -361,7 +360,7 @@ static void open_site(struct member *member, const char *scratch, const char *da
 
 static bool is_even(const struct member *member)
 {
-	const struct list *conns = sync_site_conns(member->site);
+	const struct list *conns = &member->site->conns;
 	struct peer_status status;
 
 	if (list_is_empty(conns))

@@ -89,7 +89,7 @@ static void head_moved(struct loop_task *task)
 {
 	(void)task;
 	atomic_store(&is_posted, false);
-	if (site && sync_site_engine(site))
+	if (site && site->engine)
 		sync_site_head_moved(site);
 }
 
