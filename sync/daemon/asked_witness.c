@@ -3,14 +3,14 @@
 
 #include "shim/base/log.h"
 #include "sync/daemon/join_call.h"
+#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define QUESTION_BYTES_MAX 2048
 #define WAIT_MS 1000
-
-static const struct bytes mark = BYTES_LITERAL("kedge witness 1\n");
+#define MARK "kedge witness 1\n"
 
 void sync_daemon_witness(struct sync_daemon *daemon, sync_witness_fn *fn, void *context)
 {
@@ -90,12 +90,10 @@ bool asked_witness(struct sync_daemon *daemon, struct bytes request, struct link
 	const char *why = NULL;
 	uint64_t pair;
 
-	if (request.size < mark.size + sizeof(pair) ||
-	    !bytes_equal(bytes_of(request.data, mark.size), mark))
+	if (!slice_skip(&request, MARK) || request.size < sizeof(pair))
 		return false;
-	memcpy(&pair, request.data + mark.size, sizeof(pair));
-	request = bytes_of(request.data + mark.size + sizeof(pair),
-			   request.size - mark.size - sizeof(pair));
+	memcpy(&pair, request.data, sizeof(pair));
+	request = bytes_of(request.data + sizeof(pair), request.size - sizeof(pair));
 	if (!daemon->witness)
 		why = "this hub is no witness";
 	else if (answer_later(daemon, pair, request, reply))
@@ -120,7 +118,8 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 		e = daemon_say(problem, "this box has joined no hub that could be the witness");
 	if (!e) {
 		enrol_self_identity(self, &identity);
-		e = enrol_self_credentials(self, &pem) && buffer_append(&request, mark) &&
+		e = enrol_self_credentials(self, &pem) &&
+				    buffer_append(&request, BYTES_LITERAL(MARK)) &&
 				    buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
 				    buffer_append(&request, question)
 			    ? ERR_TIMEOUT

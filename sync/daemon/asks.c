@@ -5,6 +5,7 @@
 #include "sync/daemon/internal.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/text.h"
+#include "sync/slice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -136,14 +137,11 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 
 static bool read_token(const char *text, struct vector *ret_vector)
 {
-	size_t prefix = sizeof(TOKEN_PREFIX_TEXT) - 1;
 	struct buffer bytes = BUFFER_INIT(VECTOR_BYTES_MAX);
 	struct bytes digits = bytes_of_string(text);
 	struct wire wire;
-	bool good = digits.size >= prefix && !memcmp(text, TOKEN_PREFIX_TEXT, prefix);
+	bool good = slice_skip(&digits, TOKEN_PREFIX_TEXT);
 
-	if (good)
-		digits = bytes_of(digits.data + prefix, digits.size - prefix);
 	good = good && buffer_reserve(&bytes, digits.size / 2) &&
 	       take_hex(digits, buffer_end(&bytes), digits.size / 2);
 	bytes.size = good ? digits.size / 2 : 0;

@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
+#include "sync/slice.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -27,14 +28,6 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 	return conn->was_even && conn->uneven_ms < CARD_LAG_MS ? CARD_IN_SYNC : CARD_CATCHING_UP;
 }
 
-static void fill_root(const struct root_watch *root, struct site_card *card)
-{
-	card->root_ms = root->wall_ms;
-	card->root_is_equal = root->is_equal;
-	for (size_t i = 0; i < sizeof(root->root); i++)
-		snprintf(card->root + 2 * i, 3, "%02x", root->root[i]);
-}
-
 /* What it lacks for less than a second is no lag, but work. */
 static void make_card(struct daemon_site *site, struct site_card *card)
 {
@@ -53,9 +46,11 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.lag_revisions = conn && conn->uneven_ms >= 1000 ? conn->status.lag_revisions : 0,
 		.conflicts = counters->conflicts.open,
 		.held = counters->conflicts.held,
+		.root_ms = counters->root.wall_ms,
+		.root_is_equal = counters->root.is_equal,
 	};
 	if (counters->root.wall_ms)
-		fill_root(&counters->root, card);
+		slice_hex(counters->root.root, sizeof(counters->root.root), card->root);
 }
 
 /* --- what is to be written -------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include "sync/ledger/row_meta.h"
 #include "sync/merge/meta.h"
 #include "sync/message/tell.h"
+#include "sync/slice.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -85,9 +86,7 @@ static const char *name_of(const struct trace *trace, const struct site *number,
 				return link_peer(conn->link)->name;
 		}
 	}
-	snprintf(room, 16, "%02x%02x%02x%02x", number->bytes[0], number->bytes[1], number->bytes[2],
-		 number->bytes[3]);
-	return room;
+	return slice_hex(number->bytes, 4, room);
 }
 
 /* --- messages --------------------------------------------------------------------------------- */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/text.h"
 
+#include "sync/slice.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <time.h>
@@ -16,27 +18,19 @@ struct bytes text_trim(struct bytes text)
 
 bool line_next(struct bytes *text, struct bytes *ret_line)
 {
-	const uint8_t *end = text->size ? memchr(text->data, '\n', text->size) : NULL;
-	size_t size = end ? (size_t)(end - text->data) : text->size;
-
 	if (!text->size)
 		return false;
-	*ret_line = text_trim(bytes_of(text->data, size));
-	size += end != NULL;
-	*text = bytes_of(text->data + size, text->size - size);
+	*ret_line = text_trim(slice_cut(text, '\n'));
 	return true;
 }
 
 bool line_split(struct bytes line, struct bytes *ret_name, struct bytes *ret_value)
 {
-	const uint8_t *colon = line.size ? memchr(line.data, ':', line.size) : NULL;
-	size_t size = colon ? (size_t)(colon - line.data) : 0;
+	struct bytes value = line, name = slice_cut(&value, ':');
 
-	if (!size)
-		return false;
-	*ret_name = text_trim(bytes_of(line.data, size));
-	*ret_value = text_trim(bytes_of(colon + 1, line.size - size - 1));
-	return true;
+	*ret_name = text_trim(name);
+	*ret_value = text_trim(value);
+	return name.size && name.size < line.size;
 }
 
 bool take_text(struct bytes text, char *to, size_t to_bytes)

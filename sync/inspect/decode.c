@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "sync/codec/peek.h"
 #include "sync/inspect/out.h"
+#include "sync/slice.h"
 
 #include <string.h>
 
@@ -88,16 +89,12 @@ static json_t *decode_json(struct bytes bytes, bool full)
 
 /* --- columns ---------------------------------------------------------------------------------- */
 
-static bool is(struct bytes name, const char *text)
-{
-	return bytes_equal(name, bytes_of_string(text));
-}
-
 static bool is_map(const struct column_id *id)
 {
-	return is(id->sub, "labels") || is(id->sub, "annotations") ||
-	       (!id->sub.size && (is(id->field, "data") || is(id->field, "binaryData") ||
-				  is(id->field, "stringData")));
+	return slice_is(id->sub, "labels") || slice_is(id->sub, "annotations") ||
+	       (!id->sub.size &&
+		(slice_is(id->field, "data") || slice_is(id->field, "binaryData") ||
+		 slice_is(id->field, "stringData")));
 }
 
 static json_t *take_out(json_t *tree, json_t *member)
@@ -121,7 +118,7 @@ static struct message_names container_of_column(const struct column_id *id,
 	struct message_names kind = fields_of_kind(type->api_version, type->kind);
 	struct field_names field = {0};
 
-	if (is(id->field, "metadata"))
+	if (slice_is(id->field, "metadata"))
 		return fields_of_message("meta.v1.ObjectMeta");
 	if (!id->sub.size && id->part != PART_REST)
 		return kind;
@@ -204,13 +201,8 @@ static bool put_entry(struct buffer *buffer, struct bytes entry)
 	while (entry.size && !entry.data[entry.size - 1])
 		entry.size--;
 	while (ok && entry.size) {
-		const uint8_t *end = memchr(entry.data, 0, entry.size);
-		size_t size = end ? (size_t)(end - entry.data) : entry.size;
-
-		ok = put_text(buffer, bytes_of(entry.data, size)) &&
-		     (!end || buffer_append(buffer, BYTES_LITERAL(",")));
-		entry = bytes_of(entry.data + size + (end != NULL),
-				 entry.size - size - (end != NULL));
+		ok = put_text(buffer, slice_cut(&entry, 0));
+		ok = ok && (!entry.size || buffer_append(buffer, BYTES_LITERAL(",")));
 	}
 	return ok;
 }

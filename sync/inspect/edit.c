@@ -2,13 +2,9 @@
 #include "sync/inspect/edit.h"
 
 #include "sync/codec/scalar.h"
+#include "sync/slice.h"
 
 #include <stdlib.h>
-
-static bool is(struct bytes name, const char *text)
-{
-	return bytes_equal(name, bytes_of_string(text));
-}
 
 static const struct column *find(const struct object *object, const struct column_id *id)
 {
@@ -23,7 +19,8 @@ static const struct column *find(const struct object *object, const struct colum
 /* What is wanted of the object, and not what is observed or how it is called. */
 static bool is_intent(const struct column_id *id)
 {
-	return id->part != PART_TYPE && !is(id->field, "metadata") && !is(id->field, "status");
+	return id->part != PART_TYPE && !slice_is(id->field, "metadata") &&
+	       !slice_is(id->field, "status");
 }
 
 static bool has_other_intent(const struct object *a, const struct object *b)
@@ -41,8 +38,8 @@ static bool has_other_intent(const struct object *a, const struct object *b)
 static struct column *generation_of(const struct object *object)
 {
 	for (size_t i = 0; i < object->count; i++)
-		if (is(object->columns[i].id.field, "metadata") &&
-		    is(object->columns[i].id.sub, "generation"))
+		if (slice_is(object->columns[i].id.field, "metadata") &&
+		    slice_is(object->columns[i].id.sub, "generation"))
 			return &object->columns[i];
 	return NULL;
 }
@@ -99,7 +96,8 @@ static uint32_t layout_for(const struct object *object, const struct column_id *
 	for (size_t i = 0; i < object->count; i++)
 		if (object->columns[i].id.part == PART_TYPE &&
 		    object_type_read(object->columns[i].bytes, &type))
-			return is(id->field, "metadata") ? type.metadata_layout : type.field_layout;
+			return slice_is(id->field, "metadata") ? type.metadata_layout
+							       : type.field_layout;
 	return 0;
 }
 
@@ -149,7 +147,8 @@ enum err edit_join(const struct column *columns, size_t count, struct arena *are
 		sorted[kept++] = columns[i];
 		typed |= columns[i].id.part == PART_TYPE || columns[i].id.part == PART_VALUE;
 		named |= columns[i].id.part == PART_VALUE ||
-			 (is(columns[i].id.field, "metadata") && is(columns[i].id.sub, "name"));
+			 (slice_is(columns[i].id.field, "metadata") &&
+			  slice_is(columns[i].id.sub, "name"));
 	}
 	if (!typed || !named)
 		return ERR_MALFORMED;

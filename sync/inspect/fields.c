@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/fields.h"
 
+#include "sync/slice.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,21 +14,11 @@ static const uint8_t text[] = {
 
 /* --- messages --------------------------------------------------------------------------------- */
 
-static struct bytes first_word(struct bytes line)
-{
-	const uint8_t *end = memchr(line.data, ' ', line.size);
-
-	return bytes_of(line.data, end ? (size_t)(end - line.data) : line.size);
-}
-
 static struct bytes line_at(size_t at)
 {
-	const uint8_t *end;
-
 	while (at && text[at - 1] != '\n')
 		at--;
-	end = memchr(text + at, '\n', sizeof(text) - at);
-	return bytes_of(text + at, end ? (size_t)(end - text) - at : sizeof(text) - at);
+	return slice_until(bytes_of(text + at, sizeof(text) - at), '\n');
 }
 
 /* Lines are in the order of their names. */
@@ -36,7 +28,7 @@ static struct message_names find_message(struct bytes name)
 
 	while (low < high) {
 		struct bytes line = line_at(low + (high - low) / 2);
-		int order = bytes_compare(first_word(line), name);
+		int order = bytes_compare(slice_until(line, ' '), name);
 
 		if (!order)
 			return (struct message_names){line};
@@ -63,21 +55,16 @@ static struct message_names find_joined(struct bytes package, struct bytes name)
  */
 struct message_names fields_of_kind(struct bytes api_version, struct bytes kind)
 {
-	const uint8_t *slash =
-		api_version.size ? memchr(api_version.data, '/', api_version.size) : NULL;
-	size_t group = slash ? (size_t)(slash - api_version.data) : 0;
-	const uint8_t *dot = group ? memchr(api_version.data, '.', group) : NULL;
-	size_t version_at = slash ? group + 1 : 0;
+	struct bytes version = api_version, group = BYTES_LITERAL("core");
 	char package[NAME_BYTES_MAX];
-	int size = snprintf(package, sizeof(package), "%.*s.%.*s",
-			    slash ? (int)(dot ? (size_t)(dot - api_version.data) : group) : 4,
-			    slash ? (const char *)api_version.data : "core",
-			    (int)(api_version.size - version_at),
-			    (const char *)api_version.data + version_at);
 
-	if (!api_version.size || size < 0 || (size_t)size >= sizeof(package))
+	if (!api_version.size)
 		return (struct message_names){bytes_of(NULL, 0)};
-	return find_joined(bytes_of(package, (size_t)size), kind);
+	if (memchr(version.data, '/', version.size))
+		group = slice_until(slice_cut(&version, '/'), '.');
+	snprintf(package, sizeof(package), "%.*s.%.*s", (int)group.size, (const char *)group.data,
+		 (int)version.size, (const char *)version.data);
+	return find_joined(bytes_of_string(package), kind); /* none if that was cut off */
 }
 
 struct message_names fields_of_message(const char *name)
@@ -87,7 +74,8 @@ struct message_names fields_of_message(const char *name)
 
 bool fields_is(struct message_names message, const char *name)
 {
-	return message.line.size && bytes_equal(first_word(message.line), bytes_of_string(name));
+	return message.line.size &&
+	       bytes_equal(slice_until(message.line, ' '), bytes_of_string(name));
 }
 
 /* --- fields ----------------------------------------------------------------------------------- */
@@ -95,7 +83,7 @@ bool fields_is(struct message_names message, const char *name)
 /* A message of the same package is named without it. */
 static struct message_names message_of(struct message_names of, struct bytes type)
 {
-	struct bytes package = first_word(of.line);
+	struct bytes package = slice_until(of.line, ' ');
 
 	if (memchr(type.data, '.', type.size))
 		return find_message(type);
@@ -106,64 +94,41 @@ static struct message_names message_of(struct message_names of, struct bytes typ
 	return find_joined(package, type);
 }
 
-/* NAME=NUMBER:TYPE */
-static bool read_field(struct message_names of, struct bytes word, struct field_names *ret_field)
-{
-	const uint8_t *equal = memchr(word.data, '=', word.size);
-	const uint8_t *colon = memchr(word.data, ':', word.size);
-	const uint8_t *type = colon ? colon + 1 : NULL, *end = word.data + word.size;
-
-	if (!equal || !colon || type == end)
-		return false;
-	*ret_field = (struct field_names){
-		.number = (uint32_t)strtoul((const char *)equal + 1, NULL, 10),
-		.name = bytes_of(word.data, (size_t)(equal - word.data)),
-		.mark = *type == '*'   ? FIELD_LIST
-			: *type == '{' ? FIELD_MAP
-				       : FIELD_ONE,
-	};
-	type += ret_field->mark != FIELD_ONE;
-	if (end - type == 1)
-		ret_field->scalar = (char)*type;
-	else
-		ret_field->message = message_of(of, bytes_of(type, (size_t)(end - type)));
-	return true;
-}
-
-struct wanted {
-	uint32_t number; /* 0: by name */
-	struct bytes name;
-};
-
-static bool find_field(struct message_names message, const struct wanted *wanted,
+/* By its number, or for 0 by its name.  Behind the message's name each word is NAME=NUMBER:TYPE. */
+static bool find_field(struct message_names message, uint32_t number, struct bytes name,
 		       struct field_names *ret_field)
 {
-	struct bytes rest = message.line, word;
+	struct bytes rest = message.line;
 
+	slice_cut(&rest, ' ');
 	while (rest.size) {
-		const uint8_t *equal;
+		struct bytes word = slice_cut(&rest, ' ');
+		struct field_names field = {.name = slice_cut(&word, '=')};
 
-		word = first_word(rest);
-		rest = word.size == rest.size
-			       ? bytes_of(NULL, 0)
-			       : bytes_of(rest.data + word.size + 1, rest.size - word.size - 1);
-		equal = memchr(word.data, '=', word.size);
-		if (!equal)
+		field.number =
+			(uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
+		if (number ? field.number != number : !bytes_equal(field.name, name))
 			continue;
-		if (wanted->number ? strtoul((const char *)equal + 1, NULL, 10) == wanted->number
-				   : bytes_equal(bytes_of(word.data, (size_t)(equal - word.data)),
-						 wanted->name))
-			return read_field(message, word, ret_field);
+		if (slice_skip(&word, "*"))
+			field.mark = FIELD_LIST;
+		else if (slice_skip(&word, "{"))
+			field.mark = FIELD_MAP;
+		if (word.size == 1)
+			field.scalar = (char)word.data[0];
+		else
+			field.message = message_of(message, word);
+		*ret_field = field;
+		return true;
 	}
 	return false;
 }
 
 bool fields_by_number(struct message_names message, uint32_t number, struct field_names *ret_field)
 {
-	return find_field(message, &(struct wanted){.number = number}, ret_field);
+	return find_field(message, number, bytes_of(NULL, 0), ret_field);
 }
 
 bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field)
 {
-	return find_field(message, &(struct wanted){.name = name}, ret_field);
+	return find_field(message, 0, name, ret_field);
 }

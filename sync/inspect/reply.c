@@ -4,6 +4,7 @@
 #include "sync/inspect/rules_verbs.h"
 #include "sync/ledger/reunion.h"
 #include "sync/rules/kind.h"
+#include "sync/slice.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -197,9 +198,7 @@ const char *reply_site(struct reply *reply, const struct site *site)
 		return reunion_box_name(site);
 	if (config->site_name && config->site_name(config->context, site, name, SITE_NAME_BYTES))
 		return name;
-	for (size_t i = 0; i < 4; i++)
-		snprintf(name + 2 * i, SITE_NAME_BYTES - 2 * i, "%02x", site->bytes[i]);
-	return name;
+	return slice_hex(site->bytes, 4, name);
 }
 
 const char *reply_actor(struct reply *reply, const struct actor *actor)

@@ -4,6 +4,7 @@
 #include "sync/inspect/internal.h"
 
 #include "sync/inspect/edit.h"
+#include "sync/slice.h"
 
 struct restoring {
 	struct reply *reply;
@@ -52,11 +53,6 @@ static bool find_entry(struct restoring *restoring)
 
 /* --- one column ------------------------------------------------------------------------------- */
 
-static bool is(struct bytes name, const char *text)
-{
-	return bytes_equal(name, bytes_of_string(text));
-}
-
 /* What the object is, and not what it says. */
 static bool is_identity(const struct column_id *id)
 {
@@ -66,7 +62,7 @@ static bool is_identity(const struct column_id *id)
 	if (id->part == PART_TYPE || id->part == PART_VALUE || id->part == PART_ORDER)
 		return true;
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (is(id->field, "metadata") && is(id->sub, names[i]))
+		if (slice_is(id->field, "metadata") && slice_is(id->sub, names[i]))
 			return true;
 	return false;
 }

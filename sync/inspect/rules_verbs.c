@@ -4,6 +4,7 @@
 #include "sync/inspect/internal.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/kind.h"
+#include "sync/slice.h"
 
 #include <inttypes.h>
 
@@ -29,22 +30,13 @@ bool rules_key_of_text(const struct rules *rules, const char *text, struct arena
 	struct bytes registry = rules_registry(rules);
 	const char *rest;
 	struct bytes stored = stored_name(text, &rest);
-	size_t sizes[3] = {registry.size, stored.size, strlen(rest)};
-	uint8_t *key;
+	const struct bytes parts[] = {registry, stored, bytes_of_string(rest)};
 
 	if (text[0] == '/') {
 		*ret_key = bytes_of_string(text);
 		return true;
 	}
-	key = arena_alloc(arena, sizes[0] + sizes[1] + sizes[2] + 1);
-	if (!key)
-		return false;
-	memcpy(key, registry.data, sizes[0]);
-	if (stored.size)
-		memcpy(key + sizes[0], stored.data, sizes[1]);
-	memcpy(key + sizes[0] + sizes[1], rest, sizes[2]);
-	*ret_key = bytes_of(key, sizes[0] + sizes[1] + sizes[2]);
-	return true;
+	return slice_join(arena, parts, 3, ret_key);
 }
 
 /* --- the table -------------------------------------------------------------------------------- */
@@ -184,8 +176,7 @@ void rules_out_table(const struct rules *rules, struct out *out)
 		out->err = e;
 		return;
 	}
-	for (size_t i = 0; i < RULES_HASH_BYTES; i++)
-		snprintf(text + 2 * i, 3, "%02x", hash[i]);
+	slice_hex(hash, sizeof(hash), text);
 	out_bytes(out, "profile", bytes_of_string(rules_profile_words[rules_profile_of(rules)]));
 	out_bytes(out, "registry", rules_registry(rules));
 	out_bytes(out, "hash", bytes_of_string(text));

@@ -2,17 +2,13 @@
 /* values.c - values of columns beside each other. */
 #include "sync/codec/peek.h"
 #include "sync/inspect/internal.h"
-
-static bool is(struct bytes name, const char *text)
-{
-	return bytes_equal(name, bytes_of_string(text));
-}
+#include "sync/slice.h"
 
 struct object_type type_of_column(const struct state *state, const struct column_id *id)
 {
 	struct object_type type;
 
-	if (is(id->field, "metadata"))
+	if (slice_is(id->field, "metadata"))
 		return (struct object_type){.format = peek_metadata_format(id)};
 	for (size_t i = 0; i < state->count; i++)
 		for (size_t j = 0; j < state->births[i].count; j++) {
@@ -35,7 +31,7 @@ bool values_are_hidden(const struct reply *reply, struct bytes key, const struct
 	bool secret = text.size > 8 && !memcmp(text.data, "secrets/", 8);
 
 	return secret && !reply->question.full && id->part != PART_TYPE &&
-	       (!is(id->field, "metadata") || is(id->sub, "annotations"));
+	       (!slice_is(id->field, "metadata") || slice_is(id->sub, "annotations"));
 }
 
 json_t *values_tree(const struct reply *reply, struct bytes key, const struct column *column,

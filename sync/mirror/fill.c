@@ -6,6 +6,7 @@
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/mirror/internal.h"
+#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,18 +90,11 @@ static enum err flush(struct filling *filling)
 static bool name_of(struct filling *filling, bool is_record, struct bytes tail,
 		    struct bytes *ret_name)
 {
-	char prefix[sizeof(PLACE_VALUES) + ENROL_NAME_BYTES_MAX + 1];
-	size_t size =
-		(size_t)snprintf(prefix, sizeof(prefix), is_record ? "%s/" : PLACE_VALUES "%s",
-				 filling->config->site);
-	uint8_t *name = arena_alloc(&filling->arena, size + tail.size + 1);
+	struct bytes site = bytes_of_string(filling->config->site);
+	const struct bytes of_record[] = {site, BYTES_LITERAL("/"), tail};
+	const struct bytes of_key[] = {BYTES_LITERAL(PLACE_VALUES), site, tail};
 
-	if (!name)
-		return false;
-	memcpy(name, prefix, size);
-	memcpy(name + size, tail.data, tail.size);
-	*ret_name = bytes_of(name, size + tail.size);
-	return true;
+	return slice_join(&filling->arena, is_record ? of_record : of_key, 3, ret_name);
 }
 
 static enum err set_apart(struct filling *filling, struct bytes key, int64_t version,

@@ -7,6 +7,7 @@
 #include "shim/base/log.h"
 #include "shim/store/schema.h"
 #include "sync/mirror/place.h"
+#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -189,14 +190,9 @@ static void *turn_all(void *context)
 
 static struct bytes site_of(struct bytes key)
 {
-	size_t prefix = sizeof(PLACE_VALUES) - 1;
-	const uint8_t *end;
+	struct bytes site = slice_skip(&key, PLACE_VALUES) ? slice_until(key, '/') : key;
 
-	if (key.size <= prefix)
-		return bytes_of(NULL, 0);
-	end = memchr(key.data + prefix, '/', key.size - prefix);
-	return end ? bytes_of(key.data + prefix, (size_t)(end - key.data) - prefix)
-		   : bytes_of(NULL, 0);
+	return site.size < key.size ? site : bytes_of(NULL, 0);
 }
 
 /* Under the lock, so that none of them goes meanwhile. */

@@ -3,6 +3,7 @@
 
 #include "shim/base/buffer.h"
 #include "sync/limits.h"
+#include "sync/slice.h"
 #include "sync/wire.h"
 
 #include <inttypes.h>
@@ -40,54 +41,29 @@ bool head_decode(struct bytes text, struct head *ret_head)
 
 /* --- names ------------------------------------------------------------------------------------ */
 
-static const struct {
-	const char *text;
-} parts[] = {
-	[PLACE_HEAD] = {"/head"}, [PLACE_KEYS] = {"/k"},	  [PLACE_RECORDS] = {"/r/"},
-	[PLACE_COPIES] = {"/v1"}, [PLACE_OTHER_COPIES] = {"/v2"}, [PLACE_GAPS] = {"/g"},
+static const char *const parts[] = {
+	[PLACE_HEAD] = "/head", [PLACE_KEYS] = "/k",	      [PLACE_RECORDS] = "/r/",
+	[PLACE_COPIES] = "/v1", [PLACE_OTHER_COPIES] = "/v2", [PLACE_GAPS] = "/g",
 };
 
 bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,
 		struct bytes *ret_name)
 {
-	const char *pieces[] = {PLACE_STATES, site, parts[part].text};
-	size_t size = tail.size;
-	uint8_t *name, *at;
+	const struct bytes pieces[] = {BYTES_LITERAL(PLACE_STATES), bytes_of_string(site),
+				       bytes_of_string(parts[part]), tail};
 
-	for (size_t i = 0; i < sizeof(pieces) / sizeof(*pieces); i++)
-		size += strlen(pieces[i]);
-	name = at = arena_alloc(arena, size);
-	if (!name)
-		return false;
-	for (size_t i = 0; i < sizeof(pieces) / sizeof(*pieces); i++) {
-		memcpy(at, pieces[i], strlen(pieces[i]));
-		at += strlen(pieces[i]);
-	}
-	if (tail.size)
-		memcpy(at, tail.data, tail.size);
-	*ret_name = bytes_of(name, size);
-	return true;
-}
-
-static bool skip(struct bytes *name, const char *piece)
-{
-	size_t size = strlen(piece);
-
-	if (name->size < size || memcmp(name->data, piece, size) != 0)
-		return false;
-	*name = bytes_of(name->data + size, name->size - size);
-	return true;
+	return slice_join(arena, pieces, 4, ret_name);
 }
 
 bool place_part_of(const char *site, struct bytes name, enum place_part *ret_part,
 		   struct bytes *ret_tail)
 {
-	if (!skip(&name, PLACE_STATES) || !skip(&name, site))
+	if (!slice_skip(&name, PLACE_STATES) || !slice_skip(&name, site))
 		return false;
 	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
 		struct bytes tail = name;
 
-		if (!skip(&tail, parts[i].text))
+		if (!slice_skip(&tail, parts[i]))
 			continue;
 		*ret_part = i;
 		*ret_tail = tail;

@@ -35,30 +35,17 @@ bool draft_pattern(struct row_draft *draft, struct arena *arena, struct bytes te
 
 bool column_read(struct bytes text, struct rule_column *ret_column)
 {
-	const uint8_t *open = text.size ? memchr(text.data, '[', text.size) : NULL;
-	const uint8_t *dot;
+	struct bytes entry = text, path = slice_cut(&entry, '['), sub = path;
+	struct bytes field = slice_cut(&sub, '.');
+	bool has_entry = path.size < text.size;
 
 	*ret_column = (struct rule_column){0};
-	if (open) {
-		size_t before = (size_t)(open - text.data);
-
-		if (text.data[text.size - 1] != ']' || text.size - before < 3)
-			return false;
-		ret_column->entry = bytes_of(open + 1, text.size - before - 2);
-		text.size = before;
-	}
-	dot = text.size ? memchr(text.data, '.', text.size) : NULL;
-	ret_column->field = text;
-	if (dot) {
-		ret_column->field.size = (size_t)(dot - text.data);
-		ret_column->sub = bytes_of(dot + 1, text.size - ret_column->field.size - 1);
-	}
-	if (bytes_equal(text, BYTES_LITERAL("*"))) {
-		ret_column->field = bytes_of(NULL, 0);
-		return !open;
-	}
-	return ret_column->field.size && (!dot || ret_column->sub.size) &&
-	       !memchr(text.data, '*', text.size);
+	if (slice_is(text, "*"))
+		return true;
+	if (has_entry && (entry.size < 2 || entry.data[--entry.size] != ']'))
+		return false;
+	*ret_column = (struct rule_column){.field = field, .sub = sub, .entry = entry};
+	return field.size && (field.size == path.size || sub.size) && glob_is_plain(path);
 }
 
 static size_t column_depth(const struct rule_column *column)
@@ -163,23 +150,13 @@ bool draft_finish(const struct row_draft *draft, struct rules *rules, const char
 
 /* --- what is built in ------------------------------------------------------------------------- */
 
-static struct bytes next_word(struct bytes *text)
-{
-	const uint8_t *blank = text->size ? memchr(text->data, ' ', text->size) : NULL;
-	size_t size = blank ? (size_t)(blank - text->data) : text->size;
-	struct bytes word = bytes_of(text->data, size);
-
-	*text = bytes_of(text->data + size + (blank != NULL), text->size - size - (blank != NULL));
-	return word;
-}
-
 static bool read_winners(struct row_draft *draft, struct arena *arena, const char *text)
 {
 	struct bytes left = bytes_of_string(text ? text : "*=lww");
 	const char *problem;
 
 	while (left.size) {
-		struct bytes word = next_word(&left);
+		struct bytes word = slice_cut(&left, ' ');
 		size_t size = word.size;
 		int winner;
 
@@ -202,7 +179,7 @@ static bool read_types(struct row_draft *draft, struct arena *arena, const char 
 	if (!types)
 		return false;
 	while (left.size)
-		types[draft->rule.except_type_count++] = next_word(&left);
+		types[draft->rule.except_type_count++] = slice_cut(&left, ' ');
 	draft->rule.except_types = types;
 	return true;
 }

@@ -2,18 +2,6 @@
 /* cover.c - lists of namespaces, by which a site says what it takes. */
 #include "sync/rules/internal.h"
 
-/* Takes the first of a list off it. */
-static struct bytes take_first(struct bytes *list)
-{
-	const uint8_t *comma = memchr(list->data, ',', list->size);
-	size_t size = comma ? (size_t)(comma - list->data) : list->size;
-	struct bytes first = bytes_of(list->data, size);
-
-	size += comma != NULL;
-	*list = bytes_of(list->data + size, list->size - size);
-	return first;
-}
-
 bool rules_covers(const struct rules *rules, struct bytes namespaces, struct bytes key)
 {
 	struct bytes namespace;
@@ -24,12 +12,12 @@ bool rules_covers(const struct rules *rules, struct bytes namespaces, struct byt
 	if (!namespace.size)
 		return true;
 	while (namespaces.size)
-		if (glob_match(take_first(&namespaces), namespace))
+		if (glob_match(slice_cut(&namespaces, ','), namespace))
 			return true;
 	return false;
 }
 
-static bool is_pattern(struct bytes text)
+bool may_be_namespace(struct bytes text)
 {
 	for (size_t i = 0; i < text.size; i++) {
 		uint8_t c = text.data[i];
@@ -46,7 +34,7 @@ bool rules_is_cover(struct bytes namespaces)
 	    (namespaces.size && namespaces.data[namespaces.size - 1] == ','))
 		return false;
 	while (namespaces.size)
-		if (!is_pattern(take_first(&namespaces)))
+		if (!may_be_namespace(slice_cut(&namespaces, ',')))
 			return false;
 	return true;
 }

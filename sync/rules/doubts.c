@@ -44,18 +44,6 @@ static int size_of(struct bytes text)
 
 #define TEXT(bytes) size_of(bytes), (const char *)(bytes).data
 
-/* Whether a namespace may be called so; stars are any run of bytes. */
-static bool may_be_namespace(struct bytes name)
-{
-	for (size_t i = 0; i < name.size; i++) {
-		uint8_t c = name.data[i];
-
-		if ((c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '*')
-			return false;
-	}
-	return true;
-}
-
 void file_doubt_namespace(struct reader *reader, const yaml_node_t *node, struct bytes name)
 {
 	if (!may_be_namespace(name))

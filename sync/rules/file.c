@@ -7,10 +7,8 @@
 
 static bool root_registry(struct reader *reader, yaml_node_t *node, void *target)
 {
-	struct arena *arena = &reader->rules->arena;
-	struct buffer buffer = BUFFER_INIT(RULES_TEXT_BYTES_MAX * 2);
+	struct rules *rules = reader->rules;
 	struct bytes text = {0};
-	bool ok;
 
 	(void)target;
 	if (!file_text(reader, node, "registry", &text))
@@ -18,11 +16,10 @@ static bool root_registry(struct reader *reader, yaml_node_t *node, void *target
 	if (text.data[0] != '/')
 		return file_fail(reader, node,
 				 "registry is the apiserver's --etcd-prefix: /registry");
-	ok = buffer_append(&buffer, text) &&
-	     (text.data[text.size - 1] == '/' || buffer_append(&buffer, BYTES_LITERAL("/"))) &&
-	     arena_copy(arena, buffer_bytes(&buffer), &reader->rules->registry);
-	buffer_fini(&buffer);
-	return ok || file_fail_build(reader, node, NULL);
+	text.size -= text.data[text.size - 1] == '/';
+	return slice_join(&rules->arena, (struct bytes[]){text, BYTES_LITERAL("/")}, 2,
+			  &rules->registry) ||
+	       file_fail_build(reader, node, NULL);
 }
 
 static const struct setting root_list[] = {

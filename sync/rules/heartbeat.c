@@ -3,15 +3,14 @@
 
 #include "sync/codec/peek.h"
 #include "sync/rules/rules.h"
+#include "sync/slice.h"
 
 #define LEASE_HOLDER 1 /* holderIdentity in protobuf's LeaseSpec */
 #define LEASE_BYTES_MAX ((size_t)64 * 1024)
 
 static bool begins_with(struct bytes path, const char *folder)
 {
-	size_t size = strlen(folder);
-
-	return path.size > size && !memcmp(path.data, folder, size);
+	return slice_skip(&path, folder) && path.size;
 }
 
 /* Empty where nobody holds it, or where it cannot be read: it may be encrypted. */

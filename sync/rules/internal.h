@@ -6,6 +6,7 @@
 #include "shim/base/plain.h"
 #include "sync/limits.h"
 #include "sync/rules/rules.h"
+#include "sync/slice.h"
 
 #define RULES_DOUBTS_MAX 32 /* what is more would not be read */
 
@@ -89,6 +90,8 @@ const struct rule *rules_base(const struct rules *rules, const struct row_draft 
 
 bool glob_match(struct bytes glob, struct bytes text);
 bool glob_is_plain(struct bytes glob);
+/* Whether a namespace may be called so; stars are any run of bytes.  In cover.c. */
+bool may_be_namespace(struct bytes text);
 /* < 0: a is looked at before b. */
 int glob_order(struct bytes a, struct bytes b);
 

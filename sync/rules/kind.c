@@ -33,18 +33,6 @@ static struct bytes plural_of(const struct kind *kind)
 
 /* --- as kubectl takes them -------------------------------------------------------------------- */
 
-/* Takes what is before the first dot off it. */
-static struct bytes take_label(struct bytes *name)
-{
-	const uint8_t *dot = name->size ? memchr(name->data, '.', name->size) : NULL;
-	size_t size = dot ? (size_t)(dot - name->data) : name->size;
-	struct bytes label = bytes_of(name->data, size);
-
-	size += dot != NULL;
-	*name = bytes_of(name->data + size, name->size - size);
-	return label;
-}
-
 static bool is_version(struct bytes label)
 {
 	return label.size > 1 && (label.data[0] | 0x20) == 'v' && label.data[1] >= '1' &&
@@ -56,14 +44,14 @@ static bool is_group_of(const struct kind *kind, struct bytes group)
 {
 	struct bytes rest = group;
 
-	if (is_version(take_label(&rest)))
+	if (is_version(slice_cut(&rest, '.')))
 		group = rest;
 	return !group.size || has_word(kind->groups, group);
 }
 
 const struct kind *kind_find(struct bytes name)
 {
-	struct bytes group = name, label = take_label(&group);
+	struct bytes group = name, label = slice_cut(&group, '.');
 
 	for (size_t i = 0; i < rules_kind_count; i++) {
 		const struct kind *kind = &rules_kinds[i];
@@ -134,18 +122,15 @@ const struct kind *kind_near(struct bytes name)
 /* A resource with a group is stored below it, and known without, or before it. */
 static bool is_custom(struct bytes wanted, struct bytes resource)
 {
-	const uint8_t *slash = resource.size ? memchr(resource.data, '/', resource.size) : NULL;
-	size_t group = slash ? (size_t)(slash - resource.data) : 0;
-	struct bytes plural;
+	struct bytes plural = resource, group = slice_cut(&plural, '/');
 
-	if (!group || !memchr(resource.data, '.', group))
+	if (group.size == resource.size || !memchr(group.data, '.', group.size))
 		return false;
-	plural = bytes_of(slash + 1, resource.size - group - 1);
 	if (glob_match(wanted, plural))
 		return true;
 	return wanted.size == resource.size && wanted.data[plural.size] == '.' &&
 	       !memcmp(wanted.data, plural.data, plural.size) &&
-	       !memcmp(wanted.data + plural.size + 1, resource.data, group);
+	       !memcmp(wanted.data + plural.size + 1, group.data, group.size);
 }
 
 bool kind_is(struct bytes wanted, struct bytes resource)

@@ -28,28 +28,20 @@ static bool is_custom_object(struct bytes path)
 /* What stands behind the name of a built-in kind. */
 static bool is_object(const struct kind *kind, struct bytes rest)
 {
-	const uint8_t *slash = rest.size ? memchr(rest.data, '/', rest.size) : NULL;
-	size_t namespace = slash ? (size_t)(slash - rest.data) : 0;
-
-	if (!kind->is_namespaced)
-		return rest.size && !slash;
-	return slash && has_only(bytes_of(rest.data, namespace), SMALL) &&
-	       rest.size > namespace + 1 && !memchr(slash + 1, '/', rest.size - namespace - 1);
+	if (kind->is_namespaced && !has_only(slice_cut(&rest, '/'), SMALL))
+		return false;
+	return rest.size && !memchr(rest.data, '/', rest.size);
 }
 
 static bool is_object_path(struct bytes path)
 {
 	for (size_t i = 0; path.size && i < rules_kind_count; i++) {
 		const struct kind *kind = &rules_kinds[i];
-		size_t size;
+		struct bytes rest = path;
 
-		if (kind->stored[0] != (char)path.data[0])
-			continue;
-		size = strlen(kind->stored);
-		if (path.size > size && path.data[size] == '/' &&
-		    !memcmp(path.data, kind->stored, size))
-			return is_object(kind,
-					 bytes_of(path.data + size + 1, path.size - size - 1));
+		if (kind->stored[0] == (char)path.data[0] && slice_skip(&rest, kind->stored) &&
+		    slice_skip(&rest, "/"))
+			return is_object(kind, rest);
 	}
 	return is_custom_object(path);
 }
