@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/watermark.h"
 
+#include "sync/enrol/file.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -70,36 +72,12 @@ enum err watermark_read(struct watermark_file *file, struct buffer *buffer)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static bool sync_folder(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool synced = fd >= 0 && !fsync(fd);
-
-	if (fd >= 0)
-		close(fd);
-	return synced;
-}
-
-static bool write_whole(int fd, struct bytes bytes)
-{
-	for (size_t done = 0; done < bytes.size;) {
-		ssize_t size = write(fd, bytes.data + done, bytes.size - done);
-
-		if (size < 0 && errno != EINTR)
-			return false;
-		done += size > 0 ? (size_t)size : 0;
-	}
-	return !fsync(fd);
-}
-
 static bool replace(struct watermark_file *file, const char *fresh, struct bytes watermark)
 {
 	int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	bool written = fd >= 0 && write_whole(fd, watermark);
 
-	if (fd >= 0 && close(fd))
-		written = false;
-	return written && !rename(fresh, file->path) && sync_folder(file->folder);
+	return fd >= 0 && file_fill(fd, watermark, true) && !rename(fresh, file->path) &&
+	       folder_flush(file->folder);
 }
 
 enum err watermark_write(struct watermark_file *file, struct bytes watermark)
@@ -141,7 +119,7 @@ enum err watermark_forget(struct watermark_file *file)
 	bool is_gone;
 
 	pthread_mutex_lock(&file->lock);
-	is_gone = (!unlink(file->path) || errno == ENOENT) && sync_folder(file->folder);
+	is_gone = (!unlink(file->path) || errno == ENOENT) && folder_flush(file->folder);
 	pthread_mutex_unlock(&file->lock);
 	return is_gone ? ERR_OK
 		       : fault(ERR_STORAGE, "%s cannot be removed: %s", file->path,

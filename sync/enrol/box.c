@@ -16,7 +16,6 @@
 #define RUN_FILE "run"
 #define OUT_FILE "kept-out"
 #define FILE_BYTES_MAX (64 * KIB)
-#define PATH_BYTES 4096
 
 /* --- who has the place ------------------------------------------------------------------------ */
 
@@ -114,40 +113,29 @@ static void name_file(const char *site, char ret_name[ENROL_NAME_BYTES_MAX + 8])
 static enum err read_file(const char *data_dir, const char *name, struct buffer *text,
 			  char problem[ENROL_PROBLEM_BYTES])
 {
-	char *folder = NULL;
-	bool found = false;
-	enum err e = folder_open(data_dir, FOLDER_AS_IS, &folder, problem);
+	char folder[PATH_BYTES];
+	bool found;
 
-	if (!e)
-		e = file_read(folder, name, text, &found, problem);
-	free(folder);
-	return e;
+	return file_read(folder_of(data_dir, folder), name, text, &found, problem);
 }
 
 /* Not synced: at a hub, hundreds of sites may come at once, and what a power cut takes away is
  * missed by nobody but who would have been kept out. */
-static enum err write_file(const char *data_dir, const char *name, const struct buffer *text,
+static enum err write_file(const char *data_dir, const char *name, struct bytes text,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
-	struct bytes bytes = buffer_bytes(text);
-	char path[PATH_BYTES], fresh[PATH_BYTES], *folder = NULL;
-	enum err e = folder_open(data_dir, FOLDER_MAKE, &folder, problem);
-	bool ok = false;
+	char folder[PATH_BYTES], path[PATH_BYTES], fresh[PATH_BYTES + 4];
+	enum err e = folder_make(data_dir, false, folder, problem);
 	int fd;
 
 	if (e)
 		return e;
-	snprintf(path, sizeof(path), "%s/%s", folder, name);
-	snprintf(fresh, sizeof(fresh), "%s/%s.new", folder, name);
-	free(folder);
+	snprintf(fresh, sizeof(fresh), "%s.new", path_join(folder, name, path));
 	fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd >= 0) {
-		ok = write(fd, bytes.data, bytes.size) == (ssize_t)bytes.size;
-		ok = !close(fd) && ok && !rename(fresh, path);
-	}
-	return ok ? ERR_OK
-		  : problem_say(problem, ERR_STORAGE, "%.300s cannot be written: %s", path,
-				strerror(errno));
+	if (fd >= 0 && file_fill(fd, text, false) && !rename(fresh, path))
+		return ERR_OK;
+	return problem_say(problem, ERR_STORAGE, "%.300s cannot be written: %s", path,
+			   strerror(errno));
 }
 
 enum err box_load(const char *data_dir, const char *site, const char *key,
@@ -184,7 +172,8 @@ enum err box_save(const char *data_dir, const char *site, const struct box_recor
 	for (size_t i = 0; fits && i < record->left_count; i++)
 		fits = buffer_append_format(&text, "left: %016" PRIx64 "\n", record->left[i]);
 	name_file(site, name);
-	e = fits ? write_file(data_dir, name, &text, problem) : problem_no_memory(problem);
+	e = fits ? write_file(data_dir, name, buffer_bytes(&text), problem)
+		 : problem_no_memory(problem);
 	buffer_fini(&text);
 	return e;
 }
@@ -215,36 +204,25 @@ enum err box_load_run(const char *data_dir, uint64_t *ret_run, char problem[ENRO
 
 enum err box_save_run(const char *data_dir, uint64_t run, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct buffer text = BUFFER_INIT(FILE_BYTES_MAX);
-	enum err e = buffer_append_format(&text, "run: %016" PRIx64 "\n", run)
-			     ? write_file(data_dir, RUN_FILE, &text, problem)
-			     : problem_no_memory(problem);
+	char text[32];
 
-	buffer_fini(&text);
-	return e;
+	snprintf(text, sizeof(text), "run: %016" PRIx64 "\n", run);
+	return write_file(data_dir, RUN_FILE, bytes_of_string(text), problem);
 }
 
 enum err box_keep_out(const char *data_dir, const char *why, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct buffer text = BUFFER_INIT(FILE_BYTES_MAX);
-	enum err e = buffer_append(&text, bytes_of_string(why))
-			     ? write_file(data_dir, OUT_FILE, &text, problem)
-			     : problem_no_memory(problem);
-
-	buffer_fini(&text);
-	return e;
+	return write_file(data_dir, OUT_FILE, bytes_of_string(why), problem);
 }
 
 bool box_is_out(const char *data_dir, int64_t now_s, char why[ENROL_PROBLEM_BYTES])
 {
 	struct buffer text = BUFFER_INIT(FILE_BYTES_MAX);
-	char problem[ENROL_PROBLEM_BYTES], *folder = NULL;
-	struct file_look look = {0};
+	char problem[ENROL_PROBLEM_BYTES], folder[PATH_BYTES];
+	struct file_look look;
 	bool is_out;
 
-	if (!folder_open(data_dir, FOLDER_AS_IS, &folder, problem))
-		file_look(folder, OUT_FILE, &look);
-	free(folder);
+	file_look(folder_of(data_dir, folder), OUT_FILE, &look);
 	is_out = look.inode && now_s >= look.modified.tv_sec &&
 		 now_s - look.modified.tv_sec < BOX_PAUSE_S &&
 		 !read_file(data_dir, OUT_FILE, &text, problem) &&
@@ -255,12 +233,8 @@ bool box_is_out(const char *data_dir, int64_t now_s, char why[ENROL_PROBLEM_BYTE
 
 void box_let_in(const char *data_dir)
 {
-	char problem[ENROL_PROBLEM_BYTES], *folder = NULL;
-	struct file_look look = {0};
+	char problem[ENROL_PROBLEM_BYTES], folder[PATH_BYTES];
 
-	if (!folder_open(data_dir, FOLDER_AS_IS, &folder, problem))
-		file_look(folder, OUT_FILE, &look);
-	if (look.inode)
+	if (file_exists(folder_of(data_dir, folder), OUT_FILE))
 		file_remove(folder, OUT_FILE, problem);
-	free(folder);
 }

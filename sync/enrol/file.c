@@ -28,32 +28,36 @@ static enum err cannot(char problem[ENROL_PROBLEM_BYTES], const char *what, cons
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-static bool make_parents(char *path)
+char *path_join(const char *folder, const char *name, char ret_path[PATH_BYTES])
 {
-	for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-		bool ok;
+	snprintf(ret_path, PATH_BYTES, "%s/%s", folder, name);
+	return ret_path;
+}
 
+char *folder_of(const char *data_dir, char ret_folder[PATH_BYTES])
+{
+	return path_join(data_dir, FOLDER_NAME, ret_folder);
+}
+
+static bool make_parents(const char *folder)
+{
+	char path[PATH_BYTES];
+
+	path_join(folder, "", path);
+	for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
 		*slash = 0;
-		ok = !mkdir(path, 0700) || errno == EEXIST;
-		*slash = '/';
-		if (!ok)
+		if (mkdir(path, 0700) && errno != EEXIST)
 			return false;
+		*slash = '/';
 	}
-	return !mkdir(path, 0700) || errno == EEXIST;
+	return true;
 }
 
 static enum err find_data_dir(const char *data_dir, bool make, struct stat *ret_report,
 			      char problem[ENROL_PROBLEM_BYTES])
 {
-	char *path = strdup(data_dir);
-	bool made = !make || (path && make_parents(path));
-	int number = errno;
-
-	free(path);
-	if (!path)
-		return problem_no_memory(problem);
-	if (!made)
-		return cannot(problem, "make the folder", data_dir, number);
+	if (make && !make_parents(data_dir))
+		return cannot(problem, "make the folder", data_dir, errno);
 	if (stat(data_dir, ret_report) && errno != ENOENT)
 		return cannot(problem, "look at", data_dir, errno);
 	if (access(data_dir, F_OK))
@@ -90,27 +94,13 @@ static enum err make_folder(const char *folder, const struct stat *data_dir,
 
 static_assert(ENROL_PROBLEM_BYTES >= STORE_PROBLEM_BYTES, "the store writes its words here");
 
-enum err folder_open(const char *data_dir, enum folder_make make, char **ret_folder,
+enum err folder_make(const char *data_dir, bool with_data_dir, char ret_folder[PATH_BYTES],
 		     char problem[ENROL_PROBLEM_BYTES])
 {
 	struct stat report = {0};
-	char *folder = NULL;
-	enum err e = ERR_OK;
+	enum err e = find_data_dir(data_dir, with_data_dir, &report, problem);
 
-	if (make != FOLDER_AS_IS)
-		e = find_data_dir(data_dir, make == FOLDER_MAKE_ALL, &report, problem);
-	if (e)
-		return e;
-	folder = datadir_path(data_dir, FOLDER_NAME);
-	if (!folder)
-		return problem_no_memory(problem);
-	if (make != FOLDER_AS_IS)
-		e = make_folder(folder, &report, problem);
-	if (e)
-		free(folder);
-	else
-		*ret_folder = folder;
-	return e;
+	return e ? e : make_folder(folder_of(data_dir, ret_folder), &report, problem);
 }
 
 static bool wait_for_lock(int fd)
@@ -141,26 +131,20 @@ static int make_file(const char *folder, const char *path, int flags)
 
 enum err folder_lock(const char *folder, int *ret_lock, char problem[ENROL_PROBLEM_BYTES])
 {
-	char *path = datadir_path(folder, LOCK_NAME);
-	enum err e = ERR_OK;
-	int fd;
+	char path[PATH_BYTES];
+	int fd = make_file(folder, path_join(folder, LOCK_NAME, path), O_RDWR);
 
-	if (!path)
-		return problem_no_memory(problem);
-	fd = make_file(folder, path, O_RDWR);
 	if (fd < 0)
-		e = cannot(problem, "open", path, errno);
-	else if (!wait_for_lock(fd))
-		e = problem_say(problem, ERR_BUSY,
-				"another process has held %.200s for %d s: see which one"
-				" (`fuser %.200s`), and try again",
-				path, ENROL_LOCK_WAIT_MS / 1000, path);
-	free(path);
-	if (e && fd >= 0)
-		close(fd);
-	if (!e)
+		return cannot(problem, "open", path, errno);
+	if (wait_for_lock(fd)) {
 		*ret_lock = fd;
-	return e;
+		return ERR_OK;
+	}
+	close(fd);
+	return problem_say(problem, ERR_BUSY,
+			   "another process has held %.200s for %d s: see which one"
+			   " (`fuser %.200s`), and try again",
+			   path, ENROL_LOCK_WAIT_MS / 1000, path);
 }
 
 void folder_unlock(int lock)
@@ -192,21 +176,16 @@ static enum err read_all(int fd, const char *path, struct buffer *contents,
 enum err file_read(const char *folder, const char *name, struct buffer *contents, bool *ret_found,
 		   char problem[ENROL_PROBLEM_BYTES])
 {
-	char *path = datadir_path(folder, name);
-	enum err e = ERR_OK;
-	int fd;
+	char path[PATH_BYTES];
+	int fd = open(path_join(folder, name, path), O_RDONLY | O_CLOEXEC);
+	enum err e;
 
-	if (!path)
-		return problem_no_memory(problem);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
 	*ret_found = fd >= 0;
-	if (fd >= 0)
-		e = read_all(fd, path, contents, problem);
-	else if (errno != ENOENT && errno != ENOTDIR)
-		e = cannot(problem, "open", path, errno);
-	if (fd >= 0)
-		close(fd);
-	free(path);
+	if (fd < 0)
+		return errno == ENOENT || errno == ENOTDIR ? ERR_OK
+							   : cannot(problem, "open", path, errno);
+	e = read_all(fd, path, contents, problem);
+	close(fd);
 	return e;
 }
 
@@ -223,81 +202,81 @@ static bool write_all(int fd, struct bytes contents)
 	return true;
 }
 
-static enum err write_new(const char *folder, const char *path, struct bytes contents,
-			  char problem[ENROL_PROBLEM_BYTES])
+/* errno stays that of a failure before. */
+static bool close_after(int fd, bool ok)
 {
-	int fd = make_file(folder, path, O_WRONLY | O_TRUNC);
-	enum err e = ERR_OK;
+	int number = errno;
 
-	if (fd < 0)
-		return cannot(problem, "make", path, errno);
-	if (!write_all(fd, contents) || fsync(fd))
-		e = cannot(problem, "write", path, errno);
-	if (close(fd) && !e)
-		e = cannot(problem, "write", path, errno);
-	return e;
+	if (close(fd) && ok)
+		return false;
+	errno = number;
+	return ok;
 }
 
-static enum err sync_folder(const char *folder, char problem[ENROL_PROBLEM_BYTES])
+bool file_fill(int fd, struct bytes contents, bool is_durable)
+{
+	return close_after(fd, write_all(fd, contents) && (!is_durable || !fsync(fd)));
+}
+
+bool folder_flush(const char *folder)
 {
 	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int failed = fd < 0 || fsync(fd) ? errno : 0;
 
-	if (fd >= 0)
-		close(fd);
-	/* A file system may know no sync of folders. */
-	return failed && failed != EINVAL && failed != ENOTSUP
-		       ? cannot(problem, "sync", folder, failed)
-		       : ERR_OK;
+	return fd >= 0 && close_after(fd, !fsync(fd));
+}
+
+/* A file system may know no sync of folders. */
+static enum err sync_folder(const char *folder, char problem[ENROL_PROBLEM_BYTES])
+{
+	if (folder_flush(folder) || errno == EINVAL || errno == ENOTSUP)
+		return ERR_OK;
+	return cannot(problem, "sync", folder, errno);
 }
 
 enum err file_replace(const char *folder, const char *name, struct bytes contents,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
-	char *path = datadir_path(folder, name);
-	char *fresh = NULL;
-	enum err e;
+	char path[PATH_BYTES], fresh[PATH_BYTES];
+	int fd;
 
-	if (!path || asprintf(&fresh, "%s.new", path) < 0) {
-		free(path);
-		return problem_no_memory(problem);
-	}
-	e = write_new(folder, fresh, contents, problem);
-	if (!e && rename(fresh, path))
-		e = cannot(problem, "replace", path, errno);
-	if (!e)
-		e = sync_folder(folder, problem);
-	free(path);
-	free(fresh);
-	return e;
+	snprintf(fresh, sizeof(fresh), "%s/%s.new", folder, name);
+	fd = make_file(folder, fresh, O_WRONLY | O_TRUNC);
+	if (fd < 0)
+		return cannot(problem, "make", fresh, errno);
+	if (!file_fill(fd, contents, true))
+		return cannot(problem, "write", fresh, errno);
+	if (rename(fresh, path_join(folder, name, path)))
+		return cannot(problem, "replace", path, errno);
+	return sync_folder(folder, problem);
 }
 
 enum err file_remove(const char *folder, const char *name, char problem[ENROL_PROBLEM_BYTES])
 {
-	char *path = datadir_path(folder, name);
-	enum err e = ERR_OK;
+	char path[PATH_BYTES];
 
-	if (!path)
-		return problem_no_memory(problem);
-	if (unlink(path) && errno != ENOENT)
-		e = cannot(problem, "remove", path, errno);
-	if (!e)
-		e = sync_folder(folder, problem);
-	free(path);
-	return e;
+	if (unlink(path_join(folder, name, path)) && errno != ENOENT)
+		return cannot(problem, "remove", path, errno);
+	return sync_folder(folder, problem);
 }
 
 /* --- looks ------------------------------------------------------------------------------------ */
 
+bool file_exists(const char *folder, const char *name)
+{
+	char path[PATH_BYTES];
+
+	return !access(path_join(folder, name, path), F_OK);
+}
+
 void file_look(const char *folder, const char *name, struct file_look *ret_report)
 {
-	char *path = datadir_path(folder, name);
+	char path[PATH_BYTES];
 	struct timespec now = {0};
 	struct stat found;
 
 	*ret_report = (struct file_look){0};
 	clock_gettime(CLOCK_REALTIME, &now);
-	if (path && !stat(path, &found))
+	if (!stat(path_join(folder, name, path), &found))
 		*ret_report = (struct file_look){
 			.modified = found.st_mtim,
 			.changed = found.st_ctim,
@@ -306,7 +285,6 @@ void file_look(const char *folder, const char *name, struct file_look *ret_repor
 			/* By whatever date: the next change gets another time. */
 			.is_settled = llabs(now.tv_sec - found.st_ctim.tv_sec) > 1,
 		};
-	free(path);
 }
 
 static bool same_time(struct timespec a, struct timespec b)

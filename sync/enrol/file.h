@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* file.h - the small files of DATA_DIR/sync/: read whole, replaced whole.  Internal to sync/enrol.
+/* file.h - the small files of DATA_DIR/sync/: read whole, replaced whole.  Internal to sync.
  *
  * A file is replaced by writing NAME.new, syncing it, renaming it, and syncing the folder: whoever
  * reads sees the old one or the new one, also after a power cut.  Changes are made under the
@@ -15,16 +15,16 @@
 #include "shim/base/err.h"
 #include "sync/enrol/name.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 
-enum folder_make {
-	FOLDER_AS_IS,	 /* whether it is there or not */
-	FOLDER_MAKE,	 /* in DATA_DIR, which is there */
-	FOLDER_MAKE_ALL, /* and DATA_DIR */
-};
+#define PATH_BYTES (PATH_MAX + 1) /* so the system refuses one that was cut off */
 
-/* DATA_DIR/sync; *ret_folder is malloc'ed. */
-enum err folder_open(const char *data_dir, enum folder_make make, char **ret_folder,
+/* FOLDER/NAME, and DATA_DIR/sync; each gives its text. */
+char *path_join(const char *folder, const char *name, char ret_path[PATH_BYTES]);
+char *folder_of(const char *data_dir, char ret_folder[PATH_BYTES]);
+/* Makes that folder in DATA_DIR; which is there, unless it is to be made as well. */
+enum err folder_make(const char *data_dir, bool with_data_dir, char ret_folder[PATH_BYTES],
 		     char problem[ENROL_PROBLEM_BYTES]);
 /* Waits ENROL_LOCK_WAIT_MS for other processes, and threads. */
 enum err folder_lock(const char *folder, int *ret_lock, char problem[ENROL_PROBLEM_BYTES]);
@@ -36,6 +36,12 @@ enum err file_read(const char *folder, const char *name, struct buffer *contents
 enum err file_replace(const char *folder, const char *name, struct bytes contents,
 		      char problem[ENROL_PROBLEM_BYTES]);
 enum err file_remove(const char *folder, const char *name, char problem[ENROL_PROBLEM_BYTES]);
+
+bool file_exists(const char *folder, const char *name);
+
+/* For who replaces a file in a way of its own; false with errno.  The first closes the file. */
+bool file_fill(int fd, struct bytes contents, bool is_durable);
+bool folder_flush(const char *folder);
 
 /* What a file looked like; zeroed: never seen, like no other. */
 struct file_look {

@@ -256,13 +256,9 @@ enum err hub_change_end(struct hub_change *change, enum err e, int64_t now_s,
 
 bool enrol_hub_exists(const char *data_dir)
 {
-	char problem[ENROL_PROBLEM_BYTES], *folder = NULL;
-	struct file_look look = {0};
+	char folder[PATH_BYTES];
 
-	if (!folder_open(data_dir, FOLDER_AS_IS, &folder, problem))
-		file_look(folder, LIST_FILE, &look);
-	free(folder);
-	return look.inode != 0;
+	return file_exists(folder_of(data_dir, folder), LIST_FILE);
 }
 
 static enum err load_all(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES])
@@ -300,7 +296,7 @@ enum err enrol_hub_open(const char *data_dir, int64_t now_s, struct enrol_hub **
 			char problem[ENROL_PROBLEM_BYTES])
 {
 	struct enrol_hub *hub = hub_new();
-	enum err e = hub ? folder_open(data_dir, FOLDER_MAKE, &hub->folder, problem)
+	enum err e = hub ? folder_make(data_dir, false, hub->folder, problem)
 			 : problem_no_memory(problem);
 	int lock = -1;
 
@@ -330,6 +326,5 @@ void enrol_hub_close(struct enrol_hub *hub)
 	secret_fini(&hub->own_key_pem);
 	pthread_mutex_destroy(&hub->change);
 	pthread_mutex_destroy(&hub->lock);
-	free(hub->folder);
 	free(hub);
 }

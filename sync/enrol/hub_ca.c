@@ -136,10 +136,10 @@ static bool waits(const struct enrol_hub *hub, const char *data_dir, const struc
 
 static void look(struct enrol_hub *hub, int64_t now_s, struct rotation *ret_rotation)
 {
-	char data_dir[4096];
+	char data_dir[PATH_BYTES];
 
 	*ret_rotation = (struct rotation){.begun_s = begun_s(hub), .is_given = hub_is_shared(hub)};
-	snprintf(data_dir, sizeof(data_dir), "%s/..", hub->folder);
+	path_join(hub->folder, "..", data_dir);
 	for (size_t i = 0; ret_rotation->begun_s && i < hub->list.count; i++) {
 		const struct enrol_site *site = &hub->list.sites[i];
 

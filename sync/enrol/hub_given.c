@@ -123,9 +123,9 @@ static enum err give_next(const char *folder, const char *ca_path,
 enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
-	char *folder = NULL;
+	char folder[PATH_BYTES];
 	int lock;
-	enum err e = folder_open(data_dir, FOLDER_MAKE_ALL, &folder, problem);
+	enum err e = folder_make(data_dir, true, folder, problem);
 
 	if (!e)
 		e = folder_lock(folder, &lock, problem);
@@ -135,6 +135,5 @@ enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 			e = give_next(folder, path, problem);
 		folder_unlock(lock);
 	}
-	free(folder);
 	return e;
 }

@@ -28,7 +28,7 @@ struct agreement {
 };
 
 struct enrol_hub {
-	char *folder;
+	char folder[PATH_BYTES];
 	const struct enrol_place *place; /* of joins; NULL: the folder alone */
 	pthread_mutex_t change;
 	struct pair ca;		    /* and its successor; change */
@@ -74,7 +74,11 @@ bool hub_own_is_due(const struct enrol_hub *hub, int64_t now_s);
 
 /* --- hub_share.c ------------------------------------------------------------------------------ */
 
-bool hub_is_shared(const struct enrol_hub *hub); /* by its folder: also while it does not run */
+/* By its folder: also while it does not run. */
+static inline bool hub_is_shared(const struct enrol_hub *hub)
+{
+	return file_exists(hub->folder, AGREED_FILE);
+}
 
 /* A change that counts once the hub's place has it.  fn runs under change, on the newest list, and
  * again if another hub was faster. */

@@ -69,14 +69,6 @@ static enum err save_agreed(struct enrol_hub *hub, struct bytes text, int64_t re
 	return e;
 }
 
-bool hub_is_shared(const struct enrol_hub *hub)
-{
-	struct file_look look;
-
-	file_look(hub->folder, AGREED_FILE, &look);
-	return look.inode != 0;
-}
-
 enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
 	enum err e;

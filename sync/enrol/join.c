@@ -20,7 +20,7 @@
 struct joining {
 	const struct join_options *options;
 	const struct token *token;
-	char *folder;
+	char folder[PATH_BYTES];
 	X509 *ca;      /* the token's */
 	EVP_PKEY *key; /* ours, on the disk before anybody hears of it */
 	char *problem;
@@ -72,15 +72,12 @@ static enum err find_joining_key(struct joining *joining)
 static enum err check_folder(const struct joining *joining)
 {
 	struct identity_file identity = {0};
-	char words[ENROL_PROBLEM_BYTES];
 	enum err e;
 
 	if (joining->options->replace)
 		return ERR_OK;
-	e = identity_load(joining->folder, &identity, words);
-	if (e)
-		problem_say(joining->problem, e, "%s", words);
-	else if (identity.pair.key)
+	e = identity_load(joining->folder, &identity, joining->problem);
+	if (identity.pair.key)
 		e = problem_say(joining->problem, ERR_PEER_URL_EXISTS,
 				"%.200s is the site %s already.  To make it the site of this"
 				" token: `kedge join --replace`",
@@ -91,8 +88,8 @@ static enum err check_folder(const struct joining *joining)
 
 static enum err begin(struct joining *joining)
 {
-	enum err e = folder_open(joining->options->data_dir, FOLDER_MAKE_ALL, &joining->folder,
-				 joining->problem);
+	enum err e =
+		folder_make(joining->options->data_dir, true, joining->folder, joining->problem);
 	int lock;
 
 	if (!e)
@@ -244,7 +241,6 @@ enum err enrol_join(const struct join_options *options, const struct token *toke
 	buffer_fini(&answer);
 	EVP_PKEY_free(joining.key);
 	X509_free(joining.ca);
-	free(joining.folder);
 	return e;
 }
 
@@ -280,9 +276,9 @@ static enum err move_locked(const char *folder, const char *const *addresses, si
 enum err enrol_move(const char *data_dir, const char *const *addresses, size_t count,
 		    char problem[ENROL_PROBLEM_BYTES])
 {
-	char *folder = NULL;
+	char folder[PATH_BYTES];
 	int lock;
-	enum err e = folder_open(data_dir, FOLDER_MAKE, &folder, problem);
+	enum err e = folder_make(data_dir, false, folder, problem);
 
 	if (!e)
 		e = folder_lock(folder, &lock, problem);
@@ -290,6 +286,5 @@ enum err enrol_move(const char *data_dir, const char *const *addresses, size_t c
 		e = move_locked(folder, addresses, count, problem);
 		folder_unlock(lock);
 	}
-	free(folder);
 	return e;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define NAME_BYTES_MAX 255
+#define NOTE_FILE "sync/follows"
 
 /* --- which files ------------------------------------------------------------------------------ */
 
@@ -78,14 +79,13 @@ enum err papers_gather(const char *data_dir, struct buffer *papers,
 		       char problem[ENROL_PROBLEM_BYTES])
 {
 	struct dirent **names = NULL;
-	char *folder = NULL;
-	enum err e = folder_open(data_dir, FOLDER_AS_IS, &folder, problem);
-	int count = e ? 0 : list(folder, &names);
+	char folder[PATH_BYTES];
+	int count = list(folder_of(data_dir, folder), &names);
+	enum err e = ERR_OK;
 
 	for (int i = 0; i < count && !e; i++)
 		e = add(folder, names[i]->d_name, papers, problem);
 	free_list(names, count);
-	free(folder);
 	return e;
 }
 
@@ -208,8 +208,8 @@ enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_change
 		     bool *ret_is_another, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct identity_file before = {0}, now = {0};
-	char *folder = NULL, unread[ENROL_PROBLEM_BYTES];
-	enum err e = is_sound(papers) ? folder_open(data_dir, FOLDER_MAKE, &folder, problem)
+	char folder[PATH_BYTES], unread[ENROL_PROBLEM_BYTES];
+	enum err e = is_sound(papers) ? folder_make(data_dir, false, folder, problem)
 				      : problem_say(problem, ERR_MALFORMED,
 						    "what the other box's sync folder has cannot be"
 						    " read: bring both to one release");
@@ -224,21 +224,15 @@ enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_change
 	*ret_is_another = !e && !is_same(&before, &now);
 	identity_fini(&before);
 	identity_fini(&now);
-	free(folder);
 	return e;
-}
-
-static void path_of_note(const char *data_dir, char path[4096])
-{
-	snprintf(path, 4096, "%s/sync/follows", data_dir);
 }
 
 void papers_follow(const char *data_dir, bool follows)
 {
-	char path[4096];
+	char path[PATH_BYTES];
 	int fd;
 
-	path_of_note(data_dir, path);
+	path_join(data_dir, NOTE_FILE, path);
 	if (!follows) {
 		unlink(path);
 		return;
@@ -250,10 +244,7 @@ void papers_follow(const char *data_dir, bool follows)
 
 bool papers_do_follow(const char *data_dir)
 {
-	char path[4096];
-
-	path_of_note(data_dir, path);
-	return !access(path, F_OK);
+	return file_exists(data_dir, NOTE_FILE);
 }
 
 void papers_fini(struct buffer *papers)

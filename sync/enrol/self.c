@@ -16,7 +16,7 @@
 
 /* Two locks: change before lock.  change is held over files, lock only over memory. */
 struct enrol_self {
-	char *folder;
+	char folder[PATH_BYTES];
 	pthread_mutex_t change;
 	struct file_look look;		      /* of site.pem as it was read; change */
 	struct identity_file identity;	      /* change; about is written under both */
@@ -256,31 +256,20 @@ enum err enrol_self_take(struct enrol_self *self, struct bytes answer,
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
-static struct enrol_self *self_new(void)
-{
-	struct enrol_self *self = calloc(1, sizeof(*self));
-
-	if (!self)
-		return NULL;
-	pthread_mutex_init(&self->change, NULL);
-	pthread_mutex_init(&self->lock, NULL);
-	self->ca_pem = self->certificate_pem = self->key_pem = BUFFER_INIT(PEM_BYTES_MAX);
-	return self;
-}
-
 enum err enrol_self_open(const char *data_dir, struct enrol_self **ret_self,
 			 char problem[ENROL_PROBLEM_BYTES])
 {
 	struct identity_file identity = {0};
-	struct enrol_self *self = self_new();
-	enum err e = self ? folder_open(data_dir, FOLDER_AS_IS, &self->folder, problem)
-			  : problem_no_memory(problem);
+	struct enrol_self *self = calloc(1, sizeof(*self));
+	enum err e;
 
 	*ret_self = NULL;
-	if (!e) {
-		file_look(self->folder, IDENTITY_FILE, &self->look);
-		e = identity_load(self->folder, &identity, problem);
-	}
+	if (!self)
+		return problem_no_memory(problem);
+	pthread_mutex_init(&self->change, NULL);
+	pthread_mutex_init(&self->lock, NULL);
+	file_look(folder_of(data_dir, self->folder), IDENTITY_FILE, &self->look);
+	e = identity_load(self->folder, &identity, problem);
 	if (!e && identity.pair.key) {
 		e = install(self, &identity, problem);
 		load_hub(self);
@@ -303,6 +292,5 @@ void enrol_self_close(struct enrol_self *self)
 	secret_fini(&self->key_pem);
 	pthread_mutex_destroy(&self->change);
 	pthread_mutex_destroy(&self->lock);
-	free(self->folder);
 	free(self);
 }
