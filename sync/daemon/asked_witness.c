@@ -128,9 +128,7 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 	for (size_t i = 0; e && i < identity.hub_count; i++)
 		e = join_call_within(WAIT_MS, NULL, identity.hubs[i], bytes_of_string(pem.ca),
 				     buffer_bytes(&request), answer, problem);
-	free(pem.ca);
-	free(pem.certificate);
-	free(pem.key);
+	enrol_credentials_fini(&pem);
 	buffer_fini(&request);
 	enrol_self_close(self);
 	return !e;

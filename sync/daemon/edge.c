@@ -74,9 +74,7 @@ static void call_free(struct renewal_call *call)
 {
 	buffer_fini(&call->request);
 	buffer_fini(&call->answer);
-	free(call->pem.ca);
-	free(call->pem.certificate);
-	free(call->pem.key);
+	enrol_credentials_fini(&call->pem);
 	free(call);
 }
 

@@ -77,9 +77,7 @@ static bool list_ours(struct enrol_hub *hub, struct bytes found, struct buffer *
 			fits = buffer_append(all, bytes_of(found.data + at, found.size - at));
 		}
 	}
-	free(ours.ca);
-	free(ours.certificate);
-	free(ours.key);
+	enrol_credentials_fini(&ours);
 	return fits;
 }
 

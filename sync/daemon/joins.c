@@ -5,7 +5,7 @@
 #include "sync/daemon/internal.h"
 
 #include "shim/base/audit.h"
-#include "sync/enrol/request.h"
+#include "sync/enrol/message.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,13 +20,14 @@ struct join {
 	char problem[ENROL_PROBLEM_BYTES];
 };
 
-/* Who was given one, and who was not: anybody may ask. */
+/* Who was given one, and who was not: anybody may ask, and is told of by what he says himself. */
 static void tell_enrolled(struct bytes request, const char *address, const char *why)
 {
-	const struct enrol_asker asker = enrol_asker_of(request);
+	struct enrol_request said = {.name = BYTES_LITERAL("")};
+	bool is_renewal = !enrol_request_decode(request, &said) && !said.proof.size;
 	const struct audit_entry entry = {
-		.verb = asker.is_renewal ? "renew certificate" : "join",
-		.object = bytes_of_string(asker.name),
+		.verb = is_renewal ? "renew certificate" : "join",
+		.object = said.name,
 		.source = address,
 		.result = why,
 	};

@@ -6,9 +6,6 @@
 
 #include <stdlib.h>
 
-static const char *const profiles[PROFILES] = {
-	[PROFILE_TWIN] = "twin", [PROFILE_SHARED] = "shared"};
-
 /* --- one site's engine ------------------------------------------------------------------------ */
 
 static const char *engine_state(struct daemon_site *site)
@@ -141,7 +138,7 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 	} else {
 		out_format(out, "role", "site");
 		out_format(out, "site", "%s", daemon->identity.name);
-		out_format(out, "profile", "%s", profiles[daemon->identity.profile]);
+		out_format(out, "profile", "%s", rules_profile_words[daemon->identity.profile]);
 		out_format(out, "hub", "%s",
 			   daemon->hub_state[0]		? daemon->hub_state
 			   : links_count(daemon->links) ? "linked"

@@ -10,6 +10,13 @@ static char *text_of(const struct buffer *buffer)
 	return strndup((const char *)bytes.data, bytes.size);
 }
 
+void enrol_credentials_fini(struct enrol_credentials *credentials)
+{
+	free(credentials->ca);
+	free(credentials->certificate);
+	free(credentials->key);
+}
+
 bool credentials_copy(const struct buffer *ca, const struct buffer *certificate,
 		      const struct buffer *key, struct enrol_credentials *ret_credentials)
 {
@@ -19,8 +26,6 @@ bool credentials_copy(const struct buffer *ca, const struct buffer *certificate,
 		*ret_credentials = texts;
 		return true;
 	}
-	free(texts.ca);
-	free(texts.certificate);
-	free(texts.key);
+	enrol_credentials_fini(&texts);
 	return false;
 }

@@ -130,19 +130,18 @@ static void install_list(struct enrol_hub *hub, struct site_list *list)
 	hub->is_told = false;
 	pthread_mutex_unlock(&hub->lock);
 	list_fini(&before);
-	list_init(list);
+	*list = (struct site_list){0};
 }
 
 static enum err read_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	char why[ENROL_PROBLEM_BYTES] = "";
-	struct site_list list;
+	struct site_list list = {0};
 	struct file_look look;
 	bool found = false;
 	enum err e;
 
-	list_init(&list);
 	file_look(hub->folder, LIST_FILE, &look); /* before it is read: what comes then is news */
 	e = file_read(hub->folder, LIST_FILE, &text, &found, problem);
 	if (!e && !found)
@@ -189,10 +188,9 @@ static enum err write_list(struct enrol_hub *hub, const struct site_list *list,
 
 static enum err make_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct site_list list;
+	struct site_list list = {0};
 	enum err e;
 
-	list_init(&list);
 	if (RAND_bytes(list.shared_cluster.bytes, SITE_BYTES) != 1)
 		return problem_of_openssl(problem, "give random numbers");
 	/* An empty list beside an agreement would say that all its sites were removed. */
@@ -285,8 +283,6 @@ static struct enrol_hub *hub_new(void)
 		return NULL;
 	pthread_mutex_init(&hub->change, NULL);
 	pthread_mutex_init(&hub->lock, NULL);
-	list_init(&hub->list);
-	list_init(&hub->told);
 	hub->agreed.text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	hub->ca_pem = hub->own_pem = hub->own_key_pem = BUFFER_INIT(PEM_BYTES_MAX);
 	return hub;

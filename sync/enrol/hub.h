@@ -71,13 +71,14 @@ enum err enrol_hub_open(const char *data_dir, int64_t now_s, struct enrol_hub **
 			char problem[ENROL_PROBLEM_BYTES]);
 void enrol_hub_close(struct enrol_hub *hub);
 
-/* PEM texts, each malloc'ed, for the caller to free. */
+/* PEM texts, each malloc'ed, for the caller to free; the function does that. */
 struct enrol_credentials {
 	char *ca;
 	char *certificate;
 	char *key;
 };
 
+void enrol_credentials_fini(struct enrol_credentials *credentials);
 bool enrol_hub_credentials(struct enrol_hub *hub, struct enrol_credentials *ret_credentials);
 
 /* The cluster of all sites of profile shared, the hub with them. */

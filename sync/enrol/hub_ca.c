@@ -28,7 +28,8 @@ static enum err trust_all(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTE
 	before = hub->ca_pem;
 	hub->ca_pem = pem;
 	hub->is_turning = hub->ca.next != NULL;
-	hub->has_turned |= !bytes_equal(buffer_bytes(&before), buffer_bytes(&pem));
+	if (!bytes_equal(buffer_bytes(&before), buffer_bytes(&pem)))
+		hub->has_turned = true;
 	pthread_mutex_unlock(&hub->lock);
 	buffer_fini(&before);
 	return ERR_OK;
@@ -259,21 +260,10 @@ enum err enrol_hub_rotation(struct enrol_hub *hub, int64_t now_s, struct rotatio
 
 bool enrol_hub_has_turned(struct enrol_hub *hub)
 {
-	bool has_turned;
-
-	pthread_mutex_lock(&hub->lock);
-	has_turned = hub->has_turned;
-	hub->has_turned = false;
-	pthread_mutex_unlock(&hub->lock);
-	return has_turned;
+	return atomic_exchange(&hub->has_turned, false);
 }
 
 bool enrol_hub_is_turning(struct enrol_hub *hub)
 {
-	bool is_turning;
-
-	pthread_mutex_lock(&hub->lock);
-	is_turning = hub->is_turning;
-	pthread_mutex_unlock(&hub->lock);
-	return is_turning;
+	return hub->is_turning;
 }

@@ -12,6 +12,7 @@
 #include "sync/enrol/pair.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #define DAY_S INT64_C(86400)
 #define CA_FILE "ca.pem"
@@ -33,8 +34,8 @@ struct enrol_hub {
 	pthread_mutex_t change;
 	struct pair ca;		    /* and its successor; change */
 	struct file_look next_look; /* of that one's file, as it was read; change */
-	bool is_turning;	    /* ca.next, for who has lock alone */
-	bool has_turned;	    /* nobody was told yet; lock */
+	atomic_bool is_turning;	    /* ca.next, for who has no lock */
+	atomic_bool has_turned;	    /* nobody was told yet */
 	int64_t looked_s;	    /* whether the successor can take over; change */
 	int64_t own_until_s;	    /* of hub.pem; change */
 	struct file_look look;	    /* of the list as it was read; change */

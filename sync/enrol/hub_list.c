@@ -173,8 +173,7 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 		e = fill_in(invitation, &change.draft, site, problem);
 	if (!e)
 		e = make_token(hub, &change.draft, site, token, problem);
-	e = hub_change_end(&change, e, invitation->now_s, problem);
-	return e;
+	return hub_change_end(&change, e, invitation->now_s, problem);
 }
 
 enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *invitation,
@@ -196,32 +195,32 @@ enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *inv
 
 /* --- removals --------------------------------------------------------------------------------- */
 
-static enum err remove_from(struct site_list *list, const char *name, int64_t now_s,
-			    char problem[ENROL_PROBLEM_BYTES])
+/* NULL: it is not there, or was removed. */
+static struct enrol_site *find_present(const struct site_list *list, const char *name)
 {
 	struct enrol_site *site = list_find(list, bytes_of_string(name));
 
-	if (!site || site->state == SITE_REMOVED)
-		return no_such_site(name, problem);
-	if (site->state == SITE_INVITED) {
-		list_remove(list, site);
-		return ERR_OK;
-	}
-	site->state = SITE_REMOVED;
-	site->removed_s = now_s > 0 ? now_s : 1;
-	return ERR_OK;
+	return site && site->state != SITE_REMOVED ? site : NULL;
 }
 
 enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s,
 			  char problem[ENROL_PROBLEM_BYTES])
 {
+	struct enrol_site *site;
 	struct hub_change change;
 	enum err e;
 
 	pthread_mutex_lock(&hub->change);
 	e = hub_change_begin(hub, &change, problem);
-	if (!e)
-		e = remove_from(&change.draft, name, now_s, problem);
+	site = find_present(&change.draft, name);
+	if (!site) {
+		e = e ? e : no_such_site(name, problem);
+	} else if (site->state == SITE_INVITED) {
+		list_remove(&change.draft, site);
+	} else {
+		site->state = SITE_REMOVED;
+		site->removed_s = now_s > 0 ? now_s : 1;
+	}
 	e = hub_change_end(&change, e, now_s, problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;
@@ -229,30 +228,21 @@ enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s
 
 /* --- what the hub has of a site --------------------------------------------------------------- */
 
-static enum err take_namespaces(struct site_list *list, const char *name, const char *namespaces,
-				char problem[ENROL_PROBLEM_BYTES])
-{
-	struct enrol_site *site = list_find(list, bytes_of_string(name));
-	enum err e;
-
-	if (!site || site->state == SITE_REMOVED)
-		return no_such_site(name, problem);
-	e = check_namespaces(namespaces, site->profile, problem);
-	if (!e)
-		snprintf(site->namespaces, sizeof(site->namespaces), "%s", namespaces);
-	return e;
-}
-
 enum err enrol_hub_take(struct enrol_hub *hub, const char *name, const char *namespaces,
 			int64_t now_s, char problem[ENROL_PROBLEM_BYTES])
 {
+	struct enrol_site *site;
 	struct hub_change change;
 	enum err e;
 
 	pthread_mutex_lock(&hub->change);
 	e = hub_change_begin(hub, &change, problem);
+	site = find_present(&change.draft, name);
 	if (!e)
-		e = take_namespaces(&change.draft, name, namespaces, problem);
+		e = site ? check_namespaces(namespaces, site->profile, problem)
+			 : no_such_site(name, problem);
+	if (!e && site)
+		snprintf(site->namespaces, sizeof(site->namespaces), "%s", namespaces);
 	e = hub_change_end(&change, e, now_s, problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;
@@ -262,10 +252,9 @@ enum err enrol_hub_take(struct enrol_hub *hub, const char *name, const char *nam
 
 enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, size_t *ret_count)
 {
-	struct site_list copy;
+	struct site_list copy = {0};
 	bool ok;
 
-	list_init(&copy);
 	pthread_mutex_lock(&hub->lock);
 	ok = list_copy(&hub->list, &copy);
 	pthread_mutex_unlock(&hub->lock);

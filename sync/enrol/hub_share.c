@@ -17,14 +17,13 @@ static enum err load_agreed(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BY
 {
 	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	struct bytes rest, line, name, value;
-	struct site_list list;
+	struct site_list list = {0};
 	char number[24];
 	bool found = false;
 	enum err e;
 
 	if (hub->agreed.is_loaded)
 		return ERR_OK;
-	list_init(&list);
 	hub->agreed.text.size = 0;
 	hub->agreed.revision = 0;
 	e = file_read(hub->folder, AGREED_FILE, &file, &found, problem);
@@ -86,15 +85,12 @@ enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYT
 static enum err merge(struct hub_change *change, struct bytes agreed_text, struct bytes theirs_text,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
-	struct site_list agreed, theirs, merged;
+	struct site_list agreed = {0}, theirs = {0}, merged = {0};
 	const struct list_sides sides = {&agreed, &change->draft, &theirs};
 	enum err e;
 
 	if (!theirs_text.size)
 		return ERR_OK; /* this is the first hub */
-	list_init(&agreed);
-	list_init(&theirs);
-	list_init(&merged);
 	e = list_parse(theirs_text, &theirs, problem);
 	if (!e && agreed_text.size)
 		e = list_parse(agreed_text, &agreed, problem);
@@ -103,7 +99,7 @@ static enum err merge(struct hub_change *change, struct bytes agreed_text, struc
 	if (!e) {
 		list_fini(&change->draft);
 		change->draft = merged;
-		list_init(&merged);
+		merged = (struct site_list){0};
 	}
 	list_fini(&merged);
 	list_fini(&theirs);
@@ -187,10 +183,9 @@ static enum err take(struct round *round)
 /* In a copy: it counts here when it comes back from the place.  Under change. */
 static enum err want_edit(struct round *round)
 {
-	struct site_list draft;
+	struct site_list draft = {0};
 	enum err e;
 
-	list_init(&draft);
 	e = list_copy(&round->hub->list, &draft) ? round->edit->fn(round->edit->context, &draft)
 						 : problem_no_memory(round->problem);
 	round->wanted.size = 0;

@@ -34,7 +34,7 @@ static bool print_about(const struct enrol_identity *about, struct buffer *text)
 				       "# What this site is: made by `kedge join`.  The private key"
 				       " below is secret.\n"
 				       "version: " IDENTITY_VERSION "\nsite: %s\nprofile: %s\n",
-				       about->name, profile_word(about->profile)) &&
+				       about->name, rules_profile_words[about->profile]) &&
 		  put_hex(text, "cluster", bytes_of(about->cluster.bytes, SITE_BYTES)) &&
 		  put_time(text, "issued", about->issued_s);
 

@@ -4,6 +4,7 @@
 #include "sync/enrol/certificate.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
+#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -13,15 +14,10 @@
 
 /* --- a list in memory ------------------------------------------------------------------------- */
 
-void list_init(struct site_list *list)
-{
-	*list = (struct site_list){0};
-}
-
 void list_fini(struct site_list *list)
 {
 	free(list->sites);
-	list_init(list);
+	*list = (struct site_list){0};
 }
 
 bool list_copy(const struct site_list *from, struct site_list *to)
@@ -112,28 +108,48 @@ static const char head[] =
 	"# running kedge reads it again when it changed.  Holds no secrets.\n"
 	"version: " LIST_VERSION "\n";
 
-static const char *const state_words[] = {"invited", "joined", "removed"};
+const char *const list_state_words[] = {"invited", "joined", "removed"};
 
-static bool print_joined(const struct enrol_site *site, struct buffer *text)
-{
-	return put_time(text, "joined", site->joined_s) &&
-	       put_hex(text, "key", bytes_of(site->key, ENROL_KEY_BYTES)) &&
-	       buffer_append_format(text, "serial: %s\n", site->serial) &&
-	       put_time(text, "expires", site->expires_s) &&
-	       (site->state != SITE_REMOVED || put_time(text, "removed", site->removed_s));
-}
+#define MEMBER(name) offsetof(struct enrol_site, name), sizeof(((struct enrol_site *)NULL)->name)
 
-static bool print_site(const struct enrol_site *site, struct buffer *text)
+/* What stands of a site behind its name, in this order. */
+static const struct line {
+	const char *name;
+	enum enrol_state from; /* a site has it in this state, and in later ones */
+	enum { LINE_STATE, LINE_PROFILE, LINE_HEX, LINE_TIME, LINE_SERIAL, LINE_NAMESPACES } form;
+	size_t at, size;
+} lines[] = {
+	{"state", SITE_INVITED, LINE_STATE, MEMBER(state)},
+	{"profile", SITE_INVITED, LINE_PROFILE, MEMBER(profile)},
+	{"cluster", SITE_INVITED, LINE_HEX, MEMBER(cluster)},
+	{"namespaces", SITE_INVITED, LINE_NAMESPACES, MEMBER(namespaces)}, /* missing: all */
+	{"added", SITE_INVITED, LINE_TIME, MEMBER(added_s)},
+	{"token-expires", SITE_INVITED, LINE_TIME, MEMBER(token_expires_s)},
+	{"token-key", SITE_INVITED, LINE_HEX, MEMBER(verifier)},
+	{"joined", SITE_JOINED, LINE_TIME, MEMBER(joined_s)},
+	{"key", SITE_JOINED, LINE_HEX, MEMBER(key)},
+	{"serial", SITE_JOINED, LINE_SERIAL, MEMBER(serial)},
+	{"expires", SITE_JOINED, LINE_TIME, MEMBER(expires_s)},
+	{"removed", SITE_REMOVED, LINE_TIME, MEMBER(removed_s)},
+};
+
+#define LINES (sizeof(lines) / sizeof(*lines))
+
+static bool print_line(const struct enrol_site *site, const struct line *line, struct buffer *text)
 {
-	return buffer_append_format(text, "\nsite: %s\nstate: %s\nprofile: %s\n", site->name,
-				    state_words[site->state], profile_word(site->profile)) &&
-	       put_hex(text, "cluster", bytes_of(site->cluster.bytes, SITE_BYTES)) &&
-	       (!site->namespaces[0] ||
-		buffer_append_format(text, "namespaces: %s\n", site->namespaces)) &&
-	       put_time(text, "added", site->added_s) &&
-	       put_time(text, "token-expires", site->token_expires_s) &&
-	       put_hex(text, "token-key", bytes_of(site->verifier, VERIFIER_BYTES)) &&
-	       (site->state == SITE_INVITED || print_joined(site, text));
+	const void *value = (const char *)site + line->at;
+
+	if (line->from > site->state || (line->form == LINE_NAMESPACES && !site->namespaces[0]))
+		return true;
+	if (line->form == LINE_HEX)
+		return put_hex(text, line->name, bytes_of(value, line->size));
+	if (line->form == LINE_TIME)
+		return put_time(text, line->name, *(const int64_t *)value);
+	if (line->form == LINE_STATE)
+		value = list_state_words[site->state];
+	if (line->form == LINE_PROFILE)
+		value = rules_profile_words[site->profile];
+	return buffer_append_format(text, "%s: %s\n", line->name, (const char *)value);
 }
 
 enum err list_print(const struct site_list *list, struct buffer *text)
@@ -143,44 +159,20 @@ enum err list_print(const struct site_list *list, struct buffer *text)
 
 	for (size_t i = 0; ok && i < list->address_count; i++)
 		ok = buffer_append_format(text, "address: %s\n", list->addresses[i]);
-	for (size_t i = 0; ok && i < list->count; i++)
-		ok = print_site(&list->sites[i], text);
+	for (size_t i = 0; ok && i < list->count; i++) {
+		ok = buffer_append_format(text, "\nsite: %s\n", list->sites[i].name);
+		for (size_t j = 0; ok && j < LINES; j++)
+			ok = print_line(&list->sites[i], &lines[j], text);
+	}
 	return ok ? ERR_OK : fault(ERR_NOMEM, "a list of %zu sites", list->count);
 }
 
 /* --- parsing ---------------------------------------------------------------------------------- */
 
-#define SEEN(name) (1U << NAME_##name)
-
-enum {
-	NAME_SITE,
-	NAME_STATE,
-	NAME_PROFILE,
-	NAME_CLUSTER,
-	NAME_ADDED,
-	NAME_TOKEN_EXPIRES,
-	NAME_TOKEN_KEY,
-	NAME_JOINED,
-	NAME_KEY,
-	NAME_SERIAL,
-	NAME_EXPIRES,
-	NAME_REMOVED,
-	NAMES,
-};
-
-static const char *const names[NAMES] = {
-	"site",	     "state",  "profile", "cluster", "added",	"token-expires",
-	"token-key", "joined", "key",	  "serial",  "expires", "removed",
-};
-
-#define SEEN_INVITED (SEEN(TOKEN_KEY) * 2 - 1)
-#define SEEN_JOINED (SEEN(EXPIRES) * 2 - 1)
-#define SEEN_REMOVED (SEEN(REMOVED) * 2 - 1)
-
 struct parsing {
 	struct site_list *list;
 	struct enrol_site *site; /* the last that began */
-	unsigned seen;		 /* its names */
+	unsigned seen;		 /* its lines, a bit each */
 	bool has_version;
 	bool has_cluster;
 	size_t line;
@@ -197,14 +189,18 @@ static enum err fail_line(struct parsing *parsing, const char *what)
 /* A site has all names of its state, and no others. */
 static enum err end_site(struct parsing *parsing)
 {
-	static const unsigned needed[] = {SEEN_INVITED, SEEN_JOINED, SEEN_REMOVED};
+	unsigned needed = 0;
 
-	if (!parsing->site || parsing->seen == needed[parsing->site->state])
+	for (size_t i = 0; parsing->site && i < LINES; i++)
+		if (lines[i].from <= parsing->site->state && lines[i].form != LINE_NAMESPACES)
+			needed |= 1U << i;
+	if (!parsing->site || parsing->seen == needed)
 		return ERR_OK;
 	return problem_say(parsing->problem, ERR_DAMAGED,
 			   "line %zu: the site before this line, %s, has too few or too many lines"
 			   " for state %s; mend it, or take the file from a backup",
-			   parsing->line, parsing->site->name, state_words[parsing->site->state]);
+			   parsing->line, parsing->site->name,
+			   list_state_words[parsing->site->state]);
 }
 
 static enum err begin_site(struct parsing *parsing, struct bytes name)
@@ -224,14 +220,14 @@ static enum err begin_site(struct parsing *parsing, struct bytes name)
 		return fail_line(parsing, "sites must be in the order of their names, each once");
 	take_text(name, copy, sizeof(copy));
 	parsing->site = list_insert(list, copy);
-	parsing->seen = SEEN(SITE);
+	parsing->seen = 0;
 	return parsing->site ? ERR_OK : problem_no_memory(parsing->problem);
 }
 
 static bool take_state(struct bytes text, enum enrol_state *ret_state)
 {
 	for (int i = 0; i < 3; i++) {
-		if (bytes_equal(text, bytes_of_string(state_words[i]))) {
+		if (bytes_equal(text, bytes_of_string(list_state_words[i]))) {
 			*ret_state = (enum enrol_state)i;
 			return true;
 		}
@@ -247,32 +243,17 @@ static bool take_serial(struct bytes text, char serial[2 * ENROL_SERIAL_BYTES + 
 	       take_text(text, serial, 2 * ENROL_SERIAL_BYTES + 1);
 }
 
-static bool take_site_value(struct enrol_site *site, int name, struct bytes value)
+static bool take_site_value(struct enrol_site *site, const struct line *line, struct bytes value)
 {
-	switch (name) {
-	case NAME_STATE:
-		return take_state(value, &site->state);
-	case NAME_PROFILE:
-		return take_profile(value, &site->profile);
-	case NAME_CLUSTER:
-		return take_hex(value, site->cluster.bytes, SITE_BYTES);
-	case NAME_ADDED:
-		return take_time(value, &site->added_s);
-	case NAME_TOKEN_EXPIRES:
-		return take_time(value, &site->token_expires_s);
-	case NAME_TOKEN_KEY:
-		return take_hex(value, site->verifier, VERIFIER_BYTES);
-	case NAME_JOINED:
-		return take_time(value, &site->joined_s);
-	case NAME_KEY:
-		return take_hex(value, site->key, ENROL_KEY_BYTES);
-	case NAME_SERIAL:
-		return take_serial(value, site->serial);
-	case NAME_EXPIRES:
-		return take_time(value, &site->expires_s);
-	default:
-		return take_time(value, &site->removed_s);
-	}
+	void *into = (char *)site + line->at;
+
+	if (line->form == LINE_HEX)
+		return take_hex(value, into, line->size);
+	if (line->form == LINE_TIME)
+		return take_time(value, into);
+	if (line->form == LINE_STATE)
+		return take_state(value, into);
+	return line->form == LINE_PROFILE ? take_profile(value, into) : take_serial(value, into);
 }
 
 static enum err take_site_line(struct parsing *parsing, struct bytes name, struct bytes value)
@@ -283,13 +264,13 @@ static enum err take_site_line(struct parsing *parsing, struct bytes name, struc
 							  sizeof(parsing->site->namespaces))
 			       ? ERR_OK
 			       : fail_line(parsing, "that is no list of namespaces");
-	for (int i = NAME_STATE; i < NAMES; i++) {
-		if (!bytes_equal(name, bytes_of_string(names[i])))
+	for (size_t i = 0; i < LINES; i++) {
+		if (!slice_is(name, lines[i].name))
 			continue;
 		if (parsing->seen & 1U << i)
 			return fail_line(parsing, "that is there twice for this site");
 		parsing->seen |= 1U << i;
-		return take_site_value(parsing->site, i, value)
+		return take_site_value(parsing->site, &lines[i], value)
 			       ? ERR_OK
 			       : fail_line(parsing,
 					   "that value has not the form that it must have");

@@ -4,7 +4,7 @@
  * Lines "name: value"; `site:` begins the next site.  Empty lines and those with # count for
  * nothing.  A name that is not known is refused, so a typing error of who edits it is not lost.
  *
- * Ownership: list_init() .. list_fini().  Threads: one at a time.
+ * Ownership: zeroed memory is an empty list; list_fini().  Threads: one at a time.
  * Errors: DAMAGED with the line and what is wrong; NOMEM. */
 #ifndef SYNC_ENROL_LIST_H
 #define SYNC_ENROL_LIST_H
@@ -20,7 +20,8 @@ struct site_list {
 	size_t capacity;
 };
 
-void list_init(struct site_list *list);
+extern const char *const list_state_words[]; /* by enum enrol_state */
+
 void list_fini(struct site_list *list);
 bool list_copy(const struct site_list *from, struct site_list *to); /* to is initialised */
 

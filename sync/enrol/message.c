@@ -2,10 +2,10 @@
 #include "sync/enrol/message.h"
 
 #include "sync/enrol/key.h"
+#include "sync/enrol/text.h"
 #include "sync/message/table.h"
 
 #include <assert.h>
-#include <stdio.h>
 
 #define ROWS(parts) (parts), sizeof(parts) / sizeof(*(parts))
 
@@ -149,16 +149,14 @@ static bool take_token(const struct wire_token *wire, struct token *token)
 	    !memcmp(wire->secret, no_secret, sizeof(no_secret)))
 		return false;
 	*token = (struct token){.ca_bytes = wire->ca.size, .expires_s = wire->expires_s};
-	snprintf(token->name, sizeof(token->name), "%.*s", (int)wire->name.size,
-		 (const char *)wire->name.data);
+	take_text(wire->name, token->name, sizeof(token->name));
 	memcpy(token->ca, wire->ca.data, wire->ca.size);
 	memcpy(token->secret, wire->secret, sizeof(wire->secret));
 	for (size_t i = 0; i < wire->count; i++) {
 		if (!hub_address_is_valid(wire->addresses[i], problem))
 			return false;
-		snprintf(token->addresses[token->address_count++], ENROL_ADDRESS_BYTES_MAX + 1,
-			 "%.*s", (int)wire->addresses[i].size,
-			 (const char *)wire->addresses[i].data);
+		take_text(wire->addresses[i], token->addresses[token->address_count++],
+			  sizeof(token->addresses[0]));
 	}
 	return true;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/print.h"
 
+#include "sync/enrol/list.h"
 #include "sync/enrol/text.h"
-
-static const char *const state_words[] = {"invited", "joined", "removed"};
+#include "sync/slice.h"
 
 static enum err ended(bool ok)
 {
@@ -22,10 +22,10 @@ static bool put_row(const struct enrol_site *site, struct buffer *text)
 				: site->joined_s,
 		   since);
 	time_print(is_invited ? site->token_expires_s : site->expires_s, until);
-	return buffer_append_format(text, "%-24s %-8s %-8s %-21s %-27s %s\n", site->name,
-				    state_words[site->state], profile_word(site->profile), since,
-				    is_removed ? "-" : until,
-				    site->namespaces[0] ? site->namespaces : "all");
+	return buffer_append_format(
+		text, "%-24s %-8s %-8s %-21s %-27s %s\n", site->name, list_state_words[site->state],
+		rules_profile_words[site->profile], since, is_removed ? "-" : until,
+		site->namespaces[0] ? site->namespaces : "all");
 }
 
 enum err enrol_print_table(const struct enrol_site *sites, size_t count, struct buffer *text)
@@ -51,17 +51,14 @@ static bool put_member_time(struct buffer *text, const char *name, int64_t time_
 {
 	char value[TIME_TEXT_BYTES];
 
-	time_print(time_s, value);
-	return put_member(text, name, value);
+	return put_member(text, name, time_print(time_s, value));
 }
 
 static bool put_member_hex(struct buffer *text, const char *name, struct bytes value)
 {
-	bool ok = buffer_append_format(text, ",\"%s\":\"", name);
+	char digits[2 * ENROL_KEY_BYTES + 1];
 
-	for (size_t i = 0; ok && i < value.size; i++)
-		ok = buffer_append_format(text, "%02x", value.data[i]);
-	return ok && buffer_append(text, BYTES_LITERAL("\""));
+	return put_member(text, name, slice_hex(value.data, value.size, digits));
 }
 
 static bool put_joined(const struct enrol_site *site, struct buffer *text)
@@ -76,8 +73,8 @@ static bool put_joined(const struct enrol_site *site, struct buffer *text)
 static bool put_object(const struct enrol_site *site, struct buffer *text)
 {
 	return buffer_append_format(text, "{\"name\":\"%s\"", site->name) &&
-	       put_member(text, "state", state_words[site->state]) &&
-	       put_member(text, "profile", profile_word(site->profile)) &&
+	       put_member(text, "state", list_state_words[site->state]) &&
+	       put_member(text, "profile", rules_profile_words[site->profile]) &&
 	       put_member(text, "namespaces", site->namespaces) &&
 	       put_member_hex(text, "cluster", bytes_of(site->cluster.bytes, SITE_BYTES)) &&
 	       put_member_time(text, "added", site->added_s) &&

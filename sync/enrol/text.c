@@ -3,9 +3,12 @@
 
 #include "sync/slice.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <time.h>
+
+#define HEX_BYTES_MAX 32 /* keys and digests */
 
 struct bytes text_trim(struct bytes text)
 {
@@ -28,9 +31,11 @@ bool line_split(struct bytes line, struct bytes *ret_name, struct bytes *ret_val
 {
 	struct bytes value = line, name = slice_cut(&value, ':');
 
+	if (!name.size || name.size == line.size)
+		return false;
 	*ret_name = text_trim(name);
 	*ret_value = text_trim(value);
-	return name.size && name.size < line.size;
+	return true;
 }
 
 bool take_text(struct bytes text, char *to, size_t to_bytes)
@@ -47,11 +52,11 @@ bool take_text(struct bytes text, char *to, size_t to_bytes)
 
 bool put_hex(struct buffer *text, const char *name, struct bytes value)
 {
-	bool ok = buffer_append_format(text, "%s: ", name);
+	char digits[2 * HEX_BYTES_MAX + 1];
 
-	for (size_t i = 0; ok && i < value.size; i++)
-		ok = buffer_append_format(text, "%02x", value.data[i]);
-	return ok && buffer_append(text, BYTES_LITERAL("\n"));
+	assert(value.size <= HEX_BYTES_MAX);
+	return buffer_append_format(text, "%s: %s\n", name,
+				    slice_hex(value.data, value.size, digits));
 }
 
 static int digit_of(uint8_t letter)
@@ -78,21 +83,21 @@ bool take_hex(struct bytes text, uint8_t *to, size_t size)
 
 /* --- times and profiles ----------------------------------------------------------------------- */
 
-void time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES])
+const char *time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES])
 {
 	time_t time = (time_t)time_s;
 	struct tm parts = {0};
 
 	gmtime_r(&time, &parts);
 	strftime(ret_text, TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &parts);
+	return ret_text;
 }
 
 bool put_time(struct buffer *text, const char *name, int64_t time_s)
 {
 	char words[TIME_TEXT_BYTES];
 
-	time_print(time_s, words);
-	return buffer_append_format(text, "%s: %s\n", name, words);
+	return buffer_append_format(text, "%s: %s\n", name, time_print(time_s, words));
 }
 
 bool take_time(struct bytes text, int64_t *ret_time_s)
@@ -112,17 +117,10 @@ bool take_time(struct bytes text, int64_t *ret_time_s)
 	return *ret_time_s > 0 && !strcmp(copy, again);
 }
 
-static const char *const profile_words[] = {"twin", "shared"};
-
-const char *profile_word(enum rules_profile profile)
-{
-	return profile_words[profile];
-}
-
 bool take_profile(struct bytes text, enum rules_profile *ret_profile)
 {
 	for (int i = 0; i < 2; i++) {
-		if (bytes_equal(text, bytes_of_string(profile_words[i]))) {
+		if (slice_is(text, rules_profile_words[i])) {
 			*ret_profile = (enum rules_profile)i;
 			return true;
 		}

@@ -20,11 +20,10 @@ bool line_split(struct bytes line, struct bytes *ret_name, struct bytes *ret_val
 bool take_text(struct bytes text, char *to, size_t to_bytes); /* ends it with NUL */
 bool put_hex(struct buffer *text, const char *name, struct bytes value);
 bool take_hex(struct bytes text, uint8_t *to, size_t size);
-/* UTC, as in 2026-11-26T09:52:24Z */
-void time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES]);
+/* UTC, as in 2026-11-26T09:52:24Z; gives the text. */
+const char *time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES]);
 bool put_time(struct buffer *text, const char *name, int64_t time_s);
 bool take_time(struct bytes text, int64_t *ret_time_s);
-const char *profile_word(enum rules_profile profile);
 bool take_profile(struct bytes text, enum rules_profile *ret_profile);
 
 #endif

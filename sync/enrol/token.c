@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/token.h"
 
+#include "api/json_text.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
 #include "sync/enrol/certificate.h"
@@ -10,63 +11,32 @@
 #include "sync/enrol/text.h"
 
 #include <ctype.h>
+#include <openssl/evp.h>
 
 #define CHECKSUM_BYTES 4
 #define TOKEN_WORDS "; copy the whole line that `kedge site add` printed"
 
-static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
 /* --- base64url, without padding (RFC 4648, section 5) ----------------------------------------- */
-
-static void put_letter(unsigned number, struct buffer *text)
-{
-	*buffer_end(text) = (uint8_t)letters[number & 63];
-	text->size++;
-}
 
 static bool put_base64(struct bytes from, struct buffer *text)
 {
-	uint32_t bits = 0;
-	unsigned count = 0;
+	uint8_t *letter;
 
-	if (!buffer_reserve(text, from.size * 4 / 3 + 2))
+	if (!buffer_reserve(text, (from.size + 2) / 3 * 4 + 1))
 		return false;
-	for (size_t i = 0; i < from.size; i++) {
-		bits = bits << 8 | from.data[i];
-		for (count += 8; count >= 6; count -= 6)
-			put_letter(bits >> (count - 6), text);
-	}
-	if (count)
-		put_letter(bits << (6 - count), text);
+	EVP_EncodeBlock(buffer_end(text), from.data, (int)from.size);
+	for (letter = buffer_end(text); *letter && *letter != '='; letter++, text->size++)
+		if (*letter == '+' || *letter == '/')
+			*letter = *letter == '+' ? '-' : '_';
 	return true;
 }
 
-static const char *find_letter(uint8_t byte)
-{
-	return byte ? strchr(letters, byte) : NULL;
-}
-
+/* Into a buffer that is empty.  The other alphabet is not ours. */
 static bool take_base64(struct bytes text, struct buffer *to)
 {
-	uint32_t bits = 0;
-	unsigned count = 0;
-
-	for (size_t i = 0; i < text.size; i++) {
-		const char *letter = find_letter(text.data[i]);
-		uint8_t byte;
-
-		if (!letter)
-			return false;
-		bits = bits << 6 | (uint32_t)(letter - letters);
-		count += 6;
-		if (count < 8)
-			continue;
-		count -= 8;
-		byte = (uint8_t)(bits >> count);
-		if (!buffer_append(to, bytes_of(&byte, 1)))
-			return false;
-	}
-	return count < 6; /* else half a byte is missing */
+	return text.size && !memchr(text.data, '+', text.size) &&
+	       !memchr(text.data, '/', text.size) && buffer_append(to, text) &&
+	       json_text_base64(buffer_end(to) - to->size, &to->size);
 }
 
 /* --- tokens ----------------------------------------------------------------------------------- */

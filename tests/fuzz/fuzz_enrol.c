@@ -157,11 +157,9 @@ static void list_of(struct bytes bytes)
 {
 	struct buffer again = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	char problem[ENROL_PROBLEM_BYTES] = "";
-	struct site_list list, back;
+	struct site_list list = {0}, back = {0};
 	enum err e;
 
-	list_init(&list);
-	list_init(&back);
 	e = list_parse(bytes, &list, problem);
 	must_be_words(e, problem);
 	if (!e) {

@@ -232,12 +232,10 @@ static void fill_list(struct site_list *list)
 static void test_a_list_comes_back_from_its_text(void **state)
 {
 	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	struct site_list list, back;
+	struct site_list list = {0}, back = {0};
 	char problem[ENROL_PROBLEM_BYTES] = "";
 
 	(void)state;
-	list_init(&list);
-	list_init(&back);
 	fill_list(&list);
 	assert_int_equal(list_print(&list, &text), ERR_OK);
 	if (list_parse(buffer_bytes(&text), &back, problem))
@@ -260,10 +258,9 @@ static void must_complain(struct bytes text, const char *from, const char *to, c
 {
 	char *whole = strndup((const char *)text.data, text.size), *at = strstr(whole, from);
 	char problem[ENROL_PROBLEM_BYTES] = "", *changed = NULL;
-	struct site_list list;
+	struct site_list list = {0};
 	enum err e;
 
-	list_init(&list);
 	assert_non_null(at);
 	*at = 0;
 	assert_true(asprintf(&changed, "%s%s%s", whole, to, at + strlen(from)) > 0);
@@ -279,10 +276,9 @@ static void test_a_list_that_was_edited_wrongly_names_the_line(void **state)
 {
 	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	struct bytes whole;
-	struct site_list list;
+	struct site_list list = {0};
 
 	(void)state;
-	list_init(&list);
 	fill_list(&list);
 	assert_int_equal(list_print(&list, &text), ERR_OK);
 	whole = buffer_bytes(&text);
