@@ -10,7 +10,6 @@
 #include "sync/link/args.h"
 
 #include <grpc/byte_buffer.h>
-#include <grpc/byte_buffer_reader.h>
 #include <grpc/support/alloc.h>
 #include <grpc/support/log.h>
 #include <grpc/support/time.h>
@@ -71,9 +70,8 @@ enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **
 
 static void answer_drop(struct etcd_client *client)
 {
-	if (client->has_answer)
-		grpc_slice_unref(client->answer);
-	client->has_answer = false;
+	grpc_slice_unref(client->answer);
+	client->answer = grpc_empty_slice();
 }
 
 static void channels_drop(struct etcd_client *client)
@@ -148,33 +146,7 @@ grpc_channel *client_channel(struct etcd_client *client)
 	return *channel;
 }
 
-static gpr_timespec in_ms(int64_t ms)
-{
-	return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(ms, GPR_TIMESPAN));
-}
-
 /* --- one call --------------------------------------------------------------------------------- */
-
-static void begin(struct client_call *call, grpc_byte_buffer *request)
-{
-	grpc_op ops[] = {
-		{.op = GRPC_OP_SEND_INITIAL_METADATA,
-		 .data.send_initial_metadata = {.count = call->token_count,
-						.metadata = &call->token}},
-		{.op = GRPC_OP_SEND_MESSAGE, .data.send_message.send_message = request},
-		{.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT},
-		{.op = GRPC_OP_RECV_INITIAL_METADATA,
-		 .data.recv_initial_metadata.recv_initial_metadata = &call->initial},
-		{.op = GRPC_OP_RECV_MESSAGE, .data.recv_message.recv_message = &call->message},
-		{.op = GRPC_OP_RECV_STATUS_ON_CLIENT,
-		 .data.recv_status_on_client = {.trailing_metadata = &call->trailing,
-						.status = &call->status,
-						.status_details = &call->details}},
-	};
-
-	call->is_begun = grpc_call_start_batch(call->call, ops, sizeof(ops) / sizeof(*ops),
-					       call->call, NULL) == GRPC_CALL_OK;
-}
 
 void client_begin(struct etcd_client *client, const char *method, grpc_byte_buffer *request,
 		  struct client_call *call)
@@ -182,18 +154,21 @@ void client_begin(struct etcd_client *client, const char *method, grpc_byte_buff
 	int64_t wait_ms = client->has_answered ? client->patience.call_ms : ETCD_DIAL_MS;
 	grpc_byte_buffer *copy = grpc_byte_buffer_copy(request); /* for a call takes it away */
 
-	*call = (struct client_call){.status = GRPC_STATUS_UNKNOWN, .details = grpc_empty_slice()};
-	grpc_metadata_array_init(&call->initial);
-	grpc_metadata_array_init(&call->trailing);
+	outcall_init(&call->out, client_channel(client), client->queue, method,
+		     outcall_deadline(wait_ms));
 	call->token_count = account_metadata(client, &call->token);
-	call->call =
-		grpc_channel_create_call(client_channel(client), NULL, GRPC_PROPAGATE_DEFAULTS,
-					 client->queue, grpc_slice_from_static_string(method), NULL,
-					 gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-						      gpr_time_from_millis(wait_ms, GPR_TIMESPAN)),
-					 NULL);
-	begin(call, copy);
+	call->is_begun = outcall_ask(&call->out, call->token_count ? &call->token : NULL, copy);
 	grpc_byte_buffer_destroy(copy);
+}
+
+void client_say_end(const struct etcd_client *client, const struct outcall *call,
+		    enum status status, const char *instead, char *problem)
+{
+	char *details = grpc_slice_to_c_string(call->details);
+
+	etcd_words(etcd_client_name(client), status, *details ? details : instead, problem);
+	credentials_words(client, status, problem);
+	gpr_free(details);
 }
 
 enum status client_end(struct etcd_client *client, struct client_call *call, char *problem)
@@ -201,39 +176,23 @@ enum status client_end(struct etcd_client *client, struct client_call *call, cha
 	enum status status;
 
 	if (call->is_begun)
-		grpc_completion_queue_pluck(client->queue, call->call,
+		grpc_completion_queue_pluck(client->queue, &call->out,
 					    gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
-	status = (enum status)call->status;
-	if (status == STATUS_OK && !client_keep(client, call->message))
+	status = (enum status)call->out.status;
+	if (status == STATUS_OK && !client_keep(client, &call->out))
 		status = STATUS_INTERNAL;
-	if (status != STATUS_OK) {
-		char *details = grpc_slice_to_c_string(call->details);
-
-		etcd_words(etcd_client_name(client), status, details, problem);
-		credentials_words(client, status, problem);
-		gpr_free(details);
-	}
+	if (status != STATUS_OK)
+		client_say_end(client, &call->out, status, "(nothing)", problem);
 	if (call->token_count)
 		grpc_slice_unref(call->token.value);
-	grpc_call_unref(call->call);
-	grpc_metadata_array_destroy(&call->initial);
-	grpc_metadata_array_destroy(&call->trailing);
-	grpc_byte_buffer_destroy(call->message);
-	grpc_slice_unref(call->details);
+	outcall_fini(&call->out);
 	return status;
 }
 
-bool client_keep(struct etcd_client *client, grpc_byte_buffer *message)
+bool client_keep(struct etcd_client *client, struct outcall *call)
 {
-	grpc_byte_buffer_reader reader;
-
 	answer_drop(client);
-	if (!message || !grpc_byte_buffer_reader_init(&reader, message))
-		return false;
-	client->answer = grpc_byte_buffer_reader_readall(&reader);
-	client->has_answer = true;
-	grpc_byte_buffer_reader_destroy(&reader);
-	return true;
+	return outcall_take(call, &client->answer);
 }
 
 enum status client_ask_once(struct etcd_client *client, const char *method,
@@ -269,10 +228,10 @@ bool client_is_passing(enum status status)
 static void await_connection(struct etcd_client *client)
 {
 	grpc_channel *channel = client_channel(client);
-	gpr_timespec until = in_ms(CONNECT_MS);
+	gpr_timespec until = outcall_deadline(CONNECT_MS);
 	grpc_connectivity_state state = grpc_channel_check_connectivity_state(channel, 1);
 
-	gpr_sleep_until(in_ms(RETRY_MS)); /* it may be connected, and have no leader */
+	gpr_sleep_until(outcall_deadline(RETRY_MS)); /* it may be connected, and have no leader */
 	while (state != GRPC_CHANNEL_READY &&
 	       gpr_time_cmp(gpr_now(GPR_CLOCK_MONOTONIC), until) < 0) {
 		grpc_channel_watch_connectivity_state(channel, state, until, client->queue, client);
@@ -338,7 +297,7 @@ grpc_byte_buffer *client_pack(const ProtobufCMessage *request)
 
 struct bytes client_answer(const struct etcd_client *client)
 {
-	return bytes_of(GRPC_SLICE_START_PTR(client->answer), GRPC_SLICE_LENGTH(client->answer));
+	return outcall_bytes(&client->answer);
 }
 
 enum status client_not_understood(const struct etcd_client *client, char *problem)

@@ -6,6 +6,7 @@
 #include "sync/etcd/client.h"
 #include "sync/etcd/credentials.h"
 #include "sync/etcd/endpoint.h"
+#include "sync/link/outcall.h"
 
 #include <grpc/grpc.h>
 
@@ -22,7 +23,6 @@ struct etcd_client {
 	struct certificate_files files;
 	grpc_completion_queue *queue;
 	grpc_slice answer; /* to the last call; or a stream's newest message */
-	bool has_answer;
 };
 
 /* Of the endpoint at which the client is. */
@@ -35,15 +35,10 @@ void client_move_on(struct etcd_client *client);
 
 /* One question to that endpoint, and its answer; several may be under way. */
 struct client_call {
-	grpc_call *call;
+	struct outcall out;
 	bool is_begun;
 	grpc_metadata token;
 	size_t token_count;
-	grpc_metadata_array initial;
-	grpc_metadata_array trailing;
-	grpc_byte_buffer *message;
-	grpc_status_code status;
-	grpc_slice details;
 };
 
 void client_begin(struct etcd_client *client, const char *method, grpc_byte_buffer *request,
@@ -59,8 +54,11 @@ enum status client_ask(struct etcd_client *client, const char *method, grpc_byte
 		       char *problem);
 
 grpc_byte_buffer *client_pack(const ProtobufCMessage *request);
-/* The message becomes the client's answer, in place of the one before. */
-bool client_keep(struct etcd_client *client, grpc_byte_buffer *message);
+/* The message that came becomes the client's answer, in place of the one before. */
+bool client_keep(struct etcd_client *client, struct outcall *call);
+/* How a call ended, in words; instead: where the etcd has said none. */
+void client_say_end(const struct etcd_client *client, const struct outcall *call,
+		    enum status status, const char *instead, char *problem);
 struct bytes client_answer(const struct etcd_client *client);
 /* An answer that no etcd gives, in words. */
 enum status client_not_understood(const struct etcd_client *client, char *problem);

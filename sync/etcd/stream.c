@@ -3,21 +3,14 @@
 
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
-#include "sync/etcd/words.h"
 
 #include <grpc/byte_buffer.h>
-#include <grpc/support/alloc.h>
 #include <stdlib.h>
 
 struct etcd_stream {
 	struct etcd_client *client;
-	grpc_call *call;
+	struct outcall out;
 	grpc_byte_buffer *request;
-	grpc_metadata_array initial;
-	grpc_metadata_array trailing;
-	grpc_byte_buffer *message;
-	grpc_status_code status;
-	grpc_slice details;
 	bool asks_once;
 	bool has_begun;
 	bool has_ended;			   /* status and details are there */
@@ -41,17 +34,14 @@ static void begin(struct etcd_stream *stream)
 		 .data.send_initial_metadata = {.count = 1 + tokens, .metadata = metadata}},
 		{.op = GRPC_OP_SEND_MESSAGE, .data.send_message.send_message = stream->request},
 		{.op = GRPC_OP_RECV_INITIAL_METADATA,
-		 .data.recv_initial_metadata.recv_initial_metadata = &stream->initial},
+		 .data.recv_initial_metadata.recv_initial_metadata = &stream->out.initial},
 		{.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT},
 	};
 	size_t count = sizeof(start) / sizeof(*start) - (stream->asks_once ? 0 : 1);
-	grpc_op end = {.op = GRPC_OP_RECV_STATUS_ON_CLIENT,
-		       .data.recv_status_on_client = {.trailing_metadata = &stream->trailing,
-						      .status = &stream->status,
-						      .status_details = &stream->details}};
+	grpc_op end = outcall_end_op(&stream->out);
 
-	grpc_call_start_batch(stream->call, &end, 1, &stream->at_end, NULL);
-	grpc_call_start_batch(stream->call, start, count, &stream->at_start, NULL);
+	grpc_call_start_batch(stream->out.call, &end, 1, &stream->at_end, NULL);
+	grpc_call_start_batch(stream->out.call, start, count, &stream->at_start, NULL);
 	stream->has_begun = true;
 	await(stream, &stream->at_start);
 	if (tokens)
@@ -67,31 +57,21 @@ struct etcd_stream *etcd_stream_open(struct etcd_client *client, const char *met
 		return NULL;
 	stream->asks_once = asks_once;
 	stream->client = client;
-	stream->details = grpc_empty_slice();
-	grpc_metadata_array_init(&stream->initial);
-	grpc_metadata_array_init(&stream->trailing);
 	stream->request = client_pack(request);
-	stream->call =
-		grpc_channel_create_call(client_channel(client), NULL, GRPC_PROPAGATE_DEFAULTS,
-					 client->queue, grpc_slice_from_static_string(method), NULL,
-					 gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
+	outcall_init(&stream->out, client_channel(client), client->queue, method,
+		     gpr_inf_future(GPR_CLOCK_MONOTONIC));
 	return stream;
 }
 
 static enum status end_read(struct etcd_stream *stream, char *problem)
 {
 	enum status status;
-	char *details;
 
 	if (!stream->has_ended)
 		await(stream, &stream->at_end);
 	stream->has_ended = true;
-	status = (enum status)stream->status;
-	details = grpc_slice_to_c_string(stream->details);
-	etcd_words(stream->client->endpoints[stream->client->at].name, status,
-		   *details ? details : "it ended the stream", problem);
-	credentials_words(stream->client, status, problem);
-	gpr_free(details);
+	status = (enum status)stream->out.status;
+	client_say_end(stream->client, &stream->out, status, "it ended the stream", problem);
 	return status == STATUS_OK ? STATUS_UNAVAILABLE : status;
 }
 
@@ -99,19 +79,15 @@ enum status etcd_stream_next(struct etcd_stream *stream, struct bytes *ret_messa
 			     char problem[STORE_PROBLEM_BYTES])
 {
 	grpc_op op = {.op = GRPC_OP_RECV_MESSAGE,
-		      .data.recv_message.recv_message = &stream->message};
-	bool is_there;
+		      .data.recv_message.recv_message = &stream->out.message};
 
 	if (!stream->has_begun)
 		begin(stream);
-	if (stream->has_ended ||
-	    grpc_call_start_batch(stream->call, &op, 1, &stream->at_message, NULL) != GRPC_CALL_OK)
+	if (stream->has_ended || grpc_call_start_batch(stream->out.call, &op, 1,
+						       &stream->at_message, NULL) != GRPC_CALL_OK)
 		return end_read(stream, problem);
 	await(stream, &stream->at_message);
-	is_there = client_keep(stream->client, stream->message);
-	grpc_byte_buffer_destroy(stream->message);
-	stream->message = NULL;
-	if (!is_there)
+	if (!client_keep(stream->client, &stream->out))
 		return end_read(stream, problem);
 	stream->client->has_answered = true;
 	*ret_message = client_answer(stream->client);
@@ -120,12 +96,12 @@ enum status etcd_stream_next(struct etcd_stream *stream, struct bytes *ret_messa
 
 bool etcd_stream_is_done(const struct etcd_stream *stream)
 {
-	return stream->has_ended && stream->status == GRPC_STATUS_OK;
+	return stream->has_ended && stream->out.status == GRPC_STATUS_OK;
 }
 
 void etcd_stream_cancel(struct etcd_stream *stream)
 {
-	grpc_call_cancel(stream->call, NULL);
+	grpc_call_cancel(stream->out.call, NULL);
 }
 
 void etcd_stream_close(struct etcd_stream *stream)
@@ -133,13 +109,10 @@ void etcd_stream_close(struct etcd_stream *stream)
 	if (!stream)
 		return;
 	if (stream->has_begun && !stream->has_ended) {
-		grpc_call_cancel(stream->call, NULL);
+		grpc_call_cancel(stream->out.call, NULL);
 		await(stream, &stream->at_end);
 	}
-	grpc_call_unref(stream->call);
+	outcall_fini(&stream->out);
 	grpc_byte_buffer_destroy(stream->request);
-	grpc_metadata_array_destroy(&stream->initial);
-	grpc_metadata_array_destroy(&stream->trailing);
-	grpc_slice_unref(stream->details);
 	free(stream);
 }

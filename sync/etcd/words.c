@@ -72,6 +72,5 @@ void etcd_words(const char *endpoint, enum status status, const char *details,
 	for (size_t i = 0; i < sizeof(refused) / sizeof(*refused) && !mend[0]; i++)
 		if (strstr(details, refused[i].mark))
 			mend = refused[i].text;
-	snprintf(problem, STORE_PROBLEM_BYTES, "%s says: %.300s%s", endpoint,
-		 *details ? details : "(nothing)", mend);
+	snprintf(problem, STORE_PROBLEM_BYTES, "%s says: %.300s%s", endpoint, details, mend);
 }

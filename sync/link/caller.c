@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The dialling end of a link: a channel and a call of its own for each try, so that gRPC keeps
  * nothing of the one before. */
+#include "sync/link/args.h"
 #include "sync/link/internal.h"
 
 #include <assert.h>
 #include <grpc/byte_buffer.h>
-#include <grpc/byte_buffer_reader.h>
 #include <grpc/support/alloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ static void batch(struct link *link, const grpc_op *ops, size_t ops_count, struc
 	bool ok;
 
 	link->stream.under_way++;
-	ok = io_batch(&link->links->io, link->caller.call, ops, ops_count, tag);
+	ok = io_batch(&link->links->io, link->caller.out.call, ops, ops_count, tag);
 	assert(ok);
 }
 
@@ -53,8 +53,8 @@ static void cancel(struct link *link)
 	char why[LINK_PROBLEM_BYTES];
 
 	link_read_why(link, why);
-	if (link->caller.call)
-		grpc_call_cancel_with_status(link->caller.call,
+	if (link->caller.out.call)
+		grpc_call_cancel_with_status(link->caller.out.call,
 					     (grpc_status_code)link->stream.end_status, why, NULL);
 }
 
@@ -116,48 +116,47 @@ static void read_next(struct link *link)
 	if (caller->is_reading)
 		return;
 	caller->is_reading = true;
-	op.data.recv_message.recv_message = &caller->incoming;
+	op.data.recv_message.recv_message = &caller->out.message;
 	batch(link, &op, 1, &caller->received);
-}
-
-static void take(struct link *link, grpc_byte_buffer *buffer)
-{
-	grpc_byte_buffer_reader reader;
-	grpc_slice slice;
-
-	if (!grpc_byte_buffer_reader_init(&reader, buffer)) {
-		stream_end(link, STATUS_INTERNAL, "gRPC could not decode a message");
-		return;
-	}
-	slice = grpc_byte_buffer_reader_readall(&reader);
-	stream_take(link, bytes_of(GRPC_SLICE_START_PTR(slice), GRPC_SLICE_LENGTH(slice)));
-	grpc_slice_unref(slice);
-	grpc_byte_buffer_reader_destroy(&reader);
 }
 
 /* When nothing came, the status tells more. */
 static void on_received(struct tag *tag, bool ok)
 {
 	struct link *link = container_of(tag, struct link, caller.received);
-	grpc_byte_buffer *buffer = link->caller.incoming;
+	bool has_come = link->caller.out.message != NULL;
+	grpc_slice slice = grpc_empty_slice();
+	bool is_readable = outcall_take(&link->caller.out, &slice);
 
-	link->caller.incoming = NULL;
 	link->caller.is_reading = false;
-	if (ok && buffer && !link->stream.is_ending)
-		take(link, buffer);
-	if (buffer && !link->stream.is_ending && link_may_read(link))
+	if (ok && has_come && !is_readable)
+		stream_end(link, STATUS_INTERNAL, "gRPC could not decode a message");
+	else if (ok && has_come && !link->stream.is_ending)
+		stream_take(link, outcall_bytes(&slice));
+	grpc_slice_unref(slice);
+	if (has_come && !link->stream.is_ending && link_may_read(link))
 		read_next(link);
-	grpc_byte_buffer_destroy(buffer);
 	stream_came_back(link);
 }
 
 /* --- the beginning ---------------------------------------------------------------------------- */
 
+static_assert(LINK_PING_AFTER_MS + LINK_GRPC_WAIT_MS < LINK_DEAD_MS, "and some for the machines");
+
 static grpc_channel *channel_new(const char *hub, grpc_channel_credentials *credentials)
 {
-	grpc_arg args[LINK_COMMON_ARGS + 8];
-	grpc_channel_args all = {.args = args};
-	grpc_arg own[] = {
+	grpc_arg args[] = {
+		INT_ARG(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, 2 * LINK_PIECE_BYTES),
+		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, LINK_PING_AFTER_MS),
+		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, LINK_GRPC_WAIT_MS),
+		INT_ARG(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1),
+		INT_ARG(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0),
+		/* Its own probes would be traffic of an idle link. */
+		INT_ARG(GRPC_ARG_HTTP2_BDP_PROBE, 0),
+		INT_ARG(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, LINK_WINDOW_MAX),
+		/* A peer's gzip would have no bound. */
+		INT_ARG(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0),
+		INT_ARG(GRPC_ARG_ENABLE_CHANNELZ, 0),
 		TEXT_ARG(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, LINK_SERVER_NAME),
 		INT_ARG(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1),
 		INT_ARG(GRPC_ARG_ENABLE_RETRIES, 0),
@@ -165,17 +164,15 @@ static grpc_channel *channel_new(const char *hub, grpc_channel_credentials *cred
 		INT_ARG(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1),
 		INT_ARG(GRPC_ARG_DNS_ENABLE_SRV_QUERIES, 0),
 	};
+	grpc_channel_args all = {.num_args = sizeof(args) / sizeof(*args), .args = args};
 
-	all.num_args = links_common_args(args);
-	for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
-		args[all.num_args++] = own[i];
 	return grpc_channel_create(hub, credentials, &all);
 }
 
 /* A hub that refuses sends no protocol but a status, which comes next. */
 static void take_protocol(struct link *link)
 {
-	int theirs = protocol_of(&link->caller.initial);
+	int theirs = protocol_of(&link->caller.out.initial);
 	char why[LINK_PROBLEM_BYTES];
 
 	if (!theirs)
@@ -187,7 +184,7 @@ static void take_protocol(struct link *link)
 			 "older of the two",
 			 theirs, LINK_PROTOCOL);
 		stream_end(link, STATUS_FAILED_PRECONDITION, why);
-	} else if (!peer_of_call(link->caller.call, &link->peer)) {
+	} else if (!peer_of_call(link->caller.out.call, &link->peer)) {
 		stream_end(link, STATUS_UNAUTHENTICATED,
 			   "the hub's certificate has no common name, or one that is too long");
 	} else {
@@ -208,15 +205,15 @@ static void on_finished(struct tag *tag, bool ok)
 {
 	struct link *link = container_of(tag, struct link, caller.finished);
 	struct caller *caller = &link->caller;
-	char *details = grpc_slice_to_c_string(caller->details);
+	char *details = grpc_slice_to_c_string(caller->out.details);
 	char why[LINK_PROBLEM_BYTES];
 
 	(void)ok;
-	link_words(caller->status, details, link->stream.is_open, why);
+	link_words(caller->out.status, details, link->stream.is_open, why);
 	gpr_free(details);
 	caller->is_closing = true;
 	stream_is_over(link, why);
-	grpc_call_cancel(caller->call, NULL);
+	grpc_call_cancel(caller->out.call, NULL);
 	stream_came_back(link);
 }
 
@@ -228,14 +225,11 @@ static void begin(struct link *link)
 		{.op = GRPC_OP_SEND_INITIAL_METADATA},
 		{.op = GRPC_OP_RECV_INITIAL_METADATA},
 	};
-	grpc_op end = {.op = GRPC_OP_RECV_STATUS_ON_CLIENT};
+	grpc_op end = outcall_end_op(&caller->out);
 
 	ops[0].data.send_initial_metadata.count = 1;
 	ops[0].data.send_initial_metadata.metadata = &metadata;
-	ops[1].data.recv_initial_metadata.recv_initial_metadata = &caller->initial;
-	end.data.recv_status_on_client.trailing_metadata = &caller->trailing;
-	end.data.recv_status_on_client.status = &caller->status;
-	end.data.recv_status_on_client.status_details = &caller->details;
+	ops[1].data.recv_initial_metadata.recv_initial_metadata = &caller->out.initial;
 	batch(link, &end, 1, &caller->finished);
 	batch(link, ops, 2, &caller->opened);
 	loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
@@ -251,9 +245,6 @@ void caller_open(struct loop_task *task)
 
 	links->streams++;
 	link->stream.under_way++;
-	grpc_metadata_array_init(&caller->initial);
-	grpc_metadata_array_init(&caller->trailing);
-	caller->details = grpc_empty_slice();
 	caller->opened.fn = on_opened;
 	caller->received.fn = on_received;
 	caller->sent.fn = on_sent;
@@ -263,10 +254,8 @@ void caller_open(struct loop_task *task)
 								   : caller_credentials(links, why);
 	if (credentials) {
 		caller->channel = channel_new(link->hub, credentials);
-		caller->call = grpc_channel_create_call(
-			caller->channel, NULL, GRPC_PROPAGATE_DEFAULTS, links->io.queue,
-			grpc_slice_from_static_string(LINK_PATH_EXCHANGE), NULL,
-			gpr_inf_future(GPR_CLOCK_MONOTONIC), NULL);
+		outcall_init(&caller->out, caller->channel, links->io.queue, LINK_PATH_EXCHANGE,
+			     gpr_inf_future(GPR_CLOCK_MONOTONIC));
 		grpc_channel_credentials_release(credentials);
 		begin(link);
 	} else {
@@ -277,15 +266,9 @@ void caller_open(struct loop_task *task)
 
 static void fini(struct link *link)
 {
-	struct caller *caller = &link->caller;
-
-	grpc_metadata_array_destroy(&caller->initial);
-	grpc_metadata_array_destroy(&caller->trailing);
-	grpc_slice_unref(caller->details);
-	if (caller->call)
-		grpc_call_unref(caller->call);
-	if (caller->channel)
-		grpc_channel_destroy(caller->channel);
+	outcall_fini(&link->caller.out);
+	if (link->caller.channel)
+		grpc_channel_destroy(link->caller.channel);
 }
 
 const struct carrier caller_carrier = {send_frame, read_next, tell, cancel, fini};

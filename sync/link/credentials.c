@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Certificates, asked for anew at each handshake, and the settings of gRPC's connections. */
+/* Certificates, asked for anew at each handshake. */
 #include "sync/link/internal.h"
 
 #include "shim/base/log.h"
@@ -12,34 +12,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static_assert(LINK_PING_AFTER_MS + LINK_GRPC_WAIT_MS < LINK_DEAD_MS, "and some for the machines");
-
 /* gRPC's C API has no setting for the version of TLS, but reads which ciphers of TLS 1.2 it may
  * use: with one alone that needs a shared secret, which nobody has, there is only TLS 1.3.  The
  * environment may be changed before there are threads. */
 __attribute__((constructor)) static void require_tls13(void)
 {
 	setenv("GRPC_SSL_CIPHER_SUITES", "PSK-AES128-GCM-SHA256", 1);
-}
-
-size_t links_common_args(grpc_arg args[LINK_COMMON_ARGS])
-{
-	const grpc_arg common[LINK_COMMON_ARGS] = {
-		INT_ARG(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, 2 * LINK_PIECE_BYTES),
-		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, LINK_PING_AFTER_MS),
-		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, LINK_GRPC_WAIT_MS),
-		INT_ARG(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1),
-		INT_ARG(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0),
-		/* Its own probes would be traffic of an idle link. */
-		INT_ARG(GRPC_ARG_HTTP2_BDP_PROBE, 0),
-		INT_ARG(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, LINK_WINDOW_MAX),
-		/* A peer's gzip would have no bound. */
-		INT_ARG(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0),
-		INT_ARG(GRPC_ARG_ENABLE_CHANNELZ, 0),
-	};
-
-	memcpy(args, common, sizeof(common));
-	return LINK_COMMON_ARGS;
 }
 
 void credentials_free(struct link_credentials *texts)
@@ -162,7 +140,7 @@ static SSL_CTX *ssl_of(const struct link_credentials *texts)
 }
 
 /* Asked for at each handshake; a failure leaves the former ones in service. */
-static bool renew(struct links *links, char why[LINK_PROBLEM_BYTES])
+bool port_renew(struct links *links, char why[LINK_PROBLEM_BYTES])
 {
 	struct link_credentials texts = {.ca = NULL};
 	struct port *port = &links->port;
@@ -186,17 +164,12 @@ static bool renew(struct links *links, char why[LINK_PROBLEM_BYTES])
 	return true;
 }
 
-bool port_check(struct links *links, char problem[LINK_PROBLEM_BYTES])
-{
-	return renew(links, problem);
-}
-
 SSL_CTX *port_next_ssl(void *context)
 {
 	struct links *links = context;
 	char why[LINK_PROBLEM_BYTES];
 
-	if (!renew(links, why))
+	if (!port_renew(links, why))
 		log_warn("the certificates for links cannot be renewed", LOG_STRING("reason", why));
 	if (links->port.ssl)
 		SSL_CTX_up_ref(links->port.ssl);

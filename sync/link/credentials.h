@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* credentials.h - certificates as gRPC and OpenSSL want them, and the settings of gRPC's
- * connections.
+/* credentials.h - certificates as gRPC and OpenSSL want them.
  *
  * Ownership: what is given is the caller's to release; the texts of a link_credentials are freed,
  * and the key wiped, by credentials_free().
@@ -8,18 +7,14 @@
 #ifndef SYNC_LINK_CREDENTIALS_H
 #define SYNC_LINK_CREDENTIALS_H
 
-#include "sync/link/args.h"
 #include "sync/link/link.h"
 
 #include <grpc/grpc_security.h>
 
-#define LINK_COMMON_ARGS 9
-
-size_t links_common_args(grpc_arg args[LINK_COMMON_ARGS]); /* gives their number */
 /* NULL: why tells. */
 grpc_channel_credentials *caller_credentials(struct links *links, char why[LINK_PROBLEM_BYTES]);
 /* Whether the port can be served with those that there are. */
-bool port_check(struct links *links, char problem[LINK_PROBLEM_BYTES]);
+bool port_renew(struct links *links, char problem[LINK_PROBLEM_BYTES]);
 /* For the port's next handshake, with a reference; the context is the links. */
 struct ssl_ctx_st *port_next_ssl(void *context);
 void port_forget_ssl(struct links *links);

@@ -16,6 +16,7 @@
 #include "sync/link/frame.h"
 #include "sync/link/io.h"
 #include "sync/link/link.h"
+#include "sync/link/outcall.h"
 #include "sync/link/peer.h"
 
 #include <stdatomic.h>
@@ -75,14 +76,10 @@ struct stream {
 /* The end that dials: gRPC's. */
 struct caller {
 	grpc_channel *channel;
-	grpc_call *call;
+	struct outcall out;
 	bool is_reading; /* a RECV_MESSAGE is under way */
 	bool is_closing; /* what tells the peer was started, or nothing can be said */
 	struct tag opened, received, sent, finished, closed;
-	grpc_metadata_array initial, trailing;
-	grpc_status_code status;
-	grpc_slice details;
-	grpc_byte_buffer *incoming;
 	grpc_byte_buffer *outgoing;
 };
 

@@ -102,7 +102,7 @@ enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES])
 	char url[LINK_ADDRESS_BYTES + 16];
 	enum err e;
 
-	if (!port_check(links, problem))
+	if (!port_renew(links, problem))
 		return ERR_BAD_MEMBER_URLS;
 	snprintf(url, sizeof(url), "https://%s", links->listen);
 	e = listen_on(links, url);
