@@ -3,6 +3,7 @@
 
 #include "shim/store/schema.h"
 #include "sync/enrol/certificate.h"
+#include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 
@@ -95,15 +96,11 @@ static enum status put_ca(struct etcd_client *client, int64_t mod_revision, stru
 
 static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, char *problem)
 {
-	const struct range_op op = {.key = CA_KEY};
 	struct buffer all = BUFFER_INIT(CA_BYTES_MAX);
-	struct etcd_page page = {.capacity = 0};
-	enum status status = etcd_range(client, &op, &page, problem);
-	struct kv found = {.mod_revision = 0};
+	struct kv found;
+	enum status status = keys_get(client, CA_KEY, 0, &found, problem);
 	bool is_ours = false;
 
-	if (status == STATUS_OK && page.result.kv_count)
-		found = page.result.kvs[0];
 	if (status == STATUS_OK && !list_ours(hub, found.value, &all, &is_ours)) {
 		schema_problem(problem, ERR_NOMEM, "the hub's CA cannot be compared");
 		status = STATUS_RESOURCE_EXHAUSTED;
@@ -116,7 +113,6 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, c
 	} else if (status == STATUS_OK && !bytes_equal(buffer_bytes(&all), found.value)) {
 		status = put_ca(client, found.mod_revision, buffer_bytes(&all), problem);
 	}
-	etcd_page_fini(&page);
 	buffer_fini(&all);
 	return status;
 }

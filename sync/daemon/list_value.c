@@ -2,6 +2,7 @@
 #include "sync/daemon/list_value.h"
 
 #include "shim/store/schema.h"
+#include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 
@@ -53,19 +54,14 @@ bool list_value_read(struct bytes value, struct buffer *text)
 static enum err read_list(void *client, struct buffer *text, int64_t *ret_revision,
 			  char problem[ENROL_PROBLEM_BYTES])
 {
-	const struct range_op op = {.key = BYTES_LITERAL(LIST_KEY)};
-	struct etcd_page page = {.capacity = 0};
-	struct kv found = {.mod_revision = 0};
-	enum err e = etcd_range(client, &op, &page, problem) == STATUS_OK ? ERR_OK : ERR_TIMEOUT;
+	struct kv found;
 
-	if (!e && page.result.kv_count)
-		found = page.result.kvs[0];
-	if (!e && !list_value_read(found.value, text))
-		e = schema_problem(problem, ERR_DAMAGED, LIST_KEY " cannot be read");
-	if (!e)
-		*ret_revision = found.mod_revision;
-	etcd_page_fini(&page);
-	return e;
+	if (keys_get(client, BYTES_LITERAL(LIST_KEY), 0, &found, problem) != STATUS_OK)
+		return ERR_TIMEOUT;
+	if (!list_value_read(found.value, text))
+		return schema_problem(problem, ERR_DAMAGED, LIST_KEY " cannot be read");
+	*ret_revision = found.mod_revision;
+	return ERR_OK;
 }
 
 static enum err write_list(void *client, struct bytes text, int64_t *revision,

@@ -28,10 +28,7 @@ size_t account_metadata(const struct etcd_client *client, grpc_metadata *ret_met
 static enum status keep(struct etcd_client *client, const char *token, char *problem)
 {
 	client->token = strdup(token);
-	if (client->token)
-		return STATUS_OK;
-	schema_problem(problem, fault(ERR_NOMEM, "a token"), "out of memory");
-	return STATUS_RESOURCE_EXHAUSTED;
+	return client->token ? STATUS_OK : client_no_memory(problem);
 }
 
 static enum status authenticate(struct etcd_client *client, char *name, char *password,

@@ -71,10 +71,8 @@ enum status etcd_backup(struct etcd_client *client, const struct backup_taker *t
 	enum status status = STATUS_OK;
 	struct bytes message;
 
-	if (!stream) {
-		schema_problem(problem, fault(ERR_NOMEM, "a snapshot"), "out of memory");
-		return STATUS_RESOURCE_EXHAUSTED;
-	}
+	if (!stream)
+		return client_no_memory(problem);
 	while (status == STATUS_OK) {
 		status = etcd_stream_next(stream, &message, problem);
 		if (status == STATUS_OK)

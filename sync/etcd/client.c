@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/etcd/client.h"
 
+#include "api/reader.h"
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "shim/store/schema.h"
@@ -307,6 +308,24 @@ enum status client_not_understood(const struct etcd_client *client, char *proble
 		       " address of an etcd?",
 		       etcd_client_name(client));
 	return STATUS_INTERNAL;
+}
+
+enum status client_no_memory(char *problem)
+{
+	schema_problem(problem, fault(ERR_NOMEM, "a call to an etcd"), "out of memory");
+	return STATUS_RESOURCE_EXHAUSTED;
+}
+
+void client_read_header(struct bytes header, uint64_t *cluster, int64_t *revision)
+{
+	struct reader reader = reader_of(header);
+	struct field field;
+
+	while (reader_next(&reader, &field))
+		if (field.number == 1 && field.type == FIELD_VARINT)
+			*cluster = field.value;
+		else if (field.number == 3 && field.type == FIELD_VARINT)
+			*revision = (int64_t)field.value;
 }
 
 enum status client_ask(struct etcd_client *client, const char *method, grpc_byte_buffer *request,

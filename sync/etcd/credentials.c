@@ -6,33 +6,12 @@
 #include "shim/store/schema.h"
 #include "sync/enrol/certificate.h"
 #include "sync/etcd/internal.h"
+#include "sync/link/credentials.h"
 
 #include <errno.h>
-#include <openssl/crypto.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-/* The texts of the files; NULL where none was named. */
-struct texts {
-	char *ca;
-	char *certificate;
-	char *key;
-};
-
-static void text_free(char *text)
-{
-	if (text)
-		OPENSSL_cleanse(text, strlen(text));
-	free(text);
-}
-
-static void texts_fini(struct texts *texts)
-{
-	text_free(texts->ca);
-	text_free(texts->certificate);
-	text_free(texts->key);
-}
 
 static ssize_t read_up_to(int fd, char *text, size_t size)
 {
@@ -79,64 +58,58 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 	return ERR_OK;
 }
 
-static enum err certificate_check(const char *flag, const char *path, const char *text,
-				  char *problem)
+static enum err no_certificate(const char *flag, const char *path, char *problem)
 {
-	X509 *certificate = text ? certificate_read(bytes_of_string(text), 0) : NULL;
-	bool is_one = certificate != NULL;
-
-	X509_free(certificate);
-	if (!text || is_one)
-		return ERR_OK;
 	return schema_problem(problem, ERR_MALFORMED,
 			      "%s %s holds no certificate: name a file that begins with"
 			      " -----BEGIN CERTIFICATE-----",
 			      flag, path);
 }
 
-static enum err pair_check(const struct etcd_access *access, const struct texts *texts,
-			   char *problem)
+/* gRPC does not say what is wrong with them. */
+static enum err texts_check(const struct etcd_access *access, const struct link_credentials *texts,
+			    int64_t *ret_until_s, char *problem)
 {
-	EVP_PKEY *key;
-	X509 *certificate;
-	bool fits;
+	X509 *ca = texts->ca ? certificate_read(bytes_of_string(texts->ca), 0) : NULL;
+	X509 *own = texts->certificate ? certificate_read(bytes_of_string(texts->certificate), 0)
+				       : NULL;
+	EVP_PKEY *key = texts->key ? key_read(bytes_of_string(texts->key)) : NULL;
+	enum err e = ERR_OK;
 
-	if (!texts->certificate && !texts->key)
-		return ERR_OK;
-	if (!texts->certificate || !texts->key)
-		return schema_problem(problem, ERR_MALFORMED,
-				      "--cert and --key belong together: name both, or none");
-	key = key_read(bytes_of_string(texts->key));
-	if (!key)
-		return schema_problem(problem, ERR_MALFORMED,
-				      "--key %s holds no private key, or one with a password: name"
-				      " the key of --cert",
-				      access->key_file);
-	certificate = certificate_read(bytes_of_string(texts->certificate), 0);
-	fits = certificate && certificate_is_of_key(certificate, key);
-	X509_free(certificate);
+	if (texts->ca && !ca)
+		e = no_certificate("--cacert", access->ca_file, problem);
+	else if (texts->certificate && !own)
+		e = no_certificate("--cert", access->certificate_file, problem);
+	else if (!texts->certificate != !texts->key)
+		e = schema_problem(problem, ERR_MALFORMED,
+				   "--cert and --key belong together: name both, or none");
+	else if (texts->key && !key)
+		e = schema_problem(problem, ERR_MALFORMED,
+				   "--key %s holds no private key, or one with a password: name"
+				   " the key of --cert",
+				   access->key_file);
+	else if (key && !certificate_is_of_key(own, key))
+		e = schema_problem(problem, ERR_MALFORMED,
+				   "--key %s is not the key of --cert %s: name the two that were"
+				   " made together",
+				   access->key_file, access->certificate_file);
+	else
+		*ret_until_s = own ? certificate_until_s(own) : 0;
+	X509_free(ca);
+	X509_free(own);
 	EVP_PKEY_free(key);
-	return fits ? ERR_OK
-		    : schema_problem(problem, ERR_MALFORMED,
-				     "--key %s is not the key of --cert %s: name the two that were"
-				     " made together",
-				     access->key_file, access->certificate_file);
+	return e;
 }
 
-static enum err texts_read(const struct etcd_access *access, struct texts *texts, char *problem)
+/* NULL stays where no file was named. */
+static enum err texts_read(const struct etcd_access *access, struct link_credentials *texts,
+			   char *problem)
 {
 	enum err e = text_read("--cacert", access->ca_file, &texts->ca, problem);
 
 	if (!e)
 		e = text_read("--cert", access->certificate_file, &texts->certificate, problem);
-	if (!e)
-		e = text_read("--key", access->key_file, &texts->key, problem);
-	if (!e)
-		e = certificate_check("--cacert", access->ca_file, texts->ca, problem);
-	if (!e)
-		e = certificate_check("--cert", access->certificate_file, texts->certificate,
-				      problem);
-	return e ? e : pair_check(access, texts, problem);
+	return e ? e : text_read("--key", access->key_file, &texts->key, problem);
 }
 
 static void files_look(const struct etcd_access *access, struct timespec ret_changed[3])
@@ -149,31 +122,23 @@ static void files_look(const struct etcd_access *access, struct timespec ret_cha
 			paths[i] && !stat(paths[i], &found) ? found.st_mtim : (struct timespec){0};
 }
 
-static int64_t until_s(const char *text)
-{
-	X509 *certificate = text ? certificate_read(bytes_of_string(text), 0) : NULL;
-	int64_t until = certificate ? certificate_until_s(certificate) : 0;
-
-	X509_free(certificate);
-	return until;
-}
-
 enum err etcd_credentials(const struct etcd_access *access, struct certificate_files *ret_files,
 			  grpc_channel_credentials **ret, char problem[STORE_PROBLEM_BYTES])
 {
-	struct texts texts = {.ca = NULL};
+	struct link_credentials texts = {.ca = NULL};
 	enum err e;
 
 	files_look(access, ret_files->changed); /* first: what changes now is read again */
 	e = texts_read(access, &texts, problem);
+	if (!e)
+		e = texts_check(access, &texts, &ret_files->until_s, problem);
 	if (!e) {
 		grpc_ssl_pem_key_cert_pair pair = {texts.key, texts.certificate};
 
-		ret_files->until_s = until_s(texts.certificate);
 		*ret = grpc_ssl_credentials_create_ex(texts.ca, texts.key ? &pair : NULL, NULL,
 						      NULL);
 	}
-	texts_fini(&texts);
+	credentials_free(&texts);
 	return e;
 }
 

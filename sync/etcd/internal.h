@@ -63,4 +63,13 @@ struct bytes client_answer(const struct etcd_client *client);
 /* An answer that no etcd gives, in words. */
 enum status client_not_understood(const struct etcd_client *client, char *problem);
 
+enum status client_no_memory(char *problem);
+/* Of a ResponseHeader; what is not there stays. */
+void client_read_header(struct bytes header, uint64_t *cluster, int64_t *revision);
+
+static inline ProtobufCBinaryData client_binary(struct bytes bytes)
+{
+	return (ProtobufCBinaryData){.len = bytes.size, .data = (uint8_t *)(uintptr_t)bytes.data};
+}
+
 #endif

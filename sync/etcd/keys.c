@@ -10,31 +10,20 @@
 #define KEY_BYTES_MAX (16 * 1024 * 1024)
 #define FIRST_KEYS 16 /* of which nobody knows yet how big they are */
 
-/* The range of a prefix: up to the first key that is behind all that begin with it. */
-struct prefix_range {
-	struct bytes key;
-	struct bytes end;
-	uint8_t *memory;
-};
-
-static bool prefix_range_init(struct prefix_range *range, const char *prefix)
+/* Up to the first key that is behind all that begin with it; end: memory for that, to be freed. */
+static bool set_range(struct range_op *op, const char *prefix, uint8_t **ret_end)
 {
 	size_t size = strlen(prefix);
+	uint8_t *end = *ret_end = (uint8_t *)strdup(prefix);
 
-	*range = (struct prefix_range){.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
-	range->memory = malloc(size + 1);
-	if (!range->memory)
+	if (!end)
 		return false;
-	if (!size)
-		return true;
-	range->key = bytes_of_string(prefix);
-	memcpy(range->memory, prefix, size);
-	while (size && range->memory[size - 1] == 0xff)
+	op->key = size ? bytes_of_string(prefix) : BYTES_LITERAL("\0");
+	while (size && end[size - 1] == 0xff)
 		size--;
-	if (size) {
-		range->memory[size - 1]++;
-		range->end = bytes_of(range->memory, size);
-	}
+	if (size)
+		end[size - 1]++;
+	op->end = size ? bytes_of(end, size) : BYTES_LITERAL("\0");
 	return true;
 }
 
@@ -53,15 +42,13 @@ static enum err ask(struct etcd_client *client, const char *prefix, struct range
 		    struct range_result *ret_result, char *problem)
 {
 	struct etcd_page page = {.capacity = 0};
-	struct prefix_range range;
+	uint8_t *end;
 	enum status status;
 
-	if (!prefix_range_init(&range, prefix))
+	if (!set_range(&op, prefix, &end))
 		return schema_problem(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
-	op.key = range.key;
-	op.end = range.end;
 	status = etcd_range(client, &op, &page, problem);
-	free(range.memory);
+	free(end);
 	*ret_result = page.result;
 	ret_result->kvs = NULL;
 	etcd_page_fini(&page);
@@ -157,17 +144,15 @@ static enum err read_all(struct etcd_client *client, const char *prefix, struct 
 			 const struct keys_taker *taker, char *problem)
 {
 	struct etcd_page page = {.capacity = 0};
-	struct prefix_range range;
+	uint8_t *end;
 	enum err e;
 
-	if (!prefix_range_init(&range, prefix))
+	if (!set_range(&op, prefix, &end))
 		return schema_problem(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
-	op.key = range.key;
-	op.end = range.end;
 	op.limit = FIRST_KEYS;
 	e = pages_read(client, &op, taker, &page, problem);
 	etcd_page_fini(&page);
-	free(range.memory);
+	free(end);
 	return e;
 }
 
@@ -182,4 +167,17 @@ enum err keys_list(struct etcd_client *client, const char *prefix, int64_t revis
 {
 	return read_all(client, prefix, (struct range_op){.revision = revision, .keys_only = true},
 			taker, problem);
+}
+
+enum status keys_get(struct etcd_client *client, struct bytes key, int64_t revision,
+		     struct kv *ret_kv, char problem[STORE_PROBLEM_BYTES])
+{
+	const struct range_op op = {.key = key, .revision = revision};
+	struct etcd_page page = {.capacity = 0};
+	enum status status = etcd_range(client, &op, &page, problem);
+
+	*ret_kv = status == STATUS_OK && page.result.kv_count ? page.result.kvs[0]
+							      : (struct kv){.mod_revision = 0};
+	etcd_page_fini(&page);
+	return status;
 }

@@ -31,4 +31,9 @@ enum err keys_read(struct etcd_client *client, const char *prefix, int64_t revis
 enum err keys_list(struct etcd_client *client, const char *prefix, int64_t revision,
 		   const struct keys_taker *taker, char problem[STORE_PROBLEM_BYTES]);
 
+/* One key, at a revision or for 0 now; it stays until the client's next call.  mod_revision 0: it
+ * is not there. */
+enum status keys_get(struct etcd_client *client, struct bytes key, int64_t revision,
+		     struct kv *ret_kv, char problem[STORE_PROBLEM_BYTES]);
+
 #endif

@@ -9,17 +9,6 @@
 
 #include <stdlib.h>
 
-static ProtobufCBinaryData binary(struct bytes bytes)
-{
-	return (ProtobufCBinaryData){.len = bytes.size, .data = (uint8_t *)(uintptr_t)bytes.data};
-}
-
-static enum status no_memory(char *problem)
-{
-	schema_problem(problem, fault(ERR_NOMEM, "an answer"), "out of memory");
-	return STATUS_RESOURCE_EXHAUSTED;
-}
-
 /* --- ranges ----------------------------------------------------------------------------------- */
 
 void etcd_page_fini(struct etcd_page *page)
@@ -40,18 +29,6 @@ static bool page_grow(struct etcd_page *page)
 	return true;
 }
 
-static void header_read(struct bytes header, struct etcd_page *page)
-{
-	struct reader reader = reader_of(header);
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == 1 && field.type == FIELD_VARINT)
-			page->cluster = field.value;
-		else if (field.number == 3 && field.type == FIELD_VARINT)
-			page->result.revision = (int64_t)field.value;
-}
-
 static enum status page_read(const struct etcd_client *client, struct bytes answer,
 			     struct etcd_page *page, char *problem)
 {
@@ -61,10 +38,10 @@ static enum status page_read(const struct etcd_client *client, struct bytes answ
 
 	while (reader_next(&reader, &field)) {
 		if (field.type == FIELD_BYTES && field.number == 1) {
-			header_read(field.bytes, page);
+			client_read_header(field.bytes, &page->cluster, &result->revision);
 		} else if (field.type == FIELD_BYTES && field.number == 2) {
 			if (result->kv_count == page->capacity && !page_grow(page))
-				return no_memory(problem);
+				return client_no_memory(problem);
 			if (!key_value_read(field.bytes, &result->kvs[result->kv_count++]))
 				return client_not_understood(client, problem);
 		} else if (field.type == FIELD_VARINT && field.number == 3) {
@@ -84,8 +61,8 @@ enum status etcd_range(struct etcd_client *client, const struct range_op *op,
 	struct bytes answer;
 	enum status status;
 
-	request.key = binary(op->key);
-	request.range_end = binary(op->end);
+	request.key = client_binary(op->key);
+	request.range_end = client_binary(op->end);
 	request.limit = op->limit;
 	request.revision = op->revision;
 	request.keys_only = op->keys_only;
@@ -166,7 +143,7 @@ enum status etcd_lease_list(struct etcd_client *client, int64_t **ret_ids, size_
 	*ret_ids = ids;
 	*ret_count = response->n_leases;
 	etcdserverpb__lease_leases_response__free_unpacked(response, NULL);
-	return ids ? STATUS_OK : no_memory(problem);
+	return ids ? STATUS_OK : client_no_memory(problem);
 }
 
 enum status etcd_lease_ttl(struct etcd_client *client, int64_t id, int64_t *ret_seconds,

@@ -14,27 +14,28 @@
 #define TXN "/etcdserverpb.KV/Txn"
 #define ARENA_BYTES_MAX (16 * 1024 * 1024) /* of the request's parts, without keys and values */
 
-static ProtobufCBinaryData binary(struct bytes bytes)
-{
-	return (ProtobufCBinaryData){.len = bytes.size, .data = (uint8_t *)(uintptr_t)bytes.data};
-}
-
 /* --- the request ------------------------------------------------------------------------------ */
 
-static Etcdserverpb__Compare *compare_of(struct arena *arena,
+/* An operation, with room for what it asks. */
+struct operation {
+	Etcdserverpb__RequestOp op;
+	union {
+		Etcdserverpb__PutRequest put;
+		Etcdserverpb__DeleteRangeRequest delete_range;
+		Etcdserverpb__RangeRequest range;
+	};
+};
+
+static Etcdserverpb__Compare *compare_of(Etcdserverpb__Compare *compare,
 					 const struct etcd_condition *condition)
 {
-	Etcdserverpb__Compare *compare = arena_alloc(arena, sizeof(*compare));
-
-	if (!compare)
-		return NULL;
 	etcdserverpb__compare__init(compare);
-	compare->key = binary(condition->key);
+	compare->key = client_binary(condition->key);
 	compare->result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
 	if (condition->has_value) {
 		compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__VALUE;
 		compare->target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VALUE;
-		compare->value = binary(condition->value);
+		compare->value = client_binary(condition->value);
 	} else {
 		compare->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
 		compare->target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
@@ -43,103 +44,65 @@ static Etcdserverpb__Compare *compare_of(struct arena *arena,
 	return compare;
 }
 
-static Etcdserverpb__RequestOp *op_new(struct arena *arena)
+static Etcdserverpb__RequestOp *put_of(struct operation *room, const struct kv *kv)
 {
-	Etcdserverpb__RequestOp *op = arena_alloc(arena, sizeof(*op));
-
-	if (op)
-		etcdserverpb__request_op__init(op);
-	return op;
+	etcdserverpb__request_op__init(&room->op);
+	etcdserverpb__put_request__init(&room->put);
+	room->put.key = client_binary(kv->key);
+	room->put.value = client_binary(kv->value);
+	room->put.ignore_lease = kv->lease == ETCD_SAME_LEASE;
+	room->put.lease = room->put.ignore_lease ? 0 : kv->lease;
+	room->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+	room->op.request_put = &room->put;
+	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *put_of(struct arena *arena, const struct kv *kv)
+static Etcdserverpb__RequestOp *delete_of(struct operation *room, struct bytes key)
 {
-	Etcdserverpb__RequestOp *op = op_new(arena);
-	Etcdserverpb__PutRequest *put = arena_alloc(arena, sizeof(*put));
-
-	if (!op || !put)
-		return NULL;
-	etcdserverpb__put_request__init(put);
-	put->key = binary(kv->key);
-	put->value = binary(kv->value);
-	put->ignore_lease = kv->lease == ETCD_SAME_LEASE;
-	put->lease = put->ignore_lease ? 0 : kv->lease;
-	op->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
-	op->request_put = put;
-	return op;
+	etcdserverpb__request_op__init(&room->op);
+	etcdserverpb__delete_range_request__init(&room->delete_range);
+	room->delete_range.key = client_binary(key);
+	room->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+	room->op.request_delete_range = &room->delete_range;
+	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *delete_of(struct arena *arena, struct bytes key)
+static Etcdserverpb__RequestOp *get_of(struct operation *room, struct bytes key)
 {
-	Etcdserverpb__RequestOp *op = op_new(arena);
-	Etcdserverpb__DeleteRangeRequest *delete = arena_alloc(arena, sizeof(*delete));
-
-	if (!op || !delete)
-		return NULL;
-	etcdserverpb__delete_range_request__init(delete);
-	delete->key = binary(key);
-	op->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
-	op->request_delete_range = delete;
-	return op;
+	etcdserverpb__request_op__init(&room->op);
+	etcdserverpb__range_request__init(&room->range);
+	room->range.key = client_binary(key);
+	room->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+	room->op.request_range = &room->range;
+	return &room->op;
 }
-
-static Etcdserverpb__RequestOp *get_of(struct arena *arena, struct bytes key)
-{
-	Etcdserverpb__RequestOp *op = op_new(arena);
-	Etcdserverpb__RangeRequest *range = arena_alloc(arena, sizeof(*range));
-
-	if (!op || !range)
-		return NULL;
-	etcdserverpb__range_request__init(range);
-	range->key = binary(key);
-	op->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
-	op->request_range = range;
-	return op;
-}
-
-/* Puts `part` at the end of a list that has room for it; false: there was no memory for it. */
-#define add(list, count, part) (((list)[(count)++] = (part)) != NULL)
 
 static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool wants_found,
 			 Etcdserverpb__TxnRequest *request)
 {
 	size_t conditions = txn->condition_count;
 	size_t writes = txn->put_count + txn->delete_count;
-	bool ok = true;
+	Etcdserverpb__Compare *compares = arena_calloc(arena, conditions + 1, sizeof(*compares));
+	struct operation *room = arena_calloc(arena, conditions + writes + 1, sizeof(*room));
 
 	request->compare = arena_calloc(arena, conditions + 1, sizeof(*request->compare));
 	request->failure = arena_calloc(arena, conditions + 1, sizeof(*request->failure));
 	request->success = arena_calloc(arena, writes + 1, sizeof(*request->success));
-	if (!request->compare || !request->success || !request->failure)
+	if (!compares || !room || !request->compare || !request->success || !request->failure)
 		return false;
-	for (size_t i = 0; i < conditions && ok; i++) {
-		const struct etcd_condition *condition = &txn->conditions[i];
-
-		ok = add(request->compare, request->n_compare, compare_of(arena, condition));
-		if (ok && wants_found)
-			ok = add(request->failure, request->n_failure,
-				 get_of(arena, condition->key));
-	}
-	for (size_t i = 0; i < txn->put_count && ok; i++)
-		ok = add(request->success, request->n_success, put_of(arena, &txn->puts[i]));
-	for (size_t i = 0; i < txn->delete_count && ok; i++)
-		ok = add(request->success, request->n_success, delete_of(arena, txn->deletes[i]));
-	return ok;
+	for (size_t i = 0; i < conditions; i++)
+		request->compare[request->n_compare++] =
+			compare_of(&compares[i], &txn->conditions[i]);
+	for (size_t i = 0; wants_found && i < conditions; i++)
+		request->failure[request->n_failure++] = get_of(room++, txn->conditions[i].key);
+	for (size_t i = 0; i < txn->put_count; i++)
+		request->success[request->n_success++] = put_of(room++, &txn->puts[i]);
+	for (size_t i = 0; i < txn->delete_count; i++)
+		request->success[request->n_success++] = delete_of(room++, txn->deletes[i]);
+	return true;
 }
 
 /* --- the answer ------------------------------------------------------------------------------- */
-
-static void header_read(struct bytes header, struct etcd_txn_answer *answer)
-{
-	struct reader reader = reader_of(header);
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == 1)
-			answer->cluster = field.value;
-		else if (field.number == 3)
-			answer->revision = (int64_t)field.value;
-}
 
 /* The first message of the number in the one that is given. */
 static struct bytes part(struct bytes message, uint32_t number)
@@ -170,7 +133,7 @@ static bool answer_read(struct bytes message, size_t found_count, struct etcd_tx
 
 	while (reader_next(&reader, &field)) {
 		if (field.number == 1 && field.type == FIELD_BYTES)
-			header_read(field.bytes, answer);
+			client_read_header(field.bytes, &answer->cluster, &answer->revision);
 		else if (field.number == 2)
 			answer->is_done = field.value != 0;
 		else if (field.number == 3 && field.type == FIELD_BYTES && !answer->is_done &&
@@ -192,7 +155,7 @@ static grpc_byte_buffer *pack(const struct etcd_txn *txn, bool wants_found, char
 	if (request_make(&arena, txn, wants_found, &request))
 		packed = client_pack(&request.base);
 	else
-		schema_problem(problem, fault(ERR_NOMEM, "a transaction"), "out of memory");
+		client_no_memory(problem);
 	arena_fini(&arena);
 	return packed;
 }
@@ -263,7 +226,7 @@ void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t c
 
 		if (i < begun)
 			status = end(client, &calls[i], &txns[i], &answer, problem);
-		is_away |= status == STATUS_UNAVAILABLE || status == STATUS_DEADLINE_EXCEEDED;
+		is_away |= client_is_passing(status);
 		on_answer(context, i, found ? status : STATUS_UNAVAILABLE, &answer);
 	}
 	free(found);

@@ -11,6 +11,7 @@
 #include "shim/store/schema.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
+#include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/stream.h"
 
@@ -51,20 +52,8 @@ struct answer {
 	struct etcd_events told;
 	bool is_created;
 	bool is_canceled;
-	char reason[256];
+	struct bytes reason;
 };
-
-static void header_read(struct bytes header, struct etcd_events *told)
-{
-	struct reader reader = reader_of(header);
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == 1)
-			told->cluster = field.value;
-		else if (field.number == 3)
-			told->head = (int64_t)field.value;
-}
 
 static bool event_read(struct bytes message, struct etcd_event *event)
 {
@@ -95,32 +84,24 @@ static bool event_add(struct etcd_watch *watch, struct bytes message, struct ans
 	return event_read(message, &watch->events[answer->told.count++]);
 }
 
-static void text_read(struct bytes text, char ret_text[256])
-{
-	size_t size = text.size < 255 ? text.size : 255;
-
-	memcpy(ret_text, text.data, size);
-	ret_text[size] = 0;
-}
-
 static bool answer_read(struct etcd_watch *watch, struct bytes message, struct answer *answer)
 {
 	struct reader reader = reader_of(message);
 	struct field field;
 	bool ok = true;
 
-	*answer = (struct answer){.is_created = false};
+	*answer = (struct answer){.reason = BYTES_LITERAL("(nothing)")};
 	while (ok && reader_next(&reader, &field)) {
 		if (field.number == 1 && field.type == FIELD_BYTES)
-			header_read(field.bytes, &answer->told);
+			client_read_header(field.bytes, &answer->told.cluster, &answer->told.head);
 		else if (field.number == 3)
 			answer->is_created = field.value != 0;
 		else if (field.number == 4)
 			answer->is_canceled = field.value != 0;
 		else if (field.number == 5)
 			answer->told.compacted = (int64_t)field.value;
-		else if (field.number == 6 && field.type == FIELD_BYTES)
-			text_read(field.bytes, answer->reason);
+		else if (field.number == 6 && field.type == FIELD_BYTES && field.bytes.size)
+			answer->reason = field.bytes;
 		else if (field.number == 11 && field.type == FIELD_BYTES)
 			ok = event_add(watch, field.bytes, answer);
 	}
@@ -187,9 +168,10 @@ static void follow(struct etcd_watch *watch, struct etcd_stream *stream)
 		if (answer.told.compacted)
 			return;
 		status = STATUS_UNAVAILABLE;
-		schema_problem(problem, ERR_AGAIN, "%s ended the watch: %s",
+		schema_problem(problem, ERR_AGAIN, "%s ended the watch: %.*s",
 			       etcd_client_name(watch->client),
-			       *answer.reason ? answer.reason : "(nothing)");
+			       answer.reason.size < 255 ? (int)answer.reason.size : 255,
+			       (const char *)answer.reason.data);
 		break;
 	}
 	if (status != STATUS_CANCELLED)
@@ -208,10 +190,8 @@ static struct etcd_stream *stream_begin(struct etcd_watch *watch)
 		trouble(watch, status, problem);
 		return NULL;
 	}
-	create.key = (ProtobufCBinaryData){watch->config.key.size,
-					   (uint8_t *)(uintptr_t)watch->config.key.data};
-	create.range_end = (ProtobufCBinaryData){watch->config.end.size,
-						 (uint8_t *)(uintptr_t)watch->config.end.data};
+	create.key = client_binary(watch->config.key);
+	create.range_end = client_binary(watch->config.end);
 	create.start_revision = watch->next;
 	create.progress_notify = true;
 	request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
@@ -222,23 +202,17 @@ static struct etcd_stream *stream_begin(struct etcd_watch *watch)
 /* --- between two streams ---------------------------------------------------------------------- */
 
 /* Whether it has the newest value that was told, at its revision. */
-static enum status find_mark(struct etcd_watch *watch, struct etcd_page *page, bool *ret_is_there,
-			     char *problem)
+static enum status find_mark(struct etcd_watch *watch, bool *ret_is_there, char *problem)
 {
 	const struct mark *mark = &watch->mark;
-	const struct range_op op = {.key = buffer_bytes(&mark->key), .revision = mark->revision};
-	const struct kv *found;
-	enum status status = etcd_range(watch->client, &op, page, problem);
+	struct kv found;
+	enum status status =
+		keys_get(watch->client, buffer_bytes(&mark->key), mark->revision, &found, problem);
 
-	*ret_is_there = true;
-	if (status == STATUS_OUT_OF_RANGE) /* compacted: then nobody knows */
-		return STATUS_OK;
-	if (status != STATUS_OK)
-		return status;
-	found = page->result.kvs;
-	*ret_is_there = page->result.kv_count && found->mod_revision == mark->revision &&
-			crc32c(0, found->value) == mark->crc;
-	return STATUS_OK;
+	if (status == STATUS_OK)
+		*ret_is_there =
+			found.mod_revision == mark->revision && crc32c(0, found.value) == mark->crc;
+	return status == STATUS_OUT_OF_RANGE ? STATUS_OK : status; /* compacted: nobody knows */
 }
 
 /* Whether it still has what was told; else that is told. */
@@ -260,7 +234,7 @@ static enum status look_back(struct etcd_watch *watch, char *problem)
 		is_same = told.head >= told.revision &&
 			  (!watch->cluster || told.cluster == watch->cluster);
 	if (status == STATUS_OK && is_same && watch->mark.revision)
-		status = find_mark(watch, &page, &is_same, problem);
+		status = find_mark(watch, &is_same, problem);
 	etcd_page_fini(&page);
 	if (status != STATUS_OK || is_same)
 		return status;

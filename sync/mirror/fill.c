@@ -155,45 +155,41 @@ static enum err add_key(struct filling *filling, const struct kv *kv, struct ite
 /* Where an apiserver has written another one since, and there is no copy, what was known of the key
  * means nothing: then that is a write of a new object. */
 static enum err find_value(struct filling *filling, const struct apart *apart,
-			   struct etcd_page *page, struct bytes *ret_value, char *problem)
+			   struct bytes *ret_value, char *problem)
 {
 	size_t prefix = sizeof(PLACE_VALUES) - 1 + strlen(filling->config->site);
-	struct range_op op = {.key = apart->key, .revision = filling->revision};
+	struct bytes name;
+	struct kv found;
 
-	if (etcd_range(filling->client, &op, page, problem) != STATUS_OK)
+	if (keys_get(filling->client, apart->key, filling->revision, &found, problem) != STATUS_OK)
 		return ERR_MALFORMED;
-	if (page->result.kv_count && page->result.kvs[0].mod_revision == apart->version) {
-		*ret_value = page->result.kvs[0].value;
+	if (found.mod_revision == apart->version) {
+		*ret_value = found.value;
 		return ERR_OK;
 	}
 	if (!apart->copy)
 		return ERR_OK;
 	if (!place_name(filling->config->site, apart->copy,
 			bytes_of(apart->key.data + prefix, apart->key.size - prefix),
-			&filling->arena, &op.key))
+			&filling->arena, &name))
 		return fault(ERR_NOMEM, "a name");
-	if (etcd_range(filling->client, &op, page, problem) != STATUS_OK)
+	if (keys_get(filling->client, name, filling->revision, &found, problem) != STATUS_OK)
 		return ERR_MALFORMED;
-	return page->result.kv_count
-		       ? key_copy_decode(page->result.kvs[0].value, &filling->arena, ret_value)
-		       : ERR_OK;
+	return found.mod_revision ? key_copy_decode(found.value, &filling->arena, ret_value)
+				  : ERR_OK;
 }
 
 static enum err fetch(struct filling *filling, const struct apart *apart, char *problem)
 {
 	struct item row = {.name = apart->key, .meta = apart->meta, .live = true};
-	struct etcd_page page = {.capacity = 0};
-	enum err e = find_value(filling, apart, &page, &row.value, problem);
+	enum err e = find_value(filling, apart, &row.value, problem);
 
-	if (!e && row.value.size) {
-		e = tell_key(filling, row.name, apart->version, true, apart->copy);
-		if (!e)
-			e = add_row(filling, &row);
-		if (!e)
-			e = flush(filling); /* while the page is there */
-	}
-	etcd_page_fini(&page);
-	return e;
+	if (e || !row.value.size)
+		return e;
+	e = tell_key(filling, row.name, apart->version, true, apart->copy);
+	if (!e)
+		e = add_row(filling, &row);
+	return e ? e : flush(filling); /* before the client's next call */
 }
 
 static enum err fetch_all(struct filling *filling, char *problem)
