@@ -237,16 +237,12 @@ static enum status look_at(struct keeper *keeper, const struct enrol_site *sites
 	struct kv found[HEADS_MAX];
 	const struct etcd_txn txn = {.conditions = conditions, .condition_count = count};
 	struct etcd_txn_answer answer = {.is_done = false};
-	struct arena arena;
+	char names[HEADS_MAX][PLACE_HEAD_NAME_BYTES];
 	enum status status;
 
-	arena_init(&arena, 64 * KIB);
-	for (size_t i = 0; i < count; i++) {
-		conditions[i] = (struct etcd_condition){.mod_revision = -1};
-		if (!place_name(sites[i].name, PLACE_HEAD, bytes_of(NULL, 0), &arena,
-				&conditions[i].key))
-			count = i;
-	}
+	for (size_t i = 0; i < count; i++)
+		conditions[i] = (struct etcd_condition){.key = place_head(sites[i].name, names[i]),
+							.mod_revision = -1};
 	status = etcd_txn(keeper->client, &txn, found, &answer, keeper->problem);
 	for (size_t i = 0; status == STATUS_OK && i < count; i++) {
 		struct head head;
@@ -255,7 +251,6 @@ static enum status look_at(struct keeper *keeper, const struct enrol_site *sites
 		    !is_living(keeper, head.leader))
 			note_orphan(keeper, sites[i].name);
 	}
-	arena_fini(&arena);
 	return status;
 }
 

@@ -106,23 +106,15 @@ static enum err count_live(void *context, struct bytes key, int64_t version, boo
 
 static enum err read_head(struct coming *coming, const char *site, char *problem)
 {
-	struct etcd_page page = {.capacity = 0};
-	struct range_op op = {.limit = 1};
-	struct arena arena;
+	char name[PLACE_HEAD_NAME_BYTES];
 	struct head head;
-	enum err e = ERR_OK;
+	struct kv found;
 
-	arena_init(&arena, 4 * KIB);
-	if (!place_name(site, PLACE_HEAD, bytes_of(NULL, 0), &arena, &op.key))
-		e = schema_problem(problem, fault(ERR_NOMEM, "a name"), "out of memory");
-	else if (etcd_range(coming->client, &op, &page, problem) != STATUS_OK)
-		e = ERR_MALFORMED;
-	else if (page.result.kv_count && head_decode(page.result.kvs[0].value, &head) &&
-		 head.number > coming->head)
+	if (keys_get(coming->client, place_head(site, name), 0, &found, problem) != STATUS_OK)
+		return ERR_MALFORMED;
+	if (found.mod_revision && head_decode(found.value, &head) && head.number > coming->head)
 		coming->head = head.number;
-	etcd_page_fini(&page);
-	arena_fini(&arena);
-	return e;
+	return ERR_OK;
 }
 
 static enum err come(struct coming *coming, const char *site, char *problem)

@@ -113,14 +113,12 @@ static bool move_record(void *context, struct bytes name, struct bytes value)
 static enum err put_head(struct moving *moving)
 {
 	struct head head = {.number = store_head(moving->store), .leader = "moved"};
-	char text[PLACE_HEAD_BYTES + 1];
-	struct bytes name;
+	char name[PLACE_HEAD_NAME_BYTES], text[PLACE_HEAD_BYTES + 1];
 
 	if (getrandom(&head.chance, sizeof(head.chance), 0) != sizeof(head.chance) ||
-	    !place_name(moving->site, PLACE_HEAD, bytes_of(NULL, 0), &moving->arena, &name))
+	    !add(moving, place_head(moving->site, name), head_encode(&head, text)))
 		return out_of_memory(moving);
-	head_encode(&head, text);
-	return add(moving, name, bytes_of_string(text)) ? flush(moving) : out_of_memory(moving);
+	return flush(moving);
 }
 
 /* --- a site ----------------------------------------------------------------------------------- */

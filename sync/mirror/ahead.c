@@ -13,21 +13,16 @@ static enum err put_ahead(struct commit *commit, const struct kv *puts, size_t c
 {
 	struct mirror *mirror = commit->mirror;
 	char head[PLACE_HEAD_BYTES + 1];
-	struct etcd_condition condition = {.has_value = true};
+	const struct etcd_condition condition = commit_head_holds(mirror, head);
 	const struct etcd_txn txn = {
 		.conditions = &condition, .condition_count = 1, .puts = puts, .put_count = count};
 	struct etcd_txn_answer answer;
 	struct kv found;
 	enum status status;
 
-	if (!place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), &commit->arena,
-			&condition.key))
-		return fault(ERR_NOMEM, "a name");
 	if (!mirror->is_asked)
 		commit_draw(mirror, commit->group->head);
 	mirror->is_asked = true;
-	head_encode(&mirror->head, head);
-	condition.value = bytes_of_string(head);
 	status = etcd_txn(mirror->client, &txn, &found, &answer, mirror->problem);
 	return status == STATUS_OK ? ERR_OK : commit_refused(mirror, status);
 }

@@ -29,6 +29,14 @@ static enum err add_watermark(struct commit *commit)
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
+struct etcd_condition commit_head_holds(const struct mirror *mirror,
+					char text[PLACE_HEAD_BYTES + 1])
+{
+	return (struct etcd_condition){.key = bytes_of_string(mirror->head_name),
+				       .has_value = true,
+				       .value = head_encode(&mirror->head, text)};
+}
+
 void commit_draw(struct mirror *mirror, int64_t number)
 {
 	mirror->next = mirror->head;
@@ -69,9 +77,7 @@ static enum err overtaken(const struct commit *commit, const struct etcd_txn_ans
 				      version ? version : answer->revision);
 		if (!outside)
 			return fault(ERR_NOMEM, "what an apiserver wrote");
-		pthread_mutex_lock(&mirror->lock);
-		list_append(mirror->outside.next, &outside->node); /* before the first */
-		pthread_mutex_unlock(&mirror->lock);
+		outside_put_first(mirror, outside);
 	}
 	return ERR_OVERTAKEN;
 }
@@ -90,10 +96,9 @@ static enum err send(struct commit *commit, int64_t *ret_revision)
 
 	if (!found)
 		return fault(ERR_NOMEM, "an answer");
-	head_encode(&mirror->head, head);
-	head_encode(&mirror->next, next);
-	commit->conditions[0].value = bytes_of_string(head);
-	commit->puts[0].value = bytes_of_string(next);
+	commit->conditions[0] = commit_head_holds(mirror, head);
+	commit->puts[0] = (struct kv){.key = commit->conditions[0].key,
+				      .value = head_encode(&mirror->next, next)};
 	mirror->is_asked = true;
 	status = etcd_txn(mirror->client, &txn, found, &answer, mirror->problem);
 	if (status != STATUS_OK)
@@ -112,21 +117,13 @@ static enum err send(struct commit *commit, int64_t *ret_revision)
 
 /* --- a commit --------------------------------------------------------------------------------- */
 
-/* The head comes first, among conditions and puts. */
+/* The head comes first, among conditions and puts: send() fills it in. */
 static enum err begin(struct commit *commit)
 {
-	struct bytes head;
 	enum err e = content_begin(commit);
 
-	if (!e && !place_name(commit->mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0),
-			      &commit->arena, &head))
-		e = fault(ERR_NOMEM, "a commit");
-	if (e)
-		return e;
-	commit->conditions[commit->condition_count++] =
-		(struct etcd_condition){.key = head, .has_value = true};
-	commit->puts[commit->put_count++] = (struct kv){.key = head};
-	return ERR_OK;
+	commit->condition_count = commit->put_count = 1;
+	return e;
 }
 
 /* Watchers of the etcd must see the old object go; where apiservers did both, they have.  The rest
@@ -166,8 +163,7 @@ static void delete_late(struct commit *commit)
 	char head[PLACE_HEAD_BYTES + 1], problem[STORE_PROBLEM_BYTES];
 	struct etcd_txn_answer answer;
 
-	head_encode(&commit->mirror->head, head);
-	commit->conditions[0].value = bytes_of_string(head);
+	commit->conditions[0] = commit_head_holds(commit->mirror, head);
 	for (size_t i = 0; i < commit->late_count; i += TXN_OPS_MAX) {
 		size_t left = commit->late_count - i;
 		const struct etcd_txn txn = {.conditions = commit->conditions,

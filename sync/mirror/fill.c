@@ -192,16 +192,6 @@ static enum err fetch(struct filling *filling, const struct apart *apart, char *
 	return e ? e : flush(filling); /* before the client's next call */
 }
 
-static enum err fetch_all(struct filling *filling, char *problem)
-{
-	enum err e = ERR_OK;
-
-	list_for_each (node, &filling->apart)
-		if (!e)
-			e = fetch(filling, container_of(node, struct apart, node), problem);
-	return e;
-}
-
 static enum err on_state(void *context, const struct kv *kv, char *problem)
 {
 	struct filling *filling = context;
@@ -249,13 +239,12 @@ enum err fill_store(const struct fill_config *config, struct etcd_client *client
 	e = keys_read(client, prefix, revision, &taker, problem);
 	if (!e)
 		e = flush(filling);
-	if (!e)
-		e = fetch_all(filling, problem);
-	while (!list_is_empty(&filling->apart)) {
-		struct list *node = filling->apart.next;
+	list_for_each_safe (node, next, &filling->apart) {
+		struct apart *apart = container_of(node, struct apart, node);
 
-		list_remove(node);
-		free(container_of(node, struct apart, node));
+		if (!e)
+			e = fetch(filling, apart, problem);
+		free(apart);
 	}
 	arena_fini(&filling->arena);
 	free(filling);

@@ -148,26 +148,19 @@ static size_t count_known(const struct mirror *mirror)
 static enum err check_head(struct mirror *mirror, struct etcd_client *client, int64_t *ret_revision)
 {
 	char text[PLACE_HEAD_BYTES + 1];
-	struct range_op op = {.limit = 1};
+	const struct range_op op = {.key = bytes_of_string(mirror->head_name), .limit = 1};
 	struct etcd_page page = {.capacity = 0};
-	struct arena arena;
-	enum err e = ERR_AGAIN;
+	enum err e = ERR_OK;
 
-	head_encode(&mirror->head, text);
-	arena_init(&arena, 4 * KIB);
-	if (place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), &arena, &op.key) &&
-	    etcd_range(client, &op, &page, mirror->problem) == STATUS_OK) {
-		*ret_revision = page.result.revision;
-		e = page.result.kv_count &&
-				    bytes_equal(page.result.kvs[0].value, bytes_of_string(text))
-			    ? ERR_OK
-			    : mirror_lose(mirror,
-					  "the etcd has another commit of the site than this"
-					  " hub's: another hub has taken it, or the etcd was"
-					  " set back to a snapshot");
-	}
+	if (etcd_range(client, &op, &page, mirror->problem) != STATUS_OK)
+		e = ERR_AGAIN;
+	else if (!page.result.kv_count ||
+		 !bytes_equal(page.result.kvs[0].value, head_encode(&mirror->head, text)))
+		e = mirror_lose(mirror, "the etcd has another commit of the site than this"
+					" hub's: another hub has taken it, or the etcd was"
+					" set back to a snapshot");
+	*ret_revision = page.result.revision;
 	etcd_page_fini(&page);
-	arena_fini(&arena);
 	return e;
 }
 

@@ -147,19 +147,15 @@ struct flight {
 #define HEAD 0
 #define STEP 1
 
-static enum err add_conditions(const struct flight *flight, struct commit *commit)
+static enum err add_conditions(struct flight *flight, struct commit *commit)
 {
-	const struct mirror *mirror = flight->mirror;
-	struct bytes step = commit->group->states[commit->part.state_end - 1].name, head;
+	struct bytes step = commit->group->states[commit->part.state_end - 1].name;
+	enum err e = content_record_name(commit, step, &step);
 
-	if (!place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), &commit->arena,
-			&head) ||
-	    content_record_name(commit, step, &step))
-		return fault(ERR_NOMEM, "a part of a group");
-	commit->conditions[commit->condition_count++] = (struct etcd_condition){
-		.key = head, .has_value = true, .value = bytes_of_string(flight->head)};
+	commit->conditions[commit->condition_count++] =
+		commit_head_holds(flight->mirror, flight->head);
 	content_condition(commit, step, 0);
-	return ERR_OK;
+	return e;
 }
 
 static enum err board(struct flight *flight, const struct store_group *group,
@@ -220,7 +216,6 @@ static enum err fly(struct flight *flight, const struct store_group *group,
 	struct mirror *mirror = flight->mirror;
 	enum err e = ERR_OK;
 
-	head_encode(&mirror->head, flight->head);
 	for (size_t i = 0; !e && i < count; i++)
 		if (!parts[i].is_alone)
 			e = board(flight, group, &parts[i]);

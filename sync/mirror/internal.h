@@ -15,6 +15,7 @@
 #include "sync/mirror/place.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #define WATERMARK_RECORD BYTES_LITERAL("watermark")
 #define OUTSIDE_OPS_MAX 32 /* in one commit; and of their values: */
@@ -60,6 +61,7 @@ struct mirror {
 	struct mirror_config config;
 	char space[sizeof(PLACE_VALUES) + ENROL_NAME_BYTES_MAX]; /* "/sites/berlin" */
 	char records[ENROL_NAME_BYTES_MAX + 2];			 /* "berlin/" */
+	char head_name[PLACE_HEAD_NAME_BYTES];
 	char *folder;
 	struct store *store;
 	struct store_reader *reader;
@@ -78,10 +80,11 @@ struct mirror {
 	bool is_compacting;
 	struct op disarming;
 	bool is_disarming;
+	atomic_bool has_gap; /* events were lost; from any thread */
+
 	pthread_mutex_t lock; /* guards the rest */
 	bool is_begun;
 	bool has_ended; /* nobody would answer another op */
-	bool has_gap;	/* events were lost */
 	enum doubt doubt;
 	struct list outside;
 	struct inbox_chain ops; /* the engine's, and others' */
@@ -98,10 +101,15 @@ enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision
 /* commit.c: before_commit() of the store, and after_commit(). */
 enum err commit_ask(void *context, const struct store_group *group);
 enum err commit_end(void *context, enum err committed);
+/* Holds while the site has the head that the mirror knows, whose text it points to. */
+struct etcd_condition commit_head_holds(const struct mirror *mirror,
+					char text[PLACE_HEAD_BYTES + 1]);
 
 /* outside.c */
+/* For free(); NULL: no memory. */
 struct outside *outside_new(struct bytes key, const struct bytes *value, int64_t mod_revision);
-void outside_free(struct outside *outside);
+/* It is taken in before all that waits. */
+void outside_put_first(struct mirror *mirror, struct outside *outside);
 void outside_drop(struct list *list);
 /* The store's hook: the config's, which is told what apiservers could not see. */
 struct store_stamp outside_hook(struct mirror *mirror);

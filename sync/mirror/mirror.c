@@ -98,9 +98,7 @@ enum err mirror_event(struct mirror *mirror, const struct etcd_event *event)
 
 void mirror_miss(struct mirror *mirror)
 {
-	pthread_mutex_lock(&mirror->lock);
 	mirror->has_gap = true;
-	pthread_mutex_unlock(&mirror->lock);
 }
 
 void mirror_doubt(struct mirror *mirror)
@@ -182,13 +180,11 @@ static enum err end_outside(struct mirror *mirror)
 
 		list_remove(node);
 		if (!outside->op.err) {
-			outside_free(outside);
+			free(outside);
 			continue;
 		}
 		e = outside->op.err;
-		pthread_mutex_lock(&mirror->lock);
-		list_append(mirror->outside.next, node);
-		pthread_mutex_unlock(&mirror->lock);
+		outside_put_first(mirror, outside);
 	}
 	return e;
 }
@@ -246,16 +242,6 @@ static void submit_next(struct mirror *mirror)
 	}
 }
 
-static bool missed(struct mirror *mirror)
-{
-	bool has_gap;
-
-	pthread_mutex_lock(&mirror->lock);
-	has_gap = mirror->has_gap;
-	pthread_mutex_unlock(&mirror->lock);
-	return has_gap;
-}
-
 /* After the watch broke; false: the etcd has to answer first.  Which keys travel is known when the
  * engine is there: until then the question stays. */
 static bool settle_doubt(struct mirror *mirror, struct etcd_client *client)
@@ -287,7 +273,7 @@ enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
 	enum err e;
 
 	mirror->client = client;
-	if (missed(mirror))
+	if (mirror->has_gap)
 		mirror_lose(mirror,
 			    "what the etcd's watch had not told yet is gone, for history was"
 			    " compacted or set back; the site is read anew");
@@ -301,7 +287,7 @@ enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
 			submit_next(mirror);
 	}
 	e = store_turn(mirror->store);
-	if (e && !mirror->is_lost)
+	if (e)
 		mirror_lose(mirror, err_text(e));
 	if (mirror->is_lost) {
 		submit_next(mirror);
@@ -317,8 +303,7 @@ void mirror_end(struct mirror *mirror)
 	pthread_mutex_lock(&mirror->lock);
 	mirror->has_ended = true;
 	pthread_mutex_unlock(&mirror->lock);
-	if (!mirror->is_lost)
-		mirror_lose(mirror, "this hub has left the site");
+	mirror_lose(mirror, "this hub has left the site");
 	if (mirror->store)
 		mirror_turn(mirror, NULL);
 }
@@ -339,6 +324,7 @@ enum err mirror_new(const struct mirror_config *config, struct mirror **ret_mirr
 	mirror->config = *config;
 	snprintf(mirror->space, sizeof(mirror->space), PLACE_VALUES "%s", config->site);
 	snprintf(mirror->records, sizeof(mirror->records), "%s/", config->site);
+	place_head(config->site, mirror->head_name);
 	mirror->watermark = BUFFER_INIT(WATERMARK_BYTES_MAX);
 	list_init(&mirror->under_way);
 	list_init(&mirror->outside);

@@ -271,18 +271,6 @@ static void on_trouble(void *context, enum status status, const char *problem)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static enum err watch(struct mirrors *mirrors, char *problem)
-{
-	const struct etcd_watch_config config = {.access = mirrors->config.access,
-						 .key = BYTES_LITERAL(PLACE_VALUES),
-						 .end = BYTES_LITERAL("/sites0"),
-						 .on_events = on_events,
-						 .on_trouble = on_trouble,
-						 .context = mirrors};
-
-	return etcd_watch_start(&config, &mirrors->watch, problem);
-}
-
 static enum err turner_start(struct mirrors *mirrors, char *problem)
 {
 	struct turner *turner = &mirrors->turners[mirrors->turner_count];
@@ -304,6 +292,12 @@ enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_
 		      char problem[STORE_PROBLEM_BYTES])
 {
 	struct mirrors *mirrors = calloc(1, sizeof(*mirrors));
+	const struct etcd_watch_config watch = {.access = config->access,
+						.key = BYTES_LITERAL(PLACE_VALUES),
+						.end = BYTES_LITERAL("/sites0"),
+						.on_events = on_events,
+						.on_trouble = on_trouble,
+						.context = mirrors};
 	enum err e;
 
 	if (!mirrors)
@@ -313,7 +307,7 @@ enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_
 	pthread_mutex_init(&mirrors->lock, NULL);
 	condition_init(&mirrors->due);
 	condition_init(&mirrors->changed);
-	e = watch(mirrors, problem);
+	e = etcd_watch_start(&watch, &mirrors->watch, problem);
 	for (size_t i = 0; !e && i < TURNERS; i++)
 		e = turner_start(mirrors, problem);
 	if (e)

@@ -28,19 +28,18 @@ struct outside *outside_new(struct bytes key, const struct bytes *value, int64_t
 	return outside;
 }
 
-void outside_free(struct outside *outside)
+void outside_put_first(struct mirror *mirror, struct outside *outside)
 {
-	free(outside);
+	pthread_mutex_lock(&mirror->lock);
+	list_append(mirror->outside.next, &outside->node);
+	pthread_mutex_unlock(&mirror->lock);
 }
 
 void outside_drop(struct list *list)
 {
-	while (!list_is_empty(list)) {
-		struct list *node = list->next;
-
-		list_remove(node);
-		outside_free(container_of(node, struct outside, node));
-	}
+	list_for_each_safe (node, next, list)
+		free(container_of(node, struct outside, node));
+	list_init(list);
 }
 
 const struct outside *outside_of(const struct mirror *mirror, struct bytes key)
@@ -119,7 +118,7 @@ static struct outside *next_of(struct mirror *mirror, size_t bytes_max)
 		pthread_mutex_unlock(&mirror->lock);
 		if (!outside || (is_news(mirror, outside) && outside_travels(mirror, outside->key)))
 			return outside;
-		outside_free(outside);
+		free(outside);
 	}
 }
 
@@ -160,7 +159,7 @@ void outside_submit(struct mirror *mirror)
 		bytes += outside->value.size;
 		fill(outside);
 		if (store_submit(mirror->store, &outside->op)) {
-			outside_free(outside); /* it is stopping */
+			free(outside); /* it is stopping */
 			return;
 		}
 		list_append(&mirror->under_way, &outside->node);

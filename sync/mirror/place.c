@@ -16,10 +16,11 @@
 
 /* --- the head --------------------------------------------------------------------------------- */
 
-void head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1])
+struct bytes head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1])
 {
 	snprintf(ret_text, PLACE_HEAD_BYTES + 1, "%" PRId64 " %016" PRIx64 " %s", head->number,
 		 head->chance, head->leader);
+	return bytes_of_string(ret_text);
 }
 
 bool head_decode(struct bytes text, struct head *ret_head)
@@ -53,6 +54,12 @@ bool place_name(const char *site, enum place_part part, struct bytes tail, struc
 				       bytes_of_string(parts[part]), tail};
 
 	return slice_join(arena, pieces, 4, ret_name);
+}
+
+struct bytes place_head(const char *site, char ret_name[PLACE_HEAD_NAME_BYTES])
+{
+	snprintf(ret_name, PLACE_HEAD_NAME_BYTES, PLACE_STATES "%s%s", site, parts[PLACE_HEAD]);
+	return bytes_of_string(ret_name);
 }
 
 bool place_part_of(const char *site, struct bytes name, enum place_part *ret_part,

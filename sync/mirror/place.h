@@ -18,9 +18,11 @@
 
 #include "shim/base/arena.h"
 #include "shim/base/err.h"
+#include "sync/limits.h"
 
 #define PLACE_VALUES "/sites/"
 #define PLACE_STATES "/sites.sync/"
+#define PLACE_HEAD_NAME_BYTES (sizeof(PLACE_STATES "/head") + ENROL_NAME_BYTES_MAX)
 #define PLACE_LEADER_BYTES 64
 #define PLACE_HEAD_BYTES (20 + 1 + 16 + 1 + PLACE_LEADER_BYTES)
 
@@ -31,8 +33,8 @@ struct head {
 	char leader[PLACE_LEADER_BYTES]; /* a word without spaces */
 };
 
-/* A text that ends with 0. */
-void head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1]);
+/* A text that ends with 0; gives its bytes. */
+struct bytes head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1]);
 bool head_decode(struct bytes text, struct head *ret_head);
 
 enum place_part {
@@ -47,6 +49,8 @@ enum place_part {
 /* Of the part's key that ends with the tail; with an empty one: where the part begins. */
 bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,
 		struct bytes *ret_name);
+/* The same of its head, which needs no arena. */
+struct bytes place_head(const char *site, char ret_name[PLACE_HEAD_NAME_BYTES]);
 /* Which part a key of the site's states is of, and its tail, which points into it. */
 bool place_part_of(const char *site, struct bytes name, enum place_part *ret_part,
 		   struct bytes *ret_tail);

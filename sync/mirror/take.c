@@ -8,13 +8,13 @@
 #include "sync/mirror/find.h"
 
 #include "shim/store/schema.h"
+#include "sync/mirror/commit.h"
 #include "sync/mirror/fill.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,36 +22,23 @@
 
 /* --- the head --------------------------------------------------------------------------------- */
 
-static enum err draw(struct mirror *mirror)
-{
-	mirror->next = mirror->head;
-	snprintf(mirror->next.leader, sizeof(mirror->next.leader), "%s", mirror->config.leader);
-	if (getrandom(&mirror->next.chance, sizeof(mirror->next.chance), 0) !=
-	    sizeof(mirror->next.chance))
-		return fault(ERR_STORAGE, "no chance can be drawn");
-	return ERR_OK;
-}
-
 /* Until nobody comes between. */
-static enum err take_head(struct mirror *mirror, struct etcd_client *client, struct arena *arena,
-			  int64_t *ret_revision, char *problem)
+static enum err take_head(struct mirror *mirror, struct etcd_client *client, int64_t *ret_revision,
+			  char *problem)
 {
 	char old[PLACE_HEAD_BYTES + 1] = "", next[PLACE_HEAD_BYTES + 1];
-	struct etcd_condition condition = {.has_value = false};
-	struct kv put = {.key = {0}}, found;
+	struct etcd_condition condition = {.key = bytes_of_string(mirror->head_name)};
+	struct kv put = {.key = condition.key}, found;
 	const struct etcd_txn txn = {
 		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
 	struct etcd_txn_answer answer = {.is_done = false};
 
 	mirror->head.number = 1;
-	if (!place_name(mirror->config.site, PLACE_HEAD, bytes_of(NULL, 0), arena, &condition.key))
-		return fault(ERR_NOMEM, "a name");
-	put.key = condition.key;
 	while (!answer.is_done) {
-		if (draw(mirror))
-			return ERR_STORAGE;
-		head_encode(&mirror->next, next);
-		put.value = bytes_of_string(next);
+		commit_draw(mirror, mirror->head.number);
+		snprintf(mirror->next.leader, sizeof(mirror->next.leader), "%s",
+			 mirror->config.leader);
+		put.value = head_encode(&mirror->next, next);
 		if (etcd_txn(client, &txn, &found, &answer, problem) != STATUS_OK)
 			return ERR_STOPPED;
 		if (answer.is_done || bytes_equal(found.value, put.value))
@@ -192,13 +179,9 @@ static enum err read_states(struct mirror *mirror, struct etcd_client *client, i
 enum err mirror_take(struct mirror *mirror, struct etcd_client *client,
 		     char problem[STORE_PROBLEM_BYTES])
 {
-	struct arena arena;
 	int64_t revision = 0;
-	enum err e;
+	enum err e = take_head(mirror, client, &revision, problem);
 
-	arena_init(&arena, 4 * KIB);
-	e = take_head(mirror, client, &arena, &revision, problem);
-	arena_fini(&arena);
 	if (!e)
 		e = store_make(mirror, problem);
 	if (!e)
