@@ -62,9 +62,7 @@ static bool is_ours(const struct fleet_site *site)
 /* Sites of an older version tell nothing, and have no such figures here. */
 static bool write_figure(const struct fleet *fleet, const struct figure *figure, struct buffer *out)
 {
-	bool fits =
-		buffer_append_format(out, "# HELP kedge_site_%s %s\n# TYPE kedge_site_%s gauge\n",
-				     figure->name, figure->help, figure->name);
+	bool fits = metric_head(out, "kedge_site_", figure->name, figure->help);
 
 	for (size_t i = 0; fits && i < fleet->count; i++) {
 		const struct fleet_site *site = &fleet->sites[i];
@@ -78,8 +76,7 @@ static bool write_figure(const struct fleet *fleet, const struct figure *figure,
 
 static bool write_versions(const struct fleet *fleet, struct buffer *out)
 {
-	bool fits = buffer_append_format(out, "# HELP kedge_site_info 1, with what is said in "
-					      "labels.\n# TYPE kedge_site_info gauge\n");
+	bool fits = metric_head(out, "kedge_site_", "info", "1, with what is said in labels.");
 
 	for (size_t i = 0; fits && i < fleet->count; i++) {
 		const struct fleet_site *site = &fleet->sites[i];

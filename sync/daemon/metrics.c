@@ -9,29 +9,16 @@
 #include <stdio.h>
 #include <string.h>
 
-enum type { COUNTER, GAUGE };
-
 #define METRICS_BYTES_MAX (96 * MIB) /* some 4 kB a site, and as much for its health */
 #define METRICS_SITES_PER_TICK 500   /* of more they are made not every second: 1 ms of CPU */
 
 /* What is told of each site: of its engine, and of its link where it has one. */
 struct metric {
 	const char *name;
-	enum type type;
 	const char *help;
 	double (*value)(struct daemon_site *site, const struct peer_status *status,
 			const struct sync_conn *conn);
 };
-
-static uint64_t notices(struct daemon_site *site, enum notice_kind kind)
-{
-	return site->site->counters.notices[kind];
-}
-
-static const struct root_watch *root_of(struct daemon_site *site)
-{
-	return &site->site->counters.root;
-}
 
 #define METRIC_VALUE(name, expression)                                                             \
 	static double name(struct daemon_site *site, const struct peer_status *status,             \
@@ -54,74 +41,71 @@ METRIC_VALUE(bytes_received, status->bytes_received)
 METRIC_VALUE(windows_sent, status->windows_sent)
 METRIC_VALUE(windows_received, status->windows_received)
 METRIC_VALUE(queued, conn ? link_queued(conn->link) : 0)
-METRIC_VALUE(comparisons, notices(site, NOTICE_SESSION_DONE))
-METRIC_VALUE(siblings, notices(site, NOTICE_SIBLINGS))
-METRIC_VALUE(closed, notices(site, NOTICE_CLOSED))
-METRIC_VALUE(uid_conflicts, notices(site, NOTICE_UID_CONFLICT))
-METRIC_VALUE(adopted, notices(site, NOTICE_ADOPTED))
-METRIC_VALUE(held, notices(site, NOTICE_HELD))
-METRIC_VALUE(completed, notices(site, NOTICE_COMPLETED))
-METRIC_VALUE(incarnations, notices(site, NOTICE_INCARNATION))
-METRIC_VALUE(bad_messages, notices(site, NOTICE_BAD_MESSAGE))
-METRIC_VALUE(refused, notices(site, NOTICE_PEER_REFUSED))
-METRIC_VALUE(clock_ahead, notices(site, NOTICE_CLOCK_AHEAD))
+METRIC_VALUE(comparisons, site->site->counters.notices[NOTICE_SESSION_DONE])
+METRIC_VALUE(siblings, site->site->counters.notices[NOTICE_SIBLINGS])
+METRIC_VALUE(closed, site->site->counters.notices[NOTICE_CLOSED])
+METRIC_VALUE(uid_conflicts, site->site->counters.notices[NOTICE_UID_CONFLICT])
+METRIC_VALUE(adopted, site->site->counters.notices[NOTICE_ADOPTED])
+METRIC_VALUE(held, site->site->counters.notices[NOTICE_HELD])
+METRIC_VALUE(completed, site->site->counters.notices[NOTICE_COMPLETED])
+METRIC_VALUE(incarnations, site->site->counters.notices[NOTICE_INCARNATION])
+METRIC_VALUE(bad_messages, site->site->counters.notices[NOTICE_BAD_MESSAGE])
+METRIC_VALUE(refused, site->site->counters.notices[NOTICE_PEER_REFUSED])
+METRIC_VALUE(clock_ahead, site->site->counters.notices[NOTICE_CLOCK_AHEAD])
 METRIC_VALUE(copy_kept_out, boxes_has_other(&site->site->boxes))
 METRIC_VALUE(open_conflicts, site->site->counters.conflicts.open)
 METRIC_VALUE(held_records, site->site->counters.conflicts.held)
 METRIC_VALUE(held_deletes, site->site->counters.conflicts.deletes)
-METRIC_VALUE(root_equal, root_of(site)->wall_ms &&root_of(site)->is_equal)
-METRIC_VALUE(root_time, (double)root_of(site)->wall_ms / 1000)
+METRIC_VALUE(root_equal, site->site->counters.root.is_equal)
+METRIC_VALUE(root_time, (double)site->site->counters.root.wall_ms / 1000)
 METRIC_VALUE(incarnation, engine_self(site->site->engine).incarnation)
 METRIC_VALUE(certificate_expiry, site->daemon->identity.expires_s)
 METRIC_VALUE(dead, engine_is_dead(site->site->engine))
 
 static const struct metric metrics[] = {
-	{"connected", GAUGE, "Whether the site is linked.", connected},
-	{"even", GAUGE, "Whether the other side lacks nothing and nothing is under way.", even},
-	{"lag_revisions", GAUGE, "Revisions of this store that the other side has not taken in.",
+	{"connected", "Whether the site is linked.", connected},
+	{"even", "Whether the other side lacks nothing and nothing is under way.", even},
+	{"lag_revisions", "Revisions of this store that the other side has not taken in.",
 	 lag_revisions},
-	{"lag_seconds", GAUGE, "For how long the other side has lacked something.", lag_seconds},
-	{"last_even_timestamp_seconds", GAUGE, "When the other side last lacked nothing.",
-	 last_even},
-	{"too_large", GAUGE,
+	{"lag_seconds", "For how long the other side has lacked something.", lag_seconds},
+	{"last_even_timestamp_seconds", "When the other side last lacked nothing.", last_even},
+	{"too_large",
 	 "Whether a key has more than the other side can take, and all after it waits.", too_large},
-	{"sent_bytes", GAUGE, "Bytes of messages sent on this link.", bytes_sent},
-	{"received_bytes", GAUGE, "Bytes of messages received on this link.", bytes_received},
-	{"windows_sent", GAUGE, "Windows of the log sent on this link.", windows_sent},
-	{"windows_received", GAUGE, "Windows of the log received on this link.", windows_received},
-	{"queued_bytes", GAUGE, "Bytes that wait for the network.", queued},
-	{"comparisons_total", COUNTER, "Comparisons of states that were finished.", comparisons},
-	{"conflicts", GAUGE, "Keys with values of several sites that somebody should look at.",
+	{"sent_bytes", "Bytes of messages sent on this link.", bytes_sent},
+	{"received_bytes", "Bytes of messages received on this link.", bytes_received},
+	{"windows_sent", "Windows of the log sent on this link.", windows_sent},
+	{"windows_received", "Windows of the log received on this link.", windows_received},
+	{"queued_bytes", "Bytes that wait for the network.", queued},
+	{"comparisons_total", "Comparisons of states that were finished.", comparisons},
+	{"conflicts", "Keys with values of several sites that somebody should look at.",
 	 open_conflicts},
-	{"held", GAUGE, "Keys that are merged and not shown.", held_records},
-	{"conflicts_total", COUNTER, "Keys that two sides wrote apart: a rule chose.", siblings},
-	{"closed_total", COUNTER, "Times that a write superseded what its client had not seen.",
-	 closed},
-	{"uid_conflicts_total", COUNTER, "Two objects of one name that met.", uid_conflicts},
-	{"adopted_total", COUNTER, "Equal objects of one name that became one.", adopted},
-	{"held_total", COUNTER, "Keys that were merged and not shown.", held},
-	{"deletions_completed_total", COUNTER, "Deletions that no apiserver would have finished.",
+	{"held", "Keys that are merged and not shown.", held_records},
+	{"conflicts_total", "Keys that two sides wrote apart: a rule chose.", siblings},
+	{"closed_total", "Times that a write superseded what its client had not seen.", closed},
+	{"uid_conflicts_total", "Two objects of one name that met.", uid_conflicts},
+	{"adopted_total", "Equal objects of one name that became one.", adopted},
+	{"held_total", "Keys that were merged and not shown.", held},
+	{"deletions_completed_total", "Deletions that no apiserver would have finished.",
 	 completed},
-	{"incarnations_total", COUNTER, "Times that this side's history was found set back.",
-	 incarnations},
-	{"bad_messages_total", COUNTER, "Messages that could not be understood.", bad_messages},
-	{"refused_total", COUNTER, "Peers that were refused after the link was up.", refused},
-	{"clock_ahead_total", COUNTER, "Times that the other side's clock was wrong.", clock_ahead},
-	{"copy_kept_out", GAUGE,
+	{"incarnations_total", "Times that this side's history was found set back.", incarnations},
+	{"bad_messages_total", "Messages that could not be understood.", bad_messages},
+	{"refused_total", "Peers that were refused after the link was up.", refused},
+	{"clock_ahead_total", "Times that the other side's clock was wrong.", clock_ahead},
+	{"copy_kept_out",
 	 "Whether another box with the site's certificate is kept out: one of the two is a copy.",
 	 copy_kept_out},
-	{"state_root_equal", GAUGE,
+	{"state_root_equal",
 	 "Whether both sides had the same state root when they last compared; see the next.",
 	 root_equal},
-	{"state_root_timestamp_seconds", GAUGE,
-	 "When they compared; 0: not since the start of this side.", root_time},
-	{"breaker_open", GAUGE, "Keys whose deletion waits for approval: it would be too much.",
+	{"state_root_timestamp_seconds", "When they compared; 0: not since the start of this side.",
+	 root_time},
+	{"breaker_open", "Keys whose deletion waits for approval: it would be too much.",
 	 held_deletes},
-	{"incarnation", GAUGE, "Grows when this side's history is found set back.", incarnation},
-	{"certificate_expiry_timestamp_seconds", GAUGE,
+	{"incarnation", "Grows when this side's history is found set back.", incarnation},
+	{"certificate_expiry_timestamp_seconds",
 	 "Of a site: when the certificate expires by which it proves its name to its hub.",
 	 certificate_expiry},
-	{"engine_dead", GAUGE, "Whether a fault ended the engine's work.", dead},
+	{"engine_dead", "Whether a fault ended the engine's work.", dead},
 };
 
 /* A site of profile shared has many links: the first one that lags is told of. */
@@ -154,9 +138,7 @@ static bool write_missing(struct sync_daemon *daemon, const struct metric *metri
 static bool write_metric(struct sync_daemon *daemon, const struct metric *metric,
 			 struct buffer *out)
 {
-	bool fits = buffer_append_format(out, "# HELP kedge_sync_%s %s\n# TYPE kedge_sync_%s %s\n",
-					 metric->name, metric->help, metric->name,
-					 metric->type == COUNTER ? "counter" : "gauge");
+	bool fits = metric_head(out, "kedge_sync_", metric->name, metric->help);
 
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
@@ -171,50 +153,37 @@ static bool write_metric(struct sync_daemon *daemon, const struct metric *metric
 
 static bool write_links(struct sync_daemon *daemon, struct buffer *out)
 {
-	struct links_counters links;
+	const struct links_counters *links = links_counters(daemon->links);
 
-	links_read_counters(daemon->links, &links);
-
-	const struct {
-		const char *name;
-		const char *help;
-		uint64_t value;
-	} rows[] = {
-		{"dials_total", "Tries to link to a hub.", links.dials},
-		{"dials_failed_total", "Tries that failed.", links.dials_failed},
-		{"links_opened_total", "Links that came up.", links.links_opened},
-		{"wire_sent_bytes_total", "Bytes of frames sent.", links.traffic.wire_sent},
+	const struct metric_row rows[] = {
+		{"dials_total", "Tries to link to a hub.", links->dials},
+		{"dials_failed_total", "Tries that failed.", links->dials_failed},
+		{"links_opened_total", "Links that came up.", links->links_opened},
+		{"wire_sent_bytes_total", "Bytes of frames sent.", links->traffic.wire_sent},
 		{"wire_received_bytes_total", "Bytes of frames received.",
-		 links.traffic.wire_received},
+		 links->traffic.wire_received},
 		{"unauthenticated_total", "Streams without a verified certificate.",
-		 links.refused_unauthenticated},
-		{"not_admitted_total", "Streams of sites that may not come.", links.refused_admit},
-		{"other_protocol_total", "Streams of another protocol.", links.refused_protocol},
-		{"frames_malformed_total", "Frames that were no frames.", links.frames_malformed},
+		 links->refused_unauthenticated},
+		{"not_admitted_total", "Streams of sites that may not come.", links->refused_admit},
+		{"other_protocol_total", "Streams of another protocol.", links->refused_protocol},
+		{"frames_malformed_total", "Frames that were no frames.", links->frames_malformed},
 		{"queues_overflowed_total", "Links closed because the peer took nothing.",
-		 links.queues_overflowed},
+		 links->queues_overflowed},
 		{"events_written_total", "Kubernetes Events written on conflicts.",
 		 daemon->events.written},
 		{"events_dropped_total", "Conflicts that no Event was written of.",
 		 daemon->events.dropped},
-		{"enrols_total", "Certificates that were asked for.", links.enrols},
-		{"enrols_refused_total", "Certificates that were not given.", links.enrols_refused},
+		{"enrols_total", "Certificates that were asked for.", links->enrols},
+		{"enrols_refused_total", "Certificates that were not given.",
+		 links->enrols_refused},
 		{"strangers", "Connections to the port for sites that have shown no certificate.",
-		 links.strangers},
+		 links->strangers},
 		{"strangers_closed_total",
 		 "Connections closed because nobody showed a site's certificate in time.",
-		 links.strangers_closed},
+		 links->strangers_closed},
 	};
-	bool fits = true;
 
-	for (size_t i = 0; fits && i < sizeof(rows) / sizeof(*rows); i++)
-		fits = buffer_append_format(out,
-					    "# HELP kedge_sync_%s %s\n# TYPE kedge_sync_%s %s\n"
-					    "kedge_sync_%s %" PRIu64 "\n",
-					    rows[i].name, rows[i].help, rows[i].name,
-					    strstr(rows[i].name, "_total") ? "counter" : "gauge",
-					    rows[i].name, rows[i].value);
-	return fits;
+	return metric_rows(out, "kedge_sync_", rows, sizeof(rows) / sizeof(*rows));
 }
 
 /* How many links there are, and for how long the slowest lacks something. */

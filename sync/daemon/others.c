@@ -4,11 +4,10 @@
 #include "shim/base/clock.h"
 #include "sync/daemon/hosted.h"
 #include "sync/daemon/keeper.h"
+#include "sync/daemon/site_metric.h"
 #include "sync/daemon/status.h"
 #include "sync/mirror/place.h"
 #include "sync/wire.h"
-
-#include <inttypes.h>
 
 #define TELL_TICKS 5
 #define SITES_PER_TICK 50 /* of a big hub the others hear less often */
@@ -137,11 +136,7 @@ void others_put_etcd(struct sync_daemon *daemon, struct out *out)
 bool others_write_metrics(struct sync_daemon *daemon, struct buffer *out)
 {
 	const struct keeper_view view = look(daemon);
-	const struct {
-		const char *name;
-		const char *help;
-		int64_t value;
-	} rows[] = {
+	const struct metric_row rows[] = {
 		{"silent_seconds",
 		 "Since this hub could use the etcd of its sites last; all are 0 where there is "
 		 "none.",
@@ -153,13 +148,6 @@ bool others_write_metrics(struct sync_daemon *daemon, struct buffer *out)
 		{"quota_bytes", "The size at which it is full; 0: it does not say (before 3.6).",
 		 view.health.quota_bytes},
 	};
-	bool fits = true;
 
-	for (size_t i = 0; fits && i < sizeof(rows) / sizeof(*rows); i++)
-		fits = buffer_append_format(out,
-					    "# HELP kedge_hub_etcd_%s %s\n# TYPE kedge_hub_etcd_%s"
-					    " gauge\nkedge_hub_etcd_%s %" PRId64 "\n",
-					    rows[i].name, rows[i].help, rows[i].name, rows[i].name,
-					    rows[i].value);
-	return fits;
+	return metric_rows(out, "kedge_hub_etcd_", rows, sizeof(rows) / sizeof(*rows));
 }

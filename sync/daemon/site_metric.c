@@ -33,3 +33,24 @@ bool site_metric(struct buffer *out, const char *family, const char *name, const
 	       (is_whole ? put_whole(out, (int64_t)value)
 			 : buffer_append_format(out, "%.17g\n", value));
 }
+
+bool metric_head(struct buffer *out, const char *family, const char *name, const char *help)
+{
+	const char *last = strrchr(name, '_');
+
+	return buffer_append_format(out, "# HELP %s%s %s\n# TYPE %s%s %s\n", family, name, help,
+				    family, name,
+				    last && !strcmp(last, "_total") ? "counter" : "gauge");
+}
+
+bool metric_rows(struct buffer *out, const char *family, const struct metric_row *rows,
+		 size_t count)
+{
+	bool fits = true;
+
+	for (size_t i = 0; fits && i < count; i++)
+		fits = metric_head(out, family, rows[i].name, rows[i].help) &&
+		       buffer_append_format(out, "%s%s ", family, rows[i].name) &&
+		       put_whole(out, rows[i].value);
+	return fits;
+}

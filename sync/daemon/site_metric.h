@@ -12,4 +12,16 @@
 bool site_metric(struct buffer *out, const char *family, const char *name, const char *site,
 		 double value);
 
+/* What stands above the lines of one metric.  A name that ends in _total is a counter's. */
+bool metric_head(struct buffer *out, const char *family, const char *name, const char *help);
+
+struct metric_row { /* of no site */
+	const char *name;
+	const char *help;
+	int64_t value;
+};
+
+bool metric_rows(struct buffer *out, const char *family, const struct metric_row *rows,
+		 size_t count);
+
 #endif

@@ -249,21 +249,20 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 
 static void put_counts(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
 {
-	struct link_counters counters;
+	const struct link_counters *counters = link_counters(conn->link);
 	struct peer_status status;
 
 	engine_peer_status(conn->peer, &status);
-	link_read_counters(conn->link, &counters);
 	out_begin(out, NULL);
 	out_format(out, "peer", "%s", link_peer(conn->link)->name);
 	out_format(out, "certificate", "%s", link_peer(conn->link)->serial);
 	put_conn(daemon, out, conn);
-	out_number(out, "messages-sent", (int64_t)counters.messages_sent);
-	out_number(out, "messages-received", (int64_t)counters.messages_received);
-	out_number(out, "payload-bytes-sent", (int64_t)counters.payload_sent);
-	out_number(out, "payload-bytes-received", (int64_t)counters.payload_received);
-	out_number(out, "wire-bytes-sent", (int64_t)counters.wire_sent);
-	out_number(out, "wire-bytes-received", (int64_t)counters.wire_received);
+	out_number(out, "messages-sent", (int64_t)counters->messages_sent);
+	out_number(out, "messages-received", (int64_t)counters->messages_received);
+	out_number(out, "payload-bytes-sent", (int64_t)counters->payload_sent);
+	out_number(out, "payload-bytes-received", (int64_t)counters->payload_received);
+	out_number(out, "wire-bytes-sent", (int64_t)counters->wire_sent);
+	out_number(out, "wire-bytes-received", (int64_t)counters->wire_received);
 	out_number(out, "queued-bytes", (int64_t)link_queued(conn->link));
 	out_number(out, "windows-sent", (int64_t)status.windows_sent);
 	out_number(out, "windows-received", (int64_t)status.windows_received);

@@ -52,16 +52,16 @@ void callee_open(struct call *call)
 	if (links->is_stopping) {
 		refuse(call, NULL, STATUS_UNAVAILABLE, "kedge is stopping");
 	} else if (!certificate || !peer_of_certificate(certificate, &peer)) {
-		refuse(call, &links->refused_unauthenticated, STATUS_UNAUTHENTICATED,
+		refuse(call, &links->counters.refused_unauthenticated, STATUS_UNAUTHENTICATED,
 		       "a link needs a client certificate of this cluster with a common "
 		       "name: enrol first");
 	} else if (protocol != LINK_PROTOCOL) {
 		protocol_problem(protocol, why);
-		refuse(call, &links->refused_protocol, STATUS_FAILED_PRECONDITION, why);
+		refuse(call, &links->counters.refused_protocol, STATUS_FAILED_PRECONDITION, why);
 	} else if (links->port.streams >= links->sites_max) {
 		snprintf(why, sizeof(why), "this hub has %zu links already, and takes no more",
 			 links->port.streams);
-		refuse(call, &links->refused_full, STATUS_RESOURCE_EXHAUSTED, why);
+		refuse(call, &links->counters.refused_full, STATUS_RESOURCE_EXHAUSTED, why);
 	} else {
 		snprintf(peer.address, sizeof(peer.address), "%s", call_peer(call).address);
 		serve(links, call, &peer);

@@ -178,7 +178,7 @@ static void take_protocol(struct link *link)
 	if (!theirs)
 		return;
 	if (theirs != LINK_PROTOCOL) {
-		count(&link->links->refused_protocol, 1);
+		count(&link->links->counters.refused_protocol, 1);
 		snprintf(why, sizeof(why),
 			 "the hub speaks link protocol %d and this site %d: update kedge on the "
 			 "older of the two",

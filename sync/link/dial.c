@@ -51,7 +51,7 @@ static void dial(struct links *links)
 		wait(links);
 		return;
 	}
-	count(&links->dials, 1);
+	count(&links->counters.dials, 1);
 	list_append(&links->all, &dialer->link->at);
 	loop_post(links->io.loop, &dialer->link->open);
 }
@@ -71,11 +71,6 @@ void dial_start(struct links *links)
 		dial(links);
 }
 
-void dial_stop(struct links *links)
-{
-	loop_timer_stop(&links->dialer.timer);
-}
-
 void dial_is_up(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
@@ -90,7 +85,7 @@ static void try_next(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
 
-	count(&links->dials_failed, 1);
+	count(&links->counters.dials_failed, 1);
 	dialer->at = (dialer->at + 1) % dialer->hub_count;
 	if (++dialer->failed_in_a_row % dialer->hub_count)
 		dial(links);

@@ -48,7 +48,7 @@ static void refuse(struct link_reply *reply, enum status status, const char *tex
 	if (reply->is_settled)
 		return;
 	reply->is_settled = true;
-	count(&reply->links->enrols_refused, 1);
+	count(&reply->links->counters.enrols_refused, 1);
 	call_finish(reply->call, status, text);
 }
 
@@ -144,7 +144,7 @@ void reply_owe(struct call *call, struct bytes request)
 	struct link_reply *reply = take_request(links, call, request);
 
 	if (!reply) {
-		count(&links->enrols_refused, 1);
+		count(&links->counters.enrols_refused, 1);
 		return;
 	}
 	*(struct link_reply **)call_state(call) = reply;
@@ -153,7 +153,7 @@ void reply_owe(struct call *call, struct bytes request)
 	links->port.enrol_bytes += reply->counted_bytes;
 	list_append(&links->replies, &reply->at);
 	loop_timer_start(links->io.loop, &reply->deadline, LINK_ENROL_MS, 0);
-	count(&links->enrols, 1);
+	count(&links->counters.enrols, 1);
 	reply->under_way = 2;
 	loop_post(links->loop, &reply->ask);
 }

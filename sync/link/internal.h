@@ -83,28 +83,11 @@ struct caller {
 	grpc_byte_buffer *outgoing;
 };
 
-enum traffic_kind {
-	TRAFFIC_MESSAGES_SENT,
-	TRAFFIC_MESSAGES_RECEIVED,
-	TRAFFIC_PAYLOAD_SENT,
-	TRAFFIC_PAYLOAD_RECEIVED,
-	TRAFFIC_WIRE_SENT,
-	TRAFFIC_WIRE_RECEIVED,
-	TRAFFIC_COMPRESSED_SENT,
-	TRAFFIC_COMPRESSED_RECEIVED,
-	TRAFFIC_KINDS
-};
-
-struct traffic {
-	atomic_uint_least64_t counts[TRAFFIC_KINDS];
-};
-
 struct link {
 	struct links *links;
-	bool is_dialled;
 	const char *hub;       /* of links->hubs; NULL: not dialled */
 	struct link_peer peer; /* io's until the loop hears of the link, then constant */
-	struct traffic traffic;
+	struct link_counters traffic;
 	atomic_int_least64_t busy_ms; /* when a big frame last went or came */
 
 	/* The loop's. */
@@ -138,10 +121,6 @@ struct link {
 };
 
 struct link *link_new(struct links *links, const char *hub); /* NULL: no memory */
-void link_free(struct link *link);			     /* io's */
-
-/* The loop's. */
-void link_shut(struct link *link, const char *why); /* link_close(), at any time of its life */
 
 /* io's. */
 void link_arrive(struct link *link, struct arrival *arrival, enum arrival_kind kind);
@@ -152,7 +131,6 @@ bool link_rest_pump(struct link *link);		   /* false: there is something to send
 void link_drop_queue(struct link *link);
 void link_keep_why(struct link *link, const char *why); /* the first reason is kept */
 void link_read_why(struct link *link, char why[LINK_PROBLEM_BYTES]);
-void traffic_add(struct link *link, enum traffic_kind kind, uint64_t more);
 void link_is_busy(struct link *link, size_t frame_bytes);
 
 /* --- io: streams ------------------------------------------------------------------------------ */
@@ -222,7 +200,6 @@ struct dialer {
 };
 
 void dial_start(struct links *links);
-void dial_stop(struct links *links);
 void dial_is_up(struct links *links);
 void dial_is_down(struct links *links, struct link *link, const char *why);
 
@@ -258,12 +235,7 @@ struct links {
 	bool is_quiet; /* said so to the loop */
 	struct loop_task stop;
 
-	/* Both. */
-	struct traffic traffic;
-	atomic_uint_least64_t dials, dials_failed, links_opened, refused_unauthenticated;
-	atomic_uint_least64_t refused_admit, refused_protocol, refused_full, frames_malformed;
-	atomic_uint_least64_t queues_overflowed, enrols, enrols_refused;
-	atomic_uint_least64_t strangers, strangers_closed;
+	struct links_counters counters; /* of both */
 };
 
 /* io's: when the last of all is gone after links_stop(), the loop is told. */
@@ -274,7 +246,6 @@ void links_admit(struct link *link);
 void links_up(struct link *link);
 void links_down(struct link *link, const char *why);
 void links_show(struct link *link, bool is_sent, struct bytes message); /* to who looks on */
-void traffic_read(const struct traffic *traffic, struct link_counters *ret_counters);
 
 static inline struct loop *io_of(const struct link *link)
 {
@@ -285,6 +256,10 @@ static inline void count(atomic_uint_least64_t *counter, uint64_t more)
 {
 	atomic_fetch_add_explicit(counter, more, memory_order_relaxed);
 }
+
+/* For the link, and for all together; name: a member of struct link_counters. */
+#define traffic_add(link, name, more)                                                              \
+	(count(&(link)->traffic.name, more), count(&(link)->links->counters.traffic.name, more))
 
 /* What gRPC says of a call that failed, in words for people. */
 void link_words(grpc_status_code status, const char *details, bool was_open,

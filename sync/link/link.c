@@ -25,7 +25,6 @@ struct link *link_new(struct links *links, const char *hub)
 	if (!link)
 		return NULL;
 	link->links = links;
-	link->is_dialled = hub != NULL;
 	link->hub = hub;
 	list_init(&link->at);
 	pthread_mutex_init(&link->lock, NULL);
@@ -39,18 +38,6 @@ struct link *link_new(struct links *links, const char *hub)
 	link->release.fn = on_release;
 	stream_init(link, hub ? &caller_carrier : &callee_carrier);
 	return link;
-}
-
-void link_free(struct link *link)
-{
-	pthread_mutex_destroy(&link->lock);
-	free(link);
-}
-
-void traffic_add(struct link *link, enum traffic_kind kind, uint64_t more)
-{
-	count(&link->traffic.counts[kind], more);
-	count(&link->links->traffic.counts[kind], more);
 }
 
 /* --- reasons ---------------------------------------------------------------------------------- */
@@ -102,11 +89,11 @@ static void overflow(struct link *link)
 {
 	char why[LINK_PROBLEM_BYTES];
 
-	count(&link->links->queues_overflowed, 1);
+	count(&link->links->counters.queues_overflowed, 1);
 	snprintf(why, sizeof(why),
 		 "more than %d MiB wait to be sent: the peer, or the way to it, is too slow",
 		 LINK_QUEUE_BYTES_MAX / MIB);
-	link_shut(link, why);
+	link_close(link, why);
 }
 
 enum err link_send(struct link *link, enum link_priority priority, struct bytes message)
@@ -217,7 +204,7 @@ static void on_close(struct loop_task *task)
 }
 
 /* `close` is posted once: by the loop alone, and is_shut is the loop's. */
-void link_shut(struct link *link, const char *why)
+void link_close(struct link *link, const char *why)
 {
 	if (link->is_shut)
 		return;
@@ -227,11 +214,6 @@ void link_shut(struct link *link, const char *why)
 	link->is_closed = true;
 	pthread_mutex_unlock(&link->lock);
 	loop_post(io_of(link), &link->close);
-}
-
-void link_close(struct link *link, const char *why)
-{
-	link_shut(link, why);
 }
 
 /* --- what comes from io ----------------------------------------------------------------------- */
@@ -314,7 +296,8 @@ static void on_release(struct loop_task *task)
 	struct link *link = container_of(task, struct link, release);
 	struct links *links = link->links;
 
-	link_free(link);
+	pthread_mutex_destroy(&link->lock);
+	free(link);
 	links->streams--;
 	links_settle(links);
 }
@@ -374,21 +357,7 @@ void *link_context(const struct link *link)
 	return link->context;
 }
 
-void traffic_read(const struct traffic *traffic, struct link_counters *ret_counters)
+const struct link_counters *link_counters(const struct link *link)
 {
-	*ret_counters = (struct link_counters){
-		.messages_sent = traffic->counts[TRAFFIC_MESSAGES_SENT],
-		.messages_received = traffic->counts[TRAFFIC_MESSAGES_RECEIVED],
-		.payload_sent = traffic->counts[TRAFFIC_PAYLOAD_SENT],
-		.payload_received = traffic->counts[TRAFFIC_PAYLOAD_RECEIVED],
-		.wire_sent = traffic->counts[TRAFFIC_WIRE_SENT],
-		.wire_received = traffic->counts[TRAFFIC_WIRE_RECEIVED],
-		.compressed_sent = traffic->counts[TRAFFIC_COMPRESSED_SENT],
-		.compressed_received = traffic->counts[TRAFFIC_COMPRESSED_RECEIVED],
-	};
-}
-
-void link_read_counters(const struct link *link, struct link_counters *ret_counters)
-{
-	traffic_read(&link->traffic, ret_counters);
+	return &link->traffic;
 }

@@ -40,7 +40,6 @@ struct link_reply;
 struct link_peer {
 	char name[LINK_NAME_BYTES_MAX + 1];	    /* common name */
 	char serial[2 * LINK_SERIAL_BYTES_MAX + 1]; /* of the certificate, upper-case hexadecimal */
-	uint8_t fingerprint[32];		    /* SHA-256 of the certificate (DER) */
 	char address[LINK_ADDRESS_BYTES];	    /* for people: host:port */
 };
 
@@ -127,36 +126,39 @@ void *link_context(const struct link *link);
 void link_reply_send(struct link_reply *reply, bool ok, struct bytes answer_or_text);
 const char *link_reply_address(const struct link_reply *reply); /* of the newcomer */
 
+/* They count on while they are looked at, from any thread. */
 struct link_counters {
-	uint64_t messages_sent;
-	uint64_t messages_received;
-	uint64_t payload_sent; /* bytes of messages, as they were given */
-	uint64_t payload_received;
-	uint64_t wire_sent; /* bytes of frames with gRPC's prefix; without HTTP/2, TLS and below */
-	uint64_t wire_received;
-	uint64_t compressed_sent; /* messages that went compressed, and came so */
-	uint64_t compressed_received;
+	_Atomic uint64_t messages_sent;
+	_Atomic uint64_t messages_received;
+	_Atomic uint64_t payload_sent; /* bytes of messages, as they were given */
+	_Atomic uint64_t payload_received;
+	_Atomic uint64_t
+		wire_sent; /* bytes of frames with gRPC's prefix; without HTTP/2, TLS and below */
+	_Atomic uint64_t wire_received;
+	_Atomic uint64_t compressed_sent; /* messages that went compressed, and came so */
+	_Atomic uint64_t compressed_received;
 };
 
 /* All links of all time together; those that are open included. */
 struct links_counters {
 	struct link_counters traffic;
-	uint64_t dials;
-	uint64_t dials_failed;
-	uint64_t links_opened;
-	uint64_t refused_unauthenticated; /* streams without a verified certificate */
-	uint64_t refused_admit;
-	uint64_t refused_protocol;
-	uint64_t refused_full;	    /* beyond sites_max */
-	uint64_t frames_malformed;  /* also oversized or truncated ones; each closed its link */
-	uint64_t queues_overflowed; /* links closed because of that */
-	uint64_t enrols;
-	uint64_t enrols_refused; /* too big, too many, or not answered */
-	uint64_t strangers;	 /* connections to the port that are no site's, now */
-	uint64_t strangers_closed;
+	_Atomic uint64_t dials;
+	_Atomic uint64_t dials_failed;
+	_Atomic uint64_t links_opened;
+	_Atomic uint64_t refused_unauthenticated; /* streams without a verified certificate */
+	_Atomic uint64_t refused_admit;
+	_Atomic uint64_t refused_protocol;
+	_Atomic uint64_t refused_full; /* beyond sites_max */
+	_Atomic uint64_t
+		frames_malformed; /* also oversized or truncated ones; each closed its link */
+	_Atomic uint64_t queues_overflowed; /* links closed because of that */
+	_Atomic uint64_t enrols;
+	_Atomic uint64_t enrols_refused; /* too big, too many, or not answered */
+	_Atomic uint64_t strangers;	 /* connections to the port that are no site's, now */
+	_Atomic uint64_t strangers_closed;
 };
 
-void link_read_counters(const struct link *link, struct link_counters *ret_counters);
-void links_read_counters(const struct links *links, struct links_counters *ret_counters);
+const struct link_counters *link_counters(const struct link *link);
+const struct links_counters *links_counters(const struct links *links);
 
 #endif

@@ -131,9 +131,9 @@ void links_stop(struct links *links, void (*done)(void *context), void *context)
 	links->phase = LINKS_STOPPING;
 	links->on_stopped = done;
 	links->stopped_context = context;
-	dial_stop(links);
+	loop_timer_stop(&links->dialer.timer);
 	list_for_each (node, &links->all)
-		link_shut(container_of(node, struct link, at), "kedge is stopping");
+		link_close(container_of(node, struct link, at), "kedge is stopping");
 	loop_post(links->io.loop, &links->stop);
 }
 
@@ -179,7 +179,7 @@ void links_admit(struct link *link)
 		link->is_admitted =
 			links->events.admit(links->events.context, &link->peer, link->refusal);
 	if (!link->is_admitted)
-		count(&links->refused_admit, 1);
+		count(&links->counters.refused_admit, 1);
 	loop_post(links->io.loop, &link->answer);
 }
 
@@ -191,7 +191,7 @@ void links_up(struct link *link)
 		return;
 	link->is_up = true;
 	links->up_count++;
-	if (link->is_dialled)
+	if (link->hub)
 		dial_is_up(links);
 	links->events.up(links->events.context, link);
 }
@@ -204,7 +204,7 @@ void links_down(struct link *link, const char *why)
 		links->up_count--;
 		links->events.down(links->events.context, link, why);
 	}
-	if (link->is_dialled)
+	if (link->hub)
 		dial_is_down(links, link, why);
 }
 
@@ -237,22 +237,7 @@ size_t links_count(const struct links *links)
 	return links->up_count;
 }
 
-void links_read_counters(const struct links *links, struct links_counters *ret_counters)
+const struct links_counters *links_counters(const struct links *links)
 {
-	*ret_counters = (struct links_counters){
-		.dials = links->dials,
-		.dials_failed = links->dials_failed,
-		.links_opened = links->links_opened,
-		.refused_unauthenticated = links->refused_unauthenticated,
-		.refused_admit = links->refused_admit,
-		.refused_protocol = links->refused_protocol,
-		.refused_full = links->refused_full,
-		.frames_malformed = links->frames_malformed,
-		.queues_overflowed = links->queues_overflowed,
-		.enrols = links->enrols,
-		.enrols_refused = links->enrols_refused,
-		.strangers = links->strangers,
-		.strangers_closed = links->strangers_closed,
-	};
-	traffic_read(&links->traffic, &ret_counters->traffic);
+	return &links->counters;
 }

@@ -60,12 +60,8 @@ static bool read_name(X509 *certificate, char *ret_name)
 
 bool peer_of_certificate(X509 *certificate, struct link_peer *ret_peer)
 {
-	unsigned size = sizeof(ret_peer->fingerprint);
-
 	memset(ret_peer, 0, sizeof(*ret_peer));
-	return read_name(certificate, ret_peer->name) &&
-	       read_serial(certificate, ret_peer->serial) &&
-	       X509_digest(certificate, EVP_sha256(), ret_peer->fingerprint, &size);
+	return read_name(certificate, ret_peer->name) && read_serial(certificate, ret_peer->serial);
 }
 
 static X509 *certificate_of_call(grpc_call *call)

@@ -52,8 +52,8 @@ static void on_strangers(void *context, uint64_t count, uint64_t closed)
 {
 	struct links *links = context;
 
-	atomic_store(&links->strangers, count);
-	atomic_store(&links->strangers_closed, closed);
+	atomic_store(&links->counters.strangers, count);
+	atomic_store(&links->counters.strangers_closed, closed);
 }
 
 /* Whoever comes in now would wait for the loop with the others, and all give up together. */

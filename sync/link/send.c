@@ -59,7 +59,7 @@ static enum err load(struct link *link, enum link_priority priority)
 			&is_compressed);
 	stream->loaded_bytes[priority] = message->size;
 	if (e == ERR_OK && is_compressed)
-		traffic_add(link, TRAFFIC_COMPRESSED_SENT, 1);
+		traffic_add(link, compressed_sent, 1);
 	free(message);
 	return e;
 }
@@ -75,7 +75,7 @@ static void send_frame(struct link *link, enum link_priority priority)
 		return;
 	}
 	wire = frame.size + LINK_PREFIX_BYTES;
-	traffic_add(link, TRAFFIC_WIRE_SENT, wire);
+	traffic_add(link, wire_sent, wire);
 	link_is_busy(link, wire);
 	allowance_use(&stream->limit, wire + LOWER_HEADS_BYTES);
 	stream->sending = priority;
@@ -117,8 +117,8 @@ static void message_is_sent(struct link *link)
 
 	frame_writer_fini(&stream->writers[stream->sending]);
 	stream->writers[stream->sending].is_bulk = stream->sending == LINK_BULK;
-	traffic_add(link, TRAFFIC_MESSAGES_SENT, 1);
-	traffic_add(link, TRAFFIC_PAYLOAD_SENT, size);
+	traffic_add(link, messages_sent, 1);
+	traffic_add(link, payload_sent, size);
 	link_is_sent(link, size);
 }
 

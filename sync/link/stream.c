@@ -102,7 +102,7 @@ void stream_is_open(struct link *link)
 {
 	loop_timer_stop(&link->stream.deadline);
 	link->stream.is_open = true;
-	count(&link->links->links_opened, 1);
+	count(&link->links->counters.links_opened, 1);
 	link_arrive(link, &link->up, ARRIVAL_UP);
 	link->stream.carrier->read(link);
 }
@@ -116,10 +116,10 @@ static void deliver(struct link *link, struct frame *frame)
 		stream_end(link, STATUS_RESOURCE_EXHAUSTED, "out of memory");
 		return;
 	}
-	traffic_add(link, TRAFFIC_MESSAGES_RECEIVED, 1);
-	traffic_add(link, TRAFFIC_PAYLOAD_RECEIVED, frame->size);
+	traffic_add(link, messages_received, 1);
+	traffic_add(link, payload_received, frame->size);
 	if (frame->is_compressed)
-		traffic_add(link, TRAFFIC_COMPRESSED_RECEIVED, 1);
+		traffic_add(link, compressed_received, 1);
 	arrival->data = frame->data;
 	arrival->size = frame->size;
 	link_arrive(link, arrival, ARRIVAL_MESSAGE);
@@ -131,11 +131,11 @@ void stream_take(struct link *link, struct bytes bytes)
 	struct frame frame;
 	enum err e;
 
-	traffic_add(link, TRAFFIC_WIRE_RECEIVED, bytes.size + LINK_PREFIX_BYTES);
+	traffic_add(link, wire_received, bytes.size + LINK_PREFIX_BYTES);
 	link_is_busy(link, bytes.size);
 	e = frame_read(link->links->codec, &link->stream.reader, bytes, &frame, why);
 	if (e == ERR_MALFORMED) {
-		count(&link->links->frames_malformed, 1);
+		count(&link->links->counters.frames_malformed, 1);
 		snprintf(text, sizeof(text), "malformed frame: %s", why);
 		stream_end(link, STATUS_INVALID_ARGUMENT, text);
 	} else if (e) {

@@ -405,7 +405,7 @@ static void cut_all(void)
 {
 	may_dial = false;
 	list_for_each (node, &links->all)
-		link_shut(container_of(node, struct link, at), "the line was cut");
+		link_close(container_of(node, struct link, at), "the line was cut");
 	printf("cut\n");
 }
 

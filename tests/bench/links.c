@@ -132,7 +132,7 @@ static void measure_flood(struct rig *rig, const char *name, size_t count, size_
 {
 	static struct site hub, edge;
 	struct flood flood = {.from = &edge, .to = &hub, .count = count, .size = size};
-	struct links_counters counters;
+	const struct links_counters *counters;
 	int64_t cpu, wall;
 	char address[64];
 
@@ -145,10 +145,10 @@ static void measure_flood(struct rig *rig, const char *name, size_t count, size_
 	rig_wait(rig, is_through, &flood, SOON_MS);
 	cpu = cpu_ns() - cpu;
 	wall = wall_ns() - wall;
-	links_read_counters(edge.links, &counters);
+	counters = links_counters(edge.links);
 	printf("%s_cpu_both_ends %.1f us\n", name, (double)cpu / 1e3 / (double)count);
 	printf("%s_rate %.0f messages/s\n", name, (double)count * 1e9 / (double)wall);
-	printf("%s_wire %.1f bytes\n", name, (double)counters.traffic.wire_sent / (double)count);
+	printf("%s_wire %.1f bytes\n", name, (double)counters->traffic.wire_sent / (double)count);
 	site_stop(&edge);
 	site_stop(&hub);
 }

@@ -211,7 +211,7 @@ static void test_what_gets_shorter_goes_compressed(void **state)
 	struct burst text = {.site = &pair.edge, .count = 10, .size = 20000};
 	struct burst small = {.site = &pair.edge, .count = 10, .size = 500};
 	struct burst noise = {.site = &pair.edge, .count = 10, .size = 2000, .is_random = true};
-	struct links_counters edge, hub;
+	const struct links_counters *edge, *hub;
 
 	(void)state;
 	pair_init(&pair);
@@ -220,14 +220,14 @@ static void test_what_gets_shorter_goes_compressed(void **state)
 	rig_call(&pair.rig, send_burst, &small);
 	rig_call(&pair.rig, send_burst, &noise);
 	wait_received(&pair.hub, 30, SOON_MS);
-	links_read_counters(pair.edge.links, &edge);
-	links_read_counters(pair.hub.links, &hub);
-	assert_int_equal(edge.traffic.compressed_sent, 10);
-	assert_int_equal(hub.traffic.compressed_received, 10);
-	assert_int_equal(edge.traffic.payload_sent, 225000);
-	assert_int_equal(hub.traffic.payload_received, 225000);
-	assert_int_equal(edge.traffic.wire_sent, hub.traffic.wire_received);
-	assert_true(edge.traffic.wire_sent < 225000 - 10 * 15000);
+	edge = links_counters(pair.edge.links);
+	hub = links_counters(pair.hub.links);
+	assert_int_equal(edge->traffic.compressed_sent, 10);
+	assert_int_equal(hub->traffic.compressed_received, 10);
+	assert_int_equal(edge->traffic.payload_sent, 225000);
+	assert_int_equal(hub->traffic.payload_received, 225000);
+	assert_int_equal(edge->traffic.wire_sent, hub->traffic.wire_received);
+	assert_true(edge->traffic.wire_sent < 225000 - 10 * 15000);
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }
@@ -268,16 +268,16 @@ static void open_gate(struct gate *gate)
 /* Until the counter stands still for half a second. */
 static uint64_t settled_payload(struct links *links)
 {
-	struct links_counters before = {.dials = 0}, now;
+	uint64_t before = 0, now = 0;
 
 	for (int still = 0; still < 10; still++) {
-		links_read_counters(links, &now);
-		if (now.traffic.payload_received != before.traffic.payload_received)
+		now = links_counters(links)->traffic.payload_received;
+		if (now != before)
 			still = 0;
 		before = now;
 		usleep(50000);
 	}
-	return now.traffic.payload_received;
+	return now;
 }
 
 /* A hub whose loop is busy reads no more than the bound, and all of it later. */
@@ -374,7 +374,7 @@ static void test_a_site_cannot_pass_for_a_hub(void **state)
 static void test_a_site_that_is_not_admitted_hears_why(void **state)
 {
 	struct pair pair;
-	struct links_counters counters;
+	const struct links_counters *counters;
 
 	(void)state;
 	pair_init(&pair);
@@ -385,10 +385,10 @@ static void test_a_site_that_is_not_admitted_hears_why(void **state)
 	rig_wait(&pair.rig, has_state, &pair.edge, SOON_MS);
 	assert_string_equal(pair.edge.state, "not admitted: edge-1 was removed on Monday");
 	assert_string_equal(pair.hub.peer.name, "edge-1");
-	links_read_counters(pair.hub.links, &counters);
-	assert_int_equal(counters.refused_admit, 1);
-	links_read_counters(pair.edge.links, &counters);
-	assert_int_equal(counters.dials_failed, 1);
+	counters = links_counters(pair.hub.links);
+	assert_int_equal(counters->refused_admit, 1);
+	counters = links_counters(pair.edge.links);
+	assert_int_equal(counters->dials_failed, 1);
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }
@@ -522,10 +522,10 @@ static int64_t now_ms(void)
 
 static bool is_waiting_long(void *context)
 {
-	struct links_counters counters;
+	const struct links_counters *counters;
 
-	links_read_counters(((struct site *)context)->links, &counters);
-	return counters.dials_failed >= 3;
+	counters = links_counters(((struct site *)context)->links);
+	return counters->dials_failed >= 3;
 }
 
 /* After three failures the wait is 4 s, 2 at least; a kick does not wait. */
@@ -584,7 +584,7 @@ static void test_a_queue_that_is_not_taken_closes_the_link(void **state)
 {
 	struct pair pair;
 	struct proxy proxy;
-	struct links_counters counters;
+	const struct links_counters *counters;
 	struct burst burst = {.site = &pair.edge, .count = 9, .size = MESSAGE_BYTES_MAX};
 
 	(void)state;
@@ -599,8 +599,8 @@ static void test_a_queue_that_is_not_taken_closes_the_link(void **state)
 	rig_call(&pair.rig, send_burst, &burst);
 	rig_wait(&pair.rig, is_edge_down, &pair, 5000);
 	assert_says(pair.edge.why, "more than 32 MiB wait to be sent");
-	links_read_counters(pair.edge.links, &counters);
-	assert_int_equal(counters.queues_overflowed, 1);
+	counters = links_counters(pair.edge.links);
+	assert_int_equal(counters->queues_overflowed, 1);
 	site_stop(&pair.edge);
 	proxy_stop(&proxy);
 	site_stop(&pair.hub);

@@ -194,7 +194,7 @@ static void assert_says(const char *text, const char *part)
 /* A peer that has its link and then sends this. */
 static void expect_close(const void *frame, size_t size, uint64_t malformed, const char *text)
 {
-	struct links_counters counters;
+	const struct links_counters *counters;
 	struct caller caller;
 	struct hub hub;
 
@@ -210,8 +210,8 @@ static void expect_close(const void *frame, size_t size, uint64_t malformed, con
 	assert_int_equal(hub.site.received, 1);
 	if (malformed)
 		assert_says(hub.site.why, text);
-	links_read_counters(hub.site.links, &counters);
-	assert_int_equal(counters.frames_malformed, malformed);
+	counters = links_counters(hub.site.links);
+	assert_int_equal(counters->frames_malformed, malformed);
 	caller_fini(&caller);
 	hub_fini(&hub);
 }
@@ -241,7 +241,7 @@ static void test_oversized_frames_close_the_link(void **state)
 static void expect_refusal(const char *protocol, bool with_certificate, grpc_status_code status,
 			   const char *text)
 {
-	struct links_counters counters;
+	const struct links_counters *counters;
 	struct caller caller;
 	struct hub hub;
 
@@ -251,9 +251,9 @@ static void expect_refusal(const char *protocol, bool with_certificate, grpc_sta
 	assert_int_equal(caller_hears(&caller), status);
 	assert_says(caller.text, text);
 	assert_int_equal(hub.site.admits, 0);
-	links_read_counters(hub.site.links, &counters);
-	assert_int_equal(counters.refused_unauthenticated, !with_certificate);
-	assert_int_equal(counters.refused_protocol, with_certificate);
+	counters = links_counters(hub.site.links);
+	assert_int_equal(counters->refused_unauthenticated, !with_certificate);
+	assert_int_equal(counters->refused_protocol, with_certificate);
 	caller_fini(&caller);
 	hub_fini(&hub);
 }
@@ -398,7 +398,7 @@ static void test_a_newcomer_hears_why_not(void **state)
 
 static void test_a_request_that_is_too_long_is_refused(void **state)
 {
-	struct links_counters counters;
+	const struct links_counters *counters;
 	struct caller caller;
 	uint8_t *big = calloc(1, LINK_ENROL_BYTES_MAX + 1);
 	struct hub hub;
@@ -412,9 +412,9 @@ static void test_a_request_that_is_too_long_is_refused(void **state)
 	ask(&caller, &hub, big, LINK_ENROL_BYTES_MAX);
 	assert_int_equal(caller_hears(&caller), GRPC_STATUS_OK);
 	caller_fini(&caller);
-	links_read_counters(hub.site.links, &counters);
-	assert_int_equal(counters.enrols, 1);
-	assert_int_equal(counters.enrols_refused, 1);
+	counters = links_counters(hub.site.links);
+	assert_int_equal(counters->enrols, 1);
+	assert_int_equal(counters->enrols_refused, 1);
 	free(big);
 	hub_fini(&hub);
 }
@@ -536,7 +536,7 @@ static void assert_links(struct hub *hub)
 
 static void test_idle_strangers_do_not_keep_a_site_out(void **state)
 {
-	struct links_counters counters;
+	const struct links_counters *counters;
 	struct rlimit before, files;
 	int fds[IDLERS];
 	struct hub hub;
@@ -550,8 +550,8 @@ static void test_idle_strangers_do_not_keep_a_site_out(void **state)
 	for (int i = 0; i < IDLERS; i++)
 		fds[i] = connect_to(site_port(&hub.site));
 	assert_links(&hub);
-	links_read_counters(hub.site.links, &counters);
-	assert_true(counters.strangers <= FILES / 8);
+	counters = links_counters(hub.site.links);
+	assert_true(counters->strangers <= FILES / 8);
 	for (int i = 0; i < IDLERS; i++)
 		close(fds[i]);
 	hub_fini(&hub);
