@@ -26,10 +26,8 @@ static bool put_choice(struct reply *reply, const struct choice *choice, struct 
 	return ok && buffer_append(text, BYTES_LITERAL(")"));
 }
 
-static bool put_objects(struct reply *reply, const struct key_report *report,
-			const struct choices *choices, struct buffer *text)
+static bool put_objects(struct reply *reply, const struct choices *choices, struct buffer *text)
 {
-	(void)report;
 	return choices->uids < 2 || choices->adopted ||
 	       buffer_append_format(text,
 				    "%zu objects of this name were created apart; the one of %s is"
@@ -42,7 +40,7 @@ static bool put_text(struct reply *reply, const struct key_report *report,
 {
 	const struct choice *first = NULL;
 	size_t count = 0;
-	bool ok = put_objects(reply, report, choices, text);
+	bool ok = put_objects(reply, choices, text);
 
 	for (size_t i = 0; ok && i < choices->count; i++) {
 		const struct choice *choice = &choices->list[i];

@@ -141,8 +141,7 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
-static void tell_objects(struct reply *reply, const struct key_report *report,
-			 const struct choices *choices)
+static void tell_objects(struct reply *reply, const struct choices *choices)
 {
 	const char *shown = reply_actor(reply, &choices->shown->dot.actor);
 
@@ -151,7 +150,6 @@ static void tell_objects(struct reply *reply, const struct key_report *report,
 		   choices->uids, shown,
 		   choices->adopted ? "they say the same, so nobody has to decide."
 				    : "the row's `identity` says so, else the older one stays.");
-	(void)report;
 }
 
 static void tell(struct reply *reply, const struct key_report *report,
@@ -173,7 +171,7 @@ static void tell(struct reply *reply, const struct key_report *report,
 		return;
 	}
 	if (choices->uids > 1)
-		tell_objects(reply, report, choices);
+		tell_objects(reply, choices);
 	out_begin_list(out, "columns");
 	for (size_t i = 0; i < choices->count; i++)
 		if (!choices->list[i].quiet)
@@ -186,13 +184,7 @@ void conflicts_explain(struct reply *reply)
 {
 	struct choices choices;
 	struct key_report report;
-	enum err e;
 
-	if (!reply_find(reply, &report))
-		return;
-	e = state_choices(&report.state, &report.policy.policy, &reply->arena, &choices);
-	if (e)
-		reply_error(reply, e);
-	else
+	if (reply_find(reply, &report) && reply_choices(reply, &report, &choices))
 		tell(reply, &report, &choices);
 }

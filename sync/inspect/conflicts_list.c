@@ -63,20 +63,6 @@ static void begin_entry(struct listing *listing)
 
 /* --- siblings --------------------------------------------------------------------------------- */
 
-static void add_name(struct reply *reply, json_t *names, const char *name)
-{
-	const json_t *one;
-	size_t i;
-
-	json_array_foreach(names, i, one)
-	{
-		if (!strcmp(json_string_value(one), name))
-			return;
-	}
-	if (json_array_append_new(names, out_json_text(bytes_of_string(name))))
-		reply_error(reply, fault(ERR_NOMEM, "a name"));
-}
-
 struct summary {
 	json_t *columns;
 	json_t *sites;
@@ -103,9 +89,9 @@ static void sum_up(struct reply *reply, const struct choice *choice, struct summ
 		const struct sibling *sibling = choice->rivals[i].sibling;
 		const char *name = reply_actor(reply, &sibling->dot.actor);
 
-		add_name(reply, summary->sites, name);
+		reply_add_name(reply, summary->sites, name);
 		if (choice->rivals[i].reason == CHOICE_SHOWN)
-			add_name(reply, summary->shown, name);
+			reply_add_name(reply, summary->shown, name);
 		if (sibling->stamp > summary->newest)
 			summary->newest = sibling->stamp;
 	}
@@ -118,9 +104,9 @@ static void sum_up_objects(struct reply *reply, const struct key_report *report,
 		reply_error(reply, fault(ERR_NOMEM, "a name"));
 	summary->siblings += choices->uids;
 	for (size_t i = 0; i < report->state.count; i++)
-		add_name(reply, summary->sites,
-			 reply_actor(reply, &report->state.births[i].dot.actor));
-	add_name(reply, summary->shown, reply_actor(reply, &choices->shown->dot.actor));
+		reply_add_name(reply, summary->sites,
+			       reply_actor(reply, &report->state.births[i].dot.actor));
+	reply_add_name(reply, summary->shown, reply_actor(reply, &choices->shown->dot.actor));
 }
 
 static void tell_siblings(struct listing *listing, const struct key_report *report,
@@ -151,10 +137,8 @@ static bool visit_siblings(void *context, struct bytes key, struct bytes value)
 {
 	struct listing *listing = context;
 	struct reply *reply = listing->reply;
-	struct inspect *inspect = reply->inspect;
 	struct choices choices;
 	struct key_report report;
-	enum err e;
 
 	if (!has_room(listing, reply_key_text(reply, key)))
 		return false;
@@ -163,14 +147,15 @@ static bool visit_siblings(void *context, struct bytes key, struct bytes value)
 		return true;
 	arena_fini(&listing->arena);
 	arena_init(&listing->arena, KEY_ARENA_BYTES);
-	e = engine_report_key(inspect->config.engine, &inspect->reader, reply->scope, key,
-			      &listing->arena, &report);
-	if (!e && report.in_scope && report.state.count)
-		e = state_choices(&report.state, &report.policy.policy, &listing->arena, &choices);
-	if (!e && report.in_scope && report.state.count)
-		tell_siblings(listing, &report, &choices);
-	reply_error(reply, e);
-	return !e;
+	if (!reply_report(reply, key, &listing->arena, &report))
+		return false;
+	if (!report.in_scope || !report.state.count)
+		return true;
+	if (reply_error(reply, state_choices(&report.state, &report.policy.policy, &listing->arena,
+					     &choices)))
+		return false;
+	tell_siblings(listing, &report, &choices);
+	return true;
 }
 
 /* --- held, closed ----------------------------------------------------------------------------- */
@@ -189,8 +174,7 @@ static bool visit_held(void *context, struct bytes key, struct bytes record)
 	begin_entry(listing);
 	out_bytes(out, "state", BYTES_LITERAL("held"));
 	out_bytes(out, "key", reply_key_text(reply, key));
-	if (held.since_ms)
-		out_time(out, "since", held.since_ms);
+	out_time(out, "since", held.since_ms);
 	if (held.cause != HELD_UNFIT)
 		out_bytes(out, "approve",
 			  held.deletes	   ? BYTES_LITERAL("deletes it")
@@ -221,12 +205,11 @@ static bool note_end(struct listing *listing, struct bytes name, const struct jo
 	return true;
 }
 
-static void tell_closed(struct listing *listing, struct bytes name,
+static void tell_closed(struct listing *listing, struct bytes name, const char *id,
 			const struct journal_entry *closed)
 {
 	struct reply *reply = listing->reply;
 	struct out *out = &reply->out;
-	char id[40];
 
 	begin_entry(listing);
 	out_bytes(out, "state", BYTES_LITERAL("closed"));
@@ -241,8 +224,7 @@ static void tell_closed(struct listing *listing, struct bytes name,
 	out_bytes(out, NULL, bytes_of_string(reply_actor(reply, &closed->sibling.dot.actor)));
 	out_end(out);
 	out_time(out, "written", hlc_wall_ms(closed->sibling.stamp));
-	if (journal_entry_id(name, id))
-		out_bytes(out, "id", bytes_of_string(id));
+	out_bytes(out, "id", bytes_of_string(id));
 	out_bytes(out, "by", bytes_of_string(reply_actor(reply, &closed->by.actor)));
 	out_time(out, "closed", hlc_wall_ms(closed->at));
 	out_end(out);
@@ -255,18 +237,15 @@ static bool visit_closed(void *context, struct bytes name, struct bytes value)
 	struct journal_entry closed;
 	char id[40];
 
-	if (!journal_entry_id(name, id) || !journal_decode(value, &closed)) {
-		reply_error(reply,
-			    fault(ERR_DAMAGED, "an entry of the journal of closed siblings"));
+	if (!journal_entry_read(reply, name, value, id, &closed))
 		return false;
-	}
 	if (is_told(listing, name, &closed) || journal_entry_is_void(&closed))
 		return true;
 	if (!has_room(listing, bytes_of_string(id)))
 		return false;
 	if (reply_wants(reply, closed.key) &&
 	    (reply->question.all || !column_is_account(&closed.id)))
-		tell_closed(listing, name, &closed);
+		tell_closed(listing, name, id, &closed);
 	return true;
 }
 

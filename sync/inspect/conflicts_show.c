@@ -126,28 +126,20 @@ static void tell_objects(struct reply *reply, const struct key_report *report,
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
-static void tell_quiet(struct reply *reply, const struct choices *choices)
+static size_t count_quiet(const struct choices *choices)
 {
-	struct out *out = &reply->out;
-	bool any = false;
+	size_t count = 0;
 
 	for (size_t i = 0; i < choices->count; i++)
-		any |= choices->list[i].quiet;
-	if (!any)
-		return;
-	/* Nobody has to decide these: they say the same, or apiservers keep account with them. */
-	out_begin_list(out, "quiet");
-	for (size_t i = 0; i < choices->count; i++)
-		if (choices->list[i].quiet)
-			reply_out_column(reply, NULL, choices->list[i].id);
-	out_end(out);
+		count += choices->list[i].quiet;
+	return count;
 }
 
 static void tell_state(struct reply *reply, const struct key_report *report,
 		       const struct choices *choices)
 {
 	struct out *out = &reply->out;
-	bool any = false;
+	size_t quiet = count_quiet(choices);
 
 	if (choices->uids > 1)
 		tell_objects(reply, report, choices);
@@ -155,16 +147,21 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 		out_bytes(out, "text",
 			  BYTES_LITERAL("These objects say the same; one is shown everywhere, and"
 					" nobody needs to decide."));
-	for (size_t i = 0; i < choices->count; i++)
-		any |= !choices->list[i].quiet;
-	if (any) {
+	if (quiet < choices->count) {
 		out_begin_list(out, "columns");
 		for (size_t i = 0; i < choices->count; i++)
 			if (!choices->list[i].quiet)
 				tell_choice(reply, report, &choices->list[i]);
 		out_end(out);
 	}
-	tell_quiet(reply, choices);
+	if (!quiet)
+		return;
+	/* Nobody has to decide these: they say the same, or apiservers keep account with them. */
+	out_begin_list(out, "quiet");
+	for (size_t i = 0; i < choices->count; i++)
+		if (choices->list[i].quiet)
+			reply_out_column(reply, NULL, choices->list[i].id);
+	out_end(out);
 }
 
 /* Of one that does not travel a pair may have something (sync/ledger/reunion.h). */
@@ -184,15 +181,10 @@ void conflicts_show(struct reply *reply)
 	struct out *out = &reply->out;
 	struct choices choices;
 	struct key_report report;
-	enum err e;
 
-	if (tell_closed_alone(reply) || !reply_look(reply, &report))
+	if (tell_closed_alone(reply) || !reply_look(reply, &report) ||
+	    !reply_choices(reply, &report, &choices))
 		return;
-	e = state_choices(&report.state, &report.policy.policy, &reply->arena, &choices);
-	if (e) {
-		reply_error(reply, e);
-		return;
-	}
 	out_bytes(out, "key", reply_key_text(reply, report.key));
 	out_bytes(out, "state",
 		  !report.state.count	       ? BYTES_LITERAL("deleted")

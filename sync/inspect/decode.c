@@ -55,6 +55,13 @@ static json_t *cut_texts(json_t *tree)
 	return tree;
 }
 
+static json_t *take_out(json_t *tree, json_t *member)
+{
+	json_incref(member);
+	json_decref(tree);
+	return member;
+}
+
 static json_t *load(struct bytes bytes)
 {
 	return json_loadb((const char *)bytes.data, bytes.size, JSON_DECODE_ANY | JSON_ALLOW_NUL,
@@ -65,17 +72,12 @@ static json_t *load(struct bytes bytes)
 static json_t *decode_json(struct bytes bytes, bool full)
 {
 	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
-	json_t *tree = load(bytes), *member = NULL;
+	json_t *tree = load(bytes);
 
 	if (!tree && buffer_append(&buffer, BYTES_LITERAL("{")) && buffer_append(&buffer, bytes) &&
 	    buffer_append(&buffer, BYTES_LITERAL("}"))) {
 		tree = load(buffer_bytes(&buffer));
-		if (tree) {
-			member = json_object_iter_value(json_object_iter(tree));
-			json_incref(member);
-			json_decref(tree);
-			tree = member;
-		}
+		tree = take_out(tree, json_object_iter_value(json_object_iter(tree)));
 	}
 	buffer_fini(&buffer);
 	if (tree && is_too_deep(tree, 0)) {
@@ -95,13 +97,6 @@ static bool is_map(const struct column_id *id)
 	       (!id->sub.size &&
 		(slice_is(id->field, "data") || slice_is(id->field, "binaryData") ||
 		 slice_is(id->field, "stringData")));
-}
-
-static json_t *take_out(json_t *tree, json_t *member)
-{
-	json_incref(member);
-	json_decref(tree);
-	return member;
 }
 
 static json_t *only_member(const json_t *object)

@@ -56,21 +56,12 @@ static void tell_here(struct comparing *comparing, struct bytes key)
 {
 	static const char *const names[] = {"now", "approved"};
 	struct reply *reply = comparing->reply;
-	struct inspect *inspect = reply->inspect;
-	struct shown shown[2] = {{.present = false}, {.present = false}};
-	struct visible visible;
 	struct key_report report;
-	enum err e = engine_report_key(inspect->config.engine, &inspect->reader, reply->scope, key,
-				       &reply->arena, &report);
+	struct shown shown[2];
 
-	if (!e)
-		e = state_visible(&report.state, &report.policy.policy, &reply->arena, &visible);
-	if (e) {
-		reply_error(reply, e);
+	if (!reply_report(reply, key, &reply->arena, &report) ||
+	    !objects_of_held(reply, &report, shown))
 		return;
-	}
-	shown[0] = (struct shown){report.live, report.value, NULL};
-	shown[1] = (struct shown){visible.present, visible.value, NULL};
 	out_begin(&reply->out, NULL);
 	out_bytes(&reply->out, "key", reply_key_text(reply, key));
 	out_bytes(&reply->out, "approve", bytes_of_string(objects_change(shown)));
@@ -110,10 +101,8 @@ static void tell_there(struct comparing *comparing, struct bytes key)
 	if (!e)
 		e = space_key_at(&inspect->reader, key, store_settled(store), &reply->arena,
 				 &rows[1]);
-	if (e) {
-		reply_error(reply, e);
+	if (reply_error(reply, e))
 		return;
-	}
 	for (size_t i = 0; i < 2; i++)
 		shown[i] = (struct shown){rows[i].live, rows[i].kv.value, NULL};
 	if (shown[0].present == shown[1].present &&
@@ -158,8 +147,7 @@ static void put_peer(struct comparing *comparing)
 
 	out_bytes(out, "peer", bytes_of_string(reply_site(reply, &comparing->lag.site)));
 	out_truth(out, "linked", comparing->lag.is_linked);
-	if (even_ms)
-		out_time(out, "last-even", even_ms);
+	out_time(out, "last-even", even_ms);
 	if (!comparing->lag.is_linked)
 		out_bytes(out, "not-known",
 			  BYTES_LITERAL("what was written there since; it is known when the link is"

@@ -119,15 +119,6 @@ static void dispatch(struct reply *reply)
 	usage(reply, question->action ? "there is no such question" : "what to do is not said");
 }
 
-/* The inspect may be freed by who is answered. */
-static void answered(void *context, enum answer_status status, struct bytes answer)
-{
-	const struct reply *reply = context;
-
-	inspect_end(reply->inspect);
-	reply->asker_fn(reply->asker, status, answer);
-}
-
 void inspect_ask(struct inspect *inspect, const char *const *words, size_t count,
 		 inspect_answer_fn *fn, void *context)
 {
@@ -141,10 +132,8 @@ void inspect_ask(struct inspect *inspect, const char *const *words, size_t count
 		return;
 	}
 	reply->inspect = inspect;
-	reply->fn = answered;
-	reply->context = reply;
-	reply->asker_fn = fn;
-	reply->asker = context;
+	reply->fn = fn;
+	reply->context = context;
 	reply->is_asking = true;
 	arena_init(&reply->arena, INSPECT_ARENA_BYTES);
 	out_init(&reply->out);

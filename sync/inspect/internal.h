@@ -36,8 +36,6 @@ struct reply {
 	bool waits; /* for a decision, whose callback ends it */
 	inspect_answer_fn *fn;
 	void *context;
-	inspect_answer_fn *asker_fn; /* who wants the answer */
-	void *asker;
 	struct judging *judging; /* of pending approve and reject: pending.c */
 };
 
@@ -46,10 +44,15 @@ struct reply {
 /* The answer is what is wrong, and what mends it. */
 void reply_fail(struct reply *reply, const char *mend, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* The same for an error of the store or the engine; OK is none. */
-void reply_error(struct reply *reply, enum err e);
+/* The same for an error of the store or the engine; OK is none, and gives false. */
+bool reply_error(struct reply *reply, enum err e);
 bool reply_failed(const struct reply *reply);
 
+/* What is known of a key; and of its siblings, which is shown.  false: it failed. */
+bool reply_report(struct reply *reply, struct bytes key, struct arena *arena,
+		  struct key_report *ret_report);
+bool reply_choices(struct reply *reply, const struct key_report *report,
+		   struct choices *ret_choices);
 /* The question's subject as a key, looked at; false: it failed. */
 bool reply_look(struct reply *reply, struct key_report *ret_report);
 bool reply_find(struct reply *reply, struct key_report *ret_report); /* ... if it is there */
@@ -62,13 +65,14 @@ const char *reply_word(struct reply *reply, enum plain_form form, struct bytes t
 /* A site's name, in the arena. */
 const char *reply_site(struct reply *reply, const struct site *site);
 const char *reply_actor(struct reply *reply, const struct actor *actor);
+/* Adds it to a list of texts, unless it is there. */
+void reply_add_name(struct reply *reply, json_t *names, const char *name);
 /* "SITE@REVISION" */
 void reply_out_dot(struct reply *reply, const char *name, const struct dot *dot);
 void reply_out_column(struct reply *reply, const char *name, const struct column_id *id);
 
 /* Gives the decision to the engine; the answer is what is in `out` when it is done. */
 void reply_decide(struct reply *reply, const struct decision *decision);
-#define BY_HAND "kedge conflicts show KEY --full prints the value, to be put in by hand"
 /* What a decision's callback calls in the end. */
 void reply_give(struct reply *reply);
 
@@ -80,12 +84,9 @@ struct object_type type_of_column(const struct state *state, const struct column
 /* Which values are compared: of one column, under a name each. */
 struct version {
 	const char *name;
-	struct bytes value;
 	json_t *tree; /* set by values_tree() */
 };
 
-/* Whether values of this column are hidden unless all is wanted: Secrets. */
-bool values_are_hidden(const struct reply *reply, struct bytes key, const struct column_id *id);
 json_t *values_tree(const struct reply *reply, struct bytes key, const struct column *column,
 		    const struct object_type *type);
 /* A table of paths where the trees differ. */
@@ -100,6 +101,9 @@ bool reply_wants(const struct reply *reply, struct bytes key);
 /* "differences": a table of the fields in which the two differ, under these names. */
 void objects_differences(struct reply *reply, struct bytes key, const struct shown shown[2],
 			 const char *const names[2]);
+/* What clients see of a key that is held, and what they would; false: it failed. */
+bool objects_of_held(struct reply *reply, const struct key_report *report,
+		     struct shown ret_shown[2]);
 /* What the step from the first to the second does: "creates it". */
 const char *objects_change(const struct shown shown[2]);
 
@@ -125,8 +129,9 @@ void inspect_rules_show(struct reply *reply);
 
 /* Entries of the journal of this key, the newest last; how many were told. */
 size_t journal_entry_list(struct reply *reply, struct bytes key, const struct state *state);
-/* An entry's name for people and back. */
-bool journal_entry_id(struct bytes name, char id[40]);
+/* An entry, with its name for people; false: it failed.  And back from that to its name. */
+bool journal_entry_read(struct reply *reply, struct bytes name, struct bytes value, char id[40],
+			struct journal_entry *ret_closed);
 bool journal_entry_name(const char *id, struct bytes *ret_name, uint8_t name[12]);
 
 #endif

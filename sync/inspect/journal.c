@@ -17,10 +17,14 @@ static uint64_t number_of(const uint8_t *bytes, size_t size)
 	return number;
 }
 
-bool journal_entry_id(struct bytes name, char id[40])
+bool journal_entry_read(struct reply *reply, struct bytes name, struct bytes value, char id[40],
+			struct journal_entry *ret_closed)
 {
-	if (name.size != NAME_BYTES)
+	if (name.size != NAME_BYTES || !journal_decode(value, ret_closed)) {
+		reply_error(reply,
+			    fault(ERR_DAMAGED, "an entry of the journal of closed siblings"));
 		return false;
+	}
 	snprintf(id, 40, "%" PRIu64 ".%" PRIu64, number_of(name.data, 8),
 		 number_of(name.data + 8, 4));
 	return true;
@@ -74,7 +78,7 @@ static void tell(struct listing *listing, const char *id, const struct journal_e
 	out_time(out, "written", hlc_wall_ms(closed->sibling.stamp));
 	out_bytes(out, "by", bytes_of_string(reply_actor(reply, &closed->by.actor)));
 	out_time(out, "closed", hlc_wall_ms(closed->at));
-	if (reply->question.full || json_is_string(tree) || !json_is_object(tree))
+	if (reply->question.full || !json_is_object(tree))
 		out_json(out, "value", tree);
 	else
 		json_decref(tree);
@@ -87,11 +91,8 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	struct journal_entry closed;
 	char id[40];
 
-	if (!journal_entry_id(name, id) || !journal_decode(value, &closed)) {
-		reply_error(listing->reply,
-			    fault(ERR_DAMAGED, "an entry of the journal of closed siblings"));
+	if (!journal_entry_read(listing->reply, name, value, id, &closed))
 		return false;
-	}
 	if (!bytes_equal(closed.key, listing->key) || journal_entry_is_void(&closed) ||
 	    (column_is_account(&closed.id) && !listing->reply->question.full))
 		return true;

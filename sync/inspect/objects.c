@@ -57,12 +57,23 @@ void objects_differences(struct reply *reply, struct bytes key, const struct sho
 
 	if (!e)
 		e = load_version(reply, key, &shown[1], &versions[1]);
-	if (e)
-		reply_error(reply, e);
-	else
+	if (!reply_error(reply, e))
 		values_differences(reply, "differences", versions, 2);
 	json_decref(versions[0].tree);
 	json_decref(versions[1].tree);
+}
+
+bool objects_of_held(struct reply *reply, const struct key_report *report,
+		     struct shown ret_shown[2])
+{
+	struct visible visible;
+
+	if (reply_error(reply, state_visible(&report->state, &report->policy.policy, &reply->arena,
+					     &visible)))
+		return false;
+	ret_shown[0] = (struct shown){report->live, report->value, NULL};
+	ret_shown[1] = (struct shown){visible.present, visible.value, NULL};
+	return true;
 }
 
 const char *objects_change(const struct shown shown[2])

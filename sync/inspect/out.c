@@ -51,12 +51,12 @@ static void begin(struct out *out, const char *name, json_t *value)
 
 void out_begin(struct out *out, const char *name)
 {
-	begin(out, name, out->err ? NULL : json_object());
+	begin(out, name, json_object());
 }
 
 void out_begin_list(struct out *out, const char *name)
 {
-	begin(out, name, out->err ? NULL : json_array());
+	begin(out, name, json_array());
 }
 
 void out_end(struct out *out)
@@ -116,12 +116,12 @@ void out_format(struct out *out, const char *name, const char *format, ...)
 
 void out_number(struct out *out, const char *name, int64_t number)
 {
-	out_json(out, name, out->err ? NULL : json_integer(number));
+	out_json(out, name, json_integer(number));
 }
 
 void out_truth(struct out *out, const char *name, bool truth)
 {
-	out_json(out, name, out->err ? NULL : json_boolean(truth));
+	out_json(out, name, json_boolean(truth));
 }
 
 void out_time(struct out *out, const char *name, int64_t wall_ms)

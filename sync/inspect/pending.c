@@ -20,19 +20,10 @@ void pending_diff(struct reply *reply)
 	static const char *const names[] = {"now", "approved"};
 	struct shown shown[2];
 	struct out *out = &reply->out;
-	struct visible visible;
 	struct key_report report;
-	enum err e;
 
-	if (!look_at_held(reply, &report))
+	if (!look_at_held(reply, &report) || !objects_of_held(reply, &report, shown))
 		return;
-	e = state_visible(&report.state, &report.policy.policy, &reply->arena, &visible);
-	if (e) {
-		reply_error(reply, e);
-		return;
-	}
-	shown[0] = (struct shown){report.live, report.value, NULL};
-	shown[1] = (struct shown){visible.present, visible.value, NULL};
 	out_bytes(out, "key", reply_key_text(reply, report.key));
 	out_bytes(out, "held", report.held.why);
 	out_bytes(out, "approve", bytes_of_string(objects_change(shown)));
@@ -147,10 +138,8 @@ static void judge_next(struct reply *reply)
 		reply->waits = true;
 		e = engine_give_verdict(reply->inspect->config.engine, judging->verdict,
 					judging->keys, judging->count, judged, reply);
-		if (!e)
-			continue;
-		reply->waits = false;
-		reply_error(reply, e);
+		if (reply_error(reply, e))
+			reply->waits = false;
 	}
 	reply->is_asking = asking;
 	if (reply->waits)

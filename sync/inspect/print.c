@@ -126,11 +126,6 @@ static bool fits_line(const json_t *list)
 	return width <= LINE_WIDTH_MAX;
 }
 
-static bool fits_cell(const json_t *value)
-{
-	return is_plain(value) || is_plain_list(value);
-}
-
 /* --- tables ----------------------------------------------------------------------------------- */
 
 static bool is_table(const json_t *list)
@@ -145,7 +140,7 @@ static bool is_table(const json_t *list)
 			return false;
 		json_object_foreach(row, name, value)
 		{
-			if (!fits_cell(value))
+			if (!is_plain(value) && !is_plain_list(value))
 				return false;
 		}
 	}
@@ -371,18 +366,28 @@ static size_t names_width(json_t *object)
 	return width;
 }
 
+/* Only the answer itself has no indent: a list that it begins with has no name in front. */
 static void put_object(struct printing *printing, json_t *object, size_t indent)
 {
 	size_t at[2] = {indent, names_width(object)};
+	bool first = !indent;
 	const char *name;
 	json_t *value;
 
 	json_object_foreach(object, name, value)
 	{
+		bool bare = first && json_is_array(value);
+
 		if (json_is_string(value) && !strcmp(name, "text"))
 			put_text(printing, value, indent);
+		else if (bare && !json_array_size(value))
+			printing->ok = printing->ok &&
+				       buffer_append_format(printing->buffer, "no %s\n", name);
+		else if (bare && !is_short(value))
+			put_nested(printing, value, 0);
 		else
 			put_member(printing, name, value, at);
+		first = false;
 	}
 }
 
@@ -391,24 +396,7 @@ static void put_object(struct printing *printing, json_t *object, size_t indent)
 bool print_text(json_t *answer, struct buffer *buffer)
 {
 	struct printing printing = {.buffer = buffer, .ok = true};
-	size_t at[2] = {0, names_width(answer)};
-	bool first = true;
-	const char *name;
-	json_t *value;
 
-	json_object_foreach(answer, name, value)
-	{
-		bool bare = first && json_is_array(value);
-
-		if (json_is_string(value) && !strcmp(name, "text"))
-			put_text(&printing, value, 0);
-		else if (bare && !json_array_size(value))
-			printing.ok = printing.ok && buffer_append_format(buffer, "no %s\n", name);
-		else if (bare && !is_short(value))
-			put_nested(&printing, value, 0);
-		else
-			put_member(&printing, name, value, at);
-		first = false;
-	}
+	put_object(&printing, answer, 0);
 	return printing.ok;
 }

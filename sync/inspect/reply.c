@@ -32,6 +32,7 @@ void reply_give(struct reply *reply)
 			   "the answer is longer than %d bytes", OUT_BYTES_MAX);
 		e = print(reply, &buffer);
 	}
+	inspect_end(reply->inspect); /* first: it may be freed by who is answered */
 	if (e)
 		reply->fn(reply->context, ANSWER_FAILED,
 			  BYTES_LITERAL("error: out of memory; the server's log tells more\n"));
@@ -64,35 +65,36 @@ void reply_fail(struct reply *reply, const char *mend, const char *format, ...)
 	free(text);
 }
 
-void reply_error(struct reply *reply, enum err e)
+bool reply_error(struct reply *reply, enum err e)
 {
 	switch ((int)e) {
 	case ERR_OK:
-		return;
+		return false;
 	case ERR_AGAIN:
 		reply_fail(reply, "look at it again, then decide again",
 			   "the key has changed since it was looked at; nothing was done");
-		return;
+		break;
 	case ERR_BUSY:
 		reply_fail(reply, "try again in a moment; `kedge status` tells what it does",
 			   "this site is finding out who it is, or is healing");
-		return;
+		break;
 	case ERR_NOT_LEADER:
 		reply_fail(reply, "say it there; `kedge pair status` tells which one leads",
 			   "the other box of the pair leads, and decides");
-		return;
+		break;
 	case ERR_STOPPED:
 		reply_fail(reply, "ask again when kedge runs; the decision may have been made",
 			   "sync has ended");
-		return;
+		break;
 	case ERR_MALFORMED:
 		reply_fail(reply, "kedge pending list tells why; mend that, or reject it",
 			   "this site's apiserver could not read it, and then no list of its kind");
-		return;
+		break;
 	default:
 		reply_fail(reply, err_is_fault(e) ? "the server's log tells more" : NULL, "%s",
 			   err_text(e));
 	}
+	return true;
 }
 
 bool reply_failed(const struct reply *reply)
@@ -152,20 +154,28 @@ bool reply_wants(const struct reply *reply, struct bytes key)
 	       (!kind || kind_is(kind_plural(bytes_of_string(kind)), subject.key.resource));
 }
 
+bool reply_report(struct reply *reply, struct bytes key, struct arena *arena,
+		  struct key_report *ret_report)
+{
+	struct inspect *inspect = reply->inspect;
+
+	return !reply_error(reply, engine_report_key(inspect->config.engine, &inspect->reader,
+						     reply->scope, key, arena, ret_report));
+}
+
+bool reply_choices(struct reply *reply, const struct key_report *report,
+		   struct choices *ret_choices)
+{
+	return !reply_error(reply, state_choices(&report->state, &report->policy.policy,
+						 &reply->arena, ret_choices));
+}
+
 bool reply_look(struct reply *reply, struct key_report *ret_report)
 {
 	struct bytes key = reply_key(reply, reply->question.subject);
-	struct inspect *inspect = reply->inspect;
-	enum err e;
 
-	if (reply_failed(reply))
+	if (reply_failed(reply) || !reply_report(reply, key, &reply->arena, ret_report))
 		return false;
-	e = engine_report_key(inspect->config.engine, &inspect->reader, reply->scope, key,
-			      &reply->arena, ret_report);
-	if (e) {
-		reply_error(reply, e);
-		return false;
-	}
 	if (!ret_report->in_scope)
 		reply_fail(reply, "kedge rules explain KEY tells why",
 			   "%s does not travel between sites", reply->question.subject);
@@ -206,6 +216,20 @@ const char *reply_actor(struct reply *reply, const struct actor *actor)
 	return reply_site(reply, &actor->site);
 }
 
+void reply_add_name(struct reply *reply, json_t *names, const char *name)
+{
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach(names, i, one)
+	{
+		if (!strcmp(json_string_value(one), name))
+			return;
+	}
+	if (json_array_append_new(names, out_json_text(bytes_of_string(name))))
+		reply_error(reply, fault(ERR_NOMEM, "a name"));
+}
+
 void reply_out_dot(struct reply *reply, const char *name, const struct dot *dot)
 {
 	out_format(&reply->out, name, "%s@%" PRId64, reply_actor(reply, &dot->actor),
@@ -244,8 +268,6 @@ void reply_decide(struct reply *reply, const struct decision *decision)
 	reply->waits = true;
 	e = config->decide ? config->decide(config->context, decision, decided, reply)
 			   : engine_decide(config->engine, decision, decided, reply);
-	if (!e)
-		return;
-	reply->waits = false;
-	reply_error(reply, e);
+	if (reply_error(reply, e))
+		reply->waits = false;
 }

@@ -83,18 +83,8 @@ static void consider(struct candidates *candidates, const struct dot *dot)
 	const char *name = reply_actor(candidates->reply, &dot->actor);
 	bool same = strlen(name) == candidates->wanted_size &&
 		    !memcmp(name, candidates->wanted, candidates->wanted_size);
-	const json_t *known;
-	json_t *text;
-	size_t i;
 
-	json_array_foreach(candidates->names, i, known)
-	{
-		if (!strcmp(json_string_value(known), name))
-			break;
-	}
-	text = i == json_array_size(candidates->names) ? json_string(name) : NULL;
-	if (text)
-		json_array_append_new(candidates->names, text);
+	reply_add_name(candidates->reply, candidates->names, name);
 	if (!same || (candidates->revision && candidates->revision != dot->revision))
 		return;
 	if (candidates->count && !actor_compare(&candidates->found.actor, &dot->actor))
@@ -255,10 +245,8 @@ static void write(struct resolving *resolving, const struct visible *visible)
 	};
 	enum err e = edit_raise_generation(&resolving->report, &reply->arena, &decision.value);
 
-	if (e) {
-		reply_error(reply, e);
+	if (reply_error(reply, e))
 		return;
-	}
 	tell(resolving);
 	reply_decide(reply, &decision);
 }
@@ -282,19 +270,12 @@ void conflicts_resolve(struct reply *reply)
 		(struct favour){.rules = &report->policy.policy, .column = reply->question.column};
 	policy.update_wins = report->policy.policy.update_wins;
 	policy.atomic = report->policy.policy.atomic;
-	e = state_choices(&report->state, &report->policy.policy, &reply->arena,
-			  &resolving.choices);
-	if (e) {
-		reply_error(reply, e);
-		return;
-	}
-	if (!find_actor(&resolving) || !gather_closes(&resolving))
+	if (!reply_choices(reply, report, &resolving.choices) || !find_actor(&resolving) ||
+	    !gather_closes(&resolving))
 		return;
 	e = state_visible(&report->state, &policy, &reply->arena, &visible);
 	if (!e && !visible.present)
 		e = ERR_MALFORMED;
-	if (e)
-		reply_error(reply, e);
-	else
+	if (!reply_error(reply, e))
 		write(&resolving, &visible);
 }

@@ -142,9 +142,7 @@ static void restore_column(struct restoring *restoring)
 	}
 	if (!e)
 		e = edit_raise_generation(&restoring->report, &reply->arena, &value);
-	if (e)
-		reply_error(reply, e);
-	else
+	if (!reply_error(reply, e))
 		put(restoring, value,
 		    !travels(restoring) ? "Written here as a new version."
 					: "Written here as a new version; other sites take it over."
@@ -205,9 +203,7 @@ static void restore_object(struct restoring *restoring)
 			   "create the object again, then restore this; kedge conflicts show KEY"
 			   " --full prints the value",
 			   "the object is deleted, and the journal has not all of it");
-	else if (e)
-		reply_error(reply, e);
-	else if (!reply_failed(reply))
+	else if (!reply_error(reply, e) && !reply_failed(reply))
 		put(restoring, value,
 		    !travels(restoring)
 			    ? "The object was deleted and is created again, as the journal has it."
@@ -218,22 +214,17 @@ static void restore_object(struct restoring *restoring)
 void conflicts_restore(struct reply *reply)
 {
 	struct restoring restoring = {.reply = reply};
-	struct inspect *inspect = reply->inspect;
 	uint8_t name[12];
-	enum err e;
 
 	if (!journal_entry_name(reply->question.subject, &restoring.name, name)) {
 		reply_fail(reply, "kedge conflicts list shows the ids of closed siblings: 1234.0",
 			   "\"%.64s\" is no id of a closed sibling", reply->question.subject);
 		return;
 	}
-	if (!find_entry(&restoring))
+	if (!find_entry(&restoring) ||
+	    !reply_report(reply, restoring.closed.key, &reply->arena, &restoring.report))
 		return;
-	e = engine_report_key(inspect->config.engine, &inspect->reader, reply->scope,
-			      restoring.closed.key, &reply->arena, &restoring.report);
-	if (e)
-		reply_error(reply, e);
-	else if (restoring.report.live)
+	if (restoring.report.live)
 		restore_column(&restoring);
 	else
 		restore_object(&restoring);

@@ -24,8 +24,8 @@ struct object_type type_of_column(const struct state *state, const struct column
 
 /* --- trees ------------------------------------------------------------------------------------ */
 
-/* What kubectl applied has all of it once more. */
-bool values_are_hidden(const struct reply *reply, struct bytes key, const struct column_id *id)
+/* Secrets, unless all is wanted.  What kubectl applied has all of it once more. */
+static bool is_hidden(const struct reply *reply, struct bytes key, const struct column_id *id)
 {
 	struct bytes text = reply_key_text(reply, key);
 	bool secret = text.size > 8 && !memcmp(text.data, "secrets/", 8);
@@ -37,7 +37,7 @@ bool values_are_hidden(const struct reply *reply, struct bytes key, const struct
 json_t *values_tree(const struct reply *reply, struct bytes key, const struct column *column,
 		    const struct object_type *type)
 {
-	if (values_are_hidden(reply, key, &column->id))
+	if (is_hidden(reply, key, &column->id))
 		return json_sprintf("hidden, %zu bytes; --full shows it", column->bytes.size);
 	return decode_column(column, type, reply->question.full);
 }

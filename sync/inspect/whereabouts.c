@@ -46,10 +46,8 @@ static void say_gated(struct reply *reply, const struct peer_lag *lag, struct by
 	enum err e = gated_look(reply->inspect->config.engine, &lag->site, key, &reply->arena,
 				&state, &why);
 
-	if (e) {
-		reply_error(reply, e);
+	if (reply_error(reply, e))
 		return;
-	}
 	if (state == GATED_UNKNOWN || (state == GATED_TOLD && !why.size)) {
 		out_bytes(&reply->out, "state", BYTES_LITERAL("visible"));
 		if (state == GATED_UNKNOWN)
@@ -76,12 +74,9 @@ static bool is_chosen(struct reply *reply, const struct key_report *report)
 	struct choices choices;
 	const struct choice *choice;
 	size_t at = 0;
-	enum err e = state_choices(&report->state, &report->policy.policy, &reply->arena, &choices);
 
-	if (e) {
-		reply_error(reply, e);
+	if (!reply_choices(reply, report, &choices))
 		return false;
-	}
 	choice = report->state.count ? find_overruled(&choices, &self.site, &at) : NULL;
 	if (!choice)
 		return true;
@@ -124,10 +119,8 @@ static void look_for(struct reply *reply, bool wants_visible)
 	is_known = engine_peer_lag(inspect->config.engine, &lag);
 	if (is_known)
 		e = engine_untold(inspect->config.engine, &inspect->reader, &lag, find, &finding);
-	if (e && e != ERR_COMPACTED) {
-		reply_error(reply, e);
+	if (e != ERR_COMPACTED && reply_error(reply, e))
 		return;
-	}
 	out_bytes(&reply->out, "key", reply_key_text(reply, report.key));
 	if (is_known)
 		out_bytes(&reply->out, "peer", bytes_of_string(reply_site(reply, &lag.site)));
