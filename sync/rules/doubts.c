@@ -146,16 +146,14 @@ void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct
 			   kind->names, TEXT(rule->components[parts]));
 }
 
-void file_doubt_column(struct reader *reader, const yaml_node_t *node,
-		       const struct rule_column *column)
+void file_doubt_column(struct reader *reader, const yaml_node_t *node, struct bytes text)
 {
-	bool cut = !column->sub.size || layout_is_cut(column->field, column->sub);
+	struct rule_column column;
 
-	if (cut && column->entry.size && !column->sub.size)
-		cut = layout_is_cut(column->field, bytes_of(NULL, 0));
-	if (!cut)
+	if (column_read(text, &column) && (column.sub.size || column.entry.size) &&
+	    !layout_is_cut(column.field, column.sub))
 		file_doubt(reader, node,
 			   "this winner has no effect: objects are not cut there, all of %.*s goes"
 			   " together",
-			   TEXT(column->field));
+			   TEXT(column.field));
 }

@@ -26,7 +26,6 @@ const char *const rules_winner_texts[] = {
 	"the home of the namespace where one is named, else the side that created the object",
 	"a site before the cloud",
 };
-static const char *const owner_texts[] = {"", "cloud", "site", "lww"};
 
 static bool put_line(struct buffer *buffer, const char *name, struct bytes text)
 {
@@ -70,7 +69,7 @@ static bool put_said(struct buffer *buffer, const struct rules_namespace *said)
 		     plain_append(buffer, PLAIN_TEXT,
 				  said->owner == OWNER_NAMED
 					  ? said->owner_name
-					  : bytes_of_string(owner_texts[said->owner]));
+					  : bytes_of_string(rules_owner_words[said->owner]));
 	return ok && buffer_append_format(buffer, " (line %u of the rule file)\n", said->line);
 }
 

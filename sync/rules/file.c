@@ -34,31 +34,24 @@ static const struct setting root_list[] = {
 static bool begin(struct reader *reader, yaml_node_t *root)
 {
 	struct words words = {"profile", rules_profile_words, RULES_PROFILES};
-	yaml_node_t *node = NULL;
+	yaml_node_t *node = file_value(reader, root, "profile");
 	int profile = PROFILE_TWIN;
 
-	if (root && root->type == YAML_MAPPING_NODE)
-		node = file_value(reader, root, "profile");
 	if (node && !file_word(reader, node, &words, &profile))
 		return false;
-	if (rules_new((enum rules_profile)profile, &reader->rules)) {
-		reader->rules = NULL;
-		return file_fail_build(reader, node, NULL);
-	}
-	return true;
+	return !rules_new((enum rules_profile)profile, &reader->rules) ||
+	       file_fail_build(reader, node, NULL);
 }
 
 static bool read_document(struct reader *reader)
 {
-	struct settings settings = {"a rule file", root_list,
-				    sizeof(root_list) / sizeof(*root_list)};
 	yaml_node_t *root = yaml_document_get_root_node(&reader->document);
 
 	if (!begin(reader, root))
 		return false;
 	/* An empty file is the profile twin. */
-	return !root ||
-	       (file_settings(reader, root, &settings, reader) && file_gates_close(reader, root));
+	return !root || (file_settings(reader, root, SETTINGS("a rule file", root_list), reader) &&
+			 file_gates_close(reader, root));
 }
 
 /* --- YAML ------------------------------------------------------------------------------------- */

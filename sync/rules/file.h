@@ -50,6 +50,9 @@ bool file_fail(struct reader *reader, const yaml_node_t *node, const char *forma
 bool file_fail_build(struct reader *reader, const yaml_node_t *node, const char *problem);
 
 yaml_node_t *file_node(struct reader *reader, int number);
+/* Of a list: how many it has, 0 where it is none; and one of them. */
+size_t file_count(const yaml_node_t *list);
+yaml_node_t *file_item(struct reader *reader, const yaml_node_t *list, size_t number);
 /* Texts point into the document; kept ones are in the table's arena. */
 bool file_text(struct reader *reader, const yaml_node_t *node, const char *name,
 	       struct bytes *ret_text);
@@ -62,10 +65,12 @@ bool file_keep_name(struct reader *reader, const yaml_node_t *node, const char *
 bool file_word(struct reader *reader, const yaml_node_t *node, const struct words *words,
 	       int *ret_number);
 
-/* The value of a key; NULL: it is not there. */
+/* The value of a key; NULL: it is not there, or this is no mapping. */
 yaml_node_t *file_value(struct reader *reader, const yaml_node_t *mapping, const char *name);
 bool file_is_twice(struct reader *reader, const yaml_node_t *mapping, const yaml_node_pair_t *at,
 		   struct bytes name);
+#define SETTINGS(what, list) (&(struct settings){(what), (list), sizeof(list) / sizeof(*(list))})
+
 /* Every pair of the mapping to its setting. */
 bool file_settings(struct reader *reader, const yaml_node_t *mapping,
 		   const struct settings *settings, void *target);
@@ -85,8 +90,7 @@ void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct b
 /* A site that is named as a home or an owner. */
 void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct bytes name);
 void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct rule *rule);
-void file_doubt_column(struct reader *reader, const yaml_node_t *node,
-		       const struct rule_column *column);
+void file_doubt_column(struct reader *reader, const yaml_node_t *node, struct bytes text);
 
 bool file_rows(struct reader *reader, yaml_node_t *node, void *target);
 bool file_namespaces(struct reader *reader, yaml_node_t *node, void *target);

@@ -14,23 +14,19 @@ static bool read_names(struct reader *reader, yaml_node_t *node, const struct by
 		       size_t *ret_count)
 {
 	const char *name = reader->setting->name;
+	size_t count = file_count(node);
 	struct bytes *texts;
-	size_t count = 0;
 
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node, "%s is a list: [one, another]", name);
-	if (node->data.sequence.items.start == node->data.sequence.items.top)
+	if (!count)
 		return file_fail(reader, node, "%s is empty: name some, or leave the line out",
 				 name);
-	texts = arena_calloc(
-		&reader->rules->arena,
-		(size_t)(node->data.sequence.items.top - node->data.sequence.items.start),
-		sizeof(*texts));
+	texts = arena_calloc(&reader->rules->arena, count, sizeof(*texts));
 	if (!texts)
 		return file_fail_build(reader, node, NULL);
-	for (const yaml_node_item_t *item = node->data.sequence.items.start;
-	     item < node->data.sequence.items.top; item++)
-		if (!file_keep_name(reader, file_node(reader, *item), name, &texts[count++]))
+	for (size_t i = 0; i < count; i++)
+		if (!file_keep_name(reader, file_item(reader, node, i), name, &texts[i]))
 			return false;
 	*ret_texts = texts;
 	*ret_count = count;
@@ -74,29 +70,23 @@ static const struct setting keys_list[] = {{"kinds", keys_kinds, 0, NULL, 0},
 
 static bool set_keys(struct reader *reader, yaml_node_t *node, void *into)
 {
-	struct settings settings = {"an entry", keys_list, sizeof(keys_list) / sizeof(*keys_list)};
+	size_t count = file_count(node);
 	struct gates_keys *list;
-	size_t count = 0;
 
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node,
 				 "%s is a list: each entry begins with  - kinds: or  - namespaces:",
 				 reader->setting->name);
-	list = arena_calloc(
-		&reader->rules->arena,
-		(size_t)(node->data.sequence.items.top - node->data.sequence.items.start) + 1,
-		sizeof(*list));
+	list = arena_calloc(&reader->rules->arena, count + 1, sizeof(*list));
 	if (!list)
 		return file_fail_build(reader, node, NULL);
-	for (const yaml_node_item_t *item = node->data.sequence.items.start;
-	     item < node->data.sequence.items.top; item++) {
-		yaml_node_t *entry = file_node(reader, *item);
+	for (size_t i = 0; i < count; i++) {
+		yaml_node_t *entry = file_item(reader, node, i);
 
-		if (!file_settings(reader, entry, &settings, &list[count]))
+		if (!file_settings(reader, entry, SETTINGS("an entry", keys_list), &list[i]))
 			return false;
-		if (!list[count].kind_count && !list[count].namespace_count)
+		if (!list[i].kind_count && !list[i].namespace_count)
 			return file_fail(reader, entry, "an entry names kinds, namespaces or both");
-		count++;
 	}
 	*(struct gates_list *)into = (struct gates_list){list, count};
 	return true;
@@ -116,11 +106,10 @@ static const struct setting if_list[] = {
 
 static bool gates_hold_if(struct reader *reader, yaml_node_t *node, void *target)
 {
-	struct settings settings = {"hold-if", if_list, sizeof(if_list) / sizeof(*if_list)};
 	struct gates *gates = target;
 
-	gates->hold_if = (struct gates_hold_if){GATES_OFF, GATES_OFF, GATES_OFF, false, {NULL, 0}};
-	return file_settings(reader, node, &settings, &gates->hold_if);
+	gates->hold_if = gates_default.hold_if;
+	return file_settings(reader, node, SETTINGS("hold-if", if_list), &gates->hold_if);
 }
 
 /* --- the breaker ------------------------------------------------------------------------------ */
@@ -144,10 +133,7 @@ static const struct setting breaker_list[] = {
 
 static bool gates_breaker(struct reader *reader, yaml_node_t *node, void *target)
 {
-	struct settings settings = {"the breaker", breaker_list,
-				    sizeof(breaker_list) / sizeof(*breaker_list)};
-
-	return file_settings(reader, node, &settings, target);
+	return file_settings(reader, node, SETTINGS("the breaker", breaker_list), target);
 }
 
 /* --- gates ------------------------------------------------------------------------------------ */
@@ -248,29 +234,20 @@ static bool read_sites(struct reader *reader, yaml_node_t *node)
 {
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node, "sites are a list: each begins with  - site:");
-	for (const yaml_node_item_t *item = node->data.sequence.items.start;
-	     item < node->data.sequence.items.top; item++)
-		if (!read_site(reader, file_node(reader, *item)))
+	for (size_t i = 0; i < file_count(node); i++)
+		if (!read_site(reader, file_item(reader, node, i)))
 			return false;
 	return true;
-}
-
-static size_t count_sites(const yaml_node_t *sites)
-{
-	return sites && sites->type == YAML_SEQUENCE_NODE
-		       ? (size_t)(sites->data.sequence.items.top - sites->data.sequence.items.start)
-		       : 0;
 }
 
 bool file_gates(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct settings settings = {"gates", gates_settings + 1, GATES_SETTINGS - 1};
 	struct rules *rules = reader->rules;
-	yaml_node_t *sites =
-		node->type == YAML_MAPPING_NODE ? file_value(reader, node, "sites") : NULL;
+	yaml_node_t *sites = file_value(reader, node, "sites");
 
 	(void)target;
-	rules->gates = arena_calloc(&rules->arena, count_sites(sites) + 1, sizeof(*rules->gates));
+	rules->gates = arena_calloc(&rules->arena, file_count(sites) + 1, sizeof(*rules->gates));
 	if (!rules->gates)
 		return file_fail_build(reader, node, NULL);
 	rules->gates[0] = gates_default;

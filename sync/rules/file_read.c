@@ -21,7 +21,6 @@ bool file_fail(struct reader *reader, const yaml_node_t *node, const char *forma
 	return false;
 }
 
-/* A step of build.c: its problem, or no memory. */
 bool file_fail_build(struct reader *reader, const yaml_node_t *node, const char *problem)
 {
 	if (problem)
@@ -35,6 +34,18 @@ bool file_fail_build(struct reader *reader, const yaml_node_t *node, const char 
 yaml_node_t *file_node(struct reader *reader, int number)
 {
 	return yaml_document_get_node(&reader->document, number);
+}
+
+size_t file_count(const yaml_node_t *list)
+{
+	if (!list || list->type != YAML_SEQUENCE_NODE)
+		return 0;
+	return (size_t)(list->data.sequence.items.top - list->data.sequence.items.start);
+}
+
+yaml_node_t *file_item(struct reader *reader, const yaml_node_t *list, size_t number)
+{
+	return file_node(reader, list->data.sequence.items.start[number]);
 }
 
 bool file_text(struct reader *reader, const yaml_node_t *node, const char *name,
@@ -219,34 +230,34 @@ bool set_already(struct reader *reader, yaml_node_t *node, void *into)
 
 /* --- mappings --------------------------------------------------------------------------------- */
 
-/* The value of a key; NULL: it is not there. */
-yaml_node_t *file_value(struct reader *reader, const yaml_node_t *mapping, const char *name)
+/* The first pair with that name, among those before the end; NULL: there is none. */
+static const yaml_node_pair_t *find_pair(struct reader *reader, const yaml_node_t *mapping,
+					 const yaml_node_pair_t *end, struct bytes name)
 {
-	const yaml_node_pair_t *pair = mapping->data.mapping.pairs.start;
-
-	for (; pair < mapping->data.mapping.pairs.top; pair++) {
+	for (const yaml_node_pair_t *pair = mapping->data.mapping.pairs.start; pair < end; pair++) {
 		const yaml_node_t *key = file_node(reader, pair->key);
 
 		if (key->type == YAML_SCALAR_NODE &&
-		    bytes_equal(bytes_of(key->data.scalar.value, key->data.scalar.length),
-				bytes_of_string(name)))
-			return file_node(reader, pair->value);
+		    bytes_equal(bytes_of(key->data.scalar.value, key->data.scalar.length), name))
+			return pair;
 	}
 	return NULL;
+}
+
+yaml_node_t *file_value(struct reader *reader, const yaml_node_t *mapping, const char *name)
+{
+	const yaml_node_pair_t *pair = NULL;
+
+	if (mapping && mapping->type == YAML_MAPPING_NODE)
+		pair = find_pair(reader, mapping, mapping->data.mapping.pairs.top,
+				 bytes_of_string(name));
+	return pair ? file_node(reader, pair->value) : NULL;
 }
 
 bool file_is_twice(struct reader *reader, const yaml_node_t *mapping, const yaml_node_pair_t *at,
 		   struct bytes name)
 {
-	const yaml_node_pair_t *pair = mapping->data.mapping.pairs.start;
-
-	for (; pair < at; pair++) {
-		const yaml_node_t *key = file_node(reader, pair->key);
-
-		if (bytes_equal(bytes_of(key->data.scalar.value, key->data.scalar.length), name))
-			return true;
-	}
-	return false;
+	return find_pair(reader, mapping, at, name);
 }
 
 static const struct setting *find_setting(const struct settings *settings, struct bytes name)
@@ -271,7 +282,6 @@ static bool fail_unknown(struct reader *reader, const yaml_node_t *key,
 			 settings->what, list);
 }
 
-/* Every pair of the mapping to its setting. */
 bool file_settings(struct reader *reader, const yaml_node_t *mapping,
 		   const struct settings *settings, void *target)
 {

@@ -29,14 +29,6 @@ static bool row_coalesce(struct reader *reader, yaml_node_t *node, void *target)
 	return true;
 }
 
-static void doubt_column(struct reader *reader, const yaml_node_t *node, struct bytes text)
-{
-	struct rule_column column;
-
-	if (column_read(text, &column))
-		file_doubt_column(reader, node, &column);
-}
-
 static bool row_winners(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct row_draft *draft = target;
@@ -61,7 +53,7 @@ static bool row_winners(struct reader *reader, yaml_node_t *node, void *target)
 		if (!draft_winner(draft, &reader->rules->arena, column, (enum rules_winner)winner,
 				  &problem))
 			return file_fail_build(reader, key, problem);
-		doubt_column(reader, key, column);
+		file_doubt_column(reader, key, column);
 	}
 	return true;
 }
@@ -71,17 +63,16 @@ static bool row_types(struct reader *reader, yaml_node_t *node, void *target)
 	struct row_draft *draft = target;
 	struct bytes *types =
 		arena_calloc(&reader->rules->arena, RULES_COLUMNS_MAX, sizeof(*types));
-	size_t count = 0;
+	size_t count = file_count(node);
 
 	if (!types)
 		return file_fail_build(reader, node, NULL);
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node, "except-types is a list: [type, type], or []");
-	for (const yaml_node_item_t *item = node->data.sequence.items.start;
-	     item < node->data.sequence.items.top; item++) {
-		if (count == RULES_COLUMNS_MAX)
+	for (size_t i = 0; i < count; i++) {
+		if (i == RULES_COLUMNS_MAX)
 			return file_fail(reader, node, "at most %d types", RULES_COLUMNS_MAX);
-		if (!file_keep_text(reader, file_node(reader, *item), "a type", &types[count++]))
+		if (!file_keep_text(reader, file_item(reader, node, i), "a type", &types[i]))
 			return false;
 	}
 	draft->rule.except_types = types;
@@ -125,11 +116,10 @@ static void inherit(struct reader *reader, struct row_draft *draft, const yaml_n
 
 static bool read_row(struct reader *reader, yaml_node_t *node, struct row_draft *draft)
 {
-	struct settings settings = {"a row", row_list, sizeof(row_list) / sizeof(*row_list)};
 	const char *problem;
 
 	inherit(reader, draft, node);
-	if (!file_settings(reader, node, &settings, draft))
+	if (!file_settings(reader, node, SETTINGS("a row", row_list), draft))
 		return false;
 	return draft_finish(draft, reader->rules, &problem) ||
 	       file_fail_build(reader, node, problem);
@@ -218,21 +208,19 @@ static bool read_sorted(struct reader *reader, struct waiting *list, size_t coun
 bool file_rows(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct waiting *list;
-	size_t rows, count = 0;
+	size_t rows = file_count(node), count = 0;
 	bool ok = true;
 
 	(void)target;
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node, "rules are a list: each row begins with  - key:");
-	rows = (size_t)(node->data.sequence.items.top - node->data.sequence.items.start);
 	if (rows > RULES_ROWS_MAX)
 		return file_fail(reader, node, "at most %d rows", RULES_ROWS_MAX);
 	list = calloc(2 * rows + 1, sizeof(*list));
 	if (!list)
 		return file_fail_build(reader, node, NULL);
 	for (size_t i = 0; ok && i < rows; i++)
-		ok = read_key(reader, file_node(reader, node->data.sequence.items.start[i]), list,
-			      &count);
+		ok = read_key(reader, file_item(reader, node, i), list, &count);
 	ok = ok && read_sorted(reader, list, count);
 	free(list);
 	return ok;
@@ -300,12 +288,10 @@ static const struct setting said_list[] = {
 
 static bool read_said(struct reader *reader, yaml_node_t *node)
 {
-	struct settings settings = {"a namespace", said_list,
-				    sizeof(said_list) / sizeof(*said_list)};
 	struct rules_namespace *said = &reader->rules->namespaces[reader->rules->namespace_count];
 
 	*said = (struct rules_namespace){.line = (unsigned)node->start_mark.line + 1};
-	if (!file_settings(reader, node, &settings, said))
+	if (!file_settings(reader, node, SETTINGS("a namespace", said_list), said))
 		return false;
 	if (!said->pattern.size)
 		return file_fail(reader, node,
@@ -317,20 +303,19 @@ static bool read_said(struct reader *reader, yaml_node_t *node)
 bool file_namespaces(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct rules *rules = reader->rules;
-	size_t count;
+	size_t count = file_count(node);
 
 	(void)target;
 	if (node->type != YAML_SEQUENCE_NODE)
 		return file_fail(reader, node,
 				 "namespaces are a list: each begins with  - namespace:");
-	count = (size_t)(node->data.sequence.items.top - node->data.sequence.items.start);
 	if (count > RULES_NAMESPACES_MAX)
 		return file_fail(reader, node, "at most %d namespaces", RULES_NAMESPACES_MAX);
 	rules->namespaces = arena_calloc(&rules->arena, count + 1, sizeof(*rules->namespaces));
 	if (!rules->namespaces)
 		return file_fail_build(reader, node, NULL);
 	for (size_t i = 0; i < count; i++)
-		if (!read_said(reader, file_node(reader, node->data.sequence.items.start[i])))
+		if (!read_said(reader, file_item(reader, node, i)))
 			return false;
 	return true;
 }

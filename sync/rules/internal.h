@@ -114,17 +114,21 @@ bool rule_overlaps(const struct rule *a, const struct rule *b);
 /* The number of a word; false: it is none of them. */
 bool word_find(const char *const *words, size_t count, struct bytes text, int *ret_number);
 
+extern const char *const rules_owner_words[]; /* of all but NAMED */
 extern const char *const rules_winner_texts[];
 
 /* --- lookups ---------------------------------------------------------------------------------- */
 
-/* What the columns say for this one; NULL: nothing, which is the last write. */
-const struct rule_column *columns_find(const struct rule_column *columns, size_t count,
-				       const struct column_id *id);
-enum rules_winner columns_winner(const struct rule_column *columns, size_t count,
-				 const struct column_id *id);
+/* What the row says of a column; never NULL, for its last one is for all others. */
+const struct rule_column *rule_column(const struct rule *rule, const struct column_id *id);
 struct rules_key rules_key_of(const struct rules *rules, struct bytes key);
 const struct rules_namespace *rules_namespace_of(const struct rules *rules, struct bytes name);
+
+static inline bool is_same_site(const struct site *a, const struct site *b)
+{
+	return !memcmp(a, b, sizeof(*a));
+}
+
 bool view_is_cloud(const struct rules_view *view, const struct site *site);
 /* What the file says of the namespace's owner; the rest of the facts stays. */
 void subject_set_owner(const struct rules_subject *subject, struct facts *facts);

@@ -2,31 +2,24 @@
 #include "sync/codec/peek.h"
 #include "sync/rules/internal.h"
 
+#include <stdlib.h>
+
 #define POD_NODE_NAME 10 /* nodeName's field number in a pod's spec */
 
 /* --- the view --------------------------------------------------------------------------------- */
 
-static bool site_equal(const struct site *a, const struct site *b)
+static int by_site(const void *site, const void *known)
 {
-	return !memcmp(a->bytes, b->bytes, SITE_BYTES);
+	return memcmp(site, &((const struct rules_site *)known)->site, SITE_BYTES);
 }
 
 bool view_is_cloud(const struct rules_view *view, const struct site *site)
 {
-	size_t low = 0, high = view->site_count;
+	const struct rules_site *known = NULL;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = memcmp(view->sites[middle].site.bytes, site->bytes, SITE_BYTES);
-
-		if (!order)
-			return view->sites[middle].cloud;
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return false;
+	if (view->site_count)
+		known = bsearch(site, view->sites, view->site_count, sizeof(*known), by_site);
+	return known && known->cloud;
 }
 
 static bool site_of_name(const struct rules_view *view, struct bytes name, struct site *ret_site)
@@ -59,25 +52,22 @@ bool rules_unknown_site(const struct rules_view *view, size_t *at, struct bytes 
 	return false;
 }
 
+static int by_name(const void *name, const void *place)
+{
+	return bytes_compare(*(const struct bytes *)name,
+			     ((const struct rules_place *)place)->name);
+}
+
 static bool find_place(const struct rules_place *places, size_t count, struct bytes name,
 		       struct site *ret_site)
 {
-	size_t low = 0, high = name.size ? count : 0;
+	const struct rules_place *place = NULL;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = bytes_compare(places[middle].name, name);
-
-		if (!order) {
-			*ret_site = places[middle].site;
-			return true;
-		}
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return false;
+	if (count && name.size)
+		place = bsearch(&name, places, count, sizeof(*places), by_name);
+	if (place)
+		*ret_site = place->site;
+	return place;
 }
 
 /* --- the key ---------------------------------------------------------------------------------- */
@@ -209,7 +199,7 @@ static enum err look_at_bindings(const struct rules_view *view, const struct bir
 		e = peek_column(&peek, &column, arena, &node);
 		if (e || !find_place(view->nodes, view->node_count, node.text, &one.site))
 			continue;
-		one.by_home = site_equal(&one.site, &one.sibling->dot.actor.site);
+		one.by_home = is_same_site(&one.site, &one.sibling->dot.actor.site);
 		if (binding_is_better(&one, binding))
 			*binding = one;
 	}
@@ -288,7 +278,6 @@ static void set_owner(const struct rules_view *view, struct bytes text, struct f
 
 void subject_set_owner(const struct rules_subject *subject, struct facts *facts)
 {
-	static const char *const words[] = {"", "cloud", "site", "lww"};
 	const struct rules_namespace *said = subject->said;
 
 	if (!said)
@@ -296,7 +285,7 @@ void subject_set_owner(const struct rules_subject *subject, struct facts *facts)
 	if (said->owner == OWNER_NAMED)
 		set_owner(subject->view, said->owner_name, facts);
 	else if (said->owner != OWNER_NONE)
-		set_owner(subject->view, bytes_of_string(words[said->owner]), facts);
+		facts->owner = (int)said->owner;
 	else if (said->home_name.size && bytes_equal(said->home_name, subject->view->twin))
 		facts->owner = OWNER_SITE; /* where it is at home, it is written */
 }
@@ -307,12 +296,12 @@ static int rank_winner(const struct rules_subject *subject, const struct facts *
 		       enum rules_winner winner, const struct site *site)
 {
 	bool cloud = view_is_cloud(subject->view, site);
-	bool at_home = facts->has_home && site_equal(&facts->home, site);
+	bool at_home = facts->has_home && is_same_site(&facts->home, site);
 
 	if (winner == WINNER_CREATOR && !subject->has_home) {
 		bool by_cloud = view_is_cloud(subject->view, &facts->creator);
 
-		return site_equal(&facts->creator, site) ? 2 : by_cloud == cloud;
+		return is_same_site(&facts->creator, site) ? 2 : by_cloud == cloud;
 	}
 	switch (winner) {
 	case WINNER_SITE:
@@ -341,7 +330,7 @@ static int rank_owned(const struct rules_subject *subject, const struct facts *f
 	case OWNER_SITE:
 		return rank_winner(subject, facts, WINNER_SITE, site);
 	case OWNER_NAMED:
-		if (site_equal(&facts->owner_site, site))
+		if (is_same_site(&facts->owner_site, site))
 			return 3;
 		break;
 	case OWNER_LWW:
@@ -356,8 +345,7 @@ static int rank_column(const struct policy *policy, const struct facts *facts,
 		       const struct column_id *id, const struct actor *actor)
 {
 	const struct rules_subject *subject = policy->context;
-	const struct rule *rule = subject->rule;
-	enum rules_winner winner = columns_winner(rule->columns, rule->column_count, id);
+	enum rules_winner winner = rule_column(subject->rule, id)->winner;
 
 	/* What a home or a site observes is nobody else's to own. */
 	if (winner == WINNER_HOME || winner == WINNER_SITE)

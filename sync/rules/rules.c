@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/internal.h"
 
+#include <stdlib.h>
+
 /* Keys that are no objects: the apiserver's housekeeping, foreign keys, reserved prefixes. */
 static const char why_outside[] =
 	"no object below the registry: an apiserver's housekeeping, or a foreign key";
@@ -101,27 +103,23 @@ struct rules_key rules_key_of(const struct rules *rules, struct bytes key)
 	return parts;
 }
 
+static int by_pattern(const void *name, const void *said)
+{
+	return bytes_compare(*(const struct bytes *)name,
+			     ((const struct rules_namespace *)said)->pattern);
+}
+
 const struct rules_namespace *rules_namespace_of(const struct rules *rules, struct bytes name)
 {
-	size_t low = 0, high = rules->namespace_plain;
+	const struct rules_namespace *said;
 
-	if (!name.size)
+	if (!name.size || !rules->namespace_count)
 		return NULL;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = bytes_compare(rules->namespaces[middle].pattern, name);
-
-		if (!order)
-			return &rules->namespaces[middle];
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	for (size_t i = rules->namespace_plain; i < rules->namespace_count; i++)
+	said = bsearch(&name, rules->namespaces, rules->namespace_plain, sizeof(*said), by_pattern);
+	for (size_t i = rules->namespace_plain; !said && i < rules->namespace_count; i++)
 		if (glob_match(rules->namespaces[i].pattern, name))
-			return &rules->namespaces[i];
-	return NULL;
+			said = &rules->namespaces[i];
+	return said;
 }
 
 /* Types, opaque values and the order of fields go with the spec: they are one decision. */
@@ -136,21 +134,13 @@ static bool column_matches(const struct rule_column *column, const struct column
 	       (!column->entry.size || bytes_equal(column->entry, id->entry));
 }
 
-const struct rule_column *columns_find(const struct rule_column *columns, size_t count,
-				       const struct column_id *id)
+const struct rule_column *rule_column(const struct rule *rule, const struct column_id *id)
 {
-	for (size_t i = 0; i < count; i++)
-		if (column_matches(&columns[i], id))
-			return &columns[i];
-	return NULL;
-}
+	const struct rule_column *column = rule->columns;
 
-enum rules_winner columns_winner(const struct rule_column *columns, size_t count,
-				 const struct column_id *id)
-{
-	const struct rule_column *column = columns_find(columns, count, id);
-
-	return column ? column->winner : WINNER_LWW;
+	while (!column_matches(column, id))
+		column++;
+	return column;
 }
 
 const struct rule *rules_row(const struct rules *rules, size_t number)

@@ -2,24 +2,18 @@
 /* say.c - why a column's winner wins, in words. */
 #include "sync/rules/internal.h"
 
-static const struct rule_column *column_of(const struct rules_subject *subject,
-					   const struct column_id *id)
-{
-	return columns_find(subject->rule->columns, subject->rule->column_count, id);
-}
-
 bool rules_may_own(const struct rules_subject *subject, const struct column_id *id)
 {
-	const struct rule_column *column = column_of(subject, id);
+	const struct rule_column *column = rule_column(subject->rule, id);
 
-	return !column || (column->winner != WINNER_HOME && column->winner != WINNER_SITE);
+	return column->winner != WINNER_HOME && column->winner != WINNER_SITE;
 }
 
 static bool put_row(const struct rules_subject *subject, const struct rule_column *column,
 		    struct buffer *buffer)
 {
 	const struct rules *rules = subject->view->rules;
-	enum rules_winner winner = column ? column->winner : WINNER_LWW;
+	enum rules_winner winner = column->winner;
 	bool ok = buffer_append(buffer, BYTES_LITERAL("row `")) &&
 		  plain_append(buffer, PLAIN_TEXT,
 			       subject->rule->pattern.size ? subject->rule->pattern
@@ -31,10 +25,9 @@ static bool put_row(const struct rules_subject *subject, const struct rule_colum
 	else
 		ok = ok && buffer_append_format(buffer, "` (built in, profile %s), ",
 						rules_profile_words[rules->profile]);
-	if (column)
-		ok = ok && rules_put_column(column, buffer);
-	return ok && buffer_append_format(buffer, " = %s: %s", rules_winner_words[winner],
-					  rules_winner_texts[winner]);
+	return ok && rules_put_column(column, buffer) &&
+	       buffer_append_format(buffer, " = %s: %s", rules_winner_words[winner],
+				    rules_winner_texts[winner]);
 }
 
 /* The file's word for the namespace, or else the object's annotation. */
@@ -52,8 +45,7 @@ static bool put_owner(const struct rules_subject *subject, const struct facts *f
 	bool is_said;
 
 	subject_set_owner(subject, &said);
-	is_said = said.owner == facts->owner &&
-		  !memcmp(&said.owner_site, &facts->owner_site, sizeof(said.owner_site));
+	is_said = said.owner == facts->owner && is_same_site(&said.owner_site, &facts->owner_site);
 	return buffer_append_format(buffer, "; stronger than the row: %s is the owner, says ",
 				    owners[facts->owner]) &&
 	       (is_said ? buffer_append_format(buffer, "line %u of the rule file",
@@ -65,32 +57,27 @@ static bool put_owner(const struct rules_subject *subject, const struct facts *f
 bool rules_say_winner(const struct rules_subject *subject, const struct facts *facts,
 		      const struct column_id *id, struct buffer *buffer)
 {
-	bool ok = put_row(subject, column_of(subject, id), buffer);
+	bool ok = put_row(subject, rule_column(subject->rule, id), buffer);
 
 	if (facts->owner == OWNER_NONE || !rules_may_own(subject, id))
 		return ok;
 	return ok && put_owner(subject, facts, buffer);
 }
 
-static bool is_same(const struct site *a, const struct site *b)
-{
-	return !memcmp(a, b, sizeof(*a));
-}
-
 const char *rules_say_site(const struct rules_subject *subject, const struct facts *facts,
 			   const struct column_id *id, const struct site *site)
 {
-	const struct rule_column *column = column_of(subject, id);
+	const struct rule_column *column = rule_column(subject->rule, id);
 	bool cloud = view_is_cloud(subject->view, site);
 
 	if (facts->owner == OWNER_NAMED && rules_may_own(subject, id) &&
-	    is_same(&facts->owner_site, site))
+	    is_same_site(&facts->owner_site, site))
 		return "the owner";
-	if (column && column->winner == WINNER_CREATOR && !subject->has_home &&
-	    is_same(&facts->creator, site))
+	if (column->winner == WINNER_CREATOR && !subject->has_home &&
+	    is_same_site(&facts->creator, site))
 		return cloud ? "the cloud, which created the object"
 			     : "the site that created the object";
-	if (facts->has_home && is_same(&facts->home, site))
+	if (facts->has_home && is_same_site(&facts->home, site))
 		return "the home";
 	return cloud ? "the cloud" : "a site";
 }

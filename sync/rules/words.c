@@ -6,6 +6,7 @@ const char *const rules_flow_words[] = {"never", "up", "down", "both"};
 const char *const rules_existence_words[] = {"delete-wins", "update-wins"};
 const char *const rules_group_words[] = {"core", "events"};
 const char *const rules_home_words[] = {"namespace", "node", "pod"};
+const char *const rules_owner_words[] = {"", "cloud", "site", "lww"};
 const char *const rules_winner_words[] = {"lww", "cloud", "home", "owner", "creator", "site"};
 
 bool word_find(const char *const *words, size_t count, struct bytes text, int *ret_number)
@@ -20,14 +21,11 @@ bool word_find(const char *const *words, size_t count, struct bytes text, int *r
 
 enum rules_owner rules_owner_of(struct bytes text, struct bytes *ret_name)
 {
-	static const char *const words[] = {"cloud", "site", "lww"};
 	int number;
 
 	*ret_name = bytes_of(NULL, 0);
-	if (!text.size)
-		return OWNER_NONE;
-	if (word_find(words, 3, text, &number))
-		return (enum rules_owner)(OWNER_CLOUD + number);
+	if (word_find(rules_owner_words, OWNER_NAMED, text, &number))
+		return (enum rules_owner)number;
 	*ret_name = text;
 	return OWNER_NAMED;
 }

@@ -101,8 +101,7 @@ static bool same_columns(const struct rule *a, const struct rule *b)
 				       .sub = bytes_of_string(fields[i][1]),
 				       .entry = bytes_of_string(fields[i][2])};
 
-		same = same && columns_winner(a->columns, a->column_count, &id) ==
-				       columns_winner(b->columns, b->column_count, &id);
+		same = same && rule_column(a, &id)->winner == rule_column(b, &id)->winner;
 	}
 	return same;
 }

@@ -310,7 +310,7 @@ static void assert_winners(const struct rule *rule, const char *key, const char 
 			continue;
 		*sign = 0;
 		id = column_of(word);
-		winner = columns_winner(rule->columns, rule->column_count, &id);
+		winner = rule_column(rule, &id)->winner;
 		if (strcmp(rules_winner_words[winner], sign + 1) != 0)
 			fail_msg("%s: %s is won by %s, not by %s", key, word,
 				 rules_winner_words[winner], sign + 1);
