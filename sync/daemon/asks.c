@@ -2,6 +2,7 @@
 #include "sync/daemon/asks.h"
 
 #include "shim/base/log.h"
+#include "shim/store/schema.h"
 #include "sync/daemon/internal.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/text.h"
@@ -9,22 +10,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #define TOKEN_PREFIX_TEXT "v1."
-
-__attribute__((format(printf, 2, 3))) static enum err say(char problem[SYNC_PROBLEM_BYTES],
-							  const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(problem, SYNC_PROBLEM_BYTES, format, args);
-	va_end(args);
-	return ERR_MALFORMED;
-}
 
 static struct daemon_site *find(struct sync_daemon *daemon, const char *name,
 				char problem[SYNC_PROBLEM_BYTES])
@@ -32,9 +21,11 @@ static struct daemon_site *find(struct sync_daemon *daemon, const char *name,
 	struct daemon_site *site = name ? daemon_find_site(daemon, name) : daemon_only_site(daemon);
 
 	if (!site && name)
-		say(problem, "no site %s here; `kedge site list` names them", name);
+		schema_problem(problem, ERR_MALFORMED,
+			       "no site %s here; `kedge site list` names them", name);
 	else if (!site)
-		say(problem, "which site? say --site NAME; `kedge site list` names them");
+		schema_problem(problem, ERR_MALFORMED,
+			       "which site? say --site NAME; `kedge site list` names them");
 	return site;
 }
 
@@ -76,8 +67,8 @@ enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on
 	if (on)
 		fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (on ? fd < 0 : unlink(path) && errno != ENOENT)
-		return say(problem, "%s cannot be %s: %s", path, on ? "made" : "removed",
-			   strerror(errno));
+		return schema_problem(problem, ERR_MALFORMED, "%s cannot be %s: %s", path,
+				      on ? "made" : "removed", strerror(errno));
 	if (fd >= 0)
 		close(fd);
 	log_info(on ? "sync: paused by a person" : "sync: resumed by a person",
@@ -101,8 +92,9 @@ enum err sync_daemon_hold_next(struct sync_daemon *daemon, const char *name,
 	if (!site)
 		return ERR_MALFORMED;
 	if (!pause_is_on(daemon, site->site->name))
-		return say(problem, "sync is not paused, so what is written comes in as it is;"
-				    " `kedge pause` first");
+		return schema_problem(problem, ERR_MALFORMED,
+				      "sync is not paused, so what is written comes in as it is;"
+				      " `kedge pause` first");
 	sync_site_stir(site->site);
 	engine_hold_next(site->site->engine);
 	return ERR_OK;
@@ -131,7 +123,7 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 	vector_fini(&vector);
 	buffer_fini(&encoded);
 	if (e)
-		say(problem, "the token cannot be made: %s", err_text(e));
+		schema_problem(problem, ERR_MALFORMED, "the token cannot be made: %s", err_text(e));
 	return e;
 }
 
@@ -164,12 +156,13 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 		return ERR_MALFORMED;
 	sync_site_stir(site->site);
 	if (!read_token(token, &vector))
-		e = say(problem, "this is no token; `kedge token` at the other site prints one");
+		e = schema_problem(problem, ERR_MALFORMED,
+				   "this is no token; `kedge token` at the other site prints one");
 	else
 		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + timeout_ms, done,
 				context);
 	vector_fini(&vector);
 	if (e == ERR_BUSY)
-		say(problem, "more than %d wait already", WAITERS_MAX);
+		schema_problem(problem, ERR_MALFORMED, "more than %d wait already", WAITERS_MAX);
 	return e;
 }

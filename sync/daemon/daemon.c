@@ -34,10 +34,11 @@ enum err daemon_say(char problem[SYNC_PROBLEM_BYTES], const char *format, ...)
 
 /* --- sites ------------------------------------------------------------------------------------ */
 
-static void signal_ready(struct sync_daemon *daemon)
+/* For who waits outside the loop. */
+static void raise_flag(struct sync_daemon *daemon, bool *flag)
 {
 	pthread_mutex_lock(&daemon->lock);
-	daemon->is_ready = true;
+	*flag = true;
 	pthread_cond_broadcast(&daemon->changed);
 	pthread_mutex_unlock(&daemon->lock);
 }
@@ -47,7 +48,7 @@ static void on_site_ready(void *context)
 	struct sync_daemon *daemon = context;
 
 	if (daemon->not_ready && !--daemon->not_ready) {
-		signal_ready(daemon);
+		raise_flag(daemon, &daemon->is_ready);
 		leading_ready(daemon);
 	}
 }
@@ -213,14 +214,13 @@ static void on_timer(struct loop_timer *timer)
 	if (daemon->is_stopping)
 		return;
 	dates_tick(daemon);
-	if (leading_is_elsewhere(daemon)) {
+	if (sync_daemon_is_elsewhere(daemon)) {
 		metrics_make(daemon);
 		return;
 	}
 	if (daemon->hub) {
 		sites_tick(daemon);
 		cards_tick(daemon);
-		hub_health_tick(daemon);
 	} else {
 		edge_tick(daemon);
 	}
@@ -275,18 +275,19 @@ struct loop *sync_daemon_loop(struct sync_daemon *daemon)
 
 /* --- up --------------------------------------------------------------------------------------- */
 
-static enum err find_role(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
+/* Of a folder that takes part. */
+static enum err prepare(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
 {
-	enum err e = enrol_self_open(daemon->data_dir, &daemon->self, problem);
+	enum err e;
 
-	if (e)
-		return e;
-	if (daemon->self && daemon->listen[0])
+	if (daemon->self && daemon->is_hub)
 		return daemon_say(problem,
 				  "this folder joined a hub as a site, so it cannot be a hub too:"
 				  " leave --sync-listen away, or take another --data-dir");
-	daemon->is_hub = daemon->listen[0];
-	return ERR_OK;
+	e = rules_open(daemon, problem);
+	if (!e)
+		e = stampers_new(&daemon->stampers);
+	return e ? e : loop_new(&daemon->loop);
 }
 
 enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon **ret_daemon,
@@ -301,7 +302,7 @@ enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon 
 	daemon->options = *options;
 	daemon->data_dir = strdup(options->data_dir ? options->data_dir : "");
 	daemon->database = strdup(options->database ? options->database : "");
-	daemon->listen = strdup(options->listen ? options->listen : "");
+	daemon->is_hub = options->listen && options->listen[0];
 	list_init(&daemon->sites);
 	list_init(&daemon->missing);
 	list_init(&daemon->left);
@@ -316,17 +317,12 @@ enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon 
 	daemon->pause.fn = on_pause_over;
 	daemon->timer.fn = on_timer;
 	dates_begin(daemon);
-	if (!daemon->data_dir || !daemon->database || !daemon->listen ||
-	    !table_init(&daemon->by_name))
+	if (!daemon->data_dir || !daemon->database || !table_init(&daemon->by_name))
 		e = fault(ERR_NOMEM, "sync");
 	if (!e)
-		e = find_role(daemon, problem);
+		e = enrol_self_open(daemon->data_dir, &daemon->self, problem);
 	if (!e && (daemon->is_hub || daemon->self))
-		e = rules_open(daemon, problem);
-	if (!e && (daemon->is_hub || daemon->self))
-		e = stampers_new(&daemon->stampers);
-	if (!e && (daemon->is_hub || daemon->self))
-		e = loop_new(&daemon->loop);
+		e = prepare(daemon, problem);
 	if (e || !daemon->loop)
 		sync_daemon_free(daemon);
 	else
@@ -358,16 +354,16 @@ enum err sync_daemon_open(struct sync_daemon *daemon, struct store *store,
 	e = open_common(daemon);
 	if (e || leading_opens(daemon))
 		return e;
-	e = daemon->is_hub ? sites_open(daemon, problem) : edge_open(daemon, problem);
+	e = daemon->is_hub ? sites_open(daemon, problem) : edge_open(daemon);
 	if (e && !problem[0])
 		daemon_say(problem, "sync cannot start: %s", err_text(e));
 	return e;
 }
 
-static void wait_until_ready(struct sync_daemon *daemon)
+static void wait_for_flag(struct sync_daemon *daemon, const bool *flag)
 {
 	pthread_mutex_lock(&daemon->lock);
-	while (!daemon->is_ready)
+	while (!*flag)
 		pthread_cond_wait(&daemon->changed, &daemon->lock);
 	pthread_mutex_unlock(&daemon->lock);
 }
@@ -382,13 +378,13 @@ enum err sync_daemon_start(struct sync_daemon *daemon, char problem[SYNC_PROBLEM
 		return e;
 	loop_timer_start(daemon->loop, &daemon->timer, TICK_MS, TICK_MS);
 	if (!daemon->not_ready)
-		signal_ready(daemon);
+		raise_flag(daemon, &daemon->is_ready);
 	loop_post(daemon->loop, &daemon->begin);
 	e = loop_start(daemon->loop);
 	if (e)
 		return daemon_say(problem, "sync cannot start: %s", err_text(e));
 	daemon->is_running = true;
-	wait_until_ready(daemon);
+	wait_for_flag(daemon, &daemon->is_ready);
 	return ERR_OK;
 }
 
@@ -400,10 +396,7 @@ static void links_are_down(void *context)
 
 	/* Until now the timer was the handle that kept the loop: the links' last word needs it. */
 	loop_timer_stop(&daemon->timer);
-	pthread_mutex_lock(&daemon->lock);
-	daemon->links_are_down = true;
-	pthread_cond_broadcast(&daemon->changed);
-	pthread_mutex_unlock(&daemon->lock);
+	raise_flag(daemon, &daemon->links_are_down);
 }
 
 static void on_stop(struct loop_task *task)
@@ -412,7 +405,7 @@ static void on_stop(struct loop_task *task)
 
 	daemon->is_stopping = true;
 	loop_timer_stop(&daemon->pause);
-	leading_stop(daemon);
+	loop_timer_stop(&daemon->leading.again);
 	list_for_each (node, &daemon->sites)
 		sync_site_stop(container_of(node, struct daemon_site, node)->site);
 	if (daemon->has_links)
@@ -428,10 +421,7 @@ void sync_daemon_stop(struct sync_daemon *daemon)
 		return;
 	daemon->stop.fn = on_stop;
 	loop_post(daemon->loop, &daemon->stop);
-	pthread_mutex_lock(&daemon->lock);
-	while (!daemon->links_are_down)
-		pthread_cond_wait(&daemon->changed, &daemon->lock);
-	pthread_mutex_unlock(&daemon->lock);
+	wait_for_flag(daemon, &daemon->links_are_down);
 	loop_join(daemon->loop);
 	hosted_rest(daemon);
 	daemon->is_running = false;
@@ -480,6 +470,5 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	pthread_cond_destroy(&daemon->changed);
 	free(daemon->data_dir);
 	free(daemon->database);
-	free(daemon->listen);
 	free(daemon);
 }

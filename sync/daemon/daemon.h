@@ -14,7 +14,8 @@
  *       ^                          |  |
  *       +------- jobs -------------+  +--> sites come and go (sync/enrol), renewals
  *
- * Ownership: the caller's, from new to free; the store outlives it.
+ * Ownership: the caller's, from new to free; the store outlives it, as do the options' listen and
+ * rules_file.
  * Threads: the caller's for the life; head_moved on the writer; all else on the daemon's loop.
  * Errors: problem[] says cause and mend. */
 #ifndef SYNC_DAEMON_DAEMON_H
@@ -92,7 +93,7 @@ void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair);
 /* From any thread.  turn: grows each time that one of the two takes over.  False: the process has
  * to begin anew for this part. */
 bool sync_daemon_take_part(struct sync_daemon *daemon, enum sync_part part, uint64_t turn);
-/* ... has no part in sync now: people ask the other one. */
+/* ... has no part in sync now: people ask the other one.  Any thread. */
 bool sync_daemon_is_elsewhere(struct sync_daemon *daemon);
 /* A hub answers for its pairs who may go on alone.  The function runs on a thread of its own, and
  * may wait for the disk.  is_ours: the pair is linked, and may be taken down.  False: that is no

@@ -16,7 +16,7 @@ static bool on_credentials(void *context, struct link_credentials *ret_credentia
 	struct enrol_credentials pem = {0};
 	bool found;
 
-	if (leading_is_elsewhere(daemon)) {
+	if (sync_daemon_is_elsewhere(daemon)) {
 		snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
 		return false;
 	}
@@ -40,7 +40,7 @@ static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_
 {
 	struct sync_daemon *daemon = context;
 
-	if (!leading_is_elsewhere(daemon))
+	if (!sync_daemon_is_elsewhere(daemon))
 		return sites_admit(daemon, peer, why);
 	snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
 	return false;
@@ -51,7 +51,7 @@ static struct daemon_site *own_site(struct sync_daemon *daemon)
 {
 	struct daemon_site *site = daemon_only_site(daemon);
 
-	return !site || site->is_removed || leading_is_elsewhere(daemon) ? NULL : site;
+	return !site || site->is_removed || sync_daemon_is_elsewhere(daemon) ? NULL : site;
 }
 
 static void on_up(void *context, struct link *link)
@@ -93,7 +93,7 @@ static void on_state(void *context, const char *hub, const char *text)
 		daemon->hub_state[0] = 0;
 		return;
 	}
-	if (!leading_is_elsewhere(daemon))
+	if (!sync_daemon_is_elsewhere(daemon))
 		log_warn("sync: no link to the hub", LOG_STRING("hub", hub),
 			 LOG_STRING("why", text));
 	snprintf(daemon->hub_state, sizeof(daemon->hub_state), "%s: %s", hub, text);
@@ -101,7 +101,7 @@ static void on_state(void *context, const char *hub, const char *text)
 
 static void on_enrol(void *context, struct bytes request, struct link_reply *reply)
 {
-	if (leading_is_elsewhere(context))
+	if (sync_daemon_is_elsewhere(context))
 		link_reply_send(reply, false, BYTES_LITERAL(LEADING_ELSEWHERE));
 	else if (!asked_witness(context, request, reply))
 		joins_add(context, request, reply);
@@ -112,7 +112,7 @@ enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM
 	const char *hubs[ENROL_ADDRESSES_MAX];
 	struct links_config config = {
 		.loop = daemon->loop,
-		.listen = daemon->is_hub ? daemon->listen : NULL,
+		.listen = daemon->is_hub ? daemon->options.listen : NULL,
 		.hubs = hubs,
 		.hub_count = daemon->is_hub ? 0 : daemon->identity.hub_count,
 		.bytes_per_second = daemon->options.bytes_per_second,

@@ -13,11 +13,10 @@
 #define SECONDS_PER_DAY INT64_C(86400)
 #define RENEW_LEFT_DAYS 60 /* of ENROL_SITE_DAYS */
 
-enum err edge_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
+enum err edge_open(struct sync_daemon *daemon)
 {
 	struct daemon_site *site;
 
-	(void)problem;
 	enrol_self_identity(daemon->self, &daemon->identity);
 	if (daemon->leading.pair.number)
 		return ERR_OK; /* when this box leads */
@@ -63,7 +62,7 @@ static void call_hubs(struct loop_job *job)
 					      bytes_of_string(call->pem.ca),
 					      buffer_bytes(&call->request), &call->answer, problem);
 
-		if (e && e == ERR_TIMEOUT && call->problem[0])
+		if (e == ERR_TIMEOUT && call->problem[0])
 			continue;
 		call->e = e;
 		memcpy(call->problem, problem, sizeof(problem));

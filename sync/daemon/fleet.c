@@ -132,23 +132,29 @@ static void remember(struct fleet *fleet)
 
 /* --- what is told ----------------------------------------------------------------------------- */
 
-static void tell(struct sync_daemon *daemon)
+/* A site says how it is; and a hub, to sites that listen: one whose disk is full takes nothing from
+ * them, and they can tell people why. */
+static void tell(struct sync_daemon *daemon, bool is_time)
 {
 	struct health health = {0};
 
-	if (daemon->hub || !daemon->options.health)
+	if (!daemon->options.health || (!is_time && !daemon->hub))
 		return;
 	daemon->options.health(daemon->options.health_context, &health);
+	if (!is_time && health.nospace_alarm == daemon->fleet.told_full)
+		return;
+	daemon->fleet.told_full = health.nospace_alarm;
 	list_for_each (node, &daemon->sites) {
-		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		const struct conflict_counts *conflicts = &site->site->counters.conflicts;
+		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
 
-		health.conflicts = conflicts->open;
-		health.held = conflicts->held;
-		list_for_each (at, &site->site->conns) {
+		list_for_each (at, &site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
-			health.unsent_seconds = conn->uneven_ms / 1000;
+			if (!daemon->hub) {
+				health.conflicts = site->counters.conflicts.open;
+				health.held = site->counters.conflicts.held;
+				health.unsent_seconds = conn->uneven_ms / 1000;
+			}
 			engine_tell_health(conn->peer, &health);
 		}
 	}
@@ -189,8 +195,7 @@ void fleet_tick(struct sync_daemon *daemon)
 	list_for_each (node, &daemon->sites)
 		look_at_engine(daemon, container_of(node, struct daemon_site, node)->site);
 	remember(fleet);
-	if (fleet->ticks++ % TELL_TICKS == 0)
-		tell(daemon);
+	tell(daemon, fleet->ticks++ % TELL_TICKS == 0);
 }
 
 void fleet_fini(struct fleet *fleet)

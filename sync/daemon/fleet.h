@@ -44,6 +44,7 @@ struct fleet {
 	struct fleet_site *sites; /* by name */
 	size_t count;
 	unsigned ticks;
+	int64_t told_full;  /* a hub's own alarm, as its sites know it */
 	int64_t first_slot; /* since when there are lags */
 	int64_t slot;
 };

@@ -179,7 +179,7 @@ static void take(struct hosted *hosted)
 				    .context = hosted};
 
 	if (hosted->phase != HOSTED_ELSEWHERE || hosted->is_removed ||
-	    !keeper_has_begun(hosted->daemon->keeper) || daemon_now_ms() < hosted->again_ms ||
+	    !keeper_look(hosted->daemon->keeper).has_begun || daemon_now_ms() < hosted->again_ms ||
 	    stampers_new(&hosted->stampers))
 		return;
 	site.stamp = stampers_hook(hosted->stampers);
@@ -192,7 +192,7 @@ static void take(struct hosted *hosted)
 
 bool hosted_admits(struct sync_daemon *daemon, char why[LINK_PROBLEM_BYTES])
 {
-	if (!keeper_is_cut(daemon->keeper))
+	if (!keeper_look(daemon->keeper).is_cut)
 		return true;
 	snprintf(why, LINK_PROBLEM_BYTES, "this hub cannot use its etcd now; its log says why");
 	return false;
@@ -348,7 +348,7 @@ static void take_orphans(struct sync_daemon *daemon)
 
 void hosted_tick(struct sync_daemon *daemon)
 {
-	bool is_cut = daemon->keeper && keeper_is_cut(daemon->keeper);
+	bool is_cut = keeper_look(daemon->keeper).is_cut;
 
 	if (daemon->keeper) {
 		take_orphans(daemon);
@@ -371,15 +371,10 @@ void hosted_tick(struct sync_daemon *daemon)
 
 enum err hosted_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
 {
-	const struct mirrors_config *mirrors;
-	struct keeper_config config = {.hub = daemon->hub};
-
 	if (!daemon->options.mirrors)
 		return enrol_hub_unshare(daemon->hub, problem);
-	mirrors = mirrors_config(daemon->options.mirrors);
-	config.access = mirrors->access;
-	config.leader = mirrors->leader;
-	return keeper_open(&config, &daemon->keeper, problem);
+	return keeper_open(mirrors_config(daemon->options.mirrors), daemon->hub, &daemon->keeper,
+			   problem);
 }
 
 /* --- the list --------------------------------------------------------------------------------- */

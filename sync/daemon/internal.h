@@ -59,7 +59,6 @@ struct sync_daemon {
 	struct sync_options options;
 	char *data_dir;
 	char *database;
-	char *listen;
 	struct rules *rules[PROFILES];
 	struct rules *former[FORMER_RULES_MAX]; /* merges under way may point into them */
 	size_t former_count;
@@ -103,7 +102,6 @@ struct sync_daemon {
 	void *witness_context;
 	int64_t boot_ms;    /* by the date: dates.c */
 	struct cards cards; /* a hub's */
-	int64_t told_full;  /* to its sites (hub_health.c) */
 	struct events events;
 
 	atomic_bool head_is_posted; /* or will be looked at after the pause */
@@ -158,10 +156,6 @@ void metrics_make(struct sync_daemon *daemon);
 
 bool pause_is_on(struct sync_daemon *daemon, const char *name);
 
-/* --- hub_health.c */
-
-void hub_health_tick(struct sync_daemon *daemon);
-
 /* --- retry.c ---------------------------------------------------------------------------------- */
 
 /* Makes an engine for the site, now or later; NULL: later. */
@@ -194,7 +188,7 @@ void joins_add(struct sync_daemon *daemon, struct bytes request, struct link_rep
 
 /* --- edge.c -------------------------------------------------------------------------------- */
 
-enum err edge_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
+enum err edge_open(struct sync_daemon *daemon);
 /* The same while it runs, for the box that leads from now on; what fails is tried again. */
 void edge_open_again(struct sync_daemon *daemon);
 void edge_tick(struct sync_daemon *daemon); /* renews the certificate */

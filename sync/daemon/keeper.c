@@ -13,6 +13,7 @@
 #include "sync/mirror/place.h"
 #include "sync/wire.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -27,7 +28,8 @@
 static const struct etcd_patience patience = {.call_ms = 3000, .again_ms = 1000};
 
 struct keeper {
-	struct keeper_config config;
+	struct mirrors_config config;
+	struct enrol_hub *hub;
 	struct etcd_client *client;
 	pthread_mutex_t asking; /* guards the client, for a look or a call of a join; before lock */
 	struct enrol_place joins;
@@ -44,12 +46,11 @@ struct keeper {
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t changed;
 	bool is_closing;
-	bool has_begun;
 	int64_t heard_ms;
 	struct keeper_view view;
-	struct buffer said;   /* by this hub ... */
-	unsigned said_number; /* grows when it says something else */
-	struct buffer heard;  /* ... and by others */
+	struct buffer said;	 /* by this hub ... */
+	atomic_uint said_number; /* grows when it says something else; read without the lock, too */
+	struct buffer heard;	 /* ... and by others */
 	char (*orphans)[ENROL_NAME_BYTES_MAX + 1];
 	size_t orphan_count;
 };
@@ -60,7 +61,7 @@ struct keeper {
 static enum status share_list(struct keeper *keeper)
 {
 	const struct enrol_place place = list_value_place(keeper->client);
-	enum err e = enrol_hub_share(keeper->config.hub, &place, daemon_wall_s(), keeper->problem);
+	enum err e = enrol_hub_share(keeper->hub, &place, daemon_wall_s(), keeper->problem);
 
 	return !e || e == ERR_AGAIN ? STATUS_OK : STATUS_UNAVAILABLE;
 }
@@ -77,10 +78,7 @@ static enum err refuse_join(char problem[ENROL_PROBLEM_BYTES])
 
 static bool is_good(struct keeper *keeper, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct keeper_view view;
-
-	keeper_look(keeper, &view);
-	snprintf(problem, ENROL_PROBLEM_BYTES, "%s", view.problem);
+	snprintf(problem, ENROL_PROBLEM_BYTES, "%s", keeper_look(keeper).problem);
 	return !problem[0];
 }
 
@@ -95,7 +93,7 @@ static enum err read_for_join(void *context, struct buffer *text, int64_t *ret_r
 	if (!is_good(keeper, problem))
 		return refuse_join(problem);
 	pthread_mutex_lock(&keeper->asking);
-	is_read = is_good(keeper, problem) && keeper_has_begun(keeper) &&
+	is_read = is_good(keeper, problem) && keeper_look(keeper).has_begun &&
 		  !place.read(place.context, text, ret_revision, problem);
 	pthread_mutex_unlock(&keeper->asking);
 	return is_read ? ERR_OK : refuse_join(problem);
@@ -164,16 +162,6 @@ static enum status renew(struct keeper *keeper)
 	if (keeper->lease)
 		status = etcd_lease_renew(keeper->client, keeper->lease, keeper->problem);
 	return status == STATUS_NOT_FOUND ? begin_lease(keeper) : status;
-}
-
-static bool has_news(struct keeper *keeper)
-{
-	bool has;
-
-	pthread_mutex_lock(&keeper->lock);
-	has = keeper->said_number != keeper->put_number;
-	pthread_mutex_unlock(&keeper->lock);
-	return has;
 }
 
 /* --- sites that nobody has -------------------------------------------------------------------- */
@@ -266,7 +254,7 @@ static enum status find_orphans(struct keeper *keeper)
 	keeper->hearing.size = 0;
 	if (keys_count(keeper->client, KEEPER_LIVE, &revision, &living, keeper->problem) ||
 	    keys_read(keeper->client, KEEPER_LIVE, revision, &taker, keeper->problem) ||
-	    enrol_hub_list(keeper->config.hub, &sites, &count))
+	    enrol_hub_list(keeper->hub, &sites, &count))
 		return STATUS_UNAVAILABLE;
 	hear(keeper);
 	for (size_t i = 0; status == STATUS_OK && i < count; i += HEADS_MAX)
@@ -291,7 +279,7 @@ static void tell(struct keeper *keeper, enum status status)
 	memcpy(view->stray, keeper->strays.key, sizeof(view->stray));
 	if (status == STATUS_OK) {
 		keeper->heard_ms = daemon_now_ms();
-		keeper->has_begun = true;
+		view->has_begun = true;
 	}
 	pthread_mutex_unlock(&keeper->lock);
 	if (is_new && problem[0])
@@ -324,20 +312,19 @@ static enum status look(struct keeper *keeper, unsigned number)
 	enum status status = STATUS_OK;
 
 	if (!keeper->is_fit || number % ORPHAN_LOOKS == 0)
-		status = fitness_check(keeper->client, keeper->config.hub, &keeper->health,
+		status = fitness_check(keeper->client, keeper->hub, &keeper->health,
 				       keeper->problem);
 	keeper->is_fit = status == STATUS_OK;
 	if (status == STATUS_OK)
 		status = share_list(keeper);
 	if (status == STATUS_OK && (number % RENEW_LOOKS == 0 || !keeper->lease))
 		status = renew(keeper);
-	if (status == STATUS_OK && has_news(keeper))
+	if (status == STATUS_OK && keeper->said_number != keeper->put_number)
 		status = put_live(keeper, keeper->lease);
 	if (status == STATUS_OK && number % ORPHAN_LOOKS == 0)
 		status = find_orphans(keeper);
 	if (status == STATUS_OK)
-		status = strays_look(&keeper->strays, keeper->client, keeper->config.hub,
-				     keeper->problem);
+		status = strays_look(&keeper->strays, keeper->client, keeper->hub, keeper->problem);
 	return status;
 }
 
@@ -358,8 +345,8 @@ static void *run(void *context)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum err keeper_open(const struct keeper_config *config, struct keeper **ret_keeper,
-		     char problem[STORE_PROBLEM_BYTES])
+enum err keeper_open(const struct mirrors_config *config, struct enrol_hub *hub,
+		     struct keeper **ret_keeper, char problem[STORE_PROBLEM_BYTES])
 {
 	struct keeper *keeper = calloc(1, sizeof(*keeper));
 	enum err e;
@@ -367,6 +354,7 @@ enum err keeper_open(const struct keeper_config *config, struct keeper **ret_kee
 	if (!keeper)
 		return fault(ERR_NOMEM, "the keeper");
 	keeper->config = *config;
+	keeper->hub = hub;
 	keeper->said = BUFFER_INIT(OTHERS_BYTES_MAX);
 	keeper->heard = keeper->hearing = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
 	keeper->heard_ms = daemon_now_ms();
@@ -375,7 +363,7 @@ enum err keeper_open(const struct keeper_config *config, struct keeper **ret_kee
 	pthread_mutex_init(&keeper->asking, NULL);
 	keeper->joins = (struct enrol_place){
 		.read = read_for_join, .write = write_for_join, .context = keeper};
-	e = enrol_hub_keep_in(config->hub, &keeper->joins, problem);
+	e = enrol_hub_keep_in(hub, &keeper->joins, problem);
 	if (!e)
 		e = etcd_client_new(config->access, &keeper->client, problem);
 	if (!e)
@@ -404,7 +392,7 @@ void keeper_close(struct keeper *keeper)
 		pthread_join(keeper->thread, NULL);
 		etcd_client_free(keeper->client);
 	}
-	enrol_hub_keep_in(keeper->config.hub, NULL, keeper->problem);
+	enrol_hub_keep_in(keeper->hub, NULL, keeper->problem);
 	pthread_mutex_destroy(&keeper->asking);
 	pthread_cond_destroy(&keeper->changed);
 	pthread_mutex_destroy(&keeper->lock);
@@ -428,38 +416,18 @@ bool keeper_orphan(struct keeper *keeper, char ret_name[ENROL_NAME_BYTES_MAX + 1
 	return found;
 }
 
-bool keeper_is_cut(struct keeper *keeper)
+struct keeper_view keeper_look(struct keeper *keeper)
 {
-	bool is_cut;
+	struct keeper_view view = {.silent_ms = 0};
 
+	if (!keeper)
+		return view;
 	pthread_mutex_lock(&keeper->lock);
-	is_cut = daemon_now_ms() - keeper->heard_ms > CUT_MS ||
-		 (!keeper->has_begun && keeper->view.problem[0]);
+	view = keeper->view;
+	view.silent_ms = daemon_now_ms() - keeper->heard_ms;
 	pthread_mutex_unlock(&keeper->lock);
-	return is_cut;
-}
-
-bool keeper_has_begun(struct keeper *keeper)
-{
-	bool has_begun;
-
-	pthread_mutex_lock(&keeper->lock);
-	has_begun = keeper->has_begun;
-	pthread_mutex_unlock(&keeper->lock);
-	return has_begun;
-}
-
-void keeper_look(struct keeper *keeper, struct keeper_view *ret_view)
-{
-	pthread_mutex_lock(&keeper->lock);
-	*ret_view = keeper->view;
-	ret_view->silent_ms = daemon_now_ms() - keeper->heard_ms;
-	pthread_mutex_unlock(&keeper->lock);
-}
-
-const char *keeper_name(const struct keeper *keeper)
-{
-	return keeper->config.leader;
+	view.is_cut = view.silent_ms > CUT_MS || (!view.has_begun && view.problem[0]);
+	return view;
 }
 
 void keeper_say(struct keeper *keeper, struct bytes text)

@@ -17,38 +17,32 @@
 #include "sync/daemon/strays.h"
 #include "sync/enrol/hub.h"
 #include "sync/etcd/health.h"
+#include "sync/mirror/mirrors.h"
 
 #define KEEPER_LIVE "/sites.hub/live/"
 
 struct keeper;
 
-struct keeper_config {
-	const struct etcd_access *access; /* like the next two borrowed */
-	const char *leader;		  /* this hub's word, as heads have it */
-	struct enrol_hub *hub;
-};
-
-enum err keeper_open(const struct keeper_config *config, struct keeper **ret_keeper,
-		     char problem[STORE_PROBLEM_BYTES]);
+/* Borrows both; the leader is this hub's word, as heads have it. */
+enum err keeper_open(const struct mirrors_config *config, struct enrol_hub *hub,
+		     struct keeper **ret_keeper, char problem[STORE_PROBLEM_BYTES]);
 void keeper_close(struct keeper *keeper);
 
 /* A site that no living hub has; each is told once a look.  false: there is none (more). */
 bool keeper_orphan(struct keeper *keeper, char ret_name[ENROL_NAME_BYTES_MAX + 1]);
-/* The etcd has not answered for so long that sites do better elsewhere, or is none for this hub. */
-bool keeper_is_cut(struct keeper *keeper);
-/* Whether it ever said that sites may be taken. */
-bool keeper_has_begun(struct keeper *keeper);
 
 struct keeper_view {
 	char problem[STORE_PROBLEM_BYTES]; /* "": none */
 	struct etcd_health health;	   /* as it was heard last */
 	int64_t silent_ms;		   /* since all went well */
-	char stray[STRAY_BYTES];	   /* a key that is no site's (strays.h); "": none */
+	bool has_begun;			   /* it has said once that sites may be taken */
+	/* The etcd is silent for so long that sites do better elsewhere, or is not for this hub. */
+	bool is_cut;
+	char stray[STRAY_BYTES]; /* a key that is no site's (strays.h); "": none */
 };
 
-void keeper_look(struct keeper *keeper, struct keeper_view *ret_view);
+struct keeper_view keeper_look(struct keeper *keeper); /* all zero for NULL */
 
-const char *keeper_name(const struct keeper *keeper); /* this hub's */
 /* What the others are to hear; copied. */
 void keeper_say(struct keeper *keeper, struct bytes text);
 /* Appends what they said, of each its name and its text (wire_put_bytes()). */

@@ -177,7 +177,7 @@ static void look(struct sync_daemon *daemon)
 		loop_timer_start(daemon->loop, &daemon->leading.again, AGAIN_MS, 0);
 		return;
 	}
-	if (leading_is_elsewhere(daemon))
+	if (sync_daemon_is_elsewhere(daemon))
 		daemon_close_links(daemon, LEADING_ELSEWHERE);
 	else
 		lead(daemon);
@@ -203,14 +203,9 @@ bool leading_opens(const struct sync_daemon *daemon)
 	return daemon->leading.pair.number && daemon->is_hub;
 }
 
-bool leading_is_elsewhere(struct sync_daemon *daemon)
-{
-	return daemon->leading.pair.number && atomic_load(&daemon->leading.part) != SYNC_LEADS;
-}
-
 bool sync_daemon_is_elsewhere(struct sync_daemon *daemon)
 {
-	return leading_is_elsewhere(daemon);
+	return daemon->leading.pair.number && atomic_load(&daemon->leading.part) != SYNC_LEADS;
 }
 
 void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair)
@@ -252,10 +247,4 @@ enum err sync_daemon_doubt(struct sync_daemon *daemon)
 	daemon->leading.has_followed = false;
 	pthread_mutex_unlock(&daemon->lock);
 	return forget(daemon);
-}
-
-void leading_stop(struct sync_daemon *daemon)
-{
-	if (daemon->leading.pair.number)
-		loop_timer_stop(&daemon->leading.again);
 }

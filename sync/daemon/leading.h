@@ -10,7 +10,7 @@
  * the other box had the site, which is no reason for a new identity; after a doubt it is gone,
  * which is one.
  *
- * Threads: the loop's, but leading_is_elsewhere(), which is any's. */
+ * Threads: the loop's. */
 #ifndef SYNC_DAEMON_LEADING_H
 #define SYNC_DAEMON_LEADING_H
 
@@ -41,10 +41,7 @@ struct leading {
 bool leading_opens(const struct sync_daemon *daemon);
 /* Before an engine of the name is made; NULL: the one that has no name. */
 enum err leading_hand_over(struct sync_daemon *daemon, const char *name);
-/* Whether another box has engines and links, or nobody. */
-bool leading_is_elsewhere(struct sync_daemon *daemon);
 /* All engines that there are know who they are. */
 void leading_ready(struct sync_daemon *daemon);
-void leading_stop(struct sync_daemon *daemon);
 
 #endif

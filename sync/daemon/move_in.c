@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/move.h"
 
-#include "shim/store/datadir.h"
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
-#include "sync/daemon/fitness.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/move_list.h"
+#include "sync/enrol/file.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/mirror/fill.h"
@@ -166,11 +166,8 @@ static enum err jump(const struct coming *coming)
 static enum err come_all(struct coming *coming, struct enrol_hub *hub, char *problem)
 {
 	struct enrol_site *sites = NULL;
-	struct etcd_health health;
 	size_t count = 0;
-	enum err e = fitness_check(coming->client, hub, &health, problem) == STATUS_OK
-			     ? move_no_hubs(coming->client, problem)
-			     : ERR_MALFORMED;
+	enum err e = move_check(coming->client, hub, problem);
 
 	if (!e)
 		e = move_list(coming->client, hub, problem);
@@ -185,21 +182,14 @@ static enum err come_all(struct coming *coming, struct enrol_hub *hub, char *pro
 
 static enum err make_folder(const struct move_order *order, char *problem)
 {
-	char why[ENROL_PROBLEM_BYTES] = "",
-	     *database = datadir_path(order->data_dir, STORE_DB_NAME);
-	bool is_new = database && access(database, F_OK);
-	enum err e;
-
-	free(database);
-	if (!is_new)
+	if (file_exists(order->data_dir, STORE_DB_NAME))
 		return schema_problem(problem, ERR_DUPLICATE_KEY,
 				      "%s has a database already: name a new folder",
 				      order->data_dir);
 	if (mkdir(order->data_dir, 0700) && errno != EEXIST)
 		return schema_problem(problem, ERR_STORAGE, "%s cannot be made: %s",
 				      order->data_dir, strerror(errno));
-	e = enrol_hub_take_ca(order->data_dir, order->ca_file, why);
-	return e ? schema_problem(problem, e, "%s", why) : ERR_OK;
+	return enrol_hub_take_ca(order->data_dir, order->ca_file, problem);
 }
 
 /* Half of it would be taken for all. */
@@ -207,14 +197,10 @@ static void remove_database(const char *data_dir)
 {
 	static const char *const files[] = {STORE_DB_NAME, STORE_DB_NAME "-wal",
 					    STORE_DB_NAME "-shm"};
+	char path[PATH_BYTES];
 
-	for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
-		char *path = datadir_path(data_dir, files[i]);
-
-		if (path)
-			unlink(path);
-		free(path);
-	}
+	for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++)
+		unlink(path_join(data_dir, files[i], path));
 }
 
 enum err move_in(const struct move_order *order, struct moved *ret_moved,
@@ -230,7 +216,7 @@ enum err move_in(const struct move_order *order, struct moved *ret_moved,
 	bool is_ours = !e;
 
 	if (!e)
-		e = move_open_hub(order->data_dir, &hub, problem);
+		e = enrol_hub_open(order->data_dir, daemon_wall_s(), &hub, problem);
 	if (!e)
 		e = etcd_client_new(order->access, &coming.client, problem);
 	if (!e)

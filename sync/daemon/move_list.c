@@ -3,24 +3,21 @@
 
 #include "shim/store/schema.h"
 #include "sync/daemon/dates.h"
+#include "sync/daemon/fitness.h"
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
 
-enum err move_open_hub(const char *data_dir, struct enrol_hub **ret_hub,
-		       char problem[STORE_PROBLEM_BYTES])
+enum err move_check(struct etcd_client *client, struct enrol_hub *hub,
+		    char problem[STORE_PROBLEM_BYTES])
 {
-	char why[ENROL_PROBLEM_BYTES] = "";
-	enum err e = enrol_hub_open(data_dir, daemon_wall_s(), ret_hub, why);
-
-	return e ? schema_problem(problem, e, "%s", why) : ERR_OK;
-}
-
-enum err move_no_hubs(struct etcd_client *client, char problem[STORE_PROBLEM_BYTES])
-{
+	struct etcd_health health;
 	int64_t revision, count;
-	enum err e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
+	enum err e;
 
+	if (fitness_check(client, hub, &health, problem) != STATUS_OK)
+		return ERR_MALFORMED;
+	e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
 	return e || !count ? e
 			   : schema_problem(problem, ERR_BUSY,
 					    "%lld hubs run over this etcd: stop them first (15 s"

@@ -3,7 +3,7 @@
 
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
-#include "sync/daemon/fitness.h"
+#include "sync/daemon/dates.h"
 #include "sync/daemon/move_list.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/txn.h"
@@ -190,14 +190,11 @@ static enum err move_site(struct moving *moving, const char *site)
 static enum err move_sites(struct moving *moving, struct enrol_hub *hub)
 {
 	struct enrol_site *sites = NULL;
-	struct etcd_health health;
 	size_t count = 0;
 	enum err e = enrol_hub_list(hub, &sites, &count);
 
-	if (!e && fitness_check(moving->client, hub, &health, moving->problem) != STATUS_OK)
-		e = ERR_MALFORMED;
 	if (!e)
-		e = move_no_hubs(moving->client, moving->problem);
+		e = move_check(moving->client, hub, moving->problem);
 	for (size_t i = 0; !e && i < count; i++)
 		if (sites[i].profile == PROFILE_TWIN && sites[i].state != SITE_REMOVED)
 			e = move_site(moving, sites[i].name);
@@ -230,7 +227,7 @@ enum err move_out(const struct move_order *order, struct moved *ret_moved,
 	if (!e)
 		e = store_reader_new(moving->store, &moving->reader);
 	if (!e)
-		e = move_open_hub(order->data_dir, &hub, problem);
+		e = enrol_hub_open(order->data_dir, daemon_wall_s(), &hub, problem);
 	if (!e)
 		e = etcd_client_new(order->access, &moving->client, problem);
 	if (!e)

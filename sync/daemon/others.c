@@ -6,6 +6,7 @@
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/site_metric.h"
 #include "sync/daemon/status.h"
+#include "sync/mirror/mirrors.h"
 #include "sync/mirror/place.h"
 #include "sync/wire.h"
 
@@ -91,15 +92,6 @@ void others_put(struct sync_daemon *daemon, struct out *out)
 
 /* --- the etcd --------------------------------------------------------------------------------- */
 
-static struct keeper_view look(struct sync_daemon *daemon)
-{
-	struct keeper_view view = {.silent_ms = 0};
-
-	if (daemon->keeper)
-		keeper_look(daemon->keeper, &view);
-	return view;
-}
-
 /* Below a site that is here, a rule file may say that its objects begin elsewhere. */
 static bool is_stray(struct sync_daemon *daemon, const char *key)
 {
@@ -117,9 +109,9 @@ static bool is_stray(struct sync_daemon *daemon, const char *key)
 
 void others_put_etcd(struct sync_daemon *daemon, struct out *out)
 {
-	const struct keeper_view view = look(daemon);
+	const struct keeper_view view = keeper_look(daemon->keeper);
 
-	out_format(out, "hub", "%s", keeper_name(daemon->keeper));
+	out_format(out, "hub", "%s", mirrors_config(daemon->options.mirrors)->leader);
 	out_format(out, "etcd", "%s",
 		   view.problem[0]	 ? view.problem
 		   : view.health.is_full ? "full: what sites write waits until somebody makes room"
@@ -135,7 +127,7 @@ void others_put_etcd(struct sync_daemon *daemon, struct out *out)
 
 bool others_write_metrics(struct sync_daemon *daemon, struct buffer *out)
 {
-	const struct keeper_view view = look(daemon);
+	const struct keeper_view view = keeper_look(daemon->keeper);
 	const struct metric_row rows[] = {
 		{"silent_seconds",
 		 "Since this hub could use the etcd of its sites last; all are 0 where there is "

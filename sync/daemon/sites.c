@@ -13,6 +13,11 @@
 
 /* --- the list --------------------------------------------------------------------------------- */
 
+static struct daemon_site *engine_of(struct sync_daemon *daemon, const struct enrol_site *enrolled)
+{
+	return daemon_find_site(daemon, enrolled->profile == PROFILE_TWIN ? enrolled->name : "");
+}
+
 static void close_links_of(struct daemon_site *site, const char *name, const char *why)
 {
 	list_for_each_safe (node, next, &site->site->conns) {
@@ -33,7 +38,7 @@ static bool is_another(const struct daemon_site *site, const struct enrol_site *
 static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 {
 	bool twin = enrolled->profile == PROFILE_TWIN;
-	struct daemon_site *site = daemon_find_site(daemon, twin ? enrolled->name : "");
+	struct daemon_site *site = engine_of(daemon, enrolled);
 
 	if (twin && daemon->options.mirrors) {
 		hosted_add(daemon, enrolled);
@@ -59,9 +64,7 @@ static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 
 static void went(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 {
-	struct daemon_site *site = enrolled->profile == PROFILE_TWIN
-					   ? daemon_find_site(daemon, enrolled->name)
-					   : daemon_find_site(daemon, "");
+	struct daemon_site *site = engine_of(daemon, enrolled);
 
 	if (enrolled->profile == PROFILE_TWIN && daemon->options.mirrors) {
 		hosted_remove(daemon, enrolled->name);
@@ -129,8 +132,7 @@ struct daemon_site *sites_of_peer(struct sync_daemon *daemon, const struct link_
 
 	if (!enrol_hub_check(daemon->hub, peer->name, peer->serial, &enrolled, why))
 		return NULL;
-	return enrolled.profile == PROFILE_TWIN ? daemon_find_site(daemon, peer->name)
-						: daemon_find_site(daemon, "");
+	return engine_of(daemon, &enrolled);
 }
 
 bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
@@ -149,7 +151,7 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 						   .result = why});
 		return false;
 	}
-	site = sites_of_peer(daemon, peer);
+	site = engine_of(daemon, &enrolled);
 	if (daemon->options.mirrors && enrolled.profile == PROFILE_TWIN) {
 		/* One that is here, too: refused, it goes to another hub. */
 		bool admits = hosted_admits(daemon, why);

@@ -132,7 +132,7 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 {
 	if (daemon->is_hub) {
 		out_format(out, "role", "hub");
-		out_format(out, "sync-listen", "%s", daemon->listen);
+		out_format(out, "sync-listen", "%s", daemon->options.listen);
 		if (daemon->keeper)
 			others_put_etcd(daemon, out);
 	} else {

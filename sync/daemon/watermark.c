@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,27 +13,16 @@
 
 #define WATERMARK_FILE_BYTES_MAX 4096
 
-__attribute__((format(printf, 1, 2))) static char *text_of(const char *format, ...)
-{
-	va_list args;
-	char *text;
-
-	va_start(args, format);
-	if (vasprintf(&text, format, args) < 0)
-		text = NULL;
-	va_end(args);
-	return text;
-}
-
 enum err watermark_file_init(struct watermark_file *file, const char *data_dir, const char *name)
 {
-	*file = (struct watermark_file){.folder = text_of("%s/sync", data_dir)};
+	char folder[PATH_BYTES], path[PATH_BYTES];
+
+	snprintf(path, sizeof(path), "%s/sync/witness%s%s", data_dir, name ? "." : "",
+		 name ? name : "");
+	*file = (struct watermark_file){.path = strdup(path),
+					.folder = strdup(folder_of(data_dir, folder))};
 	pthread_mutex_init(&file->lock, NULL);
-	if (!file->folder)
-		return fault(ERR_NOMEM, "the watermark's path");
-	file->path = name ? text_of("%s/witness.%s", file->folder, name)
-			  : text_of("%s/witness", file->folder);
-	if (!file->path)
+	if (!file->path || !file->folder)
 		return fault(ERR_NOMEM, "the watermark's path");
 	if (mkdir(file->folder, 0700) && errno != EEXIST)
 		return fault(ERR_STORAGE, "%s cannot be made: %s", file->folder, strerror(errno));
@@ -72,27 +60,26 @@ enum err watermark_read(struct watermark_file *file, struct buffer *buffer)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static bool replace(struct watermark_file *file, const char *fresh, struct bytes watermark)
+static bool replace(struct watermark_file *file, struct bytes watermark)
 {
-	int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	char fresh[PATH_BYTES];
+	int fd;
 
+	snprintf(fresh, sizeof(fresh), "%s.new", file->path);
+	fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	return fd >= 0 && file_fill(fd, watermark, true) && !rename(fresh, file->path) &&
 	       folder_flush(file->folder);
 }
 
 enum err watermark_write(struct watermark_file *file, struct bytes watermark)
 {
-	char *fresh = text_of("%s.new", file->path);
 	bool written;
 	int why;
 
-	if (!fresh)
-		return fault(ERR_NOMEM, "the watermark's path");
 	pthread_mutex_lock(&file->lock);
-	written = replace(file, fresh, watermark);
+	written = replace(file, watermark);
 	why = errno;
 	pthread_mutex_unlock(&file->lock);
-	free(fresh);
 	if (written)
 		return ERR_OK;
 	if (why == ENOSPC || why == EDQUOT)
