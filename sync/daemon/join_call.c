@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/join_call.h"
 
-#include "sync/link/args.h"
 #include "sync/link/link.h"
 #include "sync/link/outcall.h"
 

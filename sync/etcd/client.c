@@ -8,7 +8,6 @@
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
 #include "sync/etcd/words.h"
-#include "sync/link/args.h"
 
 #include <grpc/byte_buffer.h>
 #include <grpc/support/alloc.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The dialling end of a link: a channel and a call of its own for each try, so that gRPC keeps
  * nothing of the one before. */
-#include "sync/link/args.h"
 #include "sync/link/internal.h"
 
 #include <assert.h>

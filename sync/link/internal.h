@@ -29,21 +29,16 @@
 enum arrival_kind { ARRIVAL_ADMIT, ARRIVAL_UP, ARRIVAL_MESSAGE, ARRIVAL_DOWN };
 
 struct arrival {
-	struct arrival *next;
+	struct list node;
 	enum arrival_kind kind;
 	uint8_t *data; /* a message's, malloc()ed */
 	size_t size;
 };
 
 struct outgoing { /* a message that waits to be sent */
-	struct outgoing *next;
+	struct list node;
 	size_t size;
 	uint8_t data[];
-};
-
-struct outgoing_queue {
-	struct outgoing *first;
-	struct outgoing *last;
 };
 
 /* What carries a stream's frames.  Each of these may be called when it has nothing to do. */
@@ -102,12 +97,12 @@ struct link {
 
 	pthread_mutex_t lock;
 	/* The lock's, to "io's". */
-	struct outgoing_queue queues[LINK_PRIORITIES];
+	struct list queues[LINK_PRIORITIES];
 	size_t queued_bytes;	      /* until gRPC has taken them */
 	bool is_pumping;	      /* io knows that there is something to send */
 	bool is_closed;		      /* nothing is taken to be sent any more */
 	char why[LINK_PROBLEM_BYTES]; /* the first reason to close, from either side */
-	struct arrival *first_arrival, **last_arrival;
+	struct list arrivals;
 	bool is_arriving; /* the loop knows that there are arrivals */
 	size_t unread_bytes;
 	bool is_held; /* reading stopped until the loop has caught up */

@@ -28,7 +28,9 @@ struct link *link_new(struct links *links, const char *hub)
 	link->hub = hub;
 	list_init(&link->at);
 	pthread_mutex_init(&link->lock, NULL);
-	link->last_arrival = &link->first_arrival;
+	list_init(&link->queues[LINK_URGENT]);
+	list_init(&link->queues[LINK_BULK]);
+	list_init(&link->arrivals);
 	link->arrive.fn = on_arrive;
 	link->open.fn = caller_open;
 	link->answer.fn = port_answer;
@@ -59,26 +61,12 @@ void link_read_why(struct link *link, char why[LINK_PROBLEM_BYTES])
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-/* Lock held. */
-static void enqueue(struct link *link, enum link_priority priority, struct outgoing *message)
-{
-	struct outgoing_queue *queue = &link->queues[priority];
-
-	if (queue->first)
-		queue->last->next = message;
-	else
-		queue->first = message;
-	queue->last = message;
-	link->queued_bytes += message->size;
-}
-
 static struct outgoing *outgoing_new(struct bytes message)
 {
 	struct outgoing *outgoing = malloc(sizeof(*outgoing) + message.size);
 
 	if (!outgoing)
 		return NULL;
-	outgoing->next = NULL;
 	outgoing->size = message.size;
 	if (message.size)
 		memcpy(outgoing->data, message.data, message.size);
@@ -109,7 +97,8 @@ enum err link_send(struct link *link, enum link_priority priority, struct bytes 
 	pthread_mutex_lock(&link->lock);
 	is_full = !link->is_closed && link->queued_bytes + message.size > LINK_QUEUE_BYTES_MAX;
 	if (!is_full && !link->is_closed) {
-		enqueue(link, priority, outgoing);
+		list_append(&link->queues[priority], &outgoing->node);
+		link->queued_bytes += message.size;
 		outgoing = NULL;
 		must_pump = !link->is_pumping;
 		link->is_pumping = true;
@@ -127,15 +116,13 @@ enum err link_send(struct link *link, enum link_priority priority, struct bytes 
 
 struct outgoing *link_take_outgoing(struct link *link, enum link_priority priority)
 {
-	struct outgoing_queue *queue = &link->queues[priority];
-	struct outgoing *first;
+	struct list *queue = &link->queues[priority], *first;
 
 	pthread_mutex_lock(&link->lock);
-	first = queue->first;
-	if (first)
-		queue->first = first->next;
+	first = queue->next;
+	list_remove(first);
 	pthread_mutex_unlock(&link->lock);
-	return first;
+	return first == queue ? NULL : container_of(first, struct outgoing, node);
 }
 
 void link_is_sent(struct link *link, size_t size)
@@ -150,7 +137,8 @@ bool link_rest_pump(struct link *link)
 	bool is_empty;
 
 	pthread_mutex_lock(&link->lock);
-	is_empty = !link->queues[LINK_URGENT].first && !link->queues[LINK_BULK].first;
+	is_empty = list_is_empty(&link->queues[LINK_URGENT]) &&
+		   list_is_empty(&link->queues[LINK_BULK]);
 	if (is_empty)
 		link->is_pumping = false;
 	pthread_mutex_unlock(&link->lock);
@@ -223,10 +211,8 @@ void link_arrive(struct link *link, struct arrival *arrival, enum arrival_kind k
 	bool must_post;
 
 	arrival->kind = kind;
-	arrival->next = NULL;
 	pthread_mutex_lock(&link->lock);
-	*link->last_arrival = arrival;
-	link->last_arrival = &arrival->next;
+	list_append(&link->arrivals, &arrival->node);
 	if (kind == ARRIVAL_MESSAGE)
 		link->unread_bytes += arrival->size + LINK_UNREAD_OVERHEAD_BYTES;
 	must_post = !link->is_arriving;
@@ -251,16 +237,14 @@ bool link_may_read(struct link *link)
 /* The next thing that came, or NULL, and then io posts again. */
 static struct arrival *next_arrival(struct link *link)
 {
-	struct arrival *arrival;
+	struct list *first;
 
 	pthread_mutex_lock(&link->lock);
-	arrival = link->first_arrival;
-	if (!arrival)
-		link->is_arriving = false;
-	else if (!(link->first_arrival = arrival->next))
-		link->last_arrival = &link->first_arrival;
+	first = link->arrivals.next;
+	link->is_arriving = first != &link->arrivals;
+	list_remove(first);
 	pthread_mutex_unlock(&link->lock);
-	return arrival;
+	return first == &link->arrivals ? NULL : container_of(first, struct arrival, node);
 }
 
 static void is_read(struct link *link, size_t size)

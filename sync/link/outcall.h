@@ -9,6 +9,17 @@
 
 #include <grpc/grpc.h>
 
+/* Settings of gRPC's channels, written as values. */
+#define INT_ARG(name, number)                                                                      \
+	{                                                                                          \
+		.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t)(name),                        \
+		.value.integer = (number)                                                          \
+	}
+#define TEXT_ARG(name, text)                                                                       \
+	{                                                                                          \
+		.type = GRPC_ARG_STRING, .key = (char *)(uintptr_t)(name),                         \
+		.value.string = (char *)(uintptr_t)(text)                                          \
+	}
 struct outcall {
 	grpc_call *call;
 	grpc_metadata_array initial, trailing;
