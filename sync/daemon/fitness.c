@@ -4,10 +4,7 @@
 #include "shim/store/schema.h"
 #include "sync/enrol/certificate.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
-
-#include <stdlib.h>
 
 #define CA_KEY BYTES_LITERAL("/sites.hub/ca")
 #define CA_BYTES_MAX (16 * 1024)

@@ -7,7 +7,6 @@
 
 #include <dirent.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define AGAIN_MS 10 /* an engine ends with the writer's next group */
 

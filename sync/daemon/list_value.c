@@ -3,7 +3,6 @@
 
 #include "shim/store/schema.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 
 #include <assert.h>

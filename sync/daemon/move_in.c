@@ -7,7 +7,6 @@
 #include "sync/daemon/move_list.h"
 #include "sync/enrol/file.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
 #include "sync/mirror/fill.h"
 #include "sync/mirror/place.h"
 #include "sync/rules/rules.h"

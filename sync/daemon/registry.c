@@ -5,7 +5,6 @@
 #include "sync/daemon/internal.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define USUAL "/registry/"

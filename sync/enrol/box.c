@@ -9,9 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define RUN_FILE "run"
 #define OUT_FILE "kept-out"

@@ -6,7 +6,6 @@
 #include "sync/enrol/problem.h"
 #include "sync/enrol/rotation.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define LOOK_S 60 /* between two looks at the records of all sites */

@@ -12,7 +12,6 @@
 
 #include <openssl/sha.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define JOINING_FILE "joining.key"
 #define JOINING_BYTES_MAX (16 * KIB)

@@ -2,7 +2,6 @@
 #include "sync/etcd/account.h"
 
 #include "api/proto/rpc.pb-c.h"
-#include "shim/store/schema.h"
 #include "sync/etcd/internal.h"
 
 #include <openssl/crypto.h>

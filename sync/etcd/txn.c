@@ -5,7 +5,6 @@
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
 #include "shim/base/arena.h"
-#include "shim/store/schema.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
 

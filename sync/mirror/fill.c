@@ -4,7 +4,6 @@
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
 #include "sync/mirror/internal.h"
 #include "sync/slice.h"
 
