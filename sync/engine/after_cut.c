@@ -232,12 +232,12 @@ struct staged {
 	int64_t deletes;
 };
 
-static bool count_staged(void *context, struct bytes key, struct bytes value)
+static bool count_staged(void *context, struct bytes name, struct bytes value)
 {
 	struct staged *staged = context;
 	struct held_record held;
 
-	(void)key;
+	(void)name;
 	if (held_record_decode(value, &held) && held.cause == HELD_STAGED) {
 		staged->changes++;
 		staged->deletes += held.deletes;
@@ -257,19 +257,14 @@ static bool take_staged(void *context, struct bytes key, struct bytes value)
 static enum err leave(const struct staged *staged, struct space_apply *apply, struct bytes key)
 {
 	struct stamper *stamper = staged->pass.engine->stamper;
-	struct arena arena;
 	struct held_record held;
-	enum err e;
+	enum err e = held_record_get(stamper, apply, key, &held);
 
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = held_record_get(stamper, apply, key, &arena, &held);
-	if (!e && held.cause == HELD_STAGED) {
-		held.cause = HELD_AFTER_CUT;
-		held.why = bytes_of_string(staged->why);
-		e = held_record_put(stamper, apply, key, &held, &arena);
-	}
-	arena_fini(&arena);
-	return e;
+	if (e || held.cause != HELD_STAGED)
+		return e;
+	held.cause = HELD_AFTER_CUT;
+	held.why = bytes_of_string(staged->why);
+	return held_record_put(stamper, apply, key, &held);
 }
 
 /* What no apiserver here could read goes on being held. */
@@ -320,7 +315,7 @@ static void settle(struct engine *engine)
 		return;
 	staged = container_of(pass, struct staged, pass);
 	engine->stamper->staged = false;
-	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), count_staged, staged);
+	e = records_scan(&engine->reader, RECORD_HELD, count_staged, staged);
 	say_too_much(staged, engine->config.ledger.gates);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_staged,

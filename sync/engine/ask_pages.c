@@ -176,12 +176,13 @@ static enum err put_end(struct end_job *job, struct space_apply *apply)
 static enum err run_end(struct job *base, struct space_apply *apply)
 {
 	struct end_job *job = container_of(base, struct end_job, job);
-	struct bytes no_key = bytes_of("\0", 1); /* in nobody's scope */
+	/* Of a key in nobody's scope. */
+	const struct space_row nothing = {.kv.key = bytes_of("\0", 1), .is_deleted = true};
 	enum err e = ERR_OK;
 
 	/* A revision of its own, which nobody can have read: a cursor at the head is void, too. */
 	if (job->barrier)
-		e = space_delete(apply, no_key, bytes_of(NULL, 0), false);
+		e = space_write(apply, &nothing);
 	if (e)
 		return e;
 	job->step.last = space_revision(apply) - !job->barrier;

@@ -3,19 +3,19 @@
  *
  * An apiserver removes an object in the update that takes its last finalizer.  Where two sites took
  * one each, no update took the last: the merged object is free to go and nobody lets it. */
-#include "sync/engine/key_report.h"
 #include "sync/engine/merge.h"
 
 /* --- the record, when it is done -------------------------------------------------------------- */
 
 struct forget_job {
 	struct job job;
-	struct bytes name;
+	struct bytes key;
 };
 
 static enum err run_forget(struct job *base, struct space_apply *apply)
 {
-	return space_delete_state(apply, container_of(base, struct forget_job, job)->name);
+	return space_delete_state(
+		apply, record_of_key(RECORD_DUE, container_of(base, struct forget_job, job)->key));
 }
 
 static void forget(struct engine *engine, struct bytes key)
@@ -24,7 +24,7 @@ static void forget(struct engine *engine, struct bytes key)
 
 	if (!base)
 		return;
-	if (!record_due(key, &base->arena, &container_of(base, struct forget_job, job)->name)) {
+	if (!arena_copy(&base->arena, key, &container_of(base, struct forget_job, job)->key)) {
 		job_free(base);
 		engine_die(engine, fault(ERR_NOMEM, "the name of a record"));
 		return;
@@ -123,8 +123,7 @@ static bool take_noted(void *context, struct bytes name, struct bytes value)
 
 void complete_noted(struct engine *engine)
 {
-	enum err e =
-		engine_records(&engine->reader, RECORD_DUE, bytes_of(NULL, 0), take_noted, engine);
+	enum err e = records_scan(&engine->reader, RECORD_DUE, take_noted, engine);
 
 	if (e)
 		engine_die(engine, e);

@@ -19,14 +19,15 @@ enum err complete_is_ours(const struct engine *engine, struct bytes key, const s
 
 enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena)
 {
-	struct bytes name, number = bytes_of(&due->revision, sizeof(due->revision));
+	struct bytes number = bytes_of(&due->revision, sizeof(due->revision));
 	uint8_t *value = arena_alloc(arena, number.size + due->key.size);
 
-	if (!value || !record_due(due->key, arena, &name))
+	if (!value)
 		return fault(ERR_NOMEM, "the record of a key whose deletion is due");
 	memcpy(value, number.data, number.size);
 	memcpy(value + number.size, due->key.data, due->key.size);
-	return space_set_state(apply, name, bytes_of(value, number.size + due->key.size));
+	return space_set_state(apply, record_of_key(RECORD_DUE, due->key),
+			       bytes_of(value, number.size + due->key.size));
 }
 
 enum err complete_note_shown(struct engine *engine, struct space_apply *apply, struct bytes key,

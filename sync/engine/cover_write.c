@@ -42,6 +42,7 @@ static enum err let_go(struct engine *engine, struct space_apply *apply, struct 
 		       const struct apply_row *row)
 {
 	struct shown shown = {row->live, row->kv.value, NULL};
+	const struct space_row deletion = {.kv.key = key, .is_deleted = true, .is_visible = true};
 	const struct state nothing = {0};
 	struct stamper *stamper = engine->stamper;
 	struct row_meta meta;
@@ -53,7 +54,7 @@ static enum err let_go(struct engine *engine, struct space_apply *apply, struct 
 	arena_init(&arena, KEY_ARENA_BYTES);
 	e = key_decode(stamper, row->meta, row->newest_revision, &shown, &arena, &meta, &state);
 	if (!e)
-		e = held_record_drop(stamper, apply, key, &arena);
+		e = held_record_drop(stamper, apply, key);
 	if (!e)
 		e = siblings_note(stamper, apply, &gone, &arena);
 	if (!e)
@@ -61,7 +62,7 @@ static enum err let_go(struct engine *engine, struct space_apply *apply, struct 
 	if (!e)
 		e = stamper_reserve(stamper, space_revision(apply));
 	arena_fini(&arena);
-	return e ? e : space_delete(apply, key, bytes_of(NULL, 0), true);
+	return e ? e : space_write(apply, &deletion);
 }
 
 enum err cover_run_key(struct pass *pass, struct space_apply *apply, struct bytes key)

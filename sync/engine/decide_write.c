@@ -33,20 +33,20 @@ enum err decide_write(struct engine *engine, struct space_apply *apply,
 		.value = deleted ? bytes_of(NULL, 0) : decision->value,
 		.revision = space_revision(apply),
 	};
-	struct kv kv = {.key = decision->key, .value = decision->value, .lease = row->kv.lease};
-	struct bytes meta = bytes_of(NULL, 0);
+	struct space_row made = {
+		.kv = {.key = decision->key, .value = decision->value, .lease = row->kv.lease},
+		.is_deleted = deleted,
+		.is_visible = row->live,
+		.is_own = true};
 	enum group group;
 	bool travels = scope_has(engine->stamper->scope, decision->key, &group);
-	enum err e =
-		travels ? stamper_decide(engine->stamper, apply, &stamped, &decision->closes, &meta)
-			: ERR_OK;
+	enum err e = travels ? stamper_decide(engine->stamper, apply, &stamped, &decision->closes,
+					      &made.meta)
+			     : ERR_OK;
 
 	if (!e && decision->claim_count)
-		e = add_claims(decision, &engine->stamper->arena, &meta);
-	if (e)
-		return e;
-	return deleted ? space_own_delete(apply, decision->key, meta, row->live)
-		       : space_own_put(apply, &kv, meta);
+		e = add_claims(decision, &engine->stamper->arena, &made.meta);
+	return e ? e : space_write(apply, &made);
 }
 
 /* Watchers must see the one object go before the other comes. */

@@ -87,7 +87,7 @@ enum err show_key(struct engine *engine, struct space_apply *apply, struct bytes
 /* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
  * write it, or it came against the direction in which the rules still let it travel alone. */
 enum err gate_keeps(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-		    const struct state *state, struct arena *arena, bool *ret_keeps);
+		    const struct state *state, bool *ret_keeps);
 
 /* Whether a change that only other rules make would show what others may not write; ret_held->why:
  * empty to show it. */

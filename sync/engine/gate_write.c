@@ -224,7 +224,7 @@ static enum err goes_with(struct merge *merge, const struct passing *passing,
 		e = guardian_key(merge, &key, definition, &guardian);
 		if (e || !guardian.size || bytes_equal(guardian, passing->entry->key))
 			continue;
-		e = held_record_get(stamper, merge->apply, guardian, &merge->arena, &other);
+		e = held_record_get(stamper, merge->apply, guardian, &other);
 		if (e || other.cause != HELD_GUARDED)
 			continue;
 		held->cause = HELD_GUARDED;
@@ -354,7 +354,7 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held)
 {
 	enum err e = held_record_get(merge->engine->stamper, merge->apply, passing->entry->key,
-				     &merge->arena, ret_held);
+				     ret_held);
 	bool is_held = !e && ret_held->why.size;
 
 	if (e)
@@ -373,13 +373,13 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 }
 
 enum err gate_keeps(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-		    const struct state *state, struct arena *arena, bool *ret_keeps)
+		    const struct state *state, bool *ret_keeps)
 {
 	const struct gates *gates = stamper->config.gates;
 	bool is_hub = stamper->config.is_hub;
 	struct rules_subject subject;
 	struct held_record held;
-	enum err e = held_record_get(stamper, apply, key, arena, &held);
+	enum err e = held_record_get(stamper, apply, key, &held);
 
 	*ret_keeps = false;
 	if (e || !held.why.size)
@@ -411,10 +411,10 @@ enum err gate_note(struct merge *merge, struct bytes key, const struct held_reco
 	enum err e;
 
 	if (!held->why.size)
-		return held_record_drop(stamper, merge->apply, key, &merge->arena);
+		return held_record_drop(stamper, merge->apply, key);
 	stamper->staged |= held->cause == HELD_STAGED;
 	if (held->cause == HELD_UNFIT && held->with.size)
 		atomic_store(&stamper->has_unread, true);
 	e = merge_note(merge, NOTICE_HELD, key, held->why);
-	return e ? e : held_record_put(stamper, merge->apply, key, held, &merge->arena);
+	return e ? e : held_record_put(stamper, merge->apply, key, held);
 }

@@ -89,34 +89,17 @@ enum err gated_look(struct engine *engine, const struct site *site, struct bytes
 
 /* --- answering -------------------------------------------------------------------------------- */
 
-static enum err find_hold(struct engine *engine, struct bytes key, struct arena *arena,
-			  struct bytes *ret_why)
-{
-	struct held_record held;
-	struct bytes name, record;
-	bool found;
-	enum err e;
-
-	if (!record_held(key, arena, &name))
-		return fault(ERR_NOMEM, "a name");
-	e = space_state_get(&engine->reader, name, arena, &found, &record);
-	if (e || !found)
-		return e;
-	if (!held_record_decode(record, &held))
-		return fault(ERR_DAMAGED, "the record of a key that is held");
-	*ret_why = held.why;
-	return ERR_OK;
-}
-
 static void answer(struct engine_peer *peer, struct bytes key)
 {
 	struct message message = {.kind = MESSAGE_GATED,
 				  .as.gated = {.key = key, .is_answer = true}};
+	struct held_record held;
 	struct arena arena;
 	enum err e;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = find_hold(peer->engine, key, &arena, &message.as.gated.why);
+	e = held_record_read(&peer->engine->reader, key, &arena, &held);
+	message.as.gated.why = held.why;
 	if (!e)
 		engine_send(peer, &message);
 	else if (err_is_fault(e))

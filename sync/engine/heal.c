@@ -360,7 +360,7 @@ void heal_start(struct engine *engine)
 	int64_t seen =
 		is_there ? watermark.end : store_settled(engine->store) + WATERMARK_LEASE_REVISIONS;
 	int64_t doubt_from = stamper->doubt_from; /* of the engine before this one */
-	enum err e = record_get_number(&engine->reader, record_doubt(), &doubt_from);
+	enum err e = record_get_number(&engine->reader, record_named("doubt"), &doubt_from);
 
 	if (e) {
 		engine_die(engine, e);

@@ -22,7 +22,7 @@ static enum err rename_view(struct stamper *stamper, struct space_apply *apply, 
 	struct held_record held;
 	struct state view;
 	bool any = false;
-	enum err e = held_record_get(stamper, apply, key, arena, &held);
+	enum err e = held_record_get(stamper, apply, key, &held);
 
 	if (e || held.cause == HELD_UNFIT)
 		return e;
@@ -31,7 +31,7 @@ static enum err rename_view(struct stamper *stamper, struct space_apply *apply, 
 		e = state_rename(renaming, arena, &view, &any);
 	if (!e && any)
 		e = held_record_set_view(&held, &view, arena);
-	return e || !any ? e : held_record_put(stamper, apply, key, &held, arena);
+	return e || !any ? e : held_record_put(stamper, apply, key, &held);
 }
 
 /* They may name what the row has by another name now. */

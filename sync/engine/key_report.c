@@ -14,20 +14,6 @@ struct space_reader engine_reader(const struct engine *engine, struct store_read
 	return (struct space_reader){.space = &engine->stamper->space, .store = reader};
 }
 
-static enum err look_for_hold(struct space_reader *reader, struct arena *arena,
-			      struct key_report *report)
-{
-	struct bytes name, value;
-	enum err e;
-
-	if (!record_held(report->key, arena, &name))
-		return fault(ERR_NOMEM, "a name");
-	e = space_state_get(reader, name, arena, &report->is_held, &value);
-	if (!e && report->is_held && !held_record_decode(value, &report->held))
-		e = fault(ERR_DAMAGED, "the record of a key that is held");
-	return e;
-}
-
 enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 			   const struct scope *scope, struct bytes key, struct arena *arena,
 			   struct key_report *ret_report)
@@ -53,7 +39,10 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 	shown = (struct shown){row.live, ret_report->value, NULL};
 	e = key_decode(engine->stamper, row.meta, row.newest_revision, &shown, arena, &meta,
 		       &ret_report->state);
-	return e ? e : look_for_hold(reader, arena, ret_report);
+	if (!e)
+		e = held_record_read(reader, key, arena, &ret_report->held);
+	ret_report->is_held = ret_report->held.why.size;
+	return e;
 }
 
 /* --- records ---------------------------------------------------------------------------------- */
@@ -78,18 +67,11 @@ enum err engine_records(struct space_reader *reader, enum record_kind kind, stru
 {
 	struct record_name first, end;
 	struct key_reporting looking = {.fn = fn, .context = context};
-	struct buffer start = BUFFER_INIT(STATE_NAME_BYTES_MAX);
-	enum err e;
 
 	record_range(kind, &first, &end);
 	looking.prefix = first.size;
-	if (!buffer_append(&start, record_bytes(&first)) || !buffer_append(&start, from)) {
-		buffer_fini(&start);
-		return fault(ERR_NOMEM, "a name of %zu bytes", from.size);
-	}
-	e = space_state_scan(reader, buffer_bytes(&start), record_bytes(&end), visit, &looking);
-	buffer_fini(&start);
-	return e;
+	first.key = from;
+	return space_state_scan(reader, first, end, visit, &looking);
 }
 
 /* --- how many --------------------------------------------------------------------------------- */
@@ -140,11 +122,9 @@ enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_cou
 
 	if (!engine->has_counts || engine->counts_at != changes ||
 	    (engine->counts_lack && engine->counts_lack <= head)) {
-		e = engine_records(&engine->reader, RECORD_SIBLINGS, bytes_of(NULL, 0),
-				   count_siblings, &counts);
+		e = records_scan(&engine->reader, RECORD_SIBLINGS, count_siblings, &counts);
 		if (!e)
-			e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0),
-					   count_held, &counts);
+			e = records_scan(&engine->reader, RECORD_HELD, count_held, &counts);
 		if (e)
 			return e;
 		engine->has_counts = true;

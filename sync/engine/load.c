@@ -31,12 +31,8 @@ static bool load_peer(void *context, struct bytes name, struct bytes value)
 static enum err load_peers(struct engine *engine)
 {
 	struct loading loading = {.engine = engine};
-	struct record_name from, end;
-	enum err e;
+	enum err e = records_scan(&engine->reader, RECORD_PEERS, load_peer, &loading);
 
-	record_range(RECORD_PEERS, &from, &end);
-	e = space_state_scan(&engine->reader, record_bytes(&from), record_bytes(&end), load_peer,
-			     &loading);
 	if (!e && loading.is_damaged)
 		e = fault(ERR_DAMAGED, "the record of a peer cannot be read");
 	return e;
@@ -68,7 +64,7 @@ enum err engine_load(struct engine *engine)
 	if (!e)
 		e = load_peers(engine);
 	if (!e)
-		e = record_get_number(reader, record_stamp(), &ceiling_ms);
+		e = record_get_number(reader, record_named("stamp"), &ceiling_ms);
 	if (!e)
 		e = record_get_number(reader, record_named("holds"), &engine->holds);
 	for (int group = 0; !e && group < GROUPS; group++)

@@ -15,16 +15,13 @@ struct unread {
 static enum err look_again(struct pass *pass, struct space_apply *apply, struct bytes key)
 {
 	struct stamper *stamper = pass->engine->stamper;
-	struct arena arena;
 	struct held_record held;
 	enum err e = show_key(pass->engine, apply, key, false);
 
-	arena_init(&arena, KEY_ARENA_BYTES);
 	if (!e)
-		e = held_record_get(stamper, apply, key, &arena, &held);
+		e = held_record_get(stamper, apply, key, &held);
 	if (!e && held.cause == HELD_UNFIT && held.with.size)
 		atomic_store(&stamper->has_unread, true);
-	arena_fini(&arena);
 	return e;
 }
 

@@ -14,34 +14,25 @@
 
 enum err rollback_load(struct engine *engine)
 {
-	struct record_name name = record_rollback();
-	int64_t restored = store_restored(engine->store), done = 0;
-	struct bytes value = {0};
-	struct arena arena;
-	bool found = false;
+	int64_t done = 0;
 	enum err e;
 
 	if (!store_rolls_back(engine->store) || !engine->stamper->has_identity)
 		return ERR_OK;
-	arena_init(&arena, KIB);
-	e = space_state_get(&engine->reader, record_bytes(&name), &arena, &found, &value);
-	if (!e && found && value.size == sizeof(done))
-		memcpy(&done, value.data, sizeof(done));
-	arena_fini(&arena);
-	if (done != restored)
+	e = record_get_number(&engine->reader, record_named("rollback"), &done);
+	if (done != store_restored(engine->store))
 		engine->rollback = done < 0 ? ROLLBACK_BEGUN : ROLLBACK_DUE;
 	return e;
 }
 
 enum err rollback_put(const struct engine *engine, struct space_apply *apply, enum rollback now)
 {
-	struct record_name name = record_rollback();
 	int64_t restored = store_restored(engine->store);
 	int64_t value = now == ROLLBACK_BEGUN ? -restored : restored;
 
 	if (!store_rolls_back(engine->store))
 		return ERR_OK;
-	return space_set_state(apply, record_bytes(&name), bytes_of(&value, sizeof(value)));
+	return record_put_number(apply, record_named("rollback"), value);
 }
 
 void rollback_cancel(struct engine *engine)
@@ -93,18 +84,12 @@ static bool is_ours(const struct asking *asking, struct bytes key)
 
 static enum err is_waiting(struct engine *engine, struct bytes key, bool *ret_is)
 {
-	struct held_record held = {.cause = HELD_UNFIT};
-	struct bytes name, record;
+	struct held_record held;
 	struct arena arena;
-	bool found = false;
 	enum err e;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = record_held(key, &arena, &name)
-		    ? space_state_get(&engine->reader, name, &arena, &found, &record)
-		    : fault(ERR_NOMEM, "a name");
-	if (!e && found && !held_record_decode(record, &held))
-		e = fault(ERR_DAMAGED, "the record of a key that is held");
+	e = held_record_read(&engine->reader, key, &arena, &held);
 	*ret_is = held.cause != HELD_UNFIT;
 	arena_fini(&arena);
 	return e;

@@ -100,7 +100,7 @@ static enum err end_view(struct showing *showing)
 	};
 	struct state view;
 	struct held_record held;
-	enum err e = held_record_get(stamper, showing->apply, showing->key, &showing->arena, &held);
+	enum err e = held_record_get(stamper, showing->apply, showing->key, &held);
 
 	if (e || held.cause == HELD_UNFIT)
 		return e;
@@ -128,8 +128,7 @@ static enum err hold(struct showing *showing, const struct held_record *unfit)
 {
 	if (unfit->with.size)
 		atomic_store(&showing->stamper->has_unread, true);
-	return held_record_put(showing->stamper, showing->apply, showing->key, unfit,
-			       &showing->arena);
+	return held_record_put(showing->stamper, showing->apply, showing->key, unfit);
 }
 
 static enum err show_state(struct showing *showing, bool asked)
@@ -153,7 +152,7 @@ static enum err show_state(struct showing *showing, bool asked)
 		e = gate_is_forged(&showing->row, &showing->visible, &showing->arena, &forged);
 	if (!e && !asked)
 		e = gate_keeps(showing->stamper, showing->apply, showing->key, &showing->state,
-			       &showing->arena, &keeps);
+			       &keeps);
 	if (keeps)
 		return ERR_OK;
 	if (!e)
@@ -173,8 +172,7 @@ static enum err show_state(struct showing *showing, bool asked)
 	if (!e && asked)
 		e = end_view(showing);
 	if (!e)
-		e = held_record_drop(showing->stamper, showing->apply, showing->key,
-				     &showing->arena);
+		e = held_record_drop(showing->stamper, showing->apply, showing->key);
 	return e ? e : siblings_note(showing->stamper, showing->apply, &change, &showing->arena);
 }
 

@@ -185,17 +185,12 @@ static bool load_entry(void *context, struct bytes name, struct bytes value)
 
 enum err upkeep_load(struct engine *engine)
 {
-	struct record_name from, end;
 	enum err e;
 
-	record_range(RECORD_JOURNAL, &from, &end);
 	atomic_store(&engine->stamper->journal_bytes, 0);
-	e = space_state_scan(&engine->reader, record_bytes(&from), record_bytes(&end), load_entry,
-			     engine->stamper);
-	record_range(RECORD_HELD, &from, &end);
+	e = records_scan(&engine->reader, RECORD_JOURNAL, load_entry, engine->stamper);
 	if (!e)
-		e = space_state_scan(&engine->reader, record_bytes(&from), record_bytes(&end),
-				     load_held, engine->stamper);
+		e = records_scan(&engine->reader, RECORD_HELD, load_held, engine->stamper);
 	hold(engine);
 	return e;
 }

@@ -37,20 +37,17 @@ static enum err judge(struct verdict_job *job, struct space_apply *apply, struct
 {
 	struct engine *engine = job->job.engine;
 	struct decision no = {.key = key, .closes = {.all = true}};
-	struct arena arena;
 	struct held_record held;
 	enum err e = is_as_seen(job, apply, key);
 
 	if (e)
 		return e;
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = held_record_get(engine->stamper, apply, key, &arena, &held);
+	e = held_record_get(engine->stamper, apply, key, &held);
 	if (!e && held.why.size)
 		e = space_note(apply, key); /* a person's word, whoever wrote what it is about */
 	if (!e && held.why.size)
 		e = job->verdict == VERDICT_APPROVE ? show_key(engine, apply, key, true)
 						    : decide_anew(engine, apply, &no);
-	arena_fini(&arena);
 	return e;
 }
 

@@ -147,7 +147,8 @@ static enum err damaged(void)
 }
 
 /* Adds what was noted at the step's revision before, when the step wrote no rows of its own. */
-static enum err join_noted(struct space_apply *apply, struct bytes name, struct clock_step *step)
+static enum err join_noted(struct space_apply *apply, struct record_name name,
+			   struct clock_step *step)
 {
 	struct clock_step noted = {0};
 	bool found = false;
@@ -179,7 +180,7 @@ enum err clock_put_step(struct space_apply *apply, enum group group, const struc
 		return ERR_OK;
 	e = vector_copy(&step->delta, &whole.delta);
 	if (!e && step->first > step->last)
-		e = join_noted(apply, record_bytes(&name), &whole);
+		e = join_noted(apply, name, &whole);
 	if (!e)
 		e = record_put(apply, name, &buffer,
 			       wire_put_number(&buffer, (uint64_t)whole.first) &&
@@ -203,11 +204,8 @@ static enum err taken_over(const struct group_clock *group, int64_t revision,
 enum err clock_put_base(struct space_apply *apply, const struct node_clock *clock,
 			enum group number, int64_t revision, const struct vector *step)
 {
-	struct record_name from = record_step(number, 0);
-	struct record_name end = record_step(number, revision + 1);
 	struct buffer buffer = BUFFER_INIT(VECTOR_BYTES_MAX + 16);
 	struct vector vector = {0};
-	int64_t deleted;
 	enum err e = taken_over(&clock->groups[number], revision, &vector);
 
 	if (!e && step)
@@ -217,8 +215,8 @@ enum err clock_put_base(struct space_apply *apply, const struct node_clock *cloc
 			       wire_put_number(&buffer, (uint64_t)revision) &&
 				       vector_encode(&vector, &buffer));
 	if (!e)
-		e = space_delete_states(apply, record_bytes(&from), record_bytes(&end),
-					CLOCK_STEPS_MAX, &deleted);
+		e = space_delete_states(apply, record_step(number, 0),
+					record_step(number, revision + 1), CLOCK_STEPS_MAX);
 	vector_fini(&vector);
 	return e;
 }
@@ -253,13 +251,10 @@ static enum err load_group(struct node_clock *clock, enum group number, struct s
 {
 	struct group_clock *group = &clock->groups[number];
 	struct loading loading = {clock, number, ERR_OK};
-	struct record_name name = record_base(number);
-	struct record_name from = record_step(number, 0);
-	struct record_name end = record_step(number, REV_MAIN_MAX);
 	struct bytes value = {0};
 	uint64_t revision = 0;
 	bool found = false;
-	enum err e = space_state_get(reader, record_bytes(&name), arena, &found, &value);
+	enum err e = space_state_get(reader, record_base(number), arena, &found, &value);
 
 	if (!e && found) {
 		struct wire wire = wire_of(value);
@@ -271,8 +266,8 @@ static enum err load_group(struct node_clock *clock, enum group number, struct s
 		e = vector_copy(&group->base, &group->now);
 	}
 	if (!e)
-		e = space_state_scan(reader, record_bytes(&from), record_bytes(&end), load_step,
-				     &loading);
+		e = space_state_scan(reader, record_step(number, 0),
+				     record_step(number, REV_MAIN_MAX), load_step, &loading);
 	return e ? e : loading.e;
 }
 

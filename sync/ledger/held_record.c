@@ -45,55 +45,64 @@ bool held_record_decode(struct bytes record, struct held_record *ret_held)
 	return true;
 }
 
-/* --- on the writer ---------------------------------------------------------------------------- */
+/* --- in the store ----------------------------------------------------------------------------- */
 
-enum err held_record_get(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			 struct arena *arena, struct held_record *ret_held)
+static enum err take(bool found, struct bytes record, struct held_record *ret_held)
 {
-	struct bytes name, value;
-	bool found = false;
-	enum err e;
-
-	*ret_held = (struct held_record){.cause = HELD_UNFIT};
-	if (!stamper->has_held)
-		return ERR_OK;
-	if (!record_held(key, arena, &name))
-		return fault(ERR_NOMEM, "a name");
-	e = space_get_state(apply, name, &found, &value);
-	if (!e && found && !held_record_decode(value, ret_held))
-		e = fault(ERR_DAMAGED, "the record of a key that is held");
-	return e;
+	return !found || held_record_decode(record, ret_held)
+		       ? ERR_OK
+		       : fault(ERR_DAMAGED, "the record of a key that is held");
 }
 
-enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			  struct arena *arena)
+enum err held_record_read(struct space_reader *reader, struct bytes key, struct arena *arena,
+			  struct held_record *ret_held)
 {
-	struct bytes name, value;
+	struct bytes value = {0};
 	bool found = false;
-	enum err e;
+	enum err e =
+		space_state_get(reader, record_of_key(RECORD_HELD, key), arena, &found, &value);
 
-	if (!stamper->has_held)
-		return ERR_OK;
-	if (!record_held(key, arena, &name))
-		return fault(ERR_NOMEM, "a name");
-	e = space_get_state(apply, name, &found, &value);
+	*ret_held = (struct held_record){.cause = HELD_UNFIT};
+	return e ? e : take(found, value, ret_held);
+}
+
+enum err held_record_get(struct stamper *stamper, struct space_apply *apply, struct bytes key,
+			 struct held_record *ret_held)
+{
+	struct bytes value = {0};
+	bool found = false;
+	enum err e = ERR_OK;
+
+	*ret_held = (struct held_record){.cause = HELD_UNFIT};
+	if (stamper->has_held)
+		e = space_get_state(apply, record_of_key(RECORD_HELD, key), &found, &value);
+	return e ? e : take(found, value, ret_held);
+}
+
+enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, struct bytes key)
+{
+	struct bytes value;
+	bool found = false;
+	enum err e = ERR_OK;
+
+	if (stamper->has_held)
+		e = space_get_state(apply, record_of_key(RECORD_HELD, key), &found, &value);
 	if (e || !found)
 		return e;
 	atomic_fetch_add(&stamper->notes_changed, 1);
-	return space_delete_state(apply, name);
+	return space_delete_state(apply, record_of_key(RECORD_HELD, key));
 }
 
 enum err held_record_put(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			 const struct held_record *held, struct arena *arena)
+			 const struct held_record *held)
 {
 	struct buffer buffer = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
-	struct bytes name;
-	enum err e = held_record_drop(stamper, apply, key, arena);
+	enum err e = held_record_drop(stamper, apply, key);
 
-	if (!e && (!record_held(key, arena, &name) || !encode(held, &buffer)))
+	if (!e && !encode(held, &buffer))
 		e = fault(ERR_NOMEM, "the record of a key that is held");
 	if (!e)
-		e = space_set_state(apply, name, buffer_bytes(&buffer));
+		e = space_set_state(apply, record_of_key(RECORD_HELD, key), buffer_bytes(&buffer));
 	buffer_fini(&buffer);
 	if (e)
 		return e;

@@ -7,7 +7,7 @@
  * what waits (sync/merge/behind.h).
  *
  * Ownership: what is read is in the arena or lives as long as the op.  Threads: the writer's, but
- * for held_record_decode(). */
+ * for held_record_decode() and held_record_read(). */
 #ifndef SYNC_LEDGER_HELD_RECORD_H
 #define SYNC_LEDGER_HELD_RECORD_H
 
@@ -39,13 +39,14 @@ struct held_record {
 };
 
 bool held_record_decode(struct bytes record, struct held_record *ret_held);
+enum err held_record_read(struct space_reader *reader, struct bytes key, struct arena *arena,
+			  struct held_record *ret_held);
 
 enum err held_record_get(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			 struct arena *arena, struct held_record *ret_held);
+			 struct held_record *ret_held);
 enum err held_record_put(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			 const struct held_record *held, struct arena *arena);
-enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-			  struct arena *arena);
+			 const struct held_record *held);
+enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, struct bytes key);
 
 enum err held_record_set_view(struct held_record *held, const struct state *view,
 			      struct arena *arena);

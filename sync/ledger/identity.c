@@ -182,7 +182,7 @@ enum err identity_put(struct space_apply *apply, const struct identity *identity
 	if (e)
 		return e;
 	if (!heal)
-		return space_delete_state(apply, record_bytes(&healing));
+		return space_delete_state(apply, healing);
 	fits = actor_put(&buffer, &heal->old) && wire_put_number(&buffer, (uint64_t)heal->common) &&
 	       wire_put_number(&buffer, (uint64_t)heal->end);
 	return record_put(apply, healing, &buffer, fits);

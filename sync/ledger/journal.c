@@ -159,7 +159,7 @@ enum err journal_add(struct space_apply *apply, int64_t revision,
 		return ERR_OK;
 	while (!e && is_taken) {
 		name = record_journal(revision, number++);
-		e = space_get_state(apply, record_bytes(&name), &is_taken, &value);
+		e = space_get_state(apply, name, &is_taken, &value);
 	}
 	return e ? e : record_put(apply, name, &buffer, put_closed(&buffer, closed));
 }
@@ -280,18 +280,13 @@ static bool measure(void *context, struct bytes name, struct bytes value)
 
 enum err journal_find_excess(struct space_reader *reader, struct journal_excess *ret_excess)
 {
-	struct journal_excess excess;
+	struct journal_excess excess = {.end = record_journal(0, 0)};
 	struct measuring all = {.until = SIZE_MAX}, old = {.end = &excess.end};
-	struct record_name from, end;
-	enum err e;
+	enum err e = records_scan(reader, RECORD_JOURNAL, measure, &all);
 
-	record_range(RECORD_JOURNAL, &from, &end);
-	excess.end = from;
-	e = space_state_scan(reader, record_bytes(&from), record_bytes(&end), measure, &all);
 	if (!e && all.bytes > JOURNAL_BYTES_MAX) {
 		old.until = all.bytes - JOURNAL_BYTES_MAX / 8 * 7;
-		e = space_state_scan(reader, record_bytes(&from), record_bytes(&end), measure,
-				     &old);
+		e = records_scan(reader, RECORD_JOURNAL, measure, &old);
 	}
 	excess.left = all.bytes - old.bytes;
 	if (!e)
@@ -301,10 +296,5 @@ enum err journal_find_excess(struct space_reader *reader, struct journal_excess 
 
 enum err journal_trim(struct space_apply *apply, const struct journal_excess *excess)
 {
-	struct record_name from, end;
-	int64_t deleted;
-
-	record_range(RECORD_JOURNAL, &from, &end);
-	return space_delete_states(apply, record_bytes(&from), record_bytes(&excess->end),
-				   INT64_MAX, &deleted);
+	return space_delete_states(apply, record_journal(0, 0), excess->end, INT64_MAX);
 }

@@ -20,19 +20,18 @@ enum err key_decode(const struct stamper *stamper, struct bytes meta, int64_t ro
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
 		   struct row_meta *meta, struct arena *arena)
 {
-	struct kv kv = {.key = row->key, .value = row->shown.value, .lease = row->lease};
-	struct bytes bytes;
+	struct space_row made = {
+		.kv = {.key = row->key, .value = row->shown.value, .lease = row->lease},
+		.is_deleted = !row->shown.present,
+		.is_visible = row->is_heard};
 	enum err e = stamper_reserve(stamper, space_revision(apply));
 
 	if (!e)
 		e = meta_encode(row->state, &row->shown, arena, &meta->state);
 	if (!e)
 		e = stamper_row(stamper, meta, space_revision(apply), row->key, row->shown.value,
-				arena, &bytes);
-	if (e)
-		return e;
-	return row->shown.present ? space_put(apply, &kv, bytes, row->is_heard)
-				  : space_delete(apply, row->key, bytes, row->is_heard);
+				arena, &made.meta);
+	return e ? e : space_write(apply, &made);
 }
 
 /* --- the column ------------------------------------------------------------------------------- */

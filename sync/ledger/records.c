@@ -7,10 +7,10 @@
 #include <assert.h>
 #include <stdio.h>
 
-#define DUE "due/"
-#define HELD "held/"
-#define SIBLINGS "siblings/"
-#define NAME_DIGEST_BYTES 16 /* of a key that is cut */
+static const char *const prefixes[] = {
+	[RECORD_PEERS] = "peer/",      [RECORD_HELD] = "held/", [RECORD_SIBLINGS] = "siblings/",
+	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",
+};
 
 static void add(struct record_name *name, const void *data, size_t size)
 {
@@ -76,24 +76,9 @@ bool record_step_revision(struct bytes name, int64_t *ret_revision)
 	return true;
 }
 
-struct record_name record_rollback(void)
-{
-	return record_named("rollback");
-}
-
-struct record_name record_doubt(void)
-{
-	return record_named("doubt");
-}
-
-struct record_name record_stamp(void)
-{
-	return record_named("stamp");
-}
-
 struct record_name record_peer(const struct site *site)
 {
-	struct record_name name = record_named("peer/");
+	struct record_name name = record_named(prefixes[RECORD_PEERS]);
 
 	add(&name, site->bytes, SITE_BYTES);
 	return name;
@@ -109,7 +94,7 @@ struct record_name record_linked(const struct site *site)
 
 struct record_name record_journal(int64_t revision, uint32_t number)
 {
-	struct record_name name = record_named("journal/");
+	struct record_name name = record_named(prefixes[RECORD_JOURNAL]);
 
 	add_number(&name, (uint64_t)revision, 8);
 	add_number(&name, number, 4);
@@ -125,57 +110,39 @@ bool record_is_journal(struct bytes name)
 	       bytes_compare(name, record_bytes(&end)) < 0;
 }
 
-static bool name_of_key(struct bytes prefix, struct bytes key, struct arena *arena,
-			struct bytes *ret_name)
+struct record_name record_of_key(enum record_kind kind, struct bytes key)
 {
-	size_t whole = key.size > NAMED_KEY_BYTES_MAX ? NAMED_KEY_BYTES_MAX : key.size;
-	size_t size = prefix.size + whole + (whole < key.size ? NAME_DIGEST_BYTES : 0);
-	uint8_t *name = arena_alloc(arena, size);
+	struct record_name name = record_named(prefixes[kind]);
 
-	if (!name)
-		return false;
-	memcpy(name, prefix.data, prefix.size);
-	if (whole)
-		memcpy(name + prefix.size, key.data, whole);
-	if (whole < key.size)
-		digest_of(&key, 1, NAME_DIGEST_BYTES, name + prefix.size + whole);
-	*ret_name = bytes_of(name, size);
-	return true;
-}
-
-bool record_due(struct bytes key, struct arena *arena, struct bytes *ret_name)
-{
-	return name_of_key(BYTES_LITERAL(DUE), key, arena, ret_name);
-}
-
-bool record_held(struct bytes key, struct arena *arena, struct bytes *ret_name)
-{
-	return name_of_key(BYTES_LITERAL(HELD), key, arena, ret_name);
-}
-
-bool record_siblings(struct bytes key, struct arena *arena, struct bytes *ret_name)
-{
-	return name_of_key(BYTES_LITERAL(SIBLINGS), key, arena, ret_name);
+	name.is_cut = key.size > NAMED_KEY_BYTES_MAX;
+	name.key = bytes_of(key.data, name.is_cut ? NAMED_KEY_BYTES_MAX : key.size);
+	if (name.is_cut)
+		digest_of(&key, 1, sizeof(name.digest), name.digest);
+	return name;
 }
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end)
 {
-	static const char *const prefixes[] = {
-		[RECORD_PEERS] = "peer/",      [RECORD_HELD] = HELD, [RECORD_SIBLINGS] = SIBLINGS,
-		[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = DUE,
-	};
-
 	*ret_from = *ret_end = record_named(prefixes[kind]);
 	ret_end->data[ret_end->size - 1]++; /* '/' + 1 */
 }
 
 /* --- what they hold --------------------------------------------------------------------------- */
 
+enum err records_scan(struct space_reader *reader, enum record_kind kind, state_visit_fn *fn,
+		      void *context)
+{
+	struct record_name from, end;
+
+	record_range(kind, &from, &end);
+	return space_state_scan(reader, from, end, fn, context);
+}
+
 enum err record_put(struct space_apply *apply, struct record_name name, struct buffer *value,
 		    bool fits)
 {
 	enum err e =
-		fits ? space_set_state(apply, record_bytes(&name), buffer_bytes(value))
+		fits ? space_set_state(apply, name, buffer_bytes(value))
 		     : fault(ERR_NOMEM, "the record %.*s", (int)name.size, (const char *)name.data);
 
 	buffer_fini(value);
@@ -188,12 +155,12 @@ enum err record_get(struct space_reader *reader, struct record_name name, struct
 	bool found;
 
 	*ret_value = bytes_of(NULL, 0);
-	return space_state_get(reader, record_bytes(&name), arena, &found, ret_value);
+	return space_state_get(reader, name, arena, &found, ret_value);
 }
 
 enum err record_put_number(struct space_apply *apply, struct record_name name, int64_t number)
 {
-	return space_set_state(apply, record_bytes(&name), bytes_of(&number, sizeof(number)));
+	return space_set_state(apply, name, bytes_of(&number, sizeof(number)));
 }
 
 enum err record_get_number(struct space_reader *reader, struct record_name name,

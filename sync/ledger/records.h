@@ -21,9 +21,8 @@
  *   siblings/KEY                there are siblings, and whether somebody should look at them
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
  *
- * REVISION is 8 bytes, big-endian, so that the order of names is that of revisions.  A name of a
- * key lives in the arena; of a key longer than NAMED_KEY_BYTES_MAX it has the beginning and a
- * digest. */
+ * REVISION is 8 bytes, big-endian, so that the order of names is that of revisions.  Of a key
+ * longer than NAMED_KEY_BYTES_MAX a name has the beginning and a digest. */
 #ifndef SYNC_LEDGER_RECORDS_H
 #define SYNC_LEDGER_RECORDS_H
 
@@ -32,39 +31,26 @@
 #include "sync/ledger/space.h"
 #include "sync/message/message.h"
 
-#define RECORD_NAME_BYTES_MAX 40
-
-struct record_name {
-	uint8_t data[RECORD_NAME_BYTES_MAX];
-	size_t size;
-};
-
-static inline struct bytes record_bytes(const struct record_name *name)
-{
-	return bytes_of(name->data, name->size);
-}
-
 struct record_name record_base(enum group group);
 struct record_name record_step(enum group group, int64_t revision);
 bool record_step_revision(struct bytes name, int64_t *ret_revision);
 
 struct record_name record_named(const char *text); /* of those that there are once */
-struct record_name record_rollback(void);
-struct record_name record_doubt(void);
-struct record_name record_stamp(void);
 struct record_name record_peer(const struct site *site);
 struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
 struct record_name record_journal(int64_t revision, uint32_t number);
 bool record_is_journal(struct bytes name);
-bool record_due(struct bytes key, struct arena *arena, struct bytes *ret_name);
-bool record_held(struct bytes key, struct arena *arena, struct bytes *ret_name);
-bool record_siblings(struct bytes key, struct arena *arena, struct bytes *ret_name);
 
 /* All records of a kind are in [from, end). */
 enum record_kind { RECORD_PEERS, RECORD_HELD, RECORD_SIBLINGS, RECORD_JOURNAL, RECORD_DUE };
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end);
+/* The one of a key, which it borrows. */
+struct record_name record_of_key(enum record_kind kind, struct bytes key);
+/* All of a kind, by their whole names. */
+enum err records_scan(struct space_reader *reader, enum record_kind kind, state_visit_fn *fn,
+		      void *context);
 
 /* On the writer.  Ends the value; fits: whether all of it had room. */
 enum err record_put(struct space_apply *apply, struct record_name name, struct buffer *value,

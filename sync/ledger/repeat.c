@@ -46,7 +46,7 @@ static enum err find_closes(struct repeating *repeating, struct space_apply *app
 	const struct shown shown = {.present = row->old_present, .value = row->old_value};
 	const struct closing closing = {&repeating->before, &repeating->after, &repeating->here};
 	struct held_record held;
-	enum err e = held_record_get(repeating->stamper, apply, row->key, &repeating->arena, &held);
+	enum err e = held_record_get(repeating->stamper, apply, row->key, &held);
 
 	scope_rule_policy(repeating->stamper->scope, row->key, row->rule, &repeating->policy);
 	if (!e)

@@ -60,16 +60,14 @@ enum err siblings_note(struct stamper *stamper, struct space_apply *apply,
 {
 	bool settled = state_is_settled(change->after), found = false;
 	struct siblings_record record;
-	struct bytes name, old, new = bytes_of(&record, sizeof(record));
+	struct record_name name;
+	struct bytes old, new = bytes_of(&record, sizeof(record));
 	enum err e;
 
 	change->is_new = false;
 	if (settled && state_is_settled(change->before))
 		return ERR_OK;
-	if (!record_siblings(change->key, arena, &name))
-		return fault(ERR_NOMEM, "a name");
-	if (apply->space->records.size + name.size > STATE_NAME_BYTES_MAX)
-		return ERR_OK;
+	name = record_of_key(RECORD_SIBLINGS, change->key);
 	atomic_fetch_add(&stamper->notes_changed, 1);
 	if (settled)
 		return space_delete_state(apply, name);

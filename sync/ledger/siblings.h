@@ -9,8 +9,7 @@
  * for what only the machinery has (sync/merge/choice.h).  Behind it a digest of which writes stand
  * against each other, so that a conflict is told of once, however often the object is written.
  *
- * Threads: siblings_note() is the writer's.
- * Limits: a key beyond STATE_NAME_BYTES_MAX has no record; no apiserver has such keys. */
+ * Threads: siblings_note() is the writer's. */
 #ifndef SYNC_LEDGER_SIBLINGS_H
 #define SYNC_LEDGER_SIBLINGS_H
 

@@ -1,12 +1,62 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/space.h"
 
-#include "sync/ledger/full_name.h"
 #include "sync/limits.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 /* --- names ------------------------------------------------------------------------------------ */
+
+/* A name with its prefix; most are short and need no memory of their own.  Who made one frees
+ * `heap`, also after an error. */
+struct full_name {
+	struct bytes bytes;
+	uint8_t *heap;
+	uint8_t here[512];
+};
+
+static enum err join(const struct bytes *parts, size_t count, struct full_name *ret_name)
+{
+	uint8_t *room = ret_name->here;
+	size_t size = 0;
+
+	for (size_t i = 0; i < count; i++)
+		size += parts[i].size;
+	ret_name->heap = NULL;
+	if (size > sizeof(ret_name->here))
+		room = ret_name->heap = malloc(size);
+	ret_name->bytes = bytes_of(room, size);
+	if (!room)
+		return fault(ERR_NOMEM, "a name of %zu bytes", size);
+	for (size_t i = 0; i < count; i++)
+		if (parts[i].size)
+			room = mempcpy(room, parts[i].data, parts[i].size);
+	return ERR_OK;
+}
+
+static enum err key_outside(const struct space *space, struct bytes key, struct full_name *ret_name)
+{
+	ret_name->heap = NULL;
+	ret_name->bytes = key;
+	return space->keys.size ? join((struct bytes[]){space->keys, key}, 2, ret_name) : ERR_OK;
+}
+
+static enum err record_outside(const struct space *space, const struct record_name *name,
+			       struct full_name *ret_name)
+{
+	const struct bytes parts[] = {
+		space->records, record_bytes(name), name->key,
+		bytes_of(name->digest, name->is_cut ? sizeof(name->digest) : 0)};
+
+	return join(parts, 4, ret_name);
+}
+
+static void range_fini(struct full_name range[2])
+{
+	free(range[0].heap);
+	free(range[1].heap);
+}
 
 static struct bytes without(struct bytes prefix, struct bytes name)
 {
@@ -62,7 +112,7 @@ static enum err store_name(const struct space *space, struct bytes name, struct 
 {
 	if (space->inside.size)
 		name = space_names(space, name) ? without(space->inside, name) : bytes_of("/\0", 2);
-	return full_name_of(space->keys, name, ret_name);
+	return key_outside(space, name, ret_name);
 }
 
 /* Whether a name that is not below the site's own prefix stands before all that are. */
@@ -81,7 +131,7 @@ static enum err bound(const struct space *space, struct bytes name, struct full_
 		name = is_below(space->inside, name)	? without(space->inside, name)
 		       : is_before(space->inside, name) ? BYTES_LITERAL("/")
 							: BYTES_LITERAL("0");
-	return full_name_of(space->keys, name, ret_name);
+	return key_outside(space, name, ret_name);
 }
 
 static enum err bound_two(const struct space *space, struct bytes from, struct bytes end,
@@ -105,7 +155,7 @@ enum err space_outside(const struct space *space, struct bytes key, struct arena
 		*ret_key = key;
 	else if (!arena_copy(arena, full.bytes, ret_key))
 		e = fault(ERR_NOMEM, "a key of %zu bytes", full.bytes.size);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
@@ -118,7 +168,7 @@ static struct bytes found_name(const struct space *space, struct bytes key, stru
 /* Where it begins and ends: "/sites/berlin/" and "/sites/berlin0". */
 static enum err bounds(const struct space *space, struct full_name ret_bounds[2])
 {
-	return full_name_two(space->keys, BYTES_LITERAL("/"), BYTES_LITERAL("0"), ret_bounds);
+	return bound_two(space, BYTES_LITERAL("/"), BYTES_LITERAL("0"), ret_bounds);
 }
 
 /* --- on the writer ---------------------------------------------------------------------------- */
@@ -132,60 +182,34 @@ enum err space_get(struct space_apply *apply, struct bytes key, struct apply_row
 		e = apply_get(apply->store, full.bytes, ret_row);
 	if (!e && ret_row->live)
 		ret_row->kv.key = found_name(apply->space, ret_row->kv.key, key);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
-enum err space_put(struct space_apply *apply, const struct kv *kv, struct bytes meta, bool visible)
+static enum err write_outside(struct apply *store, const struct space_row *row, const struct kv *kv)
 {
-	struct kv outside = *kv;
+	enum err e;
+
+	if (!row->is_own)
+		return row->is_deleted ? apply_delete(store, kv->key, row->meta, row->is_visible)
+				       : apply_put(store, kv, row->meta, row->is_visible);
+	e = apply_note(store, kv->key);
+	if (e)
+		return e;
+	return row->is_deleted ? apply_own_delete(store, kv->key, row->meta, row->is_visible)
+			       : apply_own_put(store, kv, row->meta);
+}
+
+enum err space_write(struct space_apply *apply, const struct space_row *row)
+{
+	struct kv outside = row->kv;
 	struct full_name full;
-	enum err e = store_name(apply->space, kv->key, &full);
+	enum err e = store_name(apply->space, row->kv.key, &full);
 
 	outside.key = full.bytes;
 	if (!e)
-		e = apply_put(apply->store, &outside, meta, visible);
-	full_name_fini(&full);
-	return e;
-}
-
-enum err space_delete(struct space_apply *apply, struct bytes key, struct bytes meta, bool visible)
-{
-	struct full_name full;
-	enum err e = store_name(apply->space, key, &full);
-
-	if (!e)
-		e = apply_delete(apply->store, full.bytes, meta, visible);
-	full_name_fini(&full);
-	return e;
-}
-
-enum err space_own_put(struct space_apply *apply, const struct kv *kv, struct bytes meta)
-{
-	struct kv outside = *kv;
-	struct full_name full;
-	enum err e = store_name(apply->space, kv->key, &full);
-
-	outside.key = full.bytes;
-	if (!e)
-		e = apply_note(apply->store, full.bytes);
-	if (!e)
-		e = apply_own_put(apply->store, &outside, meta);
-	full_name_fini(&full);
-	return e;
-}
-
-enum err space_own_delete(struct space_apply *apply, struct bytes key, struct bytes meta,
-			  bool visible)
-{
-	struct full_name full;
-	enum err e = store_name(apply->space, key, &full);
-
-	if (!e)
-		e = apply_note(apply->store, full.bytes);
-	if (!e)
-		e = apply_own_delete(apply->store, full.bytes, meta, visible);
-	full_name_fini(&full);
+		e = write_outside(apply->store, row, &outside);
+	free(full.heap);
 	return e;
 }
 
@@ -196,7 +220,7 @@ enum err space_note(struct space_apply *apply, struct bytes key)
 
 	if (!e)
 		e = apply_note(apply->store, full.bytes);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
@@ -210,51 +234,60 @@ enum err space_next_revision(struct space_apply *apply)
 	return apply_next_revision(apply->store);
 }
 
-enum err space_set_state(struct space_apply *apply, struct bytes name, struct bytes value)
+enum err space_set_state(struct space_apply *apply, struct record_name name, struct bytes value)
 {
 	struct full_name full;
-	enum err e = full_name_of(apply->space->records, name, &full);
+	enum err e = record_outside(apply->space, &name, &full);
 
 	if (!e)
 		e = apply_set_state(apply->store, full.bytes, value);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
-enum err space_get_state(struct space_apply *apply, struct bytes name, bool *ret_found,
+enum err space_get_state(struct space_apply *apply, struct record_name name, bool *ret_found,
 			 struct bytes *ret_value)
 {
 	struct full_name full;
-	enum err e = full_name_of(apply->space->records, name, &full);
+	enum err e = record_outside(apply->space, &name, &full);
 
 	if (!e)
 		e = apply_get_state(apply->store, full.bytes, ret_found, ret_value);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
-enum err space_delete_state(struct space_apply *apply, struct bytes name)
+enum err space_delete_state(struct space_apply *apply, struct record_name name)
 {
 	struct full_name full;
-	enum err e = full_name_of(apply->space->records, name, &full);
+	enum err e = record_outside(apply->space, &name, &full);
 
 	if (!e)
 		e = apply_delete_state(apply->store, full.bytes);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
-enum err space_delete_states(struct space_apply *apply, struct bytes from, struct bytes end,
-			     int64_t limit, int64_t *ret_deleted)
+static enum err record_two(const struct space *space, const struct record_name *from,
+			   const struct record_name *end, struct full_name ret_name[2])
+{
+	enum err e = record_outside(space, from, &ret_name[0]);
+	enum err failed = record_outside(space, end, &ret_name[1]);
+
+	return e ? e : failed;
+}
+
+enum err space_delete_states(struct space_apply *apply, struct record_name from,
+			     struct record_name end, int64_t limit)
 {
 	struct full_name range[2];
-	enum err e = full_name_two(apply->space->records, from, end, range);
+	int64_t deleted;
+	enum err e = record_two(apply->space, &from, &end, range);
 
-	assert(end.size);
 	if (!e)
 		e = apply_delete_states(apply->store, range[0].bytes, range[1].bytes, limit,
-					ret_deleted);
-	full_name_fini_two(range);
+					&deleted);
+	range_fini(range);
 	return e;
 }
 
@@ -273,30 +306,29 @@ static bool visit_record(void *context, struct bytes name, struct bytes value)
 	return visit->fn(visit->context, without(visit->space->records, name), value);
 }
 
-enum err space_state_scan(struct space_reader *reader, struct bytes from, struct bytes end,
-			  state_visit_fn *fn, void *context)
+enum err space_state_scan(struct space_reader *reader, struct record_name from,
+			  struct record_name end, state_visit_fn *fn, void *context)
 {
 	struct record_visit visit = {reader->space, fn, context};
 	struct full_name range[2];
-	enum err e = full_name_two(reader->space->records, from, end, range);
+	enum err e = record_two(reader->space, &from, &end, range);
 
-	assert(end.size);
 	if (!e)
 		e = store_state_scan(reader->store, range[0].bytes, range[1].bytes, visit_record,
 				     &visit);
-	full_name_fini_two(range);
+	range_fini(range);
 	return e;
 }
 
-enum err space_state_get(struct space_reader *reader, struct bytes name, struct arena *arena,
+enum err space_state_get(struct space_reader *reader, struct record_name name, struct arena *arena,
 			 bool *ret_found, struct bytes *ret_value)
 {
 	struct full_name full;
-	enum err e = full_name_of(reader->space->records, name, &full);
+	enum err e = record_outside(reader->space, &name, &full);
 
 	if (!e)
 		e = store_state_get(reader->store, full.bytes, arena, ret_found, ret_value);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
@@ -336,7 +368,7 @@ enum err space_log(struct space_reader *reader, const struct log_op *op, log_vis
 	outside.end = range[1].bytes;
 	if (!e)
 		e = store_log(reader->store, &outside, visit_row, &visit, ret_to);
-	full_name_fini_two(range);
+	range_fini(range);
 	return e;
 }
 
@@ -350,7 +382,7 @@ enum err space_key_at(struct space_reader *reader, struct bytes key, int64_t rev
 		e = store_key_at(reader->store, full.bytes, revision, arena, ret_row);
 	if (!e && ret_row->live)
 		ret_row->kv.key = found_name(reader->space, ret_row->kv.key, key);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
@@ -384,8 +416,8 @@ enum err space_keys_open(struct space_reader *reader, const struct keys_op *op,
 		clamp(&outside, all);
 		e = store_keys_open(reader->store, &outside, ret_keys, ret_revision);
 	}
-	full_name_fini_two(range);
-	full_name_fini_two(all);
+	range_fini(range);
+	range_fini(all);
 	return failed ? failed : e;
 }
 
@@ -412,7 +444,7 @@ enum err space_keys_get(struct space_reader *reader, struct store_keys *keys, st
 		e = store_keys_get(keys, full.bytes, ret_row, ret_found);
 	if (!e && *ret_found)
 		ret_row->key = found_name(reader->space, ret_row->key, key);
-	full_name_fini(&full);
+	free(full.heap);
 	return e;
 }
 
@@ -433,7 +465,7 @@ enum err space_count(struct space_reader *reader, struct bytes from, struct byte
 	if (!e)
 		*ret_count = result.count;
 	arena_fini(&arena);
-	full_name_fini_two(range);
+	range_fini(range);
 	return e;
 }
 
@@ -454,6 +486,6 @@ enum err space_find(struct space_reader *reader, struct bytes from, struct arena
 		*ret_key = space_inside(reader->space, result.kvs[0].key, reader->name);
 	if (*ret_found && reader->space->inside.size && !arena_copy(arena, *ret_key, ret_key))
 		e = fault(ERR_NOMEM, "a key");
-	full_name_fini_two(range);
+	range_fini(range);
 	return e;
 }

@@ -41,6 +41,22 @@ struct space {
 #define SPACE_NAME_BYTES 1024
 #define SPACE_REGISTRY BYTES_LITERAL("/registry")
 
+#define RECORD_NAME_BYTES_MAX 40
+
+struct record_name { /* records.h has all of them */
+	uint8_t data[RECORD_NAME_BYTES_MAX];
+	size_t size;
+	/* What follows in the record of a key: the key, borrowed, and a digest where it is cut. */
+	struct bytes key;
+	uint8_t digest[16];
+	bool is_cut;
+};
+
+static inline struct bytes record_bytes(const struct record_name *name)
+{
+	return bytes_of(name->data, name->size);
+}
+
 /* A prefix of keys is empty, or begins with a slash and ends with none; and all of it has a bound
  * that leaves names of records room. */
 bool space_is_sound(const struct space *space);
@@ -61,24 +77,26 @@ struct space_apply {
 	struct apply *store;
 };
 
+struct space_row {
+	struct kv kv;
+	struct bytes meta;
+	bool is_deleted;
+	bool is_visible;
+	bool is_own; /* of this site's own writing, with apply_note() before; a put is visible */
+};
+
 enum err space_get(struct space_apply *apply, struct bytes key, struct apply_row *ret_row);
-enum err space_put(struct space_apply *apply, const struct kv *kv, struct bytes meta, bool visible);
-enum err space_delete(struct space_apply *apply, struct bytes key, struct bytes meta, bool visible);
-/* The same of this site's own writing, with apply_note() before. */
-enum err space_own_put(struct space_apply *apply, const struct kv *kv, struct bytes meta);
-enum err space_own_delete(struct space_apply *apply, struct bytes key, struct bytes meta,
-			  bool visible);
+enum err space_write(struct space_apply *apply, const struct space_row *row);
 enum err space_note(struct space_apply *apply, struct bytes key); /* apply_note() */
 int64_t space_revision(const struct space_apply *apply);
 enum err space_next_revision(struct space_apply *apply);
 
-enum err space_set_state(struct space_apply *apply, struct bytes name, struct bytes value);
-enum err space_get_state(struct space_apply *apply, struct bytes name, bool *ret_found,
+enum err space_set_state(struct space_apply *apply, struct record_name name, struct bytes value);
+enum err space_get_state(struct space_apply *apply, struct record_name name, bool *ret_found,
 			 struct bytes *ret_value);
-enum err space_delete_state(struct space_apply *apply, struct bytes name);
-/* `end` is not empty. */
-enum err space_delete_states(struct space_apply *apply, struct bytes from, struct bytes end,
-			     int64_t limit, int64_t *ret_deleted);
+enum err space_delete_state(struct space_apply *apply, struct record_name name);
+enum err space_delete_states(struct space_apply *apply, struct record_name from,
+			     struct record_name end, int64_t limit);
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -88,10 +106,9 @@ struct space_reader {
 	uint8_t name[SPACE_NAME_BYTES]; /* of the last key of space_keys_next() */
 };
 
-/* `end` is not empty. */
-enum err space_state_scan(struct space_reader *reader, struct bytes from, struct bytes end,
-			  state_visit_fn *fn, void *context);
-enum err space_state_get(struct space_reader *reader, struct bytes name, struct arena *arena,
+enum err space_state_scan(struct space_reader *reader, struct record_name from,
+			  struct record_name end, state_visit_fn *fn, void *context);
+enum err space_state_get(struct space_reader *reader, struct record_name name, struct arena *arena,
 			 bool *ret_found, struct bytes *ret_value);
 
 /* The op names no range: it is the space. */

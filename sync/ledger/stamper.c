@@ -76,7 +76,6 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 			const struct identity *identity)
 {
 	struct identity *next = &stamper->identities[stamper->identity == stamper->identities];
-	struct record_name doubt = record_doubt();
 
 	begin_change(stamper, apply, NULL);
 	*next = *identity;
@@ -84,7 +83,7 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 	stamper->has_identity = true;
 	stamper->reserved_end = 0; /* the watermark names the new one before the next row */
 	return atomic_exchange(&stamper->doubt_from, 0)
-		       ? space_delete_state(apply, record_bytes(&doubt))
+		       ? space_delete_state(apply, record_named("doubt"))
 		       : ERR_OK;
 }
 
@@ -93,16 +92,15 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp)
 {
 	int64_t wall_ms = ledger_wall_ms(&stamper->config);
-	struct record_name name = record_stamp();
 	int64_t doubt_from = stamper->doubt_from, ceiling_ms;
-	enum err e = doubt_from ? record_put_number(apply, record_doubt(), doubt_from) : ERR_OK;
+	enum err e =
+		doubt_from ? record_put_number(apply, record_named("doubt"), doubt_from) : ERR_OK;
 
 	if (e)
 		return e;
 	while (!hlc_next(&stamper->hlc, wall_ms, ret_stamp)) {
 		ceiling_ms = hlc_ceiling_wanted(&stamper->hlc, wall_ms);
-		e = space_set_state(apply, record_bytes(&name),
-				    bytes_of(&ceiling_ms, sizeof(ceiling_ms)));
+		e = record_put_number(apply, record_named("stamp"), ceiling_ms);
 		if (e)
 			return e;
 		/* Should the op fail after this, the ceiling is not on the disk, and a restart

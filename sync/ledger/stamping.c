@@ -74,8 +74,7 @@ static enum err old_state(struct stamping *stamping)
 static enum err find_view(struct stamping *stamping)
 {
 	struct stamper *stamper = stamping->stamper;
-	enum err e = held_record_get(stamper, stamping->apply, stamping->row->key, &stamper->arena,
-				     &stamping->held);
+	enum err e = held_record_get(stamper, stamping->apply, stamping->row->key, &stamping->held);
 
 	stamping->known = stamping->old;
 	if (e || stamping->held.cause == HELD_UNFIT || stamping->closes ||
@@ -123,9 +122,8 @@ static enum err write_behind(struct stamping *stamping, const struct policy *pol
 	stamping->new = known;
 	if (visible.present == !row->tombstone &&
 	    (row->tombstone || bytes_equal(visible.value, stamping->written.value)))
-		return held_record_drop(stamper, stamping->apply, row->key, &stamper->arena);
-	return held_record_put(stamper, stamping->apply, row->key, &stamping->held,
-			       &stamper->arena);
+		return held_record_drop(stamper, stamping->apply, row->key);
+	return held_record_put(stamper, stamping->apply, row->key, &stamping->held);
 }
 
 static enum err write_state(struct stamping *stamping)
@@ -154,7 +152,7 @@ static enum err write_state(struct stamping *stamping)
 		e = journal_closed(stamper, stamping->apply, &write, row->key, &stamping->new);
 	if (!e)
 		e = stamping->held.cause == HELD_UNFIT
-			    ? held_record_drop(stamper, stamping->apply, row->key, &stamper->arena)
+			    ? held_record_drop(stamper, stamping->apply, row->key)
 			    : write_behind(stamping, policy);
 	if (!e)
 		e = siblings_note(stamper, stamping->apply, &change, &stamper->arena);

@@ -160,27 +160,21 @@ static bool read_view_births(const struct sim_site *site, unsigned key, int64_t 
 void read_view(const struct sim_site *site, unsigned key, int64_t own, struct view *ret_view)
 {
 	struct space_reader reader = site_reader(site);
-	struct bytes name, record = {0};
 	struct state state = {0};
 	struct held_record held = {0};
 	struct arena arena;
-	bool found = false;
 	enum err e;
 
 	*ret_view = (struct view){.is_known = false};
 	arena_init(&arena, READ_ARENA_BYTES);
-	if (!record_held(bytes_of_string(site->world->keys[key].text), &arena, &name))
-		abort();
-	e = space_state_get(&reader, name, &arena, &found, &record);
-	if (!e && found && !held_record_decode(record, &held))
-		e = ERR_DAMAGED;
+	e = held_record_read(&reader, bytes_of_string(site->world->keys[key].text), &arena, &held);
 	if (!e)
 		e = held_record_view(&held, &arena, &state);
 	if (e)
 		world_fail(site->world, "I20", "%s: why %s is held cannot be read: %s",
 			   site_name(site), site->world->keys[key].text, err_name(e));
-	ret_view->waits = found && held.cause != HELD_UNFIT;
-	ret_view->is_stopped = found && held.cause == HELD_BREAKER;
+	ret_view->waits = held.cause != HELD_UNFIT;
+	ret_view->is_stopped = held.cause == HELD_BREAKER;
 	ret_view->is_known = read_view_births(site, key, own, &state, &ret_view->facts);
 	arena_fini(&arena);
 }
