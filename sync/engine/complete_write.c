@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/merge.h"
+#include "sync/room.h"
 
 enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,
 			  struct arena *arena, bool *ret_is)
@@ -19,15 +20,12 @@ enum err complete_is_ours(const struct engine *engine, struct bytes key, const s
 
 enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena)
 {
-	struct bytes number = bytes_of(&due->revision, sizeof(due->revision));
-	uint8_t *value = arena_alloc(arena, number.size + due->key.size);
+	const struct bytes parts[] = {bytes_of(&due->revision, sizeof(due->revision)), due->key};
+	struct bytes value;
 
-	if (!value)
+	if (!room_join(arena, parts, 2, &value))
 		return fault(ERR_NOMEM, "the record of a key whose deletion is due");
-	memcpy(value, number.data, number.size);
-	memcpy(value + number.size, due->key.data, due->key.size);
-	return space_set_state(apply, record_of_key(RECORD_DUE, due->key),
-			       bytes_of(value, number.size + due->key.size));
+	return space_set_state(apply, record_of_key(RECORD_DUE, due->key), value);
 }
 
 enum err complete_note_shown(struct engine *engine, struct space_apply *apply, struct bytes key,

@@ -7,6 +7,7 @@
 #include "sync/engine/gate.h"
 #include "sync/engine/after_cut.h"
 
+#include "sync/room.h"
 #include "sync/rules/gates.h"
 
 struct preparing {
@@ -31,19 +32,6 @@ static enum err count_folder(struct preparing *preparing, struct bytes folder, i
 			   ret_count);
 }
 
-static bool join(struct preparing *preparing, const struct bytes *parts, size_t count,
-		 struct bytes *ret_joined)
-{
-	struct buffer buffer = BUFFER_INIT(2 * NAMED_KEY_BYTES_MAX);
-	bool fits = true;
-
-	for (size_t i = 0; fits && i < count; i++)
-		fits = buffer_append(&buffer, parts[i]);
-	fits = fits && arena_copy(preparing->arena, buffer_bytes(&buffer), ret_joined);
-	buffer_fini(&buffer);
-	return fits;
-}
-
 /* example.com/widgets/ for the definition widgets.example.com */
 static enum err count_instances(struct preparing *preparing, struct bytes registry,
 				struct bytes name, int64_t *ret_count)
@@ -54,11 +42,11 @@ static enum err count_instances(struct preparing *preparing, struct bytes regist
 
 	if (!plural)
 		return ERR_OK;
-	if (!join(preparing,
-		  (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
-				   BYTES_LITERAL("/"), bytes_of(name.data, plural),
-				   BYTES_LITERAL("/")},
-		  5, &folder))
+	if (!room_join(preparing->arena,
+		       (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
+					BYTES_LITERAL("/"), bytes_of(name.data, plural),
+					BYTES_LITERAL("/")},
+		       5, &folder))
 		return fault(ERR_NOMEM, "a folder");
 	return count_folder(preparing, folder, ret_count);
 }
@@ -76,8 +64,8 @@ static enum err count_made(struct preparing *preparing, struct bytes folder, str
 
 	if (!name.size)
 		return ERR_OK;
-	if (!join(preparing, (struct bytes[]){folder, name}, 2, &key) ||
-	    !join(preparing, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
+	if (!room_join(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
+	    !room_join(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
 		return fault(ERR_NOMEM, "a key");
 	return space_count(&preparing->engine->reader, key, end, ret_count);
 }
@@ -101,16 +89,17 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 		if (e || !found)
 			break;
 		rules_subject_of(view, key, &subject);
-		if (!join(preparing,
-			  (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("/"), name,
-					   BYTES_LITERAL("/")},
-			  5, &folder) ||
-		    !join(preparing,
-			  (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")}, 3,
-			  &from))
+		if (!room_join(preparing->arena,
+			       (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("/"),
+						name, BYTES_LITERAL("/")},
+			       5, &folder) ||
+		    !room_join(preparing->arena,
+			       (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")},
+			       3, &from))
 			return fault(ERR_NOMEM, "a folder");
 		if (bytes_compare(from, key) <= 0 &&
-		    !join(preparing, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &from))
+		    !room_join(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
+			       &from))
 			return fault(ERR_NOMEM, "a key");
 		if (subject.rule->group != GROUP_EVENTS)
 			e = count_folder(preparing, folder, &count);

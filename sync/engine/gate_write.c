@@ -3,6 +3,7 @@
 
 #include "sync/engine/reads.h"
 #include "sync/ledger/definition.h"
+#include "sync/room.h"
 #include "sync/rules/gates.h"
 
 #include <stdio.h>
@@ -192,20 +193,15 @@ static enum err guardian_key(struct merge *merge, const struct rules_key *key, b
 			     struct bytes *ret_key)
 {
 	const struct rules *rules = merge->engine->stamper->scope->view.rules;
-	struct buffer buffer = BUFFER_INIT(NAMED_KEY_BYTES_MAX);
-	bool fits;
+	const struct bytes parts[] = {rules_registry(rules), BYTES_LITERAL("namespaces/"),
+				      key->namespace};
 
 	if (definition)
 		return definition_key(rules, key, &merge->arena, ret_key);
 	*ret_key = bytes_of(NULL, 0);
-	if (!key->namespace.size)
-		return ERR_OK;
-	fits = buffer_append(&buffer, rules_registry(rules)) &&
-	       buffer_append(&buffer, BYTES_LITERAL("namespaces/")) &&
-	       buffer_append(&buffer, key->namespace) &&
-	       arena_copy(&merge->arena, buffer_bytes(&buffer), ret_key);
-	buffer_fini(&buffer);
-	return fits ? ERR_OK : fault(ERR_NOMEM, "a key");
+	if (key->namespace.size && !room_join(&merge->arena, parts, 3, ret_key))
+		return fault(ERR_NOMEM, "a key");
+	return ERR_OK;
 }
 
 /* What is in something whose deletion waits, waits with it. */

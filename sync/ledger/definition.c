@@ -2,27 +2,24 @@
 #include "sync/ledger/definition.h"
 
 #include "sync/limits.h"
+#include "sync/room.h"
 
 enum err definition_key(const struct rules *rules, const struct rules_key *key, struct arena *arena,
 			struct bytes *ret_key)
 {
 	struct bytes resource = key->resource;
 	const uint8_t *slash = resource.size ? memchr(resource.data, '/', resource.size) : NULL;
-	struct buffer buffer = BUFFER_INIT(NAMED_KEY_BYTES_MAX);
 	size_t group = slash ? (size_t)(slash - resource.data) : 0;
-	bool fits;
 
 	*ret_key = bytes_of(NULL, 0);
-	if (!group)
-		return ERR_OK;
-	fits = buffer_append(&buffer, rules_registry(rules)) &&
-	       buffer_append(&buffer, BYTES_LITERAL(CRD_FOLDER)) &&
-	       buffer_append(&buffer, bytes_of(slash + 1, resource.size - group - 1)) &&
-	       buffer_append(&buffer, BYTES_LITERAL(".")) &&
-	       buffer_append(&buffer, bytes_of(resource.data, group)) &&
-	       arena_copy(arena, buffer_bytes(&buffer), ret_key);
-	buffer_fini(&buffer);
-	return fits ? ERR_OK : fault(ERR_NOMEM, "the key of a definition");
+	if (group &&
+	    !room_join(arena,
+		       (struct bytes[]){rules_registry(rules), BYTES_LITERAL(CRD_FOLDER),
+					bytes_of(slash + 1, resource.size - group - 1),
+					BYTES_LITERAL("."), bytes_of(resource.data, group)},
+		       5, ret_key))
+		return fault(ERR_NOMEM, "the key of a definition");
+	return ERR_OK;
 }
 
 enum err definition_read(struct definition *definition, struct space_apply *apply, struct bytes key)

@@ -661,6 +661,28 @@ static void test_a_long_key_is_held_like_any(void **state)
 	rig_free(&rig);
 }
 
+/* The key of its definition is as long. */
+static void test_a_key_of_a_long_resource_is_merged(void **state)
+{
+	static const char group[] = "/registry/example.com/", rest[] = "/shop/web";
+	static char key[100000];
+	struct op op = {.kind = OP_PUT, .in.put.value = BYTES_LITERAL("value")};
+	struct engine_rig rig;
+
+	(void)state;
+	rig_new_twin(&rig, SITES, 1);
+	connect(&rig);
+	memset(key, 'k', sizeof(key));
+	memcpy(key, group, sizeof(group) - 1);
+	memcpy(key + sizeof(key) - sizeof(rest), rest, sizeof(rest));
+	op.in.put.key = bytes_of_string(key);
+	rig_do(&rig.sites[0], &op);
+	rig_settle(&rig);
+	assert_false(engine_is_dead(rig.sites[HUB(0)].engine));
+	assert_int_equal(hub_keys(&rig), 1);
+	rig_free(&rig);
+}
+
 /* --- at random -------------------------------------------------------------------------------- */
 
 static void random_write(struct rig_site *site)
@@ -814,6 +836,7 @@ int main(void)
 			test_what_is_written_during_a_succession_replaces_no_more_than_it_says),
 		cmocka_unit_test(test_the_breaker_counts_the_space_s_own_keys),
 		cmocka_unit_test(test_a_long_key_is_held_like_any),
+		cmocka_unit_test(test_a_key_of_a_long_resource_is_merged),
 		cmocka_unit_test(test_random_twins_come_to_rest_equal),
 		cmocka_unit_test(test_objects_below_another_prefix_travel_by_the_usual_names),
 	};
