@@ -254,26 +254,25 @@ static bool take_staged(void *context, struct bytes key, struct bytes value)
 	       pass_take(&staged->pass, key);
 }
 
-static enum err leave(const struct staged *staged, struct space_apply *apply, struct bytes key)
+static enum err leave(const struct staged *staged, struct open_key *open)
 {
-	struct stamper *stamper = staged->pass.engine->stamper;
 	struct held_record held;
-	enum err e = held_record_get(stamper, apply, key, &held);
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
 
 	if (e || held.cause != HELD_STAGED)
 		return e;
 	held.cause = HELD_AFTER_CUT;
 	held.why = bytes_of_string(staged->why);
-	return held_record_put(stamper, apply, key, &held);
+	return held_record_put(open->stamper, open->apply, open->key, &held);
 }
 
 /* What no apiserver here could read goes on being held. */
-static enum err settle_key(struct pass *pass, struct space_apply *apply, struct bytes key)
+static enum err settle_key(struct pass *pass, struct open_key *open)
 {
 	const struct staged *staged = container_of(pass, struct staged, pass);
-	enum err e = staged->why[0] ? ERR_MALFORMED : show_key(pass->engine, apply, key, true);
+	enum err e = staged->why[0] ? ERR_MALFORMED : show_key(pass->engine, open, true);
 
-	return e == ERR_MALFORMED ? leave(staged, apply, key) : e;
+	return e == ERR_MALFORMED ? leave(staged, open) : e;
 }
 
 static void settled(struct pass *pass, enum err e)

@@ -141,11 +141,12 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 }
 
 /* Clients have written it since it no longer travels: other sites may have it from before. */
-static bool is_private(const struct engine *engine, const struct key_state *key)
+static bool is_private(const struct engine *engine, const struct apply_row *key)
 {
 	enum group group;
 
-	return key->live && !key->meta.size && !scope_has(engine->stamper->scope, key->key, &group);
+	return key->live && !key->meta.size &&
+	       !scope_has(engine->stamper->scope, key->kv.key, &group);
 }
 
 /* Of the keys asked for the first `count` at most. */
@@ -154,7 +155,7 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 {
 	struct engine *engine = answering->snapshot->engine;
 	const struct claims *claims = &answering->snapshot->claims;
-	struct key_state key;
+	struct apply_row key;
 	size_t bytes = 0;
 	enum err e = ERR_OK;
 
@@ -168,7 +169,7 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 
 		e = snapshot_key(answering->snapshot, fetch->keys[page->entry_count], arena, &key);
 		if (!e && fetch->takes_private && is_private(engine, &key))
-			*entry = (struct entry){.key = key.key, .is_private = true};
+			*entry = (struct entry){.key = key.kv.key, .is_private = true};
 		else if (!e)
 			e = entry_make(engine, claims, &key, arena, entry);
 		bytes += entry->value.size + entry->meta.size + entry->key.size;

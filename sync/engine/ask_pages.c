@@ -280,7 +280,7 @@ static enum err end_now(struct end_job *job)
 		rollback_cancel(engine);
 	else if (job->rolls_back)
 		engine->rollback = ROLLBACK_NONE;
-	cover_compared(engine, job->group);
+	engine->cover.is_stale[job->group] = false;
 	if (record) {
 		peer_record_keep_acked(&job->record, record);
 		*record = job->record;

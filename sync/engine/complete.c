@@ -4,6 +4,47 @@
  * An apiserver removes an object in the update that takes its last finalizer.  Where two sites took
  * one each, no update took the last: the merged object is free to go and nobody lets it. */
 #include "sync/engine/merge.h"
+#include "sync/room.h"
+
+/* --- on the writer ---------------------------------------------------------------------------- */
+
+enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,
+			  struct arena *arena, bool *ret_is)
+{
+	struct actor self = identity_self(engine->stamper->identity);
+	struct key_policy policy;
+	struct site home;
+	bool known = false;
+	enum err e;
+
+	scope_policy(engine->stamper->scope, key, &policy);
+	e = rules_home(&policy.subject, merged, arena, &known, &home);
+	*ret_is = known ? !memcmp(&home, &self.site, sizeof(home))
+			: engine->config.ledger.is_hub || !engine->stamper->scope->site_count;
+	return e;
+}
+
+enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena)
+{
+	const struct bytes parts[] = {bytes_of(&due->revision, sizeof(due->revision)), due->key};
+	struct bytes value;
+
+	if (!room_join(arena, parts, 2, &value))
+		return fault(ERR_NOMEM, "the record of a key whose deletion is due");
+	return space_set_state(apply, record_of_key(RECORD_DUE, due->key), value);
+}
+
+enum err complete_note_shown(struct engine *engine, struct open_key *open)
+{
+	const struct due due = {.key = open->key, .revision = space_revision(open->apply)};
+	bool is_ours;
+	enum err e = complete_is_ours(engine, open->key, &open->state, &open->arena, &is_ours);
+
+	if (e || !is_ours)
+		return e;
+	atomic_store(&engine->stamper->has_due, true);
+	return complete_note(open->apply, &due, &open->arena);
+}
 
 /* --- the record, when it is done -------------------------------------------------------------- */
 

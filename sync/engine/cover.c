@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/cover.h"
 
+#include "sync/engine/gate.h"
 #include "sync/engine/pass.h"
+#include "sync/ledger/siblings.h"
+
+#define COVER_FLAG_SWEEPS (1U << GROUPS) /* the bits below it: groups that are to be compared */
 
 /* --- the record: flags, what is taken, what was before ---------------------------------------- */
 
@@ -28,6 +32,36 @@ static bool decode(struct bytes value, struct cover *cover)
 	for (int group = 0; group < GROUPS; group++)
 		cover->is_stale[group] = flags >> group & 1;
 	return true;
+}
+
+static enum err cover_put(struct space_apply *apply, const struct cover *cover)
+{
+	struct buffer buffer = BUFFER_INIT(2 * COVER_BYTES_MAX + 16);
+	uint64_t flags = cover->phase == COVER_SWEEPS ? COVER_FLAG_SWEEPS : 0;
+	bool fits;
+
+	for (int group = 0; group < GROUPS; group++)
+		flags |= (uint64_t)cover->is_stale[group] << group;
+	fits = wire_put_number(&buffer, flags) &&
+	       wire_put_bytes(&buffer, bytes_of_string(cover->now)) &&
+	       wire_put_bytes(&buffer, bytes_of_string(cover->before));
+	return record_put(apply, record_named("cover"), &buffer, fits);
+}
+
+/* What the host wants may change meanwhile, and is not looked at. */
+enum err cover_put_compared(const struct engine *engine, struct space_apply *apply,
+			    enum group group)
+{
+	const struct cover *cover = &engine->cover;
+	struct cover after = {.phase = cover->phase};
+
+	if (!cover->is_stale[group])
+		return ERR_OK;
+	memcpy(after.now, cover->now, sizeof(after.now));
+	memcpy(after.before, cover->before, sizeof(after.before));
+	memcpy(after.is_stale, cover->is_stale, sizeof(after.is_stale));
+	after.is_stale[group] = false;
+	return cover_put(apply, &after);
 }
 
 static enum err scope_of(const struct engine *engine, const char *namespaces,
@@ -98,11 +132,6 @@ bool cover_is_mute(const struct engine *engine)
 	return false;
 }
 
-void cover_compared(struct engine *engine, enum group group)
-{
-	engine->cover.is_stale[group] = false;
-}
-
 /* --- 2. keys that go, and keys that begin to travel ------------------------------------------- */
 
 struct sweep {
@@ -110,6 +139,37 @@ struct sweep {
 	struct cover cover;   /* what is noted at the end */
 	struct scope *before; /* ... and is no longer needed then */
 };
+
+static enum err let_go(struct open_key *open)
+{
+	const struct space_row deletion = {
+		.kv.key = open->key, .is_deleted = true, .is_visible = true};
+	const struct state nothing = {0};
+	struct siblings_change gone = {.key = open->key, .before = &open->state, .after = &nothing};
+	enum err e = key_read_state(open, NULL);
+
+	if (!e)
+		e = held_record_drop(open->stamper, open->apply, open->key);
+	if (!e)
+		e = siblings_note(open->stamper, open->apply, &gone, &open->arena);
+	if (!e)
+		e = space_next_revision(open->apply);
+	if (!e)
+		e = stamper_reserve(open->stamper, space_revision(open->apply));
+	return e ? e : space_write(open->apply, &deletion);
+}
+
+/* Lets go of the key, or tells it anew. */
+static enum err sweep_key(struct pass *pass, struct open_key *open)
+{
+	if (!open->row.live)
+		return ERR_OK;
+	if (!scope_covers(open->stamper->scope, open->key))
+		return open->row.meta.size ? let_go(open) : ERR_OK;
+	return stamper_begins(open->stamper, open->key, open->row.meta)
+		       ? show_key(pass->engine, open, false)
+		       : ERR_OK;
+}
 
 static enum err run_end_sweep(struct pass *pass, struct space_apply *apply)
 {
@@ -149,7 +209,7 @@ static bool is_swept(const struct pass *pass, const struct keys_row *row)
 static void sweep(struct engine *engine)
 {
 	static const struct pass_steps steps = {
-		.key = cover_run_key, .end = run_end_sweep, .done = sweep_done, .fini = sweep_fini};
+		.key = sweep_key, .end = run_end_sweep, .done = sweep_done, .fini = sweep_fini};
 	struct pass *pass = pass_new(engine, &steps, sizeof(struct sweep));
 	struct sweep *sweep;
 

@@ -19,7 +19,7 @@
  * Until 3. is done nothing is told: what the vector says of the new keys is not true yet.  Then
  * cursors of before are void, for the log has rows of 2. that must not be read as deletes.
  *
- * Threads: the engine's, but for cover_knows() and cover_write.c, which are the writer's. */
+ * Threads: the engine's, but for cover_knows() and cover_put_compared(), which are the writer's. */
 #ifndef SYNC_ENGINE_COVER_H
 #define SYNC_ENGINE_COVER_H
 
@@ -36,19 +36,8 @@ bool cover_is_changing(const struct engine *engine);
 /* Nothing may be told. */
 bool cover_is_mute(const struct engine *engine);
 
-void cover_compared(struct engine *engine, enum group group); /* its comparison ended */
-
-/* --- cover_write.c ---------------------------------------------------------------------------- */
-
-#define COVER_FLAG_SWEEPS (1U << GROUPS) /* the bits below it: groups that are to be compared */
-
-/* The record: flags, what is taken, what was before. */
-enum err cover_put(struct space_apply *apply, const struct cover *cover);
-/* The same when a comparison of the group ends. */
+/* Notes that a comparison of the group ends. */
 enum err cover_put_compared(const struct engine *engine, struct space_apply *apply,
 			    enum group group);
-struct pass;
-/* Lets go of the key, or tells it anew. */
-enum err cover_run_key(struct pass *pass, struct space_apply *apply, struct bytes key);
 
 #endif

@@ -10,10 +10,100 @@ struct decide_job {
 	void *context;
 };
 
+/* --- on the writer ---------------------------------------------------------------------------- */
+
+static enum err add_claims(const struct decision *decision, struct arena *arena, struct bytes *meta)
+{
+	uint64_t *claims = arena_calloc(arena, CLAIMS_MAX, sizeof(*claims));
+	struct row_meta row;
+	enum err e = claims ? row_meta_decode(*meta, arena, &row)
+			    : fault(ERR_NOMEM, "the claims of a row");
+
+	if (e)
+		return e;
+	if (row.claim_count)
+		memcpy(claims, row.claims, row.claim_count * sizeof(*claims));
+	row.claims = claims;
+	for (size_t i = 0; i < decision->claim_count; i++)
+		row_meta_claim(&row, decision->claims[i]);
+	return row_meta_encode(&row, arena, meta);
+}
+
+/* One row; deleted: a deletion, whatever the value is. */
+static enum err decide_write(struct engine *engine, struct space_apply *apply,
+			     const struct decision *decision, const struct apply_row *row,
+			     bool deleted)
+{
+	struct stamp_row stamped = {
+		.key = decision->key,
+		.old_meta = row->meta,
+		.old_value = row->kv.value,
+		.old_present = row->live,
+		.rule = rules_find(engine->stamper->scope->view.rules, decision->key),
+		.tombstone = deleted,
+		.value = deleted ? bytes_of(NULL, 0) : decision->value,
+		.revision = space_revision(apply),
+	};
+	struct space_row made = {
+		.kv = {.key = decision->key, .value = decision->value, .lease = row->kv.lease},
+		.is_deleted = deleted,
+		.is_visible = row->live,
+		.is_own = true};
+	enum group group;
+	bool travels = scope_has(engine->stamper->scope, decision->key, &group);
+	enum err e = travels ? stamper_decide(engine->stamper, apply, &stamped, &decision->closes,
+					      &made.meta)
+			     : ERR_OK;
+
+	if (!e && decision->claim_count)
+		e = add_claims(decision, &engine->stamper->arena, &made.meta);
+	return e ? e : space_write(apply, &made);
+}
+
+static enum err put(struct engine *engine, struct space_apply *apply,
+		    const struct decision *decision, struct apply_row *row, struct arena *arena)
+{
+	bool is_other;
+	enum err e = key_has_other_object(row, decision->value, arena, &is_other);
+
+	if (!e && is_other) {
+		e = decide_write(engine, apply, decision, row, true);
+		if (!e)
+			e = space_next_revision(apply);
+		if (!e)
+			e = space_get(apply, decision->key, row);
+	}
+	return e ? e : decide_write(engine, apply, decision, row, false);
+}
+
+enum err decide_anew(struct engine *engine, struct space_apply *apply, struct decision *decision)
+{
+	struct apply_row row;
+	enum err e = space_next_revision(apply);
+
+	if (!e)
+		e = space_get(apply, decision->key, &row);
+	if (e)
+		return e;
+	decision->value = row.kv.value;
+	return decide_write(engine, apply, decision, &row, !row.live);
+}
+
+/* --- the job ---------------------------------------------------------------------------------- */
+
 static enum err run_decide(struct job *base, struct space_apply *apply)
 {
-	return decide_run(base->engine, apply,
-			  &container_of(base, struct decide_job, job)->decision, &base->arena);
+	const struct decision *decision = &container_of(base, struct decide_job, job)->decision;
+	struct apply_row row;
+	enum err e = space_get(apply, decision->key, &row);
+
+	if (e)
+		return e;
+	if (row.newest_revision != decision->seen)
+		return ERR_AGAIN;
+	return decision->kind == DECISION_PUT
+		       ? put(base->engine, apply, decision, &row, &base->arena)
+		       : decide_write(base->engine, apply, decision, &row, true);
 }
 
 static void answer(struct decide_job *job, enum err e)

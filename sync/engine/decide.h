@@ -4,7 +4,7 @@
  * A decision is about what the person saw: where the key has changed since, it is AGAIN and nothing
  * happens.  What it closes goes to the journal, so that a decision can be taken back.
  *
- * Threads: the engine's, but for decide_write.c.  The callback comes from there too, when the
+ * Threads: the engine's, but for decide_anew().  The callback comes from there too, when the
  * decision is durable, or with STOPPED when the engine ends before.
  * Errors, by the callback: AGAIN; what the store answers. */
 #ifndef SYNC_ENGINE_DECIDE_H
@@ -37,13 +37,6 @@ typedef void decided_fn(void *context, enum err e);
 enum err engine_decide(struct engine *engine, const struct decision *decision, decided_fn *fn,
 		       void *context);
 
-/* --- decide_write.c --------------------------------------------------------------------------- */
-
-/* One row; deleted: a deletion, whatever the value is. */
-enum err decide_write(struct engine *engine, struct space_apply *apply,
-		      const struct decision *decision, const struct apply_row *row, bool deleted);
-enum err decide_run(struct engine *engine, struct space_apply *apply,
-		    const struct decision *decision, struct arena *arena);
 /* That the key is as clients see it now, or deleted: a write of a revision of its own. */
 enum err decide_anew(struct engine *engine, struct space_apply *apply, struct decision *decision);
 

@@ -5,15 +5,6 @@
 
 #include <stdlib.h>
 
-static enum err read_key(const struct engine *engine, const struct key_state *key,
-			 struct arena *arena, struct row_meta *ret_meta, struct state *ret_state)
-{
-	struct shown shown = {key->live, key->value, NULL};
-
-	return key_decode(engine->stamper, key->meta, key->newest_revision, &shown, arena, ret_meta,
-			  ret_state);
-}
-
 /* A claim that nobody knows any more is covered by the site's vector. */
 static void keep_known(const struct claims *claims, struct row_meta *meta)
 {
@@ -25,47 +16,41 @@ static void keep_known(const struct claims *claims, struct row_meta *meta)
 	meta->claim_count = kept;
 }
 
-static enum err make(const struct engine *engine, const struct claims *claims,
-		     const struct key_state *key, struct arena *arena, struct entry *ret_entry)
+enum err entry_make(const struct engine *engine, const struct claims *claims,
+		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry)
 {
-	struct shown shown = {key->live, key->value, NULL};
+	struct apply_row told = *row;
 	struct row_meta meta;
 	struct state state;
-	bool live = key->live;
-	enum err e = row_meta_decode(key->meta, arena, &meta);
+	bool live = row->live;
+	enum err e = overlaid_lift_row(engine->stamper, row->kv.key, &told, arena);
 
+	if (!e)
+		e = row_meta_decode(told.meta, arena, &meta);
 	/* Held: it was deleted, and clients still see it. */
-	if (!e && !meta.state.size && key->meta.size)
+	if (!e && !meta.state.size && told.meta.size)
 		live = false;
 	/* A row from before sync was on gets the meta of the one write that it is. */
 	if (!e && !meta.state.size && live) {
-		e = read_key(engine, key, arena, &meta, &state);
+		e = key_decode(engine->stamper, &told, NULL, arena, &meta, &state);
 		if (!e)
-			e = meta_encode(&state, &shown, arena, &meta.state);
+			e = meta_encode(&state, &(struct shown){true, told.kv.value, NULL}, arena,
+					&meta.state);
 	}
 	if (e)
 		return e;
 	keep_known(claims, &meta);
 	*ret_entry = (struct entry){
-		.key = key->key,
+		.key = row->kv.key,
 		.live = live,
 		.meta = meta.state,
-		.value = live ? key->value : bytes_of(NULL, 0),
-		.value_digest = live ? value_digest(key->value) : 0,
+		.value = live ? told.kv.value : bytes_of(NULL, 0),
+		.value_digest = live ? value_digest(told.kv.value) : 0,
 		.claims = meta.claims,
 		.claim_count = meta.claim_count,
-		.revision = key->newest_revision,
+		.revision = row->newest_revision,
 	};
 	return ERR_OK;
-}
-
-enum err entry_make(const struct engine *engine, const struct claims *claims,
-		    const struct key_state *key, struct arena *arena, struct entry *ret_entry)
-{
-	struct key_state told = *key;
-	enum err e = overlaid_lift_row(engine->stamper, &told, arena);
-
-	return e ? e : make(engine, claims, &told, arena, ret_entry);
 }
 
 static bool is_in(const struct claim *claims, size_t count, uint64_t id)
@@ -120,7 +105,7 @@ static bool put_claims(const struct claims *counted, struct row_meta *meta, stru
 }
 
 enum err entry_hash(const struct engine *engine, const struct claims *counted,
-		    const struct key_state *key, struct state_hash *ret_hash)
+		    const struct apply_row *row, struct state_hash *ret_hash)
 {
 	struct buffer canonical = BUFFER_INIT(META_BYTES_MAX);
 	struct row_meta meta;
@@ -129,12 +114,12 @@ enum err entry_hash(const struct engine *engine, const struct claims *counted,
 	enum err e;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = read_key(engine, key, &arena, &meta, &state);
+	e = key_decode(engine->stamper, row, NULL, &arena, &meta, &state);
 	if (!e &&
 	    !(state_put_canonical(&state, &canonical) && put_claims(counted, &meta, &canonical)))
 		e = fault(ERR_NOMEM, "the form of a state");
 	if (!e)
-		*ret_hash = state_hash_of(key->key, buffer_bytes(&canonical));
+		*ret_hash = state_hash_of(row->kv.key, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
 	arena_fini(&arena);
 	return e;

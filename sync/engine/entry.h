@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* entry.h - a key of the log as an entry of a window or a page, and as what comparisons hash.
  *
- * Ownership: what is made is in the arena, and points into the key.
+ * Rows name their key also where it is not live.
+ * Ownership: what is made is in the arena, and points into the row.
  * Threads: the engine's.  Errors: NOMEM and what a stored state that cannot be read gives. */
 #ifndef SYNC_ENGINE_ENTRY_H
 #define SYNC_ENGINE_ENTRY_H
@@ -13,12 +14,12 @@
 
 /* Fills meta, live, value, digest and claims; touches stay the caller's. */
 enum err entry_make(const struct engine *engine, const struct claims *claims,
-		    const struct key_state *key, struct arena *arena, struct entry *ret_entry);
+		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry);
 /* The claims that entries name, with vectors of their own. */
 enum err entry_claims(const struct claims *known, const struct entry *entries, size_t count,
 		      struct arena *arena, struct claim **ret_claims, size_t *ret_count);
 /* What two sites compare of a key: its state, and which of these claims it has. */
 enum err entry_hash(const struct engine *engine, const struct claims *counted,
-		    const struct key_state *key, struct state_hash *ret_hash);
+		    const struct apply_row *row, struct state_hash *ret_hash);
 
 #endif

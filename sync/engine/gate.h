@@ -82,12 +82,11 @@ enum err gate_is_forged(const struct apply_row *row, const struct visible *visib
 /* show_write.c: shows one key by the state that it has, and ends that it is held.
  * What makes no object stays as it is; asked: is then MALFORMED.  One that begins to travel
  * (stamper_begins()) is a write of now. */
-enum err show_key(struct engine *engine, struct space_apply *apply, struct bytes key, bool asked);
+enum err show_key(struct engine *engine, struct open_key *open, bool asked);
 
 /* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
  * write it, or it came against the direction in which the rules still let it travel alone. */
-enum err gate_keeps(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-		    const struct state *state, bool *ret_keeps);
+enum err gate_keeps(const struct open_key *open, bool *ret_keeps);
 
 /* Whether a change that only other rules make would show what others may not write; ret_held->why:
  * empty to show it. */

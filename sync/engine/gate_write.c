@@ -19,7 +19,7 @@ enum err gate_is_forged(const struct apply_row *row, const struct visible *visib
 	enum err e;
 
 	*ret_forged = false;
-	if (!visible->present || (row->live && bytes_equal(visible->value, row->kv.value)))
+	if (!visible->present || shown_equal(visible_shown(visible), key_shown(row)))
 		return ERR_OK;
 	e = object_split(visible->value, arena, &object);
 	*ret_forged = !e && object.format == OBJECT_OPAQUE && visible->uid.size;
@@ -68,10 +68,7 @@ static bool comes_the_wrong_way(const struct merge *merge, const struct passing 
 
 static bool shows_the_same(const struct passing *passing)
 {
-	const struct visible *visible = passing->visible;
-
-	return visible->present == passing->row->live &&
-	       (!visible->present || bytes_equal(visible->value, passing->row->kv.value));
+	return shown_equal(visible_shown(passing->visible), key_shown(passing->row));
 }
 
 static struct rules_key key_of(const struct merge *merge, struct bytes key)
@@ -368,22 +365,22 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 	return e || !ret_held->why.size ? e : begin_wait(merge, passing, ret_held);
 }
 
-enum err gate_keeps(struct stamper *stamper, struct space_apply *apply, struct bytes key,
-		    const struct state *state, bool *ret_keeps)
+enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 {
+	struct stamper *stamper = open->stamper;
 	const struct gates *gates = stamper->config.gates;
 	bool is_hub = stamper->config.is_hub;
 	struct rules_subject subject;
 	struct held_record held;
-	enum err e = held_record_get(stamper, apply, key, &held);
+	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
 	*ret_keeps = false;
 	if (e || !held.why.size)
 		return e;
-	e = reads_keeps(stamper, apply, &held, ret_keeps);
-	rules_subject_of(&stamper->scope->view, key, &subject);
+	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
+	rules_subject_of(&stamper->scope->view, open->key, &subject);
 	*ret_keeps |= held.cause != HELD_UNFIT ||
-		      !scope_comes(stamper->scope, key, state, !is_hub, is_hub) ||
+		      !scope_comes(stamper->scope, open->key, &open->state, !is_hub, is_hub) ||
 		      (gates && !gates_allow(gates, &subject.key));
 	return e;
 }

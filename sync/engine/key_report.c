@@ -20,7 +20,6 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 {
 	struct apply_row row;
 	struct row_meta meta;
-	struct shown shown;
 	enum group group;
 	enum err e = space_key_at(reader, key, store_settled(engine->store), arena, &row);
 
@@ -30,15 +29,13 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 	ret_report->found = row.found;
 	ret_report->in_scope = scope_has(scope, key, &group);
 	ret_report->live = row.live;
-	ret_report->value = row.live ? row.kv.value : bytes_of(NULL, 0);
+	ret_report->value = row.kv.value;
 	ret_report->newest_revision = row.newest_revision;
 	ret_report->visible_revision = row.visible_revision;
 	scope_policy(scope, key, &ret_report->policy);
 	if (!row.found || !ret_report->in_scope)
 		return ERR_OK;
-	shown = (struct shown){row.live, ret_report->value, NULL};
-	e = key_decode(engine->stamper, row.meta, row.newest_revision, &shown, arena, &meta,
-		       &ret_report->state);
+	e = key_decode(engine->stamper, &row, NULL, arena, &meta, &ret_report->state);
 	if (!e)
 		e = held_record_read(reader, key, arena, &ret_report->held);
 	ret_report->is_held = ret_report->held.why.size;

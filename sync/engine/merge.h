@@ -72,24 +72,19 @@ enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key
 /* notes.c: and back on the engine, when it is durable: the notices; peer may be NULL. */
 void merge_tell(struct engine *engine, struct engine_peer *peer, const struct merge *merge);
 
-/* complete_write.c: whether a deletion that is due is this site's to complete: the object's home
+/* complete.c: whether a deletion that is due is this site's to complete: the object's home
  * does it; where none is known a hub; and every site where there is none. */
 enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,
 			  struct arena *arena, bool *ret_is);
 /* With the merge on the disk, so that a restart completes it, too. */
 enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena);
 /* The same of a key that was shown otherwise, for the next tick. */
-enum err complete_note_shown(struct engine *engine, struct space_apply *apply, struct bytes key,
-			     const struct state *state, struct arena *arena);
+enum err complete_note_shown(struct engine *engine, struct open_key *open);
 
-/* complete.c */
+/* These on the engine's thread. */
 void complete_tick(struct engine *engine);
 /* Deletes what is due as a client would, if nobody has written it since. */
 void complete_due(struct engine *engine, const struct merge *merge);
 void complete_noted(struct engine *engine); /* before this start */
-
-/* heal_write.c: a row of the former incarnation is told anew as this one's (heal_anew.c). */
-struct pass;
-enum err heal_run_key(struct pass *pass, struct space_apply *apply, struct bytes key);
 
 #endif

@@ -117,17 +117,17 @@ static enum err find_contexts(struct one *one)
 static enum err whole_value(struct one *one)
 {
 	const struct entry *entry = one->entry;
-	struct bytes base;
+	struct apply_row base = one->row;
 	enum err e;
 
 	one->value = entry->value;
 	if (!entry->live || !entry->is_delta)
 		return ERR_OK;
-	e = overlaid_lift_base(one->merge->engine->stamper, &one->row, &one->merge->arena, &base);
-	if (!e && value_digest(base) != entry->base_digest)
+	e = overlaid_lift_row(one->merge->engine->stamper, entry->key, &base, &one->merge->arena);
+	if (!e && (!base.live || value_digest(base.kv.value) != entry->base_digest))
 		e = ERR_AGAIN;
 	if (!e)
-		e = delta_apply(one->merge->engine->writer_deltas, base, entry->value,
+		e = delta_apply(one->merge->engine->writer_deltas, base.kv.value, entry->value,
 				&one->merge->arena, &one->value);
 	if (!e && value_digest(one->value) != entry->value_digest)
 		e = ERR_AGAIN;
@@ -141,11 +141,9 @@ static enum err read_states(struct one *one, struct state *ret_theirs)
 	struct shown shown;
 	enum err e = space_get(merge->apply, entry->key, &one->row);
 
-	if (e)
-		return e;
-	shown = (struct shown){one->row.live, one->row.kv.value, NULL};
-	e = key_decode(merge->engine->stamper, one->row.meta, one->row.newest_revision, &shown,
-		       &merge->arena, &one->old_meta, &one->old);
+	if (!e)
+		e = key_decode(merge->engine->stamper, &one->row, NULL, &merge->arena,
+			       &one->old_meta, &one->old);
 	if (!e)
 		e = whole_value(one);
 	if (e)
@@ -318,14 +316,6 @@ static enum err live_dots(struct one *one, struct row_meta *meta)
 	return ERR_OK;
 }
 
-/* What clients see after the row. */
-static struct shown shown_after(const struct one *one)
-{
-	if (one->held.why.size)
-		return (struct shown){one->row.live, one->row.kv.value, NULL};
-	return (struct shown){one->visible.present, one->visible.value, NULL};
-}
-
 static enum err put_row(struct one *one, const struct shown *shown, bool visible)
 {
 	struct merge *merge = one->merge;
@@ -349,27 +339,15 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 	return e;
 }
 
-static enum err uid_of(struct bytes value, struct arena *arena, struct bytes *ret_uid)
-{
-	struct object object;
-	enum err e = object_split(value, arena, &object);
-
-	*ret_uid = e ? bytes_of(NULL, 0) : object.uid;
-	return e;
-}
-
 /* Another object under the same name: watchers must see the old one go. */
-static enum err delete_first(struct one *one, const struct shown *shown)
+static enum err delete_first(struct one *one)
 {
 	struct merge *merge = one->merge;
 	struct shown nothing = {.present = false};
-	struct bytes uid = {0};
-	enum err e;
+	bool is_other;
+	enum err e = key_has_other_uid(&one->row, one->visible.uid, &merge->arena, &is_other);
 
-	if (!one->row.live || !shown->present || bytes_equal(one->row.kv.value, shown->value))
-		return ERR_OK;
-	e = uid_of(one->row.kv.value, &merge->arena, &uid);
-	if (e || bytes_equal(uid, one->visible.uid))
+	if (e || !is_other)
 		return e;
 	e = merge_note(merge, NOTICE_UID_CONFLICT, one->entry->key, bytes_of(NULL, 0));
 	if (!e)
@@ -380,16 +358,16 @@ static enum err delete_first(struct one *one, const struct shown *shown)
 static enum err write_row(struct one *one)
 {
 	struct merge *merge = one->merge;
-	struct shown shown = shown_after(one);
-	bool visible = shown.present != one->row.live ||
-		       (shown.present && !bytes_equal(shown.value, one->row.kv.value));
+	struct shown shown =
+		one->held.why.size ? key_shown(&one->row) : visible_shown(&one->visible);
+	bool visible = !shown_equal(shown, key_shown(&one->row));
 	enum err e = ERR_OK;
 
 	if (one->entry->revision != merge->sender_revision || merge->session)
 		e = space_next_revision(merge->apply);
 	merge->sender_revision = one->entry->revision;
-	if (!e)
-		e = delete_first(one, &shown);
+	if (!e && visible && shown.present)
+		e = delete_first(one);
 	if (!e)
 		e = put_row(one, &shown, visible);
 	one->shown_at = visible ? merge->last : one->row.visible_revision;

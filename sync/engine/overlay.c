@@ -19,34 +19,12 @@ struct overlay {
 
 /* --- one key ---------------------------------------------------------------------------------- */
 
-struct overlaying {
-	struct engine *engine;
-	struct overlay_state overlay;
-	struct space_apply *apply;
-	struct apply_row row;
-	struct row_meta meta;
-	struct state state;
-	struct object object;
-	struct arena arena;
-};
-
-/* Merged and without touches: there is nothing to tell. */
-static enum err write_row(struct overlaying *overlaying, const struct bare_row *made, bool overlaid)
+/* There is nothing to tell. */
+static enum err write_row(struct open_key *open, const struct bare_row *made, bool overlaid)
 {
-	struct key_write row = {.key = overlaying->row.kv.key,
-				.state = &overlaying->state,
-				.shown = {true, made->value, NULL},
-				.lease = overlaying->row.kv.lease,
-				.is_heard = true};
-	enum err e = space_next_revision(overlaying->apply);
-
-	overlaying->meta.merged = true;
-	overlaying->meta.wildcard = false;
-	overlaying->meta.touch_count = 0;
-	overlaying->meta.overlaid = overlaid;
-	return e ? e
-		 : key_write(overlaying->engine->stamper, overlaying->apply, &row,
-			     &overlaying->meta, &overlaying->arena);
+	open->meta.wildcard = false;
+	open->meta.overlaid = overlaid;
+	return key_rewrite(open, (struct shown){true, made->value, NULL}, true);
 }
 
 static void say_since(int64_t even_ms, char text[MESSAGE_BYTES])
@@ -63,72 +41,58 @@ static void say_since(int64_t even_ms, char text[MESSAGE_BYTES])
 			 "The site is not linked to its hub, and was not since the hub started.");
 }
 
-static enum err lay_on(struct overlaying *overlaying)
+static enum err lay_on(struct open_key *open, const struct object *object, int64_t even_ms)
 {
-	int64_t even_ms = overlaying->overlay.even_ms;
 	char message[MESSAGE_BYTES];
 	struct condition condition = {"Unknown", "SiteNotLinked", message, even_ms / 1000};
-	const struct column *shown = overlaid_column(&overlaying->object);
+	const struct column *shown = overlaid_column(object);
 	struct column ready;
 	struct bare_row made;
 	enum err e;
 
 	/* One that says when says more. */
-	if (!shown || (overlaying->meta.overlaid && !even_ms))
+	if (!shown || (open->meta.overlaid && !even_ms))
 		return ERR_OK;
 	say_since(even_ms, message);
 	ready.id = shown->id;
-	e = condition_replace(overlaying->object.format, shown->bytes, &condition,
-			      &overlaying->arena, &ready.bytes);
+	e = condition_replace(object->format, shown->bytes, &condition, &open->arena, &ready.bytes);
 	if (e == ERR_MALFORMED || (!e && bytes_equal(ready.bytes, shown->bytes)))
 		return ERR_OK;
 	if (!e)
-		e = overlaid_replace(&overlaying->object, &ready, &overlaying->arena, &made);
-	return e ? e : write_row(overlaying, &made, true);
+		e = overlaid_replace(object, &ready, &open->arena, &made);
+	return e ? e : write_row(open, &made, true);
 }
 
-static enum err take_off(struct overlaying *overlaying)
+static enum err take_off(struct open_key *open, const struct object *object)
 {
-	struct stamper *stamper = overlaying->engine->stamper;
 	struct bare_row made;
-	enum err e = overlaid_lift(stamper, overlaying->row.kv.key, &overlaying->state,
-				   &overlaying->object, &overlaying->arena, &made);
+	enum err e =
+		overlaid_lift(open->stamper, open->key, &open->state, object, &open->arena, &made);
 
-	return e ? e : write_row(overlaying, &made, false);
+	return e ? e : write_row(open, &made, false);
 }
 
-/* A key that is held, or not shown by its state for another reason. */
-static enum err shows_else(struct overlaying *overlaying, bool *ret_does)
+static enum err overlay_key(struct pass *pass, struct open_key *open)
 {
+	const struct overlay_state *wanted = &container_of(pass, struct overlay, pass)->state;
 	struct visible visible;
-	enum err e = overlaid_visible(overlaying->engine->stamper, overlaying->row.kv.key,
-				      &overlaying->state, &overlaying->arena, &visible);
+	struct object object;
+	enum err e;
 
-	*ret_does = !e && !overlaying->meta.overlaid &&
-		    !(visible.present && bytes_equal(visible.value, overlaying->row.kv.value));
-	return e;
-}
-
-static enum err look_at(struct overlaying *overlaying, struct bytes key)
-{
-	struct stamper *stamper = overlaying->engine->stamper;
-	struct shown shown = {true, {0}, &overlaying->object};
-	bool does = false;
-	enum err e = space_get(overlaying->apply, key, &overlaying->row);
-
-	if (e || !overlaying->row.live || !overlaying->row.meta.size)
+	if (!open->row.live || !open->row.meta.size)
+		return ERR_OK;
+	e = object_split(open->row.kv.value, &open->arena, &object);
+	if (!e)
+		e = key_read_state(open, &object);
+	if (!e && !wanted->is_on)
+		return open->meta.overlaid ? take_off(open, &object) : ERR_OK;
+	if (!e)
+		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
+	/* A key that is held, or not shown by its state for another reason. */
+	if (e ||
+	    (!open->meta.overlaid && !shown_equal(visible_shown(&visible), key_shown(&open->row))))
 		return e;
-	overlaying->row.kv.key = key;
-	shown.value = overlaying->row.kv.value;
-	e = object_split(shown.value, &overlaying->arena, &overlaying->object);
-	if (!e)
-		e = key_decode(stamper, overlaying->row.meta, overlaying->row.newest_revision,
-			       &shown, &overlaying->arena, &overlaying->meta, &overlaying->state);
-	if (!e && !overlaying->overlay.is_on)
-		return overlaying->meta.overlaid ? take_off(overlaying) : ERR_OK;
-	if (!e)
-		e = shows_else(overlaying, &does);
-	return e || does ? e : lay_on(overlaying);
+	return lay_on(open, &object, wanted->even_ms);
 }
 
 /* --- all nodes -------------------------------------------------------------------------------- */
@@ -137,19 +101,6 @@ static enum err look_at(struct overlaying *overlaying, struct bytes key)
 static void prepare_overlay(struct pass *pass)
 {
 	container_of(pass, struct overlay, pass)->state = pass->engine->overlay;
-}
-
-static enum err overlay_key(struct pass *pass, struct space_apply *apply, struct bytes key)
-{
-	struct overlaying overlaying = {.engine = pass->engine,
-					.overlay = container_of(pass, struct overlay, pass)->state,
-					.apply = apply};
-	enum err e;
-
-	arena_init(&overlaying.arena, KEY_ARENA_BYTES);
-	e = look_at(&overlaying, key);
-	arena_fini(&overlaying.arena);
-	return e;
 }
 
 /* A full disk: later again, as the nodes are to be shown by then. */

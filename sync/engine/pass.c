@@ -51,8 +51,14 @@ static enum err run_page(struct job *base, struct space_apply *apply)
 	struct pass *pass = page->pass;
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; !e && i < page->count; i++)
-		e = pass->steps->key(pass, apply, page->keys[i]);
+	for (size_t i = 0; !e && i < page->count; i++) {
+		struct open_key open;
+
+		e = key_open(pass->engine->stamper, apply, page->keys[i], &open);
+		if (!e)
+			e = pass->steps->key(pass, &open);
+		key_close(&open);
+	}
 	return page->is_end ? pass->steps->end(pass, apply) : e;
 }
 

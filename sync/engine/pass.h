@@ -18,7 +18,7 @@ struct pass;
 struct pass_steps {			    /* all but `key` may be NULL */
 	void (*prepare)(struct pass *pass); /* before each page */
 	/* On the writer. */
-	enum err (*key)(struct pass *pass, struct space_apply *apply, struct bytes key);
+	enum err (*key)(struct pass *pass, struct open_key *open);
 	/* On the writer, when all keys are durable: an op of its own, so that nothing is ended that
 	 * may be undone.  Not where one of them failed. */
 	enum err (*end)(struct pass *pass, struct space_apply *apply);

@@ -121,46 +121,28 @@ static bool is_known(const struct cutting *cutting, const struct touched_key *to
 	return true;
 }
 
-static enum err key_at(struct cutting *cutting, struct bytes key, int64_t revision,
-		       struct key_state *ret_key)
-{
-	struct apply_row row;
-	enum err e = space_key_at(&cutting->engine->reader, key, revision, &cutting->arena, &row);
-
-	if (e)
-		return e;
-	*ret_key = (struct key_state){
-		.key = key,
-		.meta = row.meta,
-		.newest_revision = row.newest_revision,
-		.live = row.live,
-		.value = row.live ? row.kv.value : bytes_of(NULL, 0),
-	};
-	return ERR_OK;
-}
-
 /* Against what the peer shows if it showed what this site did. */
 static enum err make_delta(struct cutting *cutting, struct entry *entry)
 {
 	const struct push *push = &cutting->peer->pushes[cutting->group];
 	struct engine *engine = cutting->engine;
-	struct key_state before;
+	struct apply_row before;
 	struct bytes delta;
 	enum err e;
 
 	if (!entry->live || push->no_deltas || cutting->from < store_swept(engine->store))
 		return ERR_OK;
-	e = key_at(cutting, entry->key, cutting->from, &before);
+	e = space_key_at(&engine->reader, entry->key, cutting->from, &cutting->arena, &before);
 	if (e || !before.live)
 		return e == ERR_COMPACTED ? ERR_OK : e;
-	e = overlaid_lift_row(engine->stamper, &before, &cutting->arena);
+	e = overlaid_lift_row(engine->stamper, entry->key, &before, &cutting->arena);
 	if (e)
 		return e;
-	e = delta_make(engine->deltas, before.value, entry->value, &cutting->arena, &delta);
+	e = delta_make(engine->deltas, before.kv.value, entry->value, &cutting->arena, &delta);
 	if (e || !delta.size)
 		return e;
 	entry->is_delta = true;
-	entry->base_digest = value_digest(before.value);
+	entry->base_digest = value_digest(before.kv.value);
 	entry->value = delta;
 	return ERR_OK;
 }
@@ -168,10 +150,12 @@ static enum err make_delta(struct cutting *cutting, struct entry *entry)
 static enum err add_entry(struct cutting *cutting, const struct touched_key *touched)
 {
 	struct entry *entry = &cutting->window.entries[cutting->window.entry_count];
-	struct key_state key;
+	struct apply_row key;
 	/* Clients may have written it since without that it travels. */
-	enum err e = key_at(cutting, touched->key, touched->revision, &key);
+	enum err e = space_key_at(&cutting->engine->reader, touched->key, touched->revision,
+				  &cutting->arena, &key);
 
+	key.kv.key = touched->key;
 	if (!e)
 		e = entry_make(cutting->engine, &cutting->engine->claims, &key, &cutting->arena,
 			       entry);

@@ -12,16 +12,15 @@ struct unread {
 	bool all; /* also what the host may have said other things of since the last start */
 };
 
-static enum err look_again(struct pass *pass, struct space_apply *apply, struct bytes key)
+static enum err look_again(struct pass *pass, struct open_key *open)
 {
-	struct stamper *stamper = pass->engine->stamper;
 	struct held_record held;
-	enum err e = show_key(pass->engine, apply, key, false);
+	enum err e = show_key(pass->engine, open, false);
 
 	if (!e)
-		e = held_record_get(stamper, apply, key, &held);
+		e = held_record_get(open->stamper, open->apply, open->key, &held);
 	if (!e && held.cause == HELD_UNFIT && held.with.size)
-		atomic_store(&stamper->has_unread, true);
+		atomic_store(&open->stamper->has_unread, true);
 	return e;
 }
 

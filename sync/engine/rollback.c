@@ -163,18 +163,11 @@ static enum err write_anew(struct merge *merge, const struct entry *entry)
 		.claims = claims,
 		.claim_count = 1,
 	};
-	struct apply_row row;
-	enum err e = space_next_revision(merge->apply);
 
 	for (size_t i = 0; i < entry->claim_count && decision.claim_count <= CLAIMS_MAX; i++)
 		if (claims_find(merge->known, entry->claims[i]))
 			claims[decision.claim_count++] = entry->claims[i];
-	if (!e)
-		e = space_get(merge->apply, entry->key, &row);
-	if (e)
-		return e;
-	decision.value = row.kv.value;
-	return decide_write(merge->engine, merge->apply, &decision, &row, !row.live);
+	return decide_anew(merge->engine, merge->apply, &decision);
 }
 
 enum err rollback_write(struct merge *merge, const struct entry *entries, size_t count)

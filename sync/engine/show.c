@@ -77,9 +77,9 @@ struct show_pass {
 	struct scope *before; /* no longer needed */
 };
 
-static enum err show_one(struct pass *pass, struct space_apply *apply, struct bytes key)
+static enum err show_one(struct pass *pass, struct open_key *open)
 {
-	return show_key(pass->engine, apply, key, false);
+	return show_key(pass->engine, open, false);
 }
 
 static enum err end_show(struct pass *pass, struct space_apply *apply)

@@ -51,12 +51,11 @@ static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *r
 
 static enum err add_key(struct snapshot *snapshot, const struct keys_row *row)
 {
-	struct key_state key = {
-		.key = row->key,
+	const struct apply_row key = {
+		.kv = {.key = row->key, .value = row->value},
 		.meta = row->meta,
 		.newest_revision = row->newest_revision,
 		.live = row->live,
-		.value = row->value,
 	};
 	struct state_hash hash;
 	struct row_meta meta;
@@ -162,7 +161,7 @@ void snapshot_free(struct snapshot *snapshot)
 }
 
 enum err snapshot_key(struct snapshot *snapshot, struct bytes key, struct arena *arena,
-		      struct key_state *ret_key)
+		      struct apply_row *ret_row)
 {
 	struct keys_row row;
 	bool found = false;
@@ -170,13 +169,13 @@ enum err snapshot_key(struct snapshot *snapshot, struct bytes key, struct arena 
 
 	if (e)
 		return e;
-	*ret_key = (struct key_state){.key = key};
+	*ret_row = (struct apply_row){.kv.key = key};
 	if (!found)
 		return ERR_OK;
-	ret_key->newest_revision = row.newest_revision;
-	ret_key->live = row.live;
-	if (arena_copy(arena, row.meta, &ret_key->meta) &&
-	    (!row.live || arena_copy(arena, row.value, &ret_key->value)))
+	ret_row->newest_revision = row.newest_revision;
+	ret_row->live = row.live;
+	if (arena_copy(arena, row.meta, &ret_row->meta) &&
+	    (!row.live || arena_copy(arena, row.value, &ret_row->kv.value)))
 		return ERR_OK;
 	return fault(ERR_NOMEM, "a key of %zu bytes", row.value.size);
 }

@@ -31,6 +31,6 @@ void snapshot_free(struct snapshot *snapshot);
 
 /* A key as of the moment; without meta and not live where there is none. */
 enum err snapshot_key(struct snapshot *snapshot, struct bytes key, struct arena *arena,
-		      struct key_state *ret_key);
+		      struct apply_row *ret_row);
 
 #endif

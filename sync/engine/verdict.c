@@ -20,35 +20,25 @@ struct verdict_job {
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
-/* Nobody has judged what came since the word was given, but by this very op. */
-static enum err is_as_seen(const struct verdict_job *job, struct space_apply *apply,
-			   struct bytes key)
-{
-	struct apply_row row;
-	enum err e = space_get(apply, key, &row);
-
-	if (e)
-		return e;
-	return row.newest_revision > job->seen && row.newest_revision < job->first ? ERR_AGAIN
-										   : ERR_OK;
-}
-
-static enum err judge(struct verdict_job *job, struct space_apply *apply, struct bytes key)
+static enum err judge(struct verdict_job *job, struct open_key *open)
 {
 	struct engine *engine = job->job.engine;
-	struct decision no = {.key = key, .closes = {.all = true}};
+	struct decision no = {.key = open->key, .closes = {.all = true}};
 	struct held_record held;
-	enum err e = is_as_seen(job, apply, key);
+	enum err e;
 
+	/* Nobody has judged what came since the word was given, but by this very op. */
+	if (open->row.newest_revision > job->seen && open->row.newest_revision < job->first)
+		return ERR_AGAIN;
+	e = held_record_get(open->stamper, open->apply, open->key, &held);
+	if (e || !held.why.size)
+		return e;
+	e = space_note(open->apply,
+		       open->key); /* a person's word, whoever wrote what it is about */
 	if (e)
 		return e;
-	e = held_record_get(engine->stamper, apply, key, &held);
-	if (!e && held.why.size)
-		e = space_note(apply, key); /* a person's word, whoever wrote what it is about */
-	if (!e && held.why.size)
-		e = job->verdict == VERDICT_APPROVE ? show_key(engine, apply, key, true)
-						    : decide_anew(engine, apply, &no);
-	return e;
+	return job->verdict == VERDICT_APPROVE ? show_key(engine, open, true)
+					       : decide_anew(engine, open->apply, &no);
 }
 
 static enum err run_verdict(struct job *base, struct space_apply *apply)
@@ -58,7 +48,12 @@ static enum err run_verdict(struct job *base, struct space_apply *apply)
 
 	job->first = space_revision(apply);
 	for (size_t i = 0; !e && i < job->count; i++) {
-		e = judge(job, apply, job->keys[i]);
+		struct open_key open;
+
+		e = key_open(base->engine->stamper, apply, job->keys[i], &open);
+		if (!e)
+			e = judge(job, &open);
+		key_close(&open);
 		job->results[i] = e;
 		if (e == ERR_MALFORMED || e == ERR_AGAIN)
 			e = ERR_OK;

@@ -1,20 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/key.h"
 
-#include "sync/ledger/stamper.h"
-
-enum err key_decode(const struct stamper *stamper, struct bytes meta, int64_t row_revision,
-		    const struct shown *shown, struct arena *arena, struct row_meta *ret_meta,
+enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
+		    const struct object *object, struct arena *arena, struct row_meta *ret_meta,
 		    struct state *ret_state)
 {
-	struct dot plain = {identity_actor_at(stamper->identity, row_revision), row_revision};
-	enum err e = row_meta_decode(meta, arena, ret_meta);
+	const struct shown shown = {row->live, row->kv.value, object};
+	struct dot plain = {identity_actor_at(stamper->identity, row->newest_revision),
+			    row->newest_revision};
+	enum err e = row_meta_decode(row->meta, arena, ret_meta);
 
-	if (!e && !ret_meta->state.size && (meta.size || !shown->present)) {
+	if (!e && !ret_meta->state.size && (row->meta.size || !row->live)) {
 		*ret_state = (struct state){0}; /* deleted */
 		return ERR_OK;
 	}
-	return e ? e : meta_decode(ret_meta->state, shown, &plain, arena, ret_state);
+	return e ? e : meta_decode(ret_meta->state, &shown, &plain, arena, ret_state);
+}
+
+enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct arena *arena,
+			   bool *ret_has)
+{
+	struct object object;
+	enum err e = row->live ? object_split(row->kv.value, arena, &object) : ERR_OK;
+
+	*ret_has = !e && row->live && !bytes_equal(object.uid, uid);
+	return e;
+}
+
+enum err key_has_other_object(const struct apply_row *row, struct bytes value, struct arena *arena,
+			      bool *ret_has)
+{
+	struct object object = {0};
+	enum err e = row->live ? object_split(value, arena, &object) : ERR_OK;
+
+	return e ? e : key_has_other_uid(row, object.uid, arena, ret_has);
 }
 
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
@@ -32,6 +51,37 @@ enum err key_write(struct stamper *stamper, struct space_apply *apply, const str
 		e = stamper_row(stamper, meta, space_revision(apply), row->key, row->shown.value,
 				arena, &made.meta);
 	return e ? e : space_write(apply, &made);
+}
+
+/* --- one key that the writer works on --------------------------------------------------------- */
+
+enum err key_open(struct stamper *stamper, struct space_apply *apply, struct bytes key,
+		  struct open_key *ret_open)
+{
+	*ret_open = (struct open_key){.stamper = stamper, .apply = apply, .key = key};
+	arena_init(&ret_open->arena, KEY_ARENA_BYTES);
+	return space_get(apply, key, &ret_open->row);
+}
+
+enum err key_read_state(struct open_key *open, const struct object *object)
+{
+	return key_decode(open->stamper, &open->row, object, &open->arena, &open->meta,
+			  &open->state);
+}
+
+enum err key_rewrite(struct open_key *open, struct shown shown, bool is_heard)
+{
+	const struct key_write row = {open->key, &open->state, shown, open->row.kv.lease, is_heard};
+	enum err e = space_next_revision(open->apply);
+
+	open->meta.merged = true;
+	open->meta.touch_count = 0;
+	return e ? e : key_write(open->stamper, open->apply, &row, &open->meta, &open->arena);
+}
+
+void key_close(struct open_key *open)
+{
+	arena_fini(&open->arena);
 }
 
 /* --- the column ------------------------------------------------------------------------------- */
@@ -72,9 +122,8 @@ enum err overlaid_replace(const struct object *object, const struct column *read
 	return object_splice(made->columns, made->count, arena, &ret_lifted->value);
 }
 
-enum err overlaid_visible(const struct stamper *stamper, struct bytes key,
-			  const struct state *state, struct arena *arena,
-			  struct visible *ret_visible)
+enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
+		     struct arena *arena, struct visible *ret_visible)
 {
 	struct key_policy policy;
 
@@ -90,7 +139,7 @@ enum err overlaid_lift(const struct stamper *stamper, struct bytes key, const st
 {
 	struct object by_state = {0};
 	struct visible visible;
-	enum err e = overlaid_visible(stamper, key, state, arena, &visible);
+	enum err e = key_visible(stamper, key, state, arena, &visible);
 
 	if (!e && visible.present)
 		e = object_split(visible.value, arena, &by_state);
@@ -110,43 +159,26 @@ enum err overlaid_lift_write(const struct object *shown, const struct object *wr
 		       : ERR_OK;
 }
 
-enum err overlaid_lift_row(const struct stamper *stamper, struct key_state *key,
+enum err overlaid_lift_row(const struct stamper *stamper, struct bytes key, struct apply_row *row,
 			   struct arena *arena)
 {
 	struct object object;
 	struct bare_row lifted;
 	struct row_meta meta;
 	struct state state;
-	struct shown shown = {key->live, key->value, &object};
-	enum err e = row_meta_decode(key->meta, arena, &meta);
+	enum err e = row_meta_decode(row->meta, arena, &meta);
 
-	if (e || !meta.overlaid || !key->live)
+	if (e || !meta.overlaid || !row->live)
 		return e;
-	e = object_split(key->value, arena, &object);
+	e = object_split(row->kv.value, arena, &object);
 	if (!e)
-		e = key_decode(stamper, key->meta, key->newest_revision, &shown, arena, &meta,
-			       &state);
+		e = key_decode(stamper, row, &object, arena, &meta, &state);
 	if (!e)
-		e = overlaid_lift(stamper, key->key, &state, &object, arena, &lifted);
+		e = overlaid_lift(stamper, key, &state, &object, arena, &lifted);
 	if (e)
 		return e;
-	shown = (struct shown){true, lifted.value, NULL};
 	meta.overlaid = false;
-	key->value = lifted.value;
-	e = meta_encode(&state, &shown, arena, &meta.state);
-	return e ? e : row_meta_encode(&meta, arena, &key->meta);
-}
-
-enum err overlaid_lift_base(const struct stamper *stamper, const struct apply_row *row,
-			    struct arena *arena, struct bytes *ret_value)
-{
-	struct key_state base = {.key = row->kv.key,
-				 .meta = row->meta,
-				 .newest_revision = row->newest_revision,
-				 .live = row->live,
-				 .value = row->kv.value};
-	enum err e = overlaid_lift_row(stamper, &base, arena);
-
-	*ret_value = base.value;
-	return e || row->live ? e : ERR_AGAIN;
+	row->kv.value = lifted.value;
+	e = meta_encode(&state, &(struct shown){true, lifted.value, NULL}, arena, &meta.state);
+	return e ? e : row_meta_encode(&meta, arena, &row->meta);
 }

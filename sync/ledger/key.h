@@ -16,18 +16,24 @@
 #include "sync/ledger/stamper.h"
 #include "sync/merge/visible.h"
 
-struct key_state { /* of one key, as the log has it */
-	struct bytes key;
-	struct bytes meta;
-	int64_t newest_revision;
-	bool live;
-	struct bytes value;
-};
+/* What clients see of it. */
+static inline struct shown key_shown(const struct apply_row *row)
+{
+	return (struct shown){row->live, row->kv.value, NULL};
+}
 
-/* The key's state as its newest row says it; a row from before sync was on is one write. */
-enum err key_decode(const struct stamper *stamper, struct bytes meta, int64_t row_revision,
-		    const struct shown *shown, struct arena *arena, struct row_meta *ret_meta,
+/* The key's state as its newest row says it; a row from before sync was on is one write.  object:
+ * its value split, where the caller has that; or NULL. */
+enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
+		    const struct object *object, struct arena *arena, struct row_meta *ret_meta,
 		    struct state *ret_state);
+
+/* Whether clients see an object of another uid than this one, or than the value's: watchers must
+ * see the one go before the other comes. */
+enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct arena *arena,
+			   bool *ret_has);
+enum err key_has_other_object(const struct apply_row *row, struct bytes value, struct arena *arena,
+			      bool *ret_has);
 
 struct key_write {
 	struct bytes key;
@@ -41,6 +47,27 @@ struct key_write {
  * All rows with meta come about here but those that clients write. */
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
 		   struct row_meta *meta, struct arena *arena);
+
+/* --- one key that the writer works on --------------------------------------------------------- */
+
+struct open_key {
+	struct stamper *stamper;
+	struct space_apply *apply;
+	struct bytes key;
+	struct apply_row row;
+	struct row_meta meta; /* these two after key_read_state() */
+	struct state state;
+	struct arena arena;
+};
+
+/* Reads its row; key_close() follows, also after an error. */
+enum err key_open(struct stamper *stamper, struct space_apply *apply, struct bytes key,
+		  struct open_key *ret_open);
+enum err key_read_state(struct open_key *open, const struct object *object);
+/* Its state and meta as a row of a revision of its own, merged and without touches: no write of
+ * this site. */
+enum err key_rewrite(struct open_key *open, struct shown shown, bool is_heard);
+void key_close(struct open_key *open);
 
 /* --- without its overlay ---------------------------------------------------------------------- */
 
@@ -56,9 +83,8 @@ const struct column *overlaid_column(const struct object *object);
 enum err overlaid_replace(const struct object *object, const struct column *ready,
 			  struct arena *arena, struct bare_row *ret_lifted);
 /* What the state alone shows. */
-enum err overlaid_visible(const struct stamper *stamper, struct bytes key,
-			  const struct state *state, struct arena *arena,
-			  struct visible *ret_visible);
+enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
+		     struct arena *arena, struct visible *ret_visible);
 
 /* object: the value as it is shown. */
 enum err overlaid_lift(const struct stamper *stamper, struct bytes key, const struct state *state,
@@ -70,13 +96,8 @@ enum err overlaid_lift_write(const struct object *shown, const struct object *wr
 			     const struct bare_row *old, struct arena *arena, bool *ret_is_on,
 			     struct bare_row *ret_lifted);
 
-/* For peers: changes value and meta where the row has an overlay. */
-enum err overlaid_lift_row(const struct stamper *stamper, struct key_state *key,
+/* For peers, and for deltas against it: changes value and meta where the row has an overlay. */
+enum err overlaid_lift_row(const struct stamper *stamper, struct bytes key, struct apply_row *row,
 			   struct arena *arena);
-
-/* The value of a live row without its overlay: what a peer makes a delta against;
- * AGAIN for one that is not live. */
-enum err overlaid_lift_base(const struct stamper *stamper, const struct apply_row *row,
-			    struct arena *arena, struct bytes *ret_value);
 
 #endif

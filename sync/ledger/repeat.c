@@ -19,21 +19,21 @@ struct repeating {
 static enum err decode(struct repeating *repeating, struct bytes meta, const struct shown *shown,
 		       struct state *ret_state)
 {
-	struct row_meta row;
+	const struct apply_row row = {
+		.live = shown->present, .meta = meta, .kv.value = shown->value};
+	struct row_meta decoded;
 
-	return key_decode(repeating->stamper, meta, 0, shown, &repeating->arena, &row, ret_state);
+	return key_decode(repeating->stamper, &row, NULL, &repeating->arena, &decoded, ret_state);
 }
 
 /* What waits there no more is what is shown there. */
 static enum err is_let_through(struct repeating *repeating, bool *ret_is)
 {
-	const struct shown *there = &repeating->row->repeats->there;
 	struct visible visible;
 	enum err e = state_visible(&repeating->after, &repeating->policy.policy, &repeating->arena,
 				   &visible);
 
-	*ret_is = !e && visible.present == there->present &&
-		  (!there->present || bytes_equal(visible.value, there->value)) &&
+	*ret_is = !e && shown_equal(visible_shown(&visible), repeating->row->repeats->there) &&
 		  state_equal(&repeating->before, &repeating->here);
 	return e;
 }

@@ -2,6 +2,7 @@
 #include "sync/ledger/reunion.h"
 
 #include "sync/ledger/journal.h"
+#include "sync/ledger/key.h"
 #include "sync/ledger/records.h"
 #include "sync/ledger/space.h"
 #include "sync/limits.h"
@@ -91,38 +92,21 @@ static enum err write_same(struct writing *writing)
 			 : apply_own_delete(writing->apply, writing->kv.key, meta, false);
 }
 
-static enum err uid_of(const struct shown *shown, struct arena *arena, struct bytes *ret_uid)
-{
-	struct object object;
-	enum err e = object_split(shown->value, arena, &object);
-
-	*ret_uid = e ? bytes_of(NULL, 0) : object.uid;
-	return e;
-}
-
-/* Watchers must see the one object go before the other comes. */
 static enum err show(struct writing *writing, const struct shown *shown)
 {
-	struct apply_row *row = &writing->row;
-	const struct shown old = {.present = row->live, .value = row->kv.value};
-	struct bytes before, after;
-	enum err e;
+	bool is_other = false;
+	enum err e = ERR_OK;
 
-	if (!shown->present)
-		return write(writing, true);
-	if (!row->live)
-		return write(writing, false);
-	e = uid_of(&old, writing->arena, &before);
-	if (!e)
-		e = uid_of(shown, writing->arena, &after);
-	if (!e && !bytes_equal(before, after)) {
+	if (shown->present)
+		e = key_has_other_object(&writing->row, shown->value, writing->arena, &is_other);
+	if (!e && is_other) {
 		e = write(writing, true);
 		if (!e)
 			e = apply_next_revision(writing->apply);
 		if (!e)
-			e = apply_get(writing->apply, writing->kv.key, row);
+			e = apply_get(writing->apply, writing->kv.key, &writing->row);
 	}
-	return e ? e : write(writing, false);
+	return e ? e : write(writing, !shown->present);
 }
 
 /* --- what is not shown ------------------------------------------------------------------------ */
@@ -173,7 +157,7 @@ static enum err take(struct reunion *reunion, struct apply *apply,
 
 	if (e)
 		return e;
-	apart.here = (struct shown){.present = row->live, .value = row->kv.value};
+	apart.here = key_shown(row);
 	e = apart_merge(&apart, &policy, arena, &merged);
 	if (e)
 		return e;
@@ -182,11 +166,8 @@ static enum err take(struct reunion *reunion, struct apply *apply,
 		change->there.present && bytes_equal(merged.shown.value, change->there.value)
 			? change->lease
 			: row->kv.lease;
-	if (merged.shown.present != row->live ||
-	    (row->live && !bytes_equal(merged.shown.value, row->kv.value)))
-		e = show(&writing, &merged.shown);
-	else
-		e = write_same(&writing);
+	e = shown_equal(merged.shown, apart.here) ? write_same(&writing)
+						  : show(&writing, &merged.shown);
 	return e ? e : note_lost(reunion, apply, change->key, &merged, false);
 }
 

@@ -55,7 +55,8 @@ static enum err split_values(struct stamping *stamping)
 static enum err old_state(struct stamping *stamping)
 {
 	const struct stamp_row *row = stamping->row;
-	struct shown shown = {row->old_present, row->old_value, &stamping->old_object};
+	struct apply_row old = {
+		.live = row->old_present, .meta = row->old_meta, .kv.value = row->old_value};
 	struct apply_row found = {.newest_revision = 0};
 	enum err e = ERR_OK;
 
@@ -65,8 +66,9 @@ static enum err old_state(struct stamping *stamping)
 		return ERR_OK;
 	if (!row->old_meta.size)
 		e = space_get(stamping->apply, row->key, &found);
+	old.newest_revision = found.newest_revision;
 	return e ? e
-		 : key_decode(stamping->stamper, row->old_meta, found.newest_revision, &shown,
+		 : key_decode(stamping->stamper, &old, &stamping->old_object,
 			      &stamping->stamper->arena, &stamping->old_meta, &stamping->old);
 }
 
@@ -249,9 +251,7 @@ enum err stamper_write(struct stamper *stamper, struct apply *store, const struc
 
 static const void *in_scope(void *context, struct bytes key)
 {
-	const struct stamper *stamper = context;
-
-	return space_holds(&stamper->space, key) ? stamper_rule(stamper, key) : NULL;
+	return stamper_rule(context, key);
 }
 
 static enum err stamp(void *context, struct apply *apply, const struct stamp_row *row,

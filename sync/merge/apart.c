@@ -20,11 +20,6 @@ static struct actor actor_of(int side)
 	return (struct actor){.site.bytes = {(uint8_t)side}, .incarnation = 1};
 }
 
-static bool is_same(const struct shown *a, const struct shown *b)
-{
-	return a->present == b->present && (!a->present || bytes_equal(a->value, b->value));
-}
-
 static int rank(const struct policy *policy, const struct facts *facts, const struct column_id *id,
 		const struct actor *actor)
 {
@@ -92,7 +87,7 @@ static enum err merge(struct merging *merging, struct shown *ret_shown)
 
 	if (!e)
 		e = state_visible(&state, &merging->policy, merging->arena, &visible);
-	*ret_shown = (struct shown){.present = visible.present, .value = visible.value};
+	*ret_shown = visible_shown(&visible);
 	return e;
 }
 
@@ -177,10 +172,10 @@ enum err apart_merge(const struct apart *apart, const struct policy *policy, str
 	struct apart_merged merged = {.shown = apart->here};
 	enum err e;
 
-	if (is_same(&apart->here, &apart->before))
+	if (shown_equal(apart->here, apart->before))
 		merged.shown = apart->there;
-	if (is_same(&apart->here, &apart->before) || is_same(&apart->there, &apart->before) ||
-	    is_same(&apart->here, &apart->there)) {
+	if (shown_equal(apart->here, apart->before) || shown_equal(apart->there, apart->before) ||
+	    shown_equal(apart->here, apart->there)) {
 		*ret_merged = merged;
 		return ERR_OK;
 	}

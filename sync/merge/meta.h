@@ -20,6 +20,11 @@ struct shown { /* the visible value, if there is one */
 	const struct object *object; /* the value split, where the caller has it; else NULL */
 };
 
+static inline bool shown_equal(struct shown a, struct shown b)
+{
+	return a.present == b.present && (!a.present || bytes_equal(a.value, b.value));
+}
+
 /* A state without births is no bytes. */
 enum err meta_encode(const struct state *state, const struct shown *shown, struct arena *arena,
 		     struct bytes *ret_meta);

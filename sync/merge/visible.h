@@ -28,7 +28,7 @@
 #ifndef SYNC_MERGE_VISIBLE_H
 #define SYNC_MERGE_VISIBLE_H
 
-#include "sync/merge/state.h"
+#include "sync/merge/meta.h"
 
 /* What a policy finds in the state itself before it ranks anybody; the policy alone reads it. */
 struct facts {
@@ -62,6 +62,11 @@ struct visible {
 	 * nobody will remove if the last finalizers went at different sites. */
 	bool deletion_due;
 };
+
+static inline struct shown visible_shown(const struct visible *visible)
+{
+	return (struct shown){visible->present, visible->value, NULL};
+}
 
 enum err state_visible(const struct state *state, const struct policy *policy, struct arena *arena,
 		       struct visible *ret_visible);
