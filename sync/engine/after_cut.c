@@ -45,23 +45,21 @@ static bool asks_how_long(const struct engine *engine)
 
 static void note_linked(struct engine_peer *peer, bool is_up)
 {
+	static const struct job_steps steps = {.run = run_linked, .done = linked_done};
 	struct engine *engine = peer->engine;
-	struct job *base;
 	struct linked_job *job;
 
 	if (!asks_how_long(engine) || !peer->is_ready || engine_is_over(engine) ||
 	    !ledger_wall_ms(&engine->config.ledger))
 		return;
-	base = job_new(engine, is_up ? peer : NULL, sizeof(*job));
-	if (!base)
+	job = job_new(engine, &steps, sizeof(*job));
+	if (!job)
 		return;
-	job = container_of(base, struct linked_job, job);
+	job->job.peer = is_up ? peer : NULL;
 	job->site = peer->actor.site;
 	job->wall_ms = ledger_wall_ms(&engine->config.ledger);
-	base->run = run_linked;
-	base->done = linked_done;
 	peer->linked_noted_ms = engine_now(engine);
-	job_add(base);
+	job_add(&job->job);
 }
 
 /* Where that is not known it may have been long. */
@@ -115,15 +113,13 @@ static enum err prepare_holds(struct job *base)
 /* What a restart does not know it would let through. */
 static void set_holds(struct engine *engine, enum holds holds)
 {
-	struct job *job = job_new(engine, NULL, sizeof(struct holds_job));
+	static const struct job_steps steps = {
+		.prepare = prepare_holds, .run = run_holds, .is_due = true};
+	struct job *job = job_new(engine, &steps, sizeof(struct holds_job));
 
 	engine->holds = holds;
-	if (!job)
-		return;
-	job->is_due = true;
-	job->prepare = prepare_holds;
-	job->run = run_holds;
-	job_add(job);
+	if (job)
+		job_add(job);
 }
 
 void engine_hold_next(struct engine *engine)
@@ -306,20 +302,18 @@ static void say_too_much(struct staged *staged, const struct gates *gates)
 static void settle(struct engine *engine)
 {
 	static const struct pass_steps steps = {.key = settle_key, .done = settled};
-	struct pass *pass = pass_new(engine, &steps, sizeof(struct staged));
-	struct staged *staged;
+	struct staged *staged = pass_new(engine, &steps, sizeof(*staged));
 	enum err e;
 
-	if (!pass)
+	if (!staged)
 		return;
-	staged = container_of(pass, struct staged, pass);
 	engine->stamper->staged = false;
 	e = records_scan(&engine->reader, RECORD_HELD, count_staged, staged);
 	say_too_much(staged, engine->config.ledger.gates);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_staged,
 				   staged);
-	pass_end(pass, e);
+	pass_end(&staged->pass, e);
 }
 
 void after_cut_tick(struct engine *engine)
@@ -341,7 +335,6 @@ void after_cut_tick(struct engine *engine)
 			container_of(node, struct engine_peer, node)->after_cut = NULL;
 		set_holds(engine, HOLDS_NOT);
 	}
-	if (!engine->running && list_is_empty(&engine->jobs) && engine->stamper->staged &&
-	    are_whole)
+	if (!engine_has_jobs(engine) && engine->stamper->staged && are_whole)
 		settle(engine);
 }

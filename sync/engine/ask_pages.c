@@ -113,8 +113,8 @@ static bool add_page(const struct asking *asking, struct inbound *inbound, size_
 	job->merge.claims = page->claims;
 	job->merge.claim_count = page->claim_count;
 	job->merge.session = asking->session;
-	job->job.prepare = prepare_page;
-	job->job.done = page_done;
+	job->job.steps.prepare = prepare_page;
+	job->job.steps.done = page_done;
 	job_add(&job->job);
 	return true;
 }
@@ -350,20 +350,16 @@ static void end_fini(struct job *base)
 
 static void end(struct asking *asking)
 {
-	struct job *base = job_new(asking->engine, asking->peer, sizeof(struct end_job));
-	struct end_job *job;
+	static const struct job_steps steps = {
+		.prepare = prepare_end, .run = run_end, .done = end_done, .fini = end_fini};
+	struct end_job *job = job_new(asking->engine, &steps, sizeof(*job));
 
-	if (!base)
+	if (!job)
 		return;
-	job = container_of(base, struct end_job, job);
 	job->session = asking->session;
 	job->group = asking->group;
-	base->prepare = prepare_end;
-	base->run = run_end;
-	base->done = end_done;
-	base->fini = end_fini;
 	asking->is_ending = true;
-	job_add(base);
+	job_add(&job->job);
 }
 
 void asking_go_on(struct asking *asking)

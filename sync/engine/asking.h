@@ -39,6 +39,18 @@ struct asking {
 	int64_t moved_ms;
 };
 
+void ask_pump(struct engine *engine);
+void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
+void ask_compare(struct engine_peer *peer, const struct session_compare *compare);
+void ask_page(struct engine_peer *peer, struct inbound *inbound);
+void ask_refused(struct engine_peer *peer);
+void ask_end(struct engine *engine); /* lets go of it, whatever its state */
+/* A key that another merge wrote, maybe while a comparison of its group is under way. */
+void ask_late(struct engine *engine, enum group group, struct bytes key);
+void ask_lost(struct engine *engine); /* the same, for a link that is gone */
+bool ask_has(const struct engine *engine, uint64_t session);
+bool ask_is_for(const struct engine *engine, const struct engine_peer *peer);
+
 /* A piece of the page that was asked for; the page, when it is whole, as if it had come in one
  * message: the caller's to free. */
 struct inbound *asking_piece(struct asking *asking, const struct session_page *page);

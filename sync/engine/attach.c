@@ -34,15 +34,14 @@ static void attach_done(struct job *base, enum err e)
 
 enum err attach_begin(struct engine *engine)
 {
+	static const struct job_steps steps = {.run = run_attach, .done = attach_done};
 	struct job *job;
 
 	horizon_close(engine);
 	if (engine->config.stampers && engine->stamper->has_identity) {
-		job = job_new(engine, NULL, sizeof(*job));
+		job = job_new(engine, &steps, sizeof(*job));
 		if (!job)
 			return ERR_NOMEM;
-		job->run = run_attach;
-		job->done = attach_done;
 		job_add(job);
 	} else {
 		heal_start(engine);
@@ -75,17 +74,15 @@ static void detach_done(struct job *base, enum err e)
 
 void detach_go_on(struct engine *engine)
 {
+	static const struct job_steps steps = {
+		.run = run_detach, .done = detach_done, .is_last = true};
 	struct job *job;
 
 	if (engine->phase != PHASE_STOPPING || engine->running)
 		return;
-	job = job_new(engine, NULL, sizeof(*job));
-	if (!job)
-		return;
-	job->run = run_detach;
-	job->done = detach_done;
-	job->is_last = true;
-	job_add(job);
+	job = job_new(engine, &steps, sizeof(*job));
+	if (job)
+		job_add(job);
 }
 
 static void end_work(struct engine *engine, enum phase phase)

@@ -61,18 +61,15 @@ static enum err run_forget(struct job *base, struct space_apply *apply)
 
 static void forget(struct engine *engine, struct bytes key)
 {
-	struct job *base = job_new(engine, NULL, sizeof(struct forget_job));
+	static const struct job_steps steps = {.run = run_forget, .is_due = true};
+	struct forget_job *job = job_new(engine, &steps, sizeof(*job));
 
-	if (!base)
+	if (!job)
 		return;
-	if (!arena_copy(&base->arena, key, &container_of(base, struct forget_job, job)->key)) {
-		job_free(base);
-		engine_die(engine, fault(ERR_NOMEM, "the name of a record"));
-		return;
-	}
-	base->run = run_forget;
-	base->is_due = true;
-	job_add(base);
+	if (arena_copy(&job->job.arena, key, &job->key))
+		job_add(&job->job);
+	else
+		job_fail(&job->job, fault(ERR_NOMEM, "the name of a record"));
 }
 
 /* --- completing ------------------------------------------------------------------------------- */
@@ -104,17 +101,15 @@ static void complete_done(struct job *base, enum err e)
 
 static struct job *complete_new(struct engine *engine, const struct due *due)
 {
-	struct job *base = job_new(engine, NULL, sizeof(struct complete_job));
-	struct complete_job *job;
+	static const struct job_steps steps = {.done = complete_done};
+	struct complete_job *job = job_new(engine, &steps, sizeof(*job));
 	struct bytes key = {0};
 
-	if (!base)
+	if (!job)
 		return NULL;
-	job = container_of(base, struct complete_job, job);
-	if (!arena_copy(&base->arena, due->key, &job->key) ||
-	    space_outside(&engine->space, job->key, &base->arena, &key)) {
-		job_free(base);
-		engine_die(engine, fault(ERR_NOMEM, "a key"));
+	if (!arena_copy(&job->job.arena, due->key, &job->key) ||
+	    space_outside(&engine->space, job->key, &job->job.arena, &key)) {
+		job_fail(&job->job, fault(ERR_NOMEM, "a key"));
 		return NULL;
 	}
 	job->compare = (struct compare){
@@ -124,15 +119,14 @@ static struct job *complete_new(struct engine *engine, const struct due *due)
 		.number = due->revision,
 	};
 	job->request = (struct request){.kind = REQUEST_DELETE, .as.delete_range.key = key};
-	base->op.kind = OP_TXN;
-	base->op.in.txn = (struct txn_op){
+	job->job.op.kind = OP_TXN;
+	job->job.op.in.txn = (struct txn_op){
 		.compares = &job->compare,
 		.compare_count = 1,
 		.success = &job->request,
 		.success_count = 1,
 	};
-	base->done = complete_done;
-	return base;
+	return &job->job;
 }
 
 void complete_due(struct engine *engine, const struct merge *merge)

@@ -210,15 +210,13 @@ static void sweep(struct engine *engine)
 {
 	static const struct pass_steps steps = {
 		.key = sweep_key, .end = run_end_sweep, .done = sweep_done, .fini = sweep_fini};
-	struct pass *pass = pass_new(engine, &steps, sizeof(struct sweep));
-	struct sweep *sweep;
+	struct sweep *sweep = pass_new(engine, &steps, sizeof(*sweep));
 
-	if (!pass)
+	if (!sweep)
 		return;
-	sweep = container_of(pass, struct sweep, pass);
 	sweep->cover = engine->cover;
 	sweep->cover.phase = COVER_RESTS;
-	pass_end(pass, pass_take_range(pass, PASS_ALL, PASS_ALL, is_swept));
+	pass_end(&sweep->pass, pass_take_range(&sweep->pass, PASS_ALL, PASS_ALL, is_swept));
 }
 
 /* --- 1. the change ---------------------------------------------------------------------------- */
@@ -274,16 +272,13 @@ static void change_fini(struct job *base)
 
 static void change(struct engine *engine)
 {
-	struct job *base = job_new(engine, NULL, sizeof(struct cover_job));
-	struct cover_job *job;
+	static const struct job_steps steps = {
+		.run = run_change, .done = change_done, .fini = change_fini};
+	struct cover_job *job = job_new(engine, &steps, sizeof(*job));
 	enum err e;
 
-	if (!base)
+	if (!job)
 		return;
-	base->run = run_change;
-	base->done = change_done;
-	base->fini = change_fini;
-	job = container_of(base, struct cover_job, job);
 	job->head = store_settled(engine->store);
 	job->cover = engine->cover;
 	memcpy(job->cover.before, engine->cover.now, sizeof(job->cover.before));
@@ -293,13 +288,12 @@ static void change(struct engine *engine)
 		job->cover.is_stale[group] = true;
 	e = scope_of(engine, job->cover.now, &job->scope);
 	if (e) {
-		job_free(base);
-		engine_die(engine, e);
+		job_fail(&job->job, e);
 		return;
 	}
 	/* The end of a comparison that began before would count as that of a later one. */
 	engine->cover.phase = COVER_CHANGES;
-	job_add(base);
+	job_add(&job->job);
 }
 
 /* The peer has all that was written here, or there never was one, and no older scope is needed. */
@@ -307,14 +301,14 @@ static bool may_change(const struct engine *engine)
 {
 	return !cover_is_mute(engine) && engine->rollback == ROLLBACK_NONE &&
 	       engine->show == SHOW_DONE && engine_is_silent(engine) &&
-	       (!engine->record_count || !list_is_empty((struct list *)&engine->peers));
+	       (!engine->record_count || !list_is_empty(&engine->peers));
 }
 
 void cover_tick(struct engine *engine)
 {
 	struct cover *cover = &engine->cover;
 
-	if (engine->running || !list_is_empty(&engine->jobs))
+	if (engine_has_jobs(engine))
 		return;
 	if (cover->phase == COVER_SWEEPS)
 		sweep(engine);

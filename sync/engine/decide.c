@@ -166,26 +166,23 @@ static bool copy_decision(struct arena *arena, const struct decision *from, stru
 enum err engine_decide(struct engine *engine, const struct decision *decision, decided_fn *fn,
 		       void *context)
 {
+	static const struct job_steps steps = {
+		.run = run_decide, .done = decide_done, .fini = decide_fini};
 	struct decide_job *job;
-	struct job *base;
 
 	if (engine_is_over(engine))
 		return ERR_STOPPED;
 	if (!engine_is_ready(engine))
 		return ERR_BUSY;
-	base = job_new(engine, NULL, sizeof(*job));
-	if (!base)
+	job = job_new(engine, &steps, sizeof(*job));
+	if (!job)
 		return ERR_NOMEM;
-	job = container_of(base, struct decide_job, job);
-	if (!copy_decision(&base->arena, decision, &job->decision)) {
-		job_free(base);
+	if (!copy_decision(&job->job.arena, decision, &job->decision)) {
+		job_free(&job->job);
 		return fault(ERR_NOMEM, "a decision of %zu bytes", decision->value.size);
 	}
 	job->fn = fn;
 	job->context = context;
-	base->run = run_decide;
-	base->done = decide_done;
-	base->fini = decide_fini;
-	job_add(base);
+	job_add(&job->job);
 	return ERR_OK;
 }

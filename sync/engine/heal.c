@@ -52,13 +52,13 @@ static void jump_done(struct job *base, enum err e)
 
 static void jump(struct engine *engine, int64_t revision)
 {
-	struct job *job = job_new(engine, NULL, sizeof(*job));
+	static const struct job_steps steps = {.done = jump_done};
+	struct job *job = job_new(engine, &steps, sizeof(*job));
 
 	if (!job)
 		return;
 	job->op.kind = OP_JUMP;
 	job->op.in.jump.revision = revision;
-	job->done = jump_done;
 	job_add(job);
 }
 
@@ -215,18 +215,8 @@ static void begin_fini(struct job *base)
 	claims_fini(&job->known);
 }
 
-static struct begin_job *begin_job(struct engine *engine)
-{
-	struct job *base = job_new(engine, NULL, sizeof(struct begin_job));
-
-	if (!base)
-		return NULL;
-	base->prepare = prepare_begin;
-	base->run = run_begin;
-	base->done = begin_done;
-	base->fini = begin_fini;
-	return container_of(base, struct begin_job, job);
-}
+static const struct job_steps begin_steps = {
+	.prepare = prepare_begin, .run = run_begin, .done = begin_done, .fini = begin_fini};
 
 static void draw_site(const struct engine *engine, struct site *site)
 {
@@ -239,7 +229,7 @@ static void draw_site(const struct engine *engine, struct site *site)
 
 static void begin_first(struct engine *engine)
 {
-	struct begin_job *job = begin_job(engine);
+	struct begin_job *job = job_new(engine, &begin_steps, sizeof(*job));
 
 	if (!job)
 		return;
@@ -255,7 +245,7 @@ static void begin_first(struct engine *engine)
 static void begin(struct engine *engine, const struct actor *old, int64_t common, int64_t seen,
 		  const char *why)
 {
-	struct begin_job *job = begin_job(engine);
+	struct begin_job *job = job_new(engine, &begin_steps, sizeof(*job));
 	int64_t head = store_settled(engine->store);
 	struct site site;
 

@@ -21,8 +21,7 @@
 static void say_log(const struct engine *engine, const struct engine_peer *peer,
 		    struct hello *hello)
 {
-	const struct peer_record *record =
-		peer_record_of((struct engine *)engine, &peer->actor.site);
+	const struct peer_record *record = peer_record_of(engine, &peer->actor.site);
 
 	hello->is_answer = true;
 	if (!record)

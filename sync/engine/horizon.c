@@ -3,15 +3,27 @@
 
 #define RETRY_MS 1000 /* after a full disk */
 
-struct horizon_job {
+struct close_job {
 	struct job job;
-	struct peer_record *records; /* in the job's arena */
 	size_t count, size;
+	struct peer_record records[];
 };
 
-static enum err run_horizon(struct job *base, struct space_apply *apply)
+static enum err prepare_close(struct job *base)
 {
-	struct horizon_job *job = container_of(base, struct horizon_job, job);
+	struct close_job *job = container_of(base, struct close_job, job);
+	const struct engine *engine = base->engine;
+
+	job->count = 0;
+	for (size_t i = 0; i < job->size; i++)
+		if (engine->records[i].horizon != HORIZON_OPEN)
+			job->records[job->count++] = engine->records[i];
+	return ERR_OK;
+}
+
+static enum err write_close(struct job *base, struct space_apply *apply)
+{
+	struct close_job *job = container_of(base, struct close_job, job);
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < job->count; i++)
@@ -19,47 +31,11 @@ static enum err run_horizon(struct job *base, struct space_apply *apply)
 	return e;
 }
 
-static void open_done(struct job *base, enum err e)
-{
-	struct horizon_job *job = container_of(base, struct horizon_job, job);
-	struct peer_record *record = peer_record_of(base->engine, &job->records[0].site);
-
-	if (!e && record)
-		record->horizon = HORIZON_OPEN;
-}
-
-static struct horizon_job *horizon_new(struct engine *engine, size_t count)
-{
-	struct job *base = job_new(engine, NULL, sizeof(struct horizon_job));
-	struct horizon_job *job;
-
-	if (!base)
-		return NULL;
-	base->run = run_horizon;
-	job = container_of(base, struct horizon_job, job);
-	job->records = arena_calloc(&base->arena, count, sizeof(*job->records));
-	if (job->records)
-		return job;
-	job_free(base);
-	engine_die(engine, fault(ERR_NOMEM, "the records of %zu peers", count));
-	return NULL;
-}
-
-static enum err prepare_close(struct job *base)
-{
-	struct horizon_job *job = container_of(base, struct horizon_job, job);
-	const struct engine *engine = base->engine;
-
-	job->count = 0;
-	for (size_t i = 0; i < engine->record_count && i < job->size; i++)
-		if (engine->records[i].horizon != HORIZON_OPEN)
-			job->records[job->count++] = engine->records[i];
-	return ERR_OK;
-}
-
 void horizon_close(struct engine *engine)
 {
-	struct horizon_job *job;
+	static const struct job_steps steps = {
+		.prepare = prepare_close, .run = write_close, .is_due = true};
+	struct close_job *job;
 	bool was_open = false;
 
 	for (size_t i = 0; i < engine->record_count; i++) {
@@ -70,12 +46,12 @@ void horizon_close(struct engine *engine)
 		record->horizon = store_settled(engine->store);
 		was_open = true;
 	}
-	job = was_open ? horizon_new(engine, engine->record_count) : NULL;
+	if (!was_open)
+		return;
+	job = job_new(engine, &steps, sizeof(*job) + engine->record_count * sizeof(*job->records));
 	if (!job)
 		return;
 	job->size = engine->record_count;
-	job->job.prepare = prepare_close;
-	job->job.is_due = true;
 	job_add(&job->job);
 }
 
@@ -87,35 +63,52 @@ void horizon_agree(struct engine_peer *peer, int64_t common)
 		record->horizon = common;
 }
 
+struct open_job {
+	struct job job;
+	struct peer_record record;
+};
+
 /* As it is when the job runs: others write the record, too. */
 static enum err prepare_open(struct job *base)
 {
-	struct horizon_job *job = container_of(base, struct horizon_job, job);
-	const struct peer_record *record = peer_record_of(base->engine, &job->records[0].site);
+	struct peer_record *record = &container_of(base, struct open_job, job)->record;
 
-	job->records[0] = *record;
-	job->records[0].horizon = HORIZON_OPEN;
+	*record = *peer_record_of(base->engine, &record->site);
+	record->horizon = HORIZON_OPEN;
 	return ERR_OK;
+}
+
+static enum err write_open(struct job *base, struct space_apply *apply)
+{
+	return peer_record_put(apply, &container_of(base, struct open_job, job)->record);
+}
+
+static void open_done(struct job *base, enum err e)
+{
+	const struct open_job *job = container_of(base, struct open_job, job);
+
+	if (!e)
+		peer_record_of(base->engine, &job->record.site)->horizon = HORIZON_OPEN;
 }
 
 bool horizon_open(struct engine_peer *peer)
 {
+	static const struct job_steps steps = {
+		.prepare = prepare_open, .run = write_open, .done = open_done};
 	struct engine *engine = peer->engine;
 	const struct peer_record *record = peer_record_of(engine, &peer->actor.site);
 	int64_t now_ms = engine_now(engine);
-	struct horizon_job *job;
+	struct open_job *job;
 
 	if (record->horizon == HORIZON_OPEN)
 		return true;
 	if (peer->opening_ms && now_ms - peer->opening_ms < RETRY_MS)
 		return false;
 	peer->opening_ms = now_ms;
-	job = horizon_new(engine, 1);
+	job = job_new(engine, &steps, sizeof(*job));
 	if (!job)
 		return false;
-	job->records[job->count++].site = record->site;
-	job->job.prepare = prepare_open;
-	job->job.done = open_done;
+	job->record.site = record->site;
 	job_add(&job->job);
 	return false;
 }

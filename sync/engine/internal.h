@@ -181,7 +181,14 @@ static inline bool engine_is_over(const struct engine *engine)
 	return engine->phase >= PHASE_DEAD;
 }
 
-static inline struct peer_record *peer_record_of(struct engine *engine, const struct site *site)
+/* A job is under way, or waits for its turn. */
+static inline bool engine_has_jobs(const struct engine *engine)
+{
+	return engine->running || !list_is_empty(&engine->jobs);
+}
+
+static inline struct peer_record *peer_record_of(const struct engine *engine,
+						 const struct site *site)
 {
 	for (size_t i = 0; i < engine->record_count; i++)
 		if (!memcmp(&engine->records[i].site, site, sizeof(*site)))
@@ -277,19 +284,8 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound);
 void pull_retry(struct engine_peer *peer, enum group group, enum retry_reason reason);
 void pull_ack(struct engine_peer *peer, enum group group);
 
-/* --- ask.c and answer.c ----------------------------------------------------------------------- */
+/* --- answer.c --------------------------------------------------------------------------------- */
 
-void ask_pump(struct engine *engine);
-void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
-void ask_compare(struct engine_peer *peer, const struct session_compare *compare);
-void ask_page(struct engine_peer *peer, struct inbound *inbound);
-void ask_refused(struct engine_peer *peer);
-void ask_end(struct engine *engine); /* lets go of it, whatever its state */
-/* A key that another merge wrote, maybe while a comparison of its group is under way. */
-void ask_late(struct engine *engine, enum group group, struct bytes key);
-void ask_lost(struct engine *engine); /* the same, for a link that is gone */
-bool ask_has(const struct engine *engine, uint64_t session);
-bool ask_is_for(const struct engine *engine, const struct engine_peer *peer);
 void answer_open(struct engine_peer *peer, const struct session_open *open);
 void answer_pump(struct engine_peer *peer);
 void answer_compare(struct engine_peer *peer, const struct session_compare *compare);

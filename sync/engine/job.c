@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-struct job *job_new(struct engine *engine, struct engine_peer *peer, size_t size)
+void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 {
 	struct job *job = calloc(1, size);
 
@@ -13,7 +13,7 @@ struct job *job_new(struct engine *engine, struct engine_peer *peer, size_t size
 		return NULL;
 	}
 	job->engine = engine;
-	job->peer = peer;
+	job->steps = *steps;
 	job->op.kind = OP_APPLY;
 	job->op.arena = &job->arena;
 	arena_init(&job->arena, KEY_ARENA_BYTES);
@@ -23,12 +23,18 @@ struct job *job_new(struct engine *engine, struct engine_peer *peer, size_t size
 
 void job_free(struct job *job)
 {
-	if (!job)
-		return;
-	if (job->fini)
-		job->fini(job);
+	if (job->steps.fini)
+		job->steps.fini(job);
 	arena_fini(&job->arena);
 	free(job);
+}
+
+void job_fail(struct job *job, enum err e)
+{
+	struct engine *engine = job->engine;
+
+	job_free(job);
+	engine_die(engine, e);
 }
 
 static enum err run(struct apply *store, void *context)
@@ -38,7 +44,7 @@ static enum err run(struct apply *store, void *context)
 	enum err e;
 
 	definition_forget(&job->engine->stamper->definition);
-	e = job->run(job, &apply);
+	e = job->steps.run(job, &apply);
 	if (e && err_is_fault(e))
 		engine_note_fault(job->engine);
 	return e;
@@ -47,11 +53,11 @@ static enum err run(struct apply *store, void *context)
 static enum err submit(struct job *job)
 {
 	struct engine *engine = job->engine;
-	enum err e = job->prepare ? job->prepare(job) : ERR_OK;
+	enum err e = job->steps.prepare ? job->steps.prepare(job) : ERR_OK;
 
 	if (e)
 		return e;
-	if (job->run) {
+	if (job->steps.run) {
 		job->op.in.apply.fn = run;
 		job->op.in.apply.context = job;
 	}
@@ -67,19 +73,19 @@ static enum err submit(struct job *job)
 /* Of an engine that is over nothing but the last. */
 static bool may_run(const struct job *job)
 {
-	return !engine_is_over(job->engine) || job->is_last;
+	return !engine_is_over(job->engine) || job->steps.is_last;
 }
 
 static void finish(struct job *job, enum err e)
 {
 	if (e && err_is_fault(e))
 		engine_die(job->engine, e);
-	if (may_run(job) && job->is_due && e && e != ERR_STOPPED) {
+	if (may_run(job) && job->steps.is_due && e && e != ERR_STOPPED) {
 		job_later(job);
 		return;
 	}
-	if (may_run(job) && job->done)
-		job->done(job, e);
+	if (may_run(job) && job->steps.done)
+		job->steps.done(job, e);
 	job_free(job);
 }
 
@@ -108,8 +114,8 @@ void job_add(struct job *job)
 /* Nothing of it is there, and what overtook it is in the log by now. */
 static void run_again(struct job *job)
 {
-	if (job->overtaken)
-		job->overtaken(job);
+	if (job->steps.overtaken)
+		job->steps.overtaken(job);
 	list_append(job->engine->jobs.next, &job->node); /* before the first */
 }
 

@@ -12,6 +12,23 @@
 
 struct engine;
 struct engine_peer;
+struct job;
+
+struct job_steps { /* each may be NULL */
+	/* On the engine's thread, when all jobs before it are done.  Once more, after `overtaken`,
+	 * where somebody else changed a key of it first (ERR_OVERTAKEN). */
+	enum err (*prepare)(struct job *job);
+	void (*overtaken)(struct job *job); /* forgets what came of the first try */
+	/* On the writer; NULL: the op is no OP_APPLY and is submitted as it is. */
+	enum err (*run)(struct job *job, struct space_apply *apply);
+	/* Back on the engine's thread, unless a fault has ended the engine; the job is freed after
+	 * it. */
+	void (*done)(struct job *job, enum err e);
+	void (*fini)(struct job *job);
+	bool is_last; /* it is done also when the engine is over */
+	bool is_due;  /* nobody asks for it again: what a full disk or a busy store keeps off comes
+		       * again with the next tick */
+};
 
 struct job {
 	struct list node;
@@ -19,30 +36,19 @@ struct job {
 	struct arena arena;
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL: none, or gone since */
-	bool is_last;		  /* it is done also when the engine is over */
-	bool is_due;		  /* nobody asks for it again: what a full disk or a busy store
-				   * keeps off comes again with the next tick */
 	uint64_t notes_before;	  /* the stamper's notes_changed when it went to the writer */
-	/* On the engine's thread, when all jobs before it are done; or NULL.  Once more, after
-	 * `overtaken`, where somebody else changed a key of it first (ERR_OVERTAKEN). */
-	enum err (*prepare)(struct job *job);
-	void (*overtaken)(struct job *job); /* forgets what came of the first try; or NULL */
-	/* On the writer; NULL: the op is no OP_APPLY and is submitted as it is. */
-	enum err (*run)(struct job *job, struct space_apply *apply);
-	/* Back on the engine's thread, unless a fault has ended the engine; the job is freed after
-	 * it.  Or NULL. */
-	void (*done)(struct job *job, enum err e);
-	void (*fini)(struct job *job); /* or NULL */
+	struct job_steps steps;
 };
 
-/* size: of the struct that begins with the job. */
-struct job *job_new(struct engine *engine, struct engine_peer *peer, size_t size);
+/* size: of the struct that begins with the job.  NULL: the engine has ended of it. */
+void *job_new(struct engine *engine, const struct job_steps *steps, size_t size);
 void job_add(struct job *job);	 /* gives it away */
 void job_later(struct job *job); /* as job_add(), at the next tick */
 void jobs_tick(struct engine *engine);
 void job_returned(struct engine *engine, struct op *op); /* the host's, done */
 void job_free(struct job *job);
-void jobs_drop(struct engine *engine); /* but for the one under way */
+void job_fail(struct job *job, enum err e); /* frees it, and ends the engine */
+void jobs_drop(struct engine *engine);	    /* but for the one under way */
 void jobs_forget_peer(struct engine *engine, const struct engine_peer *peer);
 
 #endif

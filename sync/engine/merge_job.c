@@ -92,16 +92,14 @@ static void fini_merge(struct job *base)
 struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inbound, enum group group,
 				const struct vector *sender)
 {
-	struct job *base = job_new(peer->engine, peer, sizeof(struct merge_job));
-	struct merge_job *job;
+	static const struct job_steps steps = {
+		.run = run_merge, .overtaken = overtaken, .fini = fini_merge};
+	struct merge_job *job = job_new(peer->engine, &steps, sizeof(*job));
 	enum err e;
 
-	if (!base)
+	if (!job)
 		return NULL;
-	job = container_of(base, struct merge_job, job);
-	base->run = run_merge;
-	base->overtaken = overtaken;
-	base->fini = fini_merge;
+	job->job.peer = peer;
 	job->inbound = inbound;
 	inbound->owners++;
 	job->record.site = peer->actor.site;
@@ -111,13 +109,12 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 		.sender = &job->sender,
 		.known = &job->known,
 		.gating = &job->gating,
-		.job_arena = &base->arena,
+		.job_arena = &job->job.arena,
 	};
 	e = vector_copy(sender, &job->sender);
 	if (!e)
 		return job;
-	job_free(base);
-	engine_die(peer->engine, e);
+	job_fail(&job->job, e);
 	return NULL;
 }
 

@@ -21,7 +21,7 @@ static void let_go(struct pass *pass)
 	free(pass);
 }
 
-struct pass *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size)
+void *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size)
 {
 	struct pass *pass = calloc(1, size);
 
@@ -80,16 +80,13 @@ static void page_fini(struct job *base)
 
 static bool page_new(struct pass *pass)
 {
-	struct job *base = job_new(pass->engine, NULL, sizeof(struct page));
+	static const struct job_steps steps = {
+		.prepare = prepare_page, .run = run_page, .done = page_done, .fini = page_fini};
 
-	if (!base)
+	pass->page = job_new(pass->engine, &steps, sizeof(*pass->page));
+	if (!pass->page)
 		return false;
-	base->prepare = prepare_page;
-	base->run = run_page;
-	base->done = page_done;
-	base->fini = page_fini;
 	pass->owners++;
-	pass->page = container_of(base, struct page, job);
 	pass->page->pass = pass;
 	return true;
 }

@@ -35,7 +35,7 @@ struct pass {
 };
 
 /* size: of the struct that begins with the pass.  NULL: the engine has ended of it. */
-struct pass *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size);
+void *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size);
 bool pass_take(struct pass *pass, struct bytes key); /* false: no memory */
 /* Takes keys in [from, end) that are wanted, as the log has them now; both "\0": all. */
 typedef bool pass_wants_fn(const struct pass *pass, const struct keys_row *row);

@@ -5,7 +5,7 @@
 
 struct engine_peer *peer_of_site(const struct engine *engine, const struct site *site)
 {
-	list_for_each (node, (struct list *)&engine->peers) {
+	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
 
 		if (peer->is_ready && !memcmp(&peer->actor.site, site, sizeof(*site)))

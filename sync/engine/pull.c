@@ -203,8 +203,8 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 	job->is_part = end < window->entry_count;
 	job->merge.claims = window->claims;
 	job->merge.claim_count = window->claim_count;
-	job->job.prepare = prepare;
-	job->job.done = window_done;
+	job->job.steps.prepare = prepare;
+	job->job.steps.done = window_done;
 	return job;
 }
 

@@ -71,25 +71,24 @@ static enum err newest_definition(struct engine *engine, int64_t *ret_newest)
 void reads_tick(struct engine *engine)
 {
 	static const struct pass_steps steps = {.key = look_again, .done = looked};
-	struct pass *pass;
+	struct unread *unread;
 	int64_t newest = 0;
 	enum err e;
 
-	if (!atomic_load(&engine->stamper->has_unread) || engine->running ||
-	    !list_is_empty(&engine->jobs))
+	if (!atomic_load(&engine->stamper->has_unread) || engine_has_jobs(engine))
 		return;
 	e = newest_definition(engine, &newest);
 	if (!e && newest + 1 == engine->definitions_end)
 		return;
-	pass = pass_new(engine, &steps, sizeof(struct unread));
-	if (!pass)
+	unread = pass_new(engine, &steps, sizeof(*unread));
+	if (!unread)
 		return;
-	container_of(pass, struct unread, pass)->all = !engine->definitions_end;
+	unread->all = !engine->definitions_end;
 	engine->definitions_end = newest + 1;
 	/* Whoever holds more from here on, and what stays, says so again. */
 	atomic_store(&engine->stamper->has_unread, false);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_unread,
-				   container_of(pass, struct unread, pass));
-	pass_end(pass, e);
+				   unread);
+	pass_end(&unread->pass, e);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* receive.c - a message comes in and goes to whom it concerns. */
+#include "sync/engine/asking.h"
 #include "sync/engine/gated.h"
 
 #include <stdio.h>

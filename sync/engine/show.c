@@ -163,7 +163,9 @@ static void scope_fini(struct job *base)
 
 enum err show_all(struct engine *engine)
 {
-	struct job *job;
+	static const struct job_steps steps = {
+		.run = run_scope, .done = scope_done, .fini = scope_fini};
+	struct scope_job *job;
 	enum err e;
 
 	if (engine->show == SHOW_UNDER_WAY || engine->show == SHOW_AGAIN) {
@@ -173,19 +175,16 @@ enum err show_all(struct engine *engine)
 	engine->show = SHOW_DUE;
 	if (cover_is_changing(engine)) /* one scope of before is known, not two */
 		return ERR_OK;
-	job = job_new(engine, NULL, sizeof(struct scope_job));
+	job = job_new(engine, &steps, sizeof(*job));
 	if (!job)
 		return ERR_NOMEM;
-	job->run = run_scope;
-	job->done = scope_done;
-	job->fini = scope_fini;
-	e = engine_scope(engine, &container_of(job, struct scope_job, job)->scope);
+	e = engine_scope(engine, &job->scope);
 	if (e) {
-		job_free(job);
+		job_free(&job->job);
 		return e;
 	}
 	engine->show = SHOW_UNDER_WAY;
-	job_add(job);
+	job_add(&job->job);
 	return ERR_OK;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status.c - what an engine knows, for its host. */
-#include "sync/engine/internal.h"
+#include "sync/engine/asking.h"
 
 struct actor engine_self(const struct engine *engine)
 {
@@ -53,13 +53,13 @@ static bool is_at_rest(const struct engine_peer *peer)
 
 bool engine_is_silent(const struct engine *engine)
 {
-	if (engine->running || !list_is_empty((struct list *)&engine->jobs) || engine->asking ||
-	    engine->show != SHOW_DONE || !engine_is_ready(engine) ||
-	    atomic_load(&engine->stamper->has_due) || !list_is_empty((struct list *)&engine->later))
+	if (engine_has_jobs(engine) || engine->asking || engine->show != SHOW_DONE ||
+	    !engine_is_ready(engine) || atomic_load(&engine->stamper->has_due) ||
+	    !list_is_empty(&engine->later))
 		return false;
-	if (engine->stamper->staged && !list_is_empty((struct list *)&engine->peers))
+	if (engine->stamper->staged && !list_is_empty(&engine->peers))
 		return false;
-	list_for_each (node, (struct list *)&engine->peers)
+	list_for_each (node, &engine->peers)
 		if (!is_at_rest(container_of(node, struct engine_peer, node)))
 			return false;
 	return true;

@@ -51,7 +51,7 @@ static int64_t fold_to(const struct engine *engine, enum group number)
 
 static void fold(struct engine *engine)
 {
-	struct job *base;
+	static const struct job_steps steps = {.run = run_fold, .done = fold_done};
 	struct fold_job *job;
 	bool any = false;
 	int64_t revisions[GROUPS];
@@ -60,14 +60,11 @@ static void fold(struct engine *engine)
 		revisions[group] = fold_to(engine, group);
 		any |= revisions[group] > 0;
 	}
-	base = any ? job_new(engine, NULL, sizeof(*job)) : NULL;
-	if (!base)
+	job = any ? job_new(engine, &steps, sizeof(*job)) : NULL;
+	if (!job)
 		return;
-	job = container_of(base, struct fold_job, job);
 	memcpy(job->revisions, revisions, sizeof(revisions));
-	base->run = run_fold;
-	base->done = fold_done;
-	job_add(base);
+	job_add(&job->job);
 }
 
 /* --- rows that peers still need --------------------------------------------------------------- */
@@ -141,17 +138,15 @@ static void prune_done(struct job *base, enum err e)
 
 static void prune(struct engine *engine)
 {
+	static const struct job_steps steps = {
+		.prepare = prepare_prune, .run = run_prune, .done = prune_done};
 	struct job *job;
 
 	if (atomic_load(&engine->stamper->journal_bytes) <= (uint64_t)JOURNAL_BYTES_MAX)
 		return;
-	job = job_new(engine, NULL, sizeof(struct prune_job));
-	if (!job)
-		return;
-	job->prepare = prepare_prune;
-	job->run = run_prune;
-	job->done = prune_done;
-	job_add(job);
+	job = job_new(engine, &steps, sizeof(struct prune_job));
+	if (job)
+		job_add(job);
 }
 
 static bool load_held(void *context, struct bytes name, struct bytes value)
@@ -198,7 +193,7 @@ enum err upkeep_load(struct engine *engine)
 void upkeep_tick(struct engine *engine)
 {
 	hold(engine);
-	if (engine->running || !list_is_empty(&engine->jobs))
+	if (engine_has_jobs(engine))
 		return;
 	fold(engine);
 	prune(engine);

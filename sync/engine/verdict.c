@@ -93,8 +93,9 @@ static void verdict_fini(struct job *base)
 enum err engine_give_verdict(struct engine *engine, enum verdict verdict, const struct bytes *keys,
 			     size_t count, verdict_fn *fn, void *context)
 {
+	static const struct job_steps steps = {
+		.run = run_verdict, .done = verdict_done, .fini = verdict_fini};
 	struct verdict_job *job;
-	struct job *base;
 	bool fits;
 
 	assert(count <= PAGE_KEYS_MAX);
@@ -102,26 +103,22 @@ enum err engine_give_verdict(struct engine *engine, enum verdict verdict, const 
 		return ERR_STOPPED;
 	if (!engine_is_ready(engine))
 		return ERR_BUSY;
-	base = job_new(engine, NULL, sizeof(*job));
-	if (!base)
+	job = job_new(engine, &steps, sizeof(*job));
+	if (!job)
 		return ERR_NOMEM;
-	job = container_of(base, struct verdict_job, job);
-	job->keys = arena_calloc(&base->arena, count + 1, sizeof(*job->keys));
-	job->results = arena_calloc(&base->arena, count + 1, sizeof(*job->results));
+	job->keys = arena_calloc(&job->job.arena, count + 1, sizeof(*job->keys));
+	job->results = arena_calloc(&job->job.arena, count + 1, sizeof(*job->results));
 	fits = job->keys && job->results;
 	for (; fits && job->count < count; job->count++)
-		fits = arena_copy(&base->arena, keys[job->count], &job->keys[job->count]);
+		fits = arena_copy(&job->job.arena, keys[job->count], &job->keys[job->count]);
 	if (!fits) {
-		job_free(base);
+		job_free(&job->job);
 		return fault(ERR_NOMEM, "a verdict on %zu keys", count);
 	}
 	job->verdict = verdict;
 	job->seen = store_settled(engine->store);
 	job->fn = fn;
 	job->context = context;
-	base->run = run_verdict;
-	base->done = verdict_done;
-	base->fini = verdict_fini;
-	job_add(base);
+	job_add(&job->job);
 	return ERR_OK;
 }
