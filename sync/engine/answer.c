@@ -11,9 +11,6 @@ struct answering {
 	uint64_t number;  /* ours */
 	uint64_t nonce;
 	struct snapshot *snapshot;
-	struct bytes low;
-	struct bytes high;
-	struct arena arena;
 	bool is_stuck; /* a key is too large for the peer */
 };
 
@@ -26,7 +23,6 @@ void answer_close(struct engine_peer *peer)
 	if (!answering)
 		return;
 	snapshot_free(answering->snapshot);
-	arena_fini(&answering->arena);
 	free(answering);
 }
 
@@ -48,7 +44,7 @@ void answer_open(struct engine_peer *peer, const struct session_open *open)
 {
 	answer_close(peer);
 	peer->open = *open;
-	peer->open.range = (struct key_range){bytes_of("\0", 1), bytes_of(NULL, 0)};
+	peer->open.range = (struct key_range){0}; /* all keys are compared, whatever it says */
 	peer->has_open = true;
 }
 
@@ -81,12 +77,9 @@ static enum err open_now(struct engine_peer *peer)
 
 	if (!answering)
 		return fault(ERR_NOMEM, "a comparison");
-	arena_init(&answering->arena, MIB);
 	answering->session = peer->open.session;
-	answering->number = engine->config.host.random(engine->config.host.context) | 1;
+	answering->number = engine_random(engine) | 1;
 	answering->nonce = peer->open.nonce;
-	answering->low = peer->open.range.key;
-	answering->high = peer->open.range.end;
 	peer->answering = answering;
 	peer->has_open = false;
 	e = snapshot_new(engine, peer->open.group, peer, &peer->pushes[peer->open.group].has,
@@ -123,8 +116,7 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 	}
 	reconcile = (struct reconcile){
 		.sequence = &answering->snapshot->sequence,
-		.low = answering->low,
-		.high = answering->high,
+		.low = bytes_of("\0", 1),
 		.nonce = answering->nonce,
 		.bytes_max = RECONCILE_MESSAGE_BYTES,
 	};

@@ -40,9 +40,8 @@ static void start(struct engine_peer *peer, enum group group)
 		.engine = engine,
 		.peer = peer,
 		.group = group,
-		.session = claim_number(engine->config.host.random(engine->config.host.context),
-					group),
-		.nonce = engine->config.host.random(engine->config.host.context),
+		.session = claim_number(engine_random(engine), group),
+		.nonce = engine_random(engine),
 		.pieces = BUFFER_INIT(PAGE_BYTES_MAX),
 		.moved_ms = engine_now(engine),
 	};
@@ -187,15 +186,8 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 /* A comparison that nothing but the time called for waits while the log has more to tell. */
 static bool is_premature(struct asking *asking)
 {
-	struct vector gain = {0};
-	bool premature;
-
-	if (!asking->peer->pulls[asking->group].is_periodic)
-		return false;
-	premature =
-		engine_gain(asking->engine, asking->group, &asking->theirs, &gain) || gain.count;
-	vector_fini(&gain);
-	return premature;
+	return asking->peer->pulls[asking->group].is_periodic &&
+	       !engine_has(asking->engine, asking->group, &asking->theirs);
 }
 
 void ask_opened(struct engine_peer *peer, const struct session_opened *opened)

@@ -69,23 +69,69 @@ static void sort_left(struct asking *asking)
 	asking->count = kept;
 }
 
-static void fetch(struct asking *asking)
+static void say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte)
 {
 	struct message message = {.kind = MESSAGE_SESSION_FETCH};
-	size_t left, keys_max = asking->engine->config.page_keys;
-
-	sort_left(asking);
-	left = asking->count - asking->asked;
 
 	message.as.session_fetch = (struct session_fetch){
 		.session = asking->answer,
-		.keys = asking->keys + asking->asked,
-		.key_count = left < keys_max ? left : keys_max,
+		.keys = asking->keys + first,
+		.key_count = count,
 		.takes_pieces = true,
 		.takes_private = true,
+		.from = from_byte,
 	};
-	asking->asked += message.as.session_fetch.key_count;
 	engine_send(asking->peer, &message);
+}
+
+static void fetch(struct asking *asking)
+{
+	size_t first = asking->asked, count = asking->engine->config.page_keys;
+
+	sort_left(asking);
+	if (count > asking->count - first)
+		count = asking->count - first;
+	asking->asked += count;
+	say_fetch(asking, first, count, 0);
+}
+
+/* What is no page is dropped, as any message that does not fit: the comparison starts over when
+ * nothing comes any more.  The peer makes the page anew for each piece; if that was not the same
+ * each time (other rules show a node otherwise), pieces of two pages must not pass for one. */
+static struct inbound *take_whole(struct asking *asking, uint64_t digest)
+{
+	struct engine_peer *peer = asking->peer;
+	struct bytes whole = buffer_bytes(&asking->pieces);
+	struct inbound *inbound = value_digest(whole) == digest ? inbound_new(peer, whole) : NULL;
+
+	buffer_fini(&asking->pieces);
+	asking->pieces = BUFFER_INIT(PAGE_BYTES_MAX);
+	if (!inbound || (inbound->message.kind == MESSAGE_SESSION_PAGE &&
+			 !inbound->message.as.session_page.whole_bytes))
+		return inbound;
+	inbound_free(inbound);
+	return NULL;
+}
+
+/* A piece of the page of one key that no message can hold; the page, when it is whole, as if it had
+ * come in one message: the caller's to free.  Each is asked for when the one before has come: so
+ * neither a queue nor a slow uplink is ever full of them, and whatever is urgent goes in
+ * between. */
+static struct inbound *take_piece(struct asking *asking, const struct session_page *page)
+{
+	if (page->piece_from != asking->pieces.size)
+		return NULL; /* it came before */
+	asking->moved_ms = engine_now(asking->engine);
+	/* All at once: a buffer that grows takes up to twice as much. */
+	if (!buffer_reserve(&asking->pieces, page->whole_bytes - page->piece_from) ||
+	    !buffer_append(&asking->pieces, page->piece))
+		engine_die(asking->engine, fault(ERR_NOMEM, "a page of %llu bytes",
+						 (unsigned long long)page->whole_bytes));
+	else if (asking->pieces.size < page->whole_bytes)
+		say_fetch(asking, asking->came, 1, asking->pieces.size);
+	else
+		return take_whole(asking, page->whole_digest);
+	return NULL;
 }
 
 /* The page must be what was asked for next.  What did not fit into it is asked for again. */
@@ -131,7 +177,7 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 	if (!ask_is_for(engine, peer) || asking->session != page->session || !fits(asking, page))
 		return;
 	if (page->whole_bytes) {
-		whole = asking_piece(asking, page);
+		whole = take_piece(asking, page);
 		if (whole)
 			ask_page(peer, whole);
 		inbound_free(whole);
@@ -226,18 +272,16 @@ static enum err prepare_end(struct job *base)
 	struct end_job *job = container_of(base, struct end_job, job);
 	struct engine *engine = base->engine;
 	struct asking *asking = engine->asking;
-	const struct peer_record *record;
 	struct vector now = {0};
 	enum err e;
 
-	if (!asking || asking->session != job->session)
+	if (!ask_has(engine, job->session))
 		return ERR_BUSY;
 	if (asking->asked < asking->count) {
 		job->is_late = true;
 		return ERR_BUSY;
 	}
-	record = peer_record_of(engine, &asking->peer->actor.site);
-	job->record = *record;
+	job->record = *peer_record_of(engine, &asking->peer->actor.site);
 	/* Where windows come, they go on from where they are. */
 	if (!asking->peer->pulls[asking->group].on)
 		peer_record_read(&job->record, asking->group, asking->incarnation,
@@ -249,7 +293,7 @@ static enum err prepare_end(struct job *base)
 	if (!e)
 		e = claims_copy(&engine->claims, &job->known);
 	if (!e)
-		e = clock_at(&engine->clock, asking->group, store_settled(engine->store), &now);
+		e = engine_vector(engine, asking->group, &now);
 	if (!e)
 		e = vector_merge(&now, &job->step.delta);
 	if (!e)
@@ -265,9 +309,8 @@ static enum err prepare_end(struct job *base)
 static enum err end_now(struct end_job *job)
 {
 	struct engine *engine = job->job.engine;
-	bool is_current = engine->asking && engine->asking->session == job->session;
+	bool is_current = ask_has(engine, job->session);
 	const struct asking *asking = is_current ? engine->asking : NULL;
-	struct peer_record *record = peer_record_of(engine, &job->record.site);
 	struct engine_peer *peer = asking ? asking->peer : NULL;
 	struct pull *pull;
 	enum err e = clock_step(&engine->clock, job->group, &job->step);
@@ -281,13 +324,8 @@ static enum err end_now(struct end_job *job)
 	else if (job->rolls_back)
 		engine->rollback = ROLLBACK_NONE;
 	engine->cover.is_stale[job->group] = false;
-	if (record) {
-		peer_record_keep_acked(&job->record, record);
-		*record = job->record;
-	}
-	claims_fini(&engine->claims);
-	engine->claims = job->known;
-	job->known.count = 0;
+	peer_record_take(peer_record_of(engine, &job->record.site), &job->record);
+	claims_move(&job->known, &engine->claims);
 	if (job->barrier) {
 		engine->barriers[job->group] = job->barrier;
 		engine_notice(engine, NOTICE_BARRIER, peer, bytes_of(NULL, 0), "");
@@ -314,7 +352,7 @@ static void end_done(struct job *base, enum err e)
 	struct engine *engine = base->engine;
 	struct engine_peer *peer = engine->asking ? engine->asking->peer : NULL;
 
-	if (!engine->asking || engine->asking->session != job->session) {
+	if (!ask_has(engine, job->session)) {
 		if (!e)
 			e = end_now(job);
 		if (e && err_is_fault(e))

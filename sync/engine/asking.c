@@ -106,9 +106,3 @@ void ask_late(struct engine *engine, enum group group, struct bytes key)
 	if (e)
 		engine_die(engine, e);
 }
-
-void ask_refused(struct engine_peer *peer)
-{
-	if (ask_is_for(peer->engine, peer))
-		ask_end(peer->engine);
-}

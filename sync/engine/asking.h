@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* asking.h - a comparison that this site asks for, as its files know it: ask.c opens it and finds
- * what differs, ask_pages.c fetches that and ends it, ask_pieces.c puts long pages together. */
+ * what differs, ask_pages.c fetches that and ends it. */
 #ifndef SYNC_ENGINE_ASKING_H
 #define SYNC_ENGINE_ASKING_H
 
@@ -43,17 +43,12 @@ void ask_pump(struct engine *engine);
 void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
 void ask_compare(struct engine_peer *peer, const struct session_compare *compare);
 void ask_page(struct engine_peer *peer, struct inbound *inbound);
-void ask_refused(struct engine_peer *peer);
 void ask_end(struct engine *engine); /* lets go of it, whatever its state */
 /* A key that another merge wrote, maybe while a comparison of its group is under way. */
 void ask_late(struct engine *engine, enum group group, struct bytes key);
 void ask_lost(struct engine *engine); /* the same, for a link that is gone */
 bool ask_has(const struct engine *engine, uint64_t session);
 bool ask_is_for(const struct engine *engine, const struct engine_peer *peer);
-
-/* A piece of the page that was asked for; the page, when it is whole, as if it had come in one
- * message: the caller's to free. */
-struct inbound *asking_piece(struct asking *asking, const struct session_page *page);
 
 /* Fetches what is left, or ends the comparison. */
 void asking_go_on(struct asking *asking);

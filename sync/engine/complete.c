@@ -108,7 +108,7 @@ static struct job *complete_new(struct engine *engine, const struct due *due)
 	if (!job)
 		return NULL;
 	if (!arena_copy(&job->job.arena, due->key, &job->key) ||
-	    space_outside(&engine->space, job->key, &job->job.arena, &key)) {
+	    space_outside(&engine->stamper->space, job->key, &job->job.arena, &key)) {
 		job_fail(&job->job, fault(ERR_NOMEM, "a key"));
 		return NULL;
 	}

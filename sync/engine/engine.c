@@ -10,8 +10,6 @@
 
 #define RETRY_PATIENCE_MS 5000 /* until a window that was asked for is asked for again */
 
-/* --- what comes out --------------------------------------------------------------------------- */
-
 /* --- what goes on ----------------------------------------------------------------------------- */
 
 static void engine_pump(struct engine *engine)
@@ -161,6 +159,7 @@ enum err engine_connected(struct engine *engine, struct engine_peer **ret_peer)
 	if (!peer)
 		return fault(ERR_NOMEM, "a peer");
 	peer->engine = engine;
+	list_init(&peer->questions);
 	peer->compared_ms = engine_now(engine);
 	list_append(&engine->peers, &peer->node);
 	*ret_peer = peer;
@@ -181,6 +180,79 @@ enum err engine_start(struct engine *engine)
 
 	engine_pump(engine);
 	return e;
+}
+
+/* --- what the store has of an engine, at its start -------------------------------------------- */
+
+struct loading {
+	struct engine *engine;
+	bool is_damaged;
+};
+
+static bool load_peer(void *context, struct bytes name, struct bytes value)
+{
+	struct loading *loading = context;
+	struct engine *engine = loading->engine;
+	struct peer_record *grown =
+		reallocarray(engine->records, engine->record_count + 1, sizeof(*grown));
+
+	(void)name;
+	if (grown)
+		engine->records = grown;
+	loading->is_damaged = !grown || !peer_record_decode(value, &grown[engine->record_count]);
+	engine->record_count += !loading->is_damaged;
+	return !loading->is_damaged;
+}
+
+static enum err load_peers(struct engine *engine)
+{
+	struct loading loading = {.engine = engine};
+	enum err e = records_scan(&engine->reader, RECORD_PEERS, load_peer, &loading);
+
+	if (!e && loading.is_damaged)
+		e = fault(ERR_DAMAGED, "the record of a peer cannot be read");
+	return e;
+}
+
+static enum err load_identity(struct engine *engine)
+{
+	struct stamper *stamper = engine->stamper;
+	enum err e = identity_get(&engine->reader, stamper->identity, &stamper->has_identity,
+				  &engine->heal);
+
+	if (e || !stamper->has_identity)
+		return e;
+	engine->clock.self = identity_self(stamper->identity);
+	engine->clock.begin = identity_begin(stamper->identity);
+	return ERR_OK;
+}
+
+static enum err load(struct engine *engine)
+{
+	struct space_reader *reader = &engine->reader;
+	int64_t ceiling_ms = 0;
+	enum err e = load_identity(engine);
+
+	if (!e)
+		e = clock_load(&engine->clock, reader);
+	if (!e)
+		e = claims_load(&engine->claims, reader);
+	if (!e)
+		e = load_peers(engine);
+	if (!e)
+		e = record_get_number(reader, record_named("stamp"), &ceiling_ms);
+	if (!e)
+		e = record_get_number(reader, record_named("holds"), &engine->holds);
+	for (int group = 0; !e && group < GROUPS; group++)
+		e = record_get_number(reader, record_barrier(group), &engine->barriers[group]);
+	hlc_init(&engine->stamper->hlc, ceiling_ms);
+	if (!e)
+		e = upkeep_load(engine);
+	if (!e)
+		e = rollback_load(engine);
+	if (!e)
+		e = cover_load(engine);
+	return e ? e : shown_load(engine);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -211,8 +283,7 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 	engine->clock.written = stamper->written;
 	for (int group = 0; group < GROUPS; group++)
 		engine->clock_versions[group] = 1;
-	engine->space = stamper->space;
-	engine->reader.space = &engine->space;
+	engine->reader.space = &stamper->space;
 	engine->reader.store = config->reader;
 	engine->deltas = config->deltas;
 	engine->writer_deltas = config->writer_deltas;
@@ -229,14 +300,14 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 		return e;
 	}
 	*ret_engine = engine;
-	e = engine_load(engine);
+	e = load(engine);
 	if (e) {
 		engine_die(engine, e);
 		return ERR_OK;
 	}
 	stamper_note_all(stamper, store_settled(store));
-	engine->nonce = config->host.random(config->host.context);
-	stamper->tag = config->host.random(config->host.context);
+	engine->nonce = engine_random(engine);
+	stamper->tag = engine_random(engine);
 	return ERR_OK;
 }
 

@@ -53,14 +53,6 @@ enum err entry_make(const struct engine *engine, const struct claims *claims,
 	return ERR_OK;
 }
 
-static bool is_in(const struct claim *claims, size_t count, uint64_t id)
-{
-	for (size_t i = 0; i < count; i++)
-		if (claims[i].id == id)
-			return true;
-	return false;
-}
-
 enum err entry_claims(const struct claims *known, const struct entry *entries, size_t count,
 		      struct arena *arena, struct claim **ret_claims, size_t *ret_count)
 {
@@ -75,7 +67,7 @@ enum err entry_claims(const struct claims *known, const struct entry *entries, s
 			uint64_t id = entries[i].claims[j];
 			const struct claim *claim = claims_find(known, id);
 
-			if (!claim || is_in(claims, found, id))
+			if (!claim || claim_find(claims, found, id))
 				continue;
 			claims[found].id = id;
 			e = vector_copy(&claim->vector, &claims[found].vector);

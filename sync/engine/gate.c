@@ -226,13 +226,3 @@ enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum grou
 		e = expect_deletes(&preparing, entries, count);
 	return e ? e : find_guarded(&preparing, entries, count);
 }
-
-void gate_settle(struct engine *engine, enum err e)
-{
-	breaker_settle(&engine->breaker, !e);
-}
-
-void gating_fini(struct gating *gating)
-{
-	vector_fini(&gating->backlog);
-}

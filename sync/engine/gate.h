@@ -27,7 +27,7 @@
  * that is something and controllers would do it; and what is in it waits with it, for an apiserver
  * deletes custom resources before their definition.
  *
- * Threads: the writer's, but for gate_prepare(), gate_settle() and gating_fini(). */
+ * Threads: the writer's, but for gate_prepare(). */
 #ifndef SYNC_ENGINE_GATE_H
 #define SYNC_ENGINE_GATE_H
 
@@ -51,12 +51,10 @@ struct gating {
 	size_t guarded_count;
 };
 
-/* Entries whose deletion takes others along are moved before the rest. */
+/* Entries whose deletion takes others along are moved before the rest.  After the merge the caller
+ * ends the backlog, and settles the breaker. */
 enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
 		      struct entry *entries, size_t count, struct arena *arena);
-/* After the merge: what it counted stands if it is durable. */
-void gate_settle(struct engine *engine, enum err e);
-void gating_fini(struct gating *gating);
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 

@@ -8,11 +8,6 @@
 
 #define FRESH_MS 5000 /* an answer that nobody fetched is too old after it */
 
-struct gated_list {
-	struct list questions; /* the oldest first */
-	size_t count;
-};
-
 struct question {
 	struct list node;
 	struct arena arena;
@@ -22,9 +17,9 @@ struct question {
 	int64_t told_ms;
 };
 
-static struct question *find(const struct gated_list *list, struct bytes key)
+static struct question *find(const struct engine_peer *peer, struct bytes key)
 {
-	list_for_each (node, &list->questions) {
+	list_for_each (node, &peer->questions) {
 		struct question *question = container_of(node, struct question, node);
 
 		if (bytes_equal(question->key, key))
@@ -33,10 +28,10 @@ static struct question *find(const struct gated_list *list, struct bytes key)
 	return NULL;
 }
 
-static void drop(struct gated_list *list, struct question *question)
+static void drop(struct engine_peer *peer, struct question *question)
 {
 	list_remove(&question->node);
-	list->count--;
+	peer->question_count--;
 	arena_fini(&question->arena);
 	free(question);
 }
@@ -46,7 +41,6 @@ static void drop(struct gated_list *list, struct question *question)
 static enum err ask(struct engine_peer *peer, struct bytes key)
 {
 	struct message message = {.kind = MESSAGE_GATED, .as.gated.key = key};
-	struct gated_list *list = peer->gated;
 	struct question *question = calloc(1, sizeof(*question));
 
 	if (!question)
@@ -56,10 +50,10 @@ static enum err ask(struct engine_peer *peer, struct bytes key)
 		free(question);
 		return fault(ERR_NOMEM, "a question to a peer");
 	}
-	if (list->count == GATED_QUESTIONS_MAX)
-		drop(list, container_of(list->questions.next, struct question, node));
-	list_append(&list->questions, &question->node);
-	list->count++;
+	if (peer->question_count == GATED_QUESTIONS_MAX)
+		drop(peer, container_of(peer->questions.next, struct question, node));
+	list_append(&peer->questions, &question->node);
+	peer->question_count++;
 	return engine_send(peer, &message);
 }
 
@@ -71,16 +65,16 @@ enum err gated_look(struct engine *engine, const struct site *site, struct bytes
 	bool is_fresh, fits;
 
 	*ret_state = GATED_UNKNOWN;
-	if (!peer || !peer->gated)
+	if (!peer || !peer->tells_gated)
 		return ERR_OK;
 	*ret_state = GATED_ASKED;
-	question = find(peer->gated, key);
+	question = find(peer, key);
 	if (question && !question->is_told)
 		return ERR_OK;
 	is_fresh = question && engine_now(engine) - question->told_ms <= FRESH_MS;
 	fits = !is_fresh || arena_copy(arena, question->why, ret_why);
 	if (question)
-		drop(peer->gated, question);
+		drop(peer, question);
 	if (!is_fresh)
 		return ask(peer, key);
 	*ret_state = GATED_TOLD;
@@ -115,28 +109,15 @@ void gated_receive(struct engine_peer *peer, const struct gated *gated)
 		answer(peer, gated->key);
 		return;
 	}
-	question = peer->gated ? find(peer->gated, gated->key) : NULL;
+	question = find(peer, gated->key);
 	if (!question || question->is_told)
 		return;
 	question->is_told = arena_copy(&question->arena, gated->why, &question->why);
 	question->told_ms = engine_now(peer->engine);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
-
-void gated_begin(struct engine_peer *peer)
-{
-	if (peer->gated)
-		return;
-	peer->gated = calloc(1, sizeof(*peer->gated));
-	if (peer->gated) /* else it counts as one that does not tell */
-		list_init(&peer->gated->questions);
-}
-
 void gated_end(struct engine_peer *peer)
 {
-	while (peer->gated && peer->gated->count)
-		drop(peer->gated, container_of(peer->gated->questions.next, struct question, node));
-	free(peer->gated);
-	peer->gated = NULL;
+	while (peer->question_count)
+		drop(peer, container_of(peer->questions.next, struct question, node));
 }

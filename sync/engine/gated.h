@@ -23,7 +23,6 @@ enum gated_state {
 enum err gated_look(struct engine *engine, const struct site *site, struct bytes key,
 		    struct arena *arena, enum gated_state *ret_state, struct bytes *ret_why);
 
-void gated_begin(struct engine_peer *peer); /* its hello said that it answers */
 void gated_receive(struct engine_peer *peer, const struct gated *gated);
 void gated_end(struct engine_peer *peer);
 

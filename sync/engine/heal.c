@@ -172,11 +172,6 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 		 : stampers_attach(base->engine->config.stampers, stamper, space_revision(apply));
 }
 
-static uint64_t draw(const struct engine *engine)
-{
-	return engine->config.host.random(engine->config.host.context);
-}
-
 static void begin_done(struct job *base, enum err e)
 {
 	struct begin_job *job = container_of(base, struct begin_job, job);
@@ -190,7 +185,7 @@ static void begin_done(struct job *base, enum err e)
 	}
 	engine->clock.self = identity_self(&job->identity);
 	engine->clock.begin = identity_begin(&job->identity);
-	engine->nonce = draw(engine);
+	engine->nonce = engine_random(engine);
 	engine->heal = job->heal;
 	if (job->is_clone)
 		rollback_cancel(engine);
@@ -198,9 +193,7 @@ static void begin_done(struct job *base, enum err e)
 		heal_ready(engine);
 		return;
 	}
-	claims_fini(&engine->claims);
-	engine->claims = job->known;
-	job->known.count = 0;
+	claims_move(&job->known, &engine->claims);
 	engine_notice(engine, NOTICE_INCARNATION, NULL, bytes_of(NULL, 0), "begun");
 	revise_all(job);
 	jump(engine, job->jump_to);
@@ -221,7 +214,7 @@ static const struct job_steps begin_steps = {
 static void draw_site(const struct engine *engine, struct site *site)
 {
 	for (size_t i = 0; i < SITE_BYTES; i += sizeof(uint64_t)) {
-		uint64_t part = draw(engine);
+		uint64_t part = engine_random(engine);
 
 		memcpy(site->bytes + i, &part, sizeof(part));
 	}
@@ -235,7 +228,7 @@ static void begin_first(struct engine *engine)
 		return;
 	job->is_first = true;
 	draw_site(engine, &job->identity.site);
-	identity_begin_next(&job->identity, 0, 0, draw(engine));
+	identity_begin_next(&job->identity, 0, 0, engine_random(engine));
 	job_add(&job->job);
 }
 
@@ -259,10 +252,10 @@ static void begin(struct engine *engine, const struct actor *old, int64_t common
 	job->identity = *engine->stamper->identity;
 	draw_site(engine, &site);
 	if (job->is_clone)
-		identity_begin_site(&job->identity, &site, common, draw(engine));
+		identity_begin_site(&job->identity, &site, common, engine_random(engine));
 	else
 		identity_begin_next(&job->identity, common, engine->heard_incarnation,
-				    draw(engine));
+				    engine_random(engine));
 	job->heal = (struct healing){.old = *old, .common = common};
 	job->jump_to = (seen > head ? seen : head) + INCARNATION_JUMP;
 	job_add(&job->job);

@@ -39,12 +39,9 @@ static enum err say_vectors(struct engine *engine, struct engine_peer *peer, str
 	enum err e = ERR_OK;
 
 	for (int group = 0; !e && group < GROUPS; group++) {
-		struct pull *pull = &peer->pulls[group];
-
-		e = clock_at(&engine->clock, group, head, &hello->vectors[group]);
-		vector_fini(&pull->ours);
-		if (!e)
-			e = vector_copy(&hello->vectors[group], &pull->ours);
+		vector_fini(&peer->pulls[group].ours);
+		e = clock_tell(&engine->clock, group, head, &peer->pulls[group].ours,
+			       &hello->vectors[group]);
 	}
 	return e;
 }
@@ -207,18 +204,6 @@ static bool has_place(struct engine_peer *peer)
 	peer->is_doubted = peer->is_copy = true;
 	hello_pump(peer);
 	return false;
-}
-
-void hello_gone(const struct engine_peer *peer)
-{
-	list_for_each (node, &peer->engine->peers) {
-		struct engine_peer *other = container_of(node, struct engine_peer, node);
-
-		if (!other->is_doubted || !peer->is_known || !are_twins(other, peer))
-			continue;
-		other->is_doubted = other->is_copy = false;
-		hello_introduce(other);
-	}
 }
 
 static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
@@ -395,8 +380,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->is_hub = hello->is_hub;
 	hear_namespaces(peer, hello->namespaces);
 	peer->takes_health = hello->takes_health;
-	if (hello->tells_gated)
-		gated_begin(peer);
+	peer->tells_gated |= hello->tells_gated;
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);
@@ -408,9 +392,8 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 		engine_die(engine, e);
 		return;
 	}
-	if (is_new)
-		compare_rules(peer, hello);
 	if (is_new) {
+		compare_rules(peer, hello);
 		peer->is_ready = false;
 		start_pulls(peer, record);
 	}
@@ -419,4 +402,46 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	if (is_new || !hello->is_answer)
 		peer->owes_answer = true;
 	hello_pump(peer);
+}
+
+/* --- a link is gone, and with it all that was under way on it --------------------------------- */
+
+static void end_doubts(const struct engine_peer *peer)
+{
+	list_for_each (node, &peer->engine->peers) {
+		struct engine_peer *other = container_of(node, struct engine_peer, node);
+
+		if (!other->is_doubted || !peer->is_known || !are_twins(other, peer))
+			continue;
+		other->is_doubted = other->is_copy = false;
+		hello_introduce(other);
+	}
+}
+
+void peer_end(struct engine_peer *peer)
+{
+	struct engine *engine = peer->engine;
+
+	list_remove(&peer->node);
+	end_doubts(peer);
+	jobs_forget_peer(engine, peer);
+	answer_close(peer);
+	if (ask_is_for(engine, peer))
+		ask_lost(engine);
+	for (int group = 0; group < GROUPS; group++) {
+		vector_fini(&peer->pulls[group].told);
+		vector_fini(&peer->pulls[group].ours);
+		vector_fini(&peer->pushes[group].told);
+		vector_fini(&peer->pushes[group].has);
+		revset_fini(&peer->brought[group]);
+	}
+	after_cut_end(peer);
+	gated_end(peer);
+	free(peer);
+}
+
+void peers_end(struct engine *engine)
+{
+	while (!list_is_empty(&engine->peers))
+		peer_end(container_of(engine->peers.next, struct engine_peer, node));
 }

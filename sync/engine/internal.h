@@ -3,7 +3,7 @@
  *
  * Data flows one way: receive.c takes messages apart and hands them to hello.c (who is there),
  * pull.c (windows that come in), push.c (windows that go out), ask.c and answer.c (comparisons of
- * states).  What changes the store goes as a job through job.c, one after the other; merge.c is the
+ * states).  What changes the store goes as a job through job.c, one after the other; merge.h is the
  * part of a job that runs on the writer.  When a job is done, or the store has moved, engine.c
  * looks what can be sent: it stands above all others, and none of them calls it.
  *
@@ -55,7 +55,6 @@ struct overlay_state {	 /* overlay.h */
 struct engine {
 	struct engine_config config;
 	struct store *store;
-	struct space space;
 	struct space_reader reader;
 	struct log_hold *hold; /* rows that peers still need */
 	struct stamper *stamper;
@@ -145,7 +144,7 @@ struct engine_peer {
 	uint64_t nonce;
 	bool is_known; /* its introduction came */
 	bool is_ready; /* its answer to ours too */
-	bool is_hub, is_refused;
+	bool is_hub;
 	char namespaces[COVER_BYTES_MAX + 1]; /* that it takes */
 	bool owes_introduction;
 	bool owes_answer; /* to its hello */
@@ -154,7 +153,9 @@ struct engine_peer {
 	bool has_copy;	  /* somebody came with its identity, and is another site now */
 	bool is_asked;	  /* for a sign of life */
 	bool takes_health;
-	struct gated_list *gated;      /* questions to it; NULL: it does not answer */
+	bool tells_gated;
+	struct list questions; /* to it, the oldest first: gated.h */
+	size_t question_count;
 	struct vector backlog[GROUPS]; /* of the time before this link: after_cut.h */
 	const char *after_cut;	       /* why all of it waits; NULL: gates decide key by key */
 	int64_t linked_noted_ms;       /* after_cut.c */
@@ -213,18 +214,13 @@ void engine_send_encoded(struct engine_peer *peer, struct bytes message);
 void engine_refuse(struct engine_peer *peer, enum refusal why, const char *text);
 void engine_refuse_clone(struct engine_peer *peer, uint64_t nonce);
 int64_t engine_now(const struct engine *engine); /* ms */
+uint64_t engine_random(const struct engine *engine);
 /* For how long the peer could have answered to what was said then. */
 int64_t engine_waited_ms(struct engine_peer *peer, int64_t since_ms);
 
-/* --- load.c, hubs.c, peer.c ------------------------------------------------------------------- */
-
-enum err engine_load(struct engine *engine);
-enum err hubs_add(struct engine *engine, const struct site *site, bool *ret_grew);
-void peer_end(struct engine_peer *peer); /* its link is gone */
-void peers_end(struct engine *engine);
-
 /* --- show.c ----------------------------------------------------------------------------------- */
 
+enum err hubs_add(struct engine *engine, const struct site *site, bool *ret_grew);
 /* Shows everything anew by the engine's rules and hubs. */
 enum err show_all(struct engine *engine);
 void show_tick(struct engine *engine);
@@ -240,7 +236,8 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound);
 void hello_introduce(struct engine_peer *peer);
 void hello_pump(struct engine_peer *peer);
 void hello_receive(struct engine_peer *peer, const struct hello *hello);
-void hello_gone(const struct engine_peer *peer); /* its link is */
+void peer_end(struct engine_peer *peer); /* its link is gone */
+void peers_end(struct engine *engine);
 
 /* --- attach.c --------------------------------------------------------------------------------- */
 

@@ -40,7 +40,7 @@ void job_fail(struct job *job, enum err e)
 static enum err run(struct apply *store, void *context)
 {
 	struct job *job = context;
-	struct space_apply apply = {&job->engine->space, store};
+	struct space_apply apply = {&job->engine->stamper->space, store};
 	enum err e;
 
 	definition_forget(&job->engine->stamper->definition);

@@ -15,7 +15,6 @@
 struct merge_counts {
 	unsigned wildcards;
 	unsigned clocks_ahead;
-	unsigned rows;
 	unsigned private; /* entries that one of the two sites keeps to itself */
 };
 
@@ -69,8 +68,6 @@ void merge_fini(struct merge *merge);
 
 /* What became of the entry's key, and why. */
 enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
-/* notes.c: and back on the engine, when it is durable: the notices; peer may be NULL. */
-void merge_tell(struct engine *engine, struct engine_peer *peer, const struct merge *merge);
 
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home
  * does it; where none is known a hub; and every site where there is none. */

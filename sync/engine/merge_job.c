@@ -64,19 +64,19 @@ static void forget(struct merge_job *job)
 		vector_fini(&job->parts[i].step.delta);
 	vector_fini(&job->step.delta);
 	claims_fini(&job->known);
-	gating_fini(&job->gating);
+	vector_fini(&job->gating.backlog);
 }
 
 static void overtaken(struct job *base)
 {
 	struct merge_job *job = container_of(base, struct merge_job, job);
 
-	gate_settle(base->engine, ERR_OVERTAKEN);
+	breaker_settle(&base->engine->breaker, false);
 	forget(job);
 	job->gating = (struct gating){.now_ms = 0};
 	job->gains_claims = false;
 	job->merge.notes = job->merge.last_note = NULL;
-	job->merge.counts = (struct merge_counts){.rows = 0};
+	job->merge.counts = (struct merge_counts){.wildcards = 0};
 	job->merge.written_count = job->merge.due_count = 0;
 }
 
@@ -126,14 +126,12 @@ static enum err know_claims(struct merge_job *job)
 
 	for (size_t i = 0; !e && i < merge->claim_count; i++) {
 		const struct claim *claim = &merge->claims[i];
-		struct vector gain = {0};
 
-		e = engine_gain(merge->engine, merge->group, &claim->vector, &gain);
-		if (!e && (gain.count || merge->session) && !claims_find(&job->known, claim->id)) {
-			job->gains_claims = true;
-			e = claims_add(&job->known, claim->id, &claim->vector);
-		}
-		vector_fini(&gain);
+		if (claims_find(&job->known, claim->id) ||
+		    (!merge->session && engine_has(merge->engine, merge->group, &claim->vector)))
+			continue;
+		job->gains_claims = true;
+		e = claims_add(&job->known, claim->id, &claim->vector);
 	}
 	if (e || !merge->session)
 		return e;
@@ -164,31 +162,37 @@ enum err merge_job_prepare(struct merge_job *job)
 	return gate_prepare(&job->gating, peer, merge->group, job->entries, job->merged, arena);
 }
 
+/* What the merge came to, key by key, when it is durable. */
+static void tell(struct engine *engine, struct engine_peer *peer, const struct merge *merge)
+{
+	for (const struct merge_note *note = merge->notes; note; note = note->next)
+		engine_notice(engine, note->kind, peer, note->key, note->text);
+	if (merge->counts.wildcards)
+		engine_notice(engine, NOTICE_WILDCARD_RELAYED, peer, bytes_of(NULL, 0), "");
+	if (merge->counts.clocks_ahead)
+		engine_notice(engine, NOTICE_CLOCK_AHEAD, peer, bytes_of(NULL, 0), "");
+}
+
 enum err merge_job_take_over(struct merge_job *job, enum err e)
 {
 	struct engine *engine = job->job.engine;
 	struct merge *merge = &job->merge;
-	struct peer_record *record = peer_record_of(engine, &job->record.site);
 
-	gate_settle(engine, e);
+	breaker_settle(&engine->breaker, !e);
 	for (size_t i = 0; !e && i < job->part_count; i++)
 		e = clock_step(&engine->clock, merge->group, &job->parts[i].step);
 	if (!e)
 		e = clock_step(&engine->clock, merge->group, &job->step);
 	if (e)
 		return e;
-	peer_record_keep_acked(&job->record, record);
-	*record = job->record;
-	if (job->gains_claims) {
-		claims_fini(&engine->claims);
-		engine->claims = job->known;
-		job->known.count = 0;
-	}
+	peer_record_take(peer_record_of(engine, &job->record.site), &job->record);
+	if (job->gains_claims)
+		claims_move(&job->known, &engine->claims);
 	/* A page that the writer had when its comparison broke off says what the peer knew then:
 	 * the next one may have looked at these keys already. */
 	for (size_t i = 0; !ask_has(engine, merge->session) && i < merge->written_count; i++)
 		ask_late(engine, merge->group, merge->written[i]);
-	merge_tell(engine, job->job.peer, merge);
+	tell(engine, job->job.peer, merge);
 	complete_due(engine, merge);
 	return ERR_OK;
 }

@@ -7,8 +7,6 @@
 #include "sync/ledger/key.h"
 #include "sync/ledger/siblings.h"
 
-#include <assert.h>
-
 /* One key on its way through. */
 struct one {
 	struct merge *merge;
@@ -86,14 +84,6 @@ static enum err add_claim(struct context *context, struct vector *joined, const 
 	return e;
 }
 
-static const struct claim *sent_claim(const struct merge *merge, uint64_t id)
-{
-	for (size_t i = 0; i < merge->claim_count; i++)
-		if (merge->claims[i].id == id)
-			return &merge->claims[i];
-	return NULL;
-}
-
 static enum err find_contexts(struct one *one)
 {
 	static const struct vector none;
@@ -108,7 +98,7 @@ static enum err find_contexts(struct one *one)
 			      claims_find(merge->known, one->old_meta.claims[i]));
 	for (size_t i = 0; !e && i < one->entry->claim_count; i++)
 		e = add_claim(&one->there, &one->there_claims,
-			      sent_claim(merge, one->entry->claims[i]));
+			      claim_find(merge->claims, merge->claim_count, one->entry->claims[i]));
 	return e;
 }
 
@@ -209,6 +199,28 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	return e ? e : journal_ended(&ending, theirs, &one->merged);
 }
 
+/* Of MISTAKE_DISCARD: what no rule chooses is dropped. */
+static enum err discard(struct state *state, const struct policy *policy, struct arena *arena)
+{
+	struct judge judge = {.policy = policy};
+	enum err e = state_facts(state, policy, arena, &judge.facts);
+
+	for (size_t i = 0; i < state->count; i++) {
+		for (size_t j = 0; j < state->births[i].count; j++) {
+			struct cell *cell = &state->births[i].cells[j];
+			struct sibling *best = &cell->siblings[0];
+
+			for (size_t k = 1; k < cell->count; k++)
+				if (sibling_compare(&judge, &cell->id, &cell->siblings[k], best) >
+				    0)
+					best = &cell->siblings[k];
+			cell->siblings = best;
+			cell->count = 1;
+		}
+	}
+	return e;
+}
+
 static enum err merge_states(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -230,7 +242,7 @@ static enum err merge_states(struct one *one)
 	hear_stamps(merge, &theirs);
 	scope_policy(merge->engine->stamper->scope, one->entry->key, &policy);
 	if (mistake(&merge->engine->config.ledger, MISTAKE_DISCARD))
-		e = mistake_discard(&one->merged, &policy.policy, &merge->arena);
+		e = discard(&one->merged, &policy.policy, &merge->arena);
 	if (e)
 		return e;
 	one->changed = !state_equal(&one->old, &one->merged);
@@ -250,19 +262,9 @@ static bool is_wildcard(const struct one *one)
 	       (one->changed && !one->unknown_count);
 }
 
-static bool has_claim(const struct row_meta *meta, uint64_t id)
-{
-	for (size_t i = 0; i < meta->claim_count; i++)
-		if (meta->claims[i] == id)
-			return true;
-	return false;
-}
-
 static void add_row_claim(const struct merge *merge, struct row_meta *meta, uint64_t id)
 {
-	const struct claim *claim = claims_find(merge->known, id);
-
-	if (claim)
+	if (claims_find(merge->known, id))
 		row_meta_claim(meta, id);
 }
 
@@ -275,7 +277,7 @@ static void note_claims(struct one *one)
 		uint64_t id = one->entry->claims[i];
 		const struct claim *claim = claims_find(merge->known, id);
 
-		one->claims_more |= claim && !has_claim(&one->old_meta, id) &&
+		one->claims_more |= claim && !row_meta_has_claim(&one->old_meta, id) &&
 				    !vector_covers(&merge->local, &claim->vector) &&
 				    !vector_covers(merge->sender, &claim->vector);
 	}
@@ -335,7 +337,6 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 		e = key_write(merge->engine->stamper, merge->apply, &row, &meta, &merge->arena);
 	merge->last = space_revision(merge->apply);
 	merge->counts.wildcards += meta.wildcard;
-	merge->counts.rows++;
 	return e;
 }
 

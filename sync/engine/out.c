@@ -9,6 +9,11 @@ int64_t engine_now(const struct engine *engine)
 	return engine->config.host.now_ms(engine->config.host.context);
 }
 
+uint64_t engine_random(const struct engine *engine)
+{
+	return engine->config.host.random(engine->config.host.context);
+}
+
 void engine_notice(struct engine *engine, enum notice_kind kind, struct engine_peer *peer,
 		   struct bytes key, const char *text)
 {

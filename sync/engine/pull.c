@@ -271,15 +271,6 @@ static void add_window(struct engine_peer *peer, struct inbound *inbound)
 		add_job(peer, window, new_job(peer, inbound, 0, window->entry_count));
 }
 
-/* The peer says that a cursor is no good: states are to be compared. */
-static void heed_barrier(struct engine_peer *peer, enum group group, int64_t barrier)
-{
-	struct pull *pull = &peer->pulls[group];
-
-	pull->barrier = barrier;
-	compare_instead(pull);
-}
-
 /* A whole vector is taken even where its entries came before: what follows builds on it, and at one
  * revision it may have grown. */
 static bool came_before(const struct pull *pull, const struct window *window)
@@ -301,9 +292,11 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 
 	if (window->incarnation != peer->actor.incarnation)
 		return;
-	/* Told once, maybe before the peer's answer came: what it is about stands all the same. */
+	/* A cursor is no good.  Told once, maybe before the peer's answer came: what it is about
+	 * stands all the same. */
 	if (window->barrier > window->to) {
-		heed_barrier(peer, window->group, window->barrier);
+		pull->barrier = window->barrier;
+		compare_instead(pull);
 		return;
 	}
 	if (!peer->is_ready || !pull->on || (pull->wanted && !pull->is_periodic))
@@ -325,26 +318,19 @@ void pull_ack(struct engine_peer *peer, enum group group)
 	struct pull *pull = &peer->pulls[group];
 	const struct peer_record *record = peer_record_of(engine, &peer->actor.site);
 	struct message message = {.kind = MESSAGE_ACK};
-	struct vector now = {0};
-	enum err e = clock_at(&engine->clock, group, store_settled(engine->store), &now);
+	enum err e;
 
 	message.as.ack = (struct ack){
 		.group = group,
 		.incarnation = peer->actor.incarnation,
 		.cursor = record ? record->cursors[group] : 0,
 	};
-	if (!e)
-		e = vector_copy(&now, &message.as.ack.delta);
-	if (!e)
-		e = vector_subtract(&message.as.ack.delta, &pull->ours);
+	e = clock_tell(&engine->clock, group, store_settled(engine->store), &pull->ours,
+		       &message.as.ack.delta);
 	if (e) {
-		vector_fini(&now);
-		message_fini(&message);
 		engine_die(engine, e);
 		return;
 	}
-	vector_fini(&pull->ours);
-	pull->ours = now;
 	pull->acked_ms = engine_now(engine);
 	engine_send(peer, &message);
 }

@@ -7,7 +7,7 @@
  *
  * - It never ends inside a merge, whose rows mean something only together.
  * - Instead of one that no message can hold, states are compared.  A key that no message can hold
- *   comes in pieces there (ask_pieces.c).  To a peer of a release that does not take pieces, that
+ *   comes in pieces there (ask_pages.c).  To a peer of a release that does not take pieces, that
  *   key and all after it wait: a vector that passed over it would say that it is known.
  * - One of nothing but keys with coalesce-seconds waits until so long after the last one, or until
  *   another key is written, or many of them wait.  It is put off whole, for the same reason.
@@ -191,25 +191,17 @@ static enum err add_entries(struct cutting *cutting)
 	return e;
 }
 
+/* Where a stream begins nothing was told. */
 static enum err add_vector(struct cutting *cutting)
 {
 	struct push *push = &cutting->peer->pushes[cutting->group];
-	struct vector now = {0};
-	enum err e = clock_at(&cutting->engine->clock, cutting->group, cutting->to, &now);
+	const struct node_clock *clock = &cutting->engine->clock;
+	enum err e =
+		clock_tell(clock, cutting->group, cutting->to, &push->told, &cutting->window.delta);
 
-	if (!e)
-		e = vector_copy(&now, &cutting->window.delta);
-	if (!e && !push->is_whole)
-		e = vector_subtract(&cutting->window.delta, &push->told);
-	if (e) {
-		vector_fini(&now);
-		return e;
-	}
 	cutting->window.delta_is_whole = push->is_whole;
-	vector_fini(&push->told);
-	push->told = now;
-	push->own = clock_own(&cutting->engine->clock, cutting->group, cutting->to);
-	return ERR_OK;
+	push->own = clock_own(clock, cutting->group, cutting->to);
+	return e;
 }
 
 /* --- one window ------------------------------------------------------------------------------- */

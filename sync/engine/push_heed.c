@@ -41,7 +41,6 @@ void push_check(struct engine_peer *peer, enum group group)
 
 void push_start(struct engine_peer *peer, enum group group, int64_t cursor)
 {
-	const struct engine_host *host = &peer->engine->config.host;
 	struct push *push = &peer->pushes[group];
 
 	if (!is_valid(peer->engine, group, cursor)) {
@@ -50,7 +49,7 @@ void push_start(struct engine_peer *peer, enum group group, int64_t cursor)
 	}
 	push->on = true;
 	push->is_whole = true;
-	push->stream = (uint32_t)host->random(host->context);
+	push->stream = (uint32_t)engine_random(peer->engine);
 	push->number = 0;
 	vector_fini(&push->told);
 	push->version = 0;

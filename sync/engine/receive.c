@@ -4,7 +4,6 @@
 #include "sync/engine/gated.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define SAID "the peer says: "
 
@@ -14,10 +13,10 @@ static void heed_refusal(struct engine_peer *peer, const struct refuse *refuse)
 	char text[512];
 
 	if (refuse->why == REFUSED_SESSION) {
-		ask_refused(peer);
+		if (ask_is_for(engine, peer))
+			ask_end(engine);
 		return;
 	}
-	peer->is_refused = true;
 	snprintf(text, sizeof(text), SAID "%.*s",
 		 (int)(refuse->text.size < sizeof(text) ? refuse->text.size : sizeof(text)),
 		 refuse->text.size ? (const char *)refuse->text.data : "");

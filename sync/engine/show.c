@@ -19,6 +19,34 @@
 #include "sync/engine/overlay.h"
 #include "sync/engine/pass.h"
 
+#include <stdlib.h>
+
+/* --- the hubs that are known, this site too where it is one ----------------------------------- */
+
+static int compare_sites(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct site));
+}
+
+enum err hubs_add(struct engine *engine, const struct site *site, bool *ret_grew)
+{
+	struct site *grown;
+
+	for (size_t i = 0; i < engine->hub_count; i++)
+		if (!compare_sites(&engine->hubs[i], site))
+			return ERR_OK;
+	if (engine->hub_count == PEERS_MAX)
+		return ERR_OK;
+	grown = reallocarray(engine->hubs, engine->hub_count + 1, sizeof(*grown));
+	if (!grown)
+		return fault(ERR_NOMEM, "hubs");
+	engine->hubs = grown;
+	grown[engine->hub_count++] = *site;
+	qsort(grown, engine->hub_count, sizeof(*grown), compare_sites);
+	*ret_grew = true;
+	return ERR_OK;
+}
+
 /* --- the note --------------------------------------------------------------------------------- */
 
 static enum err put_note(const struct scope *scope, struct space_apply *apply)

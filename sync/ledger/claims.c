@@ -10,14 +10,6 @@ void claims_fini(struct claims *claims)
 	claims->count = 0;
 }
 
-const struct claim *claims_find(const struct claims *claims, uint64_t id)
-{
-	for (size_t i = 0; i < claims->count; i++)
-		if (claims->list[i].id == id)
-			return &claims->list[i];
-	return NULL;
-}
-
 static void drop(struct claims *claims, size_t index)
 {
 	vector_fini(&claims->list[index].vector);
@@ -49,6 +41,13 @@ enum err claims_copy(const struct claims *from, struct claims *to)
 	return e;
 }
 
+void claims_move(struct claims *from, struct claims *to)
+{
+	claims_fini(to);
+	*to = *from;
+	from->count = 0;
+}
+
 bool claims_prune(struct claims *claims, enum group group, const struct vector *vector)
 {
 	size_t before = claims->count;
@@ -77,16 +76,6 @@ uint64_t claims_forgotten(const struct claims *claims, uint64_t id, const struct
 	return claims_find(claims, without) ? without : claims_find(claims, id) ? id : 0;
 }
 
-static enum err forget(const struct claim *claim, const struct actor *actors, size_t count,
-		       int64_t after, struct vector *ret_vector)
-{
-	enum err e = vector_copy(&claim->vector, ret_vector);
-
-	for (size_t i = 0; !e && i < count; i++)
-		vector_cut(ret_vector, &actors[i], after);
-	return e;
-}
-
 enum err claims_forget(const struct claims *from, const struct actor *actors, size_t count,
 		       int64_t after, const struct actor *self, struct claims *into)
 {
@@ -96,7 +85,9 @@ enum err claims_forget(const struct claims *from, const struct actor *actors, si
 		const struct claim *claim = &from->list[i];
 		struct vector without = {0};
 
-		e = forget(claim, actors, count, after, &without);
+		e = vector_copy(&claim->vector, &without);
+		for (size_t j = 0; j < count; j++)
+			vector_cut(&without, &actors[j], after);
 		if (!e && !vector_equal(&without, &claim->vector))
 			e = claims_add(into, number_without(claim->id, self), &without);
 		vector_fini(&without);

@@ -27,9 +27,14 @@ struct claims {
 
 void claims_fini(struct claims *claims);
 
-const struct claim *claims_find(const struct claims *claims, uint64_t id);
+static inline const struct claim *claims_find(const struct claims *claims, uint64_t id)
+{
+	return claim_find(claims->list, claims->count, id);
+}
+
 enum err claims_add(struct claims *claims, uint64_t id, const struct vector *vector);
 enum err claims_copy(const struct claims *from, struct claims *to);
+void claims_move(struct claims *from, struct claims *to); /* in the place of what `to` had */
 /* Drops those of the group that the vector covers.  Windows must not end below the revision of that
  * vector any more: rows there name claims that are gone. */
 bool claims_prune(struct claims *claims, enum group group, const struct vector *vector);

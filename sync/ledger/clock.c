@@ -30,20 +30,27 @@ int64_t clock_own(const struct node_clock *clock, enum group group, int64_t revi
 	return own < revision ? own : revision;
 }
 
-enum err clock_at(const struct node_clock *clock, enum group number, int64_t revision,
-		  struct vector *ret_vector)
+/* Without own writes, which are never stored. */
+static enum err taken_over(const struct group_clock *group, int64_t revision,
+			   struct vector *ret_vector)
 {
-	const struct group_clock *group = &clock->groups[number];
 	bool newest = !group->count || group->steps[group->count - 1].last <= revision;
-	struct vector vector = {0};
-	int64_t own = clock_own(clock, number, revision);
-	enum err e;
+	enum err e = vector_copy(newest ? &group->now : &group->base, ret_vector);
 
-	assert(revision >= group->base_revision);
-	e = vector_copy(newest ? &group->now : &group->base, &vector);
 	for (size_t i = 0; !e && !newest && i < group->count; i++)
 		if (group->steps[i].last <= revision)
-			e = vector_merge(&vector, &group->steps[i].delta);
+			e = vector_merge(ret_vector, &group->steps[i].delta);
+	return e;
+}
+
+enum err clock_at(const struct node_clock *clock, enum group group, int64_t revision,
+		  struct vector *ret_vector)
+{
+	struct vector vector = {0};
+	int64_t own = clock_own(clock, group, revision);
+	enum err e = taken_over(&clock->groups[group], revision, &vector);
+
+	assert(revision >= clock->groups[group].base_revision);
 	if (!e && own > clock->begin)
 		e = vector_add(&vector, &clock->self, clock->begin + 1, own);
 	if (e)
@@ -53,21 +60,42 @@ enum err clock_at(const struct node_clock *clock, enum group number, int64_t rev
 	return e;
 }
 
+static enum err difference(const struct vector *a, const struct vector *b, struct vector *ret_rest)
+{
+	struct vector rest = {0};
+	enum err e = vector_copy(a, &rest);
+
+	if (!e)
+		e = vector_subtract(&rest, b);
+	if (e)
+		vector_fini(&rest);
+	else
+		*ret_rest = rest;
+	return e;
+}
+
 enum err clock_gain(const struct node_clock *clock, enum group group, int64_t revision,
 		    const struct vector *from, struct vector *ret_gain)
 {
-	struct vector gain = {0}, now = {0};
-	enum err e = vector_copy(from, &gain);
+	struct vector now = {0};
+	enum err e = clock_at(clock, group, revision, &now);
 
 	if (!e)
-		e = clock_at(clock, group, revision, &now);
-	if (!e)
-		e = vector_subtract(&gain, &now);
+		e = difference(from, &now, ret_gain);
 	vector_fini(&now);
+	return e;
+}
+
+enum err clock_tell(const struct node_clock *clock, enum group group, int64_t revision,
+		    struct vector *told, struct vector *ret_news)
+{
+	struct vector before = *told;
+	enum err e = clock_at(clock, group, revision, told);
+
 	if (e)
-		vector_fini(&gain);
-	else
-		*ret_gain = gain;
+		return e;
+	e = difference(told, &before, ret_news);
+	vector_fini(&before);
 	return e;
 }
 
@@ -141,38 +169,55 @@ enum err clock_fold(struct node_clock *clock, enum group number, int64_t revisio
 
 /* --- records --------------------------------------------------------------------------------- */
 
+/* A base and a step are a revision and a vector. */
+static enum err put(struct space_apply *apply, struct record_name name, int64_t revision,
+		    const struct vector *vector)
+{
+	struct buffer buffer = BUFFER_INIT(VECTOR_BYTES_MAX + 16);
+
+	return record_put(apply, name, &buffer,
+			  wire_put_number(&buffer, (uint64_t)revision) &&
+				  vector_encode(vector, &buffer));
+}
+
 static enum err damaged(void)
 {
 	return fault(ERR_DAMAGED, "a record of the revision vector cannot be read");
+}
+
+static enum err take(struct bytes value, int64_t revision_max, int64_t *ret_revision,
+		     struct vector *ret_vector)
+{
+	struct wire wire = wire_of(value);
+	uint64_t revision;
+
+	if (!wire_take_number(&wire, (uint64_t)revision_max, &revision) ||
+	    vector_decode(&wire, ret_vector))
+		return damaged();
+	*ret_revision = (int64_t)revision;
+	return ERR_OK;
 }
 
 /* Adds what was noted at the step's revision before, when the step wrote no rows of its own. */
 static enum err join_noted(struct space_apply *apply, struct record_name name,
 			   struct clock_step *step)
 {
-	struct clock_step noted = {0};
+	struct vector noted = {0};
 	bool found = false;
 	struct bytes value = {0};
-	struct wire wire;
-	uint64_t first;
 	enum err e = space_get_state(apply, name, &found, &value);
 
-	if (e || !found)
-		return e;
-	wire = wire_of(value);
-	if (!wire_take_number(&wire, REV_MAIN_MAX + 1, &first) ||
-	    vector_decode(&wire, &noted.delta))
-		return damaged();
-	step->first = (int64_t)first;
-	e = vector_merge(&step->delta, &noted.delta);
-	vector_fini(&noted.delta);
+	if (!e && found)
+		e = take(value, REV_MAIN_MAX + 1, &step->first, &noted);
+	if (!e)
+		e = vector_merge(&step->delta, &noted);
+	vector_fini(&noted);
 	return e;
 }
 
 enum err clock_put_step(struct space_apply *apply, enum group group, const struct clock_step *step)
 {
 	struct record_name name = record_step(group, step->last);
-	struct buffer buffer = BUFFER_INIT(VECTOR_BYTES_MAX + 16);
 	struct clock_step whole = {step->first, step->last, {0}};
 	enum err e;
 
@@ -182,38 +227,21 @@ enum err clock_put_step(struct space_apply *apply, enum group group, const struc
 	if (!e && step->first > step->last)
 		e = join_noted(apply, name, &whole);
 	if (!e)
-		e = record_put(apply, name, &buffer,
-			       wire_put_number(&buffer, (uint64_t)whole.first) &&
-				       vector_encode(&whole.delta, &buffer));
+		e = put(apply, name, whole.first, &whole.delta);
 	vector_fini(&whole.delta);
-	return e;
-}
-
-/* Without own writes, which are never stored. */
-static enum err taken_over(const struct group_clock *group, int64_t revision,
-			   struct vector *ret_vector)
-{
-	enum err e = vector_copy(&group->base, ret_vector);
-
-	for (size_t i = 0; !e && i < group->count; i++)
-		if (group->steps[i].last <= revision)
-			e = vector_merge(ret_vector, &group->steps[i].delta);
 	return e;
 }
 
 enum err clock_put_base(struct space_apply *apply, const struct node_clock *clock,
 			enum group number, int64_t revision, const struct vector *step)
 {
-	struct buffer buffer = BUFFER_INIT(VECTOR_BYTES_MAX + 16);
 	struct vector vector = {0};
 	enum err e = taken_over(&clock->groups[number], revision, &vector);
 
 	if (!e && step)
 		e = vector_merge(&vector, step);
 	if (!e)
-		e = record_put(apply, record_base(number), &buffer,
-			       wire_put_number(&buffer, (uint64_t)revision) &&
-				       vector_encode(&vector, &buffer));
+		e = put(apply, record_base(number), revision, &vector);
 	if (!e)
 		e = space_delete_states(apply, record_step(number, 0),
 					record_step(number, revision + 1), CLOCK_STEPS_MAX);
@@ -231,17 +259,12 @@ static bool load_step(void *context, struct bytes name, struct bytes value)
 {
 	struct loading *loading = context;
 	struct clock_step step = {0};
-	struct wire wire = wire_of(value);
-	uint64_t first;
 
-	if (!record_step_revision(name, &step.last) ||
-	    !wire_take_number(&wire, REV_MAIN_MAX + 1, &first) ||
-	    vector_decode(&wire, &step.delta)) {
-		loading->e = damaged();
-		return false;
-	}
-	step.first = (int64_t)first;
-	loading->e = clock_step(loading->clock, loading->group, &step);
+	loading->e = record_step_revision(name, &step.last)
+			     ? take(value, REV_MAIN_MAX + 1, &step.first, &step.delta)
+			     : damaged();
+	if (!loading->e)
+		loading->e = clock_step(loading->clock, loading->group, &step);
 	vector_fini(&step.delta);
 	return !loading->e;
 }
@@ -252,19 +275,13 @@ static enum err load_group(struct node_clock *clock, enum group number, struct s
 	struct group_clock *group = &clock->groups[number];
 	struct loading loading = {clock, number, ERR_OK};
 	struct bytes value = {0};
-	uint64_t revision = 0;
 	bool found = false;
 	enum err e = space_state_get(reader, record_base(number), arena, &found, &value);
 
-	if (!e && found) {
-		struct wire wire = wire_of(value);
-
-		if (!wire_take_number(&wire, REV_MAIN_MAX, &revision) ||
-		    vector_decode(&wire, &group->base))
-			return damaged();
-		group->base_revision = (int64_t)revision;
+	if (!e && found)
+		e = take(value, REV_MAIN_MAX, &group->base_revision, &group->base);
+	if (!e && found)
 		e = vector_copy(&group->base, &group->now);
-	}
 	if (!e)
 		e = space_state_scan(reader, record_step(number, 0),
 				     record_step(number, REV_MAIN_MAX), load_step, &loading);

@@ -55,6 +55,9 @@ enum err clock_at(const struct node_clock *clock, enum group group, int64_t revi
 /* What of `from` was not known at the revision. */
 enum err clock_gain(const struct node_clock *clock, enum group group, int64_t revision,
 		    const struct vector *from, struct vector *ret_gain);
+/* What is known at the revision and is not in `told`, which has all of it afterwards. */
+enum err clock_tell(const struct node_clock *clock, enum group group, int64_t revision,
+		    struct vector *told, struct vector *ret_news);
 /* Where a window that reaches `revision` must end. */
 int64_t clock_cut(const struct node_clock *clock, enum group group, int64_t revision);
 

@@ -6,8 +6,6 @@
 #ifndef SYNC_LEDGER_MISTAKES_H
 #define SYNC_LEDGER_MISTAKES_H
 
-#include "shim/base/err.h"
-
 #define MISTAKE_TABLE(X)                                                                           \
 	X(DISCARD, "discard", "siblings that a rule does not choose are dropped")                  \
 	X(NO_WILDCARD, "no-wildcard", "rows of a session are suppressed like others")              \
@@ -47,13 +45,6 @@ enum mistake {
 	MISTAKE_TABLE(MISTAKE_BIT)
 #undef MISTAKE_BIT
 };
-
-struct state;
-struct policy;
-struct arena;
-
-/* Of DISCARD: what no rule chooses is dropped. */
-enum err mistake_discard(struct state *state, const struct policy *policy, struct arena *arena);
 
 #ifdef SYNC_MISTAKES
 #define mistake(config, bit) ((config)->mistakes & (bit))

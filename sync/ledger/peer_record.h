@@ -30,10 +30,11 @@ struct peer_record {
 	size_t point_count;
 };
 
-/* Acknowledgements come while a job with a copy of the record runs: the copy gets them. */
-static inline void peer_record_keep_acked(struct peer_record *copy, const struct peer_record *now)
+/* Acknowledgements come while a job with a copy of the record runs: they stay. */
+static inline void peer_record_take(struct peer_record *record, struct peer_record *copy)
 {
-	memcpy(copy->acked, now->acked, sizeof(now->acked));
+	memcpy(copy->acked, record->acked, sizeof(record->acked));
+	*record = *copy;
 }
 
 /* The site is that far into the log of the peer in this incarnation. */

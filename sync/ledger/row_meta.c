@@ -165,12 +165,17 @@ static uint64_t mix(uint64_t x)
 	return x ^ (x >> 31);
 }
 
-void row_meta_claim(struct row_meta *row, uint64_t id)
+bool row_meta_has_claim(const struct row_meta *row, uint64_t id)
 {
 	for (size_t i = 0; i < row->claim_count; i++)
 		if (row->claims[i] == id)
-			return;
-	if (row->claim_count < CLAIMS_MAX)
+			return true;
+	return false;
+}
+
+void row_meta_claim(struct row_meta *row, uint64_t id)
+{
+	if (row->claim_count < CLAIMS_MAX && !row_meta_has_claim(row, id))
 		row->claims[row->claim_count++] = id;
 }
 

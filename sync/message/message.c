@@ -36,6 +36,14 @@ void message_fini(struct message *message)
 	}
 }
 
+const struct claim *claim_find(const struct claim *claims, size_t count, uint64_t id)
+{
+	for (size_t i = 0; i < count; i++)
+		if (claims[i].id == id)
+			return &claims[i];
+	return NULL;
+}
+
 const char *message_name(enum message_kind kind)
 {
 	static const char *const names[MESSAGE_KINDS] = {
@@ -74,12 +82,9 @@ static bool is_key(struct bytes key)
 	return key.size > 0 && key.size <= RECONCILE_KEY_BYTES_MAX;
 }
 
-static bool ranges_are_sound(const struct key_range *ranges, size_t count)
+static bool range_is_sound(const struct key_range *range)
 {
-	for (size_t i = 0; i < count; i++)
-		if (ranges[i].end.size && bytes_compare(ranges[i].key, ranges[i].end) >= 0)
-			return false;
-	return true;
+	return !range->end.size || bytes_compare(range->key, range->end) < 0;
 }
 
 static bool entry_is_sound(const struct entry *entry)
@@ -114,22 +119,16 @@ static bool hello_is_sound(const struct hello *hello)
 static bool claims_are_sound(const struct claim *claims, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		for (size_t j = 0; j < i; j++)
-			if (claims[i].id == claims[j].id)
-				return false;
+		if (claim_find(claims, i, claims[i].id))
+			return false;
 	return true;
 }
 
 static bool claims_are_known(const struct claim *claims, size_t count, const struct entry *entry)
 {
-	for (size_t i = 0; i < entry->claim_count; i++) {
-		size_t j = 0;
-
-		while (j < count && claims[j].id != entry->claims[i])
-			j++;
-		if (j == count)
+	for (size_t i = 0; i < entry->claim_count; i++)
+		if (!claim_find(claims, count, entry->claims[i]))
 			return false;
-	}
 	return true;
 }
 
@@ -202,7 +201,7 @@ bool message_is_sound(const struct message *message)
 	case MESSAGE_RETRY:
 		return is_revision(message->as.retry.cursor);
 	case MESSAGE_SESSION_OPEN:
-		return ranges_are_sound(&message->as.session_open.range, 1);
+		return range_is_sound(&message->as.session_open.range);
 	case MESSAGE_SESSION_OPENED:
 		return is_revision(message->as.session_opened.revision) &&
 		       is_revision(message->as.session_opened.chain.revision);

@@ -98,6 +98,8 @@ struct claim {
 	struct vector vector;
 };
 
+const struct claim *claim_find(const struct claim *claims, size_t count, uint64_t id); /* or NULL */
+
 /* What one key is: the meta of its row beside its visible value (sync/merge/meta.h). */
 struct entry {
 	struct bytes key;
@@ -198,8 +200,8 @@ struct session_fetch {
 
 struct session_page {
 	uint64_t session;
-	struct entry *
-		entries; /* all that were asked for; a key that is gone is not live, without meta */
+	/* All that were asked for; a key that is gone is not live, without meta. */
+	struct entry *entries;
 	size_t entry_count;
 	struct claim *claims;
 	size_t claim_count;
