@@ -19,3 +19,18 @@ bool actor_take(struct wire *wire, struct actor *ret_actor)
 	ret_actor->incarnation = (uint32_t)incarnation;
 	return true;
 }
+
+bool dot_put(struct buffer *buffer, const struct dot *dot)
+{
+	return actor_put(buffer, &dot->actor) && wire_put_number(buffer, (uint64_t)dot->revision);
+}
+
+bool revision_take(struct wire *wire, int64_t *ret_revision)
+{
+	uint64_t revision;
+
+	if (!wire_take_number(wire, REV_MAIN_MAX, &revision))
+		return false;
+	*ret_revision = (int64_t)revision;
+	return true;
+}

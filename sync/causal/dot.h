@@ -55,5 +55,7 @@ static inline bool dot_equal(const struct dot *a, const struct dot *b)
 /* Site and incarnation in full: 17 bytes and more. */
 bool actor_put(struct buffer *buffer, const struct actor *actor);
 bool actor_take(struct wire *wire, struct actor *ret_actor);
+bool dot_put(struct buffer *buffer, const struct dot *dot);
+bool revision_take(struct wire *wire, int64_t *ret_revision); /* or none, 0 */
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/causal/revset.h"
 
+#include "sync/grow.h"
 #include "sync/limits.h"
 
 #include <assert.h>
@@ -13,22 +14,15 @@ void revset_fini(struct revset *set)
 	*set = (struct revset){0};
 }
 
-static enum err reserve(struct revset *set, size_t count)
+/* Room for one more. */
+static enum err grow(struct revset *set)
 {
-	struct interval *grown;
-	size_t capacity = set->capacity ? set->capacity : 1;
-
-	if (count <= set->capacity)
+	if (set->count < set->capacity)
 		return ERR_OK;
-	if (count > VECTOR_INTERVALS_MAX)
+	if (set->count >= VECTOR_INTERVALS_MAX)
 		return ERR_REQUEST_TOO_LARGE;
-	while (capacity < count)
-		capacity *= 2;
-	grown = reallocarray(set->intervals, capacity, sizeof(*grown));
-	if (!grown)
-		return fault(ERR_NOMEM, "a set of %zu intervals", capacity);
-	set->intervals = grown;
-	set->capacity = capacity;
+	if (!grow_on_heap(&set->intervals, &set->capacity, 1, sizeof(*set->intervals)))
+		return fault(ERR_NOMEM, "a set of %zu intervals", set->count + 1);
 	return ERR_OK;
 }
 
@@ -59,7 +53,7 @@ enum err revset_add(struct revset *set, int64_t first, int64_t last)
 	while (end < set->count && set->intervals[end].first <= last + 1)
 		end++;
 	if (begin == end) {
-		e = reserve(set, set->count + 1);
+		e = grow(set);
 		if (e)
 			return e;
 	} else {
@@ -86,7 +80,7 @@ static enum err append(struct revset *set, struct interval interval)
 			last->last = interval.last;
 		return ERR_OK;
 	}
-	e = reserve(set, set->count + 1);
+	e = grow(set);
 	if (!e)
 		set->intervals[set->count++] = interval;
 	return e;

@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "sync/grow.h"
+
 void vector_fini(struct vector *vector)
 {
 	for (size_t i = 0; i < vector->count; i++)
@@ -51,18 +53,12 @@ static const struct revset *revisions_of(const struct vector *vector, const stru
 
 static enum err grow(struct vector *vector)
 {
-	size_t capacity = vector->capacity ? vector->capacity * 2 : 4;
-	struct vector_entry *grown;
-
 	if (vector->count < vector->capacity)
 		return ERR_OK;
 	if (vector->count >= VECTOR_ACTORS_MAX)
 		return ERR_REQUEST_TOO_LARGE;
-	grown = reallocarray(vector->entries, capacity, sizeof(*grown));
-	if (!grown)
-		return fault(ERR_NOMEM, "a vector of %zu actors", capacity);
-	vector->entries = grown;
-	vector->capacity = capacity;
+	if (!grow_on_heap(&vector->entries, &vector->capacity, 4, sizeof(*vector->entries)))
+		return fault(ERR_NOMEM, "a vector of %zu actors", vector->count + 1);
 	return ERR_OK;
 }
 

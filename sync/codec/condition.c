@@ -4,7 +4,6 @@
 #include "sync/codec/format.h"
 #include "sync/limits.h"
 
-#include <inttypes.h>
 #include <time.h>
 
 #define FIELD_BYTES_MAX KIB /* one field; texts for people are shorter */
@@ -19,15 +18,6 @@ struct replacing {
 	uint32_t number; /* protobuf's, of the list that the condition stands in */
 	struct items items;
 };
-
-static bool keep(struct replacing *replacing, struct buffer *buffer, bool ok,
-		 struct bytes *ret_bytes)
-{
-	ok = ok && arena_copy(replacing->work.arena, buffer_bytes(buffer), ret_bytes);
-	replacing->work.no_memory |= !ok;
-	buffer_fini(buffer);
-	return ok;
-}
 
 /* In protobuf the entry has a tag and a length in front. */
 static bool read_condition(struct replacing *replacing, struct bytes column)
@@ -45,18 +35,17 @@ static bool read_condition(struct replacing *replacing, struct bytes column)
 }
 
 /* Where it was, else where the encoding has it: fields of protobuf stand by number. */
-static bool place(struct replacing *replacing, const struct item *item)
+static bool place(struct replacing *replacing, const char *name, const struct item *item)
 {
 	bool by_number = replacing->format->format == OBJECT_PROTO;
 	struct items *items = &replacing->items;
+	struct item *old = items_find(items, replacing->format->format, name, item->number);
 	size_t at;
 
-	for (size_t i = 0; i < items->count; i++)
-		if (by_number ? items->list[i].number == item->number
-			      : bytes_equal(items->list[i].name, item->name)) {
-			items->list[i].whole = item->whole;
-			return true;
-		}
+	if (old) {
+		old->whole = item->whole;
+		return true;
+	}
 	if (!items_add(&replacing->work, items, *item))
 		return false;
 	for (at = items->count - 1;
@@ -73,7 +62,8 @@ static bool set(struct replacing *replacing, const char *name, uint32_t number, 
 	struct buffer buffer = BUFFER_INIT(FIELD_BYTES_MAX);
 	bool ok = replacing->format->put_struct(&buffer, frame, value);
 
-	return keep(replacing, &buffer, ok, &item.whole) && place(replacing, &item);
+	return work_keep(&replacing->work, &buffer, ok, &item.whole) &&
+	       place(replacing, name, &item);
 }
 
 static bool set_text(struct replacing *replacing, const char *name, uint32_t number,
@@ -84,7 +74,8 @@ static bool set_text(struct replacing *replacing, const char *name, uint32_t num
 	bool ok = buffer_append_format(
 		&buffer, replacing->format->format == OBJECT_PROTO ? "%s" : "\"%s\"", text);
 
-	return keep(replacing, &buffer, ok, &value) && set(replacing, name, number, value);
+	return work_keep(&replacing->work, &buffer, ok, &value) &&
+	       set(replacing, name, number, value);
 }
 
 static bool set_time(struct replacing *replacing, int64_t seconds)
@@ -105,7 +96,7 @@ static bool set_time(struct replacing *replacing, int64_t seconds)
 		strftime(text, sizeof(text), "\"%Y-%m-%dT%H:%M:%SZ\"", gmtime_r(&at, &tm));
 		ok = buffer_append(&buffer, bytes_of_string(text));
 	}
-	return keep(replacing, &buffer, ok, &value) &&
+	return work_keep(&replacing->work, &buffer, ok, &value) &&
 	       set(replacing, "lastTransitionTime", TRANSITION, value);
 }
 
@@ -117,13 +108,13 @@ static bool write_condition(struct replacing *replacing, struct bytes *ret_colum
 	struct bytes inside;
 	bool ok = format->put_container(&inner, replacing->items.list, replacing->items.count);
 
-	if (!keep(replacing, &inner, ok, &inside))
+	if (!work_keep(&replacing->work, &inner, ok, &inside))
 		return false;
 	if (format->format == OBJECT_PROTO)
 		ok = format->put_struct(&outer, frame, inside);
 	else
 		ok = buffer_append(&outer, inside);
-	return keep(replacing, &outer, ok, ret_column);
+	return work_keep(&replacing->work, &outer, ok, ret_column);
 }
 
 enum err condition_replace(enum object_format format, struct bytes column,

@@ -2,25 +2,18 @@
 #include "sync/codec/cut.h"
 
 #include "sync/codec/order.h"
+#include "sync/grow.h"
 #include "sync/limits.h"
 
 static bool grow(struct split *split)
 {
-	size_t capacity = split->capacity ? split->capacity * 2 : 64;
-	struct column *grown;
-
 	if (split->count >= CODEC_COLUMNS_MAX)
 		return false;
-	grown = arena_alloc(split->work.arena, capacity * sizeof(*grown));
-	if (!grown) {
-		split->work.no_memory = true;
-		return false;
-	}
-	if (split->count)
-		memcpy(grown, split->columns, split->count * sizeof(*grown));
-	split->columns = grown;
-	split->capacity = capacity;
-	return true;
+	if (grow_in_arena(split->work.arena, &split->columns, &split->capacity, 64,
+			  sizeof(*split->columns)))
+		return true;
+	split->work.no_memory = true;
+	return false;
 }
 
 bool cut_add(struct split *split, struct place place, enum column_part part, struct bytes entry,
@@ -37,17 +30,6 @@ bool cut_add(struct split *split, struct place place, enum column_part part, str
 		.bytes = bytes,
 	};
 	return true;
-}
-
-static bool put_in_arena(struct split *split, const struct items *items, struct bytes *ret_bytes)
-{
-	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
-	bool ok = split->format->put_container(&buffer, items->list, items->count) &&
-		  arena_copy(split->work.arena, buffer_bytes(&buffer), ret_bytes);
-
-	buffer_fini(&buffer);
-	split->work.no_memory |= !ok;
-	return ok;
 }
 
 /* --- what stands as before -------------------------------------------------------------------- */
@@ -91,20 +73,6 @@ static bool take_over(struct split *split, struct earlier *earlier, const struct
 
 /* --- entries of maps and lists ---------------------------------------------------------------- */
 
-static const struct item *find_key(const struct format *format, const struct items *fields,
-				   struct list_key key)
-{
-	for (size_t i = 0; i < fields->count; i++) {
-		const struct item *item = &fields->list[i];
-
-		if (format->format == OBJECT_PROTO
-			    ? item->number == key.number
-			    : bytes_equal(item->name, bytes_of_string(key.name)))
-			return item;
-	}
-	return NULL;
-}
-
 /* The key of a list's element: its key fields with NULs between them. */
 static bool join_key(struct split *split, const struct bytes *texts, size_t count,
 		     struct bytes *ret_key)
@@ -114,11 +82,9 @@ static bool join_key(struct split *split, const struct bytes *texts, size_t coun
 
 	for (size_t i = 0; i < count; i++)
 		size += texts[i].size;
-	key = at = arena_alloc(split->work.arena, size);
-	if (!key) {
-		split->work.no_memory = true;
+	key = at = work_alloc(&split->work, size);
+	if (!key)
 		return false;
-	}
 	for (size_t i = 0; i < count; i++) {
 		if (i)
 			*at++ = 0;
@@ -140,7 +106,9 @@ static bool element_key(struct split *split, const struct field_layout *row,
 	if (!split->format->read_fields(&split->work, element->value, &fields))
 		return false;
 	for (; count < LIST_KEYS_MAX && row->keys[count].name; count++) {
-		const struct item *field = find_key(split->format, &fields, row->keys[count]);
+		const struct item *field =
+			items_find(&fields, split->format->format, row->keys[count].name,
+				   row->keys[count].number);
 
 		if (field && !split->format->read_text(field->value, &texts[count]))
 			return false;
@@ -208,19 +176,6 @@ static bool cut_leaf(struct split *split, const struct field_layout *row, const 
 	return cut_add(split, place, PART_WHOLE, bytes_of(NULL, 0), field->whole);
 }
 
-static bool name_inner(struct split *split, const struct field_layout *row, struct items *items)
-{
-	for (size_t i = 0; i < items->count; i++) {
-		struct item *item = &items->list[i];
-
-		item->sort = item->name;
-		if (split->format->format == OBJECT_PROTO &&
-		    !layout_inner_name(&split->work, row, item->number, &item->sort))
-			return false;
-	}
-	return true;
-}
-
 /* One that is a column of its own, or several. */
 static bool cut_part(struct split *split, const struct field_layout *inner, struct item *item,
 		     struct place place, struct earlier *earlier)
@@ -238,6 +193,7 @@ static bool cut_inner(struct split *split, const struct field_layout *row, struc
 		      struct bytes field)
 {
 	struct earlier earlier = earlier_metadata(row->apart ? split->before : NULL);
+	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
 	struct items rest = {0};
 	struct bytes container;
 
@@ -261,7 +217,9 @@ static bool cut_inner(struct split *split, const struct field_layout *row, struc
 		split->cuts->metadata = *items;
 		return true;
 	}
-	return put_in_arena(split, &rest, &container) &&
+	return work_keep(&split->work, &buffer,
+			 split->format->put_container(&buffer, rest.list, rest.count),
+			 &container) &&
 	       cut_add(split, (struct place){field, {0}}, PART_REST, bytes_of(NULL, 0), container);
 }
 
@@ -278,7 +236,7 @@ static bool cut_struct(struct split *split, const struct field_layout *row,
 	split->work.before = split->before && row->apart ? &split->before->metadata : NULL;
 	ok = split->format->read_fields(&split->work, field->value, &items);
 	split->work.before = NULL;
-	if (!ok || !name_inner(split, row, &items) ||
+	if (!ok || !layout_name_inner(&split->work, split->format, row, &items) ||
 	    !order_find(&split->work, &how, &items, &recorded, &names))
 		return false;
 	if (recorded && !cut_add(split, place, PART_ORDER, bytes_of(NULL, 0), names))

@@ -3,14 +3,6 @@
 
 #include "sync/codec/type.h"
 
-static const struct item *find(const struct items *items, struct bytes name)
-{
-	for (size_t i = 0; i < items->count; i++)
-		if (bytes_equal(items->list[i].name, name))
-			return &items->list[i];
-	return NULL;
-}
-
 static bool read_name(const struct format *format, struct work *work, const struct item *version,
 		      struct bytes *ret_name)
 {
@@ -19,7 +11,7 @@ static bool read_name(const struct format *format, struct work *work, const stru
 
 	if (!format->read_fields(work, version->value, &fields))
 		return false;
-	name = find(&fields, BYTES_LITERAL("name"));
+	name = items_find(&fields, format->format, "name", 0);
 	return name && format->read_text(name->value, ret_name);
 }
 
@@ -35,15 +27,13 @@ static bool read_versions(struct work *work, struct bytes value, struct versions
 	    !bytes_equal(type.known.kind, BYTES_LITERAL("CustomResourceDefinition")))
 		return false;
 	format = format_of(type.known.format);
-	item = find(&fields, BYTES_LITERAL("spec"));
+	item = items_find(&fields, format->format, "spec", 0);
 	if (!item || !format->read_fields(work, item->value, &fields))
 		return false;
-	item = find(&fields, BYTES_LITERAL("versions"));
+	item = items_find(&fields, format->format, "versions", 0);
 	if (!item || !format->read_inside(work, item, true, &elements))
 		return false;
-	ret_versions->names =
-		arena_calloc(work->arena, elements.count + 1, sizeof(*ret_versions->names));
-	work->no_memory |= !ret_versions->names;
+	ret_versions->names = work_alloc(work, elements.count * sizeof(*ret_versions->names));
 	for (size_t i = 0; ret_versions->names && i < elements.count; i++)
 		if (!read_name(format, work, &elements.list[i], &ret_versions->names[i]))
 			return false;

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/format.h"
 
+#include "sync/grow.h"
+
+#include <stdlib.h>
+
 const struct format *format_of(enum object_format format)
 {
 	switch (format) {
@@ -16,23 +20,42 @@ const struct format *format_of(enum object_format format)
 	return NULL;
 }
 
+void *work_alloc(struct work *work, size_t size)
+{
+	void *memory = arena_alloc(work->arena, size);
+
+	work->no_memory |= !memory;
+	return memory;
+}
+
+bool work_keep(struct work *work, struct buffer *buffer, bool fits, struct bytes *ret_bytes)
+{
+	fits = fits && arena_copy(work->arena, buffer_bytes(buffer), ret_bytes);
+	work->no_memory |= !fits; /* buffers fail for nothing else */
+	buffer_fini(buffer);
+	return fits;
+}
+
 bool items_add(struct work *work, struct items *items, struct item item)
 {
-	if (items->count == items->capacity) {
-		size_t capacity = items->capacity ? items->capacity * 2 : 16;
-		struct item *grown = arena_alloc(work->arena, capacity * sizeof(*grown));
-
-		if (!grown) {
-			work->no_memory = true;
-			return false;
-		}
-		if (items->count)
-			memcpy(grown, items->list, items->count * sizeof(*grown));
-		items->list = grown;
-		items->capacity = capacity;
+	if (items->count == items->capacity &&
+	    !grow_in_arena(work->arena, &items->list, &items->capacity, 16, sizeof(item))) {
+		work->no_memory = true;
+		return false;
 	}
 	items->list[items->count++] = item;
 	return true;
+}
+
+struct item *items_find(const struct items *items, enum object_format format, const char *name,
+			uint32_t number)
+{
+	for (size_t i = 0; i < items->count; i++)
+		if (format == OBJECT_PROTO
+			    ? items->list[i].number == number
+			    : bytes_equal(items->list[i].name, bytes_of_string(name)))
+			return &items->list[i];
+	return NULL;
 }
 
 bool items_are_named(const struct items *items)
@@ -71,4 +94,44 @@ int column_id_compare(const struct column_id *a, const struct column_id *b)
 bool column_id_equal(const struct column_id *a, const struct column_id *b)
 {
 	return !column_id_compare(a, b);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return column_id_compare(a, b);
+}
+
+const void *column_id_find(const void *list, size_t count, size_t size, const struct column_id *id)
+{
+	return count ? bsearch(id, list, count, size, compare_ids) : NULL;
+}
+
+bool object_has(const struct object *object, const struct column_id *id, struct bytes bytes)
+{
+	const struct column *column =
+		column_id_find(object->columns, object->count, sizeof(*column), id);
+
+	return column && bytes_equal(column->bytes, bytes);
+}
+
+bool column_id_put(struct buffer *buffer, const struct column_id *id)
+{
+	return wire_put_number(buffer, id->layout) && wire_put_bytes(buffer, id->field) &&
+	       wire_put_bytes(buffer, id->sub) && wire_put_number(buffer, id->part) &&
+	       wire_put_bytes(buffer, id->entry);
+}
+
+bool column_id_take(struct wire *wire, struct column_id *ret_id)
+{
+	uint64_t layout, part;
+
+	if (!wire_take_number(wire, UINT32_MAX, &layout) ||
+	    !wire_take_bytes(wire, SIZE_MAX, &ret_id->field) ||
+	    !wire_take_bytes(wire, SIZE_MAX, &ret_id->sub) ||
+	    !wire_take_number(wire, PART_EMPTY, &part) ||
+	    !wire_take_bytes(wire, SIZE_MAX, &ret_id->entry))
+		return false;
+	ret_id->layout = (uint32_t)layout;
+	ret_id->part = (enum column_part)part;
+	return true;
 }

@@ -21,6 +21,10 @@ struct work { /* one call of the codec */
 	const struct items *before;
 };
 
+void *work_alloc(struct work *work, size_t size); /* notes where there is no memory, as the next */
+/* Moves what a buffer holds into the arena; fits: whether all of it had room there. */
+bool work_keep(struct work *work, struct buffer *buffer, bool fits, struct bytes *ret_bytes);
+
 struct item {
 	struct bytes name;  /* JSON: between the quotes as written; empty in protobuf */
 	uint32_t number;    /* protobuf's field number */
@@ -38,6 +42,9 @@ struct items {
 };
 
 bool items_add(struct work *work, struct items *items, struct item item);
+/* The first field of that number in protobuf, else of that name; or NULL. */
+struct item *items_find(const struct items *items, enum object_format format, const char *name,
+			uint32_t number);
 /* Names that are empty are those of the orders. */
 bool items_are_named(const struct items *items);
 

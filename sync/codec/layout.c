@@ -185,12 +185,10 @@ bool layout_is_cut(struct bytes field, struct bytes inner)
 
 static bool number_name(struct work *work, uint32_t number, struct bytes *ret_name)
 {
-	char *text = arena_alloc(work->arena, NAME_BYTES), *at;
+	char *text = work_alloc(work, NAME_BYTES), *at;
 
-	if (!text) {
-		work->no_memory = true;
+	if (!text)
 		return false;
-	}
 	at = text + NAME_BYTES;
 	do
 		*--at = (char)('0' + number % 10);
@@ -221,7 +219,7 @@ bool layout_name(struct work *work, const struct kind_layout *kind, uint32_t num
 	return number_name(work, number, ret_name);
 }
 
-bool layout_inner_name(struct work *work, const struct field_layout *field, uint32_t number,
+static bool inner_name(struct work *work, const struct field_layout *field, uint32_t number,
 		       struct bytes *ret_name)
 {
 	for (const struct field_layout *row = field->inner; row && row->name; row++)
@@ -230,6 +228,20 @@ bool layout_inner_name(struct work *work, const struct field_layout *field, uint
 			return true;
 		}
 	return number_name(work, number, ret_name);
+}
+
+bool layout_name_inner(struct work *work, const struct format *format,
+		       const struct field_layout *field, struct items *items)
+{
+	for (size_t i = 0; i < items->count; i++) {
+		struct item *item = &items->list[i];
+
+		item->sort = item->name;
+		if (format->format == OBJECT_PROTO &&
+		    !inner_name(work, field, item->number, &item->sort))
+			return false;
+	}
+	return true;
 }
 
 unsigned layout_go_rank(bool of_metadata, struct bytes name)

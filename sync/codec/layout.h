@@ -54,8 +54,9 @@ bool layout_is_cut(struct bytes field, struct bytes inner);
 /* A name for a protobuf field: from the tables, else "#" and its number. */
 bool layout_name(struct work *work, const struct kind_layout *kind, uint32_t number,
 		 struct bytes *ret_name);
-bool layout_inner_name(struct work *work, const struct field_layout *field, uint32_t number,
-		       struct bytes *ret_name);
+/* Gives the fields inside of one their `sort`, in any encoding. */
+bool layout_name_inner(struct work *work, const struct format *format,
+		       const struct field_layout *field, struct items *items);
 
 /* Where Go's structs have the field in JSON, metadata or top level; what they do not have is last
  * and equal. */

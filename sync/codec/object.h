@@ -27,6 +27,7 @@
 
 #include "shim/base/arena.h"
 #include "shim/base/err.h"
+#include "sync/wire.h"
 
 #include <stdint.h>
 
@@ -81,6 +82,12 @@ enum err object_splice(const struct column *columns, size_t count, struct arena 
 
 int column_id_compare(const struct column_id *a, const struct column_id *b);
 bool column_id_equal(const struct column_id *a, const struct column_id *b);
+bool column_id_put(struct buffer *buffer, const struct column_id *id);
+bool column_id_take(struct wire *wire, struct column_id *ret_id);
+/* Among ascending elements of that size which begin with their id; or NULL. */
+const void *column_id_find(const void *list, size_t count, size_t size, const struct column_id *id);
+/* Whether the object has the column, with these bytes. */
+bool object_has(const struct object *object, const struct column_id *id, struct bytes bytes);
 
 /* What the type column says of the rest: the layout of its fields and that of its metadata. */
 struct object_type {

@@ -31,12 +31,10 @@ static int compare_ranked(const void *left, const void *right)
 static struct ranked *ranked_new(struct work *work, const struct order *how,
 				 const struct items *items)
 {
-	struct ranked *list = arena_alloc(work->arena, (items->count + 1) * sizeof(*list));
+	struct ranked *list = work_alloc(work, (items->count + 1) * sizeof(*list));
 
-	if (!list) {
-		work->no_memory = true;
+	if (!list)
 		return NULL;
-	}
 	for (size_t i = 0; i < items->count; i++)
 		list[i] = (struct ranked){.item = items->list[i], .how = how};
 	return list;
@@ -78,10 +76,7 @@ static bool names_of(struct work *work, const struct items *items, struct bytes 
 
 	for (size_t i = 0; i < items->count && ok; i++)
 		ok = wire_put_bytes(&buffer, items->list[i].sort);
-	ok = ok && arena_copy(work->arena, buffer_bytes(&buffer), ret_names);
-	buffer_fini(&buffer);
-	work->no_memory |= !ok;
-	return ok;
+	return work_keep(work, &buffer, ok, ret_names);
 }
 
 bool order_find(struct work *work, const struct order *how, const struct items *items,
@@ -132,11 +127,9 @@ static bool rank_as_named(struct work *work, const struct order *how, struct ran
 			return false;
 		named_count++;
 	}
-	named = arena_alloc(work->arena, (named_count + 1) * sizeof(*named));
-	if (!named) {
-		work->no_memory = true;
+	named = work_alloc(work, (named_count + 1) * sizeof(*named));
+	if (!named)
 		return false;
-	}
 	wire = wire_of(how->names);
 	for (size_t i = 0; i < named_count; i++) {
 		if (!wire_take_bytes(&wire, wire_left(&wire), &name))

@@ -24,12 +24,9 @@ static bool unwrap(struct work *work, const struct format *format, struct bytes 
 	struct item item = {.whole = column};
 	struct bytes container = {0};
 	struct items items;
-	bool ok = format->put_container(&buffer, &item, 1) &&
-		  arena_copy(work->arena, buffer_bytes(&buffer), &container);
 
-	buffer_fini(&buffer);
-	work->no_memory |= !ok;
-	if (!ok || !format->read_fields(work, container, &items) || items.count != 1)
+	if (!work_keep(work, &buffer, format->put_container(&buffer, &item, 1), &container) ||
+	    !format->read_fields(work, container, &items) || items.count != 1)
 		return false;
 	*ret_value = items.list[0].value;
 	return true;

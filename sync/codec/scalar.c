@@ -61,19 +61,16 @@ static bool read_json(struct bytes value, int64_t *ret_number, struct bytes *ret
 
 static bool read_cbor(struct bytes value, int64_t *ret_number, struct bytes *ret_text)
 {
-	unsigned low = value.size ? value.data[0] & 31u : 31;
-	size_t more = low < 24 ? 0 : (size_t)1 << (low - 24);
-	uint64_t number = low;
+	struct wire wire = wire_of(value);
+	struct cbor_head head;
 
 	if (format_cbor.read_text(value, ret_text))
 		return true;
-	if (!value.size || low > 27 || value.data[0] >> 5 > 1 || value.size != 1 + more)
+	if (!cbor_take_head(&wire, &head) || head.major > MAJOR_NEGATIVE || wire_left(&wire) ||
+	    head.number > INT64_MAX)
 		return false;
-	for (size_t i = 0; i < more; i++)
-		number = (i ? number << 8 : 0) | value.data[1 + i];
-	if (number > INT64_MAX)
-		return false;
-	*ret_number = value.data[0] >> 5 ? -1 - (int64_t)number : (int64_t)number;
+	*ret_number =
+		head.major == MAJOR_NEGATIVE ? -1 - (int64_t)head.number : (int64_t)head.number;
 	return true;
 }
 

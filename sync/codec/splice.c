@@ -39,16 +39,6 @@ static struct group group_at(struct group all, size_t at, bool with_sub)
 	return (struct group){all.columns + at, end - at};
 }
 
-static bool keep(struct splice *splice, struct buffer *buffer, bool ok, struct bytes *ret_bytes)
-{
-	if (!ok || !arena_copy(splice->work.arena, buffer_bytes(buffer), ret_bytes)) {
-		splice->work.no_memory = true; /* buffers fail for nothing else */
-		ok = false;
-	}
-	buffer_fini(buffer);
-	return ok;
-}
-
 /* A field that was cut out whole tells its own number. */
 static bool number_of(const struct splice *splice, struct item *item)
 {
@@ -70,7 +60,7 @@ static bool put_entries(struct splice *splice, const struct field_layout *row, s
 	struct frame frame = {bytes_of_string(row->name), row->number};
 	bool ok = splice->format->put_inside(&buffer, frame, row->mode != FIELD_MODE_MAP, items);
 
-	return keep(splice, &buffer, ok, ret_whole);
+	return work_keep(&splice->work, &buffer, ok, ret_whole);
 }
 
 /* From the columns of one field that is not cut further inside. */
@@ -105,24 +95,6 @@ static bool build_leaf(struct splice *splice, const struct field_layout *row, st
 	       put_entries(splice, row, &items, &ret_item->whole);
 }
 
-static bool add_rest(struct splice *splice, const struct field_layout *row,
-		     const struct column *rest, struct items *items)
-{
-	struct items read;
-
-	if (!splice->format->read_fields(&splice->work, rest->bytes, &read))
-		return false;
-	for (size_t i = 0; i < read.count; i++) {
-		read.list[i].sort = read.list[i].name;
-		if (splice->format->format == OBJECT_PROTO &&
-		    !layout_inner_name(&splice->work, row, read.list[i].number, &read.list[i].sort))
-			return false;
-		if (!items_add(&splice->work, items, read.list[i]))
-			return false;
-	}
-	return true;
-}
-
 static bool gather_inner(struct splice *splice, const struct field_layout *row, struct group group,
 			 struct items *ret_items, size_t *ret_fixed)
 {
@@ -135,7 +107,8 @@ static bool gather_inner(struct splice *splice, const struct field_layout *row, 
 		const struct column *rest = sub.size ? NULL : part_of(part, PART_REST);
 
 		at += part.count;
-		if (rest && !add_rest(splice, row, rest, ret_items))
+		if (rest && (!splice->format->read_fields(&splice->work, rest->bytes, ret_items) ||
+			     !layout_name_inner(&splice->work, splice->format, row, ret_items)))
 			return false;
 		if (!sub.size) { /* the first part */
 			*ret_fixed = ret_items->count;
@@ -168,11 +141,11 @@ static bool build_struct(struct splice *splice, const struct field_layout *row, 
 	    !order_apply(&splice->work, &how, &items, fixed))
 		return false;
 	ok = splice->format->put_container(&inner, items.list, items.count);
-	if (!keep(splice, &inner, ok, &container))
+	if (!work_keep(&splice->work, &inner, ok, &container))
 		return false;
 	ret_item->number = row->number;
 	ok = splice->format->put_struct(&outer, frame, container);
-	return keep(splice, &outer, ok, &ret_item->whole);
+	return work_keep(&splice->work, &outer, ok, &ret_item->whole);
 }
 
 static bool build_field(struct splice *splice, struct group group, struct item *ret_item)
@@ -195,7 +168,8 @@ static bool add_type_field(struct splice *splice, struct bytes name, struct byte
 	struct item item = {.name = name, .sort = name};
 	bool ok = splice->format->put_struct(&buffer, (struct frame){.name = name}, value);
 
-	return keep(splice, &buffer, ok, &item.whole) && items_add(&splice->work, items, item);
+	return work_keep(&splice->work, &buffer, ok, &item.whole) &&
+	       items_add(&splice->work, items, item);
 }
 
 static bool build_top(struct splice *splice, struct bytes *ret_container)
@@ -226,8 +200,9 @@ static bool build_top(struct splice *splice, struct bytes *ret_container)
 	     !add_type_field(splice, BYTES_LITERAL("kind"), splice->type.kind, &items)))
 		return false;
 	return order_apply(&splice->work, &how, &items, 0) &&
-	       keep(splice, &buffer,
-		    splice->format->put_container(&buffer, items.list, items.count), ret_container);
+	       work_keep(&splice->work, &buffer,
+			 splice->format->put_container(&buffer, items.list, items.count),
+			 ret_container);
 }
 
 /* Finds the type and leaves out what is not of its layouts. */
@@ -240,11 +215,9 @@ static bool choose(struct splice *splice, const struct column *columns, size_t c
 			type = &columns[i];
 	if (!type || !type_read(type->bytes, &splice->type))
 		return false;
-	splice->columns = arena_alloc(splice->work.arena, count * sizeof(*splice->columns));
-	if (!splice->columns) {
-		splice->work.no_memory = true;
+	splice->columns = work_alloc(&splice->work, count * sizeof(*splice->columns));
+	if (!splice->columns)
 		return false;
-	}
 	for (size_t i = 0; i < count; i++)
 		if (&columns[i] != type &&
 		    columns[i].id.layout == type_layout(&splice->type.known, columns[i].id.field,
@@ -269,7 +242,8 @@ static bool build(struct splice *splice, struct bytes *ret_value)
 	}
 	splice->kind = layout_of_kind(splice->type.known.kind);
 	return build_top(splice, &container) &&
-	       keep(splice, &buffer, type_put(&splice->type, container, &buffer), ret_value);
+	       work_keep(&splice->work, &buffer, type_put(&splice->type, container, &buffer),
+			 ret_value);
 }
 
 enum err object_splice(const struct column *columns, size_t count, struct arena *arena,

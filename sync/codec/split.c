@@ -89,11 +89,9 @@ static bool sort_columns(struct split *split)
 	split->cuts->columns = split->columns;
 	if (are_in_order(split->columns, split->count))
 		return true;
-	sorted = arena_alloc(split->work.arena, split->count * sizeof(*sorted));
-	if (!sorted) {
-		split->work.no_memory = true;
+	sorted = work_alloc(&split->work, split->count * sizeof(*sorted));
+	if (!sorted)
 		return false;
-	}
 	memcpy(sorted, split->columns, split->count * sizeof(*sorted));
 	sort(sorted, split->count);
 	split->columns = sorted;
@@ -152,11 +150,9 @@ static bool cut(struct split *split, struct bytes value)
 static void cut_nothing(struct split *split, struct bytes value)
 {
 	*split = (struct split){.work = {.arena = split->work.arena}};
-	type_opaque(&split->type);
-	cut_add(split, (struct place){0}, PART_TYPE, bytes_of(NULL, 0), split->type.column);
+	type_read(TYPE_OPAQUE, &split->type);
 	cut_add(split, (struct place){0}, PART_VALUE, bytes_of(NULL, 0), value);
-	if (split->count == 2)
-		qsort(split->columns, 2, sizeof(*split->columns), compare_columns);
+	cut_add(split, (struct place){0}, PART_TYPE, bytes_of(NULL, 0), split->type.column);
 }
 
 enum err object_split_next(const struct object *before, struct bytes value, struct arena *arena,

@@ -110,11 +110,8 @@ bool type_find(struct work *work, struct bytes value, const struct type *before,
 	}
 	ok = buffer_append(&buffer, bytes_of(&TYPE_LETTERS[parts.known.format], 1)) &&
 	     wire_put_bytes(&buffer, parts.api_version) && wire_put_bytes(&buffer, parts.kind) &&
-	     wire_put_bytes(&buffer, parts.tail) &&
-	     arena_copy(work->arena, buffer_bytes(&buffer), &column);
-	buffer_fini(&buffer);
-	work->no_memory |= !ok;
-	if (!ok || !type_read(column, ret_type))
+	     wire_put_bytes(&buffer, parts.tail);
+	if (!work_keep(work, &buffer, ok, &column) || !type_read(column, ret_type))
 		return false;
 	ret_type->is_exact = parts.is_exact;
 	return ret_type->known.kind.size && ret_type->known.api_version.size;
@@ -153,13 +150,6 @@ bool object_type_read(struct bytes type_column, struct object_type *ret_type)
 		return false;
 	*ret_type = type.known;
 	return true;
-}
-
-void type_opaque(struct type *ret_type)
-{
-	bool ok = type_read(BYTES_LITERAL("o\0\0\0"), ret_type);
-
-	(void)ok;
 }
 
 uint32_t type_layout(const struct object_type *type, struct bytes field, enum column_part part)

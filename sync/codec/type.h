@@ -9,6 +9,8 @@
 
 #include "sync/codec/format.h"
 
+#define TYPE_OPAQUE BYTES_LITERAL("o\0\0\0") /* the column of what is no object */
+
 struct type {
 	struct object_type known;
 	struct bytes api_version; /* as written */
@@ -22,7 +24,6 @@ struct type {
  * this one follows, or NULL.  false: no object. */
 bool type_find(struct work *work, struct bytes value, const struct type *before,
 	       struct type *ret_type, struct items *ret_fields);
-void type_opaque(struct type *ret_type);
 bool type_read(struct bytes column, struct type *ret_type);
 /* The value whose fields are in the container. */
 bool type_put(const struct type *type, struct bytes container, struct buffer *buffer);

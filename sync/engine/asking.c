@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "sync/grow.h"
+
 bool ask_is_for(const struct engine *engine, const struct engine_peer *peer)
 {
 	return engine->asking && engine->asking->peer == peer;
@@ -73,17 +75,9 @@ void asking_judge(struct asking *asking, bool is_equal)
 
 enum err asking_want(struct asking *asking, struct bytes key)
 {
-	struct bytes *grown;
-
-	if (asking->count == asking->capacity) {
-		size_t wanted = asking->capacity ? asking->capacity * 2 : 256;
-
-		grown = reallocarray(asking->keys, wanted, sizeof(*grown));
-		if (!grown)
-			return fault(ERR_NOMEM, "%zu keys that differ", wanted);
-		asking->keys = grown;
-		asking->capacity = wanted;
-	}
+	if (asking->count == asking->capacity &&
+	    !grow_on_heap(&asking->keys, &asking->capacity, 256, sizeof(*asking->keys)))
+		return fault(ERR_NOMEM, "%zu keys that differ", asking->count + 1);
 	if (!arena_copy(&asking->arena, key, &asking->keys[asking->count]))
 		return fault(ERR_NOMEM, "keys that differ");
 	asking->count++;

@@ -4,7 +4,7 @@
  * An apiserver removes an object in the update that takes its last finalizer.  Where two sites took
  * one each, no update took the last: the merged object is free to go and nobody lets it. */
 #include "sync/engine/merge.h"
-#include "sync/room.h"
+#include "sync/grow.h"
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
@@ -29,7 +29,7 @@ enum err complete_note(struct space_apply *apply, const struct due *due, struct 
 	const struct bytes parts[] = {bytes_of(&due->revision, sizeof(due->revision)), due->key};
 	struct bytes value;
 
-	if (!room_join(arena, parts, 2, &value))
+	if (!join_in_arena(arena, parts, 2, &value))
 		return fault(ERR_NOMEM, "the record of a key whose deletion is due");
 	return space_set_state(apply, record_of_key(RECORD_DUE, due->key), value);
 }

@@ -7,7 +7,7 @@
 #include "sync/engine/gate.h"
 #include "sync/engine/after_cut.h"
 
-#include "sync/room.h"
+#include "sync/grow.h"
 #include "sync/rules/gates.h"
 
 struct preparing {
@@ -42,11 +42,11 @@ static enum err count_instances(struct preparing *preparing, struct bytes regist
 
 	if (!plural)
 		return ERR_OK;
-	if (!room_join(preparing->arena,
-		       (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
-					BYTES_LITERAL("/"), bytes_of(name.data, plural),
-					BYTES_LITERAL("/")},
-		       5, &folder))
+	if (!join_in_arena(preparing->arena,
+			   (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
+					    BYTES_LITERAL("/"), bytes_of(name.data, plural),
+					    BYTES_LITERAL("/")},
+			   5, &folder))
 		return fault(ERR_NOMEM, "a folder");
 	return count_folder(preparing, folder, ret_count);
 }
@@ -64,8 +64,8 @@ static enum err count_made(struct preparing *preparing, struct bytes folder, str
 
 	if (!name.size)
 		return ERR_OK;
-	if (!room_join(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
-	    !room_join(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
+	if (!join_in_arena(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
+	    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
 		return fault(ERR_NOMEM, "a key");
 	return space_count(&preparing->engine->reader, key, end, ret_count);
 }
@@ -89,17 +89,18 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 		if (e || !found)
 			break;
 		rules_subject_of(view, key, &subject);
-		if (!room_join(preparing->arena,
-			       (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("/"),
-						name, BYTES_LITERAL("/")},
-			       5, &folder) ||
-		    !room_join(preparing->arena,
-			       (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")},
-			       3, &from))
+		if (!join_in_arena(preparing->arena,
+				   (struct bytes[]){registry, subject.key.resource,
+						    BYTES_LITERAL("/"), name, BYTES_LITERAL("/")},
+				   5, &folder) ||
+		    !join_in_arena(
+			    preparing->arena,
+			    (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")}, 3,
+			    &from))
 			return fault(ERR_NOMEM, "a folder");
 		if (bytes_compare(from, key) <= 0 &&
-		    !room_join(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
-			       &from))
+		    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
+				   &from))
 			return fault(ERR_NOMEM, "a key");
 		if (subject.rule->group != GROUP_EVENTS)
 			e = count_folder(preparing, folder, &count);

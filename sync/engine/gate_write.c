@@ -2,8 +2,8 @@
 #include "sync/engine/gate.h"
 
 #include "sync/engine/reads.h"
+#include "sync/grow.h"
 #include "sync/ledger/definition.h"
-#include "sync/room.h"
 #include "sync/rules/gates.h"
 
 #include <stdio.h>
@@ -196,7 +196,7 @@ static enum err guardian_key(struct merge *merge, const struct rules_key *key, b
 	if (definition)
 		return definition_key(rules, key, &merge->arena, ret_key);
 	*ret_key = bytes_of(NULL, 0);
-	if (key->namespace.size && !room_join(&merge->arena, parts, 3, ret_key))
+	if (key->namespace.size && !join_in_arena(&merge->arena, parts, 3, ret_key))
 		return fault(ERR_NOMEM, "a key");
 	return ERR_OK;
 }

@@ -183,13 +183,11 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 {
 	struct merge *merge = one->merge;
 	struct stamper *stamper = merge->engine->stamper;
-	int64_t wall_ms = ledger_wall_ms(&stamper->config);
 	struct ending ending = {
 		.stamper = stamper,
 		.apply = merge->apply,
 		.key = one->entry->key,
 		.by = one->unknown_count ? one->unknown[0] : (struct dot){merge->peer, 0},
-		.at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS : 0,
 		.seen = &one->there,
 	};
 	enum err e = journal_ended(&ending, &one->old, &one->merged);

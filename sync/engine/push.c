@@ -182,8 +182,8 @@ static enum err add_entries(struct cutting *cutting)
 		return fault(ERR_NOMEM, "%zu entries of a window", keys->count);
 	touched_keys_sort(keys);
 	for (size_t i = 0; !e && i < keys->count; i++)
-		if (!is_known(cutting, &keys->keys[i]))
-			e = add_entry(cutting, &keys->keys[i]);
+		if (!is_known(cutting, keys->keys[i]))
+			e = add_entry(cutting, keys->keys[i]);
 	if (!e)
 		e = entry_claims(&cutting->engine->claims, cutting->window.entries,
 				 cutting->window.entry_count, &cutting->arena,
@@ -215,8 +215,8 @@ static void note_newest(struct cutting *cutting)
 	if (!touched->count)
 		return;
 	push->newest = (struct chain_point){
-		.revision = touched->keys[touched->count - 1].revision,
-		.hash = touched->keys[touched->count - 1].tag,
+		.revision = touched->keys[touched->count - 1]->revision,
+		.hash = touched->keys[touched->count - 1]->tag,
 	};
 }
 
@@ -276,7 +276,7 @@ static unsigned least_wait_s(const struct cutting *cutting)
 	unsigned least_s = 0;
 
 	for (size_t i = 0; i < cutting->touched.count; i++) {
-		const struct touched_key *touched = &cutting->touched.keys[i];
+		const struct touched_key *touched = cutting->touched.keys[i];
 		unsigned wait_s = scope_coalesce_s(cutting->engine->stamper->scope, touched->key);
 
 		if (is_known(cutting, touched))
@@ -363,7 +363,7 @@ static void push_one(struct engine_peer *peer, enum group group)
 	enum err e;
 
 	arena_init(&cutting.arena, 2 * KEY_ARENA_BYTES);
-	touched_keys_init(&cutting.touched, &cutting.arena);
+	touched_keys_init(&cutting.touched);
 	e = cut(&cutting);
 	if (e == ERR_COMPACTED)
 		push_barrier(peer, group);

@@ -51,7 +51,6 @@ static enum err end_view(struct open_key *open)
 {
 	struct stamper *stamper = open->stamper;
 	struct actor self = identity_self(stamper->identity);
-	int64_t wall_ms = ledger_wall_ms(&stamper->config);
 	struct vector seen = {0};
 	struct context context = {.vector = &seen};
 	struct ending ending = {
@@ -59,7 +58,6 @@ static enum err end_view(struct open_key *open)
 		.apply = open->apply,
 		.key = open->key,
 		.by = {self, 0},
-		.at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS : 0,
 		.seen = &context,
 	};
 	struct state view;

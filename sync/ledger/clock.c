@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/clock.h"
 
+#include "sync/grow.h"
 #include "sync/ledger/records.h"
 
 #include <assert.h>
@@ -114,20 +115,13 @@ int64_t clock_cut(const struct node_clock *clock, enum group number, int64_t rev
 static enum err add_step(struct group_clock *group, const struct clock_step *step)
 {
 	struct clock_step *last = group->count ? &group->steps[group->count - 1] : NULL;
-	struct clock_step *grown;
 
 	/* Without rows of its own it is part of what came before at that revision. */
 	if (last && step->first > step->last && last->last == step->last)
 		return vector_merge(&last->delta, &step->delta);
-	if (group->count == group->capacity) {
-		size_t wanted = group->capacity ? group->capacity * 2 : 64;
-
-		grown = reallocarray(group->steps, wanted, sizeof(*grown));
-		if (!grown)
-			return fault(ERR_NOMEM, "%zu steps of a clock", wanted);
-		group->steps = grown;
-		group->capacity = wanted;
-	}
+	if (group->count == group->capacity &&
+	    !grow_on_heap(&group->steps, &group->capacity, 64, sizeof(*group->steps)))
+		return fault(ERR_NOMEM, "%zu steps of a clock", group->count + 1);
 	last = &group->steps[group->count];
 	*last = (struct clock_step){step->first, step->last, {0}};
 	if (vector_copy(&step->delta, &last->delta))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/definition.h"
 
+#include "sync/grow.h"
 #include "sync/limits.h"
-#include "sync/room.h"
 
 enum err definition_key(const struct rules *rules, const struct rules_key *key, struct arena *arena,
 			struct bytes *ret_key)
@@ -13,11 +13,11 @@ enum err definition_key(const struct rules *rules, const struct rules_key *key, 
 
 	*ret_key = bytes_of(NULL, 0);
 	if (group &&
-	    !room_join(arena,
-		       (struct bytes[]){rules_registry(rules), BYTES_LITERAL(CRD_FOLDER),
-					bytes_of(slash + 1, resource.size - group - 1),
-					BYTES_LITERAL("."), bytes_of(resource.data, group)},
-		       5, ret_key))
+	    !join_in_arena(arena,
+			   (struct bytes[]){rules_registry(rules), BYTES_LITERAL(CRD_FOLDER),
+					    bytes_of(slash + 1, resource.size - group - 1),
+					    BYTES_LITERAL("."), bytes_of(resource.data, group)},
+			   5, ret_key))
 		return fault(ERR_NOMEM, "the key of a definition");
 	return ERR_OK;
 }

@@ -25,7 +25,7 @@ static bool encode(const struct held_record *held, struct buffer *buffer)
 bool held_record_decode(struct bytes record, struct held_record *ret_held)
 {
 	struct wire wire = wire_of(record);
-	uint64_t form, cause, deletes, since, revision;
+	uint64_t form, cause, deletes, since;
 
 	*ret_held = (struct held_record){.cause = HELD_UNFIT, .why = record};
 	if (record.size && record.data[0] != RECORD_FORM)
@@ -33,7 +33,7 @@ bool held_record_decode(struct bytes record, struct held_record *ret_held)
 	if (!wire_take_number(&wire, RECORD_FORM, &form) ||
 	    !wire_take_number(&wire, HELD_CAUSES - 1, &cause) ||
 	    !wire_take_number(&wire, 1, &deletes) || !wire_take_number(&wire, INT64_MAX, &since) ||
-	    !wire_take_number(&wire, REV_MAIN_MAX, &revision) ||
+	    !revision_take(&wire, &ret_held->revision) ||
 	    !wire_take_bytes(&wire, SIZE_MAX, &ret_held->why) ||
 	    !wire_take_bytes(&wire, SIZE_MAX, &ret_held->with) ||
 	    !wire_take_bytes(&wire, SIZE_MAX, &ret_held->view) || wire_left(&wire))
@@ -41,7 +41,6 @@ bool held_record_decode(struct bytes record, struct held_record *ret_held)
 	ret_held->cause = (enum held_cause)cause;
 	ret_held->deletes = deletes;
 	ret_held->since_ms = (int64_t)since;
-	ret_held->revision = (int64_t)revision;
 	return true;
 }
 

@@ -92,11 +92,11 @@ bool identity_encode(const struct identity *identity, struct buffer *buffer)
 	bool fits = buffer_append(buffer, bytes_of(identity->site.bytes, SITE_BYTES)) &&
 		    wire_put_number(buffer, identity->count);
 
-	for (size_t i = 0; fits && i < identity->count; i++)
-		fits = buffer_append(buffer,
-				     bytes_of(identity->incarnations[i].site.bytes, SITE_BYTES)) &&
-		       wire_put_number(buffer, identity->incarnations[i].number) &&
-		       wire_put_number(buffer, (uint64_t)identity->incarnations[i].begin);
+	for (size_t i = 0; fits && i < identity->count; i++) {
+		const struct incarnation *of = &identity->incarnations[i];
+
+		fits = dot_put(buffer, &(struct dot){{of->site, of->number}, of->begin});
+	}
 	return fits;
 }
 
@@ -104,7 +104,7 @@ bool identity_decode(struct bytes bytes, struct identity *ret_identity)
 {
 	struct wire wire = wire_of(bytes);
 	struct identity identity = {.count = 0};
-	uint64_t count, number, begin;
+	uint64_t count;
 	struct bytes site;
 
 	if (!wire_take_fixed(&wire, SITE_BYTES, &site) ||
@@ -112,15 +112,13 @@ bool identity_decode(struct bytes bytes, struct identity *ret_identity)
 		return false;
 	memcpy(identity.site.bytes, site.data, SITE_BYTES);
 	while (identity.count < count) {
-		struct incarnation *incarnation = &identity.incarnations[identity.count++];
+		struct actor actor;
+		int64_t begin;
 
-		if (!wire_take_fixed(&wire, SITE_BYTES, &site) ||
-		    !wire_take_number(&wire, UINT32_MAX, &number) ||
-		    !wire_take_number(&wire, REV_MAIN_MAX, &begin))
+		if (!actor_take(&wire, &actor) || !revision_take(&wire, &begin))
 			return false;
-		memcpy(incarnation->site.bytes, site.data, SITE_BYTES);
-		incarnation->number = (uint32_t)number;
-		incarnation->begin = (int64_t)begin;
+		identity.incarnations[identity.count++] =
+			(struct incarnation){actor.site, actor.incarnation, begin};
 	}
 	*ret_identity = identity;
 	return !wire_left(&wire);
@@ -146,7 +144,7 @@ bool watermark_decode(struct bytes bytes, struct watermark *ret_watermark)
 	struct watermark watermark = {.from = 0};
 	struct wire wire;
 	struct bytes disk;
-	uint64_t from, end;
+	uint64_t end;
 	uint32_t crc;
 
 	if (bytes.size < sizeof(crc))
@@ -156,11 +154,10 @@ bool watermark_decode(struct bytes bytes, struct watermark *ret_watermark)
 	if (crc != crc32c(0, bytes))
 		return false;
 	wire = wire_of(bytes);
-	if (!actor_take(&wire, &watermark.self) || !wire_take_number(&wire, REV_MAIN_MAX, &from) ||
+	if (!actor_take(&wire, &watermark.self) || !revision_take(&wire, &watermark.from) ||
 	    !wire_take_number(&wire, REV_MAIN_MAX + 1, &end) ||
 	    !wire_take_bytes(&wire, DISK_BYTES_MAX, &disk) || wire_left(&wire))
 		return false;
-	watermark.from = (int64_t)from;
 	watermark.end = (int64_t)end;
 	watermark.disk_bytes = disk.size;
 	if (disk.size)
@@ -191,14 +188,9 @@ enum err identity_put(struct space_apply *apply, const struct identity *identity
 static bool decode_healing(struct bytes value, struct healing *ret_heal)
 {
 	struct wire wire = wire_of(value);
-	uint64_t common, end;
 
-	if (!actor_take(&wire, &ret_heal->old) || !wire_take_number(&wire, REV_MAIN_MAX, &common) ||
-	    !wire_take_number(&wire, REV_MAIN_MAX, &end))
-		return false;
-	ret_heal->common = (int64_t)common;
-	ret_heal->end = (int64_t)end;
-	return !wire_left(&wire);
+	return actor_take(&wire, &ret_heal->old) && revision_take(&wire, &ret_heal->common) &&
+	       revision_take(&wire, &ret_heal->end) && !wire_left(&wire);
 }
 
 enum err identity_get(struct space_reader *reader, struct identity *ret_identity, bool *ret_found,

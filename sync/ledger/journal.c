@@ -13,27 +13,6 @@ struct closing {
 
 /* --- what is closed --------------------------------------------------------------------------- */
 
-static const struct cell *find_cell(const struct state *state, const struct dot *birth,
-				    const struct column_id *id)
-{
-	for (size_t i = 0; i < state->count; i++) {
-		if (!dot_equal(&state->births[i].dot, birth))
-			continue;
-		for (size_t j = 0; j < state->births[i].count; j++)
-			if (column_id_equal(&state->births[i].cells[j].id, id))
-				return &state->births[i].cells[j];
-	}
-	return NULL;
-}
-
-static bool is_kept(const struct cell *cell, const struct dot *dot)
-{
-	for (size_t i = 0; cell && i < cell->count; i++)
-		if (dot_equal(&cell->siblings[i].dot, dot))
-			return true;
-	return false;
-}
-
 /* A decoded sibling that is shown points into the value itself. */
 static bool points_into(struct bytes value, struct bytes part)
 {
@@ -50,60 +29,23 @@ static bool was_seen(const struct write *write, const struct birth *birth, const
 
 	if (write->was_hidden || (write->closes ? write->deleted : !write->old_present))
 		return false;
-	if (!bytes_equal(seen->uid, birth->uid))
-		return false;
-	for (size_t i = 0; i < seen->count; i++)
-		if (column_id_equal(&seen->columns[i].id, &cell->id))
-			return bytes_equal(seen->columns[i].bytes, sibling->value);
-	return false;
+	return bytes_equal(seen->uid, birth->uid) && object_has(seen, &cell->id, sibling->value);
 }
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-static bool put_id(struct buffer *buffer, const struct column_id *id)
-{
-	return wire_put_number(buffer, id->layout) && wire_put_bytes(buffer, id->field) &&
-	       wire_put_bytes(buffer, id->sub) && wire_put_number(buffer, id->part) &&
-	       wire_put_bytes(buffer, id->entry);
-}
-
-static bool put_dot(struct buffer *buffer, const struct dot *dot)
-{
-	return actor_put(buffer, &dot->actor) && wire_put_number(buffer, (uint64_t)dot->revision);
-}
-
 static bool put_closed(struct buffer *buffer, const struct journal_entry *closed)
 {
-	return wire_put_bytes(buffer, closed->key) && put_dot(buffer, &closed->by) &&
+	return wire_put_bytes(buffer, closed->key) && dot_put(buffer, &closed->by) &&
 	       wire_put_number(buffer, closed->at) && wire_put_bytes(buffer, closed->uid) &&
-	       put_id(buffer, &closed->id) && put_dot(buffer, &closed->sibling.dot) &&
+	       column_id_put(buffer, &closed->id) && dot_put(buffer, &closed->sibling.dot) &&
 	       wire_put_number(buffer, closed->sibling.stamp) &&
 	       wire_put_bytes(buffer, closed->sibling.value);
 }
 
-static bool take_id(struct wire *wire, struct column_id *id)
-{
-	uint64_t layout, part;
-
-	if (!wire_take_number(wire, UINT32_MAX, &layout) ||
-	    !wire_take_bytes(wire, SIZE_MAX, &id->field) ||
-	    !wire_take_bytes(wire, SIZE_MAX, &id->sub) ||
-	    !wire_take_number(wire, PART_EMPTY, &part) ||
-	    !wire_take_bytes(wire, SIZE_MAX, &id->entry))
-		return false;
-	id->layout = (uint32_t)layout;
-	id->part = (enum column_part)part;
-	return true;
-}
-
 static bool take_dot(struct wire *wire, struct dot *dot)
 {
-	uint64_t revision;
-
-	if (!actor_take(wire, &dot->actor) || !wire_take_number(wire, REV_MAIN_MAX, &revision))
-		return false;
-	dot->revision = (int64_t)revision;
-	return true;
+	return actor_take(wire, &dot->actor) && revision_take(wire, &dot->revision);
 }
 
 bool journal_decode(struct bytes value, struct journal_entry *ret_closed)
@@ -113,7 +55,7 @@ bool journal_decode(struct bytes value, struct journal_entry *ret_closed)
 
 	if (!wire_take_bytes(&wire, SIZE_MAX, &closed.key) || !take_dot(&wire, &closed.by) ||
 	    !wire_take_number(&wire, UINT64_MAX, &closed.at) ||
-	    !wire_take_bytes(&wire, SIZE_MAX, &closed.uid) || !take_id(&wire, &closed.id) ||
+	    !wire_take_bytes(&wire, SIZE_MAX, &closed.uid) || !column_id_take(&wire, &closed.id) ||
 	    !take_dot(&wire, &closed.sibling.dot) ||
 	    !wire_take_number(&wire, UINT64_MAX, &closed.sibling.stamp) ||
 	    !wire_take_bytes(&wire, SIZE_MAX, &closed.sibling.value) || wire_left(&wire))
@@ -176,11 +118,11 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 	if (cell->count == 1 && write->old_present && !write->was_hidden && !write->closes &&
 	    points_into(write->old_value, cell->siblings[0].value))
 		return ERR_OK;
-	kept = find_cell(closing->new, &birth->dot, &cell->id);
+	kept = birth_cell(state_birth(closing->new, &birth->dot), &cell->id);
 	for (size_t i = 0; !e && i < cell->count; i++) {
 		const struct sibling *sibling = &cell->siblings[i];
 
-		if (is_kept(kept, &sibling->dot))
+		if (cell_has(kept, &sibling->dot))
 			continue;
 		if (!was_seen(write, birth, cell, sibling))
 			e = note(closing->stamper, closing->apply, write->dot.revision,
@@ -212,14 +154,6 @@ enum err journal_closed(struct stamper *stamper, struct space_apply *apply,
 
 /* --- a delete elsewhere ----------------------------------------------------------------------- */
 
-static bool has_birth(const struct state *state, const struct dot *dot)
-{
-	for (size_t i = 0; i < state->count; i++)
-		if (dot_equal(&state->births[i].dot, dot))
-			return true;
-	return false;
-}
-
 static bool has_unseen(const struct birth *birth, const struct context *context)
 {
 	for (size_t i = 0; i < birth->count; i++)
@@ -231,8 +165,12 @@ static bool has_unseen(const struct birth *birth, const struct context *context)
 
 static enum err note_birth(const struct ending *ending, const struct birth *birth)
 {
-	struct journal_entry closed = {
-		.key = ending->key, .by = ending->by, .at = ending->at, .uid = birth->uid};
+	int64_t wall_ms = ledger_wall_ms(&ending->stamper->config);
+	struct journal_entry closed = {.key = ending->key,
+				       .by = ending->by,
+				       .at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS
+							 : 0,
+				       .uid = birth->uid};
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < birth->count; i++)
@@ -251,7 +189,7 @@ enum err journal_ended(const struct ending *ending, const struct state *old,
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < old->count; i++)
-		if (!has_birth(merged, &old->births[i].dot) &&
+		if (!state_birth(merged, &old->births[i].dot) &&
 		    has_unseen(&old->births[i], ending->seen))
 			e = note_birth(ending, &old->births[i]);
 	return e;

@@ -27,7 +27,6 @@ struct ending {
 	struct space_apply *apply;
 	struct bytes key;
 	struct dot by;		    /* revision 0: which write it was is not known */
-	hlc_stamp at;		    /* 0: the time is not known */
 	const struct context *seen; /* by who ended them */
 };
 
@@ -39,7 +38,7 @@ enum err journal_ended(const struct ending *ending, const struct state *old,
 struct journal_entry {
 	struct bytes key;
 	struct dot by;	  /* the write that closed it */
-	hlc_stamp at;	  /* its stamp */
+	hlc_stamp at;	  /* its stamp; 0: the time is not known */
 	struct bytes uid; /* of the object that the sibling was part of */
 	struct column_id id;
 	struct sibling sibling;

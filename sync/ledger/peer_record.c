@@ -70,8 +70,7 @@ bool peer_record_encode(const struct peer_record *record, struct buffer *buffer)
 	size_t begin = buffer_bytes(buffer).size, count = record->point_count - is_full;
 	struct chain_point last = {.revision = record->horizon};
 	struct bytes all;
-	bool fits = buffer_append(buffer, bytes_of(record->site.bytes, SITE_BYTES)) &&
-		    wire_put_number(buffer, record->incarnation);
+	bool fits = actor_put(buffer, &(struct actor){record->site, record->incarnation});
 
 	for (int group = 0; fits && group < GROUPS; group++)
 		fits = wire_put_number(buffer, (uint64_t)peer_record_cursor(record, group)) &&
@@ -91,37 +90,27 @@ enum err peer_record_put(struct space_apply *apply, const struct peer_record *re
 	return record_put(apply, record_peer(&record->site), &buffer, fits);
 }
 
-static bool take_revision(struct wire *wire, int64_t *ret_revision)
-{
-	uint64_t revision;
-
-	if (!wire_take_number(wire, REV_MAIN_MAX, &revision))
-		return false;
-	*ret_revision = (int64_t)revision;
-	return true;
-}
-
 bool peer_record_decode(struct bytes bytes, struct peer_record *ret_record)
 {
 	struct wire wire = wire_of(bytes);
 	struct peer_record record = {.horizon = HORIZON_OPEN};
-	struct bytes site, hash;
+	struct actor peer;
+	struct bytes hash;
 	uint64_t incarnation;
 
-	if (!wire_take_fixed(&wire, SITE_BYTES, &site) ||
-	    !wire_take_number(&wire, UINT32_MAX, &incarnation))
+	if (!actor_take(&wire, &peer))
 		return false;
-	memcpy(record.site.bytes, site.data, SITE_BYTES);
-	record.incarnation = (uint32_t)incarnation;
+	record.site = peer.site;
+	record.incarnation = peer.incarnation;
 	for (int group = 0; group < GROUPS; group++)
-		if (!take_revision(&wire, &record.cursors[group]) ||
-		    !take_revision(&wire, &record.acked[group]))
+		if (!revision_take(&wire, &record.cursors[group]) ||
+		    !revision_take(&wire, &record.acked[group]))
 			return false;
 	while (wire_left(&wire)) {
 		struct chain_point *point = &record.points[record.point_count];
 		struct bytes before = bytes_of(bytes.data, bytes.size - wire_left(&wire));
 
-		if (record.point_count == POINTS_MAX || !take_revision(&wire, &point->revision) ||
+		if (record.point_count == POINTS_MAX || !revision_take(&wire, &point->revision) ||
 		    !wire_take_number(&wire, UINT32_MAX, &incarnation) ||
 		    !wire_take_fixed(&wire, CHAIN_BYTES, &hash))
 			return false;

@@ -5,6 +5,7 @@
 #include "sync/reconcile/digest.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdio.h>
 
 static const char *const prefixes[] = {
@@ -17,15 +18,6 @@ static void add(struct record_name *name, const void *data, size_t size)
 	assert(name->size + size <= sizeof(name->data));
 	memcpy(name->data + name->size, data, size);
 	name->size += size;
-}
-
-static void add_number(struct record_name *name, uint64_t number, size_t size)
-{
-	uint8_t bytes[8];
-
-	for (size_t i = 0; i < size; i++)
-		bytes[i] = (uint8_t)(number >> 8 * (size - 1 - i));
-	add(name, bytes, size);
 }
 
 struct record_name record_named(const char *text)
@@ -58,18 +50,18 @@ struct record_name record_step(enum group group, int64_t revision)
 {
 	struct record_name name = of_clock(group, "step/");
 
-	add_number(&name, (uint64_t)revision, 8);
+	add(&name, &(uint64_t){htobe64((uint64_t)revision)}, 8);
 	return name;
 }
 
 bool record_step_revision(struct bytes name, int64_t *ret_revision)
 {
-	uint64_t revision = 0;
+	uint64_t revision;
 
 	if (name.size != record_step(GROUP_CORE, 0).size)
 		return false;
-	for (size_t i = name.size - 8; i < name.size; i++)
-		revision = revision << 8 | name.data[i];
+	memcpy(&revision, name.data + name.size - 8, 8);
+	revision = be64toh(revision);
 	if (revision > REV_MAIN_MAX)
 		return false;
 	*ret_revision = (int64_t)revision;
@@ -96,8 +88,8 @@ struct record_name record_journal(int64_t revision, uint32_t number)
 {
 	struct record_name name = record_named(prefixes[RECORD_JOURNAL]);
 
-	add_number(&name, (uint64_t)revision, 8);
-	add_number(&name, number, 4);
+	add(&name, &(uint64_t){htobe64((uint64_t)revision)}, 8);
+	add(&name, &(uint32_t){htobe32(number)}, 4);
 	return name;
 }
 

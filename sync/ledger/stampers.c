@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/stampers.h"
 
+#include "sync/grow.h"
 #include "sync/ledger/stamper.h"
 
 #include <assert.h>
@@ -79,21 +80,6 @@ struct store_stamp stampers_hook(struct stampers *stampers)
 
 /* --- coming and going ------------------------------------------------------------------------- */
 
-static bool make_room(struct stampers *stampers)
-{
-	size_t wanted = stampers->capacity ? stampers->capacity * 2 : 16;
-	struct stamper **grown;
-
-	if (stampers->count < stampers->capacity)
-		return true;
-	grown = reallocarray(stampers->list, wanted, sizeof(*grown));
-	if (!grown)
-		return false;
-	stampers->list = grown;
-	stampers->capacity = wanted;
-	return true;
-}
-
 /* As find(), of the space's first key. */
 static size_t find_space(const struct stampers *stampers, const struct space *space,
 			 bool *ret_found)
@@ -148,7 +134,8 @@ enum err stampers_add(struct stampers *stampers, struct stamper *stamper)
 	}
 	if (!find_room(stampers, &stamper->space, &at) || stampers->count == SPACES_MAX)
 		return ERR_BUSY;
-	if (!make_room(stampers))
+	if (stampers->count == stampers->capacity &&
+	    !grow_on_heap(&stampers->list, &stampers->capacity, 16, sizeof(*stampers->list)))
 		return fault(ERR_NOMEM, "%zu spaces", stampers->count + 1);
 	memmove(stampers->list + at + 1, stampers->list + at,
 		(stampers->count - at) * sizeof(*stampers->list));

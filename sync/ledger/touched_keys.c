@@ -2,94 +2,55 @@
 #include "sync/ledger/touched_keys.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/list.h"
+#include "sync/grow.h"
 #include "sync/limits.h"
 
 #include <stdlib.h>
 
-void touched_keys_init(struct touched_keys *keys, struct arena *arena)
+void touched_keys_init(struct touched_keys *keys)
 {
-	*keys = (struct touched_keys){.arena = arena};
+	*keys = (struct touched_keys){0};
+	arena_init(&keys->arena, 2 * KEY_ARENA_BYTES);
 }
 
 void touched_keys_fini(struct touched_keys *keys)
 {
-	free(keys->keys);
-	free(keys->slots);
-	*keys = (struct touched_keys){0};
-}
-
-/* --- the table -------------------------------------------------------------------------------- */
-
-/* The slot of the key, or the free one where it belongs. */
-static uint32_t *find_slot(const struct touched_keys *keys, struct bytes key)
-{
-	size_t mask = keys->slot_count - 1;
-
-	for (size_t at = crc32c(0, key) & mask;; at = (at + 1) & mask) {
-		uint32_t *slot = &keys->slots[at];
-
-		if (!*slot || bytes_equal(keys->keys[*slot - 1].key, key))
-			return slot;
-	}
-}
-
-static bool grow(struct touched_keys *keys)
-{
-	size_t capacity = keys->capacity ? keys->capacity * 2 : WINDOW_KEYS_MAX;
-	struct touched_key *grown = reallocarray(keys->keys, capacity, sizeof(*grown));
-	uint32_t *slots;
-
-	if (!grown)
-		return false;
-	keys->keys = grown;
-	slots = calloc(capacity * 2, sizeof(*slots));
-	if (!slots)
-		return false;
-	free(keys->slots);
-	keys->slots = slots;
-	keys->slot_count = capacity * 2; /* a power of two, as WINDOW_KEYS_MAX is */
-	keys->capacity = capacity;
-	for (size_t i = 0; i < keys->count; i++)
-		*find_slot(keys, keys->keys[i].key) = (uint32_t)i + 1;
-	return true;
+	table_fini(&keys->table);
+	arena_fini(&keys->arena);
 }
 
 static struct touched_key *find_or_add(struct touched_keys *keys, struct bytes key)
 {
+	uint32_t hash = crc32c(0, key);
 	struct touched_key *touched;
-	uint32_t *slot;
 
-	if (keys->count == keys->capacity && !grow(keys))
+	if (!keys->table.buckets && !table_init(&keys->table))
 		return NULL;
-	slot = find_slot(keys, key);
-	if (*slot)
-		return &keys->keys[*slot - 1];
-	touched = &keys->keys[keys->count];
-	*touched = (struct touched_key){.key = key};
-	if (!arena_copy(keys->arena, key, &touched->key))
+	for (struct table_node *node = table_bucket(&keys->table, hash); node; node = node->next) {
+		touched = container_of(node, struct touched_key, node);
+		if (node->hash == hash && bytes_equal(touched->key, key))
+			return touched;
+	}
+	if (keys->count == keys->capacity &&
+	    !grow_in_arena(&keys->arena, &keys->keys, &keys->capacity, 16, sizeof(*keys->keys)))
 		return NULL;
-	*slot = (uint32_t)++keys->count;
+	touched = arena_new(&keys->arena, struct touched_key);
+	if (!touched || !arena_copy(&keys->arena, key, &touched->key))
+		return NULL;
+	table_add(&keys->table, &touched->node, hash);
+	keys->keys[keys->count++] = touched;
 	return touched;
 }
-
-/* --- touches ---------------------------------------------------------------------------------- */
 
 static bool add_touch(struct touched_keys *keys, struct touched_key *touched, const struct dot *dot)
 {
 	for (size_t i = 0; i < touched->count; i++)
 		if (dot_equal(&touched->touches[i], dot))
 			return true;
-	if (touched->count == touched->capacity) {
-		size_t wanted = touched->capacity ? touched->capacity * 2 : 4;
-		struct dot *grown = arena_calloc(keys->arena, wanted, sizeof(*grown));
-
-		if (!grown)
-			return false;
-		if (touched->count)
-			memcpy(grown, touched->touches, touched->count * sizeof(*grown));
-		touched->touches = grown;
-		touched->capacity = wanted;
-	}
+	if (touched->count == touched->capacity &&
+	    !grow_in_arena(&keys->arena, &touched->touches, &touched->capacity, 4, sizeof(*dot)))
+		return false;
 	touched->touches[touched->count++] = *dot;
 	return true;
 }
@@ -114,8 +75,8 @@ enum err touched_keys_add(struct touched_keys *keys, const struct log_row *row,
 
 static int by_revision(const void *a, const void *b)
 {
-	int64_t x = ((const struct touched_key *)a)->revision,
-		y = ((const struct touched_key *)b)->revision;
+	int64_t x = (*(struct touched_key *const *)a)->revision,
+		y = (*(struct touched_key *const *)b)->revision;
 
 	return x < y ? -1 : x > y;
 }

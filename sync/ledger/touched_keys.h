@@ -4,16 +4,18 @@
  *
  * A table by hash: what one comparison brought is one step, and a window that tells it on may have
  * 100,000 keys.
- * Ownership: touched_keys_init .. touched_keys_fini; keys and touches are in the arena.
+ * Ownership: touched_keys_init .. touched_keys_fini, with keys and touches.
  * Errors: NOMEM (a fault). */
 #ifndef SYNC_LEDGER_TOUCHED_KEYS_H
 #define SYNC_LEDGER_TOUCHED_KEYS_H
 
 #include "shim/base/arena.h"
+#include "shim/base/table.h"
 #include "shim/store/sync.h"
 #include "sync/ledger/row_meta.h"
 
 struct touched_key {
+	struct table_node node;
 	struct bytes key;
 	struct dot *touches;
 	size_t count;
@@ -24,15 +26,14 @@ struct touched_key {
 };
 
 struct touched_keys {
-	struct arena *arena;
-	struct touched_key *keys;
+	struct arena arena;
+	struct table table;
+	struct touched_key **keys;
 	size_t count;
 	size_t capacity;
-	uint32_t *slots; /* 1 + the key's place in keys; 0: free.  Twice as many as keys fit */
-	size_t slot_count;
 };
 
-void touched_keys_init(struct touched_keys *keys, struct arena *arena);
+void touched_keys_init(struct touched_keys *keys);
 void touched_keys_fini(struct touched_keys *keys);
 
 /* own: the dot of a client's write at the row's revision. */

@@ -93,14 +93,6 @@ static enum err merge(struct merging *merging, struct shown *ret_shown)
 
 /* --- what is not shown ------------------------------------------------------------------------ */
 
-static bool has(const struct object *object, const struct column *column)
-{
-	for (size_t i = 0; i < object->count; i++)
-		if (column_id_equal(&object->columns[i].id, &column->id))
-			return bytes_equal(object->columns[i].bytes, column->bytes);
-	return false;
-}
-
 static void note_lost(const struct merging *merging, int side, const struct object *shown,
 		      struct apart_merged *merged)
 {
@@ -110,8 +102,10 @@ static void note_lost(const struct merging *merging, int side, const struct obje
 	for (size_t i = 0; merging->shown[side].present && i < object->count; i++) {
 		const struct column *column = &object->columns[i];
 
-		if (!is_whole && (has(shown, column) || column_is_account(&column->id) ||
-				  (merging->shown[BEFORE].present && has(before, column))))
+		if (!is_whole && (object_has(shown, &column->id, column->bytes) ||
+				  column_is_account(&column->id) ||
+				  (merging->shown[BEFORE].present &&
+				   object_has(before, &column->id, column->bytes))))
 			continue;
 		merged->lost[merged->lost_count++] =
 			(struct apart_lost){side == THERE, object->uid, *column};

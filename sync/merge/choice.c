@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/choice.h"
 
-#include "sync/merge/adoption.h"
 #include "sync/merge/view.h"
 
 bool state_is_settled(const struct state *state)
@@ -53,6 +52,68 @@ bool choices_conflict(const struct choices *choices)
 		if (!choices->list[i].quiet)
 			return true;
 	return false;
+}
+
+/* --- one name, several uids ------------------------------------------------------------------- */
+
+/* Whether this is the first birth of its uid. */
+static bool is_first(const struct state *state, size_t at)
+{
+	for (size_t i = 0; i < at; i++)
+		if (bytes_equal(state->births[i].uid, state->births[at].uid))
+			return false;
+	return true;
+}
+
+/* What tells two objects apart that say the same. */
+static bool is_identity(const struct column_id *id)
+{
+	return is_metadata(id, "uid") || is_metadata(id, "creationTimestamp") ||
+	       is_metadata(id, "resourceVersion") || is_metadata(id, "generation") ||
+	       is_metadata(id, "managedFields") || (is_metadata(id, "") && id->part == PART_ORDER);
+}
+
+static size_t skip_identity(const struct view *view, size_t at)
+{
+	while (at < view->count && is_identity(&view->columns[at].id))
+		at++;
+	return at;
+}
+
+static bool are_alike(const struct view *a, const struct view *b)
+{
+	size_t i = skip_identity(a, 0), j = skip_identity(b, 0);
+
+	while (i < a->count && j < b->count) {
+		if (!column_id_equal(&a->columns[i].id, &b->columns[j].id) ||
+		    !bytes_equal(a->columns[i].bytes, b->columns[j].bytes))
+			return false;
+		i = skip_identity(a, i + 1);
+		j = skip_identity(b, j + 1);
+	}
+	return i == a->count && j == b->count;
+}
+
+/* Compares what would be shown of each uid. */
+static enum err find_adoption(const struct state *state, const struct policy *policy,
+			      struct arena *arena, struct choices *choices)
+{
+	struct view first, view;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; i < state->count; i++)
+		choices->uids += is_first(state, i);
+	choices->adopted = choices->uids > 1;
+	if (choices->adopted)
+		e = view_make(state, policy, state->births[0].uid, arena, &first);
+	for (size_t i = 1; !e && choices->adopted && i < state->count; i++) {
+		if (!is_first(state, i))
+			continue;
+		e = view_make(state, policy, state->births[i].uid, arena, &view);
+		if (!e)
+			choices->adopted = are_alike(&first, &view);
+	}
+	return e;
 }
 
 /* --- one column ------------------------------------------------------------------------------- */
@@ -127,8 +188,7 @@ static enum err list_choices(const struct view *view, struct choices *choices)
 enum err state_choices(const struct state *state, const struct policy *policy, struct arena *arena,
 		       struct choices *ret_choices)
 {
-	struct choices choices = {.uids = state->count};
-	struct adoption adoption;
+	struct choices choices = {.uids = 0};
 	struct view view;
 	enum err e;
 
@@ -136,13 +196,11 @@ enum err state_choices(const struct state *state, const struct policy *policy, s
 	if (!state->count)
 		return ERR_OK;
 	choices.shown = state_shown_birth(state, policy);
-	e = state_adoption(state, policy, arena, &adoption);
+	e = find_adoption(state, policy, arena, &choices);
 	if (!e)
 		e = view_make(state, policy, choices.shown->uid, arena, &view);
 	if (e)
 		return e;
-	choices.uids = adoption.uids;
-	choices.adopted = adoption.adopted;
 	choices.facts = view.judge.facts;
 	e = list_choices(&view, &choices);
 	if (!e)

@@ -6,6 +6,10 @@
  * account with (generation, managedFields and their like, which follow the fields that people
  * write); such a choice is quiet.
  *
+ * Two apiservers that each began with an empty store have made some 150 objects of the same names,
+ * equal but for their uids and times.  Such are adopted: one identity is shown, and nobody needs to
+ * be told.  What else is under one name is a conflict.
+ *
  * Ownership: the lists are in the arena and point into the state.  Pure.  Errors: NOMEM (a fault).
  */
 #ifndef SYNC_MERGE_CHOICE_H

@@ -3,28 +3,13 @@
 
 #include "sync/merge/choice.h"
 
-static bool cell_has(const struct cell *cell, const struct dot *dot)
-{
-	for (size_t i = 0; i < cell->count; i++)
-		if (dot_equal(&cell->siblings[i].dot, dot))
-			return true;
-	return false;
-}
-
 /* id NULL: as the write that created an object. */
 static bool has(const struct state *state, const struct column_id *id, const struct dot *dot)
 {
-	for (size_t i = 0; i < state->count; i++) {
-		const struct birth *birth = &state->births[i];
-
-		if (!id && dot_equal(&birth->dot, dot))
+	for (size_t i = 0; id && i < state->count; i++)
+		if (cell_has(birth_cell(&state->births[i], id), dot))
 			return true;
-		for (size_t j = 0; id && j < birth->count; j++)
-			if (column_id_equal(&birth->cells[j].id, id) &&
-			    cell_has(&birth->cells[j], dot))
-				return true;
-	}
-	return false;
+	return !id && state_birth(state, dot);
 }
 
 static bool is_closed(const struct closing *closing, const struct column_id *id,

@@ -141,15 +141,6 @@ static int compare_owners(const struct view *view, const struct sibling *a, cons
 	return sibling_compare(&view->judge, &spec_id, a, b);
 }
 
-static size_t owner_columns(const struct view *view)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < view->count; i++)
-		count += is_metadata(&view->columns[i].id, "ownerReferences");
-	return count;
-}
-
 /* What one write named stays together: it is the writer's business. */
 enum err view_settle_owners(struct view *view)
 {
@@ -158,7 +149,7 @@ enum err view_settle_owners(struct view *view)
 	enum err e = ERR_OK;
 	bool controls;
 
-	if (owner_columns(view) < 2)
+	if (!has_owners(view->columns, view->count))
 		return ERR_OK;
 	for (size_t i = 0; !e && i < view->count; i++) {
 		e = is_controller(view, i, &controls);

@@ -5,6 +5,8 @@
  * then the siblings that stand for themselves. */
 #include "sync/merge/meta_form.h"
 
+#include <endian.h>
+
 struct encoding {
 	struct buffer buffer;
 	struct arena *arena;
@@ -59,11 +61,8 @@ static bool put_dot(struct encoding *encoding, const struct dot *dot)
 
 static bool put_stamp(struct encoding *encoding, hlc_stamp stamp)
 {
-	uint8_t bytes[STAMP_BYTES];
-
-	for (int i = 0; i < STAMP_BYTES; i++)
-		bytes[i] = (uint8_t)(stamp >> (8 * (STAMP_BYTES - 1 - i)));
-	return buffer_append(&encoding->buffer, bytes_of(bytes, sizeof bytes));
+	stamp = htobe64(stamp);
+	return buffer_append(&encoding->buffer, bytes_of(&stamp, STAMP_BYTES));
 }
 
 /* --- the columns of the value ----------------------------------------------------------------- */
@@ -205,15 +204,6 @@ static bool put_groups(struct encoding *encoding, const struct matches *matches)
 
 /* --- siblings that stand for themselves ------------------------------------------------------- */
 
-static bool put_id(struct encoding *encoding, const struct column_id *id)
-{
-	struct buffer *buffer = &encoding->buffer;
-
-	return wire_put_number(buffer, id->layout) && wire_put_bytes(buffer, id->field) &&
-	       wire_put_bytes(buffer, id->sub) && wire_put_number(buffer, id->part) &&
-	       wire_put_bytes(buffer, id->entry);
-}
-
 static bool put_cell(struct encoding *encoding, const struct cell *cell, const struct match *match,
 		     size_t number)
 {
@@ -223,7 +213,7 @@ static bool put_cell(struct encoding *encoding, const struct cell *cell, const s
 		return true;
 	if (!wire_put_number(&encoding->buffer, hidden) ||
 	    !wire_put_number(&encoding->buffer, match ? number + 1 : 0) ||
-	    (!match && !put_id(encoding, &cell->id)))
+	    (!match && !column_id_put(&encoding->buffer, &cell->id)))
 		return false;
 	for (size_t i = 0; i < cell->count; i++) {
 		const struct sibling *sibling = &cell->siblings[i];

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/grow.h"
 #include "sync/merge/meta_form.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 /* One sibling and where it belongs; sorted, they are cells. */
@@ -47,26 +49,19 @@ static bool take_stamp(struct decoding *decoding, hlc_stamp *ret_stamp)
 
 	if (!wire_take_fixed(&decoding->wire, STAMP_BYTES, &bytes))
 		return false;
-	*ret_stamp = 0;
-	for (size_t i = 0; i < bytes.size; i++)
-		*ret_stamp = *ret_stamp << 8 | bytes.data[i];
+	memcpy(ret_stamp, bytes.data, STAMP_BYTES);
+	*ret_stamp = be64toh(*ret_stamp);
 	return true;
 }
 
 static bool add_loose(struct decoding *decoding, const struct column_id *id,
 		      const struct sibling *sibling)
 {
-	if (decoding->loose_count == decoding->loose_capacity) {
-		size_t capacity = decoding->loose_capacity ? decoding->loose_capacity * 2 : 64;
-		struct loose *grown = arena_alloc(decoding->arena, capacity * sizeof(*grown));
-
-		decoding->no_memory |= !grown;
-		if (!grown)
-			return false;
-		if (decoding->loose_count)
-			memcpy(grown, decoding->loose, decoding->loose_count * sizeof(*grown));
-		decoding->loose = grown;
-		decoding->loose_capacity = capacity;
+	if (decoding->loose_count == decoding->loose_capacity &&
+	    !grow_in_arena(decoding->arena, &decoding->loose, &decoding->loose_capacity, 64,
+			   sizeof(*decoding->loose))) {
+		decoding->no_memory = true;
+		return false;
 	}
 	decoding->loose[decoding->loose_count++] = (struct loose){*id, *sibling};
 	return true;
@@ -149,22 +144,6 @@ static bool take_groups(struct decoding *decoding)
 
 /* --- siblings that stand for themselves ------------------------------------------------------- */
 
-static bool take_id(struct decoding *decoding, struct column_id *ret_id)
-{
-	struct wire *wire = &decoding->wire;
-	uint64_t layout, part;
-
-	if (!wire_take_number(wire, UINT32_MAX, &layout) ||
-	    !wire_take_bytes(wire, wire_left(wire), &ret_id->field) ||
-	    !wire_take_bytes(wire, wire_left(wire), &ret_id->sub) ||
-	    !wire_take_number(wire, PART_EMPTY, &part) ||
-	    !wire_take_bytes(wire, wire_left(wire), &ret_id->entry))
-		return false;
-	ret_id->layout = (uint32_t)layout;
-	ret_id->part = (enum column_part)part;
-	return true;
-}
-
 static bool take_cells(struct decoding *decoding)
 {
 	struct wire *wire = &decoding->wire;
@@ -181,7 +160,7 @@ static bool take_cells(struct decoding *decoding)
 			return false;
 		if (number)
 			id = decoding->object.columns[number - 1].id;
-		else if (!take_id(decoding, &id))
+		else if (!column_id_take(wire, &id))
 			return false;
 		while (siblings--) {
 			struct sibling sibling;

@@ -2,7 +2,8 @@
 #include "sync/merge/rename.h"
 
 #include <stdlib.h>
-#include <string.h>
+
+#include "sync/grow.h"
 
 /* Beyond these, which no object of an apiserver comes near, names are only told apart in a cell. */
 #define NAMES_MAX ((size_t)INCARNATION_JUMP / 2)
@@ -15,28 +16,6 @@ static bool is_old(const struct renaming *renaming, const struct dot *dot)
 	return false;
 }
 
-static bool is_taken(const struct cell *cell, const struct dot *dot)
-{
-	for (size_t i = 0; i < cell->count; i++)
-		if (dot_equal(&cell->siblings[i].dot, dot))
-			return true;
-	return false;
-}
-
-static bool grow(struct renaming *renaming, struct arena *arena)
-{
-	size_t size = renaming->size ? 2 * renaming->size : 16;
-	struct dot *others = arena_calloc(arena, size, sizeof(*others));
-
-	if (!others)
-		return false;
-	if (renaming->count)
-		memcpy(others, renaming->others, renaming->count * sizeof(*others));
-	renaming->others = others;
-	renaming->size = size;
-	return true;
-}
-
 static enum err adopt(struct renaming *renaming, struct arena *arena, const struct cell *cell,
 		      struct dot *dot)
 {
@@ -46,12 +25,13 @@ static enum err adopt(struct renaming *renaming, struct arena *arena, const stru
 	while (i < renaming->count && !dot_equal(&renaming->others[i], dot))
 		i++;
 	if (i == renaming->count && i < NAMES_MAX) {
-		if (i == renaming->size && !grow(renaming, arena))
+		if (i == renaming->size &&
+		    !grow_in_arena(arena, &renaming->others, &renaming->size, 16, sizeof(*dot)))
 			return fault(ERR_NOMEM, "names of others' values");
 		renaming->others[renaming->count++] = *dot;
 	}
 	name.revision = renaming->end + 1 + (int64_t)i;
-	while (is_taken(cell, &name))
+	while (cell_has(cell, &name))
 		name.revision++;
 	*dot = name;
 	if (name.revision > renaming->last)

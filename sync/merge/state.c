@@ -1,6 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/state.h"
 
+bool cell_has(const struct cell *cell, const struct dot *dot)
+{
+	for (size_t i = 0; cell && i < cell->count; i++)
+		if (dot_equal(&cell->siblings[i].dot, dot))
+			return true;
+	return false;
+}
+
+const struct cell *birth_cell(const struct birth *birth, const struct column_id *id)
+{
+	return birth ? column_id_find(birth->cells, birth->count, sizeof(*birth->cells), id) : NULL;
+}
+
+const struct birth *state_birth(const struct state *state, const struct dot *dot)
+{
+	for (size_t i = 0; i < state->count; i++)
+		if (dot_equal(&state->births[i].dot, dot))
+			return &state->births[i];
+	return NULL;
+}
+
 /* One list that is built in an arena with room for all that may come. */
 static void *room(struct arena *arena, size_t count, size_t size)
 {
@@ -159,20 +180,12 @@ bool state_equal(const struct state *a, const struct state *b)
 	return true;
 }
 
-static bool put_dot(struct buffer *buffer, const struct dot *dot)
-{
-	return actor_put(buffer, &dot->actor) && wire_put_number(buffer, (uint64_t)dot->revision);
-}
-
 static bool put_cell(struct buffer *buffer, const struct cell *cell)
 {
-	bool ok = wire_put_number(buffer, cell->id.layout) &&
-		  wire_put_bytes(buffer, cell->id.field) && wire_put_bytes(buffer, cell->id.sub) &&
-		  wire_put_number(buffer, cell->id.part) &&
-		  wire_put_bytes(buffer, cell->id.entry) && wire_put_number(buffer, cell->count);
+	bool ok = column_id_put(buffer, &cell->id) && wire_put_number(buffer, cell->count);
 
 	for (size_t i = 0; ok && i < cell->count; i++)
-		ok = put_dot(buffer, &cell->siblings[i].dot);
+		ok = dot_put(buffer, &cell->siblings[i].dot);
 	return ok;
 }
 
@@ -183,7 +196,7 @@ bool state_put_canonical(const struct state *state, struct buffer *buffer)
 	for (size_t i = 0; ok && i < state->count; i++) {
 		const struct birth *birth = &state->births[i];
 
-		ok = put_dot(buffer, &birth->dot) && wire_put_bytes(buffer, birth->uid) &&
+		ok = dot_put(buffer, &birth->dot) && wire_put_bytes(buffer, birth->uid) &&
 		     wire_put_number(buffer, birth->count);
 		for (size_t j = 0; ok && j < birth->count; j++)
 			ok = put_cell(buffer, &birth->cells[j]);

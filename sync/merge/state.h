@@ -53,6 +53,11 @@ struct state {
 	size_t count;
 };
 
+bool cell_has(const struct cell *cell, const struct dot *dot); /* cell may be NULL */
+/* NULL where there is none; the birth may be NULL, too. */
+const struct cell *birth_cell(const struct birth *birth, const struct column_id *id);
+const struct birth *state_birth(const struct state *state, const struct dot *dot);
+
 /* One side of a merge. */
 struct side {
 	const struct state *state;

@@ -43,6 +43,16 @@ static inline bool is_metadata(const struct column_id *id, const char *sub)
 
 #define LAST_APPLIED_ANNOTATION "kubectl.kubernetes.io/last-applied-configuration"
 
+/* Two owners may be shown as one, so that more than siblings decides what is seen. */
+static inline bool has_owners(const struct column *columns, size_t count)
+{
+	size_t owners = 0;
+
+	for (size_t i = 0; i < count; i++)
+		owners += is_metadata(&columns[i].id, "ownerReferences");
+	return owners > 1;
+}
+
 /* sibling_compare(), and what decided. */
 int sibling_order(const struct judge *judge, const struct column_id *id, const struct sibling *a,
 		  const struct sibling *b, enum choice_reason *ret_reason);

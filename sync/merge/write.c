@@ -10,42 +10,6 @@ struct writing {
 	bool plain; /* each cell kept has one value, which is the one shown */
 };
 
-static const struct column *find_column(const struct object *object, const struct column_id *id)
-{
-	size_t low = 0, high = object->count;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = column_id_compare(&object->columns[middle].id, id);
-
-		if (!order)
-			return &object->columns[middle];
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
-}
-
-static const struct cell *find_cell(const struct birth *birth, const struct column_id *id)
-{
-	size_t low = 0, high = birth->count;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = column_id_compare(&birth->cells[middle].id, id);
-
-		if (!order)
-			return &birth->cells[middle];
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
-}
-
 /* The one birth of the written uid; NULL when there are several or none. */
 static const struct birth *only_birth(const struct writing *writing)
 {
@@ -66,28 +30,17 @@ static const struct birth *only_birth(const struct writing *writing)
 static const struct cell *kept_cell(struct writing *writing, const struct birth *birth,
 				    const struct column *column)
 {
-	const struct column *seen = find_column(&writing->old, &column->id);
 	const struct cell *cell;
 
-	if (!seen || !bytes_equal(seen->bytes, column->bytes))
+	if (!object_has(&writing->old, &column->id, column->bytes))
 		return NULL;
-	cell = find_cell(birth, &column->id);
+	cell = birth_cell(birth, &column->id);
 	if (cell && (cell->count != 1 || !bytes_equal(cell->siblings[0].value, column->bytes)))
 		writing->plain = false;
 	return cell;
 }
 
 enum extent { EXTENT_CHANGED, EXTENT_ATOMIC, EXTENT_EVERYTHING };
-
-/* Two owners may be shown as one, so that more than siblings decides what is seen. */
-static bool has_owners(const struct object *object)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < object->count; i++)
-		count += is_metadata(&object->columns[i].id, "ownerReferences");
-	return count > 1;
-}
 
 static bool may_keep(enum extent extent, const struct column_id *id)
 {
@@ -114,7 +67,7 @@ static enum err update(struct writing *writing, const struct birth *birth, enum 
 		return e;
 	born = &ret_state->births[0];
 	born->dot = birth->dot;
-	writing->plain = !has_owners(&writing->new);
+	writing->plain = !has_owners(writing->new.columns, writing->new.count);
 	for (size_t i = 0; i < born->count; i++) {
 		const struct column *column = &writing->new.columns[i];
 		const struct cell *kept = NULL;
@@ -139,15 +92,6 @@ static enum err shows(const struct writing *writing, const struct policy *policy
 	return e;
 }
 
-static enum err split(const struct object *known, struct bytes value, struct arena *arena,
-		      struct object *ret_object)
-{
-	if (!known)
-		return object_split(value, arena, ret_object);
-	*ret_object = *known;
-	return ERR_OK;
-}
-
 enum err state_write(const struct write *write, const struct policy *policy, struct arena *arena,
 		     struct state *ret_state)
 {
@@ -159,9 +103,10 @@ enum err state_write(const struct write *write, const struct policy *policy, str
 	*ret_state = (struct state){0};
 	if (write->deleted)
 		return ERR_OK;
-	e = split(write->object, write->value, arena, &writing.new);
+	e = shown_split(&(struct shown){true, write->value, write->object}, arena, &writing.new);
 	if (!e && write->old_present)
-		e = split(write->old_object, write->old_value, arena, &writing.old);
+		e = shown_split(&(struct shown){true, write->old_value, write->old_object}, arena,
+				&writing.old);
 	if (e)
 		return e;
 	birth = only_birth(&writing);
@@ -210,7 +155,7 @@ enum err meta_write(const struct write *write, const struct policy *policy, stru
 	*ret_meta = bytes_of(NULL, 0);
 	if (write->deleted || !write->old_present || write->closes || policy->update_wins ||
 	    policy->atomic || !bytes_equal(write->old_object->uid, write->object->uid) ||
-	    has_owners(write->object) ||
+	    has_owners(write->object->columns, write->object->count) ||
 	    !authors_read(old_meta, write->old_object, arena, &authors))
 		return ERR_OK;
 	of = arena_alloc(arena, write->object->count * sizeof(*of));

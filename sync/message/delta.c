@@ -4,6 +4,7 @@
 #include "sync/limits.h"
 #include "sync/reconcile/digest.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <zstd.h>
 #include <zstd_errors.h>
@@ -166,11 +167,8 @@ enum err delta_apply(struct delta_context *context, struct bytes base, struct by
 
 uint64_t value_digest(struct bytes value)
 {
-	uint8_t digest[sizeof(uint64_t)];
-	uint64_t number = 0;
+	uint64_t digest;
 
-	digest_of(&value, 1, sizeof(digest), digest);
-	for (size_t i = 0; i < sizeof(digest); i++)
-		number = number << 8 | digest[i];
-	return number;
+	digest_of(&value, 1, sizeof(digest), (uint8_t *)&digest);
+	return be64toh(digest);
 }

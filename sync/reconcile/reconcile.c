@@ -11,6 +11,8 @@
 #include "sync/reconcile/digest.h"
 #include "sync/wire.h"
 
+#include <endian.h>
+
 #define SHORT_BYTES 8 /* of fingerprints and hashes on the wire */
 
 enum mode { MODE_AGREED, MODE_FINGERPRINT, MODE_LIST, MODE_DIFFERENCES, MODES };
@@ -63,12 +65,10 @@ static size_t position(const struct step *step, const struct text *bound)
 static void shorten(const struct step *step, struct state_hash hash, uint64_t count,
 		    uint8_t ret_short[SHORT_BYTES])
 {
-	uint64_t numbers[] = {step->reconcile->nonce, hash.high, hash.low, count};
-	uint8_t bytes[sizeof numbers];
-	struct bytes part = bytes_of(bytes, sizeof bytes);
+	uint64_t numbers[] = {htole64(step->reconcile->nonce), htole64(hash.high),
+			      htole64(hash.low), htole64(count)};
+	struct bytes part = bytes_of(numbers, sizeof numbers);
 
-	for (size_t i = 0; i < sizeof bytes; i++)
-		bytes[i] = (uint8_t)(numbers[i / 8] >> (8 * (i % 8)));
 	digest_of(&part, 1, SHORT_BYTES, ret_short);
 }
 

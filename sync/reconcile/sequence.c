@@ -5,31 +5,17 @@
 #include "sync/reconcile/digest.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdlib.h>
-
-static uint64_t number_of(const uint8_t *bytes)
-{
-	uint64_t number = 0;
-
-	for (int i = 0; i < 8; i++)
-		number = number << 8 | bytes[i];
-	return number;
-}
-
-static void put_number(uint8_t *bytes, uint64_t number)
-{
-	for (int i = 0; i < 8; i++)
-		bytes[i] = (uint8_t)(number >> (56 - 8 * i));
-}
 
 struct state_hash state_hash_of(struct bytes key, struct bytes canonical)
 {
-	uint8_t size[8], digest[STATE_HASH_BYTES];
-	struct bytes parts[] = {bytes_of(size, sizeof size), key, canonical};
+	uint64_t size = htobe64(key.size); /* so that no byte can move from the key to the state */
+	struct bytes parts[] = {bytes_of(&size, sizeof size), key, canonical};
+	uint64_t digest[2];
 
-	put_number(size, key.size); /* so that no byte can move from the key to the state */
-	digest_of(parts, 3, sizeof digest, digest);
-	return (struct state_hash){number_of(digest), number_of(digest + 8)};
+	digest_of(parts, 3, sizeof digest, (uint8_t *)digest);
+	return (struct state_hash){be64toh(digest[0]), be64toh(digest[1])};
 }
 
 void sequence_fini(struct sequence *sequence)
@@ -115,11 +101,8 @@ struct state_hash sequence_sum(const struct sequence *sequence, size_t from, siz
 void sequence_root(const struct sequence *sequence, uint8_t ret_root[STATE_HASH_BYTES])
 {
 	struct state_hash sum = sequence_sum(sequence, 0, sequence->count);
-	uint8_t bytes[24];
-	struct bytes part = bytes_of(bytes, sizeof bytes);
+	uint64_t numbers[] = {htobe64(sum.high), htobe64(sum.low), htobe64(sequence->count)};
+	struct bytes part = bytes_of(numbers, sizeof numbers);
 
-	put_number(bytes, sum.high);
-	put_number(bytes + 8, sum.low);
-	put_number(bytes + 16, sequence->count);
 	digest_of(&part, 1, STATE_HASH_BYTES, ret_root);
 }

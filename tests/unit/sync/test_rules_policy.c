@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rules_policy.c - who wins: sites that write one key, meet and look at it through a table. */
-#include "sync/merge/adoption.h"
 #include "sync/rules/hold.h"
 #include "sync/rules/rules.h"
 

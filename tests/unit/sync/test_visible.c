@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_visible.c - what is shown of columns that depend on each other, by example. */
-#include "sync/merge/adoption.h"
+#include "sync/merge/choice.h"
 #include "sync/merge/visible.h"
 
 #include <setjmp.h>
@@ -225,12 +225,12 @@ static void test_a_deletion_of_an_atomic_object_is_not_undone(void **state)
 	"{\"apiVersion\":\"v1\",\"kind\":\"W\",\"metadata\":{\"creationTimestamp\":\"" born        \
 	"\"," more "\"uid\":\"" uid "\"}" rest "}\n"
 
-static struct adoption identity_of(struct small *small, unsigned site)
+static struct choices identity_of(struct small *small, unsigned site)
 {
-	struct adoption identity;
+	struct choices identity;
 
 	assert_int_equal(
-		state_adoption(&small->states[site], &small->policy, &small->arena, &identity),
+		state_choices(&small->states[site], &small->policy, &small->arena, &identity),
 		ERR_OK);
 	return identity;
 }
@@ -238,7 +238,7 @@ static struct adoption identity_of(struct small *small, unsigned site)
 static void test_the_same_object_made_twice_is_adopted(void **state)
 {
 	struct small *small = *state;
-	struct adoption identity;
+	struct choices identity;
 
 	assert_int_equal(identity_of(small, 0).uids, 0);
 	put(small, 0, 1,
