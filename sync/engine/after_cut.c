@@ -11,21 +11,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* --- for how long ----------------------------------------------------------------------------- */
-
-/* Only where gates ask for it: it is a write to the disk each few minutes. */
-struct linked_job {
+struct number_job { /* puts a record */
 	struct job job;
-	struct site site;
-	int64_t wall_ms;
+	struct record_name name;
+	int64_t number;
 };
 
-static enum err run_linked(struct job *base, struct space_apply *apply)
+static enum err put_number(struct job *base, struct space_apply *apply)
 {
-	const struct linked_job *job = container_of(base, struct linked_job, job);
+	const struct number_job *job = container_of(base, struct number_job, job);
 
-	return record_put_number(apply, record_linked(&job->site), job->wall_ms);
+	return record_put_number(apply, job->name, job->number);
 }
+
+/* --- for how long ----------------------------------------------------------------------------- */
 
 /* Later again; of a link that is gone the note before this one has to do, and the cut counts for
  * longer than it was. */
@@ -35,6 +34,7 @@ static void linked_done(struct job *base, enum err e)
 		base->peer->linked_noted_ms = 0;
 }
 
+/* Only where gates ask for it: it is a write to the disk each few minutes. */
 static bool asks_how_long(const struct engine *engine)
 {
 	const struct gates *gates = engine->config.ledger.gates;
@@ -45,9 +45,9 @@ static bool asks_how_long(const struct engine *engine)
 
 static void note_linked(struct engine_peer *peer, bool is_up)
 {
-	static const struct job_steps steps = {.run = run_linked, .done = linked_done};
+	static const struct job_steps steps = {.run = put_number, .done = linked_done};
 	struct engine *engine = peer->engine;
-	struct linked_job *job;
+	struct number_job *job;
 
 	if (!asks_how_long(engine) || !peer->is_ready || engine_is_over(engine) ||
 	    !ledger_wall_ms(&engine->config.ledger))
@@ -56,8 +56,8 @@ static void note_linked(struct engine_peer *peer, bool is_up)
 	if (!job)
 		return;
 	job->job.peer = is_up ? peer : NULL;
-	job->site = peer->actor.site;
-	job->wall_ms = ledger_wall_ms(&engine->config.ledger);
+	job->name = record_linked(&peer->actor.site);
+	job->number = ledger_wall_ms(&engine->config.ledger);
 	peer->linked_noted_ms = engine_now(engine);
 	job_add(&job->job);
 }
@@ -93,20 +93,12 @@ static const char *holds_text(int64_t holds)
 	return is_known ? holds_texts[holds] : "it was written while the link was cut";
 }
 
-struct holds_job {
-	struct job job;
-	int64_t holds;
-};
-
-static enum err run_holds(struct job *base, struct space_apply *apply)
-{
-	return record_put_number(apply, record_named("holds"),
-				 container_of(base, struct holds_job, job)->holds);
-}
-
 static enum err prepare_holds(struct job *base)
 {
-	container_of(base, struct holds_job, job)->holds = base->engine->holds;
+	struct number_job *job = container_of(base, struct number_job, job);
+
+	job->name = record_named("holds");
+	job->number = base->engine->holds;
 	return ERR_OK;
 }
 
@@ -114,8 +106,8 @@ static enum err prepare_holds(struct job *base)
 static void set_holds(struct engine *engine, enum holds holds)
 {
 	static const struct job_steps steps = {
-		.prepare = prepare_holds, .run = run_holds, .is_due = true};
-	struct job *job = job_new(engine, &steps, sizeof(struct holds_job));
+		.prepare = prepare_holds, .run = put_number, .is_due = true};
+	struct job *job = job_new(engine, &steps, sizeof(struct number_job));
 
 	engine->holds = holds;
 	if (job)

@@ -16,12 +16,6 @@ bool ask_has(const struct engine *engine, uint64_t session)
 	return engine->asking && engine->asking->session == session;
 }
 
-void ask_lost(struct engine *engine)
-{
-	engine->asking->peer = NULL;
-	ask_end(engine);
-}
-
 void asking_close(struct engine_peer *peer, uint64_t answer)
 {
 	struct message message = {.kind = MESSAGE_SESSION_CLOSE};

@@ -46,7 +46,6 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound);
 void ask_end(struct engine *engine); /* lets go of it, whatever its state */
 /* A key that another merge wrote, maybe while a comparison of its group is under way. */
 void ask_late(struct engine *engine, enum group group, struct bytes key);
-void ask_lost(struct engine *engine); /* the same, for a link that is gone */
 bool ask_has(const struct engine *engine, uint64_t session);
 bool ask_is_for(const struct engine *engine, const struct engine_peer *peer);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/after_cut.h"
 #include "sync/engine/cover.h"
-#include "sync/engine/gated.h"
 #include "sync/engine/overlay.h"
 #include "sync/engine/reads.h"
 #include "sync/engine/rollback.h"

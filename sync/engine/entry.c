@@ -97,22 +97,18 @@ static bool put_claims(const struct claims *counted, struct row_meta *meta, stru
 }
 
 enum err entry_hash(const struct engine *engine, const struct claims *counted,
-		    const struct apply_row *row, struct state_hash *ret_hash)
+		    const struct apply_row *row, struct arena *arena, struct state_hash *ret_hash)
 {
 	struct buffer canonical = BUFFER_INIT(META_BYTES_MAX);
 	struct row_meta meta;
 	struct state state;
-	struct arena arena;
-	enum err e;
+	enum err e = key_decode(engine->stamper, row, NULL, arena, &meta, &state);
 
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = key_decode(engine->stamper, row, NULL, &arena, &meta, &state);
 	if (!e &&
 	    !(state_put_canonical(&state, &canonical) && put_claims(counted, &meta, &canonical)))
 		e = fault(ERR_NOMEM, "the form of a state");
 	if (!e)
 		*ret_hash = state_hash_of(row->kv.key, buffer_bytes(&canonical));
 	buffer_fini(&canonical);
-	arena_fini(&arena);
 	return e;
 }

@@ -20,6 +20,6 @@ enum err entry_claims(const struct claims *known, const struct entry *entries, s
 		      struct arena *arena, struct claim **ret_claims, size_t *ret_count);
 /* What two sites compare of a key: its state, and which of these claims it has. */
 enum err entry_hash(const struct engine *engine, const struct claims *counted,
-		    const struct apply_row *row, struct state_hash *ret_hash);
+		    const struct apply_row *row, struct arena *arena, struct state_hash *ret_hash);
 
 #endif

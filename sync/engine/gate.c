@@ -29,7 +29,7 @@ static enum err count_folder(struct preparing *preparing, struct bytes folder, i
 	memcpy(end, folder.data, folder.size);
 	end[folder.size - 1]++;
 	return space_count(&preparing->engine->reader, folder, bytes_of(end, folder.size),
-			   ret_count);
+			   preparing->arena, ret_count);
 }
 
 /* example.com/widgets/ for the definition widgets.example.com */
@@ -67,7 +67,7 @@ static enum err count_made(struct preparing *preparing, struct bytes folder, str
 	if (!join_in_arena(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
 	    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
 		return fault(ERR_NOMEM, "a key");
-	return space_count(&preparing->engine->reader, key, end, ret_count);
+	return space_count(&preparing->engine->reader, key, end, preparing->arena, ret_count);
 }
 
 /* From resource to resource, and of each those of the namespace. */
@@ -117,9 +117,9 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 {
 	struct engine *engine = preparing->engine;
 	struct gating *gating = preparing->gating;
-	const struct rules_view *view = &engine->stamper->scope->view;
-	struct bytes registry = rules_registry(view->rules);
-	struct rules_subject subject;
+	const struct scope *scope = engine->stamper->scope;
+	struct bytes registry = rules_registry(scope->view.rules);
+	struct rules_key key = scope_key(scope, entry->key);
 	struct apply_row row;
 	int64_t inside = 0;
 	enum err e = space_key_at(&engine->reader, entry->key, store_settled(engine->store),
@@ -127,10 +127,9 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 
 	if (e || !row.live)
 		return e;
-	rules_subject_of(view, entry->key, &subject);
-	e = bytes_equal(subject.key.resource, BYTES_LITERAL("namespaces"))
-		    ? count_namespace(preparing, registry, subject.key.name, &inside)
-		    : count_instances(preparing, registry, subject.key.name, &inside);
+	e = bytes_equal(key.resource, BYTES_LITERAL("namespaces"))
+		    ? count_namespace(preparing, registry, key.name, &inside)
+		    : count_instances(preparing, registry, key.name, &inside);
 	if (!e && inside)
 		gating->guarded[gating->guarded_count++] = (struct guarded_key){entry->key, inside};
 	return e;

@@ -86,12 +86,7 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked);
  * write it, or it came against the direction in which the rules still let it travel alone. */
 enum err gate_keeps(const struct open_key *open, bool *ret_keeps);
 
-/* Whether a change that only other rules make would show what others may not write; ret_held->why:
- * empty to show it. */
-void gate_refuse(const struct stamper *stamper, struct bytes key, const struct state *state,
-		 struct held_record *ret_held);
-
-/* Keeps the record of what is held. */
-enum err gate_note(struct merge *merge, struct bytes key, const struct held_record *held);
+/* Gives a reason where a change that only other rules make would show what others may not write. */
+void gate_refuse(const struct open_key *open, struct held_record *held);
 
 #endif

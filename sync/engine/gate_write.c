@@ -71,26 +71,22 @@ static bool shows_the_same(const struct passing *passing)
 	return shown_equal(visible_shown(passing->visible), key_shown(passing->row));
 }
 
-static struct rules_key key_of(const struct merge *merge, struct bytes key)
+static bool is_forbidden(const struct stamper *stamper, struct bytes key)
 {
-	struct rules_subject subject;
+	const struct gates *gates = stamper->config.gates;
+	struct rules_key parts;
 
-	rules_subject_of(&merge->engine->stamper->scope->view, key, &subject);
-	return subject.key;
+	if (!gates || (!gates->limits_writes && !gates->may_not_write.count))
+		return false;
+	parts = scope_key(stamper->scope, key);
+	return !gates_allow(gates, &parts);
 }
 
 /* News of this site's own shows all that is known of the key: what others wrote in it, too, unless
  * that is held. */
 static bool may_write(const struct merge *merge, const struct passing *passing, bool is_held)
 {
-	const struct gates *gates = merge->engine->config.ledger.gates;
-	struct rules_key key;
-
-	if (!gates || (!gates->limits_writes && !gates->may_not_write.count) ||
-	    shows_the_same(passing))
-		return true;
-	key = key_of(merge, passing->entry->key);
-	if (gates_allow(gates, &key))
+	if (!is_forbidden(merge->engine->stamper, passing->entry->key) || shows_the_same(passing))
 		return true;
 	return is_held ? is_own(merge->engine->stamper, passing->merged)
 		       : is_own_news(merge, passing);
@@ -206,7 +202,7 @@ static enum err goes_with(struct merge *merge, const struct passing *passing,
 			  struct held_record *held)
 {
 	struct stamper *stamper = merge->engine->stamper;
-	struct rules_key key = key_of(merge, passing->entry->key);
+	struct rules_key key = scope_key(merge->engine->stamper->scope, passing->entry->key);
 	struct held_record other;
 	struct bytes guardian = {0};
 	enum err e = ERR_OK;
@@ -284,7 +280,7 @@ static void hold_after_cut(struct merge *merge, const struct passing *passing,
 	if (!is_backlog(merge, passing))
 		return;
 	held->cause = HELD_AFTER_CUT;
-	key = key_of(merge, passing->entry->key);
+	key = scope_key(merge->engine->stamper->scope, passing->entry->key);
 	if (merge->gating->after_cut) {
 		held->why = bytes_of_string(merge->gating->after_cut);
 	} else if (gates->on_reconnect == RECONNECT_AUTO) {
@@ -304,7 +300,7 @@ static void hold_after_cut(struct merge *merge, const struct passing *passing,
 static void hold_secret(struct merge *merge, const struct passing *passing,
 			struct held_record *held)
 {
-	struct rules_key key = key_of(merge, passing->entry->key);
+	struct rules_key key = scope_key(merge->engine->stamper->scope, passing->entry->key);
 
 	if (merge->engine->config.ledger.gates->secrets != SECRETS_HOLD ||
 	    !bytes_equal(key.resource, BYTES_LITERAL("secrets")))
@@ -368,9 +364,7 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 {
 	struct stamper *stamper = open->stamper;
-	const struct gates *gates = stamper->config.gates;
 	bool is_hub = stamper->config.is_hub;
-	struct rules_subject subject;
 	struct held_record held;
 	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
@@ -378,36 +372,14 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	if (e || !held.why.size)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
-	rules_subject_of(&stamper->scope->view, open->key, &subject);
 	*ret_keeps |= held.cause != HELD_UNFIT ||
 		      !scope_comes(stamper->scope, open->key, &open->state, !is_hub, is_hub) ||
-		      (gates && !gates_allow(gates, &subject.key));
+		      is_forbidden(stamper, open->key);
 	return e;
 }
 
-void gate_refuse(const struct stamper *stamper, struct bytes key, const struct state *state,
-		 struct held_record *ret_held)
+void gate_refuse(const struct open_key *open, struct held_record *held)
 {
-	const struct gates *gates = stamper->config.gates;
-	struct rules_subject subject;
-
-	*ret_held = (struct held_record){.cause = HELD_UNFIT};
-	rules_subject_of(&stamper->scope->view, key, &subject);
-	if (gates && !gates_allow(gates, &subject.key) && !is_own(stamper, state))
-		ret_held->why = WHY_FORBIDDEN;
-}
-
-enum err gate_note(struct merge *merge, struct bytes key, const struct held_record *held)
-{
-	struct stamper *stamper = merge->engine->stamper;
-
-	enum err e;
-
-	if (!held->why.size)
-		return held_record_drop(stamper, merge->apply, key);
-	stamper->staged |= held->cause == HELD_STAGED;
-	if (held->cause == HELD_UNFIT && held->with.size)
-		atomic_store(&stamper->has_unread, true);
-	e = merge_note(merge, NOTICE_HELD, key, held->why);
-	return e ? e : held_record_put(stamper, merge->apply, key, held);
+	if (is_forbidden(open->stamper, open->key) && !is_own(open->stamper, &open->state))
+		held->why = WHY_FORBIDDEN;
 }

@@ -15,8 +15,6 @@
  * and in doubt (stamper.h). */
 #include "sync/engine/rollback.h"
 
-#include <stdlib.h>
-
 const char heal_is_copy[] = "another running server has this site's identity";
 
 struct begin_job {

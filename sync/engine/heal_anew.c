@@ -139,6 +139,7 @@ static void anew_done(struct pass *pass, enum err e)
 
 /* --- gathering keys --------------------------------------------------------------------------- */
 
+/* Where the log is whole it names every key that the old incarnation wrote. */
 static enum err visit_log(void *context, const struct log_row *row)
 {
 	struct pass *pass = context;
@@ -149,24 +150,6 @@ static enum err visit_log(void *context, const struct log_row *row)
 	    pass_take(pass, row->key))
 		return ERR_OK;
 	return fault(ERR_NOMEM, "keys of an incarnation");
-}
-
-/* Where the log is whole it names every key that the old incarnation wrote. */
-static enum err take_log(struct pass *pass)
-{
-	struct engine *engine = pass->engine;
-	int64_t at = engine->heal.common;
-	enum err e = ERR_OK;
-
-	while (!e && at < engine->heal.end) {
-		struct log_op op = {.from = at,
-				    .to = engine->heal.end,
-				    .rows_max = PAGE_KEYS_MAX,
-				    .bytes_max = WINDOW_BYTES_DEFAULT};
-
-		e = space_log(&engine->reader, &op, visit_log, pass, &at);
-	}
-	return e;
 }
 
 /* Else every key is looked at; deletes that nobody heard of are undone by the others' copies. */
@@ -189,6 +172,7 @@ void heal_go_on(struct engine *engine)
 	if (engine->heal.common < engine->heal.end)
 		e = engine->heal.common < store_swept(engine->store)
 			    ? pass_take_range(pass, PASS_ALL, PASS_ALL, is_told)
-			    : take_log(pass);
+			    : space_log_all(&engine->reader, engine->heal.common, engine->heal.end,
+					    visit_log, pass, NULL);
 	pass_end(pass, e);
 }

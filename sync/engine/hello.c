@@ -426,8 +426,10 @@ void peer_end(struct engine_peer *peer)
 	end_doubts(peer);
 	jobs_forget_peer(engine, peer);
 	answer_close(peer);
-	if (ask_is_for(engine, peer))
-		ask_lost(engine);
+	if (ask_is_for(engine, peer)) {
+		engine->asking->peer = NULL;
+		ask_end(engine);
+	}
 	for (int group = 0; group < GROUPS; group++) {
 		vector_fini(&peer->pulls[group].told);
 		vector_fini(&peer->pulls[group].ours);

@@ -14,7 +14,6 @@
 
 #include "sync/engine/engine.h"
 #include "sync/engine/entry.h"
-#include "sync/engine/inbound.h"
 #include "sync/engine/job.h"
 #include "sync/engine/life.h"
 #include "sync/ledger/breaker.h"
@@ -26,9 +25,6 @@
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/message/delta.h"
-
-struct asking;
-struct answering;
 
 /* --- the engine ------------------------------------------------------------------------------- */
 
@@ -204,7 +200,7 @@ static inline enum err engine_gain(const struct engine *engine, enum group group
 	return clock_gain(&engine->clock, group, store_settled(engine->store), from, ret_gain);
 }
 
-/* --- out.c ------------------------------------------------------------------------------------ */
+/* --- host.c ----------------------------------------------------------------------------------- */
 
 void engine_notice(struct engine *engine, enum notice_kind kind, struct engine_peer *peer,
 		   struct bytes key, const char *text);
@@ -217,6 +213,17 @@ int64_t engine_now(const struct engine *engine); /* ms */
 uint64_t engine_random(const struct engine *engine);
 /* For how long the peer could have answered to what was said then. */
 int64_t engine_waited_ms(struct engine_peer *peer, int64_t since_ms);
+
+/* A message that came.  Who received it frees it, and so does each job that takes it on. */
+struct inbound {
+	struct arena arena; /* of what the message points into */
+	struct message message;
+	int owners;
+	bool is_broken; /* a part of it was not taken over, so what follows it waits */
+};
+
+struct inbound *inbound_new(struct engine_peer *peer, struct bytes bytes); /* NULL: malformed */
+void inbound_free(struct inbound *inbound);
 
 /* --- show.c ----------------------------------------------------------------------------------- */
 

@@ -24,8 +24,7 @@ static enum err match_row(void *context, const struct log_row *row)
 	struct row_meta meta;
 	enum err e;
 
-	arena_fini(&matching->arena);
-	arena_init(&matching->arena, KEY_ARENA_BYTES);
+	arena_reset(&matching->arena);
 	e = row_meta_decode(row->meta, &matching->arena, &meta);
 	if (!e && row->meta.size && meta.tag == matching->hash)
 		matching->match = MATCH_YES;
@@ -165,20 +164,11 @@ static enum err look_at(void *context, const struct log_row *row)
 static bool was_unread(struct engine *engine, enum group group, int64_t point, int64_t cursor)
 {
 	int64_t swept = store_swept(engine->store), head = store_settled(engine->store);
-	int64_t at = point > swept ? point : swept;
 	struct looking looking = {.engine = engine, .group = group};
-	enum err e = ERR_OK;
+	enum err e =
+		space_log_all(&engine->reader, point > swept ? point : swept,
+			      cursor < head ? cursor : head, look_at, &looking, &looking.found);
 
-	if (cursor > head)
-		cursor = head;
-	while (!e && !looking.found && at < cursor) {
-		struct log_op op = {.from = at,
-				    .to = cursor,
-				    .rows_max = WINDOW_KEYS_MAX,
-				    .bytes_max = WINDOW_BYTES_DEFAULT};
-
-		e = space_log(&engine->reader, &op, look_at, &looking, &at);
-	}
 	return !e && looking.found;
 }
 

@@ -66,9 +66,6 @@ enum err merge_begin(struct merge *merge, struct space_apply *apply);
 enum err merge_entry(struct merge *merge, const struct entry *entry);
 void merge_fini(struct merge *merge);
 
-/* What became of the entry's key, and why. */
-enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
-
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home
  * does it; where none is known a hub; and every site where there is none. */
 enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,

@@ -39,7 +39,9 @@ enum err merge_begin(struct merge *merge, struct space_apply *apply)
 	return clock_at(&merge->engine->clock, merge->group, merge->first - 1, &merge->local);
 }
 
-enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why)
+/* What became of the entry's key, and why. */
+static enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key,
+			   struct bytes why)
 {
 	struct merge_note *note = arena_new(merge->job_arena, struct merge_note);
 	char *text = arena_calloc(merge->job_arena, why.size + 1, 1);
@@ -394,6 +396,19 @@ static enum err note_due(struct one *one)
 	return complete_note(merge->apply, due, &merge->arena);
 }
 
+/* Keeps the record of what is held. */
+static enum err note_held(struct merge *merge, struct bytes key, const struct held_record *held)
+{
+	struct stamper *stamper = merge->engine->stamper;
+	enum err e;
+
+	if (!held->why.size)
+		return held_record_drop(stamper, merge->apply, key);
+	stamper->staged |= held->cause == HELD_STAGED;
+	e = merge_note(merge, NOTICE_HELD, key, held->why);
+	return e ? e : held_record_put(stamper, merge->apply, key, held);
+}
+
 static enum err note_siblings(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -427,7 +442,7 @@ static enum err merge_one(struct one *one)
 	if (!e)
 		e = write_row(one);
 	if (!e)
-		e = gate_note(merge, one->entry->key, &one->held);
+		e = note_held(merge, one->entry->key, &one->held);
 	if (!e)
 		e = note_siblings(one);
 	return e ? e : note_due(one);
@@ -447,19 +462,20 @@ static enum err is_own_alone(struct merge *merge, struct bytes key, bool *ret_is
 
 enum err merge_entry(struct merge *merge, const struct entry *entry)
 {
+	const struct scope *scope = merge->engine->stamper->scope;
 	struct one one = {.merge = merge, .entry = entry};
 	enum group group;
+	bool travels = scope_has(scope, entry->key, &group);
 	bool is_own = false;
 	enum err e = ERR_OK;
 
 	merge->counts.private += entry->is_private;
-	if (entry->is_private ||
-	    !scope_may_have(merge->engine->stamper->scope, entry->key, &group) ||
+	if (entry->is_private || !(travels || scope_covers(scope, entry->key)) ||
 	    group != merge->group ||
 	    !rules_covers(merge->engine->config.ledger.rules, merge->taken, entry->key))
 		return ERR_OK;
 	arena_reset(&merge->arena);
-	if (!scope_has(merge->engine->stamper->scope, entry->key, &group))
+	if (!travels)
 		e = is_own_alone(merge, entry->key, &is_own);
 	merge->counts.private += is_own;
 	if (!e && !is_own)

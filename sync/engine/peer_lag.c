@@ -74,6 +74,7 @@ static enum err visit(void *context, const struct log_row *row)
 	if (telling->is_over || !scope_tells(scope, row->key, row->meta, &group) ||
 	    group != GROUP_CORE)
 		return ERR_OK;
+	arena_reset(&telling->arena);
 	e = row_meta_decode(row->meta, &telling->arena, &meta);
 	if (!e && (!row->merged || is_news(telling, &meta)))
 		telling->is_over = !telling->fn(telling->context, row->key);
@@ -84,19 +85,11 @@ enum err engine_untold(const struct engine *engine, struct space_reader *reader,
 		       const struct peer_lag *lag, untold_fn *fn, void *context)
 {
 	struct telling telling = {.engine = engine, .lag = lag, .fn = fn, .context = context};
-	int64_t at = lag->revision, head = store_settled(engine->store);
-	enum err e = ERR_OK;
+	enum err e;
 
-	while (!e && !telling.is_over && at < head) {
-		struct log_op op = {.from = at,
-				    .to = head,
-				    .rows_max = PAGE_KEYS_MAX,
-				    .bytes_max = WINDOW_BYTES_DEFAULT,
-				    .no_values = true};
-
-		arena_init(&telling.arena, KEY_ARENA_BYTES);
-		e = space_log(reader, &op, visit, &telling, &at);
-		arena_fini(&telling.arena);
-	}
+	arena_init(&telling.arena, KEY_ARENA_BYTES);
+	e = space_log_all(reader, lag->revision, store_settled(engine->store), visit, &telling,
+			  &telling.is_over);
+	arena_fini(&telling.arena);
 	return e;
 }

@@ -273,11 +273,12 @@ static bool is_worth_it(const struct cutting *cutting)
 /* Of what the peer has not got, what may wait least; 0: nothing waits. */
 static unsigned least_wait_s(const struct cutting *cutting)
 {
+	const struct rules *rules = cutting->engine->stamper->scope->view.rules;
 	unsigned least_s = 0;
 
 	for (size_t i = 0; i < cutting->touched.count; i++) {
 		const struct touched_key *touched = cutting->touched.keys[i];
-		unsigned wait_s = scope_coalesce_s(cutting->engine->stamper->scope, touched->key);
+		unsigned wait_s = rules_find(rules, touched->key)->coalesce_s;
 
 		if (is_known(cutting, touched))
 			continue;

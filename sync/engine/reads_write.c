@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/reads.h"
 
-#include "sync/engine/gate.h"
-#include "sync/engine/internal.h"
-#include "sync/engine/key_report.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/hold.h"
 
@@ -63,11 +60,9 @@ static enum err find_definition(const struct reading *reading, struct arena *are
 				struct bytes *ret_key)
 {
 	struct stamper *stamper = reading->stamper;
-	struct rules_subject subject;
-	enum err e;
+	struct rules_key key = scope_key(stamper->scope, reading->key);
+	enum err e = definition_key(stamper->scope->view.rules, &key, arena, ret_key);
 
-	rules_subject_of(&stamper->scope->view, reading->key, &subject);
-	e = definition_key(stamper->scope->view.rules, &subject.key, arena, ret_key);
 	if (!e && ret_key->size)
 		e = definition_read(&stamper->definition, reading->apply, *ret_key);
 	if (!stamper->definition.versions.count)

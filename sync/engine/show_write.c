@@ -76,14 +76,6 @@ static enum err end_view(struct open_key *open)
 	return e;
 }
 
-/* What is shown stays. */
-static enum err hold(struct open_key *open, const struct held_record *unfit)
-{
-	if (unfit->with.size)
-		atomic_store(&open->stamper->has_unread, true);
-	return held_record_put(open->stamper, open->apply, open->key, unfit);
-}
-
 static enum err let_in(struct engine *engine, struct open_key *open, const struct visible *visible,
 		       bool asked)
 {
@@ -131,8 +123,9 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked)
 		return e || !asked ? e : ERR_MALFORMED;
 	is_changed = !shown_equal(visible_shown(&visible), key_shown(&open->row));
 	if (!asked && is_changed && !unfit.why.size)
-		gate_refuse(open->stamper, open->key, &open->state, &unfit);
-	if (unfit.why.size)
-		return is_changed ? hold(open, &unfit) : ERR_OK;
+		gate_refuse(open, &unfit);
+	if (unfit.why.size) /* what is shown stays */
+		return is_changed ? held_record_put(open->stamper, open->apply, open->key, &unfit)
+				  : ERR_OK;
 	return let_in(engine, open, &visible, asked);
 }

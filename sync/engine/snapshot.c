@@ -49,7 +49,7 @@ static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *r
 	return true;
 }
 
-static enum err add_key(struct snapshot *snapshot, const struct keys_row *row)
+static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, struct arena *arena)
 {
 	const struct apply_row key = {
 		.kv = {.key = row->key, .value = row->value},
@@ -59,27 +59,22 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row)
 	};
 	struct state_hash hash;
 	struct row_meta meta;
-	struct arena arena;
 	struct bytes kept;
 	enum group group;
-	bool is_out = false;
 	enum err e;
 
 	if (!scope_tells(snapshot->engine->stamper->scope, row->key, row->meta, &group) ||
 	    group != snapshot->group)
 		return ERR_OK;
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = row_meta_decode(row->meta, &arena, &meta);
-	if (!e) {
-		note_row(snapshot, row, meta.tag);
-		is_out = is_nothing(snapshot, row, &meta) ||
-			 !rules_covers(snapshot->engine->config.ledger.rules, snapshot->namespaces,
-				       row->key);
-	}
-	arena_fini(&arena);
-	if (e || is_out)
+	arena_reset(arena);
+	e = row_meta_decode(row->meta, arena, &meta);
+	if (e)
 		return e;
-	e = entry_hash(snapshot->engine, &snapshot->counted, &key, &hash);
+	note_row(snapshot, row, meta.tag);
+	if (is_nothing(snapshot, row, &meta) ||
+	    !rules_covers(snapshot->engine->config.ledger.rules, snapshot->namespaces, row->key))
+		return ERR_OK;
+	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
 	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
 		e = fault(ERR_NOMEM, "the keys of a comparison");
 	return e ? e : sequence_add(&snapshot->sequence, kept, hash);
@@ -88,14 +83,17 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row)
 static enum err read_keys(struct snapshot *snapshot)
 {
 	struct keys_row row;
+	struct arena arena; /* of one key */
 	bool found = true;
 	enum err e = ERR_OK;
 
+	arena_init(&arena, KEY_ARENA_BYTES);
 	while (!e && found) {
 		e = space_keys_next(&snapshot->engine->reader, snapshot->pinned, &row, &found);
 		if (!e && found)
-			e = add_key(snapshot, &row);
+			e = add_key(snapshot, &row, &arena);
 	}
+	arena_fini(&arena);
 	note_beginning(snapshot);
 	return e;
 }

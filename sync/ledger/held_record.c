@@ -106,6 +106,8 @@ enum err held_record_put(struct stamper *stamper, struct space_apply *apply, str
 	if (e)
 		return e;
 	stamper->has_held = true;
+	if (held->cause == HELD_UNFIT && held->with.size)
+		atomic_store(&stamper->has_unread, true);
 	atomic_fetch_add(&stamper->notes_changed, 1);
 	return ERR_OK;
 }

@@ -4,7 +4,7 @@
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/reunion.h"
-#include "sync/merge/closed.h"
+#include "sync/merge/choice.h"
 
 struct repeating {
 	struct stamper *stamper;
@@ -15,6 +15,66 @@ struct repeating {
 	struct state after;  /* there */
 	struct state here;
 };
+
+/* --- what somebody closed there: siblings that its state had and has not any more ------------- */
+
+/* id NULL: as the write that created an object. */
+static bool has(const struct state *state, const struct column_id *id, const struct dot *dot)
+{
+	for (size_t i = 0; id && i < state->count; i++)
+		if (cell_has(birth_cell(&state->births[i], id), dot))
+			return true;
+	return !id && state_birth(state, dot);
+}
+
+static bool is_closed(const struct repeating *repeating, const struct column_id *id,
+		      const struct dot *dot)
+{
+	return has(&repeating->before, id, dot) && !has(&repeating->after, id, dot);
+}
+
+static bool is_choice_closed(const struct repeating *repeating, const struct choice *choice)
+{
+	for (size_t i = 0; i < choice->count; i++)
+		if (!is_closed(repeating, choice->id, &choice->rivals[i].sibling->dot))
+			return false;
+	return true;
+}
+
+static bool are_births_closed(const struct repeating *repeating)
+{
+	const struct state *here = &repeating->here;
+
+	for (size_t i = 0; i < here->count; i++)
+		if (!is_closed(repeating, NULL, &here->births[i].dot))
+			return false;
+	return here->count > 1;
+}
+
+/* A column is closed here too where all that it has is closed there; so what came in since, and
+ * nobody has seen who decided, stays open. */
+static enum err closed_there(struct repeating *repeating, struct write_closes *ret_closes)
+{
+	struct arena *arena = &repeating->arena;
+	const struct column_id **columns;
+	struct choices choices;
+	enum err e = state_choices(&repeating->here, &repeating->policy.policy, arena, &choices);
+
+	*ret_closes = (struct write_closes){.birth = are_births_closed(repeating)};
+	/* Any write takes all births, also one that nobody has seen there. */
+	if (e || (repeating->here.count > 1 && !ret_closes->birth))
+		return e;
+	columns = arena_calloc(arena, choices.count + 1, sizeof(*columns));
+	if (!columns)
+		return fault(ERR_NOMEM, "%zu columns", choices.count);
+	ret_closes->columns = columns;
+	for (size_t i = 0; i < choices.count; i++)
+		if (is_choice_closed(repeating, &choices.list[i]))
+			columns[ret_closes->count++] = choices.list[i].id;
+	return ERR_OK;
+}
+
+/* --- the row ---------------------------------------------------------------------------------- */
 
 static enum err decode(struct repeating *repeating, struct bytes meta, const struct shown *shown,
 		       struct state *ret_state)
@@ -44,7 +104,6 @@ static enum err find_closes(struct repeating *repeating, struct space_apply *app
 	const struct stamp_row *row = repeating->row;
 	const struct reunion_change *change = row->repeats;
 	const struct shown shown = {.present = row->old_present, .value = row->old_value};
-	const struct closing closing = {&repeating->before, &repeating->after, &repeating->here};
 	struct held_record held;
 	enum err e = held_record_get(repeating->stamper, apply, row->key, &held);
 
@@ -58,8 +117,7 @@ static enum err find_closes(struct repeating *repeating, struct space_apply *app
 	if (e)
 		return e;
 	return held.why.size ? is_let_through(repeating, &ret_closes->all)
-			     : closed_there(&closing, &repeating->policy.policy, &repeating->arena,
-					    ret_closes);
+			     : closed_there(repeating, ret_closes);
 }
 
 static bool is_same(const struct stamp_row *row)

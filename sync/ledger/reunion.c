@@ -3,7 +3,6 @@
 
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
-#include "sync/ledger/records.h"
 #include "sync/ledger/space.h"
 #include "sync/limits.h"
 #include "sync/merge/apart.h"

@@ -29,7 +29,7 @@ struct reunion_change {
 	struct shown there;
 	int64_t lease;
 	/* Of a store that syncs, of those rows: siblings that somebody closed there are closed
-	 * here, too, also where what is shown stays (closed.h). */
+	 * here, too, also where what is shown stays (repeat.c). */
 	struct bytes before_meta;
 	struct bytes there_meta;
 };

@@ -74,17 +74,12 @@ bool scope_tells(const struct scope *scope, struct bytes key, struct bytes meta,
 	return scope_has(scope, key, ret_group) || (meta.size && scope_covers(scope, key));
 }
 
-bool scope_may_have(const struct scope *scope, struct bytes key, enum group *ret_group)
+struct rules_key scope_key(const struct scope *scope, struct bytes key)
 {
-	const struct rule *rule = rules_find(scope->view.rules, key);
+	struct rules_subject subject;
 
-	*ret_group = rule->group;
-	return scope_covers(scope, key);
-}
-
-unsigned scope_coalesce_s(const struct scope *scope, struct bytes key)
-{
-	return rules_find(scope->view.rules, key)->coalesce_s;
+	rules_subject_of(&scope->view, key, &subject);
+	return subject.key;
 }
 
 bool scope_comes(const struct scope *scope, struct bytes key, const struct state *state,

@@ -44,7 +44,9 @@ enum err scope_new(const struct ledger_config *config, const struct site *clouds
 		   size_t cloud_count, struct scope **ret_scope);
 void scope_free(struct scope *scope);
 
-/* Whether this site takes the key. */
+/* Whether this site takes the key: other rules might let it travel.  A peer may have them: what it
+ * tells of is merged, and held, for the vector says that it is known; what is known and not there
+ * counts as deleted. */
 bool scope_covers(const struct scope *scope, struct bytes key);
 /* Whether the key travels at all. */
 bool scope_has(const struct scope *scope, struct bytes key, enum group *ret_group);
@@ -52,11 +54,8 @@ bool scope_has(const struct scope *scope, struct bytes key, enum group *ret_grou
  * has meta is in this site's vector, and what is in the vector must be told. */
 bool scope_tells(const struct scope *scope, struct bytes key, struct bytes meta,
 		 enum group *ret_group);
-/* Whether other rules might let it.  A peer may have them: what it tells of is merged, and held,
- * for the vector says that it is known; what is known and not there counts as deleted. */
-bool scope_may_have(const struct scope *scope, struct bytes key, enum group *ret_group);
-/* Seconds between two windows that tell of nothing else; 0: it travels at once. */
-unsigned scope_coalesce_s(const struct scope *scope, struct bytes key);
+/* Its resource, namespace and name. */
+struct rules_key scope_key(const struct scope *scope, struct bytes key);
 /* Whether a key of this state comes from the one kind of site to the other.  Among sites, and among
  * hubs, there is no up and down. */
 bool scope_comes(const struct scope *scope, struct bytes key, const struct state *state,

@@ -6,6 +6,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* With its prefix, where a space begins and ends: "/sites/berlin/" and "/sites/berlin0". */
+#define SPACE_BEGIN BYTES_LITERAL("/")
+#define SPACE_END BYTES_LITERAL("0")
+
 /* --- names ------------------------------------------------------------------------------------ */
 
 /* A name with its prefix; most are short and need no memory of their own.  Who made one frees
@@ -129,8 +133,8 @@ static enum err bound(const struct space *space, struct bytes name, struct full_
 {
 	if (space->inside.size)
 		name = is_below(space->inside, name)	? without(space->inside, name)
-		       : is_before(space->inside, name) ? BYTES_LITERAL("/")
-							: BYTES_LITERAL("0");
+		       : is_before(space->inside, name) ? SPACE_BEGIN
+							: SPACE_END;
 	return key_outside(space, name, ret_name);
 }
 
@@ -163,12 +167,6 @@ enum err space_outside(const struct space *space, struct bytes key, struct arena
 static struct bytes found_name(const struct space *space, struct bytes key, struct bytes asked)
 {
 	return space->inside.size ? asked : without(space->keys, key);
-}
-
-/* Where it begins and ends: "/sites/berlin/" and "/sites/berlin0". */
-static enum err bounds(const struct space *space, struct full_name ret_bounds[2])
-{
-	return bound_two(space, BYTES_LITERAL("/"), BYTES_LITERAL("0"), ret_bounds);
 }
 
 /* --- on the writer ---------------------------------------------------------------------------- */
@@ -363,12 +361,27 @@ enum err space_log(struct space_reader *reader, const struct log_op *op, log_vis
 	assert(!op->key.size);
 	if (!reader->space->keys.size)
 		return store_log(reader->store, op, visit_row, &visit, ret_to);
-	e = bounds(reader->space, range);
+	e = bound_two(reader->space, SPACE_BEGIN, SPACE_END, range);
 	outside.key = range[0].bytes;
 	outside.end = range[1].bytes;
 	if (!e)
 		e = store_log(reader->store, &outside, visit_row, &visit, ret_to);
 	range_fini(range);
+	return e;
+}
+
+enum err space_log_all(struct space_reader *reader, int64_t from, int64_t to, log_visit_fn *fn,
+		       void *context, const bool *is_over)
+{
+	struct log_op op = {.from = from,
+			    .to = to,
+			    .rows_max = PAGE_KEYS_MAX,
+			    .bytes_max = WINDOW_BYTES_DEFAULT,
+			    .no_values = true};
+	enum err e = ERR_OK;
+
+	for (; !e && from < to && !(is_over && *is_over); op.from = from)
+		e = space_log(reader, &op, fn, context, &from);
 	return e;
 }
 
@@ -388,37 +401,28 @@ enum err space_key_at(struct space_reader *reader, struct bytes key, int64_t rev
 
 /* --- all keys --------------------------------------------------------------------------------- */
 
-/* The site's range, cut to what it has here. */
-static void clamp(struct keys_op *op, const struct full_name bounds[2])
-{
-	if (bytes_compare(op->key, bounds[0].bytes) < 0)
-		op->key = bounds[0].bytes;
-	if (bytes_compare(op->end, bounds[1].bytes) > 0)
-		op->end = bounds[1].bytes;
-}
-
 enum err space_keys_open(struct space_reader *reader, const struct keys_op *op,
 			 struct store_keys **ret_keys, int64_t *ret_revision)
 {
-	struct bytes prefix = reader->space->keys;
 	struct keys_op outside = *op;
-	struct full_name range[2], all[2];
-	enum err e, failed;
+	struct full_name range[2];
+	enum err e;
 
 	assert(!range_is_single(op->end));
-	if (!prefix.size)
+	if (!reader->space->keys.size)
 		return store_keys_open(reader->store, op, ret_keys, ret_revision);
-	failed = bounds(reader->space, all);
-	e = bound_two(reader->space, op->key, op->end, range);
-	if (!e && !failed) {
-		outside.key = range[0].bytes;
-		outside.end = range_is_open(op->end) ? all[1].bytes : range[1].bytes;
-		clamp(&outside, all);
+	/* The site's range, cut to what it has here. */
+	if (bytes_compare(op->key, SPACE_BEGIN) < 0)
+		outside.key = SPACE_BEGIN;
+	if (range_is_open(op->end) || bytes_compare(op->end, SPACE_END) > 0)
+		outside.end = SPACE_END;
+	e = bound_two(reader->space, outside.key, outside.end, range);
+	outside.key = range[0].bytes;
+	outside.end = range[1].bytes;
+	if (!e)
 		e = store_keys_open(reader->store, &outside, ret_keys, ret_revision);
-	}
 	range_fini(range);
-	range_fini(all);
-	return failed ? failed : e;
+	return e;
 }
 
 enum err space_keys_next(struct space_reader *reader, struct store_keys *keys,
@@ -448,44 +452,43 @@ enum err space_keys_get(struct space_reader *reader, struct store_keys *keys, st
 	return e;
 }
 
-enum err space_count(struct space_reader *reader, struct bytes from, struct bytes end,
-		     int64_t *ret_count)
+static enum err read_range(struct space_reader *reader, struct range_op op, struct arena *arena,
+			   struct range_result *ret_result)
 {
-	struct range_op op = {.count_only = true};
-	struct range_result result;
 	struct full_name range[2];
-	struct arena arena;
-	enum err e = bound_two(reader->space, from, end, range);
+	enum err e = bound_two(reader->space, op.key, op.end, range);
 
 	op.key = range[0].bytes;
 	op.end = range[1].bytes;
-	arena_init(&arena, KIB);
 	if (!e)
-		e = store_range(reader->store, &op, &arena, &result);
+		e = store_range(reader->store, &op, arena, ret_result);
+	range_fini(range);
+	return e;
+}
+
+enum err space_count(struct space_reader *reader, struct bytes from, struct bytes end,
+		     struct arena *arena, int64_t *ret_count)
+{
+	const struct range_op op = {.key = from, .end = end, .count_only = true};
+	struct range_result result;
+	enum err e = read_range(reader, op, arena, &result);
+
 	if (!e)
 		*ret_count = result.count;
-	arena_fini(&arena);
-	range_fini(range);
 	return e;
 }
 
 enum err space_find(struct space_reader *reader, struct bytes from, struct arena *arena,
 		    bool *ret_found, struct bytes *ret_key)
 {
-	struct range_op op = {.limit = 1, .keys_only = true};
+	const struct range_op op = {.key = from, .end = SPACE_END, .limit = 1, .keys_only = true};
 	struct range_result result;
-	struct full_name range[2];
-	enum err e = bound_two(reader->space, from, BYTES_LITERAL("0"), range);
+	enum err e = read_range(reader, op, arena, &result);
 
-	op.key = range[0].bytes;
-	op.end = range[1].bytes;
-	if (!e)
-		e = store_range(reader->store, &op, arena, &result);
 	*ret_found = !e && result.kv_count;
 	if (*ret_found)
 		*ret_key = space_inside(reader->space, result.kvs[0].key, reader->name);
 	if (*ret_found && reader->space->inside.size && !arena_copy(arena, *ret_key, ret_key))
 		e = fault(ERR_NOMEM, "a key");
-	range_fini(range);
 	return e;
 }

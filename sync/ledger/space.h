@@ -114,6 +114,9 @@ enum err space_state_get(struct space_reader *reader, struct record_name name, s
 /* The op names no range: it is the space. */
 enum err space_log(struct space_reader *reader, const struct log_op *op, log_visit_fn *fn,
 		   void *context, int64_t *ret_to);
+/* All rows of (from, to] without their values, slice by slice, until *is_over; NULL: never. */
+enum err space_log_all(struct space_reader *reader, int64_t from, int64_t to, log_visit_fn *fn,
+		       void *context, const bool *is_over);
 enum err space_key_at(struct space_reader *reader, struct bytes key, int64_t revision,
 		      struct arena *arena, struct apply_row *ret_row);
 
@@ -126,7 +129,7 @@ enum err space_keys_get(struct space_reader *reader, struct store_keys *keys, st
 /* Live keys in [from, end), neither of them empty.  It looks at all of them: a millisecond for some
  * 100,000. */
 enum err space_count(struct space_reader *reader, struct bytes from, struct bytes end,
-		     int64_t *ret_count);
+		     struct arena *arena, int64_t *ret_count);
 /* The first live key that is not before `from`, which begins with a slash; in the arena. */
 enum err space_find(struct space_reader *reader, struct bytes from, struct arena *arena,
 		    bool *ret_found, struct bytes *ret_key);

@@ -217,17 +217,13 @@ enum err stamper_new(const struct ledger_config *config, struct stamper **ret_st
 	stamper->config = *config;
 	stamper->identity = stamper->identities;
 	stamper->space = space_of(config);
-	if (!space_is_sound(&stamper->space)) {
-		free(stamper);
-		return ERR_MALFORMED;
-	}
-	arena_init(&stamper->arena, KEY_ARENA_BYTES);
-	e = scope_new(config, NULL, 0, &scope);
-	stamper->scope = e ? NULL : scope;
+	e = space_is_sound(&stamper->space) ? scope_new(config, NULL, 0, &scope) : ERR_MALFORMED;
 	if (e) {
-		stamper_free(stamper);
+		free(stamper);
 		return e;
 	}
+	arena_init(&stamper->arena, KEY_ARENA_BYTES);
+	stamper->scope = scope;
 	*ret_stamper = stamper;
 	return ERR_OK;
 }

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* out.c - what comes out of the engine: notices for its host, messages for peers. */
+/* host.c - what passes between the engine and its host: time, chance, notices, messages. */
 #include "sync/engine/internal.h"
 
+#include <stdlib.h>
+
 #define BUSY_LINE_MS_MAX 600000 /* then a busy line is no excuse any more */
+#define MESSAGE_ARENA_BYTES (64 * MIB)
 
 int64_t engine_now(const struct engine *engine)
 {
@@ -78,4 +81,35 @@ int64_t engine_waited_ms(struct engine_peer *peer, int64_t since_ms)
 		return waited_ms;
 	quiet_ms = host->quiet_ms(host->context, peer);
 	return quiet_ms < waited_ms ? quiet_ms : waited_ms;
+}
+
+/* --- a message that came ---------------------------------------------------------------------- */
+
+struct inbound *inbound_new(struct engine_peer *peer, struct bytes bytes)
+{
+	struct inbound *inbound = calloc(1, sizeof(*inbound));
+	struct bytes copy;
+	enum err e;
+
+	if (!inbound)
+		return NULL;
+	inbound->owners = 1;
+	arena_init(&inbound->arena, MESSAGE_ARENA_BYTES);
+	e = arena_copy(&inbound->arena, bytes, &copy)
+		    ? message_decode(copy, &inbound->arena, &inbound->message)
+		    : ERR_NOMEM;
+	if (!e)
+		return inbound;
+	engine_notice(peer->engine, NOTICE_BAD_MESSAGE, peer, bytes_of(NULL, 0), err_text(e));
+	inbound_free(inbound);
+	return NULL;
+}
+
+void inbound_free(struct inbound *inbound)
+{
+	if (!inbound || --inbound->owners)
+		return;
+	message_fini(&inbound->message);
+	arena_fini(&inbound->arena);
+	free(inbound);
 }
