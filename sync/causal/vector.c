@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/causal/vector.h"
 
+#include "sync/grow.h"
+
 #include <assert.h>
 #include <stdlib.h>
-
-#include "sync/grow.h"
 
 void vector_fini(struct vector *vector)
 {

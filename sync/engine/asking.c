@@ -2,9 +2,9 @@
 /* asking.c - the comparison that is under way: what all know of it, and its end. */
 #include "sync/engine/asking.h"
 
-#include <stdlib.h>
-
 #include "sync/grow.h"
+
+#include <stdlib.h>
 
 bool ask_is_for(const struct engine *engine, const struct engine_peer *peer)
 {

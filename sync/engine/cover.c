@@ -136,8 +136,7 @@ bool cover_is_mute(const struct engine *engine)
 
 struct sweep {
 	struct pass pass;
-	struct cover cover;   /* what is noted at the end */
-	struct scope *before; /* ... and is no longer needed then */
+	struct cover cover; /* what is noted at the end */
 };
 
 static enum err let_go(struct open_key *open)
@@ -173,11 +172,10 @@ static enum err sweep_key(struct pass *pass, struct open_key *open)
 
 static enum err run_end_sweep(struct pass *pass, struct space_apply *apply)
 {
-	struct sweep *sweep = container_of(pass, struct sweep, pass);
-	enum err e = cover_put(apply, &sweep->cover);
+	enum err e = cover_put(apply, &container_of(pass, struct sweep, pass)->cover);
 
 	if (!e)
-		stamper_end_before(pass->engine->stamper, apply, &sweep->before);
+		stamper_end_before(pass->engine->stamper, apply, &pass->spent);
 	return e;
 }
 
@@ -186,11 +184,6 @@ static void sweep_done(struct pass *pass, enum err e)
 {
 	if (!e)
 		pass->engine->cover.phase = COVER_RESTS;
-}
-
-static void sweep_fini(struct pass *pass)
-{
-	scope_free(container_of(pass, struct sweep, pass)->before);
 }
 
 static bool is_swept(const struct pass *pass, const struct keys_row *row)
@@ -209,7 +202,7 @@ static bool is_swept(const struct pass *pass, const struct keys_row *row)
 static void sweep(struct engine *engine)
 {
 	static const struct pass_steps steps = {
-		.key = sweep_key, .end = run_end_sweep, .done = sweep_done, .fini = sweep_fini};
+		.key = sweep_key, .end = run_end_sweep, .done = sweep_done};
 	struct sweep *sweep = pass_new(engine, &steps, sizeof(*sweep));
 
 	if (!sweep)

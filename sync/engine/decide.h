@@ -4,7 +4,7 @@
  * A decision is about what the person saw: where the key has changed since, it is AGAIN and nothing
  * happens.  What it closes goes to the journal, so that a decision can be taken back.
  *
- * Threads: the engine's, but for decide_anew().  The callback comes from there too, when the
+ * Threads: decide_anew() is the writer's, all else the engine's.  The callback comes when the
  * decision is durable, or with STOPPED when the engine ends before.
  * Errors, by the callback: AGAIN; what the store answers. */
 #ifndef SYNC_ENGINE_DECIDE_H

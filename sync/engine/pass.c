@@ -16,8 +16,7 @@ static void let_go(struct pass *pass)
 {
 	if (--pass->owners)
 		return;
-	if (pass->steps->fini)
-		pass->steps->fini(pass);
+	scope_free(pass->spent);
 	free(pass);
 }
 

@@ -23,15 +23,15 @@ struct pass_steps {			    /* all but `key` may be NULL */
 	 * may be undone.  Not where one of them failed. */
 	enum err (*end)(struct pass *pass, struct space_apply *apply);
 	void (*done)(struct pass *pass, enum err e); /* once, unless there was nothing to do */
-	void (*fini)(struct pass *pass);
 };
 
 struct pass {
 	const struct pass_steps *steps;
 	struct engine *engine;
-	struct page *page; /* that is being filled */
-	unsigned owners;   /* its pages, and who fills them */
-	enum err failed;   /* the first that did, of all pages */
+	struct page *page;   /* that is being filled */
+	unsigned owners;     /* its pages, and who fills them */
+	enum err failed;     /* the first that did, of all pages */
+	struct scope *spent; /* that `end` no longer needs (stamper_end_before()); freed with it */
 };
 
 /* size: of the struct that begins with the pass.  NULL: the engine has ended of it. */

@@ -100,11 +100,6 @@ enum err shown_load(struct engine *engine)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-struct show_pass {
-	struct pass pass;
-	struct scope *before; /* no longer needed */
-};
-
 static enum err show_one(struct pass *pass, struct open_key *open)
 {
 	return show_key(pass->engine, open, false);
@@ -114,7 +109,7 @@ static enum err end_show(struct pass *pass, struct space_apply *apply)
 {
 	struct stamper *stamper = pass->engine->stamper;
 
-	stamper_end_before(stamper, apply, &container_of(pass, struct show_pass, pass)->before);
+	stamper_end_before(stamper, apply, &pass->spent);
 	stamper->is_before_unknown = false;
 	return put_note(stamper->scope, apply);
 }
@@ -134,11 +129,6 @@ static void show_done(struct pass *pass, enum err e)
 	show_over(pass->engine, e);
 }
 
-static void show_fini(struct pass *pass)
-{
-	scope_free(container_of(pass, struct show_pass, pass)->before);
-}
-
 /* Whether the key is to be looked at under the new rules.  Rows from before sync was on are told
  * anew, too, where nobody knows the rules of before. */
 static bool is_wanted(const struct pass *pass, const struct keys_row *row)
@@ -153,8 +143,8 @@ static bool is_wanted(const struct pass *pass, const struct keys_row *row)
 static void show_keys(struct engine *engine)
 {
 	static const struct pass_steps steps = {
-		.key = show_one, .end = end_show, .done = show_done, .fini = show_fini};
-	struct pass *pass = pass_new(engine, &steps, sizeof(struct show_pass));
+		.key = show_one, .end = end_show, .done = show_done};
+	struct pass *pass = pass_new(engine, &steps, sizeof(*pass));
 
 	if (pass)
 		pass_end(pass, pass_take_range(pass, PASS_ALL, PASS_ALL, is_wanted));

@@ -33,8 +33,8 @@ static enum err judge(struct verdict_job *job, struct open_key *open)
 	e = held_record_get(open->stamper, open->apply, open->key, &held);
 	if (e || !held.why.size)
 		return e;
-	e = space_note(open->apply,
-		       open->key); /* a person's word, whoever wrote what it is about */
+	/* A person's word, whoever wrote what it is about. */
+	e = space_note(open->apply, open->key);
 	if (e)
 		return e;
 	return job->verdict == VERDICT_APPROVE ? show_key(engine, open, true)

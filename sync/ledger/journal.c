@@ -166,11 +166,12 @@ static bool has_unseen(const struct birth *birth, const struct context *context)
 static enum err note_birth(const struct ending *ending, const struct birth *birth)
 {
 	int64_t wall_ms = ledger_wall_ms(&ending->stamper->config);
-	struct journal_entry closed = {.key = ending->key,
-				       .by = ending->by,
-				       .at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS
-							 : 0,
-				       .uid = birth->uid};
+	struct journal_entry closed = {
+		.key = ending->key,
+		.by = ending->by,
+		.at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS : 0,
+		.uid = birth->uid,
+	};
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < birth->count; i++)

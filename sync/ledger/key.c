@@ -17,6 +17,15 @@ enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
 	return e ? e : meta_decode(ret_meta->state, &shown, &plain, arena, ret_state);
 }
 
+enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
+		     struct arena *arena, struct visible *ret_visible)
+{
+	struct key_policy policy;
+
+	scope_policy(stamper->scope, key, &policy);
+	return state_visible(state, &policy.policy, arena, ret_visible);
+}
+
 enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct arena *arena,
 			   bool *ret_has)
 {
@@ -120,15 +129,6 @@ enum err overlaid_replace(const struct object *object, const struct column *read
 			made->columns[made->count++] = object->columns[i];
 	}
 	return object_splice(made->columns, made->count, arena, &ret_lifted->value);
-}
-
-enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
-		     struct arena *arena, struct visible *ret_visible)
-{
-	struct key_policy policy;
-
-	scope_policy(stamper->scope, key, &policy);
-	return state_visible(state, &policy.policy, arena, ret_visible);
 }
 
 /* --- taking it off ---------------------------------------------------------------------------- */

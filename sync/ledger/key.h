@@ -28,6 +28,10 @@ enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
 		    const struct object *object, struct arena *arena, struct row_meta *ret_meta,
 		    struct state *ret_state);
 
+/* What the state alone shows. */
+enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
+		     struct arena *arena, struct visible *ret_visible);
+
 /* Whether clients see an object of another uid than this one, or than the value's: watchers must
  * see the one go before the other comes. */
 enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct arena *arena,
@@ -82,9 +86,6 @@ const struct column *overlaid_column(const struct object *object);
 /* The object with another column in its place; NULL: without it. */
 enum err overlaid_replace(const struct object *object, const struct column *ready,
 			  struct arena *arena, struct bare_row *ret_lifted);
-/* What the state alone shows. */
-enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
-		     struct arena *arena, struct visible *ret_visible);
 
 /* object: the value as it is shown. */
 enum err overlaid_lift(const struct stamper *stamper, struct bytes key, const struct state *state,

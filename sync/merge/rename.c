@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/rename.h"
 
-#include <stdlib.h>
-
 #include "sync/grow.h"
+
+#include <stdlib.h>
 
 /* Beyond these, which no object of an apiserver comes near, names are only told apart in a cell. */
 #define NAMES_MAX ((size_t)INCARNATION_JUMP / 2)
