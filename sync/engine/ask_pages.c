@@ -311,6 +311,7 @@ static enum err end_now(struct end_job *job)
 	struct engine *engine = job->job.engine;
 	bool is_current = ask_has(engine, job->session);
 	const struct asking *asking = is_current ? engine->asking : NULL;
+	struct peer_record *record = peer_record_of(engine, &job->record.site);
 	struct engine_peer *peer = asking ? asking->peer : NULL;
 	struct pull *pull;
 	enum err e = clock_step(&engine->clock, job->group, &job->step);
@@ -324,7 +325,8 @@ static enum err end_now(struct end_job *job)
 	else if (job->rolls_back)
 		engine->rollback = ROLLBACK_NONE;
 	engine->cover.is_stale[job->group] = false;
-	peer_record_take(peer_record_of(engine, &job->record.site), &job->record);
+	if (record)
+		peer_record_take(record, &job->record);
 	claims_move(&job->known, &engine->claims);
 	if (job->barrier) {
 		engine->barriers[job->group] = job->barrier;
@@ -352,7 +354,7 @@ static void end_done(struct job *base, enum err e)
 	struct engine *engine = base->engine;
 	struct engine_peer *peer = engine->asking ? engine->asking->peer : NULL;
 
-	if (!ask_has(engine, job->session)) {
+	if (!engine->asking || engine->asking->session != job->session) {
 		if (!e)
 			e = end_now(job);
 		if (e && err_is_fault(e))
