@@ -13,6 +13,7 @@
 #define READS_MAX 16 /* of the socket, before others get their turn */
 #define INPUT_BYTES (64 * KIB)
 #define OUT_BYTES_MAX MIB
+#define SEND_BYTES (96 * KIB) /* go together, if they are there: each send wakes the other box */
 
 struct wire_parcel {
 	struct wire_parcel *next;
@@ -137,6 +138,8 @@ static size_t send_at_once(struct wire *wire, unsigned kind, struct bytes messag
 
 	do {
 		sent = put_frame(wire, kind, message, sent);
+		while (!wire->is_dead && sent < message.size && wire->out.size < SEND_BYTES)
+			sent = put_frame(wire, kind, message, sent);
 		flush(wire);
 	} while (!wire->is_dead && !wire->out.size && sent < message.size);
 	return sent;
