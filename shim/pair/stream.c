@@ -252,12 +252,6 @@ static enum err after_commit(void *context, enum err committed)
 	return e;
 }
 
-/* The other has much to show, and does so while this box runs the first ops of the next group. */
-static bool was_long(const struct stream *stream)
-{
-	return stream->begun && stream->begun == stream->shipped;
-}
-
 /* Only now: nobody shall see at the other what a read here would not.  The next group says it, too
  * (PairStream.before). */
 static void after_publish(void *context, bool more_follows)
@@ -268,7 +262,7 @@ static void after_publish(void *context, bool more_follows)
 	stream->shown = stream->answered;
 	pthread_cond_broadcast(&stream->changed);
 	stream->owes_settled = stream_leads(stream);
-	if (stream->owes_settled && (!more_follows || was_long(stream)))
+	if (stream->owes_settled && !more_follows)
 		say_settled(stream);
 	pthread_mutex_unlock(&stream->lock);
 }
