@@ -181,7 +181,8 @@ enum err etcd_take(struct sim_site *site, char problem[STORE_PROBLEM_BYTES])
 	if (e)
 		return e;
 	world_tell(etcd->world, "    %s takes %s", hold->leader, site_name(site));
-	qsort(etcd->applied, etcd->applied_count, sizeof(*etcd->applied), compare_applied);
+	if (etcd->applied_count)
+		qsort(etcd->applied, etcd->applied_count, sizeof(*etcd->applied), compare_applied);
 	etcd_observe(site);
 	return ERR_OK;
 }
