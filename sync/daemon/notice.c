@@ -33,8 +33,6 @@ static const char *text_of(enum notice_kind kind)
 		return "sync: an equal object of the same name was adopted";
 	case NOTICE_HELD:
 		return "sync: merged, but not shown; `kedge pending list` tells more";
-	case NOTICE_DELETION_DUE:
-		return "sync: a deletion is to be completed";
 	case NOTICE_BAD_MESSAGE:
 		return "sync: a peer sent what cannot be understood";
 	case NOTICE_AFTER_CUT:
@@ -64,7 +62,6 @@ static enum log_level level_of(enum notice_kind kind)
 	switch (kind) {
 	case NOTICE_WILDCARD_RELAYED:
 	case NOTICE_ADOPTED:
-	case NOTICE_DELETION_DUE:
 	case NOTICE_BASE_UNKNOWN:
 		return LOG_DEBUG;
 	case NOTICE_PEER_READY:

@@ -52,7 +52,6 @@ enum notice_kind {
 	NOTICE_UID_CONFLICT,
 	NOTICE_ADOPTED,
 	NOTICE_HELD, /* merged, but not shown: text says why */
-	NOTICE_DELETION_DUE,
 	NOTICE_BAD_MESSAGE,
 	NOTICE_AFTER_CUT,    /* all is here that came after a cut: text says what becomes of it */
 	NOTICE_COMPLETED,    /* a deletion whose last finalizers went at two sites */

@@ -416,6 +416,8 @@ static enum err note_siblings(struct one *one)
 		.key = one->entry->key, .before = &one->old, .after = &one->merged};
 	enum err e = siblings_note(merge->engine->stamper, merge->apply, &change, &merge->arena);
 
+	if (!e && change.is_adopted)
+		e = merge_note(merge, NOTICE_ADOPTED, change.key, bytes_of(NULL, 0));
 	return e || !change.is_new
 		       ? e
 		       : merge_note(merge, NOTICE_SIBLINGS, change.key, bytes_of(NULL, 0));

@@ -33,7 +33,7 @@ static bool put_rivals(struct buffer *dots, const struct choices *choices,
 	return fits;
 }
 
-static enum err make_record(const struct stamper *stamper, const struct siblings_change *change,
+static enum err make_record(const struct stamper *stamper, struct siblings_change *change,
 			    struct arena *arena, struct siblings_record *ret_record)
 {
 	struct buffer dots = BUFFER_INIT(META_BYTES_MAX);
@@ -46,6 +46,7 @@ static enum err make_record(const struct stamper *stamper, const struct siblings
 	e = state_choices(change->after, &policy.policy, arena, &choices);
 	if (e)
 		return e;
+	change->is_adopted = choices.adopted && change->after->count > change->before->count;
 	ret_record->kind = choices_conflict(&choices) ? SIBLINGS_OPEN : SIBLINGS_QUIET;
 	if (!put_rivals(&dots, &choices, change->after))
 		e = fault(ERR_NOMEM, "which writes of a key are siblings");
@@ -64,7 +65,7 @@ enum err siblings_note(struct stamper *stamper, struct space_apply *apply,
 	struct bytes old, new = bytes_of(&record, sizeof(record));
 	enum err e;
 
-	change->is_new = false;
+	change->is_new = change->is_adopted = false;
 	if (settled && state_is_settled(change->before))
 		return ERR_OK;
 	name = record_of_key(RECORD_SIBLINGS, change->key);

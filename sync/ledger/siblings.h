@@ -22,7 +22,8 @@ struct siblings_change { /* a write of the key's state */
 	struct bytes key;
 	const struct state *before;
 	const struct state *after;
-	bool is_new; /* set: an open conflict, and not the one that was there before */
+	bool is_new;	 /* set: an open conflict, and not the one that was there before */
+	bool is_adopted; /* set: another object of the name has come, and says the same */
 };
 
 enum err siblings_note(struct stamper *stamper, struct space_apply *apply,

@@ -762,9 +762,42 @@ static void test_other_rules_of_a_peer_are_told(void **state)
 	rules_free(narrow);
 }
 
+static void put_blob(struct rig_site *site, const char *key, int uid, int size)
+{
+	char value[256];
+
+	snprintf(
+		value, sizeof(value),
+		"{\"apiVersion\":\"example.com/v1\",\"kind\":\"Blob\",\"metadata\":{\"name\":\"b\","
+		"\"uid\":\"u%d\"},\"spec\":{\"size\":%d}}\n",
+		uid, size);
+	rig_put(site, key, value);
+}
+
+static void test_equal_objects_that_become_one_are_told_once(void **state)
+{
+	struct engine_rig rig;
+
+	(void)state;
+	rig_new(&rig, 2, true);
+	for (int i = 0; i < 2; i++) {
+		put_blob(&rig.sites[i], BLOB, i, 5);
+		put_blob(&rig.sites[i], BLOB "-unlike", i, i);
+	}
+	rig_connect(&rig, 0, 1);
+	rig_settle(&rig);
+	compare(&rig);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(rig.sites[i].notices[NOTICE_ADOPTED], 1);
+		assert_int_equal(rig.sites[i].notices[NOTICE_SIBLINGS], 1);
+	}
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_equal_objects_that_become_one_are_told_once),
 		cmocka_unit_test(test_what_begins_to_travel_is_not_taken_for_deleted),
 		cmocka_unit_test(test_both_sides_values_are_there_when_they_begin_to_travel),
 		cmocka_unit_test(test_other_rules_show_nothing_that_others_may_not_write),
