@@ -58,6 +58,7 @@ static struct index_key *key_new(struct index *index, struct bytes bytes,
 
 static void key_free(struct index *index, struct index_key *key)
 {
+	recent_forget(&index->recent, key);
 	pool_free(&index->pool, key, offsetof(struct index_key, key) + key->key_bytes);
 }
 
@@ -82,6 +83,7 @@ void index_free(struct index *index)
 
 	if (!index)
 		return;
+	recent_fini(&index->recent);
 	place = place_settle(tree_lower(&index->tree, bytes_of(NULL, 0)));
 	while (place.slot < place.leaf->node.count) {
 		struct index_key *key = place.leaf->keys[place.slot];
@@ -162,7 +164,7 @@ int64_t index_key_count(const struct index *index)
 size_t index_bytes(const struct index *index)
 {
 	return sizeof(*index) + index->tree.held_bytes + index->pool.held_bytes +
-	       index->older_bytes;
+	       index->older_bytes + (index->recent.places ? RECENT_BYTES : 0);
 }
 
 /* --- compaction ------------------------------------------------------------------------------- */

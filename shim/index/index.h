@@ -52,11 +52,13 @@ const struct version *index_get(const struct index *index, struct bytes key, int
 /* The same in two steps, for who adds a version to what it has just looked at.  NULL: the key has
  * none. */
 struct index_key *index_find(const struct index *index, struct bytes key);
-/* ... for several at once, each of which gets a version soon.  They go through the tree together:
- * none waits for the memory that another one touches. */
+/* ... for several at once, each of which gets a version soon.  They are looked for together:
+ * none waits for the memory that another one touches.  Only for who changes the index. */
 #define INDEX_FIND_MAX 16
-void index_find_many(const struct index *index, const struct bytes *keys, size_t count,
+void index_find_many(struct index *index, const struct bytes *keys, size_t count,
 		     struct index_key **ret_keys);
+bool index_key_is(const struct index_key *key, struct bytes bytes);
+/* key: may be NULL. */
 const struct version *index_key_get(const struct index_key *key, int64_t revision,
 				    struct version *room);
 enum err index_key_add(struct index *index, struct index_key *key, const struct version *version);
@@ -68,6 +70,7 @@ struct index_pair {
 	struct version visible;
 };
 struct index_pair index_pair(const struct index *index, struct bytes key, int64_t revision);
+struct index_pair index_key_pair(const struct index_key *key, int64_t revision); /* may be NULL */
 
 static inline bool pair_is_live(const struct index_pair *pair)
 {

@@ -6,13 +6,15 @@
 #include "shim/base/limits.h"
 #include "shim/index/index_older.h"
 #include "shim/index/index_pool.h"
+#include "shim/index/index_recent.h"
 #include "shim/index/index_tree.h"
 
 #define SCAN_AHEAD 8 /* keys asked for before a scan reaches them: hides the cache miss */
 
 struct index {
 	struct tree tree;
-	struct pool pool;	/* of struct index_key */
+	struct pool pool; /* of struct index_key */
+	struct recent recent;
 	size_t older_bytes;	/* of the older versions */
 	int64_t live_key_count; /* keys whose newest visible version is not a tombstone */
 };

@@ -21,9 +21,9 @@
 struct older;
 
 uint32_t older_count(const struct older *older);
-size_t older_bytes(const struct older *older);
+size_t older_bytes(const struct older *older); /* memory held */
 /* Asks for the memory in which older_push() will write. */
-void older_prefetch(const struct older *older); /* memory held */
+void older_prefetch(const struct older *older);
 
 /* Adds a version newer than all that are there. */
 bool older_push(struct older **older, const struct version *version);

@@ -9,10 +9,10 @@ struct index_key *index_find(const struct index *index, struct bytes bytes)
 	return tree_find(&index->tree, bytes);
 }
 
-void index_find_many(const struct index *index, const struct bytes *keys, size_t count,
+void index_find_many(struct index *index, const struct bytes *keys, size_t count,
 		     struct index_key **ret_keys)
 {
-	tree_find_many(&index->tree, keys, count, ret_keys);
+	recent_find_many(&index->recent, &index->tree, keys, count, ret_keys);
 	for (size_t i = 0; i < count; i++)
 		if (ret_keys[i] && ret_keys[i]->older)
 			__builtin_prefetch(ret_keys[i]->older);
@@ -21,10 +21,15 @@ void index_find_many(const struct index *index, const struct bytes *keys, size_t
 			older_prefetch(ret_keys[i]->older);
 }
 
+bool index_key_is(const struct index_key *key, struct bytes bytes)
+{
+	return bytes_equal(index_key_bytes(key), bytes);
+}
+
 const struct version *index_key_get(const struct index_key *key, int64_t revision,
 				    struct version *room)
 {
-	const struct version *found = key_visible(key, row_limit(revision), room);
+	const struct version *found = key ? key_visible(key, row_limit(revision), room) : NULL;
 
 	if (!found)
 		return NULL;
@@ -36,9 +41,7 @@ const struct version *index_key_get(const struct index_key *key, int64_t revisio
 const struct version *index_get(const struct index *index, struct bytes bytes, int64_t revision,
 				struct version *room)
 {
-	const struct index_key *key = index_find(index, bytes);
-
-	return key ? index_key_get(key, revision, room) : NULL;
+	return index_key_get(index_find(index, bytes), revision, room);
 }
 
 static struct index_pair key_pair(const struct index_key *key, int64_t limit)
@@ -55,11 +58,14 @@ static struct index_pair key_pair(const struct index_key *key, int64_t limit)
 	return pair;
 }
 
+struct index_pair index_key_pair(const struct index_key *key, int64_t revision)
+{
+	return key ? key_pair(key, row_limit(revision)) : (struct index_pair){0};
+}
+
 struct index_pair index_pair(const struct index *index, struct bytes bytes, int64_t revision)
 {
-	const struct index_key *key = tree_find(&index->tree, bytes);
-
-	return key ? key_pair(key, row_limit(revision)) : (struct index_pair){0};
+	return index_key_pair(index_find(index, bytes), revision);
 }
 
 static const struct version *key_live_at(const struct index_key *key, int64_t limit,

@@ -9,8 +9,7 @@
 enum err apply_get(struct apply *apply, struct bytes key, struct apply_row *ret_row)
 {
 	struct batch *batch = apply->batch;
-	struct index_pair pair = index_pair(batch->store->index, key, INT64_MAX);
-
+	struct index_pair pair = index_key_pair(batch_find(batch, key), INT64_MAX);
 	struct apply_row row;
 	enum err e = keyrow_read(batch->conn, &pair, true, &batch->reads, &row);
 

@@ -118,6 +118,7 @@ void batch_clear(struct batch *batch)
 	batch->state_count = 0;
 	batch->revision_changes = 0;
 	batch->undos = NULL;
+	batch->at_hand = NULL;
 	batch->has_guarded = batch->has_savepoint = batch->settles = batch->is_asked = false;
 	batch->compacted = NEVER_COMPACTED;
 	batch->alarms_raised = batch->alarms_cleared = 0;
@@ -141,6 +142,7 @@ static void undo_change(struct batch *batch)
 	const struct change *change = &batch->changes[--batch->change_count];
 	struct store *store = batch->store;
 
+	batch->at_hand = NULL;
 	pthread_rwlock_wrlock(&store->index_lock);
 	index_undo(store->index, change->event.kv.key, change->row - 1);
 	pthread_rwlock_unlock(&store->index_lock);
@@ -246,6 +248,13 @@ void batch_forget_reads(struct batch *batch)
 
 /* --- writing a row --------------------------------------------------------------------------- */
 
+struct index_key *batch_find(struct batch *batch, struct bytes key)
+{
+	if (!batch->at_hand || !index_key_is(batch->at_hand, key))
+		batch->at_hand = index_find(batch->store->index, key);
+	return batch->at_hand;
+}
+
 /* Asks the hook what sync must know of the new row.  After an invisible merge the newest row has
  * the meta, the visible one the value. */
 static enum err stamp(struct batch *batch, const struct row_write *write, struct row *row)
@@ -337,12 +346,11 @@ static unsigned last_sub_before(const struct batch *batch)
 
 enum err batch_write(struct batch *batch, const struct row_write *write)
 {
-	struct store *store = batch->store;
 	int64_t main_revision = batch->head + 1;
 	size_t sub = batch->change_count - batch->revision_changes;
 	struct version rooms[2];
-	struct index_key *key = write->known ? write->known : index_find(store->index, write->key);
-	const struct version *visible = key ? index_key_get(key, main_revision, &rooms[0]) : NULL;
+	struct index_key *key = batch_find(batch, write->key);
+	const struct version *visible = index_key_get(key, main_revision, &rooms[0]);
 	bool live = visible && !visible->tombstone;
 	const struct version *previous = visible;
 	int64_t old_lease = live ? visible->lease : 0;

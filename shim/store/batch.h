@@ -61,6 +61,9 @@ struct batch {
 	struct apply_undo *undos; /* the newest */
 
 	struct op_start op; /* the op in progress */
+	/* The key that batch_find() is likely asked for next, or NULL.  Keys leave the index by
+	 * an undo and between batches: then it is forgotten. */
+	struct index_key *at_hand;
 
 	bool has_savepoint;	/* a state record may have been written */
 	bool settles;		/* somebody waits for the disk */
@@ -114,9 +117,10 @@ struct row_write {
 	bool merged;
 	bool has_meta; /* else the stamping hook decides */
 	struct bytes meta;
-	struct index_key *known; /* where the key was found in the index; NULL: it is looked up */
 };
 
+/* As index_find(); a compare, sync's hook and the write of one key share one search. */
+struct index_key *batch_find(struct batch *batch, struct bytes key);
 enum err batch_write(struct batch *batch, const struct row_write *write);
 /* Closes the revision in progress, if a row was written: one event batch, head + 1. */
 enum err batch_end_revision(struct batch *batch);

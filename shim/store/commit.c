@@ -2,6 +2,7 @@
 #include "shim/store/commit.h"
 
 #include "shim/store/cut.h"
+#include "shim/store/foresight.h"
 #include "shim/store/room.h"
 #include "shim/store/writer.h"
 
@@ -190,19 +191,31 @@ static bool is_full(const struct writer *writer, const struct op *op)
 		meter_bytes(op->arena->meter) > WRITER_RESULTS_BYTES_MAX);
 }
 
+/* Where the batch has failed the rest of the group is answered with it. */
+static void run_ops(struct writer *writer)
+{
+	struct batch *batch = &writer->batch;
+	struct foresight sight;
+	struct cut cut = {0};
+	struct op *op;
+
+	foresight_init(&sight, writer->store, writer->waiting);
+	while ((op = cut_next(&cut, &writer->waiting))) {
+		if (batch->failed)
+			continue;
+		batch->at_hand = foresight_next(&sight);
+		batch_run(batch, op);
+		cut.is_full |= is_full(writer, op);
+	}
+	writer->commit.ops = cut.ops.first;
+}
+
 static enum err run(struct writer *writer, size_t due_count)
 {
 	struct batch *batch = &writer->batch;
 
 	batch_begin(batch);
-	for (struct inbox_node *node = writer->commit.ops; node && !batch->failed;
-	     node = node->next) {
-		struct op *op = container_of(node, struct op, node);
-
-		batch_run(batch, op);
-		if (is_full(writer, op))
-			cut_put_back(&writer->waiting, node);
-	}
+	run_ops(writer);
 	for (size_t i = 0; i < due_count && !batch->failed; i++)
 		batch_expire(batch, writer->due[i]); /* an error is tried again */
 	if (!batch->failed && writer->store->config.consent.before_commit)
@@ -227,12 +240,12 @@ static bool is_light(struct writer *writer)
 	return false;
 }
 
-void commit_begin(struct writer *writer, struct inbox_node *ops, size_t due_count)
+void commit_begin(struct writer *writer, size_t due_count)
 {
 	bool keeps = false;
 	enum err e;
 
-	writer->commit = (struct commit){.stage = COMMIT_ASKS_BEFORE, .ops = ops};
+	writer->commit = (struct commit){.stage = COMMIT_ASKS_BEFORE};
 	e = run(writer, due_count);
 	if (!e) {
 		keeps = is_light(writer);

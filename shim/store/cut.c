@@ -31,39 +31,25 @@ static bool goes_alone(const struct op *op)
 	return op->kind == OP_DEFRAGMENT || op->kind == OP_REPLAY;
 }
 
-struct inbox_node *cut_take(struct inbox_node **waiting)
+struct op *cut_next(struct cut *cut, struct inbox_node **waiting)
 {
-	struct inbox_node *first = *waiting, *last = NULL;
-	size_t count = 0, bytes = 0;
+	struct op *op = *waiting ? container_of(*waiting, struct op, node) : NULL;
 
-	for (struct inbox_node *node = first; node; node = node->next) {
-		const struct op *op = container_of(node, struct op, node);
-
-		if (count && goes_alone(op))
-			break;
-		last = node;
-		count++;
-		bytes += op_bytes(op);
-		if (goes_alone(op) || count == WRITER_BATCH_OPS_MAX ||
-		    bytes >= WRITER_BATCH_BYTES_MAX)
-			break;
-	}
-	if (last) {
-		*waiting = last->next;
-		last->next = NULL;
-	}
-	return first;
+	if (!op || cut->is_full || (cut->ops.count && goes_alone(op)))
+		return NULL;
+	*waiting = op->node.next;
+	inbox_chain_add(&cut->ops, &op->node);
+	cut->bytes += op_bytes(op);
+	cut->is_full = goes_alone(op) || cut->ops.count == WRITER_BATCH_OPS_MAX ||
+		       cut->bytes >= WRITER_BATCH_BYTES_MAX;
+	return op;
 }
 
-void cut_put_back(struct inbox_node **waiting, struct inbox_node *node)
+struct inbox_node *cut_take(struct inbox_node **waiting)
 {
-	struct inbox_node *last = node->next;
+	struct cut cut = {0};
 
-	if (!last)
-		return;
-	while (last->next)
-		last = last->next;
-	last->next = *waiting;
-	*waiting = node->next;
-	node->next = NULL;
+	while (cut_next(&cut, waiting))
+		continue;
+	return cut.ops.first;
 }

@@ -118,7 +118,7 @@ static enum err reach(struct batch *batch, int64_t revision)
 	return !e && revision > batch->head + 1 ? batch_jump(batch, revision - 1) : e;
 }
 
-/* Rows whose keys are looked up together: an op of a client is alone. */
+/* Rows whose keys are looked up together. */
 struct replayed {
 	struct log_row rows[INDEX_FIND_MAX];
 	struct index_key *known[INDEX_FIND_MAX];
@@ -151,10 +151,10 @@ static enum err replay_row(struct batch *batch, const struct log_row *row, struc
 		.merged = row->merged,
 		.has_meta = true,
 		.meta = row->meta,
-		.known = known,
 	};
 	enum err e = reach(batch, row->revision);
 
+	batch->at_hand = known;
 	return e ? e : batch_write(batch, &write);
 }
 

@@ -83,11 +83,11 @@ enum err batch_keys(struct batch *batch, struct bytes key, struct bytes end,
 
 /* --- put, delete ----------------------------------------------------------------------------- */
 
-static const struct version *live_version(const struct batch *batch, struct bytes key,
+static const struct version *live_version(struct batch *batch, struct bytes key,
 					  struct version *room)
 {
 	const struct version *version =
-		index_get(batch->store->index, key, batch_sees(batch), room);
+		index_key_get(batch_find(batch, key), batch_sees(batch), room);
 
 	return version && !version->tombstone ? version : NULL;
 }

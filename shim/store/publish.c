@@ -19,15 +19,23 @@ void store_commit_publish(const struct store_commit *commit)
  * update that loses its compare, by sync's hook before the next write. */
 void writer_keep_values(struct writer *writer)
 {
-	struct value_cache *values = writer->store->values;
 	const struct batch *batch = &writer->batch;
+	struct value_row rows[VALUE_ROWS_MAX];
+	size_t count = 0;
 
 	for (size_t i = 0; i < batch->change_count; i++) {
 		const struct change *change = &batch->changes[i];
+		bool replaces = change->visible && change->event.has_prev;
 
-		value_cache_put_row(values, change->row, change->event.kv.value, change->meta);
-		if (change->visible && change->event.has_prev)
-			value_cache_replaced(values, change->event.prev_row);
+		rows[count++] =
+			(struct value_row){.row = change->row,
+					   .value = change->event.kv.value,
+					   .meta = change->meta,
+					   .replaces = replaces ? change->event.prev_row : 0};
+		if (count < VALUE_ROWS_MAX && i + 1 < batch->change_count)
+			continue;
+		value_cache_put_rows(writer->store->values, rows, count);
+		count = 0;
 	}
 }
 

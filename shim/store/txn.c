@@ -117,7 +117,8 @@ static enum err compare_holds(struct batch *batch, const struct compare *compare
 
 	if (range_is_single(compare->end)) {
 		struct version room;
-		const struct version *version = index_get(index, compare->key, batch->head, &room);
+		const struct version *version =
+			index_key_get(batch_find(batch, compare->key), batch->head, &room);
 
 		if (version && !version->tombstone)
 			compare_visit(&comparing, compare->key, version);

@@ -2,7 +2,9 @@
 #include "shim/store/value_cache.h"
 
 #include "shim/base/list.h"
+#include "shim/base/prefetch.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -15,12 +17,13 @@
 #define MIX 0x9e3779b97f4a7c15ULL /* 2^64 / golden ratio: spreads neighbouring rows */
 
 struct entry {
-	struct list node;   /* part->entries or part->replaced, oldest first */
-	struct entry *next; /* in its bucket */
+	struct list node;    /* part->entries or part->replaced, oldest first */
+	struct entry *next;  /* in its bucket, ... */
+	struct entry **link; /* and what points to it there */
 	int64_t row;
-	size_t room; /* of the bytes behind it: the value, then the meta */
-	size_t value_bytes;
-	size_t meta_bytes;
+	uint32_t room; /* of the bytes behind it: the value, then the meta */
+	uint32_t value_bytes;
+	uint32_t meta_bytes;
 	bool has_meta;
 	bool is_used;	  /* asked for since it came, or since it was spared */
 	bool is_replaced; /* its key has a newer value */
@@ -144,13 +147,27 @@ bool value_cache_get_row(struct value_cache *cache, int64_t row, struct arena *a
 	return found;
 }
 
-static void remove_entry(struct value_cache *cache, struct part *part, struct entry *entry)
+void value_cache_expect(struct value_cache *cache, const int64_t *rows, size_t count)
 {
-	struct entry **link = bucket_of(cache, part, entry->row);
+	for (size_t i = 0; i < count; i++)
+		__builtin_prefetch(bucket_of(cache, part_of(cache, rows[i]), rows[i]));
+	for (size_t i = 0; i < count; i++) {
+		struct part *part = part_of(cache, rows[i]);
+		const struct entry *newest; /* of its bucket, so most likely the one */
 
-	while (*link != entry)
-		link = &(*link)->next;
-	*link = entry->next;
+		pthread_mutex_lock(&part->lock);
+		newest = *bucket_of(cache, part, rows[i]);
+		if (newest)
+			prefetch_bytes(newest, PREFETCH_BYTES_MAX);
+		pthread_mutex_unlock(&part->lock);
+	}
+}
+
+static void remove_entry(struct part *part, struct entry *entry)
+{
+	*entry->link = entry->next;
+	if (entry->next)
+		entry->next->link = entry->link;
 	list_remove(&entry->node);
 	part->bytes -= cost(entry->room);
 	if (entry->is_replaced)
@@ -182,7 +199,7 @@ static struct entry *make_room(struct value_cache *cache, struct part *part, siz
 		struct entry *oldest = container_of(from->next, struct entry, node);
 
 		if (!oldest->is_used || oldest->is_replaced) {
-			remove_entry(cache, part, oldest);
+			remove_entry(part, oldest);
 			if (!kept && fits(oldest, bytes))
 				kept = oldest;
 			else
@@ -206,62 +223,93 @@ static struct entry *add(struct value_cache *cache, struct part *part, int64_t r
 		entry = malloc(sizeof(*entry) + room);
 	if (!entry)
 		return NULL;
-	*entry = (struct entry){.row = row, .room = room, .next = *bucket};
+	*entry =
+		(struct entry){.row = row, .room = (uint32_t)room, .next = *bucket, .link = bucket};
+	if (entry->next)
+		entry->next->link = &entry->next;
 	*bucket = entry;
 	list_append(&part->entries, &entry->node);
 	part->bytes += cost(room);
 	return entry;
 }
 
-static void put(struct value_cache *cache, int64_t row, struct bytes value,
+/* Under the part's lock. */
+static void put(struct value_cache *cache, struct part *part, int64_t row, struct bytes value,
 		const struct bytes *meta)
 {
 	size_t meta_bytes = meta ? meta->size : 0;
 	size_t bytes = value.size + meta_bytes;
-	struct part *part = part_of(cache, row);
 	struct entry *entry;
 
-	if (!bytes || cost(bytes) > cache->part_bytes_max)
-		return;
-	pthread_mutex_lock(&part->lock);
 	/* Two readers may have missed it at once. */
-	entry = find(*bucket_of(cache, part, row), row) ? NULL : add(cache, part, row, bytes);
-	if (entry) {
-		entry->value_bytes = value.size;
-		entry->meta_bytes = meta_bytes;
-		entry->has_meta = meta;
-		if (value.size)
-			memcpy(entry->bytes, value.data, value.size);
-		if (meta_bytes)
-			memcpy(entry->bytes + value.size, meta->data, meta_bytes);
-	}
-	pthread_mutex_unlock(&part->lock);
+	if (!bytes || cost(bytes) > cache->part_bytes_max ||
+	    find(*bucket_of(cache, part, row), row))
+		return;
+	entry = add(cache, part, row, bytes);
+	if (!entry)
+		return;
+	entry->value_bytes = (uint32_t)value.size;
+	entry->meta_bytes = (uint32_t)meta_bytes;
+	entry->has_meta = meta;
+	if (value.size)
+		memcpy(entry->bytes, value.data, value.size);
+	if (meta_bytes)
+		memcpy(entry->bytes + value.size, meta->data, meta_bytes);
 }
 
 void value_cache_put(struct value_cache *cache, int64_t row, struct bytes value)
 {
-	put(cache, row, value, NULL);
+	struct part *part = part_of(cache, row);
+
+	pthread_mutex_lock(&part->lock);
+	put(cache, part, row, value, NULL);
+	pthread_mutex_unlock(&part->lock);
 }
 
-void value_cache_put_row(struct value_cache *cache, int64_t row, struct bytes value,
-			 struct bytes meta)
-{
-	if (is_idle(cache))
-		return;
-	atomic_fetch_add_explicit(&cache->unasked, 1, memory_order_relaxed);
-	put(cache, row, value, &meta);
-}
+/* --- what a commit wrote ---------------------------------------------------------------------- */
 
-void value_cache_replaced(struct value_cache *cache, int64_t row)
+/* Rows of one part.  Hardly any memory that they touch is in a cache of the processor, and it waits
+ * for all that is under way at each lock: so they go together, and ask for it first. */
+struct share {
+	uint8_t places[VALUE_ROWS_MAX];
+	size_t count;
+};
+
+static void add_to_share(struct value_cache *cache, struct share *shares, int64_t row, size_t place)
 {
 	struct part *part = part_of(cache, row);
-	struct entry *entry;
+	struct share *share = &shares[part - cache->parts];
 
-	if (is_idle(cache))
-		return;
+	__builtin_prefetch(bucket_of(cache, part, row));
+	share->places[share->count++] = (uint8_t)place;
+}
+
+static void put_share(struct value_cache *cache, struct part *part, const struct value_row *rows,
+		      const struct share *share)
+{
 	pthread_mutex_lock(&part->lock);
-	entry = find(*bucket_of(cache, part, row), row);
-	if (entry && !entry->is_replaced) {
+	for (size_t i = 0; i < share->count; i++)
+		__builtin_prefetch(*bucket_of(cache, part, rows[share->places[i]].row));
+	for (size_t i = 0; i < share->count; i++) {
+		const struct value_row *row = &rows[share->places[i]];
+
+		put(cache, part, row->row, row->value, &row->meta);
+	}
+	pthread_mutex_unlock(&part->lock);
+}
+
+static void replace_share(struct value_cache *cache, struct part *part,
+			  const struct value_row *rows, const struct share *share)
+{
+	pthread_mutex_lock(&part->lock);
+	for (size_t i = 0; i < share->count; i++)
+		__builtin_prefetch(*bucket_of(cache, part, rows[share->places[i]].replaces));
+	for (size_t i = 0; i < share->count; i++) {
+		int64_t row = rows[share->places[i]].replaces;
+		struct entry *entry = find(*bucket_of(cache, part, row), row);
+
+		if (!entry || entry->is_replaced)
+			continue;
 		entry->is_replaced = true;
 		part->replaced_bytes += cost(entry->room);
 		list_remove(&entry->node);
@@ -269,6 +317,31 @@ void value_cache_replaced(struct value_cache *cache, int64_t row)
 	}
 	pthread_mutex_unlock(&part->lock);
 }
+
+void value_cache_put_rows(struct value_cache *cache, const struct value_row *rows, size_t count)
+{
+	struct share added[PARTS], replaced[PARTS];
+
+	assert(count <= VALUE_ROWS_MAX);
+	if (is_idle(cache))
+		return;
+	atomic_fetch_add_explicit(&cache->unasked, (uint32_t)count, memory_order_relaxed);
+	for (size_t i = 0; i < PARTS; i++)
+		added[i].count = replaced[i].count = 0;
+	for (size_t i = 0; i < count; i++) {
+		add_to_share(cache, added, rows[i].row, i);
+		if (rows[i].replaces)
+			add_to_share(cache, replaced, rows[i].replaces, i);
+	}
+	for (size_t i = 0; i < PARTS; i++)
+		if (added[i].count)
+			put_share(cache, &cache->parts[i], rows, &added[i]);
+	for (size_t i = 0; i < PARTS; i++)
+		if (replaced[i].count)
+			replace_share(cache, &cache->parts[i], rows, &replaced[i]);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
 
 struct value_cache_stats value_cache_stats(struct value_cache *cache)
 {
@@ -292,6 +365,7 @@ enum err value_cache_new(size_t bytes_max, struct value_cache **ret_cache)
 	struct entry **all;
 	size_t buckets = 1;
 
+	assert(bytes_max / PARTS <= UINT32_MAX);
 	while (buckets < bytes_max / PARTS / BYTES_PER_BUCKET)
 		buckets *= 2;
 	/* In one piece: calloc() clears what it takes from memory that it has already, and leaves

@@ -19,7 +19,17 @@
 #include "shim/base/arena.h"
 #include "shim/base/err.h"
 
+#define VALUE_ROWS_MAX 128 /* in one call */
+
 struct value_cache;
+
+/* One that was just written. */
+struct value_row {
+	int64_t row;
+	struct bytes value;
+	struct bytes meta;
+	int64_t replaces; /* the row that had its key's value until now; 0: none */
+};
 
 struct value_cache_stats {
 	uint64_t bytes;
@@ -36,17 +46,15 @@ bool value_cache_get(struct value_cache *cache, int64_t row, size_t value_bytes,
  * ret_value NULL: not wanted. */
 bool value_cache_get_row(struct value_cache *cache, int64_t row, struct arena *arena,
 			 struct bytes *ret_value, struct bytes *ret_meta);
+/* These rows will be asked for in a moment: the processor fetches their memory meanwhile. */
+void value_cache_expect(struct value_cache *cache, const int64_t *rows, size_t count);
 /* Only for committed rows: a row number that a failed commit had used comes again. */
 void value_cache_put(struct value_cache *cache, int64_t row, struct bytes value);
-void value_cache_put_row(struct value_cache *cache, int64_t row, struct bytes value,
-			 struct bytes meta);
+void value_cache_put_rows(struct value_cache *cache, const struct value_row *rows, size_t count);
 
 /* From now on what others wrote first is kept only while values are asked for: a box that follows
- * may have no clients.  For value_cache_put_row() alone. */
+ * may have no clients.  For value_cache_put_rows() alone. */
 void value_cache_follow(struct value_cache *cache, bool follows);
-
-/* The key of this row has a newer value now. */
-void value_cache_replaced(struct value_cache *cache, int64_t row);
 
 struct value_cache_stats value_cache_stats(struct value_cache *cache);
 

@@ -292,25 +292,25 @@ static void leave(struct writer *writer)
 /* The next group, where there is something to write. */
 static void begin_group(struct writer *writer)
 {
-	struct inbox_node *ops = cut_take(&writer->waiting);
-	size_t due_count = leases_due(writer);
+	size_t due_count;
 
 	if (atomic_load(&writer->store->stopped)) {
-		writer_answer_all(writer, ops, ERR_STOPPED);
+		writer_answer_all(writer, cut_take(&writer->waiting), ERR_STOPPED);
 		return;
 	}
-	if (ops && op_of(ops)->kind == OP_DEFRAGMENT) {
-		do_defragment(writer, op_of(ops));
-		ops = NULL;
+	if (writer->waiting && op_of(writer->waiting)->kind == OP_DEFRAGMENT) {
+		do_defragment(writer, op_of(cut_take(&writer->waiting)));
+		return;
 	}
-	if (!ops && !due_count && now_ns(writer) < light_due(writer))
+	due_count = leases_due(writer);
+	if (!writer->waiting && !due_count && now_ns(writer) < light_due(writer))
 		return;
 	if (is_held(writer)) {
 		count_up(&writer->store->counters.commits_failed, 1);
-		writer_answer_all(writer, ops, ERR_HELD);
+		writer_answer_all(writer, cut_take(&writer->waiting), ERR_HELD);
 		light_postpone(writer->store->light, now_ns(writer));
 	} else {
-		commit_begin(writer, ops, due_count);
+		commit_begin(writer, due_count);
 	}
 }
 
@@ -322,7 +322,7 @@ static void end_light_side(struct writer *writer)
 	if (!light || atomic_load(&writer->store->stopped))
 		return;
 	light->is_ending = true;
-	commit_begin(writer, NULL, 0);
+	commit_begin(writer, 0);
 }
 
 static void turn(struct writer *writer)

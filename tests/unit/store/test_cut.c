@@ -32,10 +32,29 @@ static void test_a_group_of_another_store_goes_alone(void **state)
 	assert_null(cut_take(&chain.first));
 }
 
+static void test_what_comes_after_a_full_group_waits(void **state)
+{
+	struct op ops[] = {{.kind = OP_PUT}, {.kind = OP_PUT}, {.kind = OP_PUT}};
+	struct inbox_chain chain = {0};
+	struct cut cut = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(ops) / sizeof(*ops); i++)
+		inbox_chain_add(&chain, &ops[i].node);
+	assert_ptr_equal(cut_next(&cut, &chain.first), &ops[0]);
+	cut.is_full = true;
+	assert_null(cut_next(&cut, &chain.first));
+	assert_ptr_equal(cut.ops.first, &ops[0].node);
+	assert_null(ops[0].node.next);
+	assert_ptr_equal(cut_take(&chain.first), &ops[1].node);
+	assert_ptr_equal(ops[1].node.next, &ops[2].node);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_group_of_another_store_goes_alone),
+		cmocka_unit_test(test_what_comes_after_a_full_group_waits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

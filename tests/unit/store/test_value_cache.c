@@ -33,6 +33,17 @@ static struct bytes value_of(int64_t row, uint8_t *room)
 	return bytes_of(room, size);
 }
 
+static void put_row(struct value_cache *cache, int64_t row, struct bytes value, struct bytes meta)
+{
+	value_cache_put_rows(cache, &(struct value_row){row, value, meta, 0}, 1);
+}
+
+/* By a deletion, which has nothing to keep. */
+static void replace(struct value_cache *cache, int64_t row)
+{
+	value_cache_put_rows(cache, &(struct value_row){.row = INT64_MAX, .replaces = row}, 1);
+}
+
 static bool has(struct value_cache *cache, int64_t row)
 {
 	uint8_t wanted[1024], got[1024];
@@ -74,9 +85,9 @@ static void test_a_row_comes_with_its_meta(void **state)
 	arena_init(&none, 0);
 	value_cache_put(cache, 4, value_of(4, room));
 	assert_false(value_cache_get_row(cache, 4, &arena, &value, &meta)); /* nobody knows it */
-	value_cache_put_row(cache, 5, value_of(5, room), BYTES_LITERAL("meta"));
-	value_cache_put_row(cache, 6, bytes_of(NULL, 0), BYTES_LITERAL("of a deletion"));
-	value_cache_put_row(cache, 7, value_of(7, room), bytes_of(NULL, 0));
+	put_row(cache, 5, value_of(5, room), BYTES_LITERAL("meta"));
+	put_row(cache, 6, bytes_of(NULL, 0), BYTES_LITERAL("of a deletion"));
+	put_row(cache, 7, value_of(7, room), bytes_of(NULL, 0));
 	assert_true(has(cache, 5));
 	assert_true(value_cache_get_row(cache, 5, &arena, &value, &meta));
 	assert_true(bytes_equal(value, value_of(5, room)));
@@ -135,8 +146,8 @@ static void test_what_was_replaced_goes_first(void **state)
 	for (int64_t row = 41; row <= 5000; row++) {
 		value_cache_put(cache, row, value_of(row, room));
 		assert_true(has(cache, row));
-		value_cache_replaced(cache, row);
-		value_cache_replaced(cache, row);
+		replace(cache, row);
+		replace(cache, row);
 		assert_true(has(cache, row));
 		assert_true(value_cache_stats(cache).bytes <= CACHE_BYTES);
 	}
@@ -146,13 +157,37 @@ static void test_what_was_replaced_goes_first(void **state)
 	value_cache_free(cache);
 }
 
+/* The second half of each call replaces the first. */
+static void test_rows_that_come_together_are_kept_and_replace(void **state)
+{
+	struct value_cache *cache = new_cache(8 * CACHE_BYTES);
+	static uint8_t rooms[VALUE_ROWS_MAX][1024];
+	struct value_row rows[VALUE_ROWS_MAX];
+	const int64_t half = VALUE_ROWS_MAX / 2, end = 1 + 14 * VALUE_ROWS_MAX;
+
+	(void)state;
+	for (int64_t first = 1; first < end; first += VALUE_ROWS_MAX) {
+		for (int64_t i = 0; i < VALUE_ROWS_MAX; i++)
+			rows[i] = (struct value_row){.row = first + i,
+						     .value = value_of(first + i, rooms[i]),
+						     .replaces = i < half ? 0 : first + i - half};
+		value_cache_put_rows(cache, rows, VALUE_ROWS_MAX);
+	}
+	for (int64_t row = 1; row < end; row++)
+		if ((row - 1) % VALUE_ROWS_MAX >= half || row > end - VALUE_ROWS_MAX)
+			assert_true(has(cache, row));
+	for (int64_t row = 1; row <= half; row++)
+		assert_false(has(cache, row));
+	value_cache_free(cache);
+}
+
 static void put_rows(struct value_cache *cache, int64_t from, int64_t to)
 {
 	uint8_t room[1024];
 
 	for (int64_t row = from; row < to; row++) {
-		value_cache_put_row(cache, row, value_of(row, room), bytes_of(NULL, 0));
-		value_cache_replaced(cache, row - 1);
+		put_row(cache, row, value_of(row, room), bytes_of(NULL, 0));
+		replace(cache, row - 1);
 	}
 }
 
@@ -200,10 +235,11 @@ static void *churn(void *context)
 	for (int64_t i = 0; i < TURNS; i++) {
 		int64_t row = 1 + (i * 31) % 700;
 
+		value_cache_expect(cache, &row, 1);
 		if (!has(cache, row))
 			value_cache_put(cache, row, value_of(row, room));
 		if (i % 3 == 0)
-			value_cache_replaced(cache, row);
+			replace(cache, row);
 	}
 	return NULL;
 }
@@ -233,6 +269,7 @@ int main(void)
 		cmocka_unit_test(test_the_cache_stays_within_its_bytes),
 		cmocka_unit_test(test_a_value_that_is_asked_for_outlives_others),
 		cmocka_unit_test(test_what_was_replaced_goes_first),
+		cmocka_unit_test(test_rows_that_come_together_are_kept_and_replace),
 		cmocka_unit_test(test_a_follower_keeps_what_is_written_while_somebody_asks),
 		cmocka_unit_test(test_a_value_larger_than_a_part_is_not_kept),
 		cmocka_unit_test(test_threads_share_it),
