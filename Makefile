@@ -96,7 +96,7 @@ help:
 	@echo "make demo       an edge cluster and its twin in the cloud: cut apart, changed, and equal again"
 	@echo "                (HUB=etcd KILLS=1: with two hubs over three members of etcd, which die all the while)"
 	@echo "make test-partition  the same with 300 pods, and faults of all kinds (SHORT=1)"
-	@echo "make bench      against etcd and kine (QUICK=1: 5 minutes, ROWS=put_1x1,get_*: some rows,"
+	@echo "make bench      against etcd and kine (QUICK=1: 13 minutes, ROWS=put_1x1,get_*: some rows,"
 	@echo "                DISK=\"sync=5ms rate=10M\": on a disk of that speed)"
 	@echo "make bench-sites  how fast two sites heal, how late a change arrives, what 1,000 sites cost a hub"
 	@echo "make test-kube-upstream  Kubernetes' own tests on kedge and on etcd (ONLY=\"storage crd e2e\")"
