@@ -192,15 +192,15 @@ static bool is_full(const struct writer *writer, const struct op *op)
 }
 
 /* Where the batch has failed the rest of the group is answered with it. */
-static void run_ops(struct writer *writer)
+static void run_ops(struct writer *writer, struct inbox_node **waiting)
 {
 	struct batch *batch = &writer->batch;
 	struct foresight sight;
 	struct cut cut = {0};
 	struct op *op;
 
-	foresight_init(&sight, writer->store, writer->waiting);
-	while ((op = cut_next(&cut, &writer->waiting))) {
+	foresight_init(&sight, writer->store, *waiting);
+	while ((op = cut_next(&cut, waiting))) {
 		if (batch->failed)
 			continue;
 		batch->at_hand = foresight_next(&sight);
@@ -210,12 +210,12 @@ static void run_ops(struct writer *writer)
 	writer->commit.ops = cut.ops.first;
 }
 
-static enum err run(struct writer *writer, size_t due_count)
+static enum err run(struct writer *writer, struct inbox_node **waiting, size_t due_count)
 {
 	struct batch *batch = &writer->batch;
 
 	batch_begin(batch);
-	run_ops(writer);
+	run_ops(writer, waiting);
 	for (size_t i = 0; i < due_count && !batch->failed; i++)
 		batch_expire(batch, writer->due[i]); /* an error is tried again */
 	if (!batch->failed && writer->store->config.consent.before_commit)
@@ -240,13 +240,13 @@ static bool is_light(struct writer *writer)
 	return false;
 }
 
-void commit_begin(struct writer *writer, size_t due_count)
+void commit_begin(struct writer *writer, struct inbox_node **waiting, size_t due_count)
 {
 	bool keeps = false;
 	enum err e;
 
 	writer->commit = (struct commit){.stage = COMMIT_ASKS_BEFORE};
-	e = run(writer, due_count);
+	e = run(writer, waiting, due_count);
 	if (!e) {
 		keeps = is_light(writer);
 		e = writer->batch.failed;

@@ -26,7 +26,7 @@ struct commit {
 
 /* Runs a group of the ops that wait and ends the leases that are due; then goes on as far as it
  * gets. */
-void commit_begin(struct writer *writer, size_t due_count);
+void commit_begin(struct writer *writer, struct inbox_node **waiting, size_t due_count);
 /* Others had no answer yet: asks them again. */
 void commit_go_on(struct writer *writer);
 

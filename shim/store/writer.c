@@ -292,25 +292,25 @@ static void leave(struct writer *writer)
 /* The next group, where there is something to write. */
 static void begin_group(struct writer *writer)
 {
-	size_t due_count;
+	struct inbox_node *none = NULL, **ops = &writer->waiting;
+	size_t due_count = leases_due(writer);
 
 	if (atomic_load(&writer->store->stopped)) {
-		writer_answer_all(writer, cut_take(&writer->waiting), ERR_STOPPED);
+		writer_answer_all(writer, cut_take(ops), ERR_STOPPED);
 		return;
 	}
-	if (writer->waiting && op_of(writer->waiting)->kind == OP_DEFRAGMENT) {
-		do_defragment(writer, op_of(cut_take(&writer->waiting)));
-		return;
+	if (*ops && op_of(*ops)->kind == OP_DEFRAGMENT) {
+		do_defragment(writer, op_of(cut_take(ops)));
+		ops = &none; /* what is due does not wait for the next one */
 	}
-	due_count = leases_due(writer);
-	if (!writer->waiting && !due_count && now_ns(writer) < light_due(writer))
+	if (!*ops && !due_count && now_ns(writer) < light_due(writer))
 		return;
 	if (is_held(writer)) {
 		count_up(&writer->store->counters.commits_failed, 1);
-		writer_answer_all(writer, cut_take(&writer->waiting), ERR_HELD);
+		writer_answer_all(writer, cut_take(ops), ERR_HELD);
 		light_postpone(writer->store->light, now_ns(writer));
 	} else {
-		commit_begin(writer, due_count);
+		commit_begin(writer, ops, due_count);
 	}
 }
 
@@ -318,11 +318,12 @@ static void begin_group(struct writer *writer)
 static void end_light_side(struct writer *writer)
 {
 	struct light *light = writer->store->light;
+	struct inbox_node *none = NULL;
 
 	if (!light || atomic_load(&writer->store->stopped))
 		return;
 	light->is_ending = true;
-	commit_begin(writer, 0);
+	commit_begin(writer, &none, 0);
 }
 
 static void turn(struct writer *writer)

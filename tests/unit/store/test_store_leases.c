@@ -4,6 +4,7 @@
 #include "shim/store/writer.h"
 #include "tests/harness/store_rig.h"
 
+#include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -209,6 +210,43 @@ static void test_a_start_takes_no_time_from_a_lease(void **state)
 	assert_null(rig_get(rig, "a", 0));
 }
 
+struct defragmenting {
+	struct op op;
+	struct rig *rig;
+	int rounds_left;
+	int64_t head; /* when the last one ended */
+	sem_t done;
+};
+
+/* Each takes five seconds, and the next one waits when it ends. */
+static void defragment_again(struct op *op)
+{
+	struct defragmenting *all = container_of(op, struct defragmenting, op);
+
+	atomic_fetch_add(&all->rig->now_ns, 5 * NS_PER_SECOND);
+	all->head = op->revision;
+	if (!--all->rounds_left || store_submit(all->rig->store, op))
+		sem_post(&all->done);
+}
+
+static void test_a_lease_ends_between_defragmentations(void **state)
+{
+	struct rig *rig = &((struct look *)*state)->rig;
+	struct defragmenting all = {.op = {.kind = OP_DEFRAGMENT, .on_done = defragment_again},
+				    .rig = rig,
+				    .rounds_left = 6};
+	int64_t before;
+
+	assert_int_equal(rig_grant(rig, LEASE, 10), ERR_OK);
+	put_leased(rig, "a");
+	before = store_head(rig->store);
+	sem_init(&all.done, 0, 0);
+	assert_int_equal(store_submit(rig->store, &all.op), ERR_OK);
+	sem_wait(&all.done);
+	sem_destroy(&all.done);
+	assert_int_equal(all.head, before + 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -220,6 +258,7 @@ int main(void)
 		TEST(test_an_end_without_room_comes_when_there_is_some),
 		TEST(test_only_a_lease_that_is_due_can_be_expired),
 		TEST(test_a_start_takes_no_time_from_a_lease),
+		TEST(test_a_lease_ends_between_defragmentations),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
