@@ -70,7 +70,8 @@ struct index_pair {
 	struct version visible;
 };
 struct index_pair index_pair(const struct index *index, struct bytes key, int64_t revision);
-struct index_pair index_key_pair(const struct index_key *key, int64_t revision); /* may be NULL */
+/* key: may be NULL. */
+struct index_pair index_key_pair(const struct index_key *key, int64_t revision);
 
 static inline bool pair_is_live(const struct index_pair *pair)
 {
