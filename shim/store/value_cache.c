@@ -181,10 +181,12 @@ static bool fits(const struct entry *entry, size_t bytes)
 	return entry->room >= bytes && entry->room - bytes <= bytes / 8;
 }
 
-static bool has_too_many_replaced(const struct value_cache *cache, const struct part *part)
+static struct list *next_to_go(const struct value_cache *cache, const struct part *part)
 {
-	return part->replaced_bytes > cache->part_bytes_max / REPLACED_SHARE ||
-	       list_is_empty(&part->entries);
+	bool has_too_many_replaced = part->replaced_bytes > cache->part_bytes_max / REPLACED_SHARE;
+
+	return has_too_many_replaced || list_is_empty(&part->entries) ? part->replaced.next
+								      : part->entries.next;
 }
 
 /* Ends, because each entry is spared once at the most.  Of what had to go one entry that fits, or
@@ -194,9 +196,7 @@ static struct entry *make_room(struct value_cache *cache, struct part *part, siz
 	struct entry *kept = NULL;
 
 	while (part->bytes + cost(kept ? kept->room : bytes) > cache->part_bytes_max) {
-		struct list *from =
-			has_too_many_replaced(cache, part) ? &part->replaced : &part->entries;
-		struct entry *oldest = container_of(from->next, struct entry, node);
+		struct entry *oldest = container_of(next_to_go(cache, part), struct entry, node);
 
 		if (!oldest->is_used || oldest->is_replaced) {
 			remove_entry(part, oldest);
@@ -268,8 +268,19 @@ void value_cache_put(struct value_cache *cache, int64_t row, struct bytes value)
 
 /* --- what a commit wrote ---------------------------------------------------------------------- */
 
-/* Rows of one part.  Hardly any memory that they touch is in a cache of the processor, and it waits
- * for all that is under way at each lock: so they go together, and ask for it first. */
+/* Hardly any memory that these rows touch is in a cache of the processor.  What makes room for the
+ * part's next one is asked for now, and is there by then. */
+static void put_row(struct value_cache *cache, const struct value_row *row)
+{
+	struct part *part = part_of(cache, row->row);
+
+	pthread_mutex_lock(&part->lock);
+	put(cache, part, row->row, row->value, &row->meta);
+	prefetch_bytes(next_to_go(cache, part), sizeof(struct entry) + row->value.size);
+	pthread_mutex_unlock(&part->lock);
+}
+
+/* Replaced rows of one part: they go together, and ask for their memory first. */
 struct share {
 	uint8_t places[VALUE_ROWS_MAX];
 	size_t count;
@@ -282,20 +293,6 @@ static void add_to_share(struct value_cache *cache, struct share *shares, int64_
 
 	__builtin_prefetch(bucket_of(cache, part, row));
 	share->places[share->count++] = (uint8_t)place;
-}
-
-static void put_share(struct value_cache *cache, struct part *part, const struct value_row *rows,
-		      const struct share *share)
-{
-	pthread_mutex_lock(&part->lock);
-	for (size_t i = 0; i < share->count; i++)
-		__builtin_prefetch(*bucket_of(cache, part, rows[share->places[i]].row));
-	for (size_t i = 0; i < share->count; i++) {
-		const struct value_row *row = &rows[share->places[i]];
-
-		put(cache, part, row->row, row->value, &row->meta);
-	}
-	pthread_mutex_unlock(&part->lock);
 }
 
 static void replace_share(struct value_cache *cache, struct part *part,
@@ -320,22 +317,21 @@ static void replace_share(struct value_cache *cache, struct part *part,
 
 void value_cache_put_rows(struct value_cache *cache, const struct value_row *rows, size_t count)
 {
-	struct share added[PARTS], replaced[PARTS];
+	struct share replaced[PARTS];
 
 	assert(count <= VALUE_ROWS_MAX);
 	if (is_idle(cache))
 		return;
 	atomic_fetch_add_explicit(&cache->unasked, (uint32_t)count, memory_order_relaxed);
 	for (size_t i = 0; i < PARTS; i++)
-		added[i].count = replaced[i].count = 0;
+		replaced[i].count = 0;
 	for (size_t i = 0; i < count; i++) {
-		add_to_share(cache, added, rows[i].row, i);
+		__builtin_prefetch(bucket_of(cache, part_of(cache, rows[i].row), rows[i].row));
 		if (rows[i].replaces)
 			add_to_share(cache, replaced, rows[i].replaces, i);
 	}
-	for (size_t i = 0; i < PARTS; i++)
-		if (added[i].count)
-			put_share(cache, &cache->parts[i], rows, &added[i]);
+	for (size_t i = 0; i < count; i++)
+		put_row(cache, &rows[i]);
 	for (size_t i = 0; i < PARTS; i++)
 		if (replaced[i].count)
 			replace_share(cache, &cache->parts[i], rows, &replaced[i]);
