@@ -20,6 +20,13 @@ static void on_commit(void *context, const struct store_commit *commit)
 		sync_daemon_head_moved(program->sync);
 }
 
+static bool is_watched(void *context)
+{
+	struct program *program = context;
+
+	return hub_is_watched(program->hub);
+}
+
 static void on_compact(void *context, int64_t revision)
 {
 	struct program *program = context;
@@ -81,6 +88,7 @@ static void on_message(void *context, const struct method *method, bool sent)
 struct store_listener program_listener(struct program *program)
 {
 	return (struct store_listener){.on_commit = on_commit,
+				       .is_watched = is_watched,
 				       .on_compact = on_compact,
 				       .on_answered = on_answered,
 				       .on_fault = on_fault,

@@ -113,6 +113,7 @@ void batch_clear(struct batch *batch)
 	for (size_t i = 0; i < batch->event_count; i++)
 		event_batch_unref(batch->events[i]);
 	batch->event_count = 0;
+	batch->is_unwatched = false;
 	batch->change_count = 0;
 	batch->told = 0;
 	batch->state_count = 0;
@@ -395,7 +396,7 @@ enum err batch_write(struct batch *batch, const struct row_write *write)
 }
 
 /* The rows of the revision in progress become the events of this one. */
-static enum err close_revision(struct batch *batch, int64_t revision)
+static enum err make_events(struct batch *batch, int64_t revision)
 {
 	struct event_batch *events;
 	enum err e;
@@ -404,9 +405,17 @@ static enum err close_revision(struct batch *batch, int64_t revision)
 		return fault(ERR_NOMEM, "list of %zu revisions", batch->event_count);
 	e = event_batch_new(batch->store, revision, batch->changes + batch->revision_changes,
 			    batch->change_count - batch->revision_changes, &events);
+	if (!e)
+		batch->events[batch->event_count++] = events;
+	return e;
+}
+
+static enum err close_revision(struct batch *batch, int64_t revision)
+{
+	enum err e = batch->is_unwatched ? ERR_OK : make_events(batch, revision);
+
 	if (e)
 		return e;
-	batch->events[batch->event_count++] = events;
 	batch->revision_changes = batch->change_count;
 	batch->head = revision;
 	return ERR_OK;

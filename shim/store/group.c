@@ -197,6 +197,14 @@ static enum err replay_alarms(struct batch *batch, const struct store_group *gro
 	return e;
 }
 
+/* The light side keeps events for itself. */
+static bool is_unwatched(const struct store *store)
+{
+	const struct store_listener *listener = &store->config.listener;
+
+	return !store->light && listener->is_watched && !listener->is_watched(listener->context);
+}
+
 enum err batch_replay(struct batch *batch, const struct store_group *group)
 {
 	size_t next = 0;
@@ -204,6 +212,7 @@ enum err batch_replay(struct batch *batch, const struct store_group *group)
 
 	if (group->before != batch->head)
 		return group->before > batch->head ? ERR_FUTURE_REVISION : ERR_COMPACTED;
+	batch->is_unwatched = is_unwatched(batch->store);
 	while (group->go_on && !e) {
 		e = replay_rows(batch, group, &next);
 		if (!e)

@@ -53,7 +53,7 @@ void writer_publish(struct writer *writer)
 
 	if (batch->has_guarded) /* who sees the revision sees what it permits */
 		atomic_fetch_add(&store->guard_published, 1);
-	if (commit.batch_count && listener->on_commit)
+	if (batch->head > store_head(store) && listener->on_commit)
 		listener->on_commit(listener->context, &commit);
 	else
 		store_commit_publish(&commit);

@@ -19,36 +19,13 @@
 #include "shim/store/event.h"
 #include "shim/store/group.h"
 #include "shim/store/light_rule.h"
+#include "shim/store/listener.h"
 #include "shim/store/op.h"
 
 #define STORE_DB_NAME "kedge.db" /* inside the data folder */
 
 struct store;
 struct store_reader;
-
-/* One group commit, handed to the listener on the writer's thread.  The listener takes its own
- * lock, calls store_commit_publish() exactly once (which moves the head that readers see), hands
- * the batches out, and lets the lock go: so nobody can see an event before a read would see its
- * revision, and a progress answer made under that lock covers all that was published. */
-struct store_commit {
-	struct store *store;
-	struct event_batch *const *batches; /* ascending revisions, one per revision */
-	size_t batch_count;
-	int64_t head_revision; /* after this commit */
-};
-
-void store_commit_publish(const struct store_commit *commit);
-
-struct store_listener {
-	void (*on_commit)(void *context, const struct store_commit *commit);
-	/* The log was compacted at `revision`; called after it is durable. */
-	void (*on_compact)(void *context, int64_t revision);
-	/* on_done was called for the ops of a commit: whoever gathered them hands them on now. */
-	void (*on_answered)(void *context);
-	/* A fault stopped the store; the process should end. */
-	void (*on_fault)(void *context, enum err e);
-	void *context;
-};
 
 /* Sync's eager stamping, on the writer.  in_scope() says by which rule a key is stamped, NULL: not
  * at all.  stamp() is called while a local write to such a key is applied, with the rule, and it

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum err hub_new(struct store *store, struct hub **ret_hub)
 {
@@ -153,6 +154,27 @@ static void hub_publish(struct hub *hub, struct event_batch *batch, int64_t now_
 	}
 }
 
+bool hub_is_watched(struct hub *hub)
+{
+	bool is_watched;
+
+	pthread_mutex_lock(&hub->lock);
+	is_watched = hub->stats.watchers > 0;
+	pthread_mutex_unlock(&hub->lock);
+	return is_watched;
+}
+
+/* Who has come since a commit without events began. */
+static void send_to_history(struct hub_stream *stream, int64_t from, int64_t to)
+{
+	list_for_each (node, &stream->watchers) {
+		struct watcher *watcher = container_of(node, struct watcher, all);
+
+		if (watcher->state == WATCHER_LIVE && watcher->next_revision <= to)
+			watcher_go_behind(watcher, MAX(watcher->next_revision, from));
+	}
+}
+
 void hub_on_commit(void *context, const struct store_commit *commit)
 {
 	struct hub *hub = context;
@@ -161,6 +183,10 @@ void hub_on_commit(void *context, const struct store_commit *commit)
 	pthread_mutex_lock(&hub->lock);
 	store_commit_publish(commit);
 	assert(commit->head_revision >= hub->published);
+	if (!commit->batch_count)
+		list_for_each (node, &hub->streams)
+			send_to_history(container_of(node, struct hub_stream, link),
+					hub->published + 1, commit->head_revision);
 	hub->published = commit->head_revision;
 	for (size_t i = 0; i < commit->batch_count; i++)
 		hub_publish(hub, commit->batches[i], now_ns);

@@ -42,6 +42,7 @@ void hub_free(struct hub *hub); /* no stream may be left */
 
 /* What main registers with the store: publishes commits and compactions. */
 void hub_on_commit(void *hub, const struct store_commit *commit);
+bool hub_is_watched(struct hub *hub);
 void hub_on_compact(void *hub, int64_t revision);
 
 /* on_ready: called (any thread, also from within hub_watch() etc., hub.lock held: it must only wake
