@@ -110,6 +110,8 @@ static enum err timed_commit(struct writer *writer)
 
 	if (e)
 		return e;
+	if (writer->batch.change_count) /* else it may not have synced */
+		crowd_note(&writer->crowd, atomic_load(&counters->pending_ops), took_ns);
 	count_up(&counters->commits, 1);
 	count_up(&counters->commit_ns, (uint64_t)took_ns);
 	count_up(&counters->slow_commits, took_ns > SLOW_COMMIT_NS);
@@ -192,21 +194,38 @@ static bool is_full(const struct writer *writer, const struct op *op)
 }
 
 /* Where the batch has failed the rest of the group is answered with it. */
-static void run_ops(struct writer *writer, struct inbox_node **waiting)
+static void run_waiting(struct writer *writer, struct cut *cut, struct inbox_node **waiting)
 {
 	struct batch *batch = &writer->batch;
 	struct foresight sight;
-	struct cut cut = {0};
 	struct op *op;
 
 	foresight_init(&sight, writer->store, *waiting);
-	while ((op = cut_next(&cut, waiting))) {
+	while ((op = cut_next(cut, waiting))) {
 		if (batch->failed)
 			continue;
 		batch->at_hand = foresight_next(&sight);
 		batch_run(batch, op);
-		cut.is_full |= is_full(writer, op);
+		cut->is_full |= is_full(writer, op);
 	}
+}
+
+/* Without a thread of its own nobody works beside the writer; who set a delay wants few commits. */
+static size_t share(const struct writer *writer)
+{
+	if (!writer->started || writer->store->config.commit_delay_ns > 0)
+		return 0;
+	return crowd_share(&writer->crowd);
+}
+
+static void run_ops(struct writer *writer, struct inbox_node **waiting)
+{
+	struct cut cut = {.share = share(writer)};
+
+	do
+		run_waiting(writer, &cut, waiting);
+	while (!*waiting && !writer->batch.failed && cut_wants_more(&cut) &&
+	       (*waiting = inbox_take(&writer->store->inbox)));
 	writer->commit.ops = cut.ops.first;
 }
 

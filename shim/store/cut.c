@@ -41,8 +41,14 @@ struct op *cut_next(struct cut *cut, struct inbox_node **waiting)
 	inbox_chain_add(&cut->ops, &op->node);
 	cut->bytes += op_bytes(op);
 	cut->is_full = goes_alone(op) || cut->ops.count == WRITER_BATCH_OPS_MAX ||
-		       cut->bytes >= WRITER_BATCH_BYTES_MAX;
+		       cut->ops.count == cut->share || cut->bytes >= WRITER_BATCH_BYTES_MAX;
 	return op;
+}
+
+/* Not for a few: they came together with others, which would be left behind. */
+bool cut_wants_more(const struct cut *cut)
+{
+	return cut->ops.count && !cut->is_full && cut->ops.count < cut->share - cut->share / 8;
 }
 
 struct inbox_node *cut_take(struct inbox_node **waiting)

@@ -18,11 +18,14 @@ struct op;
 struct cut {
 	struct inbox_chain ops;
 	size_t bytes;
+	size_t share; /* ops that it should have (crowd.h); 0: those that wait */
 	bool is_full; /* whoever runs the ops may say so, too */
 };
 
 /* Moves the first that waits to the group; NULL: there is none, or it is for the next group. */
 struct op *cut_next(struct cut *cut, struct inbox_node **waiting);
+/* Whether ops that have come since it began should be taken, too. */
+bool cut_wants_more(const struct cut *cut);
 /* Cuts a whole group off what waits; NULL: nothing does. */
 struct inbox_node *cut_take(struct inbox_node **waiting);
 

@@ -432,10 +432,11 @@ enum err writer_start(struct writer *writer)
 
 	if (e)
 		return e;
-	if (pthread_create(&writer->thread, NULL, writer_main, writer))
-		return fault(ERR_NOMEM, "the writer's thread");
-	writer->started = true;
-	return ERR_OK;
+	writer->started = true; /* the thread reads it */
+	if (!pthread_create(&writer->thread, NULL, writer_main, writer))
+		return ERR_OK;
+	writer->started = false;
+	return fault(ERR_NOMEM, "the writer's thread");
 }
 
 void writer_join(struct writer *writer)

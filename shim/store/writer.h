@@ -12,6 +12,7 @@
 #include "shim/store/checkpoint.h"
 #include "shim/store/commit.h"
 #include "shim/store/compact.h"
+#include "shim/store/crowd.h"
 
 struct writer {
 	struct store *store;
@@ -19,6 +20,7 @@ struct writer {
 	struct checkpoint checkpoint;
 	struct batch batch;
 	struct commit commit;
+	struct crowd crowd;
 	struct sweeper sweeper;
 	pthread_t thread;
 	bool started;
