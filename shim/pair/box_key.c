@@ -7,6 +7,9 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
+/* In Go's order, as between members of etcd: every value goes through it, at both boxes. */
+#define CIPHERS "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+
 #define CERTIFICATE_NAME "kedge pair" /* nobody looks at it, but a certificate needs one */
 
 static bool failed(const char *doing)
@@ -110,7 +113,7 @@ SSL_CTX *box_key_context(struct bytes pem, const uint8_t *other)
 	SSL_CTX *ssl = SSL_CTX_new(TLS_method());
 	bool ok = certificate && ssl && SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION) &&
 		  SSL_CTX_use_certificate(ssl, certificate) && SSL_CTX_use_PrivateKey(ssl, key) &&
-		  SSL_CTX_set_num_tickets(ssl, 0);
+		  SSL_CTX_set_num_tickets(ssl, 0) && SSL_CTX_set_ciphersuites(ssl, CIPHERS);
 
 	X509_free(certificate);
 	EVP_PKEY_free(key);

@@ -244,8 +244,8 @@ static void take_group(struct stream *stream, struct buffer *message, bool is_wh
 	else
 		add_group(stream, arrival, is_whole);
 	submit_next(stream);
-	pthread_cond_broadcast(&stream->changed);
 	pthread_mutex_unlock(&stream->lock);
+	pthread_cond_broadcast(&stream->changed); /* under the lock the writer would wait again */
 }
 
 /* --- catching up ------------------------------------------------------------------------------ */

@@ -228,9 +228,9 @@ static void heed_have(struct stream *stream, uint64_t session, int64_t head, str
 			stream->news.is_in_step = true;
 			stream_tell(stream);
 		}
-		pthread_cond_broadcast(&stream->changed);
 	}
 	pthread_mutex_unlock(&stream->lock);
+	pthread_cond_broadcast(&stream->changed); /* under the lock the writer would wait again */
 }
 
 static void heed_place(struct stream *stream, uint64_t session, struct bytes bytes)
