@@ -13,22 +13,29 @@
 #define TELL_TICKS 5
 #define SITES_PER_TICK 50 /* of a big hub the others hear less often */
 
-void others_tell(struct sync_daemon *daemon)
-{
-	struct buffer text = BUFFER_INIT(OTHERS_BYTES_MAX);
-	struct out out;
-
-	if (daemon->fleet.ticks % (TELL_TICKS + daemon->fleet.count / SITES_PER_TICK))
-		return;
-	out_init(&out);
-	status_put_briefs(daemon, &out);
-	if (!out_print(&out, OUT_JSON, &text))
-		keeper_say(daemon->keeper, buffer_bytes(&text));
-	out_fini(&out);
-	buffer_fini(&text);
-}
-
 /* --- sites ------------------------------------------------------------------------------------ */
+
+/* What each of the others tells, under its name; NULL: no memory. */
+static json_t *read_all(struct sync_daemon *daemon)
+{
+	struct buffer told = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
+	json_t *all = json_object();
+	struct bytes hub, text;
+	struct wire wire;
+
+	keeper_others(daemon->keeper, &told);
+	wire = wire_of(buffer_bytes(&told));
+	while (wire_take_bytes(&wire, PLACE_LEADER_BYTES, &hub) &&
+	       wire_take_bytes(&wire, OTHERS_BYTES_MAX, &text)) {
+		char name[PLACE_LEADER_BYTES + 1] = "";
+
+		memcpy(name, hub.data, hub.size);
+		json_object_set_new(all, name,
+				    json_loadb((const char *)text.data, text.size, 0, NULL));
+	}
+	buffer_fini(&told);
+	return all;
+}
 
 static const char *name_of(json_t *site)
 {
@@ -67,27 +74,53 @@ static void put_one_at_none(struct out *out, const char *name)
 
 void others_put(struct sync_daemon *daemon, struct out *out)
 {
-	struct buffer told = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
-	json_t *seen = json_object();
-	struct bytes hub, text;
-	struct wire wire;
+	json_t *all = read_all(daemon), *seen = json_object(), *told;
+	const char *hub;
 
-	keeper_others(daemon->keeper, &told);
-	wire = wire_of(buffer_bytes(&told));
-	while (wire_take_bytes(&wire, PLACE_LEADER_BYTES, &hub) &&
-	       wire_take_bytes(&wire, OTHERS_BYTES_MAX, &text)) {
-		json_t *all = json_loadb((const char *)text.data, text.size, 0, NULL);
-		char name[PLACE_LEADER_BYTES + 1] = "";
-
-		memcpy(name, hub.data, hub.size);
-		put_those_of(daemon, name, json_object_get(all, "sites"), seen, out);
-		json_decref(all);
+	json_object_foreach(all, hub, told)
+	{
+		put_those_of(daemon, hub, json_object_get(told, "sites"), seen, out);
 	}
 	for (const char *name = hosted_next(daemon, NULL); name; name = hosted_next(daemon, name))
 		if (!daemon_find_site(daemon, name) && !json_object_get(seen, name))
 			put_one_at_none(out, name);
 	json_decref(seen);
-	buffer_fini(&told);
+	json_decref(all);
+}
+
+/* Who took a site from here has not said so to this hub, which may have nothing to write for it,
+ * even if it has linked here again. */
+static void heed_claims(struct sync_daemon *daemon)
+{
+	json_t *all = read_all(daemon), *told, *site;
+	const char *hub;
+	size_t i;
+
+	json_object_foreach(all, hub, told)
+	{
+		json_array_foreach(json_object_get(told, "sites"), i, site)
+		{
+			if (daemon_find_site(daemon, name_of(site)))
+				mirrors_claimed(daemon->options.mirrors, name_of(site));
+		}
+	}
+	json_decref(all);
+}
+
+void others_tell(struct sync_daemon *daemon)
+{
+	struct buffer text = BUFFER_INIT(OTHERS_BYTES_MAX);
+	struct out out;
+
+	if (daemon->fleet.ticks % (TELL_TICKS + daemon->fleet.count / SITES_PER_TICK))
+		return;
+	heed_claims(daemon);
+	out_init(&out);
+	status_put_briefs(daemon, &out);
+	if (!out_print(&out, OUT_JSON, &text))
+		keeper_say(daemon->keeper, buffer_bytes(&text));
+	out_fini(&out);
+	buffer_fini(&text);
 }
 
 /* --- the etcd --------------------------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 #define OTHERS_BYTES_MAX (1024 * 1024)		/* of one hub: its etcd takes 1.5 MB */
 #define OTHERS_ALL_BYTES_MAX (16 * 1024 * 1024) /* of all together */
 
-/* Once a second; tells when something changed. */
+/* Once a second; tells when something changed, and lets go of sites that others have taken. */
 void others_tell(struct sync_daemon *daemon);
 /* Into the list of sites: those of other hubs, each with its hub's name, and those at none. */
 void others_put(struct sync_daemon *daemon, struct out *out);

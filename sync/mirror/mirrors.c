@@ -9,6 +9,7 @@
 #include "sync/mirror/place.h"
 #include "sync/slice.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -31,7 +32,8 @@ struct guest {
 	bool is_due;
 	bool is_resting; /* for ever: it goes, or could not be taken and has no store */
 	int64_t due_ns;
-	int64_t audit_ns; /* when the next one is */
+	int64_t audit_ns;	/* when the next one is */
+	atomic_bool is_claimed; /* by another hub: the next audit is due at once */
 };
 
 struct turner {
@@ -138,11 +140,12 @@ static bool take(struct guest *guest, struct etcd_client *client)
 static void audit(struct guest *guest, struct etcd_client *client)
 {
 	int64_t now_ns = clock_now_ns(&clock_system), wait_ns = AUDIT_MS * NS_PER_MS;
+	bool is_claimed = atomic_exchange(&guest->is_claimed, false);
 	uint32_t chance = 0;
 
-	if (guest->audit_ns > now_ns)
+	if (guest->audit_ns > now_ns && !is_claimed)
 		return;
-	if (guest->audit_ns)
+	if (guest->audit_ns || is_claimed)
 		(void)mirror_audit(guest->mirror, client);
 	else if (getrandom(&chance, sizeof(chance), 0) == sizeof(chance))
 		wait_ns = wait_ns * (chance % 1000) / 1000;
@@ -388,6 +391,19 @@ static struct guest *find(const struct mirrors *mirrors, const char *site)
 			return guest;
 	}
 	return NULL;
+}
+
+void mirrors_claimed(struct mirrors *mirrors, const char *site)
+{
+	struct guest *guest;
+
+	pthread_mutex_lock(&mirrors->lock);
+	guest = find(mirrors, site);
+	if (guest && guest->is_taken) {
+		atomic_store(&guest->is_claimed, true);
+		make_due(guest, 0);
+	}
+	pthread_mutex_unlock(&mirrors->lock);
 }
 
 void mirrors_rest(struct mirrors *mirrors, const char *site)

@@ -36,6 +36,9 @@ struct mirrors_site {
 
 /* Takes a site; on_taken() gets its mirror, or NULL and why not. */
 enum err mirrors_take(struct mirrors *mirrors, const struct mirrors_site *site);
+/* Another hub says that it has the site.  The etcd is asked, and on_lost() tells if that is so:
+ * else only the next write or audit would. */
+void mirrors_claimed(struct mirrors *mirrors, const char *site);
 /* It is turned no more, and what waits there is answered. */
 void mirrors_rest(struct mirrors *mirrors, const char *site);
 /* When nobody uses its store any more. */

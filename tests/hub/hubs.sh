@@ -47,13 +47,7 @@ result=$?
 rm -f "$work/writers.pid"
 say "$(cat "$work/out"); $hubs hubs and $members members killed"
 
-# Whoever is asked tells of the site, and one of the two says that the other has it.
-all_tell() {
-	for i in 0 1; do "$kedge" status --data-dir "$work/hub$i" --output json >"$work/told$i" || return 1; done
-	[ "$(jq -s '[.[].sites[] | select(.site == "berlin" and .state != "not linked")] | length' "$work"/told?)" = 2 ] &&
-		[ "$(jq -s '[.[].sites[] | select(.hub)] | length' "$work"/told?)" = 1 ]
-}
-until_true 20 all_tell || { say "not both hubs tell of the site: $(cat "$work"/told?)"; result=1; }
+until_true 45 both_tell berlin || { say "not both hubs tell of the site: $(cat "$work"/told?)"; result=1; }
 if [ "$result" = 0 ] && [ "$hubs" -gt 0 ]; then
 	echo "1 passed, 0 failed"
 else

@@ -66,6 +66,15 @@ site_start() {
 	is_up "${site_ports[$1]}"
 }
 
+# both_tell NAME : whoever is asked tells of the site, and one of the two says that the other has it. Hubs hear of each
+# other every 5 s; a site that both think they have takes up to four such rounds.
+both_tell() {
+	local i
+	for i in 0 1; do "$kedge" status --data-dir "$work/hub$i" --output json >"$work/told$i" || return 1; done
+	[ "$(jq -s --arg name "$1" '[.[].sites[] | select(.site == $name and .state != "not linked")] | length' "$work"/told?)" = 2 ] &&
+		[ "$(jq -s '[.[].sites[] | select(.hub)] | length' "$work"/told?)" = 1 ]
+}
+
 # site_put NAME FROM TO RESOURCES : ConfigMaps, or one resource after the other.
 site_put() {
 	python3 "$here/put.py" "${site_ports[$1]}" "$2" "$3" "$4"
