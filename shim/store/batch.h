@@ -50,7 +50,7 @@ struct batch {
 	struct event_batch **events;
 	size_t event_count;
 	size_t event_capacity;
-	bool is_unwatched; /* it has none */
+	bool is_unwatched; /* no events are made */
 
 	/* Noted only where others are asked for their consent. */
 	struct group_state *states;

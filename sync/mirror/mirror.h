@@ -70,9 +70,9 @@ enum mirror_rest {
 
 /* Does what waits. */
 enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client);
-/* Between two turns, every some minutes: compares what was taken in with what the etcd has, whose
- * watch may have left something out, and finds out whether it was set back.  Costs the site's keys
- * without values; all of it once more where there is a difference. */
+/* Between two turns: compares what was taken in with what the etcd has, whose watch may have left
+ * something out, and finds out whether it was set back or another hub has the site.  Costs the
+ * site's keys without values; all of it once more where there is a difference. */
 enum err mirror_audit(struct mirror *mirror, struct etcd_client *client);
 /* In place of further turns: all that waits is answered with ERR_STOPPED. */
 void mirror_end(struct mirror *mirror);
