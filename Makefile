@@ -115,20 +115,20 @@ $(OUT)/libkedge.a: $(OBJ)
 # The first time, how many of how many: "  CC    17/447  shim/base/log.c".
 OF_ALL := $(if $(wildcard $(OUT)/libkedge.a),,/$(words $(SRC))  )
 counted = $(if $(OF_ALL),$(eval DONE += x)$(words $(DONE))$(OF_ALL))
-$(OUT)/%.o: %.c $(GEN_C)
+$(OUT)/%.o: %.c | $(GEN_C)
 	@mkdir -p $(@D)
 	@echo "  CC    $(counted)$<"
 	@$(COMPILE) -MMD -MP -c $< -o $@
 
 # Code made by protoc is not ours to warn about.  Its files include each other, so all come first.
-$(OUT)/api/proto/%.pb-c.o: $(GEN)/api/proto/%.pb-c.c $(GEN_C)
+$(OUT)/api/proto/%.pb-c.o: $(GEN)/api/proto/%.pb-c.c | $(GEN_C)
 	@mkdir -p $(@D)
 	@$(COMPILE_QUIETLY) -MMD -MP -c $< -o $@
 
-$(GEN)/%.pb-c.c: %.proto
+$(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: %.proto
 	@mkdir -p $(GEN)
 	@protoc --c_out=$(GEN) $<
-$(GEN_C): $(PROTO) | have-dependencies
+$(GEN_C): | have-dependencies
 
 # Rewritten only when it changed, so that a new commit rebuilds one file.
 $(GEN)/build_id.h: FORCE
@@ -204,17 +204,17 @@ $(HUB_TESTS): %: %.o $(OUT)/libkedge.a
 $(INTEROP): $(OUT)/tests/interop/interop_server.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)
 
-$(OUT)/mistakes/%.o: %.c $(GEN_C)
+$(OUT)/mistakes/%.o: %.c | $(GEN_C)
 	@mkdir -p $(@D)
 	@echo "  CC    $< (with mistakes)"
 	@$(COMPILE) -DSYNC_MISTAKES -DPARTS_ALONE_MAX=3 -MMD -MP -c $< -o $@
 
-$(OUT)/etcd/%.o: %.c $(GEN_C)
+$(OUT)/etcd/%.o: %.c | $(GEN_C)
 	@mkdir -p $(@D)
 	@echo "  CC    $< (with mistakes, simulated)"
 	@$(COMPILE) -DMIRROR_IS_SIMULATED -include tests/sim/etcd_instead.h -MMD -MP -c $< -o $@
 
-$(OUT)/boxes/%.o: %.c $(GEN_C)
+$(OUT)/boxes/%.o: %.c | $(GEN_C)
 	@mkdir -p $(@D)
 	@echo "  CC    $< (with mistakes, simulated)"
 	@$(COMPILE) -DPAIR_HAS_MISTAKES -include tests/sim/boxes/instead.h -MMD -MP -c $< -o $@
