@@ -8,6 +8,7 @@
 #include "shim/store/seen.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -18,8 +19,8 @@ static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm",
 static enum err cannot(const char *path, char *problem)
 {
 	return schema_problem(problem, ERR_STORAGE,
-			      "the copy of the other box's store cannot be put in place (%s: %s)",
-			      path, strerror(errno));
+			      "cannot install the copy of the leader's database: %s: %s", path,
+			      strerror(errno));
 }
 
 static enum err remove_former(const char *data_dir, char *problem)
@@ -48,8 +49,16 @@ static enum err replace(const char *data_dir, const char *copy, char *problem)
 		e = datadir_sync(data_dir, problem);
 	free(db);
 	if (!e)
-		log_info("pair: the copy of the other box's store takes the place of this one's");
+		log_info("pair: replaced the database with the copy from the leader");
 	return e;
+}
+
+bool adopt_copy_is_due(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" COPY_NAME, data_dir);
+	return !access(path, F_OK);
 }
 
 enum err adopt_copy(const char *data_dir, char problem[STORE_PROBLEM_BYTES])

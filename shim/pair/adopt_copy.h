@@ -10,6 +10,7 @@
 
 #define COPY_NAME STORE_DB_NAME ".copy"
 
+bool adopt_copy_is_due(const char *data_dir); /* a complete copy is waiting */
 /* Before store_open(), in a folder that no server uses; does nothing where there is no copy.  A
  * crash in between does no harm: the next start goes on. */
 enum err adopt_copy(const char *data_dir, char problem[STORE_PROBLEM_BYTES]);

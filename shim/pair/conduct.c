@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define JUMP_AGAIN_MS 1000
-#define CANNOT_MOVE "the head cannot be moved, see the log: clients wait until it can"
+#define CANNOT_MOVE "cannot move the revision forward; clients wait until that succeeds. See the log for the cause"
 
 /* --- for people ------------------------------------------------------------------------------- */
 
@@ -18,7 +18,7 @@ void pair_say_problem(struct pair *pair, const char *problem)
 {
 	pthread_mutex_lock(&pair->lock);
 	if (problem[0] && strcmp(problem, pair->status.problem) != 0)
-		log_error("the pair needs somebody", LOG_STRING("error", problem));
+		log_error("the pair needs an operator", LOG_STRING("error", problem));
 	snprintf(pair->status.problem, sizeof(pair->status.problem), "%s", problem);
 	pthread_mutex_unlock(&pair->lock);
 }
@@ -39,6 +39,12 @@ void pair_publish_status(struct pair *pair)
 	pair->status.role = rules->role;
 	pair->status.facts = rules->facts;
 	pair->status.other = rules->other;
+	pair->status.is_behind = rules_is_behind(rules);
+	pair->status.witness_epoch = rules->witness_turn;
+	pair->status.kin = rules->kin;
+	pair->status.cannot_save = pair->cannot_save && rules->role == PAIR_WAITS;
+	pair->status.incidents = pair->state.box.history.incidents;
+	pair->status.peer_incidents = pair->peer_incidents;
 	pair->is_free = pair->is_fatal || is_free(rules);
 	if (pair->is_free)
 		pthread_cond_broadcast(&pair->left);
@@ -64,13 +70,17 @@ void pair_note_apart(struct pair *pair)
 	fork_note_since(&pair->fork, facts->unsure ? facts->fork : 0);
 }
 
-static bool write_facts(struct pair *pair)
+bool pair_write_facts(struct pair *pair)
 {
+	const struct pair_facts *facts = &pair->rules.facts, *before = &pair->state.box.facts;
 	char problem[PAIR_PROBLEM_BYTES] = "";
 	enum err e;
 
-	if (pair->rules.facts.unsure && !pair->state.box.facts.unsure && pair->hooks.on_unsure)
+	/* The head jumps whenever the peer may have handed out revisions that this member lacks. */
+	if (facts->floor && facts->floor != before->floor && pair->hooks.on_unsure)
 		pair->hooks.on_unsure(pair->hooks.context);
+	ancestry_record(pair);
+	pair->state.box.history.serial++;
 	pair->state.box.facts = pair->rules.facts;
 	pair_state_disk(pair->data_dir, pair->state.box.disk);
 	e = pair_state_write(&pair->state, problem);
@@ -78,9 +88,9 @@ static bool write_facts(struct pair *pair)
 		pair_note_apart(pair);
 		return true;
 	}
-	log_error("the state of the pair cannot be written: this box stops, for nobody knows what"
-		  " its disk says",
-		  LOG_STRING("error", problem));
+	log_error(
+		"cannot write the state of the pair: stopping, because the stored role is unknown",
+		LOG_STRING("error", problem));
 	pair->is_fatal = true;
 	pair->hooks.on_fault(pair->hooks.context, e);
 	return false;
@@ -162,9 +172,9 @@ static void tell_unnoted(struct pair *pair)
 	char problem[PAIR_PROBLEM_BYTES];
 
 	snprintf(problem, sizeof(problem),
-		 "what was under way when the boxes parted could not be noted, see the log: where"
-		 " revisions %lld to %lld wrote a key, the other box's value may take its place"
-		 " when they unite, and `kedge conflicts` will not have it",
+		 "cannot record the writes that were in progress when the members disconnected; see"
+		 " the log for the cause. Revisions %lld to %lld may be left out when the members"
+		 " merge",
 		 (long long)pair->common + 1, (long long)pair->unnoted);
 	pair_say_problem(pair, problem);
 	pair->has_unnoted = true;
@@ -255,14 +265,18 @@ static void take_role(struct pair *pair)
 	pair->set_turn = rules->facts.turn;
 	if (!waits)
 		tell_clients(pair);
+	if (leads(rules->role) && pair->caller)
+		pair_witness_look(pair); /* reports a new epoch */
 }
 
-static void say(struct pair *pair, const char *refuses)
+static void say(struct pair *pair, const char *refuses, unsigned acknowledges)
 {
-	struct buffer bytes = BUFFER_INIT(4096);
-	struct word_message message = {0};
+	struct buffer bytes = BUFFER_INIT(WORD_BYTES_MAX);
+	struct word_message message = {.incidents = pair->state.box.history.incidents,
+				       .acknowledges = acknowledges};
 
 	rules_word(&pair->rules, &message.word);
+	ancestry_describe(pair, &message);
 	memcpy(message.id, pair->state.box.id, PAIR_ID_BYTES);
 	snprintf(message.refuses, sizeof(message.refuses), "%s", refuses);
 	if (!word_encode(&message, &bytes)) /* a word that is lost is lost with its session */
@@ -282,11 +296,12 @@ static bool carry_out(struct pair *pair, const struct rules_order *order)
 {
 	if (order->what)
 		tell_event(pair, order->what);
-	if (order->write && !write_facts(pair))
+	pair->state.box.history.incidents |= order->incident;
+	if (order->write && !pair_write_facts(pair))
 		return false;
 	take_role(pair);
 	if (order->say)
-		say(pair, "");
+		say(pair, "", 0);
 	if (order->wake_ms) {
 		pair->wake.fn = on_wake;
 		loop_timer_start(pair->loop, &pair->wake, order->wake_ms, 0);
@@ -318,13 +333,41 @@ void pair_decide(struct pair *pair)
 	if (pair->deciding || pair->is_fatal || pair->is_stopping || !pair->is_started)
 		return; /* the one that is under way sees to it */
 	pair->deciding = true;
-	do
+	do {
 		look_at_the_stream(pair);
-	while (rules_step(&pair->rules, &order) && carry_out(pair, &order));
+		ancestry_compare(pair);
+	} while (rules_step(&pair->rules, &order) && carry_out(pair, &order));
 	pair->deciding = false;
 	pair_publish_status(pair);
 	telling_go_on(pair);
 	pair_set_aside(pair);
+}
+
+/* --- incidents -------------------------------------------------------------------------------- */
+
+/* The word does not change, but the peer shows this member's incidents, too. */
+static void set_incidents(struct pair *pair, unsigned incidents)
+{
+	if (pair->state.box.history.incidents == incidents || pair->is_fatal)
+		return;
+	pair->state.box.history.incidents = incidents;
+	if (!pair_write_facts(pair))
+		return;
+	pair->rules.must_say = true;
+	pair_publish_status(pair);
+}
+
+void pair_raise_incident(struct pair *pair, enum pair_incident incident)
+{
+	set_incidents(pair, pair->state.box.history.incidents | incident);
+}
+
+void pair_acknowledge(struct pair *pair)
+{
+	set_incidents(pair, 0);
+	if (pair->rules.linked && !pair->is_fatal)
+		say(pair, "", pair->peer_incidents);
+	pair->peer_incidents = 0;
 }
 
 /* --- words of the other ----------------------------------------------------------------------- */
@@ -341,9 +384,13 @@ static bool is_the_other(struct pair *pair, const struct word_message *message)
 		return true;
 	if (!memcmp(other, nobody, PAIR_ID_BYTES)) {
 		memcpy(other, message->id, PAIR_ID_BYTES);
-		return write_facts(pair);
+		pair->state.box.history.peer_serial = 0;
+		pair->state.box.history.peer_had = 0;
+		pair->rules.facts.peer_restored = false;
+		return pair_write_facts(pair);
 	}
-	say(pair, PAIR_REFUSED);
+	say(pair, PAIR_REFUSED, 0);
+	pair_raise_incident(pair, INCIDENT_CLONE);
 	pair_say_problem(pair, PAIR_REFUSES);
 	return false;
 }
@@ -354,20 +401,22 @@ static void be_refused(struct pair *pair, const char *why)
 	pair_say_problem(pair, why);
 	pair->state.box.is_refused = true;
 	pair->rules.facts = (struct pair_facts){0};
-	if (write_facts(pair))
-		pair_begin_anew(pair, "the other box refuses this one");
+	if (pair_write_facts(pair))
+		pair_begin_anew(pair, "the peer refuses this member");
 }
 
 void pair_on_twin(void *context, bool is_here)
 {
 	struct pair *pair = context;
 
+	pair_raise_incident(pair, INCIDENT_CLONE);
 	if (!is_here)
 		pair_say_problem(pair, PAIR_REFUSES);
 	else if (rules_is_original(&pair->rules))
 		pair_say_problem(pair, PAIR_COPIED);
 	else if (!pair->is_fatal)
 		be_refused(pair, PAIR_REFUSED);
+	pair_decide(pair);
 }
 
 /* For `kedge pair leave`.  It keeps its rights: the other may be an old image of that box. */
@@ -376,7 +425,7 @@ static void note_unknown(struct pair *pair, bool is_unknown)
 	if (pair->state.box.is_unknown == is_unknown || pair->is_fatal)
 		return;
 	pair->state.box.is_unknown = is_unknown;
-	write_facts(pair);
+	pair_write_facts(pair);
 }
 
 void pair_on_unknown(void *context)
@@ -391,7 +440,7 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 
 	(void)session;
 	if (word_decode(buffer_bytes(message), &heard)) {
-		log_warn("the other box said what this one does not understand");
+		log_warn("pair: ignored a malformed message from the peer");
 		return;
 	}
 	if (heard.refuses[0]) {
@@ -401,9 +450,12 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 	if (!is_the_other(pair, &heard))
 		return;
 	note_unknown(pair, false);
-	pair->has_unnoted &= pair->rules.facts.unsure;
-	if (!pair->has_unnoted)
+	pair->has_unnoted &= pair->rules.facts.unsure || pair->rules.facts.apart;
+	if (!pair->has_unnoted && !pair->cannot_save)
 		pair_say_problem(pair, "");
+	pair->peer_incidents = heard.incidents;
+	set_incidents(pair, pair->state.box.history.incidents & ~heard.acknowledges);
 	rules_heard(&pair->rules, &heard.word);
+	ancestry_hear(pair, &heard);
 	pair_decide(pair);
 }

@@ -22,6 +22,17 @@ static struct bytes bytes_in(ProtobufCBinaryData data)
 	return bytes_of(data.data, data.len);
 }
 
+/* The peer gives up its database only while this member's history contains the merge. */
+static void locate_merge(struct pair *pair, Kedge__Stream__PairApart *answer)
+{
+	struct lineage lineage;
+
+	ancestry_read(pair, &lineage);
+	if (lineage.terms.count)
+		answer->merged_term = lineage.terms.list[lineage.terms.count - 1].mark;
+	answer->merged_head = lineage.head;
+}
+
 static void finish(struct pair *pair, enum err e)
 {
 	struct heeding *heeding = &pair->heeding;
@@ -32,6 +43,8 @@ static void finish(struct pair *pair, enum err e)
 	answer.number = heeding->question->number;
 	answer.is_answer = true;
 	answer.err = (uint32_t)e;
+	if (!e && heeding->question->head)
+		locate_merge(pair, &answer);
 	if (!pair->is_stopping)
 		telling_say(pair, heeding->session, &answer);
 	kedge__stream__pair_apart__free_unpacked(heeding->question, NULL);

@@ -33,7 +33,8 @@ static enum err write_term(struct apply *apply, void *context)
 	struct buffer record = BUFFER_INIT(64 * 1024);
 	struct terms terms = {0};
 	struct term term = {.box = stream->config.box, .began = store_head(stream->store) + 1};
-	struct term strange = {.box = stream->config.box, .began = stream->strange};
+	struct term strange = {
+		.box = stream->config.box, .began = stream->strange, .is_after_restart = true};
 	struct bytes value;
 	bool found = false;
 	enum err e = apply_get_state(apply, TERMS_NAME, &found, &value);
@@ -45,6 +46,7 @@ static enum err write_term(struct apply *apply, void *context)
 		e = fault(ERR_STORAGE, "no random numbers");
 	pthread_mutex_lock(&stream->lock);
 	term.turn = stream->turn;
+	term.is_after_restart = !stream->is_continuous;
 	pthread_mutex_unlock(&stream->lock);
 	if (terms_lack(&terms, strange.began))
 		terms_add(&terms, &strange);

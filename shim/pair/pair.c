@@ -16,6 +16,8 @@
 
 #define TICK_MS 1000
 
+const char pair_refusal_behind[] = "cannot promote this member: it is behind its peer";
+
 /* --- what line and stream tell ---------------------------------------------------------------- */
 
 /* Random, so that no word of an earlier session, or of an earlier process, ever has it. */
@@ -72,14 +74,13 @@ void pair_begin_anew(struct pair *pair, const char *why)
 
 static void on_copied(void *context)
 {
-	pair_begin_anew(context,
-			"the other box's data have come, and take the place of those here");
+	pair_begin_anew(context, "replacing the local database with the leader's copy");
 }
 
 static void on_doubt(void *context, enum err e)
 {
 	(void)e;
-	pair_begin_anew(context, "the disk refused what the other box may have");
+	pair_begin_anew(context, "the disk refused a write that the peer may have stored");
 }
 
 static int64_t stalled_ms(void *context)
@@ -130,7 +131,9 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 	pair->data_dir = strdup(data_dir);
 	stream.box = pair->state.box.box;
 	stream.data_dir = pair->data_dir;
-	e = pair->data_dir ? adopt_copy(data_dir, problem) : fault(ERR_NOMEM, "the pair");
+	e = pair->data_dir ? ancestry_before_adoption(pair, problem) : fault(ERR_NOMEM, "the pair");
+	if (!e)
+		e = adopt_copy(data_dir, problem);
 	if (!e)
 		e = stream_new(&stream, &pair->stream);
 	if (!e)
@@ -157,49 +160,6 @@ static void list_addresses(const char addresses[][PAIR_ADDRESS_BYTES],
 	for (; count < LINE_ADDRESSES_MAX && addresses[count][0]; count++)
 		ret_list[count] = addresses[count];
 	ret_list[count] = NULL;
-}
-
-/* What a box knows of its rights is about the database that it had then. */
-static void look_at_the_disk(struct pair *pair)
-{
-	struct pair_facts *facts = &pair->state.box.facts;
-	uint8_t disk[PAIR_DISK_BYTES];
-
-	pair_state_disk(pair->data_dir, disk);
-	if (!facts->level || facts->alone || !memcmp(disk, pair->state.box.disk, sizeof(disk)))
-		return;
-	log_warn("the database is another one than this box had: it takes the other box's, and does"
-		 " not lead before");
-	facts->level = false;
-}
-
-/* A release that knows no pairs may have served this folder meanwhile, and answered clients: the
- * other box knows nothing of that, so its data are kept (aside.c) before they are replaced. */
-static enum err look_for_strangers(struct pair *pair, int64_t head, char *problem)
-{
-	struct pair_box *box = &pair->state.box;
-	struct pair_facts *facts = &box->facts;
-	uint8_t disk[PAIR_DISK_BYTES];
-	int64_t left_at = box->left_at;
-	bool is_another;
-
-	pair_state_disk(pair->data_dir, disk);
-	is_another = memcmp(disk, box->disk, sizeof(disk)) != 0;
-	if (is_another)
-		facts->strange = 0; /* the other box's data have taken its place */
-	if (!left_at)
-		return ERR_OK;
-	if (head > left_at && facts->turn && !is_another) {
-		log_warn("another program has written here since this box left its pair's work");
-		if (!facts->strange || facts->alone)
-			facts->strange = left_at + 1;
-		if (!facts->level && !facts->alone && !facts->apart) {
-			facts->apart = true;
-			facts->fork = 0;
-		}
-	}
-	box->left_at = 0;
-	return pair_state_write(&pair->state, problem);
 }
 
 enum err pair_link(struct pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES])
@@ -240,15 +200,15 @@ enum err pair_link(struct pair *pair, struct store *store, char problem[PAIR_PRO
 		e = stream_open(pair->stream, store, pair->line, pair->loop);
 	if (e)
 		return e;
-	look_at_the_disk(pair);
-	stream_state(pair->stream, &stream);
-	e = look_for_strangers(pair, stream.head, problem);
+	e = ancestry_check_database(pair, problem);
 	if (e)
 		return e;
-	stream_has_strange(pair->stream, pair->state.box.facts.strange);
+	stream_state(pair->stream, &stream);
 	rules_init(&pair->rules, pair->state.box.box, &pair->state.box.facts, stream.head);
 	if (pair->state.box.is_available)
 		rules_be_available(&pair->rules);
+	if (pair->must_listen)
+		rules_listen_first(&pair->rules);
 	pair_note_apart(pair);
 	return ERR_OK;
 }
@@ -359,6 +319,7 @@ static void note_the_end(struct pair *pair)
 	if (!pair->store || !pair->is_started)
 		return;
 	stream_state(pair->stream, &stream);
+	ancestry_record(pair);
 	pair->state.box.left_at = stream.head;
 	pair_state_write(&pair->state, problem); /* else it counts as killed */
 }
@@ -431,15 +392,33 @@ void pair_peek(struct pair *pair, struct pair_status *ret_status)
 	stream_state(pair->stream, &ret_status->stream);
 }
 
+static const char *grant_wish(struct pair *pair, const struct pair_asked *asked)
+{
+	struct rules trial = pair->rules;
+	const char *why_not = rules_wish(&trial, asked->wish);
+
+	if (!why_not && asked->needs_sync && rules_is_behind(&pair->rules))
+		why_not = pair_refusal_behind;
+	if (why_not || asked->is_dry_run)
+		return why_not;
+	pair->stands_back = false;
+	return rules_wish(&pair->rules, asked->wish);
+}
+
 static void take_wish(struct loop_task *task)
 {
 	struct pair_asked *asked = container_of(task, struct pair_asked, task);
 	struct pair *pair = asked->pair;
-	const char *why_not = asked->token  ? pair_replace(pair, asked->token)
-			      : asked->wish ? rules_wish(&pair->rules, asked->wish)
-					    : NULL;
+	const char *why_not = NULL;
 
-	pair->stands_back &= !asked->wish;
+	pair_publish_status(pair);
+	pair_peek(pair, &asked->before);
+	if (asked->token)
+		why_not = pair_replace(pair, asked->token);
+	else if (asked->acknowledges)
+		pair_acknowledge(pair);
+	else if (asked->wish)
+		why_not = grant_wish(pair, asked);
 	pair_decide(pair);
 	pair_peek(pair, &asked->status);
 	if (pair->line)

@@ -111,6 +111,12 @@ struct pair_status {
 	char witness_problem[PAIR_PROBLEM_BYTES];
 	char event[200]; /* the last change of a role, in words */
 	int64_t event_ms;
+	bool is_behind;		/* see rules_is_behind() */
+	uint64_t witness_epoch; /* from the witness's latest answer; 0: there is none */
+	struct kinship kin;	/* while the members decide which of them leads */
+	bool cannot_save;   /* the member waits, because it cannot save its database to a file */
+	unsigned incidents; /* enum pair_incident: not acknowledged yet */
+	unsigned peer_incidents;	  /* the same, as the peer last reported them */
 	char problem[PAIR_PROBLEM_BYTES]; /* what somebody must look at; "": nothing */
 };
 
@@ -124,9 +130,13 @@ struct pair_asked {
 	struct pair *pair;
 	enum pair_wish wish;
 	struct buffer *token; /* not NULL: a new box is invited, and this is for it */
-	struct pair_status status;
+	bool is_dry_run;      /* only find out whether the wish would be granted */
+	bool needs_sync;      /* refuse the wish with pair_refusal_behind if the member is behind */
+	bool acknowledges;    /* clear the incidents of both members */
+	struct pair_status before, status;
 	void (*done)(struct pair_asked *asked, const char *why_not);
 };
+extern const char pair_refusal_behind[];
 void pair_ask(struct pair *pair, struct pair_asked *asked);
 
 #endif

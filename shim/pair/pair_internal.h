@@ -4,7 +4,9 @@
 #ifndef SHIM_PAIR_PAIR_INTERNAL_H
 #define SHIM_PAIR_PAIR_INTERNAL_H
 
+#include "shim/pair/ancestry.h"
 #include "shim/pair/fork.h"
+#include "shim/pair/kept_files.h"
 #include "shim/pair/pair.h"
 #include "shim/pair/telling.h"
 #include "shim/pair/witness.h"
@@ -13,17 +15,17 @@
 #include <stdatomic.h>
 
 /* At the box that is refused, at the one that refuses it, and at one that leads alone meanwhile. */
-#define PAIR_REFUSED                                                                               \
-	"another box has joined with this token before, or has a copy of this disk: take this one" \
-	" out with `kedge pair leave`. To have it in the place of that box, let it join with a"    \
-	" new token, from `kedge pair replace`"
-#define PAIR_REFUSES                                                                               \
-	"a second machine came as the other box, with a token that was used before or a copy of"   \
-	" its disk: it is refused. `kedge pair replace` makes a token for a new box"
-#define PAIR_COPIED                                                                                \
-	"another machine runs with a copy of this box's disk, and the other box has joined that:"  \
-	" two histories are written. End the copy before this box is started again; what was"      \
-	" written there stays on its disk"
+#define PAIR_REFUSED \
+	"the peer refuses this member, because another machine has joined with the same token or has" \
+	" a copy of this disk. Run `kedge pair leave` here. To use this machine instead of the other" \
+	" one, join it with a new token from `kedge pair replace`"
+#define PAIR_REFUSES \
+	"a second machine connected as the peer, with a used token or a copy of the peer's disk, and" \
+	" was refused. Shut it down. To add a new member, run `kedge pair replace`"
+#define PAIR_COPIED \
+	"split brain: another machine runs with a copy of this member's disk, and the peer follows" \
+	" that machine. Shut down the copy before you restart this member. The copy keeps its writes" \
+	" on its own disk"
 
 struct pair {
 	struct pair_hooks hooks;
@@ -58,6 +60,10 @@ struct pair {
 	bool is_jumping;
 	struct loop_timer wake;
 
+	struct ancestry ancestry;
+	bool must_listen;	 /* see rules_listen_first() */
+	unsigned peer_incidents; /* from the peer's latest word */
+
 	struct fork_log fork;
 	struct telling telling;
 	struct heeding heeding;
@@ -65,6 +71,9 @@ struct pair {
 	/* --- aside.c */
 	struct loop_job saving;
 	bool is_saving;
+	bool cannot_save; /* the latest attempt failed */
+	enum kept_kind save_kind;
+	int64_t save_head;
 	struct loop_timer save_again;
 	enum err save_error;
 	char save_problem[STORE_PROBLEM_BYTES];
@@ -76,6 +85,7 @@ struct pair {
 	uint64_t witness_turn; /* the highest that it was heard to remember */
 	bool wants_to_ask;     /* as soon as the question under way is answered */
 	bool wants_to_teach;
+	bool wants_to_look;
 
 	struct loop_timer replacing; /* replace.c */
 
@@ -107,6 +117,11 @@ struct pair {
 void pair_decide(struct pair *pair);
 void pair_on_jumped(struct loop_task *task);
 void pair_on_ready(struct loop_task *task);
+/* Stores the facts of the rules.  False: that failed, and the process is about to end. */
+bool pair_write_facts(struct pair *pair);
+void pair_raise_incident(struct pair *pair, enum pair_incident incident);
+/* Clears the incidents of this member and, if it is connected, of the peer. */
+void pair_acknowledge(struct pair *pair);
 void pair_publish_status(struct pair *pair);
 void pair_say_problem(struct pair *pair, const char *problem);
 void pair_on_twin(void *context, bool is_here); /* of struct line_config, as the next */

@@ -11,7 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_MS 30000
+#define LOOK_MS 10000 /* a vote that a clone has used blocks failover for at most this long */
+#define LOOK_HUB_MS 30000 /* a hub is the witness of many sites */
 #define LOOK_FIRST_MS 3000
 
 /* 0: it cannot be noted. */
@@ -56,7 +57,8 @@ static void ask(struct pair *pair, enum question_kind kind, uint64_t run)
 		return;
 	/* Another one is under way, which has an end. */
 	pair->wants_to_ask |= kind == QUESTION_ASK;
-	pair->wants_to_teach |= kind == QUESTION_TEACH;
+	pair->wants_to_teach |= kind == QUESTION_TEACH && run;
+	pair->wants_to_look |= kind != QUESTION_ASK && !run;
 }
 
 static void note(struct pair *pair, bool answered, const char *problem)
@@ -82,6 +84,25 @@ static void learn_of_it(struct pair *pair, const struct reply *reply)
 	rules_witness_is_new(&pair->rules);
 }
 
+/* The witness's epoch never goes down, unless the witness was restored from a backup. */
+static void note_epoch(struct pair *pair, const struct reply *reply)
+{
+	struct pair_history *history = &pair->state.box.history;
+	bool went_back = reply->kind != REPLY_UNKNOWN && reply->turn < history->witness_epoch;
+
+	if (reply->kind == REPLY_REFUSED)
+		return;
+	history->witness_epoch = reply->kind == REPLY_UNKNOWN ? 0 : reply->turn;
+	rules_witness_knows(&pair->rules, history->witness_epoch);
+	if (!went_back)
+		return;
+	log_error("pair: the witness reports an earlier epoch than before: it was restored from a"
+		  " backup",
+		  LOG_INT("turn", (int64_t)reply->turn));
+	pair_raise_incident(pair, INCIDENT_WITNESS_RESTORED);
+	pair->wants_to_look = true;
+}
+
 static void on_answer(void *context, const struct question *question, const struct reply *reply,
 		      const char *problem)
 {
@@ -91,6 +112,8 @@ static void on_answer(void *context, const struct question *question, const stru
 	if (reply && !is_unknown && reply->turn > pair->witness_turn)
 		pair->witness_turn = reply->turn;
 
+	if (reply)
+		note_epoch(pair, reply);
 	if (is_unknown && !reply->text[0])
 		problem = "the witness does not know the pair yet";
 	note(pair, reply, reply && reply->text[0] ? reply->text : problem);
@@ -106,6 +129,9 @@ static void on_answer(void *context, const struct question *question, const stru
 	} else if (pair->wants_to_teach) {
 		pair->wants_to_teach = false;
 		ask(pair, QUESTION_TEACH, pair->witness_run);
+	} else if (pair->wants_to_look) {
+		pair->wants_to_look = false;
+		pair_witness_look(pair);
 	}
 	pair_decide(pair);
 }
@@ -124,10 +150,16 @@ void pair_witness_ask(struct pair *pair)
 			      pair->rules.facts.turn + 1);
 }
 
+/* A leader reports each new epoch, so that the witness can expose a member that is restored to an
+ * earlier one.  Without a run, the report cannot register a pair that the witness has forgotten. */
 void pair_witness_look(struct pair *pair)
 {
+	const struct rules *rules = &pair->rules;
+	bool must_report = (rules->role == PAIR_ALONE || rules->role == PAIR_LEADS) &&
+			   !rules->facts.unsure && rules->witness_turn < rules->facts.turn;
+
 	if (pair->caller)
-		ask(pair, QUESTION_LOOK, 0);
+		ask(pair, must_report ? QUESTION_TEACH : QUESTION_LOOK, 0);
 	else
 		rules_looked(&pair->rules, false);
 }
@@ -142,7 +174,7 @@ static void on_look(struct loop_timer *timer)
 {
 	struct pair *pair = container_of(timer, struct pair, look);
 
-	ask(pair, QUESTION_LOOK, 0);
+	pair_witness_look(pair);
 }
 
 enum err pair_witness_start(struct pair *pair)
@@ -162,7 +194,7 @@ enum err pair_witness_start(struct pair *pair)
 	if (e)
 		return e;
 	pair->look.fn = on_look;
-	loop_timer_start(pair->loop, &pair->look, LOOK_FIRST_MS, LOOK_MS);
+	loop_timer_start(pair->loop, &pair->look, LOOK_FIRST_MS, at.way ? LOOK_HUB_MS : LOOK_MS);
 	return ERR_OK;
 }
 

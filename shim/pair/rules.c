@@ -28,6 +28,8 @@ void rules_word(const struct rules *rules, struct pair_word *ret_word)
 		.takes = rules->role == PAIR_FOLLOWS && rules->wish == WISH_SWITCH,
 		.merges = true,
 		.behind = rules->facts.behind,
+		.stale = rules->facts.stale,
+		.peer_restored = rules->facts.peer_restored,
 	};
 }
 
@@ -53,6 +55,21 @@ void rules_be_available(struct rules *rules)
 	rules->is_available = true;
 }
 
+void rules_listen_first(struct rules *rules)
+{
+	rules->is_listening = true;
+}
+
+bool rules_is_behind(const struct rules *rules)
+{
+	uint64_t own_vote = rules->granted == rules->facts.turn + 1;
+
+	if (rules->role != PAIR_WAITS || rules->facts.alone)
+		return rules->role == PAIR_JOINS;
+	return !rules->facts.level || rules->refused || rules->facts.refused ||
+	       (!rules->linked && rules->witness_turn > rules->facts.turn + own_vote);
+}
+
 bool rules_is_original(const struct rules *rules)
 {
 	return rules->has_met && rules->facts.alone;
@@ -66,6 +83,7 @@ void rules_silent(struct rules *rules)
 	rules->lost = true;
 	rules->in_step = false;
 	rules->other = (struct pair_word){0};
+	rules->kin = (struct kinship){0};
 }
 
 void rules_linked(struct rules *rules, uint64_t number)
@@ -88,6 +106,16 @@ void rules_heard(struct rules *rules, const struct pair_word *word)
 	if (word->number != rules->other.number)
 		rules->must_say = true; /* the other wants to know that it was heard */
 	rules->other = *word;
+}
+
+void rules_compared(struct rules *rules, const struct kinship *kin)
+{
+	rules->kin = *kin;
+}
+
+void rules_peer_restored(struct rules *rules)
+{
+	rules->saw_restored_peer = true;
 }
 
 void rules_at_rest(struct rules *rules, int64_t head)
@@ -124,8 +152,16 @@ void rules_looked(struct rules *rules, bool is_there)
 		rules->is_unanswered = !is_there && !rules->linked;
 }
 
+void rules_witness_knows(struct rules *rules, uint64_t turn)
+{
+	if (turn > rules->facts.turn && turn != rules->witness_turn && rules->linked)
+		say_anew(rules); /* so that the peer confirms its role after this answer */
+	rules->witness_turn = turn;
+}
+
 void rules_witness_is_new(struct rules *rules)
 {
+	rules->witness_turn = 0;
 	rules->must_teach = true;
 	if (rules->linked)
 		say_anew(rules); /* so that the follower says "still yours" after this */
@@ -139,29 +175,32 @@ void rules_told(struct rules *rules)
 void rules_set_aside(struct rules *rules)
 {
 	rules->is_aside = rules->facts.apart;
+	if (!rules->is_aside)
+		say_anew(rules); /* the lineage has changed */
 }
 
 void rules_woke(struct rules *rules)
 {
 	if (!rules->linked && rules->silent_ms < PATIENCE_MAX_MS)
 		rules->silent_ms += rules->woken_ms;
-	rules->is_patient = false;
+	rules->is_patient = rules->is_listening = false;
 	rules->may_ask = !rules->linked;
 }
 
 const char *rules_refuse_to_go_on(const struct rules *rules)
 {
 	if (rules->role != PAIR_WAITS || rules->facts.alone)
-		return "this box is at work: there is nothing to go on with";
-	if (rules->linked && rules->facts.apart)
-		return "the other box went on as well, and leads: this one joins it";
+		return "cannot promote this member: it is not waiting for its peer";
+	if (rules->linked && rules->facts.apart && (rules->other.alone || !rules->other.number))
+		return "cannot promote this member: its peer leads, and this member is joining it";
 	if (rules->linked && rules->other.number &&
 	    (rules->other.role != PAIR_WAITS || rules->other.level || rules->other.alone))
-		return "the other box is here, and knows what was written last";
+		return "cannot promote this member: its peer is connected and has the latest "
+		       "writes";
 	if (!rules->facts.turn)
-		return "this box never had the data of the other";
+		return "cannot promote this member: it has never received the data of the pair";
 	if (rules->head < 0)
-		return "the disk of this box does not answer";
+		return "cannot promote this member: its disk does not respond";
 	return NULL;
 }
 
@@ -172,8 +211,9 @@ static const char *refuse_to_switch(const struct rules *rules)
 
 	if (rules->role == PAIR_FOLLOWS || (rules->role == PAIR_LEADS && is_followed))
 		return NULL;
-	return rules->linked ? "the boxes are not level yet: the one that follows has to catch up"
-			     : "the other box is not here";
+	return rules->linked ? "cannot switch over: the follower is not in sync yet. Try again "
+			       "when it has caught up"
+			     : "cannot switch over: the peer is disconnected";
 }
 
 const char *rules_wish(struct rules *rules, enum pair_wish wish)

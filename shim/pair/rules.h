@@ -48,6 +48,40 @@ struct pair_facts {
 	/* From this revision on somebody else wrote here, who knew nothing of the pair, and the
 	 * other box may not have it; 0: nobody did. */
 	int64_t strange;
+	/* The database is missing or was rolled back.  The member may follow, but it leads only if an
+	 * operator promotes it. */
+	bool stale;
+	bool chosen;	   /* an operator restored the database: its history wins over the peer's */
+	bool unreplicated; /* led alone, and the peer has not caught up since */
+	bool peer_restored; /* the peer went back in time, and the two are not in sync again yet */
+};
+
+/* What one member has beyond the history that it shares with its peer (lineage.h). */
+enum surplus {
+	SURPLUS_NONE,		/* nothing, or only data that is safe elsewhere */
+	SURPLUS_UNACKNOWLEDGED, /* a last group that was provably never acknowledged */
+	SURPLUS_UNCONFIRMED, /* a last group that was acknowledged only if the peer was restored */
+	SURPLUS_DATA,	     /* acknowledged writes */
+};
+
+/* How the histories of both members relate.  Zeroed while that is not known. */
+struct kinship {
+	bool is_known;
+	enum surplus own, other;
+	bool own_needs_file, other_needs_file; /* a merge would not carry all of the surplus */
+	bool own_claims, other_claims;	       /* the surplus gives a right to lead */
+	bool own_is_chosen, other_is_chosen;   /* see pair_facts.chosen */
+	bool own_is_larger;		       /* the own head is the higher one */
+};
+
+/* Events that an operator must know about.  The values are stored and sent. */
+enum pair_incident {
+	INCIDENT_DATA_KEPT = 1 << 0,	    /* acknowledged writes are only in a kept file */
+	INCIDENT_ROLLED_BACK = 1 << 1,	    /* this member's database was missing or too old */
+	INCIDENT_PEER_RESTORED = 1 << 2,    /* the peer was restored, or replaced by a clone */
+	INCIDENT_CLONE = 1 << 3,	    /* two machines connected as the same member */
+	INCIDENT_VOTE_USED = 1 << 4,	    /* the witness knew an epoch that neither member held */
+	INCIDENT_WITNESS_RESTORED = 1 << 5, /* the witness's epoch went down */
 };
 
 /* What a box says of itself.  One that another word has followed may still be under way. */
@@ -64,6 +98,9 @@ struct pair_word {
 	bool takes;  /* follows, and wishes to lead */
 	bool merges; /* takes in what the other wrote apart */
 	bool behind;
+	bool has_lineage; /* the sender compares lineages; release 0.3.0 does not */
+	bool stale;
+	bool peer_restored;
 };
 
 enum witness_answer {
@@ -105,28 +142,39 @@ struct rules {
 	uint64_t number;	/* of the word */
 	uint64_t granted;	/* the turn that the witness gave; 0: none */
 	struct pair_word other; /* number 0: not heard in this session */
+	struct kinship kin;	/* see rules_compared() */
+	bool is_listening;	/* see rules_listen_first() */
+	bool saw_restored_peer; /* see rules_peer_restored() */
+	uint64_t witness_turn;	/* from the witness's latest answer */
 };
 
 struct rules_order {
-	const char *what; /* a few words for the log */
-	bool write;	  /* rules.facts, synced before anything below */
-	bool say;	  /* rules_word(), to the other */
-	bool ask;	  /* the witness, for the turn after facts.turn */
-	bool look;	  /* whether the witness answers: rules_looked() */
-	bool teach;	  /* the witness, this box as the leader in facts.turn */
-	uint32_t wake_ms; /* rules_woke() after so long; a new one replaces the old; 0: none */
+	const char *what;  /* a few words for the log */
+	bool write;	   /* rules.facts, synced before anything below */
+	bool say;	   /* rules_word(), to the other */
+	bool ask;	   /* the witness, for the turn after facts.turn */
+	bool look;	   /* whether the witness answers: rules_looked() */
+	bool teach;	   /* the witness, this box as the leader in facts.turn */
+	unsigned incident; /* enum pair_incident, stored together with the facts; 0: none */
+	uint32_t wake_ms;  /* rules_woke() after so long; a new one replaces the old; 0: none */
 };
 
 /* A start: the store holds still at `head`. */
 void rules_init(struct rules *rules, uint8_t box, const struct pair_facts *facts, int64_t head);
 /* The policy `available`, right after that; else it is `safe`. */
 void rules_be_available(struct rules *rules);
+/* Also right after rules_init(): a member that led alone waits a moment before it leads again. */
+void rules_listen_first(struct rules *rules);
 
 /* A session with the other begins, also where none was seen to end.  `number` is one that no word
  * of this box ever had, nor will have by counting on. */
 void rules_linked(struct rules *rules, uint64_t number);
 void rules_silent(struct rules *rules); /* ... ends: the other is silent */
 void rules_heard(struct rules *rules, const struct pair_word *word);
+/* Before each step: the comparison of the lineages in the newest words of both members. */
+void rules_compared(struct rules *rules, const struct kinship *kin);
+/* The peer's newest word shows that the peer went back in time. */
+void rules_peer_restored(struct rules *rules);
 
 /* In PAIR_WAITS and PAIR_RESTS: nothing is under way to the disk any more, and it has `head`; in
  * PAIR_RESTS the other has it, too. */
@@ -142,6 +190,8 @@ void rules_witness(struct rules *rules, enum witness_answer answer, uint64_t tur
 void rules_witness_is_new(struct rules *rules);
 /* It answers, and knows the pair; or not.  Welcome at any time. */
 void rules_looked(struct rules *rules, bool is_there);
+/* The witness has just answered that this is the latest epoch of the pair. */
+void rules_witness_knows(struct rules *rules, uint64_t turn);
 void rules_woke(struct rules *rules);
 /* Where the other box may go on unasked, one that was started anew gives it time to be heard before
  * it says yes to itself. */
@@ -161,6 +211,10 @@ int64_t rules_apart_from(const struct rules *rules);
 void rules_told(struct rules *rules);
 /* What this box had written apart is told or kept somewhere else: it may join. */
 void rules_set_aside(struct rules *rules);
+/* The member joins only after it has saved a last group of unknown outcome. */
+bool rules_must_keep_tail(const struct rules *rules);
+/* The member lacks acknowledged writes, or has evidence that it may. */
+bool rules_is_behind(const struct rules *rules);
 
 /* Why a wish cannot be granted now, in words for people; NULL: it was taken. */
 const char *rules_wish(struct rules *rules, enum pair_wish wish);

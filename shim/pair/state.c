@@ -35,7 +35,8 @@ enum err pair_box_encode(const struct pair_box *box, struct buffer *to)
 {
 	Kedge__Pair__PairBox record = KEDGE__PAIR__PAIR_BOX__INIT;
 	char *listen[LINE_ADDRESSES_MAX], *others[LINE_ADDRESSES_MAX];
-	size_t size;
+	struct buffer history = BUFFER_INIT(SLOT_BYTES);
+	bool ok = history_encode(&box->history, &box->facts, &history);
 
 	record.version = VERSION;
 	record.pair = data_of(box->pair, PAIR_ID_BYTES);
@@ -67,11 +68,12 @@ enum err pair_box_encode(const struct pair_box *box, struct buffer *to)
 	record.asked_turn = box->asked_turn;
 	record.asker = box->asker;
 	record.left_at = box->left_at;
-	size = kedge__pair__pair_box__get_packed_size(&record);
-	if (!buffer_reserve(to, size))
-		return fault(ERR_NOMEM, "the state of the pair");
-	to->size += kedge__pair__pair_box__pack(&record, buffer_end(to));
-	return ERR_OK;
+	record.history = data_of(buffer_bytes(&history).data, history.size);
+	ok = ok && buffer_reserve(to, kedge__pair__pair_box__get_packed_size(&record));
+	if (ok)
+		to->size += kedge__pair__pair_box__pack(&record, buffer_end(to));
+	buffer_fini(&history);
+	return ok ? ERR_OK : fault(ERR_NOMEM, "the state of the pair");
 }
 
 static bool take_data(ProtobufCBinaryData data, void *to, size_t size)
@@ -118,6 +120,9 @@ static bool take_record(const Kedge__Pair__PairBox *record, struct pair_box *box
 		.fork = record->fork,
 		.strange = record->strange,
 	};
+	if (!history_decode(bytes_of(record->history.data, record->history.len), &box->history,
+			    &box->facts))
+		return false;
 	if (record->key.len >= PAIR_KEY_BYTES || record->box > 1 || record->policy > 1)
 		return false;
 	memcpy(box->key, record->key.len ? record->key.data : (uint8_t *)"", record->key.len);
@@ -167,8 +172,10 @@ enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 		e = ERR_MALFORMED;
 		slots_close(&ret_state->slots);
 		snprintf(problem, PAIR_PROBLEM_BYTES,
-			 version > VERSION ? "%.300s is of a newer kedge: install that here"
-					   : "%.300s is not understood: let this box join anew",
+			 version > VERSION
+				 ? "%.300s was written by a newer release. Install that release"
+				 : "%.300s is corrupt. Replace this member: run `kedge pair "
+				   "replace` on its peer",
 			 path);
 	}
 	buffer_fini(&contents);
@@ -205,7 +212,7 @@ enum err pair_state_make(const char *data_dir, const struct pair_box *box,
 
 	path_of(data_dir, "", path);
 	if ((mkdir(data_dir, 0700) && errno != EEXIST) || !make_folder(data_dir, path)) {
-		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot make %.300s (%s)", path,
+		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot create %.300s: %s", path,
 			 strerror(errno));
 		return ERR_STORAGE;
 	}
@@ -237,8 +244,9 @@ enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES
 	if (!unlink(path))
 		return ERR_OK;
 	snprintf(problem, PAIR_PROBLEM_BYTES,
-		 errno == ENOENT ? "this folder is in no pair: there is no %.300s"
-				 : "cannot remove %.300s",
+		 errno == ENOENT
+			 ? "this data directory is not a member of a pair: %.300s does not exist"
+			 : "cannot remove %.300s",
 		 path);
 	return errno == ENOENT ? ERR_KEY_NOT_FOUND : ERR_STORAGE;
 }

@@ -12,6 +12,7 @@
 #define SHIM_PAIR_STATE_H
 
 #include "shim/pair/box_key.h"
+#include "shim/pair/history.h"
 #include "shim/pair/line.h"
 #include "shim/pair/rules.h"
 #include "shim/pair/slots.h"
@@ -44,6 +45,7 @@ struct pair_box {
 	 * A box that was started anew has it; one that runs from a copy of this disk has not. */
 	uint64_t asked_turn;
 	uint64_t asker;
+	struct pair_history history;
 	int64_t left_at; /* the head when the process ended as planned; 0: it runs, or was killed */
 	struct pair_facts facts;
 };

@@ -204,6 +204,7 @@ static void end_commit(struct stream *stream, enum err committed)
 	stream->stage = committed ? STAGE_NONE : STAGE_STORED;
 	if (!committed) {
 		stream->disk_head = stream->group_head;
+		stream->is_continuous |= stream->is_led && stream->owes_term;
 		if (!stream_follows(stream))
 			stream->owes_term = false;
 		else if (stream->is_taking) /* from this word on the leader waits for this box */
@@ -330,6 +331,7 @@ static void change_role(struct stream *stream, enum pair_role role, uint64_t tur
 
 	stream->role = role;
 	stream->turn = turn;
+	stream->is_continuous |= role == PAIR_FOLLOWS;
 	stream->owes_rest = role == PAIR_WAITS || role == PAIR_RESTS;
 	stream->owes_term = is_new_term || (stream->owes_term && stream_leads(stream));
 	if (role == PAIR_WAITS || stream_follows(stream))
@@ -467,6 +469,11 @@ int64_t stream_stalled_ms(const struct stream *stream)
 	return from_ns && now_ns > from_ns ? (now_ns - from_ns) / NS_PER_MS : 0;
 }
 
+struct store_reader *stream_reader(struct stream *stream)
+{
+	return stream->reader;
+}
+
 void stream_state(struct stream *stream, struct stream_state *ret_state)
 {
 	pthread_mutex_lock(&stream->lock);
@@ -478,6 +485,8 @@ void stream_state(struct stream *stream, struct stream_state *ret_state)
 		.copied_bytes = stream->copied_bytes,
 		.settle_seconds = (double)stream->settle_ns / NS_PER_SECOND,
 		.settled = stream->settled_groups,
+		.is_continuous = stream->is_continuous,
+		.writes_newest_term = stream_leads(stream) && !stream->owes_term,
 	};
 	pthread_mutex_unlock(&stream->lock);
 }

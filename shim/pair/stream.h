@@ -95,7 +95,11 @@ struct stream_state {
 	int64_t copied_rows, copied_bytes; /* of a catching up or a copy under way; 0: none is */
 	double settle_seconds; /* sum of what leaders waited for the other after their own COMMIT */
 	uint64_t settled;      /* groups */
+	/* This process has begun a term or has been in sync, so no restore can lie in between. */
+	bool is_continuous;
+	bool writes_newest_term; /* it leads, and the database has the record of its term */
 };
+struct store_reader *stream_reader(struct stream *stream); /* for use on the line's loop */
 void stream_state(struct stream *stream, struct stream_state *ret_state);
 
 #endif

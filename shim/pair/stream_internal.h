@@ -94,6 +94,7 @@ struct stream {
 	int64_t answered;   /* ... and settled */
 	int64_t shown;	    /* ... and seen by readers */
 	int64_t common;	    /* see struct stream_state */
+	bool is_continuous; /* see struct stream_state */
 	bool owes_rest;
 	struct loop_task tell;
 	bool is_telling;

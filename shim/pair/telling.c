@@ -230,6 +230,8 @@ void telling_heed_answer(struct pair *pair, uint64_t session,
 			 LOG_INT("keys", (int64_t)telling->changes.count));
 		end_question(telling);
 		telling->is_told = true;
+		pair->ancestry.merge.merged_term = answer->merged_term;
+		pair->ancestry.merge.merged_head = answer->merged_head;
 		pair_set_aside(pair);
 	} else {
 		telling->settled.fn = go_on_after;

@@ -10,8 +10,8 @@ void terms_take(const Kedge__Stream__PairTerms *message, struct terms *ret_terms
 	for (size_t i = first; i < count; i++) {
 		const Kedge__Stream__PairTerm *term = message->terms[i];
 
-		ret_terms->list[i - first] =
-			(struct term){term->turn, term->mark, term->began, term->box};
+		ret_terms->list[i - first] = (struct term){term->turn, term->mark, term->began,
+							   term->box, term->is_after_restart};
 	}
 }
 
@@ -38,6 +38,7 @@ bool terms_write(const struct terms *terms, struct buffer *out)
 		term[i].mark = terms->list[i].mark;
 		term[i].began = terms->list[i].began;
 		term[i].box = terms->list[i].box;
+		term[i].is_after_restart = terms->list[i].is_after_restart;
 		list[i] = &term[i];
 	}
 	message.terms = list;
@@ -48,10 +49,34 @@ bool terms_write(const struct terms *terms, struct buffer *out)
 	return true;
 }
 
+static bool is_same_leader(const struct term *a, const struct term *b)
+{
+	return a->turn == b->turn && a->box == b->box;
+}
+
+/* A leader that restarts often while its peer is away must not forget the last term that the peer
+ * has.  The peer became a follower in the last term of an epoch, so earlier ones can be merged.
+ * The merged term gets a new mark, because it is not the same as either of its parts. */
+static void make_room(struct terms *terms)
+{
+	struct term *list = terms->list;
+	size_t dropped = 0;
+
+	for (size_t i = 0; !dropped && i + 2 < terms->count; i++) {
+		if (!is_same_leader(&list[i], &list[i + 1]) ||
+		    !is_same_leader(&list[i], &list[i + 2]))
+			continue;
+		list[i].mark = list[i].mark * 31 + list[i + 1].mark;
+		dropped = i + 1;
+	}
+	terms->count--;
+	memmove(list + dropped, list + dropped + 1, (terms->count - dropped) * sizeof(*list));
+}
+
 void terms_add(struct terms *terms, const struct term *term)
 {
 	if (terms->count == TERMS_MAX)
-		memmove(terms->list, terms->list + 1, --terms->count * sizeof(*terms->list));
+		make_room(terms);
 	terms->list[terms->count++] = *term;
 }
 
@@ -66,23 +91,35 @@ static bool is_same(const struct term *a, const struct term *b)
 	return a->turn == b->turn && a->mark == b->mark && a->began == b->began && a->box == b->box;
 }
 
-/* The last revision of a term. */
-static int64_t end_of(const struct terms *terms, size_t index, int64_t head)
+int64_t terms_end(const struct terms *terms, size_t index, int64_t head)
 {
 	return index + 1 < terms->count ? terms->list[index + 1].began - 1 : head;
 }
 
-/* In one term only its leader wrote, in order: so what both have of it is the same, up to where the
- * first one ends.  Of its last term neither knows more than the other took. */
-int64_t terms_common(const struct terms *a, int64_t a_head, const struct terms *b, int64_t b_head)
+bool terms_shared(const struct terms *a, const struct terms *b, size_t *ret_a, size_t *ret_b)
 {
 	for (size_t i = a->count; i-- > 0;) {
 		for (size_t j = b->count; j-- > 0;) {
-			int64_t a_end = end_of(a, i, a_head), b_end = end_of(b, j, b_head);
-
-			if (is_same(&a->list[i], &b->list[j]))
-				return a_end < b_end ? a_end : b_end;
+			if (!is_same(&a->list[i], &b->list[j]))
+				continue;
+			*ret_a = i;
+			*ret_b = j;
+			return true;
 		}
 	}
-	return -1;
+	return false;
+}
+
+/* Only its leader wrote in a term, and in order.  So both histories are equal up to the point where
+ * the term ends first. */
+int64_t terms_common(const struct terms *a, int64_t a_head, const struct terms *b, int64_t b_head)
+{
+	int64_t a_end, b_end;
+	size_t i, j;
+
+	if (!terms_shared(a, b, &i, &j))
+		return -1;
+	a_end = terms_end(a, i, a_head);
+	b_end = terms_end(b, j, b_head);
+	return a_end < b_end ? a_end : b_end;
 }

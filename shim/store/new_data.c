@@ -15,6 +15,7 @@
 #define BUMP_DEFAULT INT64_C(1000000000)
 
 #define PART_NAME STORE_DB_NAME FRESH_PART
+#define PAIR_STATE_DIRECTORY "pair" /* stays, so that a restore can be made for a whole pair */
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
@@ -37,6 +38,7 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 			 strcmp(entry->d_name, "lost+found") != 0 &&
 			 strcmp(entry->d_name, STORE_LOCK_NAME) != 0 &&
 			 strcmp(entry->d_name, SEEN_NAME) != 0 &&
+			 strcmp(entry->d_name, PAIR_STATE_DIRECTORY) != 0 &&
 			 strcmp(entry->d_name, PEER_URLS_NAME) != 0)
 			e = schema_problem(
 				problem, ERR_STORAGE,

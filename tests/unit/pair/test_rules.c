@@ -11,6 +11,8 @@
  *   P6      when faults end, both serve as a pair; or the one that is left alone, if it may
  * PAIR_RUNS=n multiplies the random lives. */
 #define PAIR_HAS_MISTAKES
+#include "shim/pair/meeting_steps.c"
+#include "shim/pair/restore_steps.c"
 #include "shim/pair/rules.c"
 #include "shim/pair/steps.c"
 #include "tests/unit/pair/two_boxes.h"

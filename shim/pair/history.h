@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* history.h - what a member remembers in order to notice a restore: of its own database, of its
+ * peer, or of the witness.  It is stored as part of the member's state (state.h).
+ *
+ * Pure values, no ownership.  Errors: false means no memory, or a malformed record. */
+#ifndef SHIM_PAIR_HISTORY_H
+#define SHIM_PAIR_HISTORY_H
+
+#include "shim/pair/lineage.h"
+
+struct pair_history {
+	/* The database. */
+	uint64_t cluster_id; /* 0: not recorded yet */
+	bool is_adopting;    /* a full copy is about to replace the database */
+	int64_t settled;     /* see struct lineage, like the next two */
+	int64_t noted_from;
+	struct lineage_release release;
+
+	/* Counts changes of struct pair_facts.  A peer whose count goes down was restored. */
+	uint64_t serial;
+	uint64_t peer_serial;
+	int64_t peer_had;	/* the newest revision that the peer is known to have stored */
+	uint64_t witness_epoch; /* from the witness's latest answer */
+
+	unsigned incidents; /* enum pair_incident; they stay until an operator acknowledges them */
+};
+
+/* The record also holds the members of struct pair_facts that concern restores. */
+bool history_encode(const struct pair_history *history, const struct pair_facts *facts,
+		    struct buffer *out);
+bool history_decode(struct bytes record, struct pair_history *ret_history,
+		    struct pair_facts *facts);
+
+#endif

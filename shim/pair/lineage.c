@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/pair/lineage.h"
+
+#include "api/proto/pair_lineage.pb-c.h"
+#include "shim/pair/mistakes.h"
+
+#define EMPTY_HEAD 1 /* the revision of a store that was never written to */
+
+/* --- comparing -------------------------------------------------------------------------------- */
+
+int64_t lineage_common(const struct lineage *a, const struct lineage *b)
+{
+	return terms_common(&a->terms, a->head, &b->terms, b->head);
+}
+
+/* Whether the peer's history still contains the merge that released the own database. */
+static bool has_merge(const struct lineage *peer, const struct lineage_release *release)
+{
+	const struct terms *terms = &peer->terms;
+
+	for (size_t i = 0; i < terms->count; i++) {
+		if (terms->list[i].mark != release->merged_term)
+			continue;
+		if (i + 1 == terms->count && peer->is_leading)
+			return true;
+		return terms_end(terms, i, peer->head) >= release->merged_head;
+	}
+	return false;
+}
+
+static bool is_released(const struct lineage *own, const struct lineage *peer, int64_t revision)
+{
+	return own->release.at >= revision &&
+	       (!own->release.merged_term || has_merge(peer, &own->release) || errs(TRUST_MERGE));
+}
+
+/* A leader acknowledges a group only when its follower has stored it.  If the peer was in sync
+ * and took over without a restart, a group that the peer lacks was therefore never acknowledged.
+ * After a restart, the peer may just as well have been restored to the moment before the group. */
+static enum surplus classify_tail(const struct lineage *peer, size_t shared)
+{
+	bool has_restarted = peer->has_restarted;
+
+	if (shared + 1 < peer->terms.count)
+		has_restarted = peer->terms.list[shared + 1].is_after_restart;
+	return has_restarted && !errs(TRUST_TAIL) ? SURPLUS_UNCONFIRMED : SURPLUS_UNACKNOWLEDGED;
+}
+
+static enum surplus surplus_of(const struct lineage *own, const struct lineage *peer)
+{
+	int64_t common = lineage_common(own, peer);
+	uint64_t users_ahead = 0;
+	size_t own_shared, peer_shared;
+
+	if (own->users_revision > peer->users_revision)
+		users_ahead = own->users_revision - peer->users_revision;
+	if (is_released(own, peer, own->head))
+		return SURPLUS_NONE;
+	if (!terms_shared(&own->terms, &peer->terms, &own_shared, &peer_shared))
+		return own->head > EMPTY_HEAD || users_ahead ? SURPLUS_DATA : SURPLUS_NONE;
+	if (own->head <= common && !users_ahead)
+		return SURPLUS_NONE;
+	if (own->is_unreplicated || own->settled > common || users_ahead > 1 ||
+	    terms_end(&own->terms, own_shared, own->head) < own->head)
+		return SURPLUS_DATA;
+	return classify_tail(peer, peer_shared);
+}
+
+/* A merge carries only the changes since the split.  The peer must have everything before. */
+static bool needs_file(const struct lineage *own, const struct lineage *peer, enum surplus surplus)
+{
+	if (surplus != SURPLUS_DATA)
+		return false;
+	if (!own->noted_from)
+		return true;
+	return own->noted_from > EMPTY_HEAD && lineage_common(own, peer) < own->noted_from &&
+	       !is_released(own, peer, own->noted_from);
+}
+
+struct kinship lineage_compare(const struct lineage *own, const struct lineage *peer)
+{
+	struct kinship kin = {.is_known = true};
+	bool is_other_cluster = own->cluster_id != peer->cluster_id;
+
+	if (errs(TRUST_EPOCHS) || errs(DISCARD))
+		return kin;
+	kin.own = surplus_of(own, peer);
+	kin.other = surplus_of(peer, own);
+	kin.own_needs_file = needs_file(own, peer, kin.own);
+	kin.other_needs_file = needs_file(peer, own, kin.other);
+	kin.own_claims = kin.own == SURPLUS_DATA && !own->is_stale && !own->is_set_aside;
+	kin.other_claims = kin.other == SURPLUS_DATA && !peer->is_stale && !peer->is_set_aside;
+	kin.own_is_larger = own->head > peer->head;
+	/* Once the peer has taken the restored database, the restore is part of both histories. */
+	kin.own_is_chosen = own->is_chosen && is_other_cluster;
+	kin.other_is_chosen = peer->is_chosen && is_other_cluster;
+	return kin;
+}
+
+/* --- the message ------------------------------------------------------------------------------ */
+
+bool lineage_encode(const struct lineage *lineage, struct buffer *out)
+{
+	Kedge__Lineage__PairLineage message = KEDGE__LINEAGE__PAIR_LINEAGE__INIT;
+	struct buffer terms = BUFFER_INIT(TERMS_BYTES_MAX);
+	bool ok = terms_write(&lineage->terms, &terms);
+
+	message.terms.data = (uint8_t *)(uintptr_t)buffer_bytes(&terms).data;
+	message.terms.len = terms.size;
+	message.cluster_id = lineage->cluster_id;
+	message.head = lineage->head;
+	message.settled = lineage->settled;
+	message.noted_from = lineage->noted_from;
+	message.users_revision = lineage->users_revision;
+	message.released_at = lineage->release.at;
+	message.merged_term = lineage->release.merged_term;
+	message.merged_head = lineage->release.merged_head;
+	message.is_leading = lineage->is_leading;
+	message.has_restarted = lineage->has_restarted;
+	message.is_unreplicated = lineage->is_unreplicated;
+	message.is_stale = lineage->is_stale;
+	message.is_chosen = lineage->is_chosen;
+	message.is_set_aside = lineage->is_set_aside;
+	ok = ok && buffer_reserve(out, kedge__lineage__pair_lineage__get_packed_size(&message));
+	if (ok)
+		out->size += kedge__lineage__pair_lineage__pack(&message, buffer_end(out));
+	buffer_fini(&terms);
+	return ok;
+}
+
+bool lineage_decode(struct bytes message, struct lineage *ret_lineage)
+{
+	Kedge__Lineage__PairLineage *in =
+		kedge__lineage__pair_lineage__unpack(NULL, message.size, message.data);
+	bool ok;
+
+	if (!in)
+		return false;
+	*ret_lineage = (struct lineage){
+		.cluster_id = in->cluster_id,
+		.head = in->head,
+		.settled = in->settled,
+		.noted_from = in->noted_from,
+		.users_revision = in->users_revision,
+		.release = {in->released_at, in->merged_term, in->merged_head},
+		.is_leading = in->is_leading,
+		.has_restarted = in->has_restarted,
+		.is_unreplicated = in->is_unreplicated,
+		.is_stale = in->is_stale,
+		.is_chosen = in->is_chosen,
+		.is_set_aside = in->is_set_aside,
+	};
+	ok = terms_read(bytes_of(in->terms.data, in->terms.len), &ret_lineage->terms);
+	kedge__lineage__pair_lineage__free_unpacked(in, NULL);
+	return ok;
+}
