@@ -67,6 +67,10 @@ compare-heads 100
 by-revision 500
 told-early 300
 local-read 20
+trust-epochs 20
+empty-leads 100
+used-vote 200
+trust-tail 3000
 MISTAKES
 
 # Something rare must happen just while two boxes meet.

@@ -4,6 +4,7 @@
 
 #include "shim/base/list.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/store/schema.h"
 #include "sync/ledger/reunion.h"
 
 #include <stdarg.h>
@@ -114,7 +115,7 @@ static void on_begin_anew(void *context, const char *why)
 	struct box *box = context;
 
 	box_tell(box, "begins anew: %s", why);
-	if (strstr(why, "data have come"))
+	if (strstr(why, "the leader's copy"))
 		boxes_count(box->world, BOXES_COPIES);
 	boxes_count(box->world, BOXES_ANEW);
 	box->must_end = box->begins_anew = true;
@@ -168,7 +169,8 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 	reunion.here = box->number;
 	boxes_count(box->world, BOXES_MERGED);
 	after = change->is ? box_number_of(change->after) : 0;
-	if (after && (!change->was || box_number_of(change->before) != after) && box->has[after])
+	if (after && (!change->was || box_number_of(change->before) != after) && box->has[after] &&
+	    !box->world->was_restored)
 		boxes_fail(box->world, "P7", "write %u is taken in twice", after);
 	/* So that some answers are lost. */
 	if (box->world->step < box->world->plan->count && chance_one_in(&box->chance, 4))
@@ -266,6 +268,8 @@ static void end_process(struct box *box)
 {
 	boxes_current = box;
 	box->is_over = true;
+	if (box->world->has_restores && box->reader)
+		check_superseded(box);
 	if (box->is_leaving)
 		boxes_thread_join(box->leaver, NULL);
 	if (box->store)
@@ -328,6 +332,9 @@ void box_start(struct box *box)
 	box->is_over = box->must_end = box->begins_anew = false;
 	box->turn_due = box->asks = false;
 	box->observed = 0;
+	box->owes_incident = false;
+	if (box->world->has_restores) /* the database may be another one */
+		memset(box->has, 0, sizeof(box->has));
 	box->is_running = true;
 	e = open_all(box, problem);
 	box_tell(box, "starts: %s, head %lld", e ? problem : "well",
@@ -380,8 +387,10 @@ static void on_wished(struct pair_asked *asked, const char *why_not)
 	struct box *box = boxes_current;
 	struct boxes *world = box->world;
 
-	if (!why_not && asked->wish == WISH_GO_ON)
+	if (!why_not && asked->wish == WISH_GO_ON) {
 		boxes_count(world, BOXES_GO_ONS);
+		box->must_not_lead = false;
+	}
 	if (!why_not && asked->wish == WISH_SWITCH)
 		boxes_count(world, BOXES_SWITCHES);
 	box_tell(box, "is asked to %s: %s",
@@ -420,12 +429,16 @@ void box_invite(struct box *box, struct buffer *token)
 enum err boxes_snapshot_save(const char *data_dir, const char *path,
 			     char problem[STORE_PROBLEM_BYTES])
 {
+	struct box *box = boxes_current;
+	bool is_diverged = box->pair->save_kind == KEPT_DIVERGED;
+
 	(void)data_dir;
-	(void)path;
-	(void)problem;
-	box_tell(boxes_current, "keeps its log apart");
-	boxes_count(boxes_current->world, BOXES_APART);
-	check_kept_apart(boxes_current);
+	if (box->is_full)
+		return schema_problem(problem, ERR_STORAGE, "no space");
+	box_tell(box, "keeps its log in %s", path);
+	boxes_count(box->world, is_diverged ? BOXES_APART : BOXES_UNCONFIRMED);
+	box->owes_incident |= is_diverged;
+	check_kept_apart(box);
 	return ERR_OK;
 }
 

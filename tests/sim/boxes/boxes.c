@@ -4,6 +4,7 @@
 
 #include "shim/pair/membership.h"
 #include "shim/pair/pair_internal.h"
+#include "tests/sim/boxes/restores.h"
 #include "tests/sim/quiet.h"
 
 #include <stdarg.h>
@@ -126,6 +127,7 @@ static struct boxes *world_new(struct plan *plan, struct result *result, FILE *t
 	quiet_trace = trace;
 	world->has_witness = plan->sites == 3 || plan->sites == 5;
 	world->is_available = plan->sites > 3;
+	world->has_restores = boxes_has_restores(plan);
 	for (unsigned i = 0; i < PAIR_MISTAKES; i++)
 		if (plan->mistakes & 1u << i)
 			pair_mistake = (enum pair_mistake)i;
@@ -144,6 +146,8 @@ static void open_world(struct boxes *world)
 	box_start(world->boxes[1]);
 	if (!boxes_until_pair(world))
 		boxes_fail(world, "P6", "the boxes do not become a pair");
+	if (world->has_restores)
+		restores_begin(world);
 }
 
 static void close_world(struct boxes *world)
@@ -164,6 +168,7 @@ static void close_world(struct boxes *world)
 				next = letter->next;
 				free(letter);
 			}
+	restores_end(world);
 	register_free(world->book);
 	sim_disk_free(world->witness_disk);
 	free(world->rows);

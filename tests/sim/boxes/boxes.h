@@ -10,6 +10,11 @@
  *   P6  when faults end both serve as a pair, with one log
  *   P7  what was answered or shown while both were alone is shown in the end, or in the journal,
  *       unless its own box has overwritten it; nothing is taken in twice
+ *   P8  data is saved to a file only with an incident; faults other than restores raise none
+ *   P9  a member that lost its database does not lead unless an operator promotes it
+ *   P10 after a restore, the history that descends from the other is served, in any boot order
+ *   P11 a vote that a clone has used does not disable failover
+ * After the first restore of a run (restores.c), P1 to P4 give way to P7.
  *
  * Everything follows from the plan.  One thread.  A broken invariant ends the run with
  * boxes_fail(), which does not return. */
@@ -61,6 +66,12 @@
 	X(APART, "a log was kept apart", true)                                                     \
 	X(TWINS, "a copy of the box that leads alone came", true)                                  \
 	X(REPLACED, "a dead box was replaced", true)                                               \
+	X(RESTORED, "a member was restored from an image", true) \
+	X(WITNESS_RESTORED, "the witness was restored from an image", true) \
+	X(DELETED, "a database was deleted", true) \
+	X(MOVED, "both members were copied to new disks", true) \
+	X(CLONED, "a clone used a vote", true) \
+	X(UNCONFIRMED, "a last group of unknown outcome was saved", false) \
 	X(COMPACTED, "compactions", true)                                                          \
 	X(GRANTED, "leases", true)                                                                 \
 	X(PAIRED, "runs that ended as a pair", true)
@@ -102,6 +113,7 @@ struct pipe {
 };
 
 #define BOXES_WRITES_MAX 10000
+#define BOXES_IMAGES 2 /* of each member and of the witness */
 
 struct thread;
 struct witness_caller;
@@ -148,6 +160,9 @@ struct box {
 	bool is_level;
 	int64_t apart; /* its head when it stood aside */
 	bool wants;    /* asked the witness, and has not met the other since */
+
+	bool must_not_lead; /* its database was deleted */
+	bool owes_incident; /* this process saved acknowledged writes to a file */
 
 	struct request_of *requests;
 	bool clients_due;
@@ -203,6 +218,10 @@ struct boxes {
 	bool has_lost;		     /* a dead box took writes along */
 
 	bool shown_apart[BOXES_WRITES_MAX]; /* by a box when it stood aside, answered or not */
+
+	bool has_restores; /* the plan has the faults of restores.c */
+	bool was_restored, vote_was_used;
+	struct sim_disk *images[3][BOXES_IMAGES]; /* of both members, then of the witness */
 };
 
 /* The box whose event it is; the files of shim/pair know no other. */
@@ -213,6 +232,8 @@ void boxes_plan(struct plan *plan, uint64_t seed);
 void boxes_step(struct boxes *world, const struct step *step); /* faults.c */
 void boxes_settle(struct boxes *world);			       /* settle.c */
 bool boxes_until_pair(struct boxes *world);		       /* false: they do not become one */
+void boxes_serve_once(struct boxes *world); /* a write and a read at each member */
+bool boxes_has_restores(const struct plan *plan);
 void boxes_pass(struct boxes *world, int64_t ms);
 void boxes_later(struct boxes *world, enum due due, int64_t wait_ms, unsigned box, uint64_t number);
 void boxes_later_with(struct boxes *world, enum due due, int64_t wait_ms, void *data);
@@ -253,6 +274,7 @@ void line_heed_break(struct line *line, uint64_t connection);
 void witness_start(struct boxes *world, bool forgets);
 void witness_stop(struct boxes *world);
 bool witness_knows(const struct box *box); /* its pair */
+bool witness_votes(struct boxes *world, const struct question *question);
 void witness_heed(struct boxes *world, void *question);
 void witness_heed_answer(struct witness_caller *caller, uint64_t number);
 
@@ -279,6 +301,8 @@ void check_level(struct box *box);
 void check_kept_apart(struct box *box);
 /* Of one that is merged only what it shows must be kept. */
 void check_overwritten(struct box *box);
+/* A write counts as kept once a client has overwritten it at a member that showed it. */
+void check_superseded(struct box *box);
 void check_pair(struct boxes *world); /* in the end */
 
 #define BOX_KEYS 6

@@ -8,6 +8,7 @@
 #include "shim/pair/pair_internal.h"
 #include "shim/store/sync.h"
 #include "sync/ledger/journal.h"
+#include "tests/sim/boxes/restores.h"
 
 #include <stdlib.h>
 
@@ -169,7 +170,8 @@ static bool goes_alone(const struct box *box)
 /* Its clients list anew: what they know lies behind the compaction of the history that it has. */
 static void check_relist(struct box *box)
 {
-	if (box->role == PAIR_FOLLOWS && store_compacted(box->store) < box->apart)
+	if (box->role == PAIR_FOLLOWS && !box->world->was_restored &&
+	    store_compacted(box->store) < box->apart)
 		boxes_fail(box->world, "P4",
 			   "%s had revision %lld apart, and follows a history that is compacted at"
 			   " %lld: its clients would read on",
@@ -190,6 +192,38 @@ static void check_jump(const struct box *box)
 			   name_of(box), (long long)store_head(box->store));
 }
 
+/* A witness that lost its disk may vote twice, and a member without a vote may lack data. */
+static unsigned allowed_incidents(const struct boxes *world)
+{
+	if (world->was_restored)
+		return ~0u;
+	if (world->result->seen[BOXES_FORGOT] && world->forked)
+		return ~(unsigned)(INCIDENT_PEER_RESTORED | INCIDENT_CLONE);
+	if (world->forked)
+		return INCIDENT_DATA_KEPT | INCIDENT_VOTE_USED;
+	return 0;
+}
+
+static void check_incidents(struct box *box)
+{
+	struct boxes *world = box->world;
+	unsigned incidents = box->pair->state.box.history.incidents;
+
+	if (world->result->seen[BOXES_TWINS])
+		incidents &= ~(unsigned)INCIDENT_CLONE;
+	if (incidents & ~allowed_incidents(world))
+		boxes_fail(world, "P8", "%s reports the incidents 0x%x, and nothing was restored",
+			   name_of(box), incidents);
+	if (box->owes_incident && box->role == PAIR_JOINS && !(incidents & INCIDENT_DATA_KEPT))
+		boxes_fail(world, "P8", "%s saved data to a file, and does not report it",
+			   name_of(box));
+	if (box->must_not_lead && (box->role == PAIR_ALONE || box->role == PAIR_LEADS))
+		boxes_fail(world, "P9", "%s lost its database, and leads", name_of(box));
+	if (box->pair->state.box.facts.level && !box->pair->state.box.facts.alone &&
+	    box->pair->rules.other.role == PAIR_LEADS)
+		box->must_not_lead = false;
+}
+
 void check_box(struct box *box)
 {
 	struct boxes *world = box->world;
@@ -203,6 +237,7 @@ void check_box(struct box *box)
 	if (box->apart)
 		check_relist(box);
 	check_jump(box);
+	check_incidents(box);
 	box->is_alone = box->pair->state.box.facts.alone;
 	box->is_level = box->pair->state.box.facts.level;
 	if (pair_is_sure(box->pair) && store_head(box->store) > box->observed)
@@ -276,18 +311,21 @@ void check_granted(struct box *port, uint32_t lease)
 
 void check_level(struct box *box)
 {
-	memcpy(box->has, box->world->boxes[!box->number]->has, sizeof(box->has));
+	if (!box->world->has_restores)
+		memcpy(box->has, box->world->boxes[!box->number]->has, sizeof(box->has));
 }
 
 /* --- in the end ------------------------------------------------------------------------------- */
 
 void check_kept_apart(struct box *box)
 {
+	if (box->world->has_restores)
+		restores_read_disk(box->world, box->disk, box->world->kept);
 	for (uint32_t i = 0; i <= box->world->last_write; i++)
 		box->world->kept[i] |= box->has[i];
 }
 
-void check_overwritten(struct box *box)
+static void note_overwritten(struct box *box, bool is_apart)
 {
 	const struct range_op op = {.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
 	struct boxes *world = box->world;
@@ -302,8 +340,18 @@ void check_overwritten(struct box *box)
 	arena_fini(&arena);
 	for (uint32_t i = 0; i <= world->last_write; i++) {
 		world->kept[i] |= box->has[i] && !is_shown[i];
-		world->shown_apart[i] |= box->has[i] && is_shown[i];
+		world->shown_apart[i] |= is_apart && box->has[i] && is_shown[i];
 	}
+}
+
+void check_overwritten(struct box *box)
+{
+	note_overwritten(box, true);
+}
+
+void check_superseded(struct box *box)
+{
+	note_overwritten(box, false);
 }
 
 /* What either wrote apart and is not shown. */
@@ -377,7 +425,8 @@ void check_pair(struct boxes *world)
 		if (store_state_scan(box->reader, BYTES_LITERAL("journal/"),
 				     BYTES_LITERAL("journal0"), see_journal, world))
 			boxes_fail(world, "P7", "the journal cannot be read");
-		check_once(box);
+		if (!world->was_restored)
+			check_once(box);
 		check_leases(box);
 	}
 	if (store_head(world->boxes[0]->store) != store_head(world->boxes[1]->store))

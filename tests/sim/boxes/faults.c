@@ -3,6 +3,7 @@
 #include "tests/sim/boxes/boxes.h"
 
 #include "shim/pair/pair_internal.h"
+#include "tests/sim/boxes/restores.h"
 
 #include <stdlib.h>
 
@@ -33,6 +34,17 @@ enum fault {
 	FAULTS
 };
 
+/* In one run of three, some steps become these.  Their numbers follow those of enum fault. */
+enum restore_fault {
+	R_IMAGE = FAULTS,
+	R_IMAGE_WITNESS,
+	R_RESTORE,
+	R_RESTORE_WITNESS,
+	R_DELETE,
+	R_MOVE,
+	R_CLONE,
+};
+
 enum mood { CALM, CABLE, CRASHES, PEOPLE, ALL, MOODS };
 
 static const unsigned char weights[FAULTS][MOODS] = {
@@ -61,6 +73,31 @@ static const unsigned char weights[FAULTS][MOODS] = {
 	[F_GO_ON] = {0, 0, 0, 6, 0},
 };
 
+static void plan_restores(struct plan *plan)
+{
+	static const enum restore_fault kinds[] = {
+		R_IMAGE,   R_IMAGE,   R_IMAGE,		 R_IMAGE,  R_IMAGE_WITNESS, R_RESTORE,
+		R_RESTORE, R_RESTORE, R_RESTORE_WITNESS, R_DELETE, R_MOVE,	    R_CLONE,
+	};
+	struct chance chance = chance_of(plan->seed, 6);
+	unsigned rarity = 5 + chance_below(&chance, 20);
+
+	for (unsigned i = 0; boxes_has_restores(plan) && i < plan->count; i++) {
+		unsigned at = chance_below(&chance, sizeof(kinds) / sizeof(*kinds));
+
+		if (!chance_one_in(&chance, rarity))
+			continue;
+		plan->steps[i].kind = (enum step_kind)kinds[at];
+		if (kinds[at] >= R_RESTORE && chance_one_in(&chance, 2))
+			plan->steps[i].pause_ms = chance_between(&chance, 0, 30000);
+	}
+}
+
+bool boxes_has_restores(const struct plan *plan)
+{
+	return plan->seed % 3 == 0;
+}
+
 void boxes_plan(struct plan *plan, uint64_t seed)
 {
 	struct chance chance = chance_of(seed, 0);
@@ -86,6 +123,7 @@ void boxes_plan(struct plan *plan, uint64_t seed)
 		step->pause_ms = chance_between(&chance, 0, chance_one_in(&chance, 6) ? 5000 : 60);
 		plan->left_out[i] = false;
 	}
+	plan_restores(plan);
 }
 
 /* --- clients ---------------------------------------------------------------------------------- */
@@ -219,11 +257,42 @@ static void do_fault(struct boxes *world, enum fault fault, struct box *box)
 	}
 }
 
+static void do_restore_fault(struct boxes *world, enum restore_fault fault, struct box *box)
+{
+	switch (fault) {
+	case R_IMAGE:
+		restores_take_image(world, box->number);
+		break;
+	case R_IMAGE_WITNESS:
+		restores_take_image(world, 2);
+		break;
+	case R_RESTORE:
+		restores_restore_member(box);
+		break;
+	case R_RESTORE_WITNESS:
+		restores_restore_witness(world);
+		break;
+	case R_DELETE:
+		restores_delete_database(box);
+		break;
+	case R_MOVE:
+		restores_move_both(world);
+		break;
+	case R_CLONE:
+		restores_boot_clone(box);
+		break;
+	}
+}
+
 void boxes_step(struct boxes *world, const struct step *step)
 {
 	enum fault fault = (enum fault)step->kind;
 	struct box *box = world->boxes[step->target % 2];
 
+	if (fault >= FAULTS) {
+		do_restore_fault(world, (enum restore_fault)step->kind, box);
+		return;
+	}
 	switch (fault) {
 	case F_WRITE:
 		ask_write(world, box);

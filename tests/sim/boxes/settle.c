@@ -3,7 +3,7 @@
  * good, the other leads alone if it may, and a new box takes the place of the old one. */
 #include "shim/pair/membership.h"
 #include "shim/pair/pair_internal.h"
-#include "tests/sim/boxes/boxes.h"
+#include "tests/sim/boxes/restores.h"
 
 #include <stdlib.h>
 
@@ -28,6 +28,8 @@ bool boxes_until_pair(struct boxes *world)
 	for (int64_t ms = 0; ms < SETTLE_MS; ms += SETTLE_STEP_MS) {
 		if (is_pair(world))
 			return true;
+		if (world->was_restored)
+			restores_call_operator(world);
 		boxes_pass(world, SETTLE_STEP_MS);
 	}
 	return false;
@@ -168,7 +170,7 @@ static void ask_both(struct boxes *world, enum asked what)
 }
 
 /* A write and a read at either port come to an end. */
-static void serve_once(struct boxes *world)
+void boxes_serve_once(struct boxes *world)
 {
 	const uint64_t *seen = world->result->seen;
 	uint64_t writes = seen[BOXES_WRITES], reads = seen[BOXES_READS];
@@ -187,7 +189,11 @@ void boxes_settle(struct boxes *world)
 	if (!boxes_until_pair(world))
 		boxes_fail(world, "P6", "they do not come to serve as a pair again");
 	ask_both(world, ASK_DISARM); /* a disk was full */
-	serve_once(world);
+	if (world->has_restores) {
+		restores_check_failover(world);
+		restores_check_descendant(world);
+	}
+	boxes_serve_once(world);
 	boxes_pass(world, 1000);
 	if (!is_pair(world))
 		boxes_fail(world, "P6", "without a fault the pair falls apart");

@@ -79,6 +79,13 @@ bool witness_knows(const struct box *box)
 	return ask(box->world, &question, &reply) && reply.kind != REPLY_UNKNOWN;
 }
 
+bool witness_votes(struct boxes *world, const struct question *question)
+{
+	struct reply reply;
+
+	return ask(world, question, &reply) && reply.kind == REPLY_YES;
+}
+
 /* `kedge pair create`. */
 bool witness_ask(struct witness_at *witness, const struct question *question,
 		 struct reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])

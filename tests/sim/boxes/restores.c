@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* restores.c - what operators do to disks: images of members and of the witness are taken and put
+ * back, databases are deleted, directories are copied to new disks, and clones are booted.
+ *
+ * A fault may destroy the only copy of a write.  To tell that from a loss by the protocol, the
+ * simulator opens copies of the disks at each such fault and reads which writes they hold. */
+#include "tests/sim/boxes/restores.h"
+
+#include "shim/pair/adopt_copy.h"
+#include "shim/pair/pair_internal.h"
+#include "shim/store/seen.h"
+#include "sync/ledger/journal.h"
+
+#define WITNESS 2	     /* index of the witness's images */
+#define NOTICE_MS 120000     /* several questions to the witness, by a slow clock */
+#define BOOT_GAP_MS_MAX 20000 /* shorter than the policy `available` waits */
+
+/* --- what a disk holds ------------------------------------------------------------------------ */
+
+static enum err hold_row(void *context, const struct log_row *row)
+{
+	bool *holds = context;
+
+	if (!row->tombstone)
+		holds[box_number_of(row->value)] = true;
+	return ERR_OK;
+}
+
+static bool hold_entry(void *context, struct bytes name, struct bytes value)
+{
+	struct journal_entry entry;
+	bool *holds = context;
+
+	(void)name;
+	if (journal_decode(value, &entry) && entry.id.part != PART_TYPE)
+		holds[box_number_of(entry.sibling.value)] = true;
+	return true;
+}
+
+static void read_store(struct store *store, bool holds[BOXES_WRITES_MAX])
+{
+	const struct range_op all = {.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
+	struct log_op op = {.from = store_swept(store),
+			    .to = store_head(store),
+			    .rows_max = 10000,
+			    .bytes_max = SIZE_MAX};
+	struct range_result result = {0};
+	struct store_reader *reader;
+	struct arena arena;
+
+	assert(!store_reader_new(store, &reader));
+	arena_init(&arena, MIB);
+	assert(!store_range(reader, &all, &arena, &result));
+	for (size_t i = 0; i < result.kv_count; i++)
+		holds[box_number_of(result.kvs[i].value)] = true;
+	arena_fini(&arena);
+	while (op.from < op.to && !store_log(reader, &op, hold_row, holds, &op.from))
+		;
+	assert(!store_state_scan(reader, BYTES_LITERAL("journal/"), BYTES_LITERAL("journal0"),
+				 hold_entry, holds));
+	store_reader_free(reader);
+}
+
+static void on_commit(void *context, const struct store_commit *commit)
+{
+	(void)context;
+	store_commit_publish(commit);
+}
+
+static void on_fault(void *context, enum err e)
+{
+	boxes_fail(context, "host", "the copy of a disk fails: %s", err_text(e));
+}
+
+void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[BOXES_WRITES_MAX])
+{
+	struct sim_disk *copy = sim_disk_copy(disk, 1);
+	const struct store_config config = {
+		.data_dir = sim_disk_path(copy),
+		.quota_bytes = -1,
+		.clock = &world->boxes[0]->clock,
+		.listener = {.on_commit = on_commit, .on_fault = on_fault, .context = world},
+	};
+	char problem[STORE_PROBLEM_BYTES] = "";
+	struct store *store = NULL;
+
+	sim_disk_remove_file(copy, SEEN_NAME);
+	if (adopt_copy(config.data_dir, problem) || store_open(&config, &store, problem))
+		boxes_fail(world, "host", "the copy of a disk does not open: %s", problem);
+	read_store(store, holds);
+	store_stop(store);
+	store_close(store);
+	sim_disk_free(copy);
+}
+
+/* --- faults ----------------------------------------------------------------------------------- */
+
+/* From here on, both members may lead, and a revision may mean two things. */
+static void expect_divergence(struct boxes *world)
+{
+	world->forked = INT64_MAX / 2;
+	world->was_restored = true;
+}
+
+/* The member stops.  The writes that neither its peer nor the replacement holds are destroyed. */
+static void destroy(struct box *box, struct sim_disk *replacement)
+{
+	struct boxes *world = box->world;
+	bool before[BOXES_WRITES_MAX] = {false}, after[BOXES_WRITES_MAX] = {false};
+
+	expect_divergence(world);
+	box_crash(box, true);
+	sim_disk_crash_as(box->disk, SIM_CRASH_LOSES);
+	restores_read_disk(world, box->disk, before);
+	restores_read_disk(world, world->boxes[!box->number]->disk, after);
+	if (replacement)
+		restores_read_disk(world, replacement, after);
+	for (uint32_t i = 0; i <= world->last_write; i++)
+		world->kept[i] |= before[i] && !after[i];
+	box->apart = 0;
+	box->must_not_lead = false;
+}
+
+static struct sim_disk **some_image(struct boxes *world, unsigned whose)
+{
+	return &world->images[whose][chance_below(&world->chance, BOXES_IMAGES)];
+}
+
+void restores_take_image(struct boxes *world, unsigned whose)
+{
+	struct sim_disk **image = some_image(world, whose);
+
+	sim_disk_free(*image);
+	*image = sim_disk_copy(whose == WITNESS ? world->witness_disk : world->boxes[whose]->disk,
+			       1);
+	if (whose != WITNESS)
+		box_tell(world->boxes[whose], "is imaged");
+}
+
+void restores_begin(struct boxes *world)
+{
+	for (int i = 0; i < BOXES_IMAGES; i++) {
+		world->images[0][i] = sim_disk_copy(world->boxes[0]->disk, 1);
+		world->images[1][i] = sim_disk_copy(world->boxes[1]->disk, 1);
+		world->images[WITNESS][i] = sim_disk_copy(world->witness_disk, 1);
+	}
+}
+
+void restores_end(struct boxes *world)
+{
+	for (int whose = 0; whose <= WITNESS; whose++)
+		for (int i = 0; i < BOXES_IMAGES; i++)
+			sim_disk_free(world->images[whose][i]);
+}
+
+static void put_back(struct box *box, struct sim_disk *image, bool is_new_disk)
+{
+	destroy(box, image);
+	box_tell(box, "is restored from an image%s", is_new_disk ? ", on a new disk" : "");
+	boxes_count(box->world, BOXES_RESTORED);
+	sim_disk_restore(box->disk, image, is_new_disk);
+}
+
+void restores_restore_member(struct box *box)
+{
+	struct sim_disk *image = *some_image(box->world, box->number);
+
+	put_back(box, image, chance_one_in(&box->world->chance, 3));
+}
+
+void restores_restore_witness(struct boxes *world)
+{
+	if (!world->has_witness)
+		return;
+	expect_divergence(world);
+	box_tell(world->boxes[0], "(the witness is restored from an image)");
+	boxes_count(world, BOXES_WITNESS_RESTORED);
+	witness_stop(world);
+	sim_disk_restore(world->witness_disk, *some_image(world, WITNESS), false);
+	witness_start(world, false);
+}
+
+void restores_delete_database(struct box *box)
+{
+	destroy(box, NULL);
+	box_tell(box, "loses its database");
+	boxes_count(box->world, BOXES_DELETED);
+	sim_disk_remove_file(box->disk, STORE_DB_NAME);
+	sim_disk_remove_file(box->disk, STORE_DB_NAME "-wal");
+	sim_disk_remove_file(box->disk, STORE_DB_NAME "-shm");
+	sim_disk_remove_file(box->disk, COPY_NAME);
+	if (chance_one_in(&box->world->chance, 2))
+		sim_disk_remove_file(box->disk, SEEN_NAME);
+	box->must_not_lead = true;
+}
+
+void restores_move_both(struct boxes *world)
+{
+	expect_divergence(world);
+	boxes_count(world, BOXES_MOVED);
+	for (int i = 0; i < 2; i++) {
+		struct box *box = world->boxes[i];
+		struct sim_disk *copy;
+
+		box_crash(box, true);
+		box_tell(box, "is copied to a new disk");
+		copy = sim_disk_copy(box->disk, 1);
+		sim_disk_restore(box->disk, copy, true);
+		sim_disk_free(copy);
+	}
+}
+
+/* A clone that cannot reach the peer asks the witness, and is then shut down.  A clone that does
+ * take the member's place is a restore on a new disk. */
+void restores_boot_clone(struct box *box)
+{
+	struct boxes *world = box->world;
+	struct question question = {.kind = QUESTION_ASK, .box = box->number};
+	struct sim_disk *clone;
+	char problem[PAIR_PROBLEM_BYTES];
+	struct pair_state state;
+
+	if (!world->has_witness)
+		return;
+	clone = sim_disk_copy(box->disk, 1);
+	assert(!pair_state_open(sim_disk_path(clone), &state, problem));
+	memcpy(question.pair, state.box.pair, sizeof(question.pair));
+	question.turn = state.box.facts.turn;
+	question.asker = chance_next(&world->chance) | 1;
+	if (state.box.facts.level && !state.box.facts.alone && witness_votes(world, &question)) {
+		box_tell(box, "has a clone, which wins the vote for turn %d",
+			 (int)question.turn + 1);
+		boxes_count(world, BOXES_CLONED);
+		expect_divergence(world);
+		world->vote_was_used = true;
+	}
+	pair_state_close(&state);
+	sim_disk_free(clone);
+}
+
+/* --- at the end of a run ---------------------------------------------------------------------- */
+
+/* If both members know that they were rolled back, only an operator can choose between them. */
+void restores_call_operator(struct boxes *world)
+{
+	struct box *box = world->boxes[chance_below(&world->chance, 2)];
+
+	for (int i = 0; i < 2; i++) {
+		const struct box *member = world->boxes[i];
+
+		if (!member->is_running || !member->pair->rules.facts.stale)
+			return;
+	}
+	box_wish(box, WISH_GO_ON);
+}
+
+static void must_pair(struct boxes *world)
+{
+	if (!boxes_until_pair(world))
+		boxes_fail(world, "P6", "the members do not serve as a pair again");
+}
+
+void restores_check_failover(struct boxes *world)
+{
+	struct box *leader, *follower;
+
+	if (!world->vote_was_used)
+		return;
+	boxes_pass(world, NOTICE_MS);
+	leader = world->boxes[world->boxes[1]->role == PAIR_LEADS];
+	follower = world->boxes[!leader->number];
+	leader->stays_down = true;
+	box_crash(leader, true);
+	boxes_pass(world, NOTICE_MS);
+	if (follower->role != PAIR_ALONE)
+		boxes_fail(world, "P11", "a clone has disabled failover");
+	leader->stays_down = false;
+	box_start(leader);
+	must_pair(world);
+}
+
+/* In one run of two, the member leads alone when the image is taken. */
+static struct sim_disk *image_of(struct box *box)
+{
+	struct boxes *world = box->world;
+	struct box *peer = world->boxes[!box->number];
+	struct sim_disk *image;
+
+	if (chance_one_in(&world->chance, 2)) {
+		peer->stays_down = true;
+		box_leave(peer);
+		boxes_pass(world, 10000);
+		peer->stays_down = false;
+	}
+	image = sim_disk_copy(box->disk, 1);
+	box_start(peer);
+	must_pair(world);
+	return image;
+}
+
+/* Nobody writes after the restore, so the peer's history descends from the restored one. */
+void restores_check_descendant(struct boxes *world)
+{
+	struct box *box = world->boxes[chance_below(&world->chance, 2)];
+	struct box *peer = world->boxes[!box->number];
+	struct box *first = world->boxes[chance_below(&world->chance, 2)];
+	struct sim_disk *image = image_of(box);
+	bool holds[BOXES_WRITES_MAX] = {false};
+	uint32_t newest;
+
+	boxes_serve_once(world);
+	newest = world->acked[world->acked_count - 1].number;
+	box->stays_down = peer->stays_down = true;
+	box_crash(peer, true);
+	put_back(box, image, false);
+	sim_disk_free(image);
+	first->stays_down = false;
+	box_start(first);
+	boxes_pass(world, chance_between(&world->chance, 0, BOOT_GAP_MS_MAX));
+	box->stays_down = peer->stays_down = false;
+	box_start(world->boxes[!first->number]);
+	must_pair(world);
+	restores_read_disk(world, box->disk, holds);
+	if (!holds[newest])
+		boxes_fail(world, "P10", "the pair went back to the image, and lacks write %u",
+			   newest);
+	if (!(box->pair->state.box.history.incidents | peer->pair->state.box.history.incidents))
+		boxes_fail(world, "P8", "a member was restored, and neither member reports it");
+}
