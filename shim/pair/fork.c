@@ -3,6 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/pair/mistakes.h"
+#include "shim/store/apply_lease.h"
 
 #include <openssl/sha.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #define PREFIX "pair/fork/"
 #define NAMED_BYTES_MAX 1024 /* of a longer key the record has a digest in its name */
 #define CLEAN_RECORDS 1000
+#define UNREADABLE "cannot decode the record of a key's value before the split"
 
 static const char own_rule; /* where sync has none */
 
@@ -47,7 +49,8 @@ static struct bytes bytes_in(ProtobufCBinaryData data)
 
 static struct fork_before found_in(const struct apply_row *row)
 {
-	return (struct fork_before){row->live, row->kv.value, row->meta, row->visible_revision};
+	return (struct fork_before){row->live, row->kv.value, row->meta, row->visible_revision,
+				    row->live ? row->kv.lease : 0};
 }
 
 static Kedge__Stream__PairBefore record_of(int64_t since, struct bytes key,
@@ -61,6 +64,7 @@ static Kedge__Stream__PairBefore record_of(int64_t since, struct bytes key,
 	record.value = data_of(before->was ? before->value : bytes_of(NULL, 0));
 	record.meta = data_of(before->meta);
 	record.revision = before->revision;
+	record.lease = before->lease;
 	return record;
 }
 
@@ -76,7 +80,7 @@ static enum err put(struct apply *apply, const Kedge__Stream__PairBefore *before
 				    buffer_bytes(&record));
 	}
 	buffer_fini(&record);
-	return e == ERR_NOMEM ? fault(e, "what a key was") : e;
+	return e == ERR_NOMEM ? fault(e, "the value of a key before the split") : e;
 }
 
 /* The caller frees it; NULL: nothing is noted since then. */
@@ -94,7 +98,7 @@ static enum err find(struct apply *apply, int64_t since, struct bytes key,
 		return e;
 	before = kedge__stream__pair_before__unpack(NULL, record.size, record.data);
 	if (!before)
-		return fault(ERR_DAMAGED, "the record of what a key was cannot be read");
+		return fault(ERR_DAMAGED, UNREADABLE);
 	if (before->fork == since)
 		*ret_before = before;
 	else
@@ -113,18 +117,37 @@ static const void *in_scope(void *context, struct bytes key)
 	return !rule && atomic_load_explicit(&log->since, memory_order_relaxed) ? &own_rule : rule;
 }
 
-static enum err note(void *context, struct apply *apply, struct bytes key)
+static void note_deletion(const struct apply *apply, Kedge__Stream__PairBefore *record)
 {
-	const struct fork_log *log = context;
+	const struct lease_end end = apply_lease_end(apply);
+
+	record->ended_lease = end.id;
+	if (!end.id)
+		record->deletion = KEDGE__STREAM__PAIR_DELETION__PAIR_DELETION_CLIENT;
+	else if (end.is_expired)
+		record->deletion = KEDGE__STREAM__PAIR_DELETION__PAIR_DELETION_LEASE_EXPIRED;
+	else
+		record->deletion = KEDGE__STREAM__PAIR_DELETION__PAIR_DELETION_LEASE_REVOKED;
+}
+
+/* The first write of a key creates its record.  Every delete stores its cause there. */
+static enum err note_write(const struct fork_log *log, struct apply *apply, struct bytes key,
+			   bool is_delete)
+{
 	int64_t since = atomic_load(&log->since);
 	Kedge__Stream__PairBefore *noted = NULL, record;
 	struct fork_before before;
 	struct apply_row row;
 	enum err e = since ? find(apply, since, key, &noted) : ERR_OK;
 
-	if (e || !since || noted) {
-		if (noted)
-			kedge__stream__pair_before__free_unpacked(noted, NULL);
+	if (e || !since)
+		return e;
+	if (noted) {
+		if (is_delete) {
+			note_deletion(apply, noted);
+			e = put(apply, noted);
+		}
+		kedge__stream__pair_before__free_unpacked(noted, NULL);
 		return e;
 	}
 	e = apply_get(apply, key, &row);
@@ -132,14 +155,21 @@ static enum err note(void *context, struct apply *apply, struct bytes key)
 		return e;
 	before = found_in(&row);
 	record = record_of(since, key, &before);
+	if (is_delete)
+		note_deletion(apply, &record);
 	return put(apply, &record);
+}
+
+static enum err note(void *context, struct apply *apply, struct bytes key)
+{
+	return note_write(context, apply, key, false);
 }
 
 static enum err stamp(void *context, struct apply *apply, const struct stamp_row *row,
 		      struct bytes *ret_meta)
 {
 	const struct fork_log *log = context;
-	enum err e = note(context, apply, row->key);
+	enum err e = note_write(log, apply, row->key, row->tombstone);
 
 	if (e || row->rule == &own_rule)
 		return e;
@@ -153,9 +183,9 @@ static struct fork_before noted_in(const Kedge__Stream__PairBefore *noted)
 
 	if (late)
 		return (struct fork_before){late->is, bytes_in(late->value), bytes_in(late->meta),
-					    late->revision};
+					    late->revision, 0};
 	return (struct fork_before){noted->was, bytes_in(noted->value), bytes_in(noted->meta),
-				    noted->revision};
+				    noted->revision, noted->lease};
 }
 
 /* What is neither noted nor written since is as it was. */
@@ -179,7 +209,7 @@ enum err fork_before(const struct fork_log *log, struct apply *apply, struct byt
 	*ret_before = noted_in(noted);
 	if (!arena_copy(arena, ret_before->value, &ret_before->value) ||
 	    !arena_copy(arena, ret_before->meta, &ret_before->meta))
-		e = fault(ERR_NOMEM, "what a key was");
+		e = fault(ERR_NOMEM, "the value of a key before the split");
 	kedge__stream__pair_before__free_unpacked(noted, NULL);
 	return e;
 }
@@ -325,14 +355,17 @@ static enum err add(struct reading *reading, const Kedge__Stream__PairBefore *be
 	    !arena_copy(reading->arena, bytes_in(before->key), &key) ||
 	    !arena_copy(reading->arena, bytes_in(before->value), &value) ||
 	    !arena_copy(reading->arena, bytes_in(before->meta), &meta))
-		return fault(ERR_NOMEM, "a change for the other box");
+		return fault(ERR_NOMEM, "a change for the other member");
 	kedge__stream__pair_change__init(change);
 	change->key = data_of(key);
 	change->was = before->was;
 	change->before = data_of(value);
 	change->before_meta = data_of(meta);
+	change->before_lease = before->lease;
+	change->deletion = before->deletion;
+	change->ended_lease = before->ended_lease;
 	if (!copy_late(reading, before->late, change))
-		return fault(ERR_NOMEM, "a change for the other box");
+		return fault(ERR_NOMEM, "a change for the other member");
 	e = read_now(reading, change);
 	if (e)
 		return e;
@@ -350,7 +383,7 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 
 	(void)name;
 	if (!before)
-		reading->e = fault(ERR_DAMAGED, "the record of what a key was cannot be read");
+		reading->e = fault(ERR_DAMAGED, UNREADABLE);
 	else if (before->fork == reading->since)
 		reading->e = add(reading, before);
 	if (before)
@@ -377,6 +410,30 @@ enum err fork_read(struct store_reader *reader, int64_t since, size_t bytes_max,
 	return e;
 }
 
+enum err fork_shares_lease(struct store_reader *reader, int64_t since, struct bytes key,
+			   int64_t lease, bool *ret_shares)
+{
+	Kedge__Stream__PairBefore *before = NULL;
+	struct bytes record;
+	struct arena arena;
+	struct name name;
+	bool found = false;
+	enum err e;
+
+	arena_init(&arena, 2 * STATE_VALUE_BYTES_MAX);
+	e = store_state_get(reader, name_of(key, &name), &arena, &found, &record);
+	if (!e && found) {
+		before = kedge__stream__pair_before__unpack(NULL, record.size, record.data);
+		e = before ? ERR_OK : fault(ERR_DAMAGED, UNREADABLE);
+	}
+	if (!e)
+		*ret_shares = !before || before->fork != since || before->lease == lease;
+	if (before)
+		kedge__stream__pair_before__free_unpacked(before, NULL);
+	arena_fini(&arena);
+	return e;
+}
+
 /* --- what is common again --------------------------------------------------------------------- */
 
 static bool is_told(const struct apply_row *row, const struct fork_before *told)
@@ -390,8 +447,9 @@ static enum err settle(struct apply *apply, int64_t since, const Kedge__Stream__
 	struct bytes key = bytes_in(change->key);
 	const struct fork_before told = {.was = change->is,
 					 .value = bytes_in(change->after),
-					 .meta = bytes_in(change->after_meta)};
-	Kedge__Stream__PairBefore record = record_of(since, key, &told);
+					 .meta = bytes_in(change->after_meta),
+					 .lease = change->lease};
+	Kedge__Stream__PairBefore record = record_of(since, key, &told), *noted;
 	struct apply_row row;
 	struct name name;
 	enum err e = apply_get(apply, key, &row);
@@ -400,7 +458,13 @@ static enum err settle(struct apply *apply, int64_t since, const Kedge__Stream__
 		return e;
 	if (is_told(&row, &told) || errs(ALL_COMMON))
 		return apply_delete_state(apply, name_of(key, &name));
-	return put(apply, &record);
+	e = find(apply, since, key, &noted);
+	if (noted) {
+		record.deletion = noted->deletion;
+		record.ended_lease = noted->ended_lease;
+		kedge__stream__pair_before__free_unpacked(noted, NULL);
+	}
+	return e ? e : put(apply, &record);
 }
 
 enum err fork_settle(struct apply *apply, int64_t since, const Kedge__Stream__PairApart *told)

@@ -35,6 +35,7 @@ struct fork_before {
 	struct bytes value;
 	struct bytes meta; /* what sync knew of it */
 	int64_t revision;  /* that made it so; 0: not known */
+	int64_t lease;
 };
 
 struct store_stamp fork_hook(struct fork_log *log, const struct store_stamp *inner);
@@ -57,6 +58,10 @@ struct fork_changes {
 /* What was written since then and is not settled, about bytes_max of it. */
 enum err fork_read(struct store_reader *reader, int64_t since, size_t bytes_max,
 		   struct arena *arena, struct fork_changes *ret_changes);
+/* Whether the key, which is attached to the lease now, was also attached to it in the last state
+ * that both members share. */
+enum err fork_shares_lease(struct store_reader *reader, int64_t since, struct bytes key,
+			   int64_t lease, bool *ret_shares);
 /* On the writer: the other box has these.  What was written since stays different. */
 enum err fork_settle(struct apply *apply, int64_t since, const Kedge__Stream__PairApart *told);
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* heeding.c - the box that leads on: takes in what the other one wrote apart, as writes of its own.
  *
- * A question may come twice, when its answer was lost; and the other box may have written on, so
- * that other keys come first.  So there is a record of what was told and not settled there: what it
- * says of a key is what both knew of it since. */
+ * A batch of changes may arrive twice if its answer was lost, and with other keys if the sender has
+ * written more since.  So the record pair/told keeps the changes that the sender has not yet marked
+ * as merged.  For a key in that record, the recorded value is the base of the next merge. */
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/pair/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/telling.h"
@@ -175,6 +176,7 @@ static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream
 			.before_meta = bytes_in(change->before_meta),
 			.after_meta = bytes_in(change->after_meta),
 		};
+		bool is_ignored = false;
 		struct arena arena;
 
 		arena_init(&arena, STATE_VALUE_BYTES_MAX);
@@ -190,6 +192,8 @@ static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream
 			e = find_common(pair, apply, &arena, &taken);
 		}
 		if (!e)
+			e = lease_merge_judge(apply, question, change, &taken, &is_ignored);
+		if (!e && !is_ignored)
 			e = pair->hooks.merge(pair->hooks.context, apply, &taken);
 		arena_fini(&arena);
 	}
@@ -238,6 +242,7 @@ static enum err take_all(struct apply *apply, void *context)
 	struct pair *pair = context;
 	struct heeding *heeding = &pair->heeding;
 	Kedge__Stream__PairApart *told = NULL;
+	struct ended_leases ended = {0};
 	struct bytes record;
 	bool found = false;
 	enum err e = apply_get_state(apply, TOLD_NAME, &found, &record);
@@ -248,11 +253,11 @@ static enum err take_all(struct apply *apply, void *context)
 		kedge__stream__pair_apart__free_unpacked(told, NULL);
 		told = NULL;
 	}
-	for (size_t i = 0; i < heeding->question->n_leases && !e; i++)
-		e = apply_lease(apply, heeding->question->leases[i]->id,
-				heeding->question->leases[i]->ttl_seconds);
+	if (!e)
+		e = lease_merge_begin(apply, heeding->question, &ended);
 	if (!e)
 		e = take(pair, apply, told);
+	e = lease_merge_end(apply, &ended, e);
 	if (!e)
 		e = note(apply, heeding, told);
 	if (told)
@@ -277,7 +282,8 @@ static void after_op(struct loop_task *task)
 
 	if (heeding->op.kind == OP_APPLY || pair->is_stopping) {
 		if (e)
-			log_warn("pair: what the other box wrote apart is not taken in yet",
+			log_warn("pair: cannot merge the other member's split-brain writes; the"
+				 " merge will be retried",
 				 LOG_STRING("error", err_text(e)));
 		finish(pair, pair->is_stopping ? ERR_STOPPED : e);
 		return;

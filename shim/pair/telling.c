@@ -4,6 +4,7 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/pair/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/terms.h"
@@ -41,8 +42,8 @@ void telling_hear(void *context, uint64_t session, struct buffer *message)
 		kedge__stream__pair_apart__unpack(NULL, bytes.size, bytes.data);
 
 	if (!words)
-		log_warn("the other box told what it wrote apart, and this one does not"
-			 " understand it");
+		log_warn("pair: cannot decode the writes that the other member sent after a split"
+			 " brain. Run the same kedge version on both members");
 	else if (words->is_answer)
 		telling_heed_answer(pair, session, words);
 	else
@@ -99,6 +100,7 @@ static void read_changes(struct loop_job *job)
 {
 	struct pair *pair = container_of(job, struct pair, telling.reading);
 	struct telling *telling = &pair->telling;
+	Kedge__Stream__PairApart *question = &telling->question;
 	bool found;
 
 	telling->e = telling->reader ? ERR_OK : store_reader_new(pair->store, &telling->reader);
@@ -109,57 +111,30 @@ static void read_changes(struct loop_job *job)
 		telling->e = fork_read(telling->reader, telling->fork,
 				       telling->is_last ? SIZE_MAX : TELLING_BYTES, &telling->arena,
 				       &telling->changes);
-}
-
-/* Keys may hang on them. */
-static enum err add_leases(struct pair *pair, Kedge__Stream__PairApart *question)
-{
-	struct arena *arena = &pair->telling.arena;
-	int64_t *ids;
-	size_t count = 0;
-	enum err e = store_lease_list(pair->store, arena, &ids, &count);
-
-	if (e || !count)
-		return e;
-	question->leases = arena_calloc(arena, count, sizeof(*question->leases));
-	for (size_t i = 0; question->leases && i < count; i++) {
-		Kedge__Stream__PairLease *lease = arena_alloc(arena, sizeof(*lease));
-		struct lease_info info = {0};
-
-		if (!lease)
-			return fault(ERR_NOMEM, "leases for the other box");
-		if (store_lease_info(pair->store, ids[i], false, arena, &info) ||
-		    info.granted_seconds <= 0)
-			continue;
-		kedge__stream__pair_lease__init(lease);
-		lease->id = ids[i];
-		lease->ttl_seconds = info.granted_seconds;
-		question->leases[question->n_leases++] = lease;
-	}
-	return question->leases ? ERR_OK : fault(ERR_NOMEM, "leases for the other box");
+	kedge__stream__pair_apart__init(question);
+	question->fork = telling->fork;
+	question->changes = telling->changes.list;
+	question->n_changes = telling->changes.count;
+	if (!telling->e)
+		telling->e =
+			lease_merge_list(pair->store, telling->reader, &telling->arena, question);
 }
 
 static void ask(struct pair *pair)
 {
 	struct telling *telling = &pair->telling;
 	Kedge__Stream__PairApart *question = &telling->question;
-	enum err e;
 
-	kedge__stream__pair_apart__init(question);
 	if (!telling->number)
 		RAND_bytes((uint8_t *)&telling->number, sizeof(telling->number) / 2);
 	question->number = ++telling->number;
 	question->settled = telling->noted;
-	question->fork = telling->fork;
 	question->head = telling->is_last ? pair->rules.head : 0;
-	question->changes = telling->changes.list;
-	question->n_changes = telling->changes.count;
 	question->terms.data = (uint8_t *)(uintptr_t)telling->terms.data;
 	question->terms.len = telling->terms.size;
-	e = add_leases(pair, question);
 	telling->session = line_session(pair->line);
 	telling->stage = TELLS_WAITS;
-	if (e || telling_say(pair, telling->session, question))
+	if (telling_say(pair, telling->session, question))
 		try_again(pair);
 }
 
@@ -226,7 +201,7 @@ void telling_heed_answer(struct pair *pair, uint64_t session,
 	if (answer->err) {
 		try_again(pair);
 	} else if (telling->is_last) {
-		log_info("pair: the other box has what was written here apart",
+		log_info("pair: the other member has merged this member's split-brain writes",
 			 LOG_INT("keys", (int64_t)telling->changes.count));
 		end_question(telling);
 		telling->is_told = true;

@@ -26,6 +26,9 @@ struct op_start {
 	size_t state_count;
 	struct apply_undo *undos;
 	int64_t head;
+	int64_t ending_lease; /* the lease whose keys are being deleted; 0: none */
+	bool is_expiring;     /* ... because it expired, not because it was revoked */
+
 	bool has_savepoint;
 };
 
@@ -65,6 +68,9 @@ struct batch {
 	/* The key that batch_find() is likely asked for next, or NULL.  Keys leave the index by
 	 * an undo and between batches: then it is forgotten. */
 	struct index_key *at_hand;
+
+	int64_t ending_lease; /* the lease whose keys are being deleted; 0: none */
+	bool is_expiring;     /* ... because it expired, not because it was revoked */
 
 	bool has_savepoint;	/* a state record may have been written */
 	bool settles;		/* somebody waits for the disk */

@@ -6,6 +6,8 @@
  * Source: etcd's server/etcdserver/txn/put.go, delete.go, apply/ and server/lease/lessor.go. */
 #include "shim/store/batch.h"
 
+#include "shim/store/apply_lease.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -287,7 +289,7 @@ static int key_order(const void *a, const void *b)
 }
 
 /* All keys of the lease go in one revision, sorted; without keys there is no revision. */
-static enum err revoke(struct batch *batch, int64_t id)
+static enum err revoke(struct batch *batch, int64_t id, bool is_expiring)
 {
 	struct key_list list = {.arena = &batch->scratch};
 	const struct version *version;
@@ -301,14 +303,38 @@ static enum err revoke(struct batch *batch, int64_t id)
 		return fault(ERR_NOMEM, "keys of a lease");
 	if (list.count)
 		qsort(list.keys, list.count, sizeof(*list.keys), key_order);
+	batch->ending_lease = id;
+	batch->is_expiring = is_expiring;
 	for (size_t i = 0; i < list.count && !e; i++) {
 		version = live_version(batch, list.keys[i], &room);
 		if (version && version->lease == id)
 			e = delete_keys(batch, &list.keys[i], 1);
 	}
+	batch->ending_lease = 0;
 	if (!e)
 		e = batch_end_revision(batch);
 	return e ? e : batch_lease_end(batch, id);
+}
+
+bool apply_has_lease(const struct apply *apply, int64_t id)
+{
+	return id && lease_group_has(&apply->batch->leases, id);
+}
+
+enum err apply_revoke(struct apply *apply, int64_t id)
+{
+	enum err e;
+
+	assert(!apply->in_hook);
+	if (!apply_has_lease(apply, id))
+		return ERR_OK;
+	e = batch_savepoint(apply->batch); /* the function may fail later */
+	return e ? e : revoke(apply->batch, id, false);
+}
+
+struct lease_end apply_lease_end(const struct apply *apply)
+{
+	return (struct lease_end){apply->batch->ending_lease, apply->batch->is_expiring};
 }
 
 static enum err expire(struct batch *batch, int64_t id)
@@ -323,7 +349,7 @@ static enum err expire(struct batch *batch, int64_t id)
 	/* An op of this batch may have revoked it. */
 	if (!is_due || !lease_group_has(&batch->leases, id))
 		return ERR_OK;
-	e = revoke(batch, id);
+	e = revoke(batch, id, true);
 	batch->expired += !e;
 	return e;
 }
@@ -376,7 +402,7 @@ static enum err run(struct batch *batch, struct op *op)
 		return grant(batch, op->in.lease_grant.id, op->in.lease_grant.ttl_seconds,
 			     &op->out.lease.id, &op->out.lease.ttl_seconds);
 	case OP_LEASE_REVOKE: {
-		enum err e = revoke(batch, op->in.lease_revoke.id);
+		enum err e = revoke(batch, op->in.lease_revoke.id, false);
 
 		batch->revoked += !e;
 		return e;
