@@ -63,7 +63,7 @@ static void refuse(struct talk *talk)
 	line_say(talk, &words);
 	pthread_mutex_unlock(&line->lock);
 	line_problem(line, talk->address,
-		     "another machine has the key of the other box, which is here");
+		     "refused a second machine that has the other member's key");
 	if (line->config.on_twin)
 		line->config.on_twin(line->config.context, false);
 	line_drop(talk);
@@ -76,7 +76,8 @@ void hello_heed_taken(struct talk *talk)
 	if (!line->taken_at || line->number > line->taken_last + TAKEN_REST_BEATS)
 		line->taken_at = line->number;
 	line->taken_last = line->number;
-	line_problem(line, talk->address, "another machine is there with the key of this box");
+	line_problem(line, talk->address,
+		     "the other member is connected to another machine that has this member's key");
 	if (line->number >= line->taken_at + TAKEN_BEATS && line->config.on_twin)
 		line->config.on_twin(line->config.context, true);
 }
@@ -101,12 +102,12 @@ static void drop_former_life(struct line *line, uint64_t life)
 void hello_heed(struct talk *talk, const Kedge__Pair__PairHello *hello)
 {
 	struct line *line = talk->line;
-	char why[128];
+	char why[192];
 
 	if (hello->version < LINE_VERSION_OLDEST || hello->oldest > LINE_VERSION) {
 		snprintf(why, sizeof(why),
-			 "the other box has kedge %.40s, which is too %s for this one: bring both"
-			 " to one version",
+			 "the other member runs kedge %.40s, which is too %s for this member."
+			 " Install the same version on both",
 			 hello->kedge, hello->oldest > LINE_VERSION ? "new" : "old");
 		line_problem(line, talk->address, why);
 		line_drop(talk);
@@ -137,15 +138,18 @@ bool hello_is_unknown(const struct talk *talk, const char *why)
 const char *hello_in_words(const struct talk *talk, const char *why)
 {
 	if (hello_is_unknown(talk, why))
-		return "the other box does not know this one: another box has taken its place, or"
-		       " it is of another pair. Take this one out with `kedge pair leave`; it can"
-		       " join again with a token that `kedge pair replace` prints at the other";
+		return "the other member does not know this member's key: this member was replaced"
+		       " or belongs to another pair. Run `kedge pair leave` here. To join again, "
+		       "use"
+		       " a token from `kedge pair replace` on the other member";
 	if (strstr(why, "bad certificate"))
-		return "what calls from there takes this box for another: it is of another pair, or"
-		       " no box";
+		return "the caller rejected this member's certificate: it belongs to another pair "
+		       "or"
+		       " is not a kedge member";
 	if (strstr(why, "certificate rejected"))
-		return "what answers there is not the other box, by its certificate: it is of"
-		       " another pair, or its place was taken. Take that one out with `kedge pair"
-		       " leave`; it can join with a token that `kedge pair replace` prints here";
+		return "the certificate at this address is not the other member's: that machine was"
+		       " replaced or belongs to another pair. Run `kedge pair leave` there. To let "
+		       "it"
+		       " join again, use a token from `kedge pair replace` on this member";
 	return why;
 }

@@ -39,7 +39,7 @@ void line_problem(struct line *line, const char *address, const char *why)
 	if (!strcmp(problem, line->problem))
 		return;
 	snprintf(line->problem, sizeof(line->problem), "%s", problem);
-	log_info("pair: a connection failed", LOG_STRING("address", address),
+	log_info("pair: a replication connection failed", LOG_STRING("address", address),
 		 LOG_STRING("why", why));
 }
 
@@ -107,7 +107,7 @@ static void link_over(struct talk *talk, uint64_t session)
 	line->is_silent = false;
 	line->taken_at = 0;
 	line->problem[0] = 0;
-	log_info("pair: linked with the other box", LOG_STRING("address", talk->address));
+	log_info("pair: connected to the other member", LOG_STRING("address", talk->address));
 	line->config.on_linked(line->config.context, session);
 }
 
@@ -151,7 +151,7 @@ static void fall_silent(struct line *line, const char *why)
 		line_drop(container_of(line->talks.next, struct talk, node));
 	if (was_silent)
 		return;
-	log_warn("pair: the other box is silent", LOG_STRING("why", why));
+	log_warn("pair: the other member is unreachable", LOG_STRING("why", why));
 	line->config.on_silent(line->config.context);
 }
 
@@ -160,7 +160,7 @@ static void on_broken_for_long(struct loop_timer *timer)
 	struct line *line = container_of(timer, struct line, broken);
 
 	if (!line->session)
-		fall_silent(line, "its connections broke");
+		fall_silent(line, "all connections to it were lost");
 }
 
 /* --- beats ------------------------------------------------------------------------------------ */
@@ -180,7 +180,7 @@ static void age(struct line *line)
 		struct talk *talk = container_of(node, struct talk, node);
 
 		if (!talk->is_greeted && ++talk->age_beats > GREETING_BEATS) {
-			line_problem(line, talk->address, "nobody answers");
+			line_problem(line, talk->address, "the handshake timed out");
 			line_drop(talk);
 		}
 	}
@@ -204,10 +204,10 @@ static void on_beat(struct loop_timer *timer)
 			line_say_beat(talk);
 	}
 	if (line->is_stalled && line->session)
-		fall_silent(line, "the disk of this box does not answer");
+		fall_silent(line, "this member's disk is not responding");
 	else if (!line->is_silent && (line->number - line->confirmed > LINE_BEATS_MAX ||
 				      line->idle_beats > LINE_BEATS_MAX))
-		fall_silent(line, "it does not answer");
+		fall_silent(line, "it does not answer heartbeats");
 	choose(line);
 	reach_dial(line);
 }
@@ -224,7 +224,7 @@ static void heed_beat(struct talk *talk, const Kedge__Pair__PairBeat *beat)
 		line->confirmed = talk->confirmed;
 	talk->is_fit = beat->stalled_ms < LINE_STALLED_MS;
 	if (!talk->is_fit && line->session)
-		fall_silent(line, "its disk does not answer");
+		fall_silent(line, "its disk is not responding");
 	else
 		choose(line);
 }
@@ -238,7 +238,7 @@ static void heed(struct talk *talk, const struct buffer *message)
 	struct line *line = talk->line;
 
 	if (!words || (!talk->is_greeted && !words->hello)) {
-		line_problem(line, talk->address, "the other end speaks another language");
+		line_problem(line, talk->address, "the peer does not use the pair protocol");
 		line_drop(talk);
 	} else if (words->hello) {
 		hello_heed(talk, words->hello);
@@ -360,7 +360,7 @@ enum err line_new(const struct line_config *config, struct line **ret_line,
 	enum err e;
 
 	if (!line)
-		return fault(ERR_NOMEM, "the line to the other box");
+		return fault(ERR_NOMEM, "the replication link");
 	line->config = *config;
 	line->config.key = bytes_of(NULL, 0);
 	line->config.listen = line->config.others = NULL;
@@ -419,6 +419,17 @@ enum err line_send(struct line *line, uint64_t session, enum line_channel channe
 		e = wire_send(line->active->wire, channel + 1, message, LINE_UNSENT_BYTES_MAX);
 	pthread_mutex_unlock(&line->lock);
 	return e;
+}
+
+size_t line_unsent_bytes(struct line *line)
+{
+	size_t bytes = 0;
+
+	pthread_mutex_lock(&line->lock);
+	if (line->active)
+		bytes = line->active->wire->waiting_bytes;
+	pthread_mutex_unlock(&line->lock);
+	return bytes;
 }
 
 void line_state(const struct line *line, struct line_state *ret_state)

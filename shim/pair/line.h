@@ -92,6 +92,9 @@ bool line_is_taken(const struct line *line);
 enum err line_send(struct line *line, uint64_t session, enum line_channel channel,
 		   struct bytes message);
 
+/* Bytes that are queued for sending in the open session.  Any thread. */
+size_t line_unsent_bytes(struct line *line);
+
 /* For `kedge pair status`. */
 struct line_state {
 	uint64_t session;

@@ -118,7 +118,8 @@ static enum err enqueue(struct wire *wire, unsigned kind, struct bytes message, 
 	struct wire_parcel *parcel = malloc(sizeof(*parcel) + message.size);
 
 	if (!parcel)
-		return fault(ERR_NOMEM, "a message of %zu bytes for the other box", message.size);
+		return fault(ERR_NOMEM, "a message of %zu bytes for the other member",
+			     message.size);
 	*parcel = (struct wire_parcel){.size = message.size, .sent = sent};
 	if (message.size)
 		memcpy(parcel->data, message.data, message.size);
@@ -215,7 +216,7 @@ static void on_pump(struct loop_task *task)
 	if (wire->is_closed)
 		uv_close((uv_handle_t *)&wire->poll, free_wire);
 	else if (is_dead)
-		broken(wire, "the connection broke");
+		broken(wire, "the connection was lost");
 	else
 		watch(wire);
 }
@@ -294,7 +295,7 @@ static const char *why_not(struct wire *wire)
 	static _Thread_local struct tls_failure failure;
 
 	tls_failure(wire->tls, &failure);
-	return failure.reason[0] ? failure.reason : "the other end speaks no TLS";
+	return failure.reason[0] ? failure.reason : "the peer does not use TLS";
 }
 
 static void take(struct wire *wire, struct bytes input)
@@ -320,7 +321,7 @@ static void take(struct wire *wire, struct bytes input)
 	else if (state == TLS_CLOSED)
 		broken(wire, "");
 	else if (!is_sound)
-		broken(wire, "the other end speaks another language");
+		broken(wire, "the peer does not use the pair protocol");
 }
 
 static void on_readable(struct wire *wire)
@@ -337,7 +338,11 @@ static void on_readable(struct wire *wire)
 		else if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
 			return;
 		else
-			broken(wire, size ? strerror(errno) : wire->is_secure ? "" : "hung up");
+			broken(wire,
+			       size ? strerror(errno)
+			       : wire->is_secure
+				       ? ""
+				       : "the peer closed the connection during the handshake");
 		if (size <= 0 || (size_t)size < sizeof(input))
 			return;
 	}
@@ -366,7 +371,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
 		on_connected(wire);
 	} else if (status < 0) {
 		on_readable(wire); /* the other's last words may say why */
-		broken(wire, "the connection broke");
+		broken(wire, "the connection was lost");
 	} else {
 		if (events & UV_READABLE)
 			on_readable(wire);
@@ -404,7 +409,7 @@ enum err wire_new(const struct wire_config *config, int fd, bool dials, struct w
 		wire ? tls_session_new(config->tls, &wire->tls) : fault(ERR_NOMEM, "a connection");
 
 	if (!e && uv_poll_init(loop_uv(config->loop), &wire->poll, fd))
-		e = fault(ERR_NOMEM, "a connection to the other box cannot be watched");
+		e = fault(ERR_NOMEM, "polling a connection to the other member");
 	if (e) {
 		if (wire)
 			tls_session_free(wire->tls);

@@ -101,7 +101,7 @@ static bool speaks_of_others(const struct config *config, char *what, size_t wha
 		snprintf(what, what_bytes, "initial-cluster (%s) names %zu members (%s)",
 			 where(config, CONFIG_initial_cluster, text), count, names);
 	else if (find_discovery(config, &discovery))
-		snprintf(what, what_bytes, "%s (%s) is to find other members",
+		snprintf(what, what_bytes, "%s (%s) enables discovery of other members",
 			 config_flag(discovery), where(config, discovery, text));
 	else
 		return false;
@@ -113,17 +113,16 @@ bool members_refuse(const struct config *config, char *why, size_t why_bytes)
 	char what[WHAT_BYTES], text[WHERE_BYTES];
 
 	if (speaks_of_others(config, what, sizeof(what)))
-		snprintf(
-			why, why_bytes,
-			"%s: kedge is one server, and each would have a store of its own. Start one"
-			" replica without it; if %.100s had a store, see whether its disk is"
-			" mounted",
-			what, config->data_dir);
+		snprintf(why, why_bytes,
+			 "%s: kedge does not form an etcd cluster, so each would get a separate"
+			 " database. Start one replica without this option. If %.100s had a"
+			 " database, check that its disk is mounted",
+			 what, config->data_dir);
 	else if (!strcasecmp(config->initial_cluster_state, "existing"))
 		snprintf(why, why_bytes,
-			 "initial-cluster-state (%s) says that the store exists, and %.100s has"
-			 " none: is its disk mounted? Restore a snapshot to have it back, or say"
-			 " new to begin an empty one",
+			 "initial-cluster-state (%s) is \"existing\", but %.100s has no database."
+			 " Check that its disk is mounted, restore a snapshot, or set the option"
+			 " to \"new\" to create an empty database",
 			 where(config, CONFIG_initial_cluster_state, text), config->data_dir);
 	else
 		return false;
@@ -135,8 +134,7 @@ void members_warn(const struct config *config)
 	char what[WHAT_BYTES];
 
 	if (speaks_of_others(config, what, sizeof(what)))
-		log_warn(
-			"kedge serves this store alone: should the other members be kedge too, each"
-			" has a store of its own, and clients must be told of one only",
-			LOG_STRING("because", what));
+		log_warn("kedge does not form an etcd cluster. If the other members also run kedge,"
+			 " each has a separate database: point all clients at only one of them",
+			 LOG_STRING("because", what));
 }

@@ -15,8 +15,8 @@
 static void read_kept(const char *path, char text[TEXT_BYTES])
 {
 	if (small_file_read(path, text, TEXT_BYTES) < 0 && errno != ENOENT)
-		log_warn("the peer URLs of the last start cannot be read, the member list has"
-			 " etcd's default",
+		log_warn("cannot read the saved peer URLs; the member list shows the default"
+			 " unless --initial-advertise-peer-urls is set",
 			 LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));
 }
 
@@ -26,8 +26,8 @@ static void keep(const char *data_dir, const char *path, const char *text)
 
 	if (!small_file_replace(path, bytes_of_string(text), 0600) ||
 	    datadir_sync(data_dir, problem))
-		log_warn("the peer URLs cannot be kept: a start without"
-			 " --initial-advertise-peer-urls will tell others",
+		log_warn("cannot save the peer URLs; set --initial-advertise-peer-urls at the"
+			 " next start too, or the member list will show other URLs",
 			 LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));
 }
 

@@ -29,7 +29,7 @@ static enum err say(struct shared *shared, uint8_t word, struct bytes papers)
 	struct buffer message = BUFFER_INIT(PAPERS_BYTES_MAX + 1);
 	bool ok = buffer_append(&message, bytes_of(&word, 1)) && buffer_append(&message, papers);
 	enum err e = ok ? line_send(shared->line, 0, LINE_PAPERS, buffer_bytes(&message))
-			: fault(ERR_NOMEM, "what the other box is to know of sync");
+			: fault(ERR_NOMEM, "the sync identity for the other member");
 
 	papers_fini(&message);
 	return e;
@@ -44,7 +44,7 @@ static bool gather(const struct shared *shared, struct buffer *papers)
 	*papers = BUFFER_INIT(PAPERS_BYTES_MAX);
 	if (!papers_gather(shared->data_dir, papers, problem))
 		return true;
-	log_error("pair: the other box cannot be told which site this is",
+	log_error("pair: cannot read the sync identity to send it to the other member",
 		  LOG_STRING("error", problem));
 	papers_fini(papers);
 	return false;
@@ -102,12 +102,13 @@ static void take(struct shared *shared, uint64_t session, struct bytes theirs)
 	}
 	papers_fini(&ours);
 	if (papers_take(shared->data_dir, theirs, &changed, &is_another, problem))
-		log_error("pair: this box cannot take over which site the other one is",
+		log_error("pair: cannot store the sync identity received from the other member",
 			  LOG_STRING("error", problem));
 	if (!leads(shared->role)) /* there may have been no folder before */
 		papers_follow(shared->data_dir, true);
 	if (is_another)
-		log_info("pair: the pair is another site now: this box begins anew to be it");
+		log_info("pair: the pair's sync identity has changed; this member will restart to "
+			 "use it");
 	shared->must_begin_anew |= is_another;
 	if (gather(shared, &ours))
 		agree(shared, session, &ours);
@@ -159,7 +160,7 @@ enum err shared_new(const char *data_dir, struct shared **ret_shared)
 	struct shared *shared = calloc(1, sizeof(*shared));
 
 	if (!shared)
-		return fault(ERR_NOMEM, "the folder that both boxes have");
+		return fault(ERR_NOMEM, "the pair's sync identity");
 	shared->data_dir = data_dir;
 	*ret_shared = shared;
 	return ERR_OK;

@@ -127,7 +127,7 @@ static enum err find_lost(struct merging *merging, struct apart_merged *merged)
 	}
 	merged->lost = arena_calloc(merging->arena, count + 1, sizeof(*merged->lost));
 	if (!merged->lost)
-		return fault(ERR_NOMEM, "%zu columns that are not shown", count);
+		return fault(ERR_NOMEM, "%zu fields that lost a conflict", count);
 	note_lost(merging, HERE, shown, merged);
 	note_lost(merging, THERE, shown, merged);
 	return ERR_OK;

@@ -186,7 +186,7 @@ SEVERAL = [
     ("a control plane that joins another by kubeadm or k0s",
      [*KUBEADM, f"--initial-cluster=node={PEER},first=http://127.0.0.1:1", "--initial-cluster-state=existing"],
      "names 2 members"),
-    ("members that find each other", [*MEMBER, "--discovery=http://127.0.0.1:1/token"], "is to find other members"),
+    ("members that find each other", [*MEMBER, "--discovery=http://127.0.0.1:1/token"], "enables discovery"),
 ]
 LOST = [*MEMBER, f"--initial-cluster=etcd-0={PEER}", "--initial-cluster-state=existing"]
 

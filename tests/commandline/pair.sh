@@ -100,7 +100,7 @@ token=$(grep -o 'kedgepair1[^"]*' out)
 box b
 sleep 1
 ok "the old one is kept out" is b waits
-ok "... and told why" until_true 10 grep -q 'does not know this one' b.log
+ok "... and told why" until_true 10 grep -q 'does not know this member' b.log
 kill_box b
 ok "... and can be taken out" pair leave --data-dir b
 ok "... with its data set aside" [ -s b/kedge.db.left-1 ]

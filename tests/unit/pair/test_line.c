@@ -352,7 +352,7 @@ static bool is_called(void *context)
 	void *both[] = {((struct box *)context)->line, &line_is};
 
 	box_call(context, get_state, both);
-	return strstr(line_is.problem, "takes this box for another");
+	return strstr(line_is.problem, "rejected this member's certificate");
 }
 
 /* A box of another pair, or a probe: it refuses this box before it has shown who it is. */

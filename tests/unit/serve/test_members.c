@@ -68,7 +68,7 @@ static void test_one_that_looks_for_others_does_not(void **state)
 	struct fixture *f = *state;
 
 	refused(f, ARGS("--discovery=http://10.0.0.1/token"), no_environment,
-		"discovery (--discovery) is to find other members");
+		"discovery (--discovery) enables discovery");
 	refused(f, ARGS("--discovery-endpoints=10.0.0.1:2379", "--discovery-token=t"),
 		no_environment, "discovery-endpoints (--discovery-endpoints)");
 	refused(f, ARGS("--discovery-srv=example.com"), no_environment, "discovery-srv");
@@ -80,7 +80,7 @@ static void test_a_store_that_exists_is_not_made(void **state)
 
 	refused(f,
 		ARGS("--data-dir=/d", "--initial-cluster=" A, "--initial-cluster-state=existing"),
-		no_environment, "says that the store exists, and /d has none");
+		no_environment, "but /d has no database");
 	refused(f, ARGS("--name=a"), ARGS("ETCD_INITIAL_CLUSTER_STATE=Existing"),
 		"(ETCD_INITIAL_CLUSTER_STATE)");
 }
