@@ -21,13 +21,14 @@ struct tokens {
 	struct jwt *jwt; /* NULL: simple ones */
 	int64_t ttl_ns;
 	struct table table;
-	struct list shown; /* the longest ago first, which is the order of their ends */
+	struct list shown; /* the longest ago first, roughly the order of their ends */
 };
 
 struct entry {
 	struct table_node node;
 	struct list shown;
 	int64_t ends_ns;
+	int64_t told_ns;	  /* when the other member of a pair was last told; 0: never */
 	struct simple_token told; /* points behind this struct */
 };
 
@@ -115,20 +116,31 @@ static const char *put_text(char **at, const char *text)
 	return copy;
 }
 
-enum err tokens_learn(struct tokens *tokens, const struct simple_token *told)
+static void renew(struct tokens *tokens, struct entry *entry, int64_t ends_ns)
+{
+	if (ends_ns > entry->ends_ns)
+		entry->ends_ns = ends_ns;
+	list_remove(&entry->shown);
+	list_append(&tokens->shown, &entry->shown);
+}
+
+static enum err add(struct tokens *tokens, const struct simple_token *told, int64_t lasts_ns)
 {
 	size_t size = strlen(told->token) + strlen(told->name) + strlen(told->hash) + 3;
 	int64_t now_ns = clock_now_ns(&clock_system);
-	struct entry *entry;
+	struct entry *entry = find(tokens, told->token);
 	char *text;
 
-	if (tokens->jwt || find(tokens, told->token))
+	if (entry) {
+		renew(tokens, entry, now_ns + lasts_ns);
 		return ERR_OK;
+	}
 	entry = malloc(sizeof(*entry) + size);
 	if (!entry)
 		return fault(ERR_NOMEM, "a token");
 	text = (char *)(entry + 1);
-	entry->ends_ns = now_ns + tokens->ttl_ns;
+	entry->ends_ns = now_ns + lasts_ns;
+	entry->told_ns = 0;
 	entry->told.token = put_text(&text, told->token);
 	entry->told.name = put_text(&text, told->name);
 	entry->told.hash = put_text(&text, told->hash);
@@ -137,6 +149,28 @@ enum err tokens_learn(struct tokens *tokens, const struct simple_token *told)
 	list_append(&tokens->shown, &entry->shown);
 	forget_ended(tokens, now_ns);
 	return ERR_OK;
+}
+
+static int64_t share_interval_ns(const struct tokens *tokens)
+{
+	return tokens->ttl_ns / 4 < TOKEN_SHARE_NS ? tokens->ttl_ns / 4 : TOKEN_SHARE_NS;
+}
+
+enum err tokens_learn(struct tokens *tokens, const struct simple_token *told)
+{
+	return tokens->jwt ? ERR_OK : add(tokens, told, tokens->ttl_ns + share_interval_ns(tokens));
+}
+
+bool tokens_tell_if_due(struct tokens *tokens, const char *token, struct simple_token *ret_told)
+{
+	struct entry *entry = tokens->jwt ? NULL : find(tokens, token);
+	int64_t now_ns = clock_now_ns(&clock_system);
+
+	if (!entry || (entry->told_ns && now_ns - entry->told_ns < share_interval_ns(tokens)))
+		return false;
+	entry->told_ns = now_ns;
+	*ret_told = entry->told;
+	return true;
 }
 
 bool tokens_tell(struct tokens *tokens, const char *token, struct simple_token *ret_told)
@@ -188,10 +222,12 @@ static enum err give_simple(struct tokens *tokens, const struct users *users, co
 	if (e)
 		return e;
 	snprintf(token + LETTERS, TOKEN_BYTES - LETTERS, ".%" PRIu64, number);
-	return tokens_learn(tokens, &(struct simple_token){.token = token,
-							   .name = name,
-							   .hash = hash_text(user, hash),
-							   .since = users->record->since});
+	return add(tokens,
+		   &(struct simple_token){.token = token,
+					  .name = name,
+					  .hash = hash_text(user, hash),
+					  .since = users->record->since},
+		   tokens->ttl_ns);
 }
 
 /* What it was given for still holds. */
@@ -213,11 +249,9 @@ static enum err find_simple(struct tokens *tokens, const struct users *users, co
 
 	forget_ended(tokens, now_ns);
 	entry = find(tokens, token);
-	if (!entry || !is_good(entry, users))
+	if (!entry || entry->ends_ns < now_ns || !is_good(entry, users))
 		return ERR_AUTH_BAD_TOKEN;
-	entry->ends_ns = now_ns + tokens->ttl_ns;
-	list_remove(&entry->shown);
-	list_append(&tokens->shown, &entry->shown);
+	renew(tokens, entry, now_ns + tokens->ttl_ns);
 	name = arena_text(arena, bytes_of_string(entry->told.name));
 	if (!name)
 		return fault(ERR_NOMEM, "a user's name");

@@ -19,6 +19,7 @@
 
 #define TOKENS_MAX 65536
 #define TOKEN_BYTES 40 /* of a simple one, with its NUL */
+#define TOKEN_SHARE_NS (1000LL * 1000 * 1000)
 struct tokens;
 
 /* ttl_ns: of simple ones, 0: etcd's.  Takes jwt, where it is not NULL. */
@@ -44,6 +45,11 @@ struct simple_token {
 
 /* False: it is none. */
 bool tokens_tell(struct tokens *tokens, const char *token, struct simple_token *ret_told);
+/* As tokens_tell(), for a token that was just used; false also if the other member was told
+ * recently enough.  That interval is TOKEN_SHARE_NS, or a quarter of the TTL if that is less. */
+bool tokens_tell_if_due(struct tokens *tokens, const char *token, struct simple_token *ret_told);
+/* Adds or renews a token.  It lasts for the TTL plus the interval, because uses within the interval
+ * are not reported. */
 enum err tokens_learn(struct tokens *tokens, const struct simple_token *told);
 
 #endif

@@ -33,17 +33,20 @@ static bool write_rows(const struct row *rows, size_t count, struct buffer *out)
 
 #define WRITE(rows, out) write_rows((rows), sizeof(rows) / sizeof *(rows), (out))
 
-/* A single node is always its own leader; what speaks of peers is constant. */
-static bool write_raft(const struct store_stats *stats, struct buffer *out)
+static bool write_raft(const struct metrics_sources *sources, const struct store_stats *stats,
+		       struct buffer *out)
 {
+	static const struct leader_metrics single = {true, true, 1};
+	const struct leader_metrics *leader = sources->leader ? sources->leader : &single;
 	double writes = (double)(stats->puts + stats->deletes + stats->txns);
 	const struct row rows[] = {
 		{"etcd_server_has_leader", GAUGE, "Whether or not a leader exists. 1 is existence.",
-		 1},
-		{"etcd_server_is_leader", GAUGE, "Whether or not this member is a leader.", 1},
+		 leader->has_leader},
+		{"etcd_server_is_leader", GAUGE, "Whether or not this member is a leader.",
+		 leader->is_leader},
 		{"etcd_server_is_learner", GAUGE, "Whether or not this member is a learner.", 0},
 		{"etcd_server_leader_changes_seen_total", COUNTER,
-		 "The number of leader changes seen.", 1},
+		 "The number of leader changes seen.", (double)leader->changes},
 		{"etcd_server_proposals_committed_total", GAUGE,
 		 "The total number of consensus proposals committed: here, writes made durable.",
 		 writes},
@@ -336,7 +339,7 @@ bool metrics_page_write(const struct metrics_sources *sources, struct buffer *ou
 	struct store_stats stats;
 
 	store_stats(sources->store, &stats);
-	return write_raft(&stats, out) && write_server(sources, &stats, out) &&
+	return write_raft(sources, &stats, out) && write_server(sources, &stats, out) &&
 	       write_versions(sources->store, sources->cluster_version, out) &&
 	       write_store(sources->store, &stats, out) &&
 	       write_commit_histogram(&stats, "etcd_disk_wal_fsync_duration_seconds",

@@ -17,6 +17,12 @@ struct health_counts {
 	uint64_t failures;
 };
 
+struct leader_metrics {
+	bool has_leader;
+	bool is_leader;
+	uint64_t changes;
+};
+
 struct metrics_sources {
 	const struct store *store;
 	struct hub *hub;
@@ -24,7 +30,8 @@ struct metrics_sources {
 	const struct call_metrics *calls;
 	const struct health_counts *health;
 	struct vitals *vitals;
-	const char *cluster_version; /* "3.7.0" */
+	const char *cluster_version;	     /* "3.7.0" */
+	const struct leader_metrics *leader; /* NULL: a single server, which is its own leader */
 	bool extensive;
 };
 

@@ -150,6 +150,7 @@ struct call_relay {
 	/* Came to this server itself, but not as gRPC: counted, and passed on like any other. */
 	bool is_own;
 	size_t answer_bytes_max; /* beyond it the answer is a refusal; 0: no bound */
+	bool is_declined;	 /* set before on_answer by call_relay_decline() */
 	/* Once, perhaps before call_relay() returns.  The message may be taken; it is empty where
 	 * status is not OK.  The call may live on for a while, and says no more. */
 	void (*on_answer)(struct call_relay *relay, enum status status, const char *text,
@@ -173,6 +174,8 @@ enum err call_relay(struct loop *loop, const struct server_config *server,
 void call_relay_taken(struct call_relay *relay);
 /* Who asked has gone, or waits no longer: the call ends, and on_answer says so. */
 void call_relay_cancel(struct call_relay *relay, enum status status, const char *text);
+/* Fails a relayed call that was not executed, so that its sender may retry it elsewhere. */
+void call_relay_decline(struct call *call, enum err e);
 bool call_is_relayed(const struct call *call); /* by another server */
 
 #endif

@@ -92,6 +92,13 @@ void call_relay_answer(struct call *call, enum status status, const char *text,
 		buffer_fini(message);
 }
 
+void call_relay_decline(struct call *call, enum err e)
+{
+	if (call->way->relay)
+		call->way->relay->is_declined = true;
+	call_fail(call, e);
+}
+
 bool call_relay_send(struct call *call, struct buffer *message)
 {
 	struct call_relay *relay = call->way->relay;

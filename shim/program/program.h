@@ -29,6 +29,7 @@ struct admin;
 struct forward;
 struct hub_witness;
 struct pair;
+struct pair_member;
 struct reunited;
 struct shared;
 
@@ -52,6 +53,7 @@ struct program {
 	struct mirrors *mirrors;     /* NULL: the store has a hub's sites */
 	struct sync_daemon *sync;    /* NULL: this folder takes no part */
 	struct pair *pair;	     /* NULL: this server is in none */
+	struct pair_member *member;  /* NULL, too */
 	struct forward *forward;     /* NULL, too */
 	struct shared *shared;	     /* NULL, too */
 	struct reunited *reunited;   /* NULL, too */

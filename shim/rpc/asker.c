@@ -30,6 +30,19 @@ static enum err of_certificate(const struct rpc_server *server, const struct cal
 	return ERR_OK;
 }
 
+/* In a pair, using a token at one member renews it at both. */
+static enum err of_token(struct rpc_server *server, const char *token, struct arena *arena,
+			 struct asker *ret_asker)
+{
+	const struct lead_port *lead = &server->config.lead;
+	struct simple_token told;
+	enum err e = tokens_find(server->tokens, &server->users.may.users, token, arena, ret_asker);
+
+	if (!e && lead->tell_token && tokens_tell_if_due(server->tokens, token, &told))
+		lead->tell_token(lead->context, &told);
+	return e;
+}
+
 enum err asker_of(struct call *call, struct arena *arena, struct asker *ret_asker)
 {
 	struct rpc_server *server = call_context(call);
@@ -41,7 +54,7 @@ enum err asker_of(struct call *call, struct arena *arena, struct asker *ret_aske
 	if (e || !may->users.record->enabled)
 		return e;
 	peer = call_peer(call);
-	return peer.token ? tokens_find(server->tokens, &may->users, peer.token, arena, ret_asker)
+	return peer.token ? of_token(server, peer.token, arena, ret_asker)
 			  : of_certificate(server, &peer, arena, ret_asker);
 }
 

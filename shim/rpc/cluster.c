@@ -8,13 +8,14 @@
 
 #include "shim/base/limits.h"
 #include "shim/net/server.h"
+#include "shim/rpc/member_view.h"
 
 #include <assert.h>
 #include <string.h>
 #include <strings.h>
 
 /* kubeadm and others take it for granted that a member has a peer URL. */
-static const char *const default_peer_urls[] = {"http://localhost:2380", NULL};
+static const char *const default_peer_urls[] = {PEER_URL_DEFAULT, NULL};
 
 /* --- members --- */
 
@@ -41,6 +42,8 @@ struct lead_member rpc_lead_self(const struct rpc_server *server)
 		.name = config->name,
 		.client_urls = config->client_urls,
 		.peer_urls = config->peer_urls ? config->peer_urls : default_peer_urls,
+		.pair_urls = config->lead.pair_urls ? config->lead.pair_urls(config->lead.context)
+						    : NULL,
 	};
 }
 
@@ -161,7 +164,8 @@ static enum err list_as_it_is(struct call *call, struct member_list *list)
 		e = list_as_started(call, list);
 	for (size_t i = 0; !e && i < list->count; i++)
 		update_member(&list->members[i], record);
-	return e;
+	return e ? e
+		 : member_view_adjust(rpc_of(call), call_arena(call), list->members, list->count);
 }
 
 static bool has_one_of(const Etcdserverpb__Member *member, char *const *urls, size_t count)
@@ -251,6 +255,9 @@ static void update_reply(struct call *call, const struct op *op)
 	struct updating *updating = call_state(call);
 
 	(void)op;
+	/* The update is committed.  Without memory the list is sent as configured. */
+	member_view_adjust(rpc_of(call), call_arena(call), updating->list.members,
+			   updating->list.count);
 	response.header = &header;
 	response.members = updating->list.pointers;
 	response.n_members = updating->list.count;

@@ -173,8 +173,10 @@ static void find_illness(struct exchange *exchange, char *reason, size_t reason_
 		snprintf(reason, reason_bytes, "ALARM UNKNOWN");
 	} else {
 		e = endpoints->read(endpoints->context, query_has(query, "serializable", "true"));
-		/* etcd's own deadline for this read ends just before that of its reads. */
-		if (e)
+		/* The reasons are etcd's, whose probe ends before its request timeout. */
+		if (e == ERR_NO_LEADER)
+			snprintf(reason, reason_bytes, "RAFT NO LEADER");
+		else if (e)
 			snprintf(reason, reason_bytes, "RANGE ERROR:%s",
 				 e == ERR_TIMEOUT ? "context deadline exceeded" : err_text(e));
 	}

@@ -34,6 +34,7 @@ struct lead_member {
 	const char *name;
 	const char *const *client_urls;
 	const char *const *peer_urls;
+	const char *const *pair_urls; /* listed instead of default peer URLs; may be NULL */
 };
 
 /* A request that the other server answers as if its client were there. */
@@ -56,10 +57,14 @@ struct lead_port {
 	 * that wait. */
 	void (*confirm)(void *context);
 	void (*forward)(void *context, struct lead_errand *errand);
-	/* A client was given it, and may show it there as well. */
+	/* Sends a token that was issued or used here, so that it is valid at both members. */
 	void (*tell_token)(void *context, const struct simple_token *token);
 	/* NULL: it was never heard.  Until the loop turns. */
 	const struct lead_member *(*other)(void *context);
+	/* This member's pair_urls; may be NULL. */
+	const char *const *(*pair_urls)(void *context);
+	/* The raft_term that both members report; NULL: the store's own. */
+	uint64_t (*term)(void *context);
 	void *context;
 };
 

@@ -65,7 +65,7 @@ void maintenance_status(struct call *call, struct bytes message)
 	/* There is no raft: what has been applied last is the newest revision. */
 	response.raftindex = (uint64_t)head;
 	response.raftappliedindex = (uint64_t)head;
-	response.raftterm = server->identity.term;
+	response.raftterm = rpc_term(server);
 	downgrade.enabled = downgrade_is_enabled(&server->cluster);
 	if (downgrade.enabled)
 		downgrade.targetversion = response.storageversion;

@@ -63,7 +63,7 @@ static struct errand *errand_new(struct call *call, struct bytes message, enum r
 	struct errand *errand = malloc(sizeof(*errand) + copied_bytes);
 
 	if (!errand) {
-		call_fail(call, fault(ERR_NOMEM, "a request that waits"));
+		call_fail(call, fault(ERR_NOMEM, "a queued request"));
 		return NULL;
 	}
 	*errand = (struct errand){
@@ -279,14 +279,14 @@ static enum err take_answer(struct errand *errand, int64_t *ret_revision)
 	size_t size;
 
 	if (!reader_next(&reader, &field) || field.number != 1 || field.type != FIELD_BYTES)
-		return fault(ERR_MALFORMED, "an answer of the other server has no header");
+		return fault(ERR_MALFORMED, "the leader's response has no header");
 	rest = bytes_of(reader.at, (size_t)(reader.end - reader.at));
 	for (reader = reader_of(field.bytes); reader_next(&reader, &inner);)
 		if (inner.number == 3)
 			header.revision = (int64_t)inner.value;
 	size = wire_header_size(&header);
 	if (!buffer_reserve(out, wire_message_size(1, size) + rest.size))
-		return fault(ERR_NOMEM, "an answer of the other server");
+		return fault(ERR_NOMEM, "a response from the leader");
 	out->size = (size_t)(wire_put_header(wire_put_message(buffer_end(out), 1, size), &header) -
 			     buffer_end(out));
 	*ret_revision = header.revision;
@@ -419,7 +419,7 @@ static void serve_relayed(struct call *call, struct bytes message, enum way way)
 	if (way == WAY_ASK)
 		dispatch_run(call, message);
 	else
-		call_fail(call, ERR_NOT_LEADER);
+		call_relay_decline(call, ERR_NOT_LEADER);
 }
 
 static void serve_later(struct call *call, struct bytes message, enum rpc_answers answers,

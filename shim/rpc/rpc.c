@@ -19,7 +19,7 @@ struct wire_header rpc_header(const struct rpc_server *server, int64_t revision)
 		.cluster_id = server->identity.cluster_id,
 		.member_id = server->identity.member_id,
 		.revision = revision,
-		.raft_term = server->identity.term,
+		.raft_term = rpc_term(server),
 	};
 }
 
@@ -30,7 +30,7 @@ Etcdserverpb__ResponseHeader rpc_pb_header(const struct rpc_server *server, int6
 	header.cluster_id = server->identity.cluster_id;
 	header.member_id = server->identity.member_id;
 	header.revision = revision;
-	header.raft_term = server->identity.term;
+	header.raft_term = rpc_term(server);
 	return header;
 }
 

@@ -123,6 +123,14 @@ struct rpc_server {
 	struct loop *done_loop;
 };
 
+/* The raft_term of response headers. */
+static inline uint64_t rpc_term(const struct rpc_server *server)
+{
+	const struct lead_port *lead = &server->config.lead;
+
+	return lead->term ? lead->term(lead->context) : server->identity.term;
+}
+
 enum err rpc_server_init(struct rpc_server *server, const struct rpc_config *config);
 void rpc_server_fini(struct rpc_server *server);
 /* The store's on_answered: wakes the loop once for all calls whose ops are done, and waits for it

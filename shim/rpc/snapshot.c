@@ -290,6 +290,13 @@ static void snapshot_made(struct loop_job *job)
 	call_release(call);
 }
 
+static bool has_leader(const struct rpc_server *server)
+{
+	const struct lead_port *lead = &server->config.lead;
+
+	return !lead->who || lead->who(lead->context) < LEAD_NOBODY;
+}
+
 void maintenance_snapshot(struct call *call, struct bytes message)
 {
 	struct snapshot *snapshot = call_state(call);
@@ -301,6 +308,9 @@ void maintenance_snapshot(struct call *call, struct bytes message)
 		call_fail(call, ERR_TOO_MANY_REQUESTS);
 		return;
 	}
+	if (!has_leader(rpc_of(call)))
+		log_warn("this member has no leader and may be behind, so the snapshot may lack"
+			 " acknowledged writes. Take the backup on the leader");
 	snapshot->call = call;
 	e = make_piece(snapshot);
 	if (e) {

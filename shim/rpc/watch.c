@@ -63,9 +63,10 @@ static enum err send_message(struct watch_call *watch)
 {
 	struct buffer message;
 	bool is_done = false;
-	enum err e = watch_response_next(&watch->voice, &watch->item, &watch->cursor, &message,
-					 &is_done);
+	enum err e;
 
+	watch->voice.identity.term = rpc_term(call_context(watch->call));
+	e = watch_response_next(&watch->voice, &watch->item, &watch->cursor, &message, &is_done);
 	if (e) {
 		call_fail(watch->call, e);
 		return e;

@@ -2,13 +2,17 @@
 #include "shim/serve/forward.h"
 
 #include "api/proto/forward.pb-c.h"
+#include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/rpc/rpc.h"
+#include "shim/serve/forward_answer.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
+
+#define SMALL_BYTES (1024 * 1024) /* a message up to this size is sent despite a backlog */
 
 typedef Kedge__Forward__Words forward_words;
 
@@ -23,10 +27,10 @@ struct forward {
 	uint64_t last_id;
 	struct list sent; /* requests without an answer, the oldest first */
 	uint64_t question_id;
-	uint64_t question_session;   /* 0: none is under way */
-	uint64_t told_session;	     /* the newest in which the other knows who this is */
-	forward_words *heard_member; /* ... and what it said of itself; NULL: nothing */
-	struct lead_member other;    /* ... as rpc wants it */
+	uint64_t question_session; /* 0: none is under way */
+	int64_t question_ns;
+	uint64_t told_session; /* the newest in which this member has described itself */
+	uint64_t told_version; /* ... and pair_member_version() at that time */
 };
 
 /* --- saying ----------------------------------------------------------------------------------- */
@@ -41,21 +45,34 @@ static uint64_t session_of(struct forward *forward)
 	return session;
 }
 
-static enum err say(struct forward *forward, uint64_t session, const forward_words *words)
+/* `spent` is the memory that the words point to, or NULL.  It is freed before the line makes its
+ * own copy, so that a large response is in memory at most twice. */
+static enum err say_and_free(struct forward *forward, uint64_t session, const forward_words *words,
+			     struct buffer *spent)
 {
 	size_t size = kedge__forward__words__get_packed_size(words);
 	uint8_t *bytes = malloc(size + 1);
 	enum err e = ERR_STOPPED;
 
 	if (!bytes)
-		return fault(ERR_NOMEM, "%zu bytes for the other box", size);
+		return fault(ERR_NOMEM, "%zu bytes for the other member", size);
 	kedge__forward__words__pack(words, bytes);
+	if (spent)
+		buffer_fini(spent);
 	pthread_mutex_lock(&forward->line_lock);
-	if (forward->place.line)
+	if (forward->place.line && size > SMALL_BYTES &&
+	    line_unsent_bytes(forward->place.line) > FORWARD_BACKLOG_BYTES_MAX)
+		e = ERR_BUSY;
+	else if (forward->place.line)
 		e = line_send(forward->place.line, session, LINE_FORWARD, bytes_of(bytes, size));
 	pthread_mutex_unlock(&forward->line_lock);
 	free(bytes);
 	return e;
+}
+
+static enum err say(struct forward *forward, uint64_t session, const forward_words *words)
+{
+	return say_and_free(forward, session, words, NULL);
 }
 
 /* protobuf-c wants pointers to what it does not change. */
@@ -75,6 +92,7 @@ struct sent {
 	struct list node;
 	uint64_t id;
 	uint64_t session;
+	int64_t sent_ns;
 	struct lead_errand *errand;
 };
 
@@ -119,6 +137,7 @@ static void on_forward(void *context, struct lead_errand *errand)
 	}
 	*sent = (struct sent){.id = ++forward->last_id, .session = session_of(forward)};
 	sent->errand = errand;
+	sent->sent_ns = clock_now_ns(&clock_system);
 	list_append(&forward->sent, &sent->node);
 	if (send_request(forward, sent))
 		sent_done(sent, LEAD_UNSENT);
@@ -136,8 +155,7 @@ static void on_answer(struct forward *forward, uint64_t id, const Kedge__Forward
 		sent->errand->text = answer->text;
 		sent->errand->answer = bytes_of(answer->message.data, answer->message.len);
 		sent->errand->revision = answer->revision;
-		sent_done(sent, strcmp(answer->text, err_text(ERR_NOT_LEADER)) ? LEAD_ANSWERED
-									       : LEAD_UNSENT);
+		sent_done(sent, forward_answer_is_declined(answer) ? LEAD_UNSENT : LEAD_ANSWERED);
 		return;
 	}
 }
@@ -164,6 +182,7 @@ static void on_confirm(void *context)
 
 	forward->question_id = words.id = ++forward->last_id;
 	forward->question_session = session_of(forward);
+	forward->question_ns = clock_now_ns(&clock_system);
 	words.question = who(forward) == LEAD_THERE ? KEDGE__FORWARD__QUESTION__QUESTION_YOU_LEAD
 						    : KEDGE__FORWARD__QUESTION__QUESTION_YOU_FOLLOW;
 	if (!forward->question_session || say(forward, forward->question_session, &words))
@@ -200,15 +219,23 @@ static void on_relay_answer(struct call_relay *relay, enum status status, const 
 {
 	struct asked *asked = container_of(relay, struct asked, relay);
 	forward_words words = KEDGE__FORWARD__WORDS__INIT;
-	Kedge__Forward__Answer answer = KEDGE__FORWARD__ANSWER__INIT;
+	struct forward_answer answer;
+	enum err e;
 
+	if (relay->is_declined)
+		forward_answer_declined(&answer);
+	else
+		forward_answer_final(&answer, status, why, buffer_bytes(message));
+	answer.wire.revision = store_head(asked->forward->place.store);
 	words.id = asked->id;
-	words.answer = &answer;
-	answer.status = status;
-	answer.text = text(why);
-	answer.message = binary(buffer_bytes(message));
-	answer.revision = store_head(asked->forward->place.store);
-	say(asked->forward, asked->session, &words); /* who is gone does not wait for it */
+	words.answer = &answer.wire;
+	e = say_and_free(asked->forward, asked->session, &words, message);
+	/* The request may be committed, so the error must not look like a refusal. */
+	if (e && e != ERR_STOPPED) {
+		forward_answer_final(&answer, err_status(ERR_TIMEOUT), err_text(ERR_TIMEOUT),
+				     bytes_of(NULL, 0));
+		say(asked->forward, asked->session, &words);
+	}
 	free(asked);
 }
 
@@ -246,7 +273,8 @@ static void serve_request(struct forward *forward, uint64_t session, const forwa
 	};
 	if (!asked->relay.method)
 		on_relay_answer(&asked->relay, STATUS_UNIMPLEMENTED,
-				"kedge: the other box does not know this method", &none);
+				"kedge: the leader does not support this method. Upgrade it",
+				&none);
 	else if (call_relay(forward->place.loop, server, &asked->relay))
 		on_relay_answer(&asked->relay, err_status(ERR_NOMEM), err_text(ERR_NOMEM), &none);
 }
@@ -256,61 +284,39 @@ static void serve_request(struct forward *forward, uint64_t session, const forwa
 static void tell_member(struct forward *forward, uint64_t session)
 {
 	const struct lead_member own = rpc_lead_self(forward->place.server->handler_context);
+	uint64_t version = pair_member_version(forward->config.member);
 	forward_words words = KEDGE__FORWARD__WORDS__INIT;
-	Kedge__Forward__Member member = KEDGE__FORWARD__MEMBER__INIT;
+	struct member_message message;
 
-	words.member = &member;
-	member.id = own.id;
-	member.name = text(own.name);
-	member.client_urls = (char **)(uintptr_t)own.client_urls;
-	member.n_client_urls = strings_count(own.client_urls);
-	member.peer_urls = (char **)(uintptr_t)own.peer_urls;
-	member.n_peer_urls = strings_count(own.peer_urls);
-	if (!say(forward, session, &words))
-		forward->told_session = session;
-}
-
-static void forget_member(struct forward *forward)
-{
-	free((void *)(uintptr_t)forward->other.client_urls);
-	free((void *)(uintptr_t)forward->other.peer_urls);
-	kedge__forward__words__free_unpacked(forward->heard_member, NULL);
-	forward->other = (struct lead_member){0};
-	forward->heard_member = NULL;
-}
-
-/* protobuf-c has counts, rpc a NULL at the end. */
-static const char *const *list_of(char **urls, size_t count)
-{
-	const char **list = calloc(count + 1, sizeof(*list));
-
-	for (size_t i = 0; list && i < count; i++)
-		list[i] = urls[i];
-	return list;
-}
-
-/* Takes the words. */
-static void take_member(struct forward *forward, forward_words *words)
-{
-	const Kedge__Forward__Member *member = words->member;
-
-	forget_member(forward);
-	forward->heard_member = words;
-	forward->other = (struct lead_member){
-		.id = member->id,
-		.name = member->name,
-		.client_urls = list_of(member->client_urls, member->n_client_urls),
-		.peer_urls = list_of(member->peer_urls, member->n_peer_urls),
-	};
-	if (!forward->other.client_urls || !forward->other.peer_urls)
-		forget_member(forward);
+	if (session == forward->told_session && version == forward->told_version)
+		return;
+	pair_member_describe(forward->config.member, &own, &message);
+	words.member = &message.member;
+	if (say(forward, session, &words))
+		return;
+	forward->told_session = session;
+	forward->told_version = version;
 }
 
 static const struct lead_member *on_other(void *context)
 {
 	struct forward *forward = context;
 
-	return forward->heard_member ? &forward->other : NULL;
+	return pair_member_other(forward->config.member);
+}
+
+static const char *const *on_pair_urls(void *context)
+{
+	struct forward *forward = context;
+
+	return pair_member_urls(forward->config.member);
+}
+
+static uint64_t on_term(void *context)
+{
+	struct forward *forward = context;
+
+	return pair_term_now(&forward->config.member->term);
 }
 
 /* --- tokens ----------------------------------------------------------------------------------- */
@@ -353,6 +359,8 @@ static void take(struct forward *forward, uint64_t session, const forward_words 
 		serve_request(forward, session, words);
 	else if (words->question)
 		answer_question(forward, session, words);
+	else if (words->member)
+		pair_member_hear(forward->config.member, words->member);
 	else if (words->token)
 		take_token(forward, words->token);
 	else if (!words->answer)
@@ -370,16 +378,13 @@ static void on_heard(struct loop_task *task)
 	struct bytes message = buffer_bytes(&heard->message);
 	forward_words *words = kedge__forward__words__unpack(NULL, message.size, message.data);
 
+	buffer_fini(&heard->message);
 	if (!words)
-		log_warn("pair: a message about a request cannot be read",
+		log_warn("pair: cannot decode a forwarded message from the other member",
 			 LOG_INT("bytes", (int64_t)message.size));
-	else if (words->member)
-		take_member(heard->forward, words);
 	else
 		take(heard->forward, heard->session, words);
-	if (!words || !words->member)
-		kedge__forward__words__free_unpacked(words, NULL);
-	buffer_fini(&heard->message);
+	kedge__forward__words__free_unpacked(words, NULL);
 	free(heard);
 }
 
@@ -403,6 +408,10 @@ static void on_message(void *context, uint64_t session, struct buffer *message)
 static void on_look(struct loop_task *task)
 {
 	struct forward *forward = container_of(task, struct forward, look);
+	struct rpc_server *rpc = forward->place.server->handler_context;
+	/* The client of an older request has got a timeout, and the answer may never come. */
+	int64_t oldest_ns =
+		clock_now_ns(&clock_system) - rpc->config.request_timeout_ms * NS_PER_MS;
 	uint64_t session;
 
 	atomic_store(&forward->is_look_due, false);
@@ -410,14 +419,15 @@ static void on_look(struct loop_task *task)
 	list_for_each_safe (node, after, &forward->sent) {
 		struct sent *sent = container_of(node, struct sent, node);
 
-		if (sent->session != session)
+		if (sent->session != session || sent->sent_ns < oldest_ns)
 			sent_done(sent, LEAD_UNKNOWN);
 	}
-	if (forward->question_session && forward->question_session != session)
+	if (forward->question_session &&
+	    (forward->question_session != session || forward->question_ns < oldest_ns))
 		confirmed(forward, ERR_NO_LEADER, 0);
-	if (session && session != forward->told_session)
+	if (session)
 		tell_member(forward, session);
-	rpc_lead_changed(forward->place.server->handler_context);
+	rpc_lead_changed(rpc);
 }
 
 void forward_look(struct forward *forward)
@@ -433,7 +443,7 @@ enum err forward_new(const struct forward_config *config, struct forward **ret_f
 	struct forward *forward = calloc(1, sizeof(*forward));
 
 	if (!forward)
-		return fault(ERR_NOMEM, "requests for the other box");
+		return fault(ERR_NOMEM, "request forwarding");
 	forward->config = *config;
 	forward->look.fn = on_look;
 	pthread_mutex_init(&forward->line_lock, NULL);
@@ -462,7 +472,6 @@ void forward_free(struct forward *forward)
 		return;
 	while (!list_is_empty(&forward->sent))
 		sent_done(container_of(forward->sent.next, struct sent, node), LEAD_UNKNOWN);
-	forget_member(forward);
 	pthread_mutex_destroy(&forward->line_lock);
 	free(forward);
 }
@@ -474,6 +483,8 @@ struct lead_port forward_port(struct forward *forward)
 				  .forward = on_forward,
 				  .tell_token = on_token,
 				  .other = on_other,
+				  .pair_urls = on_pair_urls,
+				  .term = on_term,
 				  .context = forward};
 }
 

@@ -15,14 +15,19 @@
  * when no call is left.
  * Threads: the port is the clients' loop's; the receiver may be another's, and
  * forward_look() is any's.
- * Limits: what clients may ask is bounded at their own server, see shim/net/memory.h. */
+ * Limits: requests are bounded at the member that receives them (shim/net/memory.h), responses in
+ * forward_answer.h.  While more than FORWARD_BACKLOG_BYTES_MAX wait on the link, large requests
+ * wait and large responses become timeouts. */
 #ifndef SHIM_SERVE_FORWARD_H
 #define SHIM_SERVE_FORWARD_H
 
 #include "shim/net/server.h"
 #include "shim/pair/line.h"
 #include "shim/rpc/lead.h"
+#include "shim/serve/pair_member.h"
 #include "shim/store/store.h"
+
+#define FORWARD_BACKLOG_BYTES_MAX ((size_t)256 * 1024 * 1024)
 
 struct forward;
 
@@ -30,6 +35,7 @@ struct forward_config {
 	/* Any thread; false until this box knows it. */
 	enum lead (*who)(void *context);
 	void *context;
+	struct pair_member *member; /* must outlive the forwarder */
 };
 
 enum err forward_new(const struct forward_config *config, struct forward **ret_forward);
@@ -52,7 +58,7 @@ void forward_open(struct forward *forward, const struct forward_place *place);
 /* The clients' loop has ended, and the line is about to: nothing is said any more. */
 void forward_close(struct forward *forward);
 
-/* The session is another, or none, or who() answers something else. */
+/* The session is another, or none, or who() answers something else.  Also due each second. */
 void forward_look(struct forward *forward);
 
 #endif

@@ -64,6 +64,7 @@ static bool write_metrics(void *context, struct buffer *out)
 {
 	const struct asking *asking = context;
 	struct program *program = asking->program;
+	struct leader_metrics leader;
 	const struct metrics_sources sources = {
 		.store = program->store,
 		.hub = program->hub,
@@ -72,6 +73,7 @@ static bool write_metrics(void *context, struct buffer *out)
 		.health = &program->health,
 		.vitals = &program->vitals,
 		.cluster_version = cluster_version(context),
+		.leader = paired_leader(program, &leader) ? &leader : NULL,
 		.extensive = !strcmp(program->config.metrics, "extensive"),
 	};
 
@@ -87,6 +89,13 @@ static bool has_alarm(void *context, enum alarm alarm)
 	return store_alarms(asking->program->store) & 1u << alarm;
 }
 
+static bool is_leaderless(const struct program *program)
+{
+	struct leader_metrics leader;
+
+	return paired_leader(program, &leader) && !leader.has_leader;
+}
+
 /* etcd's own probe: a read of one key that need not exist. */
 static enum err read_one(void *context, bool is_serializable)
 {
@@ -97,6 +106,8 @@ static enum err read_one(void *context, bool is_serializable)
 	struct arena arena;
 	enum err e;
 
+	if (!is_serializable && is_leaderless(asking->program))
+		return ERR_NO_LEADER;
 	if (!is_serializable && asking->writer)
 		return asking->writer;
 	/* Alarms are asked for by name. */
@@ -213,7 +224,8 @@ void http_hooks_serve(void *context, const struct http_request *request,
 {
 	struct asking asking = {.program = container_of(context, struct program, rpc)};
 
-	if (!http_endpoints_ask_writer(request) || watchdog_is_content(&asking.program->watchdog) ||
+	if (!http_endpoints_ask_writer(request) || is_leaderless(asking.program) ||
+	    watchdog_is_content(&asking.program->watchdog) ||
 	    !ask_writer(asking.program, request, ret_reply))
 		serve(&asking, request, ret_reply);
 }

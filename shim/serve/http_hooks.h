@@ -3,6 +3,7 @@
  *
  * An answer that tells whether writes would be answered comes after the writer came by, or
  * REQUEST_TIMEOUT_MS later: a disk that hangs looks as sick as it is, though reads go on.
+ * A member of a pair that has no leader says so at once.
  * Threads: the net loop. */
 #ifndef SHIM_SERVE_HTTP_HOOKS_H
 #define SHIM_SERVE_HTTP_HOOKS_H

@@ -7,6 +7,7 @@
 #include "shim/pair/pair.h"
 #include "shim/serve/forward.h"
 #include "shim/serve/hub_witness.h"
+#include "shim/serve/pair_member.h"
 #include "shim/serve/reunited.h"
 #include "shim/serve/shared.h"
 
@@ -16,9 +17,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #define ARGUMENTS_BYTES_MAX (2 * 1024 * 1024) /* Linux's own bound */
+#define SELF "/proc/self/exe"
 
 /* --- who answers clients ---------------------------------------------------------------------- */
 
@@ -46,7 +50,30 @@ static void on_change(void *context)
 {
 	struct program *program = context;
 
+	pair_member_set_lead(program->member, who(program));
 	forward_look(program->forward);
+}
+
+bool paired_leader(const struct program *program, struct leader_metrics *ret_leader)
+{
+	if (program->pair)
+		*ret_leader = pair_member_leader(program->member);
+	return program->pair;
+}
+
+void paired_reload(struct program *program)
+{
+	if (!program->pair)
+		return;
+	reunited_reload(program);
+	pair_settings_set_rules(&program->member->settings, reunited_rules_hash(program->reunited));
+}
+
+size_t paired_mismatches(const struct program *program,
+			 struct setting_mismatch ret_mismatches[PAIR_SETTINGS_MAX])
+{
+	return program->pair ? pair_settings_mismatches(&program->member->settings, ret_mismatches)
+			     : 0;
 }
 
 struct lead_port paired_port(struct program *program)
@@ -79,8 +106,13 @@ void paired_meet_clients(struct program *program)
 		.server = &program->port,
 	};
 
-	if (!program->pair)
+	if (!program->pair) {
+		program->rpc.identity.term += pair_term_after_leaving(program->config.data_dir);
 		return;
+	}
+	pair_member_open(program->member, &program->config, pair_number(program->pair),
+			 store_identity(program->store).term);
+	pair_settings_set_rules(&program->member->settings, reunited_rules_hash(program->reunited));
 	forward_open(program->forward, &place);
 	shared_open(program->shared, place.line);
 }
@@ -94,7 +126,7 @@ static void on_begin_anew(void *context, const char *why)
 
 	if (atomic_exchange(&program->begins_anew, true))
 		return;
-	log_info("kedge begins anew", LOG_STRING("why", why));
+	log_info("restarting kedge", LOG_STRING("why", why));
 	kill(getpid(), SIGTERM);
 }
 
@@ -122,11 +154,12 @@ static bool on_role(void *context, enum pair_role role, uint64_t turn, bool unsu
 	};
 	struct program *program = context;
 
+	pair_term_set_epoch(&program->member->term, turn);
 	shared_role(program->shared, role);
 	if (!program->sync)
 		return false;
 	if (!sync_daemon_take_part(program->sync, parts[role], hub_turn(program, turn, unsure)))
-		on_begin_anew(program, "the other box is the hub now");
+		on_begin_anew(program, "the other member has taken over as the hub");
 	return parts[role] == SYNC_LEADS;
 }
 
@@ -149,9 +182,11 @@ static void on_tick(void *context)
 {
 	struct program *program = context;
 
+	pair_term_save(&program->member->term);
+	forward_look(program->forward);
 	if (!shared_tick(program->shared) || atomic_exchange(&program->hands_over, true))
 		return;
-	on_begin_anew(program, "sync has another identity here");
+	on_begin_anew(program, "the sync identity has changed");
 }
 
 static void on_fault(void *context, enum err e)
@@ -167,13 +202,12 @@ bool paired_takes(struct program *program, enum err e)
 {
 	if (!program->pair || e != ERR_STOPPED)
 		return false;
-	on_begin_anew(program, "the other box went on without the newest write of this one");
+	on_begin_anew(program, "the other member took over without this member's latest write");
 	return true;
 }
 
 bool paired_open(struct program *program)
 {
-	const struct forward_config forward = {who, program};
 	struct pair_hooks hooks = {
 		.on_change = on_change,
 		.on_role = on_role,
@@ -190,7 +224,12 @@ bool paired_open(struct program *program)
 	if (!e && !pair_is_here(program->config.data_dir))
 		return true;
 	if (!e)
-		e = forward_new(&forward, &program->forward);
+		e = pair_member_new(&program->member);
+	if (!e)
+		e = forward_new(&(struct forward_config){who, program, program->member},
+				&program->forward);
+	if (!e)
+		e = reunited_new(&program->config, &program->reunited, program->problem);
 	if (!e)
 		e = shared_new(program->config.data_dir, &program->shared);
 	if (!e) {
@@ -260,26 +299,34 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 	if (!program->pair)
 		return true;
 	pair_peek(program->pair, &status);
-	return put_gauge(out, "leads", "Whether this box of the pair leads.",
+	return put_gauge(out, "leads", "Whether this member is the leader of its pair.",
 			 status.role == PAIR_LEADS || status.role == PAIR_ALONE) &&
-	       put_gauge(out, "level", "Whether this box has all that was acknowledged.",
+	       put_gauge(out, "level",
+			 "Whether this member is caught up with all acknowledged writes.",
 			 status.facts.level) &&
-	       put_gauge(out, "alone", "Whether this box acknowledges by itself.",
+	       put_gauge(out, "alone",
+			 "Whether this member acknowledges writes without a follower (degraded).",
 			 status.facts.alone) &&
-	       put_gauge(out, "unsure", "Whether it does so without a yes.", status.facts.unsure) &&
-	       put_gauge(out, "waits", "Whether this box answers no clients.",
+	       put_gauge(out, "unsure",
+			 "Whether this member leads without quorum, so a split brain is possible.",
+			 status.facts.unsure) &&
+	       put_gauge(out, "waits",
+			 "Whether this member is not serving because it waits for a leader.",
 			 status.role == PAIR_WAITS) &&
 	       put_gauge(out, "witness_answers",
-			 "Whether the witness answered last; 1 where none is named.",
+			 "Whether the witness answered the last request; 1 without a witness.",
 			 hears_witness(&status)) &&
-	       put_gauge(out, "turn", "How often one of the two went on alone.",
+	       put_gauge(out, "turn",
+			 "The pair's epoch, which grows when a member starts to lead alone.",
 			 (double)status.facts.turn) &&
 	       buffer_append_format(
 		       out,
-		       "# HELP kedge_pair_settle_seconds What writes waited for the other box.\n"
+		       "# HELP kedge_pair_settle_seconds Time that commits waited for the "
+		       "follower.\n"
 		       "# TYPE kedge_pair_settle_seconds summary\n"
 		       "kedge_pair_settle_seconds_sum %g\nkedge_pair_settle_seconds_count %llu\n",
-		       status.stream.settle_seconds, (unsigned long long)status.stream.settled);
+		       status.stream.settle_seconds, (unsigned long long)status.stream.settled) &&
+	       pair_settings_write_metrics(&program->member->settings, out);
 }
 
 /* --- anew ------------------------------------------------------------------------------------- */
@@ -313,6 +360,15 @@ static bool has_sockets_of_others(char *const *variables)
 	return false;
 }
 
+/* The kernel names a process after the last component of the path that was executed. */
+void paired_restore_name(void)
+{
+	const char *path = (const char *)getauxval(AT_EXECFN);
+
+	if (path && !strcmp(path, SELF))
+		prctl(PR_SET_NAME, program_invocation_short_name);
+}
+
 int paired_begin_anew(const struct program *program, int status)
 {
 	char **args, **variables;
@@ -324,8 +380,8 @@ int paired_begin_anew(const struct program *program, int status)
 	if (variables && has_sockets_of_others(variables))
 		return EXIT_FAULT;
 	if (args && variables)
-		execve("/proc/self/exe", args, variables);
-	log_error("this box cannot start itself anew: start it again",
+		execve(SELF, args, variables);
+	log_error("cannot restart kedge automatically. Start it again",
 		  LOG_STRING("error", strerror(errno)));
 	return EXIT_FAULT; /* its lists end with it */
 }

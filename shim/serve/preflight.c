@@ -8,6 +8,7 @@
 #include "shim/serve/internal.h"
 #include "shim/serve/members.h"
 #include "shim/serve/owner.h"
+#include "shim/serve/reunited.h"
 #include "shim/serve/tokens_of.h"
 #include "sync/enrol/hub.h"
 
@@ -140,9 +141,13 @@ static void check_sync(const struct preflight *preflight)
 	};
 	char problem[PROBLEM_BYTES] = "out of memory";
 	struct sync_daemon *daemon = NULL;
+	struct reunited *reunited = NULL;
 
 	if (sync_daemon_new(&options, &daemon, problem))
 		refuse_named(preflight, CONFIG_data_dir, problem);
+	else if (pair_is_here(config->data_dir) && reunited_new(config, &reunited, problem))
+		refuse_named(preflight, CONFIG_sync_rules, problem);
+	reunited_free(reunited);
 	sync_daemon_free(daemon);
 	if (config->sync_ca[0] && enrol_hub_check_ca(config->data_dir, config->sync_ca, problem))
 		preflight_refuse(preflight, CONFIG_sync_ca, "%s", problem);

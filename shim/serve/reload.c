@@ -3,6 +3,7 @@
  * of this: they are read whenever their files change. */
 #include "shim/base/log.h"
 #include "shim/serve/internal.h"
+#include "shim/serve/paired.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,6 +69,7 @@ void program_reload(struct program *program)
 		name_the_rest(&program->config, &fresh);
 		if (program->sync)
 			sync_daemon_reload(program->sync);
+		paired_reload(program);
 		log_info("reloaded");
 	} else {
 		log_mistakes(&findings);

@@ -2,17 +2,24 @@
 #include "shim/serve/reunited.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/input.h"
 #include "shim/base/list.h"
+#include "shim/base/log.h"
+#include "shim/base/small_file.h"
 #include "sync/inspect/inspect.h"
 #include "sync/ledger/reunion.h"
 #include "sync/ledger/stamper.h"
 #include "sync/limits.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct reunited {
 	struct reunion reunion;
-	struct rules *rules; /* made when they are needed, which is never for most pairs */
+	struct rules *rules;		      /* the writer's */
+	_Atomic(struct rules *) next_rules;   /* loaded, and not yet taken by the writer */
+	uint8_t rules_hash[RULES_HASH_BYTES]; /* of the rules that were loaded last */
 	struct store_reader *reader;
 
 	/* For who asks: it knows the journal, and is never started. */
@@ -22,13 +29,80 @@ struct reunited {
 	struct inspect *inspect;
 };
 
+/* --- rules ------------------------------------------------------------------------------------ */
+
+static enum err read_rules(const char *path, struct rules **ret_rules, char problem[PROBLEM_BYTES])
+{
+	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	char why[RULES_PROBLEM_BYTES] = "";
+	int error;
+	enum err e;
+
+	if (!path[0])
+		return rules_builtin(PROFILE_TWIN, ret_rules);
+	error = small_file_take(input_open(path, INPUT_WAIT_MS), &text);
+	e = error ? ERR_STORAGE : rules_parse(buffer_bytes(&text), ret_rules, why);
+	buffer_fini(&text);
+	if (e && !why[0])
+		snprintf(why, sizeof(why), "%s", error ? strerror(error) : err_text(e));
+	if (e)
+		snprintf(problem, PROBLEM_BYTES, "cannot load --sync-rules %.150s: %.330s", path,
+			 why);
+	return e;
+}
+
+static enum err load_rules(struct reunited *reunited, const char *path, char problem[PROBLEM_BYTES])
+{
+	uint8_t hash[RULES_HASH_BYTES];
+	struct rules *rules = NULL;
+	enum err e = read_rules(path, &rules, problem);
+
+	if (!e)
+		e = rules_hash(rules, hash);
+	if (e) {
+		rules_free(rules);
+		return e;
+	}
+	memcpy(reunited->rules_hash, hash, sizeof(hash));
+	rules_free(atomic_exchange(&reunited->next_rules, rules));
+	return ERR_OK;
+}
+
+void reunited_reload(struct program *program)
+{
+	char problem[PROBLEM_BYTES] = "out of memory";
+
+	if (load_rules(program->reunited, program->config.sync_rules, problem))
+		log_warn("pair: keeping the previous rules for merging after a split brain",
+			 LOG_STRING("error", problem));
+}
+
+struct bytes reunited_rules_hash(const struct reunited *reunited)
+{
+	return bytes_of(reunited->rules_hash, sizeof(reunited->rules_hash));
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+enum err reunited_new(const struct config *config, struct reunited **ret_reunited,
+		      char problem[PROBLEM_BYTES])
+{
+	struct reunited *reunited = calloc(1, sizeof(*reunited));
+	enum err e = reunited ? load_rules(reunited, config->sync_rules, problem)
+			      : fault(ERR_NOMEM, "the split-brain merge");
+
+	if (e)
+		free(reunited);
+	else
+		*ret_reunited = reunited;
+	return e;
+}
+
 struct store_stamp reunited_stamp(struct program *program, struct store_stamp sync)
 {
 	if (!program->pair)
 		return sync;
-	program->reunited = calloc(1, sizeof(*program->reunited));
-	if (program->reunited)
-		program->reunited->reunion.stamp = sync;
+	program->reunited->reunion.stamp = sync;
 	return pair_stamp(program->pair, &sync);
 }
 
@@ -41,6 +115,7 @@ void reunited_free(struct reunited *reunited)
 	stamper_free(reunited->stamper);
 	rules_free(reunited->shown_rules);
 	rules_free(reunited->rules);
+	rules_free(atomic_load(&reunited->next_rules));
 	store_reader_free(reunited->reader);
 	free(reunited);
 }
@@ -116,7 +191,7 @@ static enum err decide(void *context, const struct decision *decision, decided_f
 	enum err e;
 
 	if (!deciding)
-		return fault(ERR_NOMEM, "a decision");
+		return fault(ERR_NOMEM, "a conflict resolution");
 	arena_init(&deciding->arena, KEY_ARENA_BYTES);
 	deciding->program = program;
 	deciding->decision.seen = decision->seen;
@@ -129,7 +204,7 @@ static enum err decide(void *context, const struct decision *decision, decided_f
 	e = arena_copy(&deciding->arena, decision->key, &deciding->decision.key) &&
 			    arena_copy(&deciding->arena, decision->value, &deciding->decision.value)
 		    ? store_submit(program->store, &deciding->op)
-		    : fault(ERR_NOMEM, "a decision of %zu bytes", decision->value.size);
+		    : fault(ERR_NOMEM, "a conflict resolution of %zu bytes", decision->value.size);
 	if (e)
 		free_deciding(deciding);
 	return e;
@@ -157,7 +232,7 @@ struct inspect *reunited_inspect(struct program *program)
 {
 	struct reunited *reunited = program->reunited;
 
-	if (!reunited || program->sync)
+	if (!program->pair || program->sync)
 		return NULL;
 	if (!reunited->shown_rules && open_journal(program))
 		return NULL;
@@ -169,12 +244,20 @@ struct inspect *reunited_inspect(struct program *program)
 static enum err get_ready(struct program *program)
 {
 	struct reunited *reunited = program->reunited;
-	enum err e = rules_builtin(PROFILE_TWIN, &reunited->rules);
 
-	reunited->reunion.rules = reunited->rules;
 	reunited->reunion.here = pair_box(program->pair);
 	reunited->reunion.journaled = JOURNAL_BYTES_MAX; /* what is there is not known */
-	return e ? e : store_reader_new(program->store, &reunited->reader);
+	return store_reader_new(program->store, &reunited->reader);
+}
+
+static void take_next_rules(struct reunited *reunited)
+{
+	struct rules *next = atomic_exchange(&reunited->next_rules, NULL);
+
+	if (!next)
+		return;
+	rules_free(reunited->rules);
+	reunited->reunion.rules = reunited->rules = next;
 }
 
 /* Also where an engine does so: it does not know of these entries before its next start. */
@@ -198,10 +281,9 @@ enum err reunited_merge(void *context, struct apply *apply, const struct pair_ch
 		.there_meta = change->after_meta,
 		.lease = change->lease,
 	};
-	enum err e = reunited ? ERR_OK : fault(ERR_NOMEM, "what the other box wrote apart");
+	enum err e = reunited->reader ? ERR_OK : get_ready(program);
 
-	if (!e && !reunited->reader)
-		e = get_ready(program);
+	take_next_rules(reunited);
 	if (!e)
 		e = trim_journal(reunited, apply);
 	return e ? e : reunion_take(&reunited->reunion, apply, &taken);

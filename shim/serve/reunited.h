@@ -11,6 +11,13 @@
 
 struct reunited;
 
+/* Loads --sync-rules, or the built-in rules without that option. */
+enum err reunited_new(const struct config *config, struct reunited **ret_reunited,
+		      char problem[PROBLEM_BYTES]);
+/* Loads the rules again.  After an error, which is logged, the previous rules stay in effect. */
+void reunited_reload(struct program *program);
+struct bytes reunited_rules_hash(const struct reunited *reunited); /* until the next reload */
+
 /* What the store is to call: sync's hook, and the pair's before it. */
 struct store_stamp reunited_stamp(struct program *program, struct store_stamp sync);
 void reunited_free(struct reunited *reunited);

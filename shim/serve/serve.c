@@ -109,6 +109,7 @@ static void stop_all(struct program *program)
 	hub_free(program->hub);
 	pair_close(program->pair);
 	forward_free(program->forward);
+	pair_member_free(program->member);
 	shared_free(program->shared);
 	reunited_free(program->reunited);
 	hub_witness_free(program->witness);
@@ -246,6 +247,7 @@ int serve_main(int arg_count, char **args)
 		free(program);
 		return EXIT_FAILED;
 	}
+	paired_restore_name();
 	program->arg_count = arg_count;
 	program->args = args;
 	if (!config_load(&program->config, arg_count, args, environ, &findings)) {

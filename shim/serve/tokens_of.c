@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/serve/tokens_of.h"
 
+#include "shim/auth/jwt_key.h"
 #include "shim/auth/password.h"
 #include "shim/base/log.h"
 #include "shim/config/config_values.h"
 
+#include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define TTL_DEFAULT_NS (300 * NS_PER_SECOND) /* etcd's, for both kinds */
 
 /* One "name=value" behind "jwt". */
 static bool take_option(char *text, struct jwt_options *options)
@@ -41,19 +45,18 @@ static enum err open_key(char *text, struct jwt **ret_jwt, char *problem, size_t
 
 	if (!is_simple && strcmp(word, "jwt") != 0) {
 		snprintf(problem, problem_bytes,
-			 "--auth-token: \"%s\" is not understood: say simple, or jwt with its keys",
-			 word);
+			 "--auth-token: unknown token type \"%s\". Use simple or jwt", word);
 		return ERR_AUTH_BAD_CHANGE;
 	}
 	while ((word = strsep(&rest, ",")))
 		if (!take_option(word, &options)) {
 			snprintf(problem, problem_bytes,
-				 "--auth-token: \"%s\" is no option of tokens: say NAME=VALUE",
-				 word);
+				 "--auth-token: invalid option \"%s\". Use NAME=VALUE", word);
 			return ERR_AUTH_BAD_CHANGE;
 		}
 	if (is_simple) {
-		log_warn("simple tokens have no options; --auth-token-ttl says how long one lasts");
+		log_warn("options of simple tokens are ignored; set their lifetime with"
+			 " --auth-token-ttl");
 		return ERR_OK;
 	}
 	e = jwt_new(&options, ret_jwt, why);
@@ -74,6 +77,52 @@ static int cost_of(const struct config *config)
 	return PASSWORD_COST_DEFAULT;
 }
 
+/* An HMAC key has no public part, so its signature of a fixed text identifies it. */
+static bool digest_key(const struct jwt_key *key, uint8_t ret_digest[SHA256_DIGEST_LENGTH])
+{
+	uint8_t signature[JWT_SIGNATURE_BYTES_MAX], *der = NULL;
+	size_t size = 0;
+	int der_size;
+
+	if (jwt_key_method(key)[0] == 'H')
+		return !jwt_key_sign(key, BYTES_LITERAL("kedge pair"), signature, &size) &&
+		       SHA256(signature, size, ret_digest);
+	der_size = i2d_PUBKEY(key->pkey, &der);
+	if (der_size > 0)
+		SHA256(der, (size_t)der_size, ret_digest);
+	OPENSSL_free(der);
+	return der_size > 0;
+}
+
+bool tokens_summarize(const struct config *config, struct tokens_summary *ret_summary)
+{
+	char *text = strdup(config->auth_token), *rest = text, *word = strsep(&rest, ",");
+	struct tokens_summary summary = {.method = "simple"};
+	struct jwt_options options = {0};
+	char why[JWT_PROBLEM_BYTES];
+	struct jwt_key key;
+	bool ok = word;
+
+	summary.is_jwt = ok && !strcmp(word, "jwt");
+	while (summary.is_jwt && (word = strsep(&rest, ",")))
+		take_option(word, &options);
+	summary.ttl_ns =
+		summary.is_jwt ? options.ttl_ns : (int64_t)config->auth_token_ttl * NS_PER_SECOND;
+	if (!summary.ttl_ns)
+		summary.ttl_ns = TTL_DEFAULT_NS;
+	if (summary.is_jwt)
+		ok = !jwt_key_open(&options, &key, why);
+	if (summary.is_jwt && ok) {
+		summary.method = jwt_key_method(&key);
+		ok = digest_key(&key, summary.key_digest);
+		jwt_key_close(&key);
+	}
+	free(text);
+	if (ok)
+		*ret_summary = summary;
+	return ok;
+}
+
 enum err tokens_of(const struct config *config, struct rpc_config *rpc, char *problem,
 		   size_t problem_bytes)
 {
@@ -88,7 +137,7 @@ enum err tokens_of(const struct config *config, struct rpc_config *rpc, char *pr
 		return ERR_OK;
 	text = strdup(config->auth_token);
 	e = text ? open_key(text, &rpc->jwt, problem, problem_bytes)
-		 : fault(ERR_NOMEM, "the key of tokens");
+		 : fault(ERR_NOMEM, "the JWT key");
 	free(text);
 	return e;
 }

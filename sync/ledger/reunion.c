@@ -140,10 +140,19 @@ static enum err note_lost(struct reunion *reunion, struct apply *apply, struct b
 
 /* --- a key ------------------------------------------------------------------------------------ */
 
+/* Sync knows the rule of a key that it replicates, also below the prefix of a site at a hub. */
+static const struct rule *rule_of(const struct reunion *reunion, struct bytes key)
+{
+	const struct store_stamp *hook = &reunion->stamp;
+	const struct rule *rule = hook->stamp ? hook->in_scope(hook->context, key) : NULL;
+
+	return rule ? rule : rules_find(reunion->rules, key);
+}
+
 static enum err take(struct reunion *reunion, struct apply *apply,
 		     const struct reunion_change *change, struct arena *arena)
 {
-	const struct rule *rule = rules_find(reunion->rules, change->key);
+	const struct rule *rule = rule_of(reunion, change->key);
 	const struct policy policy = {
 		.update_wins = rule->existence == EXISTENCE_UPDATE_WINS,
 		.atomic = rule->atomic,
