@@ -142,11 +142,18 @@ ok "the term does not fall when a member leaves its pair" [ "$(term a)" -gt "$be
 before=$(term a)
 end a TERM
 pair a create --address "$address" | jq -r .token | "$kedge" pair join - --data-dir c >/dev/null
-member a
-member c
+for name in a c; do
+	openssl genpkey -algorithm ed25519 -out $name.key
+	member $name --auth-token "jwt,sign-method=EdDSA,priv-key=$name.key"
+done
 until_true 30 is c follows
 ok "nor in its next pair" [ "$(term a)" -gt "$before" ]
 ok "whose new member reports the same term" [ "$(term a)" = "$(term c)" ]
+ok "different JWT keys are a mismatch" until_true 10 mismatches c auth-token-key
+end c TERM
+openssl pkey -in a.key -pubout -out a.pub
+member c --auth-token jwt,sign-method=EdDSA,pub-key=a.pub
+ok "the public half of the same key is none" until_true 20 mismatches a
 end c TERM
 end a TERM
 echo 'rules: [' >c.yaml

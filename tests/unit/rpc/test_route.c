@@ -361,6 +361,7 @@ static void test_who_is_asked_and_does_not_lead_says_so(void **state)
 	serve(rig, LEAD_THERE);
 	assert_int_equal(other.status, err_status(ERR_NOT_LEADER));
 	assert_string_equal(other.text, err_text(ERR_NOT_LEADER));
+	assert_true(other.relay.is_declined);
 	answer(LEAD_UNSENT, 0);
 	other.who = LEAD_ALONE;
 	assert_int_equal(revision_of_put(rig, put), 2);

@@ -96,7 +96,7 @@ static void test_long_names_leave_room_for_the_mend(void **state)
 		used += (size_t)snprintf(cluster + used, sizeof(cluster) - used,
 					 "%0100d=http://10.0.0.1:%d,", i, i + 1);
 	refused(f, ARGS(cluster), no_environment, "names 40 members");
-	refused(f, ARGS(cluster), no_environment, "Start one replica without it");
+	refused(f, ARGS(cluster), no_environment, "Start one replica without this option");
 }
 
 int main(void)
