@@ -7,6 +7,7 @@
 #include "shim/config/flag.h"
 #include "shim/copy/input_file.h"
 #include "shim/copy/save.h"
+#include "shim/pair/in_sync.h"
 #include "shim/verb/snapshot_keep.h"
 
 #include <assert.h>
@@ -118,12 +119,23 @@ static void report_saved(FILE *out, const char *name, const struct snapshot_stat
 		(long long)found->total_bytes);
 }
 
+/* Before the copy starts: a member that catches up meanwhile does not make it complete. */
+static void warn_if_behind(const char *data_dir)
+{
+	const char *warning = in_sync_backup_warning(data_dir);
+
+	if (warning)
+		plain_line(stderr, "kedge snapshot: warning: %s", warning);
+}
+
 static int save_file(const char *data_dir, const char *path)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct snapshot_status found;
-	enum err e = save_snapshot(data_dir, path, &found, problem);
+	enum err e;
 
+	warn_if_behind(data_dir);
+	e = save_snapshot(data_dir, path, &found, problem);
 	if (e)
 		return fail(e, problem);
 	report_saved(stdout, path, &found);
@@ -156,6 +168,8 @@ static int save_stream(const char *data_dir, int fd, const char *name)
 		return EXIT_FAILED;
 	}
 	signal(SIGPIPE, SIG_IGN);
+	if (!is_open_as(&output, STDERR_FILENO))
+		warn_if_behind(data_dir);
 	e = save_to_stream(data_dir, fd, name, &found, problem);
 	if (e)
 		return fail(e, problem);
