@@ -38,7 +38,7 @@ bool box_key_make(struct buffer *pem)
 	}
 	BIO_free(bio);
 	EVP_PKEY_free(key);
-	return ok ? true : failed("a key for the pair cannot be made");
+	return ok ? true : failed("cannot generate a private key");
 }
 
 static EVP_PKEY *key_read(struct bytes pem)
@@ -71,7 +71,7 @@ bool box_key_fingerprint(struct bytes pem, uint8_t ret_fingerprint[BOX_FINGERPRI
 
 	X509_PUBKEY_free(public_key);
 	EVP_PKEY_free(key);
-	return ok ? true : failed("the key of this box cannot be read");
+	return ok ? true : failed("cannot read the private key");
 }
 
 /* --- TLS -------------------------------------------------------------------------------------- */
@@ -119,7 +119,7 @@ SSL_CTX *box_key_context(struct bytes pem, const uint8_t *other)
 	EVP_PKEY_free(key);
 	if (!ok) {
 		SSL_CTX_free(ssl);
-		failed("the keys of the pair cannot be used");
+		failed("cannot set up TLS with the private key");
 		return NULL;
 	}
 	SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);

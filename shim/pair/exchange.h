@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* exchange.h - one small message over a blocking TLS connection, with a time limit.  Shared by both
- * ends of the witness's protocol. */
+/* exchange.h - one small message over a blocking TLS connection, with a time limit: the
+ * member's end of the witness protocol. */
 #ifndef SHIM_PAIR_EXCHANGE_H
 #define SHIM_PAIR_EXCHANGE_H
 
@@ -8,8 +8,9 @@
 
 #include <openssl/ssl.h>
 
-/* Reads and writes end after so long. */
-void exchange_limit(int fd, int wait_ms);
+/* Returns a blocking TCP socket, or -1 and the cause. Connecting and each later read or write time
+ * out after WITNESS_WAIT_MS. */
+int exchange_connect(const char *address, const char **ret_why);
 bool exchange_send(SSL *ssl, struct bytes message);
 /* Appends what came. */
 bool exchange_receive(SSL *ssl, struct buffer *message);

@@ -11,19 +11,23 @@
  *
  * Ownership: register_new() .. register_free().  Threads: any.
  * Errors: a question that cannot be noted is refused, with a word on why.
- * Limits: REGISTER_PAIRS_MAX. */
+ * Limits: REGISTER_PAIRS_MAX entries, or the number given to register_manage(). */
 #ifndef SHIM_PAIR_REGISTER_H
 #define SHIM_PAIR_REGISTER_H
 
+#include "shim/base/clock.h"
 #include "shim/pair/state.h"
 
-#define REGISTER_PAIRS_MAX 1000
+#define REGISTER_PAIRS_MAX 10000	     /* where registering needs a credential */
+#define REGISTER_OPEN_PAIRS_MAX 1000	     /* where any client may register */
+#define REGISTER_IDLE_MS (24 * 3600 * 1000LL) /* members poll every 30 s */
 #define WITNESS_TEXT_BYTES 200
 
 enum question_kind {
-	QUESTION_LOOK,	/* is it there, and does it know the pair? */
-	QUESTION_ASK,	/* may this box go on alone, in the turn after this one? */
-	QUESTION_TEACH, /* this box leads, in this turn */
+	QUESTION_LOOK,	      /* is it there, and does it know the pair? */
+	QUESTION_ASK,	      /* may this box go on alone, in the turn after this one? */
+	QUESTION_TEACH,	      /* this box leads, in this turn */
+	QUESTION_FORGET = 60, /* the pair has moved to another witness in this turn */
 };
 
 struct question {
@@ -33,6 +37,9 @@ struct question {
 	uint64_t turn;
 	uint64_t run;	/* TEACH: of the answer that said UNKNOWN; else void */
 	uint64_t asker; /* ASK: see struct pair_box; 0: not said */
+	uint8_t credential[PAIR_CREDENTIAL_BYTES]; /* TEACH: see witness_token.h; zeroed: none */
+	/* Set at the witness, never sent: why this client may not register a new pair, or NULL. */
+	const char *registration_refusal;
 };
 
 enum answer_kind {
@@ -68,6 +75,23 @@ struct register_shelf {
 
 /* Before the first question; the shelf outlives the book. */
 void register_share(struct register_book *book, const struct register_shelf *shelf);
+/* For a register that owns its directory, before the first question: loads all entries and limits
+ * their number. When the register is full, a new pair replaces an entry that holds no vote and
+ * either was never used after its registration or has been idle for REGISTER_IDLE_MS. */
+enum err register_manage(struct register_book *book, size_t pairs_max, const struct clock *clock,
+			 char problem[PAIR_PROBLEM_BYTES]);
+
+struct register_stats {
+	uint64_t pairs;
+	uint64_t pairs_max;
+	uint64_t evictions;
+	uint64_t write_errors;
+	bool last_write_failed;
+};
+
+/* Does not wait for a question that is being answered. */
+struct register_stats register_stats(const struct register_book *book);
+
 /* What it promises is on the disk when it returns. */
 void register_answer(struct register_book *book, const struct question *question,
 		     struct reply *ret_reply);

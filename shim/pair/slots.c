@@ -16,8 +16,7 @@ static const char magic[8] = "kedgslot"; /* without its NUL */
 
 static enum err failed(char *problem, const char *what, const char *path)
 {
-	snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot %s %.300s (%s)", what, path,
-		 strerror(errno));
+	snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot %s %.300s: %s", what, path, strerror(errno));
 	return ERR_STORAGE;
 }
 
@@ -147,7 +146,8 @@ static enum err read_newest(struct slots *slots, struct buffer *contents, const 
 	if (!slots->number) {
 		if (!both[0][0] && !both[1][0])
 			return ERR_OK; /* made, and never written */
-		snprintf(problem, SLOTS_PROBLEM_BYTES, "%.300s is damaged", path);
+		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot read %.300s: the file is damaged",
+			 path);
 		return ERR_DAMAGED;
 	}
 	if (!buffer_append(contents, bytes_of(both[newest] + HEAD_BYTES,
@@ -164,7 +164,7 @@ enum err slots_open(const char *path, bool make, struct slots *ret_slots, struct
 	*ret_slots = (struct slots){.fd = open(path, O_RDWR | O_CLOEXEC)};
 	if (ret_slots->fd < 0 && errno == ENOENT) {
 		if (!make) {
-			snprintf(problem, SLOTS_PROBLEM_BYTES, "there is no %.300s", path);
+			snprintf(problem, SLOTS_PROBLEM_BYTES, "%.300s does not exist", path);
 			return ERR_KEY_NOT_FOUND;
 		}
 		ret_slots->fd = make_file(path);
@@ -186,7 +186,8 @@ enum err slots_write(struct slots *slots, struct bytes contents, char problem[SL
 	slot_make(slot, number, contents);
 	if (!write_at(slots->fd, slot, SLOT_BYTES, (off_t)(number % 2) * SLOT_BYTES) ||
 	    fdatasync(slots->fd)) {
-		snprintf(problem, SLOTS_PROBLEM_BYTES, "a write failed (%s)", strerror(errno));
+		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot write to the disk: %s",
+			 strerror(errno));
 		return ERR_STORAGE;
 	}
 	slots->number = number;

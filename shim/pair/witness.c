@@ -5,10 +5,6 @@
 #include "api/proto/pair.pb-c.h"
 #include "shim/pair/exchange.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <netdb.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,74 +12,22 @@
 
 static bool refuse(char *problem, const char *address, const char *why)
 {
-	snprintf(problem, PAIR_PROBLEM_BYTES, "no witness answers at %.130s: %s", address, why);
+	snprintf(problem, PAIR_PROBLEM_BYTES, "cannot query the witness at %.130s: %s", address,
+		 why);
 	return false;
-}
-
-/* --- the way there ---------------------------------------------------------------------------- */
-
-static bool wait_for(int fd)
-{
-	struct pollfd poll_fd = {.fd = fd, .events = POLLOUT};
-	int error = ETIMEDOUT;
-	socklen_t size = sizeof(error);
-
-	if (poll(&poll_fd, 1, WITNESS_WAIT_MS) == 1)
-		getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-	errno = error;
-	return !error;
-}
-
-static int connect_to(const struct addrinfo *at)
-{
-	int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), reason;
-
-	if (fd < 0)
-		return -1;
-	if ((!connect(fd, at->ai_addr, at->ai_addrlen) || errno == EINPROGRESS) && wait_for(fd) &&
-	    !fcntl(fd, F_SETFL, 0)) {
-		exchange_limit(fd, WITNESS_WAIT_MS);
-		return fd;
-	}
-	reason = errno;
-	close(fd);
-	errno = reason;
-	return -1;
-}
-
-static int reach(const char *address, char *problem)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	const char *colon = strrchr(address, ':');
-	struct addrinfo *found = NULL;
-	char host[PAIR_ADDRESS_BYTES];
-	bool is_quoted = address[0] == '[';
-	int fd, e;
-
-	if (!colon || colon == address) {
-		refuse(problem, address, "an address is HOST:PORT");
-		return -1;
-	}
-	snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * is_quoted,
-		 address + is_quoted);
-	e = getaddrinfo(host, colon + 1, &hints, &found);
-	if (e) {
-		refuse(problem, address, gai_strerror(e));
-		return -1;
-	}
-	fd = connect_to(found);
-	if (fd < 0)
-		refuse(problem, address, strerror(errno));
-	freeaddrinfo(found);
-	return fd;
 }
 
 /* --- one question ----------------------------------------------------------------------------- */
 
 static struct bytes pack(const struct question *question, uint8_t packed[WITNESS_MESSAGE_BYTES_MAX])
 {
+	static const uint8_t none[PAIR_CREDENTIAL_BYTES];
 	Kedge__Pair__WitnessQuestion message = KEDGE__PAIR__WITNESS_QUESTION__INIT;
 
+	if (question->kind == QUESTION_TEACH &&
+	    memcmp(question->credential, none, sizeof(none)) != 0)
+		message.credential = (ProtobufCBinaryData){
+			PAIR_CREDENTIAL_BYTES, (uint8_t *)(uintptr_t)question->credential};
 	message.kind = (Kedge__Pair__WitnessQuestion__Kind)question->kind;
 	message.pair = (ProtobufCBinaryData){PAIR_ID_BYTES, (uint8_t *)(uintptr_t)question->pair};
 	message.box = question->box;
@@ -129,7 +73,7 @@ static bool ask_by_way(const struct witness_at *witness, const struct question *
 	bool ok = witness->way(witness->way_context, pack(question, packed), &answer, problem);
 
 	if (ok && !unpack(buffer_bytes(&answer), reply))
-		ok = refuse(problem, witness->address, "it said what is no answer");
+		ok = refuse(problem, witness->address, "the response is malformed");
 	buffer_fini(&answer);
 	return ok;
 }
@@ -151,13 +95,14 @@ static bool talk(SSL *ssl, struct witness_at *witness, const struct question *qu
 		 struct reply *reply, char *problem)
 {
 	if (SSL_connect(ssl) != 1)
-		return refuse(problem, witness->address, "something else answers, or too slowly");
+		return refuse(problem, witness->address, "the TLS handshake failed or timed out");
 	if (!is_known(ssl, witness))
-		return refuse(problem, witness->address,
-			      "it has another key than when the pair was made. If it was set up"
-			      " anew, put its old folder back, or make the pair anew");
+		return refuse(
+			problem, witness->address,
+			"its key has changed. If the witness was reinstalled, restore its data"
+			" directory or run `kedge pair set --witness HOST:PORT`");
 	if (!exchange(ssl, question, reply))
-		return refuse(problem, witness->address, "it hung up, or is too slow");
+		return refuse(problem, witness->address, "the connection was closed or timed out");
 	SSL_shutdown(ssl);
 	return true;
 }
@@ -165,6 +110,7 @@ static bool talk(SSL *ssl, struct witness_at *witness, const struct question *qu
 bool witness_ask(struct witness_at *witness, const struct question *question,
 		 struct reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
 {
+	const char *why = "out of memory";
 	SSL_CTX *context;
 	SSL *ssl;
 	bool ok = false;
@@ -172,13 +118,13 @@ bool witness_ask(struct witness_at *witness, const struct question *question,
 
 	if (witness->way)
 		return ask_by_way(witness, question, ret_reply, problem);
-	fd = reach(witness->address, problem);
+	fd = exchange_connect(witness->address, &why);
 	context = fd >= 0 ? SSL_CTX_new(TLS_client_method()) : NULL;
 	ssl = context ? SSL_new(context) : NULL;
 	if (ssl && SSL_set_min_proto_version(ssl, TLS1_3_VERSION) && SSL_set_fd(ssl, fd))
 		ok = talk(ssl, witness, question, ret_reply, problem);
-	else if (fd >= 0)
-		refuse(problem, witness->address, "memory is out");
+	else
+		refuse(problem, witness->address, why);
 	SSL_free(ssl);
 	SSL_CTX_free(context);
 	if (fd >= 0)
@@ -254,7 +200,7 @@ enum err witness_caller_new(struct loop *loop, const struct witness_at *witness,
 	struct witness_caller *caller = calloc(1, sizeof(*caller));
 
 	if (!caller)
-		return fault(ERR_NOMEM, "who asks the witness");
+		return fault(ERR_NOMEM, "the witness client");
 	caller->loop = loop;
 	caller->witness = *witness;
 	caller->on_answer = on_answer;

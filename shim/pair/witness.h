@@ -5,7 +5,8 @@
  *                                           <- size, 2 bytes | WitnessAnswer, then the end
  *
  * The box knows the witness by the fingerprint of its key, which `kedge pair create` took down.
- * The witness takes whoever comes: a pair goes by 16 random bytes that only its boxes know.
+ * A pair is identified by 16 random bytes that only its members know. A witness may require a token
+ * to register a new pair (witness_token.h).
  *
  * Threads: witness_ask() from any, and it waits; a caller has a thread for that. */
 #ifndef SHIM_PAIR_WITNESS_H
@@ -51,12 +52,20 @@ void witness_caller_free(struct witness_caller *caller);
 
 /* --- the other end ---------------------------------------------------------------------------- */
 
-/* Answers one WitnessQuestion; false: it is none.  Waits for the disk.  may_learn: the pair may be
- * taken down if it is new. */
-bool witness_answer(struct register_book *book, struct bytes question, bool may_learn,
-		    struct buffer *answer);
-/* `kedge witness`: answers at this address until the process ends.  Returns only on a failure, with
- * a word on it. */
-void witness_serve(const char *listen, const char *data_dir, char problem[PAIR_PROBLEM_BYTES]);
+/* False: the bytes are not a WitnessQuestion. */
+bool witness_decode(struct bytes bytes, struct question *ret_question);
+/* Appends the WitnessAnswer, and logs votes and registrations. Waits for the disk. */
+bool witness_answer(struct register_book *book, const struct question *question,
+		    struct buffer *answer, enum answer_kind *ret_kind);
+
+struct witness_config {
+	const char *listen; /* HOST:PORT */
+	const char *data_dir;
+	const char *token_file;	  /* created if missing; NULL: any client may register a pair */
+	const char *metrics_urls; /* comma-separated http URLs, or NULL */
+};
+
+/* `kedge witness`: serves until the process ends. Returns only when it cannot start. */
+void witness_serve(const struct witness_config *config, char problem[PAIR_PROBLEM_BYTES]);
 
 #endif

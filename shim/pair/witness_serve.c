@@ -1,181 +1,152 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* witness_serve.c - the witness's end: a thread for each question, for as long as that takes. */
-#include "api/proto/pair.pb-c.h"
+/* witness_serve.c - `kedge witness`: the loop serves the connections, and pool threads answer the
+ * questions, so that a slow disk delays neither deadlines nor /health. */
+#include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/exchange.h"
+#include "shim/net/oneshot.h"
+#include "shim/pair/witness_service.h"
 
 #include <errno.h>
-#include <netdb.h>
-#include <poll.h>
-#include <pthread.h>
-#include <stdatomic.h>
+#include <fcntl.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define GUESTS_MAX 64 /* more are hung up on */
-#define GUEST_WAIT_MS 3000
-#define BACKLOG 64
+#define EXCHANGE_MS 3000 /* from accept to response, whatever the client sends meanwhile */
+#define STRANGERS_MAX 512 /* connections without a complete request */
+#define PATIENCE_MS 400	  /* before such a connection may be closed to admit a new one */
+#define ACCEPTS_PER_TURN 16
+#define METRICS_CONNECTIONS_MAX 64
+#define METRICS_URLS_MAX 4
 
-struct host {
-	SSL_CTX *ssl;
-	struct register_book *book;
-	atomic_int guests;
-};
+#define TOKEN_MISSING                                                                              \
+	"the witness requires a token to register a pair. Pass it to `kedge pair create` or"       \
+	" `kedge pair set` with --witness-token-file (upgrade kedge 0.3.0 first)"
+#define TOKEN_WRONG                                                                                \
+	"the witness token is wrong or has changed. Pass the current token to `kedge pair create`" \
+	" or `kedge pair set` with --witness-token-file"
 
-struct guest {
-	struct host *host;
-	int fd;
+struct request {
+	struct loop_job job;
+	struct witness_service *service;
+	struct oneshot *oneshot;
+	struct question question;
+	struct buffer answer;
+	enum answer_kind kind;
+	bool ok;
 };
 
 /* --- one question ----------------------------------------------------------------------------- */
 
-static bool take_question(struct bytes bytes, struct question *question)
+static const char *check_credential(const struct witness_service *service,
+				    const struct question *question)
 {
-	Kedge__Pair__WitnessQuestion *message =
-		kedge__pair__witness_question__unpack(NULL, bytes.size, bytes.data);
-	bool ok = message && message->pair.len == PAIR_ID_BYTES && message->box <= 1 &&
-		  (unsigned)message->kind <= QUESTION_TEACH && message->turn < UINT64_MAX;
+	static const uint8_t none[PAIR_CREDENTIAL_BYTES];
+	uint8_t expected[PAIR_CREDENTIAL_BYTES];
 
-	if (ok) {
-		*question = (struct question){
-			.kind = (enum question_kind)message->kind,
-			.box = (uint8_t)message->box,
-			.turn = message->turn,
-			.run = message->run,
-			.asker = message->asker,
-		};
-		memcpy(question->pair, message->pair.data, PAIR_ID_BYTES);
-	}
-	if (message)
-		kedge__pair__witness_question__free_unpacked(message, NULL);
-	return ok;
-}
-
-static bool give_reply(const struct reply *reply, struct buffer *answer)
-{
-	Kedge__Pair__WitnessAnswer message = KEDGE__PAIR__WITNESS_ANSWER__INIT;
-	uint8_t packed[WITNESS_MESSAGE_BYTES_MAX];
-
-	message.kind = (Kedge__Pair__WitnessAnswer__Kind)reply->kind;
-	message.turn = reply->turn;
-	message.run = reply->run;
-	message.text = (char *)(uintptr_t)reply->text;
-	return buffer_append(answer,
-			     bytes_of(packed, kedge__pair__witness_answer__pack(&message, packed)));
-}
-
-static void tell_log(const struct question *question, const struct reply *reply)
-{
-	static const char *const answers[] = {"unknown", "yes", "no", "refused"};
-	char name[16];
-
-	snprintf(name, sizeof(name), "%02x%02x%02x%02x", question->pair[0], question->pair[1],
-		 question->pair[2], question->pair[3]);
-	if (question->kind == QUESTION_LOOK)
-		return;
-	log_info(question->kind == QUESTION_ASK ? "a box asks to lead alone"
-						: "a box says that it leads",
-		 LOG_STRING("pair", name), LOG_STRING("box", question->box ? "second" : "first"),
-		 LOG_INT("turn", (int64_t)question->turn),
-		 LOG_STRING("answer", answers[reply->kind]));
-}
-
-bool witness_answer(struct register_book *book, struct bytes bytes, bool may_learn,
-		    struct buffer *answer)
-{
-	struct question question;
-	struct reply reply = {.kind = REPLY_REFUSED,
-			      .text = "the hub learns of the pair when it is linked as a site"};
-
-	if (!take_question(bytes, &question))
-		return false;
-	if (may_learn || question.kind != QUESTION_TEACH)
-		register_answer(book, &question, &reply);
-	tell_log(&question, &reply);
-	return give_reply(&reply, answer);
-}
-
-static void *serve_guest(void *context)
-{
-	struct guest guest = *(struct guest *)context;
-	struct buffer question = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX);
-	struct buffer answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX);
-	SSL *ssl = SSL_new(guest.host->ssl);
-
-	free(context);
-	exchange_limit(guest.fd, GUEST_WAIT_MS);
-	if (ssl && SSL_set_fd(ssl, guest.fd) && SSL_accept(ssl) == 1 &&
-	    exchange_receive(ssl, &question) &&
-	    witness_answer(guest.host->book, buffer_bytes(&question), true, &answer)) {
-		exchange_send(ssl, buffer_bytes(&answer));
-		SSL_shutdown(ssl);
-	}
-	buffer_fini(&question);
-	buffer_fini(&answer);
-	SSL_free(ssl);
-	close(guest.fd);
-	atomic_fetch_sub(&guest.host->guests, 1);
+	if (!service->token[0] || question->kind != QUESTION_TEACH)
+		return NULL;
+	if (!memcmp(question->credential, none, sizeof(none)))
+		return TOKEN_MISSING;
+	if (!witness_token_credential(service->token, service->fingerprint, question->pair,
+				      expected) ||
+	    CRYPTO_memcmp(expected, question->credential, sizeof(expected)) != 0)
+		return TOKEN_WRONG;
 	return NULL;
 }
 
-static void welcome(struct host *host, int fd)
+static void answer(struct loop_job *job)
 {
-	struct guest *guest = malloc(sizeof(*guest));
-	pthread_attr_t detached;
-	pthread_t thread;
-	bool ok = false;
+	struct request *request = container_of(job, struct request, job);
 
-	pthread_attr_init(&detached);
-	pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
-	if (atomic_fetch_add(&host->guests, 1) < GUESTS_MAX && guest) {
-		*guest = (struct guest){host, fd};
-		ok = !pthread_create(&thread, &detached, serve_guest, guest);
+	request->question.registration_refusal =
+		check_credential(request->service, &request->question);
+	request->ok = witness_answer(request->service->book, &request->question, &request->answer,
+				     &request->kind);
+}
+
+static void on_answered(struct loop_job *job)
+{
+	struct request *request = container_of(job, struct request, job);
+	struct witness_service *service = request->service;
+	struct bytes response = buffer_bytes(&request->answer);
+
+	service->queued--;
+	service->progress_ns = clock_now_ns(&clock_system);
+	if (request->question.kind == QUESTION_ASK && request->kind == REPLY_YES)
+		service->votes_granted++;
+	else if (request->question.kind == QUESTION_ASK)
+		service->votes_denied++;
+	else if (request->question.kind == QUESTION_TEACH && request->kind == REPLY_REFUSED)
+		service->registrations_refused++;
+	oneshot_respond(request->oneshot, request->ok ? &response : NULL);
+	buffer_fini(&request->answer);
+	free(request);
+}
+
+static bool enqueue(struct witness_service *service, struct oneshot *oneshot,
+		    const struct question *question)
+{
+	struct request *request =
+		service->queued < WITNESS_QUEUE_MAX ? malloc(sizeof(*request)) : NULL;
+
+	if (!request)
+		return false;
+	*request = (struct request){.job = {.work = answer, .done = on_answered},
+				    .service = service,
+				    .oneshot = oneshot,
+				    .question = *question,
+				    .answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX)};
+	if (loop_offload(service->loop, &request->job)) {
+		free(request);
+		return false;
 	}
-	pthread_attr_destroy(&detached);
-	if (ok)
+	if (!service->queued++)
+		service->progress_ns = clock_now_ns(&clock_system);
+	return true;
+}
+
+static void on_request(void *context, struct oneshot *oneshot, struct bytes bytes)
+{
+	struct witness_service *service = context;
+	struct question question;
+
+	service->requests++;
+	if (!witness_decode(bytes, &question))
+		service->malformed++;
+	else if (!enqueue(service, oneshot, &question))
+		service->dropped++;
+	else
 		return;
-	atomic_fetch_sub(&host->guests, 1);
-	free(guest);
-	close(fd);
+	oneshot_respond(oneshot, NULL);
 }
 
-/* --- the port --------------------------------------------------------------------------------- */
+/* --- the data directory ----------------------------------------------------------------------- */
 
-static int listen_at(const char *address, char *problem)
+/* Two processes on one directory would each give their own vote for the same epoch. */
+static bool lock_directory(struct witness_service *service, const char *data_dir, char *problem)
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
-	const char *colon = strrchr(address, ':');
-	struct addrinfo *found = NULL;
-	char host[PAIR_ADDRESS_BYTES] = "";
-	bool is_quoted = address[0] == '[';
-	int fd, on = 1;
-
-	if (colon && colon != address)
-		snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * is_quoted,
-			 address + is_quoted);
-	if (!colon || getaddrinfo(host[0] ? host : NULL, colon + 1, &hints, &found)) {
+	if (!mkdir(data_dir, 0700) || errno == EEXIST)
+		service->lock_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (service->lock_fd < 0) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
-			 "--listen %.130s is no address: write 0.0.0.0:2393", address);
-		return -1;
-	}
-	fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
-	    bind(fd, found->ai_addr, found->ai_addrlen) || listen(fd, BACKLOG)) {
-		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot listen at %.130s (%s)", address,
+			 "cannot open the data directory %.300s: %s. Check --data-dir", data_dir,
 			 strerror(errno));
-		if (fd >= 0)
-			close(fd);
-		fd = -1;
+		return false;
 	}
-	freeaddrinfo(found);
-	return fd;
+	if (!flock(service->lock_fd, LOCK_EX | LOCK_NB) || errno != EWOULDBLOCK)
+		return true; /* some network file systems cannot lock a directory */
+	snprintf(problem, PAIR_PROBLEM_BYTES,
+		 "cannot use the data directory %.300s: another witness uses it. Stop that witness"
+		 " or choose another --data-dir",
+		 data_dir);
+	return false;
 }
 
-/* --- the key ---------------------------------------------------------------------------------- */
-
-/* Made at the first start: the boxes know this witness by it. */
+/* The key is created at the first start. Members identify the witness by it. */
 static bool read_key(const char *data_dir, struct buffer *pem, char *problem)
 {
 	struct slots slots;
@@ -187,7 +158,7 @@ static bool read_key(const char *data_dir, struct buffer *pem, char *problem)
 	if (e)
 		return false;
 	if (!pem->size) {
-		snprintf(problem, PAIR_PROBLEM_BYTES, "no key can be made");
+		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot generate a key. See the log");
 		e = box_key_make(pem) ? slots_write(&slots, buffer_bytes(pem), problem)
 				      : ERR_STORAGE;
 	}
@@ -195,48 +166,143 @@ static bool read_key(const char *data_dir, struct buffer *pem, char *problem)
 	return !e;
 }
 
-static SSL_CTX *make_context(const char *data_dir, char *problem)
+static bool load_key(struct witness_service *service, const char *data_dir, char *problem)
 {
 	static const uint8_t nobody[BOX_FINGERPRINT_BYTES];
 	struct buffer pem = BUFFER_INIT(PAIR_KEY_BYTES);
-	SSL_CTX *ssl = NULL;
 
 	if (read_key(data_dir, &pem, problem)) {
-		ssl = box_key_context(buffer_bytes(&pem), nobody);
-		if (!ssl)
-			snprintf(problem, PAIR_PROBLEM_BYTES, "the key in %.300s cannot be used",
-				 data_dir);
+		snprintf(problem, PAIR_PROBLEM_BYTES,
+			 "cannot use the key in %.300s. Restore the directory from a backup",
+			 data_dir);
+		if (box_key_fingerprint(buffer_bytes(&pem), service->fingerprint))
+			service->ssl = box_key_context(buffer_bytes(&pem), nobody);
 	}
-	if (ssl)
-		SSL_CTX_set_verify(ssl, SSL_VERIFY_NONE, NULL);
+	if (service->ssl)
+		SSL_CTX_set_verify(service->ssl, SSL_VERIFY_NONE, NULL);
 	buffer_fini(&pem);
-	return ssl;
+	return service->ssl != NULL;
 }
 
-void witness_serve(const char *listen, const char *data_dir, char problem[PAIR_PROBLEM_BYTES])
+static bool open_data(struct witness_service *service, const struct witness_config *config,
+		      char *problem)
 {
-	struct host host = {0};
-	int fd;
+	const char *token_file = config->token_file;
 
-	if (mkdir(data_dir, 0700) && errno != EEXIST) {
-		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot make %.300s (%s)", data_dir,
-			 strerror(errno));
-		return;
-	}
-	host.ssl = make_context(data_dir, problem);
-	if (!host.ssl || register_new(data_dir, &host.book, problem))
-		return;
-	fd = listen_at(listen, problem);
-	if (fd < 0)
-		return;
-	log_info("ready to witness", LOG_STRING("listen", listen),
-		 LOG_STRING("data-dir", data_dir));
-	for (;;) {
-		int guest = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
+	if (register_new(config->data_dir, &service->book, problem) ||
+	    !lock_directory(service, config->data_dir, problem))
+		return false;
+	if (token_file && (!witness_token_create(token_file, problem) ||
+			   !witness_token_read(token_file, service->token, problem)))
+		return false;
+	return load_key(service, config->data_dir, problem) &&
+	       !register_manage(service->book,
+				token_file ? REGISTER_PAIRS_MAX : REGISTER_OPEN_PAIRS_MAX,
+				&clock_system, problem);
+}
 
-		if (guest >= 0)
-			welcome(&host, guest);
-		else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS)
-			poll(NULL, 0, 100); /* somebody ends */
+/* --- the ports -------------------------------------------------------------------------------- */
+
+static SSL_CTX *next_ssl(void *context)
+{
+	struct witness_service *service = context;
+
+	SSL_CTX_up_ref(service->ssl);
+	return service->ssl;
+}
+
+static bool open_port(struct witness_service *service, const char *listen, char *problem)
+{
+	static const struct oneshot_config oneshot = {on_request};
+	char url[PAIR_PROBLEM_BYTES];
+	const struct server_config config = {
+		.client_urls = (const char *const[]){url, NULL},
+		.tls = {.next_ssl = next_ssl, .next_ssl_context = service},
+		.oneshot = &oneshot,
+		.handler_context = service,
+		.connections_max = STRANGERS_MAX + WITNESS_QUEUE_MAX,
+		.shares_files = true,
+		.strangers = {.count_max = STRANGERS_MAX,
+			      .patience_ms = PATIENCE_MS,
+			      .handshake_ms = EXCHANGE_MS,
+			      .per_turn_max = ACCEPTS_PER_TURN,
+			      .late_ms = WITNESS_WAIT_MS},
+		.log_rejected = "rejected a connection to the witness",
+		.log_serving = "listening for members",
+	};
+
+	snprintf(url, sizeof(url), "https://%s", listen);
+	if (server_new(service->loop, &config, &service->port, problem)) {
+		if (!strstr(problem, url))
+			return false;
+		snprintf(problem, PAIR_PROBLEM_BYTES,
+			 "cannot listen on \"%.130s\": --listen takes HOST:PORT, such as"
+			 " 0.0.0.0:2393",
+			 listen);
+		return false;
 	}
+	return !server_listen(service->port, problem);
+}
+
+/* A server of its own, so that a flood on the other port does not hide health and metrics. */
+static bool open_metrics_port(struct witness_service *service, const char *list, char *problem)
+{
+	const char *urls[METRICS_URLS_MAX + 1] = {0};
+	const struct server_config config = {
+		.http_urls = urls,
+		.on_http = witness_http,
+		.handler_context = service,
+		.connections_max = METRICS_CONNECTIONS_MAX,
+	};
+	char text[1024], *rest = text;
+	bool ok = snprintf(text, sizeof(text), "%s", list) < (int)sizeof(text);
+
+	for (size_t i = 0; ok && rest && i < METRICS_URLS_MAX; i++) {
+		urls[i] = strsep(&rest, ",");
+		ok = !strncmp(urls[i], "http://", 7);
+	}
+	if (!ok || rest) {
+		snprintf(problem, PAIR_PROBLEM_BYTES,
+			 "cannot serve metrics on \"%.200s\": --listen-metrics-urls takes up to %d"
+			 " URLs such as http://127.0.0.1:2394",
+			 list, METRICS_URLS_MAX);
+		return false;
+	}
+	return !server_new(service->loop, &config, &service->metrics_port, problem) &&
+	       !server_listen(service->metrics_port, problem);
+}
+
+static void run(struct witness_service *service, const struct witness_config *config, char *problem)
+{
+	if (!open_port(service, config->listen, problem) ||
+	    (config->metrics_urls && !open_metrics_port(service, config->metrics_urls, problem)))
+		return;
+	snprintf(problem, PAIR_PROBLEM_BYTES, "cannot start a thread. See the log");
+	if (loop_start(service->loop))
+		return;
+	if (!config->token_file)
+		log_warn(
+			"any client that reaches this witness can register a pair. Use --token-file"
+			" to require a token");
+	log_info("ready to witness", LOG_STRING("listen", config->listen),
+		 LOG_STRING("data-dir", config->data_dir));
+	loop_join(service->loop);
+}
+
+void witness_serve(const struct witness_config *config, char problem[PAIR_PROBLEM_BYTES])
+{
+	struct witness_service service = {.lock_fd = -1};
+
+	if (open_data(&service, config, problem)) {
+		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot create the event loop. See the log");
+		if (!loop_new(&service.loop))
+			run(&service, config, problem);
+	}
+	server_free(service.metrics_port);
+	server_free(service.port);
+	loop_free(service.loop);
+	register_free(service.book);
+	SSL_CTX_free(service.ssl);
+	if (service.lock_fd >= 0)
+		close(service.lock_fd);
 }

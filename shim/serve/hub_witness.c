@@ -79,7 +79,8 @@ static enum err shelf_write(void *context, const char *path, struct bytes conten
 	}
 	if (answer.is_done || (found.mod_revision && bytes_equal(found.value, contents)))
 		return ERR_OK;
-	snprintf(problem, PAIR_PROBLEM_BYTES, "another hub was asked at the same time");
+	snprintf(problem, PAIR_PROBLEM_BYTES,
+		 "another hub answered a request of this pair at the same time");
 	return ERR_OVERTAKEN;
 }
 
@@ -139,12 +140,19 @@ static struct register_book *find_book(struct hub_witness *witness)
 }
 
 /* Two boxes of a hub that went on apart would both say yes. */
-static bool on_question(void *context, struct bytes question, bool is_ours, struct buffer *answer)
+static bool on_question(void *context, struct bytes bytes, bool is_ours, struct buffer *answer)
 {
 	struct hub_witness *witness = context;
 	struct register_book *book = paired_is_unsure(witness->program) ? NULL : find_book(witness);
+	struct question question;
+	enum answer_kind kind;
 
-	return book && witness_answer(book, question, is_ours, answer);
+	if (!book || !witness_decode(bytes, &question))
+		return false;
+	if (!is_ours)
+		question.registration_refusal =
+			"the hub registers a pair only while the pair is connected to it as a site";
+	return witness_answer(book, &question, answer, &kind);
 }
 
 enum err hub_witness_new(struct program *program)

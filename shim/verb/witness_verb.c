@@ -15,32 +15,39 @@
 
 static const char usage[] =
 	"Usage:\n"
-	"  kedge witness [--listen HOST:PORT] [--data-dir DIR]\n"
-	"      Says which of two boxes may go on when they cannot hear each other.  Runs on a\n"
-	"      third machine that both reach: a router, a NAS, any server.  It is asked at no\n"
-	"      other time, and needs some 20 KB of disk for each pair.\n"
-	"      `kedge pair create --witness HOST:PORT` names it.\n"
+	"  kedge witness [--listen HOST:PORT] [--data-dir DIR] [--token-file FILE]\n"
+	"                [--listen-metrics-urls URLS]\n"
+	"      Run a witness.  When the members of an HA pair lose contact, the witness votes\n"
+	"      for one of them.  Run it on a third machine that both members can reach.\n"
 	"\n"
-	"Without flags: " DEFAULT_LISTEN ", " DEFAULT_FOLDER ".\n"
-	"Keep DIR: a witness that has forgotten a pair says nothing until it has learnt of it\n"
-	"anew.\n";
+	"  --listen HOST:PORT          address for members (default " DEFAULT_LISTEN ")\n"
+	"  --data-dir DIR              directory for the key and the votes, 16 KiB for each pair\n"
+	"                              (default " DEFAULT_FOLDER "); keep it across restarts\n"
+	"  --token-file FILE           require the token in FILE to register a pair; FILE is\n"
+	"                              created with a random token if it does not exist\n"
+	"  --listen-metrics-urls URLS  serve /health and /metrics on these http URLs\n";
 
 int witness_main(int arg_count, char **args)
 {
-	const char *listen = DEFAULT_LISTEN, *data_dir = DEFAULT_FOLDER;
+	struct witness_config config = {.listen = DEFAULT_LISTEN, .data_dir = DEFAULT_FOLDER};
 	const struct flag flags[] = {
-		{"--listen", .value = &listen}, {"--data-dir", .value = &data_dir}, {0}};
+		{"--listen", .value = &config.listen},
+		{"--data-dir", .value = &config.data_dir},
+		{"--token-file", .value = &config.token_file},
+		{"--listen-metrics-urls", .value = &config.metrics_urls},
+		{0},
+	};
 	char *other = flag_take_all(arg_count, args, flags);
 	char problem[PAIR_PROBLEM_BYTES] = "";
 
 	if (other && verb_wants_help(1, &other))
 		return verb_usage(usage, EXIT_OK);
 	if (other) {
-		plain_line(stderr, "kedge witness: \"%s\" is not understood", other);
+		plain_line(stderr, "kedge witness: unknown argument \"%s\"", other);
 		fputc('\n', stderr);
 		return verb_usage(usage, EXIT_USAGE);
 	}
 	signal(SIGPIPE, SIG_IGN);
-	witness_serve(listen, data_dir, problem);
+	witness_serve(&config, problem);
 	return verb_fail("witness", problem);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/asked_witness.h"
 
+#include "api/proto/pair.pb-c.h"
 #include "shim/base/log.h"
 #include "sync/daemon/join_call.h"
 #include "sync/slice.h"
@@ -45,7 +46,8 @@ static void on_done(struct loop_job *job)
 
 	link_reply_send(asked->reply, asked->ok,
 			asked->ok ? buffer_bytes(&asked->answer)
-				  : BYTES_LITERAL("the question to the witness cannot be read"));
+				  : BYTES_LITERAL("the hub cannot act as the witness now, or the"
+						  " request is malformed"));
 	buffer_fini(&asked->question);
 	buffer_fini(&asked->answer);
 	free(asked);
@@ -62,6 +64,22 @@ static bool is_of_a_site(const struct sync_daemon *daemon, uint64_t pair)
 	return false;
 }
 
+/* A pair's number is the start of its id. A site may not register a pair with another number.
+ */
+static bool is_about(struct bytes question, uint64_t pair)
+{
+	Kedge__Pair__WitnessQuestion *message =
+		kedge__pair__witness_question__unpack(NULL, question.size, question.data);
+	uint64_t number = 0;
+
+	if (!message)
+		return false;
+	if (message->pair.len >= sizeof(number))
+		memcpy(&number, message->pair.data, sizeof(number));
+	kedge__pair__witness_question__free_unpacked(message, NULL);
+	return (number | 1) == pair;
+}
+
 static enum err answer_later(struct sync_daemon *daemon, uint64_t pair, struct bytes question,
 			     struct link_reply *reply)
 {
@@ -73,7 +91,8 @@ static enum err answer_later(struct sync_daemon *daemon, uint64_t pair, struct b
 	*asked = (struct asked){.job = {.work = on_work, .done = on_done},
 				.daemon = daemon,
 				.reply = reply,
-				.is_of_a_site = is_of_a_site(daemon, pair),
+				.is_of_a_site =
+					is_of_a_site(daemon, pair) && is_about(question, pair),
 				.question = BUFFER_INIT(QUESTION_BYTES_MAX),
 				.answer = BUFFER_INIT(QUESTION_BYTES_MAX)};
 	if (buffer_append(&asked->question, question))
@@ -95,9 +114,9 @@ bool asked_witness(struct sync_daemon *daemon, struct bytes request, struct link
 	memcpy(&pair, request.data, sizeof(pair));
 	request = bytes_of(request.data + sizeof(pair), request.size - sizeof(pair));
 	if (!daemon->witness)
-		why = "this hub is no witness";
+		why = "this server does not act as a witness";
 	else if (answer_later(daemon, pair, request, reply))
-		why = "memory is out";
+		why = "the hub is out of memory";
 	if (why)
 		link_reply_send(reply, false, bytes_of_string(why));
 	return true;
@@ -115,7 +134,8 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 	enum err e = enrol_self_open(data_dir, &self, problem);
 
 	if (!e && !self)
-		e = daemon_say(problem, "this box has joined no hub that could be the witness");
+		e = daemon_say(problem, "cannot use the hub as the witness: this member has not"
+					" joined a hub. Run `kedge join` first");
 	if (!e) {
 		enrol_self_identity(self, &identity);
 		e = enrol_self_credentials(self, &pem) &&
@@ -123,7 +143,7 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 				    buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
 				    buffer_append(&request, question)
 			    ? ERR_TIMEOUT
-			    : daemon_say(problem, "memory is out");
+			    : daemon_say(problem, "out of memory");
 	}
 	for (size_t i = 0; e && i < identity.hub_count; i++)
 		e = join_call_within(WAIT_MS, NULL, identity.hubs[i], bytes_of_string(pem.ca),

@@ -152,6 +152,113 @@ static void a_file_that_is_gone_is_not_forgotten(void **state)
 	assert_int_equal(ask(0, 3), REPLY_UNKNOWN);
 }
 
+/* --- a full register -------------------------------------------------------------------------- */
+
+static int64_t now_ns;
+
+static int64_t read_clock(void *context)
+{
+	(void)context;
+	return now_ns;
+}
+
+static void restart_with_limit(size_t pairs_max)
+{
+	static const struct clock clock = {.monotonic_ns = read_clock};
+
+	restart();
+	assert_int_equal(register_manage(book, pairs_max, &clock, problem), ERR_OK);
+}
+
+static struct reply send_for(uint8_t pair, enum question_kind kind, uint64_t run)
+{
+	struct question question = {.kind = kind, .pair = {pair}, .turn = 1, .run = run};
+	struct reply reply;
+
+	now_ns++;
+	register_answer(book, &question, &reply);
+	return reply;
+}
+
+static enum answer_kind register_pair(uint8_t pair)
+{
+	return send_for(pair, QUESTION_TEACH, send_for(pair, QUESTION_LOOK, 0).run).kind;
+}
+
+static bool is_registered(uint8_t pair)
+{
+	return send_for(pair, QUESTION_LOOK, 0).kind == REPLY_YES;
+}
+
+static void unused_entries_make_room_and_used_ones_stay(void **state)
+{
+	(void)state;
+	restart_with_limit(3);
+	assert_int_equal(register_pair(1), REPLY_YES);
+	assert_true(is_registered(1)); /* a member polls */
+	assert_int_equal(register_pair(2), REPLY_YES);
+	assert_int_equal(send_for(2, QUESTION_ASK, 0).kind, REPLY_YES);
+	for (uint8_t pair = 10; pair < 20; pair++) {
+		restart_with_limit(3);
+		assert_int_equal(register_pair(pair), REPLY_YES);
+		assert_int_equal(register_stats(book).pairs, 3);
+	}
+	assert_false(is_registered(18));
+	assert_true(is_registered(1) && is_registered(2) && is_registered(19));
+	assert_int_equal(register_pair(20), REPLY_REFUSED);
+}
+
+static void an_idle_entry_is_evicted_unless_it_holds_a_vote(void **state)
+{
+	(void)state;
+	restart_with_limit(2);
+	assert_int_equal(register_pair(1), REPLY_YES);
+	assert_int_equal(send_for(1, QUESTION_ASK, 0).kind, REPLY_YES);
+	assert_int_equal(register_pair(2), REPLY_YES);
+	assert_true(is_registered(2));
+	now_ns += 1000 * REGISTER_IDLE_MS * NS_PER_MS;
+	assert_int_equal(register_pair(3), REPLY_YES);
+	assert_true(is_registered(3));
+	assert_int_equal(register_pair(4), REPLY_REFUSED);
+	assert_false(is_registered(2));
+	assert_true(is_registered(1));
+}
+
+static void a_delayed_registration_does_not_revive_an_evicted_entry(void **state)
+{
+	uint64_t run;
+
+	(void)state;
+	restart_with_limit(1);
+	run = send_for(1, QUESTION_LOOK, 0).run;
+	assert_int_equal(register_pair(1), REPLY_YES);
+	assert_int_equal(register_pair(2), REPLY_YES);
+	assert_int_equal(send_for(1, QUESTION_TEACH, run).kind, REPLY_UNKNOWN);
+	assert_int_equal(send_for(1, QUESTION_ASK, 0).kind, REPLY_UNKNOWN);
+}
+
+static void a_pair_is_forgotten_unless_it_has_a_later_vote(void **state)
+{
+	(void)state;
+	learn(3);
+	assert_int_equal(ask(1, 3), REPLY_YES);
+	assert_int_equal(say(QUESTION_FORGET, 0, 3, 0).kind, REPLY_NO);
+	assert_int_equal(ask(0, 3), REPLY_NO);
+	assert_int_equal(say(QUESTION_FORGET, 0, 4, 0).kind, REPLY_YES);
+	restart();
+	assert_int_equal(ask(0, 4), REPLY_UNKNOWN);
+}
+
+static void a_directory_name_that_leaves_no_room_is_refused(void **state)
+{
+	struct register_book *other = NULL;
+	char name[4096] = "";
+
+	(void)state;
+	memset(name, 'a', sizeof(name) - 1);
+	assert_int_equal(register_new(name, &other, problem), ERR_MALFORMED);
+}
+
 /* --- on a shelf ------------------------------------------------------------------------------- */
 
 static struct {
@@ -243,7 +350,8 @@ static void *serve(void *context)
 	char why[PAIR_PROBLEM_BYTES] = "";
 
 	(void)context;
-	witness_serve("127.0.0.1:" PORT, folder, why);
+	witness_serve(&(struct witness_config){.listen = "127.0.0.1:" PORT, .data_dir = folder},
+		      why);
 	fprintf(stderr, "%s\n", why);
 	return NULL;
 }
@@ -258,7 +366,7 @@ static void a_box_knows_its_witness_by_the_key(void **state)
 
 	(void)state;
 	assert_false(witness_ask(&at, &question, &reply, problem));
-	assert_non_null(strstr(problem, "no witness answers"));
+	assert_non_null(strstr(problem, "cannot query the witness"));
 	assert_int_equal(pthread_create(&thread, NULL, serve, NULL), 0);
 	for (int i = 0; i < 500 && !answered; i++) {
 		answered = witness_ask(&at, &question, &reply, problem);
@@ -278,7 +386,7 @@ static void a_box_knows_its_witness_by_the_key(void **state)
 	assert_int_equal(reply.kind, REPLY_NO);
 	other.key[0] = 1;
 	assert_false(witness_ask(&other, &question, &reply, problem));
-	assert_non_null(strstr(problem, "another key"));
+	assert_non_null(strstr(problem, "key has changed"));
 }
 
 int main(void)
@@ -295,6 +403,16 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_file_that_is_gone_is_not_forgotten, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(unused_entries_make_room_and_used_ones_stay, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(an_idle_entry_is_evicted_unless_it_holds_a_vote,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			a_delayed_registration_does_not_revive_an_evicted_entry, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_pair_is_forgotten_unless_it_has_a_later_vote,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_directory_name_that_leaves_no_room_is_refused,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_box_knows_its_witness_by_the_key, set_up,
 						tear_down),
 	};
