@@ -14,7 +14,6 @@
 #define REJECT_LOG_NS (NS_PER_SECOND / 10) /* one line for refused connections per this time */
 
 static const struct bytes h2_preface = BYTES_LITERAL("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-
 static_assert(sizeof("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") - 1 == CONN_PREFACE_BYTES, "preface");
 
 /* --- timers ----------------------------------------------------------------------------------- */
@@ -195,7 +194,9 @@ static void sniff(struct conn *conn, struct bytes input)
 
 static void receive_plain(struct conn *conn, struct bytes input)
 {
-	if (conn->phase == CONN_SNIFF)
+	if (conn->origin.served->oneshot)
+		oneshot_receive(conn, input);
+	else if (conn->phase == CONN_SNIFF)
 		sniff(conn, input);
 	else
 		feed(conn, input);
@@ -210,7 +211,7 @@ static void finish_handshake(struct conn *conn)
 		ok = start_h2(conn);
 	else if (tls_protocol(conn->tls) == TLS_PROTOCOL_HTTP1)
 		ok = start_http1(conn);
-	else
+	else if (!conn->origin.served->oneshot)
 		conn_set_deadline(conn, CONN_FIRST_BYTES_TIMEOUT_MS);
 	if (!ok)
 		conn_drop(conn);
@@ -436,6 +437,7 @@ void conn_end_sessions(struct conn *conn)
 	conn->h2 = NULL;
 	conn->http1 = NULL;
 	conn->tick_ns = INT64_MAX;
+	oneshot_detach(conn);
 	h2_session_free(h2);
 	http1_session_free(http1);
 }

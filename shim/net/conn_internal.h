@@ -37,6 +37,7 @@ struct conn {
 	struct tls_session *tls;
 	struct h2_session *h2;
 	struct http1_session *http1;
+	struct oneshot *oneshot;
 	uint8_t first[CONN_PREFACE_BYTES]; /* while sniffing */
 	size_t first_size;
 
@@ -83,6 +84,10 @@ bool conn_has_room(const struct conn *conn);
 /* Whether one more may come in; else the host will call on_conn_closed(). */
 bool strangers_have_room(struct conn_host *host, const struct strangers_config *config);
 void strangers_init(struct conn_host *host);
+
+/* --- oneshot.c -------------------------------------------------------------------------------- */
+void oneshot_receive(struct conn *conn, struct bytes input);
+void oneshot_detach(struct conn *conn); /* the connection takes no answer any more */
 
 /* --- conn_out.c ------------------------------------------------------------------------------- */
 void conn_mark_dirty(struct conn *conn); /* flushed before the loop waits again */

@@ -16,6 +16,7 @@
 
 struct server;
 struct inherited_sockets;
+struct oneshot_config;
 struct ssl_ctx_st;
 struct x509_st;
 
@@ -78,6 +79,7 @@ struct server_config {
 	size_t method_count;
 	void *handler_context;
 	http_handler_fn *on_http;
+	const struct oneshot_config *oneshot; /* served instead of gRPC and HTTP, or NULL */
 	/* Whether the handler reads the body of such a request; NULL: it never does. */
 	bool (*http_keeps_body)(const char *method, const char *path);
 	uint32_t concurrent_streams_max; /* per connection; 0: no limit */

@@ -439,6 +439,8 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 	struct word_message heard;
 
 	(void)session;
+	if (reconfigure_receive(pair, buffer_bytes(message)))
+		return;
 	if (word_decode(buffer_bytes(message), &heard)) {
 		log_warn("pair: ignored a malformed message from the peer");
 		return;

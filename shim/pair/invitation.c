@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define SUM_BYTES 4
-#define COPY_IT "; copy the whole line that `kedge pair create` or `kedge pair replace` printed"
+#define COPY_IT ". Copy the whole line that `kedge pair create` or `kedge pair replace` printed"
 
 enum err invitation_print(const struct pair_box *box, struct buffer *text)
 {
@@ -81,17 +81,22 @@ enum err invitation_parse(struct bytes text, struct pair_box *ret_box,
 
 	if (found == PASTED_OTHER && text.size && memmem(text.data, text.size, "kedge1.", 7)) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
-			 "this token invites a site to a hub: `kedge join` takes it");
+			 "cannot use the token: it connects a site to a hub. Pass it to `kedge "
+			 "join`");
 		return ERR_MALFORMED;
 	}
 	if (found == PASTED_OTHER)
-		return refuse(problem, "there is no token here: it begins with " INVITATION_PREFIX);
+		return refuse(
+			problem,
+			"cannot find a token in the input: a token begins with \"" INVITATION_PREFIX
+			"\"");
 	if (found == PASTED_TORN)
-		return refuse(problem, "the token is torn: characters are missing or changed");
+		return refuse(problem, "cannot read the token: characters are missing or changed");
 	if (pair_box_decode(bytes_of(whole.data, whole.size), ret_box, &version)) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
-			 "the token is whole, but not understood: install the other box's version"
-			 " of kedge here");
+			 "cannot read the token: its format is unknown. Install the same version "
+			 "of kedge"
+			 " as on the other member");
 		e = ERR_MALFORMED;
 	}
 	explicit_bzero(&whole, sizeof(whole));

@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/membership.h"
 
+#include "shim/pair/addresses.h"
 #include "shim/pair/pair.h"
+#include "shim/pair/unused_store.h"
+#include "shim/pair/witness_token.h"
 #include "shim/store/datadir.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define DATA_DIR_BYTES_MAX 4000 /* leaves room for the file names in a path of 4,096 bytes */
+#define REGISTER_ATTEMPTS 3
+#define NO_KEY "cannot generate a key. See the log"
+#define NOT_A_MEMBER "cannot leave the pair: the data directory does not belong to a pair"
 
 static enum err refuse(char *problem, const char *why)
 {
@@ -18,46 +25,13 @@ static enum err refuse(char *problem, const char *why)
 	return ERR_MALFORMED;
 }
 
-/* --- addresses -------------------------------------------------------------------------------- */
-
-static bool is_address(const char *text)
+static enum err take_addresses(const char *text, struct pair_box *box, char *problem)
 {
-	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
-				       .ai_socktype = SOCK_STREAM};
-	const char *colon = strrchr(text, ':');
-	struct addrinfo *found = NULL;
-	char host[64];
-	size_t size = colon ? (size_t)(colon - text) : 0;
-	bool is_quoted = size > 2 && text[0] == '[' && text[size - 1] == ']';
+	struct addresses addresses;
 
-	if (!size || size >= sizeof(host) || !colon[1] || !strcmp(colon + 1, "0"))
-		return false;
-	snprintf(host, sizeof(host), "%.*s", (int)size - 2 * is_quoted, text + is_quoted);
-	if (!strcmp(host, "0.0.0.0") || !strcmp(host, "::") ||
-	    getaddrinfo(host, colon + 1, &hints, &found))
-		return false;
-	freeaddrinfo(found);
-	return true;
-}
-
-static enum err take_addresses(const char *list, char to[][PAIR_ADDRESS_BYTES], char *problem)
-{
-	for (size_t count = 0; list && *list; count++) {
-		size_t size = strcspn(list, ",");
-
-		if (count == LINE_ADDRESSES_MAX)
-			return refuse(problem, "a box has four addresses at most");
-		if (size < PAIR_ADDRESS_BYTES)
-			snprintf(to[count], PAIR_ADDRESS_BYTES, "%.*s", (int)size, list);
-		if (!is_address(to[count])) {
-			snprintf(problem, PAIR_PROBLEM_BYTES,
-				 "\"%.*s\" is no address where the other box finds this one: write"
-				 " its number, like 10.0.0.1:2392 or [fd00::1]:2392",
-				 (int)(size < 200 ? size : 200), list);
-			return ERR_MALFORMED;
-		}
-		list += size + (list[size] == ',');
-	}
+	if (!addresses_parse(text, &addresses, problem))
+		return ERR_MALFORMED;
+	memcpy(box->listen, addresses.list, sizeof(box->listen));
 	return ERR_OK;
 }
 
@@ -75,15 +49,16 @@ static enum err check_folder(const char *data_dir, char *problem)
 {
 	struct pair_state old;
 	char why[PAIR_PROBLEM_BYTES];
-	enum err e = pair_state_open(data_dir, &old, why);
 
-	if (!e) {
-		pair_state_close(&old);
-		return refuse(problem, "this folder is a box of a pair already: `kedge pair status`"
-				       " tells of it, `kedge pair replace` prints another token,"
-				       " `kedge pair leave` takes it out");
-	}
-	return ERR_OK;
+	if (strlen(data_dir) > DATA_DIR_BYTES_MAX)
+		return refuse(problem, "cannot use the data directory: its path is too long");
+	if (pair_state_open(data_dir, &old, why))
+		return ERR_OK;
+	pair_state_close(&old);
+	return refuse(problem,
+		      "the data directory already belongs to a pair. Run `kedge pair status`"
+		      " to see the pair, `kedge pair replace` to get a new token, or `kedge"
+		      " pair leave` to remove this member");
 }
 
 /* --- the first box ---------------------------------------------------------------------------- */
@@ -110,9 +85,11 @@ enum err pair_invite(struct pair_box *box, struct buffer *token, char problem[PA
 	other.is_available = box->is_available;
 	memcpy(other.witness, box->witness, sizeof(other.witness));
 	memcpy(other.witness_key, box->witness_key, sizeof(other.witness_key));
+	memcpy(other.witness_credential, box->witness_credential, sizeof(other.witness_credential));
+	other.generation = box->generation;
 	if (!make_key(other.key, box->other_key) ||
 	    !box_key_fingerprint(bytes_of_string(box->key), other.other_key))
-		return refuse(problem, "a key cannot be made, see above");
+		return refuse(problem, NO_KEY);
 	memset(box->other_id, 0, sizeof(box->other_id));
 	memset(box->others, 0, sizeof(box->others));
 	e = invitation_print(&other, token);
@@ -120,39 +97,60 @@ enum err pair_invite(struct pair_box *box, struct buffer *token, char problem[PA
 	return e;
 }
 
-/* Takes down its key, and tells it of the pair. */
-static enum err meet_witness(struct pair_box *box, const char *address, char *problem)
+/* Records the witness's key, and registers the pair. */
+static enum err register_pair(struct pair_box *box, const struct pair_plan *plan, char *problem)
 {
-	struct question question = {.kind = QUESTION_LOOK};
+	struct question question = {.kind = QUESTION_LOOK, .turn = box->facts.turn};
 	struct witness_at at = {0};
 	struct reply reply;
 
-	if (!strcmp(address, PAIR_HUB)) { /* which learns of the pair when it runs */
-		memcpy(box->witness, address, strlen(address));
-		return ERR_OK;
-	}
-	if (strlen(address) >= sizeof(at.address))
-		return refuse(problem, "the witness's address is too long");
-	memcpy(at.address, address, strlen(address));
+	if (snprintf(at.address, sizeof(at.address), "%s", plan->witness) >= PAIR_ADDRESS_BYTES)
+		return refuse(problem, "cannot use --witness: the address is too long");
 	memcpy(question.pair, box->pair, sizeof(question.pair));
 	if (!witness_ask(&at, &question, &reply, problem)) {
 		size_t size = strlen(problem);
 
 		snprintf(problem + size, PAIR_PROBLEM_BYTES - size,
-			 "; start `kedge witness --listen 0.0.0.0:PORT` there, and open its port");
+			 ". Start `kedge witness` on that machine and open its port");
 		return ERR_STORAGE;
 	}
+	if (plan->witness_token &&
+	    !witness_token_credential(plan->witness_token, at.key, box->pair, question.credential))
+		return refuse(problem, "out of memory");
 	question.kind = QUESTION_TEACH;
-	question.turn = box->facts.turn;
-	question.run = reply.run;
-	if (!witness_ask(&at, &question, &reply, problem))
-		return ERR_STORAGE;
-	if (reply.kind != REPLY_YES)
-		return refuse(problem, reply.text[0] ? reply.text
-						     : "the witness was started anew just now: try"
-						       " again");
+	for (int i = 0; i < REGISTER_ATTEMPTS && (!i || reply.kind == REPLY_UNKNOWN); i++) {
+		question.run = reply.run;
+		if (!witness_ask(&at, &question, &reply, problem))
+			return ERR_STORAGE;
+	}
+	if (reply.kind != REPLY_YES) {
+		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot register the pair at %s: %s",
+			 at.address,
+			 reply.text[0] ? reply.text : "the witness restarted. Try again");
+		return ERR_MALFORMED;
+	}
 	memcpy(box->witness, at.address, sizeof(box->witness));
 	memcpy(box->witness_key, at.key, sizeof(box->witness_key));
+	memcpy(box->witness_credential, question.credential, sizeof(box->witness_credential));
+	return ERR_OK;
+}
+
+static enum err choose_witness(struct pair_box *box, const struct pair_plan *plan, char *problem)
+{
+	bool is_none = !plan->witness || !strcmp(plan->witness, PAIR_NO_WITNESS);
+
+	if (!is_none && strcmp(plan->witness, PAIR_HUB) != 0)
+		return register_pair(box, plan, problem);
+	if (plan->witness_token)
+		return refuse(problem, PAIR_TOKEN_NEEDS_WITNESS);
+	if (is_none)
+		return ERR_OK;
+	if (!has(plan->data_dir, "sync/site.pem"))
+		return refuse(problem,
+			      "cannot use the hub as the witness: this data directory has not"
+			      " joined a hub. Run `kedge join` first");
+	/* The running pair registers itself at the hub. */
+	snprintf(box->witness, sizeof(box->witness), PAIR_HUB);
 	return ERR_OK;
 }
 
@@ -170,22 +168,18 @@ enum err pair_create(const struct pair_plan *plan, struct buffer *token,
 	if (e)
 		return e;
 	if (plan->policy && strcmp(plan->policy, "safe") != 0 && !box.is_available)
-		return refuse(problem, "a policy is safe or available");
+		return refuse(problem, "--policy must be safe or available");
 	if (!plan->addresses || !plan->addresses[0])
-		return refuse(problem, "--address is missing: where the other box finds this one,"
-				       " like 10.0.0.1:2392");
-	e = take_addresses(plan->addresses, box.listen, problem);
+		return refuse(problem,
+			      "--address is required: the address at which the other member"
+			      " reaches this one, such as 10.0.0.1:2392");
+	e = take_addresses(plan->addresses, &box, problem);
 	if (e)
 		return e;
 	if (!make_key(box.key, unused) || RAND_bytes(box.pair, sizeof(box.pair)) != 1 ||
 	    RAND_bytes(box.id, sizeof(box.id)) != 1)
-		return refuse(problem, "a key cannot be made, see above");
-	if (plan->witness && !strcmp(plan->witness, PAIR_HUB) &&
-	    !has(plan->data_dir, "sync/site.pem"))
-		return refuse(problem, "this folder has joined no hub that could be the witness:"
-				       " `kedge join` does that");
-	if (plan->witness)
-		e = meet_witness(&box, plan->witness, problem);
+		return refuse(problem, NO_KEY);
+	e = choose_witness(&box, plan, problem);
 	if (!e)
 		e = pair_invite(&box, token, problem);
 	if (!e)
@@ -200,7 +194,7 @@ enum err pair_create(const struct pair_plan *plan, struct buffer *token,
 
 static enum err cannot_rename(const char *path, char *problem)
 {
-	snprintf(problem, PAIR_PROBLEM_BYTES, "cannot rename %.300s (%s)", path, strerror(errno));
+	snprintf(problem, PAIR_PROBLEM_BYTES, "cannot rename %.300s: %s", path, strerror(errno));
 	return ERR_STORAGE;
 }
 
@@ -230,19 +224,23 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 	if (!e)
 		e = check_folder(plan->data_dir, problem);
 	if (!e)
-		e = take_addresses(plan->addresses, box.listen, problem);
+		e = take_addresses(plan->addresses, &box, problem);
 	if (e)
 		return e;
-	if (!plan->overwrites && has(plan->data_dir, STORE_DB_NAME))
-		return refuse(problem, "this folder has data, which the other box's would replace:"
-				       " name another --data-dir, or say --overwrite");
+	if (!plan->overwrites && has(plan->data_dir, STORE_DB_NAME) &&
+	    !unused_store_is_in(plan->data_dir))
+		return refuse(problem,
+			      "cannot join the pair: the data directory has data, which the"
+			      " other member's data would replace. Choose another --data-dir,"
+			      " or pass --overwrite");
 	if (!plan->overwrites &&
 	    (has(plan->data_dir, "sync/site.pem") || has(plan->data_dir, "sync/sites.txt")))
-		return refuse(problem, "this folder is a site or a hub of its own, and would become"
-				       " what the other box is: name another --data-dir, or say"
-				       " --overwrite");
+		return refuse(problem,
+			      "cannot join the pair: the data directory belongs to a site or hub,"
+			      " and would take the other member's identity. Choose another"
+			      " --data-dir, or pass --overwrite");
 	if (RAND_bytes(box.id, sizeof(box.id)) != 1)
-		return refuse(problem, "no random number can be made");
+		return refuse(problem, "cannot generate a random number");
 	e = set_sync_aside(plan->data_dir, problem);
 	if (!e)
 		e = pair_state_make(plan->data_dir, &box, &state, problem);
@@ -283,16 +281,17 @@ static enum err take_out(const char *data_dir, char *ret_kept, char *problem)
 	enum err e = pair_state_open(data_dir, &state, problem);
 
 	if (e == ERR_KEY_NOT_FOUND)
-		return refuse(problem, "this folder is in no pair");
+		return refuse(problem, NOT_A_MEMBER);
 	if (e)
 		return e;
 	facts = state.box.facts;
 	is_unknown = state.box.is_unknown;
 	pair_state_close(&state);
 	if (facts.level && !facts.alone && !is_unknown)
-		return refuse(problem, "nobody knows whether this box or the other has the newest"
-				       " data: start both, then stop this one, or say `kedge pair"
-				       " go-on` here if the other is gone");
+		return refuse(problem,
+			      "cannot leave the pair: it is unknown which member has the newest"
+			      " data. Start both members, then stop this one. If the other"
+			      " member is lost, run `kedge pair go-on` here first");
 	if (!facts.alone && has(data_dir, STORE_DB_NAME))
 		e = set_aside(data_dir, ret_kept, problem);
 	return e ? e : pair_state_remove(data_dir, problem);
@@ -307,11 +306,11 @@ enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 
 	ret_kept[0] = 0;
 	if (!has(data_dir, PAIR_FOLDER "/state"))
-		return refuse(problem, "this folder is in no pair");
+		return refuse(problem, NOT_A_MEMBER);
 	if (datadir_lock(data_dir, &lock, why))
-		return refuse(problem,
-			      "stop the server of this folder first: that gives the lead to"
-			      " the other box");
+		return refuse(problem, "cannot leave the pair: a server is using the data "
+				       "directory. First stop the server;"
+				       " the other member then becomes the leader");
 	e = take_out(data_dir, ret_kept, problem);
 	datadir_unlock(lock);
 	return e;

@@ -9,12 +9,16 @@
 
 #include "shim/pair/state.h"
 
+#define PAIR_NO_WITNESS "none" /* as the value of --witness */
+#define PAIR_TOKEN_NEEDS_WITNESS "--witness-token-file requires --witness HOST:PORT"
+
 struct pair_plan {
 	const char *data_dir;
-	const char *addresses; /* of this box, with commas; NULL: none */
-	const char *witness;   /* host:port; NULL: the first box is its own */
-	const char *policy;    /* NULL: the default */
-	bool overwrites;       /* the database that is there */
+	const char *addresses;	   /* of this box, with commas; NULL: none */
+	const char *witness;	   /* HOST:PORT, "hub", "none" or NULL */
+	const char *witness_token; /* see witness_token.h; NULL: none */
+	const char *policy;	   /* NULL: the default */
+	bool overwrites;	   /* the database that is there */
 };
 
 /* Appends the token for the second box. */

@@ -35,6 +35,7 @@ static void on_linked(void *context, uint64_t session)
 
 	(void)session;
 	rules_linked(&pair->rules, new_number());
+	reconfigure_on_session(pair);
 	pair_decide(pair);
 	stream_lost(pair->stream); /* of the session before, if any */
 	pair->hooks.on_change(pair->hooks.context);
@@ -45,6 +46,7 @@ static void on_silent(void *context)
 	struct pair *pair = context;
 
 	rules_silent(&pair->rules);
+	reconfigure_on_session(pair);
 	pair_decide(pair);
 	stream_lost(pair->stream);
 	pair->hooks.on_change(pair->hooks.context);
@@ -279,6 +281,7 @@ static void close_all(struct pair *pair)
 	loop_timer_stop(&pair->replacing);
 	loop_timer_stop(&pair->room);
 	loop_timer_stop(&pair->pause.timer);
+	reconfigure_stop(pair);
 	telling_stop(pair);
 	pair_witness_stop(pair);
 	if (pair->line)
@@ -385,10 +388,10 @@ void pair_peek(struct pair *pair, struct pair_status *ret_status)
 {
 	pthread_mutex_lock(&pair->lock);
 	*ret_status = pair->status;
+	memcpy(ret_status->witness, pair->state.box.witness, sizeof(ret_status->witness));
 	pthread_mutex_unlock(&pair->lock);
 	ret_status->box = pair->state.box.box;
 	ret_status->is_available = pair->state.box.is_available;
-	memcpy(ret_status->witness, pair->state.box.witness, sizeof(ret_status->witness));
 	stream_state(pair->stream, &ret_status->stream);
 }
 

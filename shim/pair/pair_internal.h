@@ -8,6 +8,7 @@
 #include "shim/pair/fork.h"
 #include "shim/pair/kept_files.h"
 #include "shim/pair/pair.h"
+#include "shim/pair/reconfigure.h"
 #include "shim/pair/telling.h"
 #include "shim/pair/witness.h"
 
@@ -88,6 +89,7 @@ struct pair {
 	bool wants_to_look;
 
 	struct loop_timer replacing; /* replace.c */
+	struct reconfigure reconfigure;
 
 	/* --- room.c */
 	struct loop_timer room;

@@ -5,7 +5,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/pair_internal.h"
+#include "shim/pair/reconfigure_internal.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
@@ -14,6 +14,10 @@
 #define LOOK_MS 10000 /* a vote that a clone has used blocks failover for at most this long */
 #define LOOK_HUB_MS 30000 /* a hub is the witness of many sites */
 #define LOOK_FIRST_MS 3000
+#define CHANGE_PENDING \
+	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
+	" set`, and does not know which witness is in effect. Start the other member. If that" \
+	" member is off for good, run `kedge pair go-on`"
 
 /* 0: it cannot be noted. */
 static uint64_t asker_of(struct pair *pair, uint64_t turn)
@@ -30,7 +34,7 @@ static uint64_t asker_of(struct pair *pair, uint64_t turn)
 	box->asker = asker | 1;
 	if (!pair_state_write(&pair->state, problem))
 		return box->asker;
-	log_error("the witness is not asked, for the state of the pair cannot be written",
+	log_error("cannot request a vote: the state of the pair cannot be written",
 		  LOG_STRING("error", problem));
 	box->asker = 0;
 	return 0;
@@ -46,6 +50,7 @@ static void ask(struct pair *pair, enum question_kind kind, uint64_t run)
 	};
 
 	memcpy(question.pair, pair->state.box.pair, PAIR_ID_BYTES);
+	memcpy(question.credential, pair->state.box.witness_credential, PAIR_CREDENTIAL_BYTES);
 	if (kind == QUESTION_ASK) {
 		question.asker = asker_of(pair, question.turn);
 		if (!question.asker) {
@@ -115,9 +120,11 @@ static void on_answer(void *context, const struct question *question, const stru
 	if (reply)
 		note_epoch(pair, reply);
 	if (is_unknown && !reply->text[0])
-		problem = "the witness does not know the pair yet";
+		problem = "the pair is not registered at the witness yet";
 	note(pair, reply, reply && reply->text[0] ? reply->text : problem);
-	if (question->kind == QUESTION_ASK)
+	if (question->kind == QUESTION_ASK && pair->state.box.is_change_pending)
+		rules_witness(&pair->rules, WITNESS_SILENT, question->turn + 1);
+	else if (question->kind == QUESTION_ASK)
 		rules_witness(&pair->rules, meaning_of(reply), question->turn + 1);
 	else if (question->kind == QUESTION_LOOK)
 		rules_looked(&pair->rules, reply && !is_unknown);
@@ -125,7 +132,7 @@ static void on_answer(void *context, const struct question *question, const stru
 		learn_of_it(pair, reply);
 	if (pair->wants_to_ask) {
 		pair->wants_to_ask = false;
-		ask(pair, QUESTION_ASK, 0);
+		pair_witness_ask(pair);
 	} else if (pair->wants_to_teach) {
 		pair->wants_to_teach = false;
 		ask(pair, QUESTION_TEACH, pair->witness_run);
@@ -138,7 +145,11 @@ static void on_answer(void *context, const struct question *question, const stru
 
 void pair_witness_ask(struct pair *pair)
 {
-	if (line_is_taken(pair->line)) /* the other box is there, and has a box */
+	bool is_pending = pair->state.box.is_change_pending;
+
+	if (is_pending)
+		pair_say_problem(pair, CHANGE_PENDING);
+	if (is_pending || line_is_taken(pair->line)) /* the other box is there, and has a box */
 		rules_witness(&pair->rules, WITNESS_SILENT, pair->rules.facts.turn + 1);
 	else if (pair->caller)
 		ask(pair, QUESTION_ASK, 0);
@@ -177,25 +188,51 @@ static void on_look(struct loop_timer *timer)
 	pair_witness_look(pair);
 }
 
-enum err pair_witness_start(struct pair *pair)
+void pair_witness_locate(const struct pair *pair, const struct witness_setting *setting,
+			 struct witness_at *ret_at)
 {
-	struct witness_at at = {0};
+	*ret_at = (struct witness_at){0};
+	memcpy(ret_at->address, setting->address, sizeof(ret_at->address));
+	memcpy(ret_at->key, setting->key, sizeof(ret_at->key));
+	if (!strcmp(ret_at->address, PAIR_HUB)) {
+		ret_at->way = pair->hooks.ask_hub;
+		ret_at->way_context = pair->hooks.context;
+	}
+}
+
+static enum err start(struct pair *pair, uint64_t first_look_ms)
+{
+	struct witness_setting setting = witness_setting_of(&pair->state.box);
+	struct witness_at at;
 	enum err e;
 
-	if (!pair->state.box.witness[0])
+	if (!setting.address[0])
 		return ERR_OK;
-	memcpy(at.address, pair->state.box.witness, sizeof(at.address));
-	memcpy(at.key, pair->state.box.witness_key, sizeof(at.key));
-	if (!strcmp(at.address, PAIR_HUB)) {
-		at.way = pair->hooks.ask_hub;
-		at.way_context = pair->hooks.context;
-	}
+	pair_witness_locate(pair, &setting, &at);
 	e = witness_caller_new(pair->loop, &at, on_answer, pair, &pair->caller);
 	if (e)
 		return e;
 	pair->look.fn = on_look;
-	loop_timer_start(pair->loop, &pair->look, LOOK_FIRST_MS, at.way ? LOOK_HUB_MS : LOOK_MS);
+	loop_timer_start(pair->loop, &pair->look, first_look_ms, at.way ? LOOK_HUB_MS : LOOK_MS);
 	return ERR_OK;
+}
+
+enum err pair_witness_start(struct pair *pair)
+{
+	return start(pair, LOOK_FIRST_MS);
+}
+
+/* No answer of the former witness arrives after this. */
+enum err pair_witness_restart(struct pair *pair)
+{
+	pair_witness_stop(pair);
+	pair->witness_run = pair->witness_turn = 0;
+	pair->wants_to_ask = pair->wants_to_teach = false;
+	pthread_mutex_lock(&pair->lock);
+	pair->status.witness_ms = 0;
+	pair->status.witness_problem[0] = 0;
+	pthread_mutex_unlock(&pair->lock);
+	return start(pair, 0);
 }
 
 void pair_witness_stop(struct pair *pair)

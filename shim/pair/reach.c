@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reach.c - how two boxes reach and know each other: keys, where one listens, whom it calls. */
+#include "shim/pair/reach.h"
+
 #include "shim/pair/line_internal.h"
 
 #include <arpa/inet.h>
@@ -32,14 +34,15 @@ enum err reach_keys(struct line *line, const struct line_config *config, char *p
 	uint8_t own[BOX_FINGERPRINT_BYTES];
 	int order;
 
-	snprintf(problem, LINE_PROBLEM_BYTES, "the key of this box cannot be used, see the log");
+	snprintf(problem, LINE_PROBLEM_BYTES, "cannot use the key of this member. See the log");
 	if (!box_key_fingerprint(config->key, own))
 		return ERR_STORAGE;
 	order = memcmp(own, config->other, sizeof(own));
 	if (!order) {
 		snprintf(problem, LINE_PROBLEM_BYTES,
-			 "the other box has the key of this one: a box cannot be paired with itself"
-			 " or with a copy of its folder");
+			 "cannot start the pair: both members have the same key. A member cannot "
+			 "pair"
+			 " with itself or with a copy of its data directory");
 		return ERR_BAD_MEMBER_URLS;
 	}
 	line->is_chooser = order < 0;
@@ -70,7 +73,9 @@ static enum err parse(const char *text, struct address *ret_address, char *probl
 		}
 	}
 	snprintf(problem, LINE_PROBLEM_BYTES,
-		 "%.80s is no address of a box: write 10.0.0.1:2392, or [fd00::1]:2392", text);
+		 "cannot use %.80s as a member address: write IP:PORT, such as 10.0.0.1:2392 or"
+		 " [fd00::1]:2392",
+		 text);
 	return ERR_BAD_MEMBER_URLS;
 }
 
@@ -141,13 +146,23 @@ static int bind_to(struct line *line, int fd, const struct address *address, con
 	    bind(fd, place, address->place_bytes))
 		return -1;
 	line_problem(line, text,
-		     "this machine does not have the address at which the other box finds it: give"
-		     " it that. Or make a new pair with the address that it has: `kedge pair go-on`"
-		     " here if this box waits, then `kedge pair leave` keeps its data");
+		     "this machine does not have the address, so the other member cannot connect to"
+		     " it. Assign the address to the machine again. To change addresses, run `kedge"
+		     " pair set --address` while the members are connected, or `kedge pair replace"
+		     " --address` at a member that leads alone");
 	return 0;
 }
 
-static enum err listen_at(struct line *line, const char *text, char *problem)
+static const char *remedy_for(int error)
+{
+	if (error == EADDRINUSE)
+		return ". Choose another port, or end the other program that listens there";
+	if (error == EADDRNOTAVAIL)
+		return ". Assign the address to this machine first";
+	return "";
+}
+
+static enum err listen_at(struct line *line, const char *text, bool must_have, char *problem)
 {
 	struct address address = {0};
 	struct door *door;
@@ -159,10 +174,12 @@ static enum err listen_at(struct line *line, const char *text, char *problem)
 		return e;
 	fd = socket(address.place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) ||
-	    bind_to(line, fd, &address, text) || listen(fd, BACKLOG)) {
+	    (must_have ? bind(fd, (const struct sockaddr *)&address.place, address.place_bytes)
+		       : bind_to(line, fd, &address, text)) ||
+	    listen(fd, BACKLOG)) {
 		snprintf(problem, LINE_PROBLEM_BYTES,
-			 "cannot listen on %.80s for the other box: %s%s", text, strerror(errno),
-			 errno == EADDRINUSE ? ": end the other program that listens there" : "");
+			 "cannot listen on %.80s for the other member: %s%s", text, strerror(errno),
+			 remedy_for(errno));
 		if (fd >= 0)
 			close(fd);
 		return ERR_BAD_MEMBER_URLS;
@@ -171,7 +188,7 @@ static enum err listen_at(struct line *line, const char *text, char *problem)
 	if (!door || uv_poll_init(loop_uv(line->config.loop), &door->poll, fd)) {
 		free(door);
 		close(fd);
-		return fault(ERR_NOMEM, "a port for the other box");
+		return fault(ERR_NOMEM, "a port for the other member");
 	}
 	door->line = line;
 	door->fd = fd;
@@ -188,14 +205,19 @@ static void free_door(uv_handle_t *handle)
 	free(door);
 }
 
+static void close_door(struct line *line, size_t index)
+{
+	struct door *door = line->doors[index];
+
+	line->doors[index] = line->doors[--line->door_count];
+	uv_poll_stop(&door->poll);
+	uv_close((uv_handle_t *)&door->poll, free_door);
+}
+
 void reach_close(struct line *line)
 {
-	while (line->door_count) {
-		struct door *door = line->doors[--line->door_count];
-
-		uv_poll_stop(&door->poll);
-		uv_close((uv_handle_t *)&door->poll, free_door);
-	}
+	while (line->door_count)
+		close_door(line, 0);
 }
 
 enum err reach_open(struct line *line, const struct line_config *config, char *problem)
@@ -204,7 +226,7 @@ enum err reach_open(struct line *line, const struct line_config *config, char *p
 
 	for (const char *const *other = config->others; *other && !e; other++) {
 		if (line->other_count == LINE_ADDRESSES_MAX) {
-			snprintf(problem, LINE_PROBLEM_BYTES, "a box has %d addresses at most",
+			snprintf(problem, LINE_PROBLEM_BYTES, "a member has at most %d addresses",
 				 LINE_ADDRESSES_MAX);
 			return ERR_BAD_MEMBER_URLS;
 		}
@@ -213,11 +235,11 @@ enum err reach_open(struct line *line, const struct line_config *config, char *p
 	}
 	for (const char *const *listen = config->listen; *listen && !e; listen++) {
 		if (line->door_count == LINE_ADDRESSES_MAX) {
-			snprintf(problem, LINE_PROBLEM_BYTES, "a box has %d addresses at most",
+			snprintf(problem, LINE_PROBLEM_BYTES, "a member has at most %d addresses",
 				 LINE_ADDRESSES_MAX);
 			return ERR_BAD_MEMBER_URLS;
 		}
-		e = listen_at(line, *listen, problem);
+		e = listen_at(line, *listen, false, problem);
 	}
 	return e;
 }
@@ -262,4 +284,76 @@ void reach_dial(struct line *line)
 		address->rest_beats = address->failures < EAGER_FAILURES ? 0 : CALM_BEATS;
 		dial(line, i);
 	}
+}
+
+/* --- changes at run time ---------------------------------------------------------------------- */
+
+static bool is_same(const struct address *a, const struct address *b)
+{
+	return a->place_bytes == b->place_bytes && !memcmp(&a->place, &b->place, a->place_bytes);
+}
+
+static bool is_bound_to(const struct door *door, const char *text)
+{
+	struct address bound = {.place_bytes = sizeof(bound.place)}, wanted = {0};
+	char problem[LINE_PROBLEM_BYTES];
+
+	return !parse(text, &wanted, problem) &&
+	       !getsockname(door->fd, (struct sockaddr *)&bound.place, &bound.place_bytes) &&
+	       is_same(&bound, &wanted);
+}
+
+enum err reach_set_listen(struct line *line, const char *const *addresses,
+			  char problem[LINE_PROBLEM_BYTES])
+{
+	bool is_open[LINE_ADDRESSES_MAX] = {false};
+	enum err e = ERR_OK;
+
+	for (size_t door = line->door_count; door-- > 0;) {
+		size_t i = 0;
+
+		while (addresses[i] && !is_bound_to(line->doors[door], addresses[i]))
+			i++;
+		if (addresses[i])
+			is_open[i] = true;
+		else
+			close_door(line, door);
+	}
+	for (size_t i = 0; addresses[i] && !e; i++)
+		if (!is_open[i])
+			e = listen_at(line, addresses[i], true, problem);
+	return e;
+}
+
+/* -1: the list does not have it. */
+static int index_of(const struct address *list, size_t count, const struct address *address)
+{
+	for (size_t i = 0; i < count; i++)
+		if (is_same(&list[i], address))
+			return (int)i;
+	return -1;
+}
+
+void reach_set_others(struct line *line, const char *const *addresses)
+{
+	struct address others[LINE_ADDRESSES_MAX] = {0};
+	char problem[LINE_PROBLEM_BYTES];
+	size_t count = 0;
+
+	for (; *addresses; addresses++)
+		count += !parse(*addresses, &others[count], problem);
+	list_for_each (node, &line->talks) {
+		struct talk *talk = container_of(node, struct talk, node);
+
+		if (talk->dialled >= 0)
+			talk->dialled = index_of(others, count, &line->others[talk->dialled]);
+		if (talk->dialled >= 0)
+			others[talk->dialled].is_dialled = true;
+	}
+	memcpy(line->others, others, sizeof(others));
+	line->other_count = count;
+	/* At once, so that the session has a connection to move to when an old address goes. */
+	for (size_t i = 0; i < count; i++)
+		if (!line->others[i].is_dialled)
+			dial(line, i);
 }

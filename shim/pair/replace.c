@@ -2,55 +2,83 @@
 /* replace.c - the other box is gone for good: the one that is left invites a new one.  The old
  * one's key is worth nothing from then on, and the witness has heard of this box's turn, so the old
  * one gets no yes either. */
+#include "shim/pair/replace.h"
+
 #include "shim/base/list.h"
-#include "shim/base/log.h"
 #include "shim/pair/membership.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/pair/reach.h"
 
 #include <string.h>
 
+#define CANNOT "cannot replace the other member: "
 #define ANSWER_MS 500 /* until the token has come to whoever asked */
 
 static void on_told(struct loop_timer *timer)
 {
 	struct pair *pair = container_of(timer, struct pair, replacing);
 
-	pair_begin_anew(pair, "a new box is invited: the old one's key does not count any more");
+	pair_begin_anew(pair, "a new member was invited, and the old member's key is revoked");
 }
 
-static const char *speaks_against_it(struct pair *pair)
+static const char *find_obstacle(struct pair *pair, bool has_address)
 {
 	if (pair->rules.role == PAIR_WAITS && !pair->rules.linked)
-		return "this box waits, for nobody has said that it may go on alone: where the "
-		       "other"
-		       " one is gone for good say `kedge pair go-on`, then this again";
+		return CANNOT
+			"this member is not the leader. If the other member is lost, run `kedge"
+			" pair go-on`, then repeat this command";
 	if (pair->rules.role != PAIR_ALONE || pair->rules.linked)
-		return "the other box is here, or this one does not lead: a new box is invited when"
-		       " the old one is gone, by the one that leads alone";
-	if (!pair->state.box.listen[0][0])
-		return "this box joined without --address, so a new one could not find it. Stop its"
-		       " server, then say `kedge pair leave` and `kedge pair create --address ...`:"
-		       " its data stay";
+		return CANNOT
+			"it is still connected, or this member is not the leader. Stop the old"
+			" member, then run this command at the remaining one";
+	if (!has_address)
+		return CANNOT
+			"this member has no address that a new member could connect to. Repeat"
+			" the command with --address IP:PORT, an address of this machine";
 	if (pair->replacing.loop)
-		return "a new box was invited just now";
+		return CANNOT "a new member was invited a moment ago. Use that token";
 	if (!pair->caller || pair->witness_turn >= pair->rules.facts.turn)
 		return NULL;
 	pair_witness_teach(pair);
-	return "the witness has not heard yet that this box leads, and might still say yes to the "
-	       "old"
-	       " one: try again in some seconds, and see that the witness answers";
+	return CANNOT
+		"the witness has not recorded this member as the leader yet, and could still"
+		" vote for the old member. Try again in a few seconds. If the witness is lost"
+		" too, stop this server and run `kedge pair leave` and `kedge pair create`; the"
+		" data is kept";
 }
 
-const char *pair_replace(struct pair *pair, struct buffer *token)
+/* An address that cannot be opened would prevent the restart that follows. */
+static bool can_listen(struct pair *pair, const struct addresses *addresses, char *problem)
+{
+	const char *list[LINE_ADDRESSES_MAX + 1];
+	char ignored[LINE_PROBLEM_BYTES];
+	bool ok;
+
+	addresses_list(addresses->list, list);
+	ok = !reach_set_listen(pair->line, list, problem);
+	addresses_list(pair->state.box.listen, list);
+	if (!ok)
+		reach_set_listen(pair->line, list, ignored);
+	return ok;
+}
+
+const char *replace_member(struct pair *pair, const struct addresses *addresses,
+			   struct buffer *token)
 {
 	static char problem[PAIR_PROBLEM_BYTES];
-	const char *why_not = speaks_against_it(pair);
 	struct pair_box box = pair->state.box;
+	bool moves = addresses && addresses->list[0][0];
+	const char *obstacle = find_obstacle(pair, moves || box.listen[0][0]);
 
-	if (!why_not && pair_invite(&box, token, problem))
-		why_not = problem;
-	if (why_not)
-		return why_not;
+	if (obstacle)
+		return obstacle;
+	if (moves && !can_listen(pair, addresses, problem))
+		return problem;
+	if (moves)
+		memcpy(box.listen, addresses->list, sizeof(box.listen));
+	box.is_change_pending = false; /* only the old member knew the outcome */
+	if (pair_invite(&box, token, problem))
+		return problem;
 	pair->state.box = box;
 	if (pair_state_write(&pair->state, problem)) {
 		pair->hooks.on_fault(pair->hooks.context, ERR_STORAGE);
@@ -59,4 +87,9 @@ const char *pair_replace(struct pair *pair, struct buffer *token)
 	pair->replacing.fn = on_told;
 	loop_timer_start(pair->loop, &pair->replacing, ANSWER_MS, 0);
 	return NULL;
+}
+
+const char *pair_replace(struct pair *pair, struct buffer *token)
+{
+	return replace_member(pair, NULL, token);
 }

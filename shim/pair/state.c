@@ -12,7 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define VERSION 1
+#define VERSION 2
+#define VERSION_WITHOUT_PENDING 1 /* 0.3.0 reads it; it would ignore a pending change */
 
 /* --- the record ------------------------------------------------------------------------------- */
 
@@ -38,7 +39,7 @@ enum err pair_box_encode(const struct pair_box *box, struct buffer *to)
 	struct buffer history = BUFFER_INIT(SLOT_BYTES);
 	bool ok = history_encode(&box->history, &box->facts, &history);
 
-	record.version = VERSION;
+	record.version = box->is_change_pending ? VERSION : VERSION_WITHOUT_PENDING;
 	record.pair = data_of(box->pair, PAIR_ID_BYTES);
 	record.box = box->box;
 	record.id = data_of(box->id, PAIR_ID_BYTES);
@@ -68,6 +69,9 @@ enum err pair_box_encode(const struct pair_box *box, struct buffer *to)
 	record.asked_turn = box->asked_turn;
 	record.asker = box->asker;
 	record.left_at = box->left_at;
+	record.generation = box->generation;
+	record.change_pending = box->is_change_pending;
+	record.witness_credential = data_of(box->witness_credential, PAIR_CREDENTIAL_BYTES);
 	record.history = data_of(buffer_bytes(&history).data, history.size);
 	ok = ok && buffer_reserve(to, kedge__pair__pair_box__get_packed_size(&record));
 	if (ok)
@@ -107,6 +111,8 @@ static bool take_record(const Kedge__Pair__PairBox *record, struct pair_box *box
 				 .is_available = record->policy == 1,
 				 .asked_turn = record->asked_turn,
 				 .asker = record->asker,
+				 .generation = record->generation,
+				 .is_change_pending = record->change_pending,
 				 .left_at = record->left_at};
 	box->facts = (struct pair_facts){
 		.turn = record->turn,
@@ -131,6 +137,8 @@ static bool take_record(const Kedge__Pair__PairBox *record, struct pair_box *box
 	       take_data(record->other_id, box->other_id, PAIR_ID_BYTES) &&
 	       take_data(record->other_key, box->other_key, BOX_FINGERPRINT_BYTES) &&
 	       take_data(record->witness_key, box->witness_key, BOX_FINGERPRINT_BYTES) &&
+	       take_data(record->witness_credential, box->witness_credential,
+			 PAIR_CREDENTIAL_BYTES) &&
 	       take_data(record->disk, box->disk, PAIR_DISK_BYTES) &&
 	       take_addresses(record->listen, record->n_listen, box->listen) &&
 	       take_addresses(record->others, record->n_others, box->others) &&

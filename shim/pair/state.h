@@ -22,6 +22,7 @@
 #define PAIR_ADDRESS_BYTES 128
 #define PAIR_KEY_BYTES 1024
 #define PAIR_DISK_BYTES 32
+#define PAIR_CREDENTIAL_BYTES 32
 #define PAIR_PROBLEM_BYTES SLOTS_PROBLEM_BYTES
 #define INVITATION_PREFIX "kedgepair1."
 #define INVITATION_BYTES_MAX 8192
@@ -48,6 +49,9 @@ struct pair_box {
 	struct pair_history history;
 	int64_t left_at; /* the head when the process ended as planned; 0: it runs, or was killed */
 	struct pair_facts facts;
+	uint8_t witness_credential[PAIR_CREDENTIAL_BYTES]; /* see witness_token.h; zeroed: none */
+	uint64_t generation;				   /* see reconfigure.h, as the next */
+	bool is_change_pending;
 };
 
 struct pair_state {

@@ -90,6 +90,13 @@ static void on_answered(void *context, int exit_status, struct bytes text)
 	free(deed);
 }
 
+static struct bytes without_secret(const char *word)
+{
+	static const char flag[] = "--witness-token=";
+
+	return bytes_of_string(strncmp(word, flag, strlen(flag)) ? word : "--witness-token=hidden");
+}
+
 void audit_call(struct control_call *call, char **words, int word_count)
 {
 	bool has_action = word_count > 1 && words[1][0] != '-' &&
@@ -107,7 +114,7 @@ void audit_call(struct control_call *call, char **words, int word_count)
 		 has_action ? words[1] : "");
 	for (int i = has_action ? 2 : 1; i < word_count; i++)
 		if ((deed->words.size && !buffer_append(&deed->words, BYTES_LITERAL(" "))) ||
-		    !plain_append(&deed->words, PLAIN_WORD, bytes_of_string(words[i])))
+		    !plain_append(&deed->words, PLAIN_WORD, without_secret(words[i])))
 			break;
 	control_on_answered(call, on_answered, deed);
 }

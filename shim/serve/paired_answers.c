@@ -5,6 +5,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/pair.h"
+#include "shim/serve/pair_set.h"
 #include "shim/serve/paired.h"
 
 #include <stdio.h>
@@ -17,7 +18,6 @@ struct question_of {
 	struct loop *loop;
 	const struct store *store;
 	struct answer_to to;
-	struct buffer token;
 	const char *why_not;
 };
 
@@ -143,16 +143,6 @@ static void answer_status(struct question_of *question)
 	buffer_fini(&text);
 }
 
-static void answer_token(struct question_of *question)
-{
-	struct buffer *token = &question->token;
-
-	if (!buffer_append(token, BYTES_LITERAL("\0")))
-		answer_error(&question->to, EXIT_FAILED, "memory is out");
-	else
-		answer_say(&question->to, "token", (const char *)buffer_bytes(token).data);
-}
-
 /* --- any -------------------------------------------------------------------------------------- */
 
 static void answer(struct loop_task *task)
@@ -161,8 +151,6 @@ static void answer(struct loop_task *task)
 
 	if (question->why_not)
 		answer_error(&question->to, EXIT_FAILED, question->why_not);
-	else if (question->asked.token)
-		answer_token(question);
 	else if (question->asked.wish == WISH_NOTHING)
 		answer_status(question);
 	else
@@ -170,7 +158,6 @@ static void answer(struct loop_task *task)
 			   question->asked.wish == WISH_SWITCH
 				   ? "The other box takes over; `kedge pair status` tells when."
 				   : "This box leads alone.");
-	buffer_fini(&question->token);
 	free(question);
 }
 
@@ -185,12 +172,11 @@ static void on_done(struct pair_asked *asked, const char *why_not)
 static const struct pair_question {
 	const char *word;
 	enum pair_wish wish;
-	bool invites;
+	bool reconfigures;
 } questions[] = {
-	{"status", WISH_NOTHING, false},
-	{"switch", WISH_SWITCH, false},
-	{"go-on", WISH_GO_ON, false},
-	{"replace", WISH_NOTHING, true},
+	{"status", WISH_NOTHING, false}, {"switch", WISH_SWITCH, false},
+	{"go-on", WISH_GO_ON, false},	 {"replace", WISH_NOTHING, true},
+	{"set", WISH_NOTHING, true},
 };
 
 static const struct pair_question *find_question(char **words, int word_count)
@@ -222,14 +208,16 @@ void paired_answer(struct program *program, const struct answer_to *to, char **w
 			" one, and count from its next start on");
 		return;
 	}
+	if (kind->reconfigures) {
+		pair_set_answer(program, to, words, word_count);
+		return;
+	}
 	question = calloc(1, sizeof(*question));
 	if (!question) {
 		answer_error(to, EXIT_FAILED, "memory is out");
 		return;
 	}
 	question->asked.wish = kind->wish;
-	question->token = BUFFER_INIT(INVITATION_BYTES_MAX + 1);
-	question->asked.token = kind->invites ? &question->token : NULL;
 	question->asked.done = on_done;
 	question->answer.fn = answer;
 	question->loop = program_control_loop(program);

@@ -5,6 +5,7 @@
 #include "shim/base/plain.h"
 #include "shim/config/flag.h"
 #include "shim/pair/membership.h"
+#include "shim/pair/witness_token.h"
 #include "shim/verb/paste.h"
 
 #include <signal.h>
@@ -15,6 +16,7 @@ struct pair_args {
 	const char *data_dir;
 	const char *addresses; /* with commas; NULL: not said */
 	const char *witness;
+	const char *witness_token_file;
 	const char *policy;
 	char *token;
 	bool overwrite;
@@ -46,6 +48,7 @@ static const char usage[] =
 	"  kedge pair switch     the box that follows leads\n"
 	"  kedge pair go-on      this box leads, for a person knows that the other is off\n"
 	"  kedge pair replace    at the box that is left: a token for a new second one\n"
+	"  kedge pair set        change the witness (--witness) or this member's --address\n"
 	"These ask the server that runs.\n"
 	"\n"
 	"  --data-dir DIR        else $ETCD_DATA_DIR, else default.kedge\n"
@@ -58,6 +61,7 @@ static bool parse(int count, char **args, struct pair_args *parsed)
 		{"--data-dir", .value = &parsed->data_dir},
 		{"--address", .value = &parsed->addresses},
 		{"--witness", .value = &parsed->witness},
+		{"--witness-token-file", .value = &parsed->witness_token_file},
 		{"--policy", .value = &parsed->policy},
 		{"--output", .value = &form},
 		{"--overwrite", .is_said = &parsed->overwrite},
@@ -105,16 +109,20 @@ static void tell_token(const struct pair_args *parsed, struct bytes token)
 static int create(const struct pair_args *parsed)
 {
 	struct buffer token = BUFFER_INIT(INVITATION_BYTES_MAX);
+	char secret[WITNESS_TOKEN_BYTES];
 	const struct pair_plan plan = {
 		.data_dir = parsed->data_dir,
 		.addresses = parsed->addresses,
 		.witness = parsed->witness,
+		.witness_token = parsed->witness_token_file ? secret : NULL,
 		.policy = parsed->policy,
 	};
 	char problem[PAIR_PROBLEM_BYTES] = "";
 
 	if (parsed->token)
 		return verb_fail("pair create", "it takes no token: `kedge pair join` does");
+	if (plan.witness_token && !witness_token_read(parsed->witness_token_file, secret, problem))
+		return verb_fail("pair create", problem);
 	if (pair_create(&plan, &token, problem))
 		return verb_fail("pair create", problem);
 	if (parsed->json) {
@@ -178,6 +186,25 @@ static int leave(const struct pair_args *parsed)
 	return EXIT_OK;
 }
 
+/* The server may be unable to read the token's file, so it gets the token itself. */
+static int ask_server(int count, char **args)
+{
+	char secret[WITNESS_TOKEN_BYTES], word[WITNESS_TOKEN_BYTES + 32];
+	char problem[PAIR_PROBLEM_BYTES];
+	int kept = 0;
+
+	for (int i = 0; i < count; i++) {
+		const char *file = flag_value(count, args, &i, "--witness-token-file");
+
+		if (file && !witness_token_read(file, secret, problem))
+			return verb_fail("pair set", problem);
+		if (file)
+			snprintf(word, sizeof(word), "--witness-token=%s", secret);
+		args[kept++] = file ? word : args[i];
+	}
+	return ask_main(kept + 1, args - 1); /* with "pair" before it */
+}
+
 /* --- which ------------------------------------------------------------------------------------ */
 
 static const struct {
@@ -185,7 +212,7 @@ static const struct {
 	int (*run)(const struct pair_args *parsed); /* NULL: a running server answers */
 } verbs[] = {
 	{"create", create}, {"join", join},  {"leave", leave},	{"status", NULL},
-	{"switch", NULL},   {"go-on", NULL}, {"replace", NULL},
+	{"switch", NULL},   {"go-on", NULL}, {"replace", NULL}, {"set", NULL},
 };
 
 int pair_main(int arg_count, char **args)
@@ -198,7 +225,7 @@ int pair_main(int arg_count, char **args)
 		if (strcmp(args[0], verbs[i].word) != 0)
 			continue;
 		if (!verbs[i].run)
-			return ask_main(arg_count + 1, args - 1); /* with "pair" before it */
+			return ask_server(arg_count, args);
 		if (!parse(arg_count, args, &parsed))
 			return EXIT_USAGE;
 		parsed.data_dir = verb_data_dir(parsed.data_dir);

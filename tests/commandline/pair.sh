@@ -44,18 +44,18 @@ at() { # NAME put|has_data
 }
 
 # --- made ---------------------------------------------------------------------------------------
-refused "a witness that is not there" 'no witness answers' create --data-dir a --address "$line" --witness "$witness"
+refused "a witness that is not there" 'cannot query the witness' create --data-dir a --address "$line" --witness "$witness"
 "$kedge" witness --listen "$witness" --data-dir w 2>w.log &
 pids+=($!)
 until_true 10 grep -q 'ready to witness' w.log
-refused "an address that nobody reaches" 'is no address' create --data-dir a --address 0.0.0.0:2392
+refused "an address that nobody reaches" 'as --address' create --data-dir a --address 0.0.0.0:2392
 refused "a policy that nobody knows" 'safe or available' create --data-dir a --address "$line" --policy brave
 pair create --data-dir a --address "$line" --witness "$witness" --output json
 ok "a pair is made" [ $? = 0 ]
 token=$(grep -o 'kedgepair1[^"]*' out)
 refused "a second pair in the folder" 'already' create --data-dir a --address "$line"
 refused "the box that made the token" 'already' join "$token" --data-dir a
-refused "a torn token" 'torn' join "${token%????}" --data-dir b
+refused "a torn token" 'missing or changed' join "${token%????}" --data-dir b
 refused "the token of a site" 'kedge join' join kedge1.AAAA --data-dir b
 mkdir full && touch full/kedge.db
 refused "a folder with data" 'has data' join "$token" --data-dir full
@@ -78,7 +78,7 @@ for name in b a; do
 	ok "$name tells of the downgrade" until_true 10 json $name maintenance/status '{}' '"targetVersion":"3.6.0"'
 done
 refused "to go on while the other is here" 'at work' go-on --data-dir b
-refused "to replace a box that is here" 'is here' replace --data-dir a
+refused "to replace a box that is here" 'still connected' replace --data-dir a
 refused "to leave while the server runs" 'stop the server' leave --data-dir a
 pair switch --data-dir a
 ok "the lead can be handed over" until_true 10 is b leads

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reconfigure.h - `kedge pair set`: changes the witness, or one member's addresses, while the pair
+ * runs.
+ *
+ * Two members that asked different witnesses for the same epoch could both get a vote. So a change
+ * is a two-phase commit within one session and one epoch. The member that receives the command is
+ * the coordinator, and the other one is the participant:
+ *
+ *     coordinator                                 participant
+ *     listen on old and new addresses
+ *     query the new witness
+ *     proposal                             ->     check that witness and addresses answer
+ *                                          <-     write "pending", accept
+ *     register the pair at the new witness
+ *     write the settings, generation + 1   ->     write the settings, clear "pending"
+ *     remove the pair from the old witness <-     confirm
+ *
+ * - A pending member requests no vote, and does not act as its own witness, also after a restart.
+ *   It connects to both the old and the new addresses.
+ * - The coordinator's write is the commit. If the session ends before, the change is dropped.
+ * - Every message carries the sender's committed settings, and the higher generation wins. So one
+ *   message from the other member tells a pending member the outcome, and also updates a member
+ *   that was restored from an older image. It is sent before the first word of an election.
+ * - The pair is registered only after the participant has accepted. That proves that the
+ *   participant holds no vote which the witness has forgotten (see teach_the_witness()).
+ *
+ * Threads: reconfigure_submit() from any; everything else on the pair's thread. */
+#ifndef SHIM_PAIR_RECONFIGURE_H
+#define SHIM_PAIR_RECONFIGURE_H
+
+#include "shim/pair/addresses.h"
+#include "shim/pair/witness_token.h"
+
+struct pair;
+
+/* The caller's memory, until done() is called on the pair's thread. */
+struct reconfigure_request {
+	char witness[PAIR_ADDRESS_BYTES];	 /* HOST:PORT, "hub" or "none"; "": unchanged */
+	char witness_token[WITNESS_TOKEN_BYTES]; /* "": none */
+	struct addresses addresses;		 /* of this member; empty: unchanged */
+	/* error is NULL when both members have stored the change. It is valid during the call. */
+	void (*done)(struct reconfigure_request *request, const char *error);
+	/* Not NULL: `kedge pair replace` with `addresses` instead, see replace.h. */
+	struct buffer *invitation;
+
+	struct loop_task task;
+	struct pair *pair;
+};
+
+void reconfigure_submit(struct pair *pair, struct reconfigure_request *request);
+
+/* --- for the conductor ------------------------------------------------------------------------ */
+
+struct witness_setting {
+	char address[PAIR_ADDRESS_BYTES]; /* "": no witness */
+	uint8_t key[BOX_FINGERPRINT_BYTES];
+	uint8_t credential[PAIR_CREDENTIAL_BYTES];
+};
+
+struct proposal {
+	uint64_t id; /* random; 0: there is none */
+	uint64_t epoch;
+	bool changes_witness;
+	struct witness_setting witness;
+	struct addresses addresses; /* the coordinator's new ones; empty: unchanged */
+};
+
+enum reconfigure_stage {
+	RECONFIGURE_IDLE,
+	RECONFIGURE_QUERYING,	 /* the new witness */
+	RECONFIGURE_PROPOSED,	 /* waits for the participant */
+	RECONFIGURE_REGISTERING, /* at the new witness */
+	RECONFIGURE_COMMITTED,	 /* waits for the participant's confirmation */
+	RECONFIGURE_RELEASING,	 /* the old witness */
+};
+
+/* Zeroed memory is idle. */
+struct reconfigure {
+	/* As the coordinator. */
+	enum reconfigure_stage stage;
+	struct reconfigure_request *request;
+	struct proposal own;
+	struct witness_setting former;
+	uint64_t witness_run;
+	struct loop_timer timeout;
+
+	/* As the participant: the proposal that is open in this session. */
+	struct proposal other;
+};
+
+/* A session has begun or ended. Call it before the rules say anything in a new session. */
+void reconfigure_on_session(struct pair *pair);
+/* Takes a message of LINE_CONTROL. False: it is not about settings. */
+bool reconfigure_receive(struct pair *pair, struct bytes message);
+void reconfigure_stop(struct pair *pair);
+
+#endif

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reconfigure_probe.c - the network requests of `kedge pair set`, off the pair's thread. */
+#include "shim/base/list.h"
+#include "shim/pair/exchange.h"
+#include "shim/pair/reconfigure_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static bool ask_witness(struct probe *probe)
+{
+	if (!witness_ask(&probe->witness, &probe->question, &probe->reply, probe->error)) {
+		if (!probe->error[0])
+			snprintf(probe->error, sizeof(probe->error), "the witness did not answer");
+		return false;
+	}
+	probe->error[0] = 0; /* an earlier address of a hub may have failed */
+	if (probe->reply.kind != REPLY_REFUSED)
+		return true;
+	snprintf(probe->error, sizeof(probe->error), "the witness at %s refused: %s",
+		 probe->witness.address, probe->reply.text);
+	return false;
+}
+
+static void work(struct loop_job *job)
+{
+	struct probe *probe = container_of(job, struct probe, job);
+
+	if (probe->witness.address[0] && !ask_witness(probe))
+		return;
+	for (size_t i = 0; i < LINE_ADDRESSES_MAX && probe->addresses.list[i][0]; i++) {
+		const char *address = probe->addresses.list[i], *why = "";
+		int fd = exchange_connect(address, &why);
+
+		if (fd < 0) {
+			snprintf(probe->error, sizeof(probe->error),
+				 "cannot connect to %.130s: %s. Check the route and the firewall",
+				 address, why);
+			return;
+		}
+		close(fd);
+	}
+}
+
+static void on_done(struct loop_job *job)
+{
+	struct probe *probe = container_of(job, struct probe, job);
+
+	if (!probe->pair->is_stopping)
+		probe->done(probe->pair, probe);
+	free(probe);
+}
+
+void probe_start(struct pair *pair, struct probe *probe)
+{
+	struct probe *copy = malloc(sizeof(*copy));
+
+	memcpy(probe->question.pair, pair->state.box.pair, PAIR_ID_BYTES);
+	probe->question.box = pair->state.box.box;
+	probe->pair = pair;
+	probe->job = (struct loop_job){.work = work, .done = on_done};
+	if (copy) {
+		*copy = *probe;
+		if (!loop_offload(pair->loop, &copy->job))
+			return;
+	}
+	free(copy);
+	snprintf(probe->error, sizeof(probe->error), "out of memory");
+	probe->done(pair, probe);
+}

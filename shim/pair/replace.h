@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* replace.h - invites a new member in place of one that is lost. The pair's thread only. */
+#ifndef SHIM_PAIR_REPLACE_H
+#define SHIM_PAIR_REPLACE_H
+
+#include "shim/pair/addresses.h"
+
+struct pair;
+
+/* Appends the token for the new member, and restarts this one soon after. addresses: where this
+ * member listens from now on; NULL or empty: unchanged. Returns NULL, or why it was refused. */
+const char *replace_member(struct pair *pair, const struct addresses *addresses,
+			   struct buffer *token);
+
+#endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/pair/unused_store.h"
+
+#include "shim/store/datadir.h"
+#include "shim/store/schema.h"
+
+#include <stdlib.h>
+
+static bool has_no_rows(struct conn *conn)
+{
+	static const char sql[] = "SELECT EXISTS(SELECT 1 FROM log) OR EXISTS(SELECT 1 FROM leases)"
+				  " OR EXISTS(SELECT 1 FROM state)";
+	sqlite3_stmt *stmt = NULL;
+	bool is_empty = sqlite3_prepare_v2(conn->db, sql, -1, &stmt, NULL) == SQLITE_OK &&
+			sqlite3_step(stmt) == SQLITE_ROW && !sqlite3_column_int(stmt, 0);
+
+	sqlite3_finalize(stmt);
+	return is_empty;
+}
+
+bool unused_store_is_in(const char *data_dir)
+{
+	char *path = datadir_path(data_dir, STORE_DB_NAME);
+	char problem[STORE_PROBLEM_BYTES];
+	struct schema_numbers numbers;
+	struct conn conn = {0};
+	bool has_no_tables = true;
+	/* A file without tables may be the truncated rest of a database, so it counts as data. */
+	bool is_unused = path && !schema_probe(path, &has_no_tables, problem) && !has_no_tables &&
+			 !conn_open(&conn, path, CONN_READ, false) &&
+			 !schema_numbers_read(&conn, &numbers) && numbers.head == 1 &&
+			 has_no_rows(&conn);
+
+	conn_close(&conn);
+	free(path);
+	return is_unused;
+}

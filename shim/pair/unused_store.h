@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* unused_store.h - whether a data directory holds a database to which nothing was ever written.
+ *
+ * A server may be running on the directory.  Threads: any. */
+#ifndef SHIM_PAIR_UNUSED_STORE_H
+#define SHIM_PAIR_UNUSED_STORE_H
+
+#include <stdbool.h>
+
+/* True only for a readable database at revision 1 without keys, leases, users or other records. */
+bool unused_store_is_in(const char *data_dir);
+
+#endif
