@@ -123,10 +123,12 @@ static void an_invitation_is_whole_or_refused(void **state)
 		    buffer_append(&broken, BYTES_LITERAL("\xe2\x80\x9d --data-dir DIR\n")));
 	assert_int_equal(invitation_parse(buffer_bytes(&broken), &read, problem), ERR_OK);
 	assert_memory_equal(&read, &box, sizeof(box));
+	while (whole.data[whole.size - 1] == '=') /* the padding is optional */
+		whole.size--;
 	for (size_t size = 0; size < whole.size; size++)
 		assert_int_equal(invitation_parse(bytes_of(whole.data, size), &read, problem),
 				 ERR_MALFORMED);
-	for (size_t at = 0; at < whole.size; at++) {
+	for (size_t at = 0; at + 1 < whole.size; at++) { /* the last letter may have unused bits */
 		uint8_t was = whole.data[at];
 
 		((uint8_t *)(uintptr_t)whole.data)[at] = was == 'x' ? 'y' : 'x';
