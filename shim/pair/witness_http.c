@@ -65,15 +65,6 @@ static bool write_metrics(const struct witness_service *service, const struct se
 	return ok;
 }
 
-static void answer_metrics(const struct witness_service *service, struct http_reply *reply)
-{
-	struct server_stats port;
-
-	server_stats(service->port, &port);
-	reply->content_type = "text/plain; version=0.0.4; charset=utf-8";
-	reply->status = write_metrics(service, &port, &reply->body) ? 200 : 500;
-}
-
 static void answer_health(const struct witness_service *service, struct http_reply *reply)
 {
 	const char *problem = find_problem(service);
@@ -85,15 +76,17 @@ static void answer_health(const struct witness_service *service, struct http_rep
 		reply->status = 500;
 }
 
-void witness_http(void *context, const struct http_request *request, struct http_reply *ret_reply)
+void witness_http(const struct witness_service *service, const struct server_stats *port,
+		  const struct http_request *request, struct http_reply *ret_reply)
 {
 	*ret_reply = (struct http_reply){.status = 404, .body = BUFFER_INIT(BODY_BYTES_MAX)};
 	if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
 		ret_reply->status = 405;
 		ret_reply->allow = "GET, HEAD";
 	} else if (!strcmp(request->path, "/metrics")) {
-		answer_metrics(context, ret_reply);
+		ret_reply->content_type = "text/plain; version=0.0.4; charset=utf-8";
+		ret_reply->status = write_metrics(service, port, &ret_reply->body) ? 200 : 500;
 	} else if (!strcmp(request->path, "/health")) {
-		answer_health(context, ret_reply);
+		answer_health(service, ret_reply);
 	}
 }

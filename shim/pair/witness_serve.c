@@ -244,13 +244,22 @@ static bool open_port(struct witness_service *service, const char *listen, char 
 	return !server_listen(service->port, problem);
 }
 
+static void on_http(void *context, const struct http_request *request, struct http_reply *ret_reply)
+{
+	const struct witness_service *service = context;
+	struct server_stats port;
+
+	server_stats(service->port, &port);
+	witness_http(service, &port, request, ret_reply);
+}
+
 /* A server of its own, so that a flood on the other port does not hide health and metrics. */
 static bool open_metrics_port(struct witness_service *service, const char *list, char *problem)
 {
 	const char *urls[METRICS_URLS_MAX + 1] = {0};
 	const struct server_config config = {
 		.http_urls = urls,
-		.on_http = witness_http,
+		.on_http = on_http,
 		.handler_context = service,
 		.connections_max = METRICS_CONNECTIONS_MAX,
 	};

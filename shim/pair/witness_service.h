@@ -29,7 +29,8 @@ struct witness_service {
 	uint64_t votes_granted, votes_denied, registrations_refused;
 };
 
-/* An http_handler_fn; context is the service. */
-void witness_http(void *context, const struct http_request *request, struct http_reply *ret_reply);
+/* Answers /health and /metrics. port: the figures of the port for members. */
+void witness_http(const struct witness_service *service, const struct server_stats *port,
+		  const struct http_request *request, struct http_reply *ret_reply);
 
 #endif

@@ -300,6 +300,10 @@ class Interrupter:
 def crashes():
     old, new = Witness("before"), Witness("after")
     a, b = make_pair("crashes", "--witness", old.address)
+    old.kill()
+    old.name = "reinstalled"
+    old.start()
+    check("set accepts a reinstalled witness with a new key", a.pair("set", "--witness", old.address)[0] == 0)
     a.pair("set", "--witness", Interrupter(new, a.kill).address)
     check("the coordinator dies before the commit: the participant waits", b.keeps_waiting())
     a.start()
@@ -331,7 +335,8 @@ def hub():
     center, address, witness = Member("hub"), free_address(), Witness("standalone")
     center.start("--sync-listen", address)
     until(lambda: http(center.http, "/health")[0] == 200)
-    token = subprocess.check_output([KEDGE, "site", "add", "rome", "--address", address, "--data-dir", "hub"])
+    token = subprocess.check_output([KEDGE, "site", "add", "rome", "--address", address, "--data-dir", "hub"],
+                                    stderr=subprocess.DEVNULL)
     subprocess.run([KEDGE, "join", "-", "--data-dir", "site-a"], input=token, check=True, capture_output=True)
     a, b = make_pair("site", "--witness", witness.address)
     # The second member restarts once to take over the site's identity.
