@@ -6,7 +6,7 @@
 
 #include "shim/base/bytes.h"
 
-#define LOOKALIKE_MEND "type it anew: web pages and word processors make such characters"
+#define LOOKALIKE_MEND "retype the text: web pages and word processors insert such characters"
 
 /* "a no-break space (U+00A0)", the first of the list that is in UTF-8 text; NULL: none. */
 const char *lookalike_in(struct bytes text);

@@ -86,17 +86,18 @@ static enum err merge_block(struct merger *merger, struct pairs *pairs, const ya
 
 	if (block->type != YAML_MAPPING_NODE)
 		return refuse(merger, at, "write  <<: *name  or  <<: [*name, *name]",
-			      "<< takes a block that has its &name elsewhere");
+			      "the value of the merge key << must be a mapping, an alias of one, "
+			      "or a list of them");
 	if (merger->progress[number] == IN_WORK)
-		return refuse(merger, at, "say what is meant without it",
-			      "<< leads back to where it stands");
+		return refuse(merger, at, "remove the circular reference",
+			      "the merge key << refers to the mapping that contains it");
 	e = resolve(merger, number);
 	for (size_t i = 0;
 	     !e && i < (size_t)(block->data.mapping.pairs.top - block->data.mapping.pairs.start);
 	     i++) {
 		if (merger->merged++ == YAML_MERGED_PAIRS_MAX)
-			return refuse(merger, at, "say what is meant without them",
-				      "blocks that are merged make more than 10000 lines");
+			return refuse(merger, at, "use fewer merge keys",
+				      "the merge keys expand to more than 10000 entries");
 		e = put(merger, pairs, (struct pair){block->data.mapping.pairs.start[i], true});
 	}
 	return e;
@@ -163,7 +164,7 @@ enum err yaml_merge(yaml_document_t *document, struct yaml_problem *ret_problem)
 {
 	size_t count = (size_t)(document->nodes.top - document->nodes.start);
 	struct merger merger = {document, ret_problem, calloc(count + 1, 1), 0};
-	enum err e = merger.progress ? ERR_OK : fault(ERR_NOMEM, "%zu parts of YAML", count);
+	enum err e = merger.progress ? ERR_OK : fault(ERR_NOMEM, "%zu YAML nodes", count);
 
 	/* Numbers of nodes begin at 1. */
 	for (size_t i = 1; !e && i <= count; i++)

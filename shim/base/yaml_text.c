@@ -78,7 +78,8 @@ static enum err refuse_syntax(const yaml_parser_t *parser, struct bytes text,
 			      struct yaml_problem *problem)
 {
 	const char *what = parser->problem ? parser->problem : "unreadable";
-	const char *mend = "look for a missing colon, quote or bracket, here or just above";
+	const char *mend =
+		"check this line and the previous one for a missing colon, quote or bracket";
 	const char *lookalike = find_lookalike(text, parser->problem_mark.line);
 	char words[250];
 
@@ -92,11 +93,12 @@ static enum err refuse_syntax(const yaml_parser_t *parser, struct bytes text,
 	if (lookalike)
 		mend = LOOKALIKE_MEND;
 	else if (has_tab(line_of(text, parser->problem_mark.line)))
-		mend = "begin the line with blanks, not with a tab";
+		mend = "indent with spaces, not tabs";
 	else if (parser->context && strstr(parser->context, "alias"))
-		mend = "write a star in quotes: \"*\"";
+		mend = "quote the asterisk: \"*\"";
 	snprintf(words, sizeof(words), "not valid YAML: %.150s%s%s", what,
-		 lookalike ? "; here or just above is " : "", lookalike ? lookalike : "");
+		 lookalike ? "; this line or the previous one contains " : "",
+		 lookalike ? lookalike : "");
 	return yaml_refuse(problem, parser->problem_mark, mend, words);
 }
 
@@ -112,7 +114,7 @@ static enum err count_directives(struct bytes text, struct yaml_problem *problem
 		count += text.data[i] == '%' && (before == '\n' || before == '\r');
 		if (count > YAML_DIRECTIVES_MAX)
 			return yaml_refuse(problem, mark_of(text, i),
-					   "leave out lines that begin so",
+					   "remove these YAML directives",
 					   "more than 100 lines begin with %");
 		if (text.data[i])
 			before = text.data[i];
@@ -149,12 +151,11 @@ static enum err count_event(const yaml_event_t *event, struct counts *counts,
 	else if (counts->documents == 2)
 		counts->next_line = event->start_mark.line + 1;
 	if (counts->depth > YAML_DEPTH_MAX)
-		return yaml_refuse(problem, event->start_mark,
-				   "look for brackets that nobody meant",
-				   "more than 64 lists or blocks in each other");
+		return yaml_refuse(problem, event->start_mark, "check for unintended brackets",
+				   "lists or mappings are nested more than 64 levels deep");
 	if (counts->anchors > YAML_ANCHORS_MAX)
-		return yaml_refuse(problem, event->start_mark, "say fewer",
-				   "more than 1000 &names");
+		return yaml_refuse(problem, event->start_mark, "use fewer anchors",
+				   "the file has more than 1000 anchors (&name)");
 	return ERR_OK;
 }
 
@@ -227,8 +228,8 @@ enum err yaml_text_load(struct bytes text, yaml_document_t *ret_document, size_t
 
 	*ret_problem = (struct yaml_problem){0};
 	if (text.size > YAML_TEXT_BYTES_MAX)
-		e = yaml_refuse(ret_problem, (yaml_mark_t){0}, "shorten it",
-				"the file has more than 256 KiB");
+		e = yaml_refuse(ret_problem, (yaml_mark_t){0}, "shorten the file",
+				"the file is larger than 256 KiB");
 	if (!e)
 		e = count_directives(text, ret_problem);
 	if (!e)

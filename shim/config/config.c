@@ -75,10 +75,10 @@ void config_report(const struct config *config, enum config_option option, enum 
 
 static const char *const mends[] = {
 	[STRING] = "free some memory",
-	[BOOL] = "say true or false",
-	[INT] = "say a whole number",
-	[UINT] = "say a whole number from 0 to 4294967295",
-	[DURATION] = "say a time such as 5s, 10m or 2h",
+	[BOOL] = "use true or false",
+	[INT] = "use an integer",
+	[UINT] = "use an integer from 0 to 4294967295",
+	[DURATION] = "use a duration such as 5s, 10m or 2h",
 };
 
 static bool set_value(struct config *config, const struct option *option, const char *value)
@@ -139,11 +139,12 @@ static void complain_unknown(const struct config *config, const struct written *
 	struct text_oddity oddity;
 	char mend[128];
 
-	snprintf(mend, sizeof(mend), nearest ? "did you mean %s?" : "kedge serve --help lists all",
+	snprintf(mend, sizeof(mend),
+		 nearest ? "did you mean %s?" : "see `kedge serve --help` for the list of options",
 		 nearest);
 	if (text_oddity(written->name, &oddity))
-		config_complain(config, written, findings, oddity.mend, "this name has %s",
-				oddity.what);
+		config_complain(config, written, findings, oddity.mend,
+				"the option name contains %s", oddity.what);
 	else if (written->origin.from == CONFIG_FROM_FLAG) /* Go's words */
 		config_complain(config, written, findings, mend,
 				"flag provided but not defined: -%s", written->name);
@@ -158,8 +159,9 @@ static void warn_of_nanoseconds(const struct config *config, const struct option
 	int64_t ns;
 
 	if (option->kind == DURATION && int_parse(written->value, 1, NS_PER_MS - 1, &ns))
-		config_warn(config, written, findings, "say 5s, 10m or 2h",
-			    "%s is %" PRId64 " nanoseconds", written->value, ns);
+		config_warn(config, written, findings, "add a unit, as in 5s, 10m or 2h",
+			    "%s has no unit and is read as %" PRId64 " nanoseconds", written->value,
+			    ns);
 }
 
 static void set_option(struct config *config, const struct option *option,
@@ -171,11 +173,11 @@ static void set_option(struct config *config, const struct option *option,
 	config->origins[option - config_options] = written->origin;
 	if (!set_value(config, option, written->value))
 		config_complain(config, written, findings,
-				is_odd ? oddity.mend : mends[option->kind],
-				"\"%s\" is not understood", written->value);
+				is_odd ? oddity.mend : mends[option->kind], "invalid value \"%s\"",
+				written->value);
 	else if (is_odd)
-		config_warn(config, written, findings, oddity.mend, "%.400s has %s", written->value,
-			    oddity.what);
+		config_warn(config, written, findings, oddity.mend, "the value %.400s contains %s",
+			    written->value, oddity.what);
 	else
 		warn_of_nanoseconds(config, option, written, findings);
 }
@@ -191,14 +193,14 @@ void config_warn_of_second(const struct config *config, const struct written *wr
 		return;
 	if (before->old_name)
 		config_warn(config, written, findings, "keep one of them",
-			    "overrides its older name %s in line %zu", before->old_name,
+			    "overrides its former name %s on line %zu", before->old_name,
 			    before->line);
 	else if (before->line == written->origin.line)
 		config_warn(config, written, findings, "keep one of them",
-			    "is given twice, and the last value is used");
+			    "is set twice, and the last value is used");
 	else
 		config_warn(config, written, findings, "keep one of them",
-			    "stands in line %zu, too, and the last one counts", before->line);
+			    "is also set on line %zu, and the last value is used", before->line);
 }
 
 /* Today's name wins over an old one, whichever comes first. */
@@ -217,7 +219,7 @@ static void set_renamed(struct config *config, const struct config_name *renamed
 		return;
 	}
 	if (renamed->value && !bool_parse(written->value, &is_meant)) {
-		config_complain(config, written, findings, mends[BOOL], "\"%s\" is not understood",
+		config_complain(config, written, findings, mends[BOOL], "invalid value \"%s\"",
 				written->value);
 		return;
 	}
@@ -396,8 +398,10 @@ static void warn_of_unheard(const struct config *said, const struct config *conf
 		config_text(said, (enum config_option)i, wanted, sizeof(wanted));
 		config_text(config, (enum config_option)i, counts, sizeof(counts));
 		if (strcmp(wanted, counts) != 0)
-			config_warn(said, &written, findings, "say it in the file, or nowhere",
-				    "has no effect, for where a file is given it alone counts: %s",
+			config_warn(said, &written, findings,
+				    "move the setting into the file, or remove it",
+				    "is ignored, because all settings come from the configuration "
+				    "file %s",
 				    config->file);
 	}
 }

@@ -28,11 +28,11 @@ static const struct {
 	const char *words[4];
 	const char *mend;
 } choices[] = {
-	{CONFIG_auto_compaction_mode, {"periodic", "revision"}, "say periodic or revision"},
-	{CONFIG_log_format, {"json", "console"}, "say json or console"},
-	{CONFIG_metrics, {"basic", "extensive"}, "say basic or extensive"},
-	{CONFIG_tls_min_version, {"TLS1.2", "TLS1.3", ""}, "say TLS1.2 or TLS1.3"},
-	{CONFIG_tls_max_version, {"TLS1.2", "TLS1.3", ""}, "say TLS1.2 or TLS1.3"},
+	{CONFIG_auto_compaction_mode, {"periodic", "revision"}, "use periodic or revision"},
+	{CONFIG_log_format, {"json", "console"}, "use json or console"},
+	{CONFIG_metrics, {"basic", "extensive"}, "use basic or extensive"},
+	{CONFIG_tls_min_version, {"TLS1.2", "TLS1.3", ""}, "use TLS1.2 or TLS1.3"},
+	{CONFIG_tls_max_version, {"TLS1.2", "TLS1.3", ""}, "use TLS1.2 or TLS1.3"},
 };
 
 static void check_words(const struct config *config, struct findings *findings)
@@ -50,24 +50,25 @@ static void check_words(const struct config *config, struct findings *findings)
 			is_one |= !strcmp(text, choices[i].words[j]);
 		if (!is_one)
 			complain(config, choices[i].option, findings, choices[i].mend,
-				 "\"%s\" is not understood", text);
+				 "invalid value \"%s\"", text);
 	}
 	if (!feature_gates_check(config->feature_gates, problem, sizeof(problem)))
 		complain(config, CONFIG_feature_gates, findings,
-			 "say NAME=true, as etcd knows them", "%s", problem);
+			 "use NAME=true or NAME=false with the name of an etcd feature gate", "%s",
+			 problem);
 	if (!log_level_parse(config->log_level, &level))
 		complain(config, CONFIG_log_level, findings,
-			 "say debug, info, warn, error, panic or fatal", "\"%s\" is no level",
+			 "use debug, info, warn, error, panic or fatal", "invalid log level \"%s\"",
 			 config->log_level);
 	if (!retention_is_off(config->auto_compaction_retention) &&
 	    !retention_parse(config->auto_compaction_mode, config->auto_compaction_retention,
 			     &retention))
 		complain(config, CONFIG_auto_compaction_retention, findings,
 			 !strcmp(config->auto_compaction_mode, "revision")
-				 ? "say a count above 0"
-				 : "say a time such as 30m or 8h",
-			 "\"%s\" does not fit mode %s", config->auto_compaction_retention,
-			 config->auto_compaction_mode);
+				 ? "use a number of revisions greater than 0"
+				 : "use a duration such as 30m or 8h",
+			 "invalid value \"%s\" for auto-compaction-mode %s",
+			 config->auto_compaction_retention, config->auto_compaction_mode);
 }
 
 static void warn_of_log_outputs(const struct config *config, struct findings *findings)
@@ -110,15 +111,15 @@ static void add_listen(const struct config *config, enum config_option option, c
 	char problem[512];
 
 	if (url_parse(text, &url, problem, sizeof(problem))) {
-		complain(config, option, findings, "URLs look like http://127.0.0.1:2379", "%s",
+		complain(config, option, findings, "use a URL such as http://127.0.0.1:2379", "%s",
 			 problem);
 		return;
 	}
 	for (size_t i = 0; i < listens->count; i++) {
 		if (!same_place(&listens->list[i].url, &url))
 			continue;
-		complain(config, option, findings, "say each address once",
-			 "%s is taken by %s already", text, config_flag(listens->list[i].option));
+		complain(config, option, findings, "list each address only once",
+			 "%s is already used by %s", text, config_flag(listens->list[i].option));
 		return;
 	}
 	listens->list[listens->count].url = url;
@@ -131,7 +132,8 @@ static void add_listens(const struct config *config, enum config_option option, 
 	struct url_list list;
 
 	if (!url_list_init(&list, urls))
-		complain(config, option, findings, "say fewer", "more than %d URLs", URL_LIST_MAX);
+		complain(config, option, findings, "list fewer URLs", "more than %d URLs",
+			 URL_LIST_MAX);
 	else
 		for (size_t i = 0; i < list.count; i++)
 			add_listen(config, option, list.urls[i], listens, findings);
@@ -145,7 +147,8 @@ static void check_url_count(const struct config *config, enum config_option opti
 	struct url_list list;
 
 	if (!url_list_init(&list, urls))
-		complain(config, option, findings, "say fewer", "more than %d URLs", URL_LIST_MAX);
+		complain(config, option, findings, "list fewer URLs", "more than %d URLs",
+			 URL_LIST_MAX);
 	url_list_fini(&list);
 }
 
@@ -170,18 +173,18 @@ static void warn_of_open(const struct config *config, const struct listens *list
 		if (listens->list[i].option != CONFIG_listen_client_urls || url->is_unix)
 			continue;
 		if (asks && !url->is_secure)
-			config_warn(
-				config, &written, findings, "write https, or leave the address out",
-				"client-cert-auth does not count for http://%s:%u: %s may read"
-				" and write all",
-				url->host, url->port,
-				is_near ? "every program of this machine" : "whoever reaches it");
+			config_warn(config, &written, findings, "use https, or remove the URL",
+				    "client-cert-auth does not apply to http://%s:%u, so %s can "
+				    "read and write all keys",
+				    url->host, url->port,
+				    is_near ? "any process on this machine"
+					    : "anyone who can connect");
 		else if (!asks && !is_near)
 			config_warn(config, &written, findings,
-				    "serve https with client-cert-auth and trusted-ca-file, or"
-				    " listen on 127.0.0.1",
-				    "whoever reaches %s:%u may read and write all", url->host,
-				    url->port);
+				    "use https with client-cert-auth and trusted-ca-file, or "
+				    "listen on 127.0.0.1",
+				    "anyone who can connect to %s:%u can read and write all keys",
+				    url->host, url->port);
 	}
 }
 
@@ -232,7 +235,8 @@ static void check_data_dir(const struct config *config, struct findings *finding
 	if (text_oddity(config->data_dir, &oddity) && oddity.is_outside &&
 	    access(config->data_dir, F_OK))
 		complain(config, CONFIG_data_dir, findings, oddity.mend,
-			 "no new folder is made with %s: %.400s", oddity.what, config->data_dir);
+			 "cannot create a directory whose name contains %s: %.400s", oddity.what,
+			 config->data_dir);
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */
@@ -242,30 +246,32 @@ void config_check(const struct config *config, struct findings *findings)
 	if (config->origins[CONFIG_listen_client_urls].from &&
 	    !config->origins[CONFIG_advertise_client_urls].from)
 		complain(config, CONFIG_listen_client_urls, findings,
-			 "say the URLs that clients can reach",
+			 "set advertise-client-urls to URLs that clients can reach",
 			 "--advertise-client-urls is required when --listen-client-urls is set"
 			 " explicitly");
 	if (!config->listen_client_urls[0])
-		complain(config, CONFIG_listen_client_urls, findings, "say at least one URL",
+		complain(config, CONFIG_listen_client_urls, findings, "list at least one URL",
 			 "is empty");
 	if (!config->max_txn_ops)
-		complain(config, CONFIG_max_txn_ops, findings, "128 is usual", "must be above 0");
+		complain(config, CONFIG_max_txn_ops, findings, "the default is 128",
+			 "must be greater than 0");
 	if (!config->max_request_bytes)
-		complain(config, CONFIG_max_request_bytes, findings, "1572864 is usual",
-			 "must be above 0");
+		complain(config, CONFIG_max_request_bytes, findings, "the default is 1572864",
+			 "must be greater than 0");
 	if (config->commit_delay_ns < 0 || config->commit_delay_ns > COMMIT_DELAY_NS_MAX)
-		complain(config, CONFIG_commit_delay_ns, findings, "100ms is much already",
-			 "must be from 0 to 1s");
+		complain(config, CONFIG_commit_delay_ns, findings,
+			 "100ms is enough even for slow disks", "must be between 0 and 1s");
 	if (config->cert_file[0] && !config->key_file[0])
 		complain(config, CONFIG_cert_file, findings, "set both or neither",
-			 "--cert-file and --key-file go together");
+			 "--cert-file requires --key-file");
 	if (!config->cert_file[0] && config->key_file[0])
 		complain(config, CONFIG_key_file, findings, "set both or neither",
-			 "--cert-file and --key-file go together");
+			 "--key-file requires --cert-file");
 	if (!strcmp(config->tls_min_version, "TLS1.3") &&
 	    !strcmp(config->tls_max_version, "TLS1.2"))
-		complain(config, CONFIG_tls_min_version, findings, "raise the other one",
-			 "is above tls-max-version");
+		complain(config, CONFIG_tls_min_version, findings,
+			 "lower tls-min-version or raise tls-max-version",
+			 "is higher than tls-max-version");
 	check_words(config, findings);
 	warn_of_log_outputs(config, findings);
 	check_addresses(config, findings);

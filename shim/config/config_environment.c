@@ -113,7 +113,8 @@ bool config_suggest_variable(const char *name, char *mend, size_t mend_bytes)
 static void look_at_name(const char *variable, struct findings *findings)
 {
 	const char *equals = strchr(variable, '=');
-	char name[VARIABLE_BYTES], mend[VARIABLE_BYTES + 32] = "kedge serve --help lists all";
+	char name[VARIABLE_BYTES],
+		mend[VARIABLE_BYTES + 32] = "see `kedge serve --help` for the list of options";
 
 	if (!equals || !equals[1])
 		return;
@@ -124,7 +125,7 @@ static void look_at_name(const char *variable, struct findings *findings)
 	findings_add(findings, &(struct finding){
 				       .level = FINDING_WARNING,
 				       .where = name,
-				       .text = "no option is called so, it has no effect",
+				       .text = "this variable matches no option and is ignored",
 				       .mend = mend,
 			       });
 }

@@ -22,13 +22,14 @@ bool config_load_file(struct config *config, const char *path, struct findings *
 		error = 0;
 	config->file = strdup(path);
 	if (error || !config->file)
-		findings_add(findings, &(struct finding){
-					       .level = FINDING_WRONG,
-					       .where = path,
-					       .subject = "cannot read the configuration file",
-					       .text = strerror(error ? error : ENOMEM),
-					       .mend = "check its name, owner and mode",
-				       });
+		findings_add(findings,
+			     &(struct finding){
+				     .level = FINDING_WRONG,
+				     .where = path,
+				     .subject = "cannot read the configuration file",
+				     .text = strerror(error ? error : ENOMEM),
+				     .mend = "check the file's path, owner and permissions",
+			     });
 	else if (config_is_variables(buffer_bytes(&text)))
 		ok = config_read_variables(config, buffer_bytes(&text), findings);
 	else

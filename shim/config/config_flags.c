@@ -24,8 +24,8 @@ static const char *next_arg(struct flag_reader *reader)
 static void complain_of_word(const struct flag_reader *reader, const char *arg)
 {
 	/* A dash that a web page made of two. */
-	const char *mend =
-		!strncmp(arg, "\xe2\x80", 2) ? LOOKALIKE_MEND : "flags look like --data-dir=DIR";
+	const char *mend = !strncmp(arg, "\xe2\x80", 2) ? LOOKALIKE_MEND
+							: "write flags in the form --data-dir=DIR";
 
 	if (reader->origin.from == CONFIG_FROM_FILE)
 		config_complain(reader->config, WRITTEN_LINE(reader->origin.line), reader->findings,
@@ -75,8 +75,8 @@ static void take_flag(struct flag_reader *reader)
 	else if (reader->arg_count)
 		written.value = next_arg(reader);
 	else
-		config_complain(reader->config, &written, reader->findings, "say one behind it",
-				"flag needs an argument: -%s", flag);
+		config_complain(reader->config, &written, reader->findings,
+				"add a value after the flag", "flag needs an argument: -%s", flag);
 	if (!written.value)
 		return;
 	config_warn_of_second(reader->config, &written, reader->findings);

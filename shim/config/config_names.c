@@ -114,19 +114,21 @@ void config_print_help(void)
 {
 	const struct config_name *end = config_names + CONFIG_NAME_COUNT;
 
-	printf("Usage:\n  kedge serve [flags]\n\n"
-	       "Serves the etcd v3 API from a folder on this machine.\n"
-	       "Every flag is also a variable: --data-dir is ETCD_DATA_DIR.\n\nFlags:\n");
+	printf("Usage:\n"
+	       "  kedge serve [flags]\n\n"
+	       "Serve the etcd v3 API from a data directory on this machine.\n"
+	       "Every flag has an environment variable: for --data-dir it is ETCD_DATA_DIR.\n\n"
+	       "Flags:\n");
 	for (size_t i = 0; i < CONFIG_OPTION_COUNT; i++)
 		printf("  --%s '%s'\n    %s\n", config_options[i].flag, config_options[i].fallback,
 		       config_options[i].help);
-	printf("\nNames of older etcds:\n");
+	printf("\nFlag names from older etcd versions:\n");
 	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
 	     name++)
 		if (name->successor)
 			printf("  --%s: --%s%s%s\n", name->flag, name->successor,
 			       name->value ? "=" : "", name->value ? name->value : "");
-	printf("\nAccepted for etcd's sake and without effect (kedge has no raft peers):\n");
+	printf("\nAccepted for compatibility with etcd and ignored (kedge does not use Raft):\n");
 	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
 	     name++)
 		if (!name->successor)

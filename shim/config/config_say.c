@@ -19,10 +19,10 @@ void config_say_warnings(const struct config *config, const struct findings *fin
 			 LOG_STRING("mend", or_empty(finding->mend)));
 	}
 	if (config->ignored[0])
-		log_info("flags of etcd's raft and peers are accepted and have no effect",
+		log_info("ignoring etcd flags that do not apply to kedge",
 			 LOG_STRING("flags", config->ignored));
 	if (config->unsafe_no_fsync)
-		log_warn("--unsafe-no-fsync is set: a power cut loses acknowledged writes");
+		log_warn("--unsafe-no-fsync is set: a power failure can lose acknowledged writes");
 	if (config->watch_progress_raised)
-		log_warn("--watch-progress-notify-interval is below 100ms: 100ms is used");
+		log_warn("--watch-progress-notify-interval is below the minimum; using 100ms");
 }

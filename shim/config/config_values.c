@@ -195,15 +195,16 @@ bool text_oddity(const char *text, struct text_oddity *ret_oddity)
 {
 	size_t size = strlen(text);
 	const char *lookalike = lookalike_in(bytes_of_string(text));
-	const char *what = NULL, *mend = "leave it out";
+	const char *what = NULL, *mend = "remove the whitespace";
 
 	if (size > 1 && text[0] == text[size - 1] && (text[0] == '"' || text[0] == '\'')) {
-		what = "quotes, which count as part of it";
-		mend = "leave them out: who starts kedge takes away those of a shell alone";
+		what = "literal quotes";
+		mend = "remove the quotes: only a shell strips them, so they became part of the "
+		       "value";
 	} else if (size && isspace((unsigned char)text[size - 1])) {
-		what = "a blank or the line end of Windows behind it";
+		what = "trailing whitespace or a Windows line ending";
 	} else if (size && isspace((unsigned char)text[0])) {
-		what = "a blank in front";
+		what = "leading whitespace";
 	} else if (lookalike) {
 		what = lookalike;
 		mend = LOOKALIKE_MEND;

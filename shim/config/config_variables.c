@@ -223,7 +223,8 @@ static void warn_of_value(struct reader *reader, size_t line, struct bytes name,
 		     "a quote is not closed, so the rest of the file is part of the value",
 		     "close the quote");
 	else if (!may_span_lines && memchr(text.data, '\n', text.size))
-		warn(reader, line, "the value goes on over the line's end", "close the quote");
+		warn(reader, line, "the value continues past the end of the line",
+		     "close the quote");
 	if (value->has_reference)
 		warn(reader, line,
 		     "the value refers to a variable or a command, which neither systemd nor kedge"
@@ -259,15 +260,15 @@ static bool read_line(struct reader *reader)
 	struct bytes name = take_name(&reader->cursor, &is_exported);
 
 	if (!name.size) {
-		warn(reader, line, "this is no line of the form  ETCD_NAME=value",
-		     "correct it, or put a # in front");
+		warn(reader, line, "this line does not have the form ETCD_NAME=value",
+		     "correct the line, or comment it out with #");
 		skip_line(&reader->cursor);
 		return true;
 	}
 	if (is_exported && !reader->has_export)
 		warn(reader, line,
 		     "kedge uses the lines that begin with \"export\", but systemd ignores them",
-		     "check that these settings are wanted, and remove the word");
+		     "check that these settings are wanted, and remove \"export\"");
 	reader->has_export |= is_exported;
 	ok = buffer_append(&value.text, name) && put(&value.text, '=') &&
 	     take_value(&reader->cursor, &value) && keep(reader, line, buffer_bytes(&value.text));
@@ -323,8 +324,9 @@ bool config_read_variables(struct config *config, struct bytes text, struct find
 		return false;
 	if (reader.cursor.at != text.data)
 		warn(&reader, 1,
-		     "a byte order mark is in front, with which systemd loses the first name",
-		     "save the file as UTF-8 without");
+		     "the file starts with a byte order mark, so systemd ignores the first "
+		     "variable",
+		     "save the file as UTF-8 without a byte order mark");
 	while (ok && next_name(&reader.cursor))
 		ok = read_line(&reader);
 	ok = ok && config_take_assignments(config, reader.assignments, reader.count, findings);

@@ -66,15 +66,15 @@ static bool value_text(struct reader *reader, const yaml_node_t *node, struct bu
 		const char *part = scalar(node_of(reader, *item));
 
 		if (!part) {
-			complain_at(reader, node, "write its elements as  - value",
-				    "the list may hold plain values only");
+			complain_at(reader, node, "write each element as - value",
+				    "the list may contain only scalar values");
 			return false;
 		}
 		ok = (!text->size || buffer_append(text, BYTES_LITERAL(","))) &&
 		     buffer_append(text, bytes_of_string(part));
 	}
 	if (!ok || !buffer_append(text, bytes_of("", 1))) {
-		complain_at(reader, node, "shorten it", "the list is too long");
+		complain_at(reader, node, "shorten the list", "the list is too long");
 		return false;
 	}
 	return true;
@@ -141,20 +141,20 @@ static void read_entry(struct reader *reader, const char *section, const yaml_no
 	if (value->type != YAML_MAPPING_NODE) {
 		read_pair(reader, name, key, value);
 	} else if (section) {
-		complain_at(reader, key, "move it to the left",
-			    "a section may not be inside of another");
+		complain_at(reader, key, "move the section to the top level",
+			    "sections cannot be nested");
 	} else if (!strcasecmp(name, TLS_SECTION)) {
 		if (reader->has_section)
 			config_warn(reader->config, WRITTEN_LINE(key->start_mark.line + 1),
-				    reader->findings, "make them one",
-				    TLS_SECTION " is there twice");
+				    reader->findings, "merge the two sections",
+				    TLS_SECTION " appears twice");
 		reader->has_section = true;
 		read_mapping(reader, TLS_SECTION, value);
 	} else {
 		snprintf(text, sizeof(text), "unknown section \"%.100s\"", name);
 		complain_at(reader, key,
-			    "the one that counts is " TLS_SECTION
-			    "; a block for others to name is called x-something",
+			    "the only supported section is " TLS_SECTION
+			    "; start the name with x- if the section only defines YAML anchors",
 			    text);
 	}
 }
@@ -167,7 +167,7 @@ static void read_mapping(struct reader *reader, const char *section, const yaml_
 
 		if (!scalar(key))
 			complain_at(reader, key, "write lines of the form  option-name: value",
-				    "this is no name of an option");
+				    "this key is not an option name");
 		else
 			read_entry(reader, section, pair);
 	}
@@ -179,7 +179,7 @@ static void read_document(struct reader *reader)
 
 	if (root && root->type != YAML_MAPPING_NODE && !is_null(root)) /* empty: defaults */
 		complain_at(reader, root, "write lines of the form  option-name: value",
-			    "this is no configuration");
+			    "the file is not a YAML mapping of options");
 	else if (root && root->type == YAML_MAPPING_NODE)
 		read_mapping(reader, NULL, root);
 }
@@ -199,7 +199,7 @@ bool config_read_yaml(struct config *config, struct bytes text, struct findings 
 	yaml_document_delete(&reader.document);
 	if (next_line)
 		config_warn(config, WRITTEN_LINE(next_line), findings,
-			    "join them into one: leave out the ---",
-			    "a second document begins here, and only the first counts");
+			    "remove the --- to merge the documents",
+			    "a second YAML document starts here and is ignored");
 	return true;
 }

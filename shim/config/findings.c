@@ -78,10 +78,18 @@ char *findings_command(const char *before, const char *path, const char *after)
 	return command;
 }
 
+/* The JSON output keeps the released subject, because programs match it. */
+static const char *subject_label(const char *subject)
+{
+	if (!subject)
+		return "";
+	return strcmp(subject, "data folder") ? subject : "data directory";
+}
+
 void finding_line(const struct finding *finding, char *line, size_t line_bytes)
 {
 	snprintf(line, line_bytes, "%s%s%s%s%s%s%s", finding->where ? finding->where : "",
-		 finding->where ? ": " : "", finding->subject ? finding->subject : "",
+		 finding->where ? ": " : "", subject_label(finding->subject),
 		 finding->subject ? ": " : "", finding->text ? finding->text : "out of memory",
 		 finding->mend ? "; " : "", finding->mend ? finding->mend : "");
 }

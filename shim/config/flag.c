@@ -53,7 +53,10 @@ bool flag_revisions(const char *text, int64_t *ret_revisions)
 	errno = 0;
 	number = strtoll(text, &end, 10);
 	if (errno || end == text || *end || number < 0) {
-		plain_line(stderr, "--bump-revision=%s: say a count of revisions", text);
+		plain_line(stderr,
+			   "invalid value \"%s\" for --bump-revision: use a number of revisions, 0 "
+			   "or more",
+			   text);
 		return false;
 	}
 	*ret_revisions = number;

@@ -9,126 +9,166 @@
 /* X(flag, field, kind, default, help) */
 #define SERVE_OPTIONS(X)                                                                           \
 	X("name", name, STRING, "default", "Human-readable name for this member.")                 \
-	X("data-dir", data_dir, STRING, "", "Folder for the data; default ${name}.kedge.")         \
+	X("data-dir", data_dir, STRING, "",                                                        \
+	  "Path to the data directory. The default is ${name}.kedge.")                             \
 	X("listen-client-urls", listen_client_urls, STRING, "http://localhost:2379",               \
-	  "Where to serve clients: http, https, unix or unixs URLs, comma-separated.")             \
+	  "Comma-separated http, https, unix or unixs URLs on which to serve clients.")            \
 	X("listen-client-http-urls", listen_client_http_urls, STRING, "",                          \
-	  "Further URLs that serve only HTTP (/version, /health, /metrics, /v3/...).")             \
+	  "Additional URLs that serve only HTTP (/version, /health, /metrics, /v3/...).")          \
 	X("enable-grpc-gateway", enable_grpc_gateway, BOOL, "true",                                \
-	  "Answer requests in JSON, /v3/..., on the client port.")                                 \
+	  "Serve etcd's JSON API (/v3/...) on the client port.")                                   \
 	X("feature-gates", feature_gates, STRING, "",                                              \
-	  "etcd's, as NAME=true,...: they switch parts of it that kedge does not have.")           \
+	  "etcd feature gates, as NAME=true,... They are validated but have no effect.")           \
 	X("advertise-client-urls", advertise_client_urls, STRING, "http://localhost:2379",         \
-	  "Client URLs told to others; must be reachable by clients that sync their endpoints.")   \
+	  "Client URLs to advertise. Clients that sync their endpoints must be able to reach"      \
+	  " them.")                                                                                \
 	X("initial-advertise-peer-urls", initial_advertise_peer_urls, STRING, "",                  \
-	  "Peer URLs that the member list tells; kedge has no peers and only repeats them.")       \
+	  "Peer URLs to report in the member list. kedge does not listen on them.")                \
 	X("initial-cluster", initial_cluster, STRING, "",                                          \
-	  "Members, as NAME=URL,NAME=URL; where there are others, no new store is made.")          \
+	  "etcd cluster members, as NAME=URL,... If other members are listed, kedge refuses to"    \
+	  " create a new database.")                                                               \
 	X("initial-cluster-state", initial_cluster_state, STRING, "new",                           \
-	  "new, or existing: then no new store is made.")                                          \
+	  "new or existing. With existing, kedge refuses to create a new database.")               \
 	X("discovery", discovery, STRING, "",                                                      \
-	  "URL where members find each other; with it, no new store is made.")                     \
-	X("discovery-endpoints", discovery_endpoints, STRING, "", "The same, on an etcd.")         \
-	X("discovery-srv", discovery_srv, STRING, "", "The same, by DNS.")                         \
+	  "etcd discovery URL. Not supported: if set, kedge refuses to create a new database.")    \
+	X("discovery-endpoints", discovery_endpoints, STRING, "",                                  \
+	  "etcd v3 discovery endpoints. Not supported: if set, kedge refuses to create a new"      \
+	  " database.")                                                                            \
+	X("discovery-srv", discovery_srv, STRING, "",                                              \
+	  "DNS domain for etcd discovery. Not supported: if set, kedge refuses to create a new"    \
+	  " database.")                                                                            \
 	X("listen-metrics-urls", listen_metrics_urls, STRING, "",                                  \
-	  "URLs that serve /metrics, /health, /livez and /readyz besides the client port.")        \
+	  "Additional URLs that serve /metrics, /health, /livez and /readyz.")                     \
 	X("listen-admin-urls", listen_admin_urls, STRING, "",                                      \
-	  "URLs that serve the status page, which only reads: http://127.0.0.1:2391.")             \
+	  "URLs that serve the read-only status page, such as http://127.0.0.1:2391.")             \
 	X("quota-backend-bytes", quota_backend_bytes, INT, "0",                                    \
-	  "Database size in bytes that raises the NOSPACE alarm; 0: 2 GiB, negative: no quota.")   \
-	X("max-txn-ops", max_txn_ops, UINT, "128", "Operations permitted in a transaction.")       \
+	  "Database size in bytes that raises the NOSPACE alarm. 0 means 2 GiB, and a negative"    \
+	  " value disables the quota.")                                                            \
+	X("max-txn-ops", max_txn_ops, UINT, "128",                                                 \
+	  "Maximum number of operations in a transaction.")                                        \
 	X("max-request-bytes", max_request_bytes, UINT, "1572864",                                 \
-	  "Largest client request in bytes.")                                                      \
+	  "Maximum size of a client request in bytes.")                                            \
 	X("max-concurrent-streams", max_concurrent_streams, UINT, "4294967295",                    \
-	  "Concurrent calls per client connection.")                                               \
+	  "Maximum number of concurrent streams per client connection.")                           \
 	X("request-memory-bytes", request_memory_bytes, UINT, "0",                                 \
-	  "Memory for all requests in progress; 0: a quarter of the machine's, 1 GiB at most.")    \
+	  "Memory limit in bytes for all requests in progress. 0 means a quarter of the"           \
+	  " machine's memory, up to 1 GiB.")                                                       \
 	X("grpc-keepalive-min-time", keepalive_min_time_ns, DURATION, "5s",                        \
-	  "Shortest time between pings of a client.")                                              \
+	  "Minimum interval between keepalive pings from a client.")                               \
 	X("grpc-keepalive-interval", keepalive_interval_ns, DURATION, "2h",                        \
-	  "How often an idle connection is pinged, 0 to disable.")                                 \
+	  "Interval at which the server pings an idle connection. 0 disables pings.")              \
 	X("grpc-keepalive-timeout", keepalive_timeout_ns, DURATION, "20s",                         \
-	  "How long to wait for the answer to such a ping, 0 to disable.")                         \
+	  "Time to wait for the reply to a keepalive ping. 0 disables the timeout.")               \
 	X("auto-compaction-retention", auto_compaction_retention, STRING, "0",                     \
-	  "History kept by automatic compaction, 0: off.  kube-apiserver compacts by itself.")     \
+	  "History that automatic compaction keeps. 0 disables it; kube-apiserver runs its own"    \
+	  " compaction.")                                                                          \
 	X("auto-compaction-mode", auto_compaction_mode, STRING, "periodic",                        \
-	  "periodic (retention is a time, hours without a unit) or revision (a count).")           \
+	  "periodic (the retention is a duration, in hours if it has no unit) or revision (the"    \
+	  " retention is a number of revisions).")                                                 \
 	X("watch-progress-notify-interval", watch_progress_interval_ns, DURATION, "10m",           \
-	  "How often a watch that asked for it is told of progress.")                              \
+	  "Interval between progress notifications for watches that request them.")                \
 	X("cert-file", cert_file, STRING, "",                                                      \
-	  "Server certificate (PEM); re-read when it changes.")                                    \
-	X("key-file", key_file, STRING, "", "Key of that certificate (PEM).")                      \
+	  "Path to the server certificate (PEM). It is reloaded when it changes.")                 \
+	X("key-file", key_file, STRING, "",                                                        \
+	  "Path to the private key of the server certificate (PEM).")                              \
 	X("client-cert-auth", client_cert_auth, BOOL, "false",                                     \
-	  "Only admit clients with a certificate signed by --trusted-ca-file.")                    \
-	X("trusted-ca-file", trusted_ca_file, STRING, "", "CA of client certificates (PEM).")      \
+	  "Require a client certificate signed by --trusted-ca-file.")                             \
+	X("trusted-ca-file", trusted_ca_file, STRING, "",                                          \
+	  "Path to the CA certificate that verifies client certificates (PEM).")                   \
 	X("cert-dir", cert_dir, STRING, "",                                                        \
-	  "Folder of certificates for server and clients, made where there are none; stands for "  \
-	  "those of the four above that are not set.")                                             \
-	X("client-crl-file", client_crl_file, STRING, "", "Revocation list for them (PEM).")       \
+	  "Directory in which kedge generates missing CA, server and client certificates. It"      \
+	  " provides the defaults for --cert-file, --key-file, --client-cert-auth and"             \
+	  " --trusted-ca-file.")                                                                   \
+	X("client-crl-file", client_crl_file, STRING, "",                                          \
+	  "Path to the revocation list for client certificates (PEM).")                            \
 	X("client-cert-allowed-hostname", client_cert_allowed_hostname, STRING, "",                \
-	  "Names (SAN) of which a client certificate must hold one, comma-separated.")             \
+	  "Comma-separated host names. A client certificate must have one of them as a subject"    \
+	  " alternative name.")                                                                    \
 	X("client-cert-allowed-cn", client_cert_allowed_cn, STRING, "",                            \
-	  "Common names of which a client certificate must have one, comma-separated.")            \
+	  "Comma-separated common names. A client certificate must have one of them.")             \
 	X("client-cert-read-only-cn", client_cert_read_only_cn, STRING, "",                        \
-	  "Common names of those who may only read, comma-separated.")                             \
+	  "Comma-separated common names of client certificates that get read-only access.")        \
 	X("auth-token", auth_token, STRING, "simple",                                              \
-	  "Tokens of etcd's users: simple, or jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,"   \
-	  "ttl=5m.")                                                                               \
-	X("auth-token-ttl", auth_token_ttl, UINT, "300", "Seconds that a simple token lives.")     \
-	X("bcrypt-cost", bcrypt_cost, UINT, "10", "How dear a hash of a password is, 4 to 31.")    \
+	  "Type of authentication token: simple, or"                                               \
+	  " jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=5m.")                             \
+	X("auth-token-ttl", auth_token_ttl, UINT, "300",                                           \
+	  "Lifetime of a simple authentication token in seconds.")                                 \
+	X("bcrypt-cost", bcrypt_cost, UINT, "10",                                                  \
+	  "bcrypt cost factor for password hashes, from 4 to 31.")                                 \
 	X("auto-tls", auto_tls, BOOL, "false",                                                     \
-	  "Serve TLS with a certificate made at first start.")                                     \
-	X("self-signed-cert-validity", self_signed_years, UINT, "1", "Its validity in years.")     \
-	X("cipher-suites", cipher_suites, STRING, "", "TLS cipher suites, comma-separated.")       \
-	X("tls-min-version", tls_min_version, STRING, "TLS1.2", "TLS1.2 or TLS1.3.")               \
-	X("tls-max-version", tls_max_version, STRING, "", "TLS1.2 or TLS1.3; empty: the newest.")  \
+	  "Serve TLS with a self-signed certificate that is generated at the first start.")        \
+	X("self-signed-cert-validity", self_signed_years, UINT, "1",                               \
+	  "Validity of the --auto-tls certificate in years.")                                      \
+	X("cipher-suites", cipher_suites, STRING, "",                                              \
+	  "Comma-separated TLS cipher suites to allow.")                                           \
+	X("tls-min-version", tls_min_version, STRING, "TLS1.2",                                    \
+	  "Minimum TLS version: TLS1.2 or TLS1.3.")                                                \
+	X("tls-max-version", tls_max_version, STRING, "",                                          \
+	  "Maximum TLS version: TLS1.2 or TLS1.3. Empty means the newest.")                        \
 	X("host-whitelist", host_whitelist, STRING, "*",                                           \
-	  "Names by which HTTP without TLS may ask for this server, comma-separated; *: any.")     \
+	  "Comma-separated host names accepted in HTTP requests without TLS. * accepts any name.") \
 	X("cors", cors, STRING, "*",                                                               \
-	  "Web pages that may read what HTTP answers: origins, comma-separated; *: any.")          \
+	  "Comma-separated origins allowed for cross-origin requests (CORS). * allows any"         \
+	  " origin.")                                                                              \
 	X("sync-listen", sync_listen, STRING, "",                                                  \
-	  "host:port for sites: makes this a hub; `kedge site add NAME` invites them.")            \
+	  "host:port on which to accept sites, which makes this server a hub. Invite sites with"   \
+	  " `kedge site add NAME`.")                                                               \
 	X("sync-etcd", sync_etcd, STRING, "",                                                      \
-	  "Endpoints of an etcd in which this hub keeps its sites, alone or with other hubs.")     \
+	  "Endpoints of an etcd cluster in which this hub stores its sites. Several hubs can"      \
+	  " share the cluster.")                                                                   \
 	X("sync-ca", sync_ca, STRING, "",                                                          \
-	  "File with the CA that gives sites their certificates, which hubs of one etcd share.")   \
-	X("sync-etcd-cacert", sync_etcd_cacert, STRING, "", "CA of that etcd (PEM).")              \
-	X("sync-etcd-cert", sync_etcd_cert, STRING, "", "This hub's certificate for it (PEM).")    \
-	X("sync-etcd-key", sync_etcd_key, STRING, "", "Its private key (PEM).")                    \
+	  "Path to the CA that issues site certificates. Hubs that share an etcd cluster must"     \
+	  " use the same CA.")                                                                     \
+	X("sync-etcd-cacert", sync_etcd_cacert, STRING, "",                                        \
+	  "Path to the CA certificate that verifies the --sync-etcd servers (PEM).")               \
+	X("sync-etcd-cert", sync_etcd_cert, STRING, "",                                            \
+	  "Path to this hub's client certificate for --sync-etcd (PEM).")                          \
+	X("sync-etcd-key", sync_etcd_key, STRING, "",                                              \
+	  "Path to the private key of --sync-etcd-cert (PEM).")                                    \
 	X("sync-rules", sync_rules, STRING, "",                                                    \
-	  "YAML file with rules of what travels and who wins; `kedge rules check` reads it.")      \
+	  "Path to the YAML rules that select what replicates and how conflicts are resolved."     \
+	  " Validate it with `kedge rules check`.")                                                \
 	X("sync-compare-interval", sync_compare_ns, DURATION, "24h",                               \
-	  "How often sites compare all they have, beyond what logs tell; 0: never.")               \
+	  "Interval between full comparisons of the data with each peer. 0 disables them.")        \
 	X("sync-bandwidth-bytes", sync_bandwidth_bytes, INT, "0",                                  \
-	  "Bytes per second sent to each peer at most; 0: as fast as it goes.")                    \
+	  "Maximum bytes per second that sync sends to each peer. 0 means no limit.")              \
 	X("sync-events", sync_events, BOOL, "false",                                               \
-	  "Tell of objects that two sides wrote apart by Kubernetes Events on them.")              \
+	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("commit-delay", commit_delay_ns, DURATION, "0",                                          \
-	  "How long a write waits for others that share its sync to the disk; 1s at most.")        \
+	  "Time that a write waits so that later writes can share its fsync. The maximum is 1s.")  \
 	X("light-writes", light_writes, BOOL, "false",                                             \
 	  "Defer Kubernetes Events, Lease renewals and apiserver heartbeats for up to 30 s; a"     \
 	  " crash loses the deferred writes.")                                                     \
 	X("control-socket", control_socket, STRING, "",                                            \
-	  "Unix socket for `kedge status` and the like; default kedge.sock in the data folder.")   \
+	  "Path to the Unix socket for commands such as `kedge status`. The default is"            \
+	  " kedge.sock in the data directory.")                                                    \
 	X("run-as-owner", run_as_owner, BOOL, "false",                                             \
-	  "Started as root, go on as the user who owns the data folder; for containers.")          \
-	X("log-level", log_level, STRING, "info", "debug, info, warn, error, panic or fatal.")     \
-	X("log-format", log_format, STRING, "json", "json or console.")                            \
-	X("log-outputs", log_outputs, STRING, "default", "stderr or default.")                     \
+	  "When started as root, switch to the user who owns the data directory. Intended for"     \
+	  " containers.")                                                                          \
+	X("log-level", log_level, STRING, "info",                                                  \
+	  "Log level: debug, info, warn, error, panic or fatal.")                                  \
+	X("log-format", log_format, STRING, "json", "Log format: json or console.")                \
+	X("log-outputs", log_outputs, STRING, "default",                                           \
+	  "Log destination: stderr or default. kedge always logs to standard error.")              \
 	X("audit-log-path", audit_log_path, STRING, "",                                            \
-	  "File for who did what, -: stdout; without it that stands in the log.")                  \
+	  "Path to the audit log, or - for standard output. By default, audit entries go to the"   \
+	  " server log.")                                                                          \
 	X("audit-log-maxsize", audit_log_megabytes, UINT, "100",                                   \
-	  "Its size in megabytes from which on it becomes FILE.1, and that FILE.2; 0: any.")       \
-	X("audit-log-maxbackup", audit_log_kept, UINT, "10", "How many of those are kept.")        \
+	  "Size in megabytes at which the audit log is rotated to FILE.1. 0 disables rotation.")   \
+	X("audit-log-maxbackup", audit_log_kept, UINT, "10",                                       \
+	  "Number of rotated audit log files to keep.")                                            \
 	X("audit-writes", audit_writes, BOOL, "false",                                             \
-	  "Also tell which certificate wrote or deleted which key.")                               \
-	X("metrics", metrics, STRING, "basic", "basic, or extensive: with call time histograms.")  \
+	  "Also audit each put and delete, with the key and the client's identity.")               \
+	X("metrics", metrics, STRING, "basic",                                                     \
+	  "Level of detail for metrics: basic, or extensive to add request latency histograms.")   \
 	X("unsafe-no-fsync", unsafe_no_fsync, BOOL, "false",                                       \
-	  "Do not sync writes to disk: a power cut loses acknowledged writes.  For tests only.")   \
+	  "Disable fsync. A power failure can lose acknowledged writes. For tests only.")          \
 	X("election-timeout", election_timeout_ms, UINT, "1000",                                   \
-	  "A write fails when the disk did not answer for 5 s and twice this time, in ms.")        \
+	  "Time in milliseconds that sets the write timeout, as in etcd: a write times out after"  \
+	  " 5 s plus twice this value.")                                                           \
 	X("config-file", config_file, STRING, "",                                                  \
-	  "YAML file with these options; flags and variables are then ignored, as etcd does.")
+	  "Path to a YAML configuration file. As in etcd, all other flags and environment"         \
+	  " variables are then ignored.")
 
 /* X(flag, is_bool) */
 #define IGNORED_OPTIONS(X)                                                                         \

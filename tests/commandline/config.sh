@@ -29,15 +29,15 @@ YAML
 check conf.yaml
 ok "a file with mistakes is exit status 2" [ $? = 2 ]
 names "a slip in a name, with the right one" 1 'data-dri: unknown option; did you mean data-dir?'
-names "an address that is taken twice" 4 'listen-metrics-urls: .* taken by listen-client-urls already; say each address once'
-names "a wrong type" 5 'max-txn-ops: "many" .*; say a whole number'
-ok "an option that is there twice" says "^warning: conf.yaml, line 6: max-txn-ops: stands in line 5, too, and the last one counts" out
-names "a word that is none" 7 'log-level: "loud" .*; say debug, info'
-names "a time that is none" 8 'auto-compaction-retention: "soon" .*; say a time such as 30m'
-names "a slip in the name of a section" 9 'unknown section .*; the one that counts is client-transport-security'
-names "half of a pair" 12 'key-file: .* go together; set both or neither'
-names "a yes that is none" 13 'client-cert-auth: "perhaps" .*; say true or false'
-names "a list that is none" 14 'the list may hold plain values only'
+names "an address that is taken twice" 4 'listen-metrics-urls: .* listen-client-urls;'
+names "a wrong type" 5 'max-txn-ops: .*"many"; .*integer'
+ok "an option that is there twice" says "^warning: conf.yaml, line 6: max-txn-ops: .*line 5" out
+names "a word that is none" 7 'log-level: .*"loud"; .*debug, info'
+names "a time that is none" 8 'auto-compaction-retention: .*"soon".*; .*30m'
+names "a slip in the name of a section" 9 'unknown section .*; .*client-transport-security'
+names "half of a pair" 12 'key-file: .*--cert-file'
+names "a yes that is none" 13 'client-cert-auth: .*"perhaps"; .*true or false'
+names "a list that is none" 14 '.*scalar values'
 ok "and all of them at once" [ "$(wc -l <out)" = 10 ]
 "$kedge" config check conf.yaml --output json >out
 ok "for programs, too" [ "$(jq '.findings | length' out)" = 10 ]
@@ -48,13 +48,13 @@ ok "and names them all" [ "$(grep -c "^kedge: conf.yaml, line " out)" = 9 ]
 printf 'data-dir: /d\nname: [a\n' >conf.yaml
 check conf.yaml
 ok "half of a file is exit status 2" [ $? = 2 ]
-names "and the line where it breaks off" 3 'not valid YAML: .*; look for a missing'
+names "and the line where it breaks off" 3 'not valid YAML: .*; .*missing colon'
 printf 'name:\xc2\xa0a\n\n# a comment\nlog-level: warn\n' >conf.yaml
 check conf.yaml
-names "a no-break space above a comment is named" 4 'not valid YAML: .*just above is'
+names "a no-break space above a comment is named" 4 'not valid YAML: .*U+00A0'
 check none.yaml
 ok "a file that is not there is exit status 2" [ $? = 2 ]
-ok "and named" says '^none.yaml: .*No such file.*; check its name' out
+ok "and named" says '^none.yaml: .*No such file.*; check' out
 printf 'listen-client-urls: https://127.0.0.1:1\nadvertise-client-urls: https://127.0.0.1:1\n' >conf.yaml
 check conf.yaml
 names "https without a certificate" 1 'listen-client-urls: https needs a certificate .*; set cert-file'
@@ -113,7 +113,7 @@ ok "config alone is exit status 2" [ $? = 2 ]
 export ETCD_DATADIR=/nowhere ETCD_LOG_OUTPUTS='"stderr"'
 ok "a server starts" start "$work/data" --name one --initial-advertise-peer-urls http://b:2380,http://a:2380
 ok "and names a variable with a slip" says '"where":"ETCD_DATADIR".*did you mean ETCD_DATA_DIR?' "$work/log"
-ok "and one in quotes" says 'has quotes.*"where":"ETCD_LOG_OUTPUTS"' "$work/log"
+ok "and one in quotes" says 'literal quotes.*"where":"ETCD_LOG_OUTPUTS"' "$work/log"
 unset ETCD_DATADIR ETCD_LOG_OUTPUTS
 members() { grpc etcdserverpb.Cluster/MemberList "" | xxd -r -p | tr -cs '[:graph:]' ' '; }
 ok "the member list has the peer URLs it was given" eval 'members | grep "one .*http://a:2380 .*http://b:2380" >/dev/null'

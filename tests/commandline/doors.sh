@@ -64,9 +64,9 @@ ok "... and get in" [ "$(friend "https://127.0.0.1:$port/health")" = '{"health":
 stop
 echo broken >$tls/ca.crt
 as_installed
-ok "a broken CA is named and stays" says "ca.crt cannot be read" log
+ok "a broken CA is named and stays" says "cannot use .*ca.crt" log
 start "$work/warned" --client-cert-auth --cert-file=x --key-file=x
-ok "http beside client-cert-auth is open, and the log says so" says 'client-cert-auth does not count for http' log
+ok "http beside client-cert-auth is open, and the log says so" says 'client-cert-auth does not apply to http' log
 stop
 
 # --- as whom --------------------------------------------------------------------------------------------

@@ -67,15 +67,15 @@ static void expect_refusal(const char *yaml, size_t line, const char *part)
 static void test_what_is_wrong_is_named_with_its_line(void **state)
 {
 	(void)state;
-	expect_refusal("a: 1\nb:\n\tc: 2\n", 3, "not with a tab");
+	expect_refusal("a: 1\nb:\n\tc: 2\n", 3, "not tabs");
 	expect_refusal("a: 1\r\nb: caf\xe9\r\n", 2, "not UTF-8");
 	expect_refusal("a:\xc2\xa0"
 		       "1\nb: 1\n",
 		       2, "no-break space");
-	expect_refusal("a: 1\nb: *\n", 2, "a star in quotes");
+	expect_refusal("a: 1\nb: *\n", 2, "quote the asterisk");
 	expect_refusal("a: [1\n", 2, "missing colon, quote or bracket");
-	expect_refusal("a: 1\n<<: 2\n", 2, "&name elsewhere");
-	expect_refusal("a: &a\n  <<: *a\n", 2, "leads back");
+	expect_refusal("a: 1\n<<: 2\n", 2, "must be a mapping");
+	expect_refusal("a: &a\n  <<: *a\n", 2, "circular");
 }
 
 /* libyaml alone takes minutes for some of these. */
@@ -84,11 +84,11 @@ static void test_what_would_take_too_long_is_refused(void **state)
 	static const struct {
 		const char *piece;
 		const char *part;
-	} cases[] = {{"[", "in each other"},
-		     {"{a: ", "in each other"},
-		     {"- ", "in each other"},
+	} cases[] = {{"[", "nested"},
+		     {"{a: ", "nested"},
+		     {"- ", "nested"},
 		     {"%TAG !a! x\n", "begin with %"},
-		     {"- &a x\n", "&names"}};
+		     {"- &a x\n", "anchors"}};
 	size_t size = YAML_TEXT_BYTES_MAX;
 	char *text = calloc(1, size + 2);
 

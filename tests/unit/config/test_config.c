@@ -92,7 +92,7 @@ static bool is_unknown(const struct fixture *f)
 	for (size_t i = 0; i < f->findings.count; i++)
 		if (strstr(f->findings.list[i].text, "not defined") ||
 		    strstr(f->findings.list[i].text, "unknown option") ||
-		    strstr(f->findings.list[i].text, "no option is called so"))
+		    strstr(f->findings.list[i].text, "matches no option"))
 			return true;
 	return false;
 }
@@ -190,13 +190,13 @@ static void test_variables_that_say_nothing_are_named(void **state)
 	struct fixture *f = *state;
 
 	expect_warning(f, "ETCD_DATADIR=/d",
-		       "ETCD_DATADIR: no option is called so, it has no effect; did you mean "
+		       "ETCD_DATADIR: this variable matches no option and is ignored; did you mean "
 		       "ETCD_DATA_DIR?");
 	expect_warning(f, "KEDGE_DATA_DIR=/d", "did you mean ETCD_DATA_DIR?");
 	expect_warning(f, "etcd_data_dir=/d", "did you mean ETCD_DATA_DIR?");
-	expect_warning(f, "ETCD_NAME=\"/d\"", "/d\" has quotes, which count");
-	expect_warning(f, "ETCD_NAME=/d\r", "has a blank or the line end of Windows");
-	expect_warning(f, "ETCD_DATA_DIR=/d\xc2\xa0", "has a no-break space");
+	expect_warning(f, "ETCD_NAME=\"/d\"", "/d\" contains literal quotes");
+	expect_warning(f, "ETCD_NAME=/d\r", "trailing whitespace");
+	expect_warning(f, "ETCD_DATA_DIR=/d\xc2\xa0", "contains a no-break space");
 	expect_warning(f, "ETCD_DATA_DIR=/d", NULL);
 	expect_warning(f, "ETCD_UNSUPPORTED_ARCH=arm", NULL);
 	expect_warning(f, "ETCD_SERVICE_HOST=10.0.0.1", NULL);
@@ -213,12 +213,11 @@ static void test_an_open_store_is_called_open(void **state)
 		const char *part; /* NULL: no warning */
 	} cases[] = {
 		{"http://127.0.0.1:1,unix:///run/s", "--name=a", NULL},
-		{"http://0.0.0.0:1", "--name=a",
-		 "whoever reaches 0.0.0.0:1 may read and write all"},
-		{"https://10.0.0.1:1", "--auto-tls", "whoever reaches 10.0.0.1:1"},
+		{"http://0.0.0.0:1", "--name=a", "anyone who can connect to 0.0.0.0:1"},
+		{"https://10.0.0.1:1", "--auto-tls", "anyone who can connect to 10.0.0.1:1"},
 		{"https://10.0.0.1:1,http://10.0.0.1:2", "--trusted-ca-file=ca",
-		 "does not count for http://10.0.0.1:2: whoever reaches it"},
-		{"http://127.0.0.1:1", "--client-cert-auth", "every program of this machine"},
+		 "does not apply to http://10.0.0.1:2, so anyone"},
+		{"http://127.0.0.1:1", "--client-cert-auth", "any process on this machine"},
 		{"unix:///run/s", "--client-cert-auth", NULL},
 	};
 	struct fixture *f = *state;
@@ -260,7 +259,7 @@ static void test_bad_flags_are_named_with_their_mend(void **state)
 	expect_problem(f,
 		       (char **)(const char *[]){"--cert-file=a",
 						 "--advertise-client-urls=http://a:1", NULL},
-		       "go together");
+		       "requires --");
 }
 
 static void test_no_folder_is_made_with_quotes(void **state)
@@ -268,9 +267,9 @@ static void test_no_folder_is_made_with_quotes(void **state)
 	struct fixture *f = *state;
 
 	expect_problem(f, (char **)(const char *[]){"--data-dir=\"/var/lib/kedge\"", NULL},
-		       "no new folder is made with quotes");
+		       "whose name contains literal quotes");
 	expect_problem(f, (char **)(const char *[]){"--data-dir=/var/lib/kedge\r", NULL},
-		       "line end of Windows");
+		       "Windows line ending");
 }
 
 static void test_durations_are_gos(void **state)

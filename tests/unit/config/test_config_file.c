@@ -136,7 +136,7 @@ static void test_whatever_a_file_says_in_vain_gets_a_warning(void **state)
 	} rows[] = {
 		{"DAEMON_ARGS=--name=a\nETCD_NAME=b\n", "a", "line 2: ETCD_NAME: this value is"},
 		{"DAEMON_ARGS=--name=a\nDAEMON_ARGS=\n", "default", "line 2 sets the variable"},
-		{"DAEMON_ARGS=--name=a --name=b\n", "b", "name: is given twice"},
+		{"DAEMON_ARGS=--name=a --name=b\n", "b", "name: is set twice"},
 		{"DAEMON_ARGS=--name='a --auto-tls\n", "a --auto-tls", "is not closed"},
 		{"ETCD_OPTS=\"--name a\"\n", "default", "ETCD_OPTS: these flags are ignored"},
 		{"DAEMON_OPTS=--name=a\n", "default", "DAEMON_OPTS: these flags are ignored"},
@@ -172,8 +172,8 @@ static void test_who_is_silenced_by_a_file_is_named(void **state)
 	assert_true(load(f, (char **)(const char *[]){flag, "--name=a", "--data-dir=/d", NULL},
 			 (char **)(const char *[]){"ETCD_LOG_LEVEL=warn", "ETCD_X=1", NULL}));
 	assert_int_equal(f->findings.warning_count, 2);
-	expect_finding(f, "--data-dir: has no effect");
-	expect_finding(f, "ETCD_LOG_LEVEL: has no effect");
+	expect_finding(f, "--data-dir: is ignored");
+	expect_finding(f, "ETCD_LOG_LEVEL: is ignored");
 }
 
 static void expect_file_problem(struct fixture *f, const char *text, const char *part)
@@ -192,7 +192,8 @@ static void test_a_wrong_file_is_named_with_its_line(void **state)
 
 	expect_file_problem(f, "name: a\nnoname: b\n",
 			    "line 2: noname: unknown option; did you mean name?");
-	expect_file_problem(f, "name: a\nmax-txn-ops: many\n", "line 2: max-txn-ops: \"many\"");
+	expect_file_problem(f, "name: a\nmax-txn-ops: many\n",
+			    "line 2: max-txn-ops: invalid value \"many\"");
 	expect_file_problem(f, "name: [a\n", "not valid YAML");
 	expect_file_problem(f, "- a\n- b\n", "write lines of the form");
 	expect_file_problem(f, "extra-section:\n  a: b\n", "line 1: unknown section");

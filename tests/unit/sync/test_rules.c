@@ -592,8 +592,7 @@ static void test_what_is_wrong_is_named_with_its_line_and_mend(void **state)
 		{"rules:\n  - key: pods\n    winners: {.: cloud}\n", "a column is *, a field"},
 		{"rules:\n  - key: pods\n    winners: {spec: cloud, spec: home}\n",
 		 "this column is there twice"},
-		{"rules:\n  - key: pods\n    winners: {*: cloud}\n",
-		 "write a star in quotes: \"*\""},
+		{"rules:\n  - key: pods\n    winners: {*: cloud}\n", "quote the asterisk: \"*\""},
 		{"rules:\n  - key: pods\n    identity: creator\n", "identity cannot be creator"},
 		{"rules:\n  - key: pods\n    atomic: maybe\n", "atomic cannot be \"maybe\": write "
 							       "false or true"},
