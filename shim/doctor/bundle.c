@@ -144,7 +144,7 @@ static bool add_metrics(const struct doctor *doctor, gzFile archive)
 				bounded_run(PART_TIMEOUT_S, fetch_metrics, &url, &text);
 	url_list_fini(&list);
 	if (!text.size)
-		buffer_append_format(&text, "(no address without TLS answers)\n");
+		buffer_append_format(&text, "(no listen URL without TLS responded)\n");
 	return add(archive, "metrics.txt", &text);
 }
 

@@ -50,9 +50,10 @@ static char *let_group_read(const struct passwd *user, const char *path)
 {
 	char *word = plain_word(path), *mend = NULL;
 
-	if (!word ||
-	    asprintf(&mend, "chgrp %s %s && chmod 640 %s, and let the group into its folder",
-		     user ? user->pw_name : "GROUP", word, word) < 0)
+	if (!word || asprintf(&mend,
+			      "chgrp %s %s && chmod 640 %s, and give the group access to the "
+			      "file's directory",
+			      user ? user->pw_name : "GROUP", word, word) < 0)
 		mend = NULL;
 	free(word);
 	return mend;
@@ -72,9 +73,10 @@ static bool is_readable(struct doctor *doctor, const char *option, const char *p
 	if (error == EACCES)
 		mend = let_group_read(user, path);
 	findings_say(doctor->findings, FINDING_WRONG, option,
-		     mend ? mend : "correct the name in the configuration, or bring the file there",
+		     mend ? mend
+			  : "correct the path in the configuration, or put the file at that path",
 		     "%s cannot be read by %s: %s", path, user ? user->pw_name : "the server",
-		     error > 0 ? strerror(error) : "it takes too long");
+		     error > 0 ? strerror(error) : "the read timed out");
 	free(mend);
 	return false;
 }
@@ -90,20 +92,21 @@ static void judge_dates(struct doctor *doctor, const char *option, const char *p
 	X509_NAME_oneline(X509_get_subject_name(certificate), name, sizeof(name));
 	if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) {
 		findings_say(doctor->findings, FINDING_WRONG, option,
-			     "is the clock right? else make the certificate anew",
-			     "%s (%s) is not valid yet: clients refuse it", path, name);
+			     "check the clock; if it is correct, issue a new certificate",
+			     "%s (%s) is not valid yet, so clients reject it", path, name);
 		return;
 	}
 	ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
 	if (days < 0 || seconds < 0)
 		findings_say(doctor->findings, FINDING_WRONG, option,
-			     "renew it; kedge takes the new file over by itself",
-			     "%s (%s) expired %d days ago: clients refuse it", path, name, -days);
+			     "renew the certificate; kedge reloads the file automatically",
+			     "%s (%s) expired %d days ago, so clients reject it", path, name,
+			     -days);
 	else
 		findings_say(doctor->findings, days < DAYS_WARNING ? FINDING_WARNING : FINDING_OK,
 			     option,
 			     days < DAYS_WARNING
-				     ? "renew it; kedge takes the new file over by itself"
+				     ? "renew the certificate; kedge reloads the file automatically"
 				     : NULL,
 			     "%s (%s) is valid for %d more days", path, name, days);
 }
@@ -125,9 +128,9 @@ static X509 *read_certificates(struct doctor *doctor, const char *option, const 
 		fclose(file);
 	if (!first)
 		findings_say(doctor->findings, FINDING_WRONG, option,
-			     "it begins with -----BEGIN CERTIFICATE-----; convert others with"
-			     " openssl x509 -inform DER",
-			     "%s holds no certificate in PEM", path);
+			     "the file must contain -----BEGIN CERTIFICATE-----; convert a DER "
+			     "file with openssl x509 -inform DER",
+			     "%s does not contain a PEM certificate", path);
 	return first;
 }
 
@@ -144,11 +147,12 @@ static void judge_name(struct doctor *doctor, X509 *certificate, const char *url
 	    X509_check_host(certificate, parsed.host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
 			    NULL) == 1)
 		return;
-	snprintf(mend, sizeof(mend), "make it anew with %.250s among its subjectAltName",
+	snprintf(mend, sizeof(mend), "issue a new certificate with %.250s in its subjectAltName",
 		 parsed.host);
-	findings_say(doctor->findings, FINDING_WRONG, "cert-file", mend,
-		     "the certificate is not for %s, which clients are told to use: they refuse it",
-		     parsed.host);
+	findings_say(
+		doctor->findings, FINDING_WRONG, "cert-file", mend,
+		"the certificate is not valid for the advertised host %s, so clients reject it",
+		parsed.host);
 }
 
 static void judge_names(struct doctor *doctor, X509 *certificate)
@@ -176,15 +180,16 @@ static void judge_key(struct doctor *doctor, X509 *certificate)
 		fclose(file);
 	if (!key)
 		findings_say(doctor->findings, FINDING_WRONG, "key-file",
-			     "it must be in PEM and without a password (openssl pkey -in FILE)",
-			     "%s holds no private key that can be read", path);
+			     "provide an unencrypted PEM key (openssl pkey -in FILE converts one)",
+			     "%s does not contain a readable private key", path);
 	else if (certificate && X509_check_private_key(certificate, key) != 1)
 		findings_say(doctor->findings, FINDING_WRONG, "key-file",
-			     "bring the key and the certificate that were made together",
-			     "%s is not the key of %s", path, doctor->config->cert_file);
+			     "install a key and a certificate that match",
+			     "the key %s does not match the certificate %s", path,
+			     doctor->config->cert_file);
 	else if (!stat(path, &status) && status.st_mode & S_IRWXO)
 		findings_say(doctor->findings, FINDING_WARNING, "key-file", mend,
-			     "every user of this machine may read %s", path);
+			     "%s is accessible to every user on this machine", path);
 	EVP_PKEY_free(key);
 	free(mend);
 }

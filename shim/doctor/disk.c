@@ -94,15 +94,14 @@ static void judge_syncs(struct doctor *doctor, struct syncs *syncs)
 	level = median_ns >= SYNC_BAD_NS    ? FINDING_WRONG
 		: median_ns >= SYNC_SLOW_NS ? FINDING_WARNING
 					    : FINDING_OK;
-	findings_say(
-		doctor->findings, level, "disk",
-		level == FINDING_OK
-			? NULL
-			: "every write waits for one: see who else writes to this disk (iotop);"
-			  " on an SD card set light-writes, and commit-delay to 100ms; else move"
-			  " data-dir to a faster disk",
-		"a sync takes %.1f ms, the slowest of %d took %.1f ms",
-		(double)median_ns / NS_PER_MS, syncs->count, (double)longest_ns / NS_PER_MS);
+	findings_say(doctor->findings, level, "disk",
+		     level == FINDING_OK
+			     ? NULL
+			     : "every write waits for an fsync: check what else writes to this "
+			       "disk (iotop). On an SD card, set light-writes to true and "
+			       "commit-delay to 100ms. Otherwise, move data-dir to a faster disk",
+		     "the median fsync takes %.1f ms; the slowest of %d took %.1f ms",
+		     (double)median_ns / NS_PER_MS, syncs->count, (double)longest_ns / NS_PER_MS);
 }
 
 void doctor_disk(struct doctor *doctor)
@@ -119,12 +118,14 @@ void doctor_disk(struct doctor *doctor)
 	buffer_fini(&out);
 	if (result == BOUNDED_TIMEOUT)
 		findings_say(doctor->findings, FINDING_WRONG, "disk",
-			     "look at dmesg and the health of the disk (smartctl); replace it",
-			     "a sync did not end within %d s", SYNCS_TIMEOUT_S);
+			     "check dmesg and the disk's health (smartctl), and replace the disk "
+			     "if it is failing",
+			     "an fsync did not finish within %d s", SYNCS_TIMEOUT_S);
 	else if (syncs.error || !syncs.count)
 		findings_say(doctor->findings, FINDING_WRONG, "disk",
-			     "run this as root; if it stays, make room or look at dmesg",
-			     "a file in %s cannot be written and synced: %s", folder,
+			     "run this command as root; if the error persists, free some disk "
+			     "space or check dmesg",
+			     "cannot write and fsync a test file in %s: %s", folder,
 			     strerror(syncs.error));
 	else
 		judge_syncs(doctor, &syncs);
@@ -137,17 +138,23 @@ static const struct {
 	enum finding_level level;
 	const char *text;
 } file_systems[] = {
-	{NFS_SUPER_MAGIC, FINDING_WRONG, "is NFS: its locks and syncs are not what SQLite needs"},
-	{SMB_SUPER_MAGIC, FINDING_WRONG, "is SMB: its locks and syncs are not what SQLite needs"},
-	{0xff534d42, FINDING_WRONG, "is CIFS: its locks and syncs are not what SQLite needs"},
-	{0xfe534d42, FINDING_WRONG, "is SMB 2: its locks and syncs are not what SQLite needs"},
-	{V9FS_MAGIC, FINDING_WRONG, "is 9p: it lacks the shared memory that SQLite needs"},
-	{TMPFS_MAGIC, FINDING_WRONG, "is tmpfs: a restart of the machine loses everything"},
-	{RAMFS_MAGIC, FINDING_WRONG, "is ramfs: a restart of the machine loses everything"},
-	{MSDOS_SUPER_MAGIC, FINDING_WRONG, "is FAT: it has no owners, and a power cut damages it"},
+	{NFS_SUPER_MAGIC, FINDING_WRONG,
+	 "is on NFS, which lacks the locking and fsync guarantees that SQLite needs"},
+	{SMB_SUPER_MAGIC, FINDING_WRONG,
+	 "is on SMB, which lacks the locking and fsync guarantees that SQLite needs"},
+	{0xff534d42, FINDING_WRONG,
+	 "is on CIFS, which lacks the locking and fsync guarantees that SQLite needs"},
+	{0xfe534d42, FINDING_WRONG,
+	 "is on SMB 2, which lacks the locking and fsync guarantees that SQLite needs"},
+	{V9FS_MAGIC, FINDING_WRONG, "is on 9p, which lacks the shared memory that SQLite needs"},
+	{TMPFS_MAGIC, FINDING_WRONG, "is on tmpfs, so a reboot loses all data"},
+	{RAMFS_MAGIC, FINDING_WRONG, "is on ramfs, so a reboot loses all data"},
+	{MSDOS_SUPER_MAGIC, FINDING_WRONG,
+	 "is on FAT, which has no file ownership and can be corrupted by a power failure"},
 	{OVERLAYFS_SUPER_MAGIC, FINDING_WARNING,
-	 "is the layer of a container: it goes with the container"},
-	{FUSE_SUPER_MAGIC, FINDING_WARNING, "is FUSE: whether syncs are syncs depends on it"},
+	 "is on a container's overlay file system, so the data is deleted with the container"},
+	{FUSE_SUPER_MAGIC, FINDING_WARNING,
+	 "is on FUSE, so durability depends on how the driver implements fsync"},
 };
 
 static void look_at_type(struct doctor *doctor, const char *folder, long type)
@@ -171,25 +178,25 @@ void doctor_space(struct doctor *doctor)
 
 	existing_folder(config->data_dir, folder, sizeof(folder));
 	if (statfs(folder, &found)) {
-		findings_say(doctor->findings, FINDING_WRONG, "space", "run this as root",
-			     "%s cannot be looked at: %s", folder, strerror(errno));
+		findings_say(doctor->findings, FINDING_WRONG, "space", "run this command as root",
+			     "cannot examine %s: %s", folder, strerror(errno));
 		return;
 	}
 	look_at_type(doctor, folder, (long)found.f_type);
 	free_bytes = (int64_t)found.f_bavail * (int64_t)found.f_bsize;
 	if (found.f_files && !found.f_ffree)
 		findings_say(doctor->findings, FINDING_WRONG, "space",
-			     "remove some (df -i; old images and logs): backups and restarts need"
-			     " new ones",
-			     "the disk holds as many files as it can");
+			     "delete files such as old images and logs (see df -i); backups and "
+			     "restarts need to create files",
+			     "the file system has no free inodes");
 	level = free_bytes < FREE_BYTES_WRONG	  ? FINDING_WRONG
 		: free_bytes < FREE_BYTES_WARNING ? FINDING_WARNING
 						  : FINDING_OK;
 	findings_say(doctor->findings, level, "space",
 		     level == FINDING_OK
 			     ? NULL
-			     : "make room (old images, logs and snapshots), then compact"
-			       " and defragment; writes are refused when it is full",
+			     : "free some space (old images, logs and snapshots), then compact and "
+			       "defragment; kedge refuses writes when the disk is full",
 		     quota < 0 ? "%lld MiB are free"
 			       : "%lld MiB are free; the database may grow to %lld MiB"
 				 " (quota-backend-bytes)",

@@ -49,15 +49,17 @@ static bool has_wal(const char *path)
 
 static void say_ours(struct doctor *doctor, const char *path, bool has_mark)
 {
-	char *mend = findings_command("kedge check --data-dir ", doctor->config->data_dir,
-				      " reads all of it");
+	char *mend = findings_command("to verify all rows, run: kedge check --data-dir ",
+				      doctor->config->data_dir, "");
 
-	findings_say(doctor->findings, FINDING_OK, "database", mend, "%s; its rows were not read%s",
-		     has_mark ? "has kedge's mark" : "has kedge's tables, and lost its mark",
+	findings_say(doctor->findings, FINDING_OK, "database", mend,
+		     "%s; the rows were not checked%s",
+		     has_mark ? "the header identifies a kedge database"
+			      : "the file has kedge's tables, but its application ID is missing",
 		     doctor->server || seal_is_whole(path)
 			     ? ""
-			     : ". Another program may have written to it: the next start looks at"
-			       " all of it");
+			     : ". Another program may have written to it, so the next start "
+			       "verifies the whole database");
 	free(mend);
 }
 
@@ -70,8 +72,8 @@ static void look_at_database(struct doctor *doctor, const char *path)
 
 	if (size < 0 && errno != ENOENT) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
-			     "run this as root, or as the owner of the file",
-			     "%s cannot be read: %s", path, strerror(errno));
+			     "run this command as root or as the owner of the file",
+			     "cannot read %s: %s", path, strerror(errno));
 	} else if (size >= HEADER_BYTES && !application && has_wal(path)) {
 		return;
 	} else if (size >= HEADER_BYTES && !application &&
@@ -79,13 +81,15 @@ static void look_at_database(struct doctor *doctor, const char *path)
 		say_ours(doctor, path, false);
 	} else if (size >= HEADER_BYTES && application != SCHEMA_APPLICATION_ID) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
-			     "choose another data-dir, or restore a snapshot into a fresh one",
-			     "%s is not kedge's, or damaged", path);
+			     "choose another data-dir, or restore a snapshot into a new one",
+			     "%s is corrupt or is not a kedge database", path);
 	} else if (size >= HEADER_BYTES && schema > SCHEMA_VERSION) {
-		findings_say(doctor->findings, FINDING_WRONG, "database",
-			     "install that version again, or restore a snapshot made by this one",
-			     "%s was written by a newer kedge (schema %u, this one knows %d)", path,
-			     (unsigned)schema, SCHEMA_VERSION);
+		findings_say(
+			doctor->findings, FINDING_WRONG, "database",
+			"reinstall the newer version, or restore a snapshot that this version "
+			"created",
+			"%s was written by a newer kedge (schema %u; this version supports %d)",
+			path, (unsigned)schema, SCHEMA_VERSION);
 	} else if (size >= 0) {
 		say_ours(doctor, path, true);
 	}
@@ -95,7 +99,7 @@ static const char *name_of(uid_t uid)
 {
 	const struct passwd *user = getpwuid(uid);
 
-	return user ? user->pw_name : "a user without a name";
+	return user ? user->pw_name : "an unnamed user";
 }
 
 static void look_at_owner(struct doctor *doctor, const struct stat *folder, const char *database)
@@ -114,17 +118,18 @@ static void look_at_owner(struct doctor *doctor, const struct stat *folder, cons
 			snprintf(chown, sizeof(chown), "chown -R %u ", folder->st_uid);
 		mend = findings_command(chown, data_dir, "");
 		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, mend,
-			     "%s belongs to another user than its folder: the server cannot write",
+			     "%s has a different owner than its directory, so the server cannot "
+			     "write to it",
 			     database);
 	} else if (folder->st_mode & (S_IRWXG | S_IRWXO)) {
 		mend = findings_command("chmod 700 ", data_dir, "");
 		findings_say(doctor->findings, FINDING_WARNING, SUBJECT, mend,
-			     "%s has mode %o: others than its owner get in, and all Secrets are"
-			     " there",
+			     "%s has mode %o, so other users can access the directory that holds "
+			     "all Secrets",
 			     data_dir, folder->st_mode & 07777);
 	} else {
-		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL, "%s belongs to %s alone",
-			     data_dir, name_of(folder->st_uid));
+		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
+			     "%s is accessible only to %s", data_dir, name_of(folder->st_uid));
 	}
 	free(mend);
 }
@@ -140,15 +145,15 @@ void doctor_folder(struct doctor *doctor)
 		bool is_new = errno == ENOENT;
 
 		findings_say(doctor->findings, is_new ? FINDING_OK : FINDING_WRONG, SUBJECT,
-			     is_new ? NULL : "run this as root, or as the user that kedge runs as",
-			     is_new ? "%s does not exist yet: the first start makes it"
-				    : "%s cannot be looked at",
+			     is_new ? NULL : "run this command as root or as the server's user",
+			     is_new ? "%s does not exist yet; the first start creates it"
+				    : "cannot access %s",
 			     data_dir);
 		return;
 	}
 	if (!S_ISDIR(folder.st_mode)) {
-		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, "name another data-dir",
-			     "%s is not a folder", data_dir);
+		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, "choose another data-dir",
+			     "%s is not a directory", data_dir);
 		return;
 	}
 	doctor->owner = folder.st_uid;

@@ -44,8 +44,8 @@ static void say_soon(struct doctor *doctor, const struct kube_certificates *foun
 				     names);
 	if (found->count && !soon)
 		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
-			     "the first certificate of its control plane to end, %s, is valid for"
-			     " %lld more days",
+			     "the control plane certificate that expires first, %s, is valid for "
+			     "%lld more days",
 			     found->soonest[0].path,
 			     (long long)(found->soonest[0].expiry_s - now_s) / 86400);
 }
@@ -59,9 +59,10 @@ void doctor_kube(struct doctor *doctor)
 		memcpy(&found, buffer_bytes(&bytes).data, sizeof(found));
 		say_soon(doctor, &found);
 		if (found.unreadable[0])
-			findings_say(doctor->findings, FINDING_OK, SUBJECT,
-				     "to know when those end: sudo kedge doctor",
-				     "%s may not be read by this user", found.unreadable);
+			findings_say(
+				doctor->findings, FINDING_OK, SUBJECT,
+				"to check when these certificates expire, run: sudo kedge doctor",
+				"this user has no permission to read %s", found.unreadable);
 	}
 	buffer_fini(&bytes);
 }

@@ -21,8 +21,8 @@
 
 void doctor_clock(struct doctor *doctor)
 {
-	static const char set_it[] = "set the date (timedatectl set-time), or let chrony or"
-				     " systemd-timesyncd do it";
+	static const char set_it[] =
+		"set the date with timedatectl set-time, or start chrony or systemd-timesyncd";
 	struct timex clock = {0};
 	time_t now = time(NULL);
 	char text[64] = "";
@@ -32,20 +32,18 @@ void doctor_clock(struct doctor *doctor)
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", &date);
 	if (now < KEDGE_IS_NOT_OLDER_S)
 		findings_say(doctor->findings, FINDING_WRONG, "clock", set_it,
-			     "it says %s: certificates are not valid yet, so clients and sites that"
-			     " use them are refused",
+			     "the time is %s, which is in the past: certificates are not valid "
+			     "yet, so TLS connections of clients and sites fail",
 			     text);
 	else if (adjtimex(&clock) == TIME_ERROR)
 		findings_say(doctor->findings, FINDING_WARNING, "clock",
 			     "start chrony or systemd-timesyncd",
-			     "it says %s, and nothing keeps it right: certificates and \"the last"
-			     " write wins\" depend on it",
+			     "the time is %s and is not synchronized; certificate checks and "
+			     "last-write-wins conflict resolution need a correct clock",
 			     text);
 	else
 		findings_say(doctor->findings, FINDING_OK, "clock", NULL,
-			     "it says %s and is kept"
-			     " right",
-			     text);
+			     "the time is %s and is synchronized", text);
 }
 
 /* --- file descriptors ------------------------------------------------------------------------- */
@@ -70,11 +68,11 @@ void doctor_descriptors(struct doctor *doctor)
 	if (!count)
 		return;
 	findings_say(doctor->findings, is_few ? FINDING_WARNING : FINDING_OK, "file descriptors",
-		     is_few ? "LimitNOFILE=65536 in the unit, or ulimit -n 65536 before a start by"
-			      " hand"
+		     is_few ? "set LimitNOFILE=65536 in the systemd unit, or run ulimit -n 65536 "
+			      "before a manual start"
 			    : NULL,
-		     "%s may have %" PRIu64 " open; each client connection is one",
-		     doctor->server ? "the server" : "a server started from here", count);
+		     "%s can open %" PRIu64 " files; each client connection uses one",
+		     doctor->server ? "the server" : "a server started from this shell", count);
 }
 
 /* --- the SQLite library ----------------------------------------------------------------------- */
@@ -106,13 +104,13 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 	else if (alarms) /* an older server */
 		findings_say(doctor->findings, FINDING_WRONG, "server",
 			     !strcmp(alarms, "CORRUPT")
-				     ? "kedge check --data-dir DIR, then kedge repair"
-				     : "make room; compact, etcdctl defrag, then etcdctl alarm"
-				       " disarm",
-			     "the alarm %s is raised: writes are refused", alarms);
+				     ? "run kedge check --data-dir DIR, then kedge repair"
+				     : "free some disk space, then run etcdctl compact, etcdctl "
+				       "defrag and etcdctl alarm disarm",
+			     "the %s alarm is raised, so writes are refused", alarms);
 	else
 		findings_say(doctor->findings, FINDING_OK, "server", NULL,
-			     "it answers; revision %lld, %lld keys",
+			     "responding at revision %lld with %lld keys",
 			     json_integer_value(json_object_get(status, "revision")),
 			     json_integer_value(json_object_get(status, "keys")));
 }
@@ -130,7 +128,7 @@ static void judge_authentication(struct doctor *doctor, const json_t *status)
 			     "%s", problem);
 	else if (state)
 		findings_say(doctor->findings, FINDING_OK, "authentication", NULL,
-			     "it is enabled, and no client is known to be locked out");
+			     "enabled, and no client is known to be locked out");
 }
 
 void doctor_server(struct doctor *doctor)
@@ -141,8 +139,9 @@ void doctor_server(struct doctor *doctor)
 
 	if (!doctor->server) {
 		findings_say(doctor->findings, FINDING_WARNING, "server",
-			     "systemctl start kedge; journalctl -u kedge says why it ended",
-			     "none runs on this data folder");
+			     "run systemctl start kedge; journalctl -u kedge shows why the server "
+			     "stopped",
+			     "no server is running on this data directory");
 	} else {
 		if (!bounded_command(SERVER_TIMEOUT_S, words, &out))
 			status = json_loadb((const char *)buffer_bytes(&out).data, out.size, 0,
@@ -150,10 +149,12 @@ void doctor_server(struct doctor *doctor)
 		if (status)
 			judge_status(doctor, status);
 		else
-			findings_say(doctor->findings, FINDING_WRONG, "server",
-				     "see its log (journalctl -u kedge); if it stays, restart it",
-				     "process %d has the data folder and does not answer",
-				     (int)doctor->server);
+			findings_say(
+				doctor->findings, FINDING_WRONG, "server",
+				"check the server log (journalctl -u kedge); if the problem "
+				"persists, restart the server",
+				"process %d has locked the data directory but does not respond",
+				(int)doctor->server);
 		judge_authentication(doctor, status);
 	}
 	json_decref(status);

@@ -35,7 +35,7 @@ enum err disk_look_new(const char *data_dir, struct disk_look **ret_look)
 	enum err e;
 
 	if (!look)
-		return fault(ERR_NOMEM, "figures of the disk");
+		return fault(ERR_NOMEM, "disk statistics");
 	memcpy(look->data_dir, data_dir, strlen(data_dir) + 1);
 	e = aside_new(look_around, look, &look->aside);
 	if (e)

@@ -18,9 +18,11 @@
 #define DEPTH_MAX 3
 
 #define KUBEADM                                                                                    \
-	"kubeadm certs renew all, then restart kube-apiserver, kube-controller-manager and"        \
-	" kube-scheduler: move their files out of /etc/kubernetes/manifests for 20 seconds",       \
-		"kubeadm renews no CA: see Kubernetes' manual on the rotation of CA certificates"
+	"run kubeadm certs renew all, then restart kube-apiserver, kube-controller-manager and"    \
+	" kube-scheduler by moving their manifests out of /etc/kubernetes/manifests for 20"        \
+	" seconds",                                                                                \
+		"kubeadm does not renew CAs; see the Kubernetes documentation on manual rotation"  \
+		" of CA certificates"
 
 /* kubeadm leaves the restart to people; the others renew at a start what ends within 90 days, k0s
  * whatever is its own. */
@@ -37,7 +39,7 @@ static const struct place {
 	{"/var/lib/rancher/rke2/server/tls", DEPTH_MAX, "systemctl restart rke2-server",
 	 "rke2 certificate rotate-ca"},
 	{"/var/lib/k0s/pki", DEPTH_MAX, "systemctl restart k0scontroller",
-	 "k0s renews no CA: see its manual on CA certificates"},
+	 "k0s does not renew CAs; see the k0s documentation on CA certificates"},
 };
 
 struct reading {
@@ -216,7 +218,7 @@ static void name_one(const struct kube_certificate *certificate, int64_t now_s, 
 	size_t used = strlen(text);
 
 	snprintf(text + used, KUBE_TEXT_BYTES - used, "%s%s %s %lld days%s", used ? ", " : "",
-		 certificate->path, left_s < 0 ? "ended" : "ends in",
+		 certificate->path, left_s < 0 ? "expired" : "expires in",
 		 (long long)(left_s < 0 ? -left_s : left_s) / 86400, left_s < 0 ? " ago" : "");
 }
 

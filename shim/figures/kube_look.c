@@ -42,14 +42,14 @@ static void tell(struct kube_look *look, const struct kube_certificates *certifi
 	bool is_soon = kube_certificates_soon(certificates, now_s) > 0;
 
 	if (is_soon && !look->was_soon)
-		log_warn("certificates of the Kubernetes control plane on this machine end soon",
+		log_warn("Kubernetes control plane certificates on this machine expire soon",
 			 LOG_STRING("first", first->path),
 			 LOG_INT("days", (first->expiry_s - now_s) / 86400),
 			 LOG_STRING("do", kube_certificate_mend(first)));
 	look->was_soon = is_soon;
 	if (certificates->unreadable[0] && !look->is_told)
-		log_info("certificates of the Kubernetes control plane that this user may not read"
-			 " are not watched; `kedge doctor` as root looks at them",
+		log_info("cannot monitor Kubernetes control plane certificates that this user "
+			 "cannot read; run `kedge doctor` as root to check them",
 			 LOG_STRING("path", certificates->unreadable));
 	look->is_told |= certificates->unreadable[0] != 0;
 }

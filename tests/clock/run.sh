@@ -246,8 +246,9 @@ part_tls() {
 	serve --cert-file "$dir/server.crt" --key-file "$dir/server.key" --client-cert-auth --trusted-ca-file "$dir/ca.crt"
 	ok "1970: a client certificate is not valid yet" refused
 	ok "1970: the log says so" grep -q 'not yet valid' "$dir/log"
-	LD_PRELOAD=$shift_so KEDGE_TEST_CLOCKS=$dir/clocks "$kedge" doctor --data-dir "$dir/data" >"$dir/doctor" 2>&1
-	ok "1970: kedge doctor says so, and what to do" grep -q '^WRONG *clock: it says 1970' "$dir/doctor"
+	LD_PRELOAD=$shift_so KEDGE_TEST_CLOCKS=$dir/clocks "$kedge" doctor --output json --data-dir "$dir/data" >"$dir/doctor"
+	ok "1970: kedge doctor says so, and what to do" \
+		[ "$(jq '.findings[] | select(.subject == "clock") | .level == "wrong" and has("mend")' "$dir/doctor")" = true ]
 	clocks 0 0 0
 	ok "the date is set: it is, without a restart" secure
 	"$bin/etcdctl" --endpoints "$tls_url" --cacert "$dir/ca.crt" --cert "$dir/client.crt" \

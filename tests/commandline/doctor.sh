@@ -6,38 +6,45 @@ set -u
 # shellcheck source=tests/commandline/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
-doctor() { "$kedge" doctor "$@" >out 2>err; }
+doctor() { "$kedge" doctor --output json "$@" >out 2>err; }
 flags=(--data-dir="$work/data" --listen-client-urls="$url" --advertise-client-urls="$url")
-finds() { ok "$1" says "^WRONG  *$2" out; } # NAME TEXT
-warns() { ok "$1" says "^WARNING  *$2" out; }
+has_finding() { # LEVEL SUBJECT [TEXT [REMEDY]]: the last two are regular expressions
+	jq -e --arg level "$1" --arg subject "$2" --arg text "${3:-}" --arg remedy "${4:-}" \
+		'any(.findings[]; .level == $level and (.subject // .where) == $subject
+			and (.text | test($text)) and (.mend // "" | test($remedy)))' out >/dev/null
+}
+passes() { ok "$1" has_finding ok "${@:2}"; } # NAME SUBJECT [TEXT [REMEDY]]
+warns() { ok "$1" has_finding warning "${@:2}"; }
+finds() { ok "$1" has_finding wrong "${@:2}"; }
 
 # --- a machine that is well -------------------------------------------------------------------------------
 doctor "${flags[@]}"
-ok "a folder that is not there yet is well" says '^ok .*data folder: .* does not exist yet' out
-warns "no server runs" 'server: none runs'
-ok "that alone is no failure" says '^ok .*disk: a sync takes [0-9.]* ms' out
+passes "a folder that is not there yet is well" 'data folder'
+warns "no server runs" server
+passes "that alone is no failure" disk '[0-9.]+ ms'
 ok "and nothing is made" [ ! -e "$work/data" ]
 secret=correct-horse-battery-staple
 ok "a server starts" start "$work/data"
 grpc etcdserverpb.KV/Put "0a0173121c$(printf %s "$secret" | xxd -p)" >/dev/null
 doctor "${flags[@]}"
 ok "a server that runs is well" [ $? = 0 ]
-ok "and answers" says '^ok .*server: it answers; revision 2, 1 keys' out
-ok "the folder is its owner's alone" says '^ok .*data folder: .* alone' out
+passes "and answers" server 'revision 2\b'
+passes "the folder is its owner's alone" 'data folder'
 ok "nothing is left of the measurement" [ -z "$(find data -name '*doctor*')" ]
-"$kedge" doctor "${flags[@]}" --output json >out
-ok "for programs, too" [ "$(jq -r .well out)" = true ]
+ok "the summary agrees" [ "$(jq -r .well out)" = true ]
 
 # --- what is wrong ------------------------------------------------------------------------------------------
 chmod 755 data
 doctor "${flags[@]}"
-warns "a folder that others may enter" 'data folder: .*mode 755'
-ok "with its mend" says '^ *do  chmod 700' out
+warns "a folder that others may enter" 'data folder' 755 '^chmod 700'
+"$kedge" doctor "${flags[@]}" >out
+ok "the text output has the warning" says '^WARNING  data directory: .*755' out
+ok "and its remedy" says '  chmod 700' out
 chmod 700 data
 kill -STOP "$pid"
-timeout 60 "$kedge" doctor "${flags[@]}" >out
+timeout 60 "$kedge" doctor --output json "${flags[@]}" >out
 ok "a server that hangs is exit status 1" [ $? = 1 ]
-finds "and is named" "server: process $pid .* does not answer"
+finds "and is named" server "process $pid "
 kill -CONT "$pid"
 certificate() { # NAME DAYS SAN
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout "$1.key" -out "$1.crt" -subj "/CN=$1" \
@@ -48,40 +55,41 @@ certificate soon 3 IP:127.0.0.1
 certificate other 100 DNS:example.com
 secure=(--data-dir="$work/data" --listen-client-urls="https://127.0.0.1:1" --advertise-client-urls="https://127.0.0.1:1")
 doctor "${secure[@]}" --cert-file=good.crt --key-file=good.key
-ok "a certificate that is right" says '^ok .*cert-file: good.crt .* valid for [0-9]* more days' out
+passes "a certificate that is right" cert-file 'good.crt .* (99|100) '
 doctor "${secure[@]}" --cert-file=soon.crt --key-file=good.key
-warns "one that ends soon" 'cert-file: soon.crt .* [23] more days'
-finds "the key of another" 'key-file: good.key is not the key of soon.crt'
+warns "one that ends soon" cert-file 'soon.crt .* [23] '
+finds "the key of another" key-file 'good.key .* soon.crt'
 doctor "${secure[@]}" --cert-file=other.crt --key-file=other.key --trusted-ca-file=good.key
-finds "one for another name" 'cert-file: the certificate is not for 127.0.0.1'
-finds "a file that holds none" 'trusted-ca-file: good.key holds no certificate'
+finds "one for another name" cert-file 127.0.0.1 subjectAltName
+finds "a file that holds none" trusted-ca-file good.key
 doctor "${secure[@]}" --cert-file=none.crt --key-file=good.key
-finds "one that is not there" 'cert-file: none.crt cannot be read by .*No such file'
+finds "one that is not there" cert-file 'none.crt .*No such file'
 if unshare -m true 2>/dev/null; then
 	mkdir -p etc
 	openssl req -new -key soon.key -subj /CN=apiserver 2>/dev/null |
 		openssl x509 -req -CA soon.crt -CAkey soon.key -days 3 -out apiserver.crt 2>/dev/null
 	# shellcheck disable=SC2016 # the inner shell's
 	unshare -m sh -c 'cp -a /etc/. etc && mount --bind etc /etc && mkdir -p /etc/kubernetes/pki && cp "$1" \
-		/etc/kubernetes/pki/apiserver.crt && shift && exec "$@"' sh apiserver.crt "$kedge" doctor "${flags[@]}" >out 2>err
-	warns "a certificate of Kubernetes that ends soon" 'kubernetes: /etc/kubernetes/pki/apiserver.crt ends in [23] days'
-	ok "with the command that renews it" says '^ *do  kubeadm certs renew all' out
+		/etc/kubernetes/pki/apiserver.crt && shift && exec "$@"' sh apiserver.crt \
+		"$kedge" doctor --output json "${flags[@]}" >out 2>err
+	warns "a certificate of Kubernetes that ends soon" kubernetes '/etc/kubernetes/pki/apiserver.crt .* [23] days' \
+		'kubeadm certs renew all'
 	rm -rf etc
 fi
 doctor "${flags[@]}" --log-level=loud
-finds "a mistake in the configuration" '--log-level: "loud"'
+finds "a mistake in the configuration" --log-level '"loud"'
 head -c 4096 /dev/zero >data2-db && mkdir -p data2 && mv data2-db data2/kedge.db
 doctor --data-dir=data2
-finds "a database of somebody else" 'database: .* is not kedge'
+finds "a database of somebody else" database data2/kedge.db
 if [ "$(id -u)" = 0 ]; then
 	chmod 700 "$work"
 	chown 65534 data2 data2/kedge.db
 	doctor --data-dir=data2 --listen-client-urls="https://127.0.0.1:1" --advertise-client-urls="https://127.0.0.1:1" \
 		--cert-file=good.crt --key-file=good.key
-	finds "a key that the server's user may not read" 'key-file: good.key cannot be read by nobody'
+	finds "a key that the server's user may not read" key-file 'good.key .* nobody'
 	chown 0 data2
 	doctor --data-dir=data2
-	finds "a database that the server's user does not own" 'data folder: .* belongs to another user'
+	finds "a database that the server's user does not own" 'data folder' kedge.db '^chown'
 fi
 
 # --- the bundle -----------------------------------------------------------------------------------------------
@@ -104,14 +112,14 @@ ok "another file is not written over" [ $? = 1 ]
 ok "which is said" says 'name a file that does not exist' err
 stop
 doctor "${flags[@]}"
-ok "a database that was closed has its mark" says '^ok .*database: ' out
+passes "a database that was closed has its mark" database
 ok "and nobody else wrote to it" eval '! grep "Another program" out >/dev/null'
 sqlite3 data/kedge.db VACUUM
 doctor "${flags[@]}"
-ok "where somebody did, that is said" says '^ok .*database: .*Another program' out
+passes "where somebody did, that is said" database 'Another program'
 sqlite3 data/kedge.db .dump | sqlite3 copy.db && mv copy.db data/kedge.db
 doctor "${flags[@]}"
-ok "a copy by way of SQL is known by its tables" says '^ok .*database: .*lost its mark' out
+passes "a copy by way of SQL is known by its tables" database 'application ID'
 ok "and kedge check agrees" "$kedge" check --data-dir data >out
 ok "as does the server" start "$work/data"
 ok "which says so in one line" [ "$(grep -c 'another program' log)" = 1 ]

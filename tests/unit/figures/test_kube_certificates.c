@@ -135,11 +135,12 @@ static void test_what_ends_first_comes_first_with_its_command(void **state)
 	assert_string_equal(kube_certificate_mend(&fixture.found.soonest[2]),
 			    "systemctl restart k3s");
 	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[0]), "kubeadm certs"));
-	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[5]), "no CA"));
+	assert_non_null(
+		strstr(kube_certificate_mend(&fixture.found.soonest[5]), "does not renew CAs"));
 
 	snprintf(wanted, sizeof(wanted),
-		 "%s/etc/kubernetes/admin.conf ended 5 days ago, %s" PKI
-		 "/apiserver.crt ends in 20 days",
+		 "%s/etc/kubernetes/admin.conf expired 5 days ago, %s" PKI
+		 "/apiserver.crt expires in 20 days",
 		 fixture.root, fixture.root);
 	assert_true(kube_certificates_name(&fixture.found, 0, NOW_S, text));
 	assert_string_equal(text, wanted);
