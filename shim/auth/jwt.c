@@ -25,7 +25,7 @@ enum err jwt_new(const struct jwt_options *options, struct jwt **ret_jwt,
 	enum err e;
 
 	if (!jwt)
-		return fault(ERR_NOMEM, "the key of tokens");
+		return fault(ERR_NOMEM, "the JWT signing key");
 	jwt->ttl_ns = options->ttl_ns ? options->ttl_ns : TTL_DEFAULT_NS;
 	e = jwt_key_open(options, &jwt->key, problem);
 	if (e)

@@ -57,7 +57,7 @@ static enum err read_file(const char *path, char *room, size_t *ret_size, char *
 	size = fread(room, 1, KEY_FILE_BYTES_MAX, file);
 	fclose(file);
 	if (!size || size == KEY_FILE_BYTES_MAX)
-		return refuse(problem, "the file holds no key", path);
+		return refuse(problem, "the file does not contain a key", path);
 	*ret_size = size;
 	return ERR_OK;
 }
@@ -119,9 +119,9 @@ static enum err read_key(const struct jwt_method *method, const char *path, bool
 	if (!pkey || !is_for(pkey, method)) {
 		EVP_PKEY_free(pkey);
 		return refuse(problem,
-			      was_asked ? "the key has a password; write it without one (openssl "
-					  "pkey -in FILE -out NEW)"
-					: "the file holds no key for this sign-method",
+			      was_asked ? "the key is encrypted; decrypt it with `openssl pkey -in "
+					  "FILE -out NEW`"
+					: "the file does not contain a key for this sign-method",
 			      path);
 	}
 	*ret_pkey = pkey;
@@ -145,17 +145,17 @@ enum err jwt_key_open(const struct jwt_options *options, struct jwt_key *ret_key
 
 	if (!key.method)
 		return refuse(problem,
-			      "sign-method is to be one of RS256, PS256, ES256, HS256, "
-			      "their 384 and 512, or EdDSA",
+			      "sign-method must be RS256, PS256, ES256, HS256, one of their 384 "
+			      "and 512 variants, or EdDSA",
 			      "");
 	if (options->private_key)
 		e = read_key(key.method, options->private_key, false, &key.pkey, problem);
 	if (!e && options->public_key && key.method->kind != KIND_HMAC)
 		e = read_key(key.method, options->public_key, true, &public, problem);
 	if (!e && !key.pkey && !public)
-		e = refuse(problem, "neither priv-key nor pub-key is given", "");
+		e = refuse(problem, "priv-key or pub-key is required", "");
 	if (!e && key.pkey && public && EVP_PKEY_eq(key.pkey, public) != 1)
-		e = refuse(problem, "priv-key and pub-key do not belong together", "");
+		e = refuse(problem, "priv-key does not match pub-key", "");
 	if (!e && !key.pkey) {
 		key.pkey = public;
 		key.is_public = true;
@@ -229,7 +229,7 @@ enum err jwt_key_sign(const struct jwt_key *key, struct bytes text,
 	     from_der(key->method, signature, &size);
 	EVP_MD_CTX_free(context);
 	if (!ok)
-		return fault(ERR_NOMEM, "a token cannot be signed");
+		return fault(ERR_NOMEM, "cannot sign an authentication token");
 	*ret_size = size;
 	return ERR_OK;
 }

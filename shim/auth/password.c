@@ -44,7 +44,7 @@ enum err password_hash(const char *password, int cost, char ret_hash[PASSWORD_HA
 	if (getrandom(salt, sizeof(salt), 0) != (ssize_t)sizeof(salt) ||
 	    !crypt_gensalt_rn(PREFIX_COMPUTED, (unsigned long)cost, salt, sizeof(salt), setting,
 			      sizeof(setting)))
-		return fault(ERR_STORAGE, "no salt for a password: %s", strerror(errno));
+		return fault(ERR_STORAGE, "cannot generate a password salt: %s", strerror(errno));
 	return compute(password, setting, ret_hash);
 }
 

@@ -17,7 +17,8 @@ enum err users_read(struct users *users, struct arena *arena, struct bytes recor
 	enum err e = codec_unpack(&codec, &kedge__users__record__descriptor, record, &unpacked);
 
 	if (e == ERR_MALFORMED)
-		return fault(ERR_DAMAGED, "the record of users: %s", codec.problem);
+		return fault(ERR_DAMAGED, "cannot decode the stored users and roles: %s",
+			     codec.problem);
 	if (e)
 		return e;
 	*users = (struct users){arena, (Kedge__Users__Record *)unpacked};
@@ -33,7 +34,7 @@ enum err users_write(const struct users *users, struct buffer *out)
 	if (size > STATE_VALUE_BYTES_MAX)
 		return ERR_REQUEST_TOO_LARGE;
 	if (!buffer_reserve(out, size))
-		return fault(ERR_NOMEM, "the record of users, %zu bytes", size);
+		return fault(ERR_NOMEM, "the stored users and roles, %zu bytes", size);
 	out->size += kedge__users__record__pack(users->record, buffer_end(out));
 	return ERR_OK;
 }

@@ -36,7 +36,7 @@ void users_cache_fini(struct users_cache *cache)
 
 static enum err no_memory(void)
 {
-	return fault(ERR_NOMEM, "the record of users");
+	return fault(ERR_NOMEM, "the stored users and roles");
 }
 
 /* The index of the first entry from `at` on whose name is greater than this one. */
@@ -140,7 +140,8 @@ static enum err take_fields(struct update *update, struct bytes text, size_t *re
 	enum err e;
 
 	if (!reader_next(&reader, &field))
-		return fault(ERR_DAMAGED, "the record of users is not a valid protobuf message");
+		return fault(ERR_DAMAGED,
+			     "cannot decode the stored users and roles: invalid protobuf message");
 	whole = bytes_of(text.data, (size_t)(reader.at - text.data));
 	if (field.type != FIELD_BYTES ||
 	    (field.number != FIELD_USERS && field.number != FIELD_ROLES)) {

@@ -55,7 +55,7 @@ static void take_out(void *list, size_t *count, size_t at)
 
 static enum err no_memory(void)
 {
-	return fault(ERR_NOMEM, "a change of users");
+	return fault(ERR_NOMEM, "a change to users or roles");
 }
 
 /* --- copy on write ---------------------------------------------------------------------------- */

@@ -58,7 +58,7 @@ enum err aside_new(void (*work)(void *context), void *context, struct aside **re
 	int result;
 
 	if (!aside)
-		return fault(ERR_NOMEM, "a thread aside");
+		return fault(ERR_NOMEM, "a helper thread");
 	aside->work = work;
 	aside->context = context;
 	pthread_mutex_init(&aside->lock, NULL);
@@ -66,7 +66,7 @@ enum err aside_new(void (*work)(void *context), void *context, struct aside **re
 	result = start(aside);
 	if (result) {
 		free(aside);
-		return fault(ERR_NOMEM, "a thread aside: %s", strerror(result));
+		return fault(ERR_NOMEM, "cannot start a helper thread: %s", strerror(result));
 	}
 	*ret_aside = aside;
 	return ERR_OK;

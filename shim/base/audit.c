@@ -107,7 +107,8 @@ static void give_to_owner(const char *data_dir, int fd)
 
 	if (!stat(data_dir, &folder) && !fstat(fd, &file) && folder.st_uid != file.st_uid &&
 	    fchown(fd, folder.st_uid, folder.st_gid))
-		log_debug("the audit trail may miss what is done here");
+		log_debug("cannot set the owner of the pending audit file; this command may be "
+			  "missing from the audit log");
 }
 
 static void now_text(char text[32])
@@ -148,7 +149,8 @@ void audit_leave(const char *data_dir, const struct audit_entry *entry)
 	    lseek(fd, 0, SEEK_END) + (off_t)left.size <= AUDIT_LEFT_BYTES_MAX) {
 		bytes = buffer_bytes(&left);
 		if (write(fd, bytes.data, bytes.size) < 0)
-			log_debug("the audit trail misses what is done here");
+			log_debug("cannot write the pending audit file; this command will be "
+				  "missing from the audit log");
 	}
 	buffer_fini(&left);
 	close(fd);

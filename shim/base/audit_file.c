@@ -134,8 +134,8 @@ static void file_free(struct audit_file *file)
 
 static enum err say(char problem[AUDIT_PROBLEM_BYTES], const char *path, int why)
 {
-	snprintf(problem, AUDIT_PROBLEM_BYTES, "the audit trail cannot be written to %.300s: %s",
-		 path, strerror(why));
+	snprintf(problem, AUDIT_PROBLEM_BYTES, "cannot write the audit log %.300s: %s", path,
+		 strerror(why));
 	return ERR_MALFORMED;
 }
 
@@ -151,7 +151,7 @@ enum err audit_file_open(const struct audit_file_config *config, char problem[AU
 	file->fd = is_stdout ? STDOUT_FILENO : -1;
 	file->path = is_stdout ? NULL : strdup(config->path);
 	file->lines.thread_name = "kedge-audit";
-	file->lines.gap = "audit lines are missing here: they could not be written";
+	file->lines.gap = "audit log entries were dropped because they could not be written";
 	file->lines.write = write_line;
 	file->lines.context = file;
 	if (is_stdout || file->path)

@@ -35,8 +35,8 @@ void background_begin(void)
 
 	is_background = true;
 	if (setpriority(PRIO_PROCESS, (id_t)gettid(), nice + BACKGROUND_NICE))
-		log_info("sync does not give way to clients: this thread's priority cannot be"
-			 " lowered here",
+		log_info("cannot lower the priority of a sync thread; sync may slow down client "
+			 "requests",
 			 LOG_STRING("why", strerror(errno)));
 }
 

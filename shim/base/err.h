@@ -122,27 +122,32 @@ enum status {
 	  "mvcc: duplicate watch ID provided on the WatchStream")                                  \
 	X(MALFORMED, ANSWER, STATUS_INTERNAL, "grpc: error unmarshalling request")                 \
 	X(BUSY, ANSWER, STATUS_UNKNOWN, "etcdserver: too many requests")                           \
-	X(AGAIN, ANSWER, STATUS_OK, "more to come")                                                \
-	X(OVERTAKEN, ANSWER, STATUS_UNAVAILABLE, "kedge: somebody else wrote first")               \
+	X(AGAIN, ANSWER, STATUS_OK, "more data follows")                                           \
+	X(OVERTAKEN, ANSWER, STATUS_UNAVAILABLE,                                                   \
+	  "kedge: a concurrent write changed the key first")                                       \
 	X(PAIR_INSTEAD, ANSWER, STATUS_FAILED_PRECONDITION,                                        \
-	  "kedge: no member can be added; for a second machine see `kedge pair create`")           \
+	  "kedge: cannot add a member through the etcd API. To add a second member, use `kedge"    \
+	  " pair create`")                                                                         \
 	X(PAIR_STAYS, ANSWER, STATUS_FAILED_PRECONDITION,                                          \
-	  "kedge: a box leaves its pair by `kedge pair leave` or `kedge pair replace`")            \
+	  "kedge: cannot remove a member through the etcd API. Use `kedge pair leave` or `kedge"   \
+	  " pair replace`")                                                                        \
 	X(PAIR_SWITCH, ANSWER, STATUS_FAILED_PRECONDITION,                                         \
-	  "kedge: the lead of a pair is handed over by `kedge pair switch`")                       \
+	  "kedge: cannot move the leader through the etcd API. Use `kedge pair switchover`")       \
 	X(LOCKED, ANSWER, STATUS_UNAVAILABLE,                                                      \
-	  "kedge: another process locks the database, see `kedge status`")                         \
+	  "kedge: the database is locked by another process. Run `kedge status` for details")      \
 	X(HELD, ANSWER, STATUS_UNAVAILABLE,                                                        \
-	  "kedge: another process reads the database without end, see `kedge status`")             \
+	  "kedge: a long-running reader in another process blocks writes. Run `kedge status` for"  \
+	  " details")                                                                              \
 	X(READ_ONLY, ANSWER, STATUS_UNAVAILABLE,                                                   \
-	  "kedge: the file system of the data is read-only, see `kedge status`")                   \
+	  "kedge: the data directory is on a read-only file system. Run `kedge status` for"        \
+	  " details")                                                                              \
 	X(NOMEM, FAULT, STATUS_RESOURCE_EXHAUSTED, "kedge: out of memory")                         \
 	X(COPY_SPACE, FAULT, STATUS_RESOURCE_EXHAUSTED,                                            \
-	  "kedge: the disk has no room for a copy of the database")                                \
+	  "kedge: not enough disk space for a copy of the database")                               \
 	X(FILES, FAULT, STATUS_RESOURCE_EXHAUSTED, "kedge: too many open files")                   \
-	X(STORAGE, FAULT, STATUS_INTERNAL, "kedge: storage fault, see the server's log")           \
+	X(STORAGE, FAULT, STATUS_INTERNAL, "kedge: storage error (see the server log)")            \
 	X(DAMAGED, FAULT, STATUS_DATA_LOSS,                                                        \
-	  "kedge: a stored row fails its checksum, see the server's log")                          \
+	  "kedge: stored data is corrupt (see the server log)")                                    \
 	X(AUTH_FULL, ANSWER, STATUS_INVALID_ARGUMENT,                                              \
 	  "kedge: users and roles would exceed their size limit of 4 MiB; delete unused ones")
 

@@ -15,28 +15,36 @@
 
 /* X(number on the wire, name, help) */
 #define HEALTH_FIGURES(X)                                                                          \
-	X(2, start_timestamp_seconds, "When its server started.")                                  \
-	X(3, revision, "Its newest revision.")                                                     \
-	X(4, keys, "Its keys.")                                                                    \
-	X(5, database_bytes, "Size of its database.")                                              \
-	X(6, quota_bytes, "Size at which its database takes no more writes; 0: no quota.")         \
-	X(7, disk_free_bytes, "Free space on the disk with its data.")                             \
-	X(8, disk_bytes, "Size of that disk.")                                                     \
-	X(9, memory_bytes, "Memory that its server uses.")                                         \
-	X(10, clients, "Connections of its clients.")                                              \
-	X(11, watchers, "Watches that its clients have open.")                                     \
+	X(2, start_timestamp_seconds, "Unix time at which the site's server started.")             \
+	X(3, revision, "Current revision of the site.")                                            \
+	X(4, keys, "Number of keys at the site.")                                                  \
+	X(5, database_bytes, "Size of the site's database in bytes.")                              \
+	X(6, quota_bytes,                                                                          \
+	  "Database size in bytes at which the site refuses writes; 0 if it has no quota.")        \
+	X(7, disk_free_bytes, "Free bytes on the site's data disk.")                               \
+	X(8, disk_bytes, "Total size of the site's data disk in bytes.")                           \
+	X(9, memory_bytes, "Memory used by the site's server in bytes.")                           \
+	X(10, clients, "Number of open client connections at the site.")                           \
+	X(11, watchers, "Number of open watches at the site.")                                     \
 	X(12, slowest_commit_milliseconds,                                                         \
-	  "Slowest write to its disk in the last minute, rounded up.")                             \
-	X(13, nospace_alarm, "Whether its database is full.")                                      \
-	X(14, corrupt_alarm, "Whether its data is damaged.")                                       \
+	  "Duration of the site's slowest commit in the last minute, in milliseconds, rounded"     \
+	  " up.")                                                                                  \
+	X(13, nospace_alarm,                                                                       \
+	  "1 if the site's NOSPACE alarm is raised, so the site refuses writes.")                  \
+	X(14, corrupt_alarm, "1 if the site's CORRUPT alarm is raised.")                           \
 	X(15, certificate_expiry_timestamp_seconds,                                                \
-	  "When the certificate of its client port expires; 0: it has none.")                      \
-	X(16, backup_timestamp_seconds, "When its newest backup was made; 0: never.")              \
-	X(17, conflicts, "Keys there with values of several sites that somebody should look at.")  \
-	X(18, held, "Keys there that are merged and not shown.")                                   \
-	X(19, unsent_seconds, "For how long this hub has lacked something of it.")                 \
+	  "Unix time at which the site's client port certificate expires; 0 if it has none.")      \
+	X(16, backup_timestamp_seconds,                                                            \
+	  "Unix time of the site's latest backup; 0 if it has none.")                              \
+	X(17, conflicts,                                                                           \
+	  "Number of keys at the site with conflicts that an operator should review.")             \
+	X(18, held,                                                                                \
+	  "Number of keys at the site with changes that were received but are held, not applied.") \
+	X(19, unsent_seconds,                                                                      \
+	  "Seconds for which the site has had changes that this hub has not received.")            \
 	X(20, control_plane_certificate_expiry_timestamp_seconds,                                  \
-	  "When the first certificate of its Kubernetes control plane expires; 0: not known.")
+	  "Unix time at which the site's first Kubernetes control plane certificate expires; 0"    \
+	  " if unknown.")
 
 struct health {
 	struct bytes version; /* of kedge, for people */

@@ -63,11 +63,11 @@ void log_writer_start(void)
 	int result;
 
 	writer.thread_name = "kedge-log";
-	writer.gap = "log lines are missing here: nobody took them";
+	writer.gap = "log lines were dropped because the log reader did not keep up";
 	writer.write = write_line;
 	result = line_writer_start(&writer);
 	if (result) {
-		log_warn("there is no thread for the log: a reader that hangs will hold up all",
+		log_warn("cannot start the log thread; a blocked log reader will block the server",
 			 LOG_STRING("error", strerror(result)));
 		return;
 	}

@@ -29,8 +29,8 @@ struct bolt {
 enum err bolt_damaged(const struct bolt *bolt, const char *what, char problem[STORE_PROBLEM_BYTES])
 {
 	return schema_problem(problem, ERR_DAMAGED,
-			      "%s is damaged (%s): copy it again, or take a new one with `etcdctl"
-			      " snapshot save`",
+			      "cannot read %s: the file is corrupt (%s). Copy it again, or take a "
+			      "new snapshot with `etcdctl snapshot save`",
 			      bolt->path, what);
 }
 
@@ -76,9 +76,9 @@ static enum err metas_read(struct bolt *bolt, char *problem)
 	for (int64_t at = PAGE_BYTES_MIN; at <= PAGE_BYTES_MAX; at *= 2)
 		meta_try(bolt, at);
 	if (!bolt->page_bytes)
-		return bolt_damaged(bolt, "neither of its first two pages is whole", problem);
+		return bolt_damaged(bolt, "both meta pages are invalid", problem);
 	if (bolt->page_end > (uint64_t)bolt->data_bytes / bolt->page_bytes)
-		return bolt_damaged(bolt, "it is cut short", problem);
+		return bolt_damaged(bolt, "it is truncated", problem);
 	return ERR_OK;
 }
 
@@ -92,7 +92,7 @@ static enum err sum_check(struct bolt *bolt, char *problem)
 		return ERR_OK;
 	if (!trailer_fits(bolt->fd, bolt->data_bytes, &fits))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be read to its end: check the disk it is on",
+				      "cannot read %s to its end. Check the disk that it is on",
 				      bolt->path);
 	return fits ? ERR_OK : bolt_damaged(bolt, "its SHA-256 does not match", problem);
 }
@@ -104,13 +104,14 @@ static enum err file_open(struct bolt *bolt, char *problem)
 	bolt->fd = open(bolt->path, O_RDONLY | O_CLOEXEC);
 	if (bolt->fd < 0 || fstat(bolt->fd, &status) || !S_ISREG(status.st_mode))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be opened (%s): check its name, owner and mode",
-				      bolt->path, bolt->fd < 0 ? strerror(errno) : "it is no file");
+				      "cannot open %s: %s. Check its path, owner and permissions",
+				      bolt->path,
+				      bolt->fd < 0 ? strerror(errno) : "not a regular file");
 	/* bbolt's own lock, which whoever writes to it holds. */
 	if (flock(bolt->fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is in use by a running etcd: import from that with"
-				      " --endpoints, or stop it first",
+				      "cannot read %s: it is in use by a running etcd. Import from "
+				      "that etcd with --endpoints, or stop it first",
 				      bolt->path);
 	bolt->is_snapshot = trailer_is_there(status.st_size);
 	bolt->data_bytes = status.st_size - (bolt->is_snapshot ? SNAPSHOT_TRAILER_BYTES : 0);
@@ -222,9 +223,9 @@ static enum err level_push(struct bolt_cursor *cursor, uint8_t *data, struct byt
 	const char *what = NULL;
 
 	if (kind != BOLT_IS_BRANCH && kind != BOLT_IS_LEAF)
-		what = "a page is of no kind that belongs into a tree";
+		what = "a page is neither a branch nor a leaf";
 	else if (BOLT_HEAD_BYTES + level.count * BOLT_ELEMENT_BYTES > page.size)
-		what = "a page has more elements than room";
+		what = "a page has more elements than fit in it";
 	else if (cursor->depth == BOLT_DEPTH_MAX)
 		what = "its tree is too deep";
 	if (what) {
@@ -257,13 +258,13 @@ static enum err page_push(struct bolt_cursor *cursor, uint64_t page, char *probl
 	int64_t at;
 
 	if (page < 2 || page >= bolt->page_end)
-		return damaged(cursor, "it points to a page that is not there", problem);
+		return damaged(cursor, "a page number is out of range", problem);
 	at = (int64_t)(page * bolt->page_bytes);
 	if (!file_read_fully(bolt->fd, head, sizeof(head), at))
 		return damaged(cursor, "a page cannot be read", problem);
 	size = page_size(cursor, page, head);
 	if (!size)
-		return damaged(cursor, "a page is not the one that belongs there", problem);
+		return damaged(cursor, "a page header is invalid", problem);
 	data = malloc(size);
 	if (!data)
 		return out_of_memory(problem);
@@ -310,7 +311,7 @@ static enum err element_read(struct bolt_cursor *cursor, const struct level *lev
 	uint64_t value_bytes = level->is_branch ? 0 : bolt_number(from + 12, 4);
 
 	if (place + key_bytes + value_bytes > level->page.size)
-		return damaged(cursor, "a value reaches beyond its page", problem);
+		return damaged(cursor, "a value extends past its page", problem);
 	*ret_element = (struct element){
 		.key = bytes_of(level->page.data + place, key_bytes),
 		.value = bytes_of(level->page.data + place + key_bytes, value_bytes),
@@ -406,7 +407,7 @@ enum err bolt_cursor_seek(struct bolt_cursor *cursor, struct bytes key,
 static enum err enter(struct bolt_cursor *cursor, struct bytes value, char *problem)
 {
 	if (value.size < BOLT_BUCKET_BYTES)
-		return damaged(cursor, "a bucket has no beginning", problem);
+		return damaged(cursor, "a bucket header is truncated", problem);
 	cursor->has_buckets = false;
 	cursor->root = bolt_number(value.data, 8);
 	if (!cursor->root) {

@@ -36,7 +36,7 @@ static enum err count_row(void *context, const struct row *row, bool sound)
 		return ERR_OK;
 	report->rows_damaged++;
 	plain_copy(shown, sizeof(shown), PLAIN_TEXT, &key);
-	check_found(report, "log: revision %lld.%lld, key \"%s\": fails its checksum",
+	check_found(report, "log: revision %lld.%lld, key \"%s\": checksum mismatch",
 		    (long long)(row->rev >> REV_SUB_BITS), (long long)(row->rev & REV_SUB_MAX),
 		    shown);
 	return ERR_OK;
@@ -55,16 +55,16 @@ static void note_pages(struct examined *examined)
 		if (is_proven && noted->foreign[i])
 			foreign++;
 		else
-			check_found(examined->report, "page %u: fails its checksum",
+			check_found(examined->report, "page %u: checksum mismatch",
 				    noted->pages[i]);
 	if (noted->count > PAGES_NOTED_MAX && !foreign)
 		check_found(examined->report, "and at least %zu more pages",
 			    noted->count - PAGES_NOTED_MAX);
 	if (foreign && examined->report->out)
 		fprintf(examined->report->out,
-			"%s%zu pages were written by another program, without kedge's checksums:"
-			" what they hold is sound, and the next start of the server gives them"
-			" some\n",
+			"%s%zu pages have no kedge checksum because another program wrote them. "
+			"Their contents are valid, and the server adds the checksums at its next "
+			"start\n",
 			noted->count > PAGES_NOTED_MAX ? "more than " : "", foreign);
 }
 
@@ -73,7 +73,7 @@ static void check_log(struct examined *examined, const struct schema_numbers *nu
 	struct log_walk walk = {examined->report, 0, numbers->compacted};
 
 	if (check_rows(examined, count_row, &walk))
-		check_found(examined->report, "log: cannot be read to its end");
+		check_found(examined->report, "log: cannot read all rows");
 	else if (!load_is_whole(walk.before, numbers->head, numbers->compacted))
 		check_found(examined->report,
 			    "log: rows are missing after revision %lld, up to %lld",
@@ -121,10 +121,11 @@ enum err store_check(const char *data_dir, struct check_report *report,
 	if (!db_path)
 		return schema_problem(problem, fault(ERR_NOMEM, "path"), "out of memory");
 	if (access(db_path, R_OK | W_OK))
-		e = schema_problem(problem, ERR_STORAGE,
-				   "%s cannot be read and written: name the --data-dir that kedge"
-				   " serve uses, and run as its user",
-				   db_path);
+		e = schema_problem(
+			problem, ERR_STORAGE,
+			"cannot open %s for reading and writing. Pass the --data-dir that `kedge "
+			"serve` uses, and run the command as the server's user",
+			db_path);
 	else
 		e = examine(db_path, report, problem);
 	if (e && !problem[0])

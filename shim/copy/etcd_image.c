@@ -278,7 +278,7 @@ static enum err add_rows(struct etcd_image *image)
 	image->state = IMAGE_ENDED;
 	if (image->rows.pages.next == image->end && image->rows.root == image->root)
 		return ERR_OK;
-	return fault(ERR_DAMAGED, "the rows of a snapshot changed while it was made");
+	return fault(ERR_DAMAGED, "the rows changed while the snapshot was being created");
 }
 
 enum err etcd_image_next(struct etcd_image *image, struct bytes *ret_piece)

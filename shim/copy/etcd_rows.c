@@ -17,17 +17,17 @@ static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *
 	int64_t revision, sub;
 
 	if (key.size < ETCD_ROW_KEY_BYTES || key.data[8] != '_')
-		return bolt_damaged(bolt, "a revision is not written as one", problem);
+		return bolt_damaged(bolt, "a revision has an invalid encoding", problem);
 	revision = (int64_t)big_endian(key.data, 8);
 	sub = (int64_t)big_endian(key.data + 9, 8);
 	if (revision > REV_MAIN_MAX)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is at revision %lld, beyond the highest that kedge has"
-				      " (%lld): copy its keys with `etcdctl make-mirror` instead",
+				      "cannot read %s: its revision %lld exceeds kedge's maximum "
+				      "of %lld. Copy its keys with `etcdctl make-mirror` instead",
 				      bolt_path(bolt), (long long)revision,
 				      (long long)REV_MAIN_MAX);
 	if (revision < 0 || sub < 0 || sub > REV_SUB_MAX)
-		return bolt_damaged(bolt, "a revision is not written as one", problem);
+		return bolt_damaged(bolt, "a revision has an invalid encoding", problem);
 	*ret_number = ROW_OF(revision, sub);
 	return ERR_OK;
 }
@@ -57,12 +57,13 @@ enum err etcd_entry_read(const struct bolt *bolt, struct bytes key, struct bytes
 		return e;
 	if (value.size || is_tombstone) {
 		if (!key_value_read(value, &kv))
-			return bolt_damaged(bolt, "a change of a key cannot be read", problem);
+			return bolt_damaged(bolt, "a key-value record is invalid", problem);
 		if (!is_tombstone && kv.mod_revision != row_main(row.rev))
-			return bolt_damaged(bolt, "a key stands under another revision", problem);
+			return bolt_damaged(bolt, "a key is stored under the wrong revision",
+					    problem);
 		row = records_row(&kv, row.rev, is_tombstone ? ROW_TOMBSTONE : 0);
 		if (!row_main(row.rev) || !is_sound(&row))
-			return bolt_damaged(bolt, "a change of a key cannot be read", problem);
+			return bolt_damaged(bolt, "a key-value record is invalid", problem);
 	}
 	*ret_row = row;
 	return ERR_OK;
@@ -108,7 +109,7 @@ static enum err join(struct etcd_rows *rows, struct row *row, char *problem)
 	if (e)
 		return e;
 	if (!extra_row_read(rows->extra_value, &extra))
-		return bolt_damaged(rows->bolt, "what sync knew of a key cannot be read", problem);
+		return bolt_damaged(rows->bolt, "the sync metadata of a key is invalid", problem);
 	if (!row->key.size && extra.has_kv)
 		*row = records_row(&extra.kv, number, 0);
 	if (rows->is_changed) {
@@ -119,7 +120,7 @@ static enum err join(struct etcd_rows *rows, struct row *row, char *problem)
 	}
 	if (!row->key.size || is_sound(row))
 		return ERR_OK;
-	return bolt_damaged(rows->bolt, "a change of a key cannot be read", problem);
+	return bolt_damaged(rows->bolt, "a key-value record is invalid", problem);
 }
 
 /* The next entry of either bucket, or of both; without a key where etcd has no row any more, or one
@@ -153,7 +154,7 @@ static enum err step(struct etcd_rows *rows, char *problem)
 		e = extra_step(rows, problem);
 	rows->key_is_read = rows->extra_is_read = false;
 	if (!e && rows->key.data && rows->key.size < ETCD_ROW_KEY_BYTES)
-		e = bolt_damaged(rows->bolt, "a revision is not written as one", problem);
+		e = bolt_damaged(rows->bolt, "a revision has an invalid encoding", problem);
 	return e;
 }
 
@@ -211,7 +212,7 @@ static enum err numbers_find(struct etcd_rows *rows, char *problem)
 		return e;
 	if (extra_numbers_read(value, &rows->numbers))
 		return ERR_OK;
-	return bolt_damaged(rows->bolt, "kedge's numbers cannot be read", problem);
+	return bolt_damaged(rows->bolt, "kedge's metadata is invalid", problem);
 }
 
 /* Whether etcd's bucket has anything above the revision at which kedge wrote it. */

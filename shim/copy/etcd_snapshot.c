@@ -53,7 +53,7 @@ static enum err on_lease(void *context, struct bytes key, struct bytes value, ch
 		if (field.number < 3 && field.type == FIELD_VARINT)
 			numbers[field.number] = (int64_t)field.value;
 	if (reader.malformed || !load_lease_is_sound(numbers[1], numbers[2]))
-		return bolt_damaged(copying->snapshot->bolt, "a lease cannot be read", problem);
+		return bolt_damaged(copying->snapshot->bolt, "a lease record is invalid", problem);
 	return copying->target ? records_set_lease(copying->target, numbers[1], numbers[2])
 			       : ERR_OK;
 }
@@ -65,8 +65,7 @@ static enum err on_state(void *context, struct bytes key, struct bytes value, ch
 
 	*copying->sum = crc32c(crc32c(*copying->sum, key), value);
 	if (!extra_record_read(value, &name, &record))
-		return bolt_damaged(copying->snapshot->bolt, "a record of sync cannot be read",
-				    problem);
+		return bolt_damaged(copying->snapshot->bolt, "a sync record is invalid", problem);
 	return copying->target ? records_set_state(copying->target, name, record) : ERR_OK;
 }
 
@@ -108,9 +107,9 @@ static enum err row_count(struct etcd_snapshot *snapshot, const struct row *row,
 
 	if (!load_follows(row, before, snapshot->compacted))
 		return schema_problem(problem, ERR_DAMAGED,
-				      "%s lacks revision %lld and maybe others: it was copied while"
-				      " its etcd ran, or is damaged. Take a copy with `etcdctl"
-				      " snapshot save`, or after that etcd was stopped",
+				      "cannot read %s: revision %lld is missing, so the file is "
+				      "corrupt or was copied while etcd was running. Use `etcdctl "
+				      "snapshot save`, or stop etcd before you copy the file",
 				      bolt_path(snapshot->bolt), (long long)row_main(row->rev) - 1);
 	if (index_add(snapshot->index, row->key, &version))
 		return schema_problem(problem, ERR_NOMEM, "out of memory");
@@ -153,11 +152,11 @@ static enum err kind_check(const struct etcd_snapshot *snapshot, char *problem)
 {
 	if (bolt_is_snapshot(snapshot->bolt) || is_as_kedge_made_it(snapshot))
 		return ERR_OK;
-	return schema_problem(problem, ERR_STORAGE,
-			      "%s is the database of an etcd and no snapshot, so the newest writes"
-			      " may be missing: `kedge import FILE --data-dir NEWDIR` tells whether"
-			      " they are",
-			      bolt_path(snapshot->bolt));
+	return schema_problem(
+		problem, ERR_STORAGE,
+		"%s is an etcd database, not a snapshot, so the newest writes may be missing. Use "
+		"`kedge import FILE --data-dir NEWDIR`, which checks for missing writes",
+		bolt_path(snapshot->bolt));
 }
 
 /* What kedge wrote is known to the byte, also where the checksum of the whole file was cut off. */
@@ -171,7 +170,7 @@ static enum err sums_check(struct etcd_snapshot *snapshot, char *problem)
 	snapshot->sums[SUM_ROWS] = rows->sums[SUM_ROWS];
 	if (!memcmp(snapshot->sums, rows->numbers.sums, sizeof(snapshot->sums)))
 		return ERR_OK;
-	return bolt_damaged(snapshot->bolt, "its contents are not what its checksums say", problem);
+	return bolt_damaged(snapshot->bolt, "its contents do not match its checksums", problem);
 }
 
 static enum err read_all(struct etcd_snapshot *snapshot, char *problem)
@@ -247,11 +246,10 @@ void etcd_snapshot_remark(const struct etcd_snapshot *snapshot, char problem[STO
 	const char *path = bolt_path(snapshot->bolt);
 
 	if (etcd_snapshot_forgets(snapshot))
-		schema_problem(
-			problem, ERR_OK,
-			"an etcd has written to %s since kedge made it: what sync knew of its"
-			" keys is left behind, as in an import",
-			path);
+		schema_problem(problem, ERR_OK,
+			       "etcd has written to %s since kedge created it, so its sync "
+			       "metadata is discarded, as in an import",
+			       path);
 }
 
 /* An etcd that wrote to the file may have changed them in its own buckets alone. */

@@ -49,7 +49,7 @@ static const struct signature {
 	{FILE_UNSUPPORTED, 0, MAGIC("version https://git-lfs"),
 	 "is a Git LFS pointer, not a snapshot: fetch its content with `git lfs pull`"},
 	{FILE_UNSUPPORTED, 0, MAGIC("\x37\x7f\x06"),
-	 "is the write-ahead log of an SQLite database: name the database, without \"-wal\""},
+	 "is the write-ahead log of an SQLite database. Specify the database, without \"-wal\""},
 };
 
 static const struct signature *signature_of(struct bytes head)
@@ -120,6 +120,6 @@ const char *file_format_complaint(struct bytes head)
 	const char *complaint = signature ? signature->complaint : text_complaint(head);
 
 	return complaint ? complaint
-			 : "is not a snapshot or a database: name a file that `kedge snapshot save`"
-			   " or `etcdctl snapshot save` wrote";
+			 : "is not a snapshot or a database. Specify a file that `kedge snapshot "
+			   "save` or `etcdctl snapshot save` wrote";
 }

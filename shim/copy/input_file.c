@@ -30,8 +30,8 @@ static struct bytes head_of(const struct layer *layer)
 static enum err unreadable(const struct input_file *input, const char *action, char *problem)
 {
 	return schema_problem(problem, ERR_STORAGE,
-			      "%s cannot be %s (%s): check its name, owner and mode", input->name,
-			      action, strerror(errno));
+			      "cannot %s %s: %s. Check its path, owner and permissions", action,
+			      input->name, strerror(errno));
 }
 
 static enum err check_format(const struct layer *layer, char *problem)
@@ -137,7 +137,7 @@ static enum err prepare(struct input_file *input, int fd, bool is_stream, char *
 
 	if (isatty(fd))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a terminal: name a file, or connect a pipe to it",
+				      "%s is a terminal. Specify a file, or connect a pipe to it",
 				      input->name);
 	e = is_stream ? write_layer(&layer, fd, FILE_UNKNOWN, problem)
 		      : read_head(&layer, fd, problem);
@@ -166,14 +166,14 @@ enum err input_file_open(struct input_file *input, const char *argument,
 	}
 	kind = user_path_resolve(argument, input->target);
 	if (kind == USER_PATH_ERROR || kind == USER_PATH_MISSING)
-		return unreadable(input, "opened", problem);
+		return unreadable(input, "open", problem);
 	if (kind != USER_PATH_FILE && kind != USER_PATH_STREAM)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is %s: name a snapshot or a database file", argument,
+				      "%s is %s. Specify a snapshot or a database file", argument,
 				      user_path_kind_text(kind));
 	fd = open(input->target, O_RDONLY | O_NOCTTY | O_CLOEXEC);
 	if (fd < 0)
-		return unreadable(input, "opened", problem);
+		return unreadable(input, "open", problem);
 	e = prepare(input, fd, kind == USER_PATH_STREAM, problem);
 	close(fd);
 	return e;

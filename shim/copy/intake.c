@@ -20,10 +20,11 @@ static enum err explain(const struct new_data *data, enum err e, char *problem)
 		return e;
 	if (e == ERR_NO_SPACE)
 		return schema_problem(problem, ERR_STORAGE,
-				      "no space is left on the disk of %s: make room there, or name"
-				      " a folder on another disk",
+				      "cannot write to %s: the disk is full. Free some space, or "
+				      "choose a directory on another disk",
 				      data->data_dir);
-	return schema_problem(problem, e, "%s cannot be written (%s): check the disk, see above",
+	return schema_problem(problem, e,
+			      "cannot write to %s: %s. Check the disk and the messages above",
 			      data->data_dir, err_text(e));
 }
 
@@ -36,7 +37,8 @@ enum err intake_open(struct new_data *data, const char *data_dir, char problem[S
 	if (!e)
 		e = conn_exec(&data->file.conn, CACHE_PRAGMA);
 	if (e && !problem[0])
-		schema_problem(problem, e, "%s cannot be written (%s): check the disk, see above",
+		schema_problem(problem, e,
+			       "cannot write to %s: %s. Check the disk and the messages above",
 			       data_dir, err_text(e));
 	if (e)
 		new_data_fini(data);
@@ -77,8 +79,8 @@ enum err intake_key(struct new_data *data, const struct kv *kv, char problem[STO
 
 	if (!is_sound(kv))
 		return schema_problem(problem, ERR_DAMAGED,
-				      "the source is damaged: key %.*s has impossible numbers"
-				      " (created at revision %lld, changed at %lld, version %lld)",
+				      "the source is corrupt: key %.*s has invalid metadata "
+				      "(create revision %lld, mod revision %lld, version %lld)",
 				      kv->key.size < 200 ? (int)kv->key.size : 200,
 				      kv->key.size ? (const char *)kv->key.data : "",
 				      (long long)kv->create_revision, (long long)kv->mod_revision,
@@ -95,7 +97,7 @@ enum err intake_lease(struct new_data *data, int64_t id, int64_t ttl_seconds,
 	if (!load_lease_is_sound(id, ttl_seconds))
 		return schema_problem(
 			problem, ERR_DAMAGED,
-			"the source is damaged: lease %llx has an impossible time of %lld s",
+			"the source is corrupt: lease %llx has an invalid TTL of %lld s",
 			(long long)id, (long long)ttl_seconds);
 	return explain(data, records_set_lease(&data->file.conn, id, ttl_seconds), problem);
 }

@@ -18,8 +18,7 @@ static enum err explain(const struct live *live, enum err e, char *problem)
 {
 	if (!e || problem[0])
 		return e;
-	return schema_problem(problem, e,
-			      "%s cannot be read (%s): `kedge check` tells what is wrong with it",
+	return schema_problem(problem, e, "cannot read %s: %s. Run `kedge check` for details",
 			      live->shell.store.db_path, err_text(e));
 }
 
@@ -33,7 +32,7 @@ enum err live_open(const char *data_dir, struct live **ret_live, char problem[ST
 	live->value = BUFFER_INIT(SIZE_MAX / 2);
 	e = shell_open(&live->shell, data_dir, problem);
 	if (e && !problem[0])
-		schema_problem(problem, e, "%s cannot be read (%s), see above", data_dir,
+		schema_problem(problem, e, "cannot read %s: %s. See the messages above", data_dir,
 			       err_text(e));
 	if (e)
 		free(live);

@@ -64,7 +64,7 @@ static enum err failed(const char *path, const char *doing)
 {
 	if (errno == ENOSPC || errno == EDQUOT)
 		return ERR_NO_SPACE;
-	return fault(ERR_STORAGE, "%s cannot be %s: %s", path, doing, strerror(errno));
+	return fault(ERR_STORAGE, "cannot %s %s: %s", doing, path, strerror(errno));
 }
 
 enum err part_open(struct part *part, const char *path)
@@ -80,7 +80,7 @@ enum err part_open(struct part *part, const char *path)
 	fd = open(name, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
 	if (fd < 0)
 		e = errno == EEXIST && user_path_is_free_or(name, S_IFREG) ? ERR_BUSY
-									   : failed(name, "made");
+									   : failed(name, "create");
 	else if (!lock(fd) || !has_name(fd, AT_FDCWD, name))
 		e = ERR_BUSY; /* another run has taken it for one that was left */
 	if (!e) {
@@ -96,7 +96,7 @@ enum err part_open(struct part *part, const char *path)
 enum err part_settle(const struct part *part)
 {
 	if (fsync(part->fd))
-		return failed(part->path, "synced");
+		return failed(part->path, "fsync");
 	posix_fadvise(part->fd, 0, 0, POSIX_FADV_DONTNEED);
 	return ERR_OK;
 }

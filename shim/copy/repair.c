@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SMALL "what stands beside the log (settings, leases)"
-#define MEND_RESTORE "restore a snapshot into a fresh --data-dir"
+#define SMALL "the metadata (settings or leases)"
+#define MEND_RESTORE "restore a snapshot into a new --data-dir"
 
 struct repair {
 	struct examined examined; /* reads damaged rows, too */
@@ -73,7 +73,7 @@ static enum err replace(struct repair *repair, int64_t number)
 	if (!e && found)
 		report->rows_repaired++;
 	if (!e && !found)
-		check_found(report, "log: revision %lld.%lld is damaged and not in the snapshot",
+		check_found(report, "log: revision %lld.%lld is corrupt and is not in the snapshot",
 			    (long long)(number >> REV_SUB_BITS), (long long)(number & REV_SUB_MAX));
 	return e;
 }
@@ -128,8 +128,8 @@ static enum err copy_small(struct repair *repair)
 static enum err not_by_rows(struct repair *repair, const char *what)
 {
 	return schema_problem(repair->problem, ERR_DAMAGED,
-			      "%s: %s is damaged, which rows of a snapshot cannot mend:"
-			      " " MEND_RESTORE,
+			      "cannot repair %s: %s is corrupt, and repair replaces only key-value "
+			      "rows. To recover, " MEND_RESTORE,
 			      repair->db_path, what);
 }
 
@@ -141,11 +141,13 @@ static enum err fold_all(struct repair *repair)
 					     NULL, NULL);
 
 	if ((code & 0xff) == SQLITE_BUSY)
-		return schema_problem(repair->problem, ERR_STORAGE,
-				      "another process reads %s, nothing was changed: wait for its"
-				      " end (a snapshot, a check, an export)",
-				      repair->db_path);
-	return code == SQLITE_OK ? ERR_OK : conn_error(&repair->sound, code, "folding the WAL");
+		return schema_problem(
+			repair->problem, ERR_STORAGE,
+			"cannot repair %s: another process is reading it, so nothing was changed. "
+			"Wait for the running snapshot, check or export to finish",
+			repair->db_path);
+	return code == SQLITE_OK ? ERR_OK
+				 : conn_error(&repair->sound, code, "checkpointing the WAL");
 }
 
 static enum err open_sound(struct repair *repair)
@@ -157,7 +159,7 @@ static enum err open_sound(struct repair *repair)
 	e = conn_open(&repair->sound, repair->db_path, CONN_WRITE, false);
 	if (!e)
 		e = fold_all(repair);
-	return e == ERR_DAMAGED ? not_by_rows(repair, "its first page") : e;
+	return e == ERR_DAMAGED ? not_by_rows(repair, "the first page") : e;
 }
 
 static enum err open_snapshot(struct repair *repair, const char *path)
@@ -170,8 +172,8 @@ static enum err open_snapshot(struct repair *repair, const char *path)
 		e = etcd_snapshot_open(path, &repair->etcd, repair->problem);
 		if (!e && etcd_snapshot_forgets(repair->etcd))
 			e = schema_problem(repair->problem, ERR_STORAGE,
-					   "an etcd has written to %s: take a snapshot that only"
-					   " kedge had",
+					   "cannot repair from %s: etcd has written to it. Use an "
+					   "unmodified snapshot that kedge created",
 					   path);
 		return e;
 	}
@@ -198,7 +200,7 @@ static enum err copy_all(struct repair *repair)
 	if (!e)
 		e = check_structure(&repair->examined);
 	if (repair->examined.structure_findings)
-		return not_by_rows(repair, "the structure");
+		return not_by_rows(repair, "the database structure");
 	if (!e)
 		check_small(&repair->examined, &numbers);
 	if (report->findings)
@@ -207,11 +209,12 @@ static enum err copy_all(struct repair *repair)
 		e = check_rows(&repair->examined, copy_row, repair);
 	if (e || report->rows_damaged == report->rows_repaired)
 		return e;
-	return schema_problem(repair->problem, ERR_DAMAGED,
-			      "%lld of %lld damaged rows are not in the snapshot, nothing was"
-			      " changed: try a newer one, or " MEND_RESTORE,
-			      (long long)(report->rows_damaged - report->rows_repaired),
-			      (long long)report->rows_damaged);
+	return schema_problem(
+		repair->problem, ERR_DAMAGED,
+		"cannot repair the database: %lld of %lld corrupt rows are not in the snapshot, so "
+		"nothing was changed. Try a newer snapshot, or " MEND_RESTORE,
+		(long long)(report->rows_damaged - report->rows_repaired),
+		(long long)report->rows_damaged);
 }
 
 /* The old file keeps a name, and the new one takes its place in one step. */
@@ -225,7 +228,7 @@ static enum err change_places(struct repair *repair)
 	if (asprintf(&kept, "%s.damaged", repair->db_path) < 0)
 		return fault(ERR_NOMEM, "a path");
 	if ((unlink(kept) && errno != ENOENT) || link(repair->db_path, kept))
-		e = fault(ERR_STORAGE, "%s cannot be made: %s", kept, strerror(errno));
+		e = fault(ERR_STORAGE, "cannot create %s: %s", kept, strerror(errno));
 	free(kept);
 	return e ? e : fresh_finish(&repair->target);
 }
@@ -236,8 +239,8 @@ static enum err repair_all(struct repair *repair, const char *data_dir, const ch
 
 	if (!e && access(repair->db_path, R_OK | W_OK))
 		e = schema_problem(repair->problem, ERR_STORAGE,
-				   "%s cannot be read and written: name the --data-dir that kedge"
-				   " serve uses",
+				   "cannot open %s for reading and writing. Pass the --data-dir "
+				   "that `kedge serve` uses",
 				   repair->db_path);
 	if (!e)
 		e = open_snapshot(repair, snapshot);
@@ -273,7 +276,8 @@ enum err store_repair(const char *data_dir, const char *snapshot, struct check_r
 		datadir_unlock(repair->lock_fd);
 	}
 	if (e && !problem[0])
-		schema_problem(problem, e, "%s: %s, see above", data_dir, err_text(e));
+		schema_problem(problem, e, "cannot repair %s: %s. See the messages above", data_dir,
+			       err_text(e));
 	if (repair)
 		free(repair->db_path);
 	free(repair);

@@ -24,7 +24,7 @@
 #define SQLITE_HEADER_BYTES 100
 #define SQLITE_MAGIC "SQLite format 3"
 
-#define MEND_SAVE "make a new snapshot with `kedge snapshot save`"
+#define MEND_SAVE "take a new snapshot with `kedge snapshot save`"
 
 struct snapshot {
 	const char *path;
@@ -46,28 +46,30 @@ static enum err header_check(const struct snapshot *snapshot, const uint8_t *hea
 	int64_t page_bytes = (int64_t)big_endian(header + 16, 2);
 
 	if (memcmp(header, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is not a snapshot of kedge: " MEND_SAVE, path);
+		return schema_problem(
+			problem, ERR_STORAGE,
+			"%s is not a kedge snapshot. Choose another file, or " MEND_SAVE, path);
 	if (big_endian(header + 68, 4) != SCHEMA_APPLICATION_ID)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is an SQLite database of another program, not a snapshot"
-				      " of kedge: " MEND_SAVE,
+				      "%s is another program's SQLite database, not a kedge "
+				      "snapshot. Choose another file, or " MEND_SAVE,
 				      path);
 	if (big_endian(header + 60, 4) > SCHEMA_VERSION)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s was made by a newer kedge (schema %u, this one knows %d):"
-				      " restore it with that version",
+				      "cannot read %s: a newer kedge created it (schema %u; this "
+				      "version supports %d). Restore it with the newer version",
 				      path, (unsigned)big_endian(header + 60, 4), SCHEMA_VERSION);
 	if (header[18] != 1 || header[19] != 1)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is the live database of a server, not a snapshot: without"
-				      " its -wal file it is not complete; " MEND_SAVE,
-				      path);
-	if (page_bytes * (int64_t)big_endian(header + 28, 4) != snapshot->data_bytes)
 		return schema_problem(
-			problem, ERR_DAMAGED,
-			"%s is cut short or has something appended: copy it again, or " MEND_SAVE,
+			problem, ERR_STORAGE,
+			"%s is a server's live database, not a snapshot, and is incomplete without "
+			"its -wal file. Instead of copying the database, " MEND_SAVE,
 			path);
+	if (page_bytes * (int64_t)big_endian(header + 28, 4) != snapshot->data_bytes)
+		return schema_problem(problem, ERR_DAMAGED,
+				      "cannot read %s: the file is truncated or has trailing data. "
+				      "Copy it again, or " MEND_SAVE,
+				      path);
 	return ERR_OK;
 }
 
@@ -77,13 +79,13 @@ static enum err trailer_check(const struct snapshot *snapshot, int fd, char *pro
 
 	if (!trailer_fits(fd, snapshot->data_bytes, &fits))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be read to its end: check the disk it is on",
+				      "cannot read %s to its end. Check the disk that it is on",
 				      snapshot->path);
 	if (!fits)
-		return schema_problem(
-			problem, ERR_DAMAGED,
-			"%s is damaged, its SHA-256 does not match: copy it again, or " MEND_SAVE,
-			snapshot->path);
+		return schema_problem(problem, ERR_DAMAGED,
+				      "cannot read %s: the file is corrupt (its SHA-256 does not "
+				      "match). Copy it again, or " MEND_SAVE,
+				      snapshot->path);
 	return ERR_OK;
 }
 
@@ -95,7 +97,8 @@ static enum err file_check_open(struct snapshot *snapshot, int fd, char *problem
 	enum err e;
 
 	if (fstat(fd, &status) || !S_ISREG(status.st_mode))
-		return schema_problem(problem, ERR_STORAGE, "%s is not a file: name a snapshot",
+		return schema_problem(problem, ERR_STORAGE,
+				      "cannot read %s: not a regular file. Specify a snapshot file",
 				      snapshot->path);
 	snapshot->file_bytes = status.st_size;
 	trailer = trailer_is_there(status.st_size);
@@ -103,7 +106,8 @@ static enum err file_check_open(struct snapshot *snapshot, int fd, char *problem
 	if (snapshot->data_bytes < SQLITE_HEADER_BYTES ||
 	    !file_read_fully(fd, header, sizeof(header), 0))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s has only %lld bytes, too few for a snapshot: " MEND_SAVE,
+				      "cannot read %s: it has only %lld bytes, too few for a "
+				      "snapshot. Copy it again, or " MEND_SAVE,
 				      snapshot->path, (long long)status.st_size);
 	e = header_check(snapshot, header, problem);
 	if (!e && trailer)
@@ -118,7 +122,7 @@ static enum err file_check(struct snapshot *snapshot, char *problem)
 
 	if (fd < 0)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be opened (%s): check its name, owner and mode",
+				      "cannot open %s: %s. Check its path, owner and permissions",
 				      snapshot->path, strerror(errno));
 	e = file_check_open(snapshot, fd, problem);
 	close(fd);
@@ -188,7 +192,8 @@ static enum err contents_check(struct snapshot *snapshot, char *problem)
 		return e;
 	if (rows < 0 || hash < 0)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a database of kedge, but not a snapshot: " MEND_SAVE,
+				      "%s is a kedge database, not a snapshot. Instead of copying "
+				      "the database, " MEND_SAVE,
 				      snapshot->path);
 	e = schema_numbers_read(&snapshot->conn, &snapshot->numbers);
 	if (!e)
@@ -198,16 +203,15 @@ static enum err contents_check(struct snapshot *snapshot, char *problem)
 	/* The head is not in the hash; a store that began below its rows would not open. */
 	if (row_main(snapshot->contents.newest_row) > snapshot->numbers.head)
 		return schema_problem(problem, ERR_DAMAGED,
-				      "%s is damaged, it has rows newer than its revision (%lld):"
-				      " copy it again, or " MEND_SAVE,
+				      "cannot read %s: the file is corrupt (it has rows newer than "
+				      "its revision %lld). Copy it again, or " MEND_SAVE,
 				      snapshot->path, (long long)snapshot->numbers.head);
 	if (snapshot->contents.rows == rows && contents_hash(&snapshot->contents) == hash)
 		return ERR_OK;
-	return schema_problem(
-		problem, ERR_DAMAGED,
-		"%s is damaged, its contents are not what its checksum says (%lld rows"
-		" of %lld): copy it again, or " MEND_SAVE,
-		snapshot->path, (long long)snapshot->contents.rows, (long long)rows);
+	return schema_problem(problem, ERR_DAMAGED,
+			      "cannot read %s: the file is corrupt (its contents do not match its "
+			      "checksum; found %lld of %lld rows). Copy it again, or " MEND_SAVE,
+			      snapshot->path, (long long)snapshot->contents.rows, (long long)rows);
 }
 
 /* For what was a fault and had no words yet. */
@@ -216,12 +220,14 @@ static enum err explain(char *problem, enum err e, const char *path)
 	if (!e || problem[0])
 		return e;
 	if (e == ERR_DAMAGED)
-		return schema_problem(
-			problem, e,
-			"%s is damaged, see the log for where: copy it again, or " MEND_SAVE, path);
+		return schema_problem(problem, e,
+				      "cannot read %s: the file is corrupt (see the log for "
+				      "details). Copy it again, or " MEND_SAVE,
+				      path);
 	if (e == ERR_NO_SPACE)
 		return schema_problem(problem, ERR_STORAGE,
-				      "no space is left on the disk of %s: make room there", path);
+				      "cannot write to %s: the disk is full. Free some space",
+				      path);
 	return schema_problem(problem, e, "%s: %s", path, err_text(e));
 }
 
@@ -287,7 +293,7 @@ static enum err copy_into(struct snapshot *snapshot, struct conn *target, bool w
 		return etcd_snapshot_copy(snapshot->etcd, target, with_history, problem);
 	e = copy_all(snapshot, target, &contents);
 	if (!e && contents_hash(&contents) != contents_hash(&snapshot->contents))
-		e = fault(ERR_DAMAGED, "the snapshot changed while it was restored");
+		e = fault(ERR_DAMAGED, "the snapshot changed while it was being restored");
 	return e;
 }
 
@@ -346,9 +352,9 @@ enum err store_snapshot_restore(const char *path, const char *data_dir,
 		return e;
 	if (how->rolls_back && snapshot.etcd && etcd_snapshot_forgets(snapshot.etcd))
 		e = schema_problem(problem, ERR_STORAGE,
-				   "%s cannot win over other sites: an etcd has written to it since"
-				   " kedge made it, and what sync knew is lost. Restore it without"
-				   " --policy rollback",
+				   "cannot roll back other sites to %s: etcd has written to it "
+				   "since kedge created it, so its sync metadata is lost. Restore "
+				   "it without --policy rollback",
 				   path);
 	if (!e)
 		e = restore_into(&snapshot, data_dir, how, problem);

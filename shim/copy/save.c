@@ -31,8 +31,9 @@ static enum err check_folder(const char *path, char *problem)
 	if (!access(folder, W_OK | X_OK))
 		return ERR_OK;
 	return schema_problem(problem, ERR_STORAGE,
-			      "%s cannot be written: %s: %s; is the disk for it mounted?", path,
-			      folder, strerror(errno));
+			      "cannot save to %s: %s: %s. Check that the directory exists and that "
+			      "its disk is mounted",
+			      path, folder, strerror(errno));
 }
 
 /* The server's files may be empty or missing at this moment, so their content does not tell. */
@@ -68,8 +69,8 @@ static enum err check_replaceable(const char *path, char *problem)
 
 	if (size < 0 || stat(path, &status))
 		return schema_problem(problem, ERR_STORAGE,
-				      "cannot check whether the existing file %s is a snapshot: %s;"
-				      " remove it or choose another name",
+				      "cannot check whether the existing file %s is a snapshot: "
+				      "%s. Remove it or choose another name",
 				      path, strerror(errno));
 	format = file_format_of(bytes_of(head, (size_t)size));
 	if (!size || format == FILE_KEDGE_SNAPSHOT ||
@@ -77,8 +78,8 @@ static enum err check_replaceable(const char *path, char *problem)
 		return ERR_OK;
 	return schema_problem(
 		problem, ERR_STORAGE,
-		"cannot save to %s: the file exists and is not an uncompressed"
-		" snapshot, so it was left unchanged; remove it or choose another name",
+		"cannot save to %s: the file exists and is not an uncompressed snapshot, so it was "
+		"left unchanged. Remove it or choose another name",
 		path);
 }
 
@@ -90,18 +91,18 @@ static enum err find_target(const char *data_dir, const char *path, char ret_tar
 
 	if (kind == USER_PATH_ERROR)
 		return schema_problem(problem, ERR_STORAGE,
-				      "cannot save to %s: %s; check the path and its permissions",
+				      "cannot save to %s: %s. Check the path and its permissions",
 				      path, strerror(errno));
 	if (kind != USER_PATH_MISSING && kind != USER_PATH_FILE)
-		return schema_problem(problem, ERR_STORAGE, "cannot save to %s: it is %s; %s", path,
+		return schema_problem(problem, ERR_STORAGE, "cannot save to %s: it is %s. %s", path,
 				      user_path_kind_text(kind),
 				      kind == USER_PATH_DIRECTORY
-					      ? "name a file in it, or add --keep N"
-					      : "name a regular file or a pipe");
+					      ? "Specify a file in it, or add --keep N"
+					      : "Specify a regular file or a pipe");
 	if (is_server_file(data_dir, ret_target))
 		return schema_problem(problem, ERR_STORAGE,
-				      "cannot save to %s: the server uses that name in its data"
-				      " directory; choose another name",
+				      "cannot save to %s: the server uses that name in its data "
+				      "directory. Choose another name",
 				      path);
 	e = check_folder(ret_target, problem);
 	return e || kind == USER_PATH_MISSING ? e : check_replaceable(ret_target, problem);
@@ -116,15 +117,15 @@ static enum err explain(enum err e, const char *data_dir, const char *path, char
 	if (!e || problem[0])
 		return e;
 	if (e != ERR_NO_SPACE)
-		return schema_problem(
-			problem, e, "%s/" STORE_DB_NAME " could not be copied to %s: %s, see above",
-			data_dir, path, err_text(e));
+		return schema_problem(problem, e,
+				      "cannot copy %s/" STORE_DB_NAME
+				      " to %s: %s. See the messages above",
+				      data_dir, path, err_text(e));
 	room_words(user_path_directory(path, room), words, sizeof(words));
-	return schema_problem(
-		problem, e,
-		"%s cannot be written: its disk is full, or the quota on it (without it"
-		" %s); the server is not concerned",
-		path, words);
+	return schema_problem(problem, e,
+			      "cannot save to %s: the disk is full or its quota is used up "
+			      "(without the snapshot, %s). The server is not affected",
+			      path, words);
 }
 
 static enum err write_part(const char *data_dir, const char *path, struct part *part, char *problem)
@@ -133,7 +134,9 @@ static enum err write_part(const char *data_dir, const char *path, struct part *
 	enum err e = shell_open(&shell, data_dir, problem);
 
 	if (!e && (e = part_open(part, path)) == ERR_BUSY)
-		schema_problem(problem, e, "%s" PART_ENDING " is another run's: wait for its end",
+		schema_problem(problem, e,
+			       "%s" PART_ENDING
+			       " is in use by another `kedge snapshot save`. Wait for it to finish",
 			       path);
 	if (!e)
 		e = backup_write(shell.store.index, &shell.conn, part->path);
@@ -149,8 +152,8 @@ static enum err read_back(const struct part *part, const char *path,
 	enum err e = store_snapshot_status(part->path, ret_status, why);
 
 	return e ? schema_problem(problem, e,
-				  "%s is as it was, for the new snapshot cannot be read back (%s):"
-				  " look at its disk",
+				  "cannot save to %s: the new snapshot failed verification (%s), "
+				  "so the path was left unchanged. Check its disk",
 				  path, err_text(e))
 		 : ERR_OK;
 }
@@ -216,8 +219,8 @@ static enum err send_file(int from, int to, const char *name, char *problem)
 	if (!size && stream_finish(to))
 		return ERR_OK;
 	return schema_problem(problem, ERR_STORAGE,
-			      "cannot write the snapshot to %s: %s; the output is incomplete, so"
-			      " discard it and save again",
+			      "cannot write the snapshot to %s: %s. The output is incomplete, so "
+			      "discard it and save again",
 			      name,
 			      errno == EPIPE ? "the reader closed the pipe" : strerror(errno));
 }

@@ -51,10 +51,11 @@ static const char *choose_directory(const char *fallback)
 
 static enum err explain(const char *directory, int error, char *problem)
 {
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot write a temporary copy of the database in %s: %s; set TMPDIR"
-			      " to a writable directory with room for the uncompressed database",
-			      directory, strerror(error));
+	return schema_problem(
+		problem, ERR_STORAGE,
+		"cannot write a temporary copy of the database in %s: %s. Set TMPDIR to a writable "
+		"directory with enough space for the uncompressed database",
+		directory, strerror(error));
 }
 
 enum err scratch_failed(const struct part *scratch, int error, char problem[STORE_PROBLEM_BYTES])

@@ -41,7 +41,7 @@ static enum err open_foreign(struct shell *shell, char *problem)
 
 	shell->foreign = calloc(1, sizeof(*shell->foreign));
 	e = shell->foreign ? check_open(shell->foreign, shell->store.db_path, false)
-			   : fault(ERR_NOMEM, "a look at the database");
+			   : fault(ERR_NOMEM, "the examination of the database");
 	if (shell->foreign)
 		shell->conn = shell->foreign->conn;
 	if (!e)
@@ -65,8 +65,8 @@ enum err shell_open(struct shell *shell, const char *data_dir, char problem[STOR
 	e = schema_probe(shell->store.db_path, &fresh, problem);
 	if (!e && fresh)
 		e = schema_problem(problem, ERR_KEY_NOT_FOUND,
-				   "%s does not exist or is empty: name the --data-dir that kedge"
-				   " serve uses",
+				   "%s does not exist or is empty. Pass the --data-dir that `kedge "
+				   "serve` uses",
 				   shell->store.db_path);
 	if (!e)
 		e = conn_open(&shell->conn, shell->store.db_path, CONN_READ, false);

@@ -33,7 +33,7 @@ static enum err failed(const struct spool *spool, const char *doing)
 		     : errno == EMFILE || errno == ENFILE ? ERR_FILES
 							  : ERR_STORAGE;
 
-	return fault(e, "a file for a snapshot in %s cannot be %s: %s", spool->dir, doing,
+	return fault(e, "cannot %s a temporary snapshot file in %s: %s", doing, spool->dir,
 		     strerror(errno));
 }
 
@@ -46,14 +46,14 @@ static enum err file_open(struct spool *spool)
 	if (spool->fd >= 0)
 		return ERR_OK;
 	if (errno != EOPNOTSUPP && errno != EISDIR && errno != ENOENT)
-		return failed(spool, "made");
+		return failed(spool, "create");
 	if (asprintf(&path, "%s/kedge-spool-XXXXXX", spool->dir) < 0)
 		return fault(ERR_NOMEM, "no memory for the name of a file");
 	spool->fd = mkostemp(path, O_CLOEXEC);
 	if (spool->fd >= 0)
 		unlink(path);
 	free(path);
-	return spool->fd >= 0 ? ERR_OK : failed(spool, "made");
+	return spool->fd >= 0 ? ERR_OK : failed(spool, "create");
 }
 
 enum err spool_settle(struct spool *spool)
@@ -69,7 +69,7 @@ enum err spool_settle(struct spool *spool)
 		ssize_t written = pwrite(spool->fd, left.data, left.size, spool->filed_bytes);
 
 		if (written < 0 && errno != EINTR)
-			e = failed(spool, "written");
+			e = failed(spool, "write");
 		if (written <= 0)
 			continue;
 		spool->filed_bytes += written;

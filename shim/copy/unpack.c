@@ -28,22 +28,22 @@ struct unpack {
 static enum err damaged(const struct unpack *unpack, const char *cause)
 {
 	return schema_problem(unpack->problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is corrupt (%s); copy it again",
+			      "cannot decompress %s: the archive is corrupt (%s). Copy it again",
 			      unpack->order->name, cause);
 }
 
 static enum err truncated(const struct unpack *unpack)
 {
 	return schema_problem(unpack->problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is truncated; compare its size"
-			      " with the original and copy it again",
+			      "cannot decompress %s: the archive is truncated. Compare its size "
+			      "with the original and copy it again",
 			      unpack->order->name);
 }
 
 static enum err unreadable(const struct unpack_order *order, char *problem)
 {
 	return schema_problem(problem, ERR_STORAGE,
-			      "cannot read %s to its end: check the disk that it is on",
+			      "cannot read %s to its end. Check the disk that it is on",
 			      order->name);
 }
 
@@ -177,8 +177,8 @@ static enum err zstd_failed(const struct unpack *unpack, size_t code)
 	if (ZSTD_getErrorCode(code) != ZSTD_error_frameParameter_windowTooLarge)
 		return damaged(unpack, ZSTD_getErrorName(code));
 	return schema_problem(unpack->problem, ERR_STORAGE,
-			      "cannot decompress %s: it needs more than 128 MiB of memory;"
-			      " decompress it with `unzstd --long=31` first",
+			      "cannot decompress %s: it needs more than 128 MiB of memory. "
+			      "Decompress it with `unzstd --long=31` first",
 			      unpack->order->name);
 }
 

@@ -54,8 +54,8 @@ static bool read_record(const struct zip_archive *archive, uint64_t offset, cons
 static enum err damaged(const struct zip_archive *archive, char *problem)
 {
 	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is corrupt (invalid zip"
-			      " directory); copy it again",
+			      "cannot decompress %s: the archive is corrupt (invalid zip "
+			      "directory). Copy it again",
 			      archive->name);
 }
 
@@ -90,9 +90,8 @@ static enum err find_directory(const struct zip_archive *archive, struct directo
 	if (!find_end(archive, end, &offset))
 		return schema_problem(
 			problem, ERR_DAMAGED,
-			"cannot decompress %s: the archive is truncated (it has no zip"
-			" directory); compare its size with the original and copy it"
-			" again",
+			"cannot decompress %s: the archive is truncated (it has no zip directory). "
+			"Compare its size with the original and copy it again",
 			archive->name);
 	if (offset < sizeof(locator) ||
 	    !read_record(archive, offset - sizeof(locator), "PK\6\7", locator, sizeof(locator))) {

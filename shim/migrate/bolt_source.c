@@ -163,12 +163,11 @@ static enum err check_gap(struct bolt_source *self, char *problem)
 {
 	if (self->gap_end - 1 <= self->compacted)
 		return ERR_OK;
-	return schema_problem(
-		problem, ERR_DAMAGED,
-		"%s lacks revision %lld and maybe others: it was copied while its etcd"
-		" ran, or is damaged. Take a copy with `etcdctl snapshot save`, or"
-		" after that etcd was stopped",
-		self->source.name, (long long)(self->gap_end - 1));
+	return schema_problem(problem, ERR_DAMAGED,
+			      "cannot import %s: revision %lld is missing, so the file is corrupt "
+			      "or was copied while etcd was running. Use `etcdctl snapshot save`, "
+			      "or stop etcd before you copy the file",
+			      self->source.name, (long long)(self->gap_end - 1));
 }
 
 /* An etcd acknowledges what most members have: one of them may lack it. */
@@ -180,11 +179,12 @@ static enum err remark(struct bolt_source *self, char *problem)
 		return e;
 	wal_tail_look(&self->source, self->applied);
 	if (self->members > 1)
-		source_remark(&self->source, EXTENT_UNSURE,
-			      "That etcd is one of %lld members: the others may have writes that"
-			      " never came to this one. An `etcdctl snapshot save` from the member"
-			      " with the highest revision (`etcdctl endpoint status`) has all.",
-			      (long long)self->members);
+		source_remark(
+			&self->source, EXTENT_UNSURE,
+			"The source is one of %lld etcd members, and the others may have writes "
+			"that it never received. To get all writes, run `etcdctl snapshot save` on "
+			"the member with the highest revision (see `etcdctl endpoint status`).",
+			(long long)self->members);
 	return ERR_OK;
 }
 
@@ -198,9 +198,8 @@ static enum err read_first(struct bolt_source *self, char *problem)
 	if (!e && !source->revision)
 		e = schema_problem(
 			problem, ERR_STORAGE,
-			"%s holds no keys at all: it was copied while its etcd ran, or is"
-			" not the database of one. Take a copy with `etcdctl snapshot"
-			" save`",
+			"cannot import %s: it contains no keys, so it is not an etcd database or "
+			"was copied while etcd was running. Use `etcdctl snapshot save`",
 			source->name);
 	if (!e)
 		e = check_gap(self, problem);

@@ -118,11 +118,12 @@ static enum err read_again(struct source *source, const struct sink *sink, char 
 	if (!e)
 		e = look_for_writer(self, &revision, &written, problem);
 	if (!e && written)
-		source_remark(source, EXTENT_SHORT,
-			      "That etcd is still written to: it is at revision %lld by now, and"
-			      " what was written after revision %lld is NOT here. To move for good,"
-			      " stop the apiservers, then import into a new folder.",
-			      (long long)revision, (long long)source->revision);
+		source_remark(
+			source, EXTENT_SHORT,
+			"The source etcd is still receiving writes. It is now at revision %lld, "
+			"and writes after revision %lld were NOT imported. For the final "
+			"migration, stop the API servers, then import into a new directory.",
+			(long long)revision, (long long)source->revision);
 	return e;
 }
 
@@ -170,9 +171,9 @@ static void read_users(struct source *source, const char *dir)
 		status = etcd_backup(self->client, &taker, problem);
 	if (status != STATUS_OK || users_take(&spool, &source->users, problem))
 		snprintf(source->users_remark, sizeof(source->users_remark),
-			 "Its users and roles did NOT come, and without them the new store asks"
-			 " nobody who he is. To have them, import a snapshot, or give --cert of a"
-			 " user with the role root (%.300s).",
+			 "Users and roles were NOT imported, so authentication is disabled in the "
+			 "new database. To import them, use a snapshot, or pass the --cert of a "
+			 "user with the root role (%.300s).",
 			 problem);
 	spool_fini(&spool);
 }

@@ -57,8 +57,9 @@ static enum err refused(const struct export *export, char *problem)
 {
 	if (strstr(problem, "unsupported operations in txn request"))
 		return schema_problem(problem, ERR_MALFORMED,
-				      "%s is a kine, which takes no transactions: stop it, and make"
-				      " its SQLite file with `kedge export FILE --data-dir %s`",
+				      "cannot export to %s: it is a kine server, which does not "
+				      "support the required transactions. Stop kine, and create "
+				      "its SQLite file with `kedge export FILE --data-dir %s`",
 				      etcd_client_name(export->client), export->order->data_dir);
 	return ERR_MALFORMED;
 }
@@ -146,8 +147,8 @@ static enum err differs(const struct kv *kv, char *problem)
 {
 	return schema_problem(
 		problem, ERR_DAMAGED,
-		"key %.*s is not in the etcd as it was written: does an apiserver write"
-		" there already? Stop it, and export into an empty etcd",
+		"cannot verify the export: key %.*s in etcd differs from what was written. Stop "
+		"any API server that writes to that etcd, and export into an empty etcd",
 		kv->key.size < 200 ? (int)kv->key.size : 200,
 		kv->key.size ? (const char *)kv->key.data : "");
 }
@@ -189,12 +190,12 @@ static enum err compare(struct export *export, char *problem)
 	progress_end(&export->progress);
 	result->ended = export->leased - export->leased_equal;
 	if (!e && result->keys != export->equal + result->ended)
-		return schema_problem(
-			problem, ERR_DAMAGED,
-			"%lld of %lld keys are missing in the etcd: does something"
-			" delete there? Export into an empty etcd that nobody else uses",
-			(long long)(result->keys - export->equal - result->ended),
-			(long long)result->keys);
+		return schema_problem(problem, ERR_DAMAGED,
+				      "cannot verify the export: %lld of %lld keys are missing "
+				      "from etcd, so another client may be deleting keys. Export "
+				      "into an empty etcd that no other client uses",
+				      (long long)(result->keys - export->equal - result->ended),
+				      (long long)result->keys);
 	return e;
 }
 
@@ -207,13 +208,12 @@ static enum err check_empty(struct export *export, char *problem)
 
 	if (e || !count || export->order->overwrite)
 		return e;
-	return schema_problem(
-		problem, ERR_DUPLICATE_KEY,
-		"%s holds %lld keys%s%s already, and nothing was written: name an empty"
-		" etcd, or --overwrite to put ours over those with the same name and"
-		" leave the others",
-		etcd_client_name(export->client), (long long)count,
-		export->order->prefix[0] ? " under " : "", export->order->prefix);
+	return schema_problem(problem, ERR_DUPLICATE_KEY,
+			      "cannot export to %s: it already contains %lld keys%s%s, so nothing "
+			      "was written. Choose an empty etcd, or pass --overwrite to replace "
+			      "keys with the same name and keep the others",
+			      etcd_client_name(export->client), (long long)count,
+			      export->order->prefix[0] ? " under " : "", export->order->prefix);
 }
 
 static enum err run(struct export *export, char *problem)

@@ -60,7 +60,8 @@ static enum err copy(struct import *import, char *problem)
 		return prefix_unknown(source->name, source->prefix, problem);
 	if (!e && !import->progress.keys)
 		source_remark(source, EXTENT_UNSURE,
-			      "There is no key in %s: is it the one that the apiservers use?",
+			      "%s contains no keys. Check that it is the datastore that the API "
+			      "servers use.",
 			      source->name);
 	return e ? e
 		 : intake_settle_leases(&import->data, source->prefix[0] != 0, &import->leases,
@@ -80,12 +81,13 @@ static enum err compare(struct import *import, char *problem)
 	progress_end(&import->progress);
 	if (e || tally_equal(&import->ours, &import->theirs))
 		return e;
-	return schema_problem(
-		problem, ERR_DAMAGED,
-		"what was written is not what %s holds (%lld keys of %lld, %lld bytes"
-		" of %lld): check memory and disks of both machines, and import again",
-		source->name, (long long)import->ours.keys, (long long)import->theirs.keys,
-		(long long)import->ours.bytes, (long long)import->theirs.bytes);
+	return schema_problem(problem, ERR_DAMAGED,
+			      "cannot verify the import: the written data differs from %s (%lld of "
+			      "%lld keys, %lld of %lld bytes). Check the memory and disks of both "
+			      "machines, and import again",
+			      source->name, (long long)import->ours.keys,
+			      (long long)import->theirs.keys, (long long)import->ours.bytes,
+			      (long long)import->theirs.bytes);
 }
 
 enum err import_run(struct source *source, const char *data_dir, int64_t bump_revision,
@@ -98,7 +100,8 @@ enum err import_run(struct source *source, const char *data_dir, int64_t bump_re
 	if (e)
 		return e;
 	if (import.data.found_part)
-		plain_line(stderr, "an import into %s was cut off before: starting over", data_dir);
+		plain_line(stderr, "an earlier import into %s was interrupted; starting over",
+			   data_dir);
 	if (source->read_users)
 		source->read_users(source, data_dir);
 	e = copy(&import, problem);

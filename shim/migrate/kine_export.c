@@ -94,8 +94,8 @@ static enum err compare(struct kine_export *export, char *problem)
 	if (e || tally_equal(&export->theirs, &export->result.tally))
 		return e;
 	return schema_problem(problem, ERR_DAMAGED,
-			      "what was written to %s is not what %s holds (%lld keys of %lld):"
-			      " check memory and disk of this machine, and export again",
+			      "cannot verify the export: %s differs from %s (%lld of %lld keys). "
+			      "Check this machine's memory and disk, and export again",
 			      export->order->path, export->order->data_dir,
 			      (long long)export->theirs.keys, (long long)export->result.tally.keys);
 }

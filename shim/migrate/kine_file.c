@@ -74,19 +74,19 @@ enum err kine_file_failed(const struct kine_file *file, int code, char problem[S
 	if (code == SQLITE_READONLY_ROLLBACK)
 		return schema_problem(
 			problem, ERR_STORAGE,
-			"what wrote to %s was killed in the middle: its last transaction must be"
-			" undone first. Copy the file and %s-journal into an empty folder, run"
-			" `sqlite3 COPY 'PRAGMA quick_check'`, and import the copy",
+			"cannot read %s: it has an interrupted transaction that must be rolled "
+			"back first. Copy the file and %s-journal into an empty directory, run "
+			"`sqlite3 COPY 'PRAGMA quick_check'`, and import the copy",
 			file->path, file->path);
 	if (kind == SQLITE_CORRUPT || kind == SQLITE_NOTADB)
 		return schema_problem(problem, ERR_DAMAGED,
-				      "%s is damaged (%s): copy it again with its -wal file, while"
-				      " k3s or kine is stopped",
+				      "cannot read %s: the file is corrupt (%s). Stop k3s or kine, "
+				      "and copy the file again together with its -wal file",
 				      file->path, sqlite3_errmsg(file->db));
-	return schema_problem(problem, ERR_STORAGE,
-			      "%s cannot be read (%s): check owner and mode of the file and of its"
-			      " folder",
-			      file->path, sqlite3_errmsg(file->db));
+	return schema_problem(
+		problem, ERR_STORAGE,
+		"cannot read %s: %s. Check the owner and permissions of the file and its directory",
+		file->path, sqlite3_errmsg(file->db));
 }
 
 /* Locks of other processes alone are told, whatever the mode in which the file is open. */
@@ -177,7 +177,7 @@ enum err kine_file_open(struct kine_file *file, const char *path, char problem[S
 		look_for_user(file);
 		e = open_database(file, problem);
 	} else {
-		e = schema_problem(problem, ERR_STORAGE, "%s cannot be read (%s)", path,
+		e = schema_problem(problem, ERR_STORAGE, "cannot read %s: %s", path,
 				   strerror(errno));
 	}
 	if (e)
@@ -207,9 +207,9 @@ static void remark_user(const struct kine_file *file, struct source *source)
 		snprintf(name, sizeof(name), "another process");
 	name[strcspn(name, "\n")] = 0;
 	source_remark(source, EXTENT_SHORT,
-		      "%s is open in %s (process %d), which may write to it: what it writes after"
-		      " revision %lld is NOT here. To move for good, stop it (`systemctl stop"
-		      " k3s`), then import into a new folder.",
+		      "%s is open in %s (process %d), which may still write to it. Writes after "
+		      "revision %lld were NOT imported. For the final migration, stop that process "
+		      "(`systemctl stop k3s`), then import into a new directory.",
 		      file->path, name, (int)file->user, (long long)source->revision);
 }
 
@@ -235,22 +235,23 @@ void kine_file_remark(const struct kine_file *file, struct source *source)
 	}
 	if (has_wal_mode(file) && !file->wal_state.st_size && !is_at_home(file->path))
 		source_remark(source, EXTENT_UNSURE,
-			      "There is no %s. That is right for a k3s that was stopped and for a"
-			      " copy by `sqlite3 .backup`; the copy of a file that k3s had open, or"
-			      " was killed with, lacks the last writes without it: copy both.",
+			      "%s does not exist. This is normal after a clean stop of k3s and for "
+			      "a copy made with `sqlite3 .backup`. If k3s was running or had been "
+			      "killed when the database was copied, the latest writes are missing: "
+			      "copy both files.",
 			      file->wal_path);
 	sight = wal_look(file->wal_path);
 	if (sight == WAL_DAMAGED)
 		source_remark(source, EXTENT_SHORT,
-			      "%s is damaged in its middle: SQLite reads it up to there, and what"
-			      " was written later is NOT here. If it is a copy, copy it again; k3s"
-			      " itself would not find more.",
+			      "%s is corrupt partway through, and writes after the corruption were "
+			      "NOT imported. If the file is a copy, copy it again. k3s cannot read "
+			      "past the corruption either.",
 			      file->wal_path);
 	else if (sight == WAL_CUT)
 		source_remark(source, EXTENT_UNSURE,
-			      "%s ends in the middle of a write. Where k3s was killed that one was"
-			      " never acknowledged; a copy that was cut short lacks all that"
-			      " followed: compare its size with the original's.",
+			      "%s ends in an incomplete write. If k3s was killed, that write was "
+			      "never acknowledged. If the file is a truncated copy, all later "
+			      "writes are missing: compare its size with the original.",
 			      file->wal_path);
 }
 
@@ -270,7 +271,7 @@ enum err kine_file_check(const struct kine_file *file, char problem[STORE_PROBLE
 	    (is_same(&file->state, file->path) && is_same(&file->wal_state, file->wal_path)))
 		return ERR_OK;
 	return schema_problem(problem, ERR_STORAGE,
-			      "%s was written to while it was read: stop k3s, or whatever has it"
-			      " open, and import again",
+			      "cannot import %s: the file changed while it was being read. Stop "
+			      "k3s or any other process that has it open, and import again",
 			      file->path);
 }

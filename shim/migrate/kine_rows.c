@@ -47,10 +47,10 @@ static enum err failed(const struct kine_rows *rows, int code, char *problem)
 {
 	if ((code & 0xff) == SQLITE_FULL)
 		return schema_problem(problem, ERR_STORAGE,
-				      "no space is left for %s: make room there, or name a file on"
-				      " another disk",
+				      "cannot write %s: the disk is full. Free some space, or "
+				      "choose a file on another disk",
 				      rows->path);
-	return schema_problem(problem, ERR_STORAGE, "%s cannot be written (%s): check the disk",
+	return schema_problem(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk",
 			      rows->path, sqlite3_errmsg(rows->db));
 }
 
@@ -72,8 +72,8 @@ static enum err check_free(const char *path, char *problem)
 		if (is_there)
 			return schema_problem(
 				problem, ERR_DUPLICATE_KEY,
-				"%s%s is there already, and nothing is overwritten: name another"
-				" file, or move %s* away, all of them",
+				"cannot export: %s%s already exists and was left unchanged. Choose "
+				"another file, or move all files that match %s* away",
 				path, ends[i], path);
 	}
 	return ERR_OK;
@@ -94,8 +94,8 @@ static bool give(const struct kine_rows *rows)
 static enum err cannot_create(const char *path, int error, char *problem)
 {
 	return schema_problem(problem, ERR_STORAGE,
-			      "%s cannot be made (%s): make the folder it is to be in, or check"
-			      " owner and mode of that",
+			      "cannot create %s: %s. Create its directory, or check the "
+			      "directory's owner and permissions",
 			      path, strerror(error));
 }
 
@@ -108,12 +108,16 @@ static enum err create_part(struct kine_rows *rows, char *problem)
 		return cannot_create(rows->path, errno, problem);
 	e = part_open(&rows->part, rows->path);
 	if (e == ERR_BUSY)
-		return schema_problem(problem, ERR_STORAGE, "another export writes %s", rows->path);
+		return schema_problem(problem, ERR_STORAGE,
+				      "cannot write %s: another export is writing it. Wait for "
+				      "that export to finish",
+				      rows->path);
 	if (e == ERR_NO_SPACE)
 		return failed(rows, SQLITE_FULL, problem);
 	if (e)
 		return schema_problem(
-			problem, e, "cannot create a temporary file for %s, see above", rows->path);
+			problem, e, "cannot create a temporary file for %s. See the messages above",
+			rows->path);
 	return give(rows) ? ERR_OK : cannot_create(rows->path, errno, problem);
 }
 
@@ -214,7 +218,7 @@ enum err kine_rows_finish(struct kine_rows *rows, char problem[STORE_PROBLEM_BYT
 	if (e)
 		return e;
 	e = part_finish(rows->part.path, rows->path);
-	return e ? schema_problem(problem, ERR_STORAGE, "%s cannot be written (%s): check the disk",
+	return e ? schema_problem(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk",
 				  rows->path, err_text(e))
 		 : ERR_OK;
 }

@@ -139,12 +139,12 @@ static enum err check_sound(const struct kine_source *self, char *problem)
 
 	says = title ? title + 1 : says ? says : "out of memory";
 	if (!e && strcmp(says, "ok") != 0)
-		e = schema_problem(problem, ERR_DAMAGED,
-				   "%s is damaged (%s): copy it again together with its -wal file,"
-				   " while k3s or kine is stopped. Where the original says the same"
-				   " to `sqlite3 %s 'PRAGMA integrity_check'`, see if `REINDEX`"
-				   " mends a copy of it",
-				   self->source.name, says, self->source.name);
+		e = schema_problem(
+			problem, ERR_DAMAGED,
+			"cannot read %s: the file is corrupt (%s). Stop k3s or kine, and copy the "
+			"file again together with its -wal file. If `sqlite3 %s 'PRAGMA "
+			"integrity_check'` also fails on the original, try `REINDEX` on a copy",
+			self->source.name, says, self->source.name);
 	sqlite3_finalize(stmt);
 	return e;
 }
@@ -157,8 +157,8 @@ static enum err check_tables(const struct kine_source *self, char *problem)
 
 	if (!e && !tables)
 		e = schema_problem(problem, ERR_STORAGE,
-				   "%s is an SQLite database without a table of kine: name the"
-				   " state.db of k3s, or a snapshot of etcd",
+				   "cannot import %s: this SQLite database has no kine table. "
+				   "Specify the state.db of k3s or an etcd snapshot",
 				   self->source.name);
 	return e;
 }
@@ -181,7 +181,8 @@ static enum err read_first(struct kine_source *self, char *problem)
 	if (!e)
 		e = one_number(self, "SELECT count(*)" LIVE, &source->keys, problem);
 	if (!e && !source->revision)
-		e = schema_problem(problem, ERR_STORAGE, "%s holds no keys at all", source->name);
+		e = schema_problem(problem, ERR_STORAGE, "cannot import %s: it contains no keys",
+				   source->name);
 	if (!e)
 		kine_file_remark(&self->file, source);
 	return e;

@@ -69,11 +69,11 @@ static enum err check_same(struct leases *leases, const struct lease *lease, cha
 		return ERR_MALFORMED;
 	if (seconds == lease->ttl_seconds)
 		return ERR_OK;
-	return schema_problem(problem, ERR_LEASE_EXISTS,
-			      "%s has another lease with the id %llx: revoke it (`etcdctl lease"
-			      " revoke %llx`) or export into an empty etcd",
-			      etcd_client_name(leases->client), (long long)lease->id,
-			      (long long)lease->id);
+	return schema_problem(
+		problem, ERR_LEASE_EXISTS,
+		"cannot export to %s: it already has a different lease with the ID %llx. Revoke "
+		"that lease (`etcdctl lease revoke %llx`), or export into an empty etcd",
+		etcd_client_name(leases->client), (long long)lease->id, (long long)lease->id);
 }
 
 static enum err grant(struct leases *leases, struct lease *lease, char *problem)

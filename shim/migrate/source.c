@@ -21,20 +21,22 @@ enum err source_open_file(const char *path, const char *prefix, struct source **
 
 	if (size < 0)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be read (%s): check its name, owner and mode",
+				      "cannot read %s: %s. Check its path, owner and permissions",
 				      path, strerror(errno));
 	if (bolt_is_one(bytes_of(beginning, (size_t)size)))
 		return source_open_bolt(path, prefix, ret_source, problem);
 	if (memcmp(beginning, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is neither a snapshot of etcd nor the SQLite file of a"
-				      " kine: name a file that `etcdctl snapshot save` wrote, the"
-				      " member/snap/db of a stopped etcd, or the state.db of k3s",
-				      path);
+		return schema_problem(
+			problem, ERR_STORAGE,
+			"cannot import %s: it is neither an etcd snapshot nor a kine SQLite "
+			"database. Specify a file from `etcdctl snapshot save`, the member/snap/db "
+			"of a stopped etcd, or the state.db of k3s",
+			path);
 	if (!memcmp(beginning + SQLITE_APPLICATION_AT, "kedg", 4))
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s is kedge's own: `kedge snapshot restore FILE --data-dir"
-				      " NEWDIR` makes a data folder from a snapshot",
+				      "cannot import %s: it is already in kedge's format. To "
+				      "create a data directory from a snapshot, run `kedge "
+				      "snapshot restore FILE --data-dir NEWDIR`",
 				      path);
 	return source_open_kine(path, prefix, ret_source, problem);
 }
@@ -64,7 +66,7 @@ char *path_beside(const char *path, const char *name)
 enum err prefix_unknown(const char *name, const char *prefix, char problem[STORE_PROBLEM_BYTES])
 {
 	return schema_problem(problem, ERR_KEY_NOT_FOUND,
-			      "no key of %s begins with %s: `etcdctl get \"\" --prefix --keys-only"
-			      " --limit 10` shows how they do",
+			      "no key in %s begins with %s. To see the existing prefixes, run "
+			      "`etcdctl get \"\" --prefix --keys-only --limit 10`",
 			      name, prefix);
 }

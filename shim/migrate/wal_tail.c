@@ -127,15 +127,16 @@ void wal_tail_look(struct source *source, int64_t applied)
 	}
 	free(folder);
 	if (!found)
-		source_remark(
-			source, EXTENT_UNSURE,
-			"This is an etcd's database without the log that belongs to it"
-			" (member/wal): if that etcd was killed, its last writes are in the log"
-			" alone and NOT here. An `etcdctl snapshot save` has all.");
+		source_remark(source, EXTENT_UNSURE,
+			      "The source is an etcd database without its write-ahead log "
+			      "(member/wal). If that etcd was killed, its latest writes are only "
+			      "in the log and were NOT imported. A snapshot from `etcdctl snapshot "
+			      "save` contains all writes.");
 	else if (newest > applied)
-		source_remark(source, EXTENT_SHORT,
-			      "That etcd was killed: the last %lld entries of its log (member/wal)"
-			      " are not in its database and NOT here. To have them, start that etcd"
-			      " once more, stop it with SIGTERM, and import again.",
-			      (long long)(newest - applied));
+		source_remark(
+			source, EXTENT_SHORT,
+			"The source etcd was killed: the last %lld entries of its write-ahead log "
+			"(member/wal) are not in its database and were NOT imported. To import "
+			"them, start that etcd again, stop it with SIGTERM, and repeat the import.",
+			(long long)(newest - applied));
 }

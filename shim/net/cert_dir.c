@@ -190,14 +190,14 @@ static enum err make(const char *folder, const struct order *order, const struct
 		     struct pair *pair, char *problem)
 {
 	if (ca && !ca->key)
-		return server_refuse(
-			problem,
-			"%s: %s.crt must be made, and %.200s has no ca.key to sign it: bring it "
-			"back, or remove the folder and give the clients their new files",
-			OPTION, order->name, folder);
+		return server_refuse(problem,
+				     "%s: cannot issue %s.crt: %.200s has no ca.key to sign it. "
+				     "Restore ca.key, or remove the directory and distribute the "
+				     "new certificates to the clients",
+				     OPTION, order->name, folder);
 	if (!issue(folder, order, ca, pair))
 		return tls_cannot(problem, OPTION, "write a certificate in", folder);
-	log_info("made a certificate", LOG_STRING("folder", folder),
+	log_info("issued a certificate", LOG_STRING("folder", folder),
 		 LOG_STRING("name", order->name));
 	return ERR_OK;
 }
@@ -261,8 +261,8 @@ static bool is_right(const struct pair *server, const struct pair *ca, const cha
 			continue;
 		if (ca->key || *hosts != machine)
 			return false;
-		log_warn("--cert-dir: server.crt does not name this machine, and there is no ca.key"
-			 " to make one that does",
+		log_warn("--cert-dir: server.crt is not valid for this machine's name, and it "
+			 "cannot be reissued without ca.key",
 			 LOG_STRING("machine", machine));
 	}
 	return true;
@@ -288,10 +288,10 @@ static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct p
 		return ERR_OK;
 	if (!user_path_exists(path))
 		return make(folder, &order, NULL, ca, problem);
-	return server_refuse(
-		problem,
-		"%s: %.200s cannot be read by this user, or does not fit the ca.key beside it",
-		OPTION, path);
+	return server_refuse(problem,
+			     "%s: cannot use %.200s: this user cannot read it, or it does not "
+			     "match the ca.key in the same directory",
+			     OPTION, path);
 }
 
 /* The machine's own name is known by its address among the hosts, unless a URL has it, too. */

@@ -159,7 +159,8 @@ void h2_closed_stream_headers(struct h2_session *session, int32_t stream_id)
 	if (stream_id == session->last_stream_id)
 		h2_shut(session, NGHTTP2_STREAM_CLOSED, "HEADERS on a closed stream");
 	else
-		h2_shut(session, NGHTTP2_PROTOCOL_ERROR, "stream identifier goes back");
+		h2_shut(session, NGHTTP2_PROTOCOL_ERROR,
+			"stream identifier is lower than an earlier one");
 }
 
 /* --- the graceful end --- */

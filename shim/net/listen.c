@@ -23,21 +23,21 @@
 static enum err refuse(const struct listener *listener, int error, char *problem)
 {
 	const struct listen_url *url = &listener->url;
-	const char *mend = "check the address in the listen URL";
+	const char *mend = "Check the address in the listen URL";
 	const char *reason = uv_strerror(error);
 
 	if (error == UV_EADDRINUSE) {
-		mend = "stop the program that listens there, or choose another listen URL";
+		mend = "Stop the program that listens there, or choose another listen URL";
 	} else if (error == UV_EADDRNOTAVAIL) {
 		reason = "cannot assign requested address";
-		mend = "this machine does not have that address; choose one of its own";
+		mend = "Choose an address that this machine has";
 	} else if (error == UV_EACCES || error == UV_EPERM) {
-		mend = "choose a port above 1023 or a folder this user may write to";
+		mend = "Choose a port above 1023, or a directory that this user can write to";
 	} else if (error == UV_ENOENT) {
 		reason = "no such file or directory";
-		mend = "make the folder of the socket first";
+		mend = "Create the socket's directory first";
 	}
-	return server_refuse(problem, "cannot listen on %.150s: listen %s %.150s: bind: %s; %s",
+	return server_refuse(problem, "cannot listen on %.150s: listen %s %.150s: bind: %s. %s",
 			     listener->text, url->is_unix ? "unix" : "tcp",
 			     url->is_unix ? url->path : strstr(listener->text, "//") + 2, reason,
 			     mend);
@@ -114,7 +114,8 @@ static bool adopt(struct listener *listener, const struct sockaddr *address, int
 	else
 		result = uv_listen(&listener->socket.stream, LISTENER_BACKLOG, on_connection);
 	if (!result)
-		log_info("took over a listening socket", LOG_STRING("address", listener->text));
+		log_info("using an inherited listening socket",
+			 LOG_STRING("address", listener->text));
 	*ret_result = result;
 	return true;
 }
@@ -167,12 +168,10 @@ static enum err open_tcp(struct listener *listener, char *problem)
 	uv_os_fd_t fd;
 
 	if (result)
-		return server_refuse(
-			problem,
-			"cannot listen on %.150s: no address for host \"%.150s\" (%s); write an "
-			"IP address "
-			"of this machine",
-			listener->text, listener->url.host, gai_strerror(result));
+		return server_refuse(problem,
+				     "cannot listen on %.150s: cannot resolve the host \"%.150s\" "
+				     "(%s). Use an IP address of this machine",
+				     listener->text, listener->url.host, gai_strerror(result));
 	if (!listener->url.host[0] && !family_works(address.ss_family)) {
 		struct sockaddr_in any = {.sin_family = AF_INET,
 					  .sin_port = htons(listener->url.port)};
@@ -208,11 +207,10 @@ static enum err remove_stale(const struct listener *listener, const struct socka
 	if (!user_path_exists(address->sun_path))
 		return ERR_OK; /* bind() tells what else is wrong */
 	if (!user_path_is_free_or(address->sun_path, S_IFSOCK))
-		return server_refuse(
-			problem,
-			"cannot listen on %s: the file exists and is not a socket; move it away or "
-			"choose another path",
-			listener->text);
+		return server_refuse(problem,
+				     "cannot listen on %s: the file exists and is not a socket. "
+				     "Move it away or choose another path",
+				     listener->text);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return refuse(listener, uv_translate_sys_error(errno), problem);
@@ -286,7 +284,7 @@ enum err listener_open(struct listener *listener, char problem[SERVER_PROBLEM_BY
 					   : uv_tcp_init(uv, &listener->socket.tcp);
 
 	if (result)
-		return fault(ERR_NOMEM, "cannot make a listener: %s", uv_strerror(result));
+		return fault(ERR_NOMEM, "cannot create a listener: %s", uv_strerror(result));
 	listener->socket.handle.data = listener;
 	listener->is_open = true;
 	format_text(listener, NULL);

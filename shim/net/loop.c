@@ -327,13 +327,13 @@ enum err loop_new(struct loop **ret_loop)
 	result = uv_loop_init(&loop->uv);
 	if (result) {
 		free(loop);
-		return fault(ERR_NOMEM, "cannot make an event loop: %s", uv_strerror(result));
+		return fault(ERR_NOMEM, "cannot create an event loop: %s", uv_strerror(result));
 	}
 	result = uv_async_init(&loop->uv, &loop->wake, on_wake);
 	if (result) {
 		uv_loop_close(&loop->uv);
 		free(loop);
-		return fault(ERR_NOMEM, "cannot make a wake-up handle: %s", uv_strerror(result));
+		return fault(ERR_NOMEM, "cannot create a wake-up handle: %s", uv_strerror(result));
 	}
 	uv_idle_init(&loop->uv, &loop->turn);
 	uv_timer_init(&loop->uv, &loop->clock);

@@ -38,7 +38,7 @@ static void doom(struct net_memory *memory, struct h2_session *session)
 	memory->doomed = session;
 	memory->closed++;
 	session->is_dead = true;
-	log_warn("closing the connection that holds most memory for its requests",
+	log_warn("request memory limit reached; closing the connection that uses the most",
 		 LOG_STRING("remote-addr", session->config.peer_address),
 		 LOG_INT("bytes", (int64_t)session->charged_bytes),
 		 LOG_INT("bytes-of-all", (int64_t)memory->used_bytes),

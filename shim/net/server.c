@@ -171,8 +171,8 @@ static enum err limit_connections(struct server *server, char *problem)
 	if (most <= RESERVED_FDS)
 		return server_refuse(
 			problem,
-			"the limit of open files is %llu, too low to serve; set it above %d "
-			"(ulimit -n, or LimitNOFILE= of the service)",
+			"cannot serve clients: the open file limit of %llu is too low. Raise it "
+			"above %d (ulimit -n, or LimitNOFILE= in the systemd unit)",
 			(unsigned long long)most, RESERVED_FDS);
 	most -= RESERVED_FDS;
 	if (server->config.shares_files)
@@ -230,7 +230,7 @@ enum err server_new(struct loop *loop, const struct server_config *config,
 	if (!conn_host_init(&server->host)) {
 		conn_host_fini(&server->host);
 		free(server);
-		return fault(ERR_NOMEM, "no memory for what connections read");
+		return fault(ERR_NOMEM, "no memory for the connection read buffer");
 	}
 	server->config = *config;
 	tls_config_tidy(&server->config.tls);
@@ -292,8 +292,9 @@ static void warn_of_unclaimed(const struct inherited_sockets *sockets)
 
 	for (size_t i = 0; sockets && i < sockets->count; i++) {
 		inherited_text(sockets->fds[i], text);
-		log_warn("the socket unit listens where no listen URL does, nobody will answer"
-			 " there: make ListenStream= and --listen-client-urls say the same",
+		log_warn("the socket unit listens on an address that is not a listen URL, so "
+			 "connections to it get no response; make ListenStream= match "
+			 "--listen-client-urls",
 			 LOG_STRING("address", text));
 	}
 }

@@ -38,11 +38,11 @@ enum err tls_make_folders(const char *folder, const char *option, char *problem)
 	for (char *slash = path + 1; (slash = strchr(slash, '/')); slash++) {
 		*slash = 0;
 		if (mkdir(path, 0700) && errno != EEXIST)
-			return tls_cannot(problem, option, "make the folder", path);
+			return tls_cannot(problem, option, "create the directory", path);
 		*slash = '/';
 	}
 	if (mkdir(path, 0700) && errno != EEXIST)
-		return tls_cannot(problem, option, "make the folder", path);
+		return tls_cannot(problem, option, "create the directory", path);
 	errno = 0;
 	return ERR_OK;
 }

@@ -37,9 +37,8 @@ static enum err set_versions(const struct tls_config *config, struct tls_context
 	if (e)
 		return e;
 	if (context->max_version && context->max_version < context->min_version)
-		return server_refuse(
-			problem, "the lowest TLS version (--tls-min-version) is above the highest "
-				 "(--tls-max-version)");
+		return server_refuse(problem, "--tls-min-version is higher than --tls-max-version. "
+					      "Lower the minimum or raise the maximum");
 	if (!config->cipher_suites)
 		return ERR_OK;
 	if (context->min_version == TLS1_3_VERSION)
@@ -68,7 +67,7 @@ static enum err set_names(const char *text, const char *separators, const char *
 		if (!name[0])
 			continue;
 		if (names->count == TLS_NAMES_MAX)
-			return server_refuse(problem, "--%s takes %d names at most", option,
+			return server_refuse(problem, "--%s accepts at most %d names", option,
 					     TLS_NAMES_MAX);
 		names->name[names->count++] = name;
 	}
@@ -86,8 +85,8 @@ static enum err set_allowed(const struct tls_config *config, struct tls_context 
 			      &context->common_names, problem);
 	if (!e && (context->hostnames.count || context->common_names.count) &&
 	    !context->is_client_cert_needed)
-		log_warn("names of clients have no effect without --client-cert-auth or"
-			 " --trusted-ca-file");
+		log_warn("the allowed client certificate names have no effect without "
+			 "--client-cert-auth or --trusted-ca-file");
 	return e;
 }
 

@@ -27,8 +27,8 @@ void tls_take_error(char *text, size_t text_bytes)
 		 ERR_GET_REASON(code) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
 		reason = "tls: client didn't provide a certificate"; /* Go's words */
 	else if (ERR_GET_LIB(code) == ERR_LIB_PEM && ERR_GET_REASON(code) == PEM_R_NO_START_LINE)
-		reason = "no line in it begins with -----BEGIN: it must be PEM, saved as UTF-8"
-			 " (PowerShell's > makes UTF-16)";
+		reason = "the file has no -----BEGIN line. It must be PEM, saved as UTF-8 (the > "
+			 "operator of PowerShell writes UTF-16)";
 	snprintf(text, text_bytes, "%s", reason ? reason : "unknown TLS error");
 	ERR_clear_error();
 }
@@ -115,9 +115,9 @@ static bool load_key(SSL_CTX *ssl, const char *path, char *problem)
 		return ok || fail_file(problem, "the private key (--key-file)", path);
 	ERR_clear_error();
 	snprintf(problem, SERVER_PROBLEM_BYTES,
-		 "the private key (--key-file) %.200s has a password, and nobody is there to type"
-		 " it: write it without one (openssl pkey -in FILE -out NEW) and let nobody else"
-		 " read it",
+		 "cannot use the private key (--key-file) %.200s: it is protected by a password. "
+		 "Decrypt it with `openssl pkey -in FILE -out NEW`, and make the new file readable "
+		 "only by the server's user",
 		 path);
 	return false;
 }
@@ -251,8 +251,8 @@ void tls_context_refresh(struct tls_context *context)
 
 	if (!aside_run(files->aside, LOOK_MS)) {
 		if (!files->is_late)
-			log_warn("the TLS files cannot be looked at, their disk hangs: those in"
-				 " service stay");
+			log_warn("timed out checking the TLS files, so their disk may be hung; "
+				 "keeping the loaded certificates");
 		files->is_late = true;
 		return;
 	}
@@ -262,7 +262,8 @@ void tls_context_refresh(struct tls_context *context)
 			 LOG_STRING("crl-file", files->crl.path));
 	take_revocations(context);
 	if (files->has_failed)
-		log_warn("keeping the former certificate", LOG_STRING("error", files->problem));
+		log_warn("cannot reload the TLS files; keeping the previous certificate",
+			 LOG_STRING("error", files->problem));
 	files->has_failed = false;
 	if (!files->ssl)
 		return;
@@ -302,8 +303,8 @@ enum err tls_files_open(struct tls_context *context, char *problem)
 	if (!aside_run(files->aside, FIRST_LOOK_MS))
 		return server_refuse(
 			problem,
-			"one of the TLS files cannot be read, it takes too long: a disk hangs, or"
-			" it is a pipe that nobody writes to [key: %.150s, cert: %.150s]",
+			"cannot read the TLS files: the read timed out. Check for a hung disk or a "
+			"pipe without a writer [key: %.150s, cert: %.150s]",
 			files->key.path, files->cert.path);
 	if (files->has_failed)
 		return server_refuse(problem, "%s", files->problem);

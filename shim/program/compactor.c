@@ -88,10 +88,10 @@ enum err compactor_new(struct store *store, const char *mode, const char *retent
 	}
 	if (!retention_parse(mode, retention, &parsed)) {
 		snprintf(problem, problem_bytes,
-			 "--auto-compaction-retention=%s does not fit mode %s: say %s", retention,
-			 mode,
-			 !strcmp(mode, "periodic") ? "a time such as 30m or 8h"
-						   : "a count above 0");
+			 "invalid value --auto-compaction-retention=%s for mode %s: use %s",
+			 retention, mode,
+			 !strcmp(mode, "periodic") ? "a duration such as 30m or 8h"
+						   : "a number of revisions greater than 0");
 		return ERR_MALFORMED;
 	}
 	compactor = calloc(1, sizeof *compactor + parsed.samples * sizeof *compactor->samples);

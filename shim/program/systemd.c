@@ -66,8 +66,8 @@ static void open_notify(struct systemd *systemd)
 	if (parse_address(systemd, name))
 		systemd->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (systemd->fd < 0) {
-		log_warn("systemd cannot be told how the service is: NOTIFY_SOCKET is no unix"
-			 " socket that can be reached; with Type=notify it will end this start",
+		log_warn("cannot notify systemd: NOTIFY_SOCKET is not a reachable unix socket; "
+			 "with Type=notify, systemd will time out this start",
 			 LOG_STRING("notify-socket", name));
 		return;
 	}
@@ -85,7 +85,7 @@ static void send_text(struct systemd *systemd, const char *text)
 	if (sendto(systemd->fd, text, strlen(text), MSG_NOSIGNAL | patience,
 		   (const struct sockaddr *)&systemd->address, systemd->address_size) < 0 &&
 	    !atomic_exchange(&systemd->has_failed, true))
-		log_warn("systemd does not take messages of this service",
+		log_warn("cannot send a notification to systemd",
 			 LOG_STRING("error", strerror(errno)));
 }
 
@@ -122,8 +122,8 @@ static void take_sockets(struct systemd *systemd)
 			break; /* there are fewer than was said */
 		if (inherited_add(&systemd->sockets, fd))
 			continue;
-		log_warn("a socket of the socket unit is left alone: it is no ListenStream=, or"
-			 " one too many",
+		log_warn("ignoring a socket from the socket unit: it is not a ListenStream= "
+			 "socket, or there are too many sockets",
 			 LOG_INT("descriptor", fd), LOG_INT("at-most", INHERITED_SOCKETS_MAX));
 		close(fd);
 	}

@@ -135,7 +135,7 @@ static void on_answered(struct loop_task *task)
 
 	watchdog->is_asked = false;
 	if (watchdog->has_warned)
-		log_info("the writer answers again");
+		log_info("the database writer is responding again");
 	watchdog->has_warned = false;
 	answer_waiting(watchdog, clock_now_ns(&clock_system),
 		       watchdog->probe.err == ERR_STOPPED ? ERR_STOPPED : ERR_OK);
@@ -164,8 +164,9 @@ static void warn(struct watchdog *watchdog)
 	if (watchdog->has_warned || waited_ns < watchdog->request_timeout_ms * NS_PER_MS)
 		return;
 	watchdog->has_warned = true;
-	log_warn("the writer does not answer, a commit hangs: is the disk in trouble?  Writes time"
-		 " out, /health says so, and systemd's watchdog is not fed",
+	log_warn("the database writer is stuck in a commit; check the disk. Until the commit "
+		 "finishes, writes time out, /health fails, and the systemd watchdog is not "
+		 "notified",
 		 LOG_INT("waited-ms", waited_ns / NS_PER_MS));
 }
 

@@ -13,7 +13,8 @@ static enum err unpack(struct arena *arena, struct bytes value, Kedge__Cluster__
 	enum err e = codec_unpack(&codec, &kedge__cluster__record__descriptor, value, &unpacked);
 
 	if (e == ERR_MALFORMED)
-		return fault(ERR_DAMAGED, "the record of the cluster: %s", codec.problem);
+		return fault(ERR_DAMAGED, "cannot decode the stored cluster membership: %s",
+			     codec.problem);
 	if (!e)
 		*ret_record = (Kedge__Cluster__Record *)unpacked;
 	return e;
@@ -85,7 +86,7 @@ enum err cluster_record_write(struct apply *apply, struct arena *arena,
 		return apply_delete_state(apply, BYTES_LITERAL(CLUSTER_RECORD));
 	value = arena_alloc(arena, size);
 	if (!value)
-		return fault(ERR_NOMEM, "the record of the cluster, %zu bytes", size);
+		return fault(ERR_NOMEM, "the stored cluster membership, %zu bytes", size);
 	kedge__cluster__record__pack(record, value);
 	return apply_set_state(apply, BYTES_LITERAL(CLUSTER_RECORD), bytes_of(value, size));
 }

@@ -150,7 +150,8 @@ static void check(struct entry *entry)
 	if (entry->user)
 		user = asker_named(may, entry->user);
 	if (entry->rule->enforce(entry, may, &user))
-		log_warn("ended access that the user no longer has", LOG_STRING("user", user.name),
+		log_warn("revoked an open request because its user no longer has permission",
+			 LOG_STRING("user", user.name),
 			 LOG_STRING("method", call_method(call)->name),
 			 LOG_STRING("remote-addr", call_peer(call).address));
 	entry->was_authorized = entry->user;

@@ -82,7 +82,7 @@ bool hosting_open(struct program *program)
 		return false;
 	if (mirrors_open(&mirrors, &program->mirrors, program->problem))
 		return false;
-	log_info("hub: its sites are kept in an etcd", LOG_STRING("endpoints", config->sync_etcd),
+	log_info("hub: storing sites in etcd", LOG_STRING("endpoints", config->sync_etcd),
 		 LOG_STRING("hub", hosting.leader));
 	return true;
 }

@@ -32,11 +32,13 @@ void owner_become(const char *data_dir)
 		return;
 	if (setgroups(0, NULL) || setresgid(folder.st_gid, folder.st_gid, folder.st_gid) ||
 	    setresuid(folder.st_uid, folder.st_uid, folder.st_uid))
-		log_warn("this is root and may not become the owner of the data (--run-as-owner)",
+		log_warn("cannot switch to the owner of the data directory (--run-as-owner); "
+			 "continuing as root",
 			 LOG_STRING("folder", path), LOG_INT("owner", folder.st_uid),
 			 LOG_STRING("error", strerror(errno)));
 	else
-		log_info("going on as the owner of the data", LOG_INT("user", folder.st_uid));
+		log_info("switched to the owner of the data directory",
+			 LOG_INT("user", folder.st_uid));
 	/* Else files of /proc/self stay root's: what was written, and how this was started. */
 	prctl(PR_SET_DUMPABLE, 1);
 }

@@ -111,10 +111,10 @@ static bool resolve_host(const struct preflight *preflight, const char *host,
 	int error = getaddrinfo(host, "0", &hints, &all);
 
 	if (error) {
-		preflight_refuse(preflight, address->option,
-				 "cannot resolve the host \"%s\": %s; write an IP address of this"
-				 " machine",
-				 host, gai_strerror(error));
+		preflight_refuse(
+			preflight, address->option,
+			"cannot resolve the host \"%s\": %s; use an IP address of this machine",
+			host, gai_strerror(error));
 		return false;
 	}
 	for (chosen = all; chosen && chosen->ai_family != AF_INET;)
@@ -125,8 +125,8 @@ static bool resolve_host(const struct preflight *preflight, const char *host,
 	freeaddrinfo(all);
 	if (error)
 		preflight_refuse(preflight, address->option,
-				 "cannot listen on %s: %s; write an IP address of this machine",
-				 host, strerror(error));
+				 "cannot listen on %s: %s; use an IP address of this machine", host,
+				 strerror(error));
 	return !error;
 }
 

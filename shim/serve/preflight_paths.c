@@ -116,12 +116,12 @@ static void report(const struct preflight *preflight, enum config_option option,
 		config_report(preflight->config, option, FINDING_WARNING, text,
 			      preflight->findings);
 	} else if (error) {
-		preflight_refuse(preflight, option, "cannot create or write %.400s: %s; %s", path,
-				 strerror(error),
-				 error == ENOENT
-					 ? "create its directory first"
-					 : "check its type, owner and mode, or choose another"
-					   " path");
+		preflight_refuse(
+			preflight, option, "cannot create or write %.400s: %s; %s", path,
+			strerror(error),
+			error == ENOENT
+				? "create its directory first"
+				: "check its type, owner and permissions, or choose another path");
 	}
 }
 

@@ -92,19 +92,19 @@ static enum err failed(struct adoption *adoption, int code, const char *doing)
 	const char *path = adoption->db_path;
 
 	if (code == SQLITE_BUSY || code == SQLITE_LOCKED)
-		return schema_problem(adoption->problem, ERR_STORAGE,
-				      "%s was written by another program, and one still has it"
-				      " open: end that (an sqlite3 shell, a backup)",
-				      path);
+		return schema_problem(
+			adoption->problem, ERR_STORAGE,
+			"cannot open %s: another program modified it, and a process still has it "
+			"open. Stop that process (for example an sqlite3 shell or a backup)",
+			path);
 	if (code == SQLITE_FULL)
-		return schema_problem(adoption->problem, ERR_STORAGE,
-				      "%s was given another shape by another program, and the disk"
-				      " has no room for a copy in kedge's: make room for as much as"
-				      " the file has",
-				      path);
+		return schema_problem(
+			adoption->problem, ERR_STORAGE,
+			"cannot convert %s back to kedge's page layout after another program "
+			"changed it: the disk is full. Free as much space as the file occupies",
+			path);
 	return schema_problem(adoption->problem, conn_error(conn, code, doing),
-			      "%s cannot be written (%s): check the disk", path,
-			      sqlite3_errstr(code));
+			      "cannot write %s: %s. Check the disk", path, sqlite3_errstr(code));
 }
 
 static int run(struct adoption *adoption, const char *sql)
@@ -130,10 +130,9 @@ static enum err renew_sums(struct adoption *adoption)
 		seal_no_more(adoption->db_path);
 	else
 		seal_set(adoption->db_path);
-	log_warn(
-		"another program wrote to the database: its contents are proven, and its pages have"
-		" checksums again",
-		LOG_INT("pages", survey.foreign));
+	log_warn("another program wrote to the database; verified the contents and restored the "
+		 "page checksums",
+		 LOG_INT("pages", survey.foreign));
 	return ERR_OK;
 }
 
@@ -172,8 +171,8 @@ static enum err write_anew(struct adoption *adoption)
 	if (e)
 		unlink(part_path);
 	else
-		log_warn("another program gave the database another shape: its contents are proven,"
-			 " and it is written anew",
+		log_warn("another program changed the page layout of the database; verified the "
+			 "contents and rewrote the file",
 			 LOG_INT("page-size", adoption->shape.page_bytes),
 			 LOG_INT("auto-vacuum", adoption->shape.auto_vacuum));
 	free(part_path);

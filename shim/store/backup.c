@@ -27,7 +27,7 @@ static enum err failed(const char *path, const char *doing)
 {
 	if (errno == ENOSPC || errno == EDQUOT)
 		return ERR_NO_SPACE;
-	return fault(ERR_STORAGE, "%s cannot be %s: %s", path, doing, strerror(errno));
+	return fault(ERR_STORAGE, "cannot %s %s: %s", doing, path, strerror(errno));
 }
 
 enum err part_create(const char *part_path)
@@ -35,10 +35,10 @@ enum err part_create(const char *part_path)
 	int fd;
 
 	if (unlink(part_path) && errno != ENOENT)
-		return failed(part_path, "removed");
+		return failed(part_path, "remove");
 	fd = open(part_path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return failed(part_path, "made");
+		return failed(part_path, "create");
 	close(fd);
 	return ERR_OK;
 }
@@ -107,9 +107,9 @@ static enum err path_sync(const char *path, int flags)
 	enum err e = ERR_OK;
 
 	if (fd < 0)
-		return failed(path, "opened");
+		return failed(path, "open");
 	if (fsync(fd))
-		e = failed(path, "synced");
+		e = failed(path, "fsync");
 	close(fd);
 	return e;
 }
@@ -130,7 +130,7 @@ static enum err parent_sync(const char *path)
 		return folder_sync(".");
 	folder = strndup(path, slash == path ? 1 : (size_t)(slash - path));
 	if (!folder)
-		return fault(ERR_NOMEM, "no memory for the name of a folder");
+		return fault(ERR_NOMEM, "no memory for a directory name");
 	e = folder_sync(folder);
 	free(folder);
 	return e;
@@ -143,7 +143,7 @@ enum err part_finish(const char *part_path, const char *path)
 	if (e)
 		return e;
 	if (rename(part_path, path))
-		return fault(ERR_STORAGE, "%s cannot be renamed to %s: %s", part_path, path,
+		return fault(ERR_STORAGE, "cannot rename %s to %s: %s", part_path, path,
 			     strerror(errno));
 	return parent_sync(path);
 }

@@ -379,7 +379,7 @@ enum err batch_write(struct batch *batch, const struct row_write *write)
 		e = stamp(batch, write, &row);
 	/* The hook's memory is its own again at the next row. */
 	if (!e && row.meta.size && !arena_copy(&batch->scratch, row.meta, &row.meta))
-		e = fault(ERR_NOMEM, "a meta of %zu bytes", row.meta.size);
+		e = fault(ERR_NOMEM, "row metadata of %zu bytes", row.meta.size);
 	if (e)
 		return e;
 	fill_change(&batch->changes[batch->change_count], &row, previous);

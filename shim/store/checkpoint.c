@@ -46,8 +46,7 @@ static void fold(struct checkpoint *checkpoint, int mode)
 	if (code == SQLITE_BUSY || code == SQLITE_LOCKED)
 		return;
 	if (code != SQLITE_OK) {
-		note_failure(checkpoint,
-			     conn_error(conn, code, "folding the WAL into the database"));
+		note_failure(checkpoint, conn_error(conn, code, "checkpointing the WAL"));
 		return;
 	}
 	checkpoint->folded = folded;

@@ -63,7 +63,8 @@ static enum err system_error(struct conn *conn, int code, const char *doing)
 		return ERR_READ_ONLY;
 	case EMFILE:
 	case ENFILE:
-		return fault(ERR_FILES, "%s: %s (LimitNOFILE= of the unit, or ulimit -n)", doing,
+		return fault(ERR_FILES,
+			     "%s: %s. Raise LimitNOFILE= in the systemd unit, or ulimit -n", doing,
 			     strerror(number));
 	default:
 		return fault(ERR_STORAGE, "SQLite error %d (%s): %s%s%s", code, doing,
@@ -86,7 +87,7 @@ enum err conn_error(struct conn *conn, int code, const char *doing)
 		return fault(ERR_NOMEM, "SQLite ran out of memory (%s)", doing);
 	case SQLITE_CORRUPT:
 	case SQLITE_NOTADB:
-		return fault(ERR_DAMAGED, "the database is damaged (%s): %s", doing,
+		return fault(ERR_DAMAGED, "the database is corrupt (%s): %s", doing,
 			     conn->db ? sqlite3_errmsg(conn->db) : sqlite3_errstr(code));
 	default:
 		return system_error(conn, code, doing);
@@ -170,7 +171,7 @@ static enum err hold_folding(struct conn *conn)
 			sqlite3_sleep(HOLD_PAUSE_MS);
 	}
 	return code == SQLITE_OK ? ERR_OK
-				 : conn_error(conn, code, "keeping others from folding the WAL");
+				 : conn_error(conn, code, "acquiring the WAL checkpoint lock");
 }
 
 enum err conn_open(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync)

@@ -43,8 +43,8 @@ static enum err make_directory(const char *data_dir, char *problem)
 	failed = make_parents(path) ? errno : 0;
 	if (failed)
 		schema_problem(problem, ERR_STORAGE,
-			       "--data-dir %s cannot be made: %s: %s; make it by hand or choose"
-			       " another",
+			       "cannot create --data-dir %s: %s: %s. Create it manually, or choose "
+			       "another directory",
 			       data_dir, path, strerror(failed));
 	free(path);
 	if (failed)
@@ -52,12 +52,12 @@ static enum err make_directory(const char *data_dir, char *problem)
 	if (stat(data_dir, &stat_buffer))
 		return schema_problem(
 			problem, ERR_STORAGE,
-			"--data-dir %s cannot be looked at (%s): check owner and mode", data_dir,
-			strerror(errno));
+			"cannot access --data-dir %s: %s. Check its owner and permissions",
+			data_dir, strerror(errno));
 	if (!S_ISDIR(stat_buffer.st_mode))
 		return schema_problem(problem, ERR_STORAGE,
-				      "--data-dir %s is not a directory: name one, or a path that"
-				      " does not exist yet",
+				      "cannot use --data-dir %s: it is not a directory. Specify a "
+				      "directory, or a path that does not exist yet",
 				      data_dir);
 	return ERR_OK;
 }
@@ -73,10 +73,10 @@ static enum err sync_one(const char *path, char *problem)
 		return ERR_OK;
 	failed = fsync(fd) && errno != EINVAL && errno != ENOTSUP ? errno : 0;
 	close(fd);
-	return failed ? schema_problem(problem,
-				       fault(ERR_STORAGE, "sync of %s: %s", path, strerror(failed)),
-				       "%s cannot be synced (%s): check the disk", path,
-				       strerror(failed))
+	return failed ? schema_problem(
+				problem,
+				fault(ERR_STORAGE, "cannot fsync %s: %s", path, strerror(failed)),
+				"cannot fsync %s: %s. Check the disk", path, strerror(failed))
 		      : ERR_OK;
 }
 
@@ -114,8 +114,8 @@ static enum err refuse_etcd(const char *data_dir, char *problem)
 	is_etcd = access(member, F_OK) == 0;
 	free(member);
 	return is_etcd ? schema_problem(problem, ERR_STORAGE,
-					"--data-dir %s holds the data of an etcd, which kedge does"
-					" not read: choose another",
+					"cannot use --data-dir %s: it contains etcd data. Choose "
+					"another directory, and copy the data with `kedge import`",
 					data_dir)
 		       : ERR_OK;
 }
@@ -153,17 +153,17 @@ static enum err locked_by_other(const char *data_dir, int fd, char *problem)
 	pid[bytes > 0 ? bytes : 0] = 0;
 	pid[strcspn(pid, "\n")] = 0;
 	return schema_problem(problem, ERR_STORAGE,
-			      "--data-dir %s is in use by another server (pid %s): stop that one,"
-			      " or choose another",
+			      "cannot use --data-dir %s: it is in use by another server (pid %s). "
+			      "Stop that server, or choose another directory",
 			      data_dir, *pid ? pid : "unknown");
 }
 
 /* Linux makes a file system read-only after errors of the disk below it. */
 static const char *open_mend(int error)
 {
-	return error == EROFS ? "dmesg tells whether its disk has errors; check it, then mount it"
-				" read-write"
-			      : "check owner and mode of the folder";
+	return error == EROFS ? "Look for disk errors in dmesg, check the file system, then mount "
+				"it read-write"
+			      : "Check the owner and permissions of the directory";
 }
 
 enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE_PROBLEM_BYTES])
@@ -181,15 +181,15 @@ enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE
 		return fault(ERR_NOMEM, "a path");
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		e = schema_problem(problem, ERR_STORAGE, "%s cannot be opened (%s): %s", path,
+		e = schema_problem(problem, ERR_STORAGE, "cannot open %s: %s. %s", path,
 				   strerror(errno), open_mend(errno));
 	else if (flock(fd, LOCK_EX | LOCK_NB))
 		e = errno == EWOULDBLOCK
 			    ? locked_by_other(data_dir, fd, problem)
-			    : schema_problem(problem, ERR_STORAGE, "%s cannot be locked (%s)", path,
+			    : schema_problem(problem, ERR_STORAGE, "cannot lock %s: %s", path,
 					     strerror(errno));
 	else if (ftruncate(fd, 0) || dprintf(fd, "%ld\n", (long)getpid()) < 0)
-		e = schema_problem(problem, ERR_STORAGE, "%s cannot be written (%s)", path,
+		e = schema_problem(problem, ERR_STORAGE, "cannot write %s: %s", path,
 				   strerror(errno));
 	free(path);
 	if (e && fd >= 0)

@@ -69,7 +69,7 @@ enum err check_structure(struct examined *examined)
 	if (code == SQLITE_OK)
 		return ERR_OK;
 	examined->structure_findings++;
-	check_found(examined->report, "the structure cannot be read: %s", sqlite3_errmsg(db));
+	check_found(examined->report, "cannot read the database structure: %s", sqlite3_errmsg(db));
 	return (code & 0xff) == SQLITE_NOMEM ? ERR_NOMEM : ERR_DAMAGED;
 }
 
@@ -117,7 +117,7 @@ static void check_leases(struct examined *examined)
 
 		if (!load_lease_is_sound(id, ttl))
 			check_found(examined->report,
-				    "leases: %lld has an impossible TTL of %lld s", id, ttl);
+				    "leases: lease %lld has an invalid TTL of %lld s", id, ttl);
 	}
 	sqlite3_reset(stmt);
 	if (e)
@@ -138,8 +138,8 @@ static void check_numbers(struct examined *examined, struct schema_numbers *ret_
 static void found_small(void *context, const char *table, const char *row)
 {
 	check_found(context,
-		    "%s: %s is not what kedge wrote: another program changed it, or damage", table,
-		    row);
+		    "%s: %s has a checksum mismatch; it is corrupt, or another program changed it",
+		    table, row);
 }
 
 void check_small(struct examined *examined, struct schema_numbers *ret_numbers)

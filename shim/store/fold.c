@@ -12,7 +12,7 @@ static void fold_once(struct fold *fold)
 	enum err e = ERR_OK;
 
 	if (code != SQLITE_OK && code != SQLITE_BUSY && code != SQLITE_LOCKED)
-		e = conn_error(&fold->conn, code, "folding the WAL into the database");
+		e = conn_error(&fold->conn, code, "checkpointing the WAL");
 	pthread_mutex_lock(&fold->lock);
 	fold->folded = code == SQLITE_OK ? folded : 0;
 	if (e)
@@ -66,7 +66,7 @@ enum err fold_start(struct fold *fold, const char *path, bool no_fsync)
 		pthread_mutex_destroy(&fold->lock);
 		pthread_cond_destroy(&fold->changed);
 		conn_close(&fold->conn);
-		return fault(ERR_NOMEM, "the thread that folds the WAL");
+		return fault(ERR_NOMEM, "the WAL checkpoint thread");
 	}
 	fold->started = true;
 	return ERR_OK;

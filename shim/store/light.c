@@ -11,7 +11,7 @@ enum err light_new(int64_t head, struct light **ret_light)
 	struct light *light = calloc(1, sizeof(*light));
 
 	if (!light)
-		return fault(ERR_NOMEM, "room for writes that are not on the disk yet");
+		return fault(ERR_NOMEM, "the buffer for deferred writes");
 	pthread_rwlock_init(&light->lock, NULL);
 	atomic_init(&light->settled, head);
 	*ret_light = light;

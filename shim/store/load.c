@@ -60,7 +60,7 @@ static enum err check_place(const struct row *row, int64_t before, int64_t compa
 	if (load_follows(row, before, compacted))
 		return ERR_OK;
 	return fault(ERR_DAMAGED,
-		     "rows of the log are missing or out of order between revisions %lld and %lld",
+		     "log rows are missing or out of order between revisions %lld and %lld",
 		     (long long)row_main(before), (long long)row_main(row->rev));
 }
 
@@ -71,7 +71,7 @@ static enum err check_newest(struct conn *conn, int64_t newest, int64_t compacte
 
 	if (e || load_is_whole(newest, head, compacted))
 		return e;
-	return fault(ERR_DAMAGED, "rows of the log are missing after revision %lld, up to %lld",
+	return fault(ERR_DAMAGED, "log rows are missing after revision %lld, up to %lld",
 		     (long long)row_main(newest), (long long)head);
 }
 
@@ -110,8 +110,8 @@ static enum err load_log(struct store *store, struct conn *conn)
 static enum err load_lease(struct store *store, int64_t id, int64_t ttl_seconds)
 {
 	if (!load_lease_is_sound(id, ttl_seconds))
-		return fault(ERR_DAMAGED, "lease %lld has an impossible TTL of %lld s",
-			     (long long)id, (long long)ttl_seconds);
+		return fault(ERR_DAMAGED, "lease %lld has an invalid TTL of %lld s", (long long)id,
+			     (long long)ttl_seconds);
 	return lessor_grant(store->lessor, id, ttl_seconds, 0); /* its time begins later */
 }
 
@@ -152,12 +152,13 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 	if (!e)
 		e = set_cache(conn, DB_CACHE_KIB);
 	if (e == ERR_DAMAGED)
-		return schema_problem(problem, e,
-				      "%s is damaged: `kedge check` names what is, `kedge repair`"
-				      " may mend it, or restore a snapshot into a fresh --data-dir",
-				      store->db_path);
+		return schema_problem(
+			problem, e,
+			"cannot load %s: the database is corrupt. Run `kedge check` for details, "
+			"then try `kedge repair`, or restore a snapshot into a new --data-dir",
+			store->db_path);
 	if (e)
-		return schema_problem(problem, e, "%s cannot be loaded (%s), see the log",
+		return schema_problem(problem, e, "cannot load %s: %s. See the log for details",
 				      store->db_path, err_text(e));
 	return ERR_OK;
 }

@@ -24,7 +24,7 @@ enum err store_hold_open(struct store *store, struct log_hold **ret_hold)
 	struct log_hold *hold = calloc(1, sizeof(*hold));
 
 	if (!hold)
-		return fault(ERR_NOMEM, "a hold of the log");
+		return fault(ERR_NOMEM, "a log retention hold");
 	hold->store = store;
 	pins_add(&store->pins, &hold->pin, INT64_MAX);
 	*ret_hold = hold;

@@ -26,11 +26,10 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 	enum err e = ERR_OK;
 
 	if (!folder)
-		return schema_problem(
-			problem, ERR_STORAGE,
-			"%s cannot be used as a data directory (%s): name a folder that"
-			" is empty or does not exist",
-			data->data_dir, strerror(errno));
+		return schema_problem(problem, ERR_STORAGE,
+				      "cannot use %s as a data directory: %s. Specify a directory "
+				      "that is empty or does not exist",
+				      data->data_dir, strerror(errno));
 	while (!e && (entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
@@ -40,12 +39,11 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 			 strcmp(entry->d_name, SEEN_NAME) != 0 &&
 			 strcmp(entry->d_name, PAIR_STATE_DIRECTORY) != 0 &&
 			 strcmp(entry->d_name, PEER_URLS_NAME) != 0)
-			e = schema_problem(
-				problem, ERR_STORAGE,
-				"%s is not empty, it has %s in it: nothing is overwritten;"
-				" name a folder that is empty or does not exist, or move the old"
-				" data away",
-				data->data_dir, entry->d_name);
+			e = schema_problem(problem, ERR_STORAGE,
+					   "cannot use %s: the directory is not empty (it contains "
+					   "%s), so nothing was written. Specify a directory that "
+					   "is empty or does not exist, or move the old data away",
+					   data->data_dir, entry->d_name);
 	}
 	closedir(folder);
 	return e;
@@ -59,8 +57,8 @@ static enum err folder_prepare(struct new_data *data, char *problem)
 	}
 	if (errno != EEXIST)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be made (%s): make the folder it is to be in, or"
-				      " check its owner and mode",
+				      "cannot create %s: %s. Create the parent directory, or check "
+				      "its owner and permissions",
 				      data->data_dir, strerror(errno));
 	return folder_check_empty(data, problem);
 }
@@ -73,12 +71,11 @@ static enum err owner_find(struct new_data *data)
 	int failed;
 
 	if (!path)
-		return fault(ERR_NOMEM, "no memory for the name of a folder");
+		return fault(ERR_NOMEM, "no memory for a directory name");
 	failed = stat(path, &status);
 	free(path);
 	if (failed)
-		return fault(ERR_STORAGE, "%s cannot be looked at: %s", data->data_dir,
-			     strerror(errno));
+		return fault(ERR_STORAGE, "cannot access %s: %s", data->data_dir, strerror(errno));
 	data->owner = status.st_uid;
 	data->group = status.st_gid;
 	return ERR_OK;
@@ -88,8 +85,8 @@ static enum err give(const struct new_data *data, const char *path)
 {
 	if (geteuid() || !chown(path, data->owner, data->group))
 		return ERR_OK;
-	return fault(ERR_STORAGE, "%s cannot be given to the owner of its folder: %s", path,
-		     strerror(errno));
+	return fault(ERR_STORAGE, "cannot change the owner of %s to the owner of its directory: %s",
+		     path, strerror(errno));
 }
 
 static enum err give_all(const struct new_data *data)
@@ -120,7 +117,7 @@ static enum err folder_parent_sync(const char *data_dir)
 	enum err e;
 
 	if (asprintf(&parent, "%s/..", data_dir) < 0)
-		return fault(ERR_NOMEM, "no memory for the name of a folder");
+		return fault(ERR_NOMEM, "no memory for a directory name");
 	e = folder_sync(parent);
 	free(parent);
 	return e;
@@ -151,7 +148,7 @@ enum err new_data_open(struct new_data *data, const char *data_dir,
 
 	*data = (struct new_data){.data_dir = strdup(data_dir), .lock_fd = -1};
 	if (!data->data_dir)
-		return fault(ERR_NOMEM, "no memory for the name of a folder");
+		return fault(ERR_NOMEM, "no memory for a directory name");
 	e = folder_prepare(data, problem);
 	if (!e)
 		e = folder_lock(data, problem);
@@ -171,15 +168,15 @@ enum err new_data_head(int64_t source_revision, int64_t bump, int64_t *ret_head,
 	bump = bump ? bump : BUMP_DEFAULT;
 	if (bump < 0)
 		return schema_problem(problem, ERR_STORAGE,
-				      "the revision cannot be moved back (by %lld): revisions are"
-				      " never given out twice; name a positive number",
+				      "cannot bump the revision by %lld: revisions must never be "
+				      "reused. Specify a positive number",
 				      (long long)bump);
 	if (bump > REV_MAIN_MAX || source_revision > REV_MAIN_MAX - bump)
-		return schema_problem(
-			problem, ERR_STORAGE,
-			"revision %lld moved forward by %lld would pass the highest one"
-			" there is (%lld): name a smaller number",
-			(long long)source_revision, (long long)bump, (long long)REV_MAIN_MAX);
+		return schema_problem(problem, ERR_STORAGE,
+				      "cannot bump revision %lld by %lld: the result would exceed "
+				      "the maximum of %lld. Specify a smaller number",
+				      (long long)source_revision, (long long)bump,
+				      (long long)REV_MAIN_MAX);
 	*ret_head = source_revision + bump;
 	return ERR_OK;
 }

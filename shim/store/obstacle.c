@@ -29,8 +29,10 @@ static void say_locked(const struct store *store, struct store_obstacle *obstacl
 	char who[64];
 
 	rival_words(store->db_path, RIVAL_WRITES, who, sizeof(who));
-	say(obstacle, "locked", "end it, or wait until it is done; writes go on by themselves",
-	    "%s locks %s, as sqlite3 and VACUUM do", who, store->db_path);
+	say(obstacle, "locked",
+	    "stop that process, or wait for it to finish; writes resume automatically",
+	    "%s has locked %s (for example with an sqlite3 transaction or VACUUM)", who,
+	    store->db_path);
 }
 
 static void say_held(const struct store *store, struct store_obstacle *obstacle)
@@ -39,9 +41,9 @@ static void say_held(const struct store *store, struct store_obstacle *obstacle)
 
 	rival_words(store->db_path, RIVAL_READS, who, sizeof(who));
 	say(obstacle, "held",
-	    "end it: an sqlite3 shell, or a `kedge snapshot save` that hangs; writes go on by"
-	    " themselves",
-	    "%s has been reading %s for long, so its log is full and cannot begin anew", who,
+	    "stop that process (for example an sqlite3 shell or a hung `kedge snapshot save`); "
+	    "writes resume automatically",
+	    "%s has a long-running read on %s, so the WAL is full and cannot be reset", who,
 	    store->db_path);
 }
 
@@ -65,26 +67,27 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 {
 	if (atomic_load(&store->obstacle.is_over_quota))
 		say(obstacle, "user-quota",
-		    "raise it (setquota, xfs_quota) or remove files of that user; then etcdctl"
-		    " alarm disarm",
-		    "the file system's quota for the server's user is used up; the disk has %lld"
-		    " MiB left",
+		    "raise the quota (setquota, xfs_quota) or delete files of that user, then run "
+		    "etcdctl alarm disarm",
+		    "the file system quota of the server's user is used up; the disk has %lld MiB "
+		    "free",
 		    free_mib(store));
 	else if (room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
 		say(obstacle, "disk-full",
-		    "make room on it, or delete and compact; then etcdctl alarm disarm",
-		    "the disk is almost full: the %lld MiB that are left are for deletes and"
-		    " compaction",
+		    "free some disk space, or delete keys and compact; then run etcdctl alarm "
+		    "disarm",
+		    "the disk is almost full: the remaining %lld MiB are reserved for deletes and "
+		    "compaction",
 		    free_mib(store));
 	else if (has_reached_quota(store))
 		say(obstacle, "quota",
-		    "etcdctl compact and defrag, or a higher quota-backend-bytes; then etcdctl"
-		    " alarm disarm",
+		    "run etcdctl compact and etcdctl defrag, or raise quota-backend-bytes; then "
+		    "run etcdctl alarm disarm",
 		    "the database has reached its quota of %lld MiB",
 		    (long long)(store->quota_bytes / MIB));
 	else
-		say(obstacle, "alarm", "etcdctl alarm disarm",
-		    "the alarm NOSPACE is still raised, though there is room again");
+		say(obstacle, "alarm", "run etcdctl alarm disarm",
+		    "the NOSPACE alarm is still raised, although space is available again");
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */
@@ -111,12 +114,12 @@ bool store_refuses(const struct store *store, struct store_obstacle *ret_obstacl
 		say_held(store, ret_obstacle);
 	else if (e == ERR_READ_ONLY)
 		say(ret_obstacle, "read-only",
-		    "dmesg says why; mend the disk, or mount -o remount,rw; writes go on by"
-		    " themselves",
+		    "check dmesg for the cause, then repair the disk or run mount -o remount,rw; "
+		    "writes resume automatically",
 		    "the file system of %s is mounted read-only", store->data_dir);
 	else if (e == ERR_CORRUPT)
-		say(ret_obstacle, "damaged", "kedge check --data-dir DIR, then kedge repair",
-		    "damage was found in the data");
+		say(ret_obstacle, "damaged", "run kedge check --data-dir DIR, then kedge repair",
+		    "data corruption was detected");
 	else if (e)
 		say_no_space(store, ret_obstacle);
 	ret_obstacle->err = e;
@@ -158,5 +161,5 @@ void obstacle_end(struct store *store)
 	atomic_store(&store->obstacle.err, ERR_OK);
 	atomic_store(&store->obstacle.is_over_quota, false);
 	if (e == ERR_LOCKED || e == ERR_HELD || e == ERR_READ_ONLY)
-		log_info("writes are taken again");
+		log_info("writes are accepted again");
 }

@@ -42,8 +42,8 @@ static int damaged(struct pages_file *file, int64_t number, const uint8_t *page)
 		return SQLITE_IOERR_DATA;
 	seal_no_more(file->path);
 	fault(ERR_DAMAGED,
-	      "page %lld of %s fails its checksum: stop the server, and `kedge check` tells what is"
-	      " in it",
+	      "page %lld of %s has a checksum mismatch. Stop the server, and run `kedge check` to "
+	      "see which data is affected",
 	      (long long)number, file->path);
 	return SQLITE_IOERR_DATA;
 }

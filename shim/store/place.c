@@ -29,8 +29,8 @@ enum err place_check(const struct place *place, const char *db_path)
 	return holds(place, db_path)
 		       ? ERR_OK
 		       : fault(ERR_STORAGE,
-			       "%s is not the file that this server has open: a disk was mounted"
-			       " over its folder, or it was moved or replaced",
+			       "%s is not the file that this server has open: a disk was mounted "
+			       "over its directory, or the file was moved or replaced",
 			       db_path);
 }
 
@@ -41,9 +41,9 @@ void place_watch(struct place *place, const char *db_path, int64_t now_ns)
 	place->next_ns = now_ns + LOOK_NS;
 	place->is_lost = !holds(place, db_path);
 	if (place->is_lost)
-		log_error("the database is no longer where it was opened: a disk was mounted over"
-			  " its folder, or it was moved or replaced. What clients write goes to a"
-			  " file that the next start will not find: stop kedge, put the right"
-			  " folder in its place, and start again",
+		log_error("the database is no longer at its path: a disk was mounted over its "
+			  "directory, or the file was moved or replaced. New writes go to a file "
+			  "that the next start will not find. Stop kedge, put the correct "
+			  "directory in place, and start kedge again",
 			  LOG_STRING("file", db_path));
 }

@@ -24,9 +24,9 @@ void room_words(const char *path, char *text, size_t text_bytes)
 	struct statvfs disk;
 
 	if (statvfs(path, &disk))
-		snprintf(text, text_bytes, "it cannot be looked at");
+		snprintf(text, text_bytes, "the free space is unknown");
 	else if (disk.f_files && !disk.f_favail)
-		snprintf(text, text_bytes, "it holds as many files as it can: remove some");
+		snprintf(text, text_bytes, "the file system has no free inodes");
 	else
 		snprintf(text, text_bytes, "%lld MiB are free",
 			 (long long)(disk.f_bavail * disk.f_frsize / MIB));
@@ -43,6 +43,7 @@ enum err room_for_copies(const struct store *store, int count)
 	left = (int64_t)(disk.f_bavail * disk.f_frsize);
 	if (needed <= left)
 		return ERR_OK;
-	return fault(ERR_COPY_SPACE, "%lld MiB are needed beside %s, and %lld are free",
+	return fault(ERR_COPY_SPACE,
+		     "the copy needs %lld MiB on the disk of %s, but only %lld MiB are free",
 		     (long long)(needed / MIB + 1), store->db_path, (long long)(left / MIB));
 }

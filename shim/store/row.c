@@ -169,8 +169,8 @@ void conn_rows_forget(struct conn *conn)
 static enum err damaged(int64_t rev)
 {
 	return fault(ERR_DAMAGED,
-		     "the row of revision %lld.%lld fails its checksum: `kedge check` finds all"
-		     " damage, `kedge repair` may mend it from a snapshot",
+		     "the row of revision %lld.%lld has a checksum mismatch. Run `kedge check` to "
+		     "find all corruption, then try `kedge repair` with a snapshot",
 		     (long long)(rev >> REV_SUB_BITS), (long long)(rev & REV_SUB_MAX));
 }
 

@@ -81,7 +81,7 @@ enum err row_crc_check(struct conn *conn, row_crc_fn *fn, void *context)
 		return ERR_OK;
 	code = sqlite3_prepare_v2(conn->db, check_sql, -1, &stmt, NULL);
 	if (code != SQLITE_OK)
-		return conn_error(conn, code, "reading the small tables");
+		return conn_error(conn, code, "reading the metadata tables");
 	while (!(e = conn_step(conn, stmt, &found)) && found)
 		fn(context, (const char *)sqlite3_column_text(stmt, 0),
 		   (const char *)sqlite3_column_text(stmt, 1));

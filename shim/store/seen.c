@@ -49,8 +49,8 @@ static void decode(struct seen *seen, const char *line, size_t size)
 
 static void give_up(struct seen *seen, int why)
 {
-	log_warn("what clients have seen cannot be kept: should the database be replaced by an"
-		 " older copy, nobody will notice; check owner and mode of the file",
+	log_warn("cannot record the latest revision that clients have seen, so kedge cannot detect "
+		 "a rollback to an older database; check the owner and permissions of the file",
 		 LOG_STRING("file", SEEN_NAME), LOG_STRING("error", strerror(why)));
 	if (seen->fd >= 0)
 		close(seen->fd);

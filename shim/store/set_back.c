@@ -15,15 +15,16 @@ static const char *find_loss(const struct seen *seen, const struct schema_number
 	if (seen->cluster_id == numbers->identity.cluster_id)
 		return newest >= seen->revision
 			       ? NULL
-			       : "the database is older than what clients have seen of it: its WAL"
-				 " was removed, or an older copy was put in its place; what was"
-				 " written since is not there";
+			       : "the database is older than the revision that clients have seen: "
+				 "its WAL was removed, or it was replaced with an older copy. The "
+				 "newer writes are missing";
 	if (numbers->compacted > seen->revision + 1)
 		return NULL;
-	return newest <= 1 ? "the database is gone, clients have seen one here: an empty one takes"
-			     " its place; if its disk is not mounted or the file was moved, stop"
-			     " kedge, put it back and start again"
-			   : "the database is not the one that clients have seen here";
+	return newest <= 1 ? "the database that clients used is missing, so kedge starts with an "
+			     "empty one. If its disk is not mounted or the file was moved, stop "
+			     "kedge, put the database back, and start kedge again"
+			   : "the database was replaced with a different one since clients last "
+			     "used it";
 }
 
 static enum err write_numbers(struct conn *conn, const struct schema_numbers *numbers)
@@ -93,8 +94,8 @@ static enum err pass_light(struct conn *conn, int64_t newest, struct schema_numb
 	e = commit_numbers(conn, &passed);
 	if (e)
 		return e;
-	log_info("the newest heartbeats may not have come to the disk before the last run ended:"
-		 " clients list again",
+	log_info("deferred writes (light-writes) may have been lost when the server last stopped; "
+		 "continuing at a higher revision, so clients will relist",
 		 LOG_INT("revision", newest), LOG_INT("goes-on-at", passed.head));
 	*numbers = passed;
 	return ERR_OK;
@@ -117,10 +118,11 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 			return e;
 		e = move_on(conn, newest, to, numbers);
 		if (e)
-			return schema_problem(problem, e,
-					      "the database is older than what clients have seen,"
-					      " and cannot be moved on (%s), see the log",
-					      err_text(e));
+			return schema_problem(
+				problem, e,
+				"cannot advance the revision of a database that is older than what "
+				"clients have seen: %s. See the log for details",
+				err_text(e));
 		log_warn(loss, LOG_INT("revision", newest),
 			 LOG_INT("revision-seen", seen->revision), LOG_INT("goes-on-at", to));
 	}
@@ -128,7 +130,10 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 		to = numbers->light;
 		e = pass_light(conn, newest, numbers);
 		if (e)
-			return schema_problem(problem, e, "%s, see the log", err_text(e));
+			return schema_problem(
+				problem, e,
+				"cannot advance the revision: %s. See the log for details",
+				err_text(e));
 	}
 	seen_set(seen, numbers->identity.cluster_id, to ? to : newest);
 	return ERR_OK;

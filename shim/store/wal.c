@@ -77,14 +77,14 @@ static struct sum frame_sum(const struct walk *walk, struct sum before, const ui
 
 static enum err is_damaged(const struct walk *walk, char *problem)
 {
-	return schema_problem(
-		problem,
-		fault(ERR_DAMAGED, "frame %lld of %s is damaged, and commits follow it",
-		      (long long)walk->damaged_frame, walk->path),
-		"%s is damaged at frame %lld: what was committed after it is lost.  `kedge snapshot"
-		" save` still reads what is before it; restore that, or a better snapshot, into a"
-		" fresh --data-dir",
-		walk->path, (long long)walk->damaged_frame);
+	return schema_problem(problem,
+			      fault(ERR_DAMAGED,
+				    "frame %lld of %s is corrupt, and committed frames follow it",
+				    (long long)walk->damaged_frame, walk->path),
+			      "cannot recover %s: frame %lld is corrupt, so later commits are "
+			      "lost. `kedge snapshot save` can still read the earlier commits. "
+			      "Restore that snapshot, or a newer one, into a new --data-dir",
+			      walk->path, (long long)walk->damaged_frame);
 }
 
 static off_t frame_offset(const struct walk *walk, int64_t number)
@@ -140,12 +140,13 @@ static enum err check_size(const struct walk *walk, const char *db_path, char *p
 		return ERR_OK;
 	return schema_problem(
 		problem,
-		fault(ERR_DAMAGED, "frame %lld of %s speaks of %u pages, and there are %lld",
+		fault(ERR_DAMAGED,
+		      "frame %lld of %s expects %u database pages, but only %lld exist",
 		      (long long)walk->commit_frame, walk->path, walk->commit_pages,
 		      (long long)pages),
-		"%s is too short for %s: where a copy was put in place of the database, that file"
-		" is not of it, so move it away and start again; else restore a snapshot into a"
-		" fresh --data-dir",
+		"cannot open %s: it is too short for %s. If you replaced the database with a copy, "
+		"move the old -wal file away and start again. Otherwise, restore a snapshot into a "
+		"new --data-dir",
 		db_path, walk->path);
 }
 
@@ -266,8 +267,8 @@ enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 		close(fd);
 	if (failed && failed != ENOENT)
 		schema_problem(problem, fault(ERR_STORAGE, "%s: %s", path, strerror(failed)),
-			       "%s cannot be read and written (%s): check the disk, and owner and"
-			       " mode of the file",
+			       "cannot open %s for reading and writing: %s. Check the disk, and "
+			       "the owner and permissions of the file",
 			       path, strerror(failed));
 	free(path);
 	return failed && failed != ENOENT ? ERR_STORAGE : ERR_OK;

@@ -55,8 +55,9 @@ void writer_remember(struct writer *writer);
 
 /* Answers all with one outcome, or each with its own where e is OK. */
 void writer_answer_all(struct writer *writer, struct inbox_node *ops, enum err e);
-#define FAILED_WRITE "the store stops: a write to the disk failed"
-#define FAILED_CONSENT "the store stops: nobody knows who has its newest writes"
+#define FAILED_WRITE "stopping the store: a disk write failed"
+#define FAILED_CONSENT                                                                             \
+	"stopping the store: cannot determine whether the latest writes were replicated"
 /* Only a restart knows what holds now: the store stops. */
 void writer_fail(struct writer *writer, const char *message, enum err e);
 

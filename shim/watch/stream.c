@@ -279,10 +279,10 @@ static void mistrust(int64_t asked, int64_t newest)
 
 	if (asked < newest + AHEAD_REVISIONS || atomic_flag_test_and_set(&is_said))
 		return;
-	log_warn("a client watches from a revision far above the newest one: it may have seen a"
-		 " newer copy of this store, and goes on with what it remembers. Is the data folder"
-		 " a copy from before, or its disk not mounted? Where nothing newer is left, save a"
-		 " snapshot and restore it: then clients list anew",
+	log_warn("a client watches from a revision far above the current one, so it may have seen "
+		 "a newer copy of this database and may keep stale data. Check whether the data "
+		 "directory is an old copy or its disk is not mounted. If no newer copy exists, "
+		 "save a snapshot and restore it, which makes clients relist",
 		 LOG_INT("revision-asked", asked), LOG_INT("revision", newest));
 }
 

@@ -163,7 +163,7 @@ def serve(flags, directory, while_running=lambda: None):
         try:
             for line in process.stderr:
                 log += line
-                if "ready to serve client requests" in line and "there is no status page" in log:
+                if "ready to serve client requests" in line and "status page (--listen-admin-urls)" in log:
                     break
                 if "ready to serve client requests" in line:
                     while_running()

@@ -402,7 +402,7 @@ class Reading(Case):
             ("HTML page", b"\xef\xbb\xbf\n<!DOCTYPE html><title>403</title>"),
             ("XML document", b'<?xml version="1.0"?><Error><Code>AccessDenied</Code></Error>'),
             ("JSON document", b'{"message":"Not Found"}'),
-            ("file is damaged", gzip.compress(flipped(ETCD_SNAPSHOT, 100000))),
+            ("file: the file is corrupt", gzip.compress(flipped(ETCD_SNAPSHOT, 100000))),
         ]:
             with self.subTest(words):
                 self.fails(self.status(content), words)
@@ -413,7 +413,7 @@ class Reading(Case):
         def limit():
             signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
             resource.setrlimit(resource.RLIMIT_FSIZE, (100000, 100000))
-        self.fails(self.status(gzip.compress(SNAPSHOT), preexec_fn=limit), "tmp: File too large; set TMPDIR")
+        self.fails(self.status(gzip.compress(SNAPSHOT), preexec_fn=limit), "tmp: File too large. Set TMPDIR")
         os.environ["TMPDIR"] = "missing"
         self.fails(self.status(gzip.compress(SNAPSHOT)), "missing: No such file")
         self.fails(save("-"), "missing: No such file")

@@ -139,7 +139,7 @@ def test_key_with_password(work):
     server = Server(work, "--listen-client-urls", secure, "--cert-file", f"{work}/a.crt", "--key-file",
                     f"{work}/a.locked", on_terminal=True)
     ok("a key with a password ends the start, whoever could type it", server.status() == 1)
-    ok("and the log says so", until(lambda: b"a.locked has a password" in server.text))
+    ok("and the log says so", until(lambda: b"a.locked: it is protected by a password" in server.text))
 
     port = free_port()
     os.link(f"{work}/a.key", f"{work}/live.key")
@@ -149,7 +149,7 @@ def test_key_with_password(work):
     os.replace(f"{work}/a.locked", f"{work}/live.key")
     ok("a key with a password in its place changes nothing", knock(port, work) == "ok\n")
     ok("for nobody", server.get("/livez") == "ok\n")
-    ok("but for a line in the log", until(lambda: b"live.key has a password" in server.text))
+    ok("but for a line in the log", until(lambda: b"live.key: it is protected by a password" in server.text))
     server.stop()
 
 
@@ -258,7 +258,7 @@ def test_certificate_on_a_disk_that_hangs(work):
         disk.tell("hang")
         ok("the certificate stays in service while its disk hangs", knock(port, work) == "ok\n")
         ok("for the next one, too", knock(port, work) == "ok\n")
-        ok("and the log says so", until(lambda: b"TLS files cannot be looked at" in server.text))
+        ok("and the log says so", until(lambda: b"timed out checking the TLS files" in server.text))
         disk.tell("release")  # the kernel ends nobody who waits for a disk
         ok("it ends", server.stop() == 0)
     finally:
@@ -271,7 +271,7 @@ def test_certificate_that_never_comes(work):
     server = Server(work, "--listen-client-urls", secure, "--cert-file", f"{work}/a.crt", "--key-file",
                     f"{work}/a.crt", on_terminal=True)
     ok("a certificate that never comes ends the start", server.status() == 1)
-    ok("and the log says so", until(lambda: b"it takes too long" in server.text))
+    ok("and the log says so", until(lambda: b"the read timed out" in server.text))
 
 
 def test_log_that_nobody_reads(work):

@@ -37,7 +37,7 @@ put
 die_at_once
 rm "$data"/kedge.db-wal "$data"/kedge.db-shm
 ok "without its WAL it starts" start "$data"
-ok "and says what is lost" warned 'older than what clients have seen.*"revision-seen":6'
+ok "and says what is lost" warned 'older than the revision that clients have seen.*"revision-seen":6'
 ok "at a revision that nobody has seen" [ "$(revision)" -gt 1000000000 ]
 ok "as another cluster" [ "$(cluster)" != "$before" ]
 ok "a watch from before lists anew" until_true 20 compacted 7
@@ -51,12 +51,12 @@ put
 stop
 cp "$work/last-night" "$data/kedge.db"
 start "$data"
-ok "a copy from last night is noticed" warned 'older than what clients have seen'
+ok "a copy from last night is noticed" warned 'older than the revision that clients have seen'
 ok "and put above all that was seen" [ "$(revision)" -gt 2000000000 ]
 stop
 rm "$data/kedge.db"
 start "$data"
-ok "a database that is gone is noticed" warned 'the database is gone'
+ok "a database that is gone is noticed" warned 'database that clients used is missing'
 ok "and its clients list anew" until_true 20 compacted "$(($(revision) - 1000000))"
 stop
 

@@ -96,7 +96,7 @@ ok "which is active" is ActiveState active
 sed -i 's/^log-format:.*/&\nlog-level: debug/' /etc/kedge/kedge.yaml
 systemctl reload kedge
 said() { journalctl -u kedge --no-pager -o cat | grep "$1" >/dev/null; }
-ok "and has taken over the log level" eventually said 'another log level is in effect'
+ok "and has taken over the log level" eventually said 'changed the log level'
 sed -i '/^log-level: debug/d' /etc/kedge/kedge.yaml
 systemctl reload kedge
 
@@ -105,7 +105,7 @@ kedge config check >/tmp/out
 ok "the configuration is right: $(cat /tmp/out)" grep -q '^/etc/kedge/kedge.yaml is right' /tmp/out
 kedge doctor >/tmp/out
 code=$?
-ok "kedge doctor finds nothing wrong: $(grep -A1 WRONG /tmp/out)" [ $code = 0 ]
+ok "kedge doctor finds nothing wrong: $(grep -A1 ERROR /tmp/out)" [ $code = 0 ]
 ok "and the service" grep -q 'server: it answers' /tmp/out
 ok "snapshots are off" [ "$(systemctl is-enabled kedge-snapshot.timer)" = disabled ]
 systemctl enable --now kedge-snapshot.timer 2>/dev/null

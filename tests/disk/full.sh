@@ -66,7 +66,7 @@ check "starts" start
 for round in 1 2; do
 	check "clients fill the disk ($round)" fill "k$round/"
 	check "most of it was theirs ($round)" [ "$filled" -ge 30 ]
-	check "the log says what to do ($round)" grep -q 'the disk is almost full.*delete and compact' "$work/log"
+	check "the log says what to do ($round)" grep -q 'the disk is almost full.*delete keys and compact' "$work/log"
 	stop KILL
 	check "starts on a full disk ($round)" start
 	check "has all that was acknowledged ($round)" all_there "k$round/" "$filled"
@@ -93,7 +93,7 @@ stop TERM
 mkdir "$work/few"
 mount -t tmpfs -o nr_inodes=1 none "$work/few"
 check "starts without room for the control socket" start --control-socket "$work/few/kedge.sock"
-check "and says so" grep -q 'kedge status. and its like get no answer.*No space left' "$work/log"
+check "and says so" grep -q 'kedge status.*No space left' "$work/log"
 stop TERM
 umount "$work/few"
 

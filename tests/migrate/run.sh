@@ -88,7 +88,7 @@ tls=(--cacert "$pki/ca.crt" --cert "$pki/store-client.crt" --key "$pki/store-cli
 
 # --- in -----------------------------------------------------------------------------------------------
 ok "no folder to make the new one in" run 1 import --endpoints "$url" "${tls[@]}" --data-dir "$work/new/data"
-ok "is told with its mend" says 'make the folder it is to be in'
+ok "is told with its mend" says 'Create the parent directory'
 mkdir "$work/new"
 ok "import from a running etcd, over TLS" run 0 import --endpoints "$url" "${tls[@]}" --data-dir "$work/new/data"
 live=$(sum)
@@ -96,12 +96,12 @@ ok "all keys are compared" says 'Imported 121 keys .* and 1 leases'
 ok "the second endpoint is asked when the first is away" run 0 import --data-dir "$work/second" "${tls[@]}" \
 	--endpoints "https://127.0.0.1:$(free_port),$url"
 ok "an import is not repeated over data" run 1 import --endpoints "$url" "${tls[@]}" --data-dir "$work/new/data"
-ok "and says why" says 'is not empty, it has kedge.db in it'
+ok "and says why" says 'is not empty.*kedge.db'
 ctl old snapshot save "$work/snapshot" >/dev/null
 mkdir "$work/cut" && echo half >"$work/cut/kedge.db.part"
 ok "import from a snapshot" run 0 import "$work/snapshot" --data-dir "$work/cut"
 ok "gives the same" [ "$(sum)" = "$live" ]
-ok "after one that was cut off it starts over and says so" says 'was cut off before: starting over'
+ok "after one that was cut off it starts over and says so" says 'starting over'
 refuses "the database of a running etcd" 'in use by a running etcd' "$work/old/data/member/snap/db"
 
 "$store" init "$work/new" kedge "$kedge" plain "$pki"
@@ -140,12 +140,12 @@ sleep 1
 wait "$importer"
 ok "waits for an etcd that is started again" [ $? = 0 ]
 ok "and has all of the moment at which it began" says 'Imported 3721 keys .* and 1 leases'
-ok "tells that the etcd was written to" says 'NOTE: That etcd is still written to'
+ok "tells that the etcd was written to" says 'NOTE: .* still receiving writes'
 ok "another one under way" halted "$work/killed-import"
 kill -9 "$importer"
 wait "$importer" 2>/dev/null
 ok "is killed, and begun anew" run 0 import --endpoints "$url" "${tls[@]}" --data-dir "$work/killed-import"
-ok "says so" says 'was cut off before: starting over'
+ok "says so" says 'starting over'
 ctl old del --prefix /many/ >/dev/null
 
 # --- an apiserver that was forgotten --------------------------------------------------------------------
@@ -160,7 +160,7 @@ ok "import beside an apiserver" run 0 import --endpoints "$url" "${tls[@]}" --da
 kill $scheduler
 wait $scheduler 2>/dev/null
 ok "does not say that it has all" [ -z "$(sum)" ]
-ok "but what is missing" says 'NOTE: That etcd is still written to'
+ok "but what is missing" says 'NOTE: .* still receiving writes'
 ctl old del $lock >/dev/null
 
 # --- users ---------------------------------------------------------------------------------------------
@@ -184,7 +184,7 @@ ok "and no others" [ -z "$(as_user amy:other guarded get /registry/configmaps/de
 ctl old user grant-role $own all >/dev/null
 ctl old user revoke-role $own root >/dev/null
 ok "import by a user who may not see them" run 0 import --endpoints "$url" "${tls[@]}" --prefix / --data-dir "$work/unseen"
-ok "says that they did not come" says 'users and roles did NOT come'
+ok "says that they did not come" says 'Users and roles were NOT imported'
 ctl old --user root:secret auth disable >/dev/null || die "auth disable"
 for name in root amy $own; do ctl old user delete "$name" >/dev/null; done
 for name in root reader all; do ctl old role delete $name >/dev/null; done
@@ -205,9 +205,9 @@ refuses "TLS where there is none" 'speaks no TLS' --endpoints "$(endpoint new | 
 	--cacert "$pki/ca.crt"
 refuses "nobody listens" 'connection refused' --endpoints "http://127.0.0.1:$(free_port)"
 refuses "no port" 'does not end in a port' --endpoints http://127.0.0.1
-refuses "a wrong file" 'neither a snapshot of etcd nor' "$pki/ca.crt"
+refuses "a wrong file" 'neither an etcd snapshot nor' "$pki/ca.crt"
 head -c 40000 "$work/snapshot" >"$work/short"
-refuses "a cut file" 'is damaged' "$work/short"
+refuses "a cut file" 'is corrupt' "$work/short"
 cp "$work/snapshot" "$work/flipped"
 printf '\377\377' | dd of="$work/flipped" bs=1 seek=30000 conv=notrunc 2>/dev/null
 refuses "a flipped file" 'its SHA-256 does not match' "$work/flipped"
@@ -225,7 +225,7 @@ without_revisions='del(.create_revision, .mod_revision, .version)'
 ok "values and leases are the same" cmp <(jq -c "$without_revisions" "$work/keys.old") \
 	<(keys back | jq -c "$without_revisions")
 ok "a second one is refused" run 1 export "${back[@]}"
-ok "and says why" says 'holds 121 keys already, and nothing was written'
+ok "and says why" says 'already contains 121 keys'
 ctl back put /theirs x >/dev/null
 ok "unless it may overwrite" run 0 export "${back[@]}" --overwrite
 ok "and others stay" says 'has 1 other keys'
@@ -249,7 +249,7 @@ for i in 1 2 3; do "$etcd_bin/etcdctl" --endpoints "127.0.0.1:$port" put "late$i
 kill -9 $killed
 wait $killed 2>/dev/null
 ok "import from the database of a killed etcd" run 0 import "$work/killed/member/snap/db" --data-dir "$work/killed-data"
-ok "what is in the log of a killed etcd alone is told" says 'entries of its log (member/wal) are not'
+ok "what is in the log of a killed etcd alone is told" says '(member/wal) are not in its database'
 
 # --- kine ---------------------------------------------------------------------------------------------
 # kine_start DIR [FLAGS...] : on DIR/state.db; its process is $kine_pid
@@ -289,7 +289,7 @@ if [ -n "$kine" ]; then
 	ok "says that the kine may go on" says "NOTE: .* is open in kine (process $kine_pid)"
 	ok "and not that all is there" says 'which is NOT ALL of it'
 	ok "an export into a running kine" run 1 export --endpoints "http://127.0.0.1:$port" --data-dir "$work/from-kine" --overwrite
-	ok "is told the way" says 'make its SQLite file with'
+	ok "is told the way" says 'kedge export FILE'
 	kine_ctl put --lease=5 /registry/short x >/dev/null
 	kine_keys >"$work/keys.kine"
 	kine_kill

@@ -149,8 +149,8 @@ check "nor after it compacted" same_contents "$work/a/data" "$work/e/data"
 etcd_ctl put etcds own >/dev/null
 etcd_ctl snapshot save "$work/four" >/dev/null 2>&1
 check "once the etcd wrote, that is left behind" restore four f
-check "and told" says 'what sync knew of its keys is left behind' cat "$work/out"
-check "it cannot win over other sites" says 'cannot win' \
+check "and told" says 'sync metadata is discarded' cat "$work/out"
+check "it cannot win over other sites" says 'without --policy rollback' \
 	"$kedge" snapshot restore "$work/four" --data-dir "$work/none" --policy rollback
 etcd_end
 check "what an etcd serves from is no snapshot" says 'kedge import FILE' \
@@ -159,7 +159,7 @@ check "import reads it as any etcd's" "$kedge" import "$work/one" --data-dir "$w
 
 # --- damage, and the end of a process --------------------------------------------------------------------
 head -c 500000 "$work/one" >"$work/cut"
-check "a cut file is refused" says 'is damaged (it is cut short)' "$kedge" snapshot restore "$work/cut" --data-dir "$work/none"
+check "a cut file is refused" says 'is truncated' "$kedge" snapshot restore "$work/cut" --data-dir "$work/none"
 cp "$work/one" "$work/flipped"
 printf '\377\377' | dd of="$work/flipped" bs=1 seek=300000 conv=notrunc 2>/dev/null
 check "a damaged one, too" says 'SHA-256 does not match' "$kedge" snapshot restore "$work/flipped" --data-dir "$work/none"
@@ -176,7 +176,7 @@ torn client
 kill -9 $saving
 wait $saving 2>/dev/null
 check "a save that was killed leaves no file that looks whole" [ ! -e "$work/client" ]
-check "kedge refuses what it leaves" says 'is damaged' "$kedge" snapshot status "$work/client.part"
+check "kedge refuses what it leaves" says 'is corrupt' "$kedge" snapshot status "$work/client.part"
 check "and so does etcdutl" fails "$etcdutl" snapshot restore "$work/client.part" --data-dir "$work/none"
 torn server
 kedge_kill "$work/b" 2>/dev/null

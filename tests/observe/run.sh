@@ -45,7 +45,7 @@ check "only the page's own style and script count" \
 
 taken=$work/taken
 kedge_start "$taken" --listen-admin-urls "$hub_page"
-check "a page whose port is taken keeps nobody from serving" grep -q 'no status page.*address already in use' "$taken/kedge.0.log"
+check "a page whose port is taken keeps nobody from serving" grep -q 'status page.*address already in use' "$taken/kedge.0.log"
 kedge_stop "$taken"
 
 # --- what it says -----------------------------------------------------------------------------------------------

@@ -310,7 +310,7 @@ static void test_a_key_with_a_password_is_told(void **state)
 		jwt_new(&(struct jwt_options){.sign_method = "ES256", .private_key = path}, &jwt,
 			problem),
 		ERR_OK);
-	assert_non_null(strstr(problem, "has a password"));
+	assert_non_null(strstr(problem, "is encrypted"));
 	unlink(path);
 	BIO_free(bio);
 	EVP_PKEY_free(pkey);

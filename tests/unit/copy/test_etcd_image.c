@@ -399,8 +399,8 @@ static void a_cut_file_is_refused(void **state)
 	pages = scene->size / BOLT_PAGE_BYTES;
 	for (int i = 0; i < 10; i++)
 		refused(scene, (1 + rig_random(&scene->random, pages - 1)) * BOLT_PAGE_BYTES,
-			"it is cut short");
-	refused(scene, scene->size - BOLT_PAGE_BYTES, "it is cut short");
+			"it is truncated");
+	refused(scene, scene->size - BOLT_PAGE_BYTES, "it is truncated");
 }
 
 /* A flipped bit is refused for the checksum of the file.  Where that was cut off, it is refused or

@@ -230,22 +230,22 @@ static void damage_is_told_and_leaves_nothing(void **state)
 	fill(&file);
 	all = bytes_of(file.data, file.size);
 	bolt_file_write(place->file, bytes_of(file.data, file.size - BOLT_FILE_PAGE), true);
-	refused(place, "it is cut short");
+	refused(place, "it is truncated");
 	file.data[16 + 20] ^= 1;
 	file.data[BOLT_FILE_PAGE + 16 + 20] ^= 1;
 	bolt_file_write(place->file, all, true);
-	refused(place, "neither of its first two pages is whole");
+	refused(place, "both meta pages are invalid");
 	bolt_file_mend(file.data, file.size);
 	file.data[16 + 20] ^= 1;
 	file.data[BOLT_FILE_PAGE + 16 + 20] ^= 1;
 	bolt_file_mend(file.data, file.size);
 	file.data[4 * BOLT_FILE_PAGE] ^= 1;
 	bolt_file_write(place->file, all, true);
-	refused(place, "a page is not the one that belongs there");
+	refused(place, "a page header is invalid");
 	file.data[4 * BOLT_FILE_PAGE] ^= 1;
 	file.data[4 * BOLT_FILE_PAGE + 16 + 14] = 0xff;
 	bolt_file_write(place->file, all, false);
-	refused(place, "a value reaches beyond its page");
+	refused(place, "a value extends past its page");
 	bolt_file_fini(&file);
 }
 
@@ -272,9 +272,9 @@ static void other_files_are_told_apart(void **state)
 
 	refused(place, "No such file");
 	bolt_file_write(place->file, BYTES_LITERAL("hello"), false);
-	refused(place, "neither a snapshot of etcd nor");
+	refused(place, "neither an etcd snapshot nor");
 	bolt_file_write(place->file, bytes_of(NULL, 0), false);
-	refused(place, "neither a snapshot of etcd nor");
+	refused(place, "neither an etcd snapshot nor");
 }
 
 static void a_folder_with_data_is_left_alone(void **state)
@@ -290,7 +290,7 @@ static void a_folder_with_data_is_left_alone(void **state)
 	snprintf(path, sizeof(path), "%s/mine", place->data_dir);
 	bolt_file_write(path, BYTES_LITERAL("x"), false);
 	assert_int_not_equal(import(place, "", 0), ERR_OK);
-	assert_non_null(strstr(place->problem, "is not empty, it has mine in it"));
+	assert_non_null(strstr(place->problem, "is not empty (it contains mine)"));
 	assert_int_equal(access(path, F_OK), 0);
 }
 
@@ -331,7 +331,7 @@ static void a_file_that_lacks_a_revision_is_refused(void **state)
 		bolt_file_write(place->file, bytes_of(file.data, file.size), true);
 		bolt_file_fini(&file);
 		if (missing)
-			refused(place, "lacks revision 4");
+			refused(place, "revision 4 is missing");
 		else
 			imports(place, EXTENT_WHOLE, "");
 	}
@@ -378,12 +378,12 @@ static void other_members_and_a_log_may_have_more(void **state)
 		snprintf(log, sizeof(log), "%s/%016x-%016x.wal", wal, 0, 0);
 		bolt_file_write(log, bytes_of(NULL, 0), false);
 		imports(place, members > 1 ? EXTENT_UNSURE : EXTENT_WHOLE,
-			members > 1 ? "one of 3 members" : "");
+			members > 1 ? "one of 3 etcd members" : "");
 	}
 	/* Begun just now, behind entries that are in the file before it. */
 	snprintf(log, sizeof(log), "%s/%016x-%016x.wal", wal, 1, 0x12);
 	bolt_file_write(log, bytes_of(NULL, 0), false);
-	imports(place, EXTENT_SHORT, "the last 17 entries of its log");
+	imports(place, EXTENT_SHORT, "the last 17 entries");
 }
 
 /* --- a kine's file ---------------------------------------------------------------------------- */
@@ -442,7 +442,7 @@ static void a_foreign_sqlite_file_is_refused(void **state)
 	assert_int_equal(sqlite3_open(place->file, &db), SQLITE_OK);
 	assert_int_equal(sqlite3_exec(db, "CREATE TABLE t(a)", NULL, NULL, NULL), SQLITE_OK);
 	assert_int_equal(sqlite3_close(db), SQLITE_OK);
-	refused(place, "without a table of kine");
+	refused(place, "has no kine table");
 }
 
 int main(void)

@@ -161,7 +161,7 @@ static void nothing_is_overwritten(void **state)
 		assert_non_null(file);
 		fclose(file);
 		assert_int_equal(export(place, 0), ERR_DUPLICATE_KEY);
-		assert_non_null(strstr(place->problem, "is there already"));
+		assert_non_null(strstr(place->problem, "already exists"));
 		assert_int_equal(unlink(path), 0);
 	}
 	assert_int_equal(export(place, 0), ERR_OK);

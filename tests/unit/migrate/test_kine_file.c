@@ -218,7 +218,7 @@ static void a_copy_without_its_wal_is_told(void **state)
 	make_elsewhere(*state, "PRAGMA journal_mode=WAL", false);
 	take_away(*state, "-shm");
 	take_away(*state, "-wal");
-	reads(*state, FOLDED, EXTENT_UNSURE, "There is no");
+	reads(*state, FOLDED, EXTENT_UNSURE, "does not exist");
 }
 
 /* SQLite takes the WAL away when it is folded into the file: beside its certificates, the file of a
@@ -231,7 +231,7 @@ static void the_file_of_a_stopped_k3s_needs_no_wal(void **state)
 
 	add_rows(db, 0, ALL);
 	assert_int_equal(sqlite3_close(db), SQLITE_OK);
-	reads(place, ALL, EXTENT_UNSURE, "There is no");
+	reads(place, ALL, EXTENT_UNSURE, "does not exist");
 	snprintf(tls, sizeof(tls), "%s/tls", place->server);
 	assert_int_equal(mkdir(tls, 0700), 0);
 	reads(place, ALL, EXTENT_WHOLE, "");
@@ -262,7 +262,7 @@ static void a_wal_that_is_damaged_or_cut_is_told(void **state)
 	assert_int_equal(truncate(path, wal.st_size - 100), 0);
 	assert_int_equal(read_it(place, NULL), ERR_OK);
 	assert_int_equal(place->extent, EXTENT_UNSURE);
-	assert_non_null(strstr(place->remark, "ends in the middle of a write"));
+	assert_non_null(strstr(place->remark, "ends in an incomplete write"));
 	file = fopen(path, "r+b");
 	assert_non_null(file);
 	assert_int_equal(fseek(file, wal.st_size / 2, SEEK_SET), 0);
@@ -271,7 +271,7 @@ static void a_wal_that_is_damaged_or_cut_is_told(void **state)
 	assert_int_equal(read_it(place, NULL), ERR_OK);
 	assert_in_range(place->keys, FOLDED, ALL - 1);
 	assert_int_equal(place->extent, EXTENT_SHORT);
-	assert_non_null(strstr(place->remark, "is damaged in its middle"));
+	assert_non_null(strstr(place->remark, "is corrupt partway through"));
 }
 
 /* Pages of one moment beside those of another: the newest row of a key is found by the index. */
@@ -303,7 +303,7 @@ static void what_a_killed_process_left_half_done_is_refused(void **state)
 		_exit(0);
 	}
 	waitpid(pid, NULL, 0);
-	refuses(place, "was killed in the middle");
+	refuses(place, "interrupted transaction");
 }
 
 static void write_one(const struct place *place)
@@ -327,7 +327,7 @@ static void a_file_that_changes_meanwhile_is_refused(void **state)
 
 	make_elsewhere(place, "PRAGMA journal_mode=WAL", false);
 	assert_int_not_equal(read_it(place, write_one), ERR_OK);
-	assert_non_null(strstr(place->problem, "was written to while it was read"));
+	assert_non_null(strstr(place->problem, "changed while it was being read"));
 }
 
 int main(void)

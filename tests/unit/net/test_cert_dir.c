@@ -230,7 +230,7 @@ static void test_a_ca_is_never_replaced(void **state)
 	make(folder, "");
 	read_text(folder, "ca.crt", ca);
 	write_text(folder, "ca.crt", "nonsense");
-	refuse(folder, "", "ca.crt cannot be read");
+	refuse(folder, "", "ca.crt: this user cannot read it");
 	write_text(folder, "ca.crt", ca);
 	unlink(path_of(folder, "ca.key"));
 	make(folder, "");

@@ -535,7 +535,7 @@ static void test_bad_urls_are_explained(void **state)
 		{"http://127.0.0.1:0/v3", "URL must not contain a path"},
 		{"https://127.0.0.1:0", "TLS key/cert (--cert-file, --key-file) must be provided"},
 		{"http://192.0.2.1:0", "cannot assign requested address"},
-		{"http://no.such.host.invalid:0", "no address for host"},
+		{"http://no.such.host.invalid:0", "cannot resolve the host"},
 		{"unix:///no/such/folder/s.sock", "no such file or directory"},
 	};
 	struct fixture *fixture = *state;

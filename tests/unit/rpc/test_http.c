@@ -290,8 +290,9 @@ static void test_failed_checks(void **state)
 	fixture->read_result = ERR_STORAGE;
 	get(fixture, "/livez/serializable_read", "");
 	assert_int_equal(fixture->reply.status, 503);
-	assert_string_equal(fixture->body, "[-]serializable_read failed: kedge: storage fault, see "
-					   "the server's log\n\n");
+	assert_string_equal(
+		fixture->body,
+		"[-]serializable_read failed: kedge: storage error (see the server log)\n\n");
 }
 
 /* Who does not ask for it by name sees etcd's checks alone. */
@@ -308,7 +309,7 @@ static void test_disk_check(void **state)
 	fixture->is_stalled = true;
 	get(fixture, "/readyz/disk", "");
 	assert_int_equal(fixture->reply.status, 503);
-	assert_string_equal(fixture->body, "[-]disk failed: a commit waits for the disk\n\n");
+	assert_string_equal(fixture->body, "[-]disk failed: a commit is stalled on the disk\n\n");
 	assert_false(http_endpoints_ask_writer(&request));
 	assert_int_equal(fixture->linearizable_reads, 0);
 	get(fixture, "/readyz", "verbose");

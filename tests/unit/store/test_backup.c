@@ -474,16 +474,16 @@ static void what_is_no_snapshot_is_refused(void **state)
 	struct paths paths = paths_in(fixture);
 	uint8_t block[4096] = {0};
 
-	refuse(&paths, "/nowhere/at/all.db", "cannot be opened");
-	refuse(&paths, fixture->dir, "is not a file");
+	refuse(&paths, "/nowhere/at/all.db", "cannot open");
+	refuse(&paths, fixture->dir, "not a regular file");
 	refuse_data(&paths, "", 0, "too few");
 	refuse_data(&paths, "hello", 5, "too few");
 	memset(block, 'x', sizeof(block));
-	refuse_data(&paths, block, sizeof(block), "not a snapshot of kedge");
+	refuse_data(&paths, block, sizeof(block), "not a kedge snapshot");
 	/* The first page of a bbolt file: its header, then the magic number. */
 	memset(block, 0, sizeof(block));
 	memcpy(block + 16, &(uint32_t){0xed0cdaed}, 4);
-	refuse_data(&paths, block, sizeof(block), "neither of its first two pages is whole");
+	refuse_data(&paths, block, sizeof(block), "both meta pages are invalid");
 }
 
 static void database_make(const char *path, const char *sql)
@@ -533,11 +533,11 @@ static void cut_and_padded_files_are_refused(void **state)
 	data = realloc(data, size + 2 * DB_PAGE_BYTES);
 	assert_non_null(data);
 	memset(data + size, 0, 2 * DB_PAGE_BYTES);
-	refuse_data(&paths, data, size - 1, "cut short");
-	refuse_data(&paths, data, size - DB_PAGE_BYTES, "cut short");
-	refuse_data(&paths, data, DB_PAGE_BYTES, "cut short");
-	refuse_data(&paths, data, size + 1, "cut short");
-	refuse_data(&paths, data, size + DB_PAGE_BYTES, "cut short");
+	refuse_data(&paths, data, size - 1, "truncated");
+	refuse_data(&paths, data, size - DB_PAGE_BYTES, "truncated");
+	refuse_data(&paths, data, DB_PAGE_BYTES, "truncated");
+	refuse_data(&paths, data, size + 1, "truncated");
+	refuse_data(&paths, data, size + DB_PAGE_BYTES, "truncated");
 	free(data);
 }
 
@@ -569,7 +569,7 @@ static void missing_rows_are_noticed(void **state)
 		assert_int_equal(sqlite3_exec(db, changes[i], NULL, NULL, NULL), SQLITE_OK);
 		assert_int_equal(sqlite3_changes(db), 1);
 		sqlite3_close(db);
-		refuse(&paths, paths.other, "damaged");
+		refuse(&paths, paths.other, "corrupt");
 	}
 	free(data);
 }
@@ -623,12 +623,12 @@ static void a_target_in_use_is_refused(void **state)
 	assert_int_equal(store_snapshot_restore(paths.snapshot, "/nowhere/at/all",
 						&(struct restore_how){.bump_revision = 0}, problem),
 			 ERR_STORAGE);
-	assert_non_null(strstr(problem, "cannot be made"));
+	assert_non_null(strstr(problem, "cannot create"));
 	assert_int_equal(store_snapshot_restore(paths.snapshot, paths.data_dir,
 						&(struct restore_how){.bump_revision = -1},
 						problem),
 			 ERR_STORAGE);
-	assert_non_null(strstr(problem, "never given out twice"));
+	assert_non_null(strstr(problem, "never be reused"));
 	assert_int_equal(store_snapshot_restore(paths.snapshot, paths.data_dir,
 						&(struct restore_how){.bump_revision = INT64_MAX},
 						problem),

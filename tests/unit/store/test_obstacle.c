@@ -164,7 +164,7 @@ static void test_a_lock_that_stays_refuses_writes_and_no_more(void **state)
 	assert_int_equal(rig_do(&place->rig, &put), ERR_LOCKED);
 	assert_int_equal(store_head(place->rig.store), head);
 	assert_int_equal(store_alarms(place->rig.store), 0);
-	assert_obstacle(place, "locked", "locks");
+	assert_obstacle(place, "locked", "has locked");
 	tell(place, "ROLLBACK");
 	assert_int_equal(rig_do(&place->rig, &put), ERR_OK);
 	assert_int_equal(store_head(place->rig.store), head + 1);
@@ -202,7 +202,7 @@ static void test_an_alarm_without_a_cause_says_so(void **state)
 	struct op clear = {.kind = OP_ALARM_CLEAR, .in.alarm = ALARM_NOSPACE};
 
 	assert_int_equal(rig_do(&place->rig, &raise), ERR_OK);
-	assert_obstacle(place, "alarm", "there is room");
+	assert_obstacle(place, "alarm", "space is available");
 	place->rig.store->quota_bytes = 1;
 	assert_obstacle(place, "quota", "quota");
 	obstacle_note(place->rig.store, ERR_NO_SPACE, true);

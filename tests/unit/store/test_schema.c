@@ -172,7 +172,7 @@ static void test_a_data_dir_that_is_a_file_is_refused(void **state)
 	assert_non_null(strstr(problem, "not a directory"));
 	snprintf(path, sizeof(path), "%s/file/below", rig->dir);
 	assert_int_equal(store_open(&config, &store, problem), ERR_STORAGE);
-	assert_non_null(strstr(problem, "cannot be made"));
+	assert_non_null(strstr(problem, "cannot create"));
 }
 
 static void test_a_data_dir_is_made_with_its_parents(void **state)
@@ -202,7 +202,7 @@ static void test_an_etcd_data_dir_is_refused(void **state)
 	snprintf(path, sizeof(path), "%s/member/snap", rig->dir);
 	assert_int_equal(mkdir(path, 0700), 0);
 	write_file(rig, "member/snap/db", "");
-	refused(rig, "data of an etcd");
+	refused(rig, "etcd data");
 }
 
 /* Root may read everything, so an ordinary user's child asks. */
@@ -221,7 +221,7 @@ static void test_an_unreadable_data_dir_is_refused(void **state)
 
 		if (geteuid() == 0 && setuid(65534))
 			_exit(2);
-		told = rig_up(rig, problem) && strstr(problem, "check owner and mode");
+		told = rig_up(rig, problem) && strstr(problem, "owner and permissions");
 		_exit(told ? 0 : 1);
 	}
 	assert_int_equal(waitpid(child, &status, 0), child);
