@@ -11,7 +11,7 @@ case $arch in
 arm64) prefix=aarch64-linux-gnu- ;;
 amd64) prefix=x86_64-linux-gnu- ;;
 *)
-	echo "dist.sh: ARCH=$arch: say amd64 or arm64" >&2
+	echo "dist.sh: cannot build for ARCH=$arch: unsupported architecture. Use amd64 or arm64" >&2
 	exit 2
 	;;
 esac

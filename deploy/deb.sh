@@ -31,7 +31,7 @@ export KEDGE_BUILD SOURCE_DATE_EPOCH=$epoch
 log=build/deb/build.log
 if ! (cd "$tree" && dpkg-buildpackage -b -us -uc -j"${JOBS:-$(nproc)}") >"$log" 2>&1; then
 	tail -n 30 "$log" >&2
-	echo "deb.sh: the package was not built; all of it is in $log" >&2
+	echo "deb.sh: cannot build the package. The full log is in $log" >&2
 	exit 1
 fi
 echo "built build/deb/kedge_${version}_$(dpkg --print-architecture).deb"

@@ -1,57 +1,57 @@
-# kedge.yaml: the configuration of `kedge serve`, see kedge.yaml(5).
-# One line per option, `name: value`; every flag that `kedge serve --help` lists may stand here.
-# After a change: systemctl restart kedge (clients wait, they are not refused).
+# Configuration of `kedge serve`; see kedge.yaml(5).
+# Write one option per line as `name: value`. Every flag that `kedge serve --help` lists is an option.
+# After a change, run `systemctl restart kedge`. New connections wait during the restart and are not refused.
 
-# Where everything is kept: one SQLite database. A local disk, never a network file system.
+# Directory of the SQLite database. Use a local disk, never a network file system.
 data-dir: /var/lib/kedge/data
 
-# Where clients connect; kedge.socket holds these addresses open: change both together. Over TCP a client
-# shows its certificate, and the unix socket is for root and the group kedge: whoever gets in may read every
-# Secret.
+# Addresses on which kedge serves clients. kedge.socket listens on the same addresses, so change both together.
+# TCP clients need a client certificate. Only root and the group kedge can open the unix socket.
+# Every client with access can read all Secrets.
 listen-client-urls: https://127.0.0.1:2379,unix:///run/kedge/kedge.sock
-# What clients are told when they ask for addresses.
+# Addresses that kedge advertises to clients in the member list.
 advertise-client-urls: https://127.0.0.1:2379
 
-# The certificates of both sides are made in this folder at the first start. A client needs ca.crt,
-# client.crt and client.key of it.
+# kedge generates a CA, a server certificate and a client certificate in this directory at the first start.
+# A client needs ca.crt, client.crt and client.key from it.
 cert-dir: /var/lib/kedge/tls
-# Or your own, in place of cert-dir:
+# To use your own certificates, replace cert-dir with this section:
 #client-transport-security:
 #  cert-file: /etc/kedge/server.crt
 #  key-file: /etc/kedge/server.key
 #  client-cert-auth: true
 #  trusted-ca-file: /etc/kedge/ca.crt
 
-# Metrics and health for Prometheus and probes, without a certificate: figures, and names of sites.
+# Metrics and health checks for Prometheus and probes. No certificate is required, and the metrics include
+# site names.
 listen-metrics-urls: http://127.0.0.1:2381
 
-# The status page, for a browser on this machine: http://127.0.0.1:2391/. It only reads, and shows names of
-# objects, no values.
+# The read-only status page, for a browser on this machine: http://127.0.0.1:2391/. It shows the names of
+# objects, but not their values.
 listen-admin-urls: http://127.0.0.1:2391
 
-# The size at which the store refuses further writes until it was compacted and defragmented.
-# 0: 2 GiB.
+# Database size at which kedge refuses writes until you compact and defragment it. The default, 0, means 2 GiB.
 #quota-backend-bytes: 8589934592
 
-# For SD cards: writes wait so long for others that share their sync. Fewer and larger writes, nothing
-# is acknowledged before it is on the disk.
+# For SD cards: each write waits this long so that later writes can share its fsync. The disk gets fewer and
+# larger writes. Writes are still acknowledged only after they are durable.
 #commit-delay: 100ms
 
 # Also for SD cards: defer Kubernetes Events, Lease renewals and the apiserver's endpoint heartbeats for up
 # to 30 s. A kill or a power cut loses the deferred writes. All other writes stay durable.
 #light-writes: true
 
-# Sync between sites. A hub listens for them: kedge site add NAME invites one, kedge join - makes
-# a folder that site.
+# Sync between sites. sync-listen makes this server a hub. Run `kedge site add NAME` on the hub to invite a
+# site, and `kedge join -` on the site to accept the invitation.
 #sync-listen: 0.0.0.0:2390
 #sync-rules: /etc/kedge/rules.yaml
 #sync-bandwidth-bytes: 1000000
 
-# Who joined, approved and so on stands in the log, or in this file alone; and, if that is wanted, which
-# certificate wrote or deleted which key.
+# Audit entries, such as joins and approvals, go to the server log unless audit-log-path is set.
+# audit-writes also records which client wrote or deleted each key.
 #audit-log-path: /var/log/kedge/audit.log
 #audit-writes: true
 
-# The form for people; json for collectors of logs.
+# Log format: console for reading, json for log collectors.
 log-format: console
 #log-level: info

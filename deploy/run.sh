@@ -6,8 +6,9 @@ kedge=$1
 data=${KEDGE_DATA:-$PWD/build/run-data}
 url=${KEDGE_URL:-http://127.0.0.1:2379}
 cat <<TEXT
-kedge serves on $url, its data is in $data (Ctrl-C stops it).
-It is for trying: every user of this machine may read and write it. An installed kedge asks for a certificate.
+kedge serves on $url and stores its data in $data. Press Ctrl-C to stop it.
+Use this server only for testing: every user of this machine can read and write all keys.
+The installed service requires a client certificate.
 
 Point a kube-apiserver at it:
     kube-apiserver --etcd-servers=$url ...

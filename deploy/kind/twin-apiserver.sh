@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# twin-apiserver.sh NAME PORT : on a hub whose control plane kubeadm made, a kube-apiserver on PORT that shows the
-# site NAME.  It is a static pod like the hub's own, with the same certificates: the hub's admin.conf is good for it
-# once the port is changed.  `rm /etc/kubernetes/manifests/twin-NAME.yaml` ends it.
+# twin-apiserver.sh NAME PORT : starts a kube-apiserver on PORT for the twin of site NAME. Run it on a hub whose
+# control plane was created by kubeadm. The API server is a static pod with the hub's certificates, so the hub's
+# admin.conf works once you change its port. To stop it, run `rm /etc/kubernetes/manifests/twin-NAME.yaml`.
 set -eu
 name=$1 port=$2
 manifests=${MANIFESTS:-/etc/kubernetes/manifests}
 [ -f "$manifests/kube-apiserver.yaml" ] || {
-	echo "there is no $manifests/kube-apiserver.yaml: run this on a control plane node of the hub" >&2
+	echo "cannot find $manifests/kube-apiserver.yaml. Run this script on a control plane node of the hub" >&2
 	exit 1
 }
 # No controllers run on a twin, and the site's webhooks cannot be reached from here.

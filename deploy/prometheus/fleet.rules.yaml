@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Rules for the hub of a fleet, beside site.rules.yaml: the sites behind it need not be scraped, for they tell
-# the hub how they are. What to do: docs/alerts.md. Test: promtool test rules fleet.test.yaml
+# Rules for a hub, to be loaded together with site.rules.yaml. Sites report their health to the hub, so Prometheus
+# does not need to scrape them. Runbooks: docs/alerts.md. Test: promtool test rules fleet.test.yaml
 groups:
   - name: kedge-fleet-records
     rules:
@@ -20,101 +20,101 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "site {{ $labels.site }} has had no link to its hub for 15 minutes"
-          description: "Both sides work on and nothing is lost. Its figures here are those that it told last."
+          summary: "site {{ $labels.site }} has been disconnected from its hub for 15 minutes"
+          description: "The hub keeps the changes for the site until it reconnects. The site's metrics on the hub show the last values that it reported."
           runbook_url: "docs/alerts.md#kedgesiteaway"
       - alert: KedgeSiteAwayLong
         expr: kedge_site_linked == 0
         for: 1d
         labels: {severity: critical}
         annotations:
-          summary: "site {{ $labels.site }} has been away for a day"
-          description: "It works on by itself, if it runs. What both sides write meanwhile may conflict."
+          summary: "site {{ $labels.site }} has been disconnected from its hub for a day"
+          description: "If the site is running, it keeps serving its clients. Changes made at the site and at the hub in the meantime may conflict."
           runbook_url: "docs/alerts.md#kedgesiteaway"
       - alert: KedgeManySitesAway
         expr: 1 - kedge:sites_linked:sum / kedge:sites:count > 0.3 and kedge:sites:count >= 5
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the sites have no link to {{ $labels.instance }}"
-          description: "So many at once are not the sites: look at the hub's port, address, certificate and network."
+          summary: "{{ $value | humanizePercentage }} of the sites are disconnected from hub {{ $labels.instance }}"
+          description: "When many sites disconnect at once, the cause is usually at the hub. Check its port, address, certificate and network."
           runbook_url: "docs/alerts.md#kedgemanysitesaway"
       - alert: KedgeLagGrowing
         expr: (kedge_site_lag_seconds > 300 or kedge_site_unsent_seconds > 300) and on (job, instance, site) kedge_site_linked == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "site {{ $labels.site }} and its hub are {{ $value | humanizeDuration }} apart although they are linked"
-          description: "The line is too slow for what is written, or one side is."
+          summary: "replication between site {{ $labels.site }} and its hub lags by {{ $value | humanizeDuration }}"
+          description: "The site is connected, but the network, the site or the hub is too slow for the write rate."
           runbook_url: "docs/alerts.md#kedgelaggrowing"
       - alert: KedgeSiteDatabaseFull
         expr: kedge_site_nospace_alarm == 1
         labels: {severity: critical}
         annotations:
-          summary: "site {{ $labels.site }} takes no more writes"
-          description: "Its database has reached its quota, or its disk is full."
+          summary: "site {{ $labels.site }} refuses writes"
+          description: "The site's database has reached its quota, or its disk is full."
           runbook_url: "docs/alerts.md#kedgedatabasefull"
       - alert: KedgeSiteDatabaseAlmostFull
         expr: kedge:site_database_used:ratio > 0.85
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "the database of site {{ $labels.site }} is {{ $value | humanizePercentage }} full"
-          description: "At 100 % of its quota writes are refused there."
+          summary: "the database of site {{ $labels.site }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "The site refuses writes when the database reaches its quota."
           runbook_url: "docs/alerts.md#kedgedatabasealmostfull"
       - alert: KedgeSiteDiskAlmostFull
         expr: kedge:site_disk_free:ratio < 0.10
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "the disk of site {{ $labels.site }} has {{ $value | humanizePercentage }} left"
-          description: "On a full disk writes are refused there."
+          summary: "the data disk of site {{ $labels.site }} has only {{ $value | humanizePercentage }} free"
+          description: "The site refuses writes when the disk is full."
           runbook_url: "docs/alerts.md#kedgediskalmostfull"
       - alert: KedgeSiteDataDamaged
         expr: kedge_site_corrupt_alarm == 1
         labels: {severity: critical}
         annotations:
-          summary: "the data of site {{ $labels.site }} is damaged"
-          description: "Its CORRUPT alarm is raised. Its twin at the hub has the objects."
+          summary: "the data of site {{ $labels.site }} is corrupt"
+          description: "The site's CORRUPT alarm is raised. Its twin on the hub has a copy of the replicated objects."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
       - alert: KedgeSiteDiskSlow
         expr: min_over_time(kedge_site_slowest_commit_milliseconds[10m]) > 1024
         labels: {severity: warning}
         annotations:
           summary: "the disk of site {{ $labels.site }} is slow"
-          description: "In each of the last 10 minutes a write took a second or longer. Cards that wear out begin like this."
+          description: "In each of the last 10 minutes, a commit took more than a second. This can be an early sign of a worn-out SD card."
           runbook_url: "docs/alerts.md#kedgediskslow"
       - alert: KedgeSiteCertificateExpires
         expr: (kedge_site_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the certificate of the client port of site {{ $labels.site }} expires in {{ $value | humanizeDuration }}"
-          description: "From then on the API server there is refused."
+          summary: "the client port certificate of site {{ $labels.site }} expires in {{ $value | humanizeDuration }}"
+          description: "After the certificate expires, the site's API server cannot connect to kedge."
           runbook_url: "docs/alerts.md#kedgecertificateexpires"
       - alert: KedgeSiteControlPlaneCertificateExpires
         expr: (kedge_site_control_plane_certificate_expiry_timestamp_seconds > 0) - time() < 90 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "a certificate of Kubernetes' control plane at site {{ $labels.site }} expires in {{ $value | humanizeDuration }}"
-          description: "From then on the control plane there stands still. `kedge doctor` there names the command that renews it."
+          summary: "a Kubernetes control plane certificate at site {{ $labels.site }} expires in {{ $value | humanizeDuration }}"
+          description: "After the certificate expires, the site's control plane stops working. Run `kedge doctor` at the site to get the renewal command."
           runbook_url: "docs/alerts.md#kedgecontrolplanecertificateexpires"
       - alert: KedgeSiteNotRenewed
         expr: (kedge_site_sync_certificate_expiry_timestamp_seconds > 0) - time() < 20 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "site {{ $labels.site }} has not renewed the certificate by which its hub knows it"
-          description: "It is renewed by itself 60 days before its end; {{ $value | humanizeDuration }} are left."
+          summary: "site {{ $labels.site }} has not renewed its sync certificate"
+          description: "A site normally renews this certificate 60 days before it expires. It expires in {{ $value | humanizeDuration }}."
           runbook_url: "docs/alerts.md#kedgesitenotrenewed"
       - alert: KedgeSiteConflictsPileUp
         expr: kedge_site_conflicts > 20 and delta(kedge_site_conflicts[1h]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} conflicts at site {{ $labels.site }}, and more by the hour"
-          description: "Two controllers write the same fields at two sites."
+          summary: "site {{ $labels.site }} has {{ $value }} unresolved conflicts, and the number is growing"
+          description: "Controllers at two sites are probably writing the same fields."
           runbook_url: "docs/alerts.md#kedgeconflictspileup"
 
   - name: kedge-hub-etcd
@@ -124,21 +124,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "hub {{ $labels.instance }} has not been able to use its etcd for {{ $value | humanizeDuration }}"
-          description: "Its sites work on, and try another hub. `kedge status` there says why."
+          summary: "hub {{ $labels.instance }} has been unable to use its etcd for {{ $value | humanizeDuration }}"
+          description: "The hub's sites keep serving their clients and try another hub. Run `kedge status` on the hub to see the cause."
           runbook_url: "docs/alerts.md#kedgehubetcdaway"
       - alert: KedgeHubEtcdFull
         expr: max by (job) (kedge_hub_etcd_full) == 1
         labels: {severity: critical}
         annotations:
-          summary: "the etcd of the hubs takes no more writes"
-          description: "What sites write waits there, and the apiservers of all twins are refused."
+          summary: "the hubs' etcd is full and refuses writes"
+          description: "Changes stay queued at the sites, and the API servers of all twins cannot write."
           runbook_url: "docs/alerts.md#kedgehubetcdfull"
       - alert: KedgeHubEtcdAlmostFull
         expr: max by (job) (kedge_hub_etcd_database_bytes / (kedge_hub_etcd_quota_bytes > 0)) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "the etcd of the hubs is {{ $value | humanizePercentage }} full"
-          description: "At 100 % of its quota it takes no more writes."
+          summary: "the hubs' etcd uses {{ $value | humanizePercentage }} of its quota"
+          description: "etcd refuses writes when its database reaches the quota."
           runbook_url: "docs/alerts.md#kedgehubetcdfull"

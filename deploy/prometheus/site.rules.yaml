@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Rules for every kedge that Prometheus scrapes: job names that contain kedge or etcd. What each alert
-# means and what to do stands in docs/alerts.md. Test: promtool test rules site.test.yaml
+# Rules for every kedge server that Prometheus scrapes. The job name must contain "kedge"; the recording rules also
+# accept "etcd". Runbooks: docs/alerts.md. Test: promtool test rules site.test.yaml
 groups:
   - name: kedge-records
     rules:
@@ -22,75 +22,75 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "kedge on {{ $labels.instance }} does not answer"
-          description: "The API server of this cluster cannot read or write. Prometheus has had no answer for 3 minutes."
+          summary: "kedge on {{ $labels.instance }} is down or unreachable"
+          description: "Prometheus has been unable to scrape kedge for 3 minutes. If kedge is down, the API server that uses it cannot read or write."
           runbook_url: "docs/alerts.md#kedgedown"
       - alert: KedgeRestarting
         expr: changes(process_start_time_seconds{job=~".*kedge.*"}[30m]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "kedge on {{ $labels.instance }} restarts again and again"
-          description: "{{ $value }} starts in 30 minutes. Its exit status and the last lines of its log say why."
+          summary: "kedge on {{ $labels.instance }} is restarting repeatedly"
+          description: "kedge started {{ $value }} times in 30 minutes. Check its exit status and the last lines of its log."
           runbook_url: "docs/alerts.md#kedgerestarting"
       - alert: KedgeDataDamaged
         expr: kedge_corrupt_alarm == 1
         labels: {severity: critical}
         annotations:
-          summary: "the data of kedge on {{ $labels.instance }} is damaged"
-          description: "The CORRUPT alarm is raised. Do not restart in a loop: check, then repair or restore."
+          summary: "the data of kedge on {{ $labels.instance }} is corrupt"
+          description: "The CORRUPT alarm is raised, and a restart will not fix the data. Run `kedge check`, then repair the database or restore a snapshot."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
       - alert: KedgeClientsLockedOut
         expr: kedge_auth_lockout == 2
         labels: {severity: critical}
         annotations:
           summary: "authentication locks a client out of kedge on {{ $labels.instance }}"
-          description: "Requests without a usable identity are refused repeatedly. kedge status names the remedy."
+          description: "Requests without a usable identity are refused repeatedly. Run `kedge status` to see the remedy."
           runbook_url: "docs/alerts.md#kedgeclientslockedout"
       - alert: KedgeDatabaseFull
         expr: kedge_nospace_alarm == 1
         labels: {severity: critical}
         annotations:
-          summary: "kedge on {{ $labels.instance }} takes no more writes"
-          description: "The database has reached its quota, or the disk is full: the NOSPACE alarm is raised."
+          summary: "kedge on {{ $labels.instance }} refuses writes"
+          description: "The NOSPACE alarm is raised because the database has reached its quota or the disk is full."
           runbook_url: "docs/alerts.md#kedgedatabasefull"
       - alert: KedgeDatabaseAlmostFull
         expr: kedge:database_used:ratio > 0.85
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "the database of kedge on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: "At 100 % of --quota-backend-bytes writes are refused."
+          summary: "the database of kedge on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "kedge refuses writes when the database reaches --quota-backend-bytes."
           runbook_url: "docs/alerts.md#kedgedatabasealmostfull"
       - alert: KedgeDatabaseGrowing
         expr: predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*kedge.*"}[4h], 4 * 86400) > on (job, instance) (etcd_server_quota_backend_bytes > 0)
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the database of kedge on {{ $labels.instance }} is full within 4 days"
-          description: "By the growth of the last 4 hours it reaches {{ $value | humanize1024 }}B in 4 days, which is more than its quota."
+          summary: "the database of kedge on {{ $labels.instance }} will reach its quota within 4 days"
+          description: "At the growth rate of the last 4 hours, the database will be {{ $value | humanize1024 }}B in 4 days."
           runbook_url: "docs/alerts.md#kedgedatabasegrowing"
       - alert: KedgeDiskAlmostFull
         expr: kedge:disk_free:ratio < 0.10
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "the disk of kedge on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
-          description: "On a full disk writes are refused. Other programs may be what fills it."
+          summary: "the data disk of kedge on {{ $labels.instance }} has only {{ $value | humanizePercentage }} free"
+          description: "kedge refuses writes when the disk is full. Check whether other programs are filling the disk."
           runbook_url: "docs/alerts.md#kedgediskalmostfull"
       - alert: KedgeDiskSlow
         expr: kedge:commit_seconds:p99_5m > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "writes to the disk of kedge on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          description: "One in a hundred takes that long or longer. Leases of Kubernetes begin to expire at some 10 s."
+          summary: "the 99th percentile commit latency of kedge on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "The disk is slow. Kubernetes leader election leases start to expire when writes take about 10 s."
           runbook_url: "docs/alerts.md#kedgediskslow"
       - alert: KedgeCommitsFail
         expr: increase(etcd_server_proposals_failed_total{job=~".*kedge.*"}[15m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "the disk of kedge on {{ $labels.instance }} does not take writes"
-          description: "{{ $value | humanize }} commits failed in 15 minutes. They were refused, nothing that was acknowledged is lost."
+          summary: "kedge on {{ $labels.instance }} cannot commit writes to its disk"
+          description: "{{ $value | humanize }} commits failed in 15 minutes. Their clients received errors, and no acknowledged write was lost."
           runbook_url: "docs/alerts.md#kedgecommitsfail"
       - alert: KedgeRequestsFail
         expr: sum by (job, instance) (kedge:errors:rate5m) / sum by (job, instance) (kedge:requests:rate5m) > 0.05
@@ -98,15 +98,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to kedge on {{ $labels.instance }} fail"
-          description: "The status page names the slowest ones; the log of the API server has the errors."
+          description: "Check the API server's log for the errors, and the kedge status page for the slowest requests."
           runbook_url: "docs/alerts.md#kedgerequestsfail"
       - alert: KedgeOutOfFiles
         expr: process_open_fds{job=~".*kedge.*"} / process_max_fds > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "kedge on {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-          description: "Beyond the limit further clients are refused."
+          summary: "kedge on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptor limit"
+          description: "kedge refuses new client connections when it reaches the limit."
           runbook_url: "docs/alerts.md#kedgeoutoffiles"
       - alert: KedgeCertificateExpires
         expr: kedge_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -114,7 +114,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the {{ $labels.file }} of kedge on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "From then on clients refuse the server, or the server its clients."
+          description: "After the certificate expires, TLS connections between kedge and its clients fail."
           runbook_url: "docs/alerts.md#kedgecertificateexpires"
       - alert: KedgeControlPlaneCertificateExpires
         expr: kedge_control_plane_certificate_expiry_timestamp_seconds - time() < 90 * 86400
@@ -122,15 +122,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "It is Kubernetes' own. From then on its control plane stands still. `kedge doctor` there names the command that renews it."
+          description: "After this Kubernetes certificate expires, the control plane stops working. Run `kedge doctor` on the machine to get the renewal command."
           runbook_url: "docs/alerts.md#kedgecontrolplanecertificateexpires"
       - alert: KedgeBackupTooOld
         expr: time() - kedge_backup_timestamp_seconds > 2 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the newest backup of kedge on {{ $labels.instance }} is older than 2 days"
-          description: "Or none was ever made. If the disk dies now, all that was written since is gone."
+          summary: "kedge on {{ $labels.instance }} has no backup from the last 2 days"
+          description: "If the disk fails now, all writes since the last backup are lost, or all data if there is no backup."
           runbook_url: "docs/alerts.md#kedgebackuptooold"
 
   - name: kedge-sync
@@ -139,45 +139,45 @@ groups:
         expr: kedge_sync_engine_dead == 1
         labels: {severity: critical}
         annotations:
-          summary: "kedge on {{ $labels.instance }} has stopped to sync {{ $labels.site }}"
-          description: "A fault ended sync; clients and other sites are served as before. `kedge status` has the cause."
+          summary: "kedge on {{ $labels.instance }} has stopped syncing {{ $labels.site }}"
+          description: "An error stopped the sync engine. Clients and other sites are not affected. Run `kedge status` to see the cause."
           runbook_url: "docs/alerts.md#kedgeenginedead"
       - alert: KedgeBreakerOpen
         expr: kedge_sync_breaker_open > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} deletions wait for approval at {{ $labels.instance }}"
-          description: "Site {{ $labels.site }}: more would be deleted at once than somebody is likely to want."
+          summary: "{{ $value }} deletions are pending approval on {{ $labels.instance }}"
+          description: "The mass-deletion breaker for site {{ $labels.site }} has tripped. Review the deletions with `kedge pending list`."
           runbook_url: "docs/alerts.md#kedgebreakeropen"
       - alert: KedgeIncarnationChanged
         expr: changes(kedge_sync_incarnation[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "the data of {{ $labels.site }} at {{ $labels.instance }} was set back"
-          description: "It began a new incarnation: a restored backup, a copied folder, or a disk that forgot writes."
+          summary: "the data of {{ $labels.site }} on {{ $labels.instance }} was rolled back"
+          description: "The site started a new incarnation. Possible causes are a restored backup, a copied data directory, or a disk that lost writes."
           runbook_url: "docs/alerts.md#kedgeincarnationchanged"
       - alert: KedgeConflictsPileUp
         expr: kedge_sync_conflicts > 20 and on (job, instance, site) kedge_sync_connected == 1 and on (job, instance, site) delta(kedge_sync_conflicts[1h]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} conflicts at {{ $labels.instance }}, and more by the hour"
-          description: "While the link to {{ $labels.site }} is up: two controllers write the same fields at two sites."
+          summary: "{{ $labels.instance }} has {{ $value }} unresolved conflicts, and the number is growing"
+          description: "The conflicts arise while {{ $labels.site }} is connected, so controllers at two sites are probably writing the same fields."
           runbook_url: "docs/alerts.md#kedgeconflictspileup"
       - alert: KedgeSitesDiffer
         expr: kedge_sync_state_root_equal == 0 and kedge_sync_state_root_timestamp_seconds > 0
         labels: {severity: warning}
         annotations:
-          summary: "kedge on {{ $labels.instance }} and {{ $labels.site }} knew the same and had not the same"
-          description: "One of them lost or changed something by itself. What differed was taken over from the other."
+          summary: "kedge on {{ $labels.instance }} and {{ $labels.site }} received the same writes, but their state hashes differed"
+          description: "One of them lost or changed data outside of sync. The data that differed was resynchronized."
           runbook_url: "docs/alerts.md#kedgesitesdiffer"
       - alert: KedgeKeyTooLarge
         expr: kedge_sync_too_large == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.site }} cannot take one key of kedge on {{ $labels.instance }}"
-          description: "All that was written after it waits. `kedge status` names the key."
+          summary: "a key on {{ $labels.instance }} is too large to replicate to {{ $labels.site }}"
+          description: "All later changes are queued behind this key. Run `kedge status` to see which key it is."
           runbook_url: "docs/alerts.md#kedgekeytoolarge"
 
   - name: kedge-pair
@@ -187,37 +187,37 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "kedge on {{ $labels.instance }} waits for the other box of its pair"
-          description: "The API server there cannot read or write. `kedge pair status` says what ends it."
+          summary: "HA pair member {{ $labels.instance }} is not serving and is waiting for its peer"
+          description: "The API server that uses this member cannot read or write. Run `kedge pair status` to see how to restore service."
           runbook_url: "docs/alerts.md#kedgepairwaits"
       - alert: KedgePairAlone
         expr: kedge_pair_alone == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "kedge on {{ $labels.instance }} leads its pair alone"
-          description: "What is written now is on one disk only. The other box is off, out of reach, or has no room."
+          summary: "the HA pair is degraded: leader {{ $labels.instance }} has no in-sync follower"
+          description: "New writes are on one disk only. The other member is down, unreachable or out of disk space."
           runbook_url: "docs/alerts.md#kedgepairalone"
       - alert: KedgePairUnsure
         expr: kedge_pair_unsure == 1
         labels: {severity: warning}
         annotations:
-          summary: "kedge on {{ $labels.instance }} leads without a yes of the witness"
-          description: "If the other box went on as well, both have written apart."
+          summary: "HA pair member {{ $labels.instance }} is leading without quorum"
+          description: "The member has no witness vote. If the other member is also leading, the pair has a split brain."
           runbook_url: "docs/alerts.md#kedgepairunsure"
       - alert: KedgePairSlow
         expr: rate(kedge_pair_settle_seconds_sum[5m]) / (rate(kedge_pair_settle_seconds_count[5m]) > 0) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "writes to {{ $labels.instance }} wait {{ $value | humanizeDuration }} for the other box"
-          description: "Its disk is slow, or the cable between the two."
+          summary: "writes to {{ $labels.instance }} wait {{ $value | humanizeDuration }} for replication to the follower"
+          description: "The follower's disk or the replication link is slow."
           runbook_url: "docs/alerts.md#kedgepairslow"
       - alert: KedgePairWitnessSilent
         expr: kedge_pair_witness_answers == 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the witness does not answer kedge on {{ $labels.instance }}"
-          description: "Nothing stands still yet. If a box dies as well, the other one may wait for it."
+          summary: "HA pair member {{ $labels.instance }} cannot reach the witness"
+          description: "Service is not affected yet, but automatic failover may be impossible if a member fails."
           runbook_url: "docs/alerts.md#kedgepairwitnesssilent"

@@ -127,7 +127,7 @@ tests:
           - exp_labels: {severity: warning, job: kedge, instance: a, file: cert-file}
             exp_annotations:
               summary: "the cert-file of kedge on a expires in 9d 0h 40m 0s"
-              description: "From then on clients refuse the server, or the server its clients."
+              description: "After the certificate expires, TLS connections between kedge and its clients fail."
               runbook_url: "docs/alerts.md#kedgecertificateexpires"
       - alertname: KedgeControlPlaneCertificateExpires
         eval_time: 300m
@@ -138,7 +138,7 @@ tests:
           - exp_labels: {severity: warning, job: kedge, instance: a, file: /etc/kubernetes/pki/apiserver.crt}
             exp_annotations:
               summary: "/etc/kubernetes/pki/apiserver.crt on a expires in 88d 21h 20m 0s"
-              description: "It is Kubernetes' own. From then on its control plane stands still. `kedge doctor` there names the command that renews it."
+              description: "After this Kubernetes certificate expires, the control plane stops working. Run `kedge doctor` on the machine to get the renewal command."
               runbook_url: "docs/alerts.md#kedgecontrolplanecertificateexpires"
       - alertname: KedgeBackupTooOld
         eval_time: 2000m
@@ -148,8 +148,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kedge, instance: a}
             exp_annotations:
-              summary: "the newest backup of kedge on a is older than 2 days"
-              description: "Or none was ever made. If the disk dies now, all that was written since is gone."
+              summary: "kedge on a has no backup from the last 2 days"
+              description: "If the disk fails now, all writes since the last backup are lost, or all data if there is no backup."
               runbook_url: "docs/alerts.md#kedgebackuptooold"
 
   - name: sync

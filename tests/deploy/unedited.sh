@@ -51,7 +51,7 @@ ok "an apiserver starts on it" cluster apiserver http://127.0.0.1:2379
 ok "and writes" writes before
 before=$(settings) process=$(apiserver)
 ok "an upgrade goes through, and asks nobody" install new
-ok "it says who gets in" grep -q 'every user of this machine may read' "$work/dpkg.log"
+ok "it says who gets in" grep -q 'every user of this machine can read' "$work/dpkg.log"
 ok "the configuration is what it was" [ "$(settings)" = "$before" ]
 ok "the apiserver writes on" until_true 60 writes after
 ok "with what it had" has before
