@@ -192,7 +192,8 @@ static enum err random_letters(char *to)
 		uint8_t byte;
 
 		if (getrandom(&byte, 1, 0) != 1)
-			return fault(ERR_STORAGE, "no random numbers: %s", strerror(errno));
+			return fault(ERR_STORAGE, "cannot generate random numbers: %s",
+				     strerror(errno));
 		if (byte < 256 / count * count)
 			to[i++] = letters[byte % count];
 	}

@@ -48,18 +48,22 @@ static bool write_raft(const struct metrics_sources *sources, const struct store
 		{"etcd_server_leader_changes_seen_total", COUNTER,
 		 "The number of leader changes seen.", (double)leader->changes},
 		{"etcd_server_proposals_committed_total", GAUGE,
-		 "The total number of consensus proposals committed: here, writes made durable.",
+		 "The total number of consensus proposals committed. In kedge, the number of "
+		 "durable writes.",
 		 writes},
 		{"etcd_server_proposals_applied_total", GAUGE,
 		 "The total number of consensus proposals applied.", writes},
 		{"etcd_server_proposals_pending", GAUGE,
-		 "The current number of pending proposals to commit: writes queued for the writer.",
+		 "The current number of pending proposals to commit. In kedge, the number of "
+		 "queued writes.",
 		 (double)stats->pending_ops},
 		{"etcd_server_proposals_failed_total", COUNTER,
-		 "The total number of failed proposals seen: commits that the disk did not take.",
+		 "The total number of failed proposals seen. In kedge, the number of failed "
+		 "commits.",
 		 (double)stats->commits_failed},
 		{"etcd_server_slow_apply_total", COUNTER,
-		 "The total number of slow apply requests: commits over 100 ms.",
+		 "The total number of slow apply requests. In kedge, the number of commits that "
+		 "took over 100 ms.",
 		 (double)stats->slow_commits},
 		{"etcd_server_slow_read_indexes_total", COUNTER,
 		 "The total number of pending read indexes not in sync with leader's.", 0},
@@ -97,17 +101,20 @@ static bool write_server(const struct metrics_sources *sources, const struct sto
 		{"kedge_client_connections_total", COUNTER, "Client connections accepted.",
 		 (double)net.connections_total},
 		{"kedge_client_connections_refused_total", COUNTER,
-		 "Client connections refused: TLS failures, or no room.",
+		 "Client connections refused because of a TLS failure or the connection limit.",
 		 (double)net.connections_refused},
 		{"kedge_client_connections_displaced_total", COUNTER,
-		 "Client connections that had asked nothing and gave way to others.",
+		 "Client connections closed before their first request to free capacity for new "
+		 "connections.",
 		 (double)net.strangers_closed},
-		{"kedge_request_memory_bytes", GAUGE, "Memory of requests in progress.",
-		 (double)net.memory_bytes},
+		{"kedge_request_memory_bytes", GAUGE,
+		 "Memory used by requests in progress, in bytes.", (double)net.memory_bytes},
 		{"kedge_request_memory_closed_total", COUNTER,
-		 "Connections closed because they held most of it.", (double)net.memory_closed},
+		 "Connections closed because they used the most request memory when the limit was "
+		 "reached.",
+		 (double)net.memory_closed},
 		{"kedge_request_memory_refused_total", COUNTER,
-		 "Requests refused after waiting for it.", (double)net.memory_refused},
+		 "Requests refused after waiting for request memory.", (double)net.memory_refused},
 	};
 
 	return WRITE(rows, out);
@@ -183,13 +190,14 @@ static bool write_store(const struct store *store, const struct store_stats *sta
 		 "The number of renewed leases seen by the leader.", (double)stats->leases_renewed},
 		{"etcd_debugging_server_lease_expired_total", COUNTER,
 		 "The total number of expired leases.", (double)stats->leases_expired},
-		{"kedge_value_cache_bytes", GAUGE, "Values kept in memory.",
+		{"kedge_value_cache_bytes", GAUGE, "Size of the in-memory value cache in bytes.",
 		 (double)stats->value_cache_bytes},
-		{"kedge_value_cache_hits_total", COUNTER, "Values found in memory.",
-		 (double)stats->value_cache_hits},
-		{"kedge_value_cache_misses_total", COUNTER, "Values read from the database.",
+		{"kedge_value_cache_hits_total", COUNTER,
+		 "Values read from the in-memory value cache.", (double)stats->value_cache_hits},
+		{"kedge_value_cache_misses_total", COUNTER,
+		 "Values read from the database because they were not in the value cache.",
 		 (double)stats->value_cache_misses},
-		{"kedge_leases", GAUGE, "Leases that live.", (double)stats->lease_count},
+		{"kedge_leases", GAUGE, "Number of active leases.", (double)stats->lease_count},
 		{"kedge_commits_total", COUNTER, "Group commits made durable.",
 		 (double)stats->commits},
 	};
@@ -236,7 +244,8 @@ static bool write_hub(struct hub *hub, struct buffer *out)
 		{"etcd_debugging_mvcc_pending_events_total", GAUGE,
 		 "Total number of pending events to be sent.", (double)stats.pending_events},
 		{"kedge_watch_pending_bytes", GAUGE,
-		 "Memory held by events waiting for slow clients.", (double)stats.pending_bytes},
+		 "Memory used by watch events that are queued for slow clients, in bytes.",
+		 (double)stats.pending_bytes},
 	};
 
 	return WRITE(rows, out);
@@ -261,10 +270,12 @@ static bool write_process(struct buffer *out)
 		 "Start time of the process since unix epoch in seconds.", process_start_seconds()},
 		{"os_fd_used", GAUGE, "The number of used file descriptors.", used},
 		{"os_fd_limit", GAUGE, "The file descriptor limit.", (double)limit.rlim_cur},
-		{"kedge_log_lines_lost_total", COUNTER, "Lines of the log that nobody took.",
+		{"kedge_log_lines_lost_total", COUNTER,
+		 "Log lines dropped because the log reader did not keep up.",
 		 (double)log_writer_lost()},
 		{"kedge_audit_lines_lost_total", COUNTER,
-		 "Lines of --audit-log-path that could not be written.", (double)audit_file_lost()},
+		 "Audit entries that could not be written to --audit-log-path.",
+		 (double)audit_file_lost()},
 	};
 
 	return WRITE(rows, out);
@@ -278,8 +289,8 @@ static bool write_expiry(struct vitals *vitals, struct buffer *out)
 
 	vitals_expiry(vitals, &certificate_s, &ca_s);
 	ok = buffer_append_format(out,
-				  "# HELP %s When a certificate of the client port expires.\n"
-				  "# TYPE %s gauge\n",
+				  "# HELP %s Unix time at which a certificate of the client port "
+				  "expires.\n# TYPE %s gauge\n",
 				  name, name);
 	if (ok && certificate_s)
 		ok = buffer_append_format(out, "%s{file=\"cert-file\"} %lld\n", name,
@@ -295,11 +306,11 @@ static bool write_kube_expiry(struct vitals *vitals, struct buffer *out)
 {
 	const char *name = "kedge_control_plane_certificate_expiry_timestamp_seconds";
 	struct kube_certificates kube;
-	bool ok = buffer_append_format(out,
-				       "# HELP %s When a certificate of the Kubernetes control"
-				       " plane on this machine expires.\n"
-				       "# TYPE %s gauge\n",
-				       name, name);
+	bool ok =
+		buffer_append_format(out,
+				     "# HELP %s Unix time at which a certificate of the Kubernetes "
+				     "control plane on this machine expires.\n# TYPE %s gauge\n",
+				     name, name);
 
 	vitals_kube(vitals, &kube);
 	for (size_t i = 0; ok && i < kube.count; i++)
@@ -316,18 +327,21 @@ static bool write_vitals(struct vitals *vitals, struct buffer *out)
 	vitals_health(vitals, &health);
 
 	const struct row rows[] = {
-		{"kedge_disk_free_bytes", GAUGE, "Free space on the disk with the data.",
+		{"kedge_disk_free_bytes", GAUGE, "Free bytes on the data disk.",
 		 (double)health.disk_free_bytes},
-		{"kedge_disk_bytes", GAUGE, "Size of that disk.", (double)health.disk_bytes},
+		{"kedge_disk_bytes", GAUGE, "Total size of the data disk in bytes.",
+		 (double)health.disk_bytes},
 		{"kedge_disk_written_bytes_total", COUNTER,
-		 "Bytes that this process caused to be written: what wears out flash.",
+		 "Bytes that this process wrote to storage. Use it to estimate flash wear.",
 		 process_written_bytes()},
 		{"kedge_backup_timestamp_seconds", GAUGE,
-		 "When the newest backup was made; 0: never.",
+		 "Unix time of the latest backup; 0 if there is none.",
 		 (double)health.backup_timestamp_seconds},
-		{"kedge_nospace_alarm", GAUGE, "Whether writes are refused for want of space.",
+		{"kedge_nospace_alarm", GAUGE,
+		 "1 if the NOSPACE alarm is raised, so writes are refused.",
 		 (double)health.nospace_alarm},
-		{"kedge_corrupt_alarm", GAUGE, "Whether the data was found damaged.",
+		{"kedge_corrupt_alarm", GAUGE,
+		 "1 if the CORRUPT alarm is raised because data corruption was detected.",
 		 (double)health.corrupt_alarm},
 	};
 

@@ -181,17 +181,16 @@ void call_relay_source(struct call *call, uint64_t message_bytes, const struct c
 	if (bytes_max && message_bytes > bytes_max) {
 		if (source->close)
 			source->close(source->context);
-		snprintf(
-			text, sizeof(text),
-			"kedge: the answer has %llu bytes, %zu at most here: ask for less at once, "
-			"or by gRPC",
-			(unsigned long long)message_bytes, bytes_max);
+		snprintf(text, sizeof(text),
+			 "kedge: the response has %llu bytes, but the limit is %zu. Request less "
+			 "data, or use gRPC",
+			 (unsigned long long)message_bytes, bytes_max);
 		call_relay_answer(call, STATUS_RESOURCE_EXHAUSTED, text, NULL);
 		return;
 	}
 	e = message_bytes <= all.bytes_max && buffer_reserve(&all, (size_t)message_bytes)
 		    ? ERR_OK
-		    : fault(ERR_NOMEM, "an answer that is passed on");
+		    : fault(ERR_NOMEM, "a forwarded response");
 
 	while (!e && all.size < message_bytes)
 		e = source->produce(source->context, &all, (size_t)message_bytes - all.size);
@@ -286,12 +285,11 @@ enum err call_relay(struct loop *loop, const struct server_config *server, struc
 	struct call *call = relayed_new(loop, server);
 
 	if (!call)
-		return fault(ERR_NOMEM, "a request that was passed on");
+		return fault(ERR_NOMEM, "a forwarded request");
 	if (!relayed_fill(call, relay)) {
 		call->way = NULL;
 		call_release(call);
-		return fault(ERR_NOMEM, "a request of %zu bytes that was passed on",
-			     relay->message.size);
+		return fault(ERR_NOMEM, "a forwarded request of %zu bytes", relay->message.size);
 	}
 	call_recount(call);
 	relay->call = call;

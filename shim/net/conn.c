@@ -417,7 +417,7 @@ bool conn_accept(const struct conn_origin *origin, uv_stream_t *listener)
 	}
 	format_peer(conn);
 	if (!conn_has_room(conn)) {
-		conn_reject(conn, "too many connections, raise the limit of open files");
+		conn_reject(conn, "too many connections; raise the open file limit");
 		conn_drop(conn);
 		return true;
 	}

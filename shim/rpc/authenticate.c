@@ -76,7 +76,8 @@ static void on_checked(struct call *call, enum err e)
 	const struct may *may;
 
 	if (e == ERR_AUTH_FAILED)
-		log_warn("a user gave a wrong password", LOG_STRING("user", login->request->name),
+		log_warn("authentication failed: invalid user name or password",
+			 LOG_STRING("user", login->request->name),
 			 LOG_STRING("client", call_peer(call).address));
 	if (!e)
 		e = asker_users(rpc_of(call), &may);

@@ -258,7 +258,7 @@ static const char *check_non_learner(const struct http_endpoints *endpoints)
 /* At once, and of this disk alone: linearizable_read waits, also for the other box of a pair. */
 static const char *check_disk(const struct http_endpoints *endpoints)
 {
-	return endpoints->is_stalled(endpoints->context) ? "a commit waits for the disk" : NULL;
+	return endpoints->is_stalled(endpoints->context) ? "a commit is stalled on the disk" : NULL;
 }
 
 static const struct check checks[] = {

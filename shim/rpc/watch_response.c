@@ -152,7 +152,8 @@ static enum err measure(const struct watch_voice *voice, const struct hub_item *
 		    size + more + (is_all ? 0 : FLAG_SIZE) >= voice->fragment_bytes)
 			break;
 		if (more > MESSAGE_BYTES_MAX - size)
-			return fault(ERR_NOMEM, "the events of one revision exceed a message");
+			return fault(ERR_NOMEM,
+				     "the events of one revision exceed the maximum message size");
 		size += more;
 		cursor_step(item, &at);
 	}

@@ -68,11 +68,10 @@ static bool check_data_dir(const struct preflight *preflight)
 	if (!preflight_directory(preflight, CONFIG_data_dir, config->data_dir, true))
 		return false;
 	if (has_data(config->data_dir, "member/snap/db"))
-		preflight_refuse(
-			preflight, CONFIG_data_dir,
-			"%.400s holds the data of an etcd, which kedge does not read; choose"
-			" another directory and copy the data with `kedge import`",
-			config->data_dir);
+		preflight_refuse(preflight, CONFIG_data_dir,
+				 "%.400s contains etcd data, which kedge cannot use directly; "
+				 "choose another directory and copy the data with `kedge import`",
+				 config->data_dir);
 	else if (!has_data(config->data_dir, STORE_DB_NAME) &&
 		 members_refuse(config, why, sizeof(why)))
 		preflight_refuse(preflight, CONFIG_data_dir, "%s", why);

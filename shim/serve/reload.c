@@ -17,7 +17,8 @@ static void log_mistakes(const struct findings *findings)
 		if (findings->list[i].level != FINDING_WRONG)
 			continue;
 		finding_line(&findings->list[i], line, sizeof(line));
-		log_error("the configuration is wrong, keeping the former one",
+		log_error("cannot reload the configuration: it is invalid; keeping the previous "
+			  "configuration",
 			  LOG_STRING("error", line));
 	}
 }
@@ -36,7 +37,7 @@ static void take_log_level(struct program *program, const struct config *fresh)
 	}
 	free(former);
 	log_set_level(level);
-	log_info("another log level is in effect", LOG_STRING("log-level", fresh->log_level));
+	log_info("changed the log level", LOG_STRING("log-level", fresh->log_level));
 }
 
 /* Of the rest people should know that it was heard, and not done. */
@@ -54,7 +55,8 @@ static void name_the_rest(const struct config *now, const struct config *fresh)
 						 config_flag((enum config_option)i));
 	}
 	if (used)
-		log_warn("these options changed and take a restart", LOG_STRING("options", names));
+		log_warn("changed options take effect only after a restart",
+			 LOG_STRING("options", names));
 }
 
 void program_reload(struct program *program)

@@ -155,12 +155,13 @@ static void log_ready_quietly(const struct program *program)
 static int stopped_by_fault(enum err e)
 {
 	if (e == ERR_DAMAGED) {
-		log_error("stopped by damage in the data: see `kedge check`, then `kedge repair` or"
-			  " restore a snapshot into a fresh --data-dir",
+		log_error("stopped because the data is corrupt. Run `kedge check` and then `kedge "
+			  "repair`, or restore a snapshot into a new --data-dir",
 			  LOG_STRING("error", err_text(e)));
 		return EXIT_DAMAGED;
 	}
-	log_error("stopped by a fault of the store; restart serves what is on the disk",
+	log_error("stopped because of a storage error. After a restart, kedge serves the data that "
+		  "reached the disk",
 		  LOG_STRING("error", err_text(e)));
 	return EXIT_FAULT;
 }

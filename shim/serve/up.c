@@ -35,7 +35,7 @@ static bool parse_urls(struct program *program)
 		  url_list_init(&program->advertise_urls, config->advertise_client_urls);
 
 	url_list_sort(&program->advertise_urls);
-	return ok || say(program, "too many listen URLs: 64 of a kind at most");
+	return ok || say(program, "too many listen URLs: each option accepts at most 64");
 }
 
 static void tell_health(void *context, struct health *ret_health)
@@ -85,7 +85,7 @@ static bool open_store(struct program *program)
 	if (members_refuse(&program->config, why, sizeof(why)))
 		config.refuses_new = why;
 	if (program->config.light_writes && program->pair)
-		log_info("light-writes has no effect on a pair");
+		log_info("light-writes has no effect in an HA pair");
 	else if (program->config.light_writes)
 		config.light = heartbeat_judge;
 	if (program->sync)
@@ -142,7 +142,7 @@ static bool open_rpc(struct program *program)
 
 	if (!peer_urls_init(&program->peer_urls, config->data_dir,
 			    config->initial_advertise_peer_urls))
-		return say(program, "too many peer URLs: 64 at most");
+		return say(program, "too many peer URLs: the limit is 64");
 	if (program->peer_urls.count)
 		rpc.peer_urls = program->peer_urls.urls;
 	e = tokens_of(config, &rpc, program->problem, sizeof(program->problem));
@@ -234,7 +234,8 @@ static bool open_control(struct program *program)
 	free(path);
 	/* A cluster must not stand still because a folder for people has no room. */
 	if (e == ERR_NO_SPACE) {
-		log_error("`kedge status` and its like get no answer until a restart",
+		log_error("cannot create the control socket; commands such as `kedge status` will "
+			  "not work until a restart",
 			  LOG_STRING("error", program->problem));
 		program->problem[0] = 0;
 		return true;
@@ -263,7 +264,7 @@ static void open_admin(struct program *program)
 	char problem[SERVER_PROBLEM_BYTES] = "";
 
 	if (admin_open(program, &tls, &program->admin, problem))
-		log_error("there is no status page (--listen-admin-urls)",
+		log_error("cannot serve the status page (--listen-admin-urls)",
 			  LOG_STRING("error", problem));
 }
 

@@ -202,7 +202,8 @@ static enum err new_lease_id(const struct batch *batch, int64_t *ret_id)
 
 	do {
 		if (getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id))
-			return fault(ERR_STORAGE, "no random numbers: %s", strerror(errno));
+			return fault(ERR_STORAGE, "cannot generate random numbers: %s",
+				     strerror(errno));
 		id &= INT64_MAX;
 	} while (!id || lease_group_has(&batch->leases, id));
 	*ret_id = id;

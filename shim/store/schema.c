@@ -67,25 +67,26 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 	int code = sqlite3_errcode(db) & 0xff;
 
 	if (code == SQLITE_NOTADB)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "%s is not a kedge database, or its first page is damaged:"
-				      " choose another --data-dir, or restore a snapshot into a"
-				      " fresh one",
-				      path);
+		return schema_problem(
+			problem, ERR_DAMAGED,
+			"cannot open %s: it is not a kedge database, or its first page is corrupt. "
+			"Choose another --data-dir, or restore a snapshot into a new one",
+			path);
 	if (code == SQLITE_CANTOPEN || code == SQLITE_PERM || code == SQLITE_READONLY)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be opened for reading and writing (%s): check its"
-				      " owner and mode, and those of its folder",
+				      "cannot open %s for reading and writing: %s. Check the owner "
+				      "and permissions of the file and its directory",
 				      path, sqlite3_errmsg(db));
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "%s is damaged (%s): see what `kedge check` says, or restore"
-				      " a snapshot into a fresh --data-dir",
-				      path, sqlite3_errmsg(db));
-	return schema_problem(problem, ERR_STORAGE,
-			      "%s cannot be read (%s): check the disk, the file's owner and its"
-			      " mode",
-			      path, sqlite3_errmsg(db));
+		return schema_problem(
+			problem, ERR_DAMAGED,
+			"cannot open %s: the database is corrupt (%s). Run `kedge check` for "
+			"details, or restore a snapshot into a new --data-dir",
+			path, sqlite3_errmsg(db));
+	return schema_problem(
+		problem, ERR_STORAGE,
+		"cannot read %s: %s. Check the disk, and the owner and permissions of the file",
+		path, sqlite3_errmsg(db));
 }
 
 static enum err probe_open(sqlite3 *db, const char *path, bool *ret_fresh, char *problem)
@@ -100,14 +101,15 @@ static enum err probe_open(sqlite3 *db, const char *path, bool *ret_fresh, char 
 		return probe_failed(db, path, problem);
 	if (application == SCHEMA_APPLICATION_ID && version > SCHEMA_VERSION)
 		return schema_problem(problem, ERR_STORAGE,
-				      "%s was written by a newer kedge (schema %lld, this one knows"
-				      " %d): run that version, or restore a snapshot made by this"
-				      " one",
+				      "cannot open %s: it was written by a newer kedge (schema "
+				      "%lld; this version supports %d). Run the newer version, or "
+				      "restore a snapshot that this version created",
 				      path, (long long)version, SCHEMA_VERSION);
 	if (application != SCHEMA_APPLICATION_ID && tables)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is %s, not kedge's: choose another --data-dir", path,
-				      kine ? "a kine database" : "the database of another program");
+		return schema_problem(
+			problem, ERR_STORAGE,
+			"cannot open %s: it is %s, not a kedge database. Choose another --data-dir",
+			path, kine ? "a kine database" : "another program's database");
 	*ret_fresh = tables == 0;
 	return ERR_OK;
 }
@@ -121,15 +123,18 @@ enum err schema_probe(const char *path, bool *ret_fresh, char problem[STORE_PROB
 	conn_configure_library();
 	if (stat(path, &stat_buffer)) {
 		if (errno != ENOENT)
-			return schema_problem(problem, ERR_STORAGE,
-					      "%s cannot be looked at (%s): check owner and mode",
-					      path, strerror(errno));
+			return schema_problem(
+				problem, ERR_STORAGE,
+				"cannot access %s: %s. Check its owner and permissions", path,
+				strerror(errno));
 		*ret_fresh = true;
 		return ERR_OK;
 	}
 	if (!S_ISREG(stat_buffer.st_mode))
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is not a file: choose another --data-dir", path);
+		return schema_problem(
+			problem, ERR_STORAGE,
+			"cannot open %s: it is not a regular file. Choose another --data-dir",
+			path);
 	if (sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, PAGES_VFS) !=
 	    SQLITE_OK)
 		e = probe_failed(db, path, problem);
@@ -147,7 +152,8 @@ enum err schema_identity_new(struct store_identity *ret_identity)
 
 	while (!identity.cluster_id || !identity.member_id)
 		if (getrandom(&identity, sizeof(identity), 0) != (ssize_t)sizeof(identity))
-			return fault(ERR_STORAGE, "no random numbers: %s", strerror(errno));
+			return fault(ERR_STORAGE, "cannot generate random numbers: %s",
+				     strerror(errno));
 	identity.term = 0;
 	*ret_identity = identity;
 	return ERR_OK;
@@ -237,11 +243,11 @@ enum err schema_numbers_read(struct conn *conn, struct schema_numbers *ret_numbe
 const char *schema_numbers_flaw(const struct schema_numbers *numbers)
 {
 	if (!numbers->identity.cluster_id || !numbers->identity.member_id)
-		return "the identity is missing";
+		return "the cluster ID or member ID is missing";
 	if (numbers->head < 1 || numbers->head > REV_MAIN_MAX)
-		return "there is no such revision as the newest";
+		return "the current revision is out of range";
 	if (numbers->compacted < NEVER_COMPACTED || numbers->compacted > numbers->head)
-		return "what is compacted is newer than all there is";
+		return "the compacted revision is out of range";
 	return NULL;
 }
 
@@ -256,8 +262,7 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers)
 	flaw = schema_numbers_flaw(&numbers);
 	if (flaw)
 		return fault(ERR_DAMAGED,
-			     "the settings of the database are damaged, %s: restore a snapshot",
-			     flaw);
+			     "the database settings are corrupt: %s. Restore a snapshot", flaw);
 	e = row_crc_upgrade(conn);
 	if (e)
 		return e;

@@ -30,9 +30,10 @@ static enum err make_private(const char *db_path, char *problem)
 	int fd = open(db_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s cannot be made (%s): check owner and mode of the folder",
-				      db_path, strerror(errno));
+		return schema_problem(
+			problem, ERR_STORAGE,
+			"cannot create %s: %s. Check the owner and permissions of the directory",
+			db_path, strerror(errno));
 	close(fd);
 	return ERR_OK;
 }
@@ -43,22 +44,22 @@ static enum err explain(const char *db_path, enum err e, char *problem)
 	char who[64];
 
 	if (e == ERR_NO_SPACE)
-		return schema_problem(problem, e, "%s cannot be written: the disk is full",
-				      db_path);
+		return schema_problem(
+			problem, e, "cannot write %s: the disk is full. Free some space", db_path);
 	if (e == ERR_READ_ONLY)
-		return schema_problem(problem, e,
-				      "%s cannot be written: its file system is read-only; dmesg"
-				      " says why",
-				      db_path);
+		return schema_problem(
+			problem, e,
+			"cannot write %s: its file system is read-only. Check dmesg for the cause",
+			db_path);
 	if (e != ERR_LOCKED)
 		return schema_problem(problem, e,
-				      "%s cannot be opened (%s), see the log: check the disk, or"
-				      " restore a snapshot into a fresh --data-dir",
+				      "cannot open %s: %s. Check the log and the disk, or restore "
+				      "a snapshot into a new --data-dir",
 				      db_path, err_text(e));
 	rival_words(db_path, RIVAL_WRITES, who, sizeof(who));
 	return schema_problem(problem, e,
-			      "%s is locked by %s, as sqlite3 and VACUUM do: end it, or wait until"
-			      " it is done",
+			      "cannot open %s: it is locked by %s (for example with an sqlite3 "
+			      "transaction or VACUUM). Stop that process, or wait for it to finish",
 			      db_path, who);
 }
 
@@ -140,7 +141,10 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 		e = writer_new(store, conn, numbers.swept, &store->writer);
 	if (!e)
 		e = writer_measure(store->writer);
-	return e ? schema_problem(problem, e, "%s, see the log", err_text(e)) : ERR_OK;
+	return e ? schema_problem(problem, e,
+				  "cannot open the database: %s. See the log for details",
+				  err_text(e))
+		 : ERR_OK;
 }
 
 static void init_locks(struct store *store)
@@ -185,7 +189,7 @@ enum err store_open(const struct store_config *config, struct store **ret_store,
 	atomic_init(&store->guard_published, 1);
 	init_locks(store);
 	schema_problem(problem, ERR_OK,
-		       "out of memory, see the log"); /* unless something else is */
+		       "cannot open the database: out of memory"); /* unless something else is */
 	e = conn_library_problem()
 		    ? schema_problem(problem, ERR_STORAGE, "%s", conn_library_problem())
 		    : fill_paths(store, config);

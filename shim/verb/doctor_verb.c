@@ -77,7 +77,7 @@ static void print_text(const struct findings *findings)
 {
 	static const char *const marks[] = {[FINDING_OK] = "ok     ",
 					    [FINDING_WARNING] = "WARNING",
-					    [FINDING_WRONG] = "WRONG  "};
+					    [FINDING_WRONG] = "ERROR  "};
 
 	for (int level = FINDING_OK; level <= FINDING_WRONG; level++)
 		for (size_t i = 0; i < findings->count; i++) {
@@ -92,7 +92,7 @@ static void print_text(const struct findings *findings)
 			plain_line(stdout, "%s  %s", marks[level], line);
 			if (mend)
 				plain_line(stdout, "%s  %s",
-					   level == FINDING_OK ? "       " : "     do", mend);
+					   level == FINDING_OK ? "       " : "    fix", mend);
 		}
 }
 

@@ -110,7 +110,7 @@ stop
 timeout 10 "$kedge" serve --data-dir "$work/compacting" --listen-client-urls "$url" --advertise-client-urls "$url" \
 	--auto-compaction-retention soon 2>"$work/second"
 ok "a retention that is none is refused" [ $? = 2 ]
-ok "and named" says 'auto-compaction-retention: "soon"' "$work/second"
+ok "and named" says 'auto-compaction-retention: .*"soon"' "$work/second"
 start "$work/data"
 
 # --- bad input to the port ------------------------------------------------------------------------
@@ -236,7 +236,7 @@ if unshare -m true 2>/dev/null; then
 		exec timeout 10 "$1" serve --data-dir "$0" --listen-client-urls "$2" --advertise-client-urls "$2"' \
 		"$work/full" "$kedge" "$plain" 2>"$work/second"
 	ok "a full disk ends the start" [ $? = 1 ]
-	ok "and is named" says 'kedge.lock cannot be written (No space left on device)' "$work/second"
+	ok "and is named" says 'kedge.lock: No space left on device' "$work/second"
 fi
 ok "serves TLS and a unix socket" start "$work/tls" --listen-client-urls "$url,unix://$sock" \
 	--cert-file "$work/server.crt" --key-file "$work/server.key" \
@@ -289,15 +289,15 @@ ok "a hub with rules serves" logs 'ready to serve client requests'
 reloadable debug 'max-txn-ops: 7'
 printf 'rules:\n  - {key: secrets, flow: up, why: they go}\n' >"$work/live.yaml"
 kill -HUP $pid
-ok "a reload takes over the log level" logs 'another log level is in effect'
+ok "a reload takes over the log level" logs '"log-level": *"debug"'
 ok "and the rules" logs 'other rules are in effect'
-ok "and names what takes a restart" logs 'take a restart.*max-txn-ops"'
+ok "and names what takes a restart" logs 'a restart.*max-txn-ops"'
 printf 'rules:\n  - {key: secrets, flow: sideways}\n' >"$work/live.yaml"
 kill -HUP $pid
 ok "wrong rules are named, and the former stay" logs 'keeping the former rules.*sideways'
 reloadable loud
 kill -HUP $pid
-ok "a wrong configuration, too" logs 'keeping the former one.*line 4: log-level'
+ok "a wrong configuration, too" logs 'configuration.*line 4: log-level'
 ok "and it serves on" [ "$(curl -s $url/livez)" = ok ]
 stop
 
@@ -438,7 +438,7 @@ put
 kill -9 "$pid"
 wait "$pid" 2>/dev/null
 "$kedge" repair --data-dir "$work/read" --from "$work/sound" >"$work/out" 2>&1
-ok "a repair leaves what another process reads" says 'another process reads' "$work/out"
+ok "a repair leaves what another process reads" says 'another process is reading' "$work/out"
 timeout 20 sh -c ': >"$1"' - "$work/enough"
 wait $reader
 "$kedge" repair --data-dir "$work/read" --from "$work/sound" >"$work/out" 2>&1
