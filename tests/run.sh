@@ -16,6 +16,8 @@ part http2 tests/commandline/http2.sh
 part doors tests/commandline/doors.sh
 part files tests/commandline/files.py
 part verbs_pair tests/commandline/pair.sh
+part pair_cluster tests/commandline/cluster.sh
+part witness tests/commandline/witness.py build/kedge
 part doctor tests/commandline/doctor.sh
 part authentication tests/commandline/authentication.sh
 part setback tests/commandline/set_back.sh
