@@ -81,6 +81,8 @@ bool step_yield_to_descendant(struct rules *rules, struct rules_order *order)
 	if (!rules->facts.level || rules->facts.unsure || kin->own_is_chosen ||
 	    (rules->role != PAIR_WAITS && rules->role != PAIR_ALONE))
 		return false;
+	if (!rules->facts.alone && rules->other.alone)
+		return false; /* an ordinary failover: this member joins */
 	if (!kin->other_claims || !kin->other_needs_file || kin->other_is_chosen)
 		return false;
 	if (kin->own == SURPLUS_DATA && (!rules->facts.alone || rules->other.alone ||

@@ -8,9 +8,9 @@
 
 #include "shim/pair/adopt_copy.h"
 #include "shim/pair/pair_internal.h"
-#include "shim/store/seen.h"
 #include "sync/ledger/journal.h"
 
+#define SEEN_NAME "kedge.seen" /* of shim/store/seen.h, whose struct clashes with the simulator */
 #define WITNESS 2	     /* index of the witness's images */
 #define NOTICE_MS 120000     /* several questions to the witness, by a slow clock */
 #define BOOT_GAP_MS_MAX 20000 /* shorter than the policy `available` waits */
