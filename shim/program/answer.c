@@ -24,7 +24,7 @@ static void answer(const struct answer_to *to, int exit_status, const char *name
 	if (fits)
 		control_answer(to->call, exit_status, buffer_bytes(&buffer));
 	else
-		control_answer(to->call, EXIT_FAILED, BYTES_LITERAL("kedge: memory is out\n"));
+		control_answer(to->call, EXIT_FAILED, BYTES_LITERAL("kedge: out of memory\n"));
 	buffer_fini(&buffer);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/program/control.h"
 
+#include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/base/plain.h"
 #include "shim/base/user_path.h"
@@ -218,7 +219,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *in)
 		if (count)
 			control->config.on_call(control->config.context, call, call->words, count);
 		else
-			control_answer(call, 2, BYTES_LITERAL("kedge: no verb\n"));
+			control_answer(call, 2, BYTES_LITERAL("kedge: the request is empty\n"));
 		return;
 	}
 	if (size)
@@ -292,10 +293,11 @@ static bool place_open(const char *path, struct place *ret_place,
 		return true;
 	}
 	if (!name || strlen(name) > CONTROL_NAME_BYTES_MAX) {
-		snprintf(problem, CONTROL_PROBLEM_BYTES,
-			 "the name of the control socket is longer than %d bytes: name a shorter"
-			 " one with --control-socket",
-			 CONTROL_NAME_BYTES_MAX - 1);
+		snprintf(
+			problem, CONTROL_PROBLEM_BYTES,
+			"cannot use the control socket: its name is longer than %d bytes. Specify a"
+			" shorter one with --control-socket",
+			CONTROL_NAME_BYTES_MAX - 1);
 		return false;
 	}
 	folder = strndup(path, (size_t)(name - path));
@@ -303,7 +305,7 @@ static bool place_open(const char *path, struct place *ret_place,
 		ret_place->folder = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (ret_place->folder < 0)
 		snprintf(problem, CONTROL_PROBLEM_BYTES,
-			 "the folder of the control socket %s cannot be opened: %s", path,
+			 "cannot open the directory of the control socket %s: %s", path,
 			 strerror(errno));
 	free(folder);
 	snprintf(ret_place->address.sun_path, room, "/proc/self/fd/%d%s", ret_place->folder, name);
@@ -330,8 +332,8 @@ static enum err listen_at(struct control *control, char problem[CONTROL_PROBLEM_
 	if (fd >= 0) {
 		close(fd);
 		snprintf(problem, CONTROL_PROBLEM_BYTES,
-			 "another server answers at the control socket %s: stop it, or name another"
-			 " with --control-socket",
+			 "cannot create the control socket %s: another server answers there. Stop"
+			 " that server, or choose another path with --control-socket",
 			 control->config.path);
 		return ERR_STORAGE;
 	}
@@ -348,7 +350,7 @@ static enum err listen_at(struct control *control, char problem[CONTROL_PROBLEM_
 	if (!status)
 		status = uv_listen((uv_stream_t *)&control->server, 16, on_connection);
 	if (status)
-		snprintf(problem, CONTROL_PROBLEM_BYTES, "the control socket %s cannot be made: %s",
+		snprintf(problem, CONTROL_PROBLEM_BYTES, "cannot create the control socket %s: %s",
 			 control->config.path, strerror(-status));
 	if (status == -ENOSPC || status == -EDQUOT)
 		return ERR_NO_SPACE;
@@ -392,7 +394,7 @@ void control_free(struct control *control)
 
 /* --- the client's side ------------------------------------------------------------------------ */
 
-static bool send_words(int fd, char **words, int word_count)
+static bool send_words(int fd, const char *const *words, int word_count)
 {
 	struct buffer request = BUFFER_INIT(CONTROL_REQUEST_BYTES_MAX);
 	bool sent = true;
@@ -414,8 +416,8 @@ static bool send_words(int fd, char **words, int word_count)
 	return sent;
 }
 
-/* Copies what follows the first line; -1: there was none. */
-static int copy_answer(int fd)
+/* Passes on what follows the first line.  Returns the exit status, or -1 if there was none. */
+static int receive_answer(int fd, control_receive_fn *receive, void *context)
 {
 	char data[16384];
 	int exit_status = -1;
@@ -427,14 +429,18 @@ static int copy_answer(int fd)
 				data[at] = 0;
 				exit_status = (int)strtol(data, NULL, 10);
 			}
-		if (size > at)
-			fwrite(data + at, 1, (size_t)(size - at), exit_status ? stderr : stdout);
-		fflush(stdout); /* more may come much later */
+		if (size > at &&
+		    !receive(context, exit_status, bytes_of(data + at, (size_t)(size - at)))) {
+			plain_line(stderr, "kedge: cannot print the server's answer: %s",
+				   strerror(errno));
+			return EXIT_FAILED;
+		}
 	}
 	return exit_status;
 }
 
-int control_ask(const char *path, char **words, int word_count)
+int control_request(const char *path, const char *const *words, int word_count,
+		    control_receive_fn *receive, void *context)
 {
 	char problem[CONTROL_PROBLEM_BYTES];
 	struct place place;
@@ -442,24 +448,38 @@ int control_ask(const char *path, char **words, int word_count)
 
 	if (!place_open(path, &place, problem)) {
 		plain_line(stderr, "kedge: %s", problem);
-		return 1;
+		return EXIT_FAILED;
 	}
 	fd = connect_to(&place.address);
 	reason = errno;
 	place_close(&place);
 	if (fd < 0) {
-		plain_line(
-			stderr,
-			"kedge: no server answers at %s (%s): is `kedge serve` running, and is this"
-			" its --data-dir (or --control-socket)?",
-			path, strerror(reason));
-		return 1;
+		plain_line(stderr, "kedge: cannot connect to the server at %s: %s. %s", path,
+			   strerror(reason),
+			   reason == EACCES ? "Run the command as root or as the server's user."
+					    : "Check that `kedge serve` is running, and specify its"
+					      " --data-dir or --control-socket.");
+		return EXIT_FAILED;
 	}
 	if (send_words(fd, words, word_count))
-		exit_status = copy_answer(fd);
+		exit_status = receive_answer(fd, receive, context);
 	close(fd);
-	if (exit_status < 0)
-		fprintf(stderr,
-			"kedge: the server hung up before it answered; its log says more\n");
-	return exit_status < 0 ? 1 : exit_status;
+	if (exit_status >= 0)
+		return exit_status;
+	fputs("kedge: the server closed the connection before it answered. Check its log.\n",
+	      stderr);
+	return EXIT_FAILED;
+}
+
+bool control_print(void *context, int exit_status, struct bytes part)
+{
+	FILE *to = exit_status ? stderr : stdout;
+
+	(void)context;
+	return fwrite(part.data, 1, part.size, to) == part.size && !fflush(to);
+}
+
+int control_ask(const char *path, char **words, int word_count)
+{
+	return control_request(path, (const char *const *)words, word_count, control_print, NULL);
 }

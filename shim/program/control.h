@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* control.h - the local socket by which `kedge status` and the other verbs for people ask a running
+/* control.h - the local socket by which `kedge status` and similar commands reach a running
  * server.
  *
  *   client: each word and a NUL, then one more NUL        "status\0--output\0json\0\0"
@@ -62,8 +62,17 @@ void control_on_answered(struct control_call *call, control_answered_fn *fn, voi
  * call is still to be answered. */
 void control_on_gone(struct control_call *call, void (*on_gone)(void *context), void *context);
 
-/* The client's side, blocking: asks and copies the answer to stdout (stderr where the exit status
- * is not 0); returns the exit status, or EXIT_FAILED with a word on why nobody answered. */
+/* --- the client's side, which blocks ---------------------------------------------------------- */
+
+/* Receives the answer in parts.  False ends the request with an error. */
+typedef bool control_receive_fn(void *context, int exit_status, struct bytes part);
+
+/* Returns the server's exit status, or EXIT_FAILED after an error message on stderr. */
+int control_request(const char *path, const char *const *words, int word_count,
+		    control_receive_fn *receive, void *context);
+/* Copies a part to stdout, or to stderr if the exit status is not 0. */
+bool control_print(void *context, int exit_status, struct bytes part);
+/* control_request() with control_print(). */
 int control_ask(const char *path, char **words, int word_count);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* answers.c - what a running server tells people: each verb of `kedge` that asks, by its words. */
+/* answers.c - the server side of the commands that arrive on the control socket. */
 #include "shim/admin/status.h"
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"
@@ -10,6 +10,7 @@
 #include "shim/serve/internal.h"
 #include "shim/serve/paired.h"
 #include "shim/serve/reunited.h"
+#include "shim/serve/status_report.h"
 #include "shim/serve/waits.h"
 #include "shim/store/obstacle.h"
 #include "sync/daemon/asks.h"
@@ -47,8 +48,7 @@ static void answer_out(struct asked *asked, struct out *out)
 	enum err e = out_print(out, asked->to.form, &text);
 
 	if (e)
-		answer_text(asked, EXIT_FAILED,
-			    "kedge: the answer is too long, or memory is out\n");
+		answer_text(asked, EXIT_FAILED, "kedge: cannot send the answer: it is too large\n");
 	else
 		control_answer(asked->to.call, EXIT_OK, buffer_bytes(&text));
 	buffer_fini(&text);
@@ -93,18 +93,19 @@ static void say_off(const struct program *program, char text[OFF_BYTES])
 	snprintf(list, sizeof(list), "%s/sync/sites.txt", folder);
 	if (!enrol_self_open(folder, &self, problem) && self) {
 		enrol_self_identity(self, &identity);
+		snprintf(text, OFF_BYTES,
+			 "off until kedge is restarted: this server has joined a hub as the site %s"
+			 " since it started (systemctl restart kedge)",
+			 identity.name);
+	} else if (!access(list, F_OK)) {
 		snprintf(
 			text, OFF_BYTES,
-			"off until kedge is started again: since then this folder has joined a hub,"
-			" as the site %s (systemctl restart kedge)",
-			identity.name);
-	} else if (!access(list, F_OK)) {
-		snprintf(text, OFF_BYTES,
-			 "off: this folder has a list of sites, but kedge was started without"
-			 " --sync-listen, where they come to");
+			"off: the data directory has a list of sites, but kedge was started without"
+			" --sync-listen");
 	} else {
 		snprintf(text, OFF_BYTES,
-			 "off: this folder is no hub (--sync-listen) and joined none (kedge join)");
+			 "off: this server is neither a hub (--sync-listen) nor a site (kedge "
+			 "join)");
 	}
 	enrol_self_close(self);
 }
@@ -126,6 +127,7 @@ static void status(struct asked *asked)
 		say_off(asked->program, off);
 		out_format(&out, "sync", "%s", off);
 	}
+	status_report_problems(asked->program, asked->to.form, &out);
 	answer_out(asked, &out);
 }
 
@@ -150,21 +152,25 @@ static bool has_sync(struct asked *asked)
 	if (!asked->program->sync)
 		say_off(asked->program, text + strlen(text));
 	answer_error(&asked->to, EXIT_FAILED,
-		     asked->program->sync ? "this box does not lead its pair: ask the other one"
-					  : text);
+		     asked->program->sync
+			     ? "this member is not the leader of its pair. Run the command"
+			       " on the leader"
+			     : text);
 	return false;
 }
 
-/* Boxes that work apart have a list each, and that of the one that leads on counts. */
+/* In a split brain each member has its own setting, and that of the surviving leader counts. */
 static void say_paused(struct asked *asked, bool on)
 {
 	char text[256];
 
 	snprintf(text, sizeof(text), "%s%s",
-		 on ? "Paused: both sides work on by themselves until `kedge resume`." : "Resumed.",
+		 on ? "Paused. The hub and the site keep serving clients. Run `kedge resume` to"
+		      " reconnect."
+		    : "Resumed.",
 		 paired_is_unsure(asked->program)
-			 ? "  The boxes of this pair work apart: say it at the"
-			   " other one, too, or it may not last."
+			 ? " This pair may be in a split brain. Run the command on the other member"
+			   " too, or the change may be lost."
 			 : "");
 	answer_say(&asked->to, "text", text);
 }
@@ -191,7 +197,7 @@ static void pause_or_resume(struct asked *asked)
 static void token(struct asked *asked)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	char problem[SYNC_PROBLEM_BYTES] = "memory is out";
+	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
 
 	if (!has_sync(asked))
 		return;
@@ -256,7 +262,7 @@ static void inspect(struct asked *asked)
 		inspect_ask(inspect, (const char *const *)asked->words, (size_t)asked->word_count,
 			    on_inspected, asked->to.call);
 	else if (asked->site)
-		answer_error(&asked->to, EXIT_USAGE, "no such site; `kedge site list` names them");
+		answer_error(&asked->to, EXIT_USAGE, ANSWER_NO_SUCH_SITE);
 	else
 		inspect_all(asked);
 }
@@ -334,7 +340,7 @@ void answers_on_call(void *context, struct control_call *call, char **words, int
 
 	audit_call(call, words, word_count);
 	if (!take_flags(&asked, word_count, words)) {
-		answer_text(&asked, EXIT_USAGE, "kedge: --output is text or json\n");
+		answer_text(&asked, EXIT_USAGE, "kedge: --output must be text or json\n");
 		return;
 	}
 	for (size_t i = 0; asked.word_count && i < sizeof(verbs) / sizeof(*verbs); i++)
@@ -342,7 +348,8 @@ void answers_on_call(void *context, struct control_call *call, char **words, int
 			verbs[i].answer(&asked);
 			return;
 		}
-	answer_text(&asked, EXIT_USAGE,
-		    "kedge: this server does not know the verb; is it as new"
-		    " as the command?\n");
+	answer_text(
+		&asked, EXIT_USAGE,
+		"kedge: the running server does not know this command. Restart the server, so that"
+		" it runs the installed version.\n");
 }

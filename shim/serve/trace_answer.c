@@ -20,7 +20,7 @@ static void on_line(void *context, struct bytes line)
 	char text[64];
 
 	if (tracing->left_out) {
-		snprintf(text, sizeof(text), "... %zu lines were left out\n", tracing->left_out);
+		snprintf(text, sizeof(text), "... %zu lines were dropped\n", tracing->left_out);
 		if (!control_say(tracing->call, bytes_of_string(text))) {
 			tracing->left_out++;
 			return;
@@ -43,7 +43,7 @@ static void on_gone(void *context)
 void trace_answer(struct sync_daemon *sync, const struct answer_to *to)
 {
 	struct tracing *tracing = calloc(1, sizeof(*tracing));
-	char problem[SYNC_PROBLEM_BYTES] = "memory is out";
+	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
 
 	if (tracing)
 		tracing->call = to->call;

@@ -37,7 +37,9 @@ static void on_known(void *context, enum err e)
 		answer_say(to, "state", "here");
 	else
 		answer_error(to, EXIT_FAILED,
-			     e == ERR_TIMEOUT ? "not here yet" : "the server stops");
+			     e == ERR_TIMEOUT
+				     ? "timed out: this server has not reached the position yet"
+				     : "the server is shutting down");
 	free(to);
 }
 
@@ -48,7 +50,7 @@ static void wait_for_token(struct sync_daemon *sync, const struct answer_to *to,
 	char problem[SYNC_PROBLEM_BYTES];
 
 	if (!kept) {
-		answer_error(to, EXIT_FAILED, "memory is out");
+		answer_error(to, EXIT_FAILED, "out of memory");
 		return;
 	}
 	*kept = *to;
@@ -90,8 +92,9 @@ static void look(struct waiting *waiting)
 		return;
 	}
 	answer_error(&waiting->to, EXIT_USAGE,
-		     waiting->site ? "no such site; `kedge site list` names them"
-				   : "which site? say --site NAME; `kedge site list` names them");
+		     waiting->site
+			     ? ANSWER_NO_SUCH_SITE
+			     : "--site NAME is required. Run `kedge site list` to see the sites");
 	end(waiting);
 }
 
@@ -105,7 +108,7 @@ static void on_gone(void *context)
 {
 	struct waiting *waiting = context;
 
-	answer_error(&waiting->to, EXIT_FAILED, "the server stops");
+	answer_error(&waiting->to, EXIT_FAILED, "the server is shutting down");
 	end(waiting);
 }
 
@@ -119,7 +122,7 @@ static void wait_for_object(const struct waiting *wanted, const char *site, cons
 		waiting->key = strdup(key);
 	}
 	if (!waiting || !waiting->key || (site && !waiting->site)) {
-		answer_error(&wanted->to, EXIT_FAILED, "memory is out");
+		answer_error(&wanted->to, EXIT_FAILED, "out of memory");
 		if (waiting)
 			end(waiting);
 		return;
@@ -150,7 +153,7 @@ void wait_answer(struct sync_daemon *sync, const struct answer_to *to, const cha
 	waiting.wants_visible = !strcmp(state, "visible");
 	if (!wanted || !duration_parse(timeout, &timeout_ns) ||
 	    (!waiting.wants_visible && strcmp(state, "delivered") != 0)) {
-		control_answer(to->call, EXIT_USAGE, BYTES_LITERAL("usage:\n" WAIT_USAGE));
+		answer_error(to, EXIT_USAGE, "the request is invalid. See `kedge help wait`");
 		return;
 	}
 	waiting.deadline_ms = now_ms() + timeout_ns / NS_PER_MS;

@@ -14,13 +14,6 @@
 
 #define WAIT_LOOK_MS 200
 
-#define WAIT_USAGE                                                                                 \
-	"  kedge wait KEY [--for delivered|visible] [--timeout 30s] [--site NAME]\n"               \
-	"      Ends when the other side has what was written here under KEY, and shows it\n"       \
-	"      (visible), or has it (delivered). Exit status 5: another site's value is shown.\n"  \
-	"  kedge wait TOKEN [--timeout 30s] [--site NAME]\n"                                       \
-	"      Ends when this side knows all that the token of `kedge token` names.\n"
-
 /* words: "wait" and what follows, without --site. */
 void wait_answer(struct sync_daemon *sync, const struct answer_to *to, const char *site,
 		 char **words, int word_count);

@@ -1,138 +1,201 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* ask_verb.c - the client side of the commands that the running server answers.
+ *
+ * The server may be older than this program, and release 0.3.0 ignores flags that it does not know.
+ * So a request is sent in the oldest form with the same meaning, and a request that 0.3.0 cannot
+ * honor is sent under a word that it refuses. */
 #include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
-#include "shim/config/flag.h"
+#include "shim/base/plain.h"
 #include "shim/program/control.h"
-#include "shim/serve/waits.h"
+#include "shim/verb/yaml_print.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#define SERVICE_DATA_DIR "/var/lib/kedge/data" /* of the service that is installed */
+#define OLD_SERVER_REMEDY "Restart the server, so that it runs the installed version"
 
-static const struct {
-	const char *verb;
-	const char *usage;
-} usages[] = {
-	{"pause",
-	 "  kedge pause [--site NAME]\n"
-	 "      Ends the link (on a hub, that of NAME) until it is resumed, over restarts too.\n"},
-	{"resume",
-	 "  kedge resume [--hold] [--site NAME]\n"
-	 "      Links again.  --hold: what the other side wrote meanwhile waits here, until\n"
-	 "      `kedge pending approve`.\n"},
-	{"token", "  kedge token [--site NAME]\n"
-		  "      Prints a word for all that this side knows.\n"},
-	{"wait", WAIT_USAGE},
-	{"trace",
-	 "  kedge trace\n"
-	 "      Tells each message between this site and others, and each row that is written\n"
-	 "      here, until Ctrl-C.  Names of keys are in it, values are not.\n"},
-	{"diff",
-	 "  kedge diff --peer [NAME] [--namespace NS] [--kind RESOURCE] [--limit N]"
-	 " [--full]\n"
-	 "      What this side would change at the other one, and what waits here, by object\n"
-	 "      and field.\n"},
-	{"status",
-	 "  kedge status\n"
-	 "      Revision and size, and each site that this one talks to: connected or not,\n"
-	 "      how far behind, what is in conflict or held.\n"},
-	{"peers", "  kedge peers\n"
-		  "      Each link with its figures.\n"},
-	{"conflicts", "  kedge conflicts list [--namespace NS] [--kind RESOURCE] [--all] [--limit "
-		      "N] [--from MARK]\n"
-		      "      What was written at two sites while they could not hear each other.\n"
-		      "  kedge conflicts show KEY [--full]\n"
-		      "      Every value that is kept, and which one is shown.\n"
-		      "  kedge conflicts explain KEY\n"
-		      "      Why that one is shown, and what ends the conflict.\n"
-		      "  kedge conflicts resolve KEY --take SITE[@REVISION] [--column COLUMN]\n"
-		      "      Takes the values of SITE.\n"
-		      "  kedge conflicts restore ID\n"
-		      "      Puts a value back that was overruled.\n"
-		      "  At a hub: --site NAME.  Without it lists are of all sites.\n"},
-	{"pending",
-	 "  kedge pending list [--namespace NS] [--kind RESOURCE] [--limit N] [--from MARK]\n"
-	 "      What came from another site and is not shown here yet.\n"
-	 "  kedge pending diff KEY [--full]\n"
-	 "      What approving it would change.\n"
-	 "  kedge pending approve KEY | --all [--namespace NS] [--kind RESOURCE]\n"
-	 "      Shows it to clients here; of a namespace, what is in it, too.\n"
-	 "  kedge pending reject KEY | --all [--namespace NS] [--kind RESOURCE]\n"
-	 "      Keeps what clients see here, and writes it as the newest for all sites.\n"
-	 "  At a hub: --site NAME.  Without it lists are of all sites.\n"},
-};
+/* --- requests --------------------------------------------------------------------------------- */
 
-static void print_usage(const char *verb)
+static int send_request(const struct invocation *call, control_receive_fn *receive, void *context)
 {
-	for (size_t i = 0; i < sizeof(usages) / sizeof(*usages); i++)
-		if (!strcmp(usages[i].verb, verb))
-			printf("Usage:\n%s", usages[i].usage);
-	printf("\n  --data-dir DIR         the folder of the kedge that is asked\n"
-	       "  --control-socket FILE  or its socket, where that is not in DIR\n"
-	       "  --output json          for programs\n"
-	       "Without the first two: $KEDGE_CONTROL_SOCKET, then $ETCD_DATA_DIR, "
-	       "else\n" DEFAULT_DATA_DIR
-	       " here, and where no server is there, the service's " SERVICE_DATA_DIR ".\n");
-}
+	const char *words[2 * INVOCATION_FLAGS_MAX + 8];
+	char request[64], *rest = request;
+	int count = 0;
 
-struct asking {
-	const char *data_dir;
-	const char *socket;
-	char *words[CONTROL_WORDS_MAX];
-	int word_count;
-};
+	if (call->argument && call->argument[0] == '-')
+		return verb_usage_error(call, "the argument must not begin with a dash.");
+	snprintf(request, sizeof(request), "%s", call->request);
+	while (rest)
+		words[count++] = strsep(&rest, " ");
+	if (call->argument)
+		words[count++] = call->argument;
+	for (size_t i = 0; i < call->flag_count; i++) {
+		const struct given_flag *flag = &call->flags[i];
 
-static bool sort_out(int count, char **words, struct asking *asking)
-{
-	const struct flag flags[] = {{"--data-dir", .value = &asking->data_dir},
-				     {"--control-socket", .value = &asking->socket},
-				     {0}};
-
-	for (int i = 0; i < count; i++) {
-		if (flag_take(count, words, &i, flags))
-			continue;
-		if (asking->word_count == CONTROL_WORDS_MAX) {
-			fprintf(stderr, "kedge: more than %d words\n", CONTROL_WORDS_MAX);
-			return false;
-		}
-		asking->words[asking->word_count++] = words[i];
+		if (flag->value && !flag->value[0] && !strcmp(flag->name, "--peer"))
+			continue; /* a site has only one peer */
+		words[count++] = flag->sent_as;
+		if (flag->value)
+			words[count++] = flag->value;
 	}
-	return true;
-}
-
-/* Of a server started by hand in this folder, else of the service, where there is one. */
-static const char *default_data_dir(void)
-{
-	if (access(DEFAULT_DATA_DIR "/" CONTROL_SOCKET_NAME, F_OK) &&
-	    !access(SERVICE_DATA_DIR "/" CONTROL_SOCKET_NAME, F_OK))
-		return SERVICE_DATA_DIR;
-	return DEFAULT_DATA_DIR;
-}
-
-int ask_main(int word_count, char **words)
-{
-	struct asking asking = {0};
-	char path[4096];
-
-	if (verb_wants_help(word_count - 1, words + 1)) { /* nobody needs to answer for that */
-		print_usage(words[0]);
-		return EXIT_OK;
+	if (call->format != OUTPUT_TEXT) {
+		words[count++] = "--output";
+		words[count++] = "json";
 	}
-	if (!sort_out(word_count, words, &asking))
-		return EXIT_USAGE;
-	if (!asking.socket && !asking.data_dir)
-		asking.socket = getenv("KEDGE_CONTROL_SOCKET");
-	if (!asking.data_dir)
-		asking.data_dir = getenv("ETCD_DATA_DIR");
-	if (asking.socket)
-		snprintf(path, sizeof(path), "%s", asking.socket);
+	return control_request(call->location.control_socket, words, count, receive, context);
+}
+
+static bool collect(void *context, int exit_status, struct bytes part)
+{
+	(void)exit_status;
+	return buffer_append(context, part);
+}
+
+/* An error that the server did not send as JSON is printed as it is. */
+static int print_answer(const struct invocation *call, int status, struct bytes answer)
+{
+	if (!status)
+		return verb_print_json(call, answer);
+	if (call->format != OUTPUT_YAML || !yaml_print(answer, stderr))
+		fwrite(answer.data, 1, answer.size, stderr);
+	return status;
+}
+
+int ask_server(const struct invocation *call)
+{
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	int status = send_request(call, collect, &answer);
+
+	status = print_answer(call, status, buffer_bytes(&answer));
+	buffer_fini(&answer);
+	return status;
+}
+
+/* --- status ----------------------------------------------------------------------------------- */
+
+static int judge_status(struct bytes answer)
+{
+	json_t *status = json_loadb((const char *)answer.data, answer.size, JSON_ALLOW_NUL, NULL);
+	const json_t *verdict = json_object_get(status, "needs-operator");
+	int exit_status = json_is_false(verdict) ? EXIT_OK : EXIT_FAILED;
+
+	if (!verdict)
+		verb_cannot("the running server does not report its problems. " OLD_SERVER_REMEDY,
+			    "check the server");
+	json_decref(status);
+	return exit_status;
+}
+
+int status_run(const struct invocation *call)
+{
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	struct invocation plain = *call, as_json;
+	int status;
+
+	if (!invocation_has(call, "--check"))
+		return ask_server(call);
+	invocation_remove(&plain, "--check");
+	as_json = plain;
+	as_json.format = OUTPUT_JSON;
+	status = send_request(&as_json, collect, &answer);
+	if (!status && call->format == OUTPUT_TEXT)
+		status = ask_server(&plain);
 	else
-		snprintf(path, sizeof(path), "%s/%s",
-			 asking.data_dir ? asking.data_dir : default_data_dir(),
-			 CONTROL_SOCKET_NAME);
-	return control_ask(path, asking.words, asking.word_count);
+		status = print_answer(call, status, buffer_bytes(&answer));
+	if (!status)
+		status = judge_status(buffer_bytes(&answer));
+	buffer_fini(&answer);
+	return status;
+}
+
+/* --- trace ------------------------------------------------------------------------------------ */
+
+struct tracing {
+	enum output_format format;
+	struct buffer line;
+};
+
+/* Each line is a JSON object on one line, which is also a YAML document. */
+static bool print_trace_line(struct tracing *tracing)
+{
+	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	bool fits = plain_append(&text, PLAIN_STRING, buffer_bytes(&tracing->line));
+
+	if (fits)
+		printf("%s{\"text\": \"%.*s\"}\n", tracing->format == OUTPUT_YAML ? "--- " : "",
+		       (int)text.size, (const char *)buffer_bytes(&text).data);
+	buffer_fini(&text);
+	tracing->line.size = 0;
+	return fits && !fflush(stdout);
+}
+
+static bool receive_trace(void *context, int exit_status, struct bytes part)
+{
+	struct tracing *tracing = context;
+	bool ok = true;
+
+	if (exit_status || tracing->format == OUTPUT_TEXT)
+		return control_print(NULL, exit_status, part);
+	for (size_t i = 0; ok && i < part.size; i++)
+		ok = part.data[i] == '\n'
+			     ? print_trace_line(tracing)
+			     : buffer_append(&tracing->line, bytes_of(part.data + i, 1));
+	return ok;
+}
+
+int trace_run(const struct invocation *call)
+{
+	struct tracing tracing = {call->format, BUFFER_INIT(CONTROL_SAID_BYTES_MAX)};
+	int status = send_request(call, receive_trace, &tracing);
+
+	buffer_fini(&tracing.line);
+	return status;
+}
+
+/* --- pending ---------------------------------------------------------------------------------- */
+
+int pending_decide_run(const struct invocation *call)
+{
+	if (call->argument && invocation_has(call, "--all"))
+		return verb_usage_error(call, "specify either KEY or --all, not both.");
+	return ask_server(call);
+}
+
+/* --- the pair --------------------------------------------------------------------------------- */
+
+static int ask_as(const struct invocation *call, const char *request, bool needs_new_server)
+{
+	struct invocation renamed = *call;
+	int status;
+
+	renamed.request = request;
+	invocation_remove(&renamed, "--force");
+	status = ask_server(&renamed);
+	if (status == EXIT_USAGE && needs_new_server && call->format == OUTPUT_TEXT)
+		verb_cannot("the running server does not support this request, and nothing was"
+			    " changed. " OLD_SERVER_REMEDY,
+			    "run `kedge %s`", call->command);
+	return status;
+}
+
+int pair_switchover_run(const struct invocation *call)
+{
+	if (invocation_has(call, "--dry-run"))
+		return ask_as(call, "pair switchover", true);
+	return ask_as(call, "pair switch", false);
+}
+
+int pair_go_on_run(const struct invocation *call)
+{
+	if (invocation_has(call, "--dry-run"))
+		return ask_as(call, "pair promote --force", true);
+	return ask_as(call, "pair go-on", false);
+}
+
+int pair_promote_run(const struct invocation *call)
+{
+	if (invocation_has(call, "--force"))
+		return pair_go_on_run(call);
+	return ask_as(call, "pair promote", true);
 }

@@ -7,7 +7,6 @@
 #include "shim/base/audit.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/flag.h"
 #include "shim/pair/state.h"
 
 #include <errno.h>
@@ -18,25 +17,15 @@
 #include <unistd.h>
 
 #define COMMAND "auth reset-root-password"
+#define OPERATION "reset the root password"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define INPUT_BYTES 256 /* more than a password with a byte order mark and a line ending */
 
-static const char usage[] =
-	"Usage:\n"
-	"  kedge auth reset-root-password --data-dir DIR\n"
-	"      Sets a new password for the etcd user root, when the old one is lost.\n"
-	"      The server must be stopped.  The command prompts for the password, or\n"
-	"      reads it from the first line of standard input.  Keys, other users and\n"
-	"      roles do not change.  The server writes an audit line at its next start.\n"
-	"      A member of a pair is refused, with the steps to take instead.\n"
-	"\n"
-	"While the server runs, manage users and roles with etcdctl.\n";
-
 static const char pair_steps[] =
-	"kedge " COMMAND ": this data directory belongs to a pair, and a change on one\n"
-	"stopped member would not be replicated.  Nothing was changed.  Take these steps:\n"
-	"  1. Stop the follower.  Wait until `kedge pair status` on the leader says that it\n"
-	"     leads alone, then stop the leader.\n"
+	"kedge: cannot " OPERATION ": this data directory belongs to a pair, and a\n"
+	"change on one stopped member would not be replicated.  Take these steps:\n"
+	"  1. Stop the follower.  Wait until `kedge pair status` on the leader shows that it\n"
+	"     runs without its peer, then stop the leader.\n"
 	"  2. Run `kedge pair leave` on both members.  The leader keeps its data.\n"
 	"  3. Run this command on the former leader.\n"
 	"  4. Run `kedge pair create` there and `kedge pair join` on the other member, then\n"
@@ -95,7 +84,7 @@ static const char *read_hash(char hash[PASSWORD_HASH_BYTES])
 
 static int look_at(const char *data_dir, const char *name, struct stat *ret_file)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX + NAME_MAX];
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
 	return stat(path, ret_file);
@@ -109,7 +98,7 @@ static bool act_as_owner(const char *data_dir)
 
 	if (look_at(data_dir, STORE_DB_NAME, &database)) {
 		plain_line(stderr,
-			   "kedge " COMMAND ": cannot access %s/" STORE_DB_NAME ": %s; check"
+			   "kedge: cannot access %s/" STORE_DB_NAME ": %s; check"
 			   " --data-dir, and run the command as root or as the owner of the data",
 			   data_dir, strerror(errno));
 		return false;
@@ -118,8 +107,8 @@ static bool act_as_owner(const char *data_dir)
 	    (!setegid(database.st_gid) && !seteuid(database.st_uid)))
 		return true;
 	plain_line(stderr,
-		   "kedge " COMMAND ": %s belongs to uid %ld; run the command as that user or as"
-		   " root",
+		   "kedge: cannot " OPERATION ": %s belongs to uid %ld. Run the command as that"
+		   " user or as root",
 		   data_dir, (long)database.st_uid);
 	return false;
 }
@@ -127,42 +116,47 @@ static bool act_as_owner(const char *data_dir)
 /* The entry waits for the server in the directory sync, which a single server may not have yet. */
 static void leave_audit_entry(const char *data_dir)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX + NAME_MAX];
 
 	snprintf(path, sizeof(path), "%s/sync", data_dir);
 	if (mkdir(path, 0700) && errno != EEXIST)
-		plain_line(stderr, "kedge " COMMAND ": cannot create %s for the audit entry: %s",
-			   path, strerror(errno));
+		plain_line(stderr, "kedge: cannot create %s for the audit entry: %s", path,
+			   strerror(errno));
 	audit_leave(data_dir,
 		    &(struct audit_entry){.verb = COMMAND, .object = BYTES_LITERAL("root")});
 }
 
-static int reset(struct store *store, const char *data_dir)
+static int reset(struct store *store, const struct invocation *call)
 {
+	const char *data_dir = call->location.data_dir;
 	char hash[PASSWORD_HASH_BYTES];
 	const char *problem = read_hash(hash);
 	enum err e;
 
 	if (problem)
-		return verb_fail(COMMAND, problem);
+		return verb_cannot(problem, OPERATION);
 	e = root_reset(store, hash);
 	if (e == ERR_AUTH_NO_ROOT_USER)
-		return verb_fail(COMMAND,
-				 "this database has no user root, so authentication is not enabled"
-				 " and no password is needed; check --data-dir");
+		return verb_cannot(
+			"this database has no user root, so authentication is not enabled"
+			" and no password is needed. Check --data-dir",
+			OPERATION);
 	if (e) {
-		plain_line(stderr, "kedge " COMMAND ": cannot store the password in %s: %s",
-			   data_dir, err_text(e));
+		plain_line(stderr, "kedge: cannot store the password in %s: %s", data_dir,
+			   err_text(e));
 		return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
 	leave_audit_entry(data_dir);
-	printf("The password of root is changed.  Start the server.\n");
+	if (call->format != OUTPUT_TEXT)
+		return verb_print_json(call, BYTES_LITERAL("{\"reset\":true}\n"));
+	puts("The password of root is changed. Start the server.");
 	return EXIT_OK;
 }
 
 /* Opening the store takes the directory's lock, so it fails while a server runs. */
-static int open_and_reset(const char *data_dir)
+int auth_reset_run(const struct invocation *call)
 {
+	const char *data_dir = call->location.data_dir;
 	const struct store_config config = {
 		.data_dir = data_dir,
 		.refuses_new = "the database is empty; check --data-dir",
@@ -182,23 +176,10 @@ static int open_and_reset(const char *data_dir)
 	}
 	e = store_open(&config, &store, problem);
 	if (e) {
-		verb_fail(COMMAND, problem);
+		verb_cannot(problem, OPERATION);
 		return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
-	status = reset(store, data_dir);
+	status = reset(store, call);
 	store_close(store);
 	return status;
-}
-
-int auth_main(int arg_count, char **args)
-{
-	const char *data_dir = NULL;
-	const struct flag flags[] = {{"--data-dir", .value = &data_dir}, {0}};
-
-	if (verb_wants_help(arg_count, args))
-		return verb_usage(usage, EXIT_OK);
-	if (!arg_count || strcmp(args[0], "reset-root-password") != 0 ||
-	    flag_take_all(arg_count - 1, args + 1, flags))
-		return verb_usage(usage, EXIT_USAGE);
-	return open_and_reset(verb_data_dir(data_dir));
 }

@@ -1,97 +1,120 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* check_verb.c - `kedge check` and `kedge repair`. */
 #include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/flag.h"
 #include "shim/copy/check.h"
 #include "shim/copy/input_file.h"
+#include "shim/verb/activity.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-static const char usage[] =
-	"Usage:\n"
-	"  kedge check --data-dir DIR\n"
-	"      Reads and verifies all data of DIR, whose kedge may be running, and\n"
-	"      names what is damaged.  Exit status 0: all is sound; 4: it is not.\n"
-	"      To check a snapshot file, use `kedge snapshot status FILE`.\n"
-	"  kedge repair --data-dir DIR --from SNAPSHOT\n"
-	"      Replaces damaged rows by those of a snapshot, where only rows are\n"
-	"      damaged and all of them are in it.  The server must be stopped.\n"
-	"      SNAPSHOT may be compressed with gzip, zip or zstd, or - for standard input.\n";
-
-/* other: a word that is none of the flags; NULL: one of them is missing. */
-static int refuse(const char *other)
-{
-	return verb_usage(usage, other && !strcmp(other, "--help") ? EXIT_OK : EXIT_USAGE);
-}
-
-static int end(const char *verb, enum err e, const char *problem)
-{
-	if (!e)
-		return EXIT_OK;
-	plain_line(stderr, "kedge %s: %s", verb, problem);
-	return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
-}
-
-int check_main(int arg_count, char **args)
-{
-	struct check_report report = {.out = stdout};
+/* The findings are collected, so that they do not mix with the progress line or with JSON. */
+struct examination {
+	struct check_report report;
+	char *lines;
+	size_t size;
 	char problem[STORE_PROBLEM_BYTES];
-	const char *data_dir = NULL;
-	const struct flag flags[] = {{"--data-dir", .value = &data_dir}, {0}};
-	const char *other = flag_take_all(arg_count, args, flags);
+};
+
+static void begin(struct examination *examination, const char *title)
+{
+	examination->report.out = open_memstream(&examination->lines, &examination->size);
+	activity_start(title);
+}
+
+/* Prints the findings as text, or begins a result that contains them. */
+static void end(const struct invocation *call, struct examination *examination, struct out *out)
+{
+	const struct check_report *report = &examination->report;
+	char *rest, *line;
+
+	activity_stop();
+	if (report->out)
+		fclose(report->out);
+	rest = examination->lines;
+	if (rest && call->format == OUTPUT_TEXT)
+		fputs(rest, stdout);
+	fflush(stdout);
+	out_init(out);
+	out_bytes(out, "data-dir", bytes_of_string(call->location.data_dir));
+	out_number(out, "rows", report->rows);
+	out_number(out, "corrupt-rows", report->rows_damaged);
+	out_begin_list(out, "findings");
+	while (call->format != OUTPUT_TEXT && (line = strsep(&rest, "\n")))
+		if (line[0])
+			out_bytes(out, NULL, bytes_of_string(line));
+	out_end(out);
+	free(examination->lines);
+}
+
+static int finish(const struct invocation *call, struct out *out, enum err e)
+{
+	int status = e ? EXIT_FAILED : EXIT_OK;
+
+	if (call->format != OUTPUT_TEXT && (!e || e == ERR_DAMAGED))
+		status = verb_print(call, out);
+	else
+		out_fini(out);
+	return e == ERR_DAMAGED ? EXIT_DAMAGED : status;
+}
+
+int check_run(const struct invocation *call)
+{
+	const char *data_dir = call->location.data_dir;
+	struct examination examination = {0};
 	char target[PATH_MAX];
+	struct out out;
 	enum err e;
 
-	if (other || !data_dir)
-		return refuse(other);
-	if (user_path_resolve(data_dir, target) == USER_PATH_FILE) {
+	if (user_path_resolve(data_dir, target) == USER_PATH_FILE)
+		return verb_cannot("it is a file, not a data directory. To check a snapshot, use"
+				   " `kedge snapshot status FILE`",
+				   "check %s", data_dir);
+	begin(&examination, "Checking");
+	e = store_check(data_dir, &examination.report, examination.problem);
+	end(call, &examination, &out);
+	out_truth(&out, "corrupt", e == ERR_DAMAGED);
+	if (e == ERR_DAMAGED)
 		plain_line(stderr,
-			   "kedge check: %s is a file, not a data directory; to check a snapshot,"
-			   " use `kedge snapshot status FILE`",
-			   data_dir);
-		return EXIT_FAILED;
-	}
-	e = store_check(data_dir, &report, problem);
-	if (e == ERR_DAMAGED)
-		plain_line(
-			stderr,
-			"kedge check: %s is damaged, %lld findings.  If only rows of the log are,"
-			" `kedge repair` can take them from a snapshot; else restore one into a"
-			" fresh --data-dir",
-			data_dir, (long long)report.findings);
-	if (e == ERR_DAMAGED)
-		return EXIT_DAMAGED;
-	if (!e)
-		printf("%lld rows, all sound\n", (long long)report.rows);
-	return end("check", e, problem);
+			   "kedge: the data in %s is corrupt (findings: %lld). If only rows of the"
+			   " log are affected, `kedge repair` can replace them from a snapshot."
+			   " Otherwise, restore a snapshot into a new --data-dir.",
+			   data_dir, (long long)examination.report.findings);
+	else if (e)
+		verb_cannot(examination.problem, "check %s", data_dir);
+	else if (call->format == OUTPUT_TEXT)
+		printf("Checked %lld rows and found no corruption.\n",
+		       (long long)examination.report.rows);
+	return finish(call, &out, e);
 }
 
-int repair_main(int arg_count, char **args)
+int repair_run(const struct invocation *call)
 {
-	struct check_report report = {.out = stdout};
-	char problem[STORE_PROBLEM_BYTES];
-	const char *data_dir = NULL, *from = NULL;
-	const struct flag flags[] = {
-		{"--data-dir", .value = &data_dir}, {"--from", .value = &from}, {0}};
-	const char *other = flag_take_all(arg_count, args, flags);
+	const char *data_dir = call->location.data_dir;
+	struct examination examination = {0};
+	struct check_report *report = &examination.report;
 	struct input_file input;
+	struct out out;
 	enum err e;
 
-	if (other || !data_dir || !from)
-		return refuse(other);
-	if (input_file_open(&input, from, problem)) {
+	if (input_file_open(&input, invocation_text(call, "--from"), examination.problem)) {
 		input_file_close(&input);
-		return verb_fail("repair", problem);
+		return verb_cannot(examination.problem, "repair %s", data_dir);
 	}
-	e = store_repair(data_dir, input.path, &report, problem);
-	input_file_reword(&input, problem);
+	begin(&examination, "Repairing");
+	e = store_repair(data_dir, input.path, report, examination.problem);
+	end(call, &examination, &out);
+	input_file_reword(&input, examination.problem);
 	input_file_close(&input);
-	if (!e)
-		printf("%lld of %lld rows were damaged and are repaired; the old database is kept "
-		       "as"
-		       " kedge.db.damaged\n",
-		       (long long)report.rows_repaired, (long long)report.rows);
-	return end("repair", e, problem);
+	out_number(&out, "repaired-rows", e ? 0 : report->rows_repaired);
+	if (e)
+		verb_cannot(examination.problem, "repair %s", data_dir);
+	else if (call->format == OUTPUT_TEXT)
+		printf("Repaired %lld of %lld rows. The old database is kept as "
+		       "kedge.db.damaged.\n",
+		       (long long)report->rows_repaired, (long long)report->rows);
+	return finish(call, &out, e);
 }

@@ -4,8 +4,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/yaml_text.h"
-#include "shim/config/config.h"
 #include "shim/serve/preflight.h"
+#include "shim/verb/location.h"
 #include "shim/verb/verb.h"
 
 #include <ctype.h>
@@ -14,86 +14,54 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char usage[] =
-	"Usage:\n"
-	"  kedge config check [FILE]\n"
-	"      Names every mistake of a configuration, with its line and what mends it.\n"
-	"      It also reads the files and resolves the addresses that a start would\n"
-	"      use.  It changes nothing and opens no port, so the server may be running.\n"
-	"      Exit status 0: it is right; 2: it is not.\n"
-	"  kedge config show [FILE] [--all] [flags of kedge serve]\n"
-	"      What `kedge serve` would take from FILE, or from these flags and the\n"
-	"      ETCD_* variables, and who said it; --all: defaults, too.  It can be\n"
-	"      kept as a file.  FILE may be an environment file such as\n"
-	"      /etc/default/etcd.  Warnings, and settings that are left out of the\n"
-	"      result, go to standard error.\n"
-	"\n"
-	"  --output json   for programs\n"
-	"Without FILE and flags: " SERVICE_CONFIG_FILE ", where it exists.\n";
-
-/* --- reading ---------------------------------------------------------------------------------- */
-
-static bool take_word(struct config_asked *asked, int count, char **args, int *i)
+int config_select(const struct invocation *call, struct config *config, struct findings *findings,
+		  bool *ret_is_valid)
 {
-	char *arg = args[*i];
+	char file_flag[PATH_MAX + 32], *word = file_flag;
+	const char *file = call->argument;
 
-	if (!strcmp(arg, "--output") || !strncmp(arg, "--output=", 9)) {
-		const char *form = arg[8] ? arg + 9 : *i + 1 < count ? args[++*i] : "";
+	if (file && call->serve_word_count) {
+		const char *extra = call->serve_words[0];
 
-		asked->json = !strcmp(form, "json");
-		return asked->json || !strcmp(form, "text");
+		return verb_usage_error(call, "\"%.*s\" cannot be combined with FILE.",
+					(int)strcspn(extra, "="), extra);
 	}
-	if (!strcmp(arg, "--all")) {
-		asked->all = true;
-	} else if (arg[0] != '-' && !asked->file && !asked->flag_count) {
-		asked->file = arg;
+	if (!file && !call->serve_word_count && !access(SERVICE_CONFIG_FILE, F_OK))
+		file = SERVICE_CONFIG_FILE;
+	if (!config_init(config))
+		return verb_cannot("out of memory", "read the configuration");
+	if (file) {
+		snprintf(file_flag, sizeof(file_flag), "--config-file=%s", file);
+		*ret_is_valid = config_load(config, 1, &word, environ, findings);
 	} else {
-		if (asked->flag_count == CONFIG_ASKED_FLAGS_MAX)
-			return false;
-		asked->flags[asked->flag_count++] = arg;
+		*ret_is_valid = config_load(config, call->serve_word_count, call->serve_words,
+					    environ, findings);
 	}
-	return true;
-}
-
-bool config_asked_read(struct config_asked *asked, int count, char **args)
-{
-	for (int i = 0; i < count; i++)
-		if (!take_word(asked, count, args, &i))
-			return false;
-	if (asked->file && asked->flag_count)
-		return false;
-	if (!asked->file && !asked->flag_count && !access(SERVICE_CONFIG_FILE, F_OK))
-		asked->file = SERVICE_CONFIG_FILE;
-	if (asked->file) {
-		snprintf(asked->file_flag, sizeof(asked->file_flag), "--config-file=%s",
-			 asked->file);
-		asked->flags[asked->flag_count++] = asked->file_flag;
-	}
-	return true;
+	return EXIT_OK;
 }
 
 /* --- check ------------------------------------------------------------------------------------ */
 
-static int check(const struct config_asked *asked, const struct config *config,
+static int check(const struct invocation *call, const struct config *config,
 		 struct findings *findings)
 {
+	int status = EXIT_OK;
 	struct out out;
 
 	/* As in a start, files and addresses are examined only when the settings are valid. */
 	if (!findings->wrong_count)
 		preflight_check(config, findings);
-	if (asked->json) {
+	if (call->format != OUTPUT_TEXT) {
 		out_init(&out);
 		out_truth(&out, "right", !findings->wrong_count);
 		findings_out(findings, "findings", &out);
-		if (verb_print(&out, OUT_JSON))
-			verb_fail("config", "out of memory");
+		status = verb_print(call, &out);
 	} else {
 		findings_print(findings, stdout, "");
 	}
-	if (!findings->wrong_count && !asked->json)
-		plain_line(stdout, "%s is right", config->file ? config->file : "the command line");
-	return findings->wrong_count ? EXIT_USAGE : EXIT_OK;
+	if (!findings->wrong_count && call->format == OUTPUT_TEXT)
+		plain_line(stdout, "%s is valid", config->file ? config->file : "the command line");
+	return findings->wrong_count ? EXIT_USAGE : status;
 }
 
 /* --- show ------------------------------------------------------------------------------------- */
@@ -146,18 +114,20 @@ static void show_line(const char *flag, const char *value, const char *where)
 /* Standard output is the converted file, so what is missing from it goes to standard error. */
 static void show_omissions(const struct config *config, const struct findings *findings)
 {
-	findings_print(findings, stderr, "kedge config: ");
+	findings_print(findings, stderr, "kedge: ");
 	if (config->ignored[0])
 		plain_line(stderr,
-			   "kedge config: these etcd options have no effect in kedge and are left"
+			   "kedge: these etcd options have no effect in kedge and are left"
 			   " out: %s",
 			   config->ignored);
 }
 
-static int show(const struct config_asked *asked, const struct config *config,
+static int show(const struct invocation *call, const struct config *config,
 		const struct findings *findings)
 {
 	static char value[YAML_TEXT_BYTES_MAX]; /* no file and no flag holds a longer one */
+	bool is_text = call->format == OUTPUT_TEXT;
+	bool shows_defaults = !is_text || invocation_has(call, "--all");
 	struct out out;
 
 	show_omissions(config, findings);
@@ -165,12 +135,11 @@ static int show(const struct config_asked *asked, const struct config *config,
 	for (int i = 0; i < CONFIG_OPTION_COUNT; i++) {
 		char where[4200];
 
-		if (i == CONFIG_config_file ||
-		    (!asked->all && !asked->json && !config->origins[i].from))
+		if (i == CONFIG_config_file || (!shows_defaults && !config->origins[i].from))
 			continue;
 		config_text(config, (enum config_option)i, value, sizeof(value));
 		config_where(config, (enum config_option)i, where, sizeof(where));
-		if (!asked->json) {
+		if (is_text) {
 			show_line(config_flag((enum config_option)i), value, where);
 			continue;
 		}
@@ -179,34 +148,36 @@ static int show(const struct config_asked *asked, const struct config *config,
 		out_bytes(&out, "from", bytes_of_string(where));
 		out_end(&out);
 	}
-	if (asked->json)
-		return verb_print(&out, OUT_JSON) ? EXIT_FAILED : EXIT_OK;
+	if (!is_text)
+		return verb_print(call, &out);
 	out_fini(&out);
 	return EXIT_OK;
 }
 
-/* --- which ------------------------------------------------------------------------------------ */
+/* --- both ------------------------------------------------------------------------------------- */
 
-int config_main(int arg_count, char **args)
+static int run(const struct invocation *call, bool shows)
 {
-	struct config_asked asked = {0};
 	struct findings findings = {0};
 	struct config config;
-	int status;
+	bool is_valid = false;
+	int status = config_select(call, &config, &findings, &is_valid);
 
-	if (verb_wants_help(arg_count, args))
-		return verb_usage(usage, EXIT_OK);
-	if (arg_count < 1 || (strcmp(args[0], "check") != 0 && strcmp(args[0], "show") != 0) ||
-	    !config_asked_read(&asked, arg_count - 1, args + 1))
-		return verb_usage(usage, EXIT_USAGE);
-	if (!config_init(&config))
-		return verb_fail("config", "out of memory");
-	if (config_load(&config, asked.flag_count, asked.flags, environ, &findings) &&
-	    !strcmp(args[0], "show"))
-		status = show(&asked, &config, &findings);
-	else
-		status = check(&asked, &config, &findings);
+	if (status)
+		return status;
+	status = shows && is_valid ? show(call, &config, &findings)
+				   : check(call, &config, &findings);
 	config_fini(&config);
 	findings_fini(&findings);
 	return status;
+}
+
+int config_check_run(const struct invocation *call)
+{
+	return run(call, false);
+}
+
+int config_show_run(const struct invocation *call)
+{
+	return run(call, true);
 }

@@ -1,26 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* config_verb.h - how `kedge config` and `kedge doctor` are told which configuration is meant. */
+/* config_verb.h - selects the configuration that `kedge config` and `kedge doctor` examine. */
 #ifndef SHIM_VERB_CONFIG_VERB_H
 #define SHIM_VERB_CONFIG_VERB_H
 
-#include <stdbool.h>
+#include "shim/config/config.h"
+#include "shim/verb/invocation.h"
 
-#define SERVICE_CONFIG_FILE "/etc/kedge/kedge.yaml" /* of the service that is installed */
-
-#define CONFIG_ASKED_FLAGS_MAX 256
-
-/* [FILE] [--output json] [--all] [flags of kedge serve]; zeroed before.  Its texts are the
- * caller's. */
-struct config_asked {
-	bool json;
-	bool all;
-	const char *file;
-	char *flags[CONFIG_ASKED_FLAGS_MAX + 1]; /* of `kedge serve`, to be loaded */
-	int flag_count;
-	char file_flag[4200];
-};
-
-/* False: usage. */
-bool config_asked_read(struct config_asked *asked, int count, char **args);
+/* Loads FILE, or the flags of `kedge serve`, or else the service's file if it exists.  Errors in
+ * the configuration become findings, and *ret_is_valid tells whether there are none.  Returns an
+ * exit status; after EXIT_OK the caller calls config_fini() and findings_fini(). */
+int config_select(const struct invocation *call, struct config *config, struct findings *findings,
+		  bool *ret_is_valid);
 
 #endif

@@ -1,179 +1,167 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* migrate_verb.c - `kedge import` and `kedge export`. */
 #include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/flag.h"
 #include "shim/copy/input_file.h"
-#include "shim/migrate/export.h"
+#include "shim/migrate/export_preview.h"
 #include "shim/migrate/import.h"
 #include "shim/migrate/kine_export.h"
 #include "sync/daemon/move.h"
 
 #include <stdio.h>
 
-#define ACCESS_USAGE                                                                               \
-	"  --endpoints URL,...  --cacert FILE --cert FILE --key FILE --user NAME:PASSWORD:\n"      \
-	"      as for etcdctl\n"                                                                   \
-	"  --prefix P: only keys that begin with P\n"
+#define ENDPOINTS_BYTES (16 * 1024) /* more than the longest list that the client accepts */
 
-struct migrate_args {
+struct migration {
+	const struct invocation *call;
 	const char *file;
 	const char *data_dir;
 	const char *prefix;
-	struct etcd_access access;
-	const char *ca_file; /* of hubs */
 	int64_t bump_revision;
-	bool overwrite;
-	bool sites;
+	struct etcd_access access;
+	char endpoints[ENDPOINTS_BYTES];
+	char problem[STORE_PROBLEM_BYTES];
 };
 
-static const char import_usage[] =
-	"Usage:\n"
-	"  kedge import --endpoints URL --data-dir NEWDIR [flags]\n"
-	"      Makes the data folder NEWDIR from a running etcd.  Stop the apiservers first:\n"
-	"      what is written after the beginning is not in it.\n"
-	"  kedge import FILE --data-dir NEWDIR [--prefix P]\n"
-	"      The same from a file: a snapshot that `etcdctl snapshot save` wrote, the\n"
-	"      member/snap/db of a stopped etcd, or the SQLite file of a kine (of k3s:\n"
-	"      /var/lib/rancher/k3s/server/db/state.db, with its -wal beside it).\n"
-	"      FILE may be compressed with gzip, zip or zstd, a pipe, or - for standard\n"
-	"      input; that needs room for an uncompressed copy in $TMPDIR (/var/tmp).\n"
-	"\n"
-	"  kedge import --sites --endpoints URL --data-dir NEWDIR --sync-ca ca.pem\n"
-	"      Makes the data folder of one hub from the etcd of hubs that are stopped\n"
-	"      (--sync-etcd), with all that they know of their sites.\n"
-	"\n"
-	"Keys keep their values, revisions, versions and leases.  History stays behind, and\n"
-	"the new store begins at a revision that is higher by --bump-revision N (1000000000),\n"
-	"so that clients list anew.  All keys are compared with the source in the end.\n"
-	"\n" ACCESS_USAGE;
-
-static const char export_usage[] =
-	"Usage:\n"
-	"  kedge export --data-dir DIR --endpoints URL [flags]\n"
-	"      Puts the keys of DIR into a running etcd, and compares them in the end.  Stop\n"
-	"      the apiservers first.  Keys keep their values and leases; the etcd gives them\n"
-	"      revisions of its own, so restart whatever watched the old ones.\n"
-	"  kedge export FILE --data-dir DIR [--prefix P] [--bump-revision N]\n"
-	"      Makes FILE, the SQLite file of a kine: for k3s without etcd the\n"
-	"      /var/lib/rancher/k3s/server/db/state.db.  Objects keep their revisions, and\n"
-	"      the file begins at one that is higher by N (1000000000).  FILE must not\n"
-	"      exist yet.  A symbolic link is followed.\n"
-	"  kedge export --sites --data-dir DIR --endpoints URL [flags]\n"
-	"      Puts the sites of a hub that is stopped into an etcd, for hubs that keep\n"
-	"      them there (--sync-etcd), with all that it knows of them.\n"
-	"\n" ACCESS_USAGE
-	"  --overwrite: the etcd may hold keys already; those with the same name are replaced\n";
-
-static bool parse(int count, char **args, bool is_import, struct migrate_args *parsed)
+/* As in etcdctl, a repeated --endpoints adds to the list. */
+static void migration_init(struct migration *migration, const struct invocation *call,
+			   const char *data_dir)
 {
-	const struct flag flags[] = {
-		{"--data-dir", .value = &parsed->data_dir},
-		{"--prefix", .value = &parsed->prefix},
-		{"--endpoints", .value = &parsed->access.endpoints},
-		{"--cacert", .value = &parsed->access.ca_file},
-		{"--cert", .value = &parsed->access.certificate_file},
-		{"--key", .value = &parsed->access.key_file},
-		{"--user", .value = &parsed->access.user},
-		{"--password", .value = &parsed->access.password},
-		{"--sync-ca", .value = &parsed->ca_file},
-		{"--sites", .is_said = &parsed->sites},
-		{0},
+	const char *lists[ETCD_ENDPOINTS_MAX], *prefix = invocation_text(call, "--prefix");
+	size_t count = invocation_list(call, "--endpoints", lists, ETCD_ENDPOINTS_MAX), used = 0;
+
+	*migration = (struct migration){
+		.call = call,
+		.file = call->argument,
+		.data_dir = data_dir,
+		.prefix = prefix ? prefix : "",
+		.bump_revision = invocation_number(call, "--bump-revision"),
+		.access = {.endpoints = count ? migration->endpoints : NULL,
+			   .ca_file = invocation_text(call, "--cacert"),
+			   .certificate_file = invocation_text(call, "--cert"),
+			   .key_file = invocation_text(call, "--key"),
+			   .user = invocation_text(call, "--user"),
+			   .password = invocation_text(call, "--password")},
 	};
+	for (size_t i = 0; i < count && used < ENDPOINTS_BYTES; i++)
+		used += (size_t)snprintf(migration->endpoints + used, ENDPOINTS_BYTES - used,
+					 "%s%s", i ? "," : "", lists[i]);
+}
 
-	for (int i = 0; i < count; i++) {
-		const char *value;
+/* Returns the rule that the flags break, or NULL. */
+static const char *check_flags(const struct migration *migration)
+{
+	if (!migration->file == !migration->access.endpoints)
+		return "specify either FILE or --endpoints.";
+	if (invocation_has(migration->call, "--sites") &&
+	    (migration->file || migration->prefix[0] || migration->bump_revision))
+		return "--sites cannot be combined with FILE, --prefix or --bump-revision.";
+	return NULL;
+}
 
-		if (flag_take(count, args, &i, flags))
-			continue;
-		if ((value = flag_value(count, args, &i, "--bump-revision"))) {
-			if (!flag_revisions(value, &parsed->bump_revision))
-				return false;
-		} else if ((args[i][0] != '-' || (is_import && !args[i][1])) && !parsed->file) {
-			parsed->file = args[i];
-		} else if (!is_import && !strcmp(args[i], "--overwrite")) {
-			parsed->overwrite = true;
-		} else {
-			plain_line(stderr, "kedge %s: \"%s\" is not understood",
-				   is_import ? "import" : "export", args[i]);
-			fputc('\n', stderr);
-			return false;
-		}
-	}
-	return true;
+static void print_note(const char *text)
+{
+	putchar('\n');
+	plain_line(stdout, "NOTE: %s", text);
+	putchar('\n');
 }
 
 /* --- the sites of a hub ----------------------------------------------------------------------- */
 
-static int move_sites(const struct migrate_args *args, bool is_import)
+static int move_sites(struct migration *migration, bool is_import)
 {
-	const struct move_order order = {.data_dir = args->data_dir,
-					 .access = &args->access,
-					 .ca_file = args->ca_file,
-					 .overwrite = args->overwrite};
-	char problem[STORE_PROBLEM_BYTES] = "";
+	const struct invocation *call = migration->call;
+	const struct move_order order = {.data_dir = migration->data_dir,
+					 .access = &migration->access,
+					 .ca_file = invocation_text(call, "--sync-ca"),
+					 .overwrite = invocation_has(call, "--overwrite")};
 	struct moved moved;
-	enum err e = (is_import ? move_in : move_out)(&order, &moved, problem);
+	enum err e = (is_import ? move_in : move_out)(&order, &moved, migration->problem);
+	struct out out;
 
 	if (e)
-		return verb_fail(is_import ? "import" : "export",
-				 problem[0] ? problem : err_text(e));
+		return verb_cannot(migration->problem[0] ? migration->problem : err_text(e),
+				   "%s the sites", call->command);
+	if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_format(&out, "data-dir", "%s", migration->data_dir);
+		out_number(&out, "sites", (int64_t)moved.sites);
+		out_number(&out, "keys", moved.keys);
+		return verb_print(call, &out);
+	}
 	plain_line(stdout, "Moved %zu sites with %lld keys %s %s.", moved.sites,
-		   (long long)moved.keys, is_import ? "into" : "from", args->data_dir);
-	puts(is_import ? "Start its hub without --sync-etcd, and never again one over the etcd."
-		       : "Start the hubs with --sync-etcd, and never again one of this folder"
-			 " without it.");
+		   (long long)moved.keys, is_import ? "into" : "from", migration->data_dir);
+	puts(is_import ? "Start the hub without --sync-etcd. Never start a hub on that etcd again."
+		       : "Start the hubs with --sync-etcd. Never start a hub on this data directory"
+			 " without that flag again.");
 	return EXIT_OK;
-}
-
-static bool are_flags_well(const struct migrate_args *args, bool is_import)
-{
-	if (!args->sites)
-		return !args->ca_file;
-	return !args->file && !args->prefix[0] && !args->bump_revision &&
-	       !args->ca_file == !is_import;
 }
 
 /* --- import ----------------------------------------------------------------------------------- */
 
-static void tell_import(const struct migrate_args *args, const struct source *source,
-			const struct imported *imported)
+static int put_import(const struct migration *migration, const struct source *source,
+		      const struct imported *imported)
 {
-	static const char *const compared[] = {
-		[EXTENT_WHOLE] = "compared with the source: equal",
-		[EXTENT_UNSURE] = "which is all that is in the source, but see below",
-		[EXTENT_SHORT] = "which is NOT ALL of it, see below",
-	};
+	static const char *const extents[] = {[EXTENT_WHOLE] = "complete",
+					      [EXTENT_UNSURE] = "unknown",
+					      [EXTENT_SHORT] = "incomplete"};
+	struct out out;
 
-	plain_line(stdout, "Imported %lld keys (%.1f MB) and %lld leases of revision %lld into %s,",
-		   (long long)imported->tally.keys, (double)imported->tally.bytes / 1e6,
-		   (long long)imported->leases, (long long)source->revision, args->data_dir);
-	plain_line(stdout, "%s (%016llx).  It begins at revision %lld.", compared[source->extent],
-		   (unsigned long long)imported->tally.sum[0], (long long)imported->head);
-	if (source->extent) {
-		putchar('\n');
-		plain_line(stdout, "NOTE: %s", source->remark);
-		putchar('\n');
-	}
-	if (source->users.size)
-		plain_line(stdout, "Its users and roles came along.");
-	if (source->users_remark[0]) {
-		putchar('\n');
-		plain_line(stdout, "NOTE: %s", source->users_remark);
-		putchar('\n');
-	}
-	verb_print_command("Start it with: kedge serve", args->data_dir);
+	out_init(&out);
+	out_format(&out, "data-dir", "%s", migration->data_dir);
+	out_number(&out, "keys", imported->tally.keys);
+	out_number(&out, "bytes", imported->tally.bytes);
+	out_number(&out, "leases", imported->leases);
+	out_number(&out, "source-revision", source->revision);
+	out_number(&out, "revision", imported->head);
+	out_format(&out, "completeness", "%s", extents[source->extent]);
+	out_truth(&out, "users-imported", source->users.size);
+	out_begin_list(&out, "notes");
+	if (source->extent)
+		out_format(&out, NULL, "%s", source->remark);
+	if (source->users_remark[0])
+		out_format(&out, NULL, "%s", source->users_remark);
+	out_end(&out);
+	return verb_print(migration->call, &out);
 }
 
-static enum err open_file(struct input_file *input, const struct migrate_args *args,
-			  struct source **ret_source, char *problem)
+static int print_import(const struct migration *migration, const struct source *source,
+			const struct imported *imported)
 {
-	enum err e = input_file_open(input, args->file, problem);
+	static const char *const verdicts[] = {
+		[EXTENT_WHOLE] = "The copy is equal to the source",
+		[EXTENT_UNSURE] = "The source may lack recent writes; see the note below",
+		[EXTENT_SHORT] = "This is NOT ALL of the data; see the note below",
+	};
+
+	if (migration->call->format != OUTPUT_TEXT)
+		return put_import(migration, source, imported);
+	plain_line(stdout, "Imported %lld keys (%.1f MB) and %lld leases of revision %lld into %s.",
+		   (long long)imported->tally.keys, (double)imported->tally.bytes / 1e6,
+		   (long long)imported->leases, (long long)source->revision, migration->data_dir);
+	printf("%s (checksum %016llx). The store begins at revision %lld.\n",
+	       verdicts[source->extent], (unsigned long long)imported->tally.sum[0],
+	       (long long)imported->head);
+	if (source->extent)
+		print_note(source->remark);
+	if (source->users.size)
+		puts("Users and roles were imported too.");
+	if (source->users_remark[0])
+		print_note(source->users_remark);
+	verb_print_command("Start it with: kedge serve", migration->data_dir);
+	return EXIT_OK;
+}
+
+static enum err open_file(struct input_file *input, struct migration *migration,
+			  struct source **ret_source)
+{
+	enum err e = input_file_open(input, migration->file, migration->problem);
 	struct source *source = NULL;
 
 	if (!e)
-		e = source_open_file(input->path, args->prefix, &source, problem);
+		e = source_open_file(input->path, migration->prefix, &source, migration->problem);
 	if (e)
 		return e;
 	if (input->lacks_wal) {
@@ -189,127 +177,195 @@ static enum err open_file(struct input_file *input, const struct migrate_args *a
 	return ERR_OK;
 }
 
-int import_main(int arg_count, char **args)
+static int import_keys(struct migration *migration)
 {
-	struct migrate_args parsed = {.prefix = ""};
-	char problem[STORE_PROBLEM_BYTES] = "";
 	struct input_file input = {.name = NULL};
+	char *problem = migration->problem;
 	struct source *source = NULL;
 	struct imported imported;
+	int status = EXIT_OK;
 	enum err e;
 
-	if (arg_count == 1 && verb_wants_help(1, args))
-		return verb_usage(import_usage, EXIT_OK);
-	if (!parse(arg_count, args, true, &parsed) || !parsed.data_dir ||
-	    !parsed.file == !parsed.access.endpoints || !are_flags_well(&parsed, true))
-		return verb_usage(import_usage, EXIT_USAGE);
-	if (parsed.sites)
-		return move_sites(&parsed, true);
 	etcd_client_allow_tls12();
-	e = parsed.file ? open_file(&input, &parsed, &source, problem)
-			: source_open_etcd(&parsed.access, parsed.prefix, &source, problem);
+	e = migration->file
+		    ? open_file(&input, migration, &source)
+		    : source_open_etcd(&migration->access, migration->prefix, &source, problem);
 	if (!e)
-		e = import_run(source, parsed.data_dir, parsed.bump_revision, &imported, problem);
+		e = import_run(source, migration->data_dir, migration->bump_revision, &imported,
+			       problem);
 	if (!e) {
 		input_file_reword(&input, source->remark);
-		tell_import(&parsed, source, &imported);
+		status = print_import(migration, source, &imported);
 	}
 	if (source)
 		source->close(source);
 	input_file_reword(&input, problem);
 	input_file_close(&input);
-	return e ? verb_fail("import", problem) : EXIT_OK;
+	return e ? verb_cannot(problem, "import the data") : status;
+}
+
+int import_command_run(const struct invocation *call)
+{
+	bool moves_sites = invocation_has(call, "--sites");
+	struct migration migration;
+	const char *mistake;
+
+	migration_init(&migration, call, invocation_text(call, "--data-dir"));
+	mistake = check_flags(&migration);
+	if (!mistake && moves_sites != invocation_has(call, "--sync-ca"))
+		mistake = "--sites and --sync-ca must be used together.";
+	if (mistake)
+		return verb_usage_error(call, "%s", mistake);
+	return moves_sites ? move_sites(&migration, true) : import_keys(&migration);
 }
 
 /* --- export ----------------------------------------------------------------------------------- */
 
-static void tell_written(const struct migrate_args *args, int64_t revision)
+#define EXPORT_EQUAL "The copy is equal to the source"
+#define EXPORT_SHORT "This is NOT ALL of the data; see the note below"
+
+static void print_still_written(const struct migration *migration, int64_t revision)
 {
 	putchar('\n');
 	plain_line(stdout,
-		   "NOTE: The server of %s is still written to: what was written after revision"
-		   " %lld is NOT there. To move for good, stop the apiservers, then export again.",
-		   args->data_dir, (long long)revision);
+		   "NOTE: Clients are still writing to the server of %s. Writes after revision %lld"
+		   " were NOT exported. To migrate, stop the API servers and export again.",
+		   migration->data_dir, (long long)revision);
 }
 
-static void tell_export(const struct migrate_args *args, const struct exported *exported)
+static int print_export(const struct migration *migration, const struct exported *exported)
 {
-	plain_line(stdout, "Exported %lld keys and %lld leases of revision %lld of %s to %s,",
+	struct out out;
+
+	if (migration->call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_number(&out, "keys", exported->keys);
+		out_number(&out, "leases", exported->leases);
+		out_number(&out, "expired-keys", exported->ended);
+		out_number(&out, "other-keys", exported->others);
+		out_number(&out, "source-revision", exported->revision);
+		out_number(&out, "revision", exported->etcd_revision);
+		out_format(&out, "completeness", exported->written ? "incomplete" : "complete");
+		return verb_print(migration->call, &out);
+	}
+	plain_line(stdout, "Exported %lld keys and %lld leases of revision %lld from %s to %s.",
 		   (long long)exported->keys, (long long)exported->leases,
-		   (long long)exported->revision, args->data_dir, args->access.endpoints);
-	puts(exported->written ? "which is NOT ALL of it, see below." : "compared there: equal.");
+		   (long long)exported->revision, migration->data_dir, migration->endpoints);
+	puts(exported->written ? EXPORT_SHORT "." : EXPORT_EQUAL ".");
 	if (exported->ended)
-		printf("%lld keys are gone already, for their leases ended.\n",
+		printf("%lld keys have expired with their leases since.\n",
 		       (long long)exported->ended);
 	if (exported->others)
-		printf("The etcd has %lld other keys there.\n", (long long)exported->others);
+		printf("The etcd also has %lld other keys.\n", (long long)exported->others);
 	if (exported->written)
-		tell_written(args, exported->revision);
-	printf("\nNOTE: Revisions begin anew: the etcd is at %lld.  Restart all that watched the "
-	       "old"
-	       " ones\n(controllers, kubelets, operators) once the apiserver runs on it.\n",
+		print_still_written(migration, exported->revision);
+	printf("\nNOTE: The keys have new revisions, and the etcd is at revision %lld. Once the API"
+	       " server\nuses it, restart all clients that watch: controllers, kubelets and"
+	       " operators.\n",
 	       (long long)exported->etcd_revision);
+	return EXIT_OK;
 }
 
-static enum err export_to_etcd(const struct migrate_args *args, char *problem)
+static int preview_export(struct migration *migration, const struct export_order *order)
+{
+	struct export_preview preview;
+	struct out out;
+
+	if (export_preview(order, &preview, migration->problem))
+		return verb_cannot(migration->problem, "export the data");
+	if (preview.existing && !order->overwrite)
+		return verb_cannot("the etcd is not empty. Use an empty etcd, or add --overwrite",
+				   "export the data");
+	if (migration->call->format == OUTPUT_TEXT) {
+		printf("Dry run: the export would write %lld keys, of which %lld would replace a"
+		       " different value. Nothing was changed.\n",
+		       (long long)preview.keys, (long long)preview.replaced);
+		return EXIT_OK;
+	}
+	out_init(&out);
+	out_truth(&out, "dry-run", true);
+	out_number(&out, "keys", preview.keys);
+	out_number(&out, "replaced-keys", preview.replaced);
+	return verb_print(migration->call, &out);
+}
+
+static int export_to_etcd(struct migration *migration)
 {
 	const struct export_order order = {
-		.data_dir = args->data_dir,
-		.prefix = args->prefix,
-		.access = args->access,
-		.overwrite = args->overwrite,
+		.data_dir = migration->data_dir,
+		.prefix = migration->prefix,
+		.access = migration->access,
+		.overwrite = invocation_has(migration->call, "--overwrite"),
 	};
 	struct exported exported;
-	enum err e;
 
 	etcd_client_allow_tls12();
-	e = export_run(&order, &exported, problem);
-	if (!e)
-		tell_export(args, &exported);
-	return e;
+	if (invocation_has(migration->call, "--dry-run"))
+		return preview_export(migration, &order);
+	if (export_run(&order, &exported, migration->problem))
+		return verb_cannot(migration->problem, "export the data");
+	return print_export(migration, &exported);
 }
 
-static enum err export_to_kine(const struct migrate_args *args, char *problem)
+static int export_to_kine(struct migration *migration)
 {
 	const struct kine_order order = {
-		.data_dir = args->data_dir,
-		.prefix = args->prefix,
-		.path = args->file,
-		.bump_revision = args->bump_revision,
+		.data_dir = migration->data_dir,
+		.prefix = migration->prefix,
+		.path = migration->file,
+		.bump_revision = migration->bump_revision,
 	};
 	struct kine_exported exported;
-	enum err e = kine_export_run(&order, &exported, problem);
+	struct out out;
 
-	if (e)
-		return e;
-	plain_line(stdout, "Exported %lld keys (%.1f MB) of revision %lld of %s to %s,",
+	if (kine_export_run(&order, &exported, migration->problem))
+		return verb_cannot(migration->problem, "export the data");
+	if (migration->call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_number(&out, "keys", exported.tally.keys);
+		out_number(&out, "bytes", exported.tally.bytes);
+		out_number(&out, "renumbered-keys", exported.moved);
+		out_number(&out, "source-revision", exported.revision);
+		out_number(&out, "revision", exported.head);
+		out_format(&out, "completeness", exported.written ? "incomplete" : "complete");
+		return verb_print(migration->call, &out);
+	}
+	plain_line(stdout, "Exported %lld keys (%.1f MB) of revision %lld from %s to %s.",
 		   (long long)exported.tally.keys, (double)exported.tally.bytes / 1e6,
-		   (long long)exported.revision, args->data_dir, args->file);
-	printf("%s (%016llx).  It begins at revision %lld.\n",
-	       exported.written ? "which is NOT ALL of it, see below" : "compared there: equal",
+		   (long long)exported.revision, migration->data_dir, migration->file);
+	printf("%s (checksum %016llx). The file begins at revision %lld.\n",
+	       exported.written ? EXPORT_SHORT : EXPORT_EQUAL,
 	       (unsigned long long)exported.tally.sum[0], (long long)exported.head);
 	if (exported.moved)
-		printf("%lld keys have a higher revision there, for a kine gives each its own.\n",
+		printf("%lld keys got a higher revision, because kine needs one revision per "
+		       "key.\n",
 		       (long long)exported.moved);
 	if (exported.written)
-		tell_written(args, exported.revision);
-	return e;
+		print_still_written(migration, exported.revision);
+	return EXIT_OK;
 }
 
-int export_main(int arg_count, char **args)
+int export_command_run(const struct invocation *call)
 {
-	struct migrate_args parsed = {.prefix = ""};
-	char problem[STORE_PROBLEM_BYTES] = "";
-	enum err e;
+	bool moves_sites = invocation_has(call, "--sites");
+	struct migration migration;
+	const char *mistake;
 
-	if (arg_count == 1 && verb_wants_help(1, args))
-		return verb_usage(export_usage, EXIT_OK);
-	if (!parse(arg_count, args, false, &parsed) || !parsed.data_dir ||
-	    !parsed.file == !parsed.access.endpoints || (parsed.file && parsed.overwrite) ||
-	    (!parsed.file && parsed.bump_revision) || !are_flags_well(&parsed, false))
-		return verb_usage(export_usage, EXIT_USAGE);
-	if (parsed.sites)
-		return move_sites(&parsed, false);
-	e = parsed.file ? export_to_kine(&parsed, problem) : export_to_etcd(&parsed, problem);
-	return e ? verb_fail("export", problem) : EXIT_OK;
+	migration_init(&migration, call, call->location.data_dir);
+	mistake = check_flags(&migration);
+	if (mistake)
+		return verb_usage_error(call, "%s", mistake);
+	if (migration.file && !strcmp(migration.file, "-"))
+		return verb_usage_error(call, "FILE cannot be standard output.");
+	if (migration.file && invocation_has(call, "--overwrite"))
+		return verb_usage_error(call,
+					"--overwrite needs --endpoints. FILE is never replaced.");
+	if (!migration.file && migration.bump_revision)
+		return verb_usage_error(call, "--bump-revision needs FILE. An etcd sets its own"
+					      " revisions.");
+	if ((migration.file || moves_sites) && invocation_has(call, "--dry-run"))
+		return verb_usage_error(call, "--dry-run cannot be combined with FILE or --sites.");
+	if (moves_sites)
+		return move_sites(&migration, false);
+	return migration.file ? export_to_kine(&migration) : export_to_etcd(&migration);
 }

@@ -18,7 +18,7 @@ struct bytes paste_read(char *argument, const char *printer, bool (*is_whole)(st
 		return bytes_of(text, size);
 	}
 	if (is_terminal)
-		fprintf(stderr, "The token, as `%s` printed it: ", printer);
+		fprintf(stderr, "Paste the token from `%s`: ", printer);
 	while (size < PASTE_BYTES_MAX - 1 &&
 	       fgets(text + size, (int)(PASTE_BYTES_MAX - size), stdin)) {
 		size += strlen(text + size);

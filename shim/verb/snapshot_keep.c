@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/verb/snapshot_keep.h"
 
-#include "shim/base/plain.h"
 #include "shim/copy/part.h"
+#include "shim/verb/verb.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,23 +20,25 @@
 #define DIGITS_6 "[0-9][0-9][0-9][0-9][0-9][0-9]"
 #define NAME_PATTERN "kedge-" DIGITS_8 "T" DIGITS_6 "Z.db"
 
-bool snapshot_name(const char *folder, char *path, size_t path_bytes)
+bool snapshot_name(struct snapshot_rotation *rotation)
 {
+	const char *directory = rotation->directory;
 	time_t now = time(NULL);
 	char name[64];
 	struct tm date;
 
-	if (mkdir(folder, 0700) && errno != EEXIST) {
-		plain_line(stderr, "kedge snapshot: %s cannot be made: %s; make it by hand", folder,
-			   strerror(errno));
-		return false;
-	}
-	part_remove_left(folder, NAME_PATTERN ".part"); /* as earlier releases named them */
 	if (!gmtime_r(&now, &date) || !strftime(name, sizeof(name), NAME_FORMAT, &date) ||
-	    snprintf(path, path_bytes, "%s/%s", folder, name) >= (int)path_bytes) {
-		plain_line(stderr, "kedge snapshot: the path of %s is too long", folder);
+	    snprintf(rotation->path, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX) {
+		verb_cannot("the path is too long", "save a snapshot in %s", directory);
 		return false;
 	}
+	if (rotation->is_dry_run)
+		return true;
+	if (mkdir(directory, 0700) && errno != EEXIST) {
+		verb_cannot(strerror(errno), "create the directory %s", directory);
+		return false;
+	}
+	part_remove_left(directory, NAME_PATTERN ".part"); /* as earlier releases named them */
 	return true;
 }
 
@@ -53,25 +55,27 @@ static bool is_regular(int directory, const char *name)
 	return !fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) && S_ISREG(status.st_mode);
 }
 
-bool snapshot_remove_old(const char *folder, const char *path, int keep)
+bool snapshot_remove_old(const struct snapshot_rotation *rotation, struct out *deleted)
 {
 	struct dirent **entries = NULL;
-	int count = scandir(folder, &entries, is_ours, alphasort); /* by name is by time */
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	const char *fresh = strrchr(path, '/') + 1;
-	bool ok = count >= 0 && fd >= 0;
+	int count = scandir(rotation->directory, &entries, is_ours, alphasort); /* oldest first */
+	int fd = open(rotation->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const char *fresh = strrchr(rotation->path, '/') + 1;
+	bool ok = (count >= 0 && fd >= 0) || (rotation->is_dry_run && errno == ENOENT);
 	int kept = 1; /* the new one */
 
 	for (int i = count - 1; i >= 0; i--) {
 		const char *name = entries[i]->d_name;
 
-		if (ok && strcmp(name, fresh) != 0 && is_regular(fd, name) && ++kept > keep)
-			ok = !unlinkat(fd, name, 0);
+		if (ok && strcmp(name, fresh) != 0 && is_regular(fd, name) &&
+		    ++kept > rotation->keep) {
+			out_bytes(deleted, NULL, bytes_of_string(name));
+			ok = rotation->is_dry_run || !unlinkat(fd, name, 0);
+		}
 		free(entries[i]);
 	}
 	if (!ok)
-		plain_line(stderr, "kedge snapshot: old ones in %s cannot be removed: %s", folder,
-			   strerror(errno));
+		verb_cannot(strerror(errno), "delete old snapshots in %s", rotation->directory);
 	if (fd >= 0)
 		close(fd);
 	free(entries);

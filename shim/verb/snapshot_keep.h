@@ -1,21 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snapshot_keep.h - a folder of snapshots that are named by their time, of which the newest stay.
+/* snapshot_keep.h - a directory of snapshots that are named by their time; the newest are kept.
  *
- * Only files that this module named are ever removed, and only after a newer one was read back.
+ * Only files that this module named are ever deleted, and only after a newer one was verified.
  * Errors: on stderr. */
 #ifndef SHIM_VERB_SNAPSHOT_KEEP_H
 #define SHIM_VERB_SNAPSHOT_KEEP_H
 
-#include <stdbool.h>
-#include <stddef.h>
+#include "sync/inspect/out.h"
+
+#include <limits.h>
 
 #define SNAPSHOTS_KEPT_MAX 1000
 
-/* FOLDER/kedge-20261218T030000Z.db for now; the folder is made when missing.  False: no way. */
-bool snapshot_name(const char *folder, char *path, size_t path_bytes);
+struct snapshot_rotation {
+	const char *directory;
+	int keep;
+	bool is_dry_run;     /* nothing is created or deleted */
+	char path[PATH_MAX]; /* of the new snapshot */
+};
 
-/* Removes the oldest until `keep` are left, whatever their dates never the one just written to
- * `path`: the clock may be behind. */
-bool snapshot_remove_old(const char *folder, const char *path, int keep);
+/* Sets `path` to DIRECTORY/kedge-20261218T030000Z.db for the current time, and creates the
+ * directory if it is missing. */
+bool snapshot_name(struct snapshot_rotation *rotation);
+
+/* Deletes the oldest snapshots until `keep` are left, and adds their names to the open list.  The
+ * one at `path` always stays, because the clock may be behind. */
+bool snapshot_remove_old(const struct snapshot_rotation *rotation, struct out *deleted);
 
 #endif

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* snapshot_verb.c - `kedge snapshot save`, `restore` and `status`. */
 #include "shim/verb/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/config.h"
-#include "shim/config/flag.h"
 #include "shim/copy/input_file.h"
 #include "shim/copy/save.h"
-#include "shim/pair/in_sync.h"
+#include "shim/store/new_data.h"
+#include "shim/verb/activity.h"
+#include "shim/verb/ownership.h"
 #include "shim/verb/snapshot_keep.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -19,126 +19,38 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-struct snapshot_args {
-	const char *file;
-	const char *data_dir;
-	const char *config_file; /* which names it */
-	struct restore_how how;
-	int64_t keep; /* 0: file is a file, else a folder */
-	bool json;
-};
-
-static const char usage[] =
-	"Usage:\n"
-	"  kedge snapshot save FILE --data-dir DIR\n"
-	"      Saves a snapshot of the data directory DIR, whose server may be running,\n"
-	"      and verifies it.  An existing FILE is replaced only if it is empty or a\n"
-	"      snapshot.  A symbolic link is followed.  FILE may be a pipe, or - for\n"
-	"      standard output; messages then go to standard error.  With --config-file\n"
-	"      CONFIG instead of --data-dir, DIR is the one that the configuration names.\n"
-	"      From another machine: etcdctl --endpoints URL snapshot save FILE\n"
-	"  kedge snapshot save FOLDER --keep N --data-dir DIR\n"
-	"      The same into a new file of FOLDER, named by the time; then removes the\n"
-	"      oldest such files until N are left.\n"
-	"  kedge snapshot restore FILE --data-dir NEWDIR [--policy heal|rollback]\n"
-	"                         [--bump-revision N | --keep-history]\n"
-	"      Makes the new data folder NEWDIR from FILE.  It gets an identity of its own and\n"
-	"      its revision moves forward by N (1000000000), so that clients notice.\n"
-	"      Where it syncs with others, `heal` takes back from them what came after the "
-	"snapshot,\n"
-	"      and `rollback` undoes it there, too: the snapshot wins over all that the other "
-	"side\n"
-	"      has when both meet again.\n"
-	"  kedge snapshot status FILE [--write-out json]\n"
-	"      Checks FILE and tells its revision, keys and size.\n"
-	"\n"
-	"restore and status also read a FILE that is compressed with gzip, zip or zstd, a\n"
-	"pipe, or - for standard input.  Compressed files and pipes need room for an\n"
-	"uncompressed copy in $TMPDIR (default: /var/tmp).\n";
-
-static bool parse_policy(const char *text, bool *ret_rolls_back)
+static int fail(enum err e, const char *problem, const char *operation)
 {
-	*ret_rolls_back = !strcmp(text, "rollback");
-	if (*ret_rolls_back || !strcmp(text, "heal"))
-		return true;
-	plain_line(stderr,
-		   "--policy=%s: say heal (what came after the snapshot comes back from the sites"
-		   " that have it) or rollback (it is undone there, too)",
-		   text);
-	return false;
+	return verb_cannot(problem[0] ? problem : err_text(e), "%s the snapshot", operation);
 }
 
-static bool parse(int count, char **args, struct snapshot_args *parsed)
+/* --- save ------------------------------------------------------------------------------------- */
+
+static void print_saved(FILE *to, const char *name, const struct snapshot_status *found)
 {
-	const struct flag flags[] = {
-		{"--data-dir", .value = &parsed->data_dir},
-		{"--config-file", .value = &parsed->config_file},
-		{"--keep-history", .is_said = &parsed->how.keeps_history},
-		{0},
-	};
-
-	for (int i = 0; i < count; i++) {
-		const char *value, *arg = args[i];
-
-		if (flag_take(count, args, &i, flags))
-			continue;
-		if ((value = flag_value(count, args, &i, "--bump-revision"))) {
-			if (!flag_revisions(value, &parsed->how.bump_revision))
-				return false;
-		} else if ((value = flag_value(count, args, &i, "--policy"))) {
-			if (!parse_policy(value, &parsed->how.rolls_back))
-				return false;
-		} else if ((value = flag_value(count, args, &i, "--keep"))) {
-			if (!int_parse(value, 1, SNAPSHOTS_KEPT_MAX, &parsed->keep)) {
-				plain_line(stderr, "--keep=%s: say a count from 1 to %d", value,
-					   SNAPSHOTS_KEPT_MAX);
-				return false;
-			}
-		} else if ((value = flag_value(count, args, &i, "--write-out"))) {
-			parsed->json = !strcmp(value, "json");
-		} else if ((arg[0] != '-' || !arg[1]) && !parsed->file) {
-			parsed->file = arg;
-		} else {
-			plain_line(stderr, "kedge snapshot: \"%s\" is not understood", arg);
-			return false;
-		}
-	}
-	return true;
+	plain_line(to, "Snapshot saved at %s", name);
+	fprintf(to, "Verified: revision %lld, %lld keys, %lld bytes\n", (long long)found->revision,
+		(long long)found->total_keys, (long long)found->total_bytes);
 }
 
-static int fail(enum err e, const char *problem)
-{
-	return verb_fail("snapshot", problem[0] ? problem : err_text(e));
-}
-
-static void report_saved(FILE *out, const char *name, const struct snapshot_status *found)
-{
-	plain_line(out, "Snapshot saved at %s", name);
-	fprintf(out, "revision %lld, %lld keys, %lld bytes, read back\n",
-		(long long)found->revision, (long long)found->total_keys,
-		(long long)found->total_bytes);
-}
-
-/* Before the copy starts: a member that catches up meanwhile does not make it complete. */
-static void warn_if_behind(const char *data_dir)
-{
-	const char *warning = in_sync_backup_warning(data_dir);
-
-	if (warning)
-		plain_line(stderr, "kedge snapshot: warning: %s", warning);
-}
-
-static int save_file(const char *data_dir, const char *path)
+/* Prints text, or adds to the result.  The field names are those of `snapshot status`. */
+static int save_file(const struct invocation *call, const char *path, struct out *out)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct snapshot_status found;
 	enum err e;
 
-	warn_if_behind(data_dir);
-	e = save_snapshot(data_dir, path, &found, problem);
+	activity_start("Saving the snapshot");
+	e = save_snapshot(call->location.data_dir, path, &found, problem);
+	activity_stop();
 	if (e)
-		return fail(e, problem);
-	report_saved(stdout, path, &found);
+		return fail(e, problem, "save");
+	if (call->format == OUTPUT_TEXT)
+		print_saved(stdout, path, &found);
+	out_bytes(out, "file", bytes_of_string(path));
+	out_number(out, "revision", found.revision);
+	out_number(out, "totalKey", found.total_keys);
+	out_number(out, "totalSize", found.total_bytes);
 	return EXIT_OK;
 }
 
@@ -156,45 +68,44 @@ static int save_stream(const char *data_dir, int fd, const char *name)
 	struct stat output;
 	enum err e;
 
-	if (fd < 0 || fstat(fd, &output)) {
-		plain_line(stderr, "kedge snapshot: cannot open %s for writing: %s", name,
-			   strerror(errno));
-		return EXIT_FAILED;
-	}
-	if (isatty(fd) || S_ISBLK(output.st_mode)) {
-		plain_line(stderr,
-			   "kedge snapshot: cannot save to %s: it is a %s; use a file or a pipe",
-			   name, S_ISBLK(output.st_mode) ? "block device" : "terminal");
-		return EXIT_FAILED;
-	}
+	if (fd < 0 || fstat(fd, &output))
+		return verb_cannot(strerror(errno), "open %s for writing", name);
+	if (isatty(fd) || S_ISBLK(output.st_mode))
+		return verb_cannot(S_ISBLK(output.st_mode)
+					   ? "it is a block device. Use a file or a pipe"
+					   : "it is a terminal. Use a file or a pipe",
+				   "save to %s", name);
 	signal(SIGPIPE, SIG_IGN);
-	if (!is_open_as(&output, STDERR_FILENO))
-		warn_if_behind(data_dir);
+	activity_start("Saving the snapshot");
 	e = save_to_stream(data_dir, fd, name, &found, problem);
+	activity_stop();
 	if (e)
-		return fail(e, problem);
-	if (!is_open_as(&output,
-			STDERR_FILENO)) /* after 2>&1 the report would be part of the data */
-		report_saved(stderr, name, &found);
+		return fail(e, problem, "save");
+	/* After 2>&1 the report would be part of the data. */
+	if (!is_open_as(&output, STDERR_FILENO))
+		print_saved(stderr, name, &found);
 	return EXIT_OK;
 }
 
-static int save_to(const char *data_dir, const char *path)
+static int save_to(const struct invocation *call, struct out *out)
 {
+	const char *path = call->argument, *data_dir = call->location.data_dir;
+	bool is_dash = !strcmp(path, "-"), is_stdout = is_dash;
+	enum user_path_kind kind = USER_PATH_STREAM;
 	char target[PATH_MAX];
-	enum user_path_kind kind;
 	struct stat file;
 	int fd, status;
 
-	if (!strcmp(path, "-"))
-		return save_stream(data_dir, STDOUT_FILENO, "standard output");
-	kind = user_path_resolve(path, target);
+	if (!is_dash)
+		kind = user_path_resolve(path, target);
 	/* /dev/stdout cannot be opened again if it is a socket or another user's pipe. */
-	if ((kind == USER_PATH_STREAM || kind == USER_PATH_SOCKET) && !stat(target, &file) &&
-	    is_open_as(&file, STDOUT_FILENO))
-		return save_stream(data_dir, STDOUT_FILENO, path);
-	if (kind != USER_PATH_STREAM)
-		return save_file(data_dir, path);
+	if (!is_dash && (kind == USER_PATH_STREAM || kind == USER_PATH_SOCKET))
+		is_stdout = !stat(target, &file) && is_open_as(&file, STDOUT_FILENO);
+	if (!is_stdout && kind != USER_PATH_STREAM)
+		return save_file(call, path, out);
+	out_fini(out); /* stdout may carry the data, so the report is text on stderr */
+	if (is_stdout)
+		return save_stream(data_dir, STDOUT_FILENO, is_dash ? "standard output" : path);
 	fd = open(target, O_WRONLY | O_APPEND | O_NOCTTY | O_CLOEXEC);
 	status = save_stream(data_dir, fd, path);
 	if (fd >= 0)
@@ -202,117 +113,172 @@ static int save_to(const char *data_dir, const char *path)
 	return status;
 }
 
-static int save(const struct snapshot_args *args)
+/* The service's timer must be able to use a snapshot directory that root has created or filled. */
+static int save_for_owner(const struct invocation *call, struct snapshot_rotation *rotation,
+			  struct out *out)
 {
-	char path[4096];
+	struct ownership ownership;
+	struct stat data;
 	int status;
 
-	if (!args->keep)
-		return save_to(args->data_dir, args->file);
-	if (!strcmp(args->file, "-")) {
-		plain_line(stderr, "kedge snapshot: --keep needs a directory, not standard output");
-		return EXIT_USAGE;
+	ownership_note(&ownership, rotation->directory);
+	if (stat(call->location.data_dir, &data) || data.st_uid != ownership.user)
+		ownership.user = 0;
+	status = snapshot_name(rotation) ? save_file(call, rotation->path, out) : EXIT_FAILED;
+	return ownership_restore(&ownership) ? status : EXIT_FAILED;
+}
+
+static int save_and_rotate(const struct invocation *call, struct out *out)
+{
+	struct snapshot_rotation rotation = {
+		.directory = call->argument,
+		.keep = (int)invocation_number(call, "--keep"),
+		.is_dry_run = invocation_has(call, "--dry-run"),
+	};
+	int status;
+
+	if (!strcmp(rotation.directory, "-"))
+		return verb_usage_error(call, "--keep needs a directory, not standard output.");
+	if (rotation.is_dry_run) {
+		status = snapshot_name(&rotation) ? EXIT_OK : EXIT_FAILED;
+		out_truth(out, "dry-run", true);
+		out_bytes(out, "would-save", bytes_of_string(rotation.path));
+	} else {
+		status = save_for_owner(call, &rotation, out);
 	}
-	if (!snapshot_name(args->file, path, sizeof(path)))
-		return EXIT_FAILED;
-	status = save_file(args->data_dir, path);
-	if (!status && !snapshot_remove_old(args->file, path, (int)args->keep))
+	out_begin_list(out, rotation.is_dry_run ? "would-delete" : "deleted");
+	if (!status && !snapshot_remove_old(&rotation, out))
 		status = EXIT_FAILED;
+	out_end(out);
 	return status;
 }
 
-/* A mistake in another option, or a file that only the server may read, stops no backup. */
-static int save_configured(struct snapshot_args args)
+int snapshot_save_run(const struct invocation *call)
 {
-	struct findings findings = {0};
-	struct config config;
-	char line[8192];
-	int status = EXIT_USAGE;
+	bool rotates = invocation_has(call, "--keep");
+	bool is_dry_run = invocation_has(call, "--dry-run");
+	struct out out;
+	int status;
 
-	if (!config_init(&config))
-		return fail(ERR_NOMEM, "out of memory");
-	if (config_load_file(&config, args.config_file, &findings) &&
-	    (config.data_dir[0] || !findings.wrong_count) && config_name_data_dir(&config)) {
-		args.data_dir = config.data_dir;
-		status = save(&args);
-	}
-	for (size_t i = 0; !args.data_dir && i < findings.count; i++) {
-		finding_line(&findings.list[i], line, sizeof(line));
-		plain_line(stderr, "kedge snapshot: %s", line);
-	}
-	config_fini(&config);
-	findings_fini(&findings);
+	if (is_dry_run && !rotates)
+		return verb_usage_error(call, "--dry-run needs --keep.");
+	out_init(&out);
+	status = rotates ? save_and_rotate(call, &out) : save_to(call, &out);
+	if (!status && out.depth && (is_dry_run || call->format != OUTPUT_TEXT))
+		return verb_print(call, &out);
+	out_fini(&out);
 	return status;
 }
 
-static int restore(const struct snapshot_args *args)
+/* --- restore ---------------------------------------------------------------------------------- */
+
+/* A new data directory that is never finished leaves nothing behind. */
+static enum err try_restore(const char *path, const char *data_dir, const struct restore_how *how,
+			    char problem[STORE_PROBLEM_BYTES])
 {
+	struct snapshot_status found;
+	struct new_data data;
+	int64_t head;
+	enum err e = store_snapshot_status(path, &found, problem);
+
+	if (!e && !how->keeps_history)
+		e = new_data_head(found.revision, how->bump_revision, &head, problem);
+	if (!e)
+		e = new_data_open(&data, data_dir, problem);
+	if (e)
+		return e;
+	new_data_fini(&data);
+	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %lld keys at revision %lld.%s",
+		 (long long)found.total_keys, (long long)found.revision,
+		 how->rolls_back ? " Later writes would be undone on the peers too." : "");
+	return ERR_OK;
+}
+
+static int print_restored(const struct invocation *call, const char *name, const char *note)
+{
+	const char *data_dir = invocation_text(call, "--data-dir");
+	bool is_dry_run = invocation_has(call, "--dry-run");
+	struct out out;
+
+	if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_truth(&out, "dry-run", is_dry_run);
+		out_bytes(&out, "file", bytes_of_string(name));
+		out_bytes(&out, "data-dir", bytes_of_string(data_dir));
+		out_begin_list(&out, "notes");
+		if (note[0])
+			out_bytes(&out, NULL, bytes_of_string(note));
+		out_end(&out);
+		return verb_print(call, &out);
+	}
+	if (is_dry_run) {
+		plain_line(stdout, "Dry run: %s can be restored into %s. %s Nothing was changed.",
+			   name, data_dir, note);
+		return EXIT_OK;
+	}
+	plain_line(stdout, "Restored %s into %s", name, data_dir);
+	if (note[0])
+		plain_line(stdout, "NOTE: %s", note);
+	verb_print_command("Start it with: kedge serve", data_dir);
+	return EXIT_OK;
+}
+
+int snapshot_restore_run(const struct invocation *call)
+{
+	const char *policy = invocation_text(call, "--policy");
+	const char *data_dir = invocation_text(call, "--data-dir");
+	const struct restore_how how = {
+		.bump_revision = invocation_number(call, "--bump-revision"),
+		.rolls_back = policy && !strcmp(policy, "rollback"),
+		.keeps_history = invocation_has(call, "--keep-history"),
+	};
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct input_file input;
 	enum err e;
 
-	if (args->how.keeps_history && args->how.bump_revision) {
-		plain_line(stderr,
-			   "--keep-history keeps the revision, too, and --bump-revision moves"
-			   " it: say one of them");
-		return EXIT_USAGE;
-	}
-	e = input_file_open(&input, args->file, problem);
-	if (!e)
-		e = store_snapshot_restore(input.path, args->data_dir, &args->how, problem);
+	if (how.keeps_history && how.bump_revision)
+		return verb_usage_error(call,
+					"--keep-history keeps the revision, and --bump-revision"
+					" raises it. Specify only one of them.");
+	activity_start("Restoring the snapshot");
+	e = input_file_open(&input, call->argument, problem);
+	if (!e && invocation_has(call, "--dry-run"))
+		e = try_restore(input.path, data_dir, &how, problem);
+	else if (!e)
+		e = store_snapshot_restore(input.path, data_dir, &how, problem);
+	activity_stop();
 	input_file_reword(&input, problem);
 	input_file_close(&input);
-	if (e)
-		return fail(e, problem);
-	plain_line(stdout, "Restored %s into %s", input.name, args->data_dir);
-	if (problem[0])
-		plain_line(stdout, "NOTE: %s", problem);
-	verb_print_command("Start it with: kedge serve", args->data_dir);
-	return EXIT_OK;
+	return e ? fail(e, problem, "restore") : print_restored(call, input.name, problem);
 }
 
-static int status(const struct snapshot_args *args)
+/* --- status ----------------------------------------------------------------------------------- */
+
+int snapshot_status_run(const struct invocation *call)
 {
-	char problem[STORE_PROBLEM_BYTES] = "";
+	char problem[STORE_PROBLEM_BYTES] = "", json[160];
 	struct snapshot_status found;
 	struct input_file input;
-	enum err e = input_file_open(&input, args->file, problem);
+	enum err e;
 
+	activity_start("Verifying the snapshot");
+	e = input_file_open(&input, call->argument, problem);
 	if (!e)
 		e = store_snapshot_status(input.path, &found, problem);
+	activity_stop();
 	input_file_reword(&input, problem);
 	input_file_close(&input);
 	if (e)
-		return fail(e, problem);
-	if (args->json)
-		printf("{\"hash\":%u,\"revision\":%lld,\"totalKey\":%lld,\"totalSize\":%lld}\n",
-		       found.hash, (long long)found.revision, (long long)found.total_keys,
-		       (long long)found.total_bytes);
-	else
+		return fail(e, problem, "verify");
+	if (call->format == OUTPUT_TEXT) {
 		printf("hash %08x, revision %lld, %lld keys, %lld bytes\n", found.hash,
 		       (long long)found.revision, (long long)found.total_keys,
 		       (long long)found.total_bytes);
-	return EXIT_OK;
-}
-
-int snapshot_main(int arg_count, char **args)
-{
-	struct snapshot_args parsed = {0};
-	const char *verb = arg_count > 0 ? args[0] : "";
-
-	if (arg_count > 0 && verb_wants_help(1, args))
-		return verb_usage(usage, EXIT_OK);
-	if (arg_count < 1 || !parse(arg_count - 1, args + 1, &parsed))
-		return verb_usage(usage, EXIT_USAGE);
-	if (!strcmp(verb, "save") && parsed.file && parsed.config_file && !parsed.data_dir)
-		return save_configured(parsed);
-	if (parsed.config_file)
-		return verb_usage(usage, EXIT_USAGE);
-	if (!strcmp(verb, "save") && parsed.file && parsed.data_dir)
-		return save(&parsed);
-	if (!strcmp(verb, "restore") && parsed.file && parsed.data_dir)
-		return restore(&parsed);
-	if (!strcmp(verb, "status") && parsed.file)
-		return status(&parsed);
-	return verb_usage(usage, EXIT_USAGE);
+		return EXIT_OK;
+	}
+	snprintf(json, sizeof(json),
+		 "{\"hash\":%u,\"revision\":%lld,\"totalKey\":%lld,\"totalSize\":%lld}\n",
+		 found.hash, (long long)found.revision, (long long)found.total_keys,
+		 (long long)found.total_bytes);
+	return verb_print_json(call, bytes_of_string(json));
 }

@@ -3,8 +3,90 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/verb/yaml_print.h"
 
 #include <stdlib.h>
+
+#define MESSAGE_BYTES (2 * PATH_MAX)
+
+int verb_cannot(const char *problem, const char *operation_format, ...)
+{
+	char operation[MESSAGE_BYTES];
+	va_list args;
+
+	va_start(args, operation_format);
+	vsnprintf(operation, sizeof(operation), operation_format, args);
+	va_end(args);
+	if (!strncmp(problem, "cannot ", strlen("cannot ")))
+		plain_line(stderr, "kedge: %s", problem);
+	else
+		plain_line(stderr, "kedge: cannot %s: %s", operation, problem);
+	return EXIT_FAILED;
+}
+
+int verb_usage_error(const struct invocation *call, const char *format, ...)
+{
+	char text[MESSAGE_BYTES];
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	plain_line(stderr, "kedge: %s See `kedge help %s`.", text, call->command);
+	return EXIT_USAGE;
+}
+
+int verb_print_json(const struct invocation *call, struct bytes json)
+{
+	if (call->format != OUTPUT_YAML)
+		fwrite(json.data, 1, json.size, stdout);
+	else if (!yaml_print(json, stdout))
+		return verb_cannot("the result is not valid JSON. Try --output json", "print YAML");
+	return EXIT_OK;
+}
+
+int verb_print(const struct invocation *call, struct out *out)
+{
+	struct buffer text = BUFFER_INIT(4 * OUT_BYTES_MAX);
+	enum err e = out_print(out, call->format == OUTPUT_TEXT ? OUT_TEXT : OUT_JSON, &text);
+	int status = e ? verb_cannot(err_text(e), "print the result")
+		       : verb_print_json(call, buffer_bytes(&text));
+
+	buffer_fini(&text);
+	out_fini(out);
+	return status;
+}
+
+void verb_print_command(const char *before, const char *data_dir)
+{
+	char *word = plain_word(data_dir);
+
+	printf("%s --data-dir %s\n", before, word ? word : "DIR");
+	free(word);
+}
+
+void verb_print_restart(const struct location *location)
+{
+	if (location->is_service)
+		puts("    systemctl restart kedge");
+	else
+		verb_print_command("    kedge serve", location->data_dir);
+}
+
+/* --- the witness ------------------------------------------------------------------------------ */
+
+int witness_run(const struct invocation *call)
+{
+	char *words[2 * INVOCATION_FLAGS_MAX];
+	int count = 0;
+
+	for (size_t i = 0; i < call->flag_count; i++) {
+		words[count++] = (char *)call->flags[i].name;
+		if (call->flags[i].value)
+			words[count++] = (char *)call->flags[i].value;
+	}
+	return witness_main(count, words);
+}
 
 bool verb_wants_help(int count, char *const *words)
 {
@@ -20,35 +102,7 @@ int verb_usage(const char *usage, int status)
 	return status;
 }
 
-int verb_fail(const char *verb, const char *problem)
+int verb_fail(const char *command, const char *problem)
 {
-	plain_line(stderr, "kedge %s: %s", verb, problem);
-	return EXIT_FAILED;
-}
-
-const char *verb_data_dir(const char *said)
-{
-	const char *folder = said ? said : getenv("ETCD_DATA_DIR");
-
-	return folder && *folder ? folder : DEFAULT_DATA_DIR;
-}
-
-void verb_print_command(const char *before, const char *data_dir)
-{
-	char *word = plain_word(data_dir);
-
-	printf("%s --data-dir %s\n", before, word ? word : "DIR");
-	free(word);
-}
-
-enum err verb_print(struct out *out, enum out_form form)
-{
-	struct buffer text = BUFFER_INIT(4 * OUT_BYTES_MAX);
-	enum err e = out_print(out, form, &text);
-
-	if (!e)
-		fwrite(buffer_bytes(&text).data, 1, text.size, stdout);
-	buffer_fini(&text);
-	out_fini(out);
-	return e;
+	return verb_cannot(problem, "run the %s", command);
 }

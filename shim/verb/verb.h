@@ -1,52 +1,79 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* verb.h - the verbs that do one thing and end, and what they share.
+/* verb.h - the handlers of the commands in shim/command, and the output functions that they share.
  *
- * Each takes the words behind its own, tells people on stdout and stderr, and gives an exit
- * status. */
+ * A handler receives a validated command line and returns an exit status.  Results go to stdout in
+ * the requested format.  Errors go to stderr as "kedge: cannot OPERATION OBJECT: CAUSE. REMEDY". */
 #ifndef SHIM_VERB_VERB_H
 #define SHIM_VERB_VERB_H
 
+#include "shim/verb/invocation.h"
 #include "sync/inspect/out.h"
 
-/* The verbs that a running server answers: their words, of which the first is the verb, go to its
- * control socket.  That is --control-socket's, else kedge.sock in --data-dir; without either flag
- * KEDGE_CONTROL_SOCKET, then ETCD_DATA_DIR, then serve's own default folder, then that of the
- * service. */
-int ask_main(int word_count, char **words);
-int auth_main(int arg_count, char **args);
-int check_main(int arg_count, char **args);
-int repair_main(int arg_count, char **args);
-int config_main(int arg_count, char **args);
-int doctor_main(int arg_count, char **args);
-int join_main(int arg_count, char **args);
-int import_main(int arg_count, char **args);
-int export_main(int arg_count, char **args);
-/* create, join and leave change the files of a folder, which `kedge serve` reads at its start; the
- * others ask the server that runs. */
-int pair_main(int arg_count, char **args);
-/* On a file or a built-in table: no server is asked. */
-int rules_main(int arg_count, char **args);
-/* Changes the hub's folder itself, whether its kedge runs or not; a running one notices within a
- * second. */
-int site_main(int arg_count, char **args);
-int snapshot_main(int arg_count, char **args);
+/* --- commands that the running server answers ------------------------------------------------- */
+
+/* Sends the request, the argument and the flags to the control socket, and prints the answer. */
+int ask_server(const struct invocation *call);
+int status_run(const struct invocation *call);
+int trace_run(const struct invocation *call);
+int pending_decide_run(const struct invocation *call);
+int pair_switchover_run(const struct invocation *call);
+int pair_promote_run(const struct invocation *call);
+int pair_go_on_run(const struct invocation *call);
+
+/* --- commands that work on files -------------------------------------------------------------- */
+
+int auth_reset_run(const struct invocation *call);
+int check_run(const struct invocation *call);
+int repair_run(const struct invocation *call);
+int config_check_run(const struct invocation *call);
+int config_show_run(const struct invocation *call);
+int doctor_run(const struct invocation *call);
+int import_command_run(const struct invocation *call);
+int export_command_run(const struct invocation *call);
+int join_run(const struct invocation *call);
+int pair_create_run(const struct invocation *call);
+int pair_join_run(const struct invocation *call);
+int pair_leave_run(const struct invocation *call);
+int rules_check_run(const struct invocation *call);
+int rules_explain_run(const struct invocation *call);
+int rules_show_run(const struct invocation *call);
+/* A running hub notices changes to its list of sites within a second. */
+int site_add_run(const struct invocation *call);
+int site_list_run(const struct invocation *call);
+int site_set_run(const struct invocation *call);
+int site_replace_run(const struct invocation *call);
+int site_remove_run(const struct invocation *call);
+int site_rotate_ca_run(const struct invocation *call);
+int snapshot_save_run(const struct invocation *call);
+int snapshot_restore_run(const struct invocation *call);
+int snapshot_status_run(const struct invocation *call);
+int version_run(const struct invocation *call);
+/* Passes the validated flags to witness_main(). */
+int witness_run(const struct invocation *call);
 int witness_main(int arg_count, char **args);
 
-/* --- what they share -------------------------------------------------------------------------- */
+/* --- output ----------------------------------------------------------------------------------- */
 
-#define DEFAULT_DATA_DIR "default.kedge" /* of `kedge serve` without --name and --data-dir */
-
-/* Whether one of the words is --help or -h. */
-bool verb_wants_help(int count, char *const *words);
-/* Prints it, to stderr unless the status is EXIT_OK, and gives that status. */
-int verb_usage(const char *usage, int status);
-/* "kedge VERB: problem"; gives EXIT_FAILED. */
-int verb_fail(const char *verb, const char *problem);
-/* What --data-dir said (NULL: nothing), else $ETCD_DATA_DIR, else the default. */
-const char *verb_data_dir(const char *said);
-/* A command for people to type: the folder is its last word, whatever its name holds. */
+/* Prints "kedge: cannot OPERATION: PROBLEM", and returns EXIT_FAILED.  A problem that begins with
+ * "cannot" names its own operation. */
+int verb_cannot(const char *problem, const char *operation_format, ...)
+	__attribute__((format(printf, 2, 3)));
+/* Prints the sentence with a pointer to the command's help, and returns EXIT_USAGE. */
+int verb_usage_error(const struct invocation *call, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+/* Prints the result in the requested format, frees it, and returns an exit status. */
+int verb_print(const struct invocation *call, struct out *out);
+/* The same for JSON text, if JSON or YAML was requested. */
+int verb_print_json(const struct invocation *call, struct bytes json);
+/* Prints `before`, then the data directory as a flag, quoted for a shell. */
 void verb_print_command(const char *before, const char *data_dir);
-/* Prints an answer, and ends it. */
-enum err verb_print(struct out *out, enum out_form form);
+/* Prints the command that restarts the server of the data directory. */
+void verb_print_restart(const struct location *location);
+
+/* --- for witness_main(), which reads its own words -------------------------------------------- */
+
+bool verb_wants_help(int count, char *const *words);
+int verb_usage(const char *usage, int status);
+int verb_fail(const char *command, const char *problem);
 
 #endif

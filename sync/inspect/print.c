@@ -136,7 +136,8 @@ static bool is_table(const json_t *list)
 
 	json_array_foreach(list, i, row)
 	{
-		if (!json_is_object(row))
+		if (!json_is_object(row) ||
+		    (json_object_size(row) == 1 && json_object_get(row, "text")))
 			return false;
 		json_object_foreach(row, name, value)
 		{
@@ -393,10 +394,36 @@ static void put_object(struct printing *printing, json_t *object, size_t indent)
 
 /* --- the answer ------------------------------------------------------------------------------- */
 
+/* "kedge: ERROR; REMEDY", like every other error of the program, then the other members. */
+static void put_error(struct printing *printing, json_t *answer)
+{
+	const char *remedy = json_string_value(json_object_get(answer, "mend"));
+	json_t *rest = json_copy(answer);
+
+	put(printing, BYTES_LITERAL("kedge: "));
+	printing->ok = printing->ok && rest &&
+		       put_plain(printing->buffer, json_object_get(answer, "error"));
+	if (remedy) {
+		put(printing,
+		    isupper((unsigned char)remedy[0]) ? BYTES_LITERAL(". ") : BYTES_LITERAL("; "));
+		printing->ok = printing->ok &&
+			       plain_append(printing->buffer, PLAIN_TEXT, bytes_of_string(remedy));
+	}
+	put(printing, BYTES_LITERAL("\n"));
+	json_object_del(rest, "error");
+	json_object_del(rest, "mend");
+	put_object(printing, rest, INDENT);
+	json_decref(rest);
+}
+
 bool print_text(json_t *answer, struct buffer *buffer)
 {
 	struct printing printing = {.buffer = buffer, .ok = true};
+	const char *first = json_object_iter_key(json_object_iter(answer));
 
-	put_object(&printing, answer, 0);
+	if (first && !strcmp(first, "error"))
+		put_error(&printing, answer);
+	else
+		put_object(&printing, answer, 0);
 	return printing.ok;
 }

@@ -52,7 +52,7 @@ static bool read_form(struct reading *reading, const char *word)
 	else if (!strcmp(word, "text"))
 		reading->question->form = OUT_TEXT;
 	else
-		return fail(reading, "--output is json or text, not \"%.64s\"", word);
+		return fail(reading, "--output must be json or text, not \"%.64s\"", word);
 	return true;
 }
 
@@ -62,7 +62,7 @@ static bool read_limit(struct reading *reading, const char *word)
 	unsigned long number = strtoul(word, &end, 10);
 
 	if (*word < '0' || *word > '9' || *end || !number || number > INSPECT_LIMIT_MAX)
-		return fail(reading, "--limit is a number from 1 to %d, not \"%.64s\"",
+		return fail(reading, "--limit must be a number from 1 to %d, not \"%.64s\"",
 			    INSPECT_LIMIT_MAX, word);
 	reading->question->limit = number;
 	return true;
@@ -72,7 +72,7 @@ static bool read_profile(struct reading *reading, const char *word)
 {
 	reading->question->profile = word;
 	return !strcmp(word, "twin") || !strcmp(word, "shared") ||
-	       fail(reading, "--profile is twin or shared, not \"%.64s\"", word);
+	       fail(reading, "--profile must be twin or shared, not \"%.64s\"", word);
 }
 
 static bool read_flag(struct reading *reading)
@@ -105,7 +105,7 @@ static bool read_flag(struct reading *reading)
 	else if (!strcmp(word, "--json"))
 		question->form = OUT_JSON;
 	else
-		return fail(reading, "\"%.64s\" is no flag of this verb, or its value is missing",
+		return fail(reading, "\"%.64s\" is not a flag of this command, or lacks its value",
 			    word);
 	return true;
 }
@@ -124,7 +124,7 @@ static bool read_word(struct reading *reading)
 	else if (!question->subject)
 		question->subject = word;
 	else
-		return fail(reading, "\"%.64s\" is one word too many", word);
+		return fail(reading, "unexpected argument \"%.64s\"", word);
 	return true;
 }
 
@@ -137,8 +137,8 @@ static bool kind_may_be(struct reading *reading, const char *name)
 	if (!kind_find(kind) && !strpbrk(name, "./*"))
 		near = kind_near(kind);
 	return !near || fail(reading,
-			     "no kind is called %.64s: did you mean %.*s?  A custom resource is"
-			     " written PLURAL.GROUP",
+			     "unknown kind %.64s: did you mean %.*s? Write a custom resource as"
+			     " PLURAL.GROUP",
 			     name, (int)strcspn(near->names, " "), near->names);
 }
 
@@ -149,11 +149,11 @@ bool question_read(const char *const *words, size_t count, struct question *ret_
 
 	*ret_question = (struct question){.limit = INSPECT_LIMIT_DEFAULT};
 	if (count > INSPECT_WORDS_MAX)
-		return fail(&reading, "a question has %d words at most", INSPECT_WORDS_MAX);
+		return fail(&reading, "a request may have at most %d words", INSPECT_WORDS_MAX);
 	for (; reading.at < count; reading.at++)
 		if (!read_word(&reading))
 			return false;
 	if (ret_question->kind && !kind_may_be(&reading, ret_question->kind))
 		return false;
-	return ret_question->verb || fail(&reading, "a question begins with a verb");
+	return ret_question->verb || fail(&reading, "the request names no command");
 }

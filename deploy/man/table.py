@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads the program's tables of commands and options for pages.py and reference.py."""
+import json
+import os
+import re
+import subprocess
+from typing import Any
+
+TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+KINDS = ("STRING", "BOOL", "INT", "UINT", "DURATION")
+ROWS = """#include "shim/config/options.h"
+#define ROW(flag, field, kind, fallback, help) @ flag #kind fallback help
+SERVE_OPTIONS(ROW)
+"""
+
+Command = dict[str, Any]
+
+
+def output(*command: str, stdin: str = "") -> str:
+    return subprocess.run(command, input=stdin, check=True, capture_output=True, text=True).stdout
+
+
+def version(kedge: str) -> str:
+    return str(json.loads(output(kedge, "version", "--output", "json"))["version"])
+
+
+def commands(kedge: str) -> list[Command]:
+    return list(json.loads(output(kedge, "help", "--output", "json"))["commands"])
+
+
+def serve_options() -> list[tuple[str, str, str, str]]:
+    """Returns the flag, kind, default and help of each option of `kedge serve`."""
+    text = output(os.environ.get("CPP", "cpp"), "-P", "-I", TOP, "-", stdin=ROWS)
+    found = []
+    for row in text.split("@")[1:]:
+        # Adjacent literals are one string, as in C. The kind separates the flag from the rest.
+        parts = [part.replace('\\"', '"') for part in re.findall(r'"((?:[^"\\]|\\.)*)"', row)]
+        kind = next(i for i, part in enumerate(parts) if part in KINDS)
+        found.append(("".join(parts[:kind]), parts[kind], parts[kind + 1], "".join(parts[kind + 2:])))
+    assert found, "no options in shim/config/options.h"
+    return found

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* table_pair.c - commands for a high-availability pair and its witness. */
+#include "shim/command/command.h"
+
+#include "shim/verb/verb.h"
+
+#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
+
+const struct command pair_commands[] = {
+	{
+		.name = "pair",
+		.summary = "Create and operate a pair of members with automatic failover",
+		.details = "A pair has two members: a leader, and a follower that replicates every"
+			   " write synchronously. The commands create, join and leave change the"
+			   " data directory and take effect at the next start of the server. The"
+			   " other commands talk to the running server.",
+	},
+	{
+		.name = "pair create",
+		.summary = "Make this server the first member of a new pair",
+		.details = "Prints a token for `kedge pair join` on the second member. Without a"
+			   " witness, the second member cannot take over automatically. Restart the"
+			   " server afterwards.",
+		.examples = "kedge pair create --address 10.0.0.1:2392 --witness 10.0.0.3:2393",
+		.flags = FLAGS(
+			FLAG("--address", "IP:PORT[,IP:PORT]",
+			     "Where the other member reaches this one. A second address on a"
+			     " separate network makes the replication link redundant.",
+			     .is_required = true),
+			FLAG("--witness", "HOST:PORT|hub",
+			     "The address of a `kedge witness` on a third machine, or \"hub\" for"
+			     " the hub that this site has joined."),
+			FLAG("--policy", "safe|available",
+			     "What a member does if it reaches neither its peer nor the witness."
+			     " With safe (the default), it stops serving. With available, it keeps"
+			     " serving, and a split brain is merged when the members reconnect.")),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = pair_create_run,
+	},
+	{
+		.name = "pair join",
+		.argument = "TOKEN|-",
+		.summary = "Make this server the second member of a pair",
+		.details =
+			"At its next start, the server copies all data from the first member. Pass"
+			" - to read the token from standard input, because other users of the"
+			" machine can see arguments.",
+		.examples = "kedge pair join - --address 10.0.0.2:2392",
+		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
+				    "Where the other member reaches this one."),
+			       SWITCH("--overwrite",
+				      "Join even though the data directory has data. The"
+				      " first member's data replaces it.")),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = pair_join_run,
+	},
+	{
+		.name = "pair status",
+		.summary = "Show the role of each member and the state of the witness",
+		.examples = "kedge pair status",
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "pair switchover",
+		.aliases = "pair switch",
+		.summary = "Hand leadership to the follower",
+		.details = "Use a switchover before planned maintenance of the leader. Both members"
+			   " must be connected and in sync. No write is lost.",
+		.examples = "kedge pair switchover",
+		.flags = FLAGS(DRY_RUN),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = pair_switchover_run,
+	},
+	{
+		.name = "pair promote",
+		.summary = "Make this member the leader while its peer is down",
+		.details = "Use this command when a member is not serving and automatic failover is"
+			   " not possible. Make sure that the peer is stopped first, or you risk a"
+			   " split brain.",
+		.examples = "kedge pair promote --dry-run\n"
+			    "kedge pair promote",
+		.flags =
+			FLAGS(SWITCH("--force", "Promote even if this member is known to be behind."
+						" Writes that only the peer has will be missing."),
+			      DRY_RUN),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = pair_promote_run,
+	},
+	{
+		.name = "pair go-on",
+		.summary = "Run `kedge pair promote --force` under its older name",
+		.examples = "kedge pair go-on --dry-run",
+		.flags = FLAGS(DRY_RUN),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = pair_go_on_run,
+	},
+	{
+		.name = "pair acknowledge",
+		.summary = "Clear the alert about kept databases, restores and clones",
+		.details =
+			"A member raises an alert after it has kept a database file that may hold"
+			" the only copy of some writes, or has detected a restore or a clone. Run"
+			" this command after you have reviewed the event. No file is deleted.",
+		.examples = "kedge pair acknowledge",
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "pair replace",
+		.summary = "Print a token for a machine that replaces the lost peer",
+		.details = "Run this command on the remaining member, then `kedge pair join` on the"
+			   " new machine. The old peer can no longer connect.",
+		.examples = "kedge pair replace",
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "pair leave",
+		.summary = "Remove this member from its pair",
+		.details = "Stop the server first. A leader that was running without its peer keeps"
+			   " its data. On the other member, the database is renamed and the server"
+			   " starts empty.",
+		.examples = "kedge pair leave",
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = pair_leave_run,
+	},
+	{
+		.name = "witness",
+		.summary = "Run a witness, which provides the quorum vote for pairs",
+		.details =
+			"When the members of a pair lose contact, the witness votes for one of"
+			" them, which prevents a split brain. Run it on a third machine that both"
+			" members reach, such as a router or a NAS. It needs about 20 KB of disk"
+			" for each pair.\n"
+			"Keep the data directory. A witness that has lost it does not vote until"
+			" the pair has registered again.",
+		.examples = "kedge witness --listen 0.0.0.0:2393 --data-dir /var/lib/kedge-witness",
+		.flags = FLAGS(FLAG("--listen", "HOST:PORT",
+				    "The address to listen on. Default: 0.0.0.0:2393."),
+			       FLAG("--data-dir", "DIR",
+				    "The directory for the votes. Default: ./kedge-witness.",
+				    .kind = FLAG_PATH)),
+		.run = witness_run,
+	},
+	{0},
+};

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* table_sites.c - commands that connect sites to a hub and control their synchronization. */
+#include "shim/command/command.h"
+
+#include "shim/verb/verb.h"
+#include "sync/limits.h"
+
+#define SITE FLAG("--site", "NAME", "On a hub with several sites, the site to act on.")
+#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
+
+#define TOKEN_FLAGS                                                                                \
+	FLAG("--address", "HOST:PORT",                                                             \
+	     "Where the site reaches this hub. Repeat the flag in order of preference. Default:"   \
+	     " the addresses of the previous token.",                                              \
+	     .repeats_max = ENROL_ADDRESSES_MAX),                                                  \
+		FLAG("--valid", "DURATION", "How long the token is valid. Default: 24h.",          \
+		     .kind = FLAG_DURATION)
+
+#define NAMESPACES_HELP                                                                            \
+	"Replicate only these namespaces of a twin, and its cluster-scoped objects, to the hub."   \
+	" Names are comma-separated, and * is a wildcard: shop,team-*"
+
+const struct command site_commands[] = {
+	{
+		.name = "site",
+		.summary = "Add, list and remove the sites of this hub",
+		.details =
+			"Run these commands on the hub, which may be running. The hub's identity is"
+			" in the subdirectory sync of its data directory. Back it up, and keep it"
+			" secret.",
+	},
+	{
+		.name = "site add",
+		.argument = "NAME",
+		.summary = "Add a site and print its join token",
+		.details =
+			"Use the token with `kedge join` on the site. It works once. Treat it as a"
+			" password, because anyone who has it can join as that site. If the site"
+			" has not joined yet, the new token revokes the previous one.",
+		.examples = "kedge site add berlin --address hub.example.com:2390",
+		.flags = FLAGS(
+			TOKEN_FLAGS,
+			FLAG("--profile", "twin|shared",
+			     "With twin (the default), the site is a separate cluster that the hub"
+			     " replicates under /sites/NAME/. With shared (experimental), all "
+			     "shared"
+			     " sites form one cluster.",
+			     .kind = FLAG_CHOICE),
+			FLAG("--namespaces", "LIST", NAMESPACES_HELP)),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_add_run,
+	},
+	{
+		.name = "site list",
+		.summary = "List the sites and when their tokens and certificates expire",
+		.examples = "kedge site list",
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_list_run,
+	},
+	{
+		.name = "site set",
+		.argument = "NAME",
+		.summary = "Change which namespaces of a site the hub replicates",
+		.details = "The hub deletes its copy of the namespaces that are no longer listed."
+			   " Nothing is deleted on the site. Use '*' for all namespaces.",
+		.examples = "kedge site set berlin --namespaces 'shop,team-*'",
+		.flags = FLAGS(FLAG("--namespaces", "LIST", NAMESPACES_HELP, .is_required = true)),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_set_run,
+	},
+	{
+		.name = "site replace",
+		.argument = "NAME",
+		.summary = "Print a token for a machine that takes over a site",
+		.details =
+			"The new machine receives all data that the hub has for the site. The hub"
+			" rejects the previous machine from now on, so writes that it has not"
+			" sent yet do not arrive.",
+		.examples = "kedge site replace berlin",
+		.flags = FLAGS(TOKEN_FLAGS, DRY_RUN),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_replace_run,
+	},
+	{
+		.name = "site remove",
+		.argument = "NAME",
+		.summary = "Disconnect a site and revoke its certificate and token",
+		.details =
+			"The site is disconnected within a second. Its data stays on the hub and on"
+			" the site. You can add the name again later.",
+		.examples = "kedge site remove berlin",
+		.flags = FLAGS(DRY_RUN),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_remove_run,
+	},
+	{
+		.name = "site rotate-ca",
+		.summary = "Rotate the hub's certificate authority",
+		.details =
+			"Without a flag, the command shows the progress of the rotation. For hubs"
+			" that use --sync-etcd, run it on the data directory in which their CA"
+			" was created.",
+		.examples = "kedge site rotate-ca --begin\n"
+			    "kedge site rotate-ca",
+		.flags = FLAGS(SWITCH("--begin",
+				      "Create a new CA. The hub trusts both until every site has"
+				      " a certificate from the new one."),
+			       SWITCH("--end", "Stop trusting the old CA now. Sites without a new"
+					       " certificate must join again.")),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = site_rotate_ca_run,
+	},
+	{
+		.name = "join",
+		.argument = "[TOKEN|-]",
+		.summary = "Join this server to a hub as a site",
+		.details =
+			"The token comes from `kedge site add` on the hub. Pass - to read it from"
+			" standard input, because other users of the machine can see arguments."
+			" The command gets a certificate from the hub, and the server connects at"
+			" its next start. Existing keys are kept and merged with the hub's.",
+		.examples = "kedge join -\n"
+			    "# After the hub has moved:\n"
+			    "kedge join --hub hub2.example.com:2390",
+		.flags = FLAGS(
+			FLAG("--hub", "HOST:PORT",
+			     "Reach the hub at this address instead of the token's. Without a "
+			     "token,"
+			     " change the hub address of this site. Repeatable.",
+			     .repeats_max = ENROL_ADDRESSES_MAX),
+			SWITCH("--replace", "Join even though this server is already a site.")),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = join_run,
+	},
+	{
+		.name = "peers",
+		.summary = "Show the traffic and lag of each sync connection",
+		.examples = "kedge peers",
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "pause",
+		.summary = "Pause synchronization",
+		.details =
+			"Closes the connection until `kedge resume`, also across restarts. The hub"
+			" and the site keep serving their clients.",
+		.examples = "kedge pause\n"
+			    "kedge pause --site berlin",
+		.flags = FLAGS(SITE),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "resume",
+		.summary = "Resume synchronization",
+		.examples = "kedge resume\n"
+			    "kedge resume --hold",
+		.flags = FLAGS(SWITCH("--hold", "Hold the changes that the peer made during the"
+						" pause until `kedge pending approve`."),
+			       SITE),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "position",
+		.aliases = "token",
+		.summary = "Print the current sync position, for `kedge wait`",
+		.details =
+			"The position covers all writes that this server has. It is not a secret.",
+		.examples = "kedge position",
+		.flags = FLAGS(SITE),
+		.traits = ASKS_SERVER | REPORTS,
+		.request = "token",
+		.run = ask_server,
+	},
+	{
+		.name = "wait",
+		.argument = "KEY|POSITION",
+		.summary = "Wait until a write has been replicated",
+		.details = "With a KEY, the command waits until the peer has the latest local write"
+			   " to that key. The exit status is 5 if the write arrived but lost a"
+			   " conflict.\n"
+			   "With a POSITION from `kedge position` on the peer, the command waits"
+			   " until this server has all writes up to that position.\n"
+			   "The exit status is 1 after a timeout.",
+		.examples = "kedge wait deployments/shop/web --timeout 2m",
+		.flags =
+			FLAGS(FLAG("--for", "visible|delivered",
+				   "With visible (the default), wait until the peer's clients can"
+				   " read the write. With delivered, wait until the peer has stored"
+				   " it.",
+				   .kind = FLAG_CHOICE),
+			      FLAG("--timeout", "DURATION", "How long to wait. Default: 30s.",
+				   .kind = FLAG_DURATION),
+			      SITE),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = ask_server,
+	},
+	{
+		.name = "trace",
+		.summary = "Print sync messages and writes as they happen",
+		.details =
+			"Runs until you press Ctrl-C. The output contains keys but no values. JSON"
+			" output has one object per line.",
+		.examples = "kedge trace",
+		.traits = ASKS_SERVER | REPORTS,
+		.run = trace_run,
+	},
+	{0},
+};

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* status_report.h - the list of problems in `kedge status`.
+ *
+ * Threads: the control socket's loop.  Errors: stay with the answer (sync/inspect/out.h). */
+#ifndef SHIM_SERVE_STATUS_REPORT_H
+#define SHIM_SERVE_STATUS_REPORT_H
+
+#include "shim/program/program.h"
+#include "sync/inspect/out.h"
+
+/* Adds "problems", those of the status page with the most severe first, and "needs-operator",
+ * which is true if one of them is more severe than "info". */
+void status_report_problems(struct program *program, enum out_form form, struct out *out);
+
+#endif

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ownership.h - gives the files that root creates in a data directory to the directory's owner.
+ *
+ * The server usually runs as its own user and cannot open root's files.  The command itself stays
+ * root, because it may have to read a snapshot that only root can read.  A data directory that the
+ * command creates gets the owner of the nearest directory above it.  Files that existed before,
+ * symbolic links and other file systems are left alone.  Other users than root are not affected. */
+#ifndef SHIM_VERB_OWNERSHIP_H
+#define SHIM_VERB_OWNERSHIP_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <sys/types.h>
+#include <time.h>
+
+struct ownership {
+	char top[PATH_MAX]; /* the data directory, or the first missing directory on its path */
+	uid_t user;	    /* 0: there is nothing to do */
+	gid_t group;
+	bool is_new; /* `top` did not exist */
+	struct timespec since;
+};
+
+/* Call before the command changes anything. */
+void ownership_note(struct ownership *ownership, const char *data_dir);
+/* Call afterwards.  False: a file still belongs to root; the error is on stderr. */
+bool ownership_restore(const struct ownership *ownership);
+
+#endif
