@@ -58,9 +58,14 @@ const char *suggest_command(const struct command *group, const char *word)
 	struct search search = {.typed = word};
 	const struct command *command;
 
-	for (size_t i = 0; (command = command_at(i)); i++)
+	for (size_t i = 0; (command = command_at(i)); i++) {
+		const struct command alias = {.name = command->aliases ? command->aliases : ""};
+
 		if (command_word_in(command, group))
 			consider(&search, command_word_in(command, group), command->name);
+		if (command_word_in(&alias, group))
+			consider(&search, command_word_in(&alias, group), command->name);
+	}
 	for (size_t i = 0; !group && (command = command_at(i)); i++)
 		if (strchr(command->name, ' '))
 			consider(&search, strchr(command->name, ' ') + 1, command->name);
