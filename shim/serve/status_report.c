@@ -4,7 +4,7 @@
 #include "shim/admin/status.h"
 #include "shim/admin/trouble.h"
 #include "shim/base/clock.h"
-#include "sync/daemon/daemon.h"
+#include "sync/daemon/status.h"
 
 #include <string.h>
 
@@ -20,6 +20,103 @@ static const char *text_of(const json_t *object, const char *name)
 static bool has_severity(const json_t *problem, const char *severity)
 {
 	return !strcmp(text_of(problem, "severity"), severity);
+}
+
+static bool is_listed(const json_t *problems, const char *alert, const char *site)
+{
+	const json_t *problem;
+	size_t i;
+
+	json_array_foreach(problems, i, problem)
+	{
+		if (!strcmp(text_of(problem, "alert"), alert) &&
+		    !strcmp(text_of(problem, "site"), site))
+			return true;
+	}
+	return false;
+}
+
+/* The page's figures are sampled every few seconds, but an alarm must count at once. */
+static void add_alarms(struct program *program, struct out *page, json_t *problems)
+{
+	unsigned alarms = store_alarms(program->store);
+	const struct health health = {.nospace_alarm = alarms >> ALARM_NOSPACE & 1,
+				      .corrupt_alarm = alarms >> ALARM_CORRUPT & 1};
+	json_t *problem;
+	struct out out;
+	size_t i;
+
+	out_init(&out);
+	out_begin_list(&out, "troubles");
+	trouble_put(&out, &health, 0);
+	out_end(&out);
+	json_array_foreach(json_object_get(out.open[0], "troubles"), i, problem)
+	{
+		if (has_severity(problem, "critical") &&
+		    !is_listed(problems, text_of(problem, "alert"), "") &&
+		    json_array_append(problems, problem))
+			page->err = fault(ERR_NOMEM, "the list of problems");
+	}
+	out_fini(&out);
+}
+
+/* Faults that only the row of a site in `kedge status` shows. */
+static const struct row_fault {
+	const char *field;
+	const char *value; /* NULL: any */
+	const char *alert;
+	const char *severity;
+	const char *says;
+	const char *remedy;
+} row_faults[] = {
+	{"engine", "failed", "KedgeEngineDead", "critical", "The sync engine has failed.",
+	 "Fix the cause that the server's log names, then run `kedge resume`."},
+	{"roots", "DIFFERENT", "KedgeSitesDiffer", "warning",
+	 "The hub and the site received the same writes, but their state hashes differ.",
+	 "Run `kedge doctor --bundle FILE` on both, and follow the runbook of this alert."},
+	{"too-large-for-peer", NULL, "KedgeKeyTooLarge", "warning",
+	 "An object is too large for the peer and is not replicated.",
+	 "The server's log names the object and the limit to raise."},
+};
+
+static void add_row_faults(struct out *page, json_t *problems, const json_t *row)
+{
+	const char *site = text_of(row, json_object_get(row, "peer") ? "peer" : "site");
+
+	for (size_t i = 0; i < sizeof(row_faults) / sizeof(*row_faults); i++) {
+		const struct row_fault *known = &row_faults[i];
+		const char *value = text_of(row, known->field);
+
+		if (!value[0] || (known->value && strcmp(value, known->value) != 0) ||
+		    is_listed(problems, known->alert, site))
+			continue;
+		if (json_array_append_new(problems, json_pack("{ss ss ss ss ss}", "alert",
+							      known->alert, "severity",
+							      known->severity, "says", known->says,
+							      "do", known->remedy, "site", site)))
+			page->err = fault(ERR_NOMEM, "the list of problems");
+	}
+}
+
+/* The text form of `status` has lost rows and fields, so it needs a fresh list of sites. */
+static void add_of_rows(struct program *program, struct out *page, json_t *problems,
+			const json_t *status)
+{
+	const json_t *rows, *row;
+	struct out fresh;
+	size_t i;
+
+	out_init(&fresh);
+	if (!status) {
+		status_put(program->sync, &fresh);
+		status = fresh.open[0];
+	}
+	rows = json_object_get(status, json_object_get(status, "sites") ? "sites" : "peers");
+	json_array_foreach(rows, i, row)
+	{
+		add_row_faults(page, problems, row);
+	}
+	out_fini(&fresh);
 }
 
 /* A notice such as a missing backup is reported by that site itself, not by its hub. */
@@ -106,6 +203,9 @@ void status_report_problems(struct program *program, enum out_form form, struct 
 
 	out_init(&page);
 	problems = gather(program, &page);
+	add_alarms(program, &page, problems);
+	if (program->sync)
+		add_of_rows(program, &page, problems, form == OUT_JSON ? out->open[0] : NULL);
 	if (page.err && !out->err)
 		out->err = page.err;
 	/* The text form of the table of sites may have listed problems already. */

@@ -8,7 +8,7 @@
 #include "shim/program/program.h"
 #include "sync/inspect/out.h"
 
-/* Adds "problems", those of the status page with the most severe first, and "needs-operator",
+/* Adds "problems", those of the status page and of the sync engines with the most severe first, and "needs-operator",
  * which is true if one of them is more severe than "info". */
 void status_report_problems(struct program *program, enum out_form form, struct out *out);
 

@@ -271,7 +271,7 @@ def check_store():
 
     server.post("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE",
                 memberID=server.post("maintenance/status")["header"]["member_id"])
-    ok("an alarm fails --check", eventually(lambda: kedge("status", "--check", "--data-dir", "data").returncode == 1))
+    ok("an alarm fails --check", kedge("status", "--check", "--data-dir", "data").returncode == 1)
     done = kedge("status", "--check", "--data-dir", "data", "-o", "json")
     ok("and is the first problem", json.loads(done.stdout)["problems"][0]["alert"] == "KedgeDatabaseFull")
     result("status", "--data-dir", "data")
