@@ -48,7 +48,7 @@ def option_list(dashes: str) -> str:
 def description(command: table.Command) -> list[str]:
     paragraphs = [command["summary"] + "."] + command["details"].splitlines()
     paragraphs += [f"Alias: `kedge {alias}`" for alias in command["aliases"]]
-    return [".PP\n" + roff(paragraph) for paragraph in paragraphs]
+    return ["\n.PP\n".join(roff(paragraph) for paragraph in paragraphs)]
 
 
 def flags(command: table.Command) -> list[str]:
@@ -74,7 +74,7 @@ def page(command: table.Command, members: list[table.Command], version: str) -> 
         lines += [f".SS kedge {roff(member['name'])}"] + description(member) + flags(member)
         lines += [".PP", "Examples:"] + examples(member)
     lines += [".SH EXIT STATUS", "See", ".BR kedge (8).", ".SH SEE ALSO", ".BR kedge (8),", ".BR kedge.yaml (5)"]
-    return "\n".join(lines).replace("DESCRIPTION\n.PP\n", "DESCRIPTION\n") + "\n"
+    return "\n".join(lines) + "\n"
 
 
 def overview(commands: list[table.Command]) -> str:

@@ -18,7 +18,7 @@ HEAD = """# Command reference
 `kedge help COMMAND` prints the same text. A flag takes its value as `--flag value` or `--flag=value`. A boolean flag
 also accepts `true` or `false`. An unknown flag or an unexpected argument ends the command with exit status 2, before it
 changes anything."""
-SHARED_BY_MORE_THAN = 15
+COMMON_FROM = 15  # a flag that so many commands share is described once
 
 
 def escaped(text: str) -> str:
@@ -70,7 +70,7 @@ def section(command: table.Command, shared: list[table.Command]) -> list[str]:
 def reference(kedge: str) -> str:
     commands = table.commands(kedge)
     flags = [flag for command in commands for flag in command["flags"]]
-    shared = [flag for i, flag in enumerate(flags) if flags.count(flag) > SHARED_BY_MORE_THAN and flags.index(flag) == i]
+    shared = [flag for i, flag in enumerate(flags) if flags.count(flag) >= COMMON_FROM and flags.index(flag) == i]
     index = [[f"[`{command['name']}`](#kedge-{command['name']})", escaped(command["summary"])]
              for command in commands if " " not in command["name"]]
     parts = [HEAD, rows(["Command", "Purpose"], index), "## Common flags", flag_table(shared)]

@@ -8,8 +8,8 @@
 #include "shim/program/program.h"
 #include "sync/inspect/out.h"
 
-/* Adds "problems", those of the status page and of the sync engines with the most severe first, and "needs-operator",
- * which is true if one of them is more severe than "info". */
+/* Adds "problems", with the most severe first: those of the status page, and faults of sync
+ * engines.  Adds "needs-operator", which is true if one of them is more severe than "info". */
 void status_report_problems(struct program *program, enum out_form form, struct out *out);
 
 #endif

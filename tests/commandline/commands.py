@@ -202,7 +202,8 @@ def check_requests(recorder):
 def check_yaml(recorder):
     texts = ["", "no", "Null", "~", "1e3", "0x10", "2026-01-01", "a: b", "a #b", "- a", " a", "a ", "'\"\\", "a\nb",
              "\0\x1b\x85\u2028", "\u00fc\U0001f600", "plain text", "x" * 5000 + ":"]
-    value = {"texts": texts, "keys": {text: 1 for text in texts[:-1] if "\0" not in text}, "numbers": [0, -1, 2**63 - 1, 1.5],
+    value = {"texts": texts, "keys": {text: 1 for text in texts[:-1] if "\0" not in text},
+             "numbers": [0, -1, 2**63 - 1, 1.5],
              "nested": [[], {}, [[1, 2], [{"a": None, "b": [True, {"c": False}]}]]]}
     recorder.answer = json.dumps(value)
     ok("YAML has the content of the JSON", yaml.safe_load(kedge("peers", "-o", "yaml").stdout) == value)
