@@ -64,6 +64,8 @@ struct command {
 #define FLAG(flag_name, flag_value, ...)                                                           \
 	{.name = flag_name, .value = flag_value, .help = __VA_ARGS__}
 #define SWITCH(flag_name, ...) {.name = flag_name, .help = __VA_ARGS__}
+/* Release 0.3.0 accepted --site on commands that only report, and it has no effect there. */
+#define IGNORED_SITE FLAG("--site", "NAME", NULL)
 
 /* Each ends with an empty row. */
 extern const struct command server_commands[], data_commands[], pair_commands[], site_commands[],

@@ -36,7 +36,8 @@ const struct command server_commands[] = {
 			    "# In a script or a probe:\n"
 			    "kedge status --check --output json",
 		.flags = FLAGS(SWITCH("--check", "Exit with status 1 if a critical problem or a"
-						 " warning needs an operator.")),
+						 " warning needs an operator."),
+			       IGNORED_SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = status_run,
 	},

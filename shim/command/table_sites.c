@@ -136,6 +136,7 @@ const struct command site_commands[] = {
 		.name = "peers",
 		.summary = "Show the traffic and lag of each sync connection",
 		.examples = "kedge peers",
+		.flags = FLAGS(IGNORED_SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
 	},
@@ -204,6 +205,7 @@ const struct command site_commands[] = {
 			"Runs until you press Ctrl-C. The output contains keys but no values. JSON"
 			" output has one object per line.",
 		.examples = "kedge trace",
+		.flags = FLAGS(IGNORED_SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = trace_run,
 	},
