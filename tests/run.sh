@@ -10,6 +10,7 @@ part tidy tests/tidy/tidy.sh
 part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
 part commandline tests/commandline/run.sh
+part commands tests/commandline/commands.py
 part config tests/commandline/config.sh
 part config_agreement tests/commandline/agreement.py
 part http2 tests/commandline/http2.sh

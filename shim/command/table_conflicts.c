@@ -12,6 +12,7 @@
 #define SITE                                                                                       \
 	FLAG("--site", "NAME", "On a hub, the site to act on. Without it, lists cover all sites.")
 #define FULL SWITCH("--full", "Print complete values, including those of Secrets.")
+#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 #define FILTERS                                                                                    \
 	FLAG("--namespace", "NAME", "Only objects in this namespace.", .aliases = "-n"),           \
 		FLAG("--kind", "RESOURCE", "Only objects of this resource, such as deployments.")
@@ -74,7 +75,7 @@ const struct command conflict_commands[] = {
 				    .is_required = true),
 			       FLAG("--field", "FIELD", "Resolve only this field.",
 				    .aliases = "--column", .sent_as = "--column"),
-			       FULL, SITE),
+			       DRY_RUN, FULL, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
 	},
@@ -84,7 +85,7 @@ const struct command conflict_commands[] = {
 		.summary = "Restore a superseded value from the conflict journal",
 		.details = "`kedge conflicts list` and `kedge conflicts show` print the IDs.",
 		.examples = "kedge conflicts restore 1234.0",
-		.flags = FLAGS(FULL, SITE),
+		.flags = FLAGS(DRY_RUN, FULL, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
 	},
@@ -122,7 +123,7 @@ const struct command conflict_commands[] = {
 		.examples = "kedge pending approve deployments/shop/web\n"
 			    "kedge pending approve --all --namespace shop",
 		.flags = FLAGS(SWITCH("--all", "Approve all changes that match the filters."),
-			       FILTERS, SITE),
+			       DRY_RUN, FILTERS, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pending_decide_run,
 	},
@@ -136,7 +137,7 @@ const struct command conflict_commands[] = {
 			" locally is deleted on all sites.\n" KEY_FORMS,
 		.examples = "kedge pending reject deployments/shop/web",
 		.flags = FLAGS(SWITCH("--all", "Reject all changes that match the filters."),
-			       FILTERS, SITE),
+			       DRY_RUN, FILTERS, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pending_decide_run,
 	},

@@ -103,7 +103,9 @@ const struct command data_commands[] = {
 			" kedge.db.damaged.",
 		.examples = "kedge repair --from backup.db",
 		.flags = FLAGS(FLAG("--from", "SNAPSHOT", "The snapshot to read. " INPUT_FORMS,
-				    .kind = FLAG_PATH, .is_required = true)),
+				    .kind = FLAG_PATH, .is_required = true),
+			       SWITCH("--dry-run", "Build the repaired database as a test, then"
+						   " discard it and keep the current one.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = repair_run,
 	},

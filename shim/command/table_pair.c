@@ -5,6 +5,10 @@
 #include "shim/verb/verb.h"
 
 #define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
+#define WITNESS_TOKEN_FILE \
+	FLAG("--witness-token-file", "FILE", \
+	     "Read the witness's registration token from FILE, or from standard input for -.", \
+	     .kind = FLAG_PATH)
 
 const struct command pair_commands[] = {
 	{
@@ -30,6 +34,7 @@ const struct command pair_commands[] = {
 			FLAG("--witness", "HOST:PORT|hub",
 			     "The address of a `kedge witness` on a third machine, or \"hub\" for"
 			     " the hub that this site has joined."),
+			WITNESS_TOKEN_FILE,
 			FLAG("--policy", "safe|available",
 			     "What a member does if it reaches neither its peer nor the witness."
 			     " With safe (the default), it stops serving. With available, it keeps"
@@ -50,7 +55,8 @@ const struct command pair_commands[] = {
 				    "Where the other member reaches this one."),
 			       SWITCH("--overwrite",
 				      "Join even though the data directory has data. The"
-				      " first member's data replaces it.")),
+				      " first member's data replaces it."),
+			       DRY_RUN),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = pair_join_run,
 	},
@@ -112,8 +118,26 @@ const struct command pair_commands[] = {
 		.details = "Run this command on the remaining member, then `kedge pair join` on the"
 			   " new machine. The old peer can no longer connect.",
 		.examples = "kedge pair replace",
+		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
+				    "Where the new member reaches this one. Required if this member"
+				    " joined without an address.")),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
+	},
+	{
+		.name = "pair set",
+		.summary = "Change the witness or this member's addresses while the pair runs",
+		.details = "Both members must be connected and in sync. Nothing changes unless both"
+			   " members reach the new witness and the peer reaches every new address."
+			   " After you reinstall a witness, run the command with its unchanged address.",
+		.examples = "kedge pair set --witness 10.0.0.8:2393 --witness-token-file token\n"
+			    "kedge pair set --address 10.0.1.1:2392",
+		.flags = FLAGS(FLAG("--witness", "HOST:PORT|hub|none", "Use this witness from now on."),
+			       WITNESS_TOKEN_FILE,
+			       FLAG("--address", "IP:PORT[,IP:PORT]",
+				    "Where the other member reaches this one. Replaces the list.")),
+		.traits = ASKS_SERVER | REPORTS,
+		.run = pair_set_run,
 	},
 	{
 		.name = "pair leave",
@@ -122,6 +146,7 @@ const struct command pair_commands[] = {
 			   " its data. On the other member, the database is renamed and the server"
 			   " starts empty.",
 		.examples = "kedge pair leave",
+		.flags = FLAGS(DRY_RUN),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = pair_leave_run,
 	},
@@ -140,7 +165,13 @@ const struct command pair_commands[] = {
 				    "The address to listen on. Default: 0.0.0.0:2393."),
 			       FLAG("--data-dir", "DIR",
 				    "The directory for the votes. Default: ./kedge-witness.",
-				    .kind = FLAG_PATH)),
+				    .kind = FLAG_PATH),
+			       FLAG("--token-file", "FILE",
+				    "Require the token in FILE to register a pair. FILE is created"
+				    " with a random token if it does not exist.",
+				    .kind = FLAG_PATH),
+			       FLAG("--listen-metrics-urls", "URLS",
+				    "Serve /health and /metrics on these http URLs.")),
 		.run = witness_run,
 	},
 	{0},

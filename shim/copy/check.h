@@ -19,5 +19,8 @@ enum err store_check(const char *data_dir, struct check_report *report,
  * kedge.db.damaged.  Identity, revisions, leases and all sound rows stay as they are. */
 enum err store_repair(const char *data_dir, const char *snapshot, struct check_report *report,
 		      char problem[STORE_PROBLEM_BYTES]);
+/* The same, but the repaired database is discarded, and the current one stays in place. */
+enum err store_repair_try(const char *data_dir, const char *snapshot, struct check_report *report,
+			  char problem[STORE_PROBLEM_BYTES]);
 
 #endif

@@ -29,6 +29,7 @@ struct repair {
 	char *db_path;
 	char *problem;
 	int lock_fd;
+	bool is_dry_run;
 };
 
 /* --- rows ------------------------------------------------------------------------------------- */
@@ -250,11 +251,11 @@ static enum err repair_all(struct repair *repair, const char *data_dir, const ch
 		e = open_sound(repair);
 	if (!e)
 		e = copy_all(repair);
-	return e ? e : change_places(repair);
+	return e || repair->is_dry_run ? e : change_places(repair);
 }
 
-enum err store_repair(const char *data_dir, const char *snapshot, struct check_report *report,
-		      char problem[STORE_PROBLEM_BYTES])
+static enum err run(const char *data_dir, const char *snapshot, bool is_dry_run,
+		    struct check_report *report, char *problem)
 {
 	struct repair *repair = calloc(1, sizeof(*repair));
 	enum err e = ERR_NOMEM;
@@ -264,6 +265,7 @@ enum err store_repair(const char *data_dir, const char *snapshot, struct check_r
 		repair->examined.report = report;
 		repair->problem = problem;
 		repair->lock_fd = -1;
+		repair->is_dry_run = is_dry_run;
 		repair->db_path = datadir_path(data_dir, STORE_DB_NAME);
 	}
 	if (repair && repair->db_path) {
@@ -282,4 +284,16 @@ enum err store_repair(const char *data_dir, const char *snapshot, struct check_r
 		free(repair->db_path);
 	free(repair);
 	return e;
+}
+
+enum err store_repair(const char *data_dir, const char *snapshot, struct check_report *report,
+		      char problem[STORE_PROBLEM_BYTES])
+{
+	return run(data_dir, snapshot, false, report, problem);
+}
+
+enum err store_repair_try(const char *data_dir, const char *snapshot, struct check_report *report,
+			  char problem[STORE_PROBLEM_BYTES])
+{
+	return run(data_dir, snapshot, true, report, problem);
 }

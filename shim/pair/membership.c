@@ -239,6 +239,8 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 			      "cannot join the pair: the data directory belongs to a site or hub,"
 			      " and would take the other member's identity. Choose another"
 			      " --data-dir, or pass --overwrite");
+	if (plan->is_dry_run)
+		return ERR_OK;
 	if (RAND_bytes(box.id, sizeof(box.id)) != 1)
 		return refuse(problem, "cannot generate a random number");
 	e = set_sync_aside(plan->data_dir, problem);
@@ -252,7 +254,7 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 
 /* --- out of it -------------------------------------------------------------------------------- */
 
-static enum err set_aside(const char *data_dir, char *ret_kept, char *problem)
+static enum err set_aside(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
 	static const char *const parts[] = {"", "-wal", "-shm"};
 	char from[4096], to[4096], name[64];
@@ -261,7 +263,7 @@ static enum err set_aside(const char *data_dir, char *ret_kept, char *problem)
 	do
 		snprintf(name, sizeof(name), STORE_DB_NAME ".left-%d", number);
 	while (has(data_dir, name) && ++number < 1000);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+	for (size_t i = 0; !is_dry_run && i < sizeof(parts) / sizeof(*parts); i++) {
 		snprintf(from, sizeof(from), "%s/" STORE_DB_NAME "%s", data_dir, parts[i]);
 		snprintf(to, sizeof(to), "%s/" STORE_DB_NAME ".left-%d%s", data_dir, number,
 			 parts[i]);
@@ -270,10 +272,10 @@ static enum err set_aside(const char *data_dir, char *ret_kept, char *problem)
 	}
 	snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.400s/" STORE_DB_NAME ".left-%d", data_dir,
 		 number);
-	return set_sync_aside(data_dir, problem);
+	return is_dry_run ? ERR_OK : set_sync_aside(data_dir, problem);
 }
 
-static enum err take_out(const char *data_dir, char *ret_kept, char *problem)
+static enum err take_out(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
 	struct pair_state state;
 	struct pair_facts facts;
@@ -293,12 +295,12 @@ static enum err take_out(const char *data_dir, char *ret_kept, char *problem)
 			      " data. Start both members, then stop this one. If the other"
 			      " member is lost, run `kedge pair go-on` here first");
 	if (!facts.alone && has(data_dir, STORE_DB_NAME))
-		e = set_aside(data_dir, ret_kept, problem);
-	return e ? e : pair_state_remove(data_dir, problem);
+		e = set_aside(data_dir, is_dry_run, ret_kept, problem);
+	return e || is_dry_run ? e : pair_state_remove(data_dir, problem);
 }
 
-enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
-		       char problem[PAIR_PROBLEM_BYTES])
+static enum err lock_and_take_out(const char *data_dir, bool is_dry_run, char *ret_kept,
+				  char *problem)
 {
 	char why[STORE_PROBLEM_BYTES] = "";
 	int lock = -1;
@@ -311,7 +313,19 @@ enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 		return refuse(problem, "cannot leave the pair: a server is using the data "
 				       "directory. First stop the server;"
 				       " the other member then becomes the leader");
-	e = take_out(data_dir, ret_kept, problem);
+	e = take_out(data_dir, is_dry_run, ret_kept, problem);
 	datadir_unlock(lock);
 	return e;
+}
+
+enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+		       char problem[PAIR_PROBLEM_BYTES])
+{
+	return lock_and_take_out(data_dir, false, ret_kept, problem);
+}
+
+enum err pair_try_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			   char problem[PAIR_PROBLEM_BYTES])
+{
+	return lock_and_take_out(data_dir, true, ret_kept, problem);
 }

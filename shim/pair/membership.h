@@ -19,6 +19,7 @@ struct pair_plan {
 	const char *witness_token; /* see witness_token.h; NULL: none */
 	const char *policy;	   /* NULL: the default */
 	bool overwrites;	   /* the database that is there */
+	bool is_dry_run;	   /* pair_join() only checks */
 };
 
 /* Appends the token for the second box. */
@@ -29,6 +30,9 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 /* No server may use the folder.  ret_kept: where the data went, "" where they stayed. */
 enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 		       char problem[PAIR_PROBLEM_BYTES]);
+/* The same checks and the same ret_kept, but nothing is changed. */
+enum err pair_try_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			   char problem[PAIR_PROBLEM_BYTES]);
 
 /* A new second half for the box that is left: its own record gets the new key, and the token is
  * appended.  Nothing is written. */

@@ -96,6 +96,7 @@ int repair_run(const struct invocation *call)
 	const char *data_dir = call->location.data_dir;
 	struct examination examination = {0};
 	struct check_report *report = &examination.report;
+	bool is_dry_run = invocation_has(call, "--dry-run");
 	struct input_file input;
 	struct out out;
 	enum err e;
@@ -105,13 +106,18 @@ int repair_run(const struct invocation *call)
 		return verb_cannot(examination.problem, "repair %s", data_dir);
 	}
 	begin(&examination, "Repairing");
-	e = store_repair(data_dir, input.path, report, examination.problem);
+	e = (is_dry_run ? store_repair_try : store_repair)(data_dir, input.path, report,
+							   examination.problem);
 	end(call, &examination, &out);
 	input_file_reword(&input, examination.problem);
 	input_file_close(&input);
+	out_truth(&out, "dry-run", is_dry_run);
 	out_number(&out, "repaired-rows", e ? 0 : report->rows_repaired);
 	if (e)
 		verb_cannot(examination.problem, "repair %s", data_dir);
+	else if (call->format == OUTPUT_TEXT && is_dry_run)
+		printf("Dry run: %lld of %lld rows would be repaired. The data was not changed.\n",
+		       (long long)report->rows_repaired, (long long)report->rows);
 	else if (call->format == OUTPUT_TEXT)
 		printf("Repaired %lld of %lld rows. The old database is kept as "
 		       "kedge.db.damaged.\n",

@@ -5,11 +5,14 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/pair/membership.h"
+#include "shim/store/store.h"
+#include "shim/pair/witness_token.h"
 #include "shim/verb/paste.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct pair_plan plan_of(const struct invocation *call)
 {
@@ -19,6 +22,7 @@ static struct pair_plan plan_of(const struct invocation *call)
 		.witness = invocation_text(call, "--witness"),
 		.policy = invocation_text(call, "--policy"),
 		.overwrites = invocation_has(call, "--overwrite"),
+		.is_dry_run = invocation_has(call, "--dry-run"),
 	};
 }
 
@@ -54,12 +58,14 @@ static int print_token(const struct invocation *call, struct bytes token)
 int pair_create_run(const struct invocation *call)
 {
 	struct buffer token = BUFFER_INIT(INVITATION_BYTES_MAX);
-	const struct pair_plan plan = plan_of(call);
-	char problem[PAIR_PROBLEM_BYTES] = "";
+	const char *token_file = invocation_text(call, "--witness-token-file");
+	char problem[PAIR_PROBLEM_BYTES] = "", secret[WITNESS_TOKEN_BYTES];
+	struct pair_plan plan = plan_of(call);
 	int status;
 
 	signal(SIGPIPE, SIG_IGN);
-	if (pair_create(&plan, &token, problem))
+	plan.witness_token = token_file ? secret : NULL;
+	if ((token_file && !witness_token_read(token_file, secret, problem)) || pair_create(&plan, &token, problem))
 		status = verb_cannot(problem, "create a pair in %s", plan.data_dir);
 	else
 		status = print_token(call, buffer_bytes(&token));
@@ -75,6 +81,18 @@ static bool is_whole(struct bytes text)
 	return !invitation_parse(text, &box, problem);
 }
 
+static int preview_join(const struct invocation *call)
+{
+	char database[PATH_MAX + NAME_MAX];
+	struct out out;
+
+	snprintf(database, sizeof(database), "%s/" STORE_DB_NAME, call->location.data_dir);
+	out_init(&out);
+	out_truth(&out, "dry-run", true);
+	out_truth(&out, "would-replace-database", !access(database, F_OK));
+	return verb_print(call, &out);
+}
+
 int pair_join_run(const struct invocation *call)
 {
 	const struct pair_plan plan = plan_of(call);
@@ -82,18 +100,36 @@ int pair_join_run(const struct invocation *call)
 
 	if (pair_join(&plan, paste_read(call->argument, "kedge pair create", is_whole), problem))
 		return verb_cannot(problem, "join %s to the pair", plan.data_dir);
+	if (plan.is_dry_run)
+		return preview_join(call);
 	if (call->format != OUTPUT_TEXT)
 		return verb_print_json(call, BYTES_LITERAL("{\"box\":\"second\"}\n"));
 	print_membership(call, "second");
 	return EXIT_OK;
 }
 
+static int preview_leave(const struct invocation *call, const char *kept)
+{
+	struct out out;
+
+	out_init(&out);
+	out_truth(&out, "dry-run", true);
+	out_truth(&out, "would-keep-data", !kept[0]);
+	if (kept[0])
+		out_bytes(&out, "would-rename-database-to", bytes_of_string(kept));
+	return verb_print(call, &out);
+}
+
 int pair_leave_run(const struct invocation *call)
 {
 	char problem[PAIR_PROBLEM_BYTES] = "", kept[PAIR_PROBLEM_BYTES] = "";
+	bool is_dry_run = invocation_has(call, "--dry-run");
 
-	if (pair_take_out(call->location.data_dir, kept, problem))
+	if ((is_dry_run ? pair_try_take_out : pair_take_out)(call->location.data_dir, kept,
+							     problem))
 		return verb_cannot(problem, "remove %s from its pair", call->location.data_dir);
+	if (is_dry_run)
+		return preview_leave(call, kept);
 	if (call->format != OUTPUT_TEXT)
 		return verb_print_json(call, BYTES_LITERAL("{\"left\":true}\n"));
 	if (kept[0])
@@ -102,4 +138,26 @@ int pair_leave_run(const struct invocation *call)
 	else
 		puts("This server has left the pair and keeps its data.");
 	return EXIT_OK;
+}
+
+/* The server may be unable to read the token's file, so it gets the token itself.  The token is
+ * sent as one word with its flag, which lets the audit trail hide it. */
+int pair_set_run(const struct invocation *call)
+{
+	const char *token_file = invocation_text(call, "--witness-token-file");
+	char problem[PAIR_PROBLEM_BYTES] = "", secret[WITNESS_TOKEN_BYTES];
+	char word[WITNESS_TOKEN_BYTES + 32];
+	struct invocation request = *call;
+
+	if (!invocation_has(call, "--witness") && !invocation_has(call, "--address"))
+		return verb_usage_error(call, "specify --witness or --address.");
+	if (!token_file)
+		return ask_server(call);
+	if (!witness_token_read(token_file, secret, problem))
+		return verb_cannot(problem, "change the pair");
+	snprintf(word, sizeof(word), "--witness-token=%s", secret);
+	invocation_remove(&request, "--witness-token-file");
+	request.flags[request.flag_count++] =
+		(struct given_flag){.name = "--witness-token", .sent_as = word};
+	return ask_server(&request);
 }

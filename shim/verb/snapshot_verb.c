@@ -6,6 +6,7 @@
 #include "shim/base/plain.h"
 #include "shim/copy/input_file.h"
 #include "shim/copy/save.h"
+#include "shim/pair/in_sync.h"
 #include "shim/store/new_data.h"
 #include "shim/verb/activity.h"
 #include "shim/verb/ownership.h"
@@ -33,6 +34,15 @@ static void print_saved(FILE *to, const char *name, const struct snapshot_status
 		(long long)found->total_keys, (long long)found->total_bytes);
 }
 
+/* Before the copy starts: a member that catches up meanwhile does not make it complete. */
+static void warn_if_behind(const char *data_dir)
+{
+	const char *warning = in_sync_backup_warning(data_dir);
+
+	if (warning)
+		plain_line(stderr, "kedge: warning: %s", warning);
+}
+
 /* Prints text, or adds to the result.  The field names are those of `snapshot status`. */
 static int save_file(const struct invocation *call, const char *path, struct out *out)
 {
@@ -40,6 +50,7 @@ static int save_file(const struct invocation *call, const char *path, struct out
 	struct snapshot_status found;
 	enum err e;
 
+	warn_if_behind(call->location.data_dir);
 	activity_start("Saving the snapshot");
 	e = save_snapshot(call->location.data_dir, path, &found, problem);
 	activity_stop();
@@ -76,6 +87,8 @@ static int save_stream(const char *data_dir, int fd, const char *name)
 					   : "it is a terminal. Use a file or a pipe",
 				   "save to %s", name);
 	signal(SIGPIPE, SIG_IGN);
+	if (!is_open_as(&output, STDERR_FILENO))
+		warn_if_behind(data_dir);
 	activity_start("Saving the snapshot");
 	e = save_to_stream(data_dir, fd, name, &found, problem);
 	activity_stop();

@@ -33,6 +33,7 @@ int export_command_run(const struct invocation *call);
 int join_run(const struct invocation *call);
 int pair_create_run(const struct invocation *call);
 int pair_join_run(const struct invocation *call);
+int pair_set_run(const struct invocation *call);
 int pair_leave_run(const struct invocation *call);
 int rules_check_run(const struct invocation *call);
 int rules_explain_run(const struct invocation *call);

@@ -3,7 +3,9 @@
 
 #include "shim/store/schema.h"
 
+#include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 
 #define FORM "write https://HOST:2379, or http:// where it has no TLS"
 
@@ -13,16 +15,15 @@ static const struct scheme {
 	bool is_secure;
 	bool is_unix;
 } schemes[] = {
-	{"https://", "", true, false},
-	{"http://", "", false, false},
-	{"unixs://", "unix:", true, true},
-	{"unix://", "unix:", false, true},
+	{"https://", "", true, false},	   {"http://", "", false, false},
+	{"unixs://", "unix:", true, true}, {"unix://", "unix:", false, true},
+	{"unixs:", "unix:", true, true},   {"unix:", "unix:", false, true},
 };
 
 static const struct scheme *scheme_of(const char *text)
 {
 	for (size_t i = 0; i < sizeof(schemes) / sizeof(*schemes); i++)
-		if (!strncmp(text, schemes[i].text, strlen(schemes[i].text)))
+		if (!strncasecmp(text, schemes[i].text, strlen(schemes[i].text)))
 			return &schemes[i];
 	return NULL;
 }
@@ -37,13 +38,32 @@ static bool has_port(const char *place)
 	       (strchr(place, ':') == colon || colon[-1] == ']');
 }
 
-static enum err parse_one(struct endpoint *endpoint, bool has_files, char *problem)
+/* As in etcdctl, only the host and port of a URL count, and a missing host is this machine. */
+static void find_place(const char *text, const struct scheme *scheme,
+		       char place[ETCD_ENDPOINT_BYTES])
 {
-	const char *place = endpoint->name;
-	const struct scheme *scheme = scheme_of(place);
+	size_t size;
 
 	if (scheme)
-		place += strlen(scheme->text);
+		text += strlen(scheme->text);
+	size = strlen(text);
+	if (scheme && !scheme->is_unix) {
+		const char *at = memrchr(text, '@', strcspn(text, "/?#"));
+
+		text = at ? at + 1 : text;
+		size = strcspn(text, "/?#");
+	}
+	snprintf(place, ETCD_ENDPOINT_BYTES, "%s%.*s",
+		 text[0] == ':' && isdigit((unsigned char)text[1]) ? "localhost" : "", (int)size,
+		 text);
+}
+
+static enum err parse_one(struct endpoint *endpoint, bool has_files, char *problem)
+{
+	const struct scheme *scheme = scheme_of(endpoint->name);
+	char place[ETCD_ENDPOINT_BYTES];
+
+	find_place(endpoint->name, scheme, place);
 	endpoint->is_secure = scheme ? scheme->is_secure : has_files;
 	if (!*place || (!scheme && strstr(place, "://")))
 		return schema_problem(problem, ERR_MALFORMED,
@@ -58,8 +78,8 @@ static enum err parse_one(struct endpoint *endpoint, bool has_files, char *probl
 			"endpoint \"%s\" has no TLS, but certificates are given: write"
 			" https://, or leave them out",
 			endpoint->name);
-	snprintf(endpoint->target, sizeof(endpoint->target), "%s%s", scheme ? scheme->target : "",
-		 place);
+	snprintf(endpoint->target, sizeof(endpoint->target), "%s%.*s", scheme ? scheme->target : "",
+		 (int)(ETCD_ENDPOINT_BYTES - sizeof("unix:")), place);
 	return ERR_OK;
 }
 
@@ -71,8 +91,12 @@ enum err endpoints_parse(const char *text, bool has_files,
 	enum err e = ERR_OK;
 
 	while (!e) {
-		size_t size = strcspn(text, ",");
+		size_t size, rest;
 
+		text += strspn(text, " \t\n");
+		size = rest = strcspn(text, ",");
+		while (size && isspace((unsigned char)text[size - 1]))
+			size--;
 		if (count == ETCD_ENDPOINTS_MAX)
 			return schema_problem(problem, ERR_MALFORMED,
 					      "more than %d endpoints: name some of them",
@@ -82,9 +106,9 @@ enum err endpoints_parse(const char *text, bool has_files,
 					      "an endpoint of %zu characters: " FORM, size);
 		snprintf(ret_endpoints[count].name, ETCD_ENDPOINT_BYTES, "%.*s", (int)size, text);
 		e = parse_one(&ret_endpoints[count++], has_files, problem);
-		if (!text[size])
+		if (!text[rest])
 			break;
-		text += size + 1;
+		text += rest + 1;
 	}
 	*ret_count = count;
 	return e;

@@ -149,6 +149,23 @@ static void judge_next(struct reply *reply)
 		reply_give(reply);
 }
 
+/* Counts the keys that the verdict would be given on, and names the first of them. */
+static void preview(struct reply *reply)
+{
+	struct judging *judging = reply->judging;
+	struct out *out = &reply->out;
+
+	out_truth(out, "dry-run", true);
+	out_begin_list(out, "keys");
+	while (turn_page(reply))
+		for (size_t i = 0; i < judging->count; i++)
+			if (judging->done++ < reply->question.limit)
+				out_bytes(out, NULL, reply_key_text(reply, judging->keys[i]));
+	out_end(out);
+	out_number(out, judging->verdict == VERDICT_APPROVE ? "would-approve" : "would-reject",
+		   (int64_t)judging->done);
+}
+
 static void judge(struct reply *reply, enum verdict verdict)
 {
 	struct judging *judging = arena_new(&reply->arena, struct judging);
@@ -168,6 +185,10 @@ static void judge(struct reply *reply, enum verdict verdict)
 		reply_fail(reply, "name a key, or --all, which --namespace and --kind narrow",
 			   "what to %s is not said",
 			   verdict == VERDICT_APPROVE ? "approve" : "reject");
+		return;
+	}
+	if (reply->question.is_dry_run) {
+		preview(reply);
 		return;
 	}
 	judging->left = json_array();

@@ -102,6 +102,8 @@ static bool read_flag(struct reading *reading)
 		question->all = true;
 	else if (!strcmp(word, "--full"))
 		question->full = true;
+	else if (!strcmp(word, "--dry-run"))
+		question->is_dry_run = true;
 	else if (!strcmp(word, "--json"))
 		question->form = OUT_JSON;
 	else

@@ -25,6 +25,7 @@ struct question {
 	size_t limit;
 	bool all;
 	bool full;
+	bool is_dry_run; /* a decision is prepared and reported, but not written */
 };
 
 bool question_read(const char *const *words, size_t count, struct question *ret_question,

@@ -265,6 +265,11 @@ void reply_decide(struct reply *reply, const struct decision *decision)
 	const struct inspect_config *config = &reply->inspect->config;
 	enum err e;
 
+	if (reply->question.is_dry_run) {
+		out_bytes(&reply->out, "text", BYTES_LITERAL("Dry run: nothing was changed."));
+		out_truth(&reply->out, "dry-run", true);
+		return;
+	}
 	reply->waits = true;
 	e = config->decide ? config->decide(config->context, decision, decided, reply)
 			   : engine_decide(config->engine, decision, decided, reply);

@@ -264,6 +264,12 @@ def check_store():
     ok("and fails as the real run would",
        kedge("snapshot", "restore", "s.db", "--data-dir", "kept", "--dry-run").returncode == 1)
     result("snapshot", "restore", "s.db", "--data-dir", "copy", "--policy", "resync")
+    before = tree("copy")
+    result("repair", "--from", "s.db", "--data-dir", "copy", "--dry-run")
+    ok("a dry run repairs nothing", tree("copy").keys() == before.keys())
+    port = server.url.rsplit(":")[-1]
+    for i, form in enumerate([f"HTTP://127.0.0.1:{port}/", f" http://u@127.0.0.1:{port}/v3 , :{port}"]):
+        result("import", "--endpoints", form, "--data-dir", f"imported{i}")
     server.put("a", "2")
     export = ["export", "--data-dir", "copy", "--endpoints", server.url, "--dry-run"]
     ok("a dry run counts the keys to replace", result(*export, "--overwrite")["replaced-keys"] == 1)
@@ -279,6 +285,37 @@ def check_store():
     server.stop()
 
 
+def check_decisions(hub, site):
+    def at_site(*words):
+        return result(*words, "--data-dir", "rome")
+
+    def config_map(name, value):
+        return json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "data": {"k": value},
+                           "metadata": {"name": name, "namespace": "shop", "uid": name}})
+
+    key = "/registry/configmaps/shop/"
+    site.put(key + "a", config_map("a", "old"))
+    assert eventually(lambda: hub.value(f"/sites/rome{key}a"))
+    at_site("pause")
+    assert eventually(lambda: at_site("status")["peers"][0]["state"] == "not linked")
+    site.put(key + "a", config_map("a", "site"))
+    for name in "abc":
+        hub.put(f"/sites/rome{key}{name}", config_map(name, "hub"))
+    at_site("resume", "--hold=true")
+    assert eventually(lambda: at_site("status")["peers"][0]["state"] == "even")
+    held = len(at_site("pending", "list")["pending"])
+    ok("--hold=true holds the changes", held >= 2)
+    for word in "approve", "reject":
+        ok(f"a dry run counts what to {word}", at_site("pending", word, "--all", "--dry-run")["would-" + word] == held)
+    ok("and decides nothing", at_site("pending", "approve", "--all")["approved"] == held)
+    before = site.value(key + "a")
+    resolve = ["conflicts", "resolve", key + "a", "--take", "hub" if b"site" in binascii.a2b_base64(before) else "rome"]
+    at_site(*resolve, "--dry-run")
+    ok("a dry run resolves nothing", site.value(key + "a") == before)
+    at_site(*resolve)
+    ok("unlike the real run", site.value(key + "a") != before)
+
+
 def check_sites():
     address = free_address()
     hub = Server("hub", "--sync-listen", address)
@@ -291,7 +328,22 @@ def check_sites():
         result("site", word, "rome", "--dry-run", "--data-dir", "hub")
         ok(f"a dry run of site {word} changes nothing", result("site", "list", "--data-dir", "hub") == before)
         ok("and needs the site", kedge("site", word, "oslo", "--dry-run", "--data-dir", "hub").returncode == 1)
+    check_decisions(hub, Server("rome"))
     hub.stop()
+
+
+def check_pair():
+    token = result("pair", "create", "--address", "127.0.0.1:1", "--data-dir", "first")["token"]
+    result("snapshot", "restore", "s.db", "--data-dir", "second")
+    join = ["pair", "join", token, "--overwrite", "--data-dir", "second"]
+    before = tree("second")
+    ok("a dry run of pair join warns", result(*join, "--dry-run")["would-replace-database"])
+    ok("and changes nothing", tree("second") == before)
+    result(*join)
+    renamed = result("pair", "leave", "--dry-run", "--data-dir", "second")["would-rename-database-to"]
+    ok("a dry run of pair leave renames nothing", not os.path.exists(renamed))
+    result("pair", "leave", "--data-dir", "second")
+    ok("and predicts the real run", os.path.exists(renamed))
 
 
 def owners(top):
@@ -350,6 +402,7 @@ def main():
             check_generators()
             check_store()
             check_sites()
+            check_pair()
             if os.geteuid() or subprocess.call(["unshare", "--mount", "true"], stderr=subprocess.DEVNULL):
                 print("skipped: file ownership and the installed service need root and a mount namespace")
             else:

@@ -109,7 +109,7 @@ ok "no private key" eval '! holds "PRIVATE KEY" && ! holds "$(sed -n 2p good.key
 ok "no token" eval '! holds "$(cut -c 8-60 token)" && ! holds kedge1.'
 doctor "${flags[@]}" --bundle "$work/bundle.tar.gz"
 ok "another file is not written over" [ $? = 1 ]
-ok "which is said" says 'name a file that does not exist' err
+ok "which is said" says 'a file that does not exist' err
 stop
 doctor "${flags[@]}"
 passes "a database that was closed has its mark" database

@@ -353,10 +353,10 @@ class Reading(Case):
         Path("etcd.zip").write_bytes(zipped({"a": ETCD_SNAPSHOT}, streamed=True))
         self.succeeds(kedge("snapshot", "restore", "own.gz", "--data-dir", "a"))
         self.succeeds(kedge("snapshot", "restore", "-", "--data-dir", "b", input=SNAPSHOT))
-        self.assertIn(b"source: equal", self.succeeds(kedge("import", "etcd.zip", "--data-dir", "c")))
+        self.assertIn(b"equal to the source", self.succeeds(kedge("import", "etcd.zip", "--data-dir", "c")))
         self.succeeds(kedge("import", "-", "--data-dir", "d", input=ETCD_SNAPSHOT))
         for directory in "abcd":
-            self.assertIn(b"3 rows, all sound", self.succeeds(kedge("check", "--data-dir", directory)))
+            self.assertIn(b"3 rows and found no corruption", self.succeeds(kedge("check", "--data-dir", directory)))
         self.succeeds(kedge("repair", "--data-dir", "data", "--from", "own.gz"))
         self.fails(kedge("check", "--data-dir", "own.gz"), "snapshot status")
 

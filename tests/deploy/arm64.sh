@@ -49,5 +49,5 @@ ok "with what it had" [ "$(keys)" = 1 ]
 kill -TERM "$pid"
 wait "$pid"
 "build/dist/$VERSION/amd64/kedge" check --data-dir "$work/data" >"$work/out" 2>&1
-ok "its data is sound to a kedge of amd64" grep -q 'all sound' "$work/out"
+ok "its data is sound to a kedge of amd64" grep -q 'no corruption' "$work/out"
 count_end

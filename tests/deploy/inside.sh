@@ -102,7 +102,7 @@ systemctl reload kedge
 
 # --- doctor, backup -------------------------------------------------------------------------------------
 kedge config check >/tmp/out
-ok "the configuration is right: $(cat /tmp/out)" grep -q '^/etc/kedge/kedge.yaml is right' /tmp/out
+ok "the configuration is right: $(cat /tmp/out)" grep -q '^/etc/kedge/kedge.yaml is valid' /tmp/out
 kedge doctor >/tmp/out
 code=$?
 ok "kedge doctor finds nothing wrong: $(grep -A1 ERROR /tmp/out)" [ $code = 0 ]

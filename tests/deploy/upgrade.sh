@@ -45,7 +45,7 @@ kedge_kill "$work/one"
 check "after a kill this one opens it again" with "$new"
 check "with what the other wrote last" is_value "$work/one" a again
 kedge_stop "$work/one"
-check "all of it is sound" says 'all sound' "$new" check --data-dir "$work/one/data"
+check "all of it is sound" says 'no corruption' "$new" check --data-dir "$work/one/data"
 check "the release before restores a snapshot of this one" "$old" snapshot restore "$work/snapshot" --data-dir "$work/restored"
 
 # --- a hub and a site of two releases -------------------------------------------------------------------

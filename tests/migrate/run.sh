@@ -51,7 +51,7 @@ refuses() {
 	ok "$name: told" says "$words"
 	ok "$name: nothing left" [ ! -e "$work/none" ]
 }
-sum() { sed -nE 's/.*equal \(([0-9a-f]+)\).*/\1/p' "$work/out"; }
+sum() { sed -nE 's/.*equal to the source \(checksum ([0-9a-f]+)\).*/\1/p' "$work/out"; }
 # ctl DIR ARGS... : etcdctl at the store in DIR
 ctl() (
 	# shellcheck source=/dev/null
@@ -175,7 +175,7 @@ for words in "user add root:secret" "user add amy:pw" "user add $own --no-passwo
 done
 mkdir "$work/guarded"
 ok "import from an etcd with users" run 0 import --endpoints "$url" "${tls[@]}" --data-dir "$work/guarded/data"
-ok "they come along" says 'Its users and roles came along'
+ok "they come along" says 'Users and roles were imported'
 "$store" init "$work/guarded" kedge "$kedge" plain "$pki"
 "$store" start "$work/guarded" || die "kedge does not start on what was imported"
 ok "with their passwords and rights" [ "$(as_user amy:pw guarded get /registry/configmaps/default/c1 --print-value-only)" = changed ]
@@ -220,7 +220,7 @@ mkdir "$work/back"
 "$store" start "$work/back" || die "no second etcd"
 back=(--endpoints "$(endpoint back)" "${tls[@]}" --data-dir "$work/new/data")
 ok "export into an empty etcd, beside the running server" run 0 export "${back[@]}"
-ok "is compared" says 'compared there: equal'
+ok "is compared" says 'equal to the source'
 without_revisions='del(.create_revision, .mod_revision, .version)'
 ok "values and leases are the same" cmp <(jq -c "$without_revisions" "$work/keys.old") \
 	<(keys back | jq -c "$without_revisions")
@@ -287,7 +287,7 @@ if [ -n "$kine" ]; then
 	ok "import from its file, beside it" run 0 import "$work/kine/state.db" --data-dir "$work/from-kine"
 	ok "has the same" says "($there)"
 	ok "says that the kine may go on" says "NOTE: .* is open in kine (process $kine_pid)"
-	ok "and not that all is there" says 'which is NOT ALL of it'
+	ok "and not that all is there" says 'NOT ALL'
 	ok "an export into a running kine" run 1 export --endpoints "http://127.0.0.1:$port" --data-dir "$work/from-kine" --overwrite
 	ok "is told the way" says 'kedge export FILE'
 	kine_ctl put --lease=5 /registry/short x >/dev/null

@@ -128,7 +128,7 @@ check "the command that ends a conflict can be copied" says "Written here as a n
 more=$(site conflicts list --limit 1 --output json | jq -r .more)
 check "what goes on with a list can be copied" says "state" mine "kedge conflicts list $more --all"
 restart=$(sed -n 's/^Start it with: kedge serve //p' "$seen"/*restore\ into*.text)
-check "the folder of a restored store can be copied" says "rows, all sound" mine "kedge check $restart"
+check "the folder of a restored store can be copied" says "rows and found no corruption" mine "kedge check $restart"
 python3 - "$odd/restored/kedge.db" <<'END'
 import pathlib, sys
 path = pathlib.Path(sys.argv[1])

@@ -35,7 +35,7 @@ has_one_event() { # DIR PREFIX: its own and nobody else's, and it will expire
 key=/registry/configmaps/default
 twin=/sites/berlin$key
 
-check "a verb without a server says so, and what to do" says 'is `kedge serve` running' \
+check "a verb without a server says so, and what to do" says '`kedge serve` is running' \
 	"$kedge" status --data-dir "$work/none"
 hub_start --sync-events
 check "a lone hub tells its role" says 'role:' "$kedge" status --data-dir "$work/hub/data"
@@ -106,7 +106,7 @@ token=$("$kedge" token --data-dir "$work/berlin/data")
 kedge_stop "$work/berlin"
 kedge_start "$work/berlin"
 check "a pause outlives a restart" says 'paused' "$kedge" status --data-dir "$work/berlin/data"
-check "waiting for a token that does not come ends in time" says 'not here yet' \
+check "waiting for a token that does not come ends in time" says 'timed out' \
 	"$kedge" wait "$token" --timeout 1s --site berlin --data-dir "$work/hub/data"
 "$kedge" resume --data-dir "$work/berlin/data" >/dev/null
 check "waiting for a token ends when it has come" \

@@ -38,7 +38,7 @@ site_start rome
 check "which links to it" soon is_linked rome
 put "$work/rome" $key/rome 1
 check "the hub has what the site wrote, at both boxes" soon is_value "$work/b" /sites/rome$key/rome 1
-check "the other box does not, and says why" says 'follows the other one' "$kedge" site add oslo --data-dir "$work/b/data"
+check "the other box does not, and says why" says 'is the follower' "$kedge" site add oslo --data-dir "$work/b/data"
 check "so that one invites another" invite a oslo
 site_start oslo
 check "which links, too" soon is_linked oslo

@@ -358,7 +358,7 @@ static void a_name_that_no_address_holds_is_told(void **state)
 		snprintf(path, sizeof(path), "%s%s%s", bare ? "" : f->dir, bare ? "" : "/", name);
 		config.path = path;
 		assert_int_not_equal(control_new(&config, &control, problem), ERR_OK);
-		assert_non_null(strstr(problem, "name a shorter one with --control-socket"));
+		assert_non_null(strstr(problem, "a shorter one with --control-socket"));
 		control_stop(control);
 		while (loop_turn(config.loop))
 			;

@@ -247,7 +247,7 @@ static void test_a_key_without_siblings_says_so(void **state)
 	says("No conflict");
 	ask(HUB, "conflicts show deployments/shop/nothing");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("error: there is no key deployments/shop/nothing\nmend:");
+	says("kedge: there is no key deployments/shop/nothing");
 	ask(HUB, "conflicts resolve deployments/shop/web --take hub");
 	assert_int_equal(status, ANSWER_FAILED);
 	says("that site has no sibling here");
@@ -268,10 +268,10 @@ static void test_what_is_not_understood_gets_the_usage(void **state)
 	assert_int_equal(status, ANSWER_USAGE);
 	ask(HUB, "conflicts list --limit 0");
 	assert_int_equal(status, ANSWER_USAGE);
-	says("--limit is a number from 1 to 1000");
+	says("--limit must be a number from 1 to 1000");
 	ask(HUB, "conflicts list --fast");
 	assert_int_equal(status, ANSWER_USAGE);
-	says("\"--fast\" is no flag");
+	says("\"--fast\" is not a flag");
 	ask(HUB, "conflicts list one two");
 	assert_int_equal(status, ANSWER_USAGE);
 	assert_false(inspect_serves("status"));

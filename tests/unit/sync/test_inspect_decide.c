@@ -113,7 +113,7 @@ static void test_one_write_of_one_column_can_be_taken(void **state)
 	assert_int_equal(status, ANSWER_FAILED);
 	says("[\"hub\",\"berlin\"]");
 	ask(HUB, "conflicts resolve deployments/shop/web");
-	says("mend:  say whose: --take SITE");
+	says("say whose: --take SITE");
 	end();
 }
 
@@ -135,7 +135,7 @@ static void test_a_decision_about_what_is_gone_does_nothing(void **state)
 	assert_int_equal(store_submit(rig.sites[BERLIN].store, &op), ERR_OK);
 	ask(BERLIN, "conflicts resolve deployments/shop/web --take berlin");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("error: the key has changed since it was looked at; nothing was done");
+	says("kedge: the key has changed since it was looked at; nothing was done");
 	rig_settle(&rig);
 	expect_image("app:client");
 	end();
@@ -274,7 +274,7 @@ static void test_one_field_of_a_deleted_object_does_not_make_it(void **state)
 	snprintf(question, sizeof(question), "conflicts restore %s", id);
 	ask(BERLIN, question);
 	assert_int_equal(status, ANSWER_FAILED);
-	says("error: the object is deleted, and the journal has not all of it");
+	says("kedge: the object is deleted, and the journal has not all of it");
 	end();
 }
 
