@@ -12,10 +12,10 @@ static bool put_choice(struct reply *reply, const struct choice *choice, struct 
 
 	if (shown->reason == CHOICE_SHOWN)
 		ok = ok &&
-		     buffer_append_format(text, " (shown is %s's, not",
+		     buffer_append_format(text, " (the effective value is %s's, not",
 					  last = reply_actor(reply, &shown->sibling->dot.actor));
 	else
-		ok = ok && buffer_append(text, BYTES_LITERAL(" (nothing is shown, not"));
+		ok = ok && buffer_append(text, BYTES_LITERAL(" (no value is effective, not"));
 	for (size_t i = shown->reason == CHOICE_SHOWN; ok && i < choice->count; i++) {
 		const char *name = reply_actor(reply, &choice->rivals[i].sibling->dot.actor);
 
@@ -30,8 +30,8 @@ static bool put_objects(struct reply *reply, const struct choices *choices, stru
 {
 	return choices->uids < 2 || choices->adopted ||
 	       buffer_append_format(text,
-				    "%zu objects of this name were created apart; the one of %s is"
-				    " shown. ",
+				    "%zu objects with this name were created concurrently; the one "
+				    "from %s is effective. ",
 				    choices->uids, reply_actor(reply, &choices->shown->dot.actor));
 }
 
@@ -47,8 +47,7 @@ static bool put_text(struct reply *reply, const struct key_report *report,
 
 		if (choice->quiet || count++ >= COLUMNS_TOLD)
 			continue;
-		ok = buffer_append_format(text, "%s",
-					  first ? ", " : "Two sides wrote this while apart: ") &&
+		ok = buffer_append_format(text, "%s", first ? ", " : "Conflicting writes to ") &&
 		     put_choice(reply, choice, text);
 		first = first ? first : choice;
 	}

@@ -19,12 +19,13 @@ static void tell_loser(struct reply *reply, const struct key_report *report,
 		return;
 	case CHOICE_ORDER:
 		out_format(out, NULL,
-			   "%s over %s: this field has an order of its own, which no rule breaks",
+			   "%s wins over %s: this field has a fixed precedence, which rules cannot "
+			   "change",
 			   winner, loser);
 		return;
 	case CHOICE_RANK:
 		out_format(
-			out, NULL, "%s (%s) over %s (%s): the rules rank it higher", winner,
+			out, NULL, "%s (%s) wins over %s (%s): the rules rank it higher", winner,
 			rules_say_site(subject, &choices->facts, choice->id, &won->dot.actor.site),
 			loser,
 			rules_say_site(subject, &choices->facts, choice->id,
@@ -32,27 +33,27 @@ static void tell_loser(struct reply *reply, const struct key_report *report,
 		return;
 	case CHOICE_STAMP:
 		out_format(out, NULL,
-			   "%s over %s: the rules rank them alike, and it was written later",
+			   "%s wins over %s: the rules rank both equally, and the later write wins",
 			   winner, loser);
 		return;
 	case CHOICE_NUMBER:
 		out_format(out, NULL,
-			   "%s over %s: the rules rank them alike, both were written at the same"
-			   " time, and its number is higher",
+			   "%s wins over %s: rank and time of writing are equal, and the higher "
+			   "site ID wins",
 			   winner, loser);
 		return;
 	case CHOICE_SPEC:
-		out_format(out, NULL, "what %s wrote went with a spec that is not shown", loser);
+		out_format(out, NULL, "%s wrote its value together with a spec that lost", loser);
 		return;
 	case CHOICE_TYPE:
 		out_format(out, NULL,
-			   "what %s wrote went with another version of the object; the fields of"
-			   " this kind are never mixed",
+			   "%s wrote its value with a version of the object that lost, and fields "
+			   "of this kind are never merged",
 			   loser);
 		return;
 	case CHOICE_OWNER:
 		out_format(out, NULL,
-			   "what %s wrote names a controller beside the one that is shown", loser);
+			   "%s named a second controller, and an object can have only one", loser);
 		return;
 	}
 }
@@ -121,21 +122,22 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 	struct out *out = &reply->out;
 
 	out_begin_list(out, "changes");
-	out_format(out, NULL, "once, now: kedge conflicts resolve %s --take %s",
+	out_format(out, NULL, "for this conflict only: kedge conflicts resolve %s --take %s",
 		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)), loser);
 	if (may_be_owned(report, choices))
 		out_format(out, NULL,
-			   "for this object, from now on: its annotation %s=cloud, site or lww (the"
-			   " last write)",
+			   "for this object: set the annotation %s to cloud, site or lww (last "
+			   "write wins)",
 			   RULES_OWNER_ANNOTATION);
-	out_format(
-		out, NULL,
-		"for all like it: a row `%.*s` in the rule file of every site, with the column and"
-		" its winner",
-		(int)key->resource.size, (const char *)key->resource.data);
-	out_bytes(out, NULL,
-		  BYTES_LITERAL("or a client writes the field: what is written with all siblings in"
-				" view ends the conflict"));
+	out_format(out, NULL,
+		   "for all objects of this kind: add a rule for `%.*s` that sets %s, in the rule "
+		   "file of the hub and of every site",
+		   (int)key->resource.size, (const char *)key->resource.data,
+		   choices->uids > 1 ? "`identity`" : "the field's winner");
+	if (choices->uids == 1)
+		out_format(out, NULL,
+			   "or write a new value to the field, which supersedes all conflicting "
+			   "versions");
 	out_end(out);
 }
 
@@ -146,10 +148,13 @@ static void tell_objects(struct reply *reply, const struct choices *choices)
 	const char *shown = reply_actor(reply, &choices->shown->dot.actor);
 
 	out_format(&reply->out, "text",
-		   "%zu objects of this name were created apart; shown is the one of %s:\n%s",
+		   "%zu objects with this name were created concurrently. The one from %s is "
+		   "effective.\n%s",
 		   choices->uids, shown,
-		   choices->adopted ? "they say the same, so nobody has to decide."
-				    : "the row's `identity` says so, else the older one stays.");
+		   choices->adopted ? "They have the same content, so no decision is needed."
+				    : "The rule's `identity` setting selects the winner; otherwise "
+				      "the older object wins.\nCompare the objects with `kedge "
+				      "conflicts show KEY --full`.");
 }
 
 static void tell(struct reply *reply, const struct key_report *report,
@@ -161,13 +166,11 @@ static void tell(struct reply *reply, const struct key_report *report,
 	if (report->is_held)
 		out_bytes(out, "held", report->held.why);
 	if (!choices_conflict(choices)) {
-		out_bytes(
-			out, "text",
-			report->is_held
-				? BYTES_LITERAL("Held: kedge pending diff KEY shows what it would"
-						" change.")
-				: BYTES_LITERAL("No conflict: of each field one value is known, or"
-						" all say the same."));
+		out_bytes(out, "text",
+			  report->is_held
+				  ? BYTES_LITERAL("A change is pending approval. `kedge pending "
+						  "diff KEY` shows it.")
+				  : BYTES_LITERAL("No conflict: all sites agree on every field."));
 		return;
 	}
 	if (choices->uids > 1)

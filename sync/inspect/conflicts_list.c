@@ -292,8 +292,8 @@ static void list_closed(struct listing *listing)
 	if (!starts_in(listing, "closed:", &from))
 		return;
 	if (*from && !journal_entry_name(from, &name, bytes)) {
-		reply_fail(reply, "give what the answer before said behind --from",
-			   "\"%.64s\" is no id of a closed sibling", from);
+		reply_fail(reply, "Use the --from value that the previous page printed",
+			   "\"%.64s\" is not the ID of a journal entry", from);
 		return;
 	}
 	reply_error(reply, engine_records(&reply->inspect->reader, RECORD_JOURNAL, name,

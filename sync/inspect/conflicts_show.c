@@ -2,6 +2,11 @@
 /* conflicts_show.c - all siblings of one key, with what they say. */
 #include "sync/inspect/internal.h"
 
+#include <stdio.h>
+
+#define NAME_BYTES 128 /* of SITE@REVISION */
+
+/* These are JSON values; reply_text.c has the text form's. */
 const char *const choice_reasons[] = {
 	[CHOICE_SHOWN] = "",
 	[CHOICE_ORDER] = "the field's own order",
@@ -31,9 +36,9 @@ static const char *version_name(struct reply *reply, const struct choice *choice
 		if (i == at || memcmp(&choice->rivals[i].sibling->dot.actor.site, &dot->actor.site,
 				      sizeof(dot->actor.site)) != 0)
 			continue;
-		longer = arena_alloc(&reply->arena, 128);
+		longer = arena_alloc(&reply->arena, NAME_BYTES);
 		if (longer)
-			snprintf(longer, 128, "%s@%lld", name, (long long)dot->revision);
+			snprintf(longer, NAME_BYTES, "%s@%lld", name, (long long)dot->revision);
 		return longer ? longer : name;
 	}
 	return name;
@@ -105,23 +110,114 @@ static void tell_choice(struct reply *reply, const struct key_report *report,
 
 /* --- objects of one name ---------------------------------------------------------------------- */
 
-static void tell_objects(struct reply *reply, const struct key_report *report,
-			 const struct choices *choices)
+/* One entry for each uid, in the order of the first births. */
+struct rival_objects {
+	const struct birth **births;
+	struct shown *shown;
+	struct version *versions;
+	size_t count;
+};
+
+/* What clients would see if only the births with this uid existed. */
+static enum err object_of_uid(struct reply *reply, const struct key_report *report,
+			      struct bytes uid, struct shown *ret_shown)
+{
+	struct state own = {
+		.births = arena_calloc(&reply->arena, report->state.count, sizeof(struct birth))};
+	struct visible visible;
+	enum err e;
+
+	if (!own.births)
+		return fault(ERR_NOMEM, "the births of an object");
+	for (size_t i = 0; i < report->state.count; i++)
+		if (bytes_equal(report->state.births[i].uid, uid))
+			own.births[own.count++] = report->state.births[i];
+	e = state_visible(&own, &report->policy.policy, &reply->arena, &visible);
+	if (!e)
+		*ret_shown = visible_shown(&visible);
+	return e;
+}
+
+static size_t index_of_uid(const struct rival_objects *objects, struct bytes uid)
+{
+	size_t at = 0;
+
+	while (at < objects->count && !bytes_equal(objects->births[at]->uid, uid))
+		at++;
+	return at;
+}
+
+/* Objects are named as the `creator` column names them, which --take accepts. */
+static const char *creator_name(struct reply *reply, const struct dot *dot)
+{
+	char *name = arena_alloc(&reply->arena, NAME_BYTES);
+
+	if (name)
+		snprintf(name, NAME_BYTES, "%s@%lld", reply_actor(reply, &dot->actor),
+			 (long long)dot->revision);
+	return name ? name : "?";
+}
+
+static bool load_objects(struct reply *reply, const struct key_report *report,
+			 struct rival_objects *objects)
+{
+	size_t count = report->state.count;
+
+	objects->births = arena_calloc(&reply->arena, count, sizeof(const struct birth *));
+	objects->shown = arena_calloc(&reply->arena, count, sizeof(*objects->shown));
+	objects->versions = arena_calloc(&reply->arena, count, sizeof(*objects->versions));
+	if (!objects->births || !objects->shown || !objects->versions)
+		return !reply_error(reply, fault(ERR_NOMEM, "the objects of one name"));
+	for (size_t i = 0; i < count; i++) {
+		const struct birth *birth = &report->state.births[i];
+		size_t at = index_of_uid(objects, birth->uid);
+
+		if (at < objects->count)
+			continue;
+		if (reply_error(reply,
+				object_of_uid(reply, report, birth->uid, &objects->shown[at])))
+			return false;
+		objects->births[at] = birth;
+		objects->versions[at].name = creator_name(reply, &birth->dot);
+		objects->count++;
+	}
+	return objects_load(reply, report->key, objects->shown, objects->versions, objects->count);
+}
+
+static void tell_births(struct reply *reply, const struct key_report *report,
+			const struct choices *choices, const struct rival_objects *objects)
 {
 	struct out *out = &reply->out;
 
 	out_begin_list(out, "objects");
 	for (size_t i = 0; i < report->state.count; i++) {
 		const struct birth *birth = &report->state.births[i];
+		size_t at = index_of_uid(objects, birth->uid);
 
 		out_begin(out, NULL);
 		out_bytes(out, "uid", birth->uid);
 		reply_out_dot(reply, "creator", &birth->dot);
 		out_truth(out, "shown", bytes_equal(birth->uid, choices->shown->uid));
 		out_number(out, "fields", (int64_t)birth->count);
+		if (reply->question.full && objects->births[at] == birth)
+			out_json(out, "object", json_incref(objects->versions[at].tree));
 		out_end(out);
 	}
 	out_end(out);
+}
+
+static void tell_objects(struct reply *reply, const struct key_report *report,
+			 const struct choices *choices)
+{
+	struct rival_objects objects = {.count = 0};
+
+	if (load_objects(reply, report, &objects)) {
+		tell_births(reply, report, choices, &objects);
+		if (!choices->adopted || reply->question.full)
+			values_differences(reply, "differences", objects.versions, objects.count);
+	}
+	for (size_t i = 0; i < objects.count; i++)
+		json_decref(objects.versions[i].tree);
 }
 
 /* --- the key ---------------------------------------------------------------------------------- */
@@ -145,8 +241,8 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 		tell_objects(reply, report, choices);
 	if (choices->adopted)
 		out_bytes(out, "text",
-			  BYTES_LITERAL("These objects say the same; one is shown everywhere, and"
-					" nobody needs to decide."));
+			  BYTES_LITERAL("These objects have the same content. All sites use the "
+					"same one, so no decision is needed."));
 	if (quiet < choices->count) {
 		out_begin_list(out, "columns");
 		for (size_t i = 0; i < choices->count; i++)

@@ -46,7 +46,8 @@ static void put_cut(const struct comparing *comparing)
 {
 	if (comparing->is_cut)
 		out_format(&comparing->reply->out, "more",
-			   "more than %zu objects; --limit, --namespace and --kind say which",
+			   "only the first %zu objects are listed. Raise --limit, or filter with "
+			   "--namespace and --kind",
 			   comparing->count);
 }
 
@@ -89,8 +90,10 @@ static void compare_here(struct comparing *comparing)
 
 static void tell_there(struct comparing *comparing, struct bytes key)
 {
-	static const char *const names[] = {"there", "here"};
+	static const char *const json_names[] = {"there", "here"}, *const labels[] = {"peer",
+										      "local"};
 	struct reply *reply = comparing->reply;
+	const char *const *names = reply->question.form == OUT_TEXT ? labels : json_names;
 	struct inspect *inspect = reply->inspect;
 	const struct store *store = inspect->config.store;
 	struct apply_row rows[2];
@@ -123,9 +126,10 @@ static void compare_there(struct comparing *comparing)
 				   comparing);
 
 	if (e == ERR_COMPACTED) {
-		out_bytes(&reply->out, "there",
-			  BYTES_LITERAL("the log does not reach back to when it was last linked:"
-					" both sides compare all they have when the link is back"));
+		out_bytes(
+			&reply->out, "there",
+			BYTES_LITERAL("unknown, because the history since the last connection was "
+				      "compacted. A full resync runs when the peer reconnects"));
 		return;
 	}
 	reply_error(reply, e);
@@ -150,9 +154,9 @@ static void put_peer(struct comparing *comparing)
 	out_time(out, "last-even", even_ms);
 	if (!comparing->lag.is_linked)
 		out_bytes(out, "not-known",
-			  BYTES_LITERAL("what was written there since; it is known when the link is"
-					" back. To look at it before it is shown here: kedge pause,"
-					" then kedge resume --hold"));
+			  BYTES_LITERAL("changes that the peer made while disconnected are not "
+					"listed. To review them before they apply here, run `kedge "
+					"pause`, then `kedge resume --hold`"));
 }
 
 void diff_peer(struct reply *reply)
@@ -160,8 +164,8 @@ void diff_peer(struct reply *reply)
 	struct comparing comparing = {.reply = reply};
 
 	if (!engine_peer_lag(reply->inspect->config.engine, &comparing.lag)) {
-		reply_fail(reply, "`kedge status` tells why there is no link yet",
-			   "this side has never been linked to another");
+		reply_fail(reply, "`kedge status` shows why",
+			   "this server has never connected to its peer");
 		return;
 	}
 	comparing.keys =

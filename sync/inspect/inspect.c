@@ -3,36 +3,41 @@
 
 #include "sync/inspect/internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 static const struct {
 	const char *verb;
 	const char *action;
 	bool has_subject;
+	const char *operation; /* follows "cannot" in an error, and precedes the subject */
 	const char *usage;
 	void (*answer)(struct reply *reply);
 } actions[] = {
-	{"conflicts", "list", false,
+	{"conflicts", "list", false, "list conflicts",
 	 "conflicts list [--namespace NS] [--kind RESOURCE] [--all] [--limit N] [--from MARK]",
 	 conflicts_list},
-	{"conflicts", "show", true, "conflicts show KEY [--full]", conflicts_show},
-	{"conflicts", "explain", true, "conflicts explain KEY", conflicts_explain},
-	{"conflicts", "resolve", true,
+	{"conflicts", "show", true, "show", "conflicts show KEY [--full]", conflicts_show},
+	{"conflicts", "explain", true, "explain", "conflicts explain KEY", conflicts_explain},
+	{"conflicts", "resolve", true, "resolve",
 	 "conflicts resolve KEY --take SITE[@REVISION] [--column COLUMN]", conflicts_resolve},
-	{"conflicts", "restore", true, "conflicts restore ID", conflicts_restore},
-	{"pending", "list", false,
+	{"conflicts", "restore", true, "restore journal entry", "conflicts restore ID",
+	 conflicts_restore},
+	{"pending", "list", false, "list pending changes",
 	 "pending list [--namespace NS] [--kind RESOURCE] [--limit N] [--from MARK]", pending_list},
-	{"pending", "diff", true, "pending diff KEY [--full]", pending_diff},
-	{"pending", "approve", false,
+	{"pending", "diff", true, "show the pending change to", "pending diff KEY [--full]",
+	 pending_diff},
+	{"pending", "approve", false, "approve",
 	 "pending approve KEY | --all [--namespace NS] [--kind RESOURCE]", pending_approve},
-	{"pending", "reject", false,
+	{"pending", "reject", false, "reject",
 	 "pending reject KEY | --all [--namespace NS] [--kind RESOURCE]", pending_reject},
-	{"diff", "peer", false,
+	{"diff", "peer", false, "compare with the peer",
 	 "diff --peer [NAME] [--namespace NS] [--kind RESOURCE] [--limit N] [--full]", diff_peer},
-	{"wait", "delivered", true, "wait KEY --for delivered", wait_delivered},
-	{"wait", "visible", true, "wait KEY --for visible", wait_visible},
-	{"rules", "explain", true, "rules explain KEY", inspect_rules_explain},
-	{"rules", "show", false, "rules show", inspect_rules_show},
+	{"wait", "delivered", true, "wait for", "wait KEY --for delivered", wait_delivered},
+	{"wait", "visible", true, "wait for", "wait KEY --for visible", wait_visible},
+	{"rules", "explain", true, "explain the rule for", "rules explain KEY",
+	 inspect_rules_explain},
+	{"rules", "show", false, "show the rules", "rules show", inspect_rules_show},
 };
 
 #define ACTION_COUNT (sizeof(actions) / sizeof(*actions))
@@ -54,6 +59,11 @@ enum err inspect_new(const struct inspect_config *config, struct inspect **ret_i
 	inspect->config = *config;
 	*ret_inspect = inspect;
 	return ERR_OK;
+}
+
+void inspect_set_warning(struct inspect *inspect, const char *warning)
+{
+	inspect->warning = warning;
 }
 
 enum err inspect_begin(struct inspect *inspect)
@@ -91,7 +101,8 @@ static void usage(struct reply *reply, const char *problem)
 	struct out *out = &reply->problem;
 
 	reply->status = ANSWER_USAGE;
-	out_bytes(out, "error", bytes_of_string(problem));
+	out_format(out, reply->question.form == OUT_TEXT ? "text" : "error", "%s%s",
+		   reply->question.form == OUT_TEXT ? "kedge: " : "", problem);
 	out_begin_list(out, "usage");
 	for (size_t i = 0; i < ACTION_COUNT; i++) {
 		if (verb && inspect_serves(verb) && strcmp(actions[i].verb, verb) != 0)
@@ -110,13 +121,16 @@ static void dispatch(struct reply *reply)
 		    strcmp(actions[i].action, question->action) != 0)
 			continue;
 		if (actions[i].has_subject && !question->subject) {
-			usage(reply, "of which one is not said");
+			usage(reply, "an argument is missing");
 			return;
 		}
+		reply->operation = actions[i].operation;
+		snprintf(reply->subject, sizeof(reply->subject), "%s%s",
+			 question->subject ? " " : "", question->subject ? question->subject : "");
 		actions[i].answer(reply);
 		return;
 	}
-	usage(reply, question->action ? "there is no such question" : "what to do is not said");
+	usage(reply, question->action ? "unknown subcommand" : "a subcommand is required");
 }
 
 void inspect_ask(struct inspect *inspect, const char *const *words, size_t count,
@@ -128,7 +142,7 @@ void inspect_ask(struct inspect *inspect, const char *const *words, size_t count
 
 	if (!reply) {
 		fault(ERR_NOMEM, "a question");
-		fn(context, ANSWER_FAILED, BYTES_LITERAL("error: out of memory\n"));
+		fn(context, ANSWER_FAILED, BYTES_LITERAL("kedge: out of memory\n"));
 		return;
 	}
 	reply->inspect = inspect;

@@ -60,6 +60,9 @@ typedef void inspect_answer_fn(void *context, enum answer_status status, struct 
 enum err inspect_new(const struct inspect_config *config, struct inspect **ret_inspect);
 void inspect_free(struct inspect *inspect);
 
+/* Marks the following answers as incomplete, with this static text.  NULL ends that. */
+void inspect_set_warning(struct inspect *inspect, const char *warning);
+
 /* Whether the first word begins a question of this module. */
 bool inspect_serves(const char *word);
 
@@ -67,6 +70,11 @@ bool inspect_serves(const char *word);
  * when the engine ends. */
 void inspect_ask(struct inspect *inspect, const char *const *words, size_t count,
 		 inspect_answer_fn *fn, void *context);
+
+/* Rewrites an answer for the text form (text_view.h), as inspect_ask() does.  For callers that
+ * combine JSON answers; has_all_sites: each row of a list names its site. */
+struct out;
+void inspect_to_text(struct out *out, bool has_all_sites);
 
 /* A conflict as an Event tells it. */
 struct conflict_brief {

@@ -16,6 +16,7 @@ struct inspect {
 	struct inspect_config config;
 	struct store_reader *store_reader; /* while something is asked; else NULL */
 	struct space_reader reader;
+	const char *warning;
 	unsigned asked; /* what is not answered yet */
 };
 
@@ -27,7 +28,9 @@ void inspect_end(struct inspect *inspect);
 struct reply {
 	struct inspect *inspect;
 	struct question question;
-	struct scope *scope; /* owned */
+	const char *operation; /* for errors: "resolve the conflict on"; NULL: none yet */
+	char subject[256];     /* for errors, which may come when the words are gone */
+	struct scope *scope;   /* owned */
 	struct out out;
 	struct out problem; /* the answer instead, where it failed */
 	struct arena arena;
@@ -41,8 +44,8 @@ struct reply {
 
 /* --- reply.c ---------------------------------------------------------------------------------- */
 
-/* The answer is what is wrong, and what mends it. */
-void reply_fail(struct reply *reply, const char *mend, const char *format, ...)
+/* The answer is "cannot OPERATION SUBJECT: CAUSE. REMEDY".  The format gives the cause. */
+void reply_fail(struct reply *reply, const char *remedy, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* The same for an error of the store or the engine; OK is none, and gives false. */
 bool reply_error(struct reply *reply, enum err e);
@@ -87,6 +90,8 @@ struct version {
 	json_t *tree; /* set by values_tree() */
 };
 
+/* Whether the column has a Secret's content, and --full was not given. */
+bool values_is_hidden(const struct reply *reply, struct bytes key, const struct column_id *id);
 json_t *values_tree(const struct reply *reply, struct bytes key, const struct column *column,
 		    const struct object_type *type);
 /* A table of paths where the trees differ. */
@@ -101,6 +106,10 @@ bool reply_wants(const struct reply *reply, struct bytes key);
 /* "differences": a table of the fields in which the two differ, under these names. */
 void objects_differences(struct reply *reply, struct bytes key, const struct shown shown[2],
 			 const char *const names[2]);
+/* Sets each version's tree to the fields of its object, by name.  The caller frees the trees, also
+ * after a failure (false). */
+bool objects_load(struct reply *reply, struct bytes key, const struct shown *shown,
+		  struct version *versions, size_t count);
 /* What clients see of a key that is held, and what they would; false: it failed. */
 bool objects_of_held(struct reply *reply, const struct key_report *report,
 		     struct shown ret_shown[2]);

@@ -21,8 +21,7 @@ bool journal_entry_read(struct reply *reply, struct bytes name, struct bytes val
 			struct journal_entry *ret_closed)
 {
 	if (name.size != NAME_BYTES || !journal_decode(value, ret_closed)) {
-		reply_error(reply,
-			    fault(ERR_DAMAGED, "an entry of the journal of closed siblings"));
+		reply_error(reply, fault(ERR_DAMAGED, "an entry of the conflict journal"));
 		return false;
 	}
 	snprintf(id, 40, "%" PRIu64 ".%" PRIu64, number_of(name.data, 8),

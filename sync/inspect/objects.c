@@ -9,26 +9,48 @@ static bool is_account(const struct column_id *id)
 	       !bytes_equal(id->sub, BYTES_LITERAL("deletionTimestamp"));
 }
 
-static json_t *tree_of(const struct reply *reply, struct bytes key, const struct object *object)
+static bool has_other_value(const struct object *object, const struct column *column)
 {
-	struct buffer name = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
+	for (size_t i = 0; i < object->count; i++)
+		if (!column_id_compare(&object->columns[i].id, &column->id))
+			return object->columns[i].bytes.size == column->bytes.size &&
+			       !bytes_equal(object->columns[i].bytes, column->bytes);
+	return false;
+}
+
+/* Hidden values of the same length would look equal, and the difference would not be listed. */
+static json_t *field_of(const struct reply *reply, struct bytes key, const struct object *object,
+			const struct column *column, const struct object *first)
+{
 	struct object_type type = {
 		.format = object->format,
 		.api_version = object->api_version,
 		.kind = object->kind,
 	};
+
+	if (values_is_hidden(reply, key, &column->id) && has_other_value(first, column))
+		return json_sprintf("hidden, %zu bytes, different; --full shows it",
+				    column->bytes.size);
+	return values_tree(reply, key, column, &type);
+}
+
+static json_t *tree_of(const struct reply *reply, struct bytes key, const struct object *object,
+		       const struct object *first)
+{
+	struct buffer name = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
 	json_t *tree = json_object();
 	bool ok = tree;
 
 	for (size_t i = 0; ok && i < object->count; i++) {
 		const struct column *column = &object->columns[i];
 
-		if (is_account(&column->id) && !reply->question.full)
+		if ((is_account(&column->id) && !reply->question.full) ||
+		    (column->id.part == PART_ORDER && !column->id.field.size))
 			continue;
 		name.size = 0;
 		ok = decode_put_name(&column->id, &name) &&
 		     !json_object_setn_new(tree, (const char *)buffer_bytes(&name).data, name.size,
-					   values_tree(reply, key, column, &type));
+					   field_of(reply, key, object, column, first));
 	}
 	buffer_fini(&name);
 	if (ok)
@@ -37,27 +59,32 @@ static json_t *tree_of(const struct reply *reply, struct bytes key, const struct
 	return NULL;
 }
 
-static enum err load_version(struct reply *reply, struct bytes key, const struct shown *shown,
-			     struct version *version)
+bool objects_load(struct reply *reply, struct bytes key, const struct shown *shown,
+		  struct version *versions, size_t count)
 {
-	struct object object = {.count = 0};
-	enum err e = shown->present ? object_split(shown->value, &reply->arena, &object) : ERR_OK;
+	struct object first = {.count = 0};
 
-	if (e)
-		return e;
-	version->tree = tree_of(reply, key, &object);
-	return version->tree ? ERR_OK : fault(ERR_NOMEM, "the tree of an object");
+	for (size_t i = 0; i < count; i++) {
+		struct object object = {.count = 0};
+
+		if (shown[i].present &&
+		    reply_error(reply, object_split(shown[i].value, &reply->arena, &object)))
+			return false;
+		versions[i].tree = tree_of(reply, key, &object, &first);
+		if (!versions[i].tree)
+			return !reply_error(reply, fault(ERR_NOMEM, "the tree of an object"));
+		if (!i)
+			first = object;
+	}
+	return true;
 }
 
 void objects_differences(struct reply *reply, struct bytes key, const struct shown shown[2],
 			 const char *const names[2])
 {
 	struct version versions[2] = {{.name = names[0]}, {.name = names[1]}};
-	enum err e = load_version(reply, key, &shown[0], &versions[0]);
 
-	if (!e)
-		e = load_version(reply, key, &shown[1], &versions[1]);
-	if (!reply_error(reply, e))
+	if (objects_load(reply, key, shown, versions, 2))
 		values_differences(reply, "differences", versions, 2);
 	json_decref(versions[0].tree);
 	json_decref(versions[1].tree);

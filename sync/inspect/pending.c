@@ -8,8 +8,8 @@ static bool look_at_held(struct reply *reply, struct key_report *ret_report)
 	if (!reply_find(reply, ret_report))
 		return false;
 	if (!ret_report->is_held)
-		reply_fail(reply, "kedge pending list shows what is held", "%s is not held",
-			   reply->question.subject);
+		reply_fail(reply, "`kedge pending list` shows the pending changes",
+			   "the key has no change that is pending approval");
 	return ret_report->is_held;
 }
 
@@ -98,11 +98,12 @@ static void tell_verdict(struct reply *reply)
 	else
 		json_decref(judging->left);
 	if (judging->done)
-		out_bytes(out, "text",
-			  approves
-				  ? BYTES_LITERAL("Clients see it now.")
-				  : BYTES_LITERAL("What clients see here was written as the newest;"
-						  " other sites take it over."));
+		out_bytes(
+			out, "text",
+			approves ? BYTES_LITERAL(
+					   "The approved changes are now visible to local clients.")
+				 : BYTES_LITERAL("Kept the local versions, which replicate to the "
+						 "other sites."));
 }
 
 static void judge_next(struct reply *reply);
@@ -182,9 +183,8 @@ static void judge(struct reply *reply, enum verdict verdict)
 			return;
 		judging->only = report.key;
 	} else if (!reply->question.all) {
-		reply_fail(reply, "name a key, or --all, which --namespace and --kind narrow",
-			   "what to %s is not said",
-			   verdict == VERDICT_APPROVE ? "approve" : "reject");
+		reply_fail(reply, "--namespace and --kind restrict --all",
+			   "a KEY or --all is required");
 		return;
 	}
 	if (reply->question.is_dry_run) {

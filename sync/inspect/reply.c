@@ -18,6 +18,12 @@
 static enum err print(struct reply *reply, struct buffer *buffer)
 {
 	buffer->size = 0;
+	if (reply->inspect->warning && !reply_failed(reply)) {
+		out_truth(&reply->out, "complete", false);
+		out_bytes(&reply->out, "warning", bytes_of_string(reply->inspect->warning));
+	}
+	if (reply->question.form == OUT_TEXT && !reply_failed(reply))
+		inspect_to_text(&reply->out, false);
 	return out_print(reply_failed(reply) ? &reply->problem : &reply->out, reply->question.form,
 			 buffer);
 }
@@ -28,14 +34,14 @@ void reply_give(struct reply *reply)
 	enum err e = print(reply, &buffer);
 
 	if (e == ERR_REQUEST_TOO_LARGE) {
-		reply_fail(reply, "ask for less: --limit, or without --full",
+		reply_fail(reply, "Use a lower --limit, or omit --full",
 			   "the answer is longer than %d bytes", OUT_BYTES_MAX);
 		e = print(reply, &buffer);
 	}
 	inspect_end(reply->inspect); /* first: it may be freed by who is answered */
 	if (e)
 		reply->fn(reply->context, ANSWER_FAILED,
-			  BYTES_LITERAL("error: out of memory; the server's log tells more\n"));
+			  BYTES_LITERAL("kedge: out of memory. See the server's log\n"));
 	else
 		reply->fn(reply->context, reply->status, buffer_bytes(&buffer));
 	buffer_fini(&buffer);
@@ -46,23 +52,39 @@ void reply_give(struct reply *reply)
 	free(reply);
 }
 
-void reply_fail(struct reply *reply, const char *mend, const char *format, ...)
+/* The text form is one line; JSON has the remedy in "mend". */
+static void put_problem(struct reply *reply, const char *cause, const char *remedy)
+{
+	const char *operation = reply->operation ? reply->operation : "run the command";
+	struct out *out = &reply->problem;
+
+	if (reply->question.form == OUT_TEXT) {
+		out_format(out, "text", "kedge: cannot %s%s: %s%s%s", operation,
+			   reply_word(reply, PLAIN_TEXT, bytes_of_string(reply->subject)),
+			   reply_word(reply, PLAIN_TEXT, bytes_of_string(cause)),
+			   remedy ? ". " : "", remedy ? remedy : "");
+		return;
+	}
+	out_format(out, "error", "cannot %s%s: %s", operation, reply->subject, cause);
+	if (remedy)
+		out_bytes(out, "mend", bytes_of_string(remedy));
+}
+
+void reply_fail(struct reply *reply, const char *remedy, const char *format, ...)
 {
 	char *text = NULL;
 	va_list args;
 	int size;
 
+	if (reply_failed(reply)) /* the first error is the most specific */
+		return;
 	va_start(args, format);
 	size = vasprintf(&text, format, args);
 	va_end(args);
-	if (!reply_failed(reply)) { /* the first tells most */
-		reply->status = ANSWER_FAILED;
-		out_bytes(&reply->problem, "error",
-			  size < 0 ? BYTES_LITERAL("out of memory") : bytes_of(text, (size_t)size));
-		if (mend)
-			out_bytes(&reply->problem, "mend", bytes_of_string(mend));
-	}
-	free(text);
+	reply->status = ANSWER_FAILED;
+	put_problem(reply, size < 0 ? "out of memory" : text, remedy);
+	if (size >= 0)
+		free(text);
 }
 
 bool reply_error(struct reply *reply, enum err e)
@@ -71,27 +93,33 @@ bool reply_error(struct reply *reply, enum err e)
 	case ERR_OK:
 		return false;
 	case ERR_AGAIN:
-		reply_fail(reply, "look at it again, then decide again",
-			   "the key has changed since it was looked at; nothing was done");
+		reply_fail(reply, "Review the key, then run the command again",
+			   "the key changed while the command was running, so nothing was written");
 		break;
 	case ERR_BUSY:
-		reply_fail(reply, "try again in a moment; `kedge status` tells what it does",
-			   "this site is finding out who it is, or is healing");
+		reply_fail(reply, "Try again in a moment; `kedge status` shows the state of sync",
+			   "sync is still starting, or is resynchronizing after a restore");
 		break;
 	case ERR_NOT_LEADER:
-		reply_fail(reply, "say it there; `kedge pair status` tells which one leads",
-			   "the other box of the pair leads, and decides");
+		reply_fail(reply, "Run the command on the leader, which `kedge pair status` names",
+			   "this member is not the leader of its pair");
 		break;
 	case ERR_STOPPED:
-		reply_fail(reply, "ask again when kedge runs; the decision may have been made",
-			   "sync has ended");
+		reply_fail(
+			reply,
+			"The change may have been applied. Check when `kedge status` shows the site"
+			" again",
+			"sync has stopped, or the site has moved to another hub");
 		break;
 	case ERR_MALFORMED:
-		reply_fail(reply, "kedge pending list tells why; mend that, or reject it",
-			   "this site's apiserver could not read it, and then no list of its kind");
+		reply_fail(
+			reply,
+			"`kedge pending list` shows why. Fix that cause, or reject the change",
+			"the local apiserver could not read the object, and would then fail to list"
+			" its kind");
 		break;
 	default:
-		reply_fail(reply, err_is_fault(e) ? "the server's log tells more" : NULL, "%s",
+		reply_fail(reply, err_is_fault(e) ? "See the server's log" : NULL, "%s",
 			   err_text(e));
 	}
 	return true;
@@ -177,8 +205,8 @@ bool reply_look(struct reply *reply, struct key_report *ret_report)
 	if (reply_failed(reply) || !reply_report(reply, key, &reply->arena, ret_report))
 		return false;
 	if (!ret_report->in_scope)
-		reply_fail(reply, "kedge rules explain KEY tells why",
-			   "%s does not travel between sites", reply->question.subject);
+		reply_fail(reply, "`kedge rules explain KEY` shows the rule",
+			   "the key is not replicated between sites");
 	return !reply_failed(reply);
 }
 
@@ -191,8 +219,9 @@ bool reply_find(struct reply *reply, struct key_report *ret_report)
 
 void reply_no_key(struct reply *reply)
 {
-	reply_fail(reply, "write it as `kedge conflicts list` does: resource/namespace/name",
-		   "there is no key %s", reply->question.subject);
+	reply_fail(reply,
+		   "Write the key as resource/namespace/name, as `kedge conflicts list` does",
+		   "there is no such key");
 }
 
 /* --- sites ------------------------------------------------------------------------------------ */

@@ -109,12 +109,16 @@ static void tell_candidates(const struct candidates *candidates)
 	char *names = json_dumps(candidates->names, JSON_COMPACT);
 
 	if (candidates->count > 1)
-		reply_fail(candidates->reply, "say which write, as `conflicts show` does",
-			   "--take %s: it is two incarnations of one site", candidates->wanted);
+		reply_fail(candidates->reply,
+			   "Use --take SITE@REVISION, as `kedge conflicts show` prints it",
+			   "--take %s is ambiguous, because two incarnations of that site wrote "
+			   "the key",
+			   candidates->wanted);
 	else
-		reply_fail(candidates->reply, NULL,
-			   "--take %s: that site has no sibling here; these have: %s",
-			   candidates->wanted, names ? names : "");
+		reply_fail(
+			candidates->reply, "`kedge conflicts show KEY` lists the versions",
+			"%s has no conflicting version of this key; the sites that have one are %s",
+			candidates->wanted, names ? names : "");
 	free(names);
 }
 
@@ -127,16 +131,16 @@ static bool find_actor(struct resolving *resolving)
 	char *end = NULL;
 
 	if (!take) {
-		reply_fail(reply, "say whose: --take SITE, as `conflicts show` lists them",
-			   "whose value is to be taken is not said");
+		reply_fail(reply, "`kedge conflicts show KEY` lists the sites",
+			   "--take SITE is required");
 		return false;
 	}
 	candidates.wanted_size = at ? (size_t)(at - take) : strlen(take);
 	if (at)
 		candidates.revision = strtoll(at + 1, &end, 10);
 	if (at && (*end || candidates.revision < 1)) {
-		reply_fail(reply, "write it as `conflicts show` does: berlin@1234",
-			   "--take %.64s is no site and revision", take);
+		reply_fail(reply, "Use the form SITE@REVISION, for example berlin@1234",
+			   "--take %.64s has no valid revision", take);
 		return false;
 	}
 	candidates.names = json_array();
@@ -188,9 +192,10 @@ static bool gather_closes(struct resolving *resolving)
 	}
 	if (taken || (choices->uids > 1 && !favour->column))
 		return true;
-	reply_fail(reply, "kedge conflicts show KEY lists the columns and who wrote them",
-		   "that site has no sibling in %s",
-		   favour->column ? favour->column : "any column");
+	reply_fail(reply,
+		   "`kedge conflicts show KEY` lists the fields and the sites that wrote them",
+		   "that site has no conflicting version of %s",
+		   favour->column ? favour->column : "any field");
 	return false;
 }
 
@@ -226,11 +231,11 @@ static void tell(struct resolving *resolving)
 	if (left)
 		out_end(out);
 	out_bytes(out, "text",
-		  left ? BYTES_LITERAL("Written here as a new version; other sites take it over."
-				       "  Some columns have siblings still.")
-		       : BYTES_LITERAL("Written here as a new version; other sites take it over."
-				       "  What it replaced is in the journal: kedge conflicts show"
-				       " KEY."));
+		  left ? BYTES_LITERAL("Wrote a new version, which replicates to the other sites. "
+				       "Some fields are still in conflict.")
+		       : BYTES_LITERAL("Wrote a new version, which replicates to the other sites. "
+				       "The replaced values are in the conflict journal; see "
+				       "`kedge conflicts show KEY`."));
 }
 
 static void write(struct resolving *resolving, const struct visible *visible)

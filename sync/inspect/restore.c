@@ -33,7 +33,7 @@ static bool visit_first(void *context, struct bytes name, struct bytes value)
 	restoring->found = bytes_equal(name, restoring->name);
 	if (restoring->found && !copy_closed(&restoring->reply->arena, value, &restoring->closed))
 		reply_error(restoring->reply,
-			    fault(ERR_DAMAGED, "an entry of the journal of closed siblings"));
+			    fault(ERR_DAMAGED, "an entry of the conflict journal"));
 	return false;
 }
 
@@ -45,9 +45,9 @@ static bool find_entry(struct restoring *restoring)
 					  visit_first, restoring));
 	if (!restoring->found)
 		reply_fail(reply,
-			   "kedge conflicts list shows those that there are; old ones go when the"
-			   " journal is full",
-			   "there is no closed sibling %s", reply->question.subject);
+			   "`kedge conflicts list` shows the entries. The oldest are dropped when "
+			   "the journal is full",
+			   "there is no such entry");
 	return !reply_failed(reply);
 }
 
@@ -123,16 +123,18 @@ static void restore_column(struct restoring *restoring)
 	enum err e = ERR_OK;
 
 	if (is_identity(&closed->id) && !plain) {
-		reply_fail(reply,
-			   "restore its other columns; for the whole object, delete the present one"
-			   " first",
-			   "this column says which object it is, and another is there now");
+		reply_fail(
+			reply,
+			"Restore the other fields, or delete the current object first to restore "
+			"the whole object",
+			"this field identifies the object, and another object has this name now");
 		return;
 	}
 	if (!plain)
 		e = edit_put_column(restoring->report.value, &column, &reply->arena, &value);
 	if (e == ERR_MALFORMED) {
-		reply_fail(reply, "kedge conflicts show KEY --full prints it, to be put in by hand",
+		reply_fail(reply,
+			   "`kedge conflicts show KEY --full` prints the value; apply it by hand",
 			   "the object is stored in another version or encoding now");
 		return;
 	}
@@ -144,9 +146,9 @@ static void restore_column(struct restoring *restoring)
 		e = edit_raise_generation(&restoring->report, &reply->arena, &value);
 	if (!reply_error(reply, e))
 		put(restoring, value,
-		    !travels(restoring) ? "Written here as a new version."
-					: "Written here as a new version; other sites take it over."
-					  "  What it replaced is in the journal.");
+		    !travels(restoring) ? "Wrote a new version."
+					: "Wrote a new version, which replicates to the other "
+					  "sites. The replaced value is in the conflict journal.");
 }
 
 /* --- the whole object ------------------------------------------------------------------------- */
@@ -161,7 +163,7 @@ static bool visit_group(void *context, struct bytes name, struct bytes value)
 	if (name.size != restoring->name.size || memcmp(name.data, restoring->name.data, 8) != 0)
 		return false;
 	if (restoring->count == restoring->capacity) {
-		reply_fail(reply, "restore it field by field, into an object that is there",
+		reply_fail(reply, "Create the object, then restore its fields one by one",
 			   "the journal has more than %zu values of this write",
 			   restoring->capacity);
 		return false;
@@ -200,15 +202,14 @@ static void restore_object(struct restoring *restoring)
 		e = edit_join(restoring->columns, restoring->count, &reply->arena, &value);
 	if (e == ERR_MALFORMED)
 		reply_fail(reply,
-			   "create the object again, then restore this; kedge conflicts show KEY"
-			   " --full prints the value",
-			   "the object is deleted, and the journal has not all of it");
+			   "Create the object again, then restore this entry. `kedge conflicts "
+			   "show KEY --full` prints the value",
+			   "the object was deleted, and the journal has only part of it");
 	else if (!reply_error(reply, e) && !reply_failed(reply))
 		put(restoring, value,
-		    !travels(restoring)
-			    ? "The object was deleted and is created again, as the journal has it."
-			    : "The object was deleted and is created again, as the journal has it;"
-			      " other sites take it over.");
+		    !travels(restoring) ? "Recreated the deleted object from the conflict journal."
+					: "Recreated the deleted object from the conflict journal. "
+					  "It replicates to the other sites.");
 }
 
 void conflicts_restore(struct reply *reply)
@@ -217,8 +218,8 @@ void conflicts_restore(struct reply *reply)
 	uint8_t name[12];
 
 	if (!journal_entry_name(reply->question.subject, &restoring.name, name)) {
-		reply_fail(reply, "kedge conflicts list shows the ids of closed siblings: 1234.0",
-			   "\"%.64s\" is no id of a closed sibling", reply->question.subject);
+		reply_fail(reply, "`kedge conflicts list` shows the IDs, for example 1234.0",
+			   "that is not a valid ID");
 		return;
 	}
 	if (!find_entry(&restoring) ||

@@ -25,7 +25,7 @@ struct object_type type_of_column(const struct state *state, const struct column
 /* --- trees ------------------------------------------------------------------------------------ */
 
 /* Secrets, unless all is wanted.  What kubectl applied has all of it once more. */
-static bool is_hidden(const struct reply *reply, struct bytes key, const struct column_id *id)
+bool values_is_hidden(const struct reply *reply, struct bytes key, const struct column_id *id)
 {
 	struct bytes text = reply_key_text(reply, key);
 	bool secret = text.size > 8 && !memcmp(text.data, "secrets/", 8);
@@ -37,7 +37,7 @@ static bool is_hidden(const struct reply *reply, struct bytes key, const struct 
 json_t *values_tree(const struct reply *reply, struct bytes key, const struct column *column,
 		    const struct object_type *type)
 {
-	if (is_hidden(reply, key, &column->id))
+	if (values_is_hidden(reply, key, &column->id))
 		return json_sprintf("hidden, %zu bytes; --full shows it", column->bytes.size);
 	return decode_column(column, type, reply->question.full);
 }
@@ -136,7 +136,7 @@ void values_differences(struct reply *reply, const char *name, const struct vers
 		tell_paths(&differing);
 		out_end(&reply->out);
 		if (differing.found > INSPECT_DIFFERENCES_MAX && !reply->question.full)
-			out_format(&reply->out, "more", "%zu fields more; --full shows all",
+			out_format(&reply->out, "more", "%zu more fields differ; --full shows all",
 				   differing.found - INSPECT_DIFFERENCES_MAX);
 	}
 	for (size_t i = 0; differing.paths && i < count; i++)

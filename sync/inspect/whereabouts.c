@@ -52,19 +52,21 @@ static void say_gated(struct reply *reply, const struct peer_lag *lag, struct by
 		out_bytes(&reply->out, "state", BYTES_LITERAL("visible"));
 		if (state == GATED_UNKNOWN)
 			out_bytes(&reply->out, "unless",
-				  BYTES_LITERAL("gates there hold it; `kedge pending list` there"
-						" tells"));
+				  BYTES_LITERAL(
+					  "an approval gate at the peer may still hold the change. "
+					  "Check with `kedge pending list` on the peer"));
 		return;
 	}
 	reply->status = ANSWER_NOT_YET;
 	if (state == GATED_ASKED)
-		why = BYTES_LITERAL("the peer has not said yet whether it shows it");
+		why = BYTES_LITERAL("the peer has not yet reported whether it applied the change");
 	out_bytes(&reply->out, "state",
 		  state == GATED_ASKED ? BYTES_LITERAL("delivered") : BYTES_LITERAL("held there"));
 	out_bytes(&reply->out, "because", why);
 	if (state == GATED_TOLD)
 		out_bytes(&reply->out, "text",
-			  BYTES_LITERAL("`kedge pending` there shows it, and lets it through"));
+			  BYTES_LITERAL("Run `kedge pending diff` and `kedge pending approve` on "
+					"the peer."));
 }
 
 /* Whether this site's values are the ones that are shown; else the answer says which are. */
@@ -87,16 +89,18 @@ static bool is_chosen(struct reply *reply, const struct key_report *report)
 		  bytes_of_string(choice_reasons[choice->rivals[at].reason]));
 	out_bytes(
 		&reply->out, "text",
-		BYTES_LITERAL("kedge conflicts explain KEY tells more, and what would change it"));
+		BYTES_LITERAL(
+			"`kedge conflicts explain KEY` shows why, and how to change the outcome."));
 	return false;
 }
 
 static void say_not_delivered(struct reply *reply, const struct peer_lag *lag, bool is_taken)
 {
-	const char *why = "there is no link";
+	const char *why = "the peer is disconnected";
 
 	if (!is_taken)
-		why = "the hub does not take this namespace; `kedge site set` there changes that";
+		why = "the hub does not replicate this namespace. Change that with `kedge site "
+		      "set` on the hub";
 	else if (lag->is_linked)
 		why = "the peer has not acknowledged it yet";
 	reply->status = ANSWER_NOT_YET;

@@ -123,10 +123,10 @@ mine() { # COMMAND: in the shell of who copies it
 }
 mkdir -p "$work/bin"
 ln -s "$kedge" "$work/bin/kedge"
-resolve=$(sed -n 's/.*once, now: //p' "$work/explained")
-check "the command that ends a conflict can be copied" says "Written here as a new version" mine "$resolve"
+resolve=$(sed -n 's/.*for this conflict only: //p' "$work/explained")
+check "the command that ends a conflict can be copied" says '"taken"' mine "$resolve --output json"
 more=$(site conflicts list --limit 1 --output json | jq -r .more)
-check "what goes on with a list can be copied" says "state" mine "kedge conflicts list $more --all"
+check "what goes on with a list can be copied" says '"state"' mine "kedge conflicts list $more --all --output json"
 restart=$(sed -n 's/^Start it with: kedge serve //p' "$seen"/*restore\ into*.text)
 check "the folder of a restored store can be copied" says "rows and found no corruption" mine "kedge check $restart"
 python3 - "$odd/restored/kedge.db" <<'END'

@@ -119,6 +119,19 @@ void says(const char *text)
 		fail_msg("no \"%s\" in:\n%s", text, answer);
 }
 
+void says_row(const char *text)
+{
+	static char squeezed[ANSWER_BYTES_MAX];
+	size_t size = 0;
+
+	for (const char *at = answer; *at; at++)
+		if (*at != ' ' || at[1] != ' ')
+			squeezed[size++] = *at;
+	squeezed[size] = 0;
+	if (!strstr(squeezed, text))
+		fail_msg("no \"%s\" in:\n%s", text, answer);
+}
+
 void says_not(const char *text)
 {
 	if (strstr(answer, text))

@@ -31,6 +31,8 @@ const char *ask(size_t site, const char *question);
 extern char answer[ANSWER_BYTES_MAX];
 extern enum answer_status status;
 void says(const char *text);
+/* The same for table rows: a blank in the text matches any number of blanks. */
+void says_row(const char *text);
 void says_not(const char *text);
 json_t *parsed(void); /* the caller's */
 size_t count_in(const char *list);

@@ -25,9 +25,7 @@ static void test_a_key_with_siblings_is_listed_at_both_sites(void **state)
 	for (size_t site = 0; site < 2; site++) {
 		ask(site, "conflicts list");
 		assert_int_equal(status, ANSWER_OK);
-		says("open   deployments/shop/web  metadata.labels[tier], spec  4         hub, "
-		     "berlin"
-		     "  2023-11-14T22:13:25Z  hub\n");
+		says_row("open deployments/shop/web metadata.labels[tier], spec hub, berlin hub ");
 		ask(site, "conflicts list --output json");
 		assert_int_equal(count_in("conflicts"), 1);
 		expect_counts(site, 1, 0, 0);
@@ -49,7 +47,7 @@ static void test_what_a_client_writes_ends_the_conflict(void **state)
 	}
 	/* What berlin's client could not see is kept where it wrote. */
 	ask(BERLIN, "conflicts list");
-	says("closed  deployments/shop/web  spec");
+	says_row("superseded deployments/shop/web spec");
 	ask(HUB, "conflicts list");
 	assert_string_equal(answer, "no conflicts\n");
 	end();
@@ -89,9 +87,9 @@ static void test_what_nobody_has_to_decide_is_quiet(void **state)
 	ask(BERLIN, "conflicts list");
 	assert_string_equal(answer, "no conflicts\n");
 	ask(BERLIN, "conflicts list --all");
-	says("quiet  deployments/shop/web  metadata.generation, spec");
+	says_row("no decision needed deployments/shop/web metadata.generation, spec");
 	ask(BERLIN, "conflicts show deployments/shop/web");
-	says("state: settled");
+	says_row("state: no conflict");
 	end();
 }
 
@@ -199,7 +197,8 @@ static void test_explain_names_row_winner_and_what_would_change_it(void **state)
 	two_images();
 	ask(BERLIN, "conflicts explain deployments/shop/web");
 	says("row `*` (built in, profile twin), * = creator");
-	says("hub (the cloud, which created the object) over berlin (a site): the rules rank it"
+	says("hub (the cloud, which created the object) wins over berlin (a site): the rules rank "
+	     "it"
 	     " higher");
 	says("kedge conflicts resolve deployments/shop/web --take berlin");
 	says("sync.kedge.dev/owner");
@@ -230,7 +229,7 @@ static void test_explain_tells_of_later_writes(void **state)
 	meet();
 	ask(BERLIN, "conflicts explain example.com/widgets/shop/one");
 	says("the last write is the owner, says the object's annotation");
-	says("hub over berlin: the rules rank them alike, and it was written later");
+	says("hub wins over berlin: the rules rank both equally, and the later write wins");
 	ask(BERLIN, "conflicts show example.com/widgets/shop/one");
 	says("size   3    2");
 	end();
@@ -242,15 +241,15 @@ static void test_a_key_without_siblings_says_so(void **state)
 	begin();
 	rig_put(&rig.sites[HUB], WEB, deployment(1, 1, "app:1", "web"));
 	ask(HUB, "conflicts show deployments/shop/web");
-	says("state: settled");
+	says_row("state: no conflict");
 	ask(HUB, "conflicts explain deployments/shop/web");
 	says("No conflict");
 	ask(HUB, "conflicts show deployments/shop/nothing");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("kedge: there is no key deployments/shop/nothing");
+	says("deployments/shop/nothing: there is no such key. Write");
 	ask(HUB, "conflicts resolve deployments/shop/web --take hub");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("that site has no sibling here");
+	says("has no conflicting version");
 	end();
 }
 
@@ -363,10 +362,11 @@ static void test_a_conflict_is_told_once_and_in_a_sentence(void **state)
 		assert_int_equal(rig.sites[site].notices[NOTICE_SIBLINGS], 1);
 	assert_int_equal(inspect_brief(inspects[BERLIN], BYTES_LITERAL(WEB), keep_text, text),
 			 ERR_OK);
-	assert_non_null(strstr(text, "Deployment deployments/shop/web: Two sides wrote this while"
-				     " apart: metadata.labels[tier] (shown is hub's, not"
-				     " berlin's), spec (shown is hub's, not berlin's). Decided by"
-				     " row `*` (built in, profile twin)"));
+	assert_non_null(strstr(
+		text,
+		"Deployment deployments/shop/web: Conflicting writes to metadata.labels[tier] (the "
+		"effective value is hub's, not berlin's), spec (the effective value is hub's, not "
+		"berlin's). Decided by row `*` (built in, profile twin)"));
 	text[0] = 0;
 	rig_put(&rig.sites[BERLIN], WEB, deployment(4, 1, "app:new", "web-new"));
 	rig_settle(&rig);

@@ -143,7 +143,7 @@ static void test_what_is_shown_was_decided_there(void **state)
 	expect_shown(BERLIN, WEB, "app:hub");
 	/* It can be had back here. */
 	ask(BERLIN, "conflicts show deployments/shop/web");
-	says("closed:");
+	says("superseded:");
 	says("berlin");
 	expect_all_even();
 	expect_shown(HUB, WEB, "app:hub");
@@ -160,7 +160,7 @@ static void test_one_column_of_it_was_decided_there(void **state)
 	take();
 	expect_counts(BERLIN, 1, 0, 0);
 	ask(BERLIN, "conflicts list");
-	says("open    deployments/shop/web  metadata.labels[tier]  2");
+	says_row("open deployments/shop/web metadata.labels[tier] ");
 	end();
 }
 

@@ -38,8 +38,8 @@ static void test_taking_the_hidden_value_shows_it_everywhere(void **state)
 	expect_image("app:hub");
 	ask(BERLIN, "conflicts resolve deployments/shop/web --take berlin");
 	assert_int_equal(status, ANSWER_OK);
-	says("columns: metadata.labels[tier], spec\n");
-	says_not("open");
+	says_row("fields: metadata.labels[tier], spec\n");
+	says_not("still-in-conflict");
 	assert_int_equal(rig.sites[BERLIN].notices[NOTICE_DECIDED], 1);
 	expect_settled();
 	expect_image("app:berlin");
@@ -48,7 +48,7 @@ static void test_taking_the_hidden_value_shows_it_everywhere(void **state)
 	assert_non_null(strstr(rig_get(&rig.sites[HUB], WEB), "web-berlin"));
 	/* What it overruled can be had back. */
 	ask(BERLIN, "conflicts show deployments/shop/web");
-	says("closed:");
+	says("superseded:");
 	says("hub");
 	end();
 }
@@ -102,7 +102,7 @@ static void test_one_write_of_one_column_can_be_taken(void **state)
 	assert_int_equal(status, ANSWER_FAILED);
 	ask(HUB, "conflicts resolve deployments/shop/web --take berlin@3 --column spec");
 	assert_int_equal(status, ANSWER_OK);
-	says("open:    metadata.labels[tier]");
+	says("still-in-conflict: metadata.labels[tier]");
 	rig_settle(&rig);
 	rig_expect_equal(&rig);
 	expect_image("app:berlin");
@@ -113,7 +113,7 @@ static void test_one_write_of_one_column_can_be_taken(void **state)
 	assert_int_equal(status, ANSWER_FAILED);
 	says("[\"hub\",\"berlin\"]");
 	ask(HUB, "conflicts resolve deployments/shop/web");
-	says("say whose: --take SITE");
+	says("--take SITE is required");
 	end();
 }
 
@@ -135,7 +135,7 @@ static void test_a_decision_about_what_is_gone_does_nothing(void **state)
 	assert_int_equal(store_submit(rig.sites[BERLIN].store, &op), ERR_OK);
 	ask(BERLIN, "conflicts resolve deployments/shop/web --take berlin");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("kedge: the key has changed since it was looked at; nothing was done");
+	says("cannot resolve deployments/shop/web: the key changed");
 	rig_settle(&rig);
 	expect_image("app:client");
 	end();
@@ -179,7 +179,7 @@ static void test_a_closed_sibling_comes_back(void **state)
 	says("has this value already");
 	ask(BERLIN, "conflicts restore 99.1");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("there is no closed sibling 99.1");
+	says("cannot restore journal entry 99.1");
 	ask(BERLIN, "conflicts restore berlin");
 	assert_int_equal(status, ANSWER_FAILED);
 	end();
@@ -193,7 +193,7 @@ static void restore_at(size_t site)
 
 	assert_null(rig_get(&rig.sites[BERLIN], WEB));
 	ask(site, "conflicts list");
-	says("closed  deployments/shop/web  the object");
+	says_row("superseded deployments/shop/web (whole object)");
 	assert_null(strstr(answer, "spec")); /* one line for all of it */
 	ask(site, "conflicts show deployments/shop/web --output json");
 	says("\"state\": \"deleted\"");
@@ -201,7 +201,7 @@ static void restore_at(size_t site)
 	snprintf(question, sizeof(question), "conflicts restore %s", id);
 	ask(site, question);
 	assert_int_equal(status, ANSWER_OK);
-	says("created again");
+	says("Recreated");
 	expect_settled();
 	assert_string_equal(rig_get(&rig.sites[HUB], WEB), deployment(2, 1, "app:berlin", "web"));
 }
@@ -237,7 +237,7 @@ static void test_who_deleted_keeps_what_it_did_not_see(void **state)
 	meet();
 	assert_null(rig_get(&rig.sites[HUB], key));
 	ask(BERLIN, "conflicts list --all");
-	says("closed  configmaps/shop/plain  the whole value");
+	says_row("superseded configmaps/shop/plain the whole value");
 	says_not("apiVersion and kind"); /* it has none */
 	end();
 }
@@ -274,11 +274,68 @@ static void test_one_field_of_a_deleted_object_does_not_make_it(void **state)
 	snprintf(question, sizeof(question), "conflicts restore %s", id);
 	ask(BERLIN, question);
 	assert_int_equal(status, ANSWER_FAILED);
-	says("kedge: the object is deleted, and the journal has not all of it");
+	says("the journal has only part of it");
 	end();
 }
 
 /* --- two objects of one name ------------------------------------------------------------------ */
+
+static void expect_field_of_object(const char *uid, const char *field, const char *value)
+{
+	json_t *tree = parsed();
+	const json_t *entry, *found = NULL;
+	size_t i;
+
+	json_array_foreach(json_object_get(tree, "objects"), i, entry)
+	{
+		if (!strcmp(json_string_value(json_object_get(entry, "uid")), uid))
+			found = json_object_get(json_object_get(entry, "object"), field);
+	}
+	assert_true(json_is_string(found));
+	assert_string_equal(json_string_value(found), value);
+	json_decref(tree);
+}
+
+static void put_secret(size_t site, const char *uid, const char *password)
+{
+	char value[512];
+
+	snprintf(value, sizeof(value),
+		 "{\"kind\":\"Secret\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"key\","
+		 "\"namespace\":\"shop\",\"uid\":\"%s\",\"annotations\":{\"applied\":\"%s\"}},"
+		 "\"data\":{\"password\":\"%s\"}}",
+		 uid, password, password);
+	rig_put(&rig.sites[site], "/registry/secrets/shop/key", value);
+}
+
+/* The passwords have the same length, so only their content differs. */
+static void test_two_secrets_of_one_name_show_values_only_with_full(void **state)
+{
+	static const char *const questions[] = {
+		"conflicts show secrets/shop/key",
+		"conflicts show secrets/shop/key --output json",
+		"conflicts explain secrets/shop/key --full",
+		"conflicts list --full",
+	};
+
+	(void)state;
+	begin();
+	put_secret(HUB, "uid-hub", "b25l");
+	put_secret(BERLIN, "uid-berlin", "dHdv");
+	meet();
+	for (size_t i = 0; i < sizeof(questions) / sizeof(*questions); i++) {
+		ask(HUB, questions[i]);
+		assert_int_equal(status, ANSWER_OK);
+		says_not("b25l");
+		says_not("dHdv");
+	}
+	ask(HUB, questions[0]);
+	says("data[password]");
+	ask(HUB, "conflicts show secrets/shop/key --full --output json");
+	expect_field_of_object("uid-hub", "data[password]", "b25l");
+	expect_field_of_object("uid-berlin", "data[password]", "dHdv");
+	end();
+}
 
 static void test_two_objects_of_one_name_are_a_conflict(void **state)
 {
@@ -288,12 +345,19 @@ static void test_two_objects_of_one_name_are_a_conflict(void **state)
 	rig_put(&rig.sites[BERLIN], APP, config_map("uid-berlin", "blue", "1"));
 	meet();
 	ask(HUB, "conflicts list");
-	says("open   configmaps/shop/app  the object  2");
+	says_row("open configmaps/shop/app (whole object) hub, berlin berlin");
 	ask(HUB, "conflicts show configmaps/shop/app");
 	says("uid-hub     hub@2     no");
 	says("uid-berlin  berlin@2  yes");
+	says("green");
+	says("blue");
+	says_not("data[size]");
+	ask(HUB, "conflicts show configmaps/shop/app --full --output json");
+	expect_field_of_object("uid-hub", "data[color]", "green");
+	expect_field_of_object("uid-berlin", "data[color]", "blue");
+	expect_field_of_object("uid-berlin", "data[size]", "1");
 	ask(HUB, "conflicts explain configmaps/shop/app");
-	says("2 objects of this name were created apart; shown is the one of berlin");
+	says("The one from berlin is effective");
 	ask(HUB, "conflicts resolve configmaps/shop/app --take hub");
 	assert_int_equal(status, ANSWER_OK);
 	expect_settled();
@@ -313,7 +377,7 @@ static void test_objects_that_say_the_same_are_quiet(void **state)
 	ask(HUB, "conflicts list");
 	assert_string_equal(answer, "no conflicts\n");
 	ask(HUB, "conflicts show configmaps/shop/app");
-	says("These objects say the same");
+	says("These objects have the same content");
 	end();
 }
 
@@ -386,12 +450,12 @@ static void test_what_is_held_is_listed_and_approved(void **state)
 	begin_with_rights();
 	one_is_held();
 	ask(BERLIN, "pending list");
-	says("held   configmaps/shop/app  others may not write this here");
+	says("others may not write this here");
 	ask(BERLIN, "conflicts list");
-	says("held   configmaps/shop/app");
+	says_row("pending approval configmaps/shop/app");
 	ask(BERLIN, "pending diff configmaps/shop/app");
 	says("data[color]  blue  green");
-	says("approve: changes it");
+	says_row("if-approved: update");
 	ask(BERLIN, "pending approve configmaps/shop/app");
 	says("approved: 1");
 	rig_settle(&rig);
@@ -400,7 +464,7 @@ static void test_what_is_held_is_listed_and_approved(void **state)
 	expect_counts(BERLIN, 0, 0, 0);
 	ask(BERLIN, "pending approve configmaps/shop/app");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("is not held");
+	says("no change that is pending");
 	end();
 }
 
@@ -427,8 +491,8 @@ static void test_a_new_object_is_rejected_by_deleting_it(void **state)
 	rig_settle(&rig);
 	assert_null(rig_get(&rig.sites[BERLIN], APP));
 	ask(BERLIN, "pending diff configmaps/shop/app");
-	says("approve: creates it");
-	says("reject:  deletes it, everywhere");
+	says_row("if-approved: create");
+	says_row("if-rejected: delete the object");
 	ask(BERLIN, "pending reject configmaps/shop/app");
 	rig_settle(&rig);
 	assert_null(rig_get(&rig.sites[HUB], APP));
@@ -475,8 +539,8 @@ static void test_what_cannot_be_read_cannot_be_approved(void **state)
 	rig_connect(&rig, HUB, BERLIN);
 	rig_settle(&rig);
 	ask(BERLIN, "pending approve configmaps/shop/app");
-	says("approved:   0");
-	says("still-held");
+	says_row("approved: 0");
+	says("still-pending");
 	assert_null(rig_get(&rig.sites[BERLIN], APP));
 	expect_counts(BERLIN, 0, 0, 1);
 	versions.api_versions = right;
@@ -535,6 +599,7 @@ int main(void)
 		cmocka_unit_test(test_a_delete_that_saw_all_is_no_conflict),
 		cmocka_unit_test(test_one_field_of_a_deleted_object_does_not_make_it),
 		cmocka_unit_test(test_two_objects_of_one_name_are_a_conflict),
+		cmocka_unit_test(test_two_secrets_of_one_name_show_values_only_with_full),
 		cmocka_unit_test(test_objects_that_say_the_same_are_quiet),
 		cmocka_unit_test(test_protobuf_is_told_by_names_and_taken),
 		cmocka_unit_test(test_what_is_held_is_listed_and_approved),

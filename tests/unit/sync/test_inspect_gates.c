@@ -112,13 +112,13 @@ static void test_a_deletion_that_waits_is_not_undone_by_a_write(void **state)
 	assert_null(rig_get(&rig.sites[HUB], WEB));
 	expect_shown(BERLIN, WEB, "edge-2");
 	ask(BERLIN, "pending list");
-	says("deletes it");
+	says(" delete ");
 	ask(BERLIN, "pending approve deployments/shop/web");
 	rig_settle(&rig);
 	rig_expect_equal(&rig);
 	assert_null(rig_get(&rig.sites[BERLIN], WEB));
 	ask(BERLIN, "conflicts list"); /* what clients wrote can be had back */
-	says("closed");
+	says("superseded");
 	end();
 }
 
@@ -539,9 +539,9 @@ static void test_a_diff_tells_what_both_would_change(void **state)
 	rig_put(&rig.sites[BERLIN], APP, config_map("u", "red", "1"));
 	rig_put(&rig.sites[BERLIN], "/registry/configmaps/shop/new", config_map("n", "red", "1"));
 	ask(BERLIN, "diff peer");
-	says("linked:    no");
-	says("data[color]  blue   red"); /* there */
-	says("creates it");
+	says_row("connected: no");
+	says_row("data[color] blue red"); /* there */
+	says(" create\n");
 	says("app:1  app:2"); /* here, once it is approved */
 	ask(BERLIN, "diff peer --kind deployments --output json");
 	assert_int_equal(count_in("there"), 0);
@@ -566,7 +566,7 @@ static void test_a_write_is_followed_to_the_other_side(void **state)
 	rig_settle(&rig);
 	ask(HUB, "wait visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
-	says_not("unless");
+	says_not("note:");
 	part();
 	rig_put(&rig.sites[HUB], WEB, deployment(3, 1, "app:hub-2", "web"));
 	rig_put(&rig.sites[BERLIN], WEB, deployment(3, 1, "app:berlin", "web"));
@@ -575,8 +575,8 @@ static void test_a_write_is_followed_to_the_other_side(void **state)
 	assert_int_equal(status, ANSWER_OK);
 	ask(BERLIN, "wait visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_OVERRULED);
-	says("overruled");
-	says("the rules");
+	says("lost a conflict");
+	says("a rule ranks");
 	end();
 }
 
@@ -597,7 +597,7 @@ static void test_a_write_that_is_held_there_is_not_visible(void **state)
 	meet_unequal();
 	ask_until_told(HUB, "wait visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_NOT_YET);
-	says("held there");
+	says("pending approval at the peer");
 	says("it was written while the link was cut");
 	ask(HUB, "wait delivered deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
