@@ -3,79 +3,137 @@
 
 #include "shim/base/log.h"
 #include "shim/store/schema.h"
-#include "sync/daemon/internal.h"
+#include "sync/daemon/hosted.h"
+#include "sync/daemon/others.h"
+#include "sync/daemon/pause_table.h"
+#include "sync/daemon/pauses.h"
 #include "sync/enrol/box.h"
+#include "sync/enrol/file.h"
 #include "sync/enrol/text.h"
 #include "sync/slice.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define TOKEN_PREFIX_TEXT "v1."
 
-static struct daemon_site *find(struct sync_daemon *daemon, const char *name,
-				char problem[SYNC_PROBLEM_BYTES])
-{
-	struct daemon_site *site = name ? daemon_find_site(daemon, name) : daemon_only_site(daemon);
+/* --- which site ------------------------------------------------------------------------------- */
 
-	if (!site && name)
-		schema_problem(problem, ERR_MALFORMED,
-			       "no site %s here; `kedge site list` names them", name);
-	else if (!site)
-		schema_problem(problem, ERR_MALFORMED,
-			       "which site? say --site NAME; `kedge site list` names them");
-	return site;
+/* On an etcd, the sites that other hubs serve count too.  NULL: there are none, or several. */
+static const char *only_name(struct sync_daemon *daemon)
+{
+	const struct daemon_site *site = daemon_only_site(daemon);
+	const char *first = hosted_next(daemon, NULL);
+
+	if (daemon->is_hub && !list_is_empty(&daemon->missing))
+		return NULL;
+	if (!first)
+		return site ? site->site->name : NULL;
+	if (hosted_next(daemon, first) || daemon_find_site(daemon, ""))
+		return NULL;
+	return first;
+}
+
+static struct daemon_site *find(struct sync_daemon *daemon, const char *name)
+{
+	if (!name)
+		name = only_name(daemon);
+	return name ? daemon_find_site(daemon, name) : NULL;
+}
+
+bool sync_daemon_explain_site(struct sync_daemon *daemon, const char *site,
+			      char problem[SYNC_PROBLEM_BYTES])
+{
+	const char *name = site ? site : only_name(daemon);
+
+	if (name && hosted_has(daemon, name)) {
+		others_explain_site(daemon, name, problem);
+		return false;
+	}
+	if (name)
+		daemon_say(problem, "cannot find site %s. %s", name,
+			   daemon->is_hub ? "`kedge site list` shows the sites of this hub"
+					  : "At a site, omit --site");
+	else if (daemon->is_hub)
+		daemon_say(problem, "--site NAME is required. `kedge site list` shows the sites of"
+				    " this hub");
+	else
+		daemon_say(problem, "sync is not running at this site. `kedge status` shows why");
+	return true;
 }
 
 struct inspect *sync_daemon_inspect(struct sync_daemon *daemon, const char *name)
 {
 	bool is_named = name && (daemon->hub || strcmp(name, "hub") != 0); /* a site's one peer */
-	struct daemon_site *site =
-		is_named ? daemon_find_site(daemon, name) : daemon_only_site(daemon);
+	struct daemon_site *site = find(daemon, is_named ? name : NULL);
 
-	return site ? site->site->inspect : NULL;
+	if (!site)
+		return NULL;
+	inspect_set_warning(site->site->inspect,
+			    site->is_hosted ? others_etcd_warning(daemon) : NULL);
+	return site->site->inspect;
 }
 
 /* --- pause ------------------------------------------------------------------------------------ */
 
-static void pause_path(struct sync_daemon *daemon, const char *name, char *path, size_t size)
+#define PAUSE_FILE_BYTES (sizeof(PAUSE_FILE_PREFIX) + ENROL_NAME_BYTES_MAX)
+
+static const char *pause_file(const struct sync_daemon *daemon, const char *site,
+			      char name[PAUSE_FILE_BYTES])
 {
-	snprintf(path, size, daemon->is_hub ? "%s/sync/paused.%s" : "%s/sync/paused",
-		 daemon->data_dir, name);
+	if (!daemon->is_hub)
+		return "paused";
+	snprintf(name, PAUSE_FILE_BYTES, PAUSE_FILE_PREFIX "%s", site);
+	return name;
 }
 
-bool pause_is_on(struct sync_daemon *daemon, const char *name)
+bool pause_is_on(struct sync_daemon *daemon, const char *site)
 {
-	char path[4096];
+	char folder[PATH_BYTES], name[PAUSE_FILE_BYTES];
 
-	pause_path(daemon, name, path, sizeof(path));
-	return !access(path, F_OK);
+	if (daemon->pauses)
+		return pauses_has(daemon->pauses, site);
+	return file_exists(folder_of(daemon->data_dir, folder), pause_file(daemon, site, name));
 }
 
-enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on,
+void pause_log(const char *site, enum pause_action action)
+{
+	log_info(action == PAUSE_ON ? "sync: paused by an operator"
+				    : "sync: resumed by an operator",
+		 LOG_STRING("site", site));
+}
+
+static enum err record_pause(struct daemon_site *site, bool on, char problem[SYNC_PROBLEM_BYTES])
+{
+	char folder[PATH_BYTES], room[PAUSE_FILE_BYTES], cause[ENROL_PROBLEM_BYTES];
+	const char *name = pause_file(site->daemon, site->site->name, room);
+	enum err e = ERR_OK;
+
+	folder_of(site->daemon->data_dir, folder);
+	if (on)
+		e = file_replace(folder, name, BYTES_LITERAL(""), cause);
+	else if (file_exists(folder, name))
+		e = file_remove(folder, name, cause);
+	return e ? daemon_say(problem, "cannot %s sync: %s", on ? "pause" : "resume", cause) : e;
+}
+
+/* At a site, or at a hub with its own database. */
+static enum err pause_here(struct daemon_site *site, enum pause_action action,
 			   char problem[SYNC_PROBLEM_BYTES])
 {
-	struct daemon_site *site = find(daemon, name, problem);
-	char path[4096];
-	int fd = -1;
+	struct sync_daemon *daemon = site->daemon;
 
-	if (!site)
-		return !on && retry_missing_now(daemon, name) ? ERR_OK : ERR_MALFORMED;
-	pause_path(daemon, site->site->name, path, sizeof(path));
-	if (on)
-		fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (on ? fd < 0 : unlink(path) && errno != ENOENT)
-		return schema_problem(problem, ERR_MALFORMED, "%s cannot be %s: %s", path,
-				      on ? "made" : "removed", strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	log_info(on ? "sync: paused by a person" : "sync: resumed by a person",
-		 LOG_STRING("site", site->site->name));
-	if (on) {
+	if (action == PAUSE_OFF_HOLD) {
+		if (!pause_is_on(daemon, site->site->name))
+			return daemon_say(problem, "cannot resume sync: " PAUSE_NOT_ON);
+		sync_site_stir(site->site);
+		engine_hold_next(site->site->engine);
+	}
+	if (record_pause(site, action == PAUSE_ON, problem))
+		return ERR_STORAGE;
+	pause_log(site->site->name, action);
+	if (action == PAUSE_ON) {
 		sync_site_close_links(site->site,
-				      "sync was paused by a person; `kedge resume` ends that");
+				      daemon->is_hub ? PAUSE_AT_HUB : "sync is paused at the site");
 	} else {
 		retry_now(site);
 		box_let_in(daemon->data_dir);
@@ -84,20 +142,27 @@ enum err sync_daemon_pause(struct sync_daemon *daemon, const char *name, bool on
 	return ERR_OK;
 }
 
-enum err sync_daemon_hold_next(struct sync_daemon *daemon, const char *name,
-			       char problem[SYNC_PROBLEM_BYTES])
+void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request)
 {
-	struct daemon_site *site = find(daemon, name, problem);
+	struct pause_request named = *request;
+	struct daemon_site *site = find(daemon, request->site);
+	char problem[SYNC_PROBLEM_BYTES];
 
-	if (!site)
-		return ERR_MALFORMED;
-	if (!pause_is_on(daemon, site->site->name))
-		return schema_problem(problem, ERR_MALFORMED,
-				      "sync is not paused, so what is written comes in as it is;"
-				      " `kedge pause` first");
-	sync_site_stir(site->site);
-	engine_hold_next(site->site->engine);
-	return ERR_OK;
+	if (!named.site)
+		named.site = only_name(daemon);
+	if (daemon->pauses && (site || (named.site && hosted_has(daemon, named.site)))) {
+		if (site && request->action != PAUSE_ON)
+			retry_now(site);
+		pauses_decide(daemon->pauses, &named);
+	} else if (site) {
+		request->done(request->context,
+			      pause_here(site, request->action, problem) ? problem : NULL);
+	} else if (request->action == PAUSE_OFF && retry_missing_now(daemon, request->site)) {
+		request->done(request->context, NULL);
+	} else {
+		sync_daemon_explain_site(daemon, request->site, problem);
+		request->done(request->context, problem);
+	}
 }
 
 /* --- tokens ----------------------------------------------------------------------------------- */
@@ -107,11 +172,13 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 {
 	struct buffer encoded = BUFFER_INIT(VECTOR_BYTES_MAX);
 	struct vector vector = {0};
-	struct daemon_site *site = find(daemon, name, problem);
+	struct daemon_site *site = find(daemon, name);
 	enum err e;
 
-	if (!site)
+	if (!site) {
+		sync_daemon_explain_site(daemon, name, problem);
 		return ERR_MALFORMED;
+	}
 	e = engine_vector(site->site->engine, GROUP_CORE, &vector);
 	if (!e && !vector_encode(&vector, &encoded))
 		e = ERR_NOMEM;
@@ -123,7 +190,8 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 	vector_fini(&vector);
 	buffer_fini(&encoded);
 	if (e)
-		schema_problem(problem, ERR_MALFORMED, "the token cannot be made: %s", err_text(e));
+		schema_problem(problem, ERR_MALFORMED, "cannot read the sync position: %s",
+			       err_text(e));
 	return e;
 }
 
@@ -149,20 +217,26 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 {
 	int64_t now_ms = daemon_now_ms();
 	struct vector vector = {0};
-	struct daemon_site *site = find(daemon, name, problem);
+	struct daemon_site *site = find(daemon, name);
 	enum err e;
 
-	if (!site)
+	if (!site) {
+		sync_daemon_explain_site(daemon, name, problem);
 		return ERR_MALFORMED;
+	}
 	sync_site_stir(site->site);
 	if (!read_token(token, &vector))
-		e = schema_problem(problem, ERR_MALFORMED,
-				   "this is no token; `kedge token` at the other site prints one");
+		e = schema_problem(
+			problem, ERR_MALFORMED,
+			"cannot wait: the argument is neither a key nor a sync position. Run"
+			" `kedge token` on the peer to get a sync position");
 	else
 		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + timeout_ms, done,
 				context);
 	vector_fini(&vector);
 	if (e == ERR_BUSY)
-		schema_problem(problem, ERR_MALFORMED, "more than %d wait already", WAITERS_MAX);
+		schema_problem(problem, ERR_MALFORMED,
+			       "cannot wait: %d commands are already waiting. Try again later",
+			       WAITERS_MAX);
 	return e;
 }

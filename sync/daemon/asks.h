@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* asks.h - what people ask of the daemon beside conflicts: pause and resume, tokens and waiting
- * for them.
+/* asks.h - operator commands other than conflicts: pause, resume, token and wait.
  *
- * A pause outlives restarts: DATA_DIR/sync/paused, on a hub paused.NAME for one site.  While it is
- * on there is no link; both sides work on, and meet when it ends.
- * A token is the revision vector of a site as one word: who carries it to another site and waits
- * for it there reads what was written here before.
+ * A pause survives restarts: it is the file DATA_DIR/sync/paused, on a hub paused.NAME for one
+ * site.  Hubs on an etcd share their pauses (pauses.h).  A paused site stays disconnected; both
+ * sides keep working, and sync again when the pause ends.
+ * A token is the revision vector of a site as one word.  A client that waits for it at another site
+ * then reads everything that was written here before.
  *
- * site: the name; NULL: the only one.
- * Threads: the daemon's loop.  Errors: in problem[] cause and mend. */
+ * site: the name; NULL: the only site.
+ * Threads: the daemon's loop.  Errors: problem[] gives cause and remedy. */
 #ifndef SYNC_DAEMON_ASKS_H
 #define SYNC_DAEMON_ASKS_H
 
@@ -16,11 +16,30 @@
 #include "sync/daemon/daemon.h"
 #include "sync/inspect/out.h"
 
-enum err sync_daemon_pause(struct sync_daemon *daemon, const char *site, bool on,
-			   char problem[SYNC_PROBLEM_BYTES]);
-/* Before a pause ends: what was written meanwhile comes in held (engine_hold_next()). */
-enum err sync_daemon_hold_next(struct sync_daemon *daemon, const char *site,
-			       char problem[SYNC_PROBLEM_BYTES]);
+#define PAUSE_NOT_ON "--hold only works while sync is paused. Run `kedge pause` first"
+
+enum pause_action {
+	PAUSE_ON,
+	PAUSE_OFF,
+	PAUSE_OFF_HOLD, /* what the peer wrote meanwhile waits for approval (engine_hold_next()) */
+};
+
+struct pause_request {
+	const char *site;
+	enum pause_action action;
+	/* Called once, possibly before the request returns.  problem: NULL on success. */
+	void (*done)(void *context, const char *problem);
+	void *context;
+};
+
+void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request);
+void pause_log(const char *site, enum pause_action action);
+
+/* Explains why sync_daemon_inspect() finds no site, and names the hub to ask instead.  Returns true
+ * if the command line is at fault: the site is unknown, or --site is missing. */
+bool sync_daemon_explain_site(struct sync_daemon *daemon, const char *site,
+			      char problem[SYNC_PROBLEM_BYTES]);
+
 enum err sync_daemon_token(struct sync_daemon *daemon, const char *site, struct buffer *token,
 			   char problem[SYNC_PROBLEM_BYTES]);
 /* done is called once, from within perhaps: OK, TIMEOUT, or STOPPED at the end of the daemon. An
@@ -29,8 +48,8 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *site, const ch
 			  int64_t timeout_ms, void (*done)(void *context, enum err e),
 			  void *context, char problem[SYNC_PROBLEM_BYTES]);
 
-/* Of a hub, what `conflicts` or `pending` asks without a site: lists of all, each entry with its
- * site, and a key that one of them has.  false: problem says why not; `out` may hold a part. */
+/* Answers `conflicts` or `pending` without --site on a hub: it lists the entries of all sites, or
+ * finds the one site that has a key.  On false, problem says why, and `out` may hold a part. */
 bool sync_daemon_ask_all(struct sync_daemon *daemon, const char *const *words, size_t count,
 			 struct out *out, char problem[SYNC_PROBLEM_BYTES]);
 

@@ -3,6 +3,7 @@
  * without values, for who asks a hub and names no site as sync/inspect answers for each. */
 #include "sync/daemon/asks.h"
 #include "sync/daemon/internal.h"
+#include "sync/daemon/others.h"
 #include "sync/daemon/status.h"
 #include "sync/inspect/question.h"
 
@@ -68,6 +69,19 @@ static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 	return put;
 }
 
+static void count_elsewhere(struct sync_daemon *daemon, int64_t *open, int64_t *held)
+{
+	json_t *rows = others_sites(daemon), *row;
+	const char *name;
+
+	json_object_foreach(rows, name, row)
+	{
+		*open += json_integer_value(json_object_get(row, "conflicts"));
+		*held += json_integer_value(json_object_get(row, "held"));
+	}
+	json_decref(rows);
+}
+
 void status_put_conflicts(struct sync_daemon *daemon, struct out *out, size_t max)
 {
 	int64_t open = 0, held = 0;
@@ -83,6 +97,7 @@ void status_put_conflicts(struct sync_daemon *daemon, struct out *out, size_t ma
 			max -= put_list(out, site, max);
 	}
 	out_end(out);
+	count_elsewhere(daemon, &open, &held);
 	out_number(out, "conflicts-open", open);
 	out_number(out, "conflicts-held", held);
 }
@@ -103,6 +118,7 @@ static json_t *ask_one(struct daemon_site *site, const char *const *words, size_
 	}
 	asked[kept++] = "--output";
 	asked[kept++] = "json";
+	inspect_set_warning(site->site->inspect, NULL); /* the combined answer has its own */
 	return ask(site->site->inspect, asked, kept);
 }
 
@@ -119,7 +135,7 @@ static void put_members(struct out *out, const struct daemon_site *site, json_t 
 static void list_all(struct sync_daemon *daemon, const char *const *words, size_t count,
 		     struct out *out)
 {
-	json_t *more = json_array();
+	json_t *more = json_array(), *failed = json_array();
 
 	out_begin_list(out, words[0]);
 	list_for_each (node, &daemon->sites) {
@@ -134,16 +150,31 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 			put_members(out, site, row);
 			out_end(out);
 		}
+		if (!answer)
+			json_array_append_new(failed, json_string(site->site->name));
 		if (from)
 			json_array_append_new(more,
 					      json_sprintf("--site %s %s", site->site->name, from));
 		json_decref(answer);
 	}
 	out_end(out);
+	list_for_each (node, &daemon->missing)
+		json_array_append_new(
+			failed,
+			json_string(container_of(node, struct missing_site, node)->enrolled.name));
 	if (json_array_size(more))
-		out_json(out, "more", more);
-	else
-		json_decref(more);
+		out_json(out, "more", json_incref(more));
+	others_put_coverage(daemon, out);
+	if (json_array_size(failed)) {
+		out_truth(out, "complete", false);
+		if (!json_object_get(out->open[0], "warning"))
+			out_format(out, "warning",
+				   "this answer is incomplete: some sites could not be read. "
+				   "`kedge status` shows why");
+		out_json(out, "unreadable-sites", json_incref(failed));
+	}
+	json_decref(more);
+	json_decref(failed);
 }
 
 /* Of the one site that has the key; of several, their names. */
@@ -166,11 +197,25 @@ static bool find_one(struct sync_daemon *daemon, const char *const *words, size_
 	}
 	if (found > 1)
 		snprintf(problem + used, SYNC_PROBLEM_BYTES - used,
-			 " have it: say which, --site NAME");
+			 " each have this key. Choose one with --site NAME");
+	else if (!found && others_count(daemon))
+		daemon_say(problem,
+			   "cannot find the key at the sites that this hub serves, and other"
+			   " sites were not searched. Add --site NAME to learn which hub to"
+			   " ask");
 	else if (!found)
-		snprintf(problem, SYNC_PROBLEM_BYTES,
-			 "no site has it; `kedge site list` names them");
+		daemon_say(problem,
+			   "cannot find the key at any site. Write it as"
+			   " resource/namespace/name, as `kedge %s list` does",
+			   words[0]);
+	else
+		others_put_coverage(daemon, out);
 	return found == 1;
+}
+
+static bool is_action(const struct question *question, const char *action)
+{
+	return question->action && !strcmp(question->action, action);
 }
 
 bool sync_daemon_ask_all(struct sync_daemon *daemon, const char *const *words, size_t count,
@@ -180,15 +225,18 @@ bool sync_daemon_ask_all(struct sync_daemon *daemon, const char *const *words, s
 
 	if (!question_read(words, count, &question, problem))
 		return false;
-	if (question.action && !strcmp(question.action, "list")) {
+	if (is_action(&question, "list")) {
 		list_all(daemon, words, count, out);
-		return true;
+	} else if (question.subject &&
+		   (is_action(&question, "show") || is_action(&question, "explain") ||
+		    is_action(&question, "diff"))) {
+		if (!find_one(daemon, words, count, out, problem))
+			return false;
+	} else {
+		sync_daemon_explain_site(daemon, NULL, problem);
+		return false;
 	}
-	if (question.action && question.subject &&
-	    (!strcmp(question.action, "show") || !strcmp(question.action, "explain") ||
-	     !strcmp(question.action, "diff")))
-		return find_one(daemon, words, count, out, problem);
-	snprintf(problem, SYNC_PROBLEM_BYTES,
-		 "which site? say --site NAME; `kedge site list` names them");
-	return false;
+	if (question.form == OUT_TEXT)
+		inspect_to_text(out, true);
+	return true;
 }

@@ -5,6 +5,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "sync/daemon/hosted.h"
+#include "sync/daemon/pauses.h"
 #include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
 #include "sync/message/delta.h"
@@ -281,9 +282,10 @@ static enum err prepare(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BY
 	enum err e;
 
 	if (daemon->self && daemon->is_hub)
-		return daemon_say(problem,
-				  "this folder joined a hub as a site, so it cannot be a hub too:"
-				  " leave --sync-listen away, or take another --data-dir");
+		return daemon_say(
+			problem,
+			"cannot start a hub: this data directory has joined a hub as a site."
+			" Remove --sync-listen, or use another --data-dir");
 	e = rules_open(daemon, problem);
 	if (!e)
 		e = stampers_new(&daemon->stampers);
@@ -356,7 +358,7 @@ enum err sync_daemon_open(struct sync_daemon *daemon, struct store *store,
 		return e;
 	e = daemon->is_hub ? sites_open(daemon, problem) : edge_open(daemon);
 	if (e && !problem[0])
-		daemon_say(problem, "sync cannot start: %s", err_text(e));
+		daemon_say(problem, "cannot start sync: %s", err_text(e));
 	return e;
 }
 
@@ -382,7 +384,7 @@ enum err sync_daemon_start(struct sync_daemon *daemon, char problem[SYNC_PROBLEM
 	loop_post(daemon->loop, &daemon->begin);
 	e = loop_start(daemon->loop);
 	if (e)
-		return daemon_say(problem, "sync cannot start: %s", err_text(e));
+		return daemon_say(problem, "cannot start sync: %s", err_text(e));
 	daemon->is_running = true;
 	wait_for_flag(daemon, &daemon->is_ready);
 	return ERR_OK;
@@ -406,6 +408,7 @@ static void on_stop(struct loop_task *task)
 	daemon->is_stopping = true;
 	loop_timer_stop(&daemon->pause);
 	loop_timer_stop(&daemon->leading.again);
+	pauses_stop(daemon->pauses);
 	list_for_each (node, &daemon->sites)
 		sync_site_stop(container_of(node, struct daemon_site, node)->site);
 	if (daemon->has_links)

@@ -21,7 +21,8 @@ static bool on_credentials(void *context, struct link_credentials *ret_credentia
 		return false;
 	}
 	if (!daemon->hub && pause_is_on(daemon, "")) {
-		snprintf(why, LINK_PROBLEM_BYTES, "sync is paused; `kedge resume` ends that");
+		snprintf(why, LINK_PROBLEM_BYTES,
+			 "sync is paused at this site; run `kedge resume`");
 		return false;
 	}
 	if (!daemon->hub && box_is_out(daemon->data_dir, daemon_wall_s(), why))
@@ -40,9 +41,16 @@ static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_
 {
 	struct sync_daemon *daemon = context;
 
-	if (!sync_daemon_is_elsewhere(daemon))
-		return sites_admit(daemon, peer, why);
-	snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
+	if (sync_daemon_is_elsewhere(daemon)) {
+		snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
+		return false;
+	}
+	if (!sites_admit(daemon, peer, why))
+		return false;
+	/* A hub on an etcd also admits sites that it does not serve yet. */
+	if (!daemon->pauses || !pause_is_on(daemon, peer->name))
+		return true;
+	snprintf(why, LINK_PROBLEM_BYTES, PAUSE_AT_HUB);
 	return false;
 }
 
@@ -60,15 +68,19 @@ static void on_up(void *context, struct link *link)
 	struct daemon_site *site =
 		daemon->is_hub ? sites_of_peer(daemon, link_peer(link)) : own_site(daemon);
 
-	log_info("sync: link is up", LOG_STRING("peer", link_peer(link)->name),
+	log_info("sync: connected", LOG_STRING("peer", link_peer(link)->name),
 		 LOG_STRING("address", link_peer(link)->address));
 	if (!daemon->hub)
 		turn_is_linked(daemon, link);
-	if (!site && daemon->options.mirrors && hosted_up(daemon, link))
+	if ((!site || site->is_hosted) && daemon->options.mirrors && hosted_up(daemon, link))
 		return;
+	if (site && pause_is_on(daemon, site->site->name)) { /* paused since it was admitted */
+		link_close(link, daemon->hub ? PAUSE_AT_HUB : "sync is paused at the site");
+		return;
+	}
 	if (!site || sync_site_failure(site->site) || sync_site_up(site->site, link))
 		link_close(link, daemon->hub ? "this hub has no such site, or sync with it failed"
-					     : "sync has failed at this site, or begins anew");
+					     : "sync has failed at the site, or is restarting");
 }
 
 static void on_message(void *context, struct link *link, struct bytes message)
@@ -79,7 +91,7 @@ static void on_message(void *context, struct link *link, struct bytes message)
 
 static void on_down(void *context, struct link *link, const char *why)
 {
-	log_info("sync: link is down", LOG_STRING("peer", link_peer(link)->name),
+	log_info("sync: disconnected", LOG_STRING("peer", link_peer(link)->name),
 		 LOG_STRING("why", why));
 	if (!hosted_down(context, link))
 		sync_site_down(link);
@@ -94,7 +106,7 @@ static void on_state(void *context, const char *hub, const char *text)
 		return;
 	}
 	if (!sync_daemon_is_elsewhere(daemon))
-		log_warn("sync: no link to the hub", LOG_STRING("hub", hub),
+		log_warn("sync: not connected to the hub", LOG_STRING("hub", hub),
 			 LOG_STRING("why", text));
 	snprintf(daemon->hub_state, sizeof(daemon->hub_state), "%s: %s", hub, text);
 }

@@ -50,8 +50,9 @@ void events_add(struct sync_daemon *daemon, const char *site, struct bytes key)
 		waiting = malloc(sizeof(*waiting) + key.size);
 	if (!waiting) {
 		if (!events->dropped++)
-			log_warn("sync: more conflicts than Events may tell of; `kedge conflicts"
-				 " list` has all");
+			log_warn("sync: too many conflicts to write an Event for each; `kedge "
+				 "conflicts"
+				 " list` shows all");
 		return;
 	}
 	snprintf(waiting->site, sizeof(waiting->site), "%s", site);
@@ -143,7 +144,7 @@ static void written(void *context, enum err e)
 	if (e && !err_is_passing(e))
 		events->lease = 0; /* it may have been revoked */
 	if (e && !events->is_owed)
-		log_warn("sync: an Event was not written", LOG_STRING("key", events->key),
+		log_warn("sync: cannot write an Event", LOG_STRING("key", events->key),
 			 LOG_STRING("why", err_text(e)));
 	events->dropped += e && !events->is_owed;
 	events->written += !e;

@@ -2,11 +2,13 @@
 #include "sync/daemon/fleet.h"
 
 #include "sync/daemon/internal.h"
+#include "sync/daemon/others.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define LIST_TICKS 5  /* between looks at the list of sites */
+#define SITES_PER_TICK 200 /* a large hub reads the other hubs' reports less often */
 #define TELL_TICKS 15 /* between words on our own health */
 
 /* --- who there is ----------------------------------------------------------------------------- */
@@ -105,10 +107,40 @@ static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *e
 
 	if (site) {
 		site->held_deletes = engine->counters.conflicts.deletes;
-		site->is_elsewhere = false;
+		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
 	}
 	list_for_each (node, &engine->conns)
 		look_at(daemon, container_of(node, struct sync_conn, node));
+}
+
+static bool row_says(const json_t *row, const char *name, const char *value)
+{
+	const char *text = json_string_value(json_object_get(row, name));
+
+	return text && !strcmp(text, value);
+}
+
+/* A site that another hub serves must not appear as disconnected on this hub's status page. */
+static void read_reports(struct sync_daemon *daemon)
+{
+	json_t *rows = others_sites(daemon);
+
+	for (size_t i = 0; rows && i < daemon->fleet.count; i++) {
+		struct fleet_site *site = &daemon->fleet.sites[i];
+		const json_t *row = json_object_get(rows, site->enrolled.name);
+
+		site->is_linked_elsewhere = row_says(row, "state", "linked");
+		if (!row)
+			continue;
+		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
+		if (!site->is_linked_elsewhere)
+			continue;
+		site->is_even = row_says(row, "status", "in sync");
+		site->seen_ms = daemon_wall_ms();
+		site->lag_revisions = json_integer_value(json_object_get(row, "lag-revisions"));
+		site->lag_ms = json_integer_value(json_object_get(row, "lag-ms"));
+	}
+	json_decref(rows);
 }
 
 /* The ring goes on by the monotonic clock, so that a clock that is set makes no gap. */
@@ -187,8 +219,10 @@ void fleet_tick(struct sync_daemon *daemon)
 
 	if (fleet->ticks % LIST_TICKS == 0)
 		look_at_list(daemon);
+	if (fleet->ticks % (LIST_TICKS + fleet->count / SITES_PER_TICK) == 0)
+		read_reports(daemon);
 	for (size_t i = 0; i < fleet->count; i++) {
-		fleet->sites[i].is_linked = false;
+		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
 		fleet->sites[i].is_elsewhere =
 			daemon->keeper && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
 	}

@@ -25,8 +25,9 @@ struct fleet_site {
 	struct enrol_site enrolled; /* at a site: the name alone */
 	bool is_linked;
 	bool is_even;
-	bool is_elsewhere;    /* another hub over the same etcd has it, or none yet */
-	int64_t held_deletes; /* of its twin here: they wait for a person */
+	bool is_elsewhere;	  /* another hub over the same etcd has it, or none yet */
+	bool is_linked_elsewhere; /* by that hub's latest report */
+	int64_t held_deletes;	  /* of its twin here: they wait for a person */
 	int64_t lag_revisions;
 	int64_t lag_ms;
 	int64_t seen_ms; /* wall, when it was last linked; 0: not since this server started */

@@ -4,24 +4,16 @@
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/keeper.h"
+#include "sync/daemon/pauses.h"
+#include "sync/daemon/waiting_links.h"
 #include "sync/ledger/stampers.h"
 #include "sync/mirror/mirrors.h"
-#include "sync/wire.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
 #define AGAIN_MS 2000 /* after one that could not be read */
-
-#define WAITING_BYTES_MAX (1024 * 1024)
-
-/* A link of a site that is being taken. */
-struct waiting {
-	struct list node;
-	struct link *link;
-	struct buffer messages; /* each with its length in front */
-};
 
 enum phase { HOSTED_ELSEWHERE, HOSTED_TAKING, HOSTED_HERE, HOSTED_LEAVING, HOSTED_RESTING };
 
@@ -31,7 +23,8 @@ struct hosted {
 	struct enrol_site enrolled;
 	enum phase phase;
 	bool is_removed;
-	int64_t again_ms; /* not before that */
+	int64_t again_ms;      /* not before that */
+	uint64_t pause_ticket; /* HERE: links wait for this read of the pauses */
 	struct stampers *stampers;
 	struct daemon_site *site; /* HERE and after it */
 	struct list waiting;	  /* links */
@@ -100,9 +93,6 @@ static void away(struct hosted *hosted)
 	hosted->again_ms = daemon_now_ms() + AGAIN_MS;
 }
 
-static void let_in(struct hosted *hosted);
-static void turn_away(struct hosted *hosted, const char *why);
-
 static void on_taken(struct loop_task *task)
 {
 	struct hosted *hosted = container_of(task, struct hosted, taken);
@@ -115,14 +105,14 @@ static void on_taken(struct loop_task *task)
 	e = hosted->mirror ? open_site(hosted) : ERR_STOPPED;
 	if (!e) {
 		hosted->phase = HOSTED_HERE;
-		let_in(hosted);
-		log_info("hub: the site is here", LOG_STRING("site", hosted->enrolled.name));
+		hosted->pause_ticket = pauses_read(hosted->daemon->pauses);
+		log_info("hub: now serving the site", LOG_STRING("site", hosted->enrolled.name));
 		return;
 	}
-	log_warn("hub: the site cannot be read from the etcd, and is tried again",
+	log_warn("hub: cannot read the site from the etcd; retrying",
 		 LOG_STRING("site", hosted->enrolled.name),
 		 LOG_STRING("why", hosted->problem[0] ? hosted->problem : err_text(e)));
-	turn_away(hosted, "the hub cannot read the site from its etcd");
+	waiting_links_close(&hosted->waiting, "the hub cannot read the site from its etcd");
 	away(hosted);
 }
 
@@ -158,7 +148,7 @@ static void on_lost(struct loop_task *task)
 
 	if (hosted->phase != HOSTED_HERE)
 		return;
-	log_info("hub: the site has left", LOG_STRING("site", hosted->enrolled.name),
+	log_info("hub: no longer serving the site", LOG_STRING("site", hosted->enrolled.name),
 		 LOG_STRING("why", mirror_failure(hosted->mirror)));
 	hosted->phase = HOSTED_LEAVING;
 }
@@ -194,96 +184,73 @@ bool hosted_admits(struct sync_daemon *daemon, char why[LINK_PROBLEM_BYTES])
 {
 	if (!keeper_look(daemon->keeper).is_cut)
 		return true;
-	snprintf(why, LINK_PROBLEM_BYTES, "this hub cannot use its etcd now; its log says why");
+	snprintf(why, LINK_PROBLEM_BYTES, "this hub cannot use its etcd; see the hub's log");
 	return false;
+}
+
+static bool is_checked(const struct hosted *hosted)
+{
+	return hosted->phase == HOSTED_HERE &&
+	       pauses_is_read(hosted->daemon->pauses, hosted->pause_ticket);
 }
 
 bool hosted_up(struct sync_daemon *daemon, struct link *link)
 {
 	struct hosted *hosted = find(daemon, link_peer(link)->name);
-	struct waiting *waiting;
 
-	if (!hosted || hosted->phase == HOSTED_HERE)
+	if (!hosted || is_checked(hosted))
 		return false;
-	waiting = calloc(1, sizeof(*waiting));
-	if (!waiting) {
-		link_close(link, "the hub is out of memory");
-		return true;
-	}
-	waiting->link = link;
-	waiting->messages = BUFFER_INIT(WAITING_BYTES_MAX);
-	list_append(&hosted->waiting, &waiting->node);
+	waiting_links_add(&hosted->waiting, link);
 	take(hosted);
 	return true;
 }
 
-static struct waiting *find_waiting(struct sync_daemon *daemon, const struct link *link)
-{
-	struct hosted *hosted =
-		daemon->options.mirrors ? find(daemon, link_peer(link)->name) : NULL;
-
-	if (hosted)
-		list_for_each (node, &hosted->waiting)
-			if (container_of(node, struct waiting, node)->link == link)
-				return container_of(node, struct waiting, node);
-	return NULL;
-}
-
 bool hosted_message(struct sync_daemon *daemon, const struct link *link, struct bytes message)
 {
-	struct waiting *waiting = find_waiting(daemon, link);
+	struct hosted *hosted = find(daemon, link_peer(link)->name);
 
-	if (waiting && !wire_put_bytes(&waiting->messages, message))
-		link_close(waiting->link, "the hub still reads the site from its etcd");
-	return waiting != NULL;
-}
-
-static void drop_waiting(struct waiting *waiting)
-{
-	list_remove(&waiting->node);
-	buffer_fini(&waiting->messages);
-	free(waiting);
+	return hosted && waiting_links_message(&hosted->waiting, link, message);
 }
 
 bool hosted_down(struct sync_daemon *daemon, const struct link *link)
 {
-	struct waiting *waiting = find_waiting(daemon, link);
+	struct hosted *hosted = find(daemon, link_peer(link)->name);
 
-	if (waiting)
-		drop_waiting(waiting);
-	return waiting != NULL;
+	return hosted && waiting_links_down(&hosted->waiting, link);
 }
 
-/* The site is here: its links go on with what they said. */
-static void let_in(struct hosted *hosted)
+void hosted_admit_checked(struct sync_daemon *daemon)
 {
-	while (!list_is_empty(&hosted->waiting)) {
-		struct waiting *waiting = container_of(hosted->waiting.next, struct waiting, node);
-		struct wire wire = wire_of(buffer_bytes(&waiting->messages));
-		struct link *link = waiting->link;
-		struct bytes message;
+	list_for_each (node, &daemon->hosted) {
+		struct hosted *hosted = container_of(node, struct hosted, node);
 
-		if (sync_site_up(hosted->site->site, link))
-			link_close(link, "sync with this site failed at the hub");
-		while (wire_take_bytes(&wire, WAITING_BYTES_MAX, &message))
-			sync_site_message(link, message);
-		drop_waiting(waiting);
+		if (list_is_empty(&hosted->waiting) || !is_checked(hosted))
+			continue;
+		if (pause_is_on(daemon, hosted->enrolled.name))
+			waiting_links_close(&hosted->waiting, PAUSE_AT_HUB);
+		else
+			waiting_links_admit(&hosted->waiting, hosted->site->site);
 	}
 }
 
-static void turn_away(struct hosted *hosted, const char *why)
+void hosted_take_over(struct sync_daemon *daemon, const char *name)
 {
-	list_for_each_safe (node, next, &hosted->waiting)
-		link_close(container_of(node, struct waiting, node)->link, why);
+	struct hosted *hosted = find(daemon, name);
+
+	if (hosted && hosted->phase == HOSTED_HERE) /* it leaves first, if another hub has it */
+		mirrors_claimed(daemon->options.mirrors, name);
+	else if (hosted)
+		take(hosted);
 }
 
 /* --- going ------------------------------------------------------------------------------------ */
 
 static void close_links(struct hosted *hosted)
 {
-	sync_site_close_links(hosted->site->site,
-			      hosted->is_removed ? "the site was removed from the hub"
-						 : "another hub has the site, or the etcd is away");
+	sync_site_close_links(
+		hosted->site->site,
+		hosted->is_removed ? "the site was removed from the hub"
+				   : "the site moved to another hub, or the etcd is unreachable");
 }
 
 static void free_site(struct hosted *hosted)
@@ -353,13 +320,14 @@ void hosted_tick(struct sync_daemon *daemon)
 	if (daemon->keeper) {
 		take_orphans(daemon);
 		others_tell(daemon);
+		pauses_tick(daemon->pauses);
 	}
 	list_for_each_safe (node, next, &daemon->hosted) {
 		struct hosted *hosted = container_of(node, struct hosted, node);
 
 		step(hosted);
 		if (is_cut)
-			turn_away(hosted, "this hub cannot use its etcd now");
+			waiting_links_close(&hosted->waiting, "this hub cannot use its etcd");
 		if (is_cut && hosted->phase == HOSTED_HERE)
 			close_links(hosted);
 		if (!hosted->is_removed || hosted->phase != HOSTED_ELSEWHERE)
@@ -371,10 +339,17 @@ void hosted_tick(struct sync_daemon *daemon)
 
 enum err hosted_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
 {
+	enum err e;
+
 	if (!daemon->options.mirrors)
 		return enrol_hub_unshare(daemon->hub, problem);
-	return keeper_open(mirrors_config(daemon->options.mirrors), daemon->hub, &daemon->keeper,
-			   problem);
+	e = pauses_open(daemon, &daemon->pauses, problem);
+	if (!e)
+		e = keeper_open(mirrors_config(daemon->options.mirrors), daemon->hub,
+				&daemon->keeper, problem);
+	if (!e)
+		others_tell(daemon);
+	return e;
 }
 
 /* --- the list --------------------------------------------------------------------------------- */
@@ -408,7 +383,7 @@ void hosted_remove(struct sync_daemon *daemon, const char *name)
 		return;
 	hosted->is_removed = true;
 	/* At once: it may be added again with the next word, for another box of that name. */
-	turn_away(hosted, "the site was removed from the hub");
+	waiting_links_close(&hosted->waiting, "the site was removed from the hub");
 	if (hosted->site)
 		close_links(hosted);
 }
@@ -430,6 +405,20 @@ const char *hosted_next(struct sync_daemon *daemon, const char *name)
 				       : container_of(node, struct hosted, node)->enrolled.name;
 }
 
+size_t hosted_count_absent(struct sync_daemon *daemon, const json_t *reported)
+{
+	size_t count = 0;
+
+	list_for_each (node, &daemon->hosted) {
+		const struct hosted *hosted = container_of(node, struct hosted, node);
+
+		count += !hosted->site && !hosted->is_removed &&
+			 (hosted->enrolled.state != SITE_INVITED ||
+			  json_object_get(reported, hosted->enrolled.name));
+	}
+	return count;
+}
+
 /* --- the end ---------------------------------------------------------------------------------- */
 
 void hosted_rest(struct sync_daemon *daemon)
@@ -446,6 +435,8 @@ void hosted_rest(struct sync_daemon *daemon)
 
 void hosted_fini(struct sync_daemon *daemon)
 {
+	pauses_free(daemon->pauses);
+	daemon->pauses = NULL;
 	keeper_close(daemon->keeper); /* where it never ran */
 	daemon->keeper = NULL;
 	list_for_each_safe (node, next, &daemon->hosted) {

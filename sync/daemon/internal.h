@@ -79,6 +79,7 @@ struct sync_daemon {
 	struct list missing;
 	struct list left;      /* stamp on until their successors have the space (succession.h) */
 	struct keeper *keeper; /* with it: what hubs have in common */
+	struct pauses *pauses; /* with a keeper: the pauses that all hubs share */
 	struct list hosted;    /* all twins, where an etcd has them: hosted.h */
 	struct list past;      /* the same, of removed sites; without engines */
 	struct list joins;     /* that wait; the first is being answered */
@@ -153,6 +154,8 @@ const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct
 void metrics_make(struct sync_daemon *daemon);
 
 /* --- asks.c ----------------------------------------------------------------------------------- */
+
+#define PAUSE_AT_HUB "sync with this site is paused at the hub; run `kedge resume` on the hub"
 
 bool pause_is_on(struct sync_daemon *daemon, const char *name);
 

@@ -5,6 +5,7 @@
 #include "shim/store/sync.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/move_list.h"
+#include "sync/daemon/pause_table.h"
 #include "sync/enrol/file.h"
 #include "sync/etcd/keys.h"
 #include "sync/mirror/fill.h"
@@ -226,6 +227,8 @@ enum err move_in(const struct move_order *order, struct moved *ret_moved,
 		e = store_reader_new(coming.store, &coming.reader);
 	if (!e)
 		e = come_all(&coming, hub, problem);
+	if (!e)
+		e = pause_table_move(order->data_dir, coming.client, problem);
 	*ret_moved = coming.moved;
 	etcd_client_free(coming.client);
 	enrol_hub_close(hub);

@@ -5,6 +5,7 @@
 #include "shim/store/sync.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/move_list.h"
+#include "sync/daemon/pause_table.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/txn.h"
 #include "sync/mirror/place.h"
@@ -232,6 +233,8 @@ enum err move_out(const struct move_order *order, struct moved *ret_moved,
 		e = etcd_client_new(order->access, &moving->client, problem);
 	if (!e)
 		e = move_sites(moving, hub);
+	if (!e)
+		e = pause_table_move(order->data_dir, moving->client, problem);
 	*ret_moved = moving->moved;
 	etcd_client_free(moving->client);
 	enrol_hub_close(hub);

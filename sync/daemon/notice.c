@@ -8,49 +8,51 @@ static const char *text_of(enum notice_kind kind)
 {
 	switch (kind) {
 	case NOTICE_PEER_READY:
-		return "sync: peer is ready";
+		return "sync: handshake with the peer completed";
 	case NOTICE_PEER_REFUSED:
-		return "sync: peer was refused";
+		return "sync: refused the peer";
 	case NOTICE_INCARNATION:
-		return "sync: this site began a new incarnation";
+		return "sync: this site started a new incarnation";
 	case NOTICE_CLOCK_AHEAD:
 		return "sync: the peer's clock is wrong";
 	case NOTICE_SESSION_DONE:
-		return "sync: states were compared";
+		return "sync: full resync completed";
 	case NOTICE_SESSION_BROKEN:
-		return "sync: a comparison of states broke off, the next one goes on";
+		return "sync: full resync was interrupted; the next one continues it";
 	case NOTICE_BARRIER:
-		return "sync: cursors of other peers are void, they compare once";
+		return "sync: the sync positions of other peers are invalid; each needs one full "
+		       "resync";
 	case NOTICE_WILDCARD_RELAYED:
-		return "sync: what a comparison brought is told on";
+		return "sync: forwarding the changes from a full resync to other peers";
 	case NOTICE_SIBLINGS:
-		return "sync: two sites wrote apart, a rule chose what is shown";
+		return "sync: conflicting writes; a rule selected the effective value";
 	case NOTICE_CLOSED:
-		return "sync: a write superseded what its client had not seen";
+		return "sync: a write superseded a value that its client had not seen";
 	case NOTICE_UID_CONFLICT:
-		return "sync: two objects of one name met";
+		return "sync: two objects with the same name were created concurrently";
 	case NOTICE_ADOPTED:
-		return "sync: an equal object of the same name was adopted";
+		return "sync: adopted an identical object with the same name";
 	case NOTICE_HELD:
-		return "sync: merged, but not shown; `kedge pending list` tells more";
+		return "sync: a change is pending approval; see `kedge pending list`";
 	case NOTICE_BAD_MESSAGE:
-		return "sync: a peer sent what cannot be understood";
+		return "sync: the peer sent a malformed message";
 	case NOTICE_AFTER_CUT:
-		return "sync: all has come that was written while the link was cut";
+		return "sync: received all changes that the peer made while disconnected";
 	case NOTICE_COMPLETED:
-		return "sync: a deletion whose last finalizers went at two sites was completed";
+		return "sync: completed a deletion whose last finalizers were removed at different "
+		       "sites";
 	case NOTICE_RULES_DIFFER:
 		return "sync: the peer has different rules";
 	case NOTICE_COVER:
-		return "sync: other namespaces are taken from now on";
+		return "sync: the set of replicated namespaces has changed";
 	case NOTICE_ROLLBACK:
-		return "sync: a backup was restored to undo what came after it";
+		return "sync: rolling back the changes made after the restored backup";
 	case NOTICE_TOO_LARGE:
-		return "sync: a key has more than the peer can take";
+		return "sync: a key is too large for the peer";
 	case NOTICE_DECIDED:
-		return "sync: a person decided";
+		return "sync: applied an operator's decision";
 	case NOTICE_BASE_UNKNOWN:
-		return "sync: a delta did not fit, the value is sent whole";
+		return "sync: cannot apply a delta; the whole value is sent instead";
 	case NOTICE_KINDS:
 		break;
 	}

@@ -45,10 +45,10 @@ static void look_for_death(struct sync_site *site)
 	if (site->is_dead || !engine_is_dead(site->engine))
 		return;
 	site->is_dead = true;
-	log_error("sync: a fault ended sync with this site; clients and other sites are served as"
-		  " before, and it is tried again by itself, or at once by `kedge resume`",
-		  LOG_STRING("site", site->name),
-		  LOG_STRING("error", engine_why_dead(site->engine)));
+	log_error(
+		"sync: sync with this site failed; clients and other sites are not affected. kedge"
+		" retries automatically, and `kedge resume` retries now",
+		LOG_STRING("site", site->name), LOG_STRING("error", engine_why_dead(site->engine)));
 	if (!site->is_ready)
 		site->config.ready(site->config.context);
 	site->is_ready = true;
@@ -162,9 +162,11 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 
 	engine_peer_status(conn->peer, &conn->status);
 	if (status->is_outdated)
-		link_close(conn->link, "the hub takes other namespaces of this site now");
+		link_close(
+			conn->link,
+			"the set of namespaces that the hub replicates for this site has changed");
 	if (status->is_displaced)
-		link_close(conn->link, "the other box of the site's pair leads");
+		link_close(conn->link, "the other member of the site's pair is now the leader");
 	if (site->config.compare_every_ms)
 		root_watch_look(&site->counters.root, conn, status, site->config.compare_every_ms);
 	if (status->is_even) {
@@ -185,14 +187,14 @@ static void look_at_overlay(struct sync_site *site, bool is_even)
 		return;
 	if (is_even && site->may_be_overlaid) {
 		site->may_be_overlaid = site->is_overlaid = false;
-		log_info("sync: the site is linked and even, its nodes are shown as they are",
+		log_info("sync: the site is in sync; its Nodes show their reported status",
 			 LOG_STRING("site", site->name));
 		engine_overlay(site->engine, false, 0);
 	}
 	if (!list_is_empty(&site->conns) || site->is_overlaid || away_ms < OVERLAY_GRACE_MS)
 		return;
 	site->may_be_overlaid = site->is_overlaid = true;
-	log_at(LOG_WARN, "sync: the site is away, its nodes are shown as Unknown",
+	log_at(LOG_WARN, "sync: the site is disconnected; its Nodes are shown as Unknown",
 	       LOG_STRING("site", site->name));
 	engine_overlay(site->engine, true, site->counters.even_ms);
 }

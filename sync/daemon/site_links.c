@@ -94,7 +94,7 @@ void conn_close_given_up(const struct sync_conn *conn)
 
 		if (now_ms - newer->up_ms >= GIVEN_UP_MS && conn->heard_ms < newer->up_ms &&
 		    has_come_again(conn, newer)) {
-			link_close(conn->link, "the site has come again");
+			link_close(conn->link, "the site has opened a newer connection");
 			return;
 		}
 	}

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define BRIEF_LAG_MS 5000 /* a shorter lag is over before the other hubs read of it */
+
 /* --- one site's engine ------------------------------------------------------------------------ */
 
 static const char *engine_state(struct daemon_site *site)
@@ -21,7 +23,7 @@ static void put_failure(struct out *out, const char *why)
 {
 	if (why)
 		out_format(out, "failure",
-			   "%s; it is tried again by itself, or at once by `kedge resume`", why);
+			   "%s. kedge retries automatically; `kedge resume` retries now", why);
 }
 
 /* By its own last word. */
@@ -33,6 +35,18 @@ static bool is_full(const struct sync_daemon *daemon, const struct sync_conn *co
 	return site && site->health.nospace_alarm;
 }
 
+static const char *conn_status(const struct peer_status *status)
+{
+	if (!status->ready)
+		return "handshaking";
+	if (status->is_comparing)
+		return "full resync";
+	if (status->is_even)
+		return "in sync";
+	return status->has_more ? "receiving" : "sending";
+}
+
+/* "state" keeps its released values; "status" has the names that the text form shows. */
 static void put_conn(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
 {
 	struct peer_status status;
@@ -46,8 +60,9 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		   : status.is_even	 ? "even"
 		   : status.has_more	 ? "receiving"
 					 : "sending");
+	out_format(out, "status", "%s", conn_status(&status));
 	if (!status.is_even && is_full(daemon, conn))
-		out_format(out, "waits-for", "room there: disk or quota is full");
+		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
 		out_format(out, "too-large-for-peer", "%s", status.too_large);
 	out_number(out, "lag-revisions", status.lag_revisions);
@@ -87,11 +102,47 @@ static void put_other_box(struct out *out, const struct boxes *boxes)
 {
 	if (!boxes_has_other(boxes))
 		return;
-	out_format(out, "kept-out",
-		   "another box with the identity of %s, at %s: one of the two is a copy; there"
-		   " `kedge status` says what to do",
-		   boxes->name, boxes->address);
+	out_format(
+		out, "kept-out",
+		"a second machine with the identity of %s connected from %s and was rejected. One"
+		" of the two is a copy. Run `kedge status` on the rejected machine",
+		boxes->name, boxes->address);
 	out_time(out, "kept-out-at", boxes->out_ms);
+}
+
+/* The status of a site without a connection, and the pause of any site. */
+static void put_idle(struct out *out, struct daemon_site *site, bool is_connected)
+{
+	bool is_paused = pause_is_on(site->daemon, site->site->name);
+
+	if (!is_connected) {
+		out_format(out, "state", "not linked");
+		out_format(out, "status", "%s",
+			   site->is_removed		   ? "removed"
+			   : sync_site_failure(site->site) ? "failed"
+			   : is_paused			   ? "paused"
+							   : "disconnected");
+	}
+	if (is_paused)
+		out_truth(out, "paused", true);
+}
+
+void status_complete_row(json_t *row, bool is_known, bool is_paused)
+{
+	const char *state = json_string_value(json_object_get(row, "state"));
+	const char *status = json_string_value(json_object_get(row, "status"));
+	bool is_connected = state && !strcmp(state, "linked");
+
+	if (!is_known)
+		status = "unknown";
+	else if (!is_connected && is_paused)
+		status = "paused";
+	else if (!status || !strcmp(status, "paused")) /* from an older hub, or resumed since */
+		status = is_connected ? "connected" : "disconnected";
+	json_object_set_new(row, "status", json_string(status));
+	json_object_del(row, "paused");
+	if (is_paused)
+		json_object_set_new(row, "paused", json_true());
 }
 
 /* A line of the table of sites. */
@@ -107,8 +158,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 	put_failure(out, site->is_removed ? NULL : sync_site_failure(site->site));
 	if (conn)
 		put_conn(site->daemon, out, conn);
-	else
-		out_format(out, "state", "not linked");
+	put_idle(out, site, conn != NULL);
 	put_other_box(out, &site->site->boxes);
 	put_conflicts(out, site);
 	put_root(out, &site->site->counters.root);
@@ -123,6 +173,7 @@ static void put_missing(struct out *out, const struct missing_site *missing)
 	out_format(out, "engine", "failed");
 	put_failure(out, missing->why);
 	out_format(out, "state", "not linked");
+	out_format(out, "status", "failed");
 	out_end(out);
 }
 
@@ -151,22 +202,39 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 	}
 }
 
-/* Without what changes all the time. */
+static void put_brief_conn(struct out *out, const struct sync_conn *conn)
+{
+	bool is_in_sync = conn->was_even && conn->uneven_ms < BRIEF_LAG_MS;
+
+	out_format(out, "link", "%s", link_peer(conn->link)->address);
+	out_time(out, "linked-since", conn->since_ms);
+	out_format(out, "state", "linked");
+	out_format(out, "status", "%s", is_in_sync ? "in sync" : conn_status(&conn->status));
+	out_number(out, "lag-revisions", is_in_sync ? 0 : conn->status.lag_revisions);
+	out_number(out, "lag-ms", is_in_sync ? 0 : conn->uneven_ms);
+}
+
+/* Omits what changes all the time, because each change is a write to the etcd. */
 static void put_brief(struct out *out, struct daemon_site *site)
 {
-	const struct conflict_counts *conflicts = &site->site->counters.conflicts;
+	const struct sync_site_counters *counters = &site->site->counters;
 	const struct sync_conn *conn = first_conn(site);
 
 	out_begin(out, NULL);
 	out_format(out, "site", "%s", site->site->name);
 	out_format(out, "engine", "%s", engine_state(site));
-	if (conn) {
-		out_format(out, "link", "%s", link_peer(conn->link)->address);
-		out_time(out, "linked-since", conn->since_ms);
-	}
-	out_format(out, "state", "%s", conn ? "linked" : "not linked");
-	out_number(out, "conflicts", conflicts->open);
-	out_number(out, "held", conflicts->held);
+	if (conn)
+		put_brief_conn(out, conn);
+	else
+		out_time(out, "last-even", counters->even_ms);
+	put_idle(out, site, conn != NULL);
+	put_other_box(out, &site->site->boxes);
+	out_number(out, "conflicts", counters->conflicts.open);
+	out_number(out, "held", counters->conflicts.held);
+	if (counters->conflicts.deletes)
+		out_number(out, "deletions-pending", counters->conflicts.deletes);
+	if (counters->root.wall_ms)
+		out_format(out, "roots", "%s", counters->root.is_equal ? "equal" : "DIFFERENT");
 	out_end(out);
 }
 
@@ -182,58 +250,6 @@ void status_put_briefs(struct sync_daemon *daemon, struct out *out)
 	out_end(out);
 }
 
-/* --- many sites ------------------------------------------------------------------------------- */
-
-static bool is_said(json_t *row, const char *name, const char *value)
-{
-	const char *said = json_string_value(json_object_get(row, name));
-
-	return said && !strcmp(said, value);
-}
-
-static bool is_linked(json_t *row)
-{
-	return !is_said(row, "state", "not linked");
-}
-
-/* By what its line says; what a hub is about to do by itself is no need. */
-static bool needs_a_look(json_t *row)
-{
-	return !is_linked(row) || is_said(row, "engine", "failed") ||
-	       is_said(row, "roots", "DIFFERENT") || json_object_get(row, "kept-out") ||
-	       json_object_get(row, "waits-for") || json_object_get(row, "too-large-for-peer") ||
-	       json_integer_value(json_object_get(row, "conflicts")) ||
-	       json_integer_value(json_object_get(row, "held")) ||
-	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
-}
-
-/* The sums stand behind the table, where they are seen first. */
-void status_shorten(struct out *out)
-{
-	json_t *rows = out->err ? NULL : json_object_get(out->open[0], "sites");
-	json_t *all = json_copy(rows), *row;
-	size_t i, linked = 0;
-
-	if (json_array_size(all) > STATUS_LINES_MAX) {
-		json_array_clear(rows);
-		for (int round = 0; round < 2; round++)
-			json_array_foreach(all, i, row)
-			{
-				if (needs_a_look(row) != !round)
-					continue;
-				linked += is_linked(row);
-				if (json_array_size(rows) < STATUS_LINES_MAX)
-					json_array_append(rows, row);
-			}
-		out_format(out, "linked", "%zu of %zu sites", linked, json_array_size(all));
-		out_format(out, "not-shown",
-			   "%zu sites; those that need a look come first, and `kedge status"
-			   " --output json` has all",
-			   json_array_size(all) - json_array_size(rows));
-	}
-	json_decref(all);
-}
-
 void status_put(struct sync_daemon *daemon, struct out *out)
 {
 	status_put_role(daemon, out);
@@ -242,9 +258,9 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 		put_site(out, container_of(node, struct daemon_site, node));
 	list_for_each (node, &daemon->missing)
 		put_missing(out, container_of(node, struct missing_site, node));
-	if (daemon->keeper)
-		others_put(daemon, out);
+	others_put(daemon, out);
 	out_end(out);
+	others_put_freshness(daemon, out);
 }
 
 static void put_counts(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
@@ -277,4 +293,5 @@ void status_put_peers(struct sync_daemon *daemon, struct out *out)
 		list_for_each (conn, &container_of(node, struct daemon_site, node)->site->conns)
 			put_counts(daemon, out, container_of(conn, struct sync_conn, node));
 	out_end(out);
+	others_put_coverage(daemon, out);
 }

@@ -10,16 +10,24 @@
 
 /* Which part this side has in sync: hub or site, and how it goes with the hub. */
 void status_put_role(struct sync_daemon *daemon, struct out *out);
-/* The same, and one line per peer. */
+/* The same, and one row per peer. */
 void status_put(struct sync_daemon *daemon, struct out *out);
-#define STATUS_LINES_MAX 100 /* some screens */
-/* Of more sites than that an answer for people keeps those that need a look before others. */
-void status_shorten(struct out *out);
+/* Adds "status" and "paused" to a row that another hub has reported, or that no hub has. */
+void status_complete_row(json_t *row, bool is_known, bool is_paused);
 /* Of a hub's sites that are in an etcd, for the other hubs. */
 void status_put_briefs(struct sync_daemon *daemon, struct out *out);
 /* All that is known of each peer. */
 void status_put_peers(struct sync_daemon *daemon, struct out *out);
 /* Conflicts and held keys, `max` of them with their explanation, and how many there are. */
 void status_put_conflicts(struct sync_daemon *daemon, struct out *out, size_t max);
+
+/* --- status_text.c ---------------------------------------------------------------------------- */
+
+#define STATUS_LINES_MAX 100 /* a few screens */
+/* Cuts a longer list of sites to that many, those that need attention first. */
+void status_shorten(struct out *out);
+/* Rewrite the answers of status_put() and status_put_peers() for the text form. */
+void status_to_text(struct out *out);
+void status_peers_to_text(struct out *out);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "shim/base/plain.h"
 #include "sync/daemon/internal.h"
+#include "sync/daemon/others.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/merge/meta.h"
 #include "sync/message/tell.h"
@@ -95,7 +96,7 @@ static void on_message(void *context, const struct link *link, bool is_sent, str
 {
 	const struct trace *trace = context;
 	const char *peer = link_peer(link)->name;
-	char text[TELL_BYTES] = "what cannot be understood";
+	char text[TELL_BYTES] = "a malformed message";
 	struct message message;
 	struct arena arena;
 
@@ -183,7 +184,7 @@ static void tell_rows(const struct trace *trace, struct store_reader *reader,
 		     holders[0] ? holders : " nothing");
 	}
 	if (rows->left_out)
-		tell(trace, "... and %zu keys more", rows->left_out);
+		tell(trace, "... and %zu more keys", rows->left_out);
 }
 
 /* told_to: rows of the store up to it are. */
@@ -202,7 +203,8 @@ static void look(const struct trace *trace, struct store *store, struct store_re
 	arena_init(&rows->arena, ROWS_BYTES * 4);
 	if (store_log(reader, &op, take_row, rows, told_to)) {
 		*told_to = store_settled(store);
-		tell(trace, "rows up to %lld cannot be read any more", (long long)*told_to);
+		tell(trace, "cannot read the changes up to revision %lld; skipping them",
+		     (long long)*told_to);
 	}
 	tell_rows(trace, reader, rows);
 	arena_fini(&rows->arena);
@@ -248,7 +250,9 @@ enum err trace_start(struct sync_daemon *daemon, trace_line_fn *fn, void *contex
 
 	if (!trace || store_reader_new(daemon->store, &trace->reader)) {
 		free(trace);
-		return daemon_say(problem, "memory is out, or the database cannot be read");
+		return daemon_say(
+			problem,
+			"cannot start the trace: out of memory, or the database is unreadable");
 	}
 	*trace = (struct trace){.daemon = daemon,
 				.fn = fn,
@@ -259,10 +263,16 @@ enum err trace_start(struct sync_daemon *daemon, trace_line_fn *fn, void *contex
 	if (!links_watch(daemon->links, on_message, trace)) {
 		store_reader_free(trace->reader);
 		free(trace);
-		return daemon_say(problem, "another `kedge trace` looks on already");
+		return daemon_say(problem, "cannot start the trace: another `kedge trace` is "
+					   "running. Stop that one first");
 	}
 	list_for_each (node, &daemon->sites) /* of who looked on before */
 		container_of(node, struct daemon_site, node)->traced = 0;
+	if (daemon->keeper)
+		tell(trace,
+		     "this trace covers only the sites that this hub serves, and now omits %zu."
+		     " `kedge status` names the hub of each site",
+		     others_count(daemon));
 	on_timer(&trace->timer);
 	loop_timer_start(daemon->loop, &trace->timer, LOOK_MS, LOOK_MS);
 	*ret_trace = trace;

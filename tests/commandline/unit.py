@@ -120,7 +120,7 @@ def story(traced):
     token = traced.run("add", "site", "add", "berlin", "--data-dir", "hub", "--address", port)
     traced.run("join", "join", token, "--data-dir", "berlin")
     serve(traced, "berlin")
-    traced.until("berlin", "link is up")
+    traced.until("berlin", "sync: connected")
     traced.signal_all(signal.SIGHUP)  # reads what may be read again
     traced.run("save", "snapshot", "save", "snapshots", "--keep", "2", "--data-dir", "berlin")
     traced.signal_all(signal.SIGTERM)

@@ -40,7 +40,7 @@ says() { "$kedge" status --data-dir "$work/$1" 2>&1 | grep "$2" >/dev/null; }
 start() {
 	serve "hub$1" "${client_ports[$1]}" --sync-listen "127.0.0.1:${hub_ports[$1]}" --sync-etcd "$(members_endpoints)" \
 		--sync-ca "$work/ca/sync/ca.pem"
-	until_true 30 says "hub$1" 'etcd: *good' || die "hub$1 does not start: $(tail -n 3 "$work/hub$1.log")"
+	until_true 30 says "hub$1" 'etcd: *healthy' || die "hub$1 does not start: $(tail -n 3 "$work/hub$1.log")"
 }
 stop() { for name in "$@"; do end_process "$work/$name.pid" TERM; done; }
 
@@ -74,7 +74,7 @@ check "both hubs know a token" in_hub hub1 oslo invited
 members_stop
 once "no join is confirmed without the etcd" refuses 'cannot use its etcd' join early "$invitation"
 for i in 0 1 2; do member_start "$i"; done
-for i in 0 1; do check "hub$i has its etcd again" says "hub$i" 'etcd: *good'; done
+for i in 0 1; do check "hub$i has its etcd again" says "hub$i" 'etcd: *healthy'; done
 check "the token is not used up" join oslo "$invitation"
 stop hub0
 once "and no other box has it at the other hub" refuses 'used already' join early "$invitation"

@@ -34,6 +34,8 @@ hub() { at "127.0.0.1:${client_ports[0]}" "$@"; }
 key=registry/configmaps/shop
 has() { [ "$("$1" get "$2" --print-value-only)" = "$(object "${2##*/}" "$3")" ]; }
 has_no() { [ -z "$("$1" get "$2" --keys-only)" ]; }
+is_paused() { "$kedge" status --data-dir "$work/hub0" --output json | jq -e '.sites[] | select(.site == "berlin") | .paused'; }
+resume() { "$kedge" resume --site berlin --data-dir "$work/hub0"; }
 own_hub() { serve hub0 "${client_ports[0]}" --sync-listen "127.0.0.1:${hub_ports[0]}"; }
 
 hubs_begin
@@ -47,6 +49,7 @@ end_process "$work/berlin.pid" TERM
 hub put "/sites/berlin/$key/c1" "$(object c1 cloud)" >/dev/null
 hub put "/sites/berlin/$key/c2" "$(object c2 cloud)" >/dev/null
 hub del "/sites/berlin/$key/c3" >/dev/null
+"$kedge" pause --site berlin --data-dir "$work/hub0" >/dev/null
 end_process "$work/hub0.pid" TERM
 
 # once NAME COMMAND...
@@ -67,6 +70,8 @@ cp -r "$work/hub0/sync/ca.pem" "$work/ca.pem"
 mv "$work/hub0" "$work/old"
 serve hub0 "${client_ports[0]}" --sync-listen "127.0.0.1:${hub_ports[0]}" --sync-etcd "$(members_endpoints)" --sync-ca "$work/ca.pem"
 is_up "${client_ports[0]}"
+check "the pause has moved into the etcd" is_paused
+check "the site can be resumed" resume
 serve berlin "${site_ports[berlin]}"
 is_up "${site_ports[berlin]}"
 cloud() { "${etcdctl[@]}" "$@"; }
@@ -91,6 +96,7 @@ refused() { ! import >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q "su
 end_process "$work/berlin.pid" TERM
 seen cloud put "/sites/berlin/$key/c2" "$(object c2 alone)"
 seen cloud del "/sites/berlin/$key/c1"
+"$kedge" pause --site berlin --data-dir "$work/hub0" >/dev/null
 end_process "$work/hub0.pid" TERM
 rm -rf "$work/hub0"
 cloud put "/sites/berlin/$key/c2" "$(object c2 unseen)" >/dev/null
@@ -99,6 +105,8 @@ cloud put "/sites/berlin/$key/c2" "$(object c2 alone)" >/dev/null
 once "they come back into a folder" import
 own_hub
 is_up "${client_ports[0]}"
+check "the pause has moved back" is_paused
+check "the site can be resumed" resume
 serve berlin "${site_ports[berlin]}"
 check "what the site had yet to hear comes" has site "/$key/c2" alone
 check "a delete, too" has_no site "/$key/c1"

@@ -533,7 +533,7 @@ hub_takes() { # NAMESPACES
 	"$kedge" site set a --namespaces "$1" --data-dir "$work/hub/data" >>"$work/parts.log"
 }
 count_changes() {
-	cat "$work"/hub/kedge.*.log | grep -c 'other namespaces are taken'
+	cat "$work"/hub/kedge.*.log | grep -c 'set of replicated namespaces has changed'
 }
 scenario_parts() {
 	local n lists=('ns0' '*' 'ns1,ns2' 'ns*' 'ns3,ns0' 'none' 'ns1' '*')

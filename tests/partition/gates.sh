@@ -53,7 +53,7 @@ put "$work/hub" $twin/gone cloud
 check "while linked all comes in" soon is_value "$work/berlin" $key/gone cloud
 
 wire berlin cut >/dev/null
-soon says 'not linked' "$kedge" status --data-dir "$work/hub/data" >/dev/null
+soon says 'not linked' "$kedge" status --data-dir "$work/hub/data" --output json >/dev/null
 put "$work/hub" $twin/early changed
 put "$work/hub" $twin/new cloud
 delete "$work/hub" $twin/gone
@@ -63,7 +63,7 @@ check "... and what was written meanwhile waits" soon is_pending 3
 check "clients see what they saw" is_value "$work/berlin" $key/early cloud
 check "... also what was deleted" is_value "$work/berlin" $key/gone cloud
 check "... and who wrote it is told so" soon says 'held there' \
-	"$kedge" wait configmaps/shop/new --timeout 2s --site berlin --data-dir "$work/hub/data"
+	"$kedge" wait configmaps/shop/new --timeout 2s --site berlin --data-dir "$work/hub/data" --output json
 put "$work/hub" $twin/since cloud
 check "what is written since comes in" soon is_value "$work/berlin" $key/since cloud
 put "$work/berlin" $key/gone edge
@@ -74,7 +74,7 @@ wire berlin cut >/dev/null
 check "what would change is told without a link" says changed pending diff configmaps/shop/early
 put "$work/berlin" $key/mine edge
 check "... also what would change there" says configmaps/shop/mine "$kedge" diff --peer --data-dir "$work/berlin/data"
-check "a write that cannot go is followed in vain" says 'there is no link' \
+check "a write that cannot go is followed in vain" says 'not delivered' \
 	"$kedge" wait configmaps/shop/mine --timeout 1s --data-dir "$work/berlin/data"
 check "one is approved" says 'approved: 1' pending approve configmaps/shop/early
 audited() { # SITE FIELDS...: a line of its audit trail has them all
@@ -113,7 +113,7 @@ check "... which wins" soon is_value "$work/hub" /sites/berlin/registry/configma
 site_invite oslo
 site_start oslo
 soon is_even oslo >/dev/null
-check "nothing is held back where there was no pause" says 'not paused' \
+check "nothing is held back where there was no pause" says 'kedge pause' \
 	"$kedge" resume --hold --data-dir "$work/oslo/data"
 "$kedge" pause --data-dir "$work/oslo/data" >/dev/null
 put "$work/hub" /sites/oslo$key/new cloud

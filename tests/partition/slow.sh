@@ -57,7 +57,7 @@ site_writes_120() {
 	fi
 }
 space_of() { [ "$1" = "$work/hub" ] && echo "$hub_space" || echo "$site_space"; }
-links() { grep -hs 'sync: link is up' "$work"/hub/kedge.*.log | wc -l; }
+links() { grep -hs 'sync: connected' "$work"/hub/kedge.*.log | wc -l; }
 # meet OBJECTS UP DOWN: over a new slow line, with so many objects to go each way
 meet() {
 	local before began took up down

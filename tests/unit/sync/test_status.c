@@ -66,6 +66,38 @@ static void test_a_few_sites_stay_as_they_are(void **state)
 	out_fini(&out);
 }
 
+static json_t *text_rows(struct out *out, const char *rows)
+{
+	out_init(out);
+	out_format(out, "role", "hub");
+	out_json(out, "sites", json_loads(rows, 0, NULL));
+	status_to_text(out);
+	assert_int_equal(out->err, ERR_OK);
+	return json_object_get(out->open[0], "sites");
+}
+
+static void test_columns_do_not_depend_on_the_state(void **state)
+{
+	struct out out;
+	json_t *rows =
+		text_rows(&out, "[{\"site\": \"a\", \"state\": \"even\", \"status\": \"in sync\","
+				" \"lag-ms\": 0, \"roots\": \"equal\"}, {\"site\": \"b\", "
+				"\"state\": \"not linked\","
+				" \"status\": \"failed\", \"failure\": \"disk\"}]");
+	json_t *down = json_array_get(rows, 1), *cell;
+	const char *column;
+
+	(void)state;
+	assert_int_equal(json_object_size(json_array_get(rows, 0)), json_object_size(down));
+	json_object_foreach(json_array_get(rows, 0), column, cell)
+	{
+		assert_non_null(json_object_get(down, column));
+	}
+	assert_string_equal(json_string_value(json_object_get(down, "lag")), "-");
+	assert_int_equal(json_array_size(json_object_get(out.open[0], "problems")), 1);
+	out_fini(&out);
+}
+
 static void test_a_metric_of_a_site_is_as_printf_has_it(void **state)
 {
 	static const double values[] = {0, 1, -3, 1766600000, 0.25, 14.003, 1e14, 1e15, 3e20, -0.5};
@@ -87,6 +119,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_of_many_sites_those_that_need_a_look_come_first),
 		cmocka_unit_test(test_a_few_sites_stay_as_they_are),
+		cmocka_unit_test(test_columns_do_not_depend_on_the_state),
 		cmocka_unit_test(test_a_metric_of_a_site_is_as_printf_has_it),
 	};
 

@@ -1,0 +1,451 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/daemon/pauses.h"
+
+#include "shim/base/log.h"
+#include "shim/store/schema.h"
+#include "sync/daemon/hosted.h"
+#include "sync/daemon/keeper.h"
+#include "sync/daemon/pause_table.h"
+#include "sync/engine/after_cut.h"
+#include "sync/engine/key_report.h"
+#include "sync/etcd/keys.h"
+#include "sync/mirror/place.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define STEP_MS 100 /* between rounds while a command is in progress */
+
+static const struct etcd_patience patience = {.call_ms = 3000, .again_ms = 1000};
+
+/* pause: STORE, TAKE.  resume: STORE.  resume --hold: HOLD, STORE. */
+enum step { STEP_STORE, STEP_TAKE, STEP_HOLD };
+
+struct command {
+	struct list node;
+	struct pause_request request;
+	char site[ENROL_NAME_BYTES_MAX + 1];
+	enum step step;
+	int64_t deadline_ms;
+};
+
+/* One visit to the etcd.  The pool's thread owns it between loop_offload() and on_done(). */
+struct round {
+	struct loop_job job;
+	struct command *command; /* NULL: the round only reads the table */
+	json_t *table;
+	bool is_read;
+	bool is_write_tried;
+	bool has_head; /* some hub has served the command's site */
+	bool is_ours;  /* the site's head names this hub */
+	enum err e;
+	char problem[STORE_PROBLEM_BYTES];
+	json_t *saved; /* the table that the files match; kept between rounds */
+	bool is_save_failing;
+};
+
+struct pauses {
+	struct sync_daemon *daemon;
+	struct etcd_client *client;
+	json_t *table;
+	struct list commands;
+	struct loop_timer timer;
+	struct round round;
+	bool is_busy;
+	bool is_failing;
+	uint64_t rounds_begun;
+	uint64_t round_read;   /* the newest round that has read the table */
+	uint64_t round_wanted; /* by pauses_read() */
+};
+
+/* --- in the pool ------------------------------------------------------------------------------ */
+
+static enum err check_hub(void *context, const struct kv *kv, char *problem)
+{
+	const size_t prefix = sizeof(KEEPER_LIVE) - 1;
+
+	(void)context;
+	if (!kv->value.size)
+		return schema_problem(problem, ERR_AGAIN, "another hub is still starting");
+	if (others_shares_pauses(kv->value))
+		return ERR_OK;
+	return schema_problem(problem, ERR_MALFORMED,
+			      "hub %.*s runs an older release, which would keep syncing with the"
+			      " site. Upgrade that hub, or run `kedge pause` at the site",
+			      (int)(kv->key.size - prefix), (const char *)kv->key.data + prefix);
+}
+
+static enum err check_hubs(struct etcd_client *client, char *problem)
+{
+	const struct keys_taker taker = {.key = check_hub};
+	int64_t revision, count;
+	enum err e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
+
+	return e ? e : keys_read(client, KEEPER_LIVE, revision, &taker, problem);
+}
+
+/* The decision goes into a copy: a command that has failed must not take effect later. */
+static enum err store(struct round *round, struct etcd_client *client)
+{
+	const struct command *command = round->command;
+	bool on = command->request.action == PAUSE_ON;
+	enum err e = on ? check_hubs(client, round->problem) : ERR_OK;
+	json_t *changed;
+
+	if (e)
+		return e;
+	changed = json_deep_copy(round->table);
+	if (!changed || (pause_table_has(changed, command->site) != on &&
+			 !pause_table_set(changed, command->site, on, daemon_wall_ms()))) {
+		json_decref(changed);
+		return schema_problem(round->problem, ERR_NOMEM, "out of memory");
+	}
+	round->is_write_tried = true;
+	e = pause_table_push(changed, client, round->problem);
+	if (!e && pause_table_has(changed, command->site) != on)
+		e = schema_problem(round->problem, ERR_MALFORMED,
+				   "another hub stored the opposite decision at the same time");
+	json_decref(e ? changed : round->table);
+	if (!e)
+		round->table = changed;
+	return e;
+}
+
+static enum err read_head(struct pauses *pauses, struct round *round)
+{
+	const char *self = mirrors_config(pauses->daemon->options.mirrors)->leader;
+	char name[PLACE_HEAD_NAME_BYTES];
+	struct head head;
+	struct kv kv;
+
+	if (keys_get(pauses->client, place_head(round->command->site, name), 0, &kv,
+		     round->problem) != STATUS_OK)
+		return ERR_AGAIN;
+	round->has_head = kv.mod_revision != 0;
+	round->is_ours =
+		round->has_head && head_decode(kv.value, &head) && !strcmp(head.leader, self);
+	return ERR_OK;
+}
+
+/* The table in memory is in force, so a failure here is only logged. */
+static void save(struct pauses *pauses, struct round *round)
+{
+	char problem[STORE_PROBLEM_BYTES];
+
+	if (json_equal(round->table, round->saved))
+		return;
+	if (pause_table_save(round->table, pauses->daemon->data_dir, problem)) {
+		if (!round->is_save_failing)
+			log_warn("hub: cannot record the paused sites in the data directory",
+				 LOG_STRING("why", problem));
+		round->is_save_failing = true;
+		return;
+	}
+	round->is_save_failing = false;
+	json_decref(round->saved);
+	round->saved = json_deep_copy(round->table);
+}
+
+static void on_work(struct loop_job *job)
+{
+	struct pauses *pauses = container_of(job, struct pauses, round.job);
+	struct round *round = &pauses->round;
+
+	round->e = pause_table_push(round->table, pauses->client, round->problem);
+	/* An etcd that is full refuses writes, and can still be read. */
+	if (round->e)
+		round->e = pause_table_pull(round->table, pauses->client, round->problem);
+	round->is_read = !round->e;
+	if (round->is_read && round->command)
+		round->e = round->command->step == STEP_STORE ? store(round, pauses->client)
+							      : read_head(pauses, round);
+	if (round->is_read)
+		save(pauses, round);
+}
+
+/* --- commands --------------------------------------------------------------------------------- */
+
+/* cause: NULL on success. */
+static void finish(struct command *command, const char *cause, const char *remedy)
+{
+	char problem[2 * SYNC_PROBLEM_BYTES];
+
+	if (cause)
+		snprintf(problem, sizeof(problem), "cannot %s sync%s%s: %s%s%s",
+			 command->request.action == PAUSE_ON ? "pause" : "resume",
+			 command->site[0] ? " with site " : "", command->site, cause,
+			 remedy ? ". " : "", remedy ? remedy : "");
+	else
+		pause_log(command->site, command->request.action);
+	list_remove(&command->node);
+	command->request.done(command->request.context, cause ? problem : NULL);
+	free(command);
+}
+
+static void give_up(struct command *command, const char *cause)
+{
+	finish(command, cause,
+	       command->step == STEP_TAKE
+		       ? "The pause is stored, but another hub may still sync with the site. Run"
+			 " the command again"
+		       : "Check `kedge status`, then run the command again, here or on another"
+			 " hub");
+}
+
+static bool is_hold_durable(const struct daemon_site *site)
+{
+	struct store_reader *store_reader;
+	struct space_reader reader;
+	int64_t holds = HOLDS_NOT;
+
+	if (store_reader_new(site->site->store, &store_reader))
+		return false;
+	reader = engine_reader(site->site->engine, store_reader);
+	if (record_get_number(&reader, record_named("holds"), &holds))
+		holds = HOLDS_NOT;
+	store_reader_free(store_reader);
+	return holds == HOLDS_ASKED;
+}
+
+/* Returns the site once this hub serves it. */
+static struct daemon_site *take_over(struct pauses *pauses, const char *name)
+{
+	struct sync_daemon *daemon = pauses->daemon;
+	struct daemon_site *site = daemon_find_site(daemon, name);
+
+	if (name[0] && (!site || !pauses->round.is_ours)) {
+		hosted_take_over(daemon, name);
+		return NULL;
+	}
+	return site && !site->is_replaced && engine_is_ready(site->site->engine) ? site : NULL;
+}
+
+static void hold(struct pauses *pauses, struct command *command)
+{
+	struct daemon_site *site;
+
+	if (!pauses_has(pauses, command->site)) {
+		finish(command, PAUSE_NOT_ON, NULL);
+		return;
+	}
+	site = take_over(pauses, command->site);
+	if (site && is_hold_durable(site)) {
+		command->step = STEP_STORE;
+	} else if (site) {
+		sync_site_stir(site->site);
+		engine_hold_next(site->site->engine);
+	}
+}
+
+/* Sites of profile shared are in each hub's own database, so there is nothing to take over. */
+static void advance(struct pauses *pauses, struct command *command)
+{
+	const struct round *round = &pauses->round;
+
+	if (round->e == ERR_AGAIN)
+		return;
+	if (round->e == ERR_MALFORMED && !round->is_write_tried)
+		finish(command, round->problem, NULL);
+	else if (round->e)
+		give_up(command, round->problem);
+	else if (command->step == STEP_HOLD)
+		hold(pauses, command);
+	else if (command->step == STEP_STORE && command->request.action == PAUSE_ON &&
+		 command->site[0])
+		command->step = STEP_TAKE;
+	else if (command->step == STEP_STORE || !round->has_head ||
+		 take_over(pauses, command->site))
+		finish(command, NULL, NULL);
+}
+
+static void expire(struct pauses *pauses, const char *etcd_problem)
+{
+	list_for_each_safe (node, next, &pauses->commands) {
+		struct command *command = container_of(node, struct command, node);
+
+		if (daemon_now_ms() >= command->deadline_ms)
+			give_up(command, etcd_problem[0] ? etcd_problem : "the command timed out");
+	}
+}
+
+/* --- rounds ----------------------------------------------------------------------------------- */
+
+static void begin_round(struct pauses *pauses);
+
+static void close_paused_links(struct pauses *pauses)
+{
+	const char *name;
+	json_t *version;
+
+	json_object_foreach(pauses->table, name, version)
+	{
+		struct daemon_site *site = daemon_find_site(pauses->daemon, name);
+
+		if (site && pauses_has(pauses, name))
+			sync_site_close_links(site->site, PAUSE_AT_HUB);
+	}
+}
+
+static void on_done(struct loop_job *job)
+{
+	struct pauses *pauses = container_of(job, struct pauses, round.job);
+	struct round *round = &pauses->round;
+
+	pauses->is_busy = false;
+	json_decref(pauses->table);
+	pauses->table = round->table;
+	if (pauses->daemon->is_stopping) {
+		pauses_stop(pauses);
+		return;
+	}
+	if (!round->is_read && !pauses->is_failing)
+		log_warn("hub: cannot read the paused sites from the etcd; retrying every second",
+			 LOG_STRING("why", round->problem));
+	pauses->is_failing = !round->is_read;
+	if (round->is_read) {
+		pauses->round_read = pauses->rounds_begun;
+		close_paused_links(pauses);
+		hosted_admit_checked(pauses->daemon);
+	}
+	if (round->command)
+		advance(pauses, round->command);
+	if (pauses->round_wanted > pauses->rounds_begun)
+		begin_round(pauses);
+	else if (!list_is_empty(&pauses->commands))
+		loop_timer_start(pauses->daemon->loop, &pauses->timer, STEP_MS, 0);
+}
+
+/* Commands take turns, so that a site that is slow to take over delays no other site. */
+static struct command *next_command(struct pauses *pauses)
+{
+	struct list *node = pauses->commands.next;
+
+	if (list_is_empty(&pauses->commands))
+		return NULL;
+	list_remove(node);
+	list_append(&pauses->commands, node);
+	return container_of(node, struct command, node);
+}
+
+static void begin_round(struct pauses *pauses)
+{
+	struct round *round = &pauses->round;
+	struct keeper_view view;
+
+	if (pauses->is_busy || pauses->daemon->is_stopping)
+		return;
+	view = keeper_look(pauses->daemon->keeper);
+	expire(pauses, view.problem);
+	/* Until the keeper has begun, the etcd may belong to hubs with another CA. */
+	if (!view.has_begun || view.is_cut)
+		return;
+	round->table = json_deep_copy(pauses->table);
+	if (!round->table)
+		return;
+	round->command = next_command(pauses);
+	round->is_write_tried = false;
+	pauses->is_busy = !loop_offload(pauses->daemon->loop, &round->job);
+	if (pauses->is_busy)
+		pauses->rounds_begun++;
+	else
+		json_decref(round->table);
+}
+
+static void on_timer(struct loop_timer *timer)
+{
+	begin_round(container_of(timer, struct pauses, timer));
+}
+
+/* --- interface -------------------------------------------------------------------------------- */
+
+void pauses_tick(struct pauses *pauses)
+{
+	begin_round(pauses);
+}
+
+bool pauses_has(const struct pauses *pauses, const char *site)
+{
+	return pause_table_has(pauses->table, site);
+}
+
+uint64_t pauses_read(struct pauses *pauses)
+{
+	pauses->round_wanted = pauses->rounds_begun + 1;
+	begin_round(pauses);
+	return pauses->round_wanted;
+}
+
+bool pauses_is_read(const struct pauses *pauses, uint64_t ticket)
+{
+	return pauses->round_read >= ticket;
+}
+
+void pauses_decide(struct pauses *pauses, const struct pause_request *request)
+{
+	const struct keeper_view view = keeper_look(pauses->daemon->keeper);
+	struct command *command = calloc(1, sizeof(*command));
+
+	if (!command) {
+		request->done(request->context, "out of memory");
+		return;
+	}
+	command->request = *request;
+	snprintf(command->site, sizeof(command->site), "%s", request->site);
+	command->step = request->action == PAUSE_OFF_HOLD ? STEP_HOLD : STEP_STORE;
+	command->deadline_ms = daemon_now_ms() + PAUSES_COMMAND_MS;
+	list_append(&pauses->commands, &command->node);
+	if (view.is_cut)
+		finish(command, "this hub cannot use its etcd",
+		       "`kedge status` shows why. Run the command on another hub");
+	else if (pauses->daemon->is_stopping)
+		give_up(command, "the hub is stopping");
+	else
+		begin_round(pauses);
+}
+
+enum err pauses_open(struct sync_daemon *daemon, struct pauses **ret_pauses,
+		     char problem[SYNC_PROBLEM_BYTES])
+{
+	struct pauses *pauses = calloc(1, sizeof(*pauses));
+	enum err e = ERR_STORAGE;
+
+	if (!pauses)
+		return fault(ERR_NOMEM, "the paused sites");
+	pauses->daemon = daemon;
+	pauses->timer.fn = on_timer;
+	pauses->round.job = (struct loop_job){.work = on_work, .done = on_done};
+	list_init(&pauses->commands);
+	pauses->table = pause_table_load(daemon->data_dir, problem);
+	if (pauses->table)
+		e = etcd_client_new(mirrors_config(daemon->options.mirrors)->access,
+				    &pauses->client, problem);
+	if (e) {
+		pauses_free(pauses);
+		return e;
+	}
+	etcd_client_be_patient(pauses->client, &patience);
+	*ret_pauses = pauses;
+	return ERR_OK;
+}
+
+/* A round that is running calls this again when it ends. */
+void pauses_stop(struct pauses *pauses)
+{
+	if (!pauses)
+		return;
+	loop_timer_stop(&pauses->timer);
+	if (pauses->is_busy)
+		return;
+	list_for_each_safe (node, next, &pauses->commands)
+		give_up(container_of(node, struct command, node), "the hub is stopping");
+}
+
+void pauses_free(struct pauses *pauses)
+{
+	if (!pauses)
+		return;
+	etcd_client_free(pauses->client);
+	json_decref(pauses->table);
+	json_decref(pauses->round.saved);
+	free(pauses);
+}

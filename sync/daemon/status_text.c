@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* status_text.c - the text form of `kedge status` and `kedge peers`. */
+#include "sync/daemon/status.h"
+
+#include "sync/inspect/text_view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* --- many sites ------------------------------------------------------------------------------- */
+
+static bool is_said(json_t *row, const char *name, const char *value)
+{
+	const char *said = json_string_value(json_object_get(row, name));
+
+	return said && !strcmp(said, value);
+}
+
+static bool is_linked(json_t *row)
+{
+	return !is_said(row, "state", "not linked");
+}
+
+static bool needs_attention(json_t *row)
+{
+	return !is_linked(row) || is_said(row, "engine", "failed") ||
+	       is_said(row, "roots", "DIFFERENT") || json_object_get(row, "kept-out") ||
+	       is_said(row, "status", "unknown") || json_object_get(row, "waits-for") ||
+	       json_object_get(row, "too-large-for-peer") ||
+	       json_integer_value(json_object_get(row, "conflicts")) ||
+	       json_integer_value(json_object_get(row, "held")) ||
+	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
+}
+
+/* The sums stand behind the table, where they are seen first. */
+void status_shorten(struct out *out)
+{
+	json_t *rows = out->err ? NULL : json_object_get(out->open[0], "sites");
+	json_t *all = json_copy(rows), *row;
+	size_t i, linked = 0;
+
+	if (json_array_size(all) > STATUS_LINES_MAX) {
+		json_array_clear(rows);
+		for (int round = 0; round < 2; round++)
+			json_array_foreach(all, i, row)
+			{
+				if (needs_attention(row) != !round)
+					continue;
+				linked += is_linked(row);
+				if (json_array_size(rows) < STATUS_LINES_MAX)
+					json_array_append(rows, row);
+			}
+		out_format(out, "linked", "%zu of %zu sites", linked, json_array_size(all));
+		out_format(out, "not-shown",
+			   "%zu sites. Sites that need attention are listed first; `kedge status"
+			   " --output json` lists all",
+			   json_array_size(all) - json_array_size(rows));
+	}
+	json_decref(all);
+}
+
+/* --- labels and values ------------------------------------------------------------------------ */
+
+static const struct text_label labels[] = {
+	{"linked", "connected"},
+	{"nothing-travels", "not-replicating"},
+	{"held", "pending"},
+	{"kept-out", "duplicate"},
+	{"kept-out-at", "duplicate-seen"},
+	{"waits-for", "waiting-for"},
+	{0},
+};
+
+static const struct text_value values[] = {
+	{"hub", "linked", "connected"},
+	{"hub", "dialling", "connecting"},
+	{"etcd", "good", "healthy"},
+	{"etcd", "not asked yet", "not checked yet"},
+	{"roots", "equal", "match"},
+	{"roots", "DIFFERENT", "MISMATCH"},
+	{0},
+};
+
+#define COLUMNS_MAX 9 /* with the end mark */
+
+/* The columns depend on the server's role and on nothing else. */
+static void choose_columns(bool is_hub, bool has_etcd, struct text_column columns[COLUMNS_MAX])
+{
+	const char *name = is_hub ? "site" : "peer";
+	const struct text_column all[COLUMNS_MAX] = {
+		{name, {name}},
+		{"state", {"status"}},
+		{"lag", {"lag"}},
+		{"conflicts", {"conflicts"}},
+		{"pending", {"held"}},
+		{"state-hash", {"roots"}},
+		{"last-in-sync", {"last-even"}},
+		{has_etcd ? "hub" : NULL, {"hub"}},
+	};
+
+	memcpy(columns, all, sizeof(all));
+}
+
+/* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
+static const char *const routine[] = {
+	"peer",	     "site", "hub",   "engine",	  "state",	   "status",
+	"paused",    "link", "lag",   "lag-ms",	  "lag-revisions", "linked-since",
+	"conflicts", "held", "roots", "compared", "last-even",
+};
+
+static bool is_routine(const char *name)
+{
+	for (size_t i = 0; i < sizeof(routine) / sizeof(*routine); i++)
+		if (!strcmp(routine[i], name))
+			return true;
+	return false;
+}
+
+/* A site that is not connected has no lag at all. */
+static void add_lag(json_t *row)
+{
+	const json_t *ms = json_object_get(row, "lag-ms");
+	const json_t *revisions = json_object_get(row, "lag-revisions");
+
+	if (ms && !is_said(row, "status", "unknown"))
+		json_object_set_new(row, "lag",
+				    json_sprintf("%llds (%lld rev)",
+						 (long long)json_integer_value(ms) / 1000,
+						 (long long)json_integer_value(revisions)));
+}
+
+/* Whatever else a row has is a problem.  It goes below the table, so that columns never change. */
+static void add_problems(json_t *row, json_t *problems)
+{
+	const char *site = json_string_value(json_object_get(row, "site")), *name;
+	json_t *value;
+
+	if (json_object_get(row, "paused") && is_linked(row) && !is_said(row, "status", "unknown"))
+		json_array_append_new(
+			problems,
+			json_sprintf("%s: paused, but last reported as connected. If this lasts,"
+				     " upgrade the hub that serves the site",
+				     site));
+	json_object_foreach(row, name, value)
+	{
+		char *dumped;
+
+		if (is_routine(name))
+			continue;
+		dumped = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
+		json_array_append_new(problems,
+				      json_sprintf("%s: %s: %s", site, text_label_of(labels, name),
+						   dumped ? dumped : json_string_value(value)));
+		free(dumped);
+	}
+}
+
+void status_to_text(struct out *out)
+{
+	json_t *answer = out->open[0], *problems, *row;
+	bool is_hub = is_said(answer, "role", "hub");
+	const json_t *self = is_hub ? json_object_get(answer, "hub") : NULL;
+	const char *list = is_hub ? "sites" : "peers";
+	struct text_column columns[COLUMNS_MAX];
+	const struct text_table tables[] = {{list, columns}, {0}};
+	size_t i;
+
+	status_shorten(out);
+	if (out->err)
+		return;
+	choose_columns(is_hub, self != NULL, columns);
+	problems = json_array();
+	json_array_foreach(json_object_get(answer, list), i, row)
+	{
+		add_lag(row);
+		add_problems(row, problems);
+		if (self && json_object_get(row, "engine") && !json_object_get(row, "hub"))
+			json_object_set_new(row, "hub", json_string("(this hub)"));
+	}
+	if (json_array_size(problems))
+		out_json(out, "problems", json_incref(problems));
+	json_decref(problems);
+	text_view_apply(&(struct text_view){labels, values, tables}, out);
+}
+
+void status_peers_to_text(struct out *out)
+{
+	static const struct text_label peer_labels[] = {
+		{"link", "address"},
+		{"linked-since", "connected-since"},
+		{"state", NULL},
+		{"status", "state"},
+		{"comparisons", "full-resyncs"},
+		{"waits-for", "waiting-for"},
+		{"held", "pending"},
+		{0},
+	};
+
+	text_view_apply(&(struct text_view){.labels = peer_labels}, out);
+}

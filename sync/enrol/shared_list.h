@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shared_list.h - whether a change to a hub's list of sites has reached the etcd that hubs share.
+ *
+ * `kedge site` changes the list in the data directory, and the running hub writes it to the etcd
+ * within a second (enrol_hub_share()).  Until then the other hubs do not obey the change.
+ *
+ * Threads: any; it blocks.  Limits: SHARED_LIST_WAIT_MS. */
+#ifndef SYNC_ENROL_SHARED_LIST_H
+#define SYNC_ENROL_SHARED_LIST_H
+
+#include <stdbool.h>
+
+#define SHARED_LIST_WAIT_MS 5000
+
+/* Returns true once the etcd has the list, and at once for a hub that has never used an etcd. */
+bool shared_list_wait(const char *data_dir);
+
+#endif
