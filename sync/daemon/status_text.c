@@ -21,12 +21,38 @@ static bool is_linked(json_t *row)
 	return !is_said(row, "state", "not linked");
 }
 
+/* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
+static const char *const routine[] = {
+	"peer",	     "site", "hub",   "engine",	  "state",	   "status",
+	"paused",    "link", "lag",   "lag-ms",	  "lag-revisions", "linked-since",
+	"conflicts", "held", "roots", "compared", "last-even",
+};
+
+static bool is_routine(const char *name)
+{
+	for (size_t i = 0; i < sizeof(routine) / sizeof(*routine); i++)
+		if (!strcmp(routine[i], name))
+			return true;
+	return false;
+}
+
+static bool has_problem(json_t *row)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(row, name, value)
+	{
+		if (!is_routine(name))
+			return true;
+	}
+	return false;
+}
+
 static bool needs_attention(json_t *row)
 {
-	return !is_linked(row) || is_said(row, "engine", "failed") ||
-	       is_said(row, "roots", "DIFFERENT") || json_object_get(row, "kept-out") ||
-	       is_said(row, "status", "unknown") || json_object_get(row, "waits-for") ||
-	       json_object_get(row, "too-large-for-peer") ||
+	return !is_linked(row) || has_problem(row) || is_said(row, "roots", "DIFFERENT") ||
+	       is_said(row, "status", "unknown") ||
 	       json_integer_value(json_object_get(row, "conflicts")) ||
 	       json_integer_value(json_object_get(row, "held")) ||
 	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
@@ -99,21 +125,6 @@ static void choose_columns(bool is_hub, bool has_etcd, struct text_column column
 	};
 
 	memcpy(columns, all, sizeof(all));
-}
-
-/* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
-static const char *const routine[] = {
-	"peer",	     "site", "hub",   "engine",	  "state",	   "status",
-	"paused",    "link", "lag",   "lag-ms",	  "lag-revisions", "linked-since",
-	"conflicts", "held", "roots", "compared", "last-even",
-};
-
-static bool is_routine(const char *name)
-{
-	for (size_t i = 0; i < sizeof(routine) / sizeof(*routine); i++)
-		if (!strcmp(routine[i], name))
-			return true;
-	return false;
 }
 
 /* A site that is not connected has no lag at all. */
