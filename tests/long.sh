@@ -29,6 +29,7 @@ part crash-etcd tests/crash/run.sh --etcd --rounds 30
 part chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
 part hubs tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
 part claimed tests/hub/claimed.sh
+part hubs-as-one tests/hub/as_one.sh
 part heal tests/hub/heal.sh 5000
 part hub-moves tests/hub/move.sh
 part hub-list tests/hub/list.sh

@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/config/flag.h"
 
-#include "shim/base/plain.h"
-
-#include <errno.h>
 #include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 const char *flag_value(int count, char **args, int *i, const char *flag)
@@ -35,30 +30,4 @@ bool flag_take(int count, char **args, int *i, const struct flag *flags)
 		return true;
 	}
 	return false;
-}
-
-char *flag_take_all(int count, char **args, const struct flag *flags)
-{
-	for (int i = 0; i < count; i++)
-		if (!flag_take(count, args, &i, flags))
-			return args[i];
-	return NULL;
-}
-
-bool flag_revisions(const char *text, int64_t *ret_revisions)
-{
-	char *end;
-	long long number;
-
-	errno = 0;
-	number = strtoll(text, &end, 10);
-	if (errno || end == text || *end || number < 0) {
-		plain_line(stderr,
-			   "invalid value \"%s\" for --bump-revision: use a number of revisions, 0 "
-			   "or more",
-			   text);
-		return false;
-	}
-	*ret_revisions = number;
-	return true;
 }

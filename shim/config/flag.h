@@ -18,10 +18,5 @@ struct flag {
 
 /* Takes args[*i], with its value, if the table has it. */
 bool flag_take(int count, char **args, int *i, const struct flag *flags);
-/* Takes all up to the first word that it has not, and gives that; NULL: there is none. */
-char *flag_take_all(int count, char **args, const struct flag *flags);
-
-/* How far --bump-revision moves one forward; false: it is no count, and that was said. */
-bool flag_revisions(const char *text, int64_t *ret_revisions);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "sync/daemon/asks.h"
 
 static void answer(const struct answer_to *to, int exit_status, const char *name, const char *text)
 {
@@ -36,6 +37,14 @@ void answer_say(const struct answer_to *to, const char *name, const char *text)
 void answer_error(const struct answer_to *to, int exit_status, const char *problem)
 {
 	answer(to, exit_status, "error", problem);
+}
+
+void answer_no_site(struct sync_daemon *sync, const struct answer_to *to, const char *site)
+{
+	char problem[SYNC_PROBLEM_BYTES];
+	bool is_usage = sync_daemon_explain_site(sync, site, problem);
+
+	answer_error(to, is_usage ? EXIT_USAGE : EXIT_FAILED, problem);
 }
 
 int answer_exit_status(enum answer_status status)

@@ -22,6 +22,7 @@
 #include <assert.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -122,7 +123,7 @@ static void status(struct asked *asked)
 	if (asked->program->sync) {
 		status_put(asked->program->sync, &out);
 		if (asked->to.form == OUT_TEXT)
-			status_shorten(&out);
+			status_to_text(&out);
 	} else {
 		say_off(asked->program, off);
 		out_format(&out, "sync", "%s", off);
@@ -138,6 +139,8 @@ static void peers(struct asked *asked)
 	out_init(&out);
 	if (asked->program->sync)
 		status_put_peers(asked->program->sync, &out);
+	if (asked->to.form == OUT_TEXT)
+		status_peers_to_text(&out);
 	answer_out(asked, &out);
 }
 
@@ -175,23 +178,37 @@ static void say_paused(struct asked *asked, bool on)
 	answer_say(&asked->to, "text", text);
 }
 
+/* A hub on an etcd answers when the etcd has the decision. */
+static void on_paused(void *context, const char *problem)
+{
+	struct asked *asked = context;
+
+	if (problem)
+		answer_error(&asked->to, EXIT_FAILED, problem);
+	else
+		say_paused(asked, !strcmp(asked->words[0], "pause"));
+	free(asked);
+}
+
 static void pause_or_resume(struct asked *asked)
 {
-	bool on = !strcmp(asked->words[0], "pause"), holds = false;
-	char problem[SYNC_PROBLEM_BYTES];
+	struct pause_request request = {
+		.site = asked->site, .action = PAUSE_OFF, .done = on_paused};
 
 	if (!has_sync(asked))
 		return;
 	for (int i = 1; i < asked->word_count; i++)
-		holds |= !strcmp(asked->words[i], "--hold");
-	if (!on && holds && sync_daemon_hold_next(asked->program->sync, asked->site, problem)) {
-		answer_error(&asked->to, EXIT_FAILED, problem);
+		if (!strcmp(asked->words[i], "--hold"))
+			request.action = PAUSE_OFF_HOLD;
+	if (!strcmp(asked->words[0], "pause"))
+		request.action = PAUSE_ON;
+	request.context = malloc(sizeof(*asked));
+	if (!request.context) {
+		answer_error(&asked->to, EXIT_FAILED, "out of memory");
 		return;
 	}
-	if (sync_daemon_pause(asked->program->sync, asked->site, on, problem))
-		answer_error(&asked->to, EXIT_FAILED, problem);
-	else
-		say_paused(asked, on);
+	*(struct asked *)request.context = *asked;
+	sync_daemon_pause(asked->program->sync, &request);
 }
 
 static void token(struct asked *asked)
@@ -262,7 +279,7 @@ static void inspect(struct asked *asked)
 		inspect_ask(inspect, (const char *const *)asked->words, (size_t)asked->word_count,
 			    on_inspected, asked->to.call);
 	else if (asked->site)
-		answer_error(&asked->to, EXIT_USAGE, ANSWER_NO_SUCH_SITE);
+		answer_no_site(asked->program->sync, &asked->to, asked->site);
 	else
 		inspect_all(asked);
 }

@@ -91,10 +91,7 @@ static void look(struct waiting *waiting)
 		inspect_ask(inspect, words, sizeof(words) / sizeof(*words), on_looked, waiting);
 		return;
 	}
-	answer_error(&waiting->to, EXIT_USAGE,
-		     waiting->site
-			     ? ANSWER_NO_SUCH_SITE
-			     : "--site NAME is required. Run `kedge site list` to see the sites");
+	answer_no_site(waiting->sync, &waiting->to, waiting->site);
 	end(waiting);
 }
 

@@ -12,6 +12,7 @@
 #include "sync/enrol/papers.h"
 #include "sync/enrol/print.h"
 #include "sync/enrol/rotation.h"
+#include "sync/enrol/shared_list.h"
 
 #include <openssl/crypto.h>
 #include <stdio.h>
@@ -78,6 +79,12 @@ static int run(const struct invocation *call, site_fn *fn, const char *operation
 	if (!e)
 		e = fn(&task);
 	enrol_hub_close(task.hub);
+	/* A new site needs no wait: its join is confirmed by the etcd. */
+	if (!e && is_audited && strcmp(call->command, "site add") != 0 &&
+	    !shared_list_wait(call->location.data_dir))
+		fprintf(stderr, "kedge: warning: the change is saved at this hub but has not "
+				"reached the etcd, so other hubs do not apply it yet. Check `kedge "
+				"status` here, or run the command on another hub\n");
 	entry.result = e ? task.problem : NULL;
 	if (is_audited)
 		audit_leave(call->location.data_dir, &entry);

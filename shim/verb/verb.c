@@ -72,37 +72,3 @@ void verb_print_restart(const struct location *location)
 	else
 		verb_print_command("    kedge serve", location->data_dir);
 }
-
-/* --- the witness ------------------------------------------------------------------------------ */
-
-int witness_run(const struct invocation *call)
-{
-	char *words[2 * INVOCATION_FLAGS_MAX];
-	int count = 0;
-
-	for (size_t i = 0; i < call->flag_count; i++) {
-		words[count++] = (char *)call->flags[i].name;
-		if (call->flags[i].value)
-			words[count++] = (char *)call->flags[i].value;
-	}
-	return witness_main(count, words);
-}
-
-bool verb_wants_help(int count, char *const *words)
-{
-	for (int i = 0; i < count; i++)
-		if (!strcmp(words[i], "--help") || !strcmp(words[i], "-h"))
-			return true;
-	return false;
-}
-
-int verb_usage(const char *usage, int status)
-{
-	fputs(usage, status == EXIT_OK ? stdout : stderr);
-	return status;
-}
-
-int verb_fail(const char *command, const char *problem)
-{
-	return verb_cannot(problem, "run the %s", command);
-}

@@ -49,9 +49,7 @@ int snapshot_save_run(const struct invocation *call);
 int snapshot_restore_run(const struct invocation *call);
 int snapshot_status_run(const struct invocation *call);
 int version_run(const struct invocation *call);
-/* Passes the validated flags to witness_main(). */
 int witness_run(const struct invocation *call);
-int witness_main(int arg_count, char **args);
 
 /* --- output ----------------------------------------------------------------------------------- */
 
@@ -70,11 +68,5 @@ int verb_print_json(const struct invocation *call, struct bytes json);
 void verb_print_command(const char *before, const char *data_dir);
 /* Prints the command that restarts the server of the data directory. */
 void verb_print_restart(const struct location *location);
-
-/* --- for witness_main(), which reads its own words -------------------------------------------- */
-
-bool verb_wants_help(int count, char *const *words);
-int verb_usage(const char *usage, int status);
-int verb_fail(const char *command, const char *problem);
 
 #endif

@@ -133,11 +133,11 @@ lost=$(grep -o '"id": *"[^"]*"' out | head -n 1 | cut -d '"' -f 4)
 ok "the other's is in the journal" [ -n "$lost" ]
 until_true 20 is d follows
 conflicts restore "$lost" --data-dir d
-ok "the box that follows decides nothing" says 'leads, and decides' out
+ok "the box that follows decides nothing" says 'not the leader' out
 ok "the one that leads puts it back" conflicts restore "$lost" --data-dir a
 ok "... as a write for both" until_true 10 at d shows_second
-conflicts list --data-dir a
-ok "... and what it replaced is in the journal" [ "$(grep -c closed out)" = 2 ]
+conflicts list --data-dir a --output json
+ok "... and what it replaced is in the journal" [ "$(grep -c '"state": "closed"' out)" = 2 ]
 
 # --- a release that knows no pairs ----------------------------------------------------------------
 stop_box() { kill "${boxes[$1]}" && wait "${boxes[$1]}"; } 2>/dev/null

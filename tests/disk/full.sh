@@ -116,15 +116,15 @@ check "a site joins" "$kedge" join - --data-dir "$work/site" <"$work/token"
 "$kedge" serve --data-dir "$work/site" --listen-client-urls "http://$site" --advertise-client-urls "http://$site" \
 	--log-level warn 2>>"$work/log" &
 echo $! >"$work/site.pid"
-site_says() { "$kedge" status --data-dir "$work/site" | grep "$1" >/dev/null; }
-check "and is even" until_true 60 site_says ' even '
+site_says() { "$kedge" status --data-dir "$work/site" --output json | grep "$1" >/dev/null; }
+check "and is even" until_true 60 site_says '"state": "even"'
 cat /dev/zero >"$disk/filler" 2>/dev/null
 for n in 1 2 3; do
 	"$FULL_INSIDE/etcdctl" --endpoints "$site" put "/registry/configmaps/default/$n" <"$work/value" >/dev/null
 done
-check "it says that the hub has no room" until_true 60 site_says 'room there'
+check "it says that the hub has no room" until_true 60 site_says '"waits-for"'
 rm "$disk/filler"
 ctl alarm disarm >/dev/null
-check "and is even when there is some" until_true 60 site_says ' even '
+check "and is even when there is some" until_true 60 site_says '"state": "even"'
 end_process "$work/site.pid" TERM
 finish

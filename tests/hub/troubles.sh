@@ -61,7 +61,7 @@ hub_start() { # NAME FLAGS...
 
 status() { "$kedge" status --data-dir "$work/$1" 2>&1; }
 says() { status "$1" | grep "$2" >/dev/null; }
-is_good() { says "$1" 'etcd: *good'; }
+is_good() { says "$1" 'etcd: *healthy'; }
 one_hub() { [ "$(etcdctl get --prefix /sites.hub/live/ --keys-only | grep -c .)" = 1 ]; }
 
 scheme=http etcd_port=$(free_port) peer=$(free_port) password=""

@@ -49,7 +49,7 @@ check "the site is back" soon is_linked rome
 kedge_start "$work/copy"
 check "a copy of its disk says that another box is the site" soon has_other copy
 check "so does its doctor" says "$other" "$kedge" doctor --data-dir "$work/copy/data"
-check "so does the hub" says "another box with the identity of rome" "$kedge" status --data-dir "$work/hub/data"
+check "so does the hub" says '"kept-out"' "$kedge" status --data-dir "$work/hub/data" --output json
 check "... and its metrics" soon says 'kedge_sync_copy_kept_out{site="rome"} 1' curl -fsS "$(endpoint_of "$work/hub")/metrics"
 put "$work/rome" $key/rome 1
 put "$work/copy" $key/copy 2
@@ -109,7 +109,7 @@ check "as before" soon is_value "$work/hub" $twin/turns 5
 # --- a copy while the site is cut off -----------------------------------------------------------
 
 wire rome cut >/dev/null
-check "the site is cut off" soon says "not linked" "$kedge" status --data-dir "$work/hub/data"
+check "the site is cut off" soon says 'not linked' "$kedge" status --data-dir "$work/hub/data" --output json
 copy_of new live # of a disk in use
 sed -i "s/^hub: .*/hub: 127.0.0.1:$(cat "$work/hub/sync.port")/" "$work/live/data/sync/site.pem"
 kedge_start "$work/live"

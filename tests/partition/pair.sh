@@ -27,7 +27,7 @@ events() { # DIR PREFIX: on conflicts, as "message lease"
 		jq -r '.kvs[]? | "\(.value | @base64d | fromjson | .message) lease=\(.lease)"'
 }
 has_one_event() { # DIR PREFIX: its own and nobody else's, and it will expire
-	[ "$(events "$@" | grep -cE '^Two sides wrote this.* kedge conflicts show configmaps/default/y.* lease=[0-9]{6,}')" -eq 1 ] || {
+	[ "$(events "$@" | grep -cE '^Conflicting writes to.* kedge conflicts show configmaps/default/y.* lease=[0-9]{6,}')" -eq 1 ] || {
 		events "$@"
 		return 1
 	}
@@ -74,7 +74,7 @@ check "what never travels stays" is_value "$work/hub" /sites/berlin/registry/lea
 check "a delete at the hub deletes at the site" soon is_value "$work/berlin" $key/a ""
 
 wire berlin cut >/dev/null
-check "a cut is noticed and named" soon says 'not linked' "$kedge" status --data-dir "$work/hub/data"
+check "a cut is noticed and named" soon says 'not linked' "$kedge" status --data-dir "$work/hub/data" --output json
 check "the site says why it has no link" soon says 'hub:' "$kedge" status --data-dir "$work/berlin/data"
 check "... in the metrics, too" soon is_metric connected 0
 check_own "... and in the Site object" soon site_object_says Away
@@ -100,7 +100,7 @@ check "... for both sides" soon is_value "$work/hub" $twin/x cloud
 check "... and is no conflict any more" soon is_metric conflicts 0
 
 check "pause" "$kedge" pause --data-dir "$work/berlin/data"
-check "a pause ends the link" soon says 'not linked' "$kedge" status --data-dir "$work/hub/data"
+check "a pause ends the link" soon says 'not linked' "$kedge" status --data-dir "$work/hub/data" --output json
 put "$work/berlin" $key/e edge
 token=$("$kedge" token --data-dir "$work/berlin/data")
 kedge_stop "$work/berlin"
@@ -112,7 +112,7 @@ check "waiting for a token that does not come ends in time" says 'timed out' \
 check "waiting for a token ends when it has come" \
 	"$kedge" wait "$token" --timeout 20s --site berlin --data-dir "$work/hub/data"
 check "... and then the write is there" is_value "$work/hub" $twin/e edge
-check "what is no token is refused" says 'no token' "$kedge" wait nonsense --site berlin --data-dir "$work/hub/data"
+check "what is no token is refused" says 'kedge token' "$kedge" wait nonsense --site berlin --data-dir "$work/hub/data"
 
 other=/registry/configmaps/other
 put "$work/berlin" $other/a edge
@@ -124,7 +124,7 @@ put "$work/berlin" $key/g edge
 check "... what is in these comes as before" soon is_value "$work/hub" $twin/g edge
 check "... and nothing is deleted at the site" is_value "$work/berlin" $other/a edge
 check "... nor comes what is written there later" is_value "$work/hub" /sites/berlin$other/b ""
-check "... and the site says so" says 'does not take this namespace' \
+check "... and the site says so" says 'kedge site set' \
 	"$kedge" wait configmaps/other/b --timeout 1s --data-dir "$work/berlin/data"
 check "the hub is to have all again" "$kedge" site set berlin --namespaces '*' --data-dir "$work/hub/data"
 check "... and gets it" soon is_value "$work/hub" /sites/berlin$other/b edge
