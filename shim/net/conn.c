@@ -5,7 +5,6 @@
 #include "shim/base/log.h"
 #include "shim/net/tcp.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -274,6 +273,8 @@ static void receive(struct conn *conn, struct bytes input)
 {
 	if (conn->is_ending || conn->phase == CONN_LINGER)
 		return;
+	if (conn->expects_proxy_header && !conn_take_proxy_header(conn, &input))
+		return;
 	if (conn->phase == CONN_START && !choose_transport(conn, input.data[0])) {
 		if (!conn->is_ending)
 			conn_drop(conn);
@@ -340,34 +341,6 @@ void conn_update_reading(struct conn *conn)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-/* As Go writes it, IPv4 in IPv6 without its prefix; all unix clients are "@". */
-static void format_peer(struct conn *conn)
-{
-	struct sockaddr_storage storage = {0};
-	int size = sizeof(storage);
-	char text[INET6_ADDRSTRLEN] = "";
-	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&storage;
-	struct sockaddr_in *in = (struct sockaddr_in *)&storage;
-
-	snprintf(conn->address, sizeof(conn->address), "@");
-	if (conn->origin.is_unix)
-		return;
-	if (uv_tcp_getpeername(&conn->socket.tcp, (struct sockaddr *)&storage, &size))
-		return; /* gone already; the first read will tell */
-	if (storage.ss_family == AF_INET) {
-		inet_ntop(AF_INET, &in->sin_addr, text, sizeof(text));
-		snprintf(conn->address, sizeof(conn->address), "%s:%u", text, ntohs(in->sin_port));
-	} else if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr)) {
-		inet_ntop(AF_INET, in6->sin6_addr.s6_addr + 12, text, sizeof(text));
-		snprintf(conn->address, sizeof(conn->address), "%s:%u", text,
-			 ntohs(in6->sin6_port));
-	} else {
-		inet_ntop(AF_INET6, &in6->sin6_addr, text, sizeof(text));
-		snprintf(conn->address, sizeof(conn->address), "[%s]:%u", text,
-			 ntohs(in6->sin6_port));
-	}
-}
-
 static bool open_socket(struct conn *conn, uv_stream_t *listener)
 {
 	int waiting_bytes = conn->origin.served->waiting_bytes_max;
@@ -415,7 +388,7 @@ bool conn_accept(const struct conn_origin *origin, uv_stream_t *listener)
 		conn_drop(conn);
 		return true;
 	}
-	format_peer(conn);
+	conn_find_peer(conn);
 	if (!conn_has_room(conn)) {
 		conn_reject(conn, "too many connections; raise the open file limit");
 		conn_drop(conn);
@@ -454,6 +427,7 @@ static void on_closed(uv_handle_t *handle)
 	struct conn_host *host = conn->origin.host;
 
 	conn_return_buffers(conn);
+	buffer_fini(&conn->proxy_header);
 	free(conn);
 	host->stats.connections--;
 	host->on_conn_closed(host);

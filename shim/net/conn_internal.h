@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* conn_internal.h - one connection's state, shared by conn.c (bytes in, life) and conn_out.c (bytes
- * out) and nobody else. */
+/* conn_internal.h - one connection's state, shared by the files that implement conn.h. */
 #ifndef SHIM_NET_CONN_INTERNAL_H
 #define SHIM_NET_CONN_INTERNAL_H
 
@@ -40,6 +39,9 @@ struct conn {
 	struct oneshot *oneshot;
 	uint8_t first[CONN_PREFACE_BYTES]; /* while sniffing */
 	size_t first_size;
+	bool expects_proxy_header;  /* the next input may be part of a PROXY protocol header */
+	bool is_trusted_proxy;	    /* the peer is allowed to send that header */
+	struct buffer proxy_header; /* the part of the header received so far */
 
 	struct buffer out;     /* to be written next; borrowed from the host while in use */
 	struct buffer writing; /* libuv holds it while is_writing */
@@ -70,6 +72,12 @@ void conn_set_deadline(struct conn *conn, int64_t timeout_ms);
 void conn_arm(struct conn *conn);
 /* Counts and logs a refused client; without a reason TLS knows it. */
 void conn_reject(struct conn *conn, const char *reason);
+
+/* --- conn_peer.c ------------------------------------------------------------------------------ */
+void conn_find_peer(struct conn *conn); /* sets conn->address from the socket */
+/* Removes a PROXY protocol header, or a part of one, from the input.  False: no input is left, or
+ * the connection was closed. */
+bool conn_take_proxy_header(struct conn *conn, struct bytes *input);
 
 /* --- strangers.c ------------------------------------------------------------------------------ */
 /* From now on, and for its time at most. */

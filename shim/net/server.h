@@ -66,6 +66,15 @@ struct strangers_config {
 	void (*on_change)(void *context, uint64_t count, uint64_t closed);
 };
 
+/* The PROXY protocol, by which a load balancer passes on the client's address.  The strings must
+ * outlive the server. */
+struct proxy_protocol_config {
+	/* Peers in these subnets may send the header (see subnet.h).  "" rejects every header with
+	 * the error below; NULL does not look for one. */
+	const char *subnets;
+	const char *untrusted_error; /* logged when another peer sends the header */
+};
+
 struct server_config {
 	const char *const *client_urls; /* http://, https://, unix://, unixs:// ; NULL-terminated */
 	/* HTTP only, NULL-terminated or NULL: as at the client port, and metrics and health. */
@@ -95,6 +104,7 @@ struct server_config {
 	uint32_t stream_window_max; /* ... this; 0: H2_STREAM_WINDOW_BYTES from the start */
 	int waiting_bytes_max; /* of a connection in the kernel, for slow lines; 0: its choice */
 	struct strangers_config strangers;
+	struct proxy_protocol_config proxy_protocol;
 	const char *no_method;	  /* said to who calls what is not there; NULL: as grpc-go */
 	const char *log_rejected; /* the log's line on who was refused; NULL: as etcd */
 	const char *log_serving;  /* ... on a port of gRPC; NULL: as etcd */
