@@ -1,210 +1,238 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sites.c - whether the other side of sync can be reached, and is who it was: a site's hubs, a
- * hub's own port. */
+/* sites.c - checks the route from a site to each of its hubs, and a hub's own port for sites. */
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
 
+#include "shim/base/small_file.h"
+#include "sync/daemon/join_call.h"
 #include "sync/enrol/box.h"
-#include "sync/enrol/join.h"
+#include "sync/link/proxy.h"
 
 #include <errno.h>
-#include <openssl/pem.h>
-#include <openssl/ssl.h>
+#include <fcntl.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#define REACH_TIMEOUT_S 5
+#define CONNECT_TIMEOUT_S 5
+#define CHILD_TIMEOUT_S (CONNECT_TIMEOUT_S + 1)
 #define SECONDS_PER_DAY 86400
+#define NO_ADDRESS 126 /* higher than any errno of connect() */
 
-/* No errno is that high for connect(). */
-#define NO_ADDRESS 126
-#define NO_TLS 125
-#define OTHER_CA 124
-#define OTHER_TIME 123
+/* --- the route to a hub ----------------------------------------------------------------------- */
 
-struct target {
+struct route_check {
+	const struct doctor *doctor;
 	const char *address;
-	const char *ca; /* PEM, that must have signed its certificate; NULL: whoever it is */
+	const char *ca; /* PEM */
 };
 
-/* --- who answers ------------------------------------------------------------------------------ */
-
-static bool trust(SSL_CTX *context, const char *ca)
+/* A service rarely has the environment of the shell in which `kedge doctor` runs. */
+static void use_server_environment(pid_t server)
 {
-	BIO *pem = BIO_new_mem_buf(ca, -1);
-	X509 *certificate;
-	bool any = false;
+	static const char *const names[] = {"HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"};
+	struct buffer all = BUFFER_INIT(MIB);
+	char path[64];
 
-	while (pem && (certificate = PEM_read_bio_X509(pem, NULL, NULL, NULL))) {
-		any = X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate) == 1;
-		X509_free(certificate);
+	snprintf(path, sizeof(path), "/proc/%d/environ", (int)server);
+	if (small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) ||
+	    !buffer_append(&all, bytes_of("", 1))) {
+		buffer_fini(&all);
+		return;
 	}
-	BIO_free(pem);
-	return any;
-}
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		const char *text = (const char *)buffer_bytes(&all).data, *end = text + all.size;
+		size_t size = strlen(names[i]);
 
-static int judge(const SSL *tls)
-{
-	switch (SSL_get_verify_result(tls)) {
-	case X509_V_OK:
-		return NO_TLS;
-	case X509_V_ERR_CERT_NOT_YET_VALID:
-	case X509_V_ERR_CERT_HAS_EXPIRED:
-		return OTHER_TIME;
-	default:
-		return OTHER_CA;
+		unsetenv(names[i]);
+		for (; text < end; text += strlen(text) + 1)
+			if (!strncmp(text, names[i], size) && text[size] == '=')
+				setenv(names[i], text + size + 1, 0);
 	}
+	buffer_fini(&all);
 }
 
-/* In a process of its own, which frees all by its end. */
-static int greet(int fd, const char *ca)
+/* Runs in a child process, and writes its report to out_fd. */
+static int check_route(void *context, int out_fd)
 {
-	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-	SSL *tls = context && trust(context, ca) ? SSL_new(context) : NULL;
+	const struct route_check *check = context;
+	const struct config *config = check->doctor->config;
+	char report[ENROL_PROBLEM_BYTES];
+	bool ok;
 
-	if (!tls || !SSL_set_fd(tls, fd) ||
-	    SSL_set_alpn_protos(tls, (const unsigned char *)"\2h2", 3))
-		return ENOMEM;
-	SSL_set_verify(tls, SSL_VERIFY_PEER, NULL);
-	return SSL_connect(tls) == 1 ? 0 : judge(tls);
+	if (check->doctor->server)
+		use_server_environment(check->doctor->server);
+	proxy_configure(config->sync_proxy, config->sync_proxy_credentials_file);
+	ok = join_check_route(CONNECT_TIMEOUT_S * (int64_t)1000, check->address, check->ca, report);
+	return dprintf(out_fd, "%s", report) < 0 || !ok;
 }
 
-/* "host:port", "[v6]:port". */
-static int reach(void *context, int out_fd)
+/* A failure has the form "STEP failed: CAUSE. REMEDY". */
+static void report_failure(struct doctor *doctor, const char *subject, const char *before,
+			   const char *failure)
 {
-	const struct target *target = context;
-	char host[ENROL_ADDRESS_BYTES_MAX + 1];
-	char *colon, *name = host;
-	int fd;
+	const char *remedy = strstr(failure, ". ");
+	size_t size = remedy ? (size_t)(remedy - failure) : strlen(failure);
 
-	(void)out_fd;
-	snprintf(host, sizeof(host), "%s", target->address);
-	colon = strrchr(host, ':');
-	if (!colon)
-		return NO_ADDRESS;
-	*colon = 0;
-	if (name[0] == '[') {
-		name++;
-		name[strcspn(name, "]")] = 0;
-	}
-	fd = bounded_connect(name, colon + 1);
-	if (fd >= 0)
-		return target->ca ? greet(fd, target->ca) : 0;
-	return errno ? errno : NO_ADDRESS;
+	findings_say(doctor->findings, FINDING_WRONG, subject,
+		     remedy ? remedy + strspn(remedy, ". ")
+			    : "Check the logs of this site and of the hub",
+		     "%s: %.*s", before, (int)size, failure);
 }
 
-/* --- what is said of it ----------------------------------------------------------------------- */
-
-static const char *words_of(int error)
+static bool look_at_route(struct doctor *doctor, const char *address, const char *ca)
 {
-	switch (error) {
-	case BOUNDED_TIMEOUT:
-		return "is not reached: no answer";
-	case NO_ADDRESS:
-		return "is not reached: its name has no address";
-	case NO_TLS:
-		return "is reached, and speaks no TLS: it is no hub";
-	case OTHER_CA:
-		return "is reached, and is not the hub that this site joined: its CA is another "
-		       "one";
-	case OTHER_TIME:
-		return "is reached, but its certificate is not valid by this machine's clock";
-	default:
-		return NULL;
-	}
-}
+	struct route_check check = {.doctor = doctor, .address = address, .ca = ca};
+	struct buffer out = BUFFER_INIT(ENROL_PROBLEM_BYTES);
+	int result = bounded_run(CHILD_TIMEOUT_S, check_route, &check, &out);
+	char report[ENROL_PROBLEM_BYTES];
 
-static const char *mend_of(int error, const char *mend)
-{
-	if (error == OTHER_CA)
-		return "if the hub was set up anew: kedge site add NAME there, then kedge join"
-		       " --replace TOKEN here, and start it again; else mend the address";
-	return error == OTHER_TIME ? "set the clock of this machine, or of the hub's" : mend;
-}
-
-static void look_at(struct doctor *doctor, const char *subject, const struct target *target,
-		    const char *mend)
-{
-	struct buffer none = BUFFER_INIT(0);
-	int error = bounded_run(REACH_TIMEOUT_S, reach, (void *)target, &none);
-	const char *words = words_of(error);
-
-	buffer_fini(&none);
-	if (error && !words)
-		findings_say(doctor->findings, FINDING_WRONG, subject, mend,
-			     "%s is not reached: %s", target->address, strerror(error));
+	snprintf(report, sizeof(report), "%.*s", (int)out.size,
+		 (const char *)buffer_bytes(&out).data);
+	buffer_fini(&out);
+	if (!result)
+		findings_say(doctor->findings, FINDING_OK, "hub", NULL, "%s is %s", address,
+			     report);
 	else
-		findings_say(doctor->findings, error ? FINDING_WRONG : FINDING_OK, subject,
-			     error ? mend_of(error, mend) : NULL, "%s %s", target->address,
-			     error ? words : "is reached");
+		report_failure(
+			doctor, "hub", address,
+			report[0] ? report
+				  : "the route check did not finish. Run `kedge doctor` again");
+	return !result;
 }
 
-static void look_at_hubs(struct doctor *doctor, const struct enrol_identity *identity,
-			 const char *ca)
+/* Only the running server can test admission: a second link would displace its own. */
+static void look_at_admission(struct doctor *doctor)
 {
-	int64_t days = (identity->expires_s - (int64_t)time(NULL)) / SECONDS_PER_DAY;
+	static const char *const words[] = {"/proc/self/exe", "status", "--output", "json", NULL};
+	struct buffer out = BUFFER_INIT(MIB);
+	const char *step, *text;
+	json_t *status = NULL;
 
-	for (size_t i = 0; i < identity->hub_count; i++)
-		look_at(doctor, "hub", &(struct target){identity->hubs[i], ca},
-			"the site works on without it; is the link up, is the hub's --sync-listen"
-			" port open from here, does its name resolve?");
-	findings_say(doctor->findings, days < 0 ? FINDING_WARNING : FINDING_OK, "site",
-		     days < 0 ? "it is renewed as soon as the hub is reached; a year after its end"
-				" join anew (kedge join --replace)"
-			      : NULL,
-		     "%s, whose certificate %s %lld days%s", identity->name,
-		     days < 0 ? "ended" : "is valid for", (long long)(days < 0 ? -days : days),
-		     days < 0 ? " ago" : " and renews itself");
+	if (!bounded_command(CONNECT_TIMEOUT_S, words, &out))
+		status = json_loadb((const char *)buffer_bytes(&out).data, out.size, 0, NULL);
+	step = json_string_value(json_object_get(status, "failed-step"));
+	text = json_string_value(json_object_get(status, "hub"));
+	if (step && text)
+		report_failure(doctor, "hub", "the running server is disconnected", text);
+	json_decref(status);
+	buffer_fini(&out);
 }
 
-/* The server has noted it; the hub was asked within the last minutes. */
-static void look_at_place(struct doctor *doctor)
+/* --- the site --------------------------------------------------------------------------------- */
+
+static void look_at_certificate(struct doctor *doctor, const struct enrol_identity *identity)
+{
+	long long days = (identity->expires_s - (int64_t)time(NULL)) / SECONDS_PER_DAY;
+
+	if (days < 0)
+		findings_say(doctor->findings, FINDING_WARNING, "site",
+			     "Check this machine's clock. kedge renews the certificate when it "
+			     "reaches the hub, for up to a year after expiry. After that, run "
+			     "`kedge join --replace`",
+			     "the certificate of site %s expired %lld days ago", identity->name,
+			     -days);
+	else
+		findings_say(doctor->findings, FINDING_OK, "site", NULL,
+			     "the certificate of site %s is valid for %lld days and is renewed "
+			     "automatically",
+			     identity->name, days);
+}
+
+/* The server records in the data directory that the hub rejected it as a duplicate. */
+static void look_at_duplicate(struct doctor *doctor)
 {
 	char why[ENROL_PROBLEM_BYTES];
 
 	if (box_is_out(doctor->config->data_dir, (int64_t)time(NULL), why))
-		findings_say(doctor->findings, FINDING_WRONG, "site",
-			     "see which of the two is to be the site, and do as it says", "%s",
-			     why);
+		findings_say(
+			doctor->findings, FINDING_WRONG, "site",
+			"Decide which of the two machines is the site, then follow the message",
+			"%s", why);
+}
+
+static void look_at_site(struct doctor *doctor, struct enrol_self *self)
+{
+	struct enrol_credentials pem = {0};
+	struct enrol_identity identity;
+	bool is_reachable = false;
+
+	enrol_self_identity(self, &identity);
+	if (!enrol_self_credentials(self, &pem))
+		report_failure(doctor, "hub", "cannot check the route", "out of memory");
+	for (size_t i = 0; pem.ca && i < identity.hub_count; i++)
+		is_reachable |= look_at_route(doctor, identity.hubs[i], pem.ca);
+	if (is_reachable && doctor->server)
+		look_at_admission(doctor);
+	look_at_certificate(doctor, &identity);
+	look_at_duplicate(doctor);
+	enrol_credentials_fini(&pem);
+}
+
+/* --- the hub's port --------------------------------------------------------------------------- */
+
+/* Runs in a child process.  The address is "host:port" or "[v6]:port". */
+static int connect_to(void *context, int out_fd)
+{
+	char *host = context, *colon = strrchr(host, ':');
+
+	(void)out_fd;
+	if (!colon)
+		return NO_ADDRESS;
+	*colon = 0;
+	if (host[0] == '[') {
+		host++;
+		host[strcspn(host, "]")] = 0;
+	}
+	if (bounded_connect(host, colon + 1) >= 0)
+		return 0;
+	return errno ? errno : NO_ADDRESS;
+}
+
+static void look_at_port(struct doctor *doctor)
+{
+	const char *listen = doctor->config->sync_listen, *colon = strrchr(listen, ':');
+	bool is_any =
+		colon == listen || !strncmp(listen, "0.0.0.0:", 8) || !strncmp(listen, "[::]:", 5);
+	struct buffer none = BUFFER_INIT(0);
+	char address[512];
+	int error;
+
+	snprintf(address, sizeof(address), "%s%s", is_any ? "127.0.0.1" : "",
+		 is_any ? colon : listen);
+	error = bounded_run(CONNECT_TIMEOUT_S, connect_to, address, &none);
+	buffer_fini(&none);
+	if (!error)
+		findings_say(doctor->findings, FINDING_OK, "sync-listen", NULL, "%s is reachable",
+			     address);
+	else
+		findings_say(doctor->findings, FINDING_WRONG, "sync-listen",
+			     "Check the server's log. Sites cannot connect until the hub listens",
+			     "cannot connect to %s: %s", address,
+			     error == NO_ADDRESS ? "the host name does not resolve"
+			     : error < 0	 ? "no response"
+						 : strerror(error));
 }
 
 void doctor_sites(struct doctor *doctor)
 {
 	const struct config *config = doctor->config;
-	struct enrol_self *self = NULL;
-	struct enrol_credentials pem = {0};
-	struct enrol_identity identity;
 	char problem[ENROL_PROBLEM_BYTES] = "";
-	char address[512];
+	struct enrol_self *self = NULL;
 
 	if (access(config->data_dir, X_OK))
-		return; /* said already, or there is nothing yet */
-	if (enrol_self_open(config->data_dir, &self, problem)) {
+		return; /* Another check reports this, or the directory does not exist yet. */
+	if (enrol_self_open(config->data_dir, &self, problem))
 		findings_say(doctor->findings, FINDING_WRONG, "site",
-			     "kedge site remove and add at the hub, then kedge join --replace",
+			     "Run `kedge site replace` at the hub, then `kedge join --replace` at "
+			     "this site",
 			     "%s", problem);
-	} else if (self) {
-		enrol_self_identity(self, &identity);
-		enrol_self_credentials(self, &pem);
-		look_at_hubs(doctor, &identity, pem.ca);
-		look_at_place(doctor);
-		free(pem.ca);
-		free(pem.certificate);
-		free(pem.key);
-	}
+	else if (self)
+		look_at_site(doctor, self);
 	enrol_self_close(self);
-	if (config->sync_listen[0] && doctor->server) {
-		const char *colon = strrchr(config->sync_listen, ':');
-		bool is_any = colon == config->sync_listen ||
-			      !strncmp(config->sync_listen, "0.0.0.0:", 8) ||
-			      !strncmp(config->sync_listen, "[::]:", 5);
-
-		snprintf(address, sizeof(address), "%s%s", is_any ? "127.0.0.1" : "",
-			 is_any ? colon : config->sync_listen);
-		look_at(doctor, "sync-listen", &(struct target){address, NULL},
-			"see the server's log; sites cannot link until it listens");
-	}
+	if (config->sync_listen[0] && doctor->server)
+		look_at_port(doctor);
 }

@@ -1,92 +1,127 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/join_call.h"
 
-#include "sync/link/link.h"
+#include "sync/link/channel.h"
 #include "sync/link/outcall.h"
 
-#include <grpc/grpc.h>
-#include <grpc/grpc_security.h>
 #include <grpc/support/alloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define ENROL_METHOD "/kedge.sync.Link/Enrol"
-#define LOOK_MS 100			       /* whether the answer is still wanted */
-#define DISTRUSTED "certificate verify failed" /* a hub that has another CA, or no hub */
+/* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
+#define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
+#define POLL_MS 100 /* between checks of is_over */
 
-/* The server proves that it has a certificate of this CA with the name of a hub. */
-static grpc_channel *open_channel(const char *address, const char *ca_pem)
+struct hub_call {
+	const char *method;
+	const char *ca;
+	int64_t wait_ms;
+	const atomic_bool *is_over;
+	struct bytes request;
+	struct buffer *answer;
+
+	struct route route;
+	grpc_status_code status;
+	struct route_failure failure;
+};
+
+static void ask(const struct hub_call *call, struct outcall *out, grpc_completion_queue *queue)
 {
-	grpc_channel_credentials *credentials =
-		grpc_ssl_credentials_create(ca_pem, NULL, NULL, NULL);
-	grpc_arg arg = TEXT_ARG(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, LINK_SERVER_NAME);
-	grpc_channel_args args = {.num_args = 1, .args = &arg};
-	grpc_channel *channel = grpc_channel_create(address, credentials, &args);
-
-	grpc_channel_credentials_release(credentials);
-	return channel;
-}
-
-static void ask(struct outcall *call, grpc_completion_queue *queue, struct bytes request,
-		const atomic_bool *is_over)
-{
-	grpc_slice slice = grpc_slice_from_copied_buffer((const char *)request.data, request.size);
+	grpc_slice slice =
+		grpc_slice_from_copied_buffer((const char *)call->request.data, call->request.size);
 	grpc_byte_buffer *message = grpc_raw_byte_buffer_create(&slice, 1);
 
 	grpc_slice_unref(slice);
-	outcall_ask(call, NULL, message);
-	while (grpc_completion_queue_pluck(queue, call, outcall_deadline(LOOK_MS), NULL).type !=
+	outcall_ask(out, NULL, message);
+	while (grpc_completion_queue_pluck(queue, out, outcall_deadline(POLL_MS), NULL).type !=
 	       GRPC_OP_COMPLETE)
-		if (is_over && atomic_load(is_over))
-			grpc_call_cancel(call->call, NULL);
+		if (call->is_over && atomic_load(call->is_over))
+			grpc_call_cancel(out->call, NULL);
 	grpc_byte_buffer_destroy(message);
 }
 
-static enum err take_answer(struct outcall *call, struct buffer *answer)
+static bool take_answer(struct outcall *out, struct buffer *answer)
 {
 	grpc_slice slice;
 	bool fits;
 
-	if (!outcall_take(call, &slice))
-		return ERR_MALFORMED;
+	if (!outcall_take(out, &slice))
+		return false;
 	fits = buffer_append(answer, outcall_bytes(&slice));
 	grpc_slice_unref(slice);
-	return fits ? ERR_OK : ERR_REQUEST_TOO_LARGE;
+	return fits;
 }
 
-static enum err judge(struct outcall *call, const char *address, struct buffer *answer,
-		      char problem[ENROL_PROBLEM_BYTES])
+static void take_result(struct hub_call *call, struct outcall *out, grpc_channel *channel)
 {
-	struct bytes details = outcall_bytes(&call->details);
-	enum err e = ERR_STORAGE;
+	char *details = grpc_slice_to_c_string(out->details);
 
-	if (call->status == GRPC_STATUS_OK)
-		e = take_answer(call, answer);
-	if (!e)
-		return ERR_OK;
-	if (memmem(details.data, details.size, DISTRUSTED, strlen(DISTRUSTED))) {
-		snprintf(problem, ENROL_PROBLEM_BYTES,
-			 "the hub at %.260s is not the one that is known here (certificate verify"
-			 " failed): if it was set up anew, use a token of it with `kedge join"
-			 " --replace` here; else see the address, and this machine's clock",
-			 address);
-	} else if (call->status == GRPC_STATUS_UNAVAILABLE ||
-		   call->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
-		e = ERR_TIMEOUT;
-		snprintf(problem, ENROL_PROBLEM_BYTES,
-			 "the hub at %s was not reached: is its --sync-listen port open from here?"
-			 " (%.*s)",
-			 address, (int)details.size, (const char *)details.data);
-	} else {
-		snprintf(problem, ENROL_PROBLEM_BYTES, "the hub at %s says: %.*s", address,
-			 (int)details.size, (const char *)details.data);
+	call->status = out->status;
+	if (out->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
+		route_explain_timeout(&call->route, channel, &call->failure);
+	} else if (out->status != GRPC_STATUS_OK) {
+		route_explain(&call->route, out->status, details, &call->failure);
+	} else if (!take_answer(out, call->answer)) {
+		call->status = GRPC_STATUS_INTERNAL;
+		route_explain(&call->route, call->status, "the hub's answer is missing or too long",
+			      &call->failure);
 	}
-	return e;
+	gpr_free(details);
+}
+
+static void attempt(struct hub_call *call, gpr_timespec deadline)
+{
+	const struct channel_config config = {
+		.route = &call->route, .ca = call->ca, .timeout_ms = call->wait_ms};
+	grpc_completion_queue *queue = grpc_completion_queue_create_for_pluck(NULL);
+	grpc_channel *channel = channel_open(&config);
+	struct outcall out;
+
+	call->failure = (struct route_failure){.step = ROUTE_NONE};
+	outcall_init(&out, channel, queue, call->method, deadline);
+	ask(call, &out, queue);
+	take_result(call, &out, channel);
+	outcall_fini(&out);
+	grpc_channel_destroy(channel);
+	grpc_completion_queue_shutdown(queue);
+	grpc_completion_queue_destroy(queue);
+}
+
+/* The second attempt counts only if it gets past the TLS handshake. */
+static void retry_with_legacy_name(struct hub_call *call, gpr_timespec deadline)
+{
+	const struct route_failure first = call->failure;
+	const grpc_status_code first_status = call->status;
+
+	route_use_legacy_name(&call->route);
+	attempt(call, deadline);
+	if (call->failure.step == ROUTE_NONE || call->failure.step == ROUTE_ADMISSION)
+		return;
+	call->failure = first;
+	call->status = first_status;
+}
+
+static void run(struct hub_call *call, const char *address)
+{
+	gpr_timespec deadline;
+
+	call->status = GRPC_STATUS_UNAVAILABLE;
+	if (route_init(&call->route, address, &call->failure)) {
+		grpc_init();
+		deadline = outcall_deadline(call->wait_ms);
+		attempt(call, deadline);
+		if (call->failure.may_need_legacy_name)
+			retry_with_legacy_name(call, deadline);
+		grpc_shutdown();
+	}
+	route_fini(&call->route);
 }
 
 enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
 		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES])
 {
+	channel_log_quietly();
 	return join_call_within(JOIN_CALL_MS, NULL, address, ca_pem, request, answer, problem);
 }
 
@@ -95,24 +130,69 @@ enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const cha
 			  char problem[ENROL_PROBLEM_BYTES])
 {
 	char *ca = strndup((const char *)ca_pem.data, ca_pem.size);
-	grpc_completion_queue *queue;
-	grpc_channel *channel;
-	struct outcall call;
-	enum err e;
+	struct hub_call call = {.method = ENROL_METHOD,
+				.ca = ca,
+				.wait_ms = wait_ms,
+				.is_over = is_over,
+				.request = request,
+				.answer = answer};
 
 	if (!ca)
 		return fault(ERR_NOMEM, "a call to the hub");
-	grpc_init();
-	queue = grpc_completion_queue_create_for_pluck(NULL);
-	channel = open_channel(address, ca);
-	outcall_init(&call, channel, queue, ENROL_METHOD, outcall_deadline(wait_ms));
-	ask(&call, queue, request, is_over);
-	e = judge(&call, address, answer, problem);
-	outcall_fini(&call);
-	grpc_channel_destroy(channel);
-	grpc_completion_queue_shutdown(queue);
-	grpc_completion_queue_destroy(queue);
-	grpc_shutdown();
+	run(&call, address);
 	free(ca);
-	return e;
+	if (call.status == GRPC_STATUS_OK)
+		return ERR_OK;
+	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", address, call.failure.text);
+	if (call.failure.is_untrusted)
+		return ERR_STORAGE;
+	return call.status == GRPC_STATUS_UNAVAILABLE ||
+			       call.status == GRPC_STATUS_DEADLINE_EXCEEDED
+		       ? ERR_TIMEOUT
+		       : ERR_STORAGE;
+}
+
+bool join_check_route(int64_t wait_ms, const char *address, const char *ca_pem,
+		      char report[ENROL_PROBLEM_BYTES])
+{
+	struct buffer answer = BUFFER_INIT(0);
+	struct hub_call call = {.method = CHECK_METHOD,
+				.ca = ca_pem,
+				.wait_ms = wait_ms,
+				.request = BYTES_LITERAL(""),
+				.answer = &answer};
+	const struct proxy *proxy = &call.route.proxy;
+
+	channel_log_quietly();
+	run(&call, address);
+	buffer_fini(&answer);
+	if (call.status != GRPC_STATUS_UNIMPLEMENTED && call.status != GRPC_STATUS_OK) {
+		snprintf(report, ENROL_PROBLEM_BYTES, "%s", call.failure.text);
+		return false;
+	}
+	if (proxy->address[0])
+		snprintf(
+			report, ENROL_PROBLEM_BYTES,
+			"reachable through the proxy %.200s (from %s), with TLS server name %.200s",
+			proxy->address, proxy->source, call.route.server_name);
+	else
+		snprintf(report, ENROL_PROBLEM_BYTES,
+			 "reachable without a proxy, with TLS server name %s",
+			 call.route.server_name);
+	return true;
+}
+
+bool join_proxy_reminder(const char *address, char reminder[ENROL_PROBLEM_BYTES])
+{
+	struct route_failure failure;
+	struct route route;
+	bool has_proxy = route_init(&route, address, &failure) && route.proxy.address[0];
+
+	route_fini(&route);
+	if (has_proxy)
+		snprintf(reminder, ENROL_PROBLEM_BYTES,
+			 "This command used the proxy %.150s (from %s). Make sure that the server "
+			 "uses it too: set `sync-proxy: http://%.150s` in its configuration.",
+			 route.proxy.address, route.proxy.source, route.proxy.address);
+	return has_proxy;
 }

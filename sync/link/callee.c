@@ -53,13 +53,13 @@ void callee_open(struct call *call)
 		refuse(call, NULL, STATUS_UNAVAILABLE, "kedge is stopping");
 	} else if (!certificate || !peer_of_certificate(certificate, &peer)) {
 		refuse(call, &links->counters.refused_unauthenticated, STATUS_UNAUTHENTICATED,
-		       "a link needs a client certificate of this cluster with a common "
-		       "name: enrol first");
+		       "the connection needs a client certificate from this hub's CA, with a "
+		       "common name. Run `kedge join` at the site first");
 	} else if (protocol != LINK_PROTOCOL) {
 		protocol_problem(protocol, why);
 		refuse(call, &links->counters.refused_protocol, STATUS_FAILED_PRECONDITION, why);
 	} else if (links->port.streams >= links->sites_max) {
-		snprintf(why, sizeof(why), "this hub has %zu links already, and takes no more",
+		snprintf(why, sizeof(why), "the hub has reached its limit of %zu connected sites",
 			 links->port.streams);
 		refuse(call, &links->counters.refused_full, STATUS_RESOURCE_EXHAUSTED, why);
 	} else {
@@ -127,7 +127,7 @@ static void tell(struct link *link)
 
 void callee_half_close(struct call *call)
 {
-	stream_end(link_of(call), STATUS_OK, "the peer ended the link");
+	stream_end(link_of(call), STATUS_OK, "the peer closed the connection");
 }
 
 /* Whoever is still there has to show anew who it is. */
@@ -140,7 +140,7 @@ void callee_end(struct call *call)
 	call_vouch(call, false);
 	link->callee = NULL;
 	link->links->port.streams--;
-	stream_is_over(link, "the connection broke, or the peer went away");
+	stream_is_over(link, "connection lost: the site or the network closed the connection");
 	stream_came_back(link);
 }
 

@@ -142,9 +142,9 @@ static void on_received(struct tag *tag, bool ok)
 
 static_assert(LINK_PING_AFTER_MS + LINK_GRPC_WAIT_MS < LINK_DEAD_MS, "and some for the machines");
 
-static grpc_channel *channel_new(const char *hub, grpc_channel_credentials *credentials)
+static grpc_channel *channel_new(const struct route *route, const struct link_credentials *pem)
 {
-	grpc_arg args[] = {
+	const grpc_arg args[] = {
 		INT_ARG(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, 2 * LINK_PIECE_BYTES),
 		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, LINK_PING_AFTER_MS),
 		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, LINK_GRPC_WAIT_MS),
@@ -156,16 +156,35 @@ static grpc_channel *channel_new(const char *hub, grpc_channel_credentials *cred
 		/* A peer's gzip would have no bound. */
 		INT_ARG(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0),
 		INT_ARG(GRPC_ARG_ENABLE_CHANNELZ, 0),
-		TEXT_ARG(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, LINK_SERVER_NAME),
-		INT_ARG(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1),
-		INT_ARG(GRPC_ARG_ENABLE_RETRIES, 0),
-		INT_ARG(GRPC_ARG_ENABLE_HTTP_PROXY, 0),
-		INT_ARG(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1),
-		INT_ARG(GRPC_ARG_DNS_ENABLE_SRV_QUERIES, 0),
 	};
-	grpc_channel_args all = {.num_args = sizeof(args) / sizeof(*args), .args = args};
+	const struct channel_config config = {.route = route,
+					      .ca = pem->ca,
+					      .certificate = pem->certificate,
+					      .key = pem->key,
+					      .timeout_ms = LINK_DIAL_MS,
+					      .args = args,
+					      .arg_count = sizeof(args) / sizeof(*args)};
 
-	return grpc_channel_create(hub, credentials, &all);
+	return channel_open(&config);
+}
+
+/* Ends a link that has reached the hub but cannot be used. */
+static void refuse_hub(struct link *link, enum status status, const char *why)
+{
+	struct route_failure failure;
+
+	route_explain(link->caller.route, (grpc_status_code)status, why, &failure);
+	link->caller.failed_step = failure.step;
+	stream_end(link, status, failure.text);
+}
+
+void caller_time_out(struct link *link)
+{
+	struct route_failure failure;
+
+	route_explain_timeout(link->caller.route, link->caller.channel, &failure);
+	link->caller.failed_step = failure.step;
+	stream_end(link, STATUS_DEADLINE_EXCEEDED, failure.text);
 }
 
 /* A hub that refuses sends no protocol but a status, which comes next. */
@@ -179,14 +198,16 @@ static void take_protocol(struct link *link)
 	if (theirs != LINK_PROTOCOL) {
 		count(&link->links->counters.refused_protocol, 1);
 		snprintf(why, sizeof(why),
-			 "the hub speaks link protocol %d and this site %d: update kedge on the "
-			 "older of the two",
+			 "the hub uses link protocol %d and this site uses %d. Upgrade kedge on "
+			 "the older of the two",
 			 theirs, LINK_PROTOCOL);
-		stream_end(link, STATUS_FAILED_PRECONDITION, why);
+		refuse_hub(link, STATUS_FAILED_PRECONDITION, why);
 	} else if (!peer_of_call(link->caller.out.call, &link->peer)) {
-		stream_end(link, STATUS_UNAUTHENTICATED,
-			   "the hub's certificate has no common name, or one that is too long");
+		refuse_hub(link, STATUS_UNAUTHENTICATED,
+			   "the common name in the hub's certificate is missing or too long");
 	} else {
+		if (link->caller.route->proxy.address[0]) /* The socket's peer is the proxy. */
+			snprintf(link->peer.address, sizeof(link->peer.address), "%s", link->hub);
 		stream_is_open(link);
 	}
 }
@@ -205,13 +226,20 @@ static void on_finished(struct tag *tag, bool ok)
 	struct link *link = container_of(tag, struct link, caller.finished);
 	struct caller *caller = &link->caller;
 	char *details = grpc_slice_to_c_string(caller->out.details);
-	char why[LINK_PROBLEM_BYTES];
+	struct route_failure failure = {.step = ROUTE_NONE};
 
 	(void)ok;
-	link_words(caller->out.status, details, link->stream.is_open, why);
+	if (link->stream.is_open)
+		link_explain_end(details, failure.text);
+	else
+		route_explain(caller->route, caller->out.status, details, &failure);
+	if (!link->stream.is_ending) {
+		caller->failed_step = failure.step;
+		caller->may_need_legacy_name = failure.may_need_legacy_name;
+	}
 	gpr_free(details);
 	caller->is_closing = true;
-	stream_is_over(link, why);
+	stream_is_over(link, failure.text);
 	grpc_call_cancel(caller->out.call, NULL);
 	stream_came_back(link);
 }
@@ -234,13 +262,31 @@ static void begin(struct link *link)
 	loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
 }
 
+static bool open_channel(struct link *link, struct route_failure *failure)
+{
+	struct link_credentials pem = {.ca = NULL};
+	struct caller *caller = &link->caller;
+	bool ok = credentials_fetch(link->links, &pem, failure->text);
+
+	if (ok && !(caller->route = calloc(1, sizeof(*caller->route)))) {
+		snprintf(failure->text, sizeof(failure->text), "out of memory");
+		ok = false;
+	}
+	if (ok && route_init(caller->route, link->hub, failure)) {
+		if (caller->uses_legacy_name)
+			route_use_legacy_name(caller->route);
+		caller->channel = channel_new(caller->route, &pem);
+	}
+	credentials_free(&pem);
+	return caller->channel != NULL;
+}
+
 void caller_open(struct loop_task *task)
 {
 	struct link *link = container_of(task, struct link, open);
 	struct links *links = link->links;
 	struct caller *caller = &link->caller;
-	char why[LINK_PROBLEM_BYTES] = "there are no certificates";
-	grpc_channel_credentials *credentials;
+	struct route_failure failure = {.text = "kedge is stopping"};
 
 	links->streams++;
 	link->stream.under_way++;
@@ -249,16 +295,13 @@ void caller_open(struct loop_task *task)
 	caller->sent.fn = on_sent;
 	caller->finished.fn = on_finished;
 	caller->closed.fn = on_closed;
-	credentials = link->stream.is_ending || links->is_stopping ? NULL
-								   : caller_credentials(links, why);
-	if (credentials) {
-		caller->channel = channel_new(link->hub, credentials);
+	if (!link->stream.is_ending && !links->is_stopping && open_channel(link, &failure)) {
 		outcall_init(&caller->out, caller->channel, links->io.queue, LINK_PATH_EXCHANGE,
 			     gpr_inf_future(GPR_CLOCK_MONOTONIC));
-		grpc_channel_credentials_release(credentials);
 		begin(link);
 	} else {
-		stream_is_over(link, why);
+		caller->failed_step = failure.step;
+		stream_is_over(link, failure.text);
 	}
 	stream_came_back(link);
 }
@@ -266,6 +309,8 @@ void caller_open(struct loop_task *task)
 static void fini(struct link *link)
 {
 	outcall_fini(&link->caller.out);
+	if (link->caller.route)
+		route_fini(link->caller.route);
 	if (link->caller.channel)
 		grpc_channel_destroy(link->caller.channel);
 }

@@ -35,10 +35,9 @@ static bool is_too_big(const char *text)
 	return text && strnlen(text, LINK_CREDENTIAL_BYTES_MAX + 1) > LINK_CREDENTIAL_BYTES_MAX;
 }
 
-/* All that a site needs. */
-static bool fetch(struct links *links, struct link_credentials *ret_texts, char *why)
+bool credentials_fetch(struct links *links, struct link_credentials *ret_texts, char *why)
 {
-	snprintf(why, LINK_PROBLEM_BYTES, "there are no certificates for links");
+	snprintf(why, LINK_PROBLEM_BYTES, "no sync certificate is available");
 	if (!links->events.credentials(links->events.context, ret_texts, why))
 		return false;
 	if (ret_texts->ca && ret_texts->certificate && ret_texts->key &&
@@ -46,24 +45,9 @@ static bool fetch(struct links *links, struct link_credentials *ret_texts, char 
 	    !is_too_big(ret_texts->key))
 		return true;
 	snprintf(why, LINK_PROBLEM_BYTES,
-		 "a link needs a CA, a certificate and its key, of %d kB each at most",
+		 "the sync CA, certificate or private key is missing or larger than %d KiB",
 		 LINK_CREDENTIAL_BYTES_MAX / KIB);
 	return false;
-}
-
-grpc_channel_credentials *caller_credentials(struct links *links, char why[LINK_PROBLEM_BYTES])
-{
-	struct link_credentials texts = {.ca = NULL};
-	grpc_channel_credentials *credentials = NULL;
-	grpc_ssl_pem_key_cert_pair pair;
-
-	if (fetch(links, &texts, why)) {
-		pair.private_key = texts.key;
-		pair.cert_chain = texts.certificate;
-		credentials = grpc_ssl_credentials_create_ex(texts.ca, &pair, NULL, NULL);
-	}
-	credentials_free(&texts);
-	return credentials;
 }
 
 /* --- the listening side ----------------------------------------------------------------------- */
@@ -145,14 +129,15 @@ bool port_renew(struct links *links, char why[LINK_PROBLEM_BYTES])
 	struct link_credentials texts = {.ca = NULL};
 	struct port *port = &links->port;
 	SSL_CTX *ssl = NULL;
-	bool ok = fetch(links, &texts, why);
+	bool ok = credentials_fetch(links, &texts, why);
 
 	if (ok && !is_same(&port->last, &texts)) {
 		ssl = ssl_of(&texts);
 		ok = ssl != NULL;
 		if (!ok)
 			snprintf(why, LINK_PROBLEM_BYTES,
-				 "OpenSSL cannot use the certificate, its key or the CA");
+				 "cannot load the sync certificate: the certificate, its private "
+				 "key or the CA is invalid");
 	}
 	if (!ssl) {
 		credentials_free(&texts);
@@ -170,7 +155,7 @@ SSL_CTX *port_next_ssl(void *context)
 	char why[LINK_PROBLEM_BYTES];
 
 	if (!port_renew(links, why))
-		log_warn("the certificates for links cannot be renewed", LOG_STRING("reason", why));
+		log_warn("cannot reload the sync certificates", LOG_STRING("reason", why));
 	if (links->port.ssl)
 		SSL_CTX_up_ref(links->port.ssl);
 	return links->port.ssl;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* credentials.h - certificates as gRPC and OpenSSL want them.
+/* credentials.h - certificates for both ends of a link.
  *
  * Ownership: what is given is the caller's to release; the texts of a link_credentials are freed,
  * and the key wiped, by credentials_free().
@@ -9,10 +9,8 @@
 
 #include "sync/link/link.h"
 
-#include <grpc/grpc_security.h>
-
-/* NULL: why tells. */
-grpc_channel_credentials *caller_credentials(struct links *links, char why[LINK_PROBLEM_BYTES]);
+/* Gets the current certificates from the owner.  The caller frees them, also after a failure. */
+bool credentials_fetch(struct links *links, struct link_credentials *ret_texts, char *why);
 /* Whether the port can be served with those that there are. */
 bool port_renew(struct links *links, char problem[LINK_PROBLEM_BYTES]);
 /* For the port's next handshake, with a reference; the context is the links. */

@@ -9,13 +9,17 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-static void tell(struct links *links, const char *text)
+static void tell(struct links *links, const struct link *link, enum route_step step,
+		 const char *text)
 {
+	const struct route *route = link->caller.route;
 	struct dialer *dialer = &links->dialer;
 	char **told = &dialer->told[dialer->at];
 
 	if (*told && !strcmp(*told, text))
 		return;
+	dialer->failed_step = step;
+	snprintf(dialer->proxy, sizeof(dialer->proxy), "%s", route ? route->proxy.address : "");
 	free(*told);
 	*told = strdup(text); /* without memory it is told again */
 	if (links->events.state)
@@ -51,6 +55,7 @@ static void dial(struct links *links)
 		wait(links);
 		return;
 	}
+	dialer->link->caller.uses_legacy_name = dialer->tls_failure[0] != 0;
 	count(&links->counters.dials, 1);
 	list_append(&links->all, &dialer->link->at);
 	loop_post(links->io.loop, &dialer->link->open);
@@ -77,7 +82,8 @@ void dial_is_up(struct links *links)
 
 	dialer->failed_in_a_row = 0;
 	dialer->wait_ms = LINK_BACKOFF_MS_MIN;
-	tell(links, LINK_LINKED);
+	dialer->tls_failure[0] = 0;
+	tell(links, dialer->link, ROUTE_NONE, LINK_LINKED);
 }
 
 /* A hub that cannot be had: the next at once, and a wait when none can. */
@@ -95,18 +101,39 @@ static void try_next(struct links *links)
 
 void dial_is_down(struct links *links, struct link *link, const char *why)
 {
+	enum route_step step = link->caller.failed_step;
 	struct dialer *dialer = &links->dialer;
 
 	dialer->link = NULL;
 	if (links->phase != LINKS_STARTED)
 		return;
-	tell(links, why);
+	if (link->caller.may_need_legacy_name) {
+		snprintf(dialer->tls_failure, sizeof(dialer->tls_failure), "%s", why);
+		dial(links);
+		return;
+	}
+	/* A failure with the legacy name is reported only if it got further. */
+	if (dialer->tls_failure[0] && step != ROUTE_ADMISSION && step != ROUTE_NONE)
+		tell(links, link, ROUTE_TLS, dialer->tls_failure);
+	else
+		tell(links, link, step, why);
+	dialer->tls_failure[0] = 0;
 	if (!link->is_up) {
 		try_next(links);
 		return;
 	}
 	dialer->at = 0;
 	wait(links);
+}
+
+const char *links_failed_step(const struct links *links)
+{
+	return route_step_name(links->dialer.failed_step);
+}
+
+const char *links_proxy(const struct links *links)
+{
+	return links->dialer.proxy[0] ? links->dialer.proxy : NULL;
 }
 
 void links_kick(struct links *links)

@@ -73,7 +73,7 @@ void link_reply_send(struct link_reply *reply, bool ok, struct bytes answer_or_t
 	reply->is_ok = ok && answer_or_text.size <= LINK_ENROL_BYTES_MAX &&
 		       buffer_append(&reply->text, answer_or_text);
 	if (ok && !reply->is_ok)
-		buffer_append_format(&reply->text, "the hub's answer is too long for the link");
+		buffer_append_format(&reply->text, "the hub's answer exceeds the size limit");
 	else if (!ok)
 		buffer_append(&reply->text, answer_or_text);
 	loop_post(reply->links->io.loop, &reply->answer);
@@ -94,7 +94,9 @@ static void on_ask(struct loop_task *task)
 	if (links->phase != LINKS_STARTED)
 		link_reply_send(reply, false, BYTES_LITERAL("kedge is stopping"));
 	else if (!links->events.enrol)
-		link_reply_send(reply, false, BYTES_LITERAL("this site takes no newcomers"));
+		link_reply_send(
+			reply, false,
+			BYTES_LITERAL("this server is not a hub and does not accept joins"));
 	else
 		links->events.enrol(links->events.context, reply->request, reply);
 }
@@ -102,7 +104,7 @@ static void on_ask(struct loop_task *task)
 static void on_deadline(struct loop_timer *timer)
 {
 	refuse(container_of(timer, struct link_reply, deadline), STATUS_DEADLINE_EXCEEDED,
-	       "there was no answer in time: try again");
+	       "the hub did not process the request in time. Try again");
 }
 
 static struct link_reply *reply_new(struct links *links, struct call *call, struct bytes request)
@@ -134,7 +136,7 @@ static struct link_reply *take_request(struct links *links, struct call *call, s
 	else if (links->port.enrol_bytes + request.size > LINK_ENROLS_BYTES_MAX ||
 		 !(reply = reply_new(links, call, request)))
 		call_finish(call, STATUS_RESOURCE_EXHAUSTED,
-			    "too many newcomers at once: try again");
+			    "too many sites are joining at once. Try again");
 	return reply;
 }
 

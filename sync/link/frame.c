@@ -159,7 +159,7 @@ enum err frame_bye(const char *why, struct buffer *ret_frame)
 	if (put_head(ret_frame, BYE, size) && buffer_append(ret_frame, bytes_of(why, size)))
 		return ERR_OK;
 	buffer_fini(ret_frame);
-	return fault(ERR_NOMEM, "a link's last words");
+	return fault(ERR_NOMEM, "a closing frame");
 }
 
 /* --- receiving -------------------------------------------------------------------------------- */
@@ -193,7 +193,7 @@ static enum err take(struct bytes data, struct frame *ret_frame)
 static enum err read_plain(struct bytes data, struct frame *ret_frame, char *why)
 {
 	if (data.size > MESSAGE_BYTES_MAX)
-		return complain(why, "a message is longer than any may be");
+		return complain(why, "a message exceeds the size limit");
 	ret_frame->kind = FRAME_MESSAGE;
 	return take(data, ret_frame);
 }
@@ -201,7 +201,7 @@ static enum err read_plain(struct bytes data, struct frame *ret_frame, char *why
 static enum err read_bye(struct bytes text, struct frame *ret_frame, char *why)
 {
 	if (text.size > MESSAGE_TEXT_BYTES_MAX || !utf8_is_valid(text))
-		return complain(why, "its last words are no text");
+		return complain(why, "the reason for closing is not valid text");
 	ret_frame->kind = FRAME_BYE;
 	return take(text, ret_frame);
 }
@@ -212,9 +212,9 @@ static enum err decompress(struct frame_codec *codec, struct bytes data, uint64_
 	uint8_t *plain;
 
 	if (size > MESSAGE_BYTES_MAX)
-		return complain(why, "a compressed message is longer than any may be");
+		return complain(why, "a compressed message exceeds the size limit");
 	if (ZSTD_getFrameContentSize(data.data, data.size) != size)
-		return complain(why, "a compressed message has another size than it says");
+		return complain(why, "a compressed message does not have its declared size");
 	plain = malloc(size + 1);
 	if (!plain)
 		return fault(ERR_NOMEM, "a message of %zu bytes", (size_t)size);
@@ -244,7 +244,7 @@ static enum err read_compressed(struct frame_codec *codec, struct bytes bytes,
 			data = field.bytes;
 	}
 	if (reader.malformed || !data.size)
-		return complain(why, "a compressed message is no protobuf");
+		return complain(why, "a compressed message is not valid protobuf");
 	return decompress(codec, data, size, ret_frame, why);
 }
 
@@ -280,7 +280,8 @@ static enum err read_kind(struct frame_codec *codec, const struct field *field,
 		return read_compressed(codec, field->bytes, ret_frame, why);
 	if (field->number == BYE && field->type == FIELD_BYTES)
 		return read_bye(field->bytes, ret_frame, why);
-	return complain(why, "a frame of a kind that only a newer kedge knows");
+	return complain(why,
+			"the frame type is unknown; the peer may run a newer version of kedge");
 }
 
 /* A frame has one field: its kind. */
@@ -301,7 +302,7 @@ static enum err read_joined(struct frame_codec *codec, struct buffer *pieces,
 	enum err e;
 
 	if (!sole_field(buffer_bytes(pieces), &field))
-		e = complain(why, "pieces that make no frame");
+		e = complain(why, "the fragments do not form a frame");
 	else
 		e = read_kind(codec, &field, ret_frame, why);
 	buffer_fini(pieces);
@@ -315,13 +316,13 @@ static enum err add_piece(struct frame_codec *codec, struct frame_reader *reader
 	struct piece piece;
 
 	if (!read_piece(bytes, &piece))
-		return complain(why, "a piece is no protobuf");
+		return complain(why, "a fragment is not valid protobuf");
 	pieces = &reader->pieces[piece.is_bulk];
 	pieces->bytes_max = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES;
 	if (pieces->size + piece.data.size > pieces->bytes_max)
-		return complain(why, "pieces of more than any message may have");
+		return complain(why, "the fragments exceed the message size limit");
 	if (!buffer_append(pieces, piece.data))
-		return fault(ERR_NOMEM, "pieces of %zu bytes", pieces->size);
+		return fault(ERR_NOMEM, "fragments of %zu bytes", pieces->size);
 	if (piece.is_last)
 		return read_joined(codec, pieces, ret_frame, why);
 	return ERR_OK;
@@ -334,9 +335,9 @@ enum err frame_read(struct frame_codec *codec, struct frame_reader *reader, stru
 
 	*ret_frame = (struct frame){.kind = FRAME_PART};
 	if (frame.size > LINK_PIECE_BYTES + FRAME_OVERHEAD_BYTES)
-		return complain(why, "a frame is longer than any may be");
+		return complain(why, "a frame exceeds the size limit");
 	if (!sole_field(frame, &field))
-		return complain(why, "a frame is no protobuf, or was cut off");
+		return complain(why, "a frame is truncated or not valid protobuf");
 	if (field.number == PIECE && field.type == FIELD_BYTES)
 		return add_piece(codec, reader, field.bytes, ret_frame, why);
 	return read_kind(codec, &field, ret_frame, why);

@@ -12,6 +12,7 @@
 #include "shim/base/list.h"
 #include "shim/net/server.h"
 #include "sync/link/allowance.h"
+#include "sync/link/channel.h"
 #include "sync/link/credentials.h"
 #include "sync/link/frame.h"
 #include "sync/link/io.h"
@@ -76,6 +77,11 @@ struct caller {
 	bool is_closing; /* what tells the peer was started, or nothing can be said */
 	struct tag opened, received, sent, finished, closed;
 	grpc_byte_buffer *outgoing;
+	/* The loop sets the first before `open`, and reads the others after io reports the link. */
+	bool uses_legacy_name; /* see route.h */
+	struct route *route;   /* NULL if no connection was attempted */
+	enum route_step failed_step;
+	bool may_need_legacy_name;
 };
 
 struct link {
@@ -150,6 +156,7 @@ void stream_sent(struct link *link); /* the frame that was on its way */
 
 extern const struct carrier caller_carrier;
 void caller_open(struct loop_task *task); /* dials */
+void caller_time_out(struct link *link);  /* LINK_DIAL_MS has passed */
 
 extern const struct carrier callee_carrier;
 void port_answer(struct loop_task *task); /* the loop has decided whether to admit */
@@ -192,6 +199,10 @@ struct dialer {
 	int64_t wait_ms;   /* before the next try */
 	struct link *link; /* NULL: waiting */
 	struct loop_timer timer;
+	/* Why the attempt with the hub's host name failed, while the legacy name is being tried. */
+	char tls_failure[LINK_PROBLEM_BYTES];
+	enum route_step failed_step;	 /* for links_failed_step() */
+	char proxy[PROXY_ADDRESS_BYTES]; /* for links_proxy() */
 };
 
 void dial_start(struct links *links);
@@ -206,6 +217,7 @@ struct links {
 	struct loop *loop;
 	struct link_events events;
 	char *listen;
+	char *proxy_protocol_from;
 	size_t sites_max;
 	int64_t bytes_per_second;
 
@@ -256,10 +268,7 @@ static inline void count(atomic_uint_least64_t *counter, uint64_t more)
 #define traffic_add(link, name, more)                                                              \
 	(count(&(link)->traffic.name, more), count(&(link)->links->counters.traffic.name, more))
 
-/* What gRPC says of a call that failed, in words for people. */
-void link_words(grpc_status_code status, const char *details, bool was_open,
-		char why[LINK_PROBLEM_BYTES]);
-/* gRPC's own lines go through our log from here on. */
-void link_log_init(void);
+/* Explains gRPC's status text for a link that was established. */
+void link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES]);
 
 #endif

@@ -125,7 +125,7 @@ enum err io_start(struct io *io)
 	grpc_completion_queue_destroy(io->queue);
 	io->queue = NULL;
 	grpc_shutdown();
-	return fault(ERR_NOMEM, "no thread for the links");
+	return fault(ERR_NOMEM, "a thread for sync connections");
 }
 
 /* The loop may look into the queue until it has ended. */

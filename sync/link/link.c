@@ -79,7 +79,7 @@ static void overflow(struct link *link)
 
 	count(&link->links->counters.queues_overflowed, 1);
 	snprintf(why, sizeof(why),
-		 "more than %d MiB wait to be sent: the peer, or the way to it, is too slow",
+		 "the send queue exceeded %d MiB: the peer or the network is too slow",
 		 LINK_QUEUE_BYTES_MAX / MIB);
 	link_close(link, why);
 }
@@ -281,6 +281,7 @@ static void on_release(struct loop_task *task)
 	struct links *links = link->links;
 
 	pthread_mutex_destroy(&link->lock);
+	free(link->caller.route);
 	free(link);
 	links->streams--;
 	links_settle(links);

@@ -5,6 +5,7 @@
  * Of the hubs one is linked to at a time: they are dialled in order, and from the first again when
  * a link broke.  A `struct link` is one open stream to one peer, from its `up` to its `down`.
  *
+ * route.h describes the path to a hub: the HTTP proxy, the TLS server name, and the errors.
  * What each side checks: both certificates against the CA; the dialler also that the server's has
  * the DNS name LINK_SERVER_NAME.  A stream without a client certificate is refused; a call of Enrol
  * needs none.  A certificate proves a name, no more: whether that name may come is `admit`'s.
@@ -79,6 +80,8 @@ struct links_config {
 	const char *listen;	 /* host:port, [v6]:port, port 0: any; NULL: does not listen */
 	const char *const *hubs; /* host:port each; copied, as is all else */
 	size_t hub_count;
+	/* Subnets of load balancers that may send the PROXY protocol to `listen`; NULL: none. */
+	const char *proxy_protocol_from;
 	size_t sites_max;	  /* streams from edges at once; 0: LINK_SITES_DEFAULT */
 	int64_t bytes_per_second; /* sent, each link; 0: as fast as it goes */
 	struct link_events events;
@@ -104,6 +107,10 @@ bool links_watch(struct links *links, links_watch_fn *fn, void *context);
 int links_port(const struct links *links); /* for tests, as the kernel chose it; 0: none */
 void links_kick(struct links *links);	   /* dials at once instead of after the wait */
 size_t links_count(const struct links *links);
+/* Details of the last `state` event: the step that failed (see route_step_name()), and the
+ * host:port of the HTTP proxy.  Each is NULL if there is none. */
+const char *links_failed_step(const struct links *links);
+const char *links_proxy(const struct links *links);
 
 /* Copies the message into the link's queue; messages of one priority arrive in order, urgent ones
  * before bulk ones that still wait.  REQUEST_TOO_LARGE above MESSAGE_BYTES_MAX.  A link whose queue

@@ -28,8 +28,8 @@ static bool is_address(const char *text, bool needs_host)
 
 static enum err complain(char *problem, const char *what, const char *text)
 {
-	snprintf(problem, LINK_PROBLEM_BYTES, "%s %.200s: it must be host:port, or [address]:port",
-		 what, text);
+	snprintf(problem, LINK_PROBLEM_BYTES,
+		 "%s %.200s: the address is invalid. Use HOST:PORT or [IPV6]:PORT", what, text);
 	return ERR_BAD_MEMBER_URLS;
 }
 
@@ -39,10 +39,10 @@ static enum err check(const struct links_config *config, char *problem)
 		return complain(problem, "cannot listen for sites on", config->listen);
 	for (size_t i = 0; i < config->hub_count; i++)
 		if (!is_address(config->hubs[i], true))
-			return complain(problem, "cannot dial the hub", config->hubs[i]);
+			return complain(problem, "cannot connect to the hub", config->hubs[i]);
 	if (config->hub_count <= LINK_HUBS_MAX)
 		return ERR_OK;
-	snprintf(problem, LINK_PROBLEM_BYTES, "%zu hubs are too many: %d at most",
+	snprintf(problem, LINK_PROBLEM_BYTES, "cannot use %zu hub addresses: the limit is %d",
 		 config->hub_count, LINK_HUBS_MAX);
 	return ERR_BAD_MEMBER_URLS;
 }
@@ -55,6 +55,10 @@ static enum err copy(const struct links_config *config, struct links *links)
 	links->bytes_per_second = config->bytes_per_second;
 	if (config->listen && !(links->listen = strdup(config->listen)))
 		return fault(ERR_NOMEM, "an address");
+	links->proxy_protocol_from =
+		strdup(config->proxy_protocol_from ? config->proxy_protocol_from : "");
+	if (!links->proxy_protocol_from)
+		return fault(ERR_NOMEM, "a list of subnets");
 	for (size_t i = 0; i < config->hub_count; i++) {
 		links->dialer.hubs[i] = strdup(config->hubs[i]);
 		if (!links->dialer.hubs[i])
@@ -81,8 +85,6 @@ enum err links_new(const struct links_config *config, struct links **ret_links,
 	links->stop.fn = on_stop;
 	links->stopped.fn = on_stopped;
 	e = copy(config, links);
-	if (!e && config->hub_count)
-		link_log_init();
 	if (!e)
 		e = io_new(&links->io, config->hub_count > 0);
 	if (e) {
@@ -120,6 +122,7 @@ void links_free(struct links *links)
 		free(links->dialer.told[i]);
 	}
 	free(links->listen);
+	free(links->proxy_protocol_from);
 	free(links);
 }
 
@@ -172,7 +175,7 @@ void links_admit(struct link *link)
 	struct links *links = link->links;
 
 	list_append(&links->all, &link->at);
-	snprintf(link->refusal, sizeof(link->refusal), "this hub does not know the site");
+	snprintf(link->refusal, sizeof(link->refusal), "the site is not registered at this hub");
 	if (links->phase != LINKS_STARTED)
 		snprintf(link->refusal, sizeof(link->refusal), "kedge is stopping");
 	else

@@ -4,6 +4,7 @@
 
 #include "shim/base/x509_name.h"
 
+#include <grpc/grpc_security.h>
 #include <grpc/support/alloc.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -127,10 +128,11 @@ grpc_metadata protocol_metadata(void)
 void protocol_problem(int theirs, char why[LINK_PROBLEM_BYTES])
 {
 	if (theirs <= 0)
-		snprintf(why, LINK_PROBLEM_BYTES, "the dialler says no protocol: it is no kedge");
+		snprintf(why, LINK_PROBLEM_BYTES,
+			 "the client sent no link protocol version, so it is not a kedge site");
 	else
 		snprintf(why, LINK_PROBLEM_BYTES,
-			 "the dialler speaks link protocol %d and the hub %d: update kedge on the "
+			 "the site uses link protocol %d and the hub uses %d. Upgrade kedge on the "
 			 "%s",
-			 theirs, LINK_PROTOCOL, theirs < LINK_PROTOCOL ? "dialling site" : "hub");
+			 theirs, LINK_PROTOCOL, theirs < LINK_PROTOCOL ? "site" : "hub");
 }

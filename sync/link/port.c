@@ -84,10 +84,14 @@ static enum err listen_on(struct links *links, const char *url)
 			      .late_ms = LINK_DIAL_MS / 2,
 			      .is_busy = is_busy,
 			      .on_change = on_strangers},
+		.proxy_protocol = {.subnets = links->proxy_protocol_from,
+				   .untrusted_error = "the peer sent a PROXY protocol header, but "
+						      "is not listed in sync-proxy-protocol-from"},
 		.stream_window_min = LINK_WINDOW_MIN,
 		.stream_window_max = LINK_WINDOW_MAX,
 		.waiting_bytes_max = WAITING_BYTES,
-		.no_method = "this port is for links between sites alone; etcd's API is on another",
+		.no_method = "this port only accepts connections from sites; use the client port "
+			     "for the etcd API",
 		.log_rejected = "rejected connection on the port for sites",
 		.log_serving = "serving sites",
 	};
@@ -108,8 +112,8 @@ enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES])
 	e = listen_on(links, url);
 	if (e) {
 		snprintf(problem, LINK_PROBLEM_BYTES,
-			 "cannot listen on %.200s for other sites: it is no host:port of this "
-			 "machine, or the port is taken",
+			 "cannot listen for sites on %.200s: the port is in use, or the address "
+			 "does not belong to this machine. Check sync-listen",
 			 links->listen);
 		return e;
 	}

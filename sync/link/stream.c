@@ -78,9 +78,7 @@ static void on_deadline(struct loop_timer *timer)
 	struct link *link = container_of(timer, struct link, stream.deadline);
 
 	if (!link->stream.is_ending)
-		stream_end(link, STATUS_DEADLINE_EXCEEDED,
-			   "no answer in time: the other side or the way there is too slow, or it "
-			   "is no kedge");
+		caller_time_out(link); /* Only the dialling end has a deadline for opening. */
 	else
 		link->stream.carrier->cancel(link);
 }
@@ -143,7 +141,7 @@ void stream_take(struct link *link, struct bytes bytes)
 	} else if (frame.kind == FRAME_MESSAGE) {
 		deliver(link, &frame);
 	} else if (frame.kind == FRAME_BYE) {
-		snprintf(text, sizeof(text), "the peer closed the link: %.400s",
+		snprintf(text, sizeof(text), "the peer closed the connection: %.400s",
 			 (const char *)frame.data);
 		free(frame.data);
 		stream_end(link, STATUS_OK, text);

@@ -131,7 +131,7 @@ check "and is linked to it" soon is_linked live
 
 # --- a hub that was set up anew -----------------------------------------------------------------
 
-check "a site finds its hub well" says "is reached" "$kedge" doctor --data-dir "$work/live/data"
+check "a site finds its hub well" says "is reachable" "$kedge" doctor --data-dir "$work/live/data"
 hub_lose
 hub_start
 check "where it is another hub than before, the doctor says what to do" \

@@ -336,7 +336,7 @@ static void test_a_hub_of_another_cluster_is_not_trusted(void **state)
 	pair_init(&pair);
 	authority_init(&other, "cluster two");
 	site_set_credentials(&pair.hub, authority_issue(&other, "hub", "kedge-hub"));
-	expect_refusal(&pair, "its certificate is not trusted");
+	expect_refusal(&pair, "certificate is not trusted");
 	authority_fini(&other);
 	pair_fini(&pair);
 }
@@ -383,7 +383,7 @@ static void test_a_site_that_is_not_admitted_hears_why(void **state)
 	site_dials(&pair.edge, address_of(&pair, site_port(&pair.hub)));
 	site_start(&pair.edge, false);
 	rig_wait(&pair.rig, has_state, &pair.edge, SOON_MS);
-	assert_string_equal(pair.edge.state, "not admitted: edge-1 was removed on Monday");
+	assert_string_equal(pair.edge.state, "admission failed: edge-1 was removed on Monday");
 	assert_string_equal(pair.hub.peer.name, "edge-1");
 	counters = links_counters(pair.hub.links);
 	assert_int_equal(counters->refused_admit, 1);
@@ -406,7 +406,7 @@ static void test_a_full_hub_says_so(void **state)
 	site_dials(&second, pair.hub_address);
 	site_start(&second, false);
 	rig_wait(&pair.rig, has_state, &second, SOON_MS);
-	assert_says(second.state, "refused: this hub has 1 links already");
+	assert_says(second.state, "admission failed: the hub has reached its limit of 1 ");
 	site_stop(&second);
 	credentials_fini(&second.credentials);
 	pair_unlink(&pair);
@@ -436,7 +436,7 @@ static void test_a_name_that_nobody_knows_is_told_of(void **state)
 	site_dials(&pair.edge, "no-such-host.invalid:4000");
 	site_start(&pair.edge, false);
 	rig_wait(&pair.rig, has_state, &pair.edge, 25000);
-	assert_says(pair.edge.state, "its name");
+	assert_says(pair.edge.state, "DNS lookup failed");
 	site_stop(&pair.edge);
 	pair_fini(&pair);
 }
@@ -481,12 +481,14 @@ static void test_both_sides_hear_why_a_link_is_closed(void **state)
 	rig_call(&pair.rig, close_link, &pair.hub);
 	rig_wait(&pair.rig, are_down, &pair, SOON_MS);
 	assert_string_equal(pair.hub.why, "its owner has had enough");
-	assert_string_equal(pair.edge.why, "the hub closed the link: its owner has had enough");
+	assert_string_equal(pair.edge.why,
+			    "the hub closed the connection: its owner has had enough");
 	rig_wait(&pair.rig, are_up, &pair, SOON_MS);
 	rig_call(&pair.rig, close_link, &pair.edge);
 	rig_wait(&pair.rig, were_down_twice, &pair, SOON_MS);
 	assert_string_equal(pair.edge.why, "its owner has had enough");
-	assert_string_equal(pair.hub.why, "the peer closed the link: its owner has had enough");
+	assert_string_equal(pair.hub.why,
+			    "the peer closed the connection: its owner has had enough");
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }
@@ -507,7 +509,7 @@ static void test_a_link_comes_back_with_its_hub(void **state)
 	snprintf(listen, sizeof(listen), "%s", pair.hub_address);
 	site_stop(&pair.hub);
 	rig_wait(&pair.rig, are_down, &pair, SOON_MS);
-	assert_string_equal(pair.edge.why, "the hub closed the link: kedge is stopping");
+	assert_string_equal(pair.edge.why, "the hub closed the connection: kedge is stopping");
 	site_start_at(&pair.hub, listen);
 	rig_wait(&pair.rig, are_up, &pair, SOON_MS);
 	assert_string_equal(pair.edge.state, "linked");
@@ -567,8 +569,8 @@ static void test_a_dead_link_is_noticed_by_both_in_time(void **state)
 	began = now_ms();
 	rig_wait(&pair.rig, are_down, &pair, LINK_DEAD_MS + 1000);
 	assert_true(now_ms() - began < LINK_DEAD_MS);
-	assert_string_equal(pair.edge.why, "no sign of life: the connection is dead");
-	assert_says(pair.hub.why, "the connection broke");
+	assert_string_equal(pair.edge.why, "connection lost: the hub stopped responding");
+	assert_says(pair.hub.why, "connection lost");
 	site_stop(&pair.edge);
 	proxy_stop(&proxy);
 	site_stop(&pair.hub);
@@ -598,7 +600,7 @@ static void test_a_queue_that_is_not_taken_closes_the_link(void **state)
 	burst.is_random = true;
 	rig_call(&pair.rig, send_burst, &burst);
 	rig_wait(&pair.rig, is_edge_down, &pair, 5000);
-	assert_says(pair.edge.why, "more than 32 MiB wait to be sent");
+	assert_says(pair.edge.why, "the send queue exceeded 32 MiB");
 	counters = links_counters(pair.edge.links);
 	assert_int_equal(counters->queues_overflowed, 1);
 	site_stop(&pair.edge);
@@ -687,7 +689,7 @@ static void try_listen(void *context)
 
 	assert_int_equal(links_new(&site->config, &site->links, problem), ERR_OK);
 	assert_int_equal(links_start(site->links, problem), ERR_BAD_MEMBER_URLS);
-	assert_says(problem, "the port is taken");
+	assert_says(problem, "the port is in use");
 	links_free(site->links);
 }
 

@@ -219,12 +219,12 @@ static void expect_close(const void *frame, size_t size, uint64_t malformed, con
 static void test_malformed_frames_close_the_link(void **state)
 {
 	(void)state;
-	expect_close("\xff\xff\xff", 3, 1, "malformed frame: a frame is no protobuf");
+	expect_close("\xff\xff\xff", 3, 1, "malformed frame: a frame is truncated");
 	expect_close("\x0a\x7f"
 		     "abc",
-		     5, 1, "malformed frame: a frame is no protobuf, or was cut off");
+		     5, 1, "malformed frame: a frame is truncated");
 	expect_close("\x12\x05\x08\x05\x12\x01x", 7, 1, "malformed frame: a compressed message");
-	expect_close("\x7a\x01x", 3, 1, "only a newer kedge knows");
+	expect_close("\x7a\x01x", 3, 1, "the frame type is unknown");
 }
 
 static void test_oversized_frames_close_the_link(void **state)
@@ -232,7 +232,7 @@ static void test_oversized_frames_close_the_link(void **state)
 	uint8_t *big = calloc(1, 8 * MIB);
 
 	(void)state;
-	expect_close(big, LINK_PIECE_BYTES + 1000, 1, "malformed frame: a frame is longer");
+	expect_close(big, LINK_PIECE_BYTES + 1000, 1, "malformed frame: a frame exceeds");
 	/* Not even taken, and the sender alone is told. */
 	expect_close(big, 8 * MIB, 0, "received message larger than max");
 	free(big);
@@ -267,9 +267,9 @@ static void test_a_stream_without_a_certificate_is_refused(void **state)
 static void test_another_protocol_is_refused_in_words(void **state)
 {
 	(void)state;
-	expect_refusal("2", true, GRPC_STATUS_FAILED_PRECONDITION, "update kedge on the hub");
-	expect_refusal("", true, GRPC_STATUS_FAILED_PRECONDITION, "it is no kedge");
-	expect_refusal("-5", true, GRPC_STATUS_FAILED_PRECONDITION, "it is no kedge");
+	expect_refusal("2", true, GRPC_STATUS_FAILED_PRECONDITION, "Upgrade kedge on the hub");
+	expect_refusal("", true, GRPC_STATUS_FAILED_PRECONDITION, "not a kedge site");
+	expect_refusal("-5", true, GRPC_STATUS_FAILED_PRECONDITION, "not a kedge site");
 }
 
 static void test_an_unknown_method_is_told_of(void **state)
@@ -282,7 +282,7 @@ static void test_an_unknown_method_is_told_of(void **state)
 	caller_init(&caller, site_port(&hub.site), "/etcdserverpb.KV/Range", &hub.guest, true);
 	caller_opens(&caller, "");
 	assert_int_equal(caller_hears(&caller), GRPC_STATUS_UNIMPLEMENTED);
-	assert_says(caller.text, "etcd's API is on another");
+	assert_says(caller.text, "use the client port");
 	caller_fini(&caller);
 	hub_fini(&hub);
 }
@@ -299,7 +299,7 @@ static void test_a_peer_that_says_no_more_ends_its_link(void **state)
 	caller_half_closes(&caller);
 	assert_int_equal(caller_hears(&caller), GRPC_STATUS_OK);
 	rig_wait(&hub.rig, is_down, &hub.site, SOON_MS);
-	assert_string_equal(hub.site.why, "the peer ended the link");
+	assert_string_equal(hub.site.why, "the peer closed the connection");
 	caller_fini(&caller);
 	hub_fini(&hub);
 }
@@ -448,7 +448,7 @@ static void test_newcomers_have_a_bound_and_are_answered_late(void **state)
 	rig_wait(&hub.rig, are_all_asked, &hub.site, SOON_MS);
 	ask(&one_more, &hub, "x", 1);
 	assert_int_equal(caller_hears(&one_more), GRPC_STATUS_RESOURCE_EXHAUSTED);
-	assert_says(one_more.text, "try again");
+	assert_says(one_more.text, "Try again");
 	caller_fini(&one_more);
 	rig_call(&hub.rig, answer_owed, &hub.site);
 	for (int i = 0; i < SITE_OWES; i++) {

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* channel.h - opens a gRPC channel to a hub along a route.  Every connection from a site to a hub
+ * is opened here.
+ *
+ * Ownership: the caller destroys the channel; everything in the configuration is copied.
+ * Threads: any, after grpc_init(). */
+#ifndef SYNC_LINK_CHANNEL_H
+#define SYNC_LINK_CHANNEL_H
+
+#include "sync/link/route.h"
+
+#define CHANNEL_ARGS_MAX 16
+
+struct channel_config {
+	const struct route *route;
+	const char *ca;		 /* PEM; the hub's certificate must chain to it */
+	const char *certificate; /* PEM; NULL connects without a client certificate */
+	const char *key;
+	/* The caller's deadline.  Each step times out a little earlier, to identify itself. */
+	int64_t timeout_ms;
+	const grpc_arg *args; /* additional settings, at most CHANNEL_ARGS_MAX */
+	size_t arg_count;
+};
+
+/* Also sends gRPC's log messages to kedge's log from now on, without proxy credentials. */
+grpc_channel *channel_open(const struct channel_config *config);
+/* Lowers those messages to the debug level, for commands that print their own error message. */
+void channel_log_quietly(void);
+
+#endif
