@@ -30,7 +30,7 @@ void edge_open_again(struct sync_daemon *daemon)
 	bool changed;
 
 	if (enrol_self_refresh(daemon->self, &changed, problem))
-		log_error("sync: what this site is cannot be read", LOG_STRING("error", problem));
+		log_error("sync: cannot read the site's identity", LOG_STRING("error", problem));
 	enrol_self_identity(daemon->self, &daemon->identity);
 	retry_add(daemon, &enrolled);
 }
@@ -86,7 +86,7 @@ static void renewed(struct loop_job *job)
 	if (!e)
 		e = enrol_self_take(daemon->self, buffer_bytes(&call->answer), call->problem);
 	if (renewal_end(&daemon->renewal, daemon_now_ms(), e, call->problem) && e)
-		log_warn("sync: the certificate was not renewed; it is tried again by itself",
+		log_warn("sync: cannot renew the site's certificate; will retry",
 			 LOG_STRING("why", call->problem));
 	if (!e) {
 		enrol_self_identity(daemon->self, &daemon->identity);
@@ -126,7 +126,7 @@ static void renew(struct sync_daemon *daemon)
 	renewal_begin(&daemon->renewal, daemon_now_ms());
 	e = start_renewal(daemon);
 	if (e && renewal_end(&daemon->renewal, daemon_now_ms(), e, err_text(e)))
-		log_warn("sync: the certificate's renewal could not be asked for",
+		log_warn("sync: cannot start the renewal of the site's certificate; will retry",
 			 LOG_STRING("why", err_text(e)));
 }
 

@@ -80,11 +80,11 @@ const char *renewal_say(struct renewal *renewal, int64_t wall_s, int64_t expires
 	time_print(wall_s < 0 ? 0 : wall_s, now);
 	if (renewal->was_refused)
 		snprintf(renewal->said, sizeof(renewal->said),
-			 "no new certificate for this site: %.450s", renewal->problem);
+			 "cannot renew this site's certificate: %.450s", renewal->problem);
 	else if (wall_s > expires_s)
 		snprintf(renewal->said, sizeof(renewal->said),
-			 "%.300s%sthis site's certificate ended at %s (the clock here says %s), and"
-			 " is renewed as soon as the hub is reached",
+			 "%.300s%sthis site's certificate expired at %s (the local clock shows %s) "
+			 "and will be renewed when the hub is reachable",
 			 renewal->words, renewal->words[0] ? "; " : "", ended, now);
 	else
 		snprintf(renewal->said, sizeof(renewal->said), "%s", renewal->words);

@@ -58,7 +58,7 @@ static void note_missing(struct sync_daemon *daemon, const struct enrol_site *en
 		 err_is_fault(e) ? fault_last() : err_text(e));
 	missing->pause_ms = next_pause(missing->pause_ms);
 	missing->retry_ms = daemon_now_ms() + missing->pause_ms;
-	log_error("sync: this site has no engine; it is tried again by itself",
+	log_error("sync: cannot start the sync engine for the site; will retry",
 		  LOG_STRING("site", enrolled->name), LOG_STRING("error", missing->why));
 }
 
@@ -141,8 +141,7 @@ static void look_at(struct daemon_site *site)
 	if (!site->retry_ms) {
 		site->pause_ms = next_pause(site->pause_ms);
 		site->retry_ms = daemon_now_ms() + site->pause_ms;
-		sync_site_close_links(site->site,
-				      "sync has failed at this side; it is tried again");
+		sync_site_close_links(site->site, "the sync engine failed and will be restarted");
 	} else if (daemon_now_ms() >= site->retry_ms) {
 		site->successor = site->enrolled;
 		site->is_replaced = true;

@@ -132,8 +132,7 @@ static enum err write_file(const char *data_dir, const char *name, struct bytes 
 	fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd >= 0 && file_fill(fd, text, false) && !rename(fresh, path))
 		return ERR_OK;
-	return problem_say(problem, ERR_STORAGE, "%.300s cannot be written: %s", path,
-			   strerror(errno));
+	return problem_say(problem, ERR_STORAGE, "cannot write %.300s: %s", path, strerror(errno));
 }
 
 enum err box_load(const char *data_dir, const char *site, const char *key,

@@ -20,10 +20,10 @@
 static enum err cannot(char problem[ENROL_PROBLEM_BYTES], const char *what, const char *path,
 		       int number)
 {
-	return problem_say(
-		problem, fault(ERR_STORAGE, "%s %s: %s", what, path, strerror(number)),
-		"cannot %s %.200s (%s): check the disk, and owner and mode of the folder", what,
-		path, strerror(number));
+	return problem_say(problem, fault(ERR_STORAGE, "%s %s: %s", what, path, strerror(number)),
+			   "cannot %s %.200s: %s. Check the disk, and the owner and permissions of "
+			   "the directory",
+			   what, path, strerror(number));
 }
 
 /* --- the folder ------------------------------------------------------------------------------- */
@@ -57,16 +57,16 @@ static enum err find_data_dir(const char *data_dir, bool make, struct stat *ret_
 			      char problem[ENROL_PROBLEM_BYTES])
 {
 	if (make && !make_parents(data_dir))
-		return cannot(problem, "make the folder", data_dir, errno);
+		return cannot(problem, "create the directory", data_dir, errno);
 	if (stat(data_dir, ret_report) && errno != ENOENT)
-		return cannot(problem, "look at", data_dir, errno);
+		return cannot(problem, "access", data_dir, errno);
 	if (access(data_dir, F_OK))
 		return problem_say(problem, ERR_MALFORMED,
-				   "there is no folder %.300s: name the --data-dir of this kedge",
+				   "the data directory %.300s does not exist. Check --data-dir",
 				   data_dir);
 	if (!S_ISDIR(ret_report->st_mode))
-		return problem_say(problem, ERR_MALFORMED, "%.300s is not a folder: name another",
-				   data_dir);
+		return problem_say(problem, ERR_MALFORMED,
+				   "%.300s is not a directory. Check --data-dir", data_dir);
 	return ERR_OK;
 }
 
@@ -83,10 +83,11 @@ static enum err make_folder(const char *folder, const struct stat *data_dir,
 	int fd;
 
 	if (mkdir(folder, 0700))
-		return errno == EEXIST ? ERR_OK : cannot(problem, "make the folder", folder, errno);
+		return errno == EEXIST ? ERR_OK
+				       : cannot(problem, "create the directory", folder, errno);
 	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0 || !give_away(fd, data_dir))
-		e = cannot(problem, "give away the folder", folder, errno);
+		e = cannot(problem, "set the owner of the directory", folder, errno);
 	if (fd >= 0)
 		close(fd);
 	return e ? e : datadir_sync(folder, problem);
@@ -142,8 +143,8 @@ enum err folder_lock(const char *folder, int *ret_lock, char problem[ENROL_PROBL
 	}
 	close(fd);
 	return problem_say(problem, ERR_BUSY,
-			   "another process has held %.200s for %d s: see which one"
-			   " (`fuser %.200s`), and try again",
+			   "cannot lock %.200s: another process has held the lock for %d s. Find "
+			   "that process with `fuser %.200s`, then try again",
 			   path, ENROL_LOCK_WAIT_MS / 1000, path);
 }
 
@@ -164,8 +165,8 @@ static enum err read_all(int fd, const char *path, struct buffer *contents,
 	while (!e && (size = read(fd, run, sizeof(run))) > 0)
 		if (!buffer_append(contents, bytes_of(run, (size_t)size)))
 			e = problem_say(problem, ERR_DAMAGED,
-					"%.200s has more than %zu bytes, which kedge never writes:"
-					" take it from a backup",
+					"%.200s is corrupt: the file is larger than %zu bytes. "
+					"Restore it from a backup",
 					path, contents->bytes_max);
 	if (!e && size < 0)
 		e = cannot(problem, "read", path, errno);

@@ -31,9 +31,9 @@ bool identity_print_ca(const struct identity_file *identity, struct buffer *pem)
 static bool print_about(const struct enrol_identity *about, struct buffer *text)
 {
 	bool ok = buffer_append_format(text,
-				       "# What this site is: made by `kedge join`.  The private key"
-				       " below is secret.\n"
-				       "version: " IDENTITY_VERSION "\nsite: %s\nprofile: %s\n",
+				       "# The identity of this site, written by `kedge join`. Keep "
+				       "the private key below secret.\nversion: " IDENTITY_VERSION
+				       "\nsite: %s\nprofile: %s\n",
 				       about->name, rules_profile_words[about->profile]) &&
 		  put_hex(text, "cluster", bytes_of(about->cluster.bytes, SITE_BYTES)) &&
 		  put_time(text, "issued", about->issued_s);
@@ -51,7 +51,7 @@ enum err identity_save(const char *folder, const struct identity_file *identity,
 				     certificate_print(identity->pair.certificate, &text) &&
 				     identity_print_ca(identity, &text)
 			     ? file_replace(folder, IDENTITY_FILE, buffer_bytes(&text), problem)
-			     : problem_of_openssl(problem, "write a site's identity");
+			     : problem_of_openssl(problem, "encode the site's identity");
 
 	secret_fini(&text);
 	return e;
@@ -130,8 +130,9 @@ enum err identity_load(const char *folder, struct identity_file *ret_identity,
 
 	if (!e && found && !take_parts(buffer_bytes(&text), &identity))
 		e = problem_say(problem, ERR_DAMAGED,
-				"%.200s/" IDENTITY_FILE " is damaged: take it from a backup, or"
-				" join anew with a token (`kedge join --replace`)",
+				"%.200s/" IDENTITY_FILE
+				" is corrupt. Restore it from a backup, or run `kedge join "
+				"--replace` with a new token",
 				folder);
 	secret_fini(&text);
 	if (e)
@@ -145,8 +146,8 @@ enum err identity_load(const char *folder, struct identity_file *ret_identity,
 static enum err refuse(const char *what, char problem[ENROL_PROBLEM_BYTES])
 {
 	return problem_say(problem, ERR_MALFORMED,
-			   "the hub's answer cannot be used: %s.  Is it another version of kedge,"
-			   " or not the hub of the token?",
+			   "cannot use the hub's answer: %s. Check that the address leads to the "
+			   "hub that issued the token, and that both run the same version of kedge",
 			   what);
 }
 
@@ -167,14 +168,14 @@ static enum err take_cas(const struct identity_wanted *wanted, const struct enro
 		X509 *ca = certificate_of_der(answer->ca[i]);
 
 		if (!ca)
-			return refuse("a CA in it is no certificate", problem);
+			return refuse("a CA certificate is malformed", problem);
 		identity->ca[identity->ca_count++] = ca;
 		known = known || is_known(wanted, ca);
 		issued = issued || certificate_is_from(identity->pair.certificate, ca);
 	}
 	if (!known)
-		return refuse("the CA that is known here is not in it", problem);
-	return issued ? ERR_OK : refuse("its certificate is not by its CA", problem);
+		return refuse("the CA that this site trusts is missing", problem);
+	return issued ? ERR_OK : refuse("the certificate is not signed by the hub's CA", problem);
 }
 
 static enum err take_certificate(const struct identity_wanted *wanted,
@@ -184,18 +185,18 @@ static enum err take_certificate(const struct identity_wanted *wanted,
 	X509 *certificate = certificate_of_der(answer->certificate);
 
 	if (!certificate)
-		return refuse("it holds no certificate", problem);
+		return refuse("the certificate is missing", problem);
 	identity->pair.certificate = certificate;
 	if (!certificate_is_of_key(certificate, wanted->key))
-		return refuse("its certificate is for another key", problem);
+		return refuse("the certificate is for another key", problem);
 	if (!certificate_is_named(certificate, wanted->name))
-		return refuse("its certificate is for another site", problem);
+		return refuse("the certificate is for another site", problem);
 	EVP_PKEY_up_ref(wanted->key);
 	identity->pair.key = wanted->key;
 	identity->about.expires_s = certificate_until_s(certificate);
 	return identity->about.expires_s > answer->issued_s
 		       ? ERR_OK
-		       : refuse("its certificate has expired", problem);
+		       : refuse("the certificate has expired", problem);
 }
 
 enum err identity_of_answer(const struct identity_wanted *wanted, struct bytes bytes,
@@ -204,7 +205,7 @@ enum err identity_of_answer(const struct identity_wanted *wanted, struct bytes b
 	struct identity_file identity = {0};
 	struct enrol_answer answer;
 	enum err e = enrol_answer_decode(bytes, &answer)
-			     ? refuse("it has not the form of one", problem)
+			     ? refuse("the message is malformed", problem)
 			     : ERR_OK;
 
 	if (e)

@@ -50,7 +50,7 @@ static enum err make_joining_key(struct joining *joining)
 			    key_print(joining->key, &text)
 		    ? file_replace(joining->folder, JOINING_FILE, buffer_bytes(&text),
 				   joining->problem)
-		    : problem_of_openssl(joining->problem, "make a key");
+		    : problem_of_openssl(joining->problem, "generate a private key");
 	secret_fini(&text);
 	return e;
 }
@@ -78,8 +78,8 @@ static enum err check_folder(const struct joining *joining)
 	e = identity_load(joining->folder, &identity, joining->problem);
 	if (identity.pair.key)
 		e = problem_say(joining->problem, ERR_PEER_URL_EXISTS,
-				"%.200s is the site %s already.  To make it the site of this"
-				" token: `kedge join --replace`",
+				"cannot join: %.200s already belongs to the site %s. To replace "
+				"that identity, run `kedge join --replace`",
 				joining->options->data_dir, identity.about.name);
 	identity_fini(&identity);
 	return e;
@@ -116,10 +116,10 @@ static enum err make_request(const struct joining *joining, struct buffer *reque
 	enum err e = ERR_OK;
 
 	if (!request_make(joining->key, token->name, &csr))
-		e = problem_of_openssl(joining->problem, "make a request");
+		e = problem_of_openssl(joining->problem, "create a certificate request");
 	message.csr = subject.request = buffer_bytes(&csr);
 	if (!e && !proof_make(&subject, token->secret, proof))
-		e = problem_of_openssl(joining->problem, "prove a token");
+		e = problem_of_openssl(joining->problem, "sign the request with the token");
 	if (!e && enrol_request_encode(&message, request))
 		e = problem_no_memory(joining->problem);
 	buffer_fini(&csr);
@@ -137,7 +137,7 @@ static enum err call_one(const struct joining *joining, const char *address, str
 		snprintf(joining->problem + said, ENROL_PROBLEM_BYTES - said, "%s%.100s%s%s",
 			 said ? "; " : "", strstr(words, address) ? "" : address,
 			 strstr(words, address) ? "" : ": ",
-			 said && strstr(joining->problem, words) ? "the same" : words);
+			 said && strstr(joining->problem, words) ? "the same error" : words);
 	return e;
 }
 
@@ -149,7 +149,7 @@ static enum err call(const struct joining *joining, struct buffer *answer)
 	enum err e = make_request(joining, &request);
 
 	if (!e && !certificate_print(joining->ca, &ca))
-		e = problem_of_openssl(joining->problem, "print a certificate");
+		e = problem_of_openssl(joining->problem, "encode a certificate");
 	if (!e) {
 		joining->problem[0] = 0;
 		e = ERR_STORAGE;
@@ -214,10 +214,11 @@ static enum err check_clock(const struct joining *joining)
 		return ERR_OK;
 	time_print(joining->options->now_s, now);
 	time_print(until_s, until);
-	return problem_say(joining->problem, ERR_MALFORMED,
-			   "the clock of this machine says %s, but the hub's CA ended at %s: set"
-			   " the clock (`timedatectl`); if it is right, ask for a new token",
-			   now, until);
+	return problem_say(
+		joining->problem, ERR_MALFORMED,
+		"cannot join: this machine's clock shows %s, but the hub's CA expired at %s. "
+		"Correct the clock (`timedatectl`). If the clock is right, get a new token",
+		now, until);
 }
 
 enum err enrol_join(const struct join_options *options, const struct token *token,
@@ -254,12 +255,15 @@ static enum err move_locked(const char *folder, const char *const *addresses, si
 
 	if (!e && !identity.pair.key)
 		e = problem_say(problem, ERR_MALFORMED,
-				"%.200s is no site yet: use the token of `kedge site add`", folder);
+				"cannot change the hub's address: %.200s has not joined a hub. Run "
+				"`kedge join` with a token from `kedge site add`",
+				folder);
 	about->hub_count = 0;
 	for (size_t i = 0; !e && i < count; i++) {
 		if (about->hub_count == ENROL_ADDRESSES_MAX)
 			e = problem_say(problem, ERR_MALFORMED,
-					"%d addresses of a hub are the most", ENROL_ADDRESSES_MAX);
+					"too many hub addresses: the limit is %d",
+					ENROL_ADDRESSES_MAX);
 		else if (!hub_address_is_valid(bytes_of_string(addresses[i]), problem))
 			e = ERR_MALFORMED;
 		else

@@ -17,19 +17,19 @@ static bool is_word(uint8_t byte)
 static const char *wrong_with_name(struct bytes name)
 {
 	if (!name.size)
-		return "it is empty";
+		return "the name is empty";
 	if (name.size > ENROL_NAME_BYTES_MAX)
-		return "it has more than 63 characters";
+		return "the name has more than 63 characters";
 	for (size_t i = 0; i < name.size; i++)
 		if (!is_word(name.data[i]) && name.data[i] != '-')
 			return name.data[i] >= 'A' && name.data[i] <= 'Z'
-				       ? "it has upper-case letters"
-				       : "it has other characters than a-z, 0-9 and -";
+				       ? "the name has upper-case letters"
+				       : "the name has characters other than a-z, 0-9 and -";
 	if (name.data[0] == '-' || name.data[name.size - 1] == '-')
-		return "it begins or ends with -";
+		return "the name begins or ends with -";
 	if (bytes_equal(name, BYTES_LITERAL("hub")) ||
 	    bytes_equal(name, BYTES_LITERAL("kedge-hub")))
-		return "that is the hub's own name";
+		return "the name is reserved for the hub";
 	return NULL;
 }
 
@@ -40,8 +40,8 @@ bool site_name_is_valid(struct bytes name, char problem[ENROL_PROBLEM_BYTES])
 	if (!wrong)
 		return true;
 	problem_say(problem, ERR_MALFORMED,
-		    "\"%.*s\" cannot be a site's name: %s; use 1 to 63 of a-z, 0-9 and -, for"
-		    " example store-12",
+		    "invalid site name \"%.*s\": %s. Use 1 to 63 characters from a-z, 0-9 and -, "
+		    "for example store-12",
 		    SHOWN(name), wrong);
 	return false;
 }
@@ -109,8 +109,8 @@ bool hub_address_is_valid(struct bytes address, char problem[ENROL_PROBLEM_BYTES
 	if (is_address(address))
 		return true;
 	problem_say(problem, ERR_MALFORMED,
-		    "\"%.*s\" is not an address of a hub: write host:port as sites reach it, for"
-		    " example hub.example.com:2390 or [2001:db8::1]:2390",
+		    "invalid hub address \"%.*s\". Use the host:port at which sites reach the hub, "
+		    "for example hub.example.com:2390 or [2001:db8::1]:2390",
 		    SHOWN(address));
 	return false;
 }

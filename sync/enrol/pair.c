@@ -29,8 +29,8 @@ enum err pair_read(struct bytes pem, const char *folder, const char *name, struc
 	}
 	pair_fini(&pair);
 	return problem_say(problem, ERR_DAMAGED,
-			   "%.200s/%s does not hold a private key and its certificate: take it"
-			   " from a backup",
+			   "%.200s/%s does not contain a private key and a matching certificate. "
+			   "Restore the file from a backup",
 			   folder, name);
 }
 
@@ -52,9 +52,10 @@ enum err pair_save(const char *folder, const char *name, const struct pair *pair
 		   char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer pem = BUFFER_INIT(PAIR_FILE_BYTES_MAX);
-	enum err e = key_print(pair->key, &pem) && certificate_print(pair->certificate, &pem)
-			     ? file_replace(folder, name, buffer_bytes(&pem), problem)
-			     : problem_of_openssl(problem, "write a key and its certificate");
+	enum err e =
+		key_print(pair->key, &pem) && certificate_print(pair->certificate, &pem)
+			? file_replace(folder, name, buffer_bytes(&pem), problem)
+			: problem_of_openssl(problem, "encode a private key and its certificate");
 
 	secret_fini(&pem);
 	return e;
@@ -79,5 +80,5 @@ enum err pair_make(const struct pair *ca, int64_t until_s, struct pair *ret_pair
 		return ERR_OK;
 	}
 	pair_fini(&pair);
-	return problem_of_openssl(problem, "make a key and its certificate");
+	return problem_of_openssl(problem, "generate a private key and its certificate");
 }

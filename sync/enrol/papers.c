@@ -208,10 +208,11 @@ enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_change
 {
 	struct identity_file before = {0}, now = {0};
 	char folder[PATH_BYTES], unread[ENROL_PROBLEM_BYTES];
-	enum err e = is_sound(papers) ? folder_make(data_dir, false, folder, problem)
-				      : problem_say(problem, ERR_MALFORMED,
-						    "what the other box's sync folder has cannot be"
-						    " read: bring both to one release");
+	enum err e = is_sound(papers)
+			     ? folder_make(data_dir, false, folder, problem)
+			     : problem_say(problem, ERR_MALFORMED,
+					   "cannot read the sync files that the other member sent. "
+					   "Run the same version of kedge on both members");
 
 	*ret_changed = *ret_is_another = false;
 	if (e)

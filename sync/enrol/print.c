@@ -7,7 +7,7 @@
 
 static enum err ended(bool ok)
 {
-	return ok ? ERR_OK : fault(ERR_NOMEM, "the list of sites as a text");
+	return ok ? ERR_OK : fault(ERR_NOMEM, "the site list");
 }
 
 /* --- for people ------------------------------------------------------------------------------- */
@@ -30,9 +30,9 @@ static bool put_row(const struct enrol_site *site, struct buffer *text)
 
 enum err enrol_print_table(const struct enrol_site *sites, size_t count, struct buffer *text)
 {
-	bool ok = buffer_append_format(text, "%-24s %-8s %-8s %-21s %-27s %s\n", "SITE", "STATE",
-				       "PROFILE", "SINCE", "TOKEN OR CERTIFICATE UNTIL",
-				       "NAMESPACES");
+	bool ok =
+		buffer_append_format(text, "%-24s %-8s %-8s %-21s %-27s %s\n", "SITE", "STATE",
+				     "PROFILE", "SINCE", "TOKEN/CERTIFICATE EXPIRES", "NAMESPACES");
 
 	for (size_t i = 0; ok && i < count; i++)
 		ok = put_row(&sites[i], text);

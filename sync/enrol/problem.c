@@ -17,8 +17,8 @@ enum err problem_say(char problem[ENROL_PROBLEM_BYTES], enum err e, const char *
 
 enum err problem_no_memory(char problem[ENROL_PROBLEM_BYTES])
 {
-	return problem_say(problem, fault(ERR_NOMEM, "identities of sites"),
-			   "out of memory: give this process more, and try again");
+	return problem_say(problem, fault(ERR_NOMEM, "site identities"),
+			   "out of memory. Give the process more memory and try again");
 }
 
 enum err problem_of_openssl(char problem[ENROL_PROBLEM_BYTES], const char *what)
@@ -28,7 +28,7 @@ enum err problem_of_openssl(char problem[ENROL_PROBLEM_BYTES], const char *what)
 	reason = reason ? reason : "no reason given";
 	ERR_clear_error();
 	return problem_say(problem, fault(ERR_STORAGE, "OpenSSL cannot %s: %s", what, reason),
-			   "OpenSSL cannot %s: %s; see whether this machine's OpenSSL 3 works"
-			   " (`openssl ecparam -name prime256v1 -genkey`)",
+			   "OpenSSL cannot %s: %s. Check the OpenSSL 3 installation with `openssl "
+			   "ecparam -name prime256v1 -genkey`",
 			   what, reason);
 }

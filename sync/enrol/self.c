@@ -42,7 +42,7 @@ static enum err install(struct enrol_self *self, struct identity_file *identity,
 		buffer_fini(&ca);
 		buffer_fini(&certificate);
 		secret_fini(&key);
-		return problem_of_openssl(problem, "print a site's certificate");
+		return problem_of_openssl(problem, "encode the site's certificate");
 	}
 	pthread_mutex_lock(&self->lock);
 	before = self->identity;
@@ -73,10 +73,12 @@ static enum err reload(struct enrol_self *self, bool *ret_changed,
 		return ERR_OK;
 	e = identity_load(self->folder, &identity, problem);
 	if (!e && !identity.pair.key)
-		e = problem_say(problem, ERR_DAMAGED,
-				"%.200s/" IDENTITY_FILE " is gone: take it from a backup, or join"
-				" anew with a token; until then its last contents count",
-				self->folder);
+		e = problem_say(
+			problem, ERR_DAMAGED,
+			"%.200s/" IDENTITY_FILE
+			" is missing. Restore it from a backup, or join again with a new token. "
+			"Until it restarts, kedge uses the identity that it has in memory",
+			self->folder);
 	if (!e && self->identity.pair.certificate)
 		same = !X509_cmp(identity.pair.certificate, self->identity.pair.certificate);
 	if (!e) /* though it is the same, its hub may have moved */
@@ -174,7 +176,7 @@ enum err enrol_self_request(struct enrol_self *self, struct buffer *request,
 	pthread_mutex_lock(&self->change);
 	message.name = bytes_of_string(self->identity.about.name);
 	if (!request_make(self->identity.pair.key, self->identity.about.name, &csr))
-		e = problem_of_openssl(problem, "make a request");
+		e = problem_of_openssl(problem, "create a certificate request");
 	message.csr = buffer_bytes(&csr);
 	if (!e && enrol_request_encode(&message, request))
 		e = problem_no_memory(problem);
@@ -190,10 +192,11 @@ static enum err check_same(const struct enrol_identity *before, const struct enr
 	if (!memcmp(&before->cluster, &now->cluster, sizeof(now->cluster)) &&
 	    before->profile == now->profile)
 		return ERR_OK;
-	return problem_say(problem, ERR_MALFORMED,
-			   "the hub takes %s for a site of another cluster or profile: if it was"
-			   " added anew there, `kedge join --replace` with that token",
-			   before->name);
+	return problem_say(
+		problem, ERR_MALFORMED,
+		"the hub lists the site %s with a different cluster or profile. If the site was "
+		"added again at the hub, run `kedge join --replace` with the new token",
+		before->name);
 }
 
 /* Under change and the folder's lock. */
@@ -235,8 +238,8 @@ static enum err take(struct enrol_self *self, struct bytes answer,
 	e = reload(self, &changed, problem);
 	if (!e && changed)
 		e = problem_say(problem, ERR_BUSY,
-				"the site was joined anew while it renewed its certificate: that"
-				" counts");
+				"the renewed certificate was discarded, because `kedge join` "
+				"replaced the site's identity during the renewal");
 	if (!e)
 		e = put_in_force(self, answer, problem);
 	folder_unlock(lock);

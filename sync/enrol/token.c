@@ -14,7 +14,7 @@
 #include <openssl/evp.h>
 
 #define CHECKSUM_BYTES 4
-#define TOKEN_WORDS "; copy the whole line that `kedge site add` printed"
+#define TOKEN_WORDS ". Copy the whole line that `kedge site add` printed"
 
 /* --- base64url, without padding (RFC 4648, section 5) ----------------------------------------- */
 
@@ -61,18 +61,18 @@ enum err token_print(const struct token *token, struct buffer *buffer)
 static enum err refuse(struct bytes text, char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!text.size)
-		return problem_say(problem, ERR_MALFORMED, "there is no token" TOKEN_WORDS);
+		return problem_say(problem, ERR_MALFORMED, "the token is empty" TOKEN_WORDS);
 	if (memmem(text.data, text.size, "kedgepair1.", 11))
 		return problem_say(problem, ERR_MALFORMED,
-				   "this token invites the second box of a pair: `kedge pair join`"
-				   " takes it");
+				   "this token is for the second member of a pair. Use it with "
+				   "`kedge pair join`");
 	if (text.size > 7 && !memcmp(text.data, "kedge", 5) && isdigit(text.data[5]))
 		return problem_say(problem, ERR_MALFORMED,
-				   "the token is of a newer kedge, its form is %.7s: install at"
-				   " least the hub's version here",
+				   "the token has the format %.7s of a newer kedge. Install the "
+				   "hub's version of kedge, or a later one, on this machine",
 				   (const char *)text.data);
 	return problem_say(problem, ERR_MALFORMED,
-			   "a token begins with " TOKEN_PREFIX ", this does not" TOKEN_WORDS);
+			   "the token does not begin with " TOKEN_PREFIX TOKEN_WORDS);
 }
 
 static bool has_sound_checksum(struct bytes whole)
@@ -94,14 +94,14 @@ static enum err take_whole(struct bytes whole, struct token *ret_token,
 
 	if (token_decode(bytes_of(whole.data, whole.size - CHECKSUM_BYTES), ret_token))
 		return problem_say(problem, ERR_MALFORMED,
-				   "the token is whole, but not understood: install the hub's"
-				   " version of kedge here");
+				   "the token is complete, but this version of kedge cannot decode "
+				   "it. Install the hub's version on this machine");
 	ca = certificate_of_der(bytes_of(ret_token->ca, ret_token->ca_bytes));
 	X509_free(ca);
 	return ca ? ERR_OK
 		  : problem_say(problem, ERR_MALFORMED,
-				"the token is whole, but its CA is no certificate: install the"
-				" hub's version of kedge here");
+				"the token is complete, but its CA certificate cannot be decoded. "
+				"Install the hub's version of kedge on this machine");
 }
 
 static bool is_whole(void *context, struct bytes text)
@@ -124,8 +124,7 @@ enum err token_parse(struct bytes text, struct token *ret_token, char problem[EN
 		e = refuse(text_trim(text), problem);
 	else
 		e = problem_say(problem, ERR_MALFORMED,
-				"the token is torn: characters are missing or"
-				" changed" TOKEN_WORDS);
+				"the token is incomplete or altered" TOKEN_WORDS);
 	secret_fini(&whole);
 	return e;
 }

@@ -69,7 +69,7 @@ static void must_print(const struct token *token)
 	e = token_parse(buffer_bytes(&text), &again, problem);
 	must_be_words(e, problem);
 	if (e) /* whole, but its certificate is none */
-		fuzz_must_say(strstr(problem, "the token is whole"), problem);
+		fuzz_must_say(strstr(problem, "the token is complete"), problem);
 	else
 		fuzz_must(!memcmp(token, &again, sizeof(again)));
 	buffer_fini(&text);

@@ -41,7 +41,7 @@ hub_start --sync-events
 check "a lone hub tells its role" says 'role:' "$kedge" status --data-dir "$work/hub/data"
 # The first address of the hub leads nowhere: the second serves.
 site_invite berlin twin "127.0.0.1:$(free_port)"
-check "a torn token is told from a wrong one" says 'torn' "$kedge" join "$(cut -c1-80 <"$work/berlin.token")" --data-dir "$work/x"
+check "a torn token is told from a wrong one" says 'incomplete' "$kedge" join "$(cut -c1-80 <"$work/berlin.token")" --data-dir "$work/x"
 site_start berlin --sync-events
 check "the site links and both are even" soon is_even berlin
 check_own "the cloud has a Site object that says so" soon site_object_says InSync

@@ -331,11 +331,11 @@ static void test_an_answer_is_not_believed_blindly(void **state)
 	lie = (struct enrol_answer){.certificate = der_of(hub.certificate, &lie_buffers[0])};
 	must_not_believe(&rig, &token, "for another key");
 	lie = (struct enrol_answer){.certificate = BYTES_LITERAL("x")};
-	must_not_believe(&rig, &token, "holds no certificate");
+	must_not_believe(&rig, &token, "the certificate is missing");
 	lie = (struct enrol_answer){.ca = {der_of(foreign.ca, &lie_buffers[1])}, .ca_count = 1};
-	must_not_believe(&rig, &token, "CA that is known here is not in it");
+	must_not_believe(&rig, &token, "CA that this site trusts is missing");
 	lie = (struct enrol_answer){.ca = {BYTES_LITERAL("x")}, .ca_count = 1};
-	must_not_believe(&rig, &token, "is no certificate");
+	must_not_believe(&rig, &token, "a CA certificate is malformed");
 	/* Two CAs, as while a hub changes from one to the other. */
 	lie = (struct enrol_answer){
 		.ca = {der_of(foreign.ca, &lie_buffers[2]), der_of(hub.ca, &lie_buffers[3])},
@@ -366,7 +366,7 @@ static void test_a_folder_that_is_a_site_is_not_joined_twice(void **state)
 	berlin = joined(&rig, "berlin");
 	assert_int_equal(enrol_rig_add(&rig, "paris", &token), ERR_OK);
 	assert_int_equal(enrol_rig_join(&rig, &token, false), ERR_PEER_URL_EXISTS);
-	assert_says(&rig, "is the site berlin already");
+	assert_says(&rig, "already belongs to the site berlin");
 	assert_int_equal(enrol_self_refresh(berlin, &changed, rig.problem), ERR_OK);
 	assert_false(changed);
 	rig.is_cut = true; /* one that fails leaves what was */
@@ -529,7 +529,7 @@ static void test_a_clock_beyond_the_ca_is_named_before_anybody_is_asked(void **s
 	assert_int_equal(enrol_rig_add(&rig, "berlin", &token), ERR_OK);
 	rig.now_s += 7301 * (int64_t)DAY;
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
-	assert_says(&rig, "the clock of this machine says");
+	assert_says(&rig, "this machine's clock shows");
 	assert_int_equal(rig.calls, 0);
 	rig.now_s = 5; /* 1970 is no reason: the hub judges times */
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
@@ -692,7 +692,7 @@ static void test_what_is_asked_for_wrongly_is_said(void **state)
 	invitation.addresses = bad;
 	invitation.address_count = 1;
 	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_MALFORMED);
-	assert_says(&rig, "\"nonsense\" is not an address");
+	assert_says(&rig, "invalid hub address \"nonsense\"");
 	invitation.address_count = 0;
 	invitation.name = "Berlin";
 	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_MALFORMED);
@@ -704,7 +704,7 @@ static void test_what_is_asked_for_wrongly_is_said(void **state)
 	assert_int_equal(text.size, 0);
 	assert_int_equal(enrol_hub_open("/nowhere/at/all", NOW_S, &hub, rig.problem),
 			 ERR_MALFORMED);
-	assert_says(&rig, "there is no folder /nowhere/at/all");
+	assert_says(&rig, "/nowhere/at/all does not exist");
 	enrol_rig_close(&rig);
 }
 
@@ -747,11 +747,11 @@ static void test_damaged_files_are_named_and_kept(void **state)
 	assert_says(&rig, "sites.txt is gone");
 	write_file(rig.hub_dir, "ca.pem", "nonsense\n", "w");
 	assert_int_equal(enrol_hub_open(rig.hub_dir, rig.now_s, &hub, rig.problem), ERR_DAMAGED);
-	assert_says(&rig, "ca.pem does not hold");
+	assert_says(&rig, "ca.pem does not contain");
 	enrol_self_close(self);
 	write_file(rig.site_dir, "site.pem", "nonsense\n", "w");
 	assert_int_equal(enrol_self_open(rig.site_dir, &self, rig.problem), ERR_DAMAGED);
-	assert_says(&rig, "site.pem is damaged");
+	assert_says(&rig, "site.pem is corrupt");
 	enrol_rig_close(&rig);
 }
 

@@ -31,13 +31,13 @@ static void test_names_are_dns_labels(void **state)
 		{"Store", "upper-case"},
 		{"-a", "begins or ends"},
 		{"a-", "begins or ends"},
-		{"a.b", "other characters"},
-		{"a/b", "other characters"},
-		{"a b", "other characters"},
-		{"a_b", "other characters"},
-		{"\xc3\xbc", "other characters"},
-		{"hub", "hub's own"},
-		{"kedge-hub", "hub's own"},
+		{"a.b", "characters other"},
+		{"a/b", "characters other"},
+		{"a b", "characters other"},
+		{"a_b", "characters other"},
+		{"\xc3\xbc", "characters other"},
+		{"hub", "reserved"},
+		{"kedge-hub", "reserved"},
 	};
 
 	(void)state;
@@ -154,14 +154,14 @@ static void test_a_torn_token_is_told_apart(void **state)
 	random_start("a torn token");
 	for (size_t cut = 7; cut < size; cut++) { /* the end is missing */
 		assert_int_equal(token_parse(bytes_of(text, cut), &back, problem), ERR_MALFORMED);
-		assert_non_null(strstr(problem, "torn"));
+		assert_non_null(strstr(problem, "incomplete"));
 	}
 	for (size_t cut = 8; cut < size; cut += 7) { /* something in the middle is */
 		char *hole = NULL;
 
 		assert_true(asprintf(&hole, "%.*s%s", (int)cut, text, text + cut + 1) > 0);
 		assert_int_equal(token_parse(bytes_of_string(hole), &back, problem), ERR_MALFORMED);
-		assert_non_null(strstr(problem, "torn"));
+		assert_non_null(strstr(problem, "incomplete"));
 		free(hole);
 	}
 	for (int i = 0; i < 500; i++) { /* one character is another; not in the last one's rest */
@@ -170,7 +170,7 @@ static void test_a_torn_token_is_told_apart(void **state)
 
 		text[at] = before == 'A' ? 'B' : 'A';
 		assert_int_equal(token_parse(bytes_of_string(text), &back, problem), ERR_MALFORMED);
-		assert_non_null(strstr(problem, "torn"));
+		assert_non_null(strstr(problem, "incomplete"));
 		text[at] = before;
 	}
 	free(text);
@@ -182,8 +182,12 @@ static void test_what_is_no_token_is_said_to_be_none(void **state)
 		const char *text;
 		const char *words;
 	} cases[] = {
-		{"", "no token"},	   {" \n", "no token"},	     {"hello", "begins with"},
-		{"kedge1", "begins with"}, {"kedge2.abcd", "newer"}, {"kedge1.a%b", "torn"},
+		{"", "empty"},
+		{" \n", "empty"},
+		{"hello", "begin with"},
+		{"kedge1", "begin with"},
+		{"kedge2.abcd", "newer"},
+		{"kedge1.a%b", "incomplete"},
 	};
 	char problem[ENROL_PROBLEM_BYTES], *big = calloc(1, ENROL_TOKEN_BYTES_MAX + 10);
 	struct token back;

@@ -123,7 +123,8 @@ static void test_the_cause_is_said(void **state)
 	look(&fixture);
 	assert_string_equal(renewal_say(&fixture.renewal, 1000, 2000), "h:1: offline");
 	said = renewal_say(&fixture.renewal, 1700000001, 1700000000);
-	assert_non_null(strstr(said, "h:1: offline; this site's certificate ended at 2023-11-14"));
+	assert_non_null(
+		strstr(said, "h:1: offline; this site's certificate expired at 2023-11-14"));
 	fixture.seen.words = said; /* as the daemon keeps it */
 	look(&fixture);
 	assert_string_equal(fixture.renewal.words, "h:1: offline");
