@@ -11,6 +11,7 @@ PATH=$PATH:/usr/sbin
 need_tool haproxy haproxy
 need_tool tinyproxy tinyproxy-bin
 need_tool jq jq
+need_tool python3 python3
 old=${2:+$(realpath "$2")}
 cd "$work" || exit 1
 unset HTTPS_PROXY https_proxy http_proxy grpc_proxy NO_PROXY no_proxy
@@ -115,6 +116,21 @@ move oslo "localhost:$version1"
 serve oslo
 ok "the hub takes the address from a PROXY header of version 1" until_true 30 hub_sees oslo 192.0.2.7
 end oslo
+
+split_header_works() {
+	python3 - "$link" <<'EOF'
+import socket, ssl, sys, time
+plain = socket.create_connection(("127.0.0.1", int(sys.argv[1])), 30, ("127.0.0.3", 0))
+plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+for part in (b"PRO", b"XY TCP4 192.0.2.1 192.0.2.2 1 2\r", b"\n"):
+    plain.sendall(part)
+    time.sleep(0.1)
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+context.wrap_socket(plain).close()
+EOF
+}
+ok "the hub accepts a PROXY header that arrives in parts" split_header_works
 
 # --- an HTTP proxy that requires a password ----------------------------------------------------------------------
 

@@ -2,6 +2,7 @@
 #include "sync/link/route.h"
 
 #include "shim/base/redact.h"
+#include "shim/program/join_proxy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -58,6 +59,24 @@ static void test_the_option_overrides_the_environment(void **state)
 	proxy_configure("http://option:8080", NULL);
 	assert_string_equal(proxy_for("hub:1"), "option:8080");
 	assert_string_equal(route.proxy.credentials, "");
+}
+
+static void test_a_join_uses_the_proxy_of_the_configuration_file(void **state)
+{
+	char path[] = "/tmp/kedge-route-XXXXXX", problem[ENROL_PROBLEM_BYTES];
+	int fd = mkstemp(path);
+
+	(void)state;
+	assert_true(dprintf(fd, "sync-proxy: http://file:1\n") > 0);
+	close(fd);
+	unsetenv("ETCD_SYNC_PROXY");
+	assert_true(join_proxy_configure(NULL, NULL, path, problem));
+	assert_string_equal(proxy_for("hub:1"), "file:1");
+	assert_true(join_proxy_configure("flag:2", NULL, path, problem));
+	assert_string_equal(proxy_for("hub:1"), "flag:2");
+	unlink(path);
+	assert_true(join_proxy_configure(NULL, NULL, path, problem));
+	assert_string_equal(proxy_for("hub:1"), "");
 }
 
 static void test_no_proxy_matches_domains_subnets_and_ports(void **state)
@@ -136,6 +155,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_the_server_name_is_the_host_name, clear_settings),
 		cmocka_unit_test_setup(test_the_option_overrides_the_environment, clear_settings),
+		cmocka_unit_test_setup(test_a_join_uses_the_proxy_of_the_configuration_file,
+				       clear_settings),
 		cmocka_unit_test_setup(test_no_proxy_matches_domains_subnets_and_ports,
 				       clear_settings),
 		cmocka_unit_test_setup(test_an_invalid_url_fails_without_showing_the_password,
