@@ -12,7 +12,6 @@
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
 
-#define ANSWER_NO_SUCH_SITE "there is no such site. Run `kedge site list` to see the sites"
 
 struct answer_to {
 	struct control_call *call;
