@@ -47,6 +47,14 @@ listen-admin-urls: http://127.0.0.1:2391
 #sync-rules: /etc/kedge/rules.yaml
 #sync-bandwidth-bytes: 1000000
 
+# At a site: the HTTP proxy for connections to the hub. Without this key, HTTPS_PROXY and NO_PROXY apply; the value
+# none ignores them. The credentials file contains one line, USER:PASSWORD.
+#sync-proxy: http://proxy.example.com:3128
+#sync-proxy-credentials-file: /etc/kedge/proxy-credentials
+
+# At a hub: the load balancers that may pass on the addresses of sites with the PROXY protocol.
+#sync-proxy-protocol-from: 10.0.0.0/8
+
 # Audit entries, such as joins and approvals, go to the server log unless audit-log-path is set.
 # audit-writes also records which client wrote or deleted each key.
 #audit-log-path: /var/log/kedge/audit.log

@@ -56,6 +56,7 @@ part pair tests/partition/pair.sh
 part hubs tests/hub/hubs.sh 25 6 11
 part hub_large tests/hub/large.sh
 part hub_cover tests/hub/cover.sh
+part routes tests/hub/routes.sh
 part observe tests/observe/run.sh
 part text tests/observe/text.sh
 part gates tests/partition/gates.sh

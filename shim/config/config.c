@@ -4,6 +4,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/limits.h"
+#include "shim/base/redact.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -281,6 +282,8 @@ void config_text(const struct config *config, enum config_option option, char *t
 	switch (config_options[option].kind) {
 	case STRING:
 		snprintf(text, text_bytes, "%s", *(char *const *)field);
+		if (option == CONFIG_sync_proxy)
+			text[redact_url(text, strlen(text))] = 0;
 		break;
 	case BOOL:
 		snprintf(text, text_bytes, "%s", *(const bool *)field ? "true" : "false");

@@ -7,7 +7,9 @@
 #include "shim/config/feature_gates.h"
 #include "shim/config/retention.h"
 #include "shim/config/url_list.h"
+#include "shim/net/subnet.h"
 #include "shim/net/url.h"
+#include "sync/link/proxy.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -239,6 +241,19 @@ static void check_data_dir(const struct config *config, struct findings *finding
 			 config->data_dir);
 }
 
+static void check_proxies(const struct config *config, struct findings *findings)
+{
+	const char *fault = proxy_check_option(config->sync_proxy);
+
+	if (fault)
+		complain(config, CONFIG_sync_proxy, findings, "use http://HOST:PORT or none", "%s",
+			 fault);
+	if (!subnet_list_is_valid(config->sync_proxy_protocol_from))
+		complain(config, CONFIG_sync_proxy_protocol_from, findings,
+			 "use a list such as 10.0.0.0/8,192.0.2.7",
+			 "the value is not a list of IP addresses and subnets");
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 void config_check(const struct config *config, struct findings *findings)
@@ -280,4 +295,5 @@ void config_check(const struct config *config, struct findings *findings)
 	check_url_count(config, CONFIG_initial_advertise_peer_urls,
 			config->initial_advertise_peer_urls, findings);
 	check_data_dir(config, findings);
+	check_proxies(config, findings);
 }

@@ -113,6 +113,12 @@
 	X("sync-listen", sync_listen, STRING, "",                                                  \
 	  "host:port on which to accept sites, which makes this server a hub. Invite sites with"   \
 	  " `kedge site add NAME`.")                                                               \
+	X("sync-proxy-protocol-from", sync_proxy_protocol_from, STRING, "",                        \
+	  "Addresses or subnets of load balancers that may send the PROXY protocol to a hub.")     \
+	X("sync-proxy", sync_proxy, STRING, "",                                                    \
+	  "HTTP proxy for connections to the hub: http://HOST:PORT or none; default HTTPS_PROXY.") \
+	X("sync-proxy-credentials-file", sync_proxy_credentials_file, STRING, "",                  \
+	  "File that contains USER:PASSWORD for the HTTP proxy.")                                  \
 	X("sync-etcd", sync_etcd, STRING, "",                                                      \
 	  "Endpoints of an etcd cluster in which this hub stores its sites. Several hubs can"      \
 	  " share the cluster.")                                                                   \

@@ -7,6 +7,7 @@
 #include "shim/doctor/doctor.h"
 
 #include "shim/base/limits.h"
+#include "shim/base/redact.h"
 #include "shim/config/url_list.h"
 #include "shim/net/url.h"
 
@@ -101,6 +102,9 @@ static bool add_commands(const struct doctor *doctor, gzFile archive)
 		result = bounded_command(PART_TIMEOUT_S, words, &text);
 		if (result)
 			buffer_append_format(&text, "(%s: status %d)\n", words[0], result);
+		if (text.size) /* The unit's environment may hold a proxy password. */
+			text.size = redact_proxy_settings((char *)text.data + BUFFER_HEADROOM,
+							  text.size);
 		ok = add(archive, commands[i].name, &text);
 	}
 	return ok;

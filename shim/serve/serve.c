@@ -24,6 +24,7 @@
 #include "shim/serve/paired.h"
 #include "shim/serve/reunited.h"
 #include "shim/serve/shared.h"
+#include "sync/link/proxy.h"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -265,6 +266,8 @@ int serve_main(int arg_count, char **args)
 		configure_log(&program->config);
 		if (program->config.run_as_owner)
 			owner_become(program->config.data_dir);
+		proxy_configure(program->config.sync_proxy,
+				program->config.sync_proxy_credentials_file);
 		tune_malloc();
 		block_signals(&signals);
 		log_writer_start();

@@ -53,6 +53,7 @@ static bool open_sync(struct program *program)
 		.data_dir = config->data_dir,
 		.database = database,
 		.listen = config->sync_listen,
+		.proxy_protocol_from = config->sync_proxy_protocol_from,
 		.rules_file = config->sync_rules,
 		.compare_every_ms = config->sync_compare_ns / NS_PER_MS,
 		.bytes_per_second = config->sync_bandwidth_bytes,

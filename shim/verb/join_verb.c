@@ -6,6 +6,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/program/join_proxy.h"
 #include "shim/verb/paste.h"
 #include "sync/daemon/join_call.h"
 
@@ -105,6 +106,10 @@ int join_run(const struct invocation *call)
 					" hub to get one.");
 	if (!call->argument)
 		return move(call, &hubs);
+	if (!join_proxy_configure(invocation_text(call, "--sync-proxy"),
+				  invocation_text(call, "--sync-proxy-credentials-file"),
+				  SERVICE_CONFIG_FILE, problem))
+		return verb_cannot(problem, "join the hub");
 	e = token_parse(paste_read(call->argument, "kedge site add", is_whole), &token, problem);
 	if (!e)
 		e = take_hubs(&hubs, &token, problem);
@@ -112,5 +117,9 @@ int join_run(const struct invocation *call)
 		e = enrol_join(&options, &token, problem);
 		leave_entry(&options, &token, e ? problem : NULL);
 	}
-	return e ? verb_cannot(problem, "join the hub") : report_joined(call, token.name);
+	if (e)
+		return verb_cannot(problem, "join the hub");
+	if (join_proxy_reminder(token.addresses[0], problem))
+		plain_line(stderr, "%s", problem);
+	return report_joined(call, token.name);
 }

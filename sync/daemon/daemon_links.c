@@ -125,6 +125,7 @@ enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM
 	struct links_config config = {
 		.loop = daemon->loop,
 		.listen = daemon->is_hub ? daemon->options.listen : NULL,
+		.proxy_protocol_from = daemon->options.proxy_protocol_from,
 		.hubs = hubs,
 		.hub_count = daemon->is_hub ? 0 : daemon->identity.hub_count,
 		.bytes_per_second = daemon->options.bytes_per_second,

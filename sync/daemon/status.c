@@ -194,6 +194,10 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 			   daemon->hub_state[0]		? daemon->hub_state
 			   : links_count(daemon->links) ? "linked"
 							: "dialling");
+		if (!links_count(daemon->links) && links_failed_step(daemon->links))
+			out_format(out, "failed-step", "%s", links_failed_step(daemon->links));
+		if (links_proxy(daemon->links))
+			out_format(out, "proxy", "%s", links_proxy(daemon->links));
 		if (daemon->registry.prefix[0])
 			out_format(out, "etcd-prefix", "%s", daemon->registry.prefix);
 		if (daemon->registry.why[0])

@@ -89,6 +89,9 @@ CASES = [
     *values("host-whitelist", ["a,b", ""], []),
     *values("cors", ["http://a", ""], []),
     *values("sync-listen", ["127.0.0.1:{c}"], ["{c}", "localhost:{a}", NOT_LOCAL + ":{c}", "127.0.0.1,x..y:{c}"]),
+    *values("sync-proxy", ["http://127.0.0.1:{b}", "none"], ["socks5://127.0.0.1:{b}", "http://u:p@127.0.0.1:{b}"]),
+    *values("sync-proxy-credentials-file", ["file", "missing"], []),  # read at each connection, not at the start
+    *values("sync-proxy-protocol-from", ["10.0.0.0/8,::1"], ["localhost", "10.0.0.0/33"], HUB),
     *values("sync-rules", ["{pki}/rules.yaml"], BAD_FILES, HUB),
     *values("sync-ca", ["hub/sync/ca.pem"], BAD_FILES + ["{pki}/a.crt"], HUB),
     *values("sync-ca", ["hub/sync/ca.pem"], ["{pki}/a.pem"], HUB + "--data-dir=hub "),

@@ -370,7 +370,7 @@ ok "a hub starts" start "$work/hub2" --sync-listen "$sync"
 "$kedge" site add berlin --data-dir "$work/hub2" --address "$sync" >"$work/token" 2>"$work/second"
 join "$(sed 's/.$//' "$work/token")" --data-dir "$work/site"
 ok "a torn token is refused" [ $? = 1 ]
-ok "and called torn" says 'torn' "$work/second"
+ok "and called incomplete" says 'incomplete' "$work/second"
 join - --data-dir "$work/site" <"$work/token"
 ok "join" [ $? = 0 ]
 ok "makes a site" says '^site: berlin' "$work/site/sync/site.pem"
@@ -389,7 +389,7 @@ ok "--output takes its value as the other flags do" says '^{"hub":"hub.example.c
 join --hub hub.example.com --data-dir "$work/site"
 ok "an address needs a port" says 'host:port' "$work/second"
 join --hub hub.example.com:2390 --data-dir "$work/hub2"
-ok "only a site has a hub" says 'is no site yet' "$work/second"
+ok "only a site has a hub" says 'has not joined a hub' "$work/second"
 join "$(cat "$work/token")" --data-dir "$work/thief"
 ok "a token serves one site" [ $? = 1 ]
 ok "and the second is told" says 'was used already' "$work/second"
