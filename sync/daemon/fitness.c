@@ -14,9 +14,12 @@
 static enum status check_version(const struct etcd_client *client, const struct etcd_health *health,
 				 char *problem)
 {
+	if (health->is_restricted) /* no release before 3.5 restricts Maintenance.Status */
+		return STATUS_OK;
 	if (health->major > MAJOR_MIN || (health->major == MAJOR_MIN && health->minor >= MINOR_MIN))
 		return STATUS_OK;
-	schema_problem(problem, ERR_MALFORMED, "%s is an etcd %s: a hub needs %d.%d or newer",
+	schema_problem(problem, ERR_MALFORMED,
+		       "cannot use etcd at %s: its version is %s. A hub needs %d.%d or newer",
 		       etcd_client_name(client), health->version, MAJOR_MIN, MINOR_MIN);
 	return STATUS_FAILED_PRECONDITION;
 }
@@ -28,8 +31,8 @@ static enum status check_leader(const struct etcd_client *client, const struct e
 	if (health->has_leader)
 		return STATUS_OK;
 	schema_problem(problem, ERR_AGAIN,
-		       "%s has no leader: more than half of the etcd's members must run and reach"
-		       " each other",
+		       "cannot use etcd at %s: it has no leader. A majority of the etcd members "
+		       "must be running and able to reach each other",
 		       etcd_client_name(client));
 	return STATUS_UNAVAILABLE;
 }
@@ -99,12 +102,14 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, c
 	bool is_ours = false;
 
 	if (status == STATUS_OK && !list_ours(hub, found.value, &all, &is_ours)) {
-		schema_problem(problem, ERR_NOMEM, "the hub's CA cannot be compared");
+		schema_problem(problem, ERR_NOMEM,
+			       "cannot compare the hub's CA with the CAs recorded in etcd: the CA "
+			       "is unreadable or memory is exhausted");
 		status = STATUS_RESOURCE_EXHAUSTED;
 	} else if (status == STATUS_OK && found.mod_revision && !is_ours) {
 		schema_problem(problem, ERR_MALFORMED,
-			       "%s has the sites of hubs with another CA: give this one theirs with"
-			       " --sync-ca, or an etcd of its own",
+			       "cannot use etcd at %s: it holds the sites of hubs with another CA. "
+			       "Pass their CA with --sync-ca, or use a separate etcd",
 			       etcd_client_name(client));
 		status = STATUS_FAILED_PRECONDITION;
 	} else if (status == STATUS_OK && !bytes_equal(buffer_bytes(&all), found.value)) {

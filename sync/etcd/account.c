@@ -3,6 +3,7 @@
 
 #include "api/proto/rpc.pb-c.h"
 #include "sync/etcd/internal.h"
+#include "sync/etcd/refusal.h"
 
 #include <openssl/crypto.h>
 #include <stdlib.h>
@@ -45,8 +46,9 @@ static enum status authenticate(struct etcd_client *client, char *name, char *pa
 	status = client_ask_once(client, "/etcdserverpb.Auth/Authenticate", packed, problem);
 	grpc_byte_buffer_destroy(packed);
 	if (status != STATUS_OK)
-		return strstr(problem, "authentication is not enabled") ? keep(client, "", problem)
-									: status;
+		return etcd_refusal_of(status, problem) == ETCD_HAS_NO_USERS
+			       ? keep(client, "", problem)
+			       : status;
 	answer = client_answer(client);
 	response = etcdserverpb__authenticate_response__unpack(NULL, answer.size, answer.data);
 	if (!response)
@@ -80,10 +82,7 @@ enum status account_log_in(struct etcd_client *client, char problem[STORE_PROBLE
 
 bool account_is_over(struct etcd_client *client, enum status status, const char *problem)
 {
-	if (status == STATUS_OK || !client->access.user ||
-	    (!strstr(problem, "invalid auth token") &&
-	     !strstr(problem, "revision of auth store is old") &&
-	     !strstr(problem, "user name is empty")))
+	if (!client->access.user || etcd_refusal_of(status, problem) != ETCD_NEEDS_LOGIN)
 		return false;
 	account_forget(client);
 	return true;

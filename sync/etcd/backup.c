@@ -55,7 +55,8 @@ static enum status piece_take(struct etcd_client *client, struct bytes message,
 		if (field.number == 3 && field.type == FIELD_BYTES)
 			e = taker->piece(taker->context, field.bytes);
 		if (e) {
-			schema_problem(problem, e, "its snapshot cannot be kept: %s", err_text(e));
+			schema_problem(problem, e, "cannot store the etcd snapshot: %s",
+				       err_text(e));
 			return STATUS_RESOURCE_EXHAUSTED;
 		}
 	}

@@ -7,12 +7,14 @@
 #include "shim/store/schema.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
+#include "sync/etcd/refusal.h"
 #include "sync/etcd/words.h"
 
 #include <grpc/byte_buffer.h>
 #include <grpc/support/alloc.h>
 #include <grpc/support/log.h>
 #include <grpc/support/time.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 #define PING_AFTER_MS 20000 /* etcd closes a connection that pings more than once in 5 s */
@@ -22,14 +24,21 @@
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-void etcd_client_allow_tls12(void)
+/* sync/link disables TLS 1.2 with this variable, but etcd up to 3.5.7 supports nothing newer.  gRPC
+ * reads the variable once, before its first TLS connection.  Replacing the value of an existing
+ * variable does not disturb threads that read the environment. */
+static void allow_tls12(void)
 {
-	unsetenv("GRPC_SSL_CIPHER_SUITES");
+	setenv("GRPC_SSL_CIPHER_SUITES",
+	       "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384:"
+	       "ECDHE-ECDSA-CHACHA20-POLY1305:ECDHE-RSA-AES128-GCM-SHA256:"
+	       "ECDHE-RSA-AES256-GCM-SHA384:ECDHE-RSA-CHACHA20-POLY1305",
+	       1);
 }
 
 static void on_line(gpr_log_func_args *line)
 {
-	log_line(LOG_DEBUG, line->file, line->line, "gRPC says",
+	log_line(LOG_DEBUG, line->file, line->line, "gRPC log message",
 		 (const struct log_field[]){LOG_STRING("text", line->message), {.name = NULL}});
 }
 
@@ -44,6 +53,7 @@ static bool wants_tls(const struct etcd_client *client)
 enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **ret_client,
 			 char problem[STORE_PROBLEM_BYTES])
 {
+	static pthread_once_t tls12_once = PTHREAD_ONCE_INIT;
 	struct etcd_client *client = calloc(1, sizeof(*client));
 	bool has_files = access->ca_file || access->certificate_file || access->key_file;
 	enum err e;
@@ -55,8 +65,10 @@ enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **
 	grpc_init();
 	e = endpoints_parse(access->endpoints, has_files, client->endpoints, &client->count,
 			    problem);
-	if (!e && wants_tls(client))
+	if (!e && wants_tls(client)) {
+		pthread_once(&tls12_once, allow_tls12);
 		e = etcd_credentials(access, &client->files, &client->credentials, problem);
+	}
 	if (e) {
 		etcd_client_free(client);
 		return e;
@@ -182,7 +194,9 @@ enum status client_end(struct etcd_client *client, struct client_call *call, cha
 	if (status == STATUS_OK && !client_keep(client, &call->out))
 		status = STATUS_INTERNAL;
 	if (status != STATUS_OK)
-		client_say_end(client, &call->out, status, "(nothing)", problem);
+		client_say_end(client, &call->out, status, "(no error text)", problem);
+	if (status != STATUS_OK && etcd_refusal_of(status, problem) == ETCD_LEARNER)
+		status = STATUS_UNAVAILABLE; /* so that the next endpoint is tried */
 	if (call->token_count)
 		grpc_slice_unref(call->token.value);
 	outcall_fini(&call->out);
@@ -303,8 +317,8 @@ struct bytes client_answer(const struct etcd_client *client)
 enum status client_not_understood(const struct etcd_client *client, char *problem)
 {
 	schema_problem(problem, ERR_MALFORMED,
-		       "%s gave an answer that is not etcd's: is that the"
-		       " address of an etcd?",
+		       "cannot decode the response from %s. Check that the address belongs to an "
+		       "etcd server",
 		       etcd_client_name(client));
 	return STATUS_INTERNAL;
 }

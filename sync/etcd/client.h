@@ -36,7 +36,9 @@ struct etcd_access {
 struct etcd_client;
 
 /* Certificates are looked at here, for gRPC does not say what is wrong with them.  Files that
- * change later are read again when an endpoint does not answer. */
+ * change later are read again when an endpoint does not answer.
+ * A client with a TLS endpoint enables TLS 1.2 for all of gRPC in this process, so a process that
+ * dials a hub must not create one. */
 enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **ret_client,
 			 char problem[STORE_PROBLEM_BYTES]);
 void etcd_client_free(struct etcd_client *client);
@@ -53,10 +55,6 @@ void etcd_client_be_patient(struct etcd_client *client, const struct etcd_patien
 
 /* The endpoint that answered last. */
 const char *etcd_client_name(const struct etcd_client *client);
-
-/* For programs without links to other sites, before they have threads: links allow TLS 1.3 alone,
- * and etcds before 3.5 may know none. */
-void etcd_client_allow_tls12(void);
 
 enum status etcd_call(struct etcd_client *client, const char *method,
 		      const ProtobufCMessage *request, struct bytes *ret_answer,

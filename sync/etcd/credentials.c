@@ -46,7 +46,7 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 	size = fd < 0 ? -1 : read_up_to(fd, text, ETCD_PEM_BYTES_MAX);
 	if (size < 0)
 		schema_problem(problem, ERR_MALFORMED,
-			       "%s %s cannot be read (%s): check its name, owner and mode", flag,
+			       "cannot read %s %s: %s. Check the file's name, owner and mode", flag,
 			       path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
@@ -61,8 +61,8 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 static enum err no_certificate(const char *flag, const char *path, char *problem)
 {
 	return schema_problem(problem, ERR_MALFORMED,
-			      "%s %s holds no certificate: name a file that begins with"
-			      " -----BEGIN CERTIFICATE-----",
+			      "%s %s contains no certificate. Give a file that begins with "
+			      "-----BEGIN CERTIFICATE-----",
 			      flag, path);
 }
 
@@ -82,17 +82,17 @@ static enum err texts_check(const struct etcd_access *access, const struct link_
 		e = no_certificate("--cert", access->certificate_file, problem);
 	else if (!texts->certificate != !texts->key)
 		e = schema_problem(problem, ERR_MALFORMED,
-				   "--cert and --key belong together: name both, or none");
+				   "--cert and --key must be given together");
 	else if (texts->key && !key)
 		e = schema_problem(problem, ERR_MALFORMED,
-				   "--key %s holds no private key, or one with a password: name"
-				   " the key of --cert",
+				   "--key %s contains no private key, or an encrypted one. Give "
+				   "the unencrypted key of --cert",
 				   access->key_file);
 	else if (key && !certificate_is_of_key(own, key))
-		e = schema_problem(problem, ERR_MALFORMED,
-				   "--key %s is not the key of --cert %s: name the two that were"
-				   " made together",
-				   access->key_file, access->certificate_file);
+		e = schema_problem(
+			problem, ERR_MALFORMED,
+			"--key %s is not the key of --cert %s. Give a matching certificate and key",
+			access->key_file, access->certificate_file);
 	else
 		*ret_until_s = own ? certificate_until_s(own) : 0;
 	X509_free(ca);
@@ -167,7 +167,7 @@ void credentials_words(const struct etcd_client *client, enum status status,
 		return;
 	strftime(date, sizeof(date), "%F %T UTC", gmtime_r(&ended, &tm));
 	schema_problem(problem, ERR_MALFORMED,
-		       "%s does not answer: the certificate %.200s ended at %s; put a new one in"
-		       " its place, which is read by itself",
+		       "cannot reach etcd at %s: the client certificate %.200s expired at %s. "
+		       "Replace the file; kedge reloads it automatically",
 		       etcd_client_name(client), client->access.certificate_file, date);
 }

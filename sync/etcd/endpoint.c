@@ -67,7 +67,7 @@ static enum err parse_one(struct endpoint *endpoint, bool has_files, char *probl
 	endpoint->is_secure = scheme ? scheme->is_secure : has_files;
 	if (!*place || (!scheme && strstr(place, "://")))
 		return schema_problem(problem, ERR_MALFORMED,
-				      "endpoint \"%s\" names no etcd: " FORM, endpoint->name);
+				      "endpoint \"%s\" has no address: " FORM, endpoint->name);
 	if (!(scheme && scheme->is_unix) && !has_port(place))
 		return schema_problem(problem, ERR_MALFORMED,
 				      "endpoint \"%s\" does not end in a port: " FORM,
@@ -75,8 +75,8 @@ static enum err parse_one(struct endpoint *endpoint, bool has_files, char *probl
 	if (scheme && !scheme->is_secure && has_files)
 		return schema_problem(
 			problem, ERR_MALFORMED,
-			"endpoint \"%s\" has no TLS, but certificates are given: write"
-			" https://, or leave them out",
+			"endpoint \"%s\" does not use TLS, but certificates are given."
+			" Use https://, or omit the certificates",
 			endpoint->name);
 	snprintf(endpoint->target, sizeof(endpoint->target), "%s%.*s", scheme ? scheme->target : "",
 		 (int)(ETCD_ENDPOINT_BYTES - sizeof("unix:")), place);
@@ -99,11 +99,12 @@ enum err endpoints_parse(const char *text, bool has_files,
 			size--;
 		if (count == ETCD_ENDPOINTS_MAX)
 			return schema_problem(problem, ERR_MALFORMED,
-					      "more than %d endpoints: name some of them",
+					      "too many endpoints: give at most %d",
 					      ETCD_ENDPOINTS_MAX);
 		if (size >= ETCD_ENDPOINT_BYTES - sizeof("unix:"))
 			return schema_problem(problem, ERR_MALFORMED,
-					      "an endpoint of %zu characters: " FORM, size);
+					      "an endpoint of %zu characters is too long: " FORM,
+					      size);
 		snprintf(ret_endpoints[count].name, ETCD_ENDPOINT_BYTES, "%.*s", (int)size, text);
 		e = parse_one(&ret_endpoints[count++], has_files, problem);
 		if (!text[rest])

@@ -8,7 +8,9 @@
 #include "sync/etcd/client.h"
 
 struct etcd_health {
-	char version[32]; /* "3.5.21" */
+	char version[32]; /* "3.5.21"; "unknown" if is_restricted */
+	/* Only root may call Maintenance.Status, so the version and the sizes are not known. */
+	bool is_restricted;
 	int major, minor;
 	bool has_leader;
 	bool is_full; /* it takes no writes until somebody makes room and disarms the alarm */

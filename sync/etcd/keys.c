@@ -30,10 +30,11 @@ static bool set_range(struct range_op *op, const char *prefix, uint8_t **ret_end
 static enum err failed(enum status status, int64_t revision, char *problem)
 {
 	if (status == STATUS_OUT_OF_RANGE)
-		return schema_problem(problem, ERR_COMPACTED,
-				      "the etcd compacted revision %lld while it was read: stop the"
-				      " apiservers and begin again, or import a snapshot",
-				      (long long)revision);
+		return schema_problem(
+			problem, ERR_COMPACTED,
+			"etcd compacted revision %lld while kedge was reading it. For an import, "
+			"stop the apiservers and start again, or import a snapshot",
+			(long long)revision);
 	return status == STATUS_UNAVAILABLE ? ERR_STOPPED : ERR_MALFORMED;
 }
 

@@ -107,7 +107,7 @@ enum status etcd_lease_renew(struct etcd_client *client, int64_t id,
 	ttl = response->ttl;
 	etcdserverpb__lease_keep_alive_response__free_unpacked(response, NULL);
 	if (ttl <= 0)
-		schema_problem(problem, ERR_LEASE_NOT_FOUND, "the lease has ended");
+		schema_problem(problem, ERR_LEASE_NOT_FOUND, "the lease has expired");
 	return ttl > 0 ? STATUS_OK : STATUS_NOT_FOUND;
 }
 

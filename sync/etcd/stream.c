@@ -71,7 +71,8 @@ static enum status end_read(struct etcd_stream *stream, char *problem)
 		await(stream, &stream->at_end);
 	stream->has_ended = true;
 	status = (enum status)stream->out.status;
-	client_say_end(stream->client, &stream->out, status, "it ended the stream", problem);
+	client_say_end(stream->client, &stream->out, status, "the server closed the stream",
+		       problem);
 	return status == STATUS_OK ? STATUS_UNAVAILABLE : status;
 }
 

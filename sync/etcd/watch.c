@@ -168,7 +168,7 @@ static void follow(struct etcd_watch *watch, struct etcd_stream *stream)
 		if (answer.told.compacted)
 			return;
 		status = STATUS_UNAVAILABLE;
-		schema_problem(problem, ERR_AGAIN, "%s ended the watch: %.*s",
+		schema_problem(problem, ERR_AGAIN, "etcd at %s canceled the watch: %.*s",
 			       etcd_client_name(watch->client),
 			       answer.reason.size < 255 ? (int)answer.reason.size : 255,
 			       (const char *)answer.reason.data);
@@ -314,7 +314,7 @@ enum err etcd_watch_start(const struct etcd_watch_config *config, struct etcd_wa
 	if (!e)
 		etcd_client_be_patient(watch->client, &patience);
 	if (!e && pthread_create(&watch->thread, NULL, run, watch))
-		e = schema_problem(problem, fault(ERR_NOMEM, "a thread"), "no thread can be made");
+		e = schema_problem(problem, fault(ERR_NOMEM, "a thread"), "cannot create a thread");
 	if (e) {
 		etcd_client_free(watch->client);
 		pthread_cond_destroy(&watch->stopped);

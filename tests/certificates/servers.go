@@ -52,7 +52,7 @@ func servers() (list []server, trusted []certificate) {
 	show("that says nothing of its use", true, issue(root, leaf()))
 	show("for keyEncipherment alone", true, issue(root, leaf(keyUsage(keyEncipherment))))
 	show("for any use", true, issue(root, leaf(usages(anyUsage))))
-	stricter("is it made for servers")
+	stricter("it is a server certificate")
 	show("for clients alone", false, issue(root, leaf(usages(clientAuth))))
 	show("with an RSA key of 1024 bits", true,
 		issue(root, spec{name: "server", key: must(rsa.GenerateKey(rand.Reader, 1024)), says: leaf().says}))
@@ -63,7 +63,7 @@ func servers() (list []server, trusted []certificate) {
 	show("with its address as its common name alone", false, issue(root, spec{name: "127.0.0.1"}))
 	show("of the first of two authorities with one name", true, issue(first, leaf()))
 	show("of the second of two authorities with one name", true, issue(second, leaf()))
-	stricter("--cacert has several of one name")
+	stricter("several CAs with the same name")
 	show("of the second one, which is given alone", true, issue(second, leaf()))
 	list[len(list)-1].pool = []certificate{*second}
 	show("of an authority in between that is trusted without its root", true, issue(alone, leaf()))

@@ -95,7 +95,7 @@ echo $! >"$work/older.pid"
 disown
 before=$(etcdctl get --prefix /sites --keys-only | md5sum)
 etcd_port=$old_port hub_start late --sync-ca "$work/hub/sync/ca.pem"
-check "an etcd that is too old is named" says late "is an etcd 3.4.*: a hub needs 3.5 or newer"
+check "an etcd that is too old is named" says late "version is 3.4.* needs 3.5 or newer"
 check "and nothing is written there" test "$before" = "$(etcdctl get --prefix /sites --keys-only | md5sum)"
 end_process "$work/late.pid" TERM
 end_process "$work/older.pid" TERM
@@ -162,7 +162,7 @@ certificate hub 20200101000000Z 20210101000000Z 'extendedKeyUsage=clientAuth'
 scheme=https
 etcd_start --cert-file "$work/etcd.crt" --key-file "$work/etcd.key" --trusted-ca-file "$work/ca.crt" --client-cert-auth
 hub_start hub --sync-etcd-cacert "$work/ca.crt" --sync-etcd-cert "$work/hub.crt" --sync-etcd-key "$work/hub.key"
-check "a certificate that has ended is named" says hub 'ended at 2021-01-01'
+check "a certificate that has ended is named" says hub 'expired at 2021-01-01'
 certificate hub 20200101000000Z 20990101000000Z 'extendedKeyUsage=clientAuth'
 check "the new one is read by itself" is_good hub
 end_process "$work/hub.pid" TERM
