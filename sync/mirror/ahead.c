@@ -7,9 +7,7 @@
  * asked for all of it before. */
 #include "sync/mirror/commit.h"
 
-#define OWN_OPS 2 /* of each commit: the head, the watermark */
-
-static enum err put_ahead(struct commit *commit, const struct kv *puts, size_t count)
+enum err ahead_put(struct commit *commit, const struct kv *puts, size_t count)
 {
 	struct mirror *mirror = commit->mirror;
 	char head[PLACE_HEAD_BYTES + 1];
@@ -40,7 +38,7 @@ static enum err send_copy(struct commit *commit, struct change *change)
 	if (!e)
 		e = key_copy_encode(change->shown.value, &commit->arena, &put.value);
 	if (!e)
-		e = put_ahead(commit, &put, 1);
+		e = ahead_put(commit, &put, 1);
 	if (e != ERR_REQUEST_TOO_LARGE)
 		return e;
 	change->copy = 0; /* the value alone may fit */
@@ -93,11 +91,11 @@ static enum err send_journal(struct commit *commit)
 	for (size_t i = commit->part.state; !e && i < commit->part.state_end; i++) {
 		const struct group_state *state = &commit->group->states[i];
 
-		if (!content_is_journal(commit, state))
+		if (!content_may_go_ahead(commit, state))
 			continue;
 		bytes += state->value.size;
-		if (count == TXN_OPS_MAX || (count && bytes > PLACE_COPY_BYTES_MAX)) {
-			e = put_ahead(commit, puts, count);
+		if (count == TXN_OPS_MAX || (count && bytes > PIECE_BYTES_MAX)) {
+			e = ahead_put(commit, puts, count);
 			count = 0;
 			bytes = state->value.size;
 		}
@@ -105,12 +103,14 @@ static enum err send_journal(struct commit *commit)
 		if (!e)
 			e = content_record_name(commit, state->name, &puts[count++].key);
 	}
-	return e || !count ? e : put_ahead(commit, puts, count);
+	return e || !count ? e : ahead_put(commit, puts, count);
 }
 
 enum err ahead_send(struct commit *commit)
 {
 	enum err e = send_copies(commit);
 
-	return e || has_room(commit) ? e : send_journal(commit);
+	if (e || (has_room(commit) && !commit->mirror->is_splitting))
+		return e;
+	return send_journal(commit);
 }

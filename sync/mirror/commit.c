@@ -7,6 +7,9 @@
  * (ahead.c); and deletes of records beyond that number, which harm nobody while they are there. */
 #include "sync/mirror/commit.h"
 
+#include "sync/etcd/refusal.h"
+#include "sync/mirror/pieces.h"
+
 #include <sys/random.h>
 
 static enum err add_watermark(struct commit *commit)
@@ -49,14 +52,17 @@ void commit_draw(struct mirror *mirror, int64_t number)
 /* An etcd that has no room takes nothing from apiservers either, until somebody compacts it. */
 enum err commit_refused(struct mirror *mirror, enum status status)
 {
-	if (status == STATUS_UNAVAILABLE || status == STATUS_DEADLINE_EXCEEDED ||
-	    strstr(mirror->problem, "too many requests"))
+	enum etcd_refusal refusal = etcd_refusal_of(status, mirror->problem);
+
+	if (refusal == ETCD_UNREACHABLE || refusal == ETCD_OVERLOADED)
 		return ERR_AGAIN;
 	mirror->is_asked = false;
-	if (strstr(mirror->problem, "space exceeded"))
+	if (refusal == ETCD_FULL)
 		return ERR_NO_SPACE;
-	if (strstr(mirror->problem, "too large") || strstr(mirror->problem, "larger than max") ||
-	    strstr(mirror->problem, "too many operations"))
+	if (refusal ==
+	    ETCD_DENIED) /* reloading the site would not help, and would hide the stall */
+		return ERR_AUTH_DENIED;
+	if (refusal == ETCD_TOO_LARGE)
 		return ERR_REQUEST_TOO_LARGE;
 	return mirror_lose(mirror, mirror->problem);
 }
@@ -76,7 +82,7 @@ static enum err overtaken(const struct commit *commit, const struct etcd_txn_ans
 		outside = outside_new(commit->conditions[i].key, version ? &found->value : NULL,
 				      version ? version : answer->revision);
 		if (!outside)
-			return fault(ERR_NOMEM, "what an apiserver wrote");
+			return fault(ERR_NOMEM, "a write of an apiserver");
 		outside_put_first(mirror, outside);
 	}
 	return ERR_OVERTAKEN;
@@ -107,7 +113,7 @@ static enum err send(struct commit *commit, int64_t *ret_revision)
 	if (!answer.is_done && !bytes_equal(found[0].value, bytes_of_string(next)))
 		return bytes_equal(found[0].value, bytes_of_string(head))
 			       ? overtaken(commit, &answer)
-			       : mirror_lose(mirror, "another hub has taken the site");
+			       : mirror_lose(mirror, TAKEN_OVER);
 	*ret_revision = answer.is_done ? answer.revision : found[0].mod_revision;
 	if (answer.is_done) /* else what arrived was a try before, maybe with another one */
 		mirror->watermark_stored = commit->watermark;
@@ -190,6 +196,8 @@ static enum err run(struct commit *commit)
 		e = begin(commit);
 	if (!e)
 		e = content_add(commit);
+	if (!e && mirror->is_splitting)
+		e = pieces_send(commit);
 	if (!e)
 		e = add_watermark(commit);
 	if (e)
@@ -200,18 +208,60 @@ static enum err run(struct commit *commit)
 	if (e)
 		return e;
 	delete_late(commit);
-	return content_note(commit, revision);
+	e = content_note(commit, revision);
+	if (!e)
+		pieces_sweep(mirror);
+	return e;
+}
+
+/* A commit of several objects is not split: its sender tries them one by one instead. */
+static bool may_split(const struct commit *commit)
+{
+	size_t shown = 0;
+
+	for (size_t i = 0; i < commit->change_count; i++)
+		shown += commit->changes[i].is_shown;
+	return shown <= 1 && !commit->mirror->is_splitting;
+}
+
+/* The old object was deleted, and its successor will not follow.  The delete must be taken in
+ * before the engine sets the successor aside, or it would count as a delete of the successor. */
+static enum err close_gaps(const struct commit *commit)
+{
+	for (size_t i = 0; i < commit->change_count; i++) {
+		const struct change *change = &commit->changes[i];
+		const struct known *known = known_find(commit->mirror, change->key);
+		struct outside *outside;
+
+		if (!change->goes_first || !known || !known->is_gap || known->mod_revision ||
+		    outside_of(commit->mirror, change->key))
+			continue;
+		outside = outside_new(change->key, NULL, known->as_of + 1);
+		if (!outside)
+			return fault(ERR_NOMEM, "a delete event");
+		outside_put_first(commit->mirror, outside);
+	}
+	return ERR_REQUEST_TOO_LARGE;
 }
 
 enum err commit_part(struct mirror *mirror, const struct store_group *group,
 		     const struct part *part)
 {
-	struct commit commit = {.mirror = mirror, .group = group, .part = *part};
+	bool tries_again;
 	enum err e;
 
-	arena_init(&commit.arena, CALL_ARENA_BYTES_MAX);
-	e = run(&commit);
-	arena_fini(&commit.arena);
+	do {
+		struct commit commit = {.mirror = mirror, .group = group, .part = *part};
+
+		arena_init(&commit.arena, CALL_ARENA_BYTES_MAX);
+		e = run(&commit);
+		tries_again = e == ERR_REQUEST_TOO_LARGE && may_split(&commit);
+		if (e == ERR_REQUEST_TOO_LARGE && !tries_again)
+			e = close_gaps(&commit);
+		arena_fini(&commit.arena);
+		if (e != ERR_AGAIN) /* a commit that may have arrived is sent again unchanged */
+			mirror->is_splitting = tries_again;
+	} while (tries_again);
 	return e;
 }
 
@@ -245,7 +295,7 @@ enum err commit_end(void *context, enum err committed)
 
 	if (committed && mirror->is_taken)
 		mirror_lose(mirror,
-			    "this hub's data folder could not be written (is its disk full?)"
-			    " when the etcd had a commit already; the site is read anew");
+			    "cannot write to the hub's data directory after etcd accepted a "
+			    "commit. The hub reloads the site. Check the free space on its disk");
 	return committed;
 }

@@ -7,6 +7,8 @@
 #include "sync/mirror/internal.h"
 
 #define TXN_OPS_MAX 120 /* 128 in an etcd as it is shipped */
+#define TAKEN_OVER "another hub has taken over the site"
+#define OWN_OPS 2 /* of each commit: the head, the watermark */
 
 /* Rows and records of a group that go together. */
 struct part {
@@ -53,7 +55,8 @@ void content_condition(struct commit *commit, struct bytes key, int64_t mod_revi
 enum err content_name(struct commit *commit, enum place_part part, struct bytes key,
 		      struct bytes *ret_name);
 enum err content_record_name(struct commit *commit, struct bytes record, struct bytes *ret_name);
-bool content_is_journal(const struct commit *commit, const struct group_state *state);
+/* Whether the record is a journal entry that may be written before its commit. */
+bool content_may_go_ahead(const struct commit *commit, const struct group_state *state);
 /* The etcd has it as of the revision. */
 enum err content_note(struct commit *commit, int64_t revision);
 
@@ -67,6 +70,8 @@ enum err commit_refused(struct mirror *mirror, enum status status);
 
 /* ahead.c: of what was gathered, that which does not fit into its transaction. */
 enum err ahead_send(struct commit *commit);
+/* One transaction that compares the head and does not replace it. */
+enum err ahead_put(struct commit *commit, const struct kv *puts, size_t count);
 
 /* flight.c: the parts of a group; the last is the rest of it. */
 enum err flight_cut(const struct mirror *mirror, const struct store_group *group,

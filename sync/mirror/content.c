@@ -5,6 +5,7 @@
 #include "shim/store/sync.h"
 #include "sync/ledger/records.h"
 #include "sync/ledger/row_meta.h"
+#include "sync/mirror/pieces.h"
 
 #include <stdlib.h>
 
@@ -72,8 +73,11 @@ enum err content_record_name(struct commit *commit, struct bytes record, struct 
 	return name_tail(commit, PLACE_RECORDS, tail_of(record, commit->mirror->records), ret_name);
 }
 
-bool content_is_journal(const struct commit *commit, const struct group_state *state)
+/* A reference to pieces must be written by the commit itself, which decides their lifetime. */
+bool content_may_go_ahead(const struct commit *commit, const struct group_state *state)
 {
+	if (commit->mirror->is_splitting && state->value.size > PIECE_BYTES_MAX)
+		return false;
 	return !state->is_deleted &&
 	       record_is_journal(tail_of(state->name, commit->mirror->records));
 }
@@ -180,11 +184,12 @@ static enum err add_state(struct commit *commit, const struct group_state *state
 	struct bytes name;
 	enum err e = content_record_name(commit, state->name, &name);
 
-	if (e || (commit->is_journal_ahead && content_is_journal(commit, state)))
+	if (e || (commit->is_journal_ahead && content_may_go_ahead(commit, state)))
 		return e;
 	if (!state->is_deleted)
 		commit->puts[commit->put_count++] = (struct kv){.key = name, .value = state->value};
-	else if (commit->put_count + commit->delete_count < TXN_OPS_MAX / 2)
+	else if (commit->put_count + commit->delete_count < TXN_OPS_MAX / 2 ||
+		 pieces_has(commit->mirror, name)) /* it must not outlive its pieces */
 		commit->deletes[commit->delete_count++] = name;
 	else
 		commit->late[commit->late_count++] = name;
@@ -267,7 +272,7 @@ enum err content_add(struct commit *commit)
 
 enum err content_note(struct commit *commit, int64_t revision)
 {
-	enum err e = ERR_OK;
+	enum err e = pieces_note(commit);
 
 	for (size_t i = 0; !e && i < commit->change_count; i++) {
 		const struct change *change = &commit->changes[i];

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/mirror/fill.h"
 
+#include "shim/base/crc32c.h"
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
 #include "sync/etcd/keys.h"
@@ -44,6 +45,15 @@ struct apart {
 	struct bytes key, meta; /* behind the struct */
 };
 
+/* A record that is stored in pieces, which are read after the scan. */
+struct split {
+	struct list node;
+	struct reference reference;
+	int64_t mod_revision;
+	size_t key_size;
+	uint8_t key[];
+};
+
 struct filling {
 	const struct fill_config *config;
 	struct etcd_client *client;
@@ -52,6 +62,7 @@ struct filling {
 	size_t count;
 	struct arena arena; /* of their bytes */
 	struct list apart;
+	struct list split;
 };
 
 static enum err put_rows(struct apply *apply, void *context)
@@ -191,9 +202,8 @@ static enum err fetch(struct filling *filling, const struct apart *apart, char *
 	return e ? e : flush(filling); /* before the client's next call */
 }
 
-static enum err on_state(void *context, const struct kv *kv, char *problem)
+static enum err add_state(struct filling *filling, const struct kv *kv, char *problem)
 {
-	struct filling *filling = context;
 	const struct fill_config *config = filling->config;
 	struct item row = {.live = false};
 	enum place_part part;
@@ -214,10 +224,84 @@ static enum err on_state(void *context, const struct kv *kv, char *problem)
 		e = config->on_gap ? config->on_gap(config->context, row.name) : ERR_OK;
 	else if (!e)
 		e = row.is_record ? add_row(filling, &row) : add_key(filling, kv, &row);
-	return e ? schema_problem(problem, e, "what the etcd has of site %s cannot be taken in: %s",
-				  config->site, err_text(e))
+	return e ? schema_problem(problem, e, "cannot load site %s from etcd: %s", config->site,
+				  err_text(e))
 		 : ERR_OK;
 }
+
+/* --- records in pieces ------------------------------------------------------------------------ */
+
+static enum err tell_pieces(const struct filling *filling, const struct reference *reference,
+			    struct bytes record)
+{
+	const struct fill_config *config = filling->config;
+
+	return config->on_pieces ? config->on_pieces(config->context, reference, record) : ERR_OK;
+}
+
+static enum err on_state(void *context, const struct kv *kv, char *problem)
+{
+	struct filling *filling = context;
+	struct reference reference;
+	enum place_part part;
+	struct split *split;
+	struct bytes tail;
+
+	if (place_part_of(filling->config->site, kv->key, &part, &tail) && part == PLACE_PIECES)
+		return reference_of_piece(tail, &reference)
+			       ? tell_pieces(filling, &reference, bytes_of(NULL, 0))
+			       : ERR_OK;
+	if (!reference_decode(kv->value, &reference))
+		return add_state(filling, kv, problem);
+	split = malloc(sizeof(*split) + kv->key.size);
+	if (!split)
+		return fault(ERR_NOMEM, "a record in pieces");
+	*split = (struct split){
+		.reference = reference, .mod_revision = kv->mod_revision, .key_size = kv->key.size};
+	memcpy(split->key, kv->key.data, kv->key.size);
+	list_append(&filling->split, &split->node);
+	return tell_pieces(filling, &reference, kv->key);
+}
+
+static enum err read_pieces(struct filling *filling, const struct split *split,
+			    struct buffer *whole, char *problem)
+{
+	for (unsigned i = 0; i < split->reference.count; i++) {
+		struct bytes name;
+		struct kv piece;
+
+		if (!reference_piece_name(filling->config->site, &split->reference, i,
+					  &filling->arena, &name))
+			return fault(ERR_NOMEM, "the key of a piece");
+		if (keys_get(filling->client, name, filling->revision, &piece, problem) !=
+		    STATUS_OK)
+			return ERR_MALFORMED;
+		if (!buffer_append(whole, piece.value))
+			return fault(ERR_NOMEM, "a record in pieces");
+	}
+	if (crc32c(0, buffer_bytes(whole)) == split->reference.crc)
+		return ERR_OK;
+	return schema_problem(problem, ERR_MALFORMED,
+			      "cannot load site %s from etcd: pieces below " PLACE_STATES
+			      "%s/p/%s/ are missing or corrupt. Restore them from an etcd snapshot",
+			      filling->config->site, filling->config->site, split->reference.id);
+}
+
+static enum err add_split(struct filling *filling, const struct split *split, char *problem)
+{
+	struct buffer whole = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
+	enum err e = read_pieces(filling, split, &whole, problem);
+	const struct kv kv = {.key = bytes_of(split->key, split->key_size),
+			      .value = buffer_bytes(&whole),
+			      .mod_revision = split->mod_revision};
+
+	if (!e)
+		e = add_state(filling, &kv, problem);
+	buffer_fini(&whole);
+	return e;
+}
+
+/* --- the site --------------------------------------------------------------------------------- */
 
 enum err fill_store(const struct fill_config *config, struct etcd_client *client, int64_t revision,
 		    char problem[STORE_PROBLEM_BYTES])
@@ -233,9 +317,17 @@ enum err fill_store(const struct fill_config *config, struct etcd_client *client
 	filling->client = client;
 	filling->revision = revision;
 	list_init(&filling->apart);
+	list_init(&filling->split);
 	arena_init(&filling->arena, 64 * MIB);
 	snprintf(prefix, sizeof(prefix), PLACE_STATES "%s/", config->site);
 	e = keys_read(client, prefix, revision, &taker, problem);
+	list_for_each_safe (node, next, &filling->split) {
+		struct split *split = container_of(node, struct split, node);
+
+		if (!e)
+			e = add_split(filling, split, problem);
+		free(split);
+	}
 	if (!e)
 		e = flush(filling);
 	list_for_each_safe (node, next, &filling->apart) {

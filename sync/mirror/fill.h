@@ -8,7 +8,7 @@
 
 #include "shim/store/store.h"
 #include "sync/etcd/client.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/reference.h"
 
 struct fill_config {
 	struct store *store;
@@ -19,6 +19,9 @@ struct fill_config {
 			   enum place_part copy);
 	enum err (*on_gap)(void *context, struct bytes key);
 	enum err (*on_watermark)(void *context, struct bytes watermark);
+	/* Pieces that exist.  record: the key that refers to them; empty: not known yet. */
+	enum err (*on_pieces)(void *context, const struct reference *reference,
+			      struct bytes record);
 	void *context;
 };
 

@@ -54,7 +54,7 @@ static enum err note_deleted(struct finding *finding, int64_t revision)
 				continue;
 			outside = outside_new(bytes_of(known->key, known->size), NULL, revision);
 			if (!outside)
-				return fault(ERR_NOMEM, "a key that is gone");
+				return fault(ERR_NOMEM, "a deleted key");
 			list_append(&finding->found, &outside->node);
 		}
 	return ERR_OK;
@@ -156,9 +156,10 @@ static enum err check_head(struct mirror *mirror, struct etcd_client *client, in
 		e = ERR_AGAIN;
 	else if (!page.result.kv_count ||
 		 !bytes_equal(page.result.kvs[0].value, head_encode(&mirror->head, text)))
-		e = mirror_lose(mirror, "the etcd has another commit of the site than this"
-					" hub's: another hub has taken it, or the etcd was"
-					" set back to a snapshot");
+		e = mirror_lose(
+			mirror,
+			"the latest commit of the site in etcd is not from this hub. Another hub "
+			"has taken over the site, or etcd was restored from a snapshot");
 	*ret_revision = page.result.revision;
 	etcd_page_fini(&page);
 	return e;

@@ -11,6 +11,7 @@
  * the store cannot have them without it: then the site is read anew. */
 #include "sync/mirror/commit.h"
 
+#include "shim/store/sync.h"
 #include "sync/ledger/records.h"
 
 #include <stdlib.h>
@@ -181,12 +182,12 @@ static enum err board(struct flight *flight, const struct store_group *group,
 	return e;
 }
 
-/* What finds no room, or nobody, is sent again. */
+/* A part that etcd does not answer, or refuses until an operator acts, is sent again. */
 static enum err refused(struct mirror *mirror, enum status status)
 {
 	enum err e = commit_refused(mirror, status);
 
-	return e == ERR_NO_SPACE ? ERR_AGAIN : e;
+	return e == ERR_NO_SPACE || e == ERR_AUTH_DENIED ? ERR_AGAIN : e;
 }
 
 static void on_answer(void *context, size_t index, enum status status,
@@ -203,7 +204,7 @@ static void on_answer(void *context, size_t index, enum status status,
 	else if (answer->found[STEP].mod_revision) /* it had arrived */
 		e = content_note(&flight->commits[index], answer->found[STEP].mod_revision);
 	else if (!bytes_equal(answer->found[HEAD].value, bytes_of_string(flight->head)))
-		e = mirror_lose(mirror, "another hub has taken the site");
+		e = mirror_lose(mirror, TAKEN_OVER);
 	else
 		e = ERR_OVERTAKEN;
 	if (e && (!flight->e || flight->e == ERR_AGAIN))
@@ -247,6 +248,48 @@ static enum err fly_all(struct mirror *mirror, const struct store_group *group,
 
 /* --- the group -------------------------------------------------------------------------------- */
 
+/* An upper bound, without keys.  The record of a row repeats the value that clients see. */
+static enum err row_bytes(const struct mirror *mirror, const struct store_group *group,
+			  size_t index, size_t *ret_bytes)
+{
+	struct apply_row shown = {.live = false};
+	struct log_row row;
+	struct arena arena;
+	enum err e = ERR_OK;
+
+	group->row(group, index, &row);
+	arena_init(&arena, CALL_ARENA_BYTES_MAX);
+	if (row.invisible)
+		e = store_key_at(mirror->reader, row.key, group->before, &arena, &shown);
+	arena_fini(&arena);
+	if (!e)
+		*ret_bytes = 2 * row.value.size + row.meta.size + shown.kv.value.size;
+	return e;
+}
+
+/* A part that etcd refuses in mid-flight makes the hub reload the site, which then sends the same
+ * window again.  So a group with a large part is refused before anything is written, and the engine
+ * fetches its keys one by one. */
+static enum err check_size(const struct mirror *mirror, const struct store_group *group,
+			   const struct part *part)
+{
+	size_t bytes = 0, ops = OWN_OPS + 2 * (part->row_end - part->row);
+
+	for (size_t i = part->state; i < part->state_end; i++) {
+		bytes += group->states[i].value.size;
+		ops += !group->states[i].is_deleted;
+	}
+	for (size_t i = part->row; i < part->row_end; i++) {
+		size_t more = 0;
+		enum err e = row_bytes(mirror, group, i, &more);
+
+		if (e)
+			return e;
+		bytes += more;
+	}
+	return bytes > PIECE_BYTES_MAX || ops > TXN_OPS_MAX ? ERR_REQUEST_TOO_LARGE : ERR_OK;
+}
+
 /* What is done already stays done when the question comes again. */
 static enum err go_on(struct mirror *mirror, const struct store_group *group,
 		      const struct part *parts, size_t count)
@@ -255,7 +298,9 @@ static enum err go_on(struct mirror *mirror, const struct store_group *group,
 	struct progress *progress = &mirror->progress;
 	enum err e = ERR_OK;
 
-	if (!progress->is_reserved)
+	for (size_t i = 0; !e && !progress->is_reserved && i < count; i++)
+		e = check_size(mirror, group, &parts[i]);
+	if (!e && !progress->is_reserved)
 		e = commit_part(mirror, group, &nothing);
 	if (e)
 		return e;
@@ -288,8 +333,9 @@ enum err flight_run(struct mirror *mirror, const struct store_group *group,
 	mirror->progress = (struct progress){.passed = 0};
 	if (!e || !is_begun || mirror->is_lost)
 		return e;
-	return mirror_lose(mirror, e == ERR_OVERTAKEN
-					   ? "an apiserver was faster with one of many objects; the"
-					     " site is read anew"
-					   : err_text(e));
+	return mirror_lose(mirror,
+			   e == ERR_OVERTAKEN
+				   ? "an apiserver changed an object while the hub was writing a "
+				     "batch that contains it. The hub reloads the site"
+				   : err_text(e));
 }

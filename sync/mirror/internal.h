@@ -12,7 +12,7 @@
 #include "sync/etcd/txn.h"
 #include "sync/limits.h"
 #include "sync/mirror/mirror.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/reference.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -75,6 +75,9 @@ struct mirror {
 	bool is_asked; /* `next` was sent, and maybe heard */
 	struct head next;
 	struct progress progress;
+	bool is_splitting;     /* etcd refused the commit as too large (pieces.h) */
+	bool is_batch_refused; /* the same for several outside ops; the next batch has one */
+	struct list pieces;    /* pieces.c */
 	struct list under_way; /* outside ops in it; empty: it is the engine's */
 	struct op compaction;  /* of the store's own history, which nobody else reads */
 	bool is_compacting;
@@ -86,6 +89,7 @@ struct mirror {
 	bool is_begun;
 	bool has_ended; /* nobody would answer another op */
 	enum doubt doubt;
+	unsigned doubt_count; /* how often the watch broke */
 	struct list outside;
 	struct inbox_chain ops; /* the engine's, and others' */
 	struct buffer watermark;

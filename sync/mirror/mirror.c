@@ -4,7 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "sync/ledger/identity.h"
-#include "sync/mirror/internal.h"
+#include "sync/mirror/pieces.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +108,7 @@ void mirror_doubt(struct mirror *mirror)
 		mirror->doubt = DOUBT_FORGOTTEN;
 	else if (!mirror->doubt)
 		mirror->doubt = DOUBT_CUT;
+	mirror->doubt_count++;
 	outside_drop(&mirror->outside);
 	pthread_mutex_unlock(&mirror->lock);
 }
@@ -186,6 +187,7 @@ static enum err end_outside(struct mirror *mirror)
 		e = outside->op.err;
 		outside_put_first(mirror, outside);
 	}
+	mirror->is_batch_refused = e == ERR_REQUEST_TOO_LARGE;
 	return e;
 }
 
@@ -247,25 +249,28 @@ static void submit_next(struct mirror *mirror)
 static bool settle_doubt(struct mirror *mirror, struct etcd_client *client)
 {
 	enum doubt doubt;
-	bool is_begun;
+	unsigned count;
+	bool is_begun, is_settled;
 
 	pthread_mutex_lock(&mirror->lock);
 	doubt = mirror->doubt;
+	count = mirror->doubt_count;
 	is_begun = mirror->is_begun;
 	pthread_mutex_unlock(&mirror->lock);
 	if (doubt && !list_is_empty(&mirror->under_way))
-		mirror_lose(mirror,
-			    "the etcd's watch broke while this hub took in what apiservers wrote;"
-			    " the site is read anew");
+		mirror_lose(mirror, "the etcd watch was interrupted while the hub was processing "
+				    "writes of apiservers. The hub reloads the site");
 	if (mirror->is_lost || mirror->is_asked || !is_begun)
 		return true;
 	if (doubt == DOUBT_FORGOTTEN && mirror_audit(mirror, client) && !mirror->is_lost)
 		return false;
 	pthread_mutex_lock(&mirror->lock);
-	if (mirror->doubt == doubt)
+	/* If the watch broke again meanwhile, more events were dropped: audit once more. */
+	is_settled = mirror->doubt_count == count;
+	if (is_settled)
 		mirror->doubt = DOUBT_NONE;
 	pthread_mutex_unlock(&mirror->lock);
-	return true;
+	return is_settled || mirror->is_lost;
 }
 
 enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
@@ -274,9 +279,8 @@ enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
 
 	mirror->client = client;
 	if (mirror->has_gap)
-		mirror_lose(mirror,
-			    "what the etcd's watch had not told yet is gone, for history was"
-			    " compacted or set back; the site is read anew");
+		mirror_lose(mirror, "the hub missed watch events because etcd was compacted or "
+				    "restored from a snapshot. The hub reloads the site");
 	if (!settle_doubt(mirror, client))
 		return MIRROR_WAITS;
 	if (!mirror->is_asked && !mirror->is_lost) {
@@ -303,7 +307,7 @@ void mirror_end(struct mirror *mirror)
 	pthread_mutex_lock(&mirror->lock);
 	mirror->has_ended = true;
 	pthread_mutex_unlock(&mirror->lock);
-	mirror_lose(mirror, "this hub has left the site");
+	mirror_lose(mirror, "this hub no longer serves the site");
 	if (mirror->store)
 		mirror_turn(mirror, NULL);
 }
@@ -328,6 +332,7 @@ enum err mirror_new(const struct mirror_config *config, struct mirror **ret_mirr
 	mirror->watermark = BUFFER_INIT(WATERMARK_BYTES_MAX);
 	list_init(&mirror->under_way);
 	list_init(&mirror->outside);
+	list_init(&mirror->pieces);
 	pthread_mutex_init(&mirror->lock, NULL);
 	if (!table_init(&mirror->known)) {
 		mirror_close(mirror);
@@ -349,6 +354,7 @@ void mirror_close(struct mirror *mirror)
 	outside_drop(&mirror->under_way);
 	outside_drop(&mirror->outside);
 	known_fini(mirror);
+	pieces_fini(mirror);
 	buffer_fini(&mirror->watermark);
 	pthread_mutex_destroy(&mirror->lock);
 	free(mirror->folder);

@@ -220,9 +220,8 @@ static void on_events(void *context, const struct etcd_events *told)
 	struct mirrors *mirrors = context;
 
 	if (told->is_set_back)
-		log_error("hub: the etcd was set back to a snapshot: every site is read anew, and "
-			  "what"
-			  " only the etcd had is lost",
+		log_error("hub: etcd was restored from a snapshot. The hub reloads every site. "
+			  "Later writes that had not reached a site are lost",
 			  LOG_INT("revision", told->head), LOG_INT("was", told->revision));
 
 	pthread_mutex_lock(&mirrors->lock);
@@ -263,7 +262,7 @@ static void on_trouble(void *context, enum status status, const char *problem)
 	(void)status;
 	pthread_mutex_lock(&mirrors->lock);
 	if (!mirrors->trouble[0] && mirrors->is_watching) {
-		log_warn("hub: the etcd's watch broke, and is made anew",
+		log_warn("hub: the etcd watch was interrupted and is being restarted",
 			 LOG_STRING("why", problem));
 		doubt_all(mirrors);
 	}
@@ -285,7 +284,7 @@ static enum err turner_start(struct mirrors *mirrors, char *problem)
 	turner->mirrors = mirrors;
 	if (pthread_create(&turner->thread, NULL, turn_all, turner)) {
 		etcd_client_free(turner->client);
-		return schema_problem(problem, ERR_STOPPED, "no thread can be made");
+		return schema_problem(problem, ERR_STOPPED, "cannot create a thread");
 	}
 	mirrors->turner_count++;
 	return ERR_OK;

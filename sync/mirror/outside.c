@@ -149,9 +149,9 @@ struct store_stamp outside_hook(struct mirror *mirror)
  * write of that key has seen it. */
 void outside_submit(struct mirror *mirror)
 {
-	size_t bytes = 0;
+	size_t bytes = 0, ops_max = mirror->is_batch_refused ? 1 : OUTSIDE_OPS_MAX;
 
-	for (size_t i = 0; i < OUTSIDE_OPS_MAX && bytes < OUTSIDE_BYTES_MAX; i++) {
+	for (size_t i = 0; i < ops_max && bytes < OUTSIDE_BYTES_MAX; i++) {
 		struct outside *outside = next_of(mirror, i ? OUTSIDE_BYTES_MAX - bytes : SIZE_MAX);
 
 		if (!outside)

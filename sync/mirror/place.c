@@ -13,6 +13,7 @@
 
 #define FORMAT 1 /* of a key's record */
 #define LEVEL 1	 /* of compression: a commit waits for it */
+#define COPY_BYTES_MAX PAGE_BYTES_MAX /* no larger value can come from a site */
 
 /* --- the head --------------------------------------------------------------------------------- */
 
@@ -45,6 +46,7 @@ bool head_decode(struct bytes text, struct head *ret_head)
 static const char *const parts[] = {
 	[PLACE_HEAD] = "/head", [PLACE_KEYS] = "/k",	      [PLACE_RECORDS] = "/r/",
 	[PLACE_COPIES] = "/v1", [PLACE_OTHER_COPIES] = "/v2", [PLACE_GAPS] = "/g",
+	[PLACE_PIECES] = "/p/",
 };
 
 bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,
@@ -113,7 +115,7 @@ static bool put_value(struct buffer *buffer, struct bytes value)
 enum err key_record_encode(const struct key_record *record, struct arena *arena,
 			   struct bytes *ret_bytes)
 {
-	struct buffer buffer = BUFFER_INIT(2 * VALUE_BYTES_MAX);
+	struct buffer buffer = BUFFER_INIT(META_BYTES_MAX + VALUE_BYTES_MAX);
 	bool is_apart = record->live && record->value.size > PLACE_COPY_BYTES_MAX;
 	bool fits = wire_put_number(&buffer, FORMAT) &&
 		    wire_put_number(&buffer, (uint64_t)record->mod_revision) &&
@@ -124,7 +126,7 @@ enum err key_record_encode(const struct key_record *record, struct arena *arena,
 		fits = put_value(&buffer, record->value);
 	fits = fits && arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
 	buffer_fini(&buffer);
-	return fits ? ERR_OK : fault(ERR_NOMEM, "what is known of a key");
+	return fits ? ERR_OK : fault(ERR_NOMEM, "the sync record of a key");
 }
 
 static bool take_value(struct wire *wire, struct arena *arena, struct bytes *ret_value)
@@ -132,7 +134,7 @@ static bool take_value(struct wire *wire, struct arena *arena, struct bytes *ret
 	uint64_t size;
 	uint8_t *value;
 
-	if (!wire_take_number(wire, VALUE_BYTES_MAX, &size))
+	if (!wire_take_number(wire, COPY_BYTES_MAX, &size))
 		return false;
 	value = arena_alloc(arena, size + 1);
 	if (!value || ZSTD_decompress(value, size, wire->at, wire_left(wire)) != size)
@@ -152,7 +154,7 @@ enum err key_record_decode(struct bytes bytes, struct arena *arena, struct key_r
 	    !wire_take_number(&wire, LIVE_MAX, &live) ||
 	    !wire_take_bytes(&wire, wire_left(&wire), &record.meta) ||
 	    (live == 1 ? !take_value(&wire, arena, &record.value) : wire_left(&wire) != 0))
-		return fault(ERR_DAMAGED, "what is known of a key cannot be read");
+		return fault(ERR_DAMAGED, "cannot decode the sync record of a key in etcd");
 	record.mod_revision = (int64_t)mod_revision;
 	record.live = live != 0;
 	record.is_apart = live >= LIVE_APART;
@@ -163,7 +165,7 @@ enum err key_record_decode(struct bytes bytes, struct arena *arena, struct key_r
 
 enum err key_copy_encode(struct bytes value, struct arena *arena, struct bytes *ret_bytes)
 {
-	struct buffer buffer = BUFFER_INIT(2 * VALUE_BYTES_MAX);
+	struct buffer buffer = BUFFER_INIT(2 * COPY_BYTES_MAX);
 	bool fits =
 		put_value(&buffer, value) && arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
 
@@ -177,5 +179,5 @@ enum err key_copy_decode(struct bytes bytes, struct arena *arena, struct bytes *
 
 	return take_value(&wire, arena, ret_value)
 		       ? ERR_OK
-		       : fault(ERR_DAMAGED, "the copy of a value cannot be read");
+		       : fault(ERR_DAMAGED, "cannot decode the copy of a value in etcd");
 }

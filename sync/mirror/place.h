@@ -8,6 +8,7 @@
  *   /sites.sync/NAME/v1KEY      a copy of a long value, which does not fit into the key's record;
  *                  .../v2KEY    or here, so that the next one leaves it alone until it counts
  *   /sites.sync/NAME/g/KEY      a gap: a hub has deleted the object, and its successor is not there
+ *   /sites.sync/NAME/p/ID/N     piece N of a record that etcd refused as too large (pieces.h)
  *
  * All of it is in the range "/sites" to "/sitet".
  *
@@ -43,7 +44,8 @@ enum place_part {
 	PLACE_RECORDS,
 	PLACE_COPIES,
 	PLACE_OTHER_COPIES,
-	PLACE_GAPS
+	PLACE_GAPS,
+	PLACE_PIECES
 };
 
 /* Of the part's key that ends with the tail; with an empty one: where the part begins. */

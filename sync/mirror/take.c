@@ -8,8 +8,8 @@
 #include "sync/mirror/find.h"
 
 #include "shim/store/schema.h"
-#include "sync/mirror/commit.h"
 #include "sync/mirror/fill.h"
+#include "sync/mirror/pieces.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -44,10 +44,11 @@ static enum err take_head(struct mirror *mirror, struct etcd_client *client, int
 		if (answer.is_done || bytes_equal(found.value, put.value))
 			break; /* a try before had arrived */
 		if (!head_decode(found.value, &mirror->head))
-			return schema_problem(problem, ERR_MALFORMED,
-					      "the head of site %s is no text of a hub's: does"
-					      " something else write below " PLACE_STATES "?",
-					      mirror->config.site);
+			return schema_problem(
+				problem, ERR_MALFORMED,
+				"cannot decode the head record of site %s in etcd. Check that only "
+				"kedge hubs write below " PLACE_STATES,
+				mirror->config.site);
 		snprintf(old, sizeof(old), "%.*s", (int)found.value.size,
 			 (const char *)found.value.data);
 		condition.value = bytes_of_string(old);
@@ -75,18 +76,18 @@ static enum err folder_make(const char *path, char *problem)
 	const struct dirent *entry;
 
 	if (mkdir(path, 0700) && errno != EEXIST)
-		return schema_problem(problem, ERR_STORAGE, "%s cannot be made: %s", path,
+		return schema_problem(problem, ERR_STORAGE, "cannot create directory %s: %s", path,
 				      strerror(errno));
 	folder = opendir(path);
 	if (!folder)
-		return schema_problem(problem, ERR_STORAGE, "%s cannot be read: %s", path,
+		return schema_problem(problem, ERR_STORAGE, "cannot read directory %s: %s", path,
 				      strerror(errno));
 	while ((entry = readdir(folder)))
 		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
 		    unlinkat(dirfd(folder), entry->d_name, 0))
 			break;
 	closedir(folder);
-	return entry ? schema_problem(problem, ERR_STORAGE, "%s cannot be emptied: %s", path,
+	return entry ? schema_problem(problem, ERR_STORAGE, "cannot empty directory %s: %s", path,
 				      strerror(errno))
 		     : ERR_OK;
 }
@@ -160,6 +161,11 @@ static enum err on_watermark(void *context, struct bytes watermark)
 							    : fault(ERR_NOMEM, "the watermark");
 }
 
+static enum err on_pieces(void *context, const struct reference *reference, struct bytes record)
+{
+	return pieces_add(context, reference, record);
+}
+
 static enum err read_states(struct mirror *mirror, struct etcd_client *client, int64_t revision,
 			    char *problem)
 {
@@ -169,6 +175,7 @@ static enum err read_states(struct mirror *mirror, struct etcd_client *client, i
 		.on_key = on_key,
 		.on_gap = on_gap,
 		.on_watermark = on_watermark,
+		.on_pieces = on_pieces,
 		.context = mirror,
 	};
 	enum err e = fill_store(&config, client, revision, problem);

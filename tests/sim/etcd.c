@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #define MEANWHILE 12 /* one call in so many finds that an apiserver was faster */
+#define REQUEST_BYTES 1100 /* of all values in a request, where there is a limit */
+#define BESIDE_BYTES 500 /* the room beside an object that is near that limit */
 #define LOST 40	     /* ... is lost, on its way there or back */
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -106,7 +108,9 @@ struct sim_etcd *etcd_new(struct sim_site *site)
 	etcd->site = site->number;
 	etcd->revision = 1;
 	etcd->chance = chance_of(site->world->plan->seed, 3000 + site->number);
+	etcd->audit_chance = chance_of(site->world->plan->seed, 3500 + site->number);
 	etcd->loses = chance_one_in(&etcd->chance, 4);
+	etcd->has_limit = site->world->plan->seed % 2;
 	return etcd;
 }
 
@@ -315,6 +319,8 @@ enum status etcd_range(struct etcd_client *client, const struct range_op *op,
 	page->result = (struct range_result){.kvs = page->result.kvs};
 	if (meanwhile(etcd))
 		return lost(problem);
+	if (op->keys_only)
+		etcd_disturb_audit(hold);
 	revision = op->revision ? op->revision : etcd->revision;
 	if (hold->is_reading && errs(etcd, MISTAKE_NO_RELOAD) && etcd->read_then)
 		revision = etcd->read_then;
@@ -430,6 +436,28 @@ static void apply_values(struct hold *hold, const struct etcd_txn *txn)
 	free(puts);
 }
 
+/* The limit grows with the largest object of the request, or its copy, because the checks expect
+ * every object to replicate.  tests/hub/oversize.sh covers objects that do not fit at all. */
+static bool is_too_large(const struct sim_etcd *etcd, const struct etcd_txn *txn)
+{
+	const char *site =
+		etcd->world->sites[etcd->site]->space_names[0] + sizeof(PLACE_VALUES) - 1;
+	size_t bytes = 0, limit = REQUEST_BYTES;
+
+	for (size_t i = 0; i < txn->put_count; i++) {
+		const struct kv *put = &txn->puts[i];
+		enum place_part part;
+		struct bytes tail;
+
+		bytes += put->value.size;
+		if (put->value.size + BESIDE_BYTES > limit &&
+		    (!place_part_of(site, put->key, &part, &tail) || part == PLACE_COPIES ||
+		     part == PLACE_OTHER_COPIES))
+			limit = put->value.size + BESIDE_BYTES;
+	}
+	return etcd->has_limit && bytes > limit;
+}
+
 enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
 		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES])
 {
@@ -439,6 +467,11 @@ enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, str
 
 	if (is_lost && chance_one_in(&etcd->chance, 2))
 		return lost(problem);
+	if (is_too_large(etcd, txn)) {
+		world_tell(etcd->world, "    the etcd refuses a request as too large");
+		snprintf(problem, STORE_PROBLEM_BYTES, "etcdserver: request is too large");
+		return STATUS_INVALID_ARGUMENT;
+	}
 	if (etcd->is_full && txn->put_count && !etcd->world->settling) {
 		snprintf(problem, STORE_PROBLEM_BYTES, "etcdserver: mvcc: database space exceeded");
 		return STATUS_RESOURCE_EXHAUSTED;

@@ -6,7 +6,7 @@
  * The mirror, its store and the engine over it are the daemon's own code; etcd_txn() and
  * etcd_range() are answered here.  What may go wrong: an answer is lost, an event is late or never
  * comes, the watch breaks, history is compacted meanwhile, there is no room, all of it is set back
- * to a snapshot, and a hub that lost the site goes on as if it had it.
+ * to a snapshot, a request is too large, and a hub that lost the site goes on as if it had it.
  *
  * What must hold, beside what check.c lists, by the letters of the design:
  *   B2  what the record of a key says of a version is what that version is
@@ -17,6 +17,7 @@
  *   B7  changes of one resource share no revision, but for those of one write of the site
  *   B8  nothing outside the range "/sites" to "/sitet" is read or written
  *   B9  an object that a hub deleted for another one, which then did not come, is in the journal
+ *   B10 the pieces that a record refers to are there, and are that record
  * B1 is what I1, I3 and I4 say.
  *
  * Ownership: etcd_new() .. etcd_free(), with the site that it is of. */
@@ -85,8 +86,10 @@ struct sim_etcd {
 	bool is_set_back;	/* and no hub has read it since */
 	unsigned pasts;		/* how often it was */
 	bool is_full;
-	bool loses; /* events, now and then */
+	bool loses;	/* events, now and then */
+	bool has_limit; /* on the size of a request; most objects are large in relation to it */
 	struct chance chance;
+	struct chance audit_chance;
 	unsigned owner;			     /* which take was the last one */
 	unsigned owner_then;		     /* when the snapshot was taken */
 	struct sim_site *shades[SHADES_MAX]; /* of hubs that have not heard that it was taken */
@@ -131,6 +134,8 @@ void etcd_leave(struct sim_site *site);
 void etcd_overtake(struct sim_site *site);
 void etcd_hear(struct sim_etcd *etcd); /* the watch tells all hubs */
 void etcd_cut(struct sim_etcd *etcd);  /* ... and breaks */
+/* Now and then the watch delivers a write and breaks while the hub is reading for an audit. */
+void etcd_disturb_audit(struct hold *hold);
 /* As hubs do every ten minutes; take: which one is to do it. */
 void etcd_audit(struct sim_site *site, uint64_t take);
 void etcd_end_shades(struct sim_etcd *etcd);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcd_check.c - what hubs may do to an etcd, by the letters in etcd.h, and which rows of theirs it
  * has. */
+#include "shim/base/crc32c.h"
 #include "sync/etcd/txn.h"
 #include "sync/ledger/journal.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/reference.h"
 #include "tests/sim/etcd.h"
 
 #include <assert.h>
@@ -38,6 +39,46 @@ void etcd_check_read(const struct hold *hold, const struct range_op *op)
 	if (op->end.size && bytes_compare(op->end, BYTES_LITERAL("/sitet")) > 0)
 		world_fail(hold->etcd->world, "B8", "a hub reads up to %.*s", (int)op->end.size,
 			   (const char *)op->end.data);
+}
+
+/* The record that the value is or refers to; valid until the next call. */
+static struct bytes whole_of(const struct sim_etcd *etcd, struct bytes value)
+{
+	static uint8_t whole[MIB];
+	struct reference reference;
+	struct arena arena;
+	size_t size = 0;
+
+	if (!reference_decode(value, &reference))
+		return value;
+	arena_init(&arena, CHECK_ARENA_BYTES);
+	for (unsigned i = 0; i < reference.count; i++) {
+		const struct content *piece;
+		struct bytes name;
+
+		if (!reference_piece_name(name_of(etcd), &reference, i, &arena, &name))
+			abort();
+		piece = etcd_newest(etcd_find(etcd, name));
+		if (!piece)
+			break;
+		assert(size + piece->value.size <= sizeof(whole));
+		memcpy(whole + size, piece->value.data, piece->value.size);
+		size += piece->value.size;
+	}
+	arena_fini(&arena);
+	if (crc32c(0, bytes_of(whole, size)) != reference.crc)
+		world_fail(etcd->world, "B10", "pieces of record %s are missing", reference.id);
+	return bytes_of(whole, size);
+}
+
+static void check_pieces(const struct sim_etcd *etcd)
+{
+	for (size_t i = 0; i < etcd->key_count; i++) {
+		const struct content *record = etcd_newest(etcd->keys[i]);
+
+		if (record)
+			whole_of(etcd, record->value);
+	}
 }
 
 /* --- before it is applied --------------------------------------------------------------------- */
@@ -156,7 +197,8 @@ static bool is_in_journal(const struct sim_etcd *etcd, struct bytes tail, int64_
 		struct bytes name;
 
 		if (record && place_part_of(name_of(etcd), etcd->keys[i]->name, &part, &name) &&
-		    begins_with(name, "journal/") && journal_decode(record->value, &entry) &&
+		    begins_with(name, "journal/") &&
+		    journal_decode(whole_of(etcd, record->value), &entry) &&
 		    bytes_equal(entry.key, tail) && entry.by.revision == revision)
 			return true;
 	}
@@ -296,7 +338,7 @@ static void check_record(const struct sim_etcd *etcd, struct bytes tail, struct 
 	snprintf(name, sizeof name, PLACE_VALUES "%s%.*s", name_of(etcd), (int)tail.size,
 		 (const char *)tail.data);
 	arena_init(&arena, CHECK_ARENA_BYTES);
-	if (key_record_decode(value, &arena, &record))
+	if (key_record_decode(whole_of(etcd, value), &arena, &record))
 		world_fail(etcd->world, "B2", "the record of %s cannot be read", name);
 	if (record.is_apart)
 		find_copy(etcd, tail, &arena, &record);
@@ -385,6 +427,8 @@ void etcd_check_applied(struct hold *hold, const struct etcd_txn *txn)
 
 	if (!hold->group)
 		return;
+	if (txn->delete_count && !txn->put_count)
+		check_pieces(etcd);
 	drop_seen(etcd);
 	check_revision(etcd, txn);
 	for (size_t i = 0; i < txn->put_count; i++)

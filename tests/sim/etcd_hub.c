@@ -394,6 +394,18 @@ static void doubt(struct hold *hold)
 	on_work(hold);
 }
 
+void etcd_disturb_audit(struct hold *hold)
+{
+	struct sim_etcd *etcd = hold->etcd;
+
+	if (hold->is_reading || etcd->world->settling || !chance_one_in(&etcd->audit_chance, 2))
+		return;
+	etcd_write(etcd, &etcd->audit_chance);
+	world_tell(etcd->world, "    the etcd's watch breaks during an audit");
+	hear(hold);
+	doubt(hold);
+}
+
 void etcd_cut(struct sim_etcd *etcd)
 {
 	const struct sim_site *site = etcd->world->sites[etcd->site];
