@@ -23,8 +23,12 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 		return CARD_PAUSED;
 	if (!conn)
 		return site->enrolled.state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
+	if (conn->stall.cause)
+		return CARD_STALLED;
 	if (site->site->counters.conflicts.deletes)
 		return CARD_DELETES_HELD;
+	if (site->site->counters.conflicts.oversized)
+		return CARD_OBJECTS_TOO_LARGE;
 	return conn->was_even && conn->uneven_ms < CARD_LAG_MS ? CARD_IN_SYNC : CARD_CATCHING_UP;
 }
 
@@ -49,6 +53,8 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.root_ms = counters->root.wall_ms,
 		.root_is_equal = counters->root.is_equal,
 	};
+	if (conn && card->state == CARD_STALLED)
+		card->cause = stall_cause_text(conn->stall.cause);
 	if (counters->root.wall_ms)
 		slice_hex(counters->root.root, sizeof(counters->root.root), card->root);
 }
@@ -57,8 +63,8 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 
 static bool is_other_state(const struct site_card *a, const struct site_card *b)
 {
-	return a->state != b->state || a->root_is_equal != b->root_is_equal ||
-	       !a->root_ms != !b->root_ms;
+	return a->state != b->state || a->cause != b->cause ||
+	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms;
 }
 
 static bool has_other_figures(const struct site_card *a, const struct site_card *b)
@@ -100,7 +106,7 @@ static void written(void *context, enum err e)
 	struct card_record *record = site ? &site->cards[cards->place] : NULL;
 
 	if (e && !daemon->is_stopping)
-		log_warn("sync: a Site object was not written", LOG_STRING("key", cards->key),
+		log_warn("sync: cannot write a Site object", LOG_STRING("key", cards->key),
 			 LOG_STRING("why", err_text(e)));
 	else if (cards->is_definition && cards->place == PLACE_HUB)
 		cards->is_defined = true;

@@ -17,6 +17,7 @@ struct figure {
 	}
 
 OF_SITE(is_linked, site->is_linked)
+OF_SITE(is_stalled, site->is_linked && site->stall)
 OF_SITE(held_deletes, site->held_deletes)
 OF_SITE(seen_s, site->seen_ms / 1000)
 OF_SITE(told_s, site->told_ms / 1000)
@@ -25,19 +26,24 @@ OF_SITE(lag_revisions, site->lag_revisions)
 OF_SITE(expires_s, site->enrolled.expires_s)
 
 static const struct figure figures[] = {
-	{"linked", "Whether the site is linked to this hub.", is_linked, 0},
-	{"breaker_open", "Keys whose deletion by it waits for approval: it would be too much.",
-	 held_deletes, 0},
-	{"seen_timestamp_seconds", "When it was last linked; 0: not since this hub started.",
-	 seen_s, 0},
-	{"told_timestamp_seconds", "When it last told the figures below; 0: never.", told_s, 0},
-	{"lag_seconds", "For how long it has lacked something of this hub, when last linked.",
-	 lag_s, 0},
-	{"lag_revisions", "Revisions of this hub that it has not taken in, when last linked.",
+	{"linked", "1 if the site is connected to this hub.", is_linked, 0},
+	{"stalled", "1 if the site is connected but replication has made no progress for a minute.",
+	 is_stalled, 0},
+	{"breaker_open",
+	 "Deletions from the site that the mass-deletion breaker holds for approval.", held_deletes,
+	 0},
+	{"seen_timestamp_seconds",
+	 "When the site was last connected; 0 if not since this hub started.", seen_s, 0},
+	{"told_timestamp_seconds", "When the site last reported its health; 0 if never.", told_s,
+	 0},
+	{"lag_seconds", "How long the site had been out of sync when it was last connected.", lag_s,
+	 0},
+	{"lag_revisions",
+	 "Revisions of this hub that the site had not acknowledged when it was last connected.",
 	 lag_revisions, 0},
 	{"sync_certificate_expiry_timestamp_seconds",
-	 "When the certificate expires by which it proves its name; it renews it itself.",
-	 expires_s, 0},
+	 "When the site's sync certificate expires. The site renews it automatically.", expires_s,
+	 0},
 #define HEALTH_FIGURE(number, name, help) {#name, help, NULL, offsetof(struct health, name)},
 	HEALTH_FIGURES(HEALTH_FIGURE)
 #undef HEALTH_FIGURE
@@ -76,7 +82,8 @@ static bool write_figure(const struct fleet *fleet, const struct figure *figure,
 
 static bool write_versions(const struct fleet *fleet, struct buffer *out)
 {
-	bool fits = metric_head(out, "kedge_site_", "info", "1, with what is said in labels.");
+	bool fits = metric_head(out, "kedge_site_", "info",
+				"Always 1. The labels give the site's profile and kedge version.");
 
 	for (size_t i = 0; fits && i < fleet->count; i++) {
 		const struct fleet_site *site = &fleet->sites[i];

@@ -36,6 +36,8 @@ METRIC_VALUE(lag_revisions, status->lag_revisions)
 METRIC_VALUE(lag_seconds, conn ? (double)conn->uneven_ms / 1000 : 0)
 METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)
 METRIC_VALUE(too_large, status->too_large[0] != 0)
+METRIC_VALUE(stalled, conn && conn->stall.cause)
+METRIC_VALUE(oversized, site->site->counters.conflicts.oversized)
 METRIC_VALUE(bytes_sent, status->bytes_sent)
 METRIC_VALUE(bytes_received, status->bytes_received)
 METRIC_VALUE(windows_sent, status->windows_sent)
@@ -63,52 +65,65 @@ METRIC_VALUE(certificate_expiry, site->daemon->identity.expires_s)
 METRIC_VALUE(dead, engine_is_dead(site->site->engine))
 
 static const struct metric metrics[] = {
-	{"connected", "Whether the site is linked.", connected},
-	{"even", "Whether the other side lacks nothing and nothing is under way.", even},
-	{"lag_revisions", "Revisions of this store that the other side has not taken in.",
+	{"connected", "1 if the peer is connected.", connected},
+	{"even", "1 if this server and its peer are in sync: neither is behind.", even},
+	{"lag_revisions", "Revisions of this server that the peer has not acknowledged.",
 	 lag_revisions},
-	{"lag_seconds", "For how long the other side has lacked something.", lag_seconds},
-	{"last_even_timestamp_seconds", "When the other side last lacked nothing.", last_even},
-	{"too_large",
-	 "Whether a key has more than the other side can take, and all after it waits.", too_large},
-	{"sent_bytes", "Bytes of messages sent on this link.", bytes_sent},
-	{"received_bytes", "Bytes of messages received on this link.", bytes_received},
-	{"windows_sent", "Windows of the log sent on this link.", windows_sent},
-	{"windows_received", "Windows of the log received on this link.", windows_received},
-	{"queued_bytes", "Bytes that wait for the network.", queued},
-	{"comparisons_total", "Comparisons of states that were finished.", comparisons},
-	{"conflicts", "Keys with values of several sites that somebody should look at.",
-	 open_conflicts},
-	{"held", "Keys that are merged and not shown.", held_records},
-	{"conflicts_total", "Keys that two sides wrote apart: a rule chose.", siblings},
-	{"closed_total", "Times that a write superseded what its client had not seen.", closed},
-	{"uid_conflicts_total", "Two objects of one name that met.", uid_conflicts},
-	{"adopted_total", "Equal objects of one name that became one.", adopted},
-	{"held_total", "Keys that were merged and not shown.", held},
-	{"deletions_completed_total", "Deletions that no apiserver would have finished.",
-	 completed},
-	{"incarnations_total", "Times that this side's history was found set back.", incarnations},
-	{"bad_messages_total", "Messages that could not be understood.", bad_messages},
-	{"refused_total", "Peers that were refused after the link was up.", refused},
-	{"clock_ahead_total", "Times that the other side's clock was wrong.", clock_ahead},
+	{"lag_seconds", "Time since the connected peer was last in sync.", lag_seconds},
+	{"last_even_timestamp_seconds", "When this server and its peer were last in sync.",
+	 last_even},
+	{"stalled", "1 if the peer is connected but replication has made no progress for a minute.",
+	 stalled},
+	{"too_large", "1 if a key is too large for the peer and blocks all later changes.",
+	 too_large},
+	{"too_large_for_etcd",
+	 "Objects of the site that were set aside because they exceed the request limit of etcd.",
+	 oversized},
+	{"sent_bytes", "Message bytes sent on the current connection.", bytes_sent},
+	{"received_bytes", "Message bytes received on the current connection.", bytes_received},
+	{"windows_sent", "Batches of changes sent on the current connection.", windows_sent},
+	{"windows_received", "Batches of changes received on the current connection.",
+	 windows_received},
+	{"queued_bytes", "Bytes queued for sending.", queued},
+	{"comparisons_total", "Completed state comparisons, including full resyncs.", comparisons},
+	{"conflicts", "Keys with conflicting versions that need review.", open_conflicts},
+	{"held", "Keys with incoming changes that are pending approval or cannot be applied.",
+	 held_records},
+	{"conflicts_total",
+	 "Concurrent writes to one key for which a rule chose the effective value.", siblings},
+	{"closed_total", "Writes that superseded a version that their client had not seen.",
+	 closed},
+	{"uid_conflicts_total", "Objects replaced by an object with the same name and another UID.",
+	 uid_conflicts},
+	{"adopted_total", "Equal objects with the same name that were merged into one.", adopted},
+	{"held_total", "Incoming changes that were held instead of applied.", held},
+	{"deletions_completed_total",
+	 "Deletions that kedge completed because no apiserver would have.", completed},
+	{"incarnations_total", "Times this server found that its data was rolled back or copied.",
+	 incarnations},
+	{"bad_messages_total", "Messages that could not be decoded.", bad_messages},
+	{"refused_total", "Peers that were rejected after they connected.", refused},
+	{"clock_ahead_total", "Times a peer's clock was too far ahead.", clock_ahead},
 	{"copy_kept_out",
-	 "Whether another box with the site's certificate is kept out: one of the two is a copy.",
+	 "1 if a second server with the site's certificate is rejected as a duplicate.",
 	 copy_kept_out},
 	{"state_root_equal",
-	 "Whether both sides had the same state root when they last compared; see the next.",
+	 "1 if the state hashes of this server and its peer matched at the last comparison.",
 	 root_equal},
-	{"state_root_timestamp_seconds", "When they compared; 0: not since the start of this side.",
+	{"state_root_timestamp_seconds",
+	 "When the state hashes were last compared; 0 if not since this server started.",
 	 root_time},
-	{"breaker_open", "Keys whose deletion waits for approval: it would be too much.",
+	{"breaker_open", "Deletions that the mass-deletion breaker holds for approval.",
 	 held_deletes},
-	{"incarnation", "Grows when this side's history is found set back.", incarnation},
+	{"incarnation", "Increases when this server finds that its data was rolled back.",
+	 incarnation},
 	{"certificate_expiry_timestamp_seconds",
-	 "Of a site: when the certificate expires by which it proves its name to its hub.",
+	 "At a site: when the certificate that identifies it to its hub expires.",
 	 certificate_expiry},
-	{"engine_dead", "Whether a fault ended the engine's work.", dead},
+	{"engine_dead", "1 if the sync engine stopped after a fault.", dead},
 };
 
-/* A site of profile shared has many links: the first one that lags is told of. */
+/* The shared profile has many connections.  A stalled one is reported first, then the slowest. */
 static const struct sync_conn *worst_conn(struct daemon_site *site)
 {
 	const struct sync_conn *worst = NULL;
@@ -116,6 +131,8 @@ static const struct sync_conn *worst_conn(struct daemon_site *site)
 	list_for_each (node, &site->site->conns) {
 		const struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
+		if (conn->stall.cause)
+			return conn;
 		if (!worst || conn->status.lag_revisions > worst->status.lag_revisions)
 			worst = conn;
 	}
@@ -156,30 +173,30 @@ static bool write_links(struct sync_daemon *daemon, struct buffer *out)
 	const struct links_counters *links = links_counters(daemon->links);
 
 	const struct metric_row rows[] = {
-		{"dials_total", "Tries to link to a hub.", links->dials},
-		{"dials_failed_total", "Tries that failed.", links->dials_failed},
-		{"links_opened_total", "Links that came up.", links->links_opened},
+		{"dials_total", "Attempts to connect to a hub.", links->dials},
+		{"dials_failed_total", "Failed attempts to connect to a hub.", links->dials_failed},
+		{"links_opened_total", "Sync connections established.", links->links_opened},
 		{"wire_sent_bytes_total", "Bytes of frames sent.", links->traffic.wire_sent},
 		{"wire_received_bytes_total", "Bytes of frames received.",
 		 links->traffic.wire_received},
 		{"unauthenticated_total", "Streams without a verified certificate.",
 		 links->refused_unauthenticated},
-		{"not_admitted_total", "Streams of sites that may not come.", links->refused_admit},
-		{"other_protocol_total", "Streams of another protocol.", links->refused_protocol},
-		{"frames_malformed_total", "Frames that were no frames.", links->frames_malformed},
-		{"queues_overflowed_total", "Links closed because the peer took nothing.",
+		{"not_admitted_total", "Streams rejected because the site is not admitted.",
+		 links->refused_admit},
+		{"other_protocol_total", "Streams rejected for an unsupported protocol.",
+		 links->refused_protocol},
+		{"frames_malformed_total", "Malformed frames received.", links->frames_malformed},
+		{"queues_overflowed_total", "Connections closed because the send queue was full.",
 		 links->queues_overflowed},
-		{"events_written_total", "Kubernetes Events written on conflicts.",
+		{"events_written_total", "Kubernetes Events written for conflicts.",
 		 daemon->events.written},
-		{"events_dropped_total", "Conflicts that no Event was written of.",
+		{"events_dropped_total", "Conflicts for which no Kubernetes Event was written.",
 		 daemon->events.dropped},
-		{"enrols_total", "Certificates that were asked for.", links->enrols},
-		{"enrols_refused_total", "Certificates that were not given.",
-		 links->enrols_refused},
-		{"strangers", "Connections to the port for sites that have shown no certificate.",
-		 links->strangers},
+		{"enrols_total", "Certificate requests from sites.", links->enrols},
+		{"enrols_refused_total", "Rejected certificate requests.", links->enrols_refused},
+		{"strangers", "Unauthenticated connections to the sync port.", links->strangers},
 		{"strangers_closed_total",
-		 "Connections closed because nobody showed a site's certificate in time.",
+		 "Connections closed because they did not authenticate in time.",
 		 links->strangers_closed},
 	};
 
@@ -205,14 +222,15 @@ static void make_summary(struct sync_daemon *daemon, char summary[SUMMARY_BYTES_
 				behind_ms = conn->uneven_ms;
 		}
 	}
-	used = daemon->is_hub ? snprintf(summary, SUMMARY_BYTES_MAX, ", %zu of %zu sites linked",
-					 linked, sites)
-			      : snprintf(summary, SUMMARY_BYTES_MAX, ", %s",
-					 linked ? "linked to the hub" : "not linked to the hub");
+	used = daemon->is_hub
+		       ? snprintf(summary, SUMMARY_BYTES_MAX, ", %zu of %zu sites connected",
+				  linked, sites)
+		       : snprintf(summary, SUMMARY_BYTES_MAX, ", %s",
+				  linked ? "connected to the hub" : "disconnected from the hub");
 	if (behind_ms >= 1000)
 		snprintf(summary + used, SUMMARY_BYTES_MAX - (size_t)used,
-			 ", %s %" PRId64 " s behind", daemon->is_hub ? "the slowest" : "it is",
-			 behind_ms / 1000);
+			 ", %s %" PRId64 " s behind",
+			 daemon->is_hub ? "the slowest is" : "the hub is", behind_ms / 1000);
 }
 
 void metrics_make(struct sync_daemon *daemon)

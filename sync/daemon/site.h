@@ -17,6 +17,7 @@
 #include "shim/base/list.h"
 #include "shim/net/loop.h"
 #include "sync/daemon/boxes.h"
+#include "sync/daemon/stall.h"
 #include "sync/daemon/watermark.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/name.h"
@@ -80,6 +81,7 @@ struct sync_conn {
 	bool was_even;		   /* since it is up */
 	bool is_kept_out;	   /* another box is the site (boxes.h) */
 	uint64_t checks;	   /* peer_status.check that were taken over */
+	struct stall stall;
 };
 
 /* root_watch.h */
@@ -156,6 +158,8 @@ void sync_site_down(struct link *link);
 void sync_site_close_links(struct sync_site *site, const char *why);
 /* Where its site has another link by now. */
 void conn_close_given_up(const struct sync_conn *conn);
+/* conn_stall.c: updates conn->stall from conn->status, and logs each change. */
+void conn_check_stall(struct sync_conn *conn, int64_t now_ms);
 /* Whether a peer is linked that is a box of this pair (engine_config.run). */
 bool sync_site_has_pair(const struct sync_site *site, uint64_t number);
 

@@ -4,13 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MESSAGE_BYTES 256
+#define MESSAGE_BYTES 384
 
 const char *const card_states[CARD_STATES] = {
 	[CARD_INVITED] = "Invited", [CARD_AWAY] = "Away",
 	[CARD_PAUSED] = "Paused",   [CARD_CATCHING_UP] = "CatchingUp",
 	[CARD_IN_SYNC] = "InSync",  [CARD_DELETES_HELD] = "DeletesHeld",
 	[CARD_FAILED] = "Failed",   [CARD_REMOVED] = "Removed",
+	[CARD_STALLED] = "Stalled", [CARD_OBJECTS_TOO_LARGE] = "ObjectsTooLarge",
 };
 
 /* What a state means, and the verb for a person at the hub who wants another. */
@@ -19,29 +20,35 @@ static const struct {
 	const char *verb;
 } meanings[CARD_STATES] = {
 	[CARD_INVITED] = {"The site has a token and has not joined yet", NULL},
-	[CARD_AWAY] = {"The site is not linked to its hub; it works on, and both meet again by"
-		       " themselves",
+	[CARD_AWAY] = {"The site is disconnected from its hub. It keeps running and reconnects "
+		       "automatically",
 		       NULL},
-	[CARD_PAUSED] = {"A person paused sync with this site", "resume"},
-	[CARD_CATCHING_UP] = {"The site is linked, and one side is still told what the other has",
+	[CARD_PAUSED] = {"An operator paused sync with this site", "resume"},
+	[CARD_CATCHING_UP] = {"The site is connected, and changes are still being replicated",
 			      NULL},
-	[CARD_IN_SYNC] = {"Both sides have the same", NULL},
-	[CARD_DELETES_HELD] = {"Deletions that came are so many that they wait for approval",
-			       "pending list"},
-	[CARD_FAILED] = {"A fault ended sync with this site; the hub's log has the cause, and a"
-			 " restart of the hub's kedge goes on",
+	[CARD_IN_SYNC] = {"The site and the hub are in sync", NULL},
+	[CARD_DELETES_HELD] = {"A mass deletion is pending approval", "pending list"},
+	[CARD_FAILED] = {"Sync with this site failed and is retried automatically. The hub's log "
+			 "gives the cause",
 			 NULL},
-	[CARD_REMOVED] = {"The site was removed from the hub; what it had stays, and this object"
-			  " may be deleted",
+	[CARD_REMOVED] = {"The site was removed from the hub. You can delete this object", NULL},
+	[CARD_STALLED] = {"The site is connected, but replication has made no progress for at "
+			  "least a minute",
 			  NULL},
+	[CARD_OBJECTS_TOO_LARGE] = {"Some objects are too large for the hub's etcd and were set "
+				    "aside. All other objects replicate",
+				    "pending list"},
 };
 
 static void say(const struct site_card *card, char text[MESSAGE_BYTES])
 {
 	const char *verb = meanings[card->state].verb;
 
-	if (verb)
-		snprintf(text, MESSAGE_BYTES, "%s: kedge %s --site %s, at the hub.",
+	if (card->cause)
+		snprintf(text, MESSAGE_BYTES, "%s. The hub reports: %s", meanings[card->state].text,
+			 card->cause);
+	else if (verb)
+		snprintf(text, MESSAGE_BYTES, "%s. At the hub, run: kedge %s --site %s",
 			 meanings[card->state].text, verb, card->name);
 	else
 		snprintf(text, MESSAGE_BYTES, "%s.", meanings[card->state].text);

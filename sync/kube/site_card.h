@@ -28,6 +28,8 @@ enum card_state {
 	CARD_DELETES_HELD, /* by the breaker, until a person lets them through */
 	CARD_FAILED,	   /* a fault ended sync with it */
 	CARD_REMOVED,
+	CARD_STALLED,		/* connected, but replication makes no progress */
+	CARD_OBJECTS_TOO_LARGE, /* for the hub's etcd; all others replicate */
 	CARD_STATES
 };
 
@@ -39,6 +41,7 @@ struct site_card {
 	const char *name;
 	const char *profile;
 	enum card_state state;
+	const char *cause;	 /* of CARD_STALLED, in sentences; a static text */
 	int64_t linked_since_ms; /* wall, as all times here; 0: is not known, or is not so */
 	int64_t last_sync_ms;
 	int64_t lag_s;

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/progress.h"
+
+#include "sync/engine/asking.h"
+
+static void read_inbound(const struct engine_peer *peer, struct direction_progress *in)
+{
+	const struct engine *engine = peer->engine;
+
+	for (int group = 0; group < GROUPS; group++) {
+		const struct pull *pull = &peer->pulls[group];
+
+		in->is_pending[group] = pull->pending || pull->wanted ||
+					!engine_has(engine, group, &peer->pushes[group].has);
+		in->position[group] = peer->status.cursor[group];
+	}
+	if (!engine->asking) /* an engine runs one resync at a time; other peers wait for it */
+		return;
+	in->resync = engine->asking->session;
+	in->resync_position = (uint64_t)engine->asking->moved_ms;
+}
+
+static void read_outbound(const struct engine_peer *peer, struct direction_progress *out)
+{
+	for (int group = 0; group < GROUPS; group++) {
+		const struct push *push = &peer->pushes[group];
+
+		out->is_pending[group] = !push->on || push->acked < push->sent;
+		out->position[group] = push->acked;
+		out->attempt[group] = push->stream;
+	}
+	if (!peer->answering)
+		return;
+	out->resync = peer->open.session;
+	out->resync_position = peer->status.bytes_sent;
+}
+
+void engine_peer_progress(const struct engine_peer *peer, struct peer_progress *ret_progress)
+{
+	*ret_progress = (struct peer_progress){
+		.is_ready = peer->is_ready,
+		.is_writing = peer->engine->running != NULL,
+		.has_huge_key = peer->status.too_large[0] != 0,
+		.refusal = peer->status.refusal,
+	};
+	read_inbound(peer, &ret_progress->directions[DIRECTION_IN]);
+	read_outbound(peer, &ret_progress->directions[DIRECTION_OUT]);
+}
