@@ -22,7 +22,7 @@ static inline bool oversize_is_held(const struct held_record *held)
 {
 	struct bytes why = held->why;
 
-	return held->cause == HELD_UNFIT && slice_skip(&why, OVERSIZE_MARK);
+	return slice_skip(&why, OVERSIZE_MARK);
 }
 
 #endif

@@ -82,7 +82,7 @@ static bool is_record(const struct commit *commit, struct bytes key)
 	enum place_part part;
 	struct bytes tail;
 
-	return place_part_of(commit->mirror->config.site, key, &part, &tail);
+	return place_part_of(commit->mirror->config.site, key, &part, &tail) && part != PLACE_HEAD;
 }
 
 static enum err send_record(struct commit *commit, struct kv *put)
@@ -140,7 +140,7 @@ enum err pieces_note(struct commit *commit)
 		struct reference reference;
 
 		release(mirror, put->key);
-		if (reference_decode(put->value, &reference) && is_record(commit, put->key))
+		if (is_record(commit, put->key) && reference_decode(put->value, &reference))
 			e = pieces_add(mirror, &reference, put->key);
 	}
 	/* The next sweep would delete pieces that are in use. */

@@ -31,7 +31,7 @@ continues() { # AFTER WHAT
 }
 pause() { "$kedge" pause --data-dir "$work/$name" >/dev/null && until_true 20 ask "$name" '.peers[0].link == null' status; }
 resume() { "$kedge" resume --data-dir "$work/$name" >/dev/null; }
-restart_hub() { end_process "$work/$hub.pid" TERM && hub_start "$hub" --sync-etcd "127.0.0.1:$cloud_port"; }
+restart_hub() { end_process "$work/$hub.pid" TERM && hub_start "$hub" --sync-etcd "127.0.0.1:$cloud_port" "$@"; }
 
 large_conflict() {
 	site both a=@1400000
@@ -69,7 +69,10 @@ check "pieces that no record uses are deleted" has_no_unused_pieces
 
 site huge a=small
 check "a small version replicates" both_have huge a=small
+pause
+python3 "$here/put.py" "${ports[rome]}" 1 40 1 # a batch that the hub would write all at once
 site huge a=@1572800
+resume
 site new a=@2500000
 continues "objects above the limit"
 check "both are counted" set_aside 2
@@ -96,6 +99,17 @@ continues "a large object replaces another of its name"
 check "the site keeps the replacement" eval 'is_listed pending again && [ "$(site again)" = a=2000000 ]'
 ctl "${ports[rome]}" del "$prefix/again" >/dev/null
 check "deleting an object ends its report" set_aside 1
+
+printf 'gates:\n  on-reconnect: hold-if\n  hold-if:\n    changes-more-than: 200\n' >"$work/rules.yaml"
+pause
+restart_hub --sync-rules "$work/rules.yaml"
+site gated a=@2000000
+site later a=1
+resume
+check "an approval gate releases the other objects" both_have later a=1
+check "and reports the large one" set_aside 2
+ctl "${ports[rome]}" del "$prefix/gated" >/dev/null
+check "until it is deleted" set_aside 1
 
 end_process "$work/etcd.pid" KILL
 etcd_start etcd "$etcd_bin" --max-request-bytes 3000000
