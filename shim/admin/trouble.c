@@ -170,6 +170,11 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 					    "kedge pending list, then approve or reject."};
 	static const struct kind behind = {"KedgeLagGrowing", "warning",
 					   "Look whether the line is slow or the other side is."};
+	static const struct kind oversized = {
+		"KedgeObjectTooLargeForEtcd", "warning",
+		"kedge pending list names the objects. Make them smaller, or raise"
+		" --max-request-bytes of etcd and approve them."};
+	const struct kind stalled = {"KedgeSyncStalled", "critical", site->stall};
 	int64_t away_s = now_s - site->seen_ms / 1000;
 
 	if (!site->is_linked && site->enrolled.state == SITE_JOINED &&
@@ -178,6 +183,11 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 		    site->seen_ms ? "Not linked for %" PRId64 " min."
 				  : "Not linked since this server started.",
 		    away_s / 60);
+	if (site->is_linked && site->stall)
+		put(out, &stalled, "Replication has made no progress for at least a minute.");
+	if (site->oversized)
+		put(out, &oversized, "Objects that are too large for the hub's etcd: %" PRId64 ".",
+		    site->oversized);
 	if (site->held_deletes)
 		put(out, &deletes, "%" PRId64 " deletions wait for approval: they are too many.",
 		    site->held_deletes);

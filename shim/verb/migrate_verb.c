@@ -186,7 +186,6 @@ static int import_keys(struct migration *migration)
 	int status = EXIT_OK;
 	enum err e;
 
-	etcd_client_allow_tls12();
 	e = migration->file
 		    ? open_file(&input, migration, &source)
 		    : source_open_etcd(&migration->access, migration->prefix, &source, problem);
@@ -299,7 +298,6 @@ static int export_to_etcd(struct migration *migration)
 	};
 	struct exported exported;
 
-	etcd_client_allow_tls12();
 	if (invocation_has(migration->call, "--dry-run"))
 		return preview_export(migration, &order);
 	if (export_run(&order, &exported, migration->problem))

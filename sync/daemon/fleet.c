@@ -98,6 +98,7 @@ static void look_at(struct sync_daemon *daemon, const struct sync_conn *conn)
 	site->seen_ms = daemon_wall_ms();
 	site->lag_revisions = conn->status.lag_revisions;
 	site->lag_ms = conn->uneven_ms;
+	site->stall = conn->stall.cause ? stall_cause_text(conn->stall.cause) : NULL;
 }
 
 static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *engine)
@@ -108,6 +109,7 @@ static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *e
 	if (site) {
 		site->held_deletes = engine->counters.conflicts.deletes;
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
+		site->oversized = engine->counters.conflicts.oversized;
 	}
 	list_for_each (node, &engine->conns)
 		look_at(daemon, container_of(node, struct sync_conn, node));

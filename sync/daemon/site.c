@@ -175,6 +175,7 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 		site->counters.even_ms = daemon_wall_ms();
 	}
 	conn->uneven_ms = now_ms - conn->uneven_from_ms;
+	conn_check_stall(conn, now_ms);
 	return status->is_even;
 }
 

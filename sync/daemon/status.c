@@ -65,6 +65,11 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
 		out_format(out, "too-large-for-peer", "%s", status.too_large);
+	if (conn->stall.cause) {
+		out_format(out, "stalled", "%s", stall_cause_name(conn->stall.cause));
+		out_number(out, "stalled-ms", conn->stall.ms);
+		out_format(out, "stalled-why", "%s", stall_cause_text(conn->stall.cause));
+	}
 	out_number(out, "lag-revisions", status.lag_revisions);
 	out_number(out, "lag-ms", conn->uneven_ms);
 }
@@ -77,6 +82,8 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 		return;
 	out_number(out, "conflicts", counts.open);
 	out_number(out, "held", counts.held);
+	if (counts.oversized)
+		out_number(out, "too-large-for-etcd", counts.oversized);
 }
 
 static void put_root(struct out *out, const struct root_watch *root)
@@ -214,6 +221,8 @@ static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 	out_time(out, "linked-since", conn->since_ms);
 	out_format(out, "state", "linked");
 	out_format(out, "status", "%s", is_in_sync ? "in sync" : conn_status(&conn->status));
+	if (conn->stall.cause)
+		out_format(out, "stalled", "%s", stall_cause_name(conn->stall.cause));
 	out_number(out, "lag-revisions", is_in_sync ? 0 : conn->status.lag_revisions);
 	out_number(out, "lag-ms", is_in_sync ? 0 : conn->uneven_ms);
 }

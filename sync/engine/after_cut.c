@@ -3,6 +3,7 @@
 
 #include "sync/engine/gate.h"
 #include "sync/engine/key_report.h"
+#include "sync/engine/oversize.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/succession.h"
 #include "sync/rules/gates.h"
@@ -242,7 +243,7 @@ static bool take_staged(void *context, struct bytes key, struct bytes value)
 	       pass_take(&staged->pass, key);
 }
 
-static enum err leave(const struct staged *staged, struct open_key *open)
+static enum err leave(struct bytes why, struct open_key *open)
 {
 	struct held_record held;
 	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
@@ -250,7 +251,7 @@ static enum err leave(const struct staged *staged, struct open_key *open)
 	if (e || held.cause != HELD_STAGED)
 		return e;
 	held.cause = HELD_AFTER_CUT;
-	held.why = bytes_of_string(staged->why);
+	held.why = why;
 	return held_record_put(open->stamper, open->apply, open->key, &held);
 }
 
@@ -258,9 +259,12 @@ static enum err leave(const struct staged *staged, struct open_key *open)
 static enum err settle_key(struct pass *pass, struct open_key *open)
 {
 	const struct staged *staged = container_of(pass, struct staged, pass);
-	enum err e = staged->why[0] ? ERR_MALFORMED : show_key(pass->engine, open, true);
+	enum err e;
 
-	return e == ERR_MALFORMED ? leave(staged, open) : e;
+	if (pass->engine->running->was_too_large)
+		return leave(OVERSIZE_WHY, open);
+	e = staged->why[0] ? ERR_MALFORMED : show_key(pass->engine, open, true);
+	return e == ERR_MALFORMED ? leave(bytes_of_string(staged->why), open) : e;
 }
 
 static void settled(struct pass *pass, enum err e)

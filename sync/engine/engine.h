@@ -200,11 +200,12 @@ enum err engine_wait(struct engine *engine, enum group group, const struct vecto
 		     void *context);
 
 struct conflict_counts {
-	int64_t open;	 /* keys with siblings that somebody should look at */
-	int64_t quiet;	 /* ... that nobody needs to */
-	int64_t held;	 /* keys that are merged and not shown */
-	int64_t deletes; /* ... of them those that wait because deleting them takes much along */
-	uint64_t closed; /* siblings that went to the journal since the start */
+	int64_t open;	   /* keys with siblings that somebody should look at */
+	int64_t quiet;	   /* ... that nobody needs to */
+	int64_t held;	   /* keys that are merged and not shown */
+	int64_t deletes;   /* ... of them those that wait because deleting them takes much along */
+	int64_t oversized; /* ... and those that are too large for the hub's etcd */
+	uint64_t closed;   /* siblings that went to the journal since the start */
 };
 
 /* Counts records, 1 us each, when some were written since it was asked last. */
@@ -247,6 +248,7 @@ struct peer_status {
 	uint64_t windows_received;
 	uint64_t sessions;
 	struct root_check check;
+	enum err refusal; /* of the store, to the peer's latest changes (progress.h) */
 	/* The key that it cannot take, cut off where it is longer, and for which all that came
 	 * after it waits; empty: none.  The notice said why. */
 	char too_large[STATUS_KEY_BYTES];

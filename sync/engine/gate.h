@@ -49,6 +49,7 @@ struct gating {
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
 	struct guarded_key *guarded;
 	size_t guarded_count;
+	bool is_oversized; /* the one key of the message is too large (oversize.h) */
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/gate.h"
 
+#include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
 #include "sync/grow.h"
 #include "sync/ledger/definition.h"
@@ -124,6 +125,9 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 		held->why = why_not(merge, passing->entry->key);
 	else if (!may_write(merge, passing, is_held))
 		held->why = WHY_FORBIDDEN;
+	else if (merge->gating->is_oversized && passing->visible->present &&
+		 !shows_the_same(passing))
+		held->why = OVERSIZE_WHY;
 	return e;
 }
 
@@ -372,7 +376,7 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	if (e || !held.why.size)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
-	*ret_keeps |= held.cause != HELD_UNFIT ||
+	*ret_keeps |= held.cause != HELD_UNFIT || oversize_is_held(&held) ||
 		      !scope_comes(stamper->scope, open->key, &open->state, !is_hub, is_hub) ||
 		      is_forbidden(stamper, open->key);
 	return e;

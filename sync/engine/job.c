@@ -80,6 +80,8 @@ static void finish(struct job *job, enum err e)
 {
 	if (e && err_is_fault(e))
 		engine_die(job->engine, e);
+	if (job->peer && e != ERR_BUSY && e != ERR_AGAIN)
+		job->peer->status.refusal = e;
 	if (may_run(job) && job->steps.is_due && e && e != ERR_STOPPED) {
 		job_later(job);
 		return;
@@ -122,9 +124,12 @@ static void run_again(struct job *job)
 void job_returned(struct engine *engine, struct op *op)
 {
 	struct job *job = container_of(op, struct job, op);
+	bool sets_aside = op->err == ERR_REQUEST_TOO_LARGE && engine->config.one_change &&
+			  !job->was_too_large;
 
 	engine->running = NULL;
-	if (op->err == ERR_OVERTAKEN && may_run(job)) {
+	job->was_too_large |= sets_aside;
+	if ((op->err == ERR_OVERTAKEN || sets_aside) && may_run(job)) {
 		run_again(job);
 		next(engine);
 		return;

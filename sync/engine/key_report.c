@@ -2,6 +2,7 @@
 #include "sync/engine/key_report.h"
 
 #include "sync/engine/internal.h"
+#include "sync/engine/oversize.h"
 #include "sync/ledger/siblings.h"
 
 enum err engine_scope(const struct engine *engine, struct scope **ret_scope)
@@ -94,6 +95,7 @@ static bool count_held(void *context, struct bytes name, struct bytes value)
 	counts->held++;
 	counts->deletes += held_record_decode(value, &held) &&
 			   (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);
+	counts->oversized += oversize_is_held(&held);
 	return true;
 }
 

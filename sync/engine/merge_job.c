@@ -151,6 +151,7 @@ enum err merge_job_prepare(struct merge_job *job)
 		e = know_claims(job);
 	if (e)
 		return e;
+	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	merge->peer = peer->actor;
 	merge->from_hub = peer->is_hub;
 	merge->grew = job->step.delta.count || job->gains_claims;

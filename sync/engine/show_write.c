@@ -2,6 +2,7 @@
 /* show_write.c - a key is shown by what is known of it, and by the rules of now. */
 #include "sync/engine/gate.h"
 #include "sync/engine/internal.h"
+#include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/siblings.h"
@@ -124,6 +125,8 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked)
 	is_changed = !shown_equal(visible_shown(&visible), key_shown(&open->row));
 	if (!asked && is_changed && !unfit.why.size)
 		gate_refuse(open, &unfit);
+	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)
+		unfit.why = OVERSIZE_WHY;
 	if (unfit.why.size) /* what is shown stays */
 		return is_changed ? held_record_put(open->stamper, open->apply, open->key, &unfit)
 				  : ERR_OK;

@@ -183,22 +183,22 @@ def test_sync(manager):
         process = subprocess.Popen([*command, "--data-dir", hub, "--sync-listen", address], stderr=log,
                                    env=environment)
         try:
-            ok("a hub without sites says so", ", 0 of 0 sites linked" in manager.status("sites linked"))
+            ok("a hub without sites says so", ", 0 of 0 sites connected" in manager.status("sites connected"))
             token = subprocess.run([KEDGE, "site", "add", "berlin", "--data-dir", hub, "--address", address],
                                    check=True, capture_output=True, text=True).stdout.strip()
             subprocess.run([KEDGE, "join", token, "--data-dir", manager.folder + "/site"], check=True,
                            capture_output=True)
             site = subprocess.Popen([*command[:3], f"unix://{manager.folder}/site.sock", *command[4:], "--data-dir",
                                      manager.folder + "/site"], stderr=log, env=environment)
-            ok("the hub tells of its site", manager.status(", 1 of 1 sites linked"))
+            ok("the hub tells of its site", manager.status(", 1 of 1 sites connected"))
             site.terminate()
-            ok("and of its end", manager.status(", 0 of 1 sites linked"))
+            ok("and of its end", manager.status(", 0 of 1 sites connected"))
             site.wait(PATIENCE_S)
             process.kill()
             process.wait()
             site = subprocess.Popen([*command[:3], f"unix://{manager.folder}/site.sock", *command[4:], "--data-dir",
                                      manager.folder + "/site"], stderr=log, env=environment)
-            ok("a site without its hub says so", manager.status(", not linked to the hub"))
+            ok("a site without its hub says so", manager.status(", disconnected from the hub"))
             site.terminate()
             ok("and ends", site.wait(PATIENCE_S) == 0)
         finally:

@@ -159,7 +159,7 @@ kedge join - --data-dir /tmp/site </tmp/token >/tmp/out 2>&1
 ok "which joins" [ $? = 0 ]
 kedge serve --data-dir /tmp/site --listen-client-urls http://127.0.0.1:2479 --advertise-client-urls http://127.0.0.1:2479 2>/tmp/site.log &
 site=$!
-ok "and is linked, in spite of the hardening" eventually status_says '1 of 1 sites linked'
+ok "and is linked, in spite of the hardening" eventually status_says '1 of 1 sites connected'
 kedge status >/tmp/out 2>&1
 ok "kedge status finds the service: $(cat /tmp/out)" grep -q berlin /tmp/out
 kill "$site"

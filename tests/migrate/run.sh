@@ -190,18 +190,18 @@ for name in root amy $own; do ctl old user delete "$name" >/dev/null; done
 for name in root reader all; do ctl old role delete $name >/dev/null; done
 
 # --- what people get wrong ----------------------------------------------------------------------------
-refuses "no certificates" 'it may want https://, or a client' --endpoints "http://${url#https://}"
-refuses "no client certificate" 'client.s certificate' --endpoints "$url" --cacert "$pki/ca.crt"
-refuses "another CA" 'certificate is not trusted: --cacert must be' --endpoints "$url" --cacert "$pki/other.crt" \
+refuses "no certificates" 'may require https://, or a client' --endpoints "http://${url#https://}"
+refuses "no client certificate" 'client certificate' --endpoints "$url" --cacert "$pki/ca.crt"
+refuses "another CA" 'certificate is not trusted. Check that --cacert' --endpoints "$url" --cacert "$pki/other.crt" \
 	--cert "$pki/store-client.crt" --key "$pki/store-client.key"
 refuses "a key of another certificate" 'is not the key of --cert' --endpoints "$url" --cacert "$pki/ca.crt" \
 	--cert "$pki/store-client.crt" --key "$pki/other.key"
-refuses "a certificate without key" 'belong together' --endpoints "$url" --cert "$pki/store-client.crt"
-refuses "a file that is no certificate" 'holds no certificate' --endpoints "$url" --cacert "$pki/ca.key"
-refuses "a file that is not there" 'cannot be read (No such file' --endpoints "$url" --cacert "$pki/none.crt"
-refuses "http:// with certificates" 'has no TLS, but certificates are given' \
+refuses "a certificate without key" 'must be given together' --endpoints "$url" --cert "$pki/store-client.crt"
+refuses "a file that is no certificate" 'contains no certificate' --endpoints "$url" --cacert "$pki/ca.key"
+refuses "a file that is not there" 'cannot read --cacert .*No such file' --endpoints "$url" --cacert "$pki/none.crt"
+refuses "http:// with certificates" 'does not use TLS, but certificates are given' \
 	--endpoints "http://${url#https://}" --cacert "$pki/ca.crt"
-refuses "TLS where there is none" 'speaks no TLS' --endpoints "$(endpoint new | sed 's/^http/https/')" \
+refuses "TLS where there is none" 'server does not use TLS' --endpoints "$(endpoint new | sed 's/^http/https/')" \
 	--cacert "$pki/ca.crt"
 refuses "nobody listens" 'connection refused' --endpoints "http://127.0.0.1:$(free_port)"
 refuses "no port" 'does not end in a port' --endpoints http://127.0.0.1
