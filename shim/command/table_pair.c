@@ -129,13 +129,15 @@ const struct command pair_commands[] = {
 		.summary = "Change the witness or this member's addresses while the pair runs",
 		.details = "Both members must be connected and in sync. Nothing changes unless both"
 			   " members reach the new witness and the peer reaches every new address."
-			   " After you reinstall a witness, run the command with its unchanged address.",
+			   " After you reinstall a witness, run the command with its unchanged "
+			   "address.",
 		.examples = "kedge pair set --witness 10.0.0.8:2393 --witness-token-file token\n"
 			    "kedge pair set --address 10.0.1.1:2392",
-		.flags = FLAGS(FLAG("--witness", "HOST:PORT|hub|none", "Use this witness from now on."),
-			       WITNESS_TOKEN_FILE,
-			       FLAG("--address", "IP:PORT[,IP:PORT]",
-				    "Where the other member reaches this one. Replaces the list.")),
+		.flags = FLAGS(
+			FLAG("--witness", "HOST:PORT|hub|none", "Use this witness from now on."),
+			WITNESS_TOKEN_FILE,
+			FLAG("--address", "IP:PORT[,IP:PORT]",
+			     "Where the other member reaches this one. Replaces the list.")),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pair_set_run,
 	},

@@ -129,10 +129,12 @@ const struct command site_commands[] = {
 			     " change the hub address of this site. Repeatable.",
 			     .repeats_max = ENROL_ADDRESSES_MAX),
 			FLAG("--sync-proxy", "URL",
-			     "The HTTP proxy for the connection to the hub: http://HOST:PORT or none."
+			     "The HTTP proxy for the connection to the hub: http://HOST:PORT or "
+			     "none."
 			     " Default: the service's configuration, then HTTPS_PROXY."),
 			FLAG("--sync-proxy-credentials-file", "FILE",
-			     "A file that contains USER:PASSWORD for the HTTP proxy.", .kind = FLAG_PATH),
+			     "A file that contains USER:PASSWORD for the HTTP proxy.",
+			     .kind = FLAG_PATH),
 			SWITCH("--replace", "Join even though this server is already a site.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = join_run,

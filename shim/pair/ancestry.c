@@ -81,6 +81,8 @@ void ancestry_read(struct pair *pair, struct lineage *ret_lineage)
 		.is_set_aside = facts->apart || facts->strange,
 	};
 	read_records(pair, ret_lineage);
+	if (ret_lineage->users_revision != history->noted_users)
+		ret_lineage->noted_from = 0; /* users and roles are not merged */
 	if (terms_lack(&ret_lineage->terms, untermed_from))
 		terms_add(&ret_lineage->terms, &(struct term){.mark = pair->rules.number,
 							      .began = untermed_from,
@@ -111,6 +113,30 @@ void ancestry_describe(struct pair *pair, struct word_message *message)
 		message->lineage = pair->ancestry.own;
 }
 
+void ancestry_note_peer(struct pair *pair)
+{
+	const struct pair_facts *facts = &pair->state.box.facts;
+	struct stream_state stream;
+
+	/* Such a member is in sync, or was in sync until it lost its peer or stopped. */
+	if (!facts->level || facts->alone || facts->strange || facts->peer_restored ||
+	    pair->rules.facts.peer_restored)
+		return;
+	stream_state(pair->stream, &stream);
+	pair->state.box.history.peer_had = head_of_data(pair, stream.common);
+}
+
+bool ancestry_note_merge(struct pair *pair, uint64_t term_mark, int64_t revision)
+{
+	struct pair_history *history = &pair->state.box.history;
+
+	if (pair->rules.kin.own_needs_file) /* also if the new position is found later */
+		history->noted_from = history->release.at = 0;
+	history->release.merged_term = term_mark;
+	history->release.merged_head = revision;
+	return pair_write_facts(pair);
+}
+
 void ancestry_record(struct pair *pair)
 {
 	struct pair_history *history = &pair->state.box.history;
@@ -119,10 +145,14 @@ void ancestry_record(struct pair *pair)
 
 	stream_state(pair->stream, &stream);
 	history->settled = settled_revision(pair, &stream);
-	if (facts->fork && facts->fork != before->fork)
+	if (facts->fork && facts->fork != before->fork) {
+		struct lineage now = {0};
+
+		read_records(pair, &now);
 		history->noted_from = head_of_data(pair, history->settled);
-	if (pair->set == PAIR_LEADS || pair->set == PAIR_RESTS || pair->set == PAIR_FOLLOWS)
-		history->peer_had = stream.common;
+		history->noted_users = now.users_revision;
+	}
+	ancestry_note_peer(pair);
 	if (pair->rules.role == PAIR_LEADS || pair->rules.role == PAIR_FOLLOWS)
 		history->release = (struct lineage_release){0};
 }
@@ -186,5 +216,6 @@ void ancestry_compare(struct pair *pair)
 		kin = compare_with_old_release(pair);
 	else if (other->number && other->number == ancestry->peer_number && update_own(pair))
 		kin = lineage_compare(&ancestry->own, &ancestry->peer);
+	kin.own_must_jump = kin.is_known && ancestry->own.head < pair->rules.facts.floor;
 	rules_compared(&pair->rules, &kin);
 }

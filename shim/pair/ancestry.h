@@ -16,7 +16,6 @@ struct ancestry {
 	struct lineage peer;
 	uint64_t peer_number;
 	int64_t untermed_from; /* the revisions from this one on belong to no term; 0: none do */
-	struct lineage_release merge; /* from the leader's answer to the last merged changes */
 };
 
 /* Before a full copy replaces the database. */
@@ -33,6 +32,10 @@ void ancestry_describe(struct pair *pair, struct word_message *message);
 void ancestry_hear(struct pair *pair, const struct word_message *message);
 /* Before each step of the rules: gives them the comparison of both lineages. */
 void ancestry_compare(struct pair *pair);
+/* The leader has merged some of this member's changes.  False: the state cannot be written. */
+bool ancestry_note_merge(struct pair *pair, uint64_t term_mark, int64_t revision);
+/* Remembers what the peer is known to have stored. */
+void ancestry_note_peer(struct pair *pair);
 /* Before the state is written, while it still holds the previous facts. */
 void ancestry_record(struct pair *pair);
 

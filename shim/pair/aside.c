@@ -92,7 +92,7 @@ static bool is_told(const struct pair *pair)
 {
 	const struct rules *rules = &pair->rules;
 
-	if (!rules->linked || !rules->other.number || rules->head < 0 ||
+	if (!rules->linked || rules->other.heard != rules->number || rules->head < 0 ||
 	    (rules->other.has_lineage && !rules->kin.is_known))
 		return false;
 	return pair->telling.is_told || !rules->other.merges;
@@ -110,7 +110,7 @@ static bool is_merged(const struct pair *pair)
 void pair_set_aside(struct pair *pair)
 {
 	const struct rules *rules = &pair->rules;
-	struct lineage_release merge = pair->ancestry.merge;
+	struct lineage_release merge = pair->state.box.history.release;
 
 	if (pair->is_saving || pair->is_stopping || pair->is_fatal || pair->save_again.loop)
 		return;

@@ -44,7 +44,7 @@ static void finish(struct pair *pair, enum err e)
 	answer.number = heeding->question->number;
 	answer.is_answer = true;
 	answer.err = (uint32_t)e;
-	if (!e && heeding->question->head)
+	if (!e)
 		locate_merge(pair, &answer);
 	if (!pair->is_stopping)
 		telling_say(pair, heeding->session, &answer);

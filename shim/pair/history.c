@@ -13,6 +13,7 @@ bool history_encode(const struct pair_history *history, const struct pair_facts 
 	record.is_adopting = history->is_adopting;
 	record.settled = history->settled;
 	record.noted_from = history->noted_from;
+	record.noted_users = history->noted_users;
 	record.released_at = history->release.at;
 	record.merged_term = history->release.merged_term;
 	record.merged_head = history->release.merged_head;
@@ -46,6 +47,7 @@ bool history_decode(struct bytes record, struct pair_history *ret_history, struc
 		.is_adopting = in->is_adopting,
 		.settled = in->settled,
 		.noted_from = in->noted_from,
+		.noted_users = in->noted_users,
 		.release = {in->released_at, in->merged_term, in->merged_head},
 		.serial = in->serial,
 		.peer_serial = in->peer_serial,

@@ -14,6 +14,7 @@ struct pair_history {
 	bool is_adopting;    /* a full copy is about to replace the database */
 	int64_t settled;     /* see struct lineage, like the next two */
 	int64_t noted_from;
+	uint64_t noted_users; /* the revision of the users when `noted_from` was recorded */
 	struct lineage_release release;
 
 	/* Counts changes of struct pair_facts.  A peer whose count goes down was restored. */

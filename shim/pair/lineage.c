@@ -13,11 +13,13 @@ int64_t lineage_common(const struct lineage *a, const struct lineage *b)
 	return terms_common(&a->terms, a->head, &b->terms, b->head);
 }
 
-/* Whether the peer's history still contains the merge that released the own database. */
+/* Whether the peer's history still contains everything that it has merged from this member. */
 static bool has_merge(const struct lineage *peer, const struct lineage_release *release)
 {
 	const struct terms *terms = &peer->terms;
 
+	if (!release->merged_term || errs(TRUST_MERGE))
+		return true;
 	for (size_t i = 0; i < terms->count; i++) {
 		if (terms->list[i].mark != release->merged_term)
 			continue;
@@ -30,8 +32,7 @@ static bool has_merge(const struct lineage *peer, const struct lineage_release *
 
 static bool is_released(const struct lineage *own, const struct lineage *peer, int64_t revision)
 {
-	return own->release.at >= revision &&
-	       (!own->release.merged_term || has_merge(peer, &own->release) || errs(TRUST_MERGE));
+	return own->release.at >= revision && has_merge(peer, &own->release);
 }
 
 /* A leader acknowledges a group only when its follower has stored it.  If the peer was in sync
@@ -51,6 +52,7 @@ static enum surplus surplus_of(const struct lineage *own, const struct lineage *
 	int64_t common = lineage_common(own, peer);
 	uint64_t users_ahead = 0;
 	size_t own_shared, peer_shared;
+	enum surplus tail;
 
 	if (own->users_revision > peer->users_revision)
 		users_ahead = own->users_revision - peer->users_revision;
@@ -60,18 +62,20 @@ static enum surplus surplus_of(const struct lineage *own, const struct lineage *
 		return own->head > EMPTY_HEAD || users_ahead ? SURPLUS_DATA : SURPLUS_NONE;
 	if (own->head <= common && !users_ahead)
 		return SURPLUS_NONE;
-	if (own->is_unreplicated || own->settled > common || users_ahead > 1 ||
+	if (own->is_unreplicated || own->settled > common ||
 	    terms_end(&own->terms, own_shared, own->head) < own->head)
 		return SURPLUS_DATA;
-	return classify_tail(peer, peer_shared);
+	tail = classify_tail(peer, peer_shared);
+	return tail == SURPLUS_UNCONFIRMED && users_ahead > 1 ? SURPLUS_DATA : tail;
 }
 
-/* A merge carries only the changes since the split.  The peer must have everything before. */
+/* A merge carries only the changes since the split.  The peer must have everything before, and
+ * must still have the changes that it merged earlier. */
 static bool needs_file(const struct lineage *own, const struct lineage *peer, enum surplus surplus)
 {
 	if (surplus != SURPLUS_DATA)
 		return false;
-	if (!own->noted_from)
+	if (!own->noted_from || !has_merge(peer, &own->release))
 		return true;
 	return own->noted_from > EMPTY_HEAD && lineage_common(own, peer) < own->noted_from &&
 	       !is_released(own, peer, own->noted_from);

@@ -16,6 +16,8 @@ static bool is_shorter(const struct rules *rules)
 		return rules->facts.turn < other->turn;
 	if (rules->head != other->head)
 		return rules->head < other->head;
+	if (rules->kin.own != rules->kin.other)
+		return rules->kin.own < rules->kin.other;
 	return rules->led != other->led ? other->led : rules->box == 1;
 }
 

@@ -226,7 +226,8 @@ enum err pair_witness_start(struct pair *pair)
 enum err pair_witness_restart(struct pair *pair)
 {
 	pair_witness_stop(pair);
-	pair->witness_run = pair->witness_turn = 0;
+	pair->witness_run = pair->witness_turn = pair->state.box.history.witness_epoch = 0;
+	rules_witness_knows(&pair->rules, 0);
 	pair->wants_to_ask = pair->wants_to_teach = false;
 	pthread_mutex_lock(&pair->lock);
 	pair->status.witness_ms = 0;

@@ -62,14 +62,28 @@ static void become_stale(struct rules *rules, struct rules_order *order)
 /* While a member leads alone with a vote, nobody else can reach a later epoch. */
 bool step_yield_to_later_epoch(struct rules *rules, struct rules_order *order)
 {
-	if (!rules->facts.alone || rules->facts.unsure ||
-	    rules->witness_turn <= rules->facts.turn || (rules->linked && !rules->other.alone) ||
+	bool witness_knows =
+		rules->witness_turn > rules->facts.turn && (!rules->linked || rules->other.alone);
+	/* Any other peer is compared by its lineage, but a stale one has lost that evidence. */
+	bool peer_knows = rules->other.stale && rules->other.turn > rules->facts.turn;
+
+	if (!rules->facts.alone || rules->facts.unsure || (!witness_knows && !peer_knows) ||
 	    rules->kin.other_is_chosen)
 		return false;
-	order->what =
-		"the witness knows a later epoch: this member was rolled back, and must not lead";
+	order->what = "the pair has reached a later epoch: this member was rolled back, and must "
+		      "not lead";
 	become_stale(rules, order);
 	return true;
+}
+
+/* A member without a vote knows that it may lack writes.  But if the peer's history contains all of
+ * its own, including the jump of the promotion, then the member is an image of that earlier time. */
+static bool is_deliberate(const struct rules *rules)
+{
+	const struct kinship *kin = &rules->kin;
+
+	return kin->own_is_chosen ||
+	       (rules->facts.unsure && (kin->own != SURPLUS_NONE || kin->own_must_jump));
 }
 
 /* This member believes that it has every acknowledged write, and the peer has more.  If this member
@@ -78,7 +92,7 @@ bool step_yield_to_descendant(struct rules *rules, struct rules_order *order)
 {
 	const struct kinship *kin = &rules->kin;
 
-	if (!rules->facts.level || rules->facts.unsure || kin->own_is_chosen ||
+	if (!rules->facts.level || is_deliberate(rules) ||
 	    (rules->role != PAIR_WAITS && rules->role != PAIR_ALONE))
 		return false;
 	if (!rules->facts.alone && rules->other.alone)
@@ -122,8 +136,10 @@ static bool is_best_copy(const struct rules *rules)
 
 	if (rules->facts.stale || !rules->facts.turn)
 		return false;
+	/* If a stale peer has the newest copy, only an operator can decide. */
 	if (other->stale || !other->turn)
-		return true;
+		return rules->kin.other != SURPLUS_DATA || rules->kin.own == SURPLUS_DATA ||
+		       !other->turn;
 	if (rules->kin.own != rules->kin.other)
 		return rules->kin.own > rules->kin.other;
 	if (rules->facts.peer_restored != other->peer_restored)

@@ -71,7 +71,8 @@ struct kinship {
 	bool own_needs_file, other_needs_file; /* a merge would not carry all of the surplus */
 	bool own_claims, other_claims;	       /* the surplus gives a right to lead */
 	bool own_is_chosen, other_is_chosen;   /* see pair_facts.chosen */
-	bool own_is_larger;		       /* the own head is the higher one */
+	bool own_must_jump; /* the own head has not reached pair_facts.floor yet */
+	bool own_is_larger; /* the own head is the higher one */
 };
 
 /* Events that an operator must know about.  The values are stored and sent. */

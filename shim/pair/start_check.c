@@ -128,6 +128,7 @@ static void check_facts(struct pair *pair, const struct lineage *lineage, int64_
 		history->release = (struct lineage_release){0};
 		history->settled = 0;
 		box->facts.strange = 0;
+		box->facts.peer_restored = false;
 	}
 	if (is_replaced && is_fresh_restore(pair, lineage) && !box->is_refused)
 		lead_with_restore(box);
@@ -159,9 +160,7 @@ enum err ancestry_check_database(struct pair *pair, char problem[PAIR_PROBLEM_BY
 	if (restored && stream.head > restored && !was_led_after(&lineage, restored + 1))
 		pair->ancestry.untermed_from = restored + 1;
 	stream_has_strange(pair->stream, pair->ancestry.untermed_from);
-	/* Until it stopped, this member was in sync: the peer had all but its newest group. */
-	if (box->facts.level && !box->facts.alone && !box->facts.strange)
-		box->history.peer_had = stream.common;
+	ancestry_note_peer(pair);
 	box->history.cluster_id = lineage.cluster_id;
 	box->history.is_adopting = false;
 	box->left_at = 0;

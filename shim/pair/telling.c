@@ -198,6 +198,8 @@ void telling_heed_answer(struct pair *pair, uint64_t session,
 	if (telling->stage != TELLS_WAITS || session != telling->session ||
 	    answer->number != telling->number)
 		return;
+	if (!answer->err && !ancestry_note_merge(pair, answer->merged_term, answer->merged_head))
+		return;
 	if (answer->err) {
 		try_again(pair);
 	} else if (telling->is_last) {
@@ -205,8 +207,6 @@ void telling_heed_answer(struct pair *pair, uint64_t session,
 			 LOG_INT("keys", (int64_t)telling->changes.count));
 		end_question(telling);
 		telling->is_told = true;
-		pair->ancestry.merge.merged_term = answer->merged_term;
-		pair->ancestry.merge.merged_head = answer->merged_head;
 		pair_set_aside(pair);
 	} else {
 		telling->settled.fn = go_on_after;

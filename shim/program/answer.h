@@ -12,7 +12,6 @@
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
 
-
 struct answer_to {
 	struct control_call *call;
 	enum out_form form;

@@ -15,9 +15,22 @@
 #define BUMP_DEFAULT INT64_C(1000000000)
 
 #define PART_NAME STORE_DB_NAME FRESH_PART
-#define PAIR_STATE_DIRECTORY "pair" /* stays, so that a restore can be made for a whole pair */
 
 /* --- the folder ------------------------------------------------------------------------------- */
+
+/* None of these holds data.  "pair" remains so that a snapshot can be restored for a whole pair. */
+static bool may_remain(const char *name)
+{
+	static const char *const names[] = {
+		".",	   "..",	   "lost+found",  STORE_LOCK_NAME,
+		SEEN_NAME, PEER_URLS_NAME, "last-backup", "pair",
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (!strcmp(name, names[i]))
+			return true;
+	return false;
+}
 
 static enum err folder_check_empty(struct new_data *data, char *problem)
 {
@@ -33,12 +46,7 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 	while (!e && (entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
-		else if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-			 strcmp(entry->d_name, "lost+found") != 0 &&
-			 strcmp(entry->d_name, STORE_LOCK_NAME) != 0 &&
-			 strcmp(entry->d_name, SEEN_NAME) != 0 &&
-			 strcmp(entry->d_name, PAIR_STATE_DIRECTORY) != 0 &&
-			 strcmp(entry->d_name, PEER_URLS_NAME) != 0)
+		else if (!may_remain(entry->d_name))
 			e = schema_problem(problem, ERR_STORAGE,
 					   "cannot use %s: the directory is not empty (it contains "
 					   "%s), so nothing was written. Specify a directory that "

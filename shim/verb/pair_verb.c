@@ -5,8 +5,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/pair/membership.h"
-#include "shim/store/store.h"
 #include "shim/pair/witness_token.h"
+#include "shim/store/store.h"
 #include "shim/verb/paste.h"
 
 #include <signal.h>
@@ -65,7 +65,8 @@ int pair_create_run(const struct invocation *call)
 
 	signal(SIGPIPE, SIG_IGN);
 	plan.witness_token = token_file ? secret : NULL;
-	if ((token_file && !witness_token_read(token_file, secret, problem)) || pair_create(&plan, &token, problem))
+	if ((token_file && !witness_token_read(token_file, secret, problem)) ||
+	    pair_create(&plan, &token, problem))
 		status = verb_cannot(problem, "create a pair in %s", plan.data_dir);
 	else
 		status = print_token(call, buffer_bytes(&token));

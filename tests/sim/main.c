@@ -23,6 +23,7 @@ struct options {
 	const char *mistake;
 	bool trace;
 	bool all_paths;
+	bool no_shrink; /* only name the seeds that fail */
 };
 
 static struct options options;
@@ -103,7 +104,7 @@ static void told(const struct outcome *outcome)
 	plan.mistakes = options.running.mistakes;
 	plan_make(&plan, outcome->seed, options.running.topology);
 	print_outcome(&plan, outcome);
-	if (options.mistake && !options.trace)
+	if ((options.mistake || options.no_shrink) && !options.trace)
 		return;
 	tries = runner_shrink(&plan, outcome);
 	for (unsigned i = 0; i < plan.count; i++)
@@ -222,6 +223,7 @@ static bool take_flag(const char *word)
 {
 	bool *flag = !strcmp(word, "--trace")	    ? &options.trace
 		     : !strcmp(word, "--all-paths") ? &options.all_paths
+		     : !strcmp(word, "--no-shrink") ? &options.no_shrink
 		     : !strcmp(word, "--first")	    ? &options.running.stop_at_first
 						    : NULL;
 

@@ -240,18 +240,16 @@ void restores_boot_clone(struct box *box)
 
 /* --- at the end of a run ---------------------------------------------------------------------- */
 
-/* If both members know that they were rolled back, only an operator can choose between them. */
+/* If the newest copy is at a member that was rolled back, only an operator can let it lead. */
 void restores_call_operator(struct boxes *world)
 {
 	struct box *box = world->boxes[chance_below(&world->chance, 2)];
+	const struct rules *rules = box->is_running ? &box->pair->rules : NULL;
 
-	for (int i = 0; i < 2; i++) {
-		const struct box *member = world->boxes[i];
-
-		if (!member->is_running || !member->pair->rules.facts.stale)
-			return;
-	}
-	box_wish(box, WISH_GO_ON);
+	if (rules && rules->facts.stale && rules->kin.is_known &&
+	    (rules->other.stale ||
+	     (rules->kin.own == SURPLUS_DATA && rules->kin.other != SURPLUS_DATA)))
+		box_wish(box, WISH_GO_ON);
 }
 
 static void must_pair(struct boxes *world)
