@@ -7,6 +7,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/program/join_proxy.h"
+#include "shim/verb/location.h"
 #include "shim/verb/paste.h"
 #include "sync/daemon/join_call.h"
 
