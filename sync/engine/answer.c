@@ -3,6 +3,7 @@
 #include "sync/engine/cover.h"
 #include "sync/engine/horizon.h"
 #include "sync/engine/rollback.h"
+#include "sync/ledger/unseen.h"
 
 #include <stdlib.h>
 
@@ -11,6 +12,8 @@ struct answering {
 	uint64_t number;  /* ours */
 	uint64_t nonce;
 	struct snapshot *snapshot;
+	struct unseen_index unseen; /* the whole journal, read for the first page */
+	bool has_unseen;
 	bool is_stuck; /* a key is too large for the peer */
 };
 
@@ -23,6 +26,7 @@ void answer_close(struct engine_peer *peer)
 	if (!answering)
 		return;
 	snapshot_free(answering->snapshot);
+	unseen_index_fini(&answering->unseen);
 	free(answering);
 }
 
@@ -155,6 +159,9 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 	page->entries = arena_calloc(arena, fetch->key_count + 1, sizeof(*page->entries));
 	if (!page->entries)
 		return fault(ERR_NOMEM, "a page of %zu keys", fetch->key_count);
+	if (!answering->has_unseen)
+		e = unseen_index_load(&answering->unseen, &engine->reader, 0, REV_MAIN_MAX);
+	answering->has_unseen = true;
 	/* What does not fit is asked for again. */
 	while (!e && page->entry_count < count && bytes < engine->config.window_bytes) {
 		struct entry *entry = &page->entries[page->entry_count];
@@ -167,6 +174,8 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 		bytes += entry->value.size + entry->meta.size + entry->key.size;
 		page->entry_count++;
 	}
+	if (!e)
+		e = unseen_index_fill(&answering->unseen, page->entries, page->entry_count, arena);
 	return e ? e
 		 : entry_claims(claims, page->entries, page->entry_count, arena, &page->claims,
 				&page->claim_count);

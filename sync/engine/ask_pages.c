@@ -3,6 +3,7 @@
 #include "sync/engine/asking.h"
 #include "sync/engine/cover.h"
 #include "sync/engine/merge_job.h"
+#include "sync/engine/readmit.h"
 #include "sync/engine/rollback.h"
 
 #include <stdlib.h>
@@ -216,6 +217,8 @@ static enum err put_end(struct end_job *job, struct space_apply *apply)
 		e = rollback_put(job->job.engine, apply, ROLLBACK_NONE);
 	if (!e)
 		e = cover_put_compared(job->job.engine, apply, job->group);
+	if (!e)
+		e = readmit_put_compared(job->job.engine, apply, job->group);
 	return e ? e : claims_put(apply, &job->known);
 }
 
@@ -325,6 +328,7 @@ static enum err end_now(struct end_job *job)
 	else if (job->rolls_back)
 		engine->rollback = ROLLBACK_NONE;
 	engine->cover.is_stale[job->group] = false;
+	engine->cover.is_readmitted[job->group] = false;
 	if (record)
 		peer_record_take(record, &job->record);
 	claims_move(&job->known, &engine->claims);

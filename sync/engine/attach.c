@@ -7,6 +7,7 @@
  * the vector counts it from here on.  For a first incarnation the op is the one that makes the
  * identity, without which nothing can be stamped (heal.c). */
 #include "sync/engine/horizon.h"
+#include "sync/engine/readmit.h"
 #include "sync/engine/succession.h"
 
 /* What the watermark has reserved goes on, unless a former one knows better. */
@@ -38,6 +39,7 @@ enum err attach_begin(struct engine *engine)
 	struct job *job;
 
 	horizon_close(engine);
+	readmit_begin(engine);
 	if (engine->config.stampers && engine->stamper->has_identity) {
 		job = job_new(engine, &steps, sizeof(*job));
 		if (!job)

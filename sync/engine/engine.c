@@ -2,6 +2,7 @@
 #include "sync/engine/after_cut.h"
 #include "sync/engine/cover.h"
 #include "sync/engine/overlay.h"
+#include "sync/engine/readmit.h"
 #include "sync/engine/reads.h"
 #include "sync/engine/rollback.h"
 
@@ -251,6 +252,8 @@ static enum err load(struct engine *engine)
 		e = rollback_load(engine);
 	if (!e)
 		e = cover_load(engine);
+	if (!e)
+		e = readmit_load(engine);
 	return e ? e : shown_load(engine);
 }
 

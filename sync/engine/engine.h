@@ -97,6 +97,10 @@ struct engine_host {
 	void (*keep_out)(void *context, struct engine_peer *peer, char why[ENGINE_WHY_BYTES]);
 	/* The other end of that; NULL: nobody wants to know. */
 	void (*is_kept_out)(void *context, struct engine_peer *peer, const char *why);
+	/* Give and take hello.revocations; both NULL: the host has none.  If hear_revocations()
+	 * returns false, the hello is ignored, and the host closes the link. */
+	void (*say_revocations)(void *context, struct buffer *revocations);
+	bool (*hear_revocations)(void *context, struct engine_peer *peer, struct bytes revocations);
 };
 
 struct engine_config {
@@ -187,6 +191,8 @@ void engine_hold_next(struct engine *engine);
 void engine_compare(struct engine *engine, struct engine_peer *peer);
 /* The same for GROUP_CORE, for peer_status.check; not while the peer has more to tell. */
 void engine_check(struct engine *engine, struct engine_peer *peer);
+/* The host has new revocations: sends them to all peers. */
+void engine_tell_revocations(struct engine *engine);
 
 /* --- what it knows -------------------------------------------------------------------------- */
 

@@ -19,17 +19,16 @@ struct preparing {
 
 /* --- counting --------------------------------------------------------------------------------- */
 
-/* Live keys in a folder, whose name ends with a slash. */
-static enum err count_folder(struct preparing *preparing, struct bytes folder, int64_t *ret_count)
+enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
+			   int64_t *ret_count)
 {
-	uint8_t *end = arena_alloc(preparing->arena, folder.size + 1);
+	uint8_t *end = arena_alloc(arena, folder.size + 1);
 
 	if (!end)
 		return fault(ERR_NOMEM, "the end of a range");
 	memcpy(end, folder.data, folder.size);
 	end[folder.size - 1]++;
-	return space_count(&preparing->engine->reader, folder, bytes_of(end, folder.size),
-			   preparing->arena, ret_count);
+	return space_count(&engine->reader, folder, bytes_of(end, folder.size), arena, ret_count);
 }
 
 /* example.com/widgets/ for the definition widgets.example.com */
@@ -48,7 +47,7 @@ static enum err count_instances(struct preparing *preparing, struct bytes regist
 					    BYTES_LITERAL("/")},
 			   5, &folder))
 		return fault(ERR_NOMEM, "a folder");
-	return count_folder(preparing, folder, ret_count);
+	return gate_count_folder(preparing->engine, folder, preparing->arena, ret_count);
 }
 
 /* Every namespace gets these without anybody's doing. */
@@ -103,7 +102,7 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 				   &from))
 			return fault(ERR_NOMEM, "a key");
 		if (subject.rule->group != GROUP_EVENTS)
-			e = count_folder(preparing, folder, &count);
+			e = gate_count_folder(preparing->engine, folder, preparing->arena, &count);
 		if (!e)
 			e = count_made(preparing, folder, subject.key.resource, &made);
 		*ret_count += count - made;
@@ -199,7 +198,7 @@ static enum err expect_deletes(struct preparing *preparing, const struct entry *
 			e = breaker_expect(breaker, folder, preparing->gating->now_ms,
 					   &preparing->bounds, &counts);
 		if (!e && counts)
-			e = count_folder(preparing, folder, &keys);
+			e = gate_count_folder(preparing->engine, folder, preparing->arena, &keys);
 		if (!e && counts)
 			breaker_set_keys(breaker, folder, keys, &preparing->bounds);
 	}
@@ -224,5 +223,7 @@ enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum grou
 	e = after_cut_left(peer, group, &gating->backlog);
 	if (!e)
 		e = expect_deletes(&preparing, entries, count);
+	if (!e)
+		e = gate_count_kinds(gating, peer, entries, count, arena);
 	return e ? e : find_guarded(&preparing, entries, count);
 }

@@ -57,6 +57,13 @@ struct gating {
 enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
 		      struct entry *entries, size_t count, struct arena *arena);
 
+/* gate_cluster.c: counts the cluster-scoped kinds that a message of the hub may delete from. */
+enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
+			  const struct entry *entries, size_t count, struct arena *arena);
+/* Live keys in a folder, whose name ends with a slash. */
+enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
+			   int64_t *ret_count);
+
 /* --- on the writer ---------------------------------------------------------------------------- */
 
 /* A merged key on its way to clients. */
@@ -73,6 +80,15 @@ struct passing {
 /* ret_held->why: empty to show it. */
 enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held);
+
+/* Whether the object goes, or gets a deletionTimestamp, which cannot be taken back.  An object that
+ * has a deletionTimestamp already is `ret_was_begun`. */
+enum err gate_find_deletion(struct merge *merge, const struct passing *passing, bool *ret_deletes,
+			    bool *ret_was_begun);
+/* gate_cluster.c: holds a deletion of too much of a cluster-scoped kind, or of the last Node.
+ * OVERTAKEN: the merge has let some of them pass, and must run again to hold those too. */
+enum err gate_hold_cluster_scoped(struct merge *merge, const struct passing *passing,
+				  struct held_record *held);
 
 /* Columns that a peer made up may splice to something that no apiserver wrote. */
 enum err gate_is_forged(const struct apply_row *row, const struct visible *visible,

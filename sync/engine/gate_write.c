@@ -146,33 +146,28 @@ static enum err has_deletion(struct bytes value, struct arena *arena, bool *ret_
 	return e;
 }
 
-/* It goes, or an apiserver was asked to let it go, which cannot be taken back. */
-static enum err begins_deletion(struct merge *merge, const struct passing *passing, bool *ret_does)
+enum err gate_find_deletion(struct merge *merge, const struct passing *passing, bool *ret_deletes,
+			    bool *ret_was_begun)
 {
-	bool before, after;
-	enum err e;
+	enum err e = has_deletion(passing->row->kv.value, &merge->arena, ret_was_begun);
 
-	*ret_does = !passing->visible->present;
-	if (*ret_does)
-		return ERR_OK;
-	e = has_deletion(passing->row->kv.value, &merge->arena, &before);
-	if (!e)
-		e = has_deletion(passing->visible->value, &merge->arena, &after);
-	*ret_does = !e && after && !before;
-	return e;
+	*ret_deletes = !passing->visible->present;
+	if (e || *ret_deletes || *ret_was_begun)
+		return e;
+	return has_deletion(passing->visible->value, &merge->arena, ret_deletes);
 }
 
 static enum err guard(struct merge *merge, const struct passing *passing, struct held_record *held)
 {
 	const struct gating *gating = merge->gating;
 	char why[WHY_BYTES];
-	bool does;
+	bool does, was_begun;
 	enum err e;
 
 	for (size_t i = 0; i < gating->guarded_count; i++) {
 		if (!bytes_equal(gating->guarded[i].key, passing->entry->key))
 			continue;
-		e = begins_deletion(merge, passing, &does);
+		e = gate_find_deletion(merge, passing, &does, &was_begun);
 		if (e || !does)
 			return e;
 		held->cause = HELD_GUARDED;
@@ -327,6 +322,8 @@ static enum err find_wait(struct merge *merge, const struct passing *passing,
 		hold_after_cut(merge, passing, held);
 	if (!e && !held->why.size)
 		hold_secret(merge, passing, held);
+	if (!e && !held->why.size)
+		e = gate_hold_cluster_scoped(merge, passing, held);
 	if (!e && !held->why.size)
 		e = break_off(merge, passing, held);
 	return e;

@@ -13,6 +13,7 @@
  * The watermark file is of the old incarnation until 1. is durable: what it says may be the reason
  * for the new one, and a full disk may refuse it.  What clients write meanwhile is the old one's,
  * and in doubt (stamper.h). */
+#include "sync/engine/readmit.h"
 #include "sync/engine/rollback.h"
 
 const char heal_is_copy[] = "another running server has this site's identity";
@@ -160,6 +161,8 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 		e = claims_put(apply, &job->known);
 	if (!e && (job->is_first || job->is_clone))
 		e = rollback_put(base->engine, apply, ROLLBACK_NONE);
+	if (!e)
+		e = readmit_put_missing(base->engine, apply);
 	if (!e)
 		e = stamper_become(stamper, apply, &job->identity);
 	if (!e && job->is_first) {

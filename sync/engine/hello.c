@@ -52,6 +52,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	struct message message = {.kind = MESSAGE_HELLO};
 	struct hello *hello = &message.as.hello;
 	struct protocols said = protocols_said(engine->config.ledger.namespaces.size > 0);
+	struct buffer revocations = BUFFER_INIT(MESSAGE_BYTES_MAX);
 	enum err e;
 
 	*hello = (struct hello){
@@ -80,11 +81,25 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	rules_hash(engine->config.ledger.rules, hello->rules_hash);
 	if (is_answer)
 		say_log(engine, peer, hello);
+	else if (engine->config.host.say_revocations)
+		engine->config.host.say_revocations(engine->config.host.context, &revocations);
+	hello->revocations = buffer_bytes(&revocations);
 	e = say_vectors(engine, peer, hello);
 	if (e)
 		engine_die(engine, e);
 	else
 		engine_send(peer, &message);
+	buffer_fini(&revocations);
+}
+
+void engine_tell_revocations(struct engine *engine)
+{
+	list_for_each (node, &engine->peers) {
+		struct engine_peer *peer = container_of(node, struct engine_peer, node);
+
+		if (engine_is_up(engine) && !peer->is_doubted)
+			say_hello(peer, false);
+	}
 }
 
 /* Before it goes on as a site of its own a copy must know what it has forgotten, too.  Once its
@@ -233,6 +248,14 @@ static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 	return false;
 }
 
+static bool hear_revocations(struct engine_peer *peer, const struct hello *hello)
+{
+	const struct engine_host *host = &peer->engine->config.host;
+
+	return !host->hear_revocations ||
+	       host->hear_revocations(host->context, peer, hello->revocations);
+}
+
 static void hear_identity(struct engine_peer *peer, const struct hello *hello)
 {
 	peer->actor = peer->status.actor = hello->self;
@@ -362,7 +385,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	enum err e;
 
 	heed_life(peer);
-	if (!is_welcome(peer, hello))
+	if (!is_welcome(peer, hello) || !hear_revocations(peer, hello))
 		return;
 	hear_identity(peer, hello);
 	while ((twin = find_twin(peer)) && is_settled_by_turn(peer, twin))

@@ -3,6 +3,7 @@
 
 #include "sync/engine/cover.h"
 #include "sync/engine/gate.h"
+#include "sync/engine/readmit.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/siblings.h"
@@ -86,16 +87,17 @@ static enum err add_claim(struct context *context, struct vector *joined, const 
 	return e;
 }
 
-static enum err find_contexts(struct one *one)
+static enum err find_contexts(struct one *one, const struct state *theirs)
 {
 	static const struct vector none;
 	struct merge *merge = one->merge;
+	bool takes_back = readmit_takes_back(merge->engine, merge->group, &one->old, theirs);
+	bool knows = !takes_back && cover_knows(merge->engine, merge->group, one->entry->key);
 	enum err e = ERR_OK;
 
-	one->here.vector =
-		cover_knows(merge->engine, merge->group, one->entry->key) ? &merge->local : &none;
+	one->here.vector = knows ? &merge->local : &none;
 	one->there.vector = merge->sender;
-	for (size_t i = 0; !e && i < one->old_meta.claim_count; i++)
+	for (size_t i = 0; !e && !takes_back && i < one->old_meta.claim_count; i++)
 		e = add_claim(&one->here, &one->here_claims,
 			      claims_find(merge->known, one->old_meta.claims[i]));
 	for (size_t i = 0; !e && i < one->entry->claim_count; i++)
@@ -194,6 +196,9 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	};
 	enum err e = journal_ended(&ending, &one->old, &one->merged);
 
+	if (!e && !mistake(&stamper->config, MISTAKE_ONE_JOURNAL))
+		e = journal_superseded(&ending, &merge->peer.site, one->entry->unseen, &one->old,
+				       &one->merged);
 	ending.by = (struct dot){identity_self(stamper->identity), 0};
 	ending.seen = &one->here;
 	return e ? e : journal_ended(&ending, theirs, &one->merged);
@@ -230,7 +235,7 @@ static enum err merge_states(struct one *one)
 	enum err e = read_states(one, &theirs);
 
 	if (!e)
-		e = find_contexts(one);
+		e = find_contexts(one, &theirs);
 	if (!e)
 		e = state_merge(&a, &b, &merge->arena, &one->merged);
 	if (!e)

@@ -18,6 +18,7 @@
 #include "sync/engine/rollback.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/touched_keys.h"
+#include "sync/ledger/unseen.h"
 
 #define EMPTY_WINDOW_REVISIONS (LOG_HOLD_REVISIONS_MAX / 8)
 #define PUSH_PATIENCE_MS 10000 /* until what nobody acknowledged is sent again */
@@ -171,6 +172,22 @@ static enum err add_entry(struct cutting *cutting, const struct touched_key *tou
 	return ERR_OK;
 }
 
+/* A merge notes its journal entries before it knows the revision of its row, so they may have the
+ * revision before that row, or the one after the window if the merge wrote no row. */
+static enum err add_unseen(struct cutting *cutting)
+{
+	struct window *window = &cutting->window;
+	struct unseen_index index = {0};
+	enum err e =
+		unseen_index_load(&index, &cutting->engine->reader, cutting->from, cutting->to + 1);
+
+	if (!e)
+		e = unseen_index_fill(&index, window->entries, window->entry_count,
+				      &cutting->arena);
+	unseen_index_fini(&index);
+	return e;
+}
+
 static enum err add_entries(struct cutting *cutting)
 {
 	struct touched_keys *keys = &cutting->touched;
@@ -184,6 +201,8 @@ static enum err add_entries(struct cutting *cutting)
 	for (size_t i = 0; !e && i < keys->count; i++)
 		if (!is_known(cutting, keys->keys[i]))
 			e = add_entry(cutting, keys->keys[i]);
+	if (!e && cutting->window.entry_count)
+		e = add_unseen(cutting);
 	if (!e)
 		e = entry_claims(&cutting->engine->claims, cutting->window.entries,
 				 cutting->window.entry_count, &cutting->arena,

@@ -102,6 +102,22 @@ enum err breaker_passes(struct breaker *breaker, struct bytes folder, int64_t no
 	return ERR_OK;
 }
 
+enum err breaker_kind_of(struct breaker *breaker, struct bytes folder, int64_t now_ms,
+			 struct breaker_kind **ret_kind)
+{
+	struct breaker_folder *found = look(breaker, folder, now_ms);
+
+	if (!found)
+		return fault(ERR_NOMEM, "the breaker");
+	/* Every change of the kind is counted here, but only a delete begins a period. */
+	if (!found->deletes && !found->kind.deletes && !found->kind.is_open) {
+		found->begin_ms = now_ms;
+		found->kind.objects_max = found->kind.is_counted ? found->kind.objects : 0;
+	}
+	*ret_kind = &found->kind;
+	return ERR_OK;
+}
+
 void breaker_settle(struct breaker *breaker, bool is_durable)
 {
 	for (size_t i = 0; i < breaker->count; i++) {
@@ -109,6 +125,9 @@ void breaker_settle(struct breaker *breaker, bool is_durable)
 
 		folder->deletes += is_durable ? folder->tried : 0;
 		folder->tried = folder->expected = folder->left = 0;
+		folder->kind.deletes += is_durable ? folder->kind.tried : 0;
+		folder->kind.tried = 0;
+		folder->kind.is_counted = false;
 	}
 }
 

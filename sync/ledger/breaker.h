@@ -19,6 +19,16 @@
 
 #include <stdint.h>
 
+/* The stricter count for the folder of a cluster-scoped kind (sync/engine/gate_cluster.c). */
+struct breaker_kind {
+	int64_t objects;     /* before the operation under way */
+	int64_t objects_max; /* in this period */
+	int64_t deletes;     /* in this period */
+	int64_t tried;	     /* more of them, by an operation that is not durable yet */
+	bool is_counted;     /* `objects` is of the operation under way */
+	bool is_open;	     /* all deletes wait, until an approval or the end of the period */
+};
+
 struct breaker_folder {
 	uint64_t name; /* a digest */
 	int64_t begin_ms;
@@ -27,6 +37,7 @@ struct breaker_folder {
 	int64_t expected; /* of the operation that is prepared */
 	int64_t keys_max; /* that were seen in it in this period; < 0: not counted yet */
 	int64_t left;	  /* that may go in this operation */
+	struct breaker_kind kind;
 };
 
 struct breaker {
@@ -52,6 +63,9 @@ void breaker_set_keys(struct breaker *breaker, struct bytes folder, int64_t keys
 /* During it: whether one more may pass. */
 enum err breaker_passes(struct breaker *breaker, struct bytes folder, int64_t now_ms,
 			const struct breaker_bounds *bounds, bool *ret_passes);
+/* The count of a cluster-scoped kind in the current period; valid until the next call. */
+enum err breaker_kind_of(struct breaker *breaker, struct bytes folder, int64_t now_ms,
+			 struct breaker_kind **ret_kind);
 /* After it: what it did counts, if it is durable. */
 void breaker_settle(struct breaker *breaker, bool is_durable);
 /* A person has let them go: the folder's next period begins. */

@@ -2,6 +2,7 @@
 #include "sync/ledger/journal.h"
 
 #include "sync/ledger/stamper.h"
+#include "sync/ledger/unseen.h"
 
 struct closing {
 	struct stamper *stamper;
@@ -163,24 +164,30 @@ static bool has_unseen(const struct birth *birth, const struct context *context)
 	return false;
 }
 
-static enum err note_birth(const struct ending *ending, const struct birth *birth)
+static enum err note_sibling(const struct ending *ending, const struct birth *birth,
+			     const struct cell *cell, const struct sibling *sibling)
 {
 	int64_t wall_ms = ledger_wall_ms(&ending->stamper->config);
-	struct journal_entry closed = {
+	const struct journal_entry closed = {
 		.key = ending->key,
 		.by = ending->by,
 		.at = wall_ms > 0 ? (hlc_stamp)wall_ms << HLC_COUNTER_BITS : 0,
 		.uid = birth->uid,
+		.id = cell->id,
+		.sibling = *sibling,
 	};
+
+	return note(ending->stamper, ending->apply, space_revision(ending->apply), &closed);
+}
+
+static enum err note_birth(const struct ending *ending, const struct birth *birth)
+{
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < birth->count; i++)
-		for (size_t j = 0; !e && j < birth->cells[i].count; j++) {
-			closed.id = birth->cells[i].id;
-			closed.sibling = birth->cells[i].siblings[j];
-			e = note(ending->stamper, ending->apply, space_revision(ending->apply),
-				 &closed);
-		}
+		for (size_t j = 0; !e && j < birth->cells[i].count; j++)
+			e = note_sibling(ending, birth, &birth->cells[i],
+					 &birth->cells[i].siblings[j]);
 	return e;
 }
 
@@ -193,6 +200,73 @@ enum err journal_ended(const struct ending *ending, const struct state *old,
 		if (!state_birth(merged, &old->births[i].dot) &&
 		    has_unseen(&old->births[i], ending->seen))
 			e = note_birth(ending, &old->births[i]);
+	return e;
+}
+
+/* --- what another site superseded unseen ------------------------------------------------------ */
+
+struct superseding {
+	const struct ending *ending;
+	const struct site *sender;
+	struct bytes unseen;
+	const struct state *merged;
+};
+
+/* A copy that became a site of its own has written under an earlier site id, too. */
+static bool is_own_site(const struct identity *identity, const struct site *site)
+{
+	for (size_t i = 0; i < identity->count; i++)
+		if (!memcmp(&identity->incarnations[i].site, site, SITE_BYTES))
+			return true;
+	return false;
+}
+
+static bool is_to_keep(const struct superseding *superseding, const struct cell *cell,
+		       const struct sibling *sibling)
+{
+	const struct stamper *stamper = superseding->ending->stamper;
+	const struct site *writer = &sibling->dot.actor.site;
+	bool is_kept_here = stamper->config.is_hub
+				    ? memcmp(writer, superseding->sender, SITE_BYTES) != 0
+				    : is_own_site(stamper->identity, writer);
+
+	return is_kept_here && unseen_has(superseding->unseen, &cell->id, sibling);
+}
+
+static enum err note_superseded(const struct superseding *superseding, const struct birth *birth)
+{
+	const struct birth *after = state_birth(superseding->merged, &birth->dot);
+	bool is_gone = !state_has_uid(superseding->merged, birth->uid);
+	enum err e = ERR_OK;
+
+	if (!after && has_unseen(birth, superseding->ending->seen))
+		return ERR_OK; /* journal_ended() keeps it */
+	for (size_t i = 0; i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i], *kept = birth_cell(after, &cell->id);
+
+		for (size_t j = 0; !e && j < cell->count; j++) {
+			const struct sibling *sibling = &cell->siblings[j];
+
+			if (cell_has(kept, &sibling->dot) ||
+			    !is_to_keep(superseding, cell, sibling))
+				continue;
+			if (is_gone)
+				return note_birth(superseding->ending, birth);
+			e = note_sibling(superseding->ending, birth, cell, sibling);
+		}
+	}
+	return e;
+}
+
+enum err journal_superseded(const struct ending *ending, const struct site *sender,
+			    struct bytes unseen, const struct state *old,
+			    const struct state *merged)
+{
+	const struct superseding superseding = {ending, sender, unseen, merged};
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && unseen.size && i < old->count; i++)
+		e = note_superseded(&superseding, &old->births[i]);
 	return e;
 }
 

@@ -34,6 +34,13 @@ struct ending {
 enum err journal_ended(const struct ending *ending, const struct state *old,
 		       const struct state *merged);
 
+/* Notes the values that a merge removes and that its sender lists as superseded unseen (unseen.h).
+ * A site keeps those that it wrote.  A hub also keeps those of third sites, so that the list
+ * reaches them.  An object that is gone is kept whole, so that it can be restored. */
+enum err journal_superseded(const struct ending *ending, const struct site *sender,
+			    struct bytes unseen, const struct state *old,
+			    const struct state *merged);
+
 /* One closed sibling, as listed.  All of a write that have the same uid belong together. */
 struct journal_entry {
 	struct bytes key;

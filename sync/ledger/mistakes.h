@@ -17,6 +17,8 @@
 	  "what a session took over is forgotten until the session ends")                          \
 	X(CUT_INSIDE, "cut-inside", "windows are cut between the rows of one merge")               \
 	X(SEES_ALL, "sees-all", "who writes a key that waits for a person supersedes what waits")  \
+	X(ONE_JOURNAL, "one-journal", "a value that is superseded unseen is in one journal only")  \
+	X(OLD_DELETES, "old-deletes", "a site that is added again gets the deletes from before")   \
 	/* Of windows in parts (sync/engine/parts.h). */                                           \
 	X(ALL_FIRST, "all-first", "the vector grows by the whole window with its first part")      \
 	X(ALL_LAST, "all-last", "... with its last part")                                          \

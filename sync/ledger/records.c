@@ -46,6 +46,11 @@ struct record_name record_barrier(enum group group)
 	return of_clock(group, "barrier");
 }
 
+struct record_name record_cluster(enum group group)
+{
+	return of_clock(group, "cluster");
+}
+
 struct record_name record_step(enum group group, int64_t revision)
 {
 	struct record_name name = of_clock(group, "step/");

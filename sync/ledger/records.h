@@ -5,6 +5,7 @@
  *   clock/GROUP/base            the vector at a revision
  *   clock/GROUP/step/REVISION   what a merge added to it
  *   clock/GROUP/barrier         cursors of peers below it are no good
+ *   clock/GROUP/cluster         a twin's cluster id at its last comparison (readmit.h)
  *   identity                    site, incarnation and where it began
  *   healing                     an incarnation that began and is not whole yet
  *   doubt                       clients wrote while one was due, from which revision on
@@ -39,6 +40,7 @@ struct record_name record_named(const char *text); /* of those that there are on
 struct record_name record_peer(const struct site *site);
 struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
+struct record_name record_cluster(enum group group);
 struct record_name record_journal(int64_t revision, uint32_t number);
 bool record_is_journal(struct bytes name);
 

@@ -33,6 +33,7 @@ struct cover { /* what a site takes, and a change of that: cover.h */
 	char before[COVER_BYTES_MAX + 1]; /* all that the vector is good for, of a stale group */
 	char wanted[COVER_BYTES_MAX + 1]; /* by the host */
 	bool is_stale[GROUPS];		  /* not compared since it changed */
+	bool is_readmitted[GROUPS];	  /* stale because the site was added again: readmit.h */
 	enum cover_phase phase;
 };
 

@@ -151,11 +151,13 @@ static enum err write_state(struct stamping *stamping)
 	enum err e = state_write(&write, policy, &stamper->arena, &stamping->new);
 
 	if (!e)
-		e = journal_closed(stamper, stamping->apply, &write, row->key, &stamping->new);
-	if (!e)
 		e = stamping->held.cause == HELD_UNFIT
 			    ? held_record_drop(stamper, stamping->apply, row->key)
 			    : write_behind(stamping, policy);
+	/* A write that ends an object also ends the changes to it that wait for approval. */
+	write.old = &stamping->known;
+	if (!e)
+		e = journal_closed(stamper, stamping->apply, &write, row->key, &stamping->new);
 	if (!e)
 		e = siblings_note(stamper, stamping->apply, &change, &stamper->arena);
 	return e;

@@ -22,6 +22,14 @@ const struct birth *state_birth(const struct state *state, const struct dot *dot
 	return NULL;
 }
 
+bool state_has_uid(const struct state *state, struct bytes uid)
+{
+	for (size_t i = 0; i < state->count; i++)
+		if (bytes_equal(state->births[i].uid, uid))
+			return true;
+	return false;
+}
+
 /* One list that is built in an arena with room for all that may come. */
 static void *room(struct arena *arena, size_t count, size_t size)
 {

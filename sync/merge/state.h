@@ -57,6 +57,7 @@ bool cell_has(const struct cell *cell, const struct dot *dot); /* cell may be NU
 /* NULL where there is none; the birth may be NULL, too. */
 const struct cell *birth_cell(const struct birth *birth, const struct column_id *id);
 const struct birth *state_birth(const struct state *state, const struct dot *dot);
+bool state_has_uid(const struct state *state, struct bytes uid);
 
 /* One side of a merge. */
 struct side {

@@ -292,5 +292,6 @@ static const struct part entry_parts[] = {
 	[9] = OWN(0, touches),
 	[10] = OWN(0, claims),
 	[11] = PART(BOOL, entry, is_private),
+	[12] = PART(BYTES, entry, unseen),
 };
 const struct part entry_part = TABLE(0, entry_parts);

@@ -100,6 +100,7 @@ static const struct part hello[] = {
 	[23] = PART(FIXED64, hello, run),
 	[24] = PART(FIXED64, hello, run_before),
 	[25] = PART(U64, hello, turn),
+	[26] = PART(BYTES, hello, revocations),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */

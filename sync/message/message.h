@@ -89,6 +89,9 @@ struct hello {
 	/* Of servers that have one identity in turns, and one run: the highest has it.  0: there is
 	 * one alone. */
 	uint64_t turn;
+	/* In an introduction: the hub's newest removals of sites, which a site keeps for the hub
+	 * and cannot read (sync/enrol/recovery.h). */
+	struct bytes revocations;
 };
 
 /* A vector that counts for some keys alone: what a comparison of states that has not ended took
@@ -120,6 +123,8 @@ struct entry {
 	/* In pages: the sender's clients write the key since it no longer travels.  What the asker
 	 * has of it stays, and the rest of the entry is empty. */
 	bool is_private;
+	/* Digests of the key's values in the sender's journal (sync/ledger/unseen.h). */
+	struct bytes unseen;
 };
 
 /* (from, to] of the sender's log, entries ascending by revision. */

@@ -114,13 +114,13 @@ static bool gates_hold_if(struct reader *reader, yaml_node_t *node, void *target
 
 /* --- the breaker ------------------------------------------------------------------------------ */
 
-static bool breaker_percent(struct reader *reader, yaml_node_t *node, void *target)
+static bool set_permille(struct reader *reader, yaml_node_t *node, void *into)
 {
 	int64_t percent;
 
 	if (!set_number(reader, node, &percent))
 		return false;
-	((struct gates *)target)->breaker_permille = percent * 10;
+	*(int64_t *)into = percent * 10;
 	return true;
 }
 
@@ -128,7 +128,10 @@ static bool breaker_percent(struct reader *reader, yaml_node_t *node, void *targ
 
 static const struct setting breaker_list[] = {
 	{"deletes", set_number, GATES(breaker_deletes), NULL, 0},
-	{"percent", breaker_percent, 0, NULL, 100},
+	{"percent", set_permille, GATES(breaker_permille), NULL, 100},
+	{"cluster-scoped-deletes", set_number, GATES(cluster_deletes), NULL, 0},
+	{"cluster-scoped-percent", set_permille, GATES(cluster_permille), NULL, 100},
+	{"hold-last-node", set_truth, GATES(holds_last_node), NULL, 0},
 };
 
 static bool gates_breaker(struct reader *reader, yaml_node_t *node, void *target)

@@ -7,10 +7,16 @@
 const char *const gates_reconnect_words[] = {"auto", "hold-if", "hold"};
 const char *const gates_secrets_words[] = {"sync", "hold", "never"};
 
+#define CLUSTER_DELETES_DEFAULT 3
+#define CLUSTER_PERMILLE_DEFAULT 250
+
 const struct gates gates_default = {
 	.hold_if = {GATES_OFF, GATES_OFF, GATES_OFF, false, {NULL, 0}},
 	.breaker_deletes = BREAKER_DELETES_DEFAULT,
 	.breaker_permille = BREAKER_PERMILLE_DEFAULT,
+	.cluster_deletes = CLUSTER_DELETES_DEFAULT,
+	.cluster_permille = CLUSTER_PERMILLE_DEFAULT,
+	.holds_last_node = true,
 };
 
 const struct gates *rules_gates_at(const struct rules *rules, size_t number)

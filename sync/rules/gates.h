@@ -58,6 +58,11 @@ struct gates {
 	 * least, and in thousandths of what there is.  More are held. */
 	int64_t breaker_deletes;
 	int64_t breaker_permille;
+	/* At a site: deletes of one cluster-scoped kind that its hub brings in the same period wait
+	 * when they are at least so many (0: never), and more than this part of the kind. */
+	int64_t cluster_deletes;
+	int64_t cluster_permille;
+	bool holds_last_node; /* the hub's deletion of the last Node waits */
 };
 
 /* For the site, else for all; never NULL. */

@@ -41,17 +41,19 @@ static void test_without_gates_all_comes_in(void **state)
 
 static void test_a_hub_has_gates_for_single_sites(void **state)
 {
-	struct rules *rules = parsed("gates:\n"
-				     "  sites:\n"
-				     "    - site: berlin\n"
-				     "      on-reconnect: auto\n"
-				     "  on-reconnect: hold-if\n"
-				     "  hold-if:\n"
-				     "    away-longer-than: 12h\n"
-				     "    changes-more-than: 100\n"
-				     "    was-restored: true\n"
-				     "  secrets: hold\n"
-				     "  breaker: {deletes: 7, percent: 50}\n");
+	struct rules *rules =
+		parsed("gates:\n"
+		       "  sites:\n"
+		       "    - site: berlin\n"
+		       "      on-reconnect: auto\n"
+		       "  on-reconnect: hold-if\n"
+		       "  hold-if:\n"
+		       "    away-longer-than: 12h\n"
+		       "    changes-more-than: 100\n"
+		       "    was-restored: true\n"
+		       "  secrets: hold\n"
+		       "  breaker: {deletes: 7, percent: 50, hold-last-node: false,\n"
+		       "    cluster-scoped-deletes: 5, cluster-scoped-percent: 10}\n");
 	const struct gates *all = rules_gates(rules, BYTES_LITERAL("oslo"));
 	const struct gates *berlin = rules_gates(rules, BYTES_LITERAL("berlin"));
 
@@ -63,6 +65,9 @@ static void test_a_hub_has_gates_for_single_sites(void **state)
 	assert_int_equal(all->hold_if.deletes, GATES_OFF);
 	assert_int_equal(all->breaker_deletes, 7);
 	assert_int_equal(all->breaker_permille, 500);
+	assert_int_equal(berlin->cluster_deletes, 5);
+	assert_int_equal(berlin->cluster_permille, 100);
+	assert_false(berlin->holds_last_node);
 	assert_int_equal(berlin->on_reconnect, RECONNECT_AUTO);
 	assert_int_equal(berlin->secrets, SECRETS_HOLD); /* as for all */
 	rules_free(rules);

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* unseen.h - tells the writer of a value that the value was superseded without being seen.
+ *
+ * A state does not say whether the client that replaced a value had seen it.  Only the journal of
+ * the site where that happened knows, and a restore of that site loses its journal.  So each entry
+ * of a window or page lists digests of the key's values in the sender's journal.  The receiver
+ * copies a listed value into its own journal in the transaction that removes it (journal.h).
+ *
+ * A digest covers the column, the stamp and the value.  It does not cover the dot, because a new
+ * incarnation renames dots.
+ *
+ * Ownership: zeroed memory .. unseen_index_fini().  Threads: one at a time.
+ * Limits: an entry lists up to UNSEEN_DIGESTS_MAX values.  Beyond that it has one digest of zeros,
+ * which matches every value. */
+#ifndef SYNC_LEDGER_UNSEEN_H
+#define SYNC_LEDGER_UNSEEN_H
+
+#include "sync/ledger/records.h"
+#include "sync/merge/state.h"
+
+#define UNSEEN_DIGEST_BYTES 8
+#define UNSEEN_DIGESTS_MAX 256 /* 2 KiB in an entry */
+
+struct unseen_mark {
+	uint8_t key[UNSEEN_DIGEST_BYTES];
+	uint8_t value[UNSEEN_DIGEST_BYTES];
+};
+
+/* A part of the journal, by key. */
+struct unseen_index {
+	struct unseen_mark *marks; /* ascending */
+	size_t count;
+	size_t capacity;
+};
+
+/* Reads the journal entries of the revisions `first` to `last`, both included. */
+enum err unseen_index_load(struct unseen_index *index, struct space_reader *reader, int64_t first,
+			   int64_t last);
+void unseen_index_fini(struct unseen_index *index);
+
+/* Sets `unseen` in each entry.  The lists are in the arena. */
+enum err unseen_index_fill(const struct unseen_index *index, struct entry *entries, size_t count,
+			   struct arena *arena);
+
+/* Whether the list of an entry has the value. */
+bool unseen_has(struct bytes list, const struct column_id *id, const struct sibling *sibling);
+
+#endif
