@@ -6,7 +6,6 @@
 #include "shim/store/schema.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/fitness.h"
-#include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
@@ -33,6 +32,7 @@ struct keeper {
 	struct etcd_client *client;
 	pthread_mutex_t asking; /* guards the client, for a look or a call of a join; before lock */
 	struct enrol_place joins;
+	struct restore_watch restore; /* asking */
 	pthread_t thread;
 	int64_t lease; /* 0: none */
 	char (*live)[PLACE_LEADER_BYTES];
@@ -60,7 +60,7 @@ struct keeper {
 /* Where other hubs are faster the next look goes on. */
 static enum status share_list(struct keeper *keeper)
 {
-	const struct enrol_place place = list_value_place(keeper->client);
+	const struct enrol_place place = restore_watch_place(&keeper->restore);
 	enum err e = enrol_hub_share(keeper->hub, &place, daemon_wall_s(), keeper->problem);
 
 	return !e || e == ERR_AGAIN ? STATUS_OK : STATUS_UNAVAILABLE;
@@ -87,7 +87,7 @@ static enum err read_for_join(void *context, struct buffer *text, int64_t *ret_r
 			      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct keeper *keeper = context;
-	const struct enrol_place place = list_value_place(keeper->client);
+	const struct enrol_place place = restore_watch_place(&keeper->restore);
 	bool is_read;
 
 	if (!is_good(keeper, problem))
@@ -103,7 +103,7 @@ static enum err write_for_join(void *context, struct bytes text, int64_t *revisi
 			       char problem[ENROL_PROBLEM_BYTES])
 {
 	struct keeper *keeper = context;
-	const struct enrol_place place = list_value_place(keeper->client);
+	const struct enrol_place place = restore_watch_place(&keeper->restore);
 	enum err e;
 
 	pthread_mutex_lock(&keeper->asking);
@@ -276,6 +276,7 @@ static void tell(struct keeper *keeper, enum status status)
 	is_new = (problem[0] != 0) != (view->problem[0] != 0);
 	snprintf(view->problem, sizeof(view->problem), "%s", problem);
 	view->health = keeper->health;
+	view->restore = keeper->restore.state;
 	memcpy(view->stray, keeper->strays.key, sizeof(view->stray));
 	if (status == STATUS_OK) {
 		keeper->heard_ms = daemon_now_ms();
@@ -368,6 +369,7 @@ enum err keeper_open(const struct mirrors_config *config, struct enrol_hub *hub,
 		e = etcd_client_new(config->access, &keeper->client, problem);
 	if (!e)
 		etcd_client_be_patient(keeper->client, &patience);
+	keeper->restore = (struct restore_watch){.client = keeper->client, .hub = hub};
 	if (!e && pthread_create(&keeper->thread, NULL, run, keeper)) {
 		etcd_client_free(keeper->client);
 		keeper->client = NULL;
@@ -428,6 +430,24 @@ struct keeper_view keeper_look(struct keeper *keeper)
 	pthread_mutex_unlock(&keeper->lock);
 	view.is_cut = view.silent_ms > CUT_MS || (!view.has_begun && view.problem[0]);
 	return view;
+}
+
+enum err keeper_call(struct keeper *keeper, keeper_call_fn *fn, void *context,
+		     char problem[STORE_PROBLEM_BYTES])
+{
+	const struct enrol_place place = restore_watch_place(&keeper->restore);
+	enum err e;
+
+	pthread_mutex_lock(&keeper->asking);
+	e = keeper->is_fit ? enrol_hub_share(keeper->hub, &place, daemon_wall_s(), problem)
+			   : schema_problem(problem, ERR_TIMEOUT, "%s", keeper->problem);
+	if (!e)
+		e = fn(context, &keeper->restore, problem);
+	pthread_mutex_lock(&keeper->lock);
+	keeper->view.restore = keeper->restore.state;
+	pthread_mutex_unlock(&keeper->lock);
+	pthread_mutex_unlock(&keeper->asking);
+	return e;
 }
 
 void keeper_say(struct keeper *keeper, struct bytes text)

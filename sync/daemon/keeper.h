@@ -3,6 +3,7 @@
  *
  *   /sites.hub/list       the list of sites, as DATA_DIR/sync/sites.txt has it at each hub
  *                         (list_value.h)
+ *   /sites.hub/epoch      changes when the etcd was restored (restore_watch.h)
  *   /sites.hub/live/HUB   hangs on a lease: this hub lives, and has these sites (others.h)
  *
  * A thread of its own looks each second, and goes on whatever the etcd says.  A site whose head
@@ -14,6 +15,7 @@
 #define SYNC_DAEMON_KEEPER_H
 
 #include "sync/daemon/others.h"
+#include "sync/daemon/restore_watch.h"
 #include "sync/daemon/strays.h"
 #include "sync/enrol/hub.h"
 #include "sync/etcd/health.h"
@@ -39,9 +41,16 @@ struct keeper_view {
 	/* The etcd is silent for so long that sites do better elsewhere, or is not for this hub. */
 	bool is_cut;
 	char stray[STRAY_BYTES]; /* a key that is no site's (strays.h); "": none */
+	struct restore_state restore;
 };
 
 struct keeper_view keeper_look(struct keeper *keeper); /* all zero for NULL */
+
+/* Shares the list of sites, then calls fn, which may use the watch and its client.  It waits for
+ * the etcd, so the loop must not call it. */
+typedef enum err keeper_call_fn(void *context, struct restore_watch *watch, char *problem);
+enum err keeper_call(struct keeper *keeper, keeper_call_fn *fn, void *context,
+		     char problem[STORE_PROBLEM_BYTES]);
 
 /* What the others are to hear; copied. */
 void keeper_say(struct keeper *keeper, struct bytes text);

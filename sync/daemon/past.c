@@ -8,7 +8,24 @@
 #include "sync/daemon/internal.h"
 
 #include <malloc.h>
+#include <stdio.h>
 #include <stdlib.h>
+
+/* A twin that was purged has no identity, and an engine would give it a new one. */
+static bool has_identity(struct sync_daemon *daemon, const char *name)
+{
+	char record[ENROL_NAME_BYTES_MAX + sizeof("/identity")];
+	struct arena arena;
+	struct bytes value;
+	bool found = false;
+	enum err e;
+
+	snprintf(record, sizeof(record), "%s/identity", name);
+	arena_init(&arena, 64 * KIB);
+	e = store_state_get(daemon->reader, bytes_of_string(record), &arena, &found, &value);
+	arena_fini(&arena);
+	return e || found;
+}
 
 enum err past_open(struct sync_daemon *daemon)
 {
@@ -19,6 +36,7 @@ enum err past_open(struct sync_daemon *daemon)
 
 	for (size_t i = 0; !e && i < count; i++)
 		if (sites[i].state == SITE_REMOVED && sites[i].profile == PROFILE_TWIN &&
+		    has_identity(daemon, sites[i].name) &&
 		    !daemon_add_site(daemon, &sites[i], &site)) /* else a fault, which is logged */
 			site->is_removed = site->is_past = true;
 	free(sites);

@@ -6,6 +6,7 @@
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/hosted.h"
+#include "sync/daemon/recovery.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,6 +108,7 @@ void sites_tick(struct sync_daemon *daemon)
 	retry_tick(daemon);
 	past_tick(daemon);
 	hosted_tick(daemon);
+	recovery_tick(daemon);
 }
 
 /* The folder is there and locked by now. */

@@ -222,13 +222,9 @@ enum err hub_change_begin(struct enrol_hub *hub, struct hub_change *change,
 /* Sites that could not come back anyway need no word. */
 static void forget_old(struct site_list *list, int64_t now_s)
 {
-	for (size_t i = list->count; i-- > 0;) {
-		struct enrol_site *site = &list->sites[i];
-
-		if (site->state == SITE_REMOVED &&
-		    now_s > site->expires_s + ENROL_READMIT_DAYS * DAY_S)
-			list_remove(list, site);
-	}
+	for (size_t i = list->count; i-- > 0;)
+		if (list_may_forget(&list->sites[i], now_s))
+			list_remove(list, &list->sites[i]);
 }
 
 enum err hub_change_end(struct hub_change *change, enum err e, int64_t now_s,
@@ -317,6 +313,7 @@ void enrol_hub_close(struct enrol_hub *hub)
 	list_fini(&hub->list);
 	list_fini(&hub->told);
 	buffer_fini(&hub->agreed.text);
+	buffer_fini(&hub->revocations.plain);
 	buffer_fini(&hub->ca_pem);
 	buffer_fini(&hub->own_pem);
 	secret_fini(&hub->own_key_pem);

@@ -7,6 +7,7 @@
  *	hub.pem		private key and certificate of the hub's port
  *	sites.txt	the list: text for people, read again when it changed
  *	sites.agreed	of several hubs: "revision: N", and their list as this one saw it last
+ *	sites.epoch	of several hubs: changes when their list was restored (recovery.h)
  *	enrol.lock	held while one of them is changed
  *
  * The list alone says who may come: a certificate is admitted whose serial number names the key
@@ -105,11 +106,17 @@ enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *inv
 /* Its certificates and tokens are void from now on. */
 enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s,
 			  char problem[ENROL_PROBLEM_BYTES]);
+/* While the data of a removed site is deleted, enrol_hub_refresh() does not report that its name
+ * was added again.  False: another purge is under way. */
+bool enrol_hub_begin_purge(struct enrol_hub *hub, const char *name);
+void enrol_hub_end_purge(struct enrol_hub *hub);
 /* Which namespaces of a twin the hub has from now on; empty: all. */
 enum err enrol_hub_take(struct enrol_hub *hub, const char *name, const char *namespaces,
 			int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 /* By name; *ret_sites is malloc'ed, for the caller to free; NULL when there are none. */
 enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, size_t *ret_count);
+/* One entry, also of a removed site; false: the list lacks the name. */
+bool enrol_hub_find(struct enrol_hub *hub, const char *name, struct enrol_site *ret_site);
 
 /* --- several hubs of one list ----------------------------------------------------------------- */
 

@@ -204,8 +204,11 @@ static enum err give(const struct asking *asking, struct enrol_site *site)
 	}
 	if (!e) {
 		site->expires_s = certificate_until_s(certificate);
-		e = print_answer(asking, site, certificate, asking->answer);
+		if (!hub_certify_entry(certificate, site, hub_issuer(asking->hub)->key))
+			e = problem_of_openssl(asking->problem, "sign a certificate");
 	}
+	if (!e)
+		e = print_answer(asking, site, certificate, asking->answer);
 	X509_free(certificate);
 	return e;
 }

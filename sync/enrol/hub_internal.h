@@ -20,12 +20,22 @@
 #define OWN_FILE "hub.pem"
 #define LIST_FILE "sites.txt"
 #define AGREED_FILE "sites.agreed"
+#define EPOCH_FILE "sites.epoch"
+#define SEAL_KEY_BYTES 32
 
 /* The list of several hubs, as this one saw it last. */
 struct agreement {
 	bool is_loaded;
 	int64_t revision;
 	struct buffer text;
+};
+
+/* The newest removals, before they are sealed (hub_revocations.c). */
+struct revocations {
+	struct buffer plain;
+	uint8_t key[SEAL_KEY_BYTES];
+	bool has_key;
+	bool is_new; /* sites were not told yet */
 };
 
 struct enrol_hub {
@@ -48,6 +58,8 @@ struct enrol_hub {
 	struct buffer ca_pem;  /* the same */
 	struct buffer own_pem; /* certificate */
 	struct buffer own_key_pem;
+	struct revocations revocations;
+	char purging[ENROL_NAME_BYTES_MAX + 1]; /* enrol_hub_begin_purge(); "": none */
 };
 
 /* One change of the list: the draft is what the disk has, locked against everybody else. */
@@ -91,6 +103,13 @@ struct hub_edit {
 /* Not under change. */
 enum err hub_edit_shared(struct enrol_hub *hub, const struct hub_edit *edit, int64_t now_s,
 			 char problem[ENROL_PROBLEM_BYTES]);
+
+/* --- recovery.h ------------------------------------------------------------------------------- */
+
+/* Adds the site's entry of the list to its certificate, and signs that again. */
+bool hub_certify_entry(X509 *certificate, const struct enrol_site *site, EVP_PKEY *ca_key);
+/* Call it when the list or the CA has changed.  Under change. */
+enum err hub_note_revocations(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES]);
 
 /* --- hub_ca.c --------------------------------------------------------------------------------- */
 

@@ -3,6 +3,7 @@
 #include "sync/enrol/credentials.h"
 #include "sync/enrol/hub_internal.h"
 
+#include "sync/enrol/list_merge.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
 
@@ -74,12 +75,16 @@ static enum err no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES]
 			   name);
 }
 
-/* The same cluster, so that the hub's engine goes on with all that it knows of the site. */
+/* The same cluster, so that the hub's engine goes on with all that it knows of the site.  A removed
+ * twin gets a new one, as with `add`, because its keys may have been deleted meanwhile. */
 static enum err vacate(struct enrol_site *site, const char *name, struct enrol_site **ret_site,
 		       char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!site)
 		return no_such_site(name, problem);
+	if (site->state == SITE_REMOVED && site->profile == PROFILE_TWIN &&
+	    RAND_bytes(site->cluster.bytes, SITE_BYTES) != 1)
+		return problem_of_openssl(problem, "give random numbers");
 	site->state = SITE_INVITED;
 	site->joined_s = site->expires_s = site->removed_s = 0;
 	site->serial[0] = 0;
@@ -115,7 +120,8 @@ static enum err place_for(const struct enrol_invitation *invitation, struct site
 }
 
 static enum err fill_in(const struct enrol_invitation *invitation, const struct site_list *list,
-			struct enrol_site *site, char problem[ENROL_PROBLEM_BYTES])
+			struct enrol_site *site, int64_t decided_s,
+			char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!site->added_s) {
 		site->profile = invitation->profile;
@@ -126,8 +132,8 @@ static enum err fill_in(const struct enrol_invitation *invitation, const struct 
 	}
 	if (invitation->namespaces)
 		snprintf(site->namespaces, sizeof(site->namespaces), "%s", invitation->namespaces);
-	/* Later than the token before, whatever the clock says: other hubs go by it. */
-	site->added_s = invitation->now_s > site->added_s ? invitation->now_s : site->added_s + 1;
+	/* Later than the token or removal before, whatever the clock says: other hubs go by it. */
+	site->added_s = invitation->now_s > decided_s ? invitation->now_s : decided_s + 1;
 	site->token_expires_s = invitation->now_s + invitation->valid_s;
 	return ERR_OK;
 }
@@ -163,6 +169,9 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 	struct enrol_site *site = NULL;
 	struct hub_change change;
 	enum err e = hub_change_begin(hub, &change, problem);
+	const struct enrol_site *before =
+		list_find(&change.draft, bytes_of_string(invitation->name));
+	int64_t decided_s = before ? list_decided_s(before) : 0;
 
 	if (!e)
 		e = take_addresses(invitation, &change.draft, problem);
@@ -170,7 +179,7 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 		e = place_for(invitation, &change.draft, &site, problem);
 	assert(e || site);
 	if (!e)
-		e = fill_in(invitation, &change.draft, site, problem);
+		e = fill_in(invitation, &change.draft, site, decided_s, problem);
 	if (!e)
 		e = make_token(hub, &change.draft, site, token, problem);
 	return hub_change_end(&change, e, invitation->now_s, problem);
@@ -215,15 +224,33 @@ enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s
 	site = find_present(&change.draft, name);
 	if (!site) {
 		e = e ? e : no_such_site(name, problem);
-	} else if (site->state == SITE_INVITED) {
+	} else if (site->state == SITE_INVITED && !hub_is_shared(hub)) {
 		list_remove(&change.draft, site);
-	} else {
-		site->state = SITE_REMOVED;
-		site->removed_s = now_s > 0 ? now_s : 1;
+	} else { /* a shared list may be restored with the token, or with a replaced key */
+		list_mark_removed(site, now_s);
 	}
 	e = hub_change_end(&change, e, now_s, problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;
+}
+
+bool enrol_hub_begin_purge(struct enrol_hub *hub, const char *name)
+{
+	bool is_free;
+
+	pthread_mutex_lock(&hub->lock);
+	is_free = !hub->purging[0];
+	if (is_free)
+		snprintf(hub->purging, sizeof(hub->purging), "%s", name);
+	pthread_mutex_unlock(&hub->lock);
+	return is_free;
+}
+
+void enrol_hub_end_purge(struct enrol_hub *hub)
+{
+	pthread_mutex_lock(&hub->lock);
+	hub->purging[0] = 0;
+	pthread_mutex_unlock(&hub->lock);
 }
 
 /* --- what the hub has of a site --------------------------------------------------------------- */
@@ -263,6 +290,18 @@ enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, si
 	*ret_sites = copy.sites;
 	*ret_count = copy.count;
 	return ERR_OK;
+}
+
+bool enrol_hub_find(struct enrol_hub *hub, const char *name, struct enrol_site *ret_site)
+{
+	const struct enrol_site *site;
+
+	pthread_mutex_lock(&hub->lock);
+	site = list_find(&hub->list, bytes_of_string(name));
+	if (site)
+		*ret_site = *site;
+	pthread_mutex_unlock(&hub->lock);
+	return site != NULL;
 }
 
 struct site enrol_hub_shared_cluster(struct enrol_hub *hub)

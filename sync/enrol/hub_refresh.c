@@ -68,13 +68,23 @@ static void compare_lists(struct newspaper *paper, const struct site_list *befor
 	}
 }
 
+static bool waits_for_purge(struct enrol_hub *hub)
+{
+	bool waits;
+
+	pthread_mutex_lock(&hub->lock);
+	waits = is_there(list_find(&hub->list, bytes_of_string(hub->purging)));
+	pthread_mutex_unlock(&hub->lock);
+	return waits;
+}
+
 /* Under change. */
 static enum err write_paper(struct enrol_hub *hub, struct newspaper *paper,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
 	size_t names = hub->told.count + hub->list.count;
 
-	if (hub->is_told)
+	if (hub->is_told || waits_for_purge(hub))
 		return ERR_OK;
 	paper->news = calloc(names ? 2 * names : 1, sizeof(*paper->news));
 	if (!paper->news)
@@ -106,14 +116,18 @@ enum err enrol_hub_refresh(struct enrol_hub *hub, int64_t now_s, enrol_changed_f
 {
 	struct newspaper paper = {0};
 	enum err e, failed;
+	bool has_changed;
 
 	if (pthread_mutex_trylock(&hub->change))
 		return ERR_OK; /* an answer is under way: the next time, then */
 	e = hub_reload(hub, problem);
+	has_changed = !hub->is_told || hub->is_turning;
 	failed = write_paper(hub, &paper, problem);
 	e = e ? e : failed;
 	if (!e)
 		e = hub_turn(hub, now_s, problem);
+	if (!e && has_changed)
+		e = hub_note_revocations(hub, problem);
 	if (!e && hub_own_is_due(hub, now_s))
 		e = renew_own(hub, now_s, problem);
 	pthread_mutex_unlock(&hub->change);

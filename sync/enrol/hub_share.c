@@ -4,11 +4,15 @@
 
 #include "sync/enrol/list_merge.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define TRIES_MAX 8 /* while other hubs are faster */
+/* Of an agreement from before a restore: no list counts as its successor. */
+#define REVISION_LOST INT64_MAX
 
 /* --- what was agreed -------------------------------------------------------------------------- */
 
@@ -74,7 +78,60 @@ enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYT
 
 	pthread_mutex_lock(&hub->change);
 	e = hub_is_shared(hub) ? file_remove(hub->folder, AGREED_FILE, problem) : ERR_OK;
+	if (!e && file_exists(hub->folder, EPOCH_FILE))
+		e = file_remove(hub->folder, EPOCH_FILE, problem);
 	hub->agreed.is_loaded = false;
+	pthread_mutex_unlock(&hub->change);
+	return e;
+}
+
+/* --- epochs (recovery.h) ---------------------------------------------------------------------- */
+
+enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory,
+			  char problem[ENROL_PROBLEM_BYTES])
+{
+	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	char number[24] = "";
+	bool found;
+	enum err e;
+
+	pthread_mutex_lock(&hub->change);
+	e = load_agreed(hub, problem);
+	if (!e)
+		e = file_read(hub->folder, EPOCH_FILE, &file, &found, problem);
+	(void)take_text(buffer_bytes(&file), number, sizeof(number)); /* else it counts as none */
+	ret_memory->epoch = strtoll(number, NULL, 10);
+	ret_memory->revision = hub->agreed.revision == REVISION_LOST ? 0 : hub->agreed.revision;
+	pthread_mutex_unlock(&hub->change);
+	buffer_fini(&file);
+	return e;
+}
+
+/* Under change. */
+static enum err lose_agreement(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	enum err e = load_agreed(hub, problem);
+
+	if (!e)
+		e = buffer_append(&text, buffer_bytes(&hub->agreed.text))
+			    ? save_agreed(hub, buffer_bytes(&text), REVISION_LOST, problem)
+			    : problem_no_memory(problem);
+	buffer_fini(&text);
+	return e;
+}
+
+enum err enrol_hub_enter_epoch(struct enrol_hub *hub, int64_t epoch, bool was_restored,
+			       char problem[ENROL_PROBLEM_BYTES])
+{
+	char text[24];
+	enum err e;
+
+	snprintf(text, sizeof(text), "%lld\n", (long long)epoch);
+	pthread_mutex_lock(&hub->change);
+	e = was_restored ? lose_agreement(hub, problem) : ERR_OK;
+	if (!e)
+		e = file_replace(hub->folder, EPOCH_FILE, bytes_of_string(text), problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;
 }
@@ -85,8 +142,9 @@ enum err enrol_hub_unshare(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYT
 static enum err merge(struct hub_change *change, struct bytes agreed_text, struct bytes theirs_text,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
-	struct site_list agreed = {0}, theirs = {0}, merged = {0};
-	const struct list_sides sides = {&agreed, &change->draft, &theirs};
+	struct bytes lost_text = buffer_bytes(&change->hub->agreed.text);
+	struct site_list agreed = {0}, theirs = {0}, lost = {0}, merged = {0};
+	const struct list_sides sides = {&agreed, &change->draft, &theirs, &lost};
 	enum err e;
 
 	if (!theirs_text.size)
@@ -94,6 +152,8 @@ static enum err merge(struct hub_change *change, struct bytes agreed_text, struc
 	e = list_parse(theirs_text, &theirs, problem);
 	if (!e && agreed_text.size)
 		e = list_parse(agreed_text, &agreed, problem);
+	else if (!e && lost_text.size)
+		e = list_parse(lost_text, &lost, problem);
 	if (!e)
 		e = list_merge(&sides, &merged, problem);
 	if (!e) {
@@ -102,6 +162,7 @@ static enum err merge(struct hub_change *change, struct bytes agreed_text, struc
 		merged = (struct site_list){0};
 	}
 	list_fini(&merged);
+	list_fini(&lost);
 	list_fini(&theirs);
 	list_fini(&agreed);
 	return e;

@@ -101,6 +101,24 @@ void list_remove(struct site_list *list, struct enrol_site *site)
 	memmove(site, site + 1, (list->count - place) * sizeof(*site));
 }
 
+void list_mark_removed(struct enrol_site *site, int64_t removed_s)
+{
+	if (site->state == SITE_INVITED) {
+		site->joined_s = site->added_s;
+		snprintf(site->serial, sizeof(site->serial), "00");
+	}
+	if (!site->expires_s)
+		site->expires_s = site->token_expires_s;
+	site->state = SITE_REMOVED;
+	site->removed_s = removed_s > 0 ? removed_s : 1;
+}
+
+bool list_may_forget(const struct enrol_site *site, int64_t now_s)
+{
+	return site->state == SITE_REMOVED &&
+	       now_s > site->expires_s + ENROL_READMIT_DAYS * INT64_C(86400);
+}
+
 /* --- printing --------------------------------------------------------------------------------- */
 
 static const char head[] =

@@ -30,6 +30,11 @@ struct enrol_site *list_find(const struct site_list *list, struct bytes name); /
 struct enrol_site *list_insert(struct site_list *list, const char *name);
 void list_remove(struct site_list *list, struct enrol_site *site);
 
+/* Fills in what the entry of a removed site needs, also if the site has never joined. */
+void list_mark_removed(struct enrol_site *site, int64_t removed_s);
+/* Whether the site is removed, and could not come back even if the list lacked it. */
+bool list_may_forget(const struct enrol_site *site, int64_t now_s);
+
 enum err list_print(const struct site_list *list, struct buffer *text);
 /* list is initialised and empty. */
 enum err list_parse(struct bytes text, struct site_list *list, char problem[ENROL_PROBLEM_BYTES]);

@@ -30,7 +30,7 @@ static bool is_decided(const struct enrol_site *agreed, const struct enrol_site 
 	       (site->state == SITE_REMOVED) != (agreed->state == SITE_REMOVED);
 }
 
-static int64_t decided_s(const struct enrol_site *site)
+int64_t list_decided_s(const struct enrol_site *site)
 {
 	return site->removed_s > site->added_s ? site->removed_s : site->added_s;
 }
@@ -55,8 +55,11 @@ static bool is_added_over(const struct enrol_site *ours, const struct enrol_site
 
 static const struct enrol_site *choose(const struct enrol_site *agreed,
 				       const struct enrol_site *ours,
-				       const struct enrol_site *theirs)
+				       const struct enrol_site *theirs, bool was_known)
 {
+	if (has_token_of(ours, theirs) &&
+	    (ours->state == SITE_REMOVED) != (theirs->state == SITE_REMOVED))
+		return further(ours, theirs);
 	if (is_equal(ours, agreed))
 		return theirs;
 	if (is_equal(theirs, agreed))
@@ -67,9 +70,9 @@ static const struct enrol_site *choose(const struct enrol_site *agreed,
 		return ours ? ours : theirs;
 	if (has_token_of(ours, theirs))
 		return further(ours, theirs);
-	if (!agreed && is_added_over(ours, theirs))
+	if (!was_known && is_added_over(ours, theirs))
 		return theirs;
-	return decided_s(ours) > decided_s(theirs) ? ours : theirs;
+	return list_decided_s(ours) > list_decided_s(theirs) ? ours : theirs;
 }
 
 /* They are set apart from all else, so the side that lost may have set them. */
@@ -86,8 +89,9 @@ static enum err merge_site(const struct list_sides *sides, struct bytes name,
 {
 	const struct enrol_site *agreed = list_find(sides->agreed, name),
 				*ours = list_find(sides->ours, name),
-				*theirs = list_find(sides->theirs, name),
-				*chosen = choose(agreed, ours, theirs);
+				*theirs = list_find(sides->theirs, name);
+	bool was_known = agreed || (sides->lost && list_find(sides->lost, name));
+	const struct enrol_site *chosen = choose(agreed, ours, theirs, was_known);
 	struct enrol_site *site;
 
 	if (!chosen || list_find(merged, name))

@@ -3,6 +3,8 @@
  * decided stands. */
 #include "tests/unit/sync/enrol_rig.h"
 
+#include "sync/enrol/recovery.h"
+
 #include <unistd.h>
 
 static struct enrol_rig hubs[2];
@@ -155,8 +157,9 @@ static void check(int hub, const char *names)
 
 	assert_int_equal(enrol_hub_list(hubs[hub].hub, &sites, &count), ERR_OK);
 	for (size_t i = 0; i < count; i++)
-		snprintf(found + strlen(found), sizeof(found) - strlen(found), "%s%s", i ? " " : "",
-			 sites[i].name);
+		if (sites[i].state != SITE_REMOVED)
+			snprintf(found + strlen(found), sizeof(found) - strlen(found), "%s%s",
+				 found[0] ? " " : "", sites[i].name);
 	free(sites);
 	assert_string_equal(found, names);
 }
@@ -320,6 +323,137 @@ static void a_place_that_was_set_back_removes_nobody(void **state)
 	check(0, "berlin paris");
 }
 
+/* --- a restored list (recovery.h) ------------------------------------------------------------- */
+
+static struct buffer take_snapshot(void)
+{
+	struct buffer snapshot = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+
+	assert_true(buffer_append(&snapshot, buffer_bytes(&kept.text)));
+	return snapshot;
+}
+
+/* A hub that remembers nothing has written the restored list again, so its revision is new. */
+static void restore(struct buffer snapshot)
+{
+	buffer_fini(&kept.text);
+	kept.text = snapshot;
+	kept.revision += 100;
+}
+
+static void remove_berlin(int hub, int64_t now_s)
+{
+	assert_int_equal(enrol_hub_remove(hubs[hub].hub, "berlin", now_s, hubs[hub].problem),
+			 ERR_OK);
+}
+
+static void a_removal_outlasts_a_restore_that_nobody_noticed(void **state)
+{
+	struct buffer snapshot;
+
+	(void)state;
+	have_berlin();
+	snapshot = take_snapshot();
+	remove_berlin(0, NOW_S + 20);
+	share(0);
+	restore(snapshot);
+	assert_true(share(0));
+	assert_int_equal(site_at(0, "berlin").state, SITE_REMOVED);
+}
+
+static void a_new_epoch_keeps_newer_sites_and_a_name_that_was_added_again(void **state)
+{
+	struct buffer snapshot;
+
+	(void)state;
+	have_berlin();
+	snapshot = take_snapshot();
+	remove_berlin(0, NOW_S + 20);
+	invite(0, "berlin", NOW_S + 30);
+	invite(0, "oslo", NOW_S + 30);
+	share(0);
+	restore(snapshot);
+	assert_int_equal(enrol_hub_enter_epoch(hubs[0].hub, 2, true, hubs[0].problem), ERR_OK);
+	enrol_rig_reopen(&hubs[0]);
+	assert_true(share(0));
+	check(0, "berlin oslo");
+	assert_int_equal(site_at(0, "berlin").state, SITE_INVITED);
+}
+
+static void ignore_change(void *context, enum enrol_change change, const struct enrol_site *site)
+{
+	(void)context;
+	(void)change;
+	(void)site;
+}
+
+static void refresh(int hub)
+{
+	assert_int_equal(
+		enrol_hub_refresh(hubs[hub].hub, NOW_S, ignore_change, NULL, hubs[hub].problem),
+		ERR_OK);
+}
+
+static size_t take_revocations(int hub, const struct buffer *sealed)
+{
+	size_t removed;
+
+	refresh(hub);
+	assert_int_equal(enrol_hub_take_revocations(hubs[hub].hub, buffer_bytes(sealed), NOW_S,
+						    &removed, hubs[hub].problem),
+			 ERR_OK);
+	return removed;
+}
+
+/* Hub 1 has the restored list. */
+static void stored_revocations_remove_a_site_again_and_cannot_be_forged(void **state)
+{
+	struct buffer sealed = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
+
+	(void)state;
+	have_berlin();
+	remove_berlin(0, NOW_S + 20);
+	refresh(0);
+	enrol_hub_revocations(hubs[0].hub, &sealed);
+	assert_null(memmem(buffer_bytes(&sealed).data, sealed.size, "berlin", 6));
+	for (uint8_t *byte = buffer_end(&sealed) - sealed.size; byte < buffer_end(&sealed);
+	     byte++) {
+		*byte ^= 1;
+		assert_int_equal(take_revocations(1, &sealed), 0);
+		*byte ^= 1;
+	}
+	assert_int_equal(take_revocations(1, &sealed), 1);
+	assert_int_equal(site_at(1, "berlin").state, SITE_REMOVED);
+	invite(1, "berlin", NOW_S - HOUR_S); /* by a clock that is behind */
+	assert_int_equal(take_revocations(1, &sealed), 0);
+	buffer_fini(&sealed);
+}
+
+static void a_site_keeps_the_newest_revocations(void **state)
+{
+	struct buffer older = BUFFER_INIT(REVOCATIONS_BYTES_MAX), newer = older, stored = older;
+
+	(void)state;
+	invite(1, "paris", NOW_S);
+	have_berlin();
+	enrol_hub_remove(hubs[0].hub, "paris", NOW_S + 20, hubs[0].problem);
+	refresh(0);
+	enrol_hub_revocations(hubs[0].hub, &older);
+	remove_berlin(0, NOW_S + 30);
+	refresh(0);
+	enrol_hub_revocations(hubs[0].hub, &newer);
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(revocations_store(hubs[1].site_dir,
+						   buffer_bytes(i == 1 ? &newer : &older),
+						   hubs[1].problem),
+				 ERR_OK);
+	assert_int_equal(revocations_load(hubs[1].site_dir, &stored, hubs[1].problem), ERR_OK);
+	assert_true(stored.size && bytes_equal(buffer_bytes(&stored), buffer_bytes(&newer)));
+	buffer_fini(&older);
+	buffer_fini(&newer);
+	buffer_fini(&stored);
+}
+
 /* --- both change one site --------------------------------------------------------------------- */
 
 static void a_renewal_does_not_undo_a_replacement(void **state)
@@ -432,6 +566,10 @@ int main(void)
 		CASE(without_an_agreement_the_newer_token_counts),
 		CASE(a_list_that_was_lost_removes_nobody),
 		CASE(a_place_that_was_set_back_removes_nobody),
+		CASE(a_removal_outlasts_a_restore_that_nobody_noticed),
+		CASE(a_new_epoch_keeps_newer_sites_and_a_name_that_was_added_again),
+		CASE(stored_revocations_remove_a_site_again_and_cannot_be_forged),
+		CASE(a_site_keeps_the_newest_revocations),
 		CASE(a_renewal_does_not_undo_a_replacement),
 		CASE(a_renewal_and_other_namespaces_both_count),
 		CASE(a_join_counts_when_all_hubs_can_know_it),

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* site_answer.h - the `kedge site` commands that need a running hub.
+ *
+ *   site-purge NAME [--dry-run]     the second half of `kedge site remove NAME --purge`
+ *   site-confirm-restore
+ *
+ * Threads: the sync daemon's loop. */
+#ifndef SHIM_SERVE_SITE_ANSWER_H
+#define SHIM_SERVE_SITE_ANSWER_H
+
+#include "shim/program/answer.h"
+#include "sync/daemon/daemon.h"
+
+/* Answers the call, now or later. */
+void site_answer(struct sync_daemon *sync, const struct answer_to *to, char **words,
+		 int word_count);
+
+#endif

@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/daemon/purge.h"
+
+#include "shim/base/log.h"
+#include "shim/store/schema.h"
+#include "sync/daemon/internal.h"
+#include "sync/daemon/keeper.h"
+#include "sync/daemon/list_value.h"
+#include "sync/enrol/file.h"
+#include "sync/enrol/recovery.h"
+#include "sync/etcd/keys.h"
+#include "sync/etcd/prefixes.h"
+#include "sync/ledger/purge.h"
+#include "sync/mirror/place.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LOOK_MS 100
+#define LEAVE_MS_MAX 30000 /* for the site's engine to end */
+/* Another hub reads the list each second and closes the site's link a second later.  Until then it
+ * would upload the site again. */
+#define OTHER_HUBS_MS 3000
+#define TRIES_MAX 4 /* while other hubs change the list */
+
+enum purge_step { PURGE_DETACH, PURGE_KEYS, PURGE_RECORDS, PURGE_CARD };
+
+struct purge {
+	struct sync_daemon *daemon;
+	struct purge_order order;
+	char name[ENROL_NAME_BYTES_MAX + 1];
+	char keys[sizeof(PLACE_VALUES) + ENROL_NAME_BYTES_MAX + 1];
+	char records[sizeof(PLACE_STATES) + ENROL_NAME_BYTES_MAX + 1];
+	struct purge_counts counts;
+	int64_t begin_ms;
+	struct loop_timer timer;
+	/* In an etcd. */
+	struct loop_job job;
+	enum err e;
+	char problem[SYNC_PROBLEM_BYTES];
+	/* In the hub's own store. */
+	enum purge_step step;
+	struct space space;
+	struct stamper *stamper; /* that the site's last engine has left; or NULL */
+	struct purge_batch batch;
+	char card[CARD_KEY_BYTES];
+	struct arena arena;
+	struct op op;
+	struct loop_task answered;
+};
+
+static void finish(struct purge *purge, const char *problem)
+{
+	loop_timer_stop(&purge->timer);
+	if (!purge->order.is_dry_run)
+		enrol_hub_end_purge(purge->daemon->hub);
+	if (!problem && !purge->order.is_dry_run)
+		log_info("hub: the data of a removed site was deleted",
+			 LOG_STRING("site", purge->name), LOG_INT("keys", purge->counts.keys));
+	purge->order.done(purge->order.context, problem, &purge->counts);
+	arena_fini(&purge->arena);
+	free(purge);
+}
+
+static void fail(struct purge *purge, enum err e)
+{
+	snprintf(purge->problem, sizeof(purge->problem), "%s. Run the command again", err_text(e));
+	finish(purge, purge->problem);
+}
+
+static bool is_enrolled(struct enrol_hub *hub, const char *name)
+{
+	struct enrol_site site;
+
+	return enrol_hub_find(hub, name, &site) && site.state != SITE_REMOVED;
+}
+
+/* --- the hub's own store and files ------------------------------------------------------------ */
+
+static void remove_files(struct purge *purge)
+{
+	static const char *const kinds[] = {"witness", "box", "paused"};
+	char folder[PATH_BYTES], file[ENROL_NAME_BYTES_MAX + 16];
+
+	folder_of(purge->daemon->data_dir, folder);
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+		snprintf(file, sizeof(file), "%s.%s", kinds[i], purge->name);
+		if (file_exists(folder, file) && file_remove(folder, file, purge->problem)) {
+			finish(purge, purge->problem);
+			return;
+		}
+	}
+	finish(purge, NULL);
+}
+
+/* On the writer. */
+static enum err run_step(struct apply *store, void *context)
+{
+	struct purge *purge = context;
+	struct space_apply apply = {&purge->space, store};
+
+	if (purge->step == PURGE_KEYS)
+		return purge_keys(&apply, &purge->batch);
+	if (purge->step == PURGE_RECORDS)
+		return purge_records(&apply);
+	if (purge->stamper) {
+		stampers_remove(purge->daemon->stampers, purge->stamper);
+		purge->stamper->is_attached = false; /* past_tick() frees it from now on */
+		purge->stamper = NULL;
+	}
+	return ERR_OK;
+}
+
+static void on_op_done(struct op *op) /* on the writer */
+{
+	struct purge *purge = op->owner;
+
+	loop_post(purge->daemon->loop, &purge->answered);
+}
+
+static void submit(struct purge *purge, enum purge_step step)
+{
+	struct bytes registry = rules_registry(purge->daemon->rules[PROFILE_SHARED]);
+	enum err e;
+
+	purge->step = step;
+	purge->op = (struct op){.owner = purge, .arena = &purge->arena, .on_done = on_op_done};
+	if (step == PURGE_CARD) {
+		snprintf(purge->card, sizeof(purge->card), "%.*s" SITE_CARDS "%s",
+			 (int)registry.size, (const char *)registry.data, purge->name);
+		purge->op.kind = OP_DELETE;
+		purge->op.in.delete_range.key = bytes_of_string(purge->card);
+	} else {
+		purge->op.kind = OP_APPLY;
+		purge->op.in.apply.fn = run_step;
+		purge->op.in.apply.context = purge;
+	}
+	e = store_submit(purge->daemon->store, &purge->op);
+	if (e)
+		fail(purge, e);
+}
+
+/* Each batch begins behind the one before, so an apiserver that still writes cannot prolong it. */
+static void next_batch(struct purge *purge)
+{
+	struct space_reader reader = {.space = &purge->space, .store = purge->daemon->reader};
+	struct purge_batch *batch = &purge->batch;
+	struct buffer from = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
+	enum err e = ERR_OK;
+
+	if (batch->count && !(buffer_append(&from, batch->keys[batch->count - 1]) &&
+			      buffer_append(&from, BYTES_LITERAL("\0"))))
+		e = fault(ERR_NOMEM, "a key");
+	arena_reset(&purge->arena);
+	if (!e)
+		e = purge_read_batch(&reader, buffer_bytes(&from), &purge->arena, batch);
+	buffer_fini(&from);
+	if (e)
+		fail(purge, e);
+	else
+		submit(purge, batch->count ? PURGE_KEYS : PURGE_RECORDS);
+}
+
+static void on_answered(struct loop_task *task)
+{
+	struct purge *purge = container_of(task, struct purge, answered);
+
+	if (purge->op.err || purge->daemon->is_stopping)
+		fail(purge, purge->op.err ? purge->op.err : ERR_STOPPED);
+	else if (purge->step == PURGE_CARD)
+		remove_files(purge);
+	else if (purge->step == PURGE_RECORDS)
+		submit(purge, PURGE_CARD);
+	else
+		next_batch(purge);
+}
+
+static struct stamper *find_stamper(const struct list *sites, const char *name)
+{
+	list_for_each (node, sites) {
+		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
+
+		if (!strcmp(site->name, name) && !sync_site_is_succeeded(site))
+			return site->stamper;
+	}
+	return NULL;
+}
+
+static void begin_in_store(struct purge *purge)
+{
+	struct sync_daemon *daemon = purge->daemon;
+	struct space_reader reader = {.space = &purge->space, .store = daemon->reader};
+	enum err e;
+
+	snprintf(purge->keys, sizeof(purge->keys), SPACES "/%s", purge->name);
+	snprintf(purge->records, sizeof(purge->records), "%s/", purge->name);
+	purge->space = (struct space){.keys = bytes_of_string(purge->keys),
+				      .records = bytes_of_string(purge->records)};
+	e = purge_count(&reader, &purge->counts.keys, &purge->counts.records);
+	if (e) {
+		fail(purge, e);
+	} else if (purge->order.is_dry_run) {
+		finish(purge, NULL);
+	} else {
+		purge->stamper = find_stamper(&daemon->past, purge->name);
+		if (!purge->stamper)
+			purge->stamper = find_stamper(&daemon->left, purge->name);
+		submit(purge, PURGE_DETACH);
+	}
+}
+
+/* --- an etcd ---------------------------------------------------------------------------------- */
+
+/* Keys and records go in one transaction, and only while the shared list says that the site is
+ * removed.  A hub that still has the site then fails its next commit, and sends no deletes. */
+static enum err purge_in_etcd(void *context, struct restore_watch *watch, char *problem)
+{
+	struct purge *purge = context;
+	struct prefix_deletion deletion = {.prefixes = {purge->records, purge->keys},
+					   .guard = BYTES_LITERAL(LIST_KEY)};
+	struct enrol_memory memory;
+	int64_t revision;
+	bool done;
+	enum err e =
+		keys_count(watch->client, purge->keys, &revision, &purge->counts.keys, problem);
+
+	if (!e)
+		e = keys_count(watch->client, purge->records, &revision, &purge->counts.records,
+			       problem);
+	if (e || purge->order.is_dry_run)
+		return e;
+	e = enrol_hub_memory(watch->hub, &memory, problem);
+	if (e)
+		return e;
+	if (is_enrolled(watch->hub, purge->name))
+		return schema_problem(problem, ERR_BUSY,
+				      "the site was added again meanwhile. Nothing was deleted");
+	deletion.guard_revision = memory.revision;
+	if (etcd_delete_prefixes(watch->client, &deletion, &done, problem) != STATUS_OK)
+		return ERR_TIMEOUT;
+	return done ? ERR_OK
+		    : schema_problem(problem, ERR_AGAIN,
+				     "the list of sites keeps changing. Run the command again");
+}
+
+static void on_work(struct loop_job *job)
+{
+	struct purge *purge = container_of(job, struct purge, job);
+
+	purge->e = ERR_AGAIN;
+	for (int i = 0; purge->e == ERR_AGAIN && i < TRIES_MAX; i++)
+		purge->e = keeper_call(purge->daemon->keeper, purge_in_etcd, purge, purge->problem);
+}
+
+static void on_work_done(struct loop_job *job)
+{
+	struct purge *purge = container_of(job, struct purge, job);
+
+	if (purge->e || purge->order.is_dry_run)
+		finish(purge, purge->e ? purge->problem : NULL);
+	else
+		submit(purge, PURGE_CARD);
+}
+
+static void begin_in_etcd(struct purge *purge)
+{
+	enum err e;
+
+	snprintf(purge->keys, sizeof(purge->keys), PLACE_VALUES "%s/", purge->name);
+	snprintf(purge->records, sizeof(purge->records), PLACE_STATES "%s/", purge->name);
+	purge->job = (struct loop_job){.work = on_work, .done = on_work_done};
+	e = loop_offload(purge->daemon->loop, &purge->job);
+	if (e)
+		fail(purge, e);
+}
+
+/* --- the beginning ---------------------------------------------------------------------------- */
+
+static void on_timer(struct loop_timer *timer)
+{
+	struct purge *purge = container_of(timer, struct purge, timer);
+	struct sync_daemon *daemon = purge->daemon;
+	int64_t waited_ms = daemon_now_ms() - purge->begin_ms;
+	bool waits = !purge->order.is_dry_run && (daemon_find_site(daemon, purge->name) ||
+						  (daemon->keeper && waited_ms < OTHER_HUBS_MS));
+
+	if (daemon->is_stopping)
+		fail(purge, ERR_STOPPED);
+	else if (waits && waited_ms > LEAVE_MS_MAX)
+		finish(purge, "sync with the site has not ended yet. Run the command again");
+	else if (waits)
+		loop_timer_start(daemon->loop, &purge->timer, LOOK_MS, 0);
+	else if (daemon->keeper)
+		begin_in_etcd(purge);
+	else
+		begin_in_store(purge);
+}
+
+/* Records of the store's other users begin with these names and a slash, as a twin's do. */
+static bool shares_records(const char *name)
+{
+	static const char *const names[] = {"pair", "clock", "peer",	 "linked",
+					    "held", "due",   "siblings", "journal"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (!strcmp(name, names[i]))
+			return true;
+	return false;
+}
+
+static const char *find_obstacle(struct sync_daemon *daemon, const struct purge_order *order,
+				 char problem[ENROL_PROBLEM_BYTES])
+{
+	struct enrol_site site;
+
+	if (!daemon->hub)
+		return "this server is not a hub. Run the command at the hub";
+	if (!site_name_is_valid(bytes_of_string(order->name), problem))
+		return problem;
+	sites_tick(daemon); /* the removal may be a moment old */
+	if (enrol_hub_find(daemon->hub, order->name, &site) && site.profile == PROFILE_SHARED)
+		return "its profile is shared, so its objects belong to all shared sites. Delete"
+		       " them with kubectl";
+	if (!daemon->keeper && shares_records(order->name))
+		return "the database uses this name for records of its own. Delete the site's keys"
+		       " with etcdctl instead";
+	if (order->is_dry_run)
+		return NULL;
+	if (is_enrolled(daemon->hub, order->name))
+		return "the site is not removed. Run `kedge site remove` first";
+	if (!enrol_hub_begin_purge(daemon->hub, order->name))
+		return "another purge is under way. Run the command again when it has ended";
+	return NULL;
+}
+
+void purge_start(struct sync_daemon *daemon, const struct purge_order *order)
+{
+	struct purge *purge = calloc(1, sizeof(*purge));
+	const struct purge_counts none = {0};
+	char problem[ENROL_PROBLEM_BYTES];
+	const char *obstacle = purge ? find_obstacle(daemon, order, problem) : "out of memory";
+
+	if (obstacle || !purge) {
+		free(purge);
+		order->done(order->context, obstacle, &none);
+		return;
+	}
+	purge->daemon = daemon;
+	purge->order = *order;
+	snprintf(purge->name, sizeof(purge->name), "%s", order->name);
+	purge->begin_ms = daemon_now_ms();
+	purge->timer.fn = on_timer;
+	purge->answered.fn = on_answered;
+	arena_init(&purge->arena, CALL_ARENA_BYTES_MAX);
+	loop_timer_start(daemon->loop, &purge->timer, 0, 0);
+}
