@@ -22,11 +22,14 @@
  * I20  a restart changes nothing
  * I21  what is held is known, told on and not shown until a person approves it; a client's write
  *      meanwhile takes away nothing that it could not see
+ * I22  a written value is in the state, was overwritten knowingly, or is in a journal (kept.h)
+ * I23  a site that joins its hub again loses no object that the hub lacks (removal.h)
  * So also hold I9, transactions arrive whole; I12, messages that come again change nothing; I19,
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"
 #include "sync/ledger/claims.h"
 #include "sync/message/tell.h"
+#include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
 
 #include <assert.h>
@@ -530,6 +533,7 @@ void site_check(struct sim_site *site)
 		return;
 	check_identity(site);
 	undo_look(site);
+	removal_look(site);
 	check_known(site);
 	check_states(site);
 	check_cursors(site);

@@ -2,6 +2,7 @@
 /* etcd_faults.c - steps that mean something else for a site that a hub keeps in an etcd. */
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/kept.h"
 #include "tests/sim/topology.h"
 
 /* What the site's hub has committed counts, once it was looked at: not while the etcd may have a
@@ -45,6 +46,7 @@ void etcd_forget(struct sim_site *site)
 		if (oracle->writes[i].site == site->number && !known_has(&site->now.known, i))
 			known_add(&site->forgotten, i);
 	site->may_reuse = true;
+	kept_note_set_back(site);
 	world_count(site->world, SEEN_ROLLED_BACK);
 }
 

@@ -3,7 +3,8 @@
  * They are the site's before the next hub reads them, whose store has no log of them. */
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"
-#include "tests/sim/reading.h"
+#include "tests/sim/kept.h"
+#include "tests/sim/removal.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -39,6 +40,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 	if (wrong)
 		world_fail(site->world, "I3", "%s: write %lld of %s: %s", site_name(site),
 			   (long long)row->revision, site->world->keys[key].text, wrong);
+	kept_note_write(site, key, row);
 	oracle_add(oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }
@@ -73,6 +75,7 @@ static void observe(struct sim_site *site, const struct log_row *row)
 	if (!row->invisible)
 		site_add_event(site, row->revision, row->key, row->tombstone, row->value);
 	read_state(site, key, row, shown, !row->merged, &reading);
+	removal_note_row(site, key, row, &reading);
 	if (row->merged)
 		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
 	else

@@ -2,6 +2,7 @@
 #include "tests/sim/faults.h"
 
 #include "tests/sim/clients.h"
+#include "tests/sim/kept.h"
 #include "tests/sim/tokens.h"
 #include "tests/sim/topology.h"
 #include "tests/sim/undo.h"
@@ -263,6 +264,7 @@ static void forget(struct sim_site *site)
 			known_add(&forgotten, i);
 	site->forgotten = forgotten;
 	site->undoes = false;
+	kept_note_set_back(site);
 }
 
 /* Files copied back: with the watermark of before, of now, or without. */

@@ -42,6 +42,9 @@ must_fail not-durable 20
 must_fail no-session-context 20
 must_fail cut-inside 50
 must_fail sees-all 200
+must_fail one-journal 300 --topology etcd
+must_fail old-deletes 300 --topology twin
+must_fail old-deletes 300 --topology etcd
 
 # Of hubs over an etcd.
 for word in no-cas no-fence two-txns echo hole no-audit told-early no-reload counted all-first all-last apart anew; do

@@ -5,6 +5,8 @@
 #include "shim/base/crc32c.h"
 #include "sync/message/tell.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/kept.h"
+#include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
 #include "tests/sim/waits.h"
 
@@ -119,6 +121,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 	    oracle_find(&site->world->oracle, site->number, key, &dot) != WRITES_MAX)
 		world_fail(site->world, "I6", "%s: revision %lld is given out twice for %s",
 			   site_name(site), (long long)row->revision, site->world->keys[key].text);
+	kept_note_write(site, key, row);
 	oracle_add(&site->world->oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }
@@ -299,6 +302,7 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 	const char *wrong;
 
 	read_state(site, key, row, shown, !row->merged, &reading);
+	removal_note_row(site, key, row, &reading);
 	if (row->merged)
 		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
 	if (!row->merged)

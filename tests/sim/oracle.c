@@ -202,6 +202,22 @@ void oracle_take_all(struct oracle *oracle, unsigned number, const struct known 
 	facts_sort(&write->taken);
 }
 
+bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts)
+{
+	struct sim_write *write = &oracle->writes[number];
+	size_t before = write->taken.count + write->birth_count, values = 0, births = 0;
+
+	for (size_t i = 0; i < write->taken.count; i++)
+		if (!facts_have(facts, &write->taken.list[i]))
+			write->taken.list[values++] = write->taken.list[i];
+	write->taken.count = values;
+	for (size_t i = 0; i < write->birth_count; i++)
+		if (!facts_have_birth(facts, write->births_taken[i]))
+			write->births_taken[births++] = write->births_taken[i];
+	write->birth_count = births;
+	return values + births < before;
+}
+
 /* Of an actor: what it told again.  One that was set back to before that does not know it. */
 static unsigned alias_of(const struct oracle *oracle, unsigned number, const struct actor *actor)
 {
@@ -299,6 +315,7 @@ unsigned oracle_alias(struct oracle *oracle, unsigned number, const struct actor
 				    .actor = *actor,
 				    .revision = write->revision,
 				    .deleted = write->deleted,
+				    .is_retold = true,
 				    .context = write->context};
 	oracle->writes[number].alias = alias + 1;
 	put_aliased(oracle, actor, &write->made, &added->made);

@@ -78,6 +78,7 @@ struct sim_write {
 	bool provisional;
 	bool lost;	      /* was at one site alone, which was set back or destroyed */
 	bool dead;	      /* ... and its dot is given out again */
+	bool is_retold;	      /* it is the alias of an earlier one */
 	unsigned alias;	      /* the same write under its newest dot, plus one; 0: it has
                      one dot */
 	struct known context; /* what its site had taken in */
@@ -102,6 +103,9 @@ unsigned oracle_add(struct oracle *oracle, const struct sim_write *write,
 /* The write also took away all that these before it, known to whom it was written over, had put
  * there of its key. */
 void oracle_take_all(struct oracle *oracle, unsigned number, const struct known *known);
+
+/* The write no longer takes away these values or their objects; false: it took none of them. */
+bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts);
 
 /* The same write once more, under another actor: a site that was set back tells
  * again what it cannot know that others have.  Where both are known, the value

@@ -2,6 +2,7 @@
 #include "tests/sim/reading.h"
 
 #include "sync/ledger/held_record.h"
+#include "sync/ledger/journal.h"
 #include "sync/ledger/records.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/merge/meta.h"
@@ -177,6 +178,63 @@ void read_view(const struct sim_site *site, unsigned key, int64_t own, struct vi
 	ret_view->is_stopped = held.cause == HELD_BREAKER;
 	ret_view->is_known = read_view_births(site, key, own, &state, &ret_view->facts);
 	arena_fini(&arena);
+}
+
+void read_values(struct bytes value, struct fact_set *facts)
+{
+	struct object object;
+	struct arena arena;
+
+	arena_init(&arena, READ_ARENA_BYTES);
+	if (object_split(value, &arena, &object))
+		abort();
+	for (size_t i = 0; i < object.count; i++)
+		facts_put(facts, &(struct fact){.column = column_hash(&object.columns[i].id),
+						.value = value_hash(object.columns[i].bytes)});
+	arena_fini(&arena);
+}
+
+struct journal_reading {
+	struct bytes key;
+	struct fact_set *facts;
+};
+
+static bool read_closed(void *context, struct bytes name, struct bytes value)
+{
+	const struct journal_reading *reading = context;
+	struct journal_entry closed;
+
+	(void)name;
+	if (!journal_decode(value, &closed))
+		abort();
+	if (bytes_equal(closed.key, reading->key))
+		facts_put(reading->facts,
+			  &(struct fact){.column = column_hash(&closed.id),
+					 .value = value_hash(closed.sibling.value)});
+	return true;
+}
+
+void read_journal(const struct sim_site *site, unsigned key, struct fact_set *facts)
+{
+	struct journal_reading reading = {bytes_of_string(site->world->keys[key].text), facts};
+	struct space_reader reader = site_reader(site);
+
+	if (site->world->keys[key].circle == site->circle &&
+	    records_scan(&reader, RECORD_JOURNAL, read_closed, &reading))
+		world_fail(site->world, "host", "%s: its journal cannot be read", site_name(site));
+}
+
+/* The journal leaves out the type of a value that is no object. */
+bool is_void_type(const struct fact *fact)
+{
+	static struct fact_set plain;
+
+	if (!plain.count)
+		read_values(BYTES_LITERAL("no object"), &plain);
+	for (size_t i = 0; i < plain.count; i++)
+		if (plain.list[i].column == fact->column && plain.list[i].value == fact->value)
+			return true;
+	return false;
 }
 
 /* --- what a write may do

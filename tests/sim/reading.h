@@ -27,6 +27,12 @@ void read_state(struct sim_site *site, unsigned key, const struct log_row *row,
  * theirs, of which the oracle has not heard; 0: none. */
 void read_view(const struct sim_site *site, unsigned key, int64_t own, struct view *ret_view);
 
+/* Add the columns and values of an object, and of a key in the site's journal.  These facts name no
+ * write. */
+void read_values(struct bytes value, struct fact_set *facts);
+void read_journal(const struct sim_site *site, unsigned key, struct fact_set *facts);
+bool is_void_type(const struct fact *fact);
+
 struct written {
 	struct bytes seen; /* counts where was_live */
 	bool was_live;

@@ -30,6 +30,7 @@
 /* What one site lets nobody else write. */
 #define RULES_GATES                                                                                \
 	"gates:\n"                                                                                 \
+	"  breaker: {cluster-scoped-deletes: 0, hold-last-node: false}\n"                          \
 	"  others-may-not-write:\n"                                                                \
 	"    - {kinds: [configmaps, nodes]}\n"
 

@@ -3,6 +3,7 @@
 
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/kept.h"
 #include "tests/sim/tokens.h"
 
 #include <stdlib.h>
@@ -269,6 +270,7 @@ void world_settle(struct world *world)
 	world_tell(world, "silence");
 	let_all_in(world);
 	check_equal(world);
+	kept_check(world);
 	tokens_check(world);
 	check_quiet(world);
 	check_comparing(world);

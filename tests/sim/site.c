@@ -351,7 +351,7 @@ static struct engine_config config_of(struct sim_site *site)
 				.random = host_random,
 				.notice = host_notice,
 			},
-		.cluster = {{7}},
+		.cluster = {{7, site->cluster}},
 		.star = site->star,
 		.watermark = watermark,
 		.one_change = site_changes_alone(site),

@@ -110,6 +110,8 @@ struct sim_site {
 	const struct gates *gates; /* or NULL */
 	bool lets_in;		   /* a person does */
 	bool waits;		   /* by its gates, for a person: waits.h */
+	uint8_t cluster;	   /* counts how often a twin has joined again: removal.h */
+	bool is_readmitting;	   /* the hub has not compared with the site since */
 	bool clone;
 	bool twin; /* the same identity as the one it was copied from */
 	bool gone; /* a clone that was destroyed */

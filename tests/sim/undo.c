@@ -47,6 +47,7 @@ void undo_note(struct sim_site *site, unsigned key, const struct reading *readin
 	struct oracle *oracle = &site->world->oracle;
 	struct known known = site->now.known;
 
+	site->world->keys[key].is_undone = true;
 	site_add_claimed(site, key, reading->claims, reading->claim_count, &known);
 	oracle_take_all(oracle, oracle->count - 1, &known);
 }

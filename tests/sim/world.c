@@ -7,6 +7,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/removal.h"
 #include "tests/sim/rule_texts.h"
 #include "tests/sim/settle.h"
 #include "tests/sim/topology.h"
@@ -224,6 +225,8 @@ static void world_free(struct world *world)
 	net_fini(world);
 	forget_events(world);
 	oracle_fini(&world->oracle);
+	for (unsigned i = 0; i < world->key_count; i++)
+		facts_fini(&world->keys[i].overwritten);
 	for (unsigned i = 0; i < RULE_SETS; i++)
 		rules_free(world->rules[i]);
 	rules_free(world->gates);
@@ -245,7 +248,7 @@ bool world_run(struct plan *plan, struct result *result, FILE *trace)
 		world->chance = chance_of(step->chance, 1);
 		if (!plan->left_out[world->step]) {
 			world_count(world, SEEN_STEPS);
-			if (!etcd_step(world, step))
+			if (!removal_step(world, step) && !etcd_step(world, step))
 				step_do(world, step);
 
 			world_pass(world, step->pause_ms);

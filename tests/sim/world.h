@@ -78,6 +78,10 @@
 	X(RESTORED, "restored from a backup", true)                                                \
 	X(ROLLED_BACK, "set back with its watermark", true)                                        \
 	X(LOST_WRITES, "write lost with a restore", true)                                          \
+	X(JOURNALED, "value that only a journal has", true)                                        \
+	X(READMITTED, "twin that joined again", false)                                             \
+	X(TAKEN_BACK, "delete that a hub took back", false)                                        \
+	X(PURGED, "twin purged", false)                                                            \
 	X(RESTAMPED, "write under a new dot", false)                                               \
 	X(TOLD_TWICE, "write under a second dot", false)                                           \
 	X(PRUNED, "log compacted", true)                                                           \
@@ -183,6 +187,9 @@ struct sim_key {
 	bool travels;  /* else never leaves its site */
 	bool is_event; /* they travel in a group of their own */
 	bool mark;
+	struct fact_set overwritten; /* by clients that saw these values: kept.h */
+	bool is_undone;		     /* by a restore with the rollback policy */
+	bool must_stay;		     /* at its site: removal.h */
 };
 
 struct sim_site;
@@ -206,7 +213,8 @@ struct world {
 	struct rules *gates; /* of one site in some runs, beside its rules */
 	struct rules *waits; /* of another */
 	struct oracle oracle;
-	uint32_t next_number; /* of what clients write */
+	struct known set_back; /* writes whose site was restored or purged since: kept.h */
+	uint32_t next_number;  /* of what clients write */
 	uint64_t events;
 	unsigned step;
 	bool settling; /* faults have stopped */

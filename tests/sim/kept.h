@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kept.h - invariant I22: no acknowledged value disappears unnoticed.
+ *
+ * At the end of a run, each value that a client wrote is in its key's state, was overwritten or
+ * deleted by a client that saw it, or is in a journal.  Restores and purges of other sites are no
+ * excuse.  Exempt are the values of a site that was itself restored or purged since, and keys that
+ * a restore with the rollback policy wrote anew. */
+#ifndef TESTS_SIM_KEPT_H
+#define TESTS_SIM_KEPT_H
+
+#include "tests/sim/site.h"
+
+/* A client's write, before the site's picture of the key has it. */
+void kept_note_write(const struct sim_site *site, unsigned key, const struct log_row *row);
+/* The site loses its journal and its newest writes. */
+void kept_note_set_back(const struct sim_site *site);
+/* When all sites are equal. */
+void kept_check(struct world *world);
+
+#endif

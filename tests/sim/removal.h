@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* removal.h - a twin's site is removed, the hub is cleaned up, and the site joins again.
+ *
+ * Either the hub's clients delete objects of the twin, or the twin is purged.  Invariant I23: an
+ * object that the site has and the hub lacks at that moment is not deleted at the site, unless a
+ * client writes its key later or one of the two is restored.
+ *
+ * Twins cannot be cloned, so a removal takes the place of that step. */
+#ifndef TESTS_SIM_REMOVAL_H
+#define TESTS_SIM_REMOVAL_H
+
+#include "tests/sim/reading.h"
+
+/* Returns false if the step is still to be done by others. */
+bool removal_step(struct world *world, const struct step *step);
+/* A row of the site's log, before the site's picture of the key has it. */
+void removal_note_row(struct sim_site *site, unsigned key, const struct log_row *row,
+		      const struct reading *reading);
+/* Notices that the hub has compared with the site that joined again. */
+void removal_look(struct sim_site *site);
+
+#endif
