@@ -204,7 +204,7 @@ static enum err give(const struct asking *asking, struct enrol_site *site)
 	}
 	if (!e) {
 		site->expires_s = certificate_until_s(certificate);
-		if (!hub_certify_entry(certificate, site, hub_issuer(asking->hub)->key))
+		if (!hub_certify_entry(asking->hub, site, certificate))
 			e = problem_of_openssl(asking->problem, "sign a certificate");
 	}
 	if (!e)

@@ -106,8 +106,9 @@ enum err hub_edit_shared(struct enrol_hub *hub, const struct hub_edit *edit, int
 
 /* --- recovery.h ------------------------------------------------------------------------------- */
 
-/* Adds the site's entry of the list to its certificate, and signs that again. */
-bool hub_certify_entry(X509 *certificate, const struct enrol_site *site, EVP_PKEY *ca_key);
+/* Adds the site's entry of the list to its certificate, and signs that again.  Under change. */
+bool hub_certify_entry(const struct enrol_hub *hub, const struct enrol_site *site,
+		       X509 *certificate);
 /* Call it when the list or the CA has changed.  Under change. */
 enum err hub_note_revocations(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES]);
 

@@ -9,10 +9,12 @@
 #include <openssl/x509v3.h>
 
 /* The entry is a list of one site, without the remarks at the top of the file. */
-bool hub_certify_entry(X509 *certificate, const struct enrol_site *site, EVP_PKEY *ca_key)
+bool hub_certify_entry(const struct enrol_hub *hub, const struct enrol_site *site,
+		       X509 *certificate)
 {
 	struct enrol_site copy = *site;
-	const struct site_list list = {.sites = &copy, .count = 1};
+	const struct site_list list = {
+		.shared_cluster = hub->list.shared_cluster, .sites = &copy, .count = 1};
 	struct buffer text = BUFFER_INIT(ENROL_CERTIFICATE_BYTES_MAX);
 	ASN1_IA5STRING *comment = ASN1_IA5STRING_new();
 	bool ok = comment && !list_print(&list, &text) && buffer_append(&text, BYTES_LITERAL("\0"));
@@ -22,18 +24,22 @@ bool hub_certify_entry(X509 *certificate, const struct enrol_site *site, EVP_PKE
 			     -1) &&
 	     X509_add1_ext_i2d(certificate, NID_netscape_comment, comment, 0, X509V3_ADD_DEFAULT) ==
 		     1 &&
-	     X509_sign(certificate, ca_key, EVP_sha256());
+	     X509_sign(certificate, hub_issuer(hub)->key, EVP_sha256());
 	ASN1_IA5STRING_free(comment);
 	buffer_fini(&text);
 	return ok;
 }
 
-static bool read_entry(const struct enrol_certified *certified, struct enrol_site *ret_site)
+/* Hubs with another list may have the same CA, but not the same shared cluster id. */
+static bool read_entry(struct enrol_hub *hub, const struct enrol_certified *certified,
+		       struct enrol_site *ret_site)
 {
+	const struct site ours = enrol_hub_shared_cluster(hub);
 	char problem[ENROL_PROBLEM_BYTES];
 	struct site_list list = {0};
 	bool ok = !list_parse(bytes_of_string(certified->entry), &list, problem) &&
-		  list.count == 1 && list.sites[0].state == SITE_JOINED &&
+		  !memcmp(&list.shared_cluster, &ours, sizeof(ours)) && list.count == 1 &&
+		  list.sites[0].state == SITE_JOINED &&
 		  !strcmp(list.sites[0].name, certified->name) &&
 		  serial_names_key(certified->serial, list.sites[0].key);
 
@@ -78,7 +84,7 @@ enum err enrol_hub_rejoin(struct enrol_hub *hub, const struct enrol_certified *c
 	enum err e;
 
 	*ret_rejoined = false;
-	if (!read_entry(certified, &site))
+	if (!read_entry(hub, certified, &site))
 		return ERR_OK;
 	pthread_mutex_lock(&hub->lock);
 	is_wanted = is_news(&hub->list, &site);

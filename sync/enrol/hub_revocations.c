@@ -15,6 +15,7 @@
 
 #include <endian.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <stdlib.h>
 
 #define REVOCATIONS_FILE "revocations"
@@ -28,13 +29,14 @@
 
 /* --- the seal --------------------------------------------------------------------------------- */
 
-static bool derive_key(EVP_PKEY *ca_key, uint8_t ret_key[SEAL_KEY_BYTES])
+/* The shared cluster id tells apart lists of hubs that have the same CA. */
+static bool derive_key(const struct enrol_hub *hub, uint8_t ret_key[SEAL_KEY_BYTES])
 {
 	struct buffer secret = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
 	bool ok = buffer_append(&secret, BYTES_LITERAL("kedge revocations\n")) &&
-		  key_print(ca_key, &secret) &&
-		  EVP_Digest(buffer_bytes(&secret).data, secret.size, ret_key, NULL, EVP_sha256(),
-			     NULL);
+		  buffer_append(&secret, bytes_of(hub->list.shared_cluster.bytes, SITE_BYTES)) &&
+		  key_print(hub->ca.key, &secret) &&
+		  SHA256(buffer_bytes(&secret).data, secret.size, ret_key);
 
 	secret_fini(&secret);
 	return ok;
@@ -107,9 +109,9 @@ enum err hub_note_revocations(struct enrol_hub *hub, char problem[ENROL_PROBLEM_
 {
 	struct buffer plain = BUFFER_INIT(REVOCATIONS_BYTES_MAX), before;
 	struct revocations *noted = &hub->revocations;
-	uint8_t key[SEAL_KEY_BYTES], key_id[KEY_FINGERPRINT_BYTES];
+	uint8_t key[SEAL_KEY_BYTES], key_id[SHA256_DIGEST_LENGTH];
 
-	if (!derive_key(hub->ca.key, key) || !key_fingerprint(hub->ca.key, key_id) ||
+	if (!derive_key(hub, key) || !SHA256(key, sizeof(key), key_id) ||
 	    !print_removals(&hub->list, key_id, &plain)) {
 		buffer_fini(&plain);
 		return problem_no_memory(problem);
