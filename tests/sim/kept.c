@@ -2,6 +2,7 @@
 #include "tests/sim/kept.h"
 
 #include "tests/sim/reading.h"
+#include "tests/sim/topology.h"
 
 static bool has_value(const struct fact_set *facts, const struct fact *fact)
 {
@@ -32,7 +33,8 @@ void kept_note_set_back(const struct sim_site *site)
 	struct world *world = site->world;
 
 	for (unsigned i = 0; i < world->oracle.count; i++)
-		if (world->oracle.writes[i].site == site->number)
+		if (world->oracle.writes[i].site == site->number ||
+		    !topology_has_twins(world->plan->topology))
 			known_add(&world->set_back, i);
 }
 

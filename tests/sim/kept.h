@@ -2,9 +2,11 @@
 /* kept.h - invariant I22: no acknowledged value disappears unnoticed.
  *
  * At the end of a run, each value that a client wrote is in its key's state, was overwritten or
- * deleted by a client that saw it, or is in a journal.  Restores and purges of other sites are no
- * excuse.  Exempt are the values of a site that was itself restored or purged since, and keys that
- * a restore with the rollback policy wrote anew. */
+ * deleted by a client that saw it, or is in a journal.  Exempt are keys that a restore with the
+ * rollback policy wrote anew, and values whose own site was restored or purged since.
+ *
+ * Among more than two sites, any restore exempts the values from before it: the write that ends a
+ * value may reach its writer through a site that cannot say that the value was unseen. */
 #ifndef TESTS_SIM_KEPT_H
 #define TESTS_SIM_KEPT_H
 
