@@ -57,6 +57,8 @@ part hubs tests/hub/hubs.sh 25 6 11
 part hub_large tests/hub/large.sh
 part hub_cover tests/hub/cover.sh
 part routes tests/hub/routes.sh
+part hub_cleanup tests/hub/cleanup.sh
+part hub_restored tests/hub/restored.sh
 part observe tests/observe/run.sh
 part text tests/observe/text.sh
 part gates tests/partition/gates.sh

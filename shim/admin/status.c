@@ -4,6 +4,7 @@
 #include "shim/admin/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
+#include "sync/daemon/recovery.h"
 #include "sync/daemon/status.h"
 
 #include <limits.h>
@@ -227,6 +228,8 @@ void status_page_put(struct program *program, struct out *out)
 	trouble_put_kube(out, &kube, wall_ms() / 1000);
 	if (program->pair && program->watchdog.is_held(program->watchdog.context))
 		trouble_put_waits(out);
+	if (program->sync && recovery_restored_s(program->sync))
+		trouble_put_restored(out);
 	out_end(out);
 	status_put_authentication(program, out);
 	status_put_pair(program, out);

@@ -127,6 +127,18 @@ void trouble_put_waits(struct out *out)
 	put(out, &kind, "This box answers no clients: it waits for the other one of its pair.");
 }
 
+void trouble_put_restored(struct out *out)
+{
+	static const struct kind kind = {
+		"KedgeHubEtcdRestored", "critical",
+		"Check `kedge site list`, remove those sites again, then run `kedge site"
+		" confirm-restore`."};
+
+	put(out, &kind,
+	    "The hubs' etcd was restored from a snapshot. Sites that were removed after the"
+	    " snapshot may be admitted again.");
+}
+
 void trouble_put_kube(struct out *out, const struct kube_certificates *certificates, int64_t now_s)
 {
 	size_t soon = kube_certificates_soon(certificates, now_s);

@@ -25,6 +25,7 @@
  * says, do. */
 void trouble_put(struct out *out, const struct health *health, int64_t now_s);
 void trouble_put_lockout(struct out *out, const struct lockout_report *report);
+void trouble_put_restored(struct out *out); /* the hubs' etcd, until an operator confirms it */
 /* Certificates of the control plane on this machine. */
 void trouble_put_waits(struct out *out); /* this box of a pair answers no clients */
 void trouble_put_kube(struct out *out, const struct kube_certificates *certificates, int64_t now_s);

@@ -10,6 +10,7 @@
 #include "shim/serve/internal.h"
 #include "shim/serve/paired.h"
 #include "shim/serve/reunited.h"
+#include "shim/serve/site_answer.h"
 #include "shim/serve/status_report.h"
 #include "shim/serve/waits.h"
 #include "shim/store/obstacle.h"
@@ -233,6 +234,12 @@ static void wait_for(struct asked *asked)
 			    asked->word_count);
 }
 
+static void site_command(struct asked *asked)
+{
+	if (has_sync(asked))
+		site_answer(asked->program->sync, &asked->to, asked->words, asked->word_count);
+}
+
 static void pair(struct asked *asked)
 {
 	paired_answer(asked->program, &asked->to, asked->words, asked->word_count);
@@ -327,6 +334,8 @@ static const struct {
 	{"wait", wait_for},
 	{"pair", pair},
 	{"trace", trace},
+	{"site-purge", site_command},
+	{"site-confirm-restore", site_command},
 };
 
 /* What counts for all verbs; --output stays for those who read it themselves. */

@@ -254,10 +254,36 @@ static enum err remove_site(struct site_task *task)
 	return ERR_OK;
 }
 
+/* A purge can be repeated, so a site that is already removed is no error. */
+static enum err remove_for_purge(struct site_task *task)
+{
+	const char *name = task->call->argument;
+	struct enrol_site site;
+
+	if (enrol_hub_find(task->hub, name, &site) && site.state == SITE_REMOVED)
+		return ERR_OK;
+	if (task->call->format == OUTPUT_TEXT)
+		return remove_site(task);
+	return enrol_hub_remove(task->hub, name, wall_s(), task->problem);
+}
+
+static int purge(const struct invocation *call, bool is_dry_run)
+{
+	int status = is_dry_run ? EXIT_OK : run(call, remove_for_purge, "remove the site", true);
+	struct invocation request = *call;
+
+	request.request = "site-purge";
+	invocation_remove(&request, "--purge");
+	fflush(stdout);
+	return status ? status : ask_server(&request);
+}
+
 int site_remove_run(const struct invocation *call)
 {
 	bool is_dry_run = invocation_has(call, "--dry-run");
 
+	if (invocation_has(call, "--purge"))
+		return purge(call, is_dry_run);
 	return run(call, is_dry_run ? preview : remove_site, "remove the site", !is_dry_run);
 }
 

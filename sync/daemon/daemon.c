@@ -6,6 +6,7 @@
 #include "shim/base/log.h"
 #include "sync/daemon/hosted.h"
 #include "sync/daemon/pauses.h"
+#include "sync/daemon/recovery.h"
 #include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
 #include "sync/message/delta.h"
@@ -147,6 +148,7 @@ struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct da
 		.ready = on_site_ready,
 		.conflict = on_conflict,
 		.health = fleet_hear,
+		.extend_host = recovery_host,
 		.context = daemon,
 		.deltas = daemon->deltas,
 		.writer_deltas = daemon->writer_deltas,

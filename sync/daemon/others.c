@@ -372,6 +372,12 @@ void others_put_etcd(struct sync_daemon *daemon, struct out *out)
 			   ? "full: changes from sites wait until an operator frees space"
 		   : view.health.version[0] ? "good"
 					    : "not asked yet");
+	out_time(out, "etcd-restored", view.restore.noticed_s * MS_PER_SECOND);
+	if (view.restore.noticed_s)
+		out_format(out, "after-restore",
+			   "sites that were removed after the snapshot may be admitted again. Check"
+			   " `kedge site list`, repeat those removals, then run `kedge site"
+			   " confirm-restore`");
 	if (is_stray(daemon, view.stray))
 		out_format(
 			out, "stray-key",
@@ -398,6 +404,8 @@ bool others_write_metrics(struct sync_daemon *daemon, struct buffer *out)
 		{"quota_bytes",
 		 "Database quota of the hub's etcd; 0 before etcd 3.6, which does not report it.",
 		 view.health.quota_bytes},
+		{"restored", "1 from a restore of the etcd until `kedge site confirm-restore`.",
+		 view.restore.noticed_s != 0},
 	};
 
 	return metric_rows(out, "kedge_hub_etcd_", rows, sizeof(rows) / sizeof(*rows));

@@ -277,6 +277,8 @@ static void fill_engine_config(struct sync_site *site)
 		.reader = config->reader,
 	};
 	boxes_host(&site->boxes, &site->engine_config.host);
+	if (config->extend_host)
+		config->extend_host(&site->engine_config.host);
 }
 
 /* An etcd has it with the rest, and is no disk that could be copied. */

@@ -62,6 +62,8 @@ struct sync_site_config {
 	void (*conflict)(void *context, struct sync_site *site, struct bytes key);
 	/* A peer of the name said how it is; NULL: nobody wants to know. */
 	void (*health)(void *context, const struct sync_conn *conn, const struct health *health);
+	/* Adds the owner's callbacks to those of the engine; may be NULL. */
+	void (*extend_host)(struct engine_host *host);
 	void *context;
 };
 

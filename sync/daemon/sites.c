@@ -143,6 +143,7 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 	struct enrol_site enrolled;
 	struct daemon_site *site;
 
+	recovery_rejoin(daemon, &(struct enrol_certified){peer->name, peer->serial, peer->comment});
 	refresh(daemon); /* it may have joined this second */
 	if (daemon->list_changed)
 		sites_tick(daemon);

@@ -157,6 +157,9 @@ void rules_out_gates(const struct rules *rules, struct out *out)
 		out_bytes(out, "secrets", bytes_of_string(gates_secrets_words[gates->secrets]));
 		out_format(out, "breaker", "%" PRId64 " deletes or %" PRId64 "%%",
 			   gates->breaker_deletes, gates->breaker_permille / 10);
+		out_number(out, "cluster-scoped-deletes", gates->cluster_deletes);
+		out_number(out, "cluster-scoped-percent", gates->cluster_permille / 10);
+		out_truth(out, "hold-last-node", gates->holds_last_node);
 		out_keys(out, "others-may-write", &gates->may_write);
 		out_keys(out, "others-may-not-write", &gates->may_not_write);
 		out_texts(out, "cannot-read", gates->cannot_read, gates->cannot_read_count);

@@ -38,10 +38,13 @@ struct link;
 struct link_reply;
 
 /* Who is at the other end, by its verified certificate. */
+#define LINK_COMMENT_BYTES 1280
+
 struct link_peer {
 	char name[LINK_NAME_BYTES_MAX + 1];	    /* common name */
 	char serial[2 * LINK_SERIAL_BYTES_MAX + 1]; /* of the certificate, upper-case hexadecimal */
 	char address[LINK_ADDRESS_BYTES];	    /* for people: host:port */
+	char comment[LINK_COMMENT_BYTES];	    /* of the certificate; "": none, or too long */
 };
 
 /* PEM texts, of LINK_CREDENTIAL_BYTES_MAX each.  The links take them over and free() them. */

@@ -7,7 +7,7 @@
 #include <grpc/grpc_security.h>
 #include <grpc/support/alloc.h>
 #include <openssl/pem.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -56,9 +56,20 @@ static bool read_name(X509 *certificate, char *ret_name)
 	return ok;
 }
 
+static void read_comment(X509 *certificate, char *ret_comment)
+{
+	ASN1_IA5STRING *text = X509_get_ext_d2i(certificate, NID_netscape_comment, NULL, NULL);
+
+	if (text && ASN1_STRING_length(text) < LINK_COMMENT_BYTES)
+		snprintf(ret_comment, LINK_COMMENT_BYTES, "%.*s", ASN1_STRING_length(text),
+			 (const char *)ASN1_STRING_get0_data(text));
+	ASN1_IA5STRING_free(text);
+}
+
 bool peer_of_certificate(X509 *certificate, struct link_peer *ret_peer)
 {
 	memset(ret_peer, 0, sizeof(*ret_peer));
+	read_comment(certificate, ret_peer->comment);
 	return read_name(certificate, ret_peer->name) && read_serial(certificate, ret_peer->serial);
 }
 

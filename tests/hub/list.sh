@@ -35,7 +35,6 @@ join() { "$kedge" join - --data-dir "$work/$1" <<<"$2"; }
 entry() { sed -n "/^site: $1\$/,/^\$/p"; }
 in_etcd() { "${etcdctl[@]}" get /sites.hub/list --print-value-only | entry "$1" | grep "^state: $2" >/dev/null; }
 in_hub() { entry "$2" <"$work/$1/sync/sites.txt" | grep "^state: $3" >/dev/null; }
-has_no() { ! grep -q "^site: $2\$" "$work/$1/sync/sites.txt"; }
 says() { "$kedge" status --data-dir "$work/$1" 2>&1 | grep "$2" >/dev/null; }
 start() {
 	serve "hub$1" "${client_ports[$1]}" --sync-listen "127.0.0.1:${hub_ports[$1]}" --sync-etcd "$(members_endpoints)" \
@@ -63,7 +62,7 @@ start 1
 token hub1 add rome >/dev/null
 check "the hub that was off has had its say" in_hub hub0 rome invited
 once "the box that was replaced stays out" in_etcd berlin invited
-once "an invitation that was removed stays void" has_no hub0 paris
+once "an invitation that was removed stays void" in_hub hub0 paris removed
 once "the new box joins" join berlin "$invitation"
 once "and that is in the etcd when it hears so" in_etcd berlin joined
 
