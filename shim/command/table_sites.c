@@ -90,18 +90,21 @@ const struct command site_commands[] = {
 			" without --purge, on the hub. You can add the name again later.",
 		.examples = "kedge site remove berlin\n"
 			    "kedge site remove berlin --purge --dry-run",
-		.flags = FLAGS(SWITCH("--purge", "Also delete the site's data at the hub, which must"
-						 " be running. The site keeps its own objects."),
-			       DRY_RUN),
+		.flags =
+			FLAGS(SWITCH("--purge", "Also delete the site's data at the hub, which must"
+						" be running. The site keeps its own objects."),
+			      DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = site_remove_run,
 	},
 	{
 		.name = "site confirm-restore",
 		.summary = "Confirm the list of sites after a restore of the hubs' etcd",
-		.details = "Check `kedge site list` first, and remove again any site that was removed"
-			   " after the snapshot. This command ends the alert. From then on, a site that"
-			   " is not on the list needs a new token.",
+		.details =
+			"Check `kedge site list` first, and remove again any site that was removed"
+			" after the snapshot. This command ends the alert. From then on, a site "
+			"that"
+			" is not on the list needs a new token.",
 		.examples = "kedge site confirm-restore",
 		.traits = ASKS_SERVER | REPORTS,
 		.request = "site-confirm-restore",
