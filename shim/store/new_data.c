@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -18,14 +19,17 @@
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-/* None of these holds data.  "pair" remains so that a snapshot can be restored for a whole pair. */
-static bool may_remain(const char *name)
+/* None of these holds data.  A member of a pair keeps its identity in "pair" and "sync", so that a
+ * snapshot can be restored for the whole pair. */
+static bool may_remain(const char *name, bool is_member)
 {
 	static const char *const names[] = {
 		".",	   "..",	   "lost+found",  STORE_LOCK_NAME,
 		SEEN_NAME, PEER_URLS_NAME, "last-backup", "pair",
 	};
 
+	if (is_member && !strcmp(name, "sync"))
+		return true;
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
 		if (!strcmp(name, names[i]))
 			return true;
@@ -46,7 +50,7 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 	while (!e && (entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
-		else if (!may_remain(entry->d_name))
+		else if (!may_remain(entry->d_name, !faccessat(dirfd(folder), "pair", F_OK, 0)))
 			e = schema_problem(problem, ERR_STORAGE,
 					   "cannot use %s: the directory is not empty (it contains "
 					   "%s), so nothing was written. Specify a directory that "

@@ -98,9 +98,10 @@ static enum err see(void *context, const struct log_row *row)
 }
 
 /* Rows that were compacted before anybody looked. */
-static void see_live(struct box *box)
+static void see_live(struct box *box, int64_t revision)
 {
-	const struct range_op op = {.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
+	const struct range_op op = {
+		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .revision = revision};
 	struct range_result result = {0};
 	struct arena arena;
 
@@ -128,6 +129,8 @@ void check_start(struct box *box)
 	op.to = store_head(box->store);
 	while (op.from < op.to && !store_log(box->reader, &op, have, box, &op.from))
 		;
+	if (box->world->has_restores && store_compacted(box->store) > 0)
+		see_live(box, store_compacted(box->store));
 }
 
 /* Everything that clients can see at the box since the last look. */
@@ -147,7 +150,9 @@ static void observe(struct box *box)
 		if (e == ERR_COMPACTED) {
 			box->observed = store_compacted(box->store);
 			observing = (struct observing){.box = box, .from = box->observed};
-			see_live(box);
+			see_live(box, 0);
+			if (world->has_restores)
+				see_live(box, box->observed);
 		} else if (e) {
 			return; /* of a disk that died */
 		}
