@@ -30,6 +30,10 @@ part chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
 part hubs tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
 part claimed tests/hub/claimed.sh
 part hubs-as-one tests/hub/as_one.sh
+part hub-oversize tests/hub/oversize.sh
+part hub-stall tests/hub/stall.sh
+part hub-etcd-versions tests/hub/versions.sh
+part hub-cleanup-etcd env HUB=etcd tests/hub/cleanup.sh
 part heal tests/hub/heal.sh 5000
 part hub-moves tests/hub/move.sh
 part hub-list tests/hub/list.sh

@@ -6,55 +6,68 @@
 #
 # part_seconds, set before a part, is how long it may take; 0 = as long as it likes. A part that hangs then fails
 # with what it said last, instead of the whole run without a word: Go programs print what each goroutine waits for.
+# part_jobs is the number of parts that may run at the same time (default 1).
 
 passed=0 failed=0 skipped=0
-broken=() # the parts that failed
+broken=()    # the parts that failed
+durations=() # "SECONDS NAME" of each part
 part_seconds=${part_seconds:-0}
+part_jobs=${part_jobs:-1}
 logs=build/test-logs
 mkdir -p $logs
-running='' # the part in progress, and what it says
-running_log=''
+declare -A running=() started=() limits=() # the name, start time and limit of each running part, by process id
 broken_off() {
-	if [ -n "$running" ]; then
-		kill "$running"
-		tail -n 60 "$running_log"
-	fi
+	local pid
+	for pid in "${!running[@]}"; do
+		kill "$pid"
+		echo "== ${running[$pid]} was interrupted:"
+		tail -n 60 "$logs/${running[$pid]}.log"
+	done
 	exit 130
 }
 trap broken_off INT TERM
 
-# bounded LOG COMMAND... : in a process group of its own (set -m), so that the limit ends all that it started.
-bounded() {
-	running_log=$1
-	shift
-	set -m
-	timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$running_log" 2>&1 </dev/null &
-	running=$!
-	set +m
-	wait "$running"
-	local code=$?
-	running=''
-	[ $code -ne 124 ] || echo "ended after $part_seconds s: it hangs, or this machine is too slow for it" >>"$running_log"
-	return $code
-}
-
-# part NAME COMMAND... : its last "N passed, N failed[, N skipped]" line counts.
+# part NAME COMMAND... : starts a part in its own process group (set -m), so that the limit ends all its processes.
+# Returns when another part may start.
 part() {
-	local name=$1 start line p f s
+	local name=$1
 	shift
 	[[ -z ${TEST_PARTS:-} || " $TEST_PARTS " == *" $name "* ]] || return 0
-	start=$(date +%s)
 	echo "== $name"
-	bounded "$logs/$name.log" "$@"
-	local code=$?
+	set -m
+	timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
+	running[$!]=$name started[$!]=$SECONDS limits[$!]=$part_seconds
+	set +m
+	parts_wait $((part_jobs - 1))
+}
+
+# parts_wait [COUNT] : counts the parts that end, until at most COUNT (default 0) are running.
+parts_wait() {
+	local pid
+	while [ ${#running[@]} -gt "${1:-0}" ]; do
+		for pid in "${!running[@]}"; do
+			[ ${#running[@]} -gt 1 ] && kill -0 "$pid" 2>/dev/null && continue
+			wait "$pid"
+			count_part "${running[$pid]}" $? $((SECONDS - started[$pid])) "${limits[$pid]}"
+			unset "running[$pid]"
+			continue 2
+		done
+		sleep 0.2
+	done
+}
+
+# count_part NAME STATUS SECONDS LIMIT : the part's last "N passed, N failed[, N skipped]" line counts.
+count_part() {
+	local name=$1 code=$2 seconds=$3 line p f s
+	[ "$code" -ne 124 ] || echo "ended after $4 s: it hangs, or this machine is too slow for it" >>"$logs/$name.log"
 	line=$(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/$name.log" | tail -n 1)
 	p=$(sed -E 's/^([0-9]+) passed.*/\1/' <<<"${line:-0 passed}")
 	f=$(sed -E 's/.* ([0-9]+) failed.*/\1/' <<<"${line:-0 passed, 0 failed}")
 	s=$(sed -nE 's/.* ([0-9]+) skipped$/\1/p' <<<"$line")
 	s=${s:-0}
-	if [ $code -eq 77 ] && [ "$f" -eq 0 ]; then
+	if [ "$code" -eq 77 ] && [ "$f" -eq 0 ]; then
 		s=$((s > 0 ? s : 1)) # it cannot run on this machine and has said why
-	elif [ "$f" -eq 0 ] && { [ $code -ne 0 ] || [ $((p + s)) -eq 0 ]; }; then
+	elif [ "$f" -eq 0 ] && { [ "$code" -ne 0 ] || [ $((p + s)) -eq 0 ]; }; then
 		f=1 # it broke off without counting, or counted nothing
 	fi
 	if [ "${REQUIRE_ALL:-}" = 1 ] && [ "$s" -gt 0 ]; then
@@ -65,13 +78,18 @@ part() {
 		broken+=("$name")
 	fi
 	grep -i 'skip' "$logs/$name.log" | head -n 3
-	echo "   $name: $p passed, $f failed, $s skipped, $(($(date +%s) - start)) s"
+	echo "   $name: $p passed, $f failed, $s skipped, $seconds s"
+	durations+=("$seconds $name")
 	passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 }
 
 # parts_end : what failed once more, where nobody has to look for it; one closing line, and the status for all of it.
 parts_end() {
 	local name
+	parts_wait
+	echo
+	echo "The slowest parts:"
+	printf '%s\n' "${durations[@]}" | sort -rn | head -n 10 | awk 'NF { printf "  %5d s  %s\n", $1, $2 }'
 	for name in "${broken[@]}"; do
 		echo
 		echo "== $name failed; $logs/$name.log ends so:"

@@ -1,10 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# run.sh : every test that fits in 20 minutes, part by part, and one closing line.
+# run.sh : the tests of `make test`, TEST_JOBS parts at a time (default: one for each core), and one closing line.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tests/parts.sh
-part_seconds=900 # the longest takes two minutes on two cores
+part_seconds=900 # the longest takes about five minutes on two cores
+part_jobs=${TEST_JOBS:-$(nproc)}
 
 part tidy tests/tidy/tidy.sh
 part lint tests/tidy/lint.sh
@@ -69,6 +70,9 @@ part small tests/partition/small.sh
 part models tests/models/run.sh
 part sim tests/sim.sh 2000
 part seeds tests/sim/seeds.sh
+
+# This part measures memory and deadlines under load, so it has the machine to itself.
+parts_wait
 part pressure tests/pressure/run.sh
 
 parts_end
