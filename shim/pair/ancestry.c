@@ -182,7 +182,7 @@ void ancestry_hear(struct pair *pair, const struct word_message *message)
 	struct ancestry *ancestry = &pair->ancestry;
 	bool went_back;
 
-	/* A leader decides by itself about a peer that waits, and uses its current head for that. */
+	/* A leader alone decides about a peer that waits, and uses its current head for that. */
 	if (pair->rules.role == PAIR_ALONE && !message->word.alone)
 		ancestry->own_number = 0;
 	ancestry->peer_number = message->has_lineage ? message->word.number : 0;

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define JUMP_AGAIN_MS 1000
-#define CANNOT_MOVE "cannot move the revision forward; clients wait until that succeeds. See the log for the cause"
+#define CANNOT_MOVE "cannot move the revision forward, so clients wait. See the log"
 
 /* --- for people ------------------------------------------------------------------------------- */
 

@@ -28,7 +28,7 @@ struct kept_file {
 	int64_t saved_ms; /* by the wall clock */
 };
 
-/* Calls fn for each kept file, in the order of their names.  Reads the directory, so it may block. */
+/* Calls fn for each kept file, in the order of their names.  It may block on the disk. */
 typedef void kept_file_fn(void *context, const struct kept_file *file);
 void kept_files_list(const char *data_dir, kept_file_fn *fn, void *context);
 

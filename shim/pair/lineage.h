@@ -23,8 +23,8 @@
 /* Permission to replace a database although the replacement does not descend from it. */
 struct lineage_release {
 	int64_t at; /* the revisions up to this one are safe elsewhere; 0: none are */
-	/* The peer has merged changes of this member, and still has them if its history contains this
-	 * revision of the term with this mark.  Mark 0: the permission does not depend on the peer. */
+	/* The peer has merged changes of this member.  It still has them if its history contains
+	 * this revision of the term with this mark.  Mark 0: the peer does not matter. */
 	uint64_t merged_term;
 	int64_t merged_head;
 };

@@ -37,7 +37,7 @@
 	X(LOCAL_READ, "local-read", "a leader reads without asking its follower") \
 	X(TRUST_EPOCHS, "trust-epochs", "roles and epochs decide whose data survives, not lineage") \
 	X(TRUST_TAIL, "trust-tail", "a last group that the leader lacks is always dropped") \
-	X(TRUST_MERGE, "trust-merge", "merged data is dropped although the leader lost the merge") \
+	X(TRUST_MERGE, "trust-merge", "merged data is dropped after the leader lost it") \
 	X(EMPTY_LEADS, "empty-leads", "a member that lost its database keeps its right to lead") \
 	X(USED_VOTE, "used-vote", "the members ignore a vote that a clone has used")
 

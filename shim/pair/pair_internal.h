@@ -17,16 +17,16 @@
 
 /* At the box that is refused, at the one that refuses it, and at one that leads alone meanwhile. */
 #define PAIR_REFUSED \
-	"the peer refuses this member, because another machine has joined with the same token or has" \
-	" a copy of this disk. Run `kedge pair leave` here. To use this machine instead of the other" \
-	" one, join it with a new token from `kedge pair replace`"
+	"the peer refuses this member, because another machine has joined with the same token or" \
+	" has a copy of this disk. Run `kedge pair leave` here. To use this machine instead of" \
+	" the other one, join it with a new token from `kedge pair replace`"
 #define PAIR_REFUSES \
-	"a second machine connected as the peer, with a used token or a copy of the peer's disk, and" \
-	" was refused. Shut it down. To add a new member, run `kedge pair replace`"
+	"a second machine connected as the peer, with a used token or a copy of the peer's disk," \
+	" and was refused. Shut it down. To add a new member, run `kedge pair replace`"
 #define PAIR_COPIED \
-	"split brain: another machine runs with a copy of this member's disk, and the peer follows" \
-	" that machine. Shut down the copy before you restart this member. The copy keeps its writes" \
-	" on its own disk"
+	"split brain: another machine runs with a copy of this member's disk, and the peer" \
+	" follows that machine. Shut down the copy before you restart this member. The copy keeps" \
+	" its writes on its own disk"
 
 struct pair {
 	struct pair_hooks hooks;

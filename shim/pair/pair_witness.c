@@ -130,7 +130,7 @@ static void on_answer(void *context, const struct question *question, const stru
 		rules_looked(&pair->rules, reply && !is_unknown);
 	if (is_unknown)
 		learn_of_it(pair, reply);
-	/* A vote that is requested after the members have reconnected would block the next failover. */
+	/* A vote requested after the members have reconnected would block the next failover. */
 	pair->wants_to_ask &= pair->rules.role == PAIR_WAITS && !pair->rules.linked;
 	if (pair->wants_to_ask) {
 		pair->wants_to_ask = false;

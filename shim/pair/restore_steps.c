@@ -77,7 +77,7 @@ bool step_yield_to_later_epoch(struct rules *rules, struct rules_order *order)
 }
 
 /* A member without a vote knows that it may lack writes.  But if the peer's history contains all of
- * its own, including the jump of the promotion, then the member is an image of that earlier time. */
+ * its own, including the jump of the promotion, the member is an image of that earlier time. */
 static bool is_deliberate(const struct rules *rules)
 {
 	const struct kinship *kin = &rules->kin;

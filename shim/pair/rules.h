@@ -48,8 +48,8 @@ struct pair_facts {
 	/* From this revision on somebody else wrote here, who knew nothing of the pair, and the
 	 * other box may not have it; 0: nobody did. */
 	int64_t strange;
-	/* The database is missing or was rolled back.  The member may follow, but it leads only if an
-	 * operator promotes it. */
+	/* The database is missing or was rolled back.  The member may follow, but it leads only
+	 * if an operator promotes it. */
 	bool stale;
 	bool chosen;	   /* an operator restored the database: its history wins over the peer's */
 	bool unreplicated; /* led alone, and the peer has not caught up since */

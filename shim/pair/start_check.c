@@ -156,7 +156,7 @@ enum err ancestry_check_database(struct pair *pair, char problem[PAIR_PROBLEM_BY
 	ancestry_read(pair, &lineage);
 	check_facts(pair, &lineage, stream.head);
 	pair->ancestry.untermed_from = box->facts.strange;
-	/* A restore moved the head forward.  The skipped revisions are not part of the last term. */
+	/* A restore moved the head forward.  The skipped revisions belong to no term. */
 	if (restored && stream.head > restored && !was_led_after(&lineage, restored + 1))
 		pair->ancestry.untermed_from = restored + 1;
 	stream_has_strange(pair->stream, pair->ancestry.untermed_from);

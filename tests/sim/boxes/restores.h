@@ -8,7 +8,7 @@
 void restores_begin(struct boxes *world); /* takes the first images */
 void restores_end(struct boxes *world);
 
-/* Marks the writes that the database on the disk holds: in its log, as a value or in its journal. */
+/* Marks the writes that the disk holds: in its log, as a value or in its journal. */
 void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[BOXES_WRITES_MAX]);
 
 void restores_take_image(struct boxes *world, unsigned whose); /* a member, or 2: the witness */
