@@ -46,6 +46,19 @@ fails    not-durable            incarnation -DCRASH -DNOT_DURABLE
 fails    counted                incarnation -DCLONE_DISK -DCOUNTED
 fails    machine-two-peers      incarnation -DRESTORE_MACHINE
 fails    clone-two-peers        incarnation -DCLONE_MACHINE
+holds    lineage                lineage
+holds    lineage-no-fault       lineage -DFAULTS=0 -DOUTAGES=3
+holds    lineage-two-faults     lineage -DFAULTS=2 -DOUTAGES=0
+holds    lineage-promotion      lineage -DPROMOTIONS=1 -DWRITES=1
+fails    lineage-0.3.0          lineage -DMISTAKE=TRUST_EPOCHS
+fails    lineage-trust-tail     lineage -DMISTAKE=TRUST_TAIL
+fails    lineage-trust-merge    lineage -DMISTAKE=TRUST_MERGE -DPROMOTIONS=1 -DWRITES=1
+fails    lineage-empty-leads    lineage -DMISTAKE=EMPTY_LEADS
+fails    lineage-used-vote      lineage -DMISTAKE=USED_VOTE
+fails    lineage-no-yield       lineage -DMISTAKE=NO_YIELD
+fails    lineage-unsure-stays   lineage -DMISTAKE=UNSURE_STAYS -DPROMOTIONS=1 -DWRITES=1
+fails    lineage-stale-loses    lineage -DMISTAKE=STALE_LOSES
+fails    lineage-no-peer-had    lineage -DMISTAKE=NO_PEER_HAD
 ROWS
 	[ "$long" = 0 ] || cat <<'ROWS'
 holds    long-mesh-restore      log -DRESTORE
@@ -53,6 +66,10 @@ holds    long-mesh-oversend     log -DOVERSEND -DQUEUE=3
 holds    long-hub-rule-restore  log -DSTAR -DHUB_RULE -DRESTORE -DRESTORED_COMPARES
 holds    long-star-rule-once    log -DSTAR -DSTAR_RULE_ONCE -DRESTORE -DRESTORED_COMPARES
 holds    long-clone-disk        incarnation -DCLONE_DISK -DCRASH -DWRITES=4 -DREVISIONS=8 -DINCARNATIONS=4
+holds    long-lineage-promotion lineage -DPROMOTIONS=1
+holds    long-lineage-outages   lineage -DOUTAGES=2
+holds    long-lineage-faults    lineage -DFAULTS=2 -DWRITES=1
+holds    long-lineage-all       lineage -DFAULTS=2 -DOUTAGES=0 -DPROMOTIONS=1 -DWRITES=1
 holds    pair                   pair -DWRITES=3
 holds    pair-planned           pair -DBYES=1
 holds    pair-planned-twice     pair -DBYES=2 -DWRITES=2 -DCRASHES=1
