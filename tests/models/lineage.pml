@@ -10,8 +10,8 @@
  *   a database is deleted, or loses its newest write; a member is restored from an image of any
  *   earlier moment; the witness is restored to its first or its previous epoch; a clone uses the
  *   next vote; both directories are copied.
- * They mix with OUTAGES restarts and disconnections, and with PROMOTIONS by an operator.  The counts
- * begin again when the pair has recovered and no image exists.
+ * They mix with OUTAGES restarts and disconnections, and with PROMOTIONS by an operator.  The
+ * counts begin again when the pair has recovered and no image exists.
  *
  * Invariants:
  *   L1  a database is replaced only if the leader or a kept file has its acknowledged writes;
@@ -130,7 +130,7 @@ hidden byte surplus[2], needs_file[2], gives_up[2], known, fresh, has_merge, yie
 #define ABOUT_TO_JOIN (fresh && role[i] == WAITS && role[1 - i] == ALONE && !OWN.alone)
 #define MAY_TAKE_OVER(m) (role[m] == WAITS && disk[m].level && !disk[m].alone)
 
-/* --- lineage.c ---------------------------------------------------------------------------------- */
+/* --- lineage.c -------------------------------------------------------------------------------- */
 
 inline terms_end(list, term, next, end) {
 	next = term + 1;
@@ -177,10 +177,11 @@ inline compare() {
 	fi;
 	needs_file[i] = surplus[i] == DATA &&
 			(!OWN.noted_from || !has_merge ||
-			 (OWN.noted_from > 1 && common < OWN.noted_from && !RELEASED(OWN.noted_from)))
+			 (OWN.noted_from > 1 && common < OWN.noted_from &&
+			  !RELEASED(OWN.noted_from)))
 }
 
-/* --- ancestry.c, start_check.c ------------------------------------------------------------------ */
+/* --- ancestry.c, start_check.c ---------------------------------------------------------------- */
 
 inline write_state() {
 	OWN.settled = settled[i];
@@ -252,7 +253,7 @@ inline copy_disk(to, from) {
 	to.has_lost_data = from.has_lost_data
 }
 
-/* --- which step is due, in the order of steps.c ------------------------------------------------- */
+/* --- which step is due, in the order of steps.c ----------------------------------------------- */
 
 #define YIELDS_TO_DESCENDANT \
 	(known && !errs(NO_YIELD) && OWN.level && (OWN.alone || !PEER.alone) && \
@@ -337,14 +338,15 @@ inline plan() {
 		assert((IN_SYNC(0) && IN_SYNC(1)) || disk[0].stale || disk[1].stale); /* L4 */
 		assert(incident || !must_report);
 		for (i : 0 .. 1) {
-			assert(role[i] != LEADS || witness_turn[i] != witness || witness <= PEER.turn)
+			assert(role[i] != LEADS || witness_turn[i] != witness ||
+			       witness <= PEER.turn)
 		}
 	:: else
 	fi;
 	assert(faults || promotions || !incident) /* L1 */
 }
 
-/* --- what a step does --------------------------------------------------------------------------- */
+/* --- what a step does ------------------------------------------------------------------------- */
 
 inline append(to) {
 	assert(entries < 15);
@@ -463,7 +465,7 @@ inline take_step() {
 	write_state()
 }
 
-/* --- clients, the network and faults ------------------------------------------------------------ */
+/* --- clients, the network and faults ---------------------------------------------------------- */
 
 inline suffer_fault() {
 	faults++;
@@ -593,7 +595,8 @@ init {
 		:: outages < OUTAGES -> action = RESTART
 		:: MAY_FAIL && !image_of -> action = TAKE_IMAGE
 		:: MAY_FAIL && image_of == actor + 1 -> action = RESTORE
-		:: MAY_FAIL && image_of == actor + 1 && state_changed -> action = RESTORE_OLDER_SERIAL
+		:: MAY_FAIL && image_of == actor + 1 && state_changed ->
+			action = RESTORE_OLDER_SERIAL
 		/* An image that no later fault can use would only multiply the states. */
 		:: MAY_FAIL && (!image_of || faults + 1 < FAULTS) ->
 			if

@@ -172,14 +172,16 @@ run() {
 
 # show NAME : the shortest counterexample that pan finds in a minute.
 show() {
-	local wanted name
+	local wanted name depth=40 search=
 	read -r wanted name model switches < <(rows | awk -v name="$show" '$2 == name')
 	[ -n "${name:-}" ] || die "no run is called $show"
 	kind=-DSAFETY
 	case $wanted in ends | endless) kind="-DNP" ;; esac
 	kind="$kind -DREACH"
+	[ "$wanted" != endless ] || search=-l
+	[ "$model" != lineage ] || depth=80
 	build "$model" $switches
-	(cd "$work" && timeout 60 ./pan $([ "$wanted" = endless ] && echo -l) -i -m40 -w20 >pan.log 2>&1
+	(cd "$work" && timeout 60 ./pan $search -i -m$depth -w20 >pan.log 2>&1
 		spin -t $switches model.pml | sed '/^spin:/,$d')
 }
 
