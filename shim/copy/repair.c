@@ -92,6 +92,22 @@ static enum err copy_row(void *context, const struct row *row, bool sound)
 
 /* --- what stands beside them ------------------------------------------------------------------ */
 
+/* A member of a pair must know where its newest group of writes begins (twin_before_newest()). */
+static enum err copy_newest_group(struct repair *repair)
+{
+	static const char *const names[] = {SETTING_GROUP_HEAD, SETTING_GROUP_BEFORE};
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names) && !e; i++) {
+		int64_t value = 0;
+
+		e = conn_setting_get(&repair->sound, names[i], 0, &value);
+		if (!e && value)
+			e = conn_setting_set(&repair->target.conn, names[i], value);
+	}
+	return e;
+}
+
 static enum err copy_small(struct repair *repair)
 {
 	struct conn *target = &repair->target.conn;
@@ -121,7 +137,7 @@ static enum err copy_small(struct repair *repair)
 		e = conn_setting_set(target, SETTING_SWEPT, numbers.swept);
 	if (!e && numbers.sweeping != SWEEPING_UNKNOWN)
 		e = conn_setting_set(target, SETTING_SWEEPING, numbers.sweeping);
-	return e;
+	return e ? e : copy_newest_group(repair);
 }
 
 /* --- the order of things ---------------------------------------------------------------------- */

@@ -35,7 +35,7 @@
 	X(BY_REVISION, "by-revision", "the other has a group when it has the group's revision")    \
 	X(TOLD_EARLY, "told-early", "who takes over is read before it shows all that it has")      \
 	X(LOCAL_READ, "local-read", "a leader reads without asking its follower") \
-	X(TRUST_EPOCHS, "trust-epochs", "roles and epochs decide whose data survives, not lineage") \
+	X(TRUST_EPOCHS, "trust-epochs", "epochs decide whose data survives, not lineage") \
 	X(TRUST_TAIL, "trust-tail", "a last group that the leader lacks is always dropped") \
 	X(TRUST_MERGE, "trust-merge", "merged data is dropped after the leader lost it") \
 	X(EMPTY_LEADS, "empty-leads", "a member that lost its database keeps its right to lead") \
