@@ -134,7 +134,7 @@ static struct arrival *new_arrival(struct stream *stream)
 	struct arrival *arrival = calloc(1, sizeof(*arrival));
 
 	if (!arrival) {
-		fault(ERR_NOMEM, "a group of the other box");
+		fault(ERR_NOMEM, "writes from the leader");
 		return NULL;
 	}
 	group_in_init(&arrival->in);
@@ -158,7 +158,7 @@ static enum err join_rest(struct arrival *arrival)
 		arrival->rest = rest->next;
 		free_arrival(rest);
 		if (!ok)
-			return fault(ERR_NOMEM, "a group of the other box cannot be joined");
+			return fault(ERR_NOMEM, "assembling writes from the leader");
 	}
 	if (!arrival->is_open)
 		arrival->in.group.go_on = NULL;
@@ -232,7 +232,7 @@ static void take_group(struct stream *stream, struct buffer *message, bool is_wh
 	struct arrival *arrival = new_arrival(stream);
 
 	if (arrival && !group_in_add(&arrival->in, message)) {
-		log_error("pair: a group of the other box cannot be read");
+		log_error("pair: cannot decode the writes that the leader sent");
 		free_arrival(arrival);
 		return;
 	}

@@ -40,10 +40,10 @@ static enum err write_term(struct apply *apply, void *context)
 	enum err e = apply_get_state(apply, TERMS_NAME, &found, &value);
 
 	if (!e && found && !terms_read(value, &terms))
-		e = fault(ERR_DAMAGED, "the record of who led cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the leadership history");
 	if (!e && (RAND_bytes((uint8_t *)&term.mark, sizeof(term.mark)) != 1 ||
 		   RAND_bytes((uint8_t *)&strange.mark, sizeof(strange.mark)) != 1))
-		e = fault(ERR_STORAGE, "no random numbers");
+		e = fault(ERR_STORAGE, "cannot generate a random number");
 	pthread_mutex_lock(&stream->lock);
 	term.turn = stream->turn;
 	term.is_after_restart = !stream->is_continuous;
@@ -52,7 +52,7 @@ static enum err write_term(struct apply *apply, void *context)
 		terms_add(&terms, &strange);
 	terms_add(&terms, &term);
 	if (!e && !terms_write(&terms, &record))
-		e = fault(ERR_NOMEM, "the record of who led");
+		e = fault(ERR_NOMEM, "the leadership history");
 	if (!e)
 		e = apply_set_state(apply, TERMS_NAME, buffer_bytes(&record));
 	buffer_fini(&record);
@@ -82,7 +82,7 @@ void lead_begin_term(struct stream *stream)
 		return;
 	order = calloc(1, sizeof(*order));
 	if (!order) {
-		fault(ERR_NOMEM, "a term cannot begin");
+		fault(ERR_NOMEM, "starting a leadership term");
 		return;
 	}
 	order->stream = stream;

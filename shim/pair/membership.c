@@ -293,7 +293,7 @@ static enum err take_out(const char *data_dir, bool is_dry_run, char *ret_kept, 
 		return refuse(problem,
 			      "cannot leave the pair: it is unknown which member has the newest"
 			      " data. Start both members, then stop this one. If the other"
-			      " member is lost, run `kedge pair go-on` here first");
+			      " member is lost, run `kedge pair promote` here first");
 	if (!facts.alone && has(data_dir, STORE_DB_NAME))
 		e = set_aside(data_dir, is_dry_run, ret_kept, problem);
 	return e || is_dry_run ? e : pair_state_remove(data_dir, problem);

@@ -17,7 +17,7 @@
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
 	" set`, and does not know which witness is in effect. Start the other member. If that" \
-	" member is off for good, run `kedge pair go-on`"
+	" member is off for good, run `kedge pair promote`"
 
 /* 0: it cannot be noted. */
 static uint64_t asker_of(struct pair *pair, uint64_t turn)

@@ -149,7 +149,7 @@ static int bind_to(struct line *line, int fd, const struct address *address, con
 		     "this machine does not have the address, so the other member cannot connect to"
 		     " it. Assign the address to the machine again. To change addresses, run `kedge"
 		     " pair set --address` while the members are connected, or `kedge pair replace"
-		     " --address` at a member that leads alone");
+		     " --address` at the leader");
 	return 0;
 }
 

@@ -26,7 +26,7 @@ static const char *find_obstacle(struct pair *pair, bool has_address)
 	if (pair->rules.role == PAIR_WAITS && !pair->rules.linked)
 		return CANNOT
 			"this member is not the leader. If the other member is lost, run `kedge"
-			" pair go-on`, then repeat this command";
+			" pair promote`, then repeat this command";
 	if (pair->rules.role != PAIR_ALONE || pair->rules.linked)
 		return CANNOT
 			"it is still connected, or this member is not the leader. Stop the old"

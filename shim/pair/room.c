@@ -61,10 +61,10 @@ static void stand_back(struct pair *pair)
 	if (pair->rules.wish || (role != PAIR_WAITS && role != PAIR_LEADS && role != PAIR_FOLLOWS))
 		return;
 	if (!pair->stands_back && pair->has_room)
-		log_info("this box leaves the work to the other one while it defragments");
+		log_info("pair: this member stops serving while it defragments");
 	else if (!pair->stands_back)
-		log_error("the disk is almost full: this box leaves the work to the other one"
-			  " until there is room");
+		log_error("pair: this member stops serving, because its disk is almost full. Free"
+			  " space on the disk");
 	pair->stands_back = true;
 	rules_wish(&pair->rules, WISH_STOP);
 	pair_decide(pair);
@@ -73,7 +73,7 @@ static void stand_back(struct pair *pair)
 static void come_back(struct pair *pair)
 {
 	if (pair->has_room)
-		log_info("the disk has room: this box takes part in the pair again");
+		log_info("pair: the disk has free space again, and this member rejoins");
 	pair->stands_back = false;
 	rules_wish(&pair->rules, WISH_NOTHING);
 	pair_decide(pair);

@@ -146,7 +146,7 @@ static enum err read_newest(struct slots *slots, struct buffer *contents, const 
 	if (!slots->number) {
 		if (!both[0][0] && !both[1][0])
 			return ERR_OK; /* made, and never written */
-		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot read %.300s: the file is damaged",
+		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot read %.300s: the file is corrupt",
 			 path);
 		return ERR_DAMAGED;
 	}

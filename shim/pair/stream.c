@@ -398,7 +398,7 @@ enum err stream_new(const struct stream_config *config, struct stream **ret_stre
 	pthread_condattr_t attributes;
 
 	if (!stream)
-		return fault(ERR_NOMEM, "the stream to the other box");
+		return fault(ERR_NOMEM, "the replication stream");
 	stream->config = *config;
 	stream->tell.fn = on_tell;
 	stream->out = BUFFER_INIT(LINE_MESSAGE_BYTES_MAX);
