@@ -117,13 +117,14 @@ static void on_http(void *context, const struct http_request *request, struct ht
 	ret_reply->status = 200;
 	if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
 		ret_reply->allow = "GET, HEAD";
-		refuse(ret_reply, 405, "This port only tells; the verbs of `kedge` do.\n");
+		refuse(ret_reply, 405, "The status page is read-only. Use the kedge command.\n");
 		return;
 	}
 	if (!is_trusted_name(request)) {
 		refuse(ret_reply, 403,
-		       "Open this page by its address or as localhost: under another name any web"
-		       " page could read it.\n");
+		       "Open this page by IP address or as localhost. Other host names are refused "
+		       "to"
+		       " prevent DNS rebinding.\n");
 		return;
 	}
 	if (!strcmp(request->path, "/"))
@@ -131,11 +132,12 @@ static void on_http(void *context, const struct http_request *request, struct ht
 	else if (!strcmp(request->path, "/status.json"))
 		is_served = serve_json(admin, ret_reply);
 	else {
-		refuse(ret_reply, 404, "Here are / and /status.json.\n");
+		refuse(ret_reply, 404, "Not found. This port serves / and /status.json.\n");
 		return;
 	}
 	if (!is_served)
-		refuse(ret_reply, 503, "The answer is too long, or memory is out; see the log.\n");
+		refuse(ret_reply, 503,
+		       "Cannot build the page: it is too large, or the server is out of memory.\n");
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

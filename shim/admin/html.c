@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #define CHART_HEIGHT 40
@@ -40,6 +41,27 @@ void html_text(struct html *html, const char *text)
 	if (!html->has_failed && text &&
 	    !plain_append(&html->buffer, PLAIN_HTML, bytes_of_string(text)))
 		html->has_failed = true;
+}
+
+static void put_escaped(struct html *html, const char *from, const char *to)
+{
+	if (!html->has_failed &&
+	    !plain_append(&html->buffer, PLAIN_HTML, bytes_of(from, (size_t)(to - from))))
+		html->has_failed = true;
+}
+
+void html_prose(struct html *html, const char *text)
+{
+	const char *open, *close;
+
+	while (text && (open = strchr(text, '`')) && (close = strchr(open + 1, '`'))) {
+		put_escaped(html, text, open);
+		html_raw(html, "<code>");
+		put_escaped(html, open + 1, close);
+		html_raw(html, "</code>");
+		text = close + 1;
+	}
+	html_text(html, text);
 }
 
 void html_within(struct html *html, const char *before, const char *text, const char *after)

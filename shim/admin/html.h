@@ -21,7 +21,10 @@ void html_format(struct html *html, const char *format, ...) __attribute__((form
 /* Anybody's text, between tags or in a quoted attribute; NULL counts as empty. */
 void html_text(struct html *html, const char *text);
 
-/* The same between our own markup. */
+/* The same for a sentence: what stands between backticks becomes code. */
+void html_prose(struct html *html, const char *text);
+
+/* Anybody's text between our own markup. */
 void html_within(struct html *html, const char *before, const char *text, const char *after);
 
 /* "1.5 GiB" */

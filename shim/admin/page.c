@@ -36,25 +36,14 @@ static void put_troubles(struct html *html, const json_t *troubles)
 	json_array_foreach(troubles, i, trouble)
 	{
 		html_format(html, "<li class=%s><strong>", text_of(trouble, "severity"));
-		html_text(html, text_of(trouble, "says"));
+		html_prose(html, text_of(trouble, "says"));
 		html_raw(html, "</strong><span>");
-		html_text(html, text_of(trouble, "do"));
-		html_format(html, "</span> <code>%s</code></li>", text_of(trouble, "alert"));
+		html_prose(html, text_of(trouble, "do"));
+		html_format(html, "</span><small>%s%s%s</small></li>", text_of(trouble, "severity"),
+			    text_of(trouble, "alert")[0] ? ", alert " : "",
+			    text_of(trouble, "alert"));
 	}
 	html_raw(html, "</ul>");
-}
-
-static bool has_severity(const json_t *troubles, const char *severity)
-{
-	json_t *trouble;
-	size_t i;
-
-	json_array_foreach(troubles, i, trouble)
-	{
-		if (!strcmp(text_of(trouble, "severity"), severity))
-			return true;
-	}
-	return false;
 }
 
 static void put_verdict(struct html *html, const json_t *status)
@@ -65,24 +54,25 @@ static void put_verdict(struct html *html, const json_t *status)
 
 	json_array_foreach(json_object_get(status, "sites"), i, site)
 	{
-		const json_t *theirs = json_object_get(site, "troubles");
-		bool is_bad = has_severity(theirs, "critical");
-
-		bad += is_bad;
-		warned += !is_bad && has_severity(theirs, "warning");
+		bad += page_site_rank(site) == 0;
+		warned += page_site_rank(site) == 1;
 	}
-	if (has_severity(troubles, "critical"))
-		html_raw(html, "<p class=\"verdict bad\">This server needs you now.</p>");
-	else if (has_severity(troubles, "warning"))
-		html_raw(html,
-			 "<p class=\"verdict warn\">This server works, and needs a look.</p>");
+	if (worst_rank(troubles) == 0)
+		html_raw(html, "<p class=\"verdict bad\">This server has a critical problem.</p>");
+	else if (worst_rank(troubles) == 1)
+		html_format(html, "<p class=\"verdict %s\">This server needs attention.</p>",
+			    bad ? "bad" : "warn");
+	else if (bad + warned && strcmp(text_of(status, "role"), "hub") != 0)
+		html_format(html, "<p class=\"verdict %s\">Sync with the hub needs attention.</p>",
+			    bad ? "bad" : "warn");
 	else if (bad + warned)
-		html_format(html,
-			    "<p class=\"verdict %s\">This server is well; look at %zu other"
-			    " side%s below.</p>",
-			    bad ? "bad" : "warn", bad + warned, bad + warned > 1 ? "s" : "");
+		html_format(
+			html,
+			"<p class=\"verdict %s\">This hub is healthy, but %zu %s attention.</p>",
+			bad ? "bad" : "warn", bad + warned,
+			bad + warned > 1 ? "sites need" : "site needs");
 	else
-		html_raw(html, "<p class=\"verdict good\">All is well.</p>");
+		html_raw(html, "<p class=\"verdict good\">This server is healthy.</p>");
 	put_troubles(html, troubles);
 }
 
@@ -129,11 +119,8 @@ static void put_tiles(struct html *html, const json_t *status)
 {
 	int64_t disk = number_of(status, "disk-bytes");
 
-	html_raw(html, "<h2>Now</h2><dl class=tiles>");
-	if (json_object_get(status, "pair"))
-		html_within(html, "<div><dt>This box</dt><dd><small>", text_of(status, "pair"),
-			    "</small></dd></div>");
-	put_number_tile(html, status, "revision", "Revision", "the newest change");
+	html_raw(html, "<h2>Server</h2><dl class=tiles>");
+	put_number_tile(html, status, "revision", "Revision", "latest write");
 	put_number_tile(html, status, "keys", "Keys", "objects stored");
 	put_space_tile(html, "Database", number_of(status, "database-bytes"),
 		       number_of(status, "quota-bytes"), 0.85);
@@ -141,14 +128,17 @@ static void put_tiles(struct html *html, const json_t *status)
 	put_number_tile(html, status, "clients", "Clients", "connections");
 	put_number_tile(html, status, "watches", "Watches", "open now");
 	put_space_tile(html, "Memory", number_of(status, "memory-bytes"), 0, 1);
-	html_raw(html, "<div><dt>Slowest write</dt><dd>");
+	html_raw(html, "<div><dt>Slowest commit</dt><dd>");
 	html_number(html, number_of(status, "slowest-commit-ms"));
-	html_raw(html, "&nbsp;ms<small>to the disk, last minute</small></dd></div>");
-	put_time_tile(html, status, "started", "Running for", "since its start");
+	html_raw(html, "&nbsp;ms<small>in the last minute</small></dd></div>");
+	put_time_tile(html, status, "started", "Uptime", "since the last start");
 	put_time_tile(html, status, "backup", "Last backup", "ago");
 	if (json_object_get(status, "client-certificate-expires"))
 		put_time_tile(html, status, "client-certificate-expires", "Certificate",
-			      "left of the client port's");
+			      strcmp(text_of(status, "client-certificate-expires"),
+				     text_of(status, "now")) < 0
+				      ? "since it expired"
+				      : "until it expires");
 	html_raw(html, "</dl>");
 }
 
@@ -166,8 +156,8 @@ static void put_chart(struct html *html, const json_t *history, const char *name
 		if (json_integer_value(value) > most)
 			most = json_integer_value(value);
 	}
-	snprintf(label, sizeof(label), "%s, last hour: %" PRId64 "%s at most", title, most, unit);
-	html_format(html, "<figure class=chart><figcaption><b>%s</b><span>at most ", title);
+	snprintf(label, sizeof(label), "%s, last hour: maximum %" PRId64 "%s", title, most, unit);
+	html_format(html, "<figure class=chart><figcaption><b>%s</b><span>maximum ", title);
 	html_number(html, most);
 	html_format(html, "%s</span></figcaption>", unit);
 	html_line(html, values, 1, label);
@@ -178,9 +168,9 @@ static void put_charts(struct html *html, const json_t *status)
 {
 	const json_t *history = json_object_get(status, "history");
 
-	html_raw(html, "<h2>The last hour</h2><div class=charts>");
-	put_chart(html, history, "requests", "Requests in 10 s", "");
-	put_chart(html, history, "slowest-commit-ms", "Slowest write to the disk", " ms");
+	html_raw(html, "<h2>Last hour</h2><div class=charts>");
+	put_chart(html, history, "requests", "Requests per 10 s", "");
+	put_chart(html, history, "slowest-commit-ms", "Slowest commit", " ms");
 	put_chart(html, history, "watches", "Watches", "");
 	html_raw(html, "</div>");
 }
@@ -194,22 +184,22 @@ static void put_slowest(struct html *html, const json_t *status)
 	size_t i;
 
 	html_raw(html,
-		 "<h2>Slowest requests <small>of the last hour</small></h2><div class=table>");
+		 "<h2>Slowest requests <small>in the last hour</small></h2><div class=table>");
 	if (!json_array_size(calls)) {
-		html_raw(html, "<p class=none>None took longer than 10 ms.</p></div>");
+		html_raw(html, "<p class=none>No request took longer than 10 ms.</p></div>");
 		return;
 	}
 	html_raw(html, "<table><thead><tr><th scope=col>Request<th scope=col>Key"
-		       "<th scope=col class=number>Took<th scope=col>Ago<th scope=col>Client"
+		       "<th scope=col class=number>Duration<th scope=col>Age<th scope=col>Client"
 		       "</thead><tbody>");
 	json_array_foreach(calls, i, call)
 	{
 		html_format(html, "<tr><th scope=row>%s<td data-name=Key><code>",
 			    text_of(call, "request"));
 		html_text(html, text_of(call, "key"));
-		html_raw(html, "</code><td class=number data-name=Took>");
+		html_raw(html, "</code><td class=number data-name=Duration>");
 		html_number(html, number_of(call, "ms"));
-		html_raw(html, "&nbsp;ms<td data-name=Ago>");
+		html_raw(html, "&nbsp;ms<td data-name=Age>");
 		html_since(html, json_object_get(call, "ended"), json_object_get(status, "now"));
 		html_raw(html, "<td data-name=Client>");
 		html_text(html, text_of(call, "client"));
@@ -248,9 +238,9 @@ static void put_head(struct html *html, const json_t *status)
 
 static void put_foot(struct html *html, const json_t *status)
 {
-	html_format(html, "<footer>kedge %s, as of %s. This page changes nothing; the same",
+	html_format(html, "<footer>kedge %s, as of %s. This page is read-only.",
 		    text_of(status, "version"), text_of(status, "now"));
-	html_raw(html, " <a href=\"status.json\">as JSON</a>.</footer></main><script>");
+	html_raw(html, " <a href=\"status.json\">View as JSON</a>.</footer></main><script>");
 	if (!buffer_append(&html->buffer, page_script()))
 		html->has_failed = true;
 	html_raw(html, "</script></html>\n");
@@ -261,8 +251,10 @@ bool page_write(const json_t *status, struct buffer *out)
 	struct html html = {.buffer = *out};
 
 	put_head(&html, status);
-	html_raw(&html, "<main>");
+	html_raw(&html, "<main><p id=stale class=\"verdict bad\" role=alert hidden>The server does"
+			" not respond. This page is out of date.</p>");
 	put_verdict(&html, status);
+	page_put_pair(&html, status);
 	put_tiles(&html, status);
 	page_put_sites(&html, status);
 	page_put_conflicts(&html, status);

@@ -4,6 +4,9 @@
 #define SHIM_ADMIN_PAGE_PARTS_H
 
 #include "shim/admin/html.h"
+#include "shim/admin/trouble.h"
+
+#include <string.h>
 
 /* Of a member that is missing: "" and 0. */
 static inline const char *text_of(const json_t *object, const char *name)
@@ -18,6 +21,15 @@ static inline int64_t number_of(const json_t *object, const char *name)
 	return json_integer_value(json_object_get(object, name));
 }
 
+/* The rank (trouble.h) of the most severe problem in a sorted list; that of a notice if it is empty. */
+static inline int worst_rank(const json_t *troubles)
+{
+	return trouble_rank(json_array_get(troubles, 0));
+}
+
+/* 0 or 1 for a site that needs attention, as in worst_rank(); otherwise 2. */
+int page_site_rank(const json_t *site);
+void page_put_pair(struct html *html, const json_t *status);
 void page_put_sites(struct html *html, const json_t *status);
 void page_put_conflicts(struct html *html, const json_t *status);
 

@@ -1,29 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* page_sync.c - the other sides, and what was written apart. */
+/* page_sync.c - the sites or the hub, and conflicts. */
 #include "shim/admin/page_parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define LAG_TOP_S 60
+#define FILTER_SITES_MIN 10 /* a shorter table needs no filter */
 
 /* --- sites ------------------------------------------------------------------------------------ */
 
+static bool is_disconnected(const json_t *site)
+{
+	return !strcmp(text_of(site, "status"), "disconnected");
+}
+
+int page_site_rank(const json_t *site)
+{
+	int rank = worst_rank(json_object_get(site, "troubles"));
+
+	return rank > 1 && is_disconnected(site) ? 1 : rank;
+}
+
 static const char *class_of(const char *state)
 {
-	if (!strcmp(state, "even"))
+	if (!strcmp(state, "in sync"))
 		return "good";
-	return !strcmp(state, "away") ? "warn" : "";
+	return !strcmp(state, "disconnected") ? "warn" : "";
 }
 
 static void put_state(struct html *html, const json_t *site, const json_t *now)
 {
-	const char *state = text_of(site, "state");
+	const char *state = text_of(site, "status");
 
 	html_format(html, "<td><span class=\"state %s\">%s</span>", class_of(state), state);
 	if (!strcmp(state, "invited"))
-		html_raw(html, "<small>has a token</small>");
-	if (strcmp(state, "away") != 0)
+		html_raw(html, "<small>has not joined yet</small>");
+	if (strcmp(state, "disconnected") != 0)
 		return;
 	html_raw(html, "<small>");
 	if (json_object_get(site, "seen")) {
@@ -37,16 +50,16 @@ static void put_state(struct html *html, const json_t *site, const json_t *now)
 
 static void put_lag(struct html *html, const json_t *site)
 {
-	char label[160];
-
 	if (!strcmp(text_of(site, "state"), "invited")) {
 		html_raw(html, "<td>");
 		return;
 	}
-	snprintf(label, sizeof(label), "lag of the last hour, now %" PRId64 " s",
-		 number_of(site, "lag-ms") / 1000);
 	html_raw(html, "<td data-name=\"Lag\">");
-	html_line(html, json_object_get(site, "lag-history"), LAG_TOP_S, label);
+	html_line(html, json_object_get(site, "lag-history"), LAG_TOP_S, "Lag in the last hour");
+	if (is_disconnected(site)) {
+		html_raw(html, "<small>unknown</small>");
+		return;
+	}
 	html_raw(html, "<small>");
 	html_number(html, number_of(site, "lag-ms") / 1000);
 	html_raw(html, "&nbsp;s, ");
@@ -69,22 +82,26 @@ static void put_health(struct html *html, const json_t *site)
 	html_bytes(html, number_of(site, "disk-free-bytes"));
 }
 
-static void put_needs(struct html *html, const json_t *site)
+static void put_problems(struct html *html, const json_t *site)
 {
 	const json_t *troubles = json_object_get(site, "troubles");
 	const json_t *trouble;
 	size_t i, put = 0;
 
-	html_raw(html, "<td data-name=Needs>");
+	html_raw(html, "<td data-name=Problems>");
 	json_array_foreach(troubles, i, trouble)
 	{
 		if (!strcmp(text_of(trouble, "severity"), "info"))
 			continue;
-		html_raw(html, put++ ? "<br>" : "");
-		html_text(html, text_of(trouble, "says"));
+		put++;
+		html_format(html, "<span class=%s>", trouble_rank(trouble) ? "warn" : "bad");
+		html_prose(html, text_of(trouble, "says"));
+		html_raw(html, "</span><small>");
+		html_prose(html, text_of(trouble, "do"));
+		html_raw(html, "</small>");
 	}
 	if (!put)
-		html_raw(html, "nothing");
+		html_raw(html, is_disconnected(site) ? "unknown" : "none");
 }
 
 static void put_count(struct html *html, const json_t *status, bool is_hub)
@@ -95,13 +112,26 @@ static void put_count(struct html *html, const json_t *status, bool is_hub)
 		html_raw(html, "<h2>Hub</h2>");
 		return;
 	}
-	html_format(html, "<h2>Sites <small>%" PRId64 " of %" PRId64 " linked</small></h2>",
+	html_format(html, "<h2>Sites <small>%" PRId64 " of %" PRId64 " connected</small></h2>",
 		    number_of(status, "sites-linked"), count);
 	if (json_array_size(json_object_get(status, "sites")) < (size_t)count)
 		html_format(html,
-			    "<p>The first %zu, those in need of a look before others; <code>"
-			    "kedge status --output json</code> lists all.</p>",
+			    "<p>This page shows %zu sites, and prefers those that need attention."
+			    " <code>kedge status --output json</code> lists all.</p>",
 			    json_array_size(json_object_get(status, "sites")));
+	if (count >= FILTER_SITES_MIN)
+		html_raw(html,
+			 "<label class=filter hidden>Filter <input id=filter type=search"
+			 " placeholder=\"name, state or problem\"> <output></output></label>");
+}
+
+static void put_site(struct html *html, const json_t *site, const json_t *now)
+{
+	html_within(html, "<tr><th scope=row>", text_of(site, "site"), "");
+	put_state(html, site, now);
+	put_lag(html, site);
+	put_health(html, site);
+	put_problems(html, site);
 }
 
 void page_put_sites(struct html *html, const json_t *status)
@@ -116,23 +146,21 @@ void page_put_sites(struct html *html, const json_t *status)
 	put_count(html, status, is_hub);
 	html_raw(html, "<div class=table>");
 	if (!json_array_size(sites)) {
-		html_raw(html, "<p class=none>None yet: <code>kedge site add NAME</code> invites"
-			       " one.</p></div>");
+		html_raw(html,
+			 "<p class=none>There are no sites yet. To invite one, run <code>kedge"
+			 " site add NAME</code>.</p></div>");
 		return;
 	}
-	html_raw(html, "<table><thead><tr><th scope=col>Name<th scope=col>State"
+	html_raw(html, "<table id=sites><thead><tr><th scope=col>Name<th scope=col>State"
 		       "<th scope=col>Lag, last hour<th scope=col class=number>Keys"
 		       "<th scope=col class=number>Database<th scope=col class=number>Disk free"
-		       "<th scope=col>Needs</thead><tbody>");
-	json_array_foreach(sites, i, site)
-	{
-		html_raw(html, "<tr><th scope=row>");
-		html_text(html, text_of(site, "site"));
-		put_state(html, site, json_object_get(status, "now"));
-		put_lag(html, site);
-		put_health(html, site);
-		put_needs(html, site);
-	}
+		       "<th scope=col>Problems</thead><tbody>");
+	for (int rank = 0; rank <= 2; rank++)
+		json_array_foreach(sites, i, site)
+		{
+			if (page_site_rank(site) == rank)
+				put_site(html, site, json_object_get(status, "now"));
+		}
 	html_raw(html, "</tbody></table></div>");
 }
 
@@ -152,17 +180,38 @@ static void put_words(struct html *html, const json_t *words)
 
 static void put_column(struct html *html, const json_t *column)
 {
+	const char *field = text_of(column, "column");
 	const json_t *because;
 	size_t i;
 
-	html_within(html, "<li><code>", text_of(column, "column"), "</code>: ");
+	html_within(html, "<li><code>", strcmp(field, "the object") ? field : "(whole object)",
+		    "</code>: ");
 	html_text(html, text_of(column, "rule"));
 	json_array_foreach(json_object_get(column, "because"), i, because)
 	{
 		html_raw(html, "<br>");
-		html_text(html, json_string_value(because));
+		html_prose(html, json_string_value(because));
 	}
 	html_raw(html, "</li>");
+}
+
+/* The text is an introduction, a colon and a command, which may itself contain backticks. */
+static void put_change(struct html *html, const char *text)
+{
+	const char *command = text ? strstr(text, "kedge conflicts ") : NULL;
+
+	if (command)
+		html_within(html, "<li>To choose the other version, run <code>", command,
+			    "</code></li>");
+}
+
+static const char *conflict_state(const json_t *conflict)
+{
+	const char *state = text_of(conflict, "state");
+
+	if (!strcmp(state, "held there"))
+		return "pending approval at the peer";
+	return strcmp(state, "held") ? state : "pending approval";
 }
 
 static void put_conflict(struct html *html, const json_t *conflict, size_t number)
@@ -173,11 +222,11 @@ static void put_conflict(struct html *html, const json_t *conflict, size_t numbe
 
 	html_format(html, "<details id=c%zu><summary><code>", number);
 	html_text(html, text_of(conflict, "key"));
-	html_format(html, "</code><small>%s", text_of(conflict, "state"));
+	html_format(html, "</code><small>%s", conflict_state(conflict));
 	if (json_array_size(json_object_get(conflict, "sites"))) {
 		html_raw(html, ": written by ");
 		put_words(html, json_object_get(conflict, "sites"));
-		html_raw(html, "; shown: ");
+		html_raw(html, "; effective: ");
 		put_words(html, json_object_get(conflict, "shown"));
 	}
 	html_raw(html, "</small></summary><ul>");
@@ -187,12 +236,8 @@ static void put_conflict(struct html *html, const json_t *conflict, size_t numbe
 	}
 	if (json_object_get(explained, "text"))
 		html_within(html, "<li>", text_of(explained, "text"), "</li>");
-	if (json_array_size(json_object_get(explained, "changes"))) {
-		html_within(
-			html, "<li>To take the other one ",
-			json_string_value(json_array_get(json_object_get(explained, "changes"), 0)),
-			"</li>");
-	}
+	put_change(html,
+		   json_string_value(json_array_get(json_object_get(explained, "changes"), 0)));
 	if (json_object_get(conflict, "why"))
 		html_within(html, "<li>", text_of(conflict, "why"), "</li>");
 	html_raw(html, "</ul></details>");
@@ -209,17 +254,18 @@ void page_put_conflicts(struct html *html, const json_t *status)
 	if (!conflicts)
 		return;
 	html_format(html,
-		    "<h2>Conflicts <small>%" PRId64 " open, %" PRId64 " held</small></h2>"
+		    "<h2>Conflicts <small>%" PRId64 " open, %" PRId64
+		    " pending approval</small></h2>"
 		    "<div class=table>",
 		    open, held);
 	if (!json_array_size(conflicts))
-		html_raw(html, "<p class=none>None: nothing waits for a decision.</p>");
+		html_raw(html, "<p class=none>No conflict or change needs a decision.</p>");
 	json_array_foreach(conflicts, i, conflict)
 	{
 		put_conflict(html, conflict, i);
 	}
 	if ((int64_t)json_array_size(conflicts) < open + held)
 		html_raw(html,
-			 "<p class=none>There are more: <code>kedge conflicts list</code>.</p>");
+			 "<p class=none>To see all, run <code>kedge conflicts list</code>.</p>");
 	html_raw(html, "</div>");
 }

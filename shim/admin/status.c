@@ -119,6 +119,16 @@ static const char *state_of(const struct fleet_site *site)
 	return site->is_even ? "even" : "sending";
 }
 
+/* The words of `kedge status`; state_of() has the released ones. */
+static const char *status_of(const struct fleet_site *site)
+{
+	if (site->enrolled.state == SITE_INVITED)
+		return "invited";
+	if (!site->is_linked)
+		return "disconnected";
+	return site->is_even ? "in sync" : "sending";
+}
+
 static void put_lags(struct out *out, const struct fleet *fleet, const struct fleet_site *site)
 {
 	uint32_t lags[FLEET_SLOTS];
@@ -140,6 +150,7 @@ static void put_site(struct out *out, const struct fleet *fleet, const struct fl
 	out_begin(out, NULL);
 	out_format(out, "site", "%s", site->enrolled.name);
 	out_format(out, "state", "%s", state_of(site));
+	out_format(out, "status", "%s", status_of(site));
 	out_time(out, "seen", site->seen_ms);
 	out_number(out, "lag-revisions", site->lag_revisions);
 	out_number(out, "lag-ms", site->lag_ms);
@@ -148,6 +159,7 @@ static void put_site(struct out *out, const struct fleet *fleet, const struct fl
 	trouble_put_link(out, site, now_s);
 	if (site->told_ms)
 		trouble_put(out, &site->health, now_s);
+	trouble_sort(out->open[out->depth - 1]);
 	out_end(out);
 	if (site->told_ms) {
 		out_format(out, "version", "%s", site->version);
@@ -193,16 +205,21 @@ static void put_fleet(struct program *program, struct out *out)
 
 void status_put_pair(struct program *program, struct out *out)
 {
-	struct buffer text = BUFFER_INIT(1024);
-	struct bytes words;
+	if (program->report_pair)
+		program->report_pair(program, OUT_JSON, out);
+}
 
-	if (!program->pair)
+/* Adds the pair's conditions to the list of problems, and sorts that list. */
+static void complete_troubles(struct out *out)
+{
+	json_t *troubles = json_object_get(out->open[0], "troubles");
+	json_t *pair = json_object_get(out->open[0], "pair-status");
+
+	if (out->err)
 		return;
-	program->watchdog.describe(program->watchdog.context, &text);
-	words = buffer_bytes(&text);
-	if (words.size > 2) /* behind its comma */
-		out_format(out, "pair", "%.*s", (int)words.size - 2, (const char *)words.data + 2);
-	buffer_fini(&text);
+	if (pair && json_array_extend(troubles, json_object_get(pair, "conditions")))
+		out->err = fault(ERR_NOMEM, "the list of problems");
+	trouble_sort(troubles);
 }
 
 /* --- the whole -------------------------------------------------------------------------------- */
@@ -226,13 +243,12 @@ void status_page_put(struct program *program, struct out *out)
 	trouble_put(out, &health, wall_ms() / 1000);
 	vitals_kube(&program->vitals, &kube);
 	trouble_put_kube(out, &kube, wall_ms() / 1000);
-	if (program->pair && program->watchdog.is_held(program->watchdog.context))
-		trouble_put_waits(out);
 	if (program->sync && recovery_restored_s(program->sync))
 		trouble_put_restored(out);
 	out_end(out);
 	status_put_authentication(program, out);
 	status_put_pair(program, out);
+	complete_troubles(out);
 	put_figures(out, &health);
 	put_history(program, out);
 	put_slowest(program, out);

@@ -15,7 +15,7 @@
 #define STATUS_CONFLICTS_MAX 20 /* with explanations: some ms of sync's loop */
 #define STATUS_SITES_MAX 500	/* those in trouble first */
 
-/* What this server does in its pair, in a few words; nothing where it is in none. */
+/* The JSON members "pair" and "pair-status"; nothing without a pair. */
 void status_put_pair(struct program *program, struct out *out);
 /* Whether authentication locks out clients; nothing while it is disabled. */
 void status_put_authentication(struct program *program, struct out *out);

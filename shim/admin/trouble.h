@@ -22,15 +22,19 @@
 #define TROUBLE_LAG_S 300
 
 /* Each as an object in the list that is open: alert, severity ("critical", "warning" or "info"),
- * says, do. */
+ * says, do.  In these texts, a command stands between backticks. */
 void trouble_put(struct out *out, const struct health *health, int64_t now_s);
 void trouble_put_lockout(struct out *out, const struct lockout_report *report);
 void trouble_put_restored(struct out *out); /* the hubs' etcd, until an operator confirms it */
 /* Certificates of the control plane on this machine. */
-void trouble_put_waits(struct out *out); /* this box of a pair answers no clients */
 void trouble_put_kube(struct out *out, const struct kube_certificates *certificates, int64_t now_s);
 /* What a hub or a site sees of the other side, and of what that one told only what is said of this
  * server by trouble_put_kube(). */
 void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t now_s);
+
+/* 0 for a critical problem, 1 for a warning, 2 for a notice. */
+int trouble_rank(const json_t *trouble);
+/* Sorts a list of problems by rank.  Equal ranks keep their order. */
+void trouble_sort(json_t *troubles);
 
 #endif

@@ -3,6 +3,7 @@
 #include "shim/base/small_file.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
+#include "shim/doctor/pair.h"
 #include "shim/store/conn.h"
 
 #include <inttypes.h>
@@ -108,6 +109,9 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 				     : "free some disk space, then run etcdctl compact, etcdctl "
 				       "defrag and etcdctl alarm disarm",
 			     "the %s alarm is raised, so writes are refused", alarms);
+	else if (json_is_false(json_object_get(json_object_get(status, "pair-status"), "serves")))
+		findings_say(doctor->findings, FINDING_WARNING, "server", "run kedge pair status",
+			     "running, but not serving clients");
 	else
 		findings_say(doctor->findings, FINDING_OK, "server", NULL,
 			     "responding at revision %lld with %lld keys",
@@ -156,6 +160,7 @@ void doctor_server(struct doctor *doctor)
 				"process %d has locked the data directory but does not respond",
 				(int)doctor->server);
 		judge_authentication(doctor, status);
+		doctor_pair(doctor, status);
 	}
 	json_decref(status);
 	buffer_fini(&out);

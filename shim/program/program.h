@@ -20,6 +20,7 @@
 #include "shim/rpc/rpc.h"
 #include "shim/watch/hub.h"
 #include "sync/daemon/daemon.h"
+#include "sync/inspect/out.h"
 
 #include <stdatomic.h>
 
@@ -58,7 +59,9 @@ struct program {
 	struct shared *shared;	     /* NULL, too */
 	struct reunited *reunited;   /* NULL, too */
 	struct hub_witness *witness; /* NULL: this server is no hub */
-	struct server_config port;   /* of the clients */
+	/* Adds the member "pair" to a status, and to JSON "pair-status" too.  NULL without a pair. */
+	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
+	struct server_config port; /* of the clients */
 	struct control *control;
 	struct audit_left audit_left; /* on the control socket's loop */
 	struct admin *admin;	      /* NULL: no --listen-admin-urls */

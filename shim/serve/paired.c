@@ -8,6 +8,7 @@
 #include "shim/serve/forward.h"
 #include "shim/serve/hub_witness.h"
 #include "shim/serve/pair_member.h"
+#include "shim/serve/paired_report.h"
 #include "shim/serve/reunited.h"
 #include "shim/serve/shared.h"
 
@@ -237,6 +238,8 @@ bool paired_open(struct program *program)
 		hooks.papers = shared_receiver(program->shared);
 		e = pair_open(program->config.data_dir, &hooks, &program->pair, program->problem);
 	}
+	if (!e && program->pair)
+		program->report_pair = paired_report_summary;
 	if (!e && program->pair && program->sync) {
 		const struct sync_pair pair = {pair_number(program->pair), on_sync_ready, program};
 
@@ -260,17 +263,9 @@ static bool is_held(void *context)
 /* For `systemctl status`. */
 static void describe(void *context, struct buffer *out)
 {
-	static const char *const words[] = {
-		[PAIR_WAITS] = "waits for the other box",
-		[PAIR_ALONE] = "leads the pair alone",
-		[PAIR_LEADS] = "leads the pair",
-		[PAIR_RESTS] = "hands over to the other box",
-		[PAIR_FOLLOWS] = "follows the other box",
-		[PAIR_JOINS] = "catches up with the other box",
-	};
 	const struct program *program = context;
 
-	buffer_append_format(out, ", %s", words[pair_role(program->pair)]);
+	buffer_append_format(out, ", pair: %s", paired_role_name(pair_role(program->pair)));
 }
 
 void paired_watch(struct program *program)
@@ -317,7 +312,7 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 			 "Whether the witness answered the last request; 1 without a witness.",
 			 hears_witness(&status)) &&
 	       put_gauge(out, "turn",
-			 "The pair's epoch, which grows when a member starts to lead alone.",
+			 "The pair's epoch, which grows at each failover and switchover.",
 			 (double)status.facts.turn) &&
 	       buffer_append_format(
 		       out,
@@ -326,6 +321,7 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 		       "# TYPE kedge_pair_settle_seconds summary\n"
 		       "kedge_pair_settle_seconds_sum %g\nkedge_pair_settle_seconds_count %llu\n",
 		       status.stream.settle_seconds, (unsigned long long)status.stream.settled) &&
+	       paired_report_metrics(program, &status, out) &&
 	       pair_settings_write_metrics(&program->member->settings, out);
 }
 

@@ -1,227 +1,233 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* paired_answers.c - what `kedge pair` asks a running server.  The question goes to the pair's
- * thread, its answer comes back to the control socket's. */
-#include "shim/base/clock.h"
+/* paired_answers.c - the server side of `kedge pair`.  A request goes to the pair's thread, and its
+ * result returns to the thread of the control socket. */
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/pair.h"
 #include "shim/serve/pair_set.h"
 #include "shim/serve/paired.h"
+#include "shim/serve/paired_conditions.h"
+#include "shim/serve/paired_report.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct question_of {
+#define DRY_RUN "Dry run: nothing was changed. "
+
+struct pair_call {
 	struct pair_asked asked;
 	struct loop_task answer;
-	struct loop *loop;
-	const struct store *store;
+	struct program *program;
 	struct answer_to to;
-	const char *why_not;
+	const char *refusal;
 };
 
-/* --- status ----------------------------------------------------------------------------------- */
+/* --- answers ---------------------------------------------------------------------------------- */
 
-static const char *name_of(uint8_t box)
+static void put_promotion(const struct pair_call *call, struct out *out)
 {
-	return box ? "second" : "first";
+	const struct pair_asked *asked = &call->asked;
+	char risk[CONDITION_TEXT_BYTES];
+
+	pair_promotion_risk(&asked->before, risk);
+	out_format(out, "text", "%s\nWhat may be lost: %s",
+		   asked->is_dry_run ? DRY_RUN "This member would become the leader."
+				     : "This member was promoted and is now the leader.",
+		   risk);
+	if (call->to.form == OUT_TEXT)
+		return;
+	out_truth(out, "behind", asked->before.is_behind);
+	out_number(out, "revision", asked->before.stream.head);
+	out_format(out, "may-lose", "%s", risk);
 }
 
-static const char *word_for(enum pair_role role)
+static void put_switchover(const struct pair_call *call, struct out *out)
 {
-	static const char *const words[] = {
-		[PAIR_WAITS] = "waits",	    [PAIR_ALONE] = "leads alone",
-		[PAIR_LEADS] = "leads",	    [PAIR_RESTS] = "hands over",
-		[PAIR_FOLLOWS] = "follows", [PAIR_JOINS] = "catches up",
-	};
+	const char *leader = call->asked.before.role == PAIR_FOLLOWS ? "This" : "The other";
 
-	return words[role];
-}
-
-static bool serves(const struct pair_status *status)
-{
-	return status->role != PAIR_WAITS && status->role != PAIR_JOINS;
-}
-
-/* Why a box waits, and what would end it. */
-static const char *explain(const struct pair_status *status, bool has_room)
-{
-	if (!has_room && !status->facts.alone && status->role != PAIR_LEADS)
-		return "the disk of this box is almost full, so it leaves the work to the other"
-		       " one: make room on it, and it comes back by itself";
-	if (status->role != PAIR_WAITS)
-		return NULL;
-	if (status->line.session)
-		return "the two boxes are finding out who leads";
-	if (status->facts.apart)
-		return "the other box led on, and is silent: start it, and what was written here is"
-		       " told to it, or kept. If it is gone for good, `kedge pair go-on` leads with"
-		       " what is here";
-	if (!status->facts.turn && status->problem[0])
-		return NULL; /* that is why */
-	if (!status->facts.turn)
-		return "this box has not got the data of the other yet: start that, anew if it ran"
-		       " before the pair was made, and see that it is reached";
-	if (!status->facts.level)
-		return "the other box has newer data, and is silent: start it. If it is gone for"
-		       " good, `kedge pair go-on` leads with what is here";
-	if (status->facts.refused)
-		return "the witness says that the other box went on without this one, so that has"
-		       " newer data: start it. If it is gone for good, `kedge pair go-on` leads "
-		       "with"
-		       " what is here";
-	if (!status->witness[0] && status->box)
-		return "the first box is silent, and its own witness: start it, or say `kedge pair"
-		       " go-on` if you know that it is off";
-	return "the other box is silent, and the witness has not said yes: start the one or the"
-	       " other, or say `kedge pair go-on` if you know that the other box is off";
-}
-
-static void put_witness(struct out *out, const struct pair_status *status)
-{
-	int64_t ago_s = (clock_now_ns(&clock_system) / NS_PER_MS - status->witness_ms) / 1000;
-
-	if (!status->witness[0])
-		out_format(out, "witness", "the first box");
-	else if (status->witness_problem[0])
-		out_bytes(out, "witness", bytes_of_string(status->witness_problem));
-	else if (status->witness_ms)
-		out_format(out, "witness", "%s answered %lld s ago", status->witness,
-			   (long long)ago_s);
+	if (call->asked.is_dry_run)
+		out_format(out, "text",
+			   DRY_RUN "%s member would become the leader. No write would be lost.",
+			   leader);
 	else
-		out_format(out, "witness", "%s was not asked yet", status->witness);
+		out_format(out, "text",
+			   "The switchover has started. %s member becomes the leader; `kedge pair"
+			   " status` shows when it has.",
+			   leader);
 }
 
-static void put_status(struct out *out, const struct pair_status *status, bool has_room)
+static void put_acknowledgement(const struct pair_call *call, struct out *out)
 {
-	const char *why = explain(status, has_room);
-	const struct pair_word *other = &status->other;
+	const struct pair_status *before = &call->asked.before;
+	bool is_connected = before->other.number;
+	int count = __builtin_popcount(before->incidents) +
+		    (is_connected ? __builtin_popcount(before->peer_incidents) : 0);
 
-	out_format(out, "box", "%s", name_of(status->box));
-	out_format(out, "role", "%s", word_for(status->role));
-	out_truth(out, "serves", serves(status));
-	if (why)
-		out_format(out, "because", "%s", why);
-	out_format(out, "other", "%s",
-		   other->number	  ? word_for(other->role)
-		   : status->line.session ? "is here"
-					  : "silent");
-	if (status->line.session) {
-		out_bytes(out, "other-address", bytes_of_string(status->line.address));
-		out_number(out, "paths", status->line.connections);
-		out_number(out, "round-trip-us", status->line.round_trip_us);
-	} else if (status->line.problem[0]) {
-		out_bytes(out, "connection", bytes_of_string(status->line.problem));
-	}
-	out_number(out, "revision", status->stream.head);
-	if (status->stream.copied_rows)
-		out_number(out, "copied-rows", status->stream.copied_rows);
-	out_number(out, "turn", (int64_t)status->facts.turn);
-	put_witness(out, status);
-	out_format(out, "policy", "%s", status->is_available ? "available" : "safe");
-	if (status->event[0]) {
-		out_format(out, "last-event", "%s", status->event);
-		out_time(out, "last-event-at", status->event_ms);
-	}
-	if (status->problem[0])
-		out_bytes(out, "problem", bytes_of_string(status->problem));
+	out_format(out, "text", "Incidents acknowledged: %d. No file was deleted.%s", count,
+		   is_connected ? ""
+				: " The other member is disconnected and keeps its own incidents."
+				  " Repeat this command when it has reconnected.");
+	if (call->to.form == OUT_JSON)
+		out_number(out, "acknowledged", count);
 }
 
-static void answer_status(struct question_of *question)
+static void refuse(const struct pair_call *call)
+{
+	char risk[CONDITION_TEXT_BYTES], text[CONDITION_TEXT_BYTES + 256];
+
+	if (call->refusal != pair_refusal_behind) {
+		answer_error(&call->to, EXIT_FAILED, call->refusal);
+		return;
+	}
+	pair_promotion_risk(&call->asked.before, risk);
+	snprintf(
+		text, sizeof(text),
+		"%s. %s Start the other member instead. To accept the loss, run `kedge pair promote"
+		" --force`",
+		call->refusal, risk);
+	answer_error(&call->to, EXIT_FAILED, text);
+}
+
+static void send_result(const struct pair_call *call)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	const struct pair_asked *asked = &call->asked;
 	struct out out;
 
 	out_init(&out);
-	put_status(&out, &question->asked.status, store_has_room(question->store));
-	if (out_print(&out, question->to.form, &text))
-		answer_error(&question->to, EXIT_FAILED, "memory is out");
+	if (asked->wish == WISH_GO_ON)
+		put_promotion(call, &out);
+	else if (asked->wish == WISH_SWITCH)
+		put_switchover(call, &out);
+	else if (asked->acknowledges)
+		put_acknowledgement(call, &out);
 	else
-		control_answer(question->to.call, EXIT_OK, buffer_bytes(&text));
+		paired_report(call->program, &asked->status, call->to.form, &out);
+	if (asked->wish && call->to.form == OUT_JSON)
+		out_truth(&out, "dry-run", asked->is_dry_run);
+	if (out_print(&out, call->to.form, &text))
+		answer_error(&call->to, EXIT_FAILED, "out of memory");
+	else
+		control_answer(call->to.call, EXIT_OK, buffer_bytes(&text));
 	out_fini(&out);
 	buffer_fini(&text);
 }
 
-/* --- any -------------------------------------------------------------------------------------- */
-
 static void answer(struct loop_task *task)
 {
-	struct question_of *question = container_of(task, struct question_of, answer);
+	struct pair_call *call = container_of(task, struct pair_call, answer);
 
-	if (question->why_not)
-		answer_error(&question->to, EXIT_FAILED, question->why_not);
-	else if (question->asked.wish == WISH_NOTHING)
-		answer_status(question);
+	if (call->refusal)
+		refuse(call);
 	else
-		answer_say(&question->to, "text",
-			   question->asked.wish == WISH_SWITCH
-				   ? "The other box takes over; `kedge pair status` tells when."
-				   : "This box leads alone.");
-	free(question);
+		send_result(call);
+	free(call);
 }
 
-static void on_done(struct pair_asked *asked, const char *why_not)
+static void on_done(struct pair_asked *asked, const char *refusal)
 {
-	struct question_of *question = container_of(asked, struct question_of, asked);
+	struct pair_call *call = container_of(asked, struct pair_call, asked);
 
-	question->why_not = why_not;
-	loop_post(question->loop, &question->answer);
+	call->refusal = refusal;
+	loop_post(program_control_loop(call->program), &call->answer);
 }
 
-static const struct pair_question {
+/* --- requests --------------------------------------------------------------------------------- */
+
+static const struct pair_command {
 	const char *word;
 	enum pair_wish wish;
+	bool needs_sync; /* unless --force is given */
+	bool acknowledges;
 	bool reconfigures;
-} questions[] = {
-	{"status", WISH_NOTHING, false}, {"switch", WISH_SWITCH, false},
-	{"go-on", WISH_GO_ON, false},	 {"replace", WISH_NOTHING, true},
-	{"set", WISH_NOTHING, true},
+} commands[] = {
+	{.word = "status"},
+	{"switchover", .wish = WISH_SWITCH},
+	{"switch", .wish = WISH_SWITCH},
+	{"promote", .wish = WISH_GO_ON, .needs_sync = true},
+	{"go-on", .wish = WISH_GO_ON},
+	{"acknowledge", .acknowledges = true},
+	{"replace", .reconfigures = true},
+	{"set", .reconfigures = true},
 };
 
-static const struct pair_question *find_question(char **words, int word_count)
+/* Returns the index of the first word from `at` on that does not belong to --output. */
+static int skip_output(char **words, int word_count, int at)
 {
-	int at = 1;
-
 	for (; at < word_count && !strncmp(words[at], "--output", 8); at++)
 		at += !words[at][8];
-	for (size_t i = 0; at < word_count && i < sizeof(questions) / sizeof(*questions); i++)
-		if (!strcmp(words[at], questions[i].word))
-			return &questions[i];
+	return at;
+}
+
+static const struct pair_command *find_command(char **words, int word_count)
+{
+	int at = skip_output(words, word_count, 1);
+
+	for (size_t i = 0; at < word_count && i < sizeof(commands) / sizeof(*commands); i++)
+		if (!strcmp(words[at], commands[i].word))
+			return &commands[i];
 	return NULL;
+}
+
+/* Returns the first word that the command does not take, or NULL. */
+static const char *read_flags(const struct pair_command *command, char **words, int word_count,
+			      struct pair_asked *asked)
+{
+	int at = skip_output(words, word_count, 1);
+
+	asked->wish = command->wish;
+	asked->needs_sync = command->needs_sync;
+	asked->acknowledges = command->acknowledges;
+	while ((at = skip_output(words, word_count, at + 1)) < word_count) {
+		if (command->wish && !strcmp(words[at], "--dry-run"))
+			asked->is_dry_run = true;
+		else if (command->wish == WISH_GO_ON && !strcmp(words[at], "--force"))
+			asked->needs_sync = false;
+		else
+			return words[at];
+	}
+	return NULL;
+}
+
+static void ask_pair(struct program *program, const struct answer_to *to,
+		     const struct pair_asked *asked)
+{
+	struct pair_call *call = calloc(1, sizeof(*call));
+
+	if (!call) {
+		answer_error(to, EXIT_FAILED, "out of memory");
+		return;
+	}
+	call->asked = *asked;
+	call->asked.done = on_done;
+	call->answer.fn = answer;
+	call->program = program;
+	call->to = *to;
+	pair_ask(program->pair, &call->asked);
 }
 
 void paired_answer(struct program *program, const struct answer_to *to, char **words,
 		   int word_count)
 {
-	const struct pair_question *kind = find_question(words, word_count);
-	struct question_of *question;
+	const struct pair_command *command = find_command(words, word_count);
+	struct pair_asked asked = {0};
+	const char *unknown;
+	char text[200];
 
-	if (!kind) {
-		answer_error(to, EXIT_USAGE, "a pair is asked for: status, switch, go-on, replace");
-		return;
-	}
-	if (!program->pair) {
-		answer_error(
-			to, EXIT_FAILED,
-			"this server is in no pair: `kedge pair create` and `kedge pair join` make"
-			" one, and count from its next start on");
-		return;
-	}
-	if (kind->reconfigures) {
+	if (!command) {
+		answer_error(to, EXIT_USAGE, "unknown pair command. Run `kedge help pair`");
+	} else if (!program->pair) {
+		answer_error(to, EXIT_FAILED,
+			     "this server is not a member of a pair. Run `kedge pair create` or"
+			     " `kedge pair join`, then restart the server");
+	} else if (command->reconfigures) {
 		pair_set_answer(program, to, words, word_count);
-		return;
+	} else if ((unknown = read_flags(command, words, word_count, &asked))) {
+		snprintf(text, sizeof(text), "`kedge pair %s` does not take \"%.100s\"",
+			 command->word, unknown);
+		answer_error(to, EXIT_USAGE, text);
+	} else {
+		ask_pair(program, to, &asked);
 	}
-	question = calloc(1, sizeof(*question));
-	if (!question) {
-		answer_error(to, EXIT_FAILED, "memory is out");
-		return;
-	}
-	question->asked.wish = kind->wish;
-	question->asked.done = on_done;
-	question->answer.fn = answer;
-	question->loop = program_control_loop(program);
-	question->store = program->store;
-	question->to = *to;
-	pair_ask(program->pair, &question->asked);
 }

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pair.c - the conditions that a running member of a pair reports. */
+#include "shim/doctor/pair.h"
+
+#include <string.h>
+
+static const char *text_of(const json_t *object, const char *name)
+{
+	const char *text = json_string_value(json_object_get(object, name));
+
+	return text ? text : "";
+}
+
+/* Release 0.3.0 reports only the role, in these words. */
+static void judge_old_server(struct doctor *doctor, const char *role)
+{
+	if (!strcmp(role, "leads the pair") || !strcmp(role, "follows the other box"))
+		findings_say(doctor->findings, FINDING_OK, "pair", NULL, "the members are in sync");
+	else
+		findings_say(doctor->findings, FINDING_WRONG, "pair",
+			     "run kedge pair status on both members",
+			     "the members are not in sync");
+}
+
+/* A warning of the pair is an error here, so that the exit status shows a degraded pair. */
+void doctor_pair(struct doctor *doctor, const json_t *status)
+{
+	const json_t *pair = json_object_get(status, "pair-status"), *condition;
+	size_t i;
+
+	if (!pair && json_object_get(status, "pair"))
+		judge_old_server(doctor, text_of(status, "pair"));
+	if (!strcmp(text_of(pair, "replication"), "in sync"))
+		findings_say(doctor->findings, FINDING_OK, "pair", NULL,
+			     "the members are in sync (role of this member: %s)",
+			     text_of(pair, "state"));
+	json_array_foreach(json_object_get(pair, "conditions"), i, condition)
+	{
+		bool is_notice = !strcmp(text_of(condition, "severity"), "info");
+
+		findings_say(doctor->findings, is_notice ? FINDING_OK : FINDING_WRONG, "pair",
+			     text_of(condition, "do"), "%s", text_of(condition, "says"));
+	}
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pair.h - the findings of `kedge doctor` about a pair.  Internal to shim/doctor. */
+#ifndef SHIM_DOCTOR_PAIR_H
+#define SHIM_DOCTOR_PAIR_H
+
+#include "shim/doctor/doctor.h"
+
+#include <jansson.h>
+
+/* status: the answer of `kedge status --output json`, or NULL. */
+void doctor_pair(struct doctor *doctor, const json_t *status);
+
+#endif

@@ -1,0 +1,422 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/serve/paired_conditions.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#define NOT_SERVING "This member is not serving: "
+#define DEGRADED "The pair is degraded, and new writes are on one disk only: "
+#define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
+#define THEN_ACKNOWLEDGE " Then run `kedge pair acknowledge`."
+#define RECOVER_PEER                                                                               \
+	"Start the other member, or repair the network between the members. Promoting this member" \
+	" can lose acknowledged writes, so do that only if the other member's data is lost for"    \
+	" good: check with `kedge pair promote --force --dry-run` first."
+#define READ_KEPT_FILE                                                                             \
+	"To read the file, run `kedge snapshot restore FILE --data-dir NEW_DIR` and start a"       \
+	" separate server on that directory."
+
+const struct condition_kind condition_kinds[CONDITION_COUNT] = {
+	[CONDITION_STARTING] = {"starting", "info", ""},
+	[CONDITION_SWITCHOVER] = {"switchover", "info", ""},
+	[CONDITION_CATCHING_UP] = {"catching-up", "warning", "KedgePairAlone"},
+	[CONDITION_DEFRAGMENTING] = {"defragmenting", "critical", "KedgePairWaits"},
+	[CONDITION_NO_SPACE] = {"no-space", "critical", "KedgePairWaits"},
+	[CONDITION_CANNOT_SAVE] = {"cannot-save", "critical", "KedgePairWaits"},
+	[CONDITION_NO_DATA] = {"no-data", "critical", "KedgePairWaits"},
+	[CONDITION_STALE] = {"stale", "critical", "KedgePairWaits"},
+	[CONDITION_UNMERGED] = {"unmerged", "critical", "KedgePairWaits"},
+	[CONDITION_ELECTING] = {"electing", "critical", "KedgePairWaits"},
+	[CONDITION_BEHIND] = {"behind", "critical", "KedgePairWaits"},
+	[CONDITION_NO_QUORUM] = {"no-quorum", "critical", "KedgePairWaits"},
+	[CONDITION_DEGRADED] = {"degraded", "warning", "KedgePairAlone"},
+	[CONDITION_LEADING_WITHOUT_QUORUM] = {"leading-without-quorum", "warning",
+					      "KedgePairUnsure"},
+	[CONDITION_SPLIT_BRAIN] = {"split-brain", "critical", "KedgePairSplitBrain"},
+	[CONDITION_FAULT] = {"fault", "critical", "KedgePairFault"},
+	[CONDITION_WITNESS_UNAVAILABLE] = {"witness-unavailable", "warning",
+					   "KedgePairWitnessSilent"},
+	[CONDITION_WITNESS_AHEAD] = {"witness-ahead", "warning", "KedgePairFailoverBlocked"},
+	[CONDITION_SETTING_MISMATCH] = {"setting-mismatch", "warning", "KedgePairSettingMismatch"},
+	[CONDITION_DIVERGED] = {"diverged", "critical", "KedgePairDiverged"},
+	[CONDITION_ROLLED_BACK] = {"rolled-back", "warning", "KedgePairIncident"},
+	[CONDITION_RESTORED] = {"restored", "warning", "KedgePairIncident"},
+	[CONDITION_CLONE] = {"clone", "warning", "KedgePairIncident"},
+	[CONDITION_VOTE_USED] = {"vote-used", "warning", "KedgePairIncident"},
+	[CONDITION_WITNESS_RESTORED] = {"witness-restored", "warning", "KedgePairIncident"},
+	[CONDITION_DIVERGED_FILE] = {"diverged-file", "info", ""},
+	[CONDITION_UNCONFIRMED_FILE] = {"unconfirmed-file", "info", ""},
+};
+
+struct listing {
+	const struct pair_view *view;
+	const struct pair_status *status;
+	pair_condition_fn *fn;
+	void *context;
+	char link_error[LINE_PROBLEM_BYTES + 32]; /* a sentence to append, or "" */
+};
+
+__attribute__((format(printf, 4, 5))) static void
+add(const struct listing *list, enum condition_id id, const char *remedy, const char *format, ...)
+{
+	char cause[CONDITION_TEXT_BYTES];
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(cause, sizeof(cause), format, args);
+	va_end(args);
+	list->fn(list->context, &(struct pair_condition){id, cause, remedy});
+}
+
+/* --- a member that waits ---------------------------------------------------------------------- */
+
+static bool witness_knows_it_is_behind(const struct pair_status *status)
+{
+	return status->is_behind &&
+	       (status->facts.refused || status->witness_epoch > status->facts.turn);
+}
+
+static void add_waiting_connected(const struct listing *list)
+{
+	const struct pair_facts *facts = &list->status->facts;
+	const struct pair_word *peer = &list->status->other;
+	bool peer_cannot_lead = peer->role == PAIR_WAITS && (peer->stale || !peer->turn);
+	const struct kinship *kin = &list->status->kin;
+	bool nobody_leads = peer->role == PAIR_WAITS && !peer->level && !facts->level;
+
+	if (facts->stale && peer_cannot_lead)
+		add(list, CONDITION_STALE,
+		    "Compare the revisions in `kedge pair status` on both members. On the member"
+		    " with the better data, run `kedge pair promote --force`.",
+		    NOT_SERVING "its database was lost or rolled back, and the other member does"
+				" not have the latest data either.");
+	else if (nobody_leads && facts->stale && kin->own == SURPLUS_DATA &&
+		 kin->other != SURPLUS_DATA)
+		add(list, CONDITION_STALE,
+		    "Unless you have a newer backup, run `kedge pair promote --force` on this "
+		    "member.",
+		    NOT_SERVING
+		    "its database was rolled back, but is newer than the other member's.");
+	else if (nobody_leads && peer->stale && kin->other == SURPLUS_DATA &&
+		 kin->own != SURPLUS_DATA)
+		add(list, CONDITION_BEHIND, "Run `kedge pair status` on the other member.",
+		    NOT_SERVING "it is behind. The other member has newer data, but was rolled back"
+				" and does not lead until it is promoted.");
+	else if (!facts->turn && peer_cannot_lead)
+		add(list, CONDITION_NO_DATA, "Run `kedge pair status` on the other member.",
+		    NOT_SERVING "it has never received the data of the pair, and the other member"
+				" cannot lead.");
+	else if (facts->apart)
+		add(list, CONDITION_UNMERGED, IF_IT_LASTS,
+		    NOT_SERVING "it has writes that the leader lacks. They are being merged or"
+				" saved to a file before this member rejoins.");
+	else
+		add(list, CONDITION_ELECTING, IF_IT_LASTS,
+		    NOT_SERVING "the members are connected and are deciding which one leads.");
+}
+
+static void add_no_quorum(const struct listing *list)
+{
+	const struct pair_status *status = list->status;
+
+	if (status->witness[0])
+		add(list, CONDITION_NO_QUORUM,
+		    "Start the other member or the witness. If you are sure that the other member"
+		    " is off, run `kedge pair promote`.",
+		    NOT_SERVING "the other member is disconnected, and the witness has not granted"
+				" its vote.%s",
+		    list->link_error);
+	else
+		add(list, CONDITION_NO_QUORUM,
+		    "Start the other member. If you are sure that it is off, run `kedge pair"
+		    " promote`.",
+		    NOT_SERVING
+		    "the other member is disconnected, and the pair has no witness. %s%s",
+		    status->box ? "Only the first member takes over automatically."
+				: "This member waits briefly before it takes over.",
+		    list->link_error);
+}
+
+static void add_waiting_disconnected(const struct listing *list)
+{
+	const struct pair_status *status = list->status;
+
+	if (!status->facts.turn)
+		add(list, CONDITION_NO_DATA,
+		    status->problem[0]
+			    ? "Resolve the fault that `kedge pair status` reports."
+			    : "Start the other member, or restart it if it has been running since"
+			      " before `kedge pair create`. Check that its address is reachable.",
+		    NOT_SERVING "it does not have the data of the pair, and the other member is"
+				" disconnected.%s",
+		    list->link_error);
+	else if (status->facts.stale)
+		add(list, CONDITION_STALE, RECOVER_PEER,
+		    NOT_SERVING "its database was lost or rolled back, and the other member is"
+				" disconnected.%s",
+		    list->link_error);
+	else if (status->facts.apart)
+		add(list, CONDITION_UNMERGED, RECOVER_PEER,
+		    NOT_SERVING "the histories of the members have diverged, and the leader"
+				" disconnected before they were merged.%s",
+		    list->link_error);
+	else if (witness_knows_it_is_behind(status))
+		add(list, CONDITION_BEHIND, RECOVER_PEER,
+		    NOT_SERVING "it is behind. The witness knows that the other member, which is"
+				" disconnected, continued as leader without this member.%s",
+		    list->link_error);
+	else if (status->is_behind)
+		add(list, CONDITION_BEHIND, RECOVER_PEER,
+		    NOT_SERVING "it is behind. The other member, which is disconnected, may have"
+				" acknowledged writes that this member lacks.%s",
+		    list->link_error);
+	else
+		add_no_quorum(list);
+}
+
+static void add_waiting(const struct listing *list)
+{
+	const struct pair_status *status = list->status;
+	bool is_connected = status->other.number;
+
+	if (status->facts.alone)
+		add(list, CONDITION_STARTING, "No action is needed. The check takes a few seconds.",
+		    "This member has just started, and checks that no newer leader exists.");
+	else if (status->cannot_save)
+		add(list, CONDITION_CANNOT_SAVE,
+		    "Free space in the data directory, or fix the error. The member retries every"
+		    " 10 s.",
+		    NOT_SERVING "%s.", status->problem);
+	else if (!list->view->has_space && (is_connected || !status->facts.level))
+		add(list, CONDITION_NO_SPACE,
+		    "Free space on the disk. The member then rejoins automatically.",
+		    NOT_SERVING "its disk is almost full.");
+	else if (list->view->is_defragmenting && is_connected)
+		add(list, CONDITION_DEFRAGMENTING,
+		    "No action is needed. The member rejoins when it has finished.",
+		    NOT_SERVING "it is defragmenting its database.");
+	else if (is_connected)
+		add_waiting_connected(list);
+	else
+		add_waiting_disconnected(list);
+}
+
+/* --- a leader without a follower -------------------------------------------------------------- */
+
+static void add_alone(const struct listing *list)
+{
+	const struct pair_word *peer = &list->status->other;
+
+	if (peer->number && peer->alone && peer->role == PAIR_ALONE)
+		add(list, CONDITION_SPLIT_BRAIN,
+		    "The merge is automatic. If it does not end, read the logs of both members.",
+		    "Split brain: both members lead. They have reconnected and are merging.");
+	else if (!peer->number)
+		add(list, CONDITION_DEGRADED,
+		    "Start the other member, or repair the network between the members. If that"
+		    " member is lost for good, run `kedge pair replace`.",
+		    DEGRADED "the other member is disconnected.%s", list->link_error);
+	else if (peer->role == PAIR_WAITS)
+		add(list, CONDITION_DEGRADED,
+		    "Run `kedge pair status` on the other member to see why it waits.",
+		    DEGRADED "the other member is connected, but is not replicating.");
+	else
+		add(list, CONDITION_DEGRADED, IF_IT_LASTS,
+		    DEGRADED "the other member is catching up.");
+	if (list->status->facts.unsure && !peer->number)
+		add(list, CONDITION_LEADING_WITHOUT_QUORUM,
+		    "Reconnect the members, so that their writes are merged. If the other member is"
+		    " lost for good, run `kedge pair replace`.",
+		    "This member leads without quorum. If the other member is also leading, the"
+		    " pair has a split brain.");
+}
+
+static void add_role(const struct listing *list)
+{
+	switch (list->status->role) {
+	case PAIR_WAITS:
+		add_waiting(list);
+		break;
+	case PAIR_ALONE:
+		add_alone(list);
+		break;
+	case PAIR_JOINS:
+		add(list, CONDITION_CATCHING_UP, IF_IT_LASTS,
+		    NOT_SERVING "it is catching up with the leader, and cannot take over yet.");
+		break;
+	case PAIR_RESTS:
+		add(list, CONDITION_SWITCHOVER, IF_IT_LASTS,
+		    "A switchover is in progress: this member is handing over the leadership.");
+		break;
+	case PAIR_LEADS:
+	case PAIR_FOLLOWS:
+		break;
+	}
+}
+
+/* --- the witness and the settings ------------------------------------------------------------- */
+
+static void add_witness(const struct listing *list)
+{
+	const struct pair_status *status = list->status;
+
+	if (!status->witness[0])
+		return;
+	if (status->witness_problem[0])
+		add(list, CONDITION_WITNESS_UNAVAILABLE,
+		    "Start the witness, or repair the network to it. To use another witness, run"
+		    " `kedge pair set --witness HOST:PORT`.",
+		    "The witness is unavailable, so automatic failover may be impossible: %s.",
+		    status->witness_problem);
+	else if (status->role == PAIR_LEADS && status->witness_epoch > status->facts.turn)
+		add(list, CONDITION_WITNESS_AHEAD,
+		    "Shut down any copy of a member. Upgrade both members to the same release, or"
+		    " run `kedge pair switchover` to start a new epoch.",
+		    "The witness would refuse a failover: it knows epoch %" PRIu64
+		    ", and the pair is at epoch %" PRIu64 ".",
+		    status->witness_epoch, status->facts.turn);
+}
+
+static void add_mismatches(const struct listing *list)
+{
+	for (size_t i = 0; i < list->view->mismatch_count; i++) {
+		const struct setting_mismatch *setting = &list->view->mismatches[i];
+
+		add(list, CONDITION_SETTING_MISMATCH,
+		    "Configure the same value on both members. Then run `systemctl restart kedge`"
+		    " on the member that you changed.",
+		    "The setting `%s` is \"%s\" on this member and \"%s\" on the other, so behavior"
+		    " changes at a failover.",
+		    setting->name, setting->here, setting->there);
+	}
+}
+
+/* --- incidents and kept files ----------------------------------------------------------------- */
+
+enum { OWN = 1, PEER = 2 };
+
+static const struct incident_text {
+	enum pair_incident incident;
+	unsigned reporters; /* the text applies if one of these members has the incident */
+	enum condition_id id;
+	const char *cause;
+	const char *remedy;
+} incident_texts[] = {
+	{INCIDENT_DATA_KEPT, PEER, CONDITION_DIVERGED,
+	 "The histories of the members diverged. Acknowledged writes that the pair does not serve"
+	 " were saved to a file on the other member.",
+	 "Run `kedge pair status` on the other member to find the file, and recover the writes"
+	 " that you need." THEN_ACKNOWLEDGE},
+	{INCIDENT_ROLLED_BACK, OWN, CONDITION_ROLLED_BACK,
+	 "This member's database was lost, or rolled back to an older state.",
+	 "Find out why, and check that the data is complete." THEN_ACKNOWLEDGE},
+	{INCIDENT_ROLLED_BACK, PEER, CONDITION_ROLLED_BACK,
+	 "The other member's database was lost, or rolled back to an older state.",
+	 "Find out why, and check that the data is complete." THEN_ACKNOWLEDGE},
+	{INCIDENT_PEER_RESTORED, OWN, CONDITION_RESTORED,
+	 "The other member was restored from an older image, or replaced by a clone.",
+	 "Check that this was intended, and that only one copy of it runs." THEN_ACKNOWLEDGE},
+	{INCIDENT_PEER_RESTORED, PEER, CONDITION_RESTORED,
+	 "This member was restored from an older image, or replaced by a clone.",
+	 "Check that this was intended, and that only one copy of it runs." THEN_ACKNOWLEDGE},
+	{INCIDENT_CLONE, OWN | PEER, CONDITION_CLONE,
+	 "Two machines connected as the same member: a disk was cloned, or a join token was used"
+	 " twice.",
+	 "Shut down the extra machine." THEN_ACKNOWLEDGE},
+	{INCIDENT_VOTE_USED, OWN | PEER, CONDITION_VOTE_USED,
+	 "The witness knew an epoch that neither member held: a clone got its vote, or both members"
+	 " were restored. Failover works again.",
+	 "Shut down any clone, and check whether clients wrote to it." THEN_ACKNOWLEDGE},
+	{INCIDENT_WITNESS_RESTORED, OWN | PEER, CONDITION_WITNESS_RESTORED,
+	 "The witness was rolled back to an older state, so it could have voted for a member that"
+	 " was behind.",
+	 "Check that both members are in sync." THEN_ACKNOWLEDGE},
+};
+
+static void add_incidents(const struct listing *list)
+{
+	for (size_t i = 0; i < sizeof(incident_texts) / sizeof(*incident_texts); i++) {
+		const struct incident_text *text = &incident_texts[i];
+
+		if ((text->reporters & OWN && list->status->incidents & text->incident) ||
+		    (text->reporters & PEER && list->status->peer_incidents & text->incident))
+			add(list, text->id, text->remedy, "%s", text->cause);
+	}
+}
+
+static void name_files(const struct pair_view *view, enum kept_kind kind, char *text, size_t bytes)
+{
+	size_t count = view->kept[kind].count;
+
+	if (!count)
+		snprintf(text, bytes, "a file that is no longer in the data directory");
+	else if (count == 1)
+		snprintf(text, bytes, "`%s`", view->kept[kind].last_path);
+	else
+		snprintf(text, bytes, "`%s` and %zu more (see `kedge pair status`)",
+			 view->kept[kind].last_path, count - 1);
+}
+
+static void add_kept_files(const struct listing *list)
+{
+	char files[KEPT_PATH_BYTES + 80];
+
+	name_files(list->view, KEPT_DIVERGED, files, sizeof(files));
+	if (list->status->incidents & INCIDENT_DATA_KEPT)
+		add(list, CONDITION_DIVERGED,
+		    READ_KEPT_FILE " Copy the keys that you need to the pair." THEN_ACKNOWLEDGE,
+		    "The histories of the members diverged. Acknowledged writes that the pair does"
+		    " not serve were saved to %s.",
+		    files);
+	else if (list->view->kept[KEPT_DIVERGED].count)
+		add(list, CONDITION_DIVERGED_FILE,
+		    "Move or delete the file when you no longer need it.",
+		    "Writes from an earlier divergence are kept in %s.", files);
+	name_files(list->view, KEPT_UNCONFIRMED, files, sizeof(files));
+	if (list->view->kept[KEPT_UNCONFIRMED].count)
+		add(list, CONDITION_UNCONFIRMED_FILE,
+		    "This is normal after both members lost power. Delete the file, unless a member"
+		    " was restored from an image.",
+		    "A last write that was probably never acknowledged is kept in %s.", files);
+}
+
+/* --- all -------------------------------------------------------------------------------------- */
+
+void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *context)
+{
+	const struct pair_status *status = &view->status;
+	struct listing list = {view, status, fn, context, ""};
+
+	if (status->line.problem[0])
+		snprintf(list.link_error, sizeof(list.link_error), " Last connection error: %s.",
+			 status->line.problem);
+	add_role(&list);
+	if (status->problem[0] && !status->cannot_save)
+		add(&list, CONDITION_FAULT,
+		    "Follow the advice in this message. `journalctl -u kedge` has the details.",
+		    "The pair has a fault: %s.", status->problem);
+	add_witness(&list);
+	add_mismatches(&list);
+	add_incidents(&list);
+	add_kept_files(&list);
+}
+
+void pair_promotion_risk(const struct pair_status *status, char ret_text[CONDITION_TEXT_BYTES])
+{
+	const char *evidence =
+		status->facts.stale ? "This member's database was lost or rolled back."
+		: witness_knows_it_is_behind(status)
+			? "The witness knows that the other member led without this member."
+		: status->is_behind ? "The other member may have led without this member."
+				    : "This member is not known to be behind, but it cannot rule"
+				      " out that the other member led without it.";
+
+	snprintf(ret_text, CONDITION_TEXT_BYTES,
+		 "%s This member has revision %" PRId64 ". Any acknowledged write that only the"
+		 " other member has is not served after a promotion. Such writes are merged or"
+		 " saved to a file if that member returns with its disk, and are lost otherwise. If"
+		 " the other member is still serving, the pair has a split brain until the members"
+		 " reconnect.",
+		 evidence, status->stream.head);
+}

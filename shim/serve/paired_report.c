@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/serve/paired_report.h"
+
+#include "shim/admin/trouble.h"
+#include "shim/base/clock.h"
+#include "shim/serve/paired.h"
+#include "shim/serve/paired_conditions.h"
+#include "shim/store/twin.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct role_words {
+	const char *name;
+	const char *released;	      /* JSON `role` and `other` of `kedge pair status` */
+	const char *released_summary; /* JSON `pair` of `kedge status` */
+} roles[] = {
+	[PAIR_WAITS] = {"not serving", "waits", "waits for the other box"},
+	[PAIR_ALONE] = {"leader (degraded)", "leads alone", "leads the pair alone"},
+	[PAIR_LEADS] = {"leader", "leads", "leads the pair"},
+	[PAIR_RESTS] = {"handing over", "hands over", "hands over to the other box"},
+	[PAIR_FOLLOWS] = {"follower", "follows", "follows the other box"},
+	[PAIR_JOINS] = {"catching up", "catches up", "catches up with the other box"},
+};
+
+const char *paired_role_name(enum pair_role role)
+{
+	return roles[role].name;
+}
+
+static const char *member_name(const struct pair_status *status)
+{
+	return status->box ? "second" : "first";
+}
+
+static const char *peer_role_name(const struct pair_status *status)
+{
+	return status->other.number ? roles[status->other.role].name : "disconnected";
+}
+
+static bool serves(const struct pair_status *status)
+{
+	return status->role != PAIR_WAITS && status->role != PAIR_JOINS;
+}
+
+static bool is_in_sync(const struct pair_status *status)
+{
+	return status->role == PAIR_LEADS || status->role == PAIR_RESTS ||
+	       status->role == PAIR_FOLLOWS;
+}
+
+static const char *replication_state(const struct pair_status *status)
+{
+	if (is_in_sync(status))
+		return "in sync";
+	if (!status->other.number)
+		return "disconnected";
+	return status->role == PAIR_JOINS || status->other.role == PAIR_JOINS ? "catching up"
+									      : "not in sync";
+}
+
+static const char *witness_state(const struct pair_status *status)
+{
+	if (!status->witness[0])
+		return "none";
+	if (status->witness_problem[0])
+		return "unavailable";
+	return status->witness_ms ? "available" : "not contacted yet";
+}
+
+static long long witness_age_s(const struct pair_status *status)
+{
+	return (clock_now_ns(&clock_system) / NS_PER_MS - status->witness_ms) / MS_PER_SECOND;
+}
+
+/* --- conditions and kept files ---------------------------------------------------------------- */
+
+static void view_init(struct pair_view *view, const struct program *program,
+		      const struct pair_status *status)
+{
+	*view = (struct pair_view){.status = *status,
+				   .has_space = store_has_room(program->store),
+				   .is_defragmenting = store_is_defragmenting(program->store)};
+	view->mismatch_count = paired_mismatches(program, view->mismatches);
+}
+
+struct reporting {
+	struct pair_view view;
+	struct out *out;
+	bool needs_operator;
+};
+
+static void put_kept_file(void *context, const struct kept_file *file)
+{
+	struct reporting *report = context;
+
+	report->view.kept[file->kind].count++;
+	snprintf(report->view.kept[file->kind].last_path, KEPT_PATH_BYTES, "%s", file->path);
+	out_begin(report->out, NULL);
+	out_bytes(report->out, "path", bytes_of_string(file->path));
+	out_format(report->out, "kind", file->kind == KEPT_DIVERGED ? "diverged" : "unconfirmed");
+	out_number(report->out, "bytes", file->bytes);
+	out_time(report->out, "saved", file->saved_ms);
+	out_end(report->out);
+}
+
+static void put_condition(void *context, const struct pair_condition *condition)
+{
+	const struct condition_kind *kind = &condition_kinds[condition->id];
+	struct reporting *report = context;
+
+	report->needs_operator |= strcmp(kind->severity, "info") != 0;
+	out_begin(report->out, NULL);
+	out_format(report->out, "condition", "%s", kind->name);
+	out_format(report->out, "alert", "%s", kind->alert);
+	out_format(report->out, "severity", "%s", kind->severity);
+	out_bytes(report->out, "says", bytes_of_string(condition->cause));
+	out_bytes(report->out, "do", bytes_of_string(condition->remedy));
+	out_end(report->out);
+}
+
+static const char *text_of(const json_t *object, const char *name)
+{
+	return json_string_value(json_object_get(object, name));
+}
+
+/* Text shows each condition as `kedge status` shows a problem, and omits empty lists. */
+static void conditions_to_text(struct out *out, json_t *answer)
+{
+	json_t *conditions = json_incref(json_object_get(answer, "conditions")), *condition;
+	size_t i;
+
+	json_object_del(answer, "conditions");
+	if (!json_array_size(json_object_get(answer, "kept-files")))
+		json_object_del(answer, "kept-files");
+	if (json_array_size(conditions)) {
+		out_begin_list(out, "problems");
+		json_array_foreach(conditions, i, condition)
+		{
+			out_begin(out, NULL);
+			out_format(out, "text", "%s: %s\n%s", text_of(condition, "severity"),
+				   text_of(condition, "says"), text_of(condition, "do"));
+			out_end(out);
+		}
+		out_end(out);
+	}
+	json_decref(conditions);
+}
+
+static void put_conditions(const struct program *program, const struct pair_status *status,
+			   enum out_form form, struct out *out)
+{
+	struct reporting report = {.out = out};
+	json_t *answer = out->open[out->depth - 1];
+	const json_t *first;
+
+	view_init(&report.view, program, status);
+	out_begin_list(out, "kept-files");
+	kept_files_list(program->config.data_dir, put_kept_file, &report);
+	out_end(out);
+	out_begin_list(out, "conditions");
+	pair_conditions(&report.view, put_condition, &report);
+	out_end(out);
+	if (out->err)
+		return;
+	first = json_array_get(json_object_get(answer, "conditions"), 0);
+	if (form == OUT_JSON && status->role == PAIR_WAITS)
+		out_format(out, "because", "%s %s", text_of(first, "says"), text_of(first, "do"));
+	trouble_sort(json_object_get(answer, "conditions"));
+	if (form == OUT_TEXT)
+		conditions_to_text(out, answer);
+	out_truth(out, "needs-operator", report.needs_operator);
+}
+
+/* --- fields ----------------------------------------------------------------------------------- */
+
+static void put_released_witness(struct out *out, const struct pair_status *status)
+{
+	if (!status->witness[0])
+		out_format(out, "witness", "the first box");
+	else if (status->witness_problem[0])
+		out_bytes(out, "witness", bytes_of_string(status->witness_problem));
+	else if (status->witness_ms)
+		out_format(out, "witness", "%s answered %lld s ago", status->witness,
+			   witness_age_s(status));
+	else
+		out_format(out, "witness", "%s was not asked yet", status->witness);
+}
+
+/* Scripts depend on these names and values, which release 0.3.0 introduced. */
+static void put_released_fields(struct out *out, const struct pair_status *status)
+{
+	out_format(out, "box", "%s", member_name(status));
+	out_format(out, "role", "%s", roles[status->role].released);
+	out_truth(out, "serves", serves(status));
+	out_format(out, "other", "%s",
+		   status->other.number	  ? roles[status->other.role].released
+		   : status->line.session ? "is here"
+					  : "silent");
+	if (status->line.session) {
+		out_bytes(out, "other-address", bytes_of_string(status->line.address));
+		out_number(out, "paths", status->line.connections);
+		out_number(out, "round-trip-us", status->line.round_trip_us);
+	} else if (status->line.problem[0]) {
+		out_bytes(out, "connection", bytes_of_string(status->line.problem));
+	}
+	out_number(out, "turn", (int64_t)status->facts.turn);
+	put_released_witness(out, status);
+	if (status->problem[0])
+		out_bytes(out, "problem", bytes_of_string(status->problem));
+}
+
+static void put_json_fields(struct out *out, const struct pair_status *status)
+{
+	const struct stream_state *stream = &status->stream;
+
+	put_released_fields(out, status);
+	out_format(out, "member", "%s", member_name(status));
+	out_format(out, "state", "%s", roles[status->role].name);
+	out_format(out, "peer-state", "%s", peer_role_name(status));
+	out_truth(out, "behind", status->is_behind);
+	out_format(out, "witness-state", "%s", witness_state(status));
+	if (status->witness[0])
+		out_bytes(out, "witness-address", bytes_of_string(status->witness));
+	if (status->witness_epoch)
+		out_number(out, "witness-epoch", (int64_t)status->witness_epoch);
+	if (status->role == PAIR_LEADS && stream->other >= 0)
+		out_number(out, "lag-revisions",
+			   stream->head > stream->other ? stream->head - stream->other : 0);
+}
+
+static void put_text_fields(struct out *out, const struct pair_status *status)
+{
+	out_format(out, "member", "%s", member_name(status));
+	out_format(out, "role", "%s", roles[status->role].name);
+	out_format(out, "other-member", "%s", peer_role_name(status));
+	if (status->line.session)
+		out_format(out, "link", "%s (connections: %u, round trip: %.1f ms)",
+			   status->line.address, status->line.connections,
+			   (double)status->line.round_trip_us / 1000);
+	if (!status->witness[0])
+		out_format(out, "witness", "none (only the first member takes over automatically)");
+	else if (status->witness_ms && !status->witness_problem[0])
+		out_format(out, "witness", "%s, answered %lld s ago", status->witness,
+			   witness_age_s(status));
+	else
+		out_format(out, "witness", "%s, %s", status->witness, witness_state(status));
+}
+
+void paired_report(const struct program *program, const struct pair_status *status,
+		   enum out_form form, struct out *out)
+{
+	if (form == OUT_JSON)
+		put_json_fields(out, status);
+	else
+		put_text_fields(out, status);
+	out_format(out, "replication", "%s", replication_state(status));
+	out_number(out, "revision", status->stream.head);
+	if (status->stream.copied_rows)
+		out_number(out, "copied-rows", status->stream.copied_rows);
+	out_number(out, "epoch", (int64_t)status->facts.turn);
+	out_format(out, "policy", "%s", status->is_available ? "available" : "safe");
+	if (status->event[0]) {
+		out_format(out, "last-event", "%s", status->event);
+		out_time(out, "last-event-at", status->event_ms);
+	}
+	put_conditions(program, status, form, out);
+}
+
+void paired_report_summary(const struct program *program, enum out_form form, struct out *out)
+{
+	struct pair_status status;
+
+	pair_peek(program->pair, &status);
+	if (form == OUT_TEXT) {
+		out_format(out, "pair", "%s; other member: %s%s", roles[status.role].name,
+			   peer_role_name(&status), is_in_sync(&status) ? "; in sync" : "");
+		return;
+	}
+	out_format(out, "pair", "%s", roles[pair_role(program->pair)].released_summary);
+	out_begin(out, "pair-status");
+	paired_report(program, &status, form, out);
+	out_end(out);
+}
+
+/* --- metrics ---------------------------------------------------------------------------------- */
+
+static void mark_condition(void *context, const struct pair_condition *condition)
+{
+	bool *holds = context;
+
+	holds[condition->id] = true;
+}
+
+bool paired_report_metrics(const struct program *program, const struct pair_status *status,
+			   struct buffer *out)
+{
+	bool holds[CONDITION_COUNT] = {0};
+	struct pair_view view;
+	bool ok = buffer_append_format(
+		out, "# HELP kedge_pair_condition Whether the condition holds; `kedge pair status`"
+		     " explains it.\n# TYPE kedge_pair_condition gauge\n");
+
+	view_init(&view, program, status);
+	pair_conditions(&view, mark_condition, holds);
+	for (int id = 0; ok && id < CONDITION_DIVERGED_FILE; id++)
+		ok = buffer_append_format(out, "kedge_pair_condition{condition=\"%s\"} %d\n",
+					  condition_kinds[id].name, holds[id]);
+	return ok;
+}
