@@ -108,6 +108,11 @@ def site():
 		panel("Sync: lag", "s", [(f"kedge_sync_lag_seconds{ONE}", "{{site}}")], 12, limits=[("red", 300)]),
 		panel("Sync: network traffic", "Bps", [(f"rate(kedge_sync_wire_sent_bytes_total{ONE}[5m])", "sent"),
 			(f"rate(kedge_sync_wire_received_bytes_total{ONE}[5m])", "received")], 12),
+		panel("HA pair: conditions", "none", [(f"kedge_pair_condition{ONE} == 1", "{{condition}}")], 12,
+			about="Empty for a healthy pair and for a single server. `kedge pair status` explains each condition."),
+		panel("HA pair: wait for the follower", "s", [
+			(f"rate(kedge_pair_settle_seconds_sum{ONE}[5m]) / (rate(kedge_pair_settle_seconds_count{ONE}[5m]) > 0)", "per commit")],
+			12, limits=[("red", 0.1)]),
 	])
 
 

@@ -134,6 +134,13 @@ groups:
           summary: "the hubs' etcd is full and refuses writes"
           description: "Changes stay queued at the sites, and the API servers of all twins cannot write."
           runbook_url: "docs/alerts.md#kedgehubetcdfull"
+      - alert: KedgeHubEtcdRestored
+        expr: max by (job) (kedge_hub_etcd_restored) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the hubs' etcd was restored from a snapshot"
+          description: "Sites that were removed after the snapshot may be admitted again. Check `kedge site list`, repeat those removals, then run `kedge site confirm-restore`."
+          runbook_url: "docs/alerts.md#kedgehubetcdrestored"
       - alert: KedgeHubEtcdAlmostFull
         expr: max by (job) (kedge_hub_etcd_database_bytes / (kedge_hub_etcd_quota_bytes > 0)) > 0.8
         for: 10m

@@ -91,3 +91,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="KedgeHubEtcdFull"}', value: 1}
           - {labels: '{alertname="KedgeHubEtcdAlmostFull"}', value: 1}
+
+  - name: a restore of the etcd, until it is confirmed
+    interval: 1m
+    input_series:
+      - {series: 'kedge_hub_etcd_restored{job="kedge",instance="a"}', values: '0x10 1x10 0x10'}
+      - {series: 'kedge_hub_etcd_restored{job="kedge",instance="b"}', values: '0x11 1x9 0x10'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="KedgeHubEtcdRestored"}', value: 1}]
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: []

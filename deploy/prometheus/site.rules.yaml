@@ -171,6 +171,22 @@ groups:
           summary: "kedge on {{ $labels.instance }} and {{ $labels.site }} received the same writes, but their state hashes differed"
           description: "One of them lost or changed data outside of sync. The data that differed was resynchronized."
           runbook_url: "docs/alerts.md#kedgesitesdiffer"
+      - alert: KedgeSyncStalled
+        expr: kedge_sync_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Replication of site {{ $labels.site }} is stalled on {{ $labels.instance }}"
+          description: "The peer is connected, but changes are not being stored. `kedge status` gives the cause and the remedy."
+          runbook_url: "docs/alerts.md#kedgesyncstalled"
+      - alert: KedgeObjectTooLargeForEtcd
+        expr: kedge_sync_too_large_for_etcd > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Objects of site {{ $labels.site }} are too large for the etcd of hub {{ $labels.instance }}"
+          description: "They were set aside, and all other objects replicate. `kedge pending list` names them."
+          runbook_url: "docs/alerts.md#kedgeobjecttoolargeforetcd"
       - alert: KedgeKeyTooLarge
         expr: kedge_sync_too_large == 1
         for: 10m
@@ -221,3 +237,68 @@ groups:
           summary: "HA pair member {{ $labels.instance }} cannot reach the witness"
           description: "Service is not affected yet, but automatic failover may be impossible if a member fails."
           runbook_url: "docs/alerts.md#kedgepairwitnesssilent"
+      - alert: KedgePairSplitBrain
+        expr: kedge_pair_condition{condition="split-brain"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "HA pair member {{ $labels.instance }} and its peer both lead, and their merge does not end"
+          description: "Clients of the two members see different data. Read the logs of both members."
+          runbook_url: "docs/alerts.md#kedgepairsplitbrain"
+      - alert: KedgePairDiverged
+        expr: kedge_pair_condition{condition="diverged"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the HA pair of {{ $labels.instance }} has acknowledged writes that are only in a kept file"
+          description: "Run `kedge pair status` to find the file. Recover the writes that you need, then run `kedge pair acknowledge`."
+          runbook_url: "docs/alerts.md#kedgepairdiverged"
+      - alert: KedgePairIncident
+        expr: kedge_pair_condition{condition=~"rolled-back|restored|clone|vote-used|witness-restored"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "HA pair member {{ $labels.instance }} reports an incident: {{ $labels.condition }}"
+          description: "A member or the witness was restored or cloned. Run `kedge pair status`, check the cause, then run `kedge pair acknowledge`."
+          runbook_url: "docs/alerts.md#kedgepairincident"
+      - alert: KedgePairFault
+        expr: kedge_pair_condition{condition="fault"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "HA pair member {{ $labels.instance }} has a fault that needs an operator"
+          description: "Run `kedge pair status` to see the cause and the remedy."
+          runbook_url: "docs/alerts.md#kedgepairfault"
+      - alert: KedgePairFailoverBlocked
+        expr: kedge_pair_condition{condition="witness-ahead"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the witness would refuse a failover of the HA pair of {{ $labels.instance }}"
+          description: "The witness knows a later epoch than the pair. Run `kedge pair status` to see the remedy."
+          runbook_url: "docs/alerts.md#kedgepairfailoverblocked"
+      - alert: KedgePairSettingMismatch
+        expr: kedge_pair_setting_mismatch == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "HA pair member {{ $labels.instance }} and its peer have different values for {{ $labels.setting }}"
+          description: "Behavior changes at a failover. `kedge pair status` shows both values."
+          runbook_url: "docs/alerts.md#kedgepairsettingmismatch"
+
+  - name: kedge-witness
+    rules:
+      - alert: KedgeWitnessUnhealthy
+        expr: kedge_witness_healthy == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "witness {{ $labels.instance }} cannot record votes"
+          description: "Its pairs cannot fail over. /health on its metrics port gives the reason."
+          runbook_url: "docs/alerts.md#kedgewitnessunhealthy"
+      - alert: KedgeWitnessFull
+        expr: kedge_witness_pairs >= kedge_witness_pairs_limit
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "witness {{ $labels.instance }} has reached its limit of {{ $value }} pairs"
+          description: "New pairs may be refused. Require a token with --token-file, or add a witness."
+          runbook_url: "docs/alerts.md#kedgewitnessfull"

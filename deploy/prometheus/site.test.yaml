@@ -201,3 +201,66 @@ tests:
           - {labels: '{alertname="KedgePairUnsure",instance="b"}', value: 1}
           - {labels: '{alertname="KedgePairSlow",instance="b"}', value: 1}
           - {labels: '{alertname="KedgePairWitnessSilent",instance="b"}', value: 1}
+
+  - name: stalled replication and objects that are too large for etcd
+    interval: 1m
+    input_series:
+      - {series: 'kedge_sync_stalled{job="kedge",instance="hub",site="rome"}', values: '0x10 1x10 0x20'}
+      - {series: 'kedge_sync_too_large_for_etcd{job="kedge",instance="hub",site="oslo"}', values: '0x10 2x10 0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, site) (ALERTS{alertstate="firing",site!=""})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count by (alertname, site) (ALERTS{alertstate="firing",site!=""})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KedgeSyncStalled",site="rome"}', value: 1}
+          - {labels: '{alertname="KedgeObjectTooLargeForEtcd",site="oslo"}', value: 1}
+      - expr: 'count by (alertname, site) (ALERTS{alertstate="firing",site!=""})'
+        eval_time: 30m
+        exp_samples: []
+
+  - name: conditions of a pair, and the witness
+    interval: 1m
+    input_series:
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="split-brain"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="diverged"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="fault"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="witness-ahead"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="rolled-back"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="restored"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="clone"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="vote-used"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="witness-restored"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="brief",condition="split-brain"}', values: '0x9 1x2 0x98'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="brief",condition="witness-ahead"}', values: '0x9 1x2 0x98'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="starting"}', values: '1x110'}
+      - {series: 'kedge_pair_setting_mismatch{job="kedge",instance="a",setting="max-txn-ops"}', values: '0x9 1x80 0x20'}
+      - {series: 'kedge_witness_healthy{job="kedge",instance="w"}', values: '1x9 0x80 1x20'}
+      - {series: 'kedge_witness_pairs{job="kedge",instance="w"}', values: '999x9 1000x80 999x20'}
+      - {series: 'kedge_witness_pairs_limit{job="kedge",instance="w"}', values: '1000x110'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="KedgePairDiverged"}', value: 1}
+          - {labels: '{alertname="KedgePairIncident"}', value: 5}
+          - {labels: '{alertname="KedgePairFault"}', value: 1}
+          - {labels: '{alertname="KedgeWitnessUnhealthy"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="KedgePairDiverged"}', value: 1}
+          - {labels: '{alertname="KedgePairIncident"}', value: 5}
+          - {labels: '{alertname="KedgePairFault"}', value: 1}
+          - {labels: '{alertname="KedgePairSplitBrain"}', value: 1}
+          - {labels: '{alertname="KedgePairFailoverBlocked"}', value: 1}
+          - {labels: '{alertname="KedgePairSettingMismatch"}', value: 1}
+          - {labels: '{alertname="KedgeWitnessUnhealthy"}', value: 1}
+          - {labels: '{alertname="KedgeWitnessFull"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 100m
+        exp_samples: []
