@@ -27,7 +27,7 @@ kill_box() { # and the shell says nothing of it
 	{ kill -9 "${boxes[$1]}" && wait "${boxes[$1]}"; } 2>/dev/null
 }
 is() { # NAME ROLE
-	pair status --data-dir "$1" && grep -qE "^role: *$2\$" out
+	pair status --data-dir "$1" --output json && grep -qE "\"role\": *\"$2\"" out
 }
 put_apart() { grpc etcdserverpb.KV/Put "0a0163120164" | grep . >/dev/null; } # c=d
 has_apart() { grpc etcdserverpb.KV/Range "0a0163" | grep 2a0164 >/dev/null; }

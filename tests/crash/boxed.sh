@@ -23,7 +23,7 @@ if [ $((RANDOM % 4)) -gt 0 ]; then
 	(
 		for _ in {1..100}; do
 			sleep 0.0$((RANDOM % 9 + 1))
-			"$kedge" pair status --data-dir "$dir.a" 2>/dev/null | grep -E 'role: *follows' >/dev/null &&
+			"$kedge" pair status --data-dir "$dir.a" --output json 2>/dev/null | grep -E '"role": *"follows"' >/dev/null &&
 				"$kedge" pair switch --data-dir "$dir.a" && break
 		done
 	) >/dev/null 2>&1 &

@@ -27,7 +27,7 @@ start() { # NAME PROGRAM [FLAG...]
 		--advertise-client-urls "${urls[$name]}" >"$data/$name.log" 2>&1 &
 	echo $! >"$data/$name.pid"
 }
-follows() { "$kedge" pair status --data-dir "$data/second" 2>&1 | grep '^role: *follows' >/dev/null; }
+follows() { "$kedge" pair status --data-dir "$data/second" --output json 2>&1 | grep '"role": *"follows"' >/dev/null; }
 
 peer_url=http://127.0.0.1:$(free_port)
 start etcd "$bin/etcd" --listen-peer-urls "$peer_url" --initial-advertise-peer-urls "$peer_url" \

@@ -212,7 +212,7 @@ for member in a b; do
 	background "$member.log"
 done
 clients=()
-follows() { "$kedge" pair status --data-dir b | grep -E '^role: *follows$' >/dev/null; }
+follows() { "$kedge" pair status --data-dir b --output json | grep -E '"role": *"follows"' >/dev/null; }
 ok "the pair is formed" until_true 30 follows
 scenarios "a follower" a.trail b.log
 count_end

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""look.py URL [FOLDER]: the status page in headless Chromium, on a phone and on a desk, in light and dark; with a
-folder, pictures of it. Fails when something is wider than the screen, the browser complains, the page does not renew
+"""look.py URL [FOLDER [PREFIX]]: the status page in headless Chromium, on a phone and on a desk, in light and dark; with a
+folder, pictures of it. Fails when the filter for sites does not work,
+something is wider than the screen, the browser complains, the page does not renew
 itself, or a part has no name for a screen reader."""
 import pathlib
 import sys
@@ -19,6 +20,23 @@ RENEWS = """(async () => {
 	await new Promise((done) => setTimeout(done, 11000));
 	return document.querySelector('main') !== before;
 })()"""
+# The rows that match "discon", right after typing and after the page has reloaded itself.
+FILTERED = """(async () => {
+	const input = document.getElementById('filter');
+	const shown = () => [...document.querySelectorAll('#sites tbody tr')].filter((row) => row.offsetHeight).length;
+	input.value = 'DISCON';
+	input.dispatchEvent(new Event('input', {bubbles: true}));
+	const typed = shown();
+	await reload();
+	return [typed, shown(), document.getElementById('filter').value];
+})()"""
+# The banner before and after a reload that fails.
+STALE = """(async () => {
+	const shown = () => document.getElementById('stale').offsetHeight > 0, before = shown();
+	window.fetch = () => Promise.reject(new Error());
+	await reload();
+	return [before, shown()];
+})()"""
 
 
 def look(page, name):
@@ -29,20 +47,28 @@ def look(page, name):
 	wrong += [f"{name}: without a name: {part}" for part in page.run(NAMELESS)]
 	if page.run("getComputedStyle(document.querySelector('.tiles')).display") != "grid":
 		wrong.append(f"{name}: its style is not in force")
+	if "`" in page.run("document.body.innerText"):
+		wrong.append(f"{name}: a command is not rendered as code")
 	return wrong
 
 
 def main():
 	wrong = []
+	prefix = sys.argv[3] if len(sys.argv) > 3 else "status"
 	with Browser() as browser:
 		for name, width, height, dark in SIZES:
 			page = browser.open(sys.argv[1], width, height, dark)
 			wrong += look(page, name)
 			if len(sys.argv) > 2:
 				page.run("document.querySelectorAll('details').forEach((one, i) => one.open = !i)")
-				page.picture(pathlib.Path(sys.argv[2]) / f"status-{name}.png")
+				page.picture(pathlib.Path(sys.argv[2]) / f"{prefix}-{name}.png")
+			if page.run("document.querySelectorAll('#sites tbody tr').length") >= 10:
+				if (found := page.run(FILTERED)) != [1, 1, "DISCON"]:
+					wrong.append(f"{name}: the filter does not show the one disconnected site: {found}")
 		if not page.run(RENEWS):
 			wrong.append("the page does not renew itself")
+		if page.run(STALE) != [False, True]:
+			wrong.append("the page does not say when it is out of date")
 	sys.exit("\n".join(wrong) or 0)
 
 

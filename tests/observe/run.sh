@@ -83,9 +83,16 @@ pair_page=http://127.0.0.1:$(free_port)
 kedge_start "$work/pair" --listen-admin-urls "$pair_page"
 check "a box of a pair says on its page what it does" soon is "$pair_page" '.pair == "leads the pair alone"'
 curl -s "$(endpoint_of "$work/pair")/metrics" >"$work/pair.metrics"
+witness_url=http://127.0.0.1:$(free_port)
+mkdir "$work/witness"
+"$kedge" witness --listen "127.0.0.1:$(free_port)" --data-dir "$work/witness/data" --listen-metrics-urls "$witness_url" 2>/dev/null &
+echo $! >"$work/witness/kedge.pid"
+disown
+soon curl -sf -m 10 -o "$work/witness.metrics" "$witness_url/metrics"
+kedge_stop "$work/witness"
 check "the hub exports the health of its site" grep -q '^kedge_site_disk_free_bytes{site="berlin"} [1-9]' "$work/hub.metrics"
 check "every name in rules and dashboards is exported, every runbook is there" \
-	python3 "$root/tests/observe/names.py" "$root" "$work/hub.metrics" "$work/site.metrics" "$work/pair.metrics"
+	python3 "$root/tests/observe/names.py" "$root" "$work/hub.metrics" "$work/site.metrics" "$work/pair.metrics" "$work/witness.metrics"
 check "the dashboards are what their program writes" python3 "$root/deploy/grafana/make.py" --check
 
 # The package would start a Prometheus here: its promtool is used from where it is unpacked.
@@ -115,6 +122,21 @@ else
 	skipped=$((skipped + 1))
 	say "skipped: promtool is not here, and its Debian package cannot be fetched"
 fi
+
+# --- many sites, one of them disconnected -----------------------------------------------------------------------
+site_invite zurich
+site_start zurich
+soon is "$hub_page" '.sites[] | select(.site == "zurich") | .status == "in sync"'
+kedge_kill "$work/zurich"
+for name in athens dublin lisbon madrid oslo paris rome vienna; do
+	"$kedge" site add "$name" --data-dir "$work/hub/data" --address "127.0.0.1:$(cat "$work/hub/sync.port")" >/dev/null 2>&1
+done
+check "a disconnected site keeps its released state" soon is "$hub_page" \
+	'."sites-count" == 10 and (.sites[] | select(.site == "zurich") | .status == "disconnected" and .state == "away")'
+curl -s -m 10 "$hub_page/" | sed 's/<tr>/\n/g' | grep '^<th scope=row>' >"$work/rows"
+check "it comes first on the page" says '>zurich<' head -n 1 "$work/rows"
+check "it shows no lag, while a connected site does" \
+	[ "$(grep revisions "$work/rows" | cut -d '>' -f 2)" = 'berlin<td' ]
 
 # --- in a browser -----------------------------------------------------------------------------------------------
 if python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import browser; sys.exit(not browser.program())' "$root/tests/observe"; then

@@ -46,7 +46,7 @@ again a
 kedge_start "$work/b"
 check "with another one it is a pair" soon is_pair a b
 check "... which is the site" soon is_linked a
-witness_knows() { "$kedge" pair status --data-dir "$work/$1/data" | grep -E 'witness: *hub answered'; }
+witness_knows() { "$kedge" pair status --data-dir "$work/$1/data" --output json | jq -e '."witness-state" == "available"'; }
 check "... whose hub is its witness" soon witness_knows b
 put "$work/b" $key/b 1
 check "what is written at one is at the hub" soon is_value "$work/hub" $twin/b 1

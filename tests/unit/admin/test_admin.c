@@ -38,6 +38,15 @@ static void test_texts_of_others_are_escaped(void **state)
 	expect_markup(&html, "");
 }
 
+static void test_commands_become_code(void **state)
+{
+	struct html html = {.buffer = BUFFER_INIT(4096)};
+
+	(void)state;
+	html_prose(&html, "<Run> `a <b>` or `c`, not `d");
+	expect_markup(&html, "&lt;Run&gt; <code>a &lt;b&gt;</code> or <code>c</code>, not `d");
+}
+
 static void test_figures_are_for_people(void **state)
 {
 	struct html html = {.buffer = BUFFER_INIT(4096)};
@@ -129,6 +138,24 @@ static void test_troubles_are_named_as_their_alerts(void **state)
 	EXPECT_WITH(backup_timestamp_seconds, NOW_S - 3 * DAY_S, "KedgeBackupTooOld ");
 }
 
+static void test_problems_are_sorted_by_severity_and_keep_their_order(void **state)
+{
+	static const char *const severities[] = {"info", "warning", "critical", "warning",
+						 "critical"};
+	static const int wanted[] = {2, 4, 1, 3, 0};
+	json_t *list = json_array();
+
+	(void)state;
+	for (int i = 0; i < 5; i++)
+		json_array_append_new(list,
+				      json_pack("{ss si}", "severity", severities[i], "n", i));
+	trouble_sort(list);
+	for (size_t i = 0; i < 5; i++)
+		assert_int_equal(json_integer_value(json_object_get(json_array_get(list, i), "n")),
+				 wanted[i]);
+	json_decref(list);
+}
+
 /* --- the slowest requests --------------------------------------------------------------------- */
 
 static const struct method put_method = {.service = "etcdserverpb.KV", .name = "Put"};
@@ -193,6 +220,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_texts_of_others_are_escaped),
+		cmocka_unit_test(test_commands_become_code),
+		cmocka_unit_test(test_problems_are_sorted_by_severity_and_keep_their_order),
 		cmocka_unit_test(test_figures_are_for_people),
 		cmocka_unit_test(test_a_gap_in_a_line_is_marked),
 		cmocka_unit_test(test_troubles_are_named_as_their_alerts),

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_pair_conditions.c - which conditions follow from the state of a pair. */
+#include "shim/serve/paired_conditions.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static struct pair_view view;
+static struct pair_status *const status = &view.status;
+static struct {
+	char names[512];
+	char texts[4 * CONDITION_TEXT_BYTES];
+	bool needs_operator;
+} found;
+
+static void collect(void *context, const struct pair_condition *condition)
+{
+	const struct condition_kind *kind = &condition_kinds[condition->id];
+	size_t names = strlen(found.names), texts = strlen(found.texts);
+
+	(void)context;
+	assert_true(condition->cause[0] && condition->remedy[0]);
+	snprintf(found.names + names, sizeof(found.names) - names, "%s%s", names ? " " : "",
+		 kind->name);
+	snprintf(found.texts + texts, sizeof(found.texts) - texts, "%s %s\n", condition->cause,
+		 condition->remedy);
+	found.needs_operator |= strcmp(kind->severity, "info") != 0;
+}
+
+static const char *conditions(void)
+{
+	memset(&found, 0, sizeof(found));
+	pair_conditions(&view, collect, NULL);
+	return found.names;
+}
+
+#define EXPECT(names) assert_string_equal(conditions(), names)
+#define EXPECT_TEXT(text) assert_non_null(strstr(found.texts, text))
+
+static int be_healthy_leader(void **state)
+{
+	(void)state;
+	view = (struct pair_view){.has_space = true};
+	*status = (struct pair_status){.witness = "10.0.0.9:2393",
+				       .role = PAIR_LEADS,
+				       .facts = {.turn = 3, .level = true},
+				       .other = {.number = 1, .turn = 3, .role = PAIR_FOLLOWS},
+				       .witness_ms = 1,
+				       .witness_epoch = 3};
+	return 0;
+}
+
+static void disconnect(enum pair_role role)
+{
+	status->role = role;
+	status->facts.alone = role == PAIR_ALONE;
+	status->other = (struct pair_word){0};
+}
+
+static void test_a_healthy_pair_has_no_condition(void **state)
+{
+	(void)state;
+	EXPECT("");
+	status->role = PAIR_FOLLOWS;
+	status->other.role = PAIR_LEADS;
+	EXPECT("");
+	status->witness[0] = 0;
+	EXPECT("");
+}
+
+static void test_a_leader_without_a_follower_is_degraded(void **state)
+{
+	(void)state;
+	disconnect(PAIR_ALONE);
+	strcpy(status->line.problem, "LINK-ERROR");
+	EXPECT("degraded");
+	EXPECT_TEXT("LINK-ERROR");
+	EXPECT_TEXT("`kedge pair replace`");
+	status->facts.unsure = true;
+	EXPECT("degraded leading-without-quorum");
+	status->other = (struct pair_word){.number = 1, .role = PAIR_ALONE, .alone = true};
+	EXPECT("split-brain");
+	status->other = (struct pair_word){.number = 1, .role = PAIR_JOINS};
+	EXPECT("degraded");
+	assert_null(strstr(found.texts, "`kedge pair replace`"));
+}
+
+static void test_the_check_after_a_start_needs_no_operator(void **state)
+{
+	(void)state;
+	disconnect(PAIR_WAITS);
+	status->facts.alone = true;
+	EXPECT("starting");
+	assert_false(found.needs_operator);
+}
+
+static void test_only_a_member_that_is_not_behind_is_advised_a_plain_promotion(void **state)
+{
+	(void)state;
+	disconnect(PAIR_WAITS);
+	EXPECT("no-quorum");
+	EXPECT_TEXT("`kedge pair promote`");
+	status->is_behind = true;
+	status->witness_epoch = 4;
+	EXPECT("behind");
+	EXPECT_TEXT("witness");
+	EXPECT_TEXT("--dry-run");
+	assert_null(strstr(found.texts, "`kedge pair promote`"));
+	status->witness_epoch = 3;
+	EXPECT("behind");
+	assert_null(strstr(found.texts, "witness"));
+	status->facts.apart = true;
+	EXPECT("unmerged");
+	status->facts.stale = true;
+	EXPECT("stale");
+	status->facts.turn = 0;
+	EXPECT("no-data");
+	assert_null(strstr(found.texts, "promote"));
+}
+
+static void test_a_full_disk_is_the_cause_only_if_the_member_stands_back(void **state)
+{
+	(void)state;
+	view.has_space = false;
+	status->role = PAIR_WAITS;
+	EXPECT("no-space");
+	status->cannot_save = true;
+	strcpy(status->problem, "SAVE-ERROR");
+	EXPECT("cannot-save");
+	EXPECT_TEXT("SAVE-ERROR");
+	status->cannot_save = false;
+	disconnect(PAIR_WAITS);
+	EXPECT("no-quorum fault");
+}
+
+static void test_connected_members_that_both_wait(void **state)
+{
+	(void)state;
+	status->role = status->other.role = PAIR_WAITS;
+	status->facts.level = false;
+	EXPECT("electing");
+	status->facts.stale = status->other.stale = true;
+	EXPECT("stale");
+	EXPECT_TEXT("`kedge pair promote --force`");
+	status->other.stale = false;
+	EXPECT("electing");
+	status->kin.own = SURPLUS_DATA;
+	EXPECT("stale");
+	status->facts.stale = false;
+	status->other.stale = true;
+	status->kin = (struct kinship){.other = SURPLUS_DATA};
+	EXPECT("behind");
+}
+
+static void test_the_witness_and_each_setting_are_reported(void **state)
+{
+	(void)state;
+	status->witness_epoch = 4;
+	EXPECT("witness-ahead");
+	strcpy(status->witness_problem, "WITNESS-ERROR");
+	view.mismatch_count = 2;
+	view.mismatches[0] = (struct setting_mismatch){"max-txn-ops", "64", "128"};
+	view.mismatches[1] = (struct setting_mismatch){"bcrypt-cost", "4", "10"};
+	EXPECT("witness-unavailable setting-mismatch setting-mismatch");
+	EXPECT_TEXT("WITNESS-ERROR");
+	EXPECT_TEXT("128");
+}
+
+static void test_each_incident_of_either_member_needs_an_acknowledgement(void **state)
+{
+	static const char *const names[] = {"diverged", "rolled-back", "restored",
+					    "clone",	"vote-used",   "witness-restored"};
+
+	(void)state;
+	for (unsigned i = 0; i < 2 * sizeof(names) / sizeof(*names); i++) {
+		status->incidents = i % 2 ? 0 : 1u << i / 2;
+		status->peer_incidents = i % 2 ? 1u << i / 2 : 0;
+		EXPECT(names[i / 2]);
+		EXPECT_TEXT("`kedge pair acknowledge`");
+		assert_true(found.needs_operator);
+	}
+}
+
+static void test_a_kept_file_without_an_incident_is_a_notice(void **state)
+{
+	(void)state;
+	view.kept[KEPT_DIVERGED].count = view.kept[KEPT_UNCONFIRMED].count = 1;
+	strcpy(view.kept[KEPT_DIVERGED].last_path, "/d/kedge.db.apart-1");
+	strcpy(view.kept[KEPT_UNCONFIRMED].last_path, "/d/kedge.db.unconfirmed-1");
+	EXPECT("diverged-file unconfirmed-file");
+	EXPECT_TEXT("/d/kedge.db.unconfirmed-1");
+	assert_false(found.needs_operator);
+	status->incidents = INCIDENT_DATA_KEPT;
+	EXPECT("diverged unconfirmed-file");
+	EXPECT_TEXT("/d/kedge.db.apart-1");
+}
+
+static void test_no_state_without_a_follower_goes_unexplained(void **state)
+{
+	static const enum pair_role roles[] = {PAIR_WAITS, PAIR_ALONE, PAIR_RESTS, PAIR_JOINS};
+
+	(void)state;
+	for (unsigned bits = 0; bits < 4u << 9; bits++) {
+		status->role = roles[bits >> 9];
+		status->facts = (struct pair_facts){.turn = bits & 1,
+						    .level = bits & 2,
+						    .alone = bits & 4,
+						    .unsure = bits & 8,
+						    .apart = bits & 16,
+						    .stale = bits & 32};
+		status->is_behind = bits & 64;
+		status->other.number = bits & 128;
+		view.has_space = bits & 256;
+		assert_true(conditions()[0]);
+		if (status->role != PAIR_RESTS &&
+		    !(status->role == PAIR_WAITS && status->facts.alone))
+			assert_true(found.needs_operator);
+	}
+}
+
+static void test_every_kind_but_a_notice_has_an_alert(void **state)
+{
+	(void)state;
+	for (int id = 0; id < CONDITION_COUNT; id++)
+		assert_int_equal(!strcmp(condition_kinds[id].severity, "info"),
+				 !condition_kinds[id].alert[0]);
+}
+
+#define TEST(fn) cmocka_unit_test_setup(fn, be_healthy_leader)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_a_healthy_pair_has_no_condition),
+		TEST(test_a_leader_without_a_follower_is_degraded),
+		TEST(test_the_check_after_a_start_needs_no_operator),
+		TEST(test_only_a_member_that_is_not_behind_is_advised_a_plain_promotion),
+		TEST(test_a_full_disk_is_the_cause_only_if_the_member_stands_back),
+		TEST(test_connected_members_that_both_wait),
+		TEST(test_the_witness_and_each_setting_are_reported),
+		TEST(test_each_incident_of_either_member_needs_an_acknowledgement),
+		TEST(test_a_kept_file_without_an_incident_is_a_notice),
+		TEST(test_no_state_without_a_follower_goes_unexplained),
+		TEST(test_every_kind_but_a_notice_has_an_alert),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
