@@ -25,7 +25,7 @@
 /* The kernel lets a lock go when its process ends, the number in the file stays. */
 static pid_t running_server(const char *data_dir)
 {
-	char path[4200], name[32];
+	char path[4200], name[32], own_name[32] = "";
 	long pid;
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, STORE_LOCK_NAME);
@@ -34,6 +34,9 @@ static pid_t running_server(const char *data_dir)
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%ld/comm", pid);
 	small_file_read(path, name, sizeof(name));
+	small_file_read("/proc/self/comm", own_name, sizeof(own_name));
+	if (name[0] && !strcmp(name, own_name) && pid != getpid())
+		return (pid_t)pid; /* the program is installed under another name */
 	return !strncmp(name, "kedge", 5) || !strncmp(name, "etcd", 4) ? (pid_t)pid : 0;
 }
 
