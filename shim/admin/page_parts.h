@@ -21,7 +21,7 @@ static inline int64_t number_of(const json_t *object, const char *name)
 	return json_integer_value(json_object_get(object, name));
 }
 
-/* The rank (trouble.h) of the most severe problem in a sorted list; that of a notice if it is empty. */
+/* The trouble_rank() of the worst problem in a sorted list; 2 if the list is empty. */
 static inline int worst_rank(const json_t *troubles)
 {
 	return trouble_rank(json_array_get(troubles, 0));

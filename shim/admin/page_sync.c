@@ -100,7 +100,7 @@ static void put_problems(struct html *html, const json_t *site)
 		html_prose(html, text_of(trouble, "do"));
 		html_raw(html, "</small>");
 	}
-	if (!put)
+	if (!put && strcmp(text_of(site, "status"), "invited") != 0)
 		html_raw(html, is_disconnected(site) ? "unknown" : "none");
 }
 
@@ -186,7 +186,7 @@ static void put_column(struct html *html, const json_t *column)
 
 	html_within(html, "<li><code>", strcmp(field, "the object") ? field : "(whole object)",
 		    "</code>: ");
-	html_text(html, text_of(column, "rule"));
+	html_prose(html, text_of(column, "rule"));
 	json_array_foreach(json_object_get(column, "because"), i, because)
 	{
 		html_raw(html, "<br>");

@@ -59,7 +59,7 @@ struct program {
 	struct shared *shared;	     /* NULL, too */
 	struct reunited *reunited;   /* NULL, too */
 	struct hub_witness *witness; /* NULL: this server is no hub */
-	/* Adds the member "pair" to a status, and to JSON "pair-status" too.  NULL without a pair. */
+	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
 	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
 	struct server_config port; /* of the clients */
 	struct control *control;

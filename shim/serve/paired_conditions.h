@@ -77,7 +77,7 @@ struct pair_condition {
 	const char *remedy;
 };
 
-/* Calls fn for each condition that holds, beginning with the one that explains the member's role. */
+/* Calls fn for each condition that holds, first for the one that explains the member's role. */
 typedef void pair_condition_fn(void *context, const struct pair_condition *condition);
 void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *context);
 

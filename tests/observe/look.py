@@ -47,7 +47,7 @@ def look(page, name):
 	wrong += [f"{name}: without a name: {part}" for part in page.run(NAMELESS)]
 	if page.run("getComputedStyle(document.querySelector('.tiles')).display") != "grid":
 		wrong.append(f"{name}: its style is not in force")
-	if "`" in page.run("document.body.innerText"):
+	if "`" in page.run("document.querySelector('main').textContent"):
 		wrong.append(f"{name}: a command is not rendered as code")
 	return wrong
 

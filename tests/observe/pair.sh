@@ -84,8 +84,8 @@ check "the member now leads without quorum" soon shows b degraded leading-withou
 # A database that an operator restores wins, so the other member must keep its own in a file.
 at b snapshot save "$work/backup" >/dev/null 2>&1
 kedge_stop "$work/b"
-rm "$work/b/data"/kedge.db*
-"$kedge" snapshot restore "$work/backup" --data-dir "$work/b/data" >/dev/null
+rm -r "$work/b/data"/{kedge.db*,sync}
+"$kedge" snapshot restore "$work/backup" --data-dir "$work/b/data" >/dev/null || die "cannot restore the backup"
 start b
 start a
 check "the member whose writes are not served reports them" soon shows a diverged

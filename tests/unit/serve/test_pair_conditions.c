@@ -39,6 +39,7 @@ static const char *conditions(void)
 	return found.names;
 }
 
+#define SET(field, text) snprintf(field, sizeof(field), "%s", text)
 #define EXPECT(names) assert_string_equal(conditions(), names)
 #define EXPECT_TEXT(text) assert_non_null(strstr(found.texts, text))
 
@@ -77,7 +78,7 @@ static void test_a_leader_without_a_follower_is_degraded(void **state)
 {
 	(void)state;
 	disconnect(PAIR_ALONE);
-	strcpy(status->line.problem, "LINK-ERROR");
+	SET(status->line.problem, "LINK-ERROR");
 	EXPECT("degraded");
 	EXPECT_TEXT("LINK-ERROR");
 	EXPECT_TEXT("`kedge pair replace`");
@@ -130,7 +131,7 @@ static void test_a_full_disk_is_the_cause_only_if_the_member_stands_back(void **
 	status->role = PAIR_WAITS;
 	EXPECT("no-space");
 	status->cannot_save = true;
-	strcpy(status->problem, "SAVE-ERROR");
+	SET(status->problem, "SAVE-ERROR");
 	EXPECT("cannot-save");
 	EXPECT_TEXT("SAVE-ERROR");
 	status->cannot_save = false;
@@ -162,7 +163,7 @@ static void test_the_witness_and_each_setting_are_reported(void **state)
 	(void)state;
 	status->witness_epoch = 4;
 	EXPECT("witness-ahead");
-	strcpy(status->witness_problem, "WITNESS-ERROR");
+	SET(status->witness_problem, "WITNESS-ERROR");
 	view.mismatch_count = 2;
 	view.mismatches[0] = (struct setting_mismatch){"max-txn-ops", "64", "128"};
 	view.mismatches[1] = (struct setting_mismatch){"bcrypt-cost", "4", "10"};
@@ -190,8 +191,8 @@ static void test_a_kept_file_without_an_incident_is_a_notice(void **state)
 {
 	(void)state;
 	view.kept[KEPT_DIVERGED].count = view.kept[KEPT_UNCONFIRMED].count = 1;
-	strcpy(view.kept[KEPT_DIVERGED].last_path, "/d/kedge.db.apart-1");
-	strcpy(view.kept[KEPT_UNCONFIRMED].last_path, "/d/kedge.db.unconfirmed-1");
+	SET(view.kept[KEPT_DIVERGED].last_path, "/d/kedge.db.apart-1");
+	SET(view.kept[KEPT_UNCONFIRMED].last_path, "/d/kedge.db.unconfirmed-1");
 	EXPECT("diverged-file unconfirmed-file");
 	EXPECT_TEXT("/d/kedge.db.unconfirmed-1");
 	assert_false(found.needs_operator);
