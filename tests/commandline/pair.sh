@@ -77,7 +77,7 @@ for name in b a; do
 	ok "$name lists the update" until_true 10 json $name cluster/member/list '{}' "\"ID\":$id,[^}]*http://b:1"
 	ok "$name tells of the downgrade" until_true 10 json $name maintenance/status '{}' '"targetVersion":"3.6.0"'
 done
-refused "to go on while the other is here" 'at work' go-on --data-dir b
+refused "to go on while the other is here" 'cannot promote' go-on --data-dir b
 refused "to replace a box that is here" 'still connected' replace --data-dir a
 refused "to leave while the server runs" 'stop the server' leave --data-dir a
 pair switch --data-dir a
@@ -88,7 +88,7 @@ ok "and no look at the status" [ "$(grep -c '"verb":"pair","object":"status' a.l
 
 pair join "$token" --data-dir c
 box c
-ok "a token counts once" until_true 20 grep -q 'joined with this token before' c.log
+ok "a token counts once" until_true 20 grep -q 'joined with the same token' c.log
 ok "the pair goes on" until_true 10 is a follows
 kill_box c
 
@@ -114,7 +114,7 @@ ok "and has everything" at d has_data
 kill "${pids[0]}" # the witness
 kill_box a
 ok "without a witness the other waits" until_true 10 is d waits
-refused "a new box for one that waits" 'pair go-on' replace --data-dir d
+refused "a new box for one that waits" 'pair promote' replace --data-dir d
 ok "a person lets it go on" until_true 10 pair go-on --data-dir d
 at d put_apart
 at d put_second

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""look.py URL [FOLDER [PREFIX]]: the status page in headless Chromium, on a phone and on a desk, in light and dark; with a
-folder, pictures of it. Fails when the filter for sites does not work,
-something is wider than the screen, the browser complains, the page does not renew
-itself, or a part has no name for a screen reader."""
+"""look.py URL [DIRECTORY [PREFIX]]: checks the status page in headless Chromium, on a phone and on a desktop, in light
+and dark, and saves screenshots to DIRECTORY. Fails if something is wider than the screen, the browser complains, the
+filter for sites does not work, the page does not refresh itself, or a part has no name for a screen reader."""
 import pathlib
 import sys
 
