@@ -19,6 +19,7 @@ part doors tests/commandline/doors.sh
 part files tests/commandline/files.py
 part verbs_pair tests/commandline/pair.sh
 part pair_cluster tests/commandline/cluster.sh
+part pair_conditions tests/observe/pair.sh
 part witness tests/commandline/witness.py build/kedge
 part doctor tests/commandline/doctor.sh
 part authentication tests/commandline/authentication.sh

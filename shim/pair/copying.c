@@ -69,7 +69,7 @@ static enum err write_part(struct copying *copying, struct buffer *message, bool
 
 	group_in_init(&in);
 	if (!group_in_add(&in, message))
-		e = fault(ERR_DAMAGED, "a part of the copy cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode a part of the leader's database");
 	for (size_t i = 0; i < in.group.lease_count && !e; i++)
 		e = write_lease(conn, &in.group.leases[i]);
 	for (size_t i = 0; i < in.group.state_count && !e; i++)
@@ -159,7 +159,7 @@ struct copying *copying_start(struct stream *stream, const Kedge__Stream__PairBe
 
 	if (!copying || asprintf(&copying->path, "%s/%s", stream->config.data_dir, COPY_NAME) < 0) {
 		free(copying);
-		fault(ERR_NOMEM, "a copy of the other box's store");
+		fault(ERR_NOMEM, "a copy of the leader's database");
 		return NULL;
 	}
 	copying->stream = stream;
@@ -176,7 +176,7 @@ struct copying *copying_start(struct stream *stream, const Kedge__Stream__PairBe
 	};
 	copying->numbers.identity.cluster_id = begin->cluster_id;
 	inbox_init(&copying->parts, PARTS_MAX);
-	log_info("pair: this box gets a full copy of the other one's store",
+	log_info("pair: receiving a full copy of the leader's database",
 		 LOG_INT("revision", begin->head));
 	copying->has_thread = !pthread_create(&copying->thread, NULL, copying_main, copying);
 	return copying;

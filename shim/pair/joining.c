@@ -139,7 +139,7 @@ static enum err compare(struct joining *joining)
 	arena_init(&arena, SIZE_MAX);
 	e = store_state_get(joining->reader, TERMS_NAME, &arena, &found, &record);
 	if (!e && found && !terms_read(record, &terms))
-		e = fault(ERR_DAMAGED, "the record of who led cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the leadership history");
 	arena_fini(&arena);
 	if (e)
 		return e;
@@ -191,7 +191,7 @@ static enum err send_part(struct joining *joining, bool is_last)
 	enum err e = ERR_OK;
 
 	if (is_last && !code_number(&joining->part, SAYS_LAST, 1))
-		return fault(ERR_NOMEM, "a part for the other box");
+		return fault(ERR_NOMEM, "data for the other member");
 	pthread_mutex_lock(&stream->lock);
 	while (!joining->is_over && joining->number > joining->taken + JOINING_PARTS_MAX)
 		pthread_cond_wait(&stream->changed, &stream->lock);
@@ -203,7 +203,7 @@ static enum err send_part(struct joining *joining, bool is_last)
 	joining->part.size = 0;
 	joining->number++;
 	if (!e && !is_last && !code_number(&joining->part, SAYS_PART, (int64_t)joining->number))
-		e = fault(ERR_NOMEM, "a part for the other box");
+		e = fault(ERR_NOMEM, "data for the other member");
 	return e;
 }
 
@@ -216,7 +216,8 @@ static enum err add_row(void *context, const struct row *row)
 {
 	struct joining *joining = context;
 
-	return code_row(&joining->part, row) ? ERR_OK : fault(ERR_NOMEM, "rows for the other box");
+	return code_row(&joining->part, row) ? ERR_OK
+					     : fault(ERR_NOMEM, "rows for the other member");
 }
 
 static enum err send_small(struct joining *joining)
@@ -278,8 +279,8 @@ static void *joining_main(void *context)
 	if (!e)
 		e = take_moment(joining);
 	if (!e)
-		log_info(joining->is_copy ? "pair: the other box gets a full copy"
-					  : "pair: the other box catches up",
+		log_info(joining->is_copy ? "pair: sending a full copy to the other member"
+					  : "pair: the other member is catching up",
 			 LOG_INT("from", joining->is_copy ? 0 : joining->before),
 			 LOG_INT("to", joining->moment.numbers.head));
 	if (!e)
@@ -290,7 +291,7 @@ static void *joining_main(void *context)
 		stream->kept = joining->moment.numbers.head; /* it goes on from there */
 	pthread_mutex_unlock(&stream->lock);
 	if (e && e != ERR_STOPPED) {
-		log_warn("pair: the other box cannot be told what it lacks, and will ask again",
+		log_warn("pair: cannot send the missing data to the other member, which will retry",
 			 LOG_STRING("error", err_text(e)));
 		try_again(joining);
 	}

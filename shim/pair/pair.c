@@ -218,7 +218,12 @@ enum err pair_link(struct pair *pair, struct store *store, char problem[PAIR_PRO
 static void on_tick(struct loop_timer *timer)
 {
 	struct pair *pair = container_of(timer, struct pair, tick);
+	struct line_state line;
 
+	line_state(pair->line, &line);
+	pthread_mutex_lock(&pair->lock);
+	pair->status.line = line;
+	pthread_mutex_unlock(&pair->lock);
 	pair->hooks.on_tick(pair->hooks.context);
 }
 

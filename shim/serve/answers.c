@@ -120,7 +120,8 @@ static void status(struct asked *asked)
 	out_init(&out);
 	put_store(asked->program, &out);
 	status_put_authentication(asked->program, &out);
-	status_put_pair(asked->program, &out);
+	if (asked->program->report_pair)
+		asked->program->report_pair(asked->program, asked->to.form, &out);
 	if (asked->program->sync) {
 		status_put(asked->program->sync, &out);
 		if (asked->to.form == OUT_TEXT)

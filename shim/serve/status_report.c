@@ -181,16 +181,16 @@ static json_t *gather(struct program *program, struct out *page)
 
 static void put_problem(struct out *out, enum out_form form, json_t *problem)
 {
-	const char *site = text_of(problem, "site");
+	const char *site = text_of(problem, "site"), *alert = text_of(problem, "alert");
 
 	if (form == OUT_JSON) {
 		out_json(out, NULL, json_incref(problem));
 		return;
 	}
 	out_begin(out, NULL);
-	out_format(out, "text", "%s: %s%s%s (%s)\n%s", text_of(problem, "severity"), site,
-		   site[0] ? ": " : "", text_of(problem, "says"), text_of(problem, "alert"),
-		   text_of(problem, "do"));
+	out_format(out, "text", "%s: %s%s%s%s%s%s\n%s", text_of(problem, "severity"), site,
+		   site[0] ? ": " : "", text_of(problem, "says"), alert[0] ? " (" : "", alert,
+		   alert[0] ? ")" : "", text_of(problem, "do"));
 	out_end(out);
 }
 
