@@ -189,6 +189,9 @@ def live(hosts, load, witness, only, chance):
         print(f"{pause_ms} ms; {found}", flush=True)
         if found != "ok":
             raise ValueError(f"after {fault} of {target}: {found}")
+        incidents = hosts.boxes[0].incidents() | hosts.boxes[1].incidents()
+        if incidents:
+            raise ValueError(f"{fault} of {target} raised the incidents {sorted(incidents)}")
         yield {"fault": fault, "target": target, "witness": witness, "policy": hosts.policy, "pause_ms": pause_ms}
 
 

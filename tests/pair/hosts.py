@@ -5,6 +5,7 @@ Each host is a network namespace with a disk of its own, which can hang, fill up
 The switch is this process's own network, where clients are.  All of it is gone with this process, which therefore
 must run as matrix.sh starts it: as root, as the first process of new namespaces.
 """
+import contextlib
 import glob
 import json
 import os
@@ -78,6 +79,15 @@ class Host:
         self.signal(name, signal.SIGKILL)
         self.processes.pop(name).wait()
 
+    def end(self, name, is_clean=False):
+        """Also waits for the program's children, which this process inherits as the first of its namespace."""
+        self.signal(name, signal.SIGTERM if is_clean else signal.SIGKILL)
+        process = self.processes.pop(name)
+        process.wait()
+        with contextlib.suppress(ChildProcessError):
+            while True:
+                os.waitpid(-process.pid, 0)
+
     def log(self, name="kedge"):
         with open(f"{self.work}/{name}.log", encoding="utf-8", errors="replace") as log:
             return log.read()
@@ -94,11 +104,22 @@ class Box(Host):
         self.kedge = kedge
         self.room = f"{self.work}/room"
         os.makedirs(self.room)
-        run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "none", self.room)
-        self.disk = SlowDisk(self.room, "through")
+        self.mount_disk()
         self.data = self.disk.path + "/data"
+        self.stored_data = self.room + "/below/data"  # the same files, without the slow disk
         self.socket = f"{self.work}/kedge.sock"  # not on the disk: somebody may ask while that hangs
         self.url = f"http://{self.ip}:2379"
+
+    def mount_disk(self):
+        run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "none", self.room)
+        self.disk = SlowDisk(self.room, "through")
+
+    def replace_disk(self, fill):
+        """fill(directory) creates the data directory on the new disk."""
+        self.disk.close()
+        run("umount", "--lazy", self.room)
+        self.mount_disk()
+        fill(self.stored_data)
 
     def verb(self, *words, **options):
         return run(*self.inside(self.kedge, *words), timeout=PATIENCE_S, **options)
@@ -109,15 +130,31 @@ class Box(Host):
                    self.data, "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", self.url,
                    "--listen-metrics-urls", METRICS, "--control-socket", self.socket)
 
+    def control(self, *words):
+        return run(self.kedge, "pair", *words, "--control-socket", self.socket, timeout=PATIENCE_S)
+
     def status(self):
         """Of `kedge pair status`; {}: it does not answer."""
         try:
-            return json.loads(self.verb("pair", "status", "--control-socket", self.socket, "--output", "json"))
+            return json.loads(self.control("status", "--output", "json"))
         except subprocess.CalledProcessError as error:
             return json.loads(error.stdout) if error.stdout.startswith("{") else {}
 
     def role(self):
         return self.status().get("role", "")
+
+    def incidents(self):
+        return {incident["kind"] for incident in self.status().get("incidents", [])}
+
+    def kept_files(self):
+        return [file["path"] for file in until(f"{self.name} has a status", self.status).get("kept_files", [])]
+
+    def acknowledge(self):
+        self.control("acknowledge")
+        return True
+
+    def promote(self):
+        self.control("promote", "--force")
 
     def says_of_disk(self):
         """The HTTP status of what keepalived asks."""
@@ -125,7 +162,7 @@ class Box(Host):
         return subprocess.run(words, capture_output=True, text=True, check=False).stdout
 
     def switch(self):
-        self.verb("pair", "switch", "--control-socket", self.socket)
+        self.control("switch")
 
     def keep_address(self, check_url):
         """By keepalived, as docs/pair.md has it."""
@@ -204,7 +241,7 @@ class Hosts:
     """Both boxes, the witness and the switch; `witness` is "witness", or "first" for the first box.  On the third
     host there may be a hub."""
 
-    def __init__(self, work, kedge, witness, policy="safe", has_hub=False):
+    def __init__(self, work, kedge, witness, policy="safe", has_hub=False, both_listen=False):
         self.policy = policy
         os.makedirs("/run/netns", exist_ok=True)
         run("mount", "-t", "tmpfs", "none", "/run/netns")
@@ -218,7 +255,7 @@ class Hosts:
         self.hub = Hub(self.third, kedge) if has_hub else None
         if self.hub:
             self.hub.invite(kedge, self.boxes[0])
-        self.make_pair(kedge, witness)
+        self.make_pair(kedge, witness, both_listen)
 
     def know_each_other(self):
         """Who is where is fixed, but for the address that moves."""
@@ -228,7 +265,7 @@ class Hosts:
                     run("ip", *(["-n", name] if name else []), "neighbour", "replace", f"{NET}{number}", "lladdr",
                         f"02:00:00:00:00:0{number}", "dev", "eth0" if name else "switch", "nud", "permanent")
 
-    def make_pair(self, kedge, witness):
+    def make_pair(self, kedge, witness, both_listen):
         first, second = self.boxes
         words = ["--policy", self.policy]
         if witness == "witness":
@@ -238,7 +275,8 @@ class Hosts:
             words += ["--witness", f"{self.third.ip}:2393"]
         made = first.verb("pair", "create", "--data-dir", first.data, "--address", f"{first.ip}:2392", *words)
         token = re.search(r"kedgepair1\.\S+", made)[0]
-        second.verb("pair", "join", "-", "--data-dir", second.data, input=token)
+        address = ["--address", f"{second.ip}:2392"] if both_listen else []
+        second.verb("pair", "join", "-", "--data-dir", second.data, *address, input=token)
         for box in self.boxes:
             box.start_kedge()
         self.settled()
