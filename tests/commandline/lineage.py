@@ -24,6 +24,8 @@ KEDGE = os.path.abspath(sys.argv[1])
 LIB = os.path.join(os.path.dirname(SCRIPT), "..", "lib.sh")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PARALLEL = 8
+BULK_MB = 12
+INCIDENTS = {"diverged", "rolled-back", "restored", "clone", "vote-used", "witness-restored"}
 
 
 class Failed(Exception):
@@ -117,9 +119,8 @@ class Member(Machine):
         self.spawn("serve", "--listen-client-urls", url, "--advertise-client-urls", url)
 
     def command(self, *arguments):
-        done = subprocess.run([self.program, *arguments, "--data-dir", self.directory], capture_output=True, text=True,
+        return subprocess.run([self.program, *arguments, "--data-dir", self.directory], capture_output=True, text=True,
                               timeout=60)
-        return done
 
     def must(self, *arguments):
         done = self.command(*arguments)
@@ -139,11 +140,14 @@ class Member(Machine):
         self.becomes("waits")
         require(f"{self.directory.name} keeps waiting", not happens(lambda: self.role() != "waits", seconds))
 
+    def conditions(self):
+        return {entry["condition"] for entry in self.status().get("conditions", [])}
+
     def incidents(self):
-        return {incident["kind"] for incident in self.status().get("incidents", [])}
+        return self.conditions() & INCIDENTS
 
     def kept_files(self):
-        return [file["path"] for file in self.status().get("kept_files", [])]
+        return [file["path"] for file in self.status().get("kept-files", [])]
 
     def call(self, path, **message):
         with HTTP.open(f"http://{self.address}/v3/{path}", json.dumps(message).encode(), 10) as response:
@@ -243,8 +247,8 @@ class Site:
 
     def reports_nothing(self):
         for member in self.in_sync():
-            status = member.status()
-            require(f"there is no incident: {status}", status.get("incidents") == [])
+            require(f"there is no incident: {member.incidents()}", not member.incidents())
+            soon("no operator is needed", lambda: member.status().get("needs-operator") is False)
             require("no database was saved", not list(member.directory.glob("kedge.db.apart-*")))
 
     def kept_keys(self, member):
@@ -274,7 +278,7 @@ def deleted_database(site, first):
     a.delete_database()
     start_in_order(site, first)
     site.serves("old")
-    site.reports("rolled_back")
+    site.reports("rolled-back")
 
 
 def old_image(site, first, disk="same"):
@@ -288,7 +292,7 @@ def old_image(site, first, disk="same"):
         a.move_to_new_disk()
     start_in_order(site, first)
     site.serves("old", "new")
-    site.reports("rolled_back", "peer_restored")
+    site.reports("rolled-back", "restored")
 
 
 def old_image_accepts_writes(site):
@@ -303,7 +307,7 @@ def old_image_accepts_writes(site):
     site.in_sync()
     found = a.keys() | site.kept_keys(a) | site.kept_keys(b)
     require(f"every write is served or kept: {found}", found == {"old", "new", "after the restore"})
-    site.reports("data_kept")
+    site.reports("diverged")
 
 
 def old_image_meets_running_leader(site):
@@ -315,7 +319,7 @@ def old_image_meets_running_leader(site):
     a.restore(image)
     a.start()
     site.serves("old", "new")
-    site.reports("rolled_back", "peer_restored")
+    site.reports("rolled-back", "restored")
 
 
 def stale_member(site, policy, seconds="4"):
@@ -328,6 +332,7 @@ def stale_member(site, policy, seconds="4"):
     a.kill()
     a.start()
     a.keeps_waiting(4)
+    require("the status says why", "stale" in a.conditions())
     a.must("pair", "promote", "--force")
     a.becomes("leads alone")
     a.put("forced")
@@ -376,10 +381,10 @@ def snapshot_restore(site, into):
     site.start()
     site.serves("old")
     require("the peer keeps its data in a file", site.kept_keys(peer) == {"old", "new"})
-    site.reports("data_kept")
+    site.reports("diverged")
     peer.kill()
     peer.start()
-    site.reports("data_kept")
+    site.reports("diverged")
     site.in_sync()
     restored.must("pair", "acknowledge")
     soon("one acknowledgement clears both members", lambda: not a.incidents() and not b.incidents())
@@ -409,7 +414,7 @@ def no_space_inside(site):
         with open(disk / "filler", "wb") as filler:  # leaves enough space to run, but not for a copy
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (BULK_MB - 2) * 2**20)
         start_in_order(site, "a")
-        soon("the member reports a problem", lambda: b.status().get("problem"))
+        soon("the member reports that it cannot save", lambda: "cannot-save" in b.conditions())
         b.keeps_waiting(3)
         require("no partial file is reported", not b.kept_files())
         (disk / "filler").unlink()
@@ -433,7 +438,7 @@ def clones_used_the_vote(site):
     b.restore(originals[1])
     site.start()
     soon("the pair moves past the used epoch", lambda: min(m.status().get("turn", 0) for m in (a, b)) >= used)
-    site.reports("vote_used", "rolled_back")
+    site.reports("vote-used", "rolled-back")
     site.fail_over()
     site.serves("old")
 
@@ -446,7 +451,7 @@ def restored_witness(site):
     site.witness.kill()
     site.witness.restore(image)
     site.witness.start()
-    site.reports("witness_restored")
+    site.reports("witness-restored")
     site.fail_over()
     site.serves("old")
 
@@ -501,7 +506,6 @@ def upgrade(site, first):
     site.reports_nothing()
 
 
-BULK_MB = 12
 QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale_member:safe stale_member:available
     deleted_database:a deleted_database:b old_image:a old_image:b old_image:a:copied old_image_accepts_writes
     old_image_meets_running_leader user_added_after_image both_copied:stopped both_copied:crashed

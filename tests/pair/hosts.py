@@ -23,6 +23,7 @@ NET = "10.79.0."
 ADDRESS = NET + "10"  # the one that moves
 PATIENCE_S = 90  # of a busy machine
 DISK_MB = 192
+INCIDENTS = {"diverged", "rolled-back", "restored", "clone", "vote-used", "witness-restored"}
 METRICS = "http://127.0.0.1:2381"  # of each box, as the package has it
 
 
@@ -144,10 +145,10 @@ class Box(Host):
         return self.status().get("role", "")
 
     def incidents(self):
-        return {incident["kind"] for incident in self.status().get("incidents", [])}
+        return {entry["condition"] for entry in self.status().get("conditions", [])} & INCIDENTS
 
     def kept_files(self):
-        return [file["path"] for file in until(f"{self.name} has a status", self.status).get("kept_files", [])]
+        return [file["path"] for file in until(f"{self.name} has a status", self.status).get("kept-files", [])]
 
     def acknowledge(self):
         self.control("acknowledge")

@@ -9,7 +9,8 @@ After each fault:
 - Every acknowledged write is served, or is in a kept file that `kedge pair status` reports, unless the faults removed
   every copy. The test reads the database files before and after a fault to know which writes those are.
 - An ordinary fault leaves every write served, and raises no incident.
-- The members are in sync again. The test promotes a member only if both statuses ask for an operator.
+- The members are in sync again. The test promotes a member only if its status asks for that, and never if only one
+  member of a healthy pair was damaged.
 """
 import json
 import os
@@ -29,12 +30,18 @@ DAMAGE = [(fault, target) for fault in ("delete", "restore", "restore files")
 DAMAGE += [("move", "both"), ("move", "survivor"), ("restore", "witness")]
 DAMAGE += [(fault, target) for fault in ("isolated clone", "connected clone") for target in ("leader", "follower")]
 ORDINARY_SHARE = 0.35
-WITNESS_INCIDENTS = {"vote_used", "witness_restored"}
+WITNESS_INCIDENTS = {"vote-used", "witness-restored"}
 WITNESS_DELAY_S = 30  # the leader polls the witness every 10 s, so it may raise those incidents late
 
 
 def image_of(box):
     return Image(box, "kedge", box.stored_data)
+
+
+def asks_for_promotion(status):
+    """A disconnected member only has to wait, because the test has started its peer."""
+    return status.get("peer-state") == "not serving" and any(
+        entry["condition"] == "stale" and "kedge pair promote --force" in entry["do"] for entry in status["conditions"])
 
 
 class Run:
@@ -72,8 +79,9 @@ class Run:
     def settle(self, may_need_operator=False):
         def step():
             statuses = [box.status() for box in self.boxes]
-            if may_need_operator and all(status.get("needs_operator") for status in statuses):
-                self.chance.choice(self.boxes).promote()
+            candidates = [box for box, status in zip(self.boxes, statuses) if asks_for_promotion(status)]
+            if may_need_operator and candidates and not self.promotions:
+                self.chance.choice(candidates).promote()
                 self.promotions += 1
             return sorted(status.get("role", "") for status in statuses) == ["follows", "leads"]
         until("the members are in sync", step, pause_s=0.3)
