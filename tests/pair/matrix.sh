@@ -122,20 +122,20 @@ run_pair() {
 # The same in the background. The output comes at the end, so that the pairs do not mix their lines.
 start_pair() {
 	(
-		output=$(run_pair "$@" 2>&1)
+		output=$(set -o pipefail && run_pair "$@" 2>&1 | tr -d '\0')
 		status=$?
 		echo "$output"
 		exit "$status"
 	) &
-	running=$((running + 1))
+	running+=($!)
 }
 
 wait_for_pair() {
-	wait -n || failed=$((failed + 1))
-	running=$((running - 1))
+	wait "${running[0]}" || failed=$((failed + 1))
+	running=("${running[@]:1}")
 }
 
-running=0 planned=$begun
+running=() planned=$begun
 while [ "$planned" -lt "$faults" ] && [ "$failed" = 0 ]; do
 	part=$((faults - planned < per_pair ? faults - planned : per_pair))
 	kind=${witness:-$([ $((planned / per_pair % 2)) = 0 ] && echo witness || echo first)}
@@ -143,11 +143,11 @@ while [ "$planned" -lt "$faults" ] && [ "$failed" = 0 ]; do
 		run_pair "$program" "$kind" "$seed" "$part" || failed=1
 	else
 		start_pair "$program" "$kind" "$seed" "$part"
-		[ "$running" -lt "$jobs" ] || wait_for_pair
+		[ "${#running[@]}" -lt "$jobs" ] || wait_for_pair
 	fi
 	planned=$((planned + part)) seed=$((seed + 1))
 done
-while [ "$running" -gt 0 ]; do wait_for_pair; done
+while [ "${#running[@]}" -gt 0 ]; do wait_for_pair; done
 python3 "$root/tests/pair/table.py" "$book"
 passed=$(($(wc -l <"$book") - begun))
 finish
