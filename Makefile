@@ -320,6 +320,7 @@ test-partition: deps
 test-pair: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all $(SLOWDISK)
 	@tests/pair/matrix.sh $(if $(SHORT),--short,--faults $(or $(FAULTS),40))
+	@tests/pair/matrix.sh --restores $(if $(SHORT),--short,--faults $(or $(FAULTS),40))
 	@$(if $(SHORT),,tests/pair/matrix.sh --kube --faults $(or $(FAULTS),20))
 
 .PHONY: demo-pair

@@ -23,6 +23,9 @@ part crash-pair tests/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
 part pair-faults tests/pair/matrix.sh --fresh --faults "${PAIR_FAULTS:-200}"
 part pair-kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:-20}"
 part pair-available tests/pair/matrix.sh --fresh --policy available --faults "${PAIR_AVAILABLE_FAULTS:-100}"
+part pair-restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
+part pair-restores-available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
+part pair-lineage tests/commandline/lineage.py build/kedge --long
 part pair-split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair-split-hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
 part crash-etcd tests/crash/run.sh --etcd --rounds 30

@@ -18,6 +18,7 @@ part http2 tests/commandline/http2.sh
 part doors tests/commandline/doors.sh
 part files tests/commandline/files.py
 part verbs_pair tests/commandline/pair.sh
+part pair_lineage tests/commandline/lineage.py build/kedge
 part pair_cluster tests/commandline/cluster.sh
 part pair_conditions tests/observe/pair.sh
 part witness tests/commandline/witness.py build/kedge

@@ -82,4 +82,6 @@ case $(release "$old") in
 *) check "... and the site goes on with it" soon is_even part-site ;;
 esac
 check "... and nothing is deleted at the site" is_value "$work/part-site" $key/other/a site
+check "a pair is upgraded one member at a time without an incident" \
+	env OLD_KEDGE="$old" tests/commandline/lineage.py "$new" upgrade:follower upgrade:leader
 checks_end
