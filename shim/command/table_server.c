@@ -132,7 +132,7 @@ const struct command other_commands[] = {
 		.argument = "[COMMAND]",
 		.summary = "List the commands, or show the help of one command",
 		.examples = "kedge help snapshot save\n"
-			    "# All commands and flags, for programs:\n"
+			    "# All commands and flags, for scripts:\n"
 			    "kedge help --output json",
 		.traits = PARSES_ITSELF | REPORTS,
 		.run_words = help_main,

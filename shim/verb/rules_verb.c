@@ -6,6 +6,7 @@
 #include "shim/base/plain.h"
 #include "shim/base/small_file.h"
 #include "sync/inspect/rules_verbs.h"
+#include "sync/inspect/text_view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,6 +60,12 @@ typedef void put_fn(const char *argument, const struct rules *rules, struct out 
 
 static int answer(const struct invocation *call, const char *file, put_fn *put)
 {
+	static const struct text_label labels[] = {
+		{"right", "valid"},
+		{"rows", "rules"},
+		{"doubts", "warnings"},
+		{0},
+	};
 	struct rules *rules = NULL;
 	struct out out;
 
@@ -67,6 +74,8 @@ static int answer(const struct invocation *call, const char *file, put_fn *put)
 	out_init(&out);
 	put(call->argument, rules, &out);
 	rules_free(rules);
+	if (call->format == OUTPUT_TEXT)
+		text_view_apply(&(struct text_view){.labels = labels}, &out);
 	return verb_print(call, &out);
 }
 

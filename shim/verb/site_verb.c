@@ -320,8 +320,8 @@ static void print_rotation(const struct rotation *rotation)
 		puts("This hub has one CA. No rotation is in progress.");
 	else if (rotation->waiting)
 		plain_line(stdout,
-			   "This hub trusts both the old and the new CA. %zu sites still have a"
-			   " certificate or token from the old CA: %s%s",
+			   "This hub trusts both the old and the new CA. Sites that still have a"
+			   " certificate or token from the old CA (%zu): %s%s",
 			   rotation->waiting, rotation->first,
 			   rotation->waiting > 1 ? ", ..." : "");
 	else if (rotation->is_given)

@@ -228,8 +228,8 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 	if (!read_token(token, &vector))
 		e = schema_problem(
 			problem, ERR_MALFORMED,
-			"cannot wait: the argument is neither a key nor a sync position. Run"
-			" `kedge token` on the peer to get a sync position");
+			"cannot wait: the argument is neither a key nor a sync position. Run "
+			"`kedge position` on the peer to get a sync position");
 	else
 		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + timeout_ms, done,
 				context);

@@ -13,7 +13,8 @@
 
 static void complain(const char *problem)
 {
-	log_warn("sync: which box is the site could not be noted", LOG_STRING("error", problem));
+	log_warn("sync: cannot record which machine uses the site's identity",
+		 LOG_STRING("error", problem));
 }
 
 /* --- a hub ------------------------------------------------------------------------------------ */
@@ -71,12 +72,11 @@ static void say_why(const struct box_record *record, const char *name, char why[
 	if (record->since_s)
 		time_print(record->since_s, since);
 	snprintf(why, ENGINE_WHY_BYTES,
-		 "another box is %.63s since %s%s%.60s: one of the two is a copy, and this one is "
-		 "kept"
-		 " out.  To have it as well: `kedge site add OTHER-NAME` at the hub; to have it in"
-		 " place of the other: `kedge site replace %.63s` there.  Then here `kedge join"
-		 " --replace TOKEN`, and start it again",
-		 name, since, record->address[0] ? ", at " : "", record->address, name);
+		 "another machine has been connected as site %.63s since %s%s%.60s, so this one is "
+		 "rejected as a duplicate. To keep both, run `kedge site add OTHER-NAME` at the "
+		 "hub. To replace the other machine, run `kedge site replace %.63s` at the hub. "
+		 "Then run `kedge join --replace TOKEN` on this machine and restart kedge",
+		 name, since, record->address[0] ? ", from " : "", record->address, name);
 }
 
 static void keep_out(void *context, struct engine_peer *engine_peer, char why[ENGINE_WHY_BYTES])

@@ -80,11 +80,11 @@ static void put_text(const struct telling *telling, const struct conflict_brief 
 	struct bytes what = brief->text;
 	size_t used = plain_copy(text, EVENT_TEXT_BYTES_MAX / 2, PLAIN_TEXT, &what);
 
-	if (!buffer_append_format(&more, " More: kedge conflicts show ") ||
+	if (!buffer_append_format(&more, " For details, run: kedge conflicts show ") ||
 	    !plain_append(&more, PLAIN_WORD, brief->key_text) ||
 	    !buffer_append_format(&more, "%s%s", site[0] ? " --site " : "", site)) {
 		more.size = 0;
-		buffer_append_format(&more, " More: kedge conflicts list");
+		buffer_append_format(&more, " For details, run: kedge conflicts list");
 	}
 	snprintf(text + used, EVENT_TEXT_BYTES_MAX - used, "%.*s", (int)more.size,
 		 (const char *)buffer_bytes(&more).data);

@@ -64,7 +64,7 @@ static void begin_first(struct sync_daemon *daemon)
 		if (!daemon->is_stopping && !loop_offload(daemon->loop, &join->job))
 			return;
 		join->e = ERR_STOPPED;
-		snprintf(join->problem, sizeof(join->problem), "the hub is stopping: try again");
+		snprintf(join->problem, sizeof(join->problem), "the hub is stopping. Try again");
 		answer(join);
 	}
 }
@@ -102,7 +102,7 @@ void joins_add(struct sync_daemon *daemon, struct bytes request, struct link_rep
 				      .answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX)};
 	if (!join || !buffer_append(&join->request, request)) {
 		free(join);
-		link_reply_send(reply, false, BYTES_LITERAL("memory is out"));
+		link_reply_send(reply, false, BYTES_LITERAL("out of memory"));
 		return;
 	}
 	list_append(&daemon->joins, &join->node);

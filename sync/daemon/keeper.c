@@ -69,11 +69,10 @@ static enum status share_list(struct keeper *keeper)
 /* The words go to the site, which need not know the etcd. */
 static enum err refuse_join(char problem[ENROL_PROBLEM_BYTES])
 {
-	log_warn("hub: a site cannot join while the etcd cannot be used",
-		 LOG_STRING("why", problem));
+	log_warn("hub: a site cannot join while etcd is unavailable", LOG_STRING("why", problem));
 	return schema_problem(problem, ERR_TIMEOUT,
-			      "this hub cannot use its etcd now, and its log says why: try again"
-			      " with the same token");
+			      "this hub cannot use its etcd now; the hub's log gives the cause. "
+			      "Try again with the same token");
 }
 
 static bool is_good(struct keeper *keeper, char problem[ENROL_PROBLEM_BYTES])
@@ -284,14 +283,12 @@ static void tell(struct keeper *keeper, enum status status)
 	}
 	pthread_mutex_unlock(&keeper->lock);
 	if (is_new && problem[0])
-		log_warn("hub: its etcd cannot be used, and is tried again each second",
-			 LOG_STRING("why", problem));
+		log_warn("hub: cannot use etcd; retrying every second", LOG_STRING("why", problem));
 	else if (is_new)
-		log_info("hub: its etcd can be used now",
-			 LOG_STRING("version", view->health.version));
+		log_info("hub: etcd is available", LOG_STRING("version", view->health.version));
 	if (view->health.is_full && !was_full)
-		log_error("hub: its etcd is full: what sites write waits until somebody compacts"
-			  " and defragments it, and ends the alarm (etcdctl alarm disarm)",
+		log_error("hub: etcd is full, so changes from sites are not stored. Compact and "
+			  "defragment etcd, then run `etcdctl alarm disarm`",
 			  LOG_STRING("version", view->health.version));
 }
 
@@ -373,7 +370,7 @@ enum err keeper_open(const struct mirrors_config *config, struct enrol_hub *hub,
 	if (!e && pthread_create(&keeper->thread, NULL, run, keeper)) {
 		etcd_client_free(keeper->client);
 		keeper->client = NULL;
-		e = schema_problem(problem, ERR_STOPPED, "no thread can be made");
+		e = schema_problem(problem, ERR_STOPPED, "cannot create a thread");
 	}
 	if (e)
 		keeper_close(keeper);

@@ -123,7 +123,7 @@ static void open_hub(struct sync_daemon *daemon)
 	if (!e)
 		e = daemon_start_links(daemon, problem);
 	if (e)
-		log_error("sync: this hub does not serve its sites until kedge is started again",
+		log_error("sync: cannot start serving sites. Fix the error, then restart kedge",
 			  LOG_STRING("error", problem[0] ? problem : err_text(e)));
 	if (!e && leading->is_handed_over)
 		change(daemon, OF_ALL, watermark_forget);

@@ -18,7 +18,7 @@
 
 #include <stdatomic.h>
 
-#define LEADING_ELSEWHERE "this box does not lead its pair: the one that does has the link"
+#define LEADING_ELSEWHERE "this member is not the leader of its HA pair; only the leader syncs"
 
 struct leading {
 	struct sync_pair pair; /* number 0: this server is in none */

@@ -84,12 +84,12 @@ static enum err check_seen(const struct coming *coming, const char *site, int64_
 
 	if (!coming->unseen && !missing)
 		return ERR_OK;
-	return schema_problem(
-		problem, ERR_BUSY,
-		"%lld objects of site %s were changed when no hub ran%s%s: stop its"
-		" apiserver, start a hub over the etcd for a minute, and stop it again",
-		(long long)(missing > coming->unseen ? missing : coming->unseen), site,
-		coming->unseen ? ", such as " : "", coming->first);
+	return schema_problem(problem, ERR_BUSY,
+			      "cannot import %lld objects of site %s: they changed while no hub "
+			      "was running%s%s. Stop the site's cloud apiserver, run a hub on the "
+			      "etcd for a minute, stop the hub, and try again",
+			      (long long)(missing > coming->unseen ? missing : coming->unseen),
+			      site, coming->unseen ? ", for example " : "", coming->first);
 }
 
 static enum err count_live(void *context, struct bytes key, int64_t version, bool is_live,
@@ -184,10 +184,11 @@ static enum err make_folder(const struct move_order *order, char *problem)
 {
 	if (file_exists(order->data_dir, STORE_DB_NAME))
 		return schema_problem(problem, ERR_DUPLICATE_KEY,
-				      "%s has a database already: name a new folder",
+				      "cannot import into %s: it already contains a database. "
+				      "Choose a new directory",
 				      order->data_dir);
 	if (mkdir(order->data_dir, 0700) && errno != EEXIST)
-		return schema_problem(problem, ERR_STORAGE, "%s cannot be made: %s",
+		return schema_problem(problem, ERR_STORAGE, "cannot create the directory %s: %s",
 				      order->data_dir, strerror(errno));
 	return enrol_hub_take_ca(order->data_dir, order->ca_file, problem);
 }

@@ -20,8 +20,9 @@ enum err move_check(struct etcd_client *client, struct enrol_hub *hub,
 	e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
 	return e || !count ? e
 			   : schema_problem(problem, ERR_BUSY,
-					    "%lld hubs run over this etcd: stop them first (15 s"
-					    " after one was killed it is gone)",
+					    "cannot move the sites: hubs are still running on this "
+					    "etcd (%lld). Stop them first. A hub that was killed "
+					    "counts as running for 15 s",
 					    (long long)count);
 }
 

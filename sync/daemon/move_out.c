@@ -137,8 +137,8 @@ static enum err check_free(struct moving *moving)
 	}
 	return e || !count ? e
 			   : schema_problem(moving->problem, ERR_DUPLICATE_KEY,
-					    "the etcd has %lld keys below %s already: if they are"
-					    " of a try before, --overwrite puts these over them",
+					    "cannot export: etcd already has %lld keys under %s. "
+					    "If an earlier attempt left them, add --overwrite",
 					    (long long)count, prefix);
 }
 
@@ -208,7 +208,7 @@ enum err move_out(const struct move_order *order, struct moved *ret_moved,
 {
 	const struct store_config config = {.data_dir = order->data_dir,
 					    .quota_bytes = -1,
-					    .refuses_new = "it is not the data folder of a hub",
+					    .refuses_new = "it is not the data directory of a hub",
 					    .clock = &clock_system};
 	struct moving *moving = calloc(1, sizeof(*moving));
 	struct enrol_hub *hub = NULL;
@@ -221,7 +221,8 @@ enum err move_out(const struct move_order *order, struct moved *ret_moved,
 	arena_init(&moving->arena, 64 * MIB);
 	e = enrol_hub_exists(order->data_dir)
 		    ? ERR_OK
-		    : schema_problem(problem, ERR_MALFORMED, "%s is not the data folder of a hub",
+		    : schema_problem(problem, ERR_MALFORMED,
+				     "%s is not the data directory of a hub. Check --data-dir",
 				     order->data_dir);
 	if (!e)
 		e = store_open(&config, &moving->store, problem);

@@ -115,15 +115,16 @@ static void say_why(struct registry *registry, const struct look *look)
 
 	if (look->home_count > 1)
 		snprintf(why, sizeof(why),
-			 "several apiservers have their objects here, below %s and %s: name the one"
-			 " that is to travel, registry: %s in the rule file of both sides",
+			 "the database has objects of several apiservers, under %s and %s. Choose "
+			 "the prefix to replicate, for example with `registry: %s` in the rule "
+			 "files of the hub and the site",
 			 look->homes[0], look->homes[1], look->homes[0]);
 	else if (look->has_keys && !look->has_usual)
 		snprintf(why, sizeof(why),
-			 "no key here looks like an apiserver's object, below " USUAL
-			 " or another --etcd-prefix of one part");
+			 "no key looks like a Kubernetes object, under " USUAL
+			 " or under another single-segment --etcd-prefix");
 	if (why[0] && strcmp(why, registry->why) != 0)
-		log_warn("sync: nothing of this site travels", LOG_STRING("why", why));
+		log_warn("sync: no objects of this site are replicated", LOG_STRING("why", why));
 	memcpy(registry->why, why, sizeof(why));
 }
 
@@ -198,15 +199,16 @@ void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
 	if (!registry->is_sure)
 		remember(daemon);
 	if (registry->prefix[0] && is_said(daemon, site))
-		log_warn("sync: nothing of this site travels: `registry:` in the rule file is for"
-			 " sites that have had it from the beginning; take the line out",
+		log_warn("sync: no objects of this site are replicated, because `registry:` was "
+			 "added to the rule file after the site's prefix was detected. Remove that "
+			 "line",
 			 LOG_STRING("prefix", registry->prefix));
 	if (!registry->is_sure && !is_said(daemon, site))
 		look_again(daemon);
 	if (!registry->prefix[0])
 		return;
-	log_info("sync: the apiserver of this site has another --etcd-prefix; its objects are"
-		 " known to others below " USUAL " all the same",
+	log_info("sync: this site's apiserver uses another --etcd-prefix; its objects appear at "
+		 "the hub under " USUAL " as usual",
 		 LOG_STRING("prefix", registry->prefix));
 	snprintf(site->space, sizeof(site->space), "%s", registry->prefix);
 	snprintf(site->records, sizeof(site->records), "%.*s/", (int)sizeof(site->records) - 2,
@@ -227,8 +229,8 @@ static void replace(struct sync_daemon *daemon, struct daemon_site *site)
 {
 	struct enrol_site enrolled = site->enrolled;
 
-	sync_site_close_links(
-		site->site, "the apiserver's prefix was found: this site begins with its objects");
+	sync_site_close_links(site->site,
+			      "the site detected its apiserver's prefix and is restarting sync");
 	if (!daemon_end_site(site))
 		return;
 	retry_add(daemon, &enrolled);

@@ -18,8 +18,9 @@ static void take_over(struct root_watch *watch, struct sync_conn *conn,
 	if (check->is_equal)
 		return;
 	watch->pause_ms = FIRST_PAUSE_MS;
-	log_error("sync: both sides had taken in the same, and had not the same; what differed is"
-		  " taken over. Please report it, with the logs of both",
+	log_error("sync: the state hashes differ although both peers had received the same "
+		  "changes; the differences are being merged. Please report this bug with the logs "
+		  "of both peers",
 		  LOG_STRING("peer", link_peer(conn->link)->name));
 }
 

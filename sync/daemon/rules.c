@@ -40,16 +40,17 @@ static enum err read_file(const char *path, struct buffer *buffer, char problem[
 	ssize_t size = -1;
 
 	if (fd < 0)
-		return daemon_say(problem, "--sync-rules %s cannot be opened: %s", path,
+		return daemon_say(problem, "cannot open --sync-rules %s: %s", path,
 				  strerror(errno));
 	while ((size = read(fd, data, sizeof(data))) > 0)
 		if (!buffer_append(buffer, bytes_of(data, (size_t)size)))
 			break;
 	close(fd);
 	if (size > 0)
-		return daemon_say(problem, "--sync-rules %s is larger than %d bytes", path,
-				  RULES_FILE_BYTES_MAX);
-	return size < 0 ? daemon_say(problem, "--sync-rules %s cannot be read: %s", path,
+		return daemon_say(problem,
+				  "cannot read --sync-rules %s: the file is larger than %d bytes",
+				  path, RULES_FILE_BYTES_MAX);
+	return size < 0 ? daemon_say(problem, "cannot read --sync-rules %s: %s", path,
 				     strerror(errno))
 			: ERR_OK;
 }
@@ -59,7 +60,7 @@ static void say_doubts(const char *path, const struct rules *rules)
 	const char *doubt;
 
 	for (size_t i = 0; (doubt = rules_doubt(rules, i)); i++)
-		log_warn("sync: the rule file says what may have no effect",
+		log_warn("sync: a setting in the rule file may have no effect",
 			 LOG_STRING("file", path), LOG_STRING("why", doubt));
 }
 
@@ -77,7 +78,7 @@ static enum err make_tables(const char *path, struct bytes text, struct rules *t
 		return e;
 	e = rules_parse(text, &rules, why);
 	if (e)
-		return daemon_say(problem, "--sync-rules %s: %s", path,
+		return daemon_say(problem, "cannot load --sync-rules %s: %s", path,
 				  e == ERR_MALFORMED ? why : err_text(e));
 	say_doubts(path, rules);
 	rules_free(tables[rules_profile_of(rules)]);
@@ -124,8 +125,8 @@ static void look_at_gates(const char *path, const struct rules *rules,
 		while (at < count && !bytes_equal(gates->site, bytes_of_string(sites[at].name)))
 			at++;
 		if (at == count)
-			log_warn("sync: the rule file has gates for a site that is not there;"
-				 " `kedge site list` names those that are",
+			log_warn("sync: the rule file has gates for an unknown site; `kedge site "
+				 "list` shows the sites",
 				 LOG_STRING("file", path), LOG_BYTES("site", gates->site));
 	}
 }
@@ -143,8 +144,8 @@ static void look_at_owners(const char *path, const struct rules *rules,
 	for (size_t i = 0; names && i < count; i++)
 		names[i].name = bytes_of_string(sites[i].name);
 	while (names && rules_unknown_site(&view, &at, &name, &line))
-		log_warn("sync: the rule file gives a namespace to a site that is not there;"
-			 " `kedge site list` names those that are",
+		log_warn("sync: the rule file assigns a namespace to an unknown site; `kedge site "
+			 "list` shows the sites",
 			 LOG_STRING("file", path), LOG_BYTES("site", name), LOG_INT("line", line));
 	free(names);
 }
@@ -164,9 +165,8 @@ void rules_look_at_sites(struct sync_daemon *daemon)
 		for (size_t i = 0; i < count; i++)
 			others += sites[i].profile != rules_profile_of(rules);
 		if (count && others == count)
-			log_warn("sync: nothing in the rule file has an effect: it is for sites of"
-				 " another profile than those that there are; it has to begin with"
-				 " `profile:` and theirs",
+			log_warn("sync: the rule file has no effect, because no site has its "
+				 "profile. Set `profile:` in the file to the profile of the sites",
 				 LOG_STRING("file", path),
 				 LOG_STRING("profile",
 					    rules_profile_words[rules_profile_of(rules)]));
@@ -326,15 +326,17 @@ static void take_over(struct sync_daemon *daemon, struct buffer *text)
 	enum err e = wrong ? wrong : exchange(daemon, fresh);
 
 	if (wrong) {
-		log_warn("keeping the former rules", LOG_STRING("error", problem));
+		log_warn("sync: cannot reload the rule file; keeping the previous rules",
+			 LOG_STRING("error", problem));
 	} else if (e == ERR_AGAIN) {
-		log_info("the rules are read again when the store writes",
+		log_info("sync: the rule file will be reloaded when the database accepts writes",
 			 LOG_STRING("file", path));
 	} else if (e) {
-		log_warn("keeping the former rules: the store does not write now, or they were"
-			 " changed too often since the start; restart kedge");
+		log_warn("sync: cannot reload the rule file; keeping the previous rules. The "
+			 "database does not accept writes, or the rules were reloaded too often "
+			 "since the start. Restart kedge");
 	} else {
-		log_info("other rules are in effect", LOG_STRING("file", path));
+		log_info("sync: the new rules are in effect", LOG_STRING("file", path));
 		buffer_fini(&daemon->rules_text);
 		daemon->rules_text = *text;
 		*text = BUFFER_INIT(0);
@@ -356,7 +358,8 @@ static void rules_reload(struct loop_task *task)
 	if (daemon->is_stopping || !path || !path[0])
 		return;
 	if (read_file(path, &text, problem))
-		log_warn("keeping the former rules", LOG_STRING("error", problem));
+		log_warn("sync: cannot reload the rule file; keeping the previous rules",
+			 LOG_STRING("error", problem));
 	else if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&daemon->rules_text)))
 		take_over(daemon, &text);
 	buffer_fini(&text);

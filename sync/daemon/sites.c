@@ -95,8 +95,7 @@ static void refresh(struct sync_daemon *daemon)
 	char problem[ENROL_PROBLEM_BYTES] = "";
 
 	if (enrol_hub_refresh(daemon->hub, daemon_wall_s(), on_changed, daemon, problem))
-		log_error("sync: the list of sites was not taken over",
-			  LOG_STRING("error", problem));
+		log_error("sync: cannot reload the list of sites", LOG_STRING("error", problem));
 }
 
 void sites_tick(struct sync_daemon *daemon)
@@ -164,13 +163,13 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 	}
 	if (!site || site->is_replaced) {
 		snprintf(why, LINK_PROBLEM_BYTES,
-			 site ? "the hub still lets go of what was there under this name"
-			      : "the hub has no engine for this site; see its log");
+			 site ? "the hub is still closing the previous site with this name"
+			      : "sync with this site is not running at the hub; see the hub's log");
 		return false;
 	}
 	if (sync_site_failure(site->site)) {
 		snprintf(why, LINK_PROBLEM_BYTES,
-			 "sync with this site has failed at the hub, which tries it again: %s",
+			 "sync with this site failed at the hub and will be retried: %s",
 			 sync_site_failure(site->site));
 		return false;
 	}

@@ -35,8 +35,10 @@ static bool is_full(const struct sync_daemon *daemon, const struct sync_conn *co
 	return site && site->health.nospace_alarm;
 }
 
-static const char *conn_status(const struct peer_status *status)
+static const char *conn_status(const struct peer_status *status, bool is_stalled)
 {
+	if (is_stalled)
+		return "stalled";
 	if (!status->ready)
 		return "handshaking";
 	if (status->is_comparing)
@@ -60,7 +62,7 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		   : status.is_even	 ? "even"
 		   : status.has_more	 ? "receiving"
 					 : "sending");
-	out_format(out, "status", "%s", conn_status(&status));
+	out_format(out, "status", "%s", conn_status(&status, conn->stall.cause));
 	if (!status.is_even && is_full(daemon, conn))
 		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
@@ -220,7 +222,8 @@ static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 	out_format(out, "link", "%s", link_peer(conn->link)->address);
 	out_time(out, "linked-since", conn->since_ms);
 	out_format(out, "state", "linked");
-	out_format(out, "status", "%s", is_in_sync ? "in sync" : conn_status(&conn->status));
+	out_format(out, "status", "%s",
+		   is_in_sync ? "in sync" : conn_status(&conn->status, conn->stall.cause));
 	if (conn->stall.cause)
 		out_format(out, "stalled", "%s", stall_cause_name(conn->stall.cause));
 	out_number(out, "lag-revisions", is_in_sync ? 0 : conn->status.lag_revisions);

@@ -23,9 +23,9 @@ static bool is_linked(json_t *row)
 
 /* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
 static const char *const routine[] = {
-	"peer",	     "site", "hub",   "engine",	  "state",	   "status",
-	"paused",    "link", "lag",   "lag-ms",	  "lag-revisions", "linked-since",
-	"conflicts", "held", "roots", "compared", "last-even",
+	"peer",	 "site",     "hub",	  "engine",	   "state",	   "status",	"paused",
+	"link",	 "lag",	     "lag-ms",	  "lag-revisions", "linked-since", "conflicts", "held",
+	"roots", "compared", "last-even", "stalled-ms",	   "stalled-why",
 };
 
 static bool is_routine(const char *name)
@@ -201,6 +201,9 @@ void status_peers_to_text(struct out *out)
 		{"linked-since", "connected-since"},
 		{"state", NULL},
 		{"status", "state"},
+		{"windows-sent", "batches-sent"},
+		{"windows-received", "batches-received"},
+		{"stalled-why", "stalled-because"},
 		{"comparisons", "full-resyncs"},
 		{"waits-for", "waiting-for"},
 		{"held", "pending"},

@@ -107,9 +107,9 @@ static void on_message(void *context, const struct link *link, bool is_sent, str
 	}
 	arena_fini(&arena);
 	if (is_sent)
-		tell(trace, "%s says %s, to %s", own_name(trace), text, peer);
+		tell(trace, "%s sent %s, to %s", own_name(trace), text, peer);
 	else
-		tell(trace, "%s says %s", peer, text);
+		tell(trace, "%s sent %s", peer, text);
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */
@@ -179,9 +179,9 @@ static void tell_rows(const struct trace *trace, struct store_reader *reader,
 
 		tell_row(row, rows->list[i].is_claimed, how);
 		find_holders(trace, reader, row, holders, sizeof(holders));
-		tell(trace, "%s:%lld %.*s %s, holds%s", own_name(trace), (long long)row->revision,
-		     (int)row->key.size, (const char *)row->key.data, how,
-		     holders[0] ? holders : " nothing");
+		tell(trace, "%s:%lld %.*s %s, versions:%s", own_name(trace),
+		     (long long)row->revision, (int)row->key.size, (const char *)row->key.data, how,
+		     holders[0] ? holders : " none");
 	}
 	if (rows->left_out)
 		tell(trace, "... and %zu more keys", rows->left_out);

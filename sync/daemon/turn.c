@@ -34,8 +34,8 @@ void turn_tick(struct sync_daemon *daemon)
 		note_certificates(daemon);
 	if (!enrol_hub_has_turned(daemon->hub))
 		return;
-	log_info("sync: this hub has other certificates; its sites link anew");
-	daemon_close_links(daemon, "the hub has another certificate");
+	log_info("sync: the hub's certificates changed; its sites will reconnect");
+	daemon_close_links(daemon, "the hub's certificate changed");
 }
 
 /* Its serial number; NULL: there is no link. */
@@ -71,5 +71,5 @@ void turn_is_taken(struct sync_daemon *daemon)
 	if (!turn_is_due(daemon))
 		return;
 	enrol_self_note_hub(daemon->self, hub_certificate(daemon));
-	daemon_close_links(daemon, "this site has another certificate");
+	daemon_close_links(daemon, "the site's certificate changed");
 }

@@ -25,7 +25,7 @@ enum err watermark_file_init(struct watermark_file *file, const char *data_dir, 
 	if (!file->path || !file->folder)
 		return fault(ERR_NOMEM, "the watermark's path");
 	if (mkdir(file->folder, 0700) && errno != EEXIST)
-		return fault(ERR_STORAGE, "%s cannot be made: %s", file->folder, strerror(errno));
+		return fault(ERR_STORAGE, "cannot create %s: %s", file->folder, strerror(errno));
 	return ERR_OK;
 }
 
@@ -48,11 +48,11 @@ enum err watermark_read(struct watermark_file *file, struct buffer *buffer)
 	if (fd < 0 && errno == ENOENT)
 		return ERR_OK;
 	if (fd < 0)
-		return fault(ERR_STORAGE, "%s cannot be opened: %s", file->path, strerror(errno));
+		return fault(ERR_STORAGE, "cannot open %s: %s", file->path, strerror(errno));
 	size = read(fd, data, sizeof(data));
 	close(fd);
 	if (size < 0)
-		return fault(ERR_STORAGE, "%s cannot be read: %s", file->path, strerror(errno));
+		return fault(ERR_STORAGE, "cannot read %s: %s", file->path, strerror(errno));
 	return buffer_append(buffer, bytes_of(data, (size_t)size))
 		       ? ERR_OK
 		       : fault(ERR_NOMEM, "a watermark");
@@ -84,7 +84,7 @@ enum err watermark_write(struct watermark_file *file, struct bytes watermark)
 		return ERR_OK;
 	if (why == ENOSPC || why == EDQUOT)
 		return ERR_NO_SPACE; /* an answer: the write that needed it is refused */
-	return fault(ERR_STORAGE, "%s cannot be written: %s", file->path, strerror(why));
+	return fault(ERR_STORAGE, "cannot write %s: %s", file->path, strerror(why));
 }
 
 /* --- a pair of servers ------------------------------------------------------------------------ */
@@ -109,8 +109,7 @@ enum err watermark_forget(struct watermark_file *file)
 	is_gone = (!unlink(file->path) || errno == ENOENT) && folder_flush(file->folder);
 	pthread_mutex_unlock(&file->lock);
 	return is_gone ? ERR_OK
-		       : fault(ERR_STORAGE, "%s cannot be removed: %s", file->path,
-			       strerror(errno));
+		       : fault(ERR_STORAGE, "cannot remove %s: %s", file->path, strerror(errno));
 }
 
 /* --- the database's file ---------------------------------------------------------------------- */
@@ -123,7 +122,7 @@ enum err watermark_disk(const char *database, uint8_t ret_disk[WATERMARK_DISK_BY
 	int64_t birth[2] = {0};
 
 	if (statx(AT_FDCWD, database, 0, STATX_INO | STATX_BTIME, &is))
-		return fault(ERR_STORAGE, "%s cannot be looked at: %s", database, strerror(errno));
+		return fault(ERR_STORAGE, "cannot stat %s: %s", database, strerror(errno));
 	number = is.stx_ino;
 	if (is.stx_mask & STATX_BTIME) {
 		birth[0] = is.stx_btime.tv_sec;

@@ -79,10 +79,11 @@ static enum err was_away_long(struct engine_peer *peer, const struct site *site,
 /* --- all of it -------------------------------------------------------------------------------- */
 
 static const char *const holds_texts[] = {
-	[HOLDS_LONG_CUT] = "it was written while the link was cut, for longer than"
-			   " away-longer-than",
-	[HOLDS_ASKED] = "it was written before `kedge resume --hold`",
-	[HOLDS_RESTORED] = "it comes from a site that was restored or copied since the last link",
+	[HOLDS_LONG_CUT] = "written while the peer was disconnected for longer than "
+			   "away-longer-than in the rule file",
+	[HOLDS_ASKED] = "written before `kedge resume --hold`",
+	[HOLDS_RESTORED] =
+		"written at a site that was restored or copied since the last connection",
 };
 
 /* The number may be of a newer release that was rolled back. */
@@ -91,7 +92,7 @@ static const char *holds_text(int64_t holds)
 	bool is_known =
 		holds > HOLDS_NOT && holds < (int64_t)(sizeof(holds_texts) / sizeof(*holds_texts));
 
-	return is_known ? holds_texts[holds] : "it was written while the link was cut";
+	return is_known ? holds_texts[holds] : "written while the peer was disconnected";
 }
 
 static enum err prepare_holds(struct job *base)
@@ -272,10 +273,11 @@ static void settled(struct pass *pass, enum err e)
 	if (e)
 		pass->engine->stamper->staged = true; /* a full disk: later again */
 	else
-		engine_notice(pass->engine, NOTICE_AFTER_CUT, NULL, bytes_of(NULL, 0),
-			      container_of(pass, struct staged, pass)->why[0]
-				      ? "it waits for approval: it is more than hold-if says"
-				      : "it was let through");
+		engine_notice(
+			pass->engine, NOTICE_AFTER_CUT, NULL, bytes_of(NULL, 0),
+			container_of(pass, struct staged, pass)->why[0]
+				? "the changes exceed a hold-if limit and are pending approval"
+				: "the changes were applied");
 }
 
 /* Where nobody speaks of it any more nothing is. */
@@ -285,12 +287,13 @@ static void say_too_much(struct staged *staged, const struct gates *gates)
 
 	if (hold_if && hold_if->changes != GATES_OFF && staged->changes > hold_if->changes)
 		snprintf(staged->why, sizeof(staged->why),
-			 "%" PRId64 " objects changed while the link was cut, more than %" PRId64,
+			 "%" PRId64
+			 " objects changed while the peer was disconnected; the limit is %" PRId64,
 			 staged->changes, hold_if->changes);
 	else if (hold_if && hold_if->deletes != GATES_OFF && staged->deletes > hold_if->deletes)
 		snprintf(staged->why, sizeof(staged->why),
-			 "%" PRId64 " objects were deleted while the link was cut, more than"
-			 " %" PRId64,
+			 "%" PRId64 " objects were deleted while the peer was disconnected; the "
+			 "limit is %" PRId64,
 			 staged->deletes, hold_if->deletes);
 }
 

@@ -41,7 +41,7 @@ void answer_closed(struct engine_peer *peer, const struct session_close *closed)
 
 static void no_session(struct engine_peer *peer)
 {
-	engine_refuse(peer, REFUSED_SESSION, "this site knows nothing of that comparison");
+	engine_refuse(peer, REFUSED_SESSION, "the requested full resync is not in progress here");
 }
 
 void answer_open(struct engine_peer *peer, const struct session_open *open)
@@ -128,7 +128,7 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 	message.as.session_compare =
 		(struct session_compare){answering->session, buffer_bytes(&body)};
 	if (e == ERR_MALFORMED)
-		engine_refuse(peer, REFUSED_PROTOCOL, "a comparison that cannot be read");
+		engine_refuse(peer, REFUSED_PROTOCOL, "the full resync message is malformed");
 	else if (e)
 		engine_die(peer->engine, e);
 	else
@@ -245,8 +245,8 @@ static void say_page(struct engine_peer *peer, const struct session_fetch *fetch
 		engine_send_encoded(peer, page);
 	else if (!fetch->takes_pieces)
 		say_too_large(peer, fetch->keys[0],
-			      "the peer's release takes 4 MiB of one key at most: update it, or"
-			      " make the object smaller; all that was written after it waits");
+			      "the peer's release accepts at most 4 MiB per key, and later changes "
+			      "wait behind this key. Upgrade the peer, or make the object smaller");
 	else if (fetch->from < page.size)
 		say_piece(peer, fetch, page);
 }
@@ -269,8 +269,8 @@ void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 		say_page(peer, fetch, buffer_bytes(&page));
 	else if (e == ERR_REQUEST_TOO_LARGE)
 		say_too_large(peer, fetch->keys[0],
-			      "sites tell each other 24 MiB of one key at most: make the object"
-			      " smaller; all that was written after it waits");
+			      "sync transfers at most 24 MiB per key, and later changes wait "
+			      "behind this key. Make the object smaller");
 	else
 		engine_die(peer->engine, e);
 	buffer_fini(&page);

@@ -104,7 +104,7 @@ enum err cover_load(struct engine *engine)
 	arena_init(&arena, 16 * KIB);
 	e = record_get(&engine->reader, record_named("cover"), &arena, &value);
 	if (!e && value.size && !decode(value, cover))
-		e = fault(ERR_DAMAGED, "the record of what this site takes cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the record of the replicated namespaces");
 	arena_fini(&arena);
 	return e ? e : make_scopes(engine);
 }

@@ -118,8 +118,8 @@ static void answer(struct decide_job *job, enum err e)
 static void decide_done(struct job *base, enum err e)
 {
 	static const char *const texts[] = {
-		[DECISION_PUT] = "written as the newest",
-		[DECISION_DELETE] = "deleted",
+		[DECISION_PUT] = "wrote a new version",
+		[DECISION_DELETE] = "deleted the object",
 	};
 	struct decide_job *job = container_of(base, struct decide_job, job);
 

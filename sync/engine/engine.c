@@ -210,7 +210,7 @@ static enum err load_peers(struct engine *engine)
 	enum err e = records_scan(&engine->reader, RECORD_PEERS, load_peer, &loading);
 
 	if (!e && loading.is_damaged)
-		e = fault(ERR_DAMAGED, "the record of a peer cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the record of a peer");
 	return e;
 }
 

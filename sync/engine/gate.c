@@ -46,7 +46,7 @@ static enum err count_instances(struct preparing *preparing, struct bytes regist
 					    BYTES_LITERAL("/"), bytes_of(name.data, plural),
 					    BYTES_LITERAL("/")},
 			   5, &folder))
-		return fault(ERR_NOMEM, "a folder");
+		return fault(ERR_NOMEM, "a key prefix");
 	return gate_count_folder(preparing->engine, folder, preparing->arena, ret_count);
 }
 
@@ -96,7 +96,7 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 			    preparing->arena,
 			    (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")}, 3,
 			    &from))
-			return fault(ERR_NOMEM, "a folder");
+			return fault(ERR_NOMEM, "a key prefix");
 		if (bytes_compare(from, key) <= 0 &&
 		    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
 				   &from))

@@ -67,12 +67,12 @@ static const char *find_limit(const struct gates *gates, const struct breaker_ki
 	int64_t deletes = kind->deletes + kind->tried + 1;
 
 	if (is_node && gates->holds_last_node && kind->objects - kind->tried <= 1)
-		return "the hub deletes the last Node of this site (hold-last-node in the rule "
-		       "file)";
+		return "the change from the hub deletes this site's last Node (hold-last-node in "
+		       "the rule file)";
 	if (kind->is_open || (gates->cluster_deletes && deletes >= gates->cluster_deletes &&
 			      deletes * 1000 > kind->objects_max * gates->cluster_permille))
-		return "the hub deletes too many objects of this cluster-scoped kind within ten"
-		       " minutes (breaker in the rule file)";
+		return "the hub deleted too many objects of this cluster-scoped kind within ten "
+		       "minutes (breaker in the rule file)";
 	return NULL;
 }
 

@@ -11,7 +11,7 @@
 
 #define WHY_BYTES 256
 #define WHY_FORBIDDEN                                                                              \
-	BYTES_LITERAL("others may not write this here (others-may-write in the rule file)")
+	BYTES_LITERAL("peers may not write this object (others-may-write in the rule file)")
 
 enum err gate_is_forged(const struct apply_row *row, const struct visible *visible,
 			struct arena *arena, bool *ret_forged)
@@ -99,11 +99,11 @@ static struct bytes why_not(const struct merge *merge, struct bytes key)
 
 	if (!rule->pattern.size)
 		return BYTES_LITERAL(
-			"it is below another registry than this side's rule file names;"
-			" both sides have to say the same `registry:`, or none");
+			"the key is outside this server's registry prefix. Set the same "
+			"`registry:`, or none, in the rule files of the hub and the site");
 	if (rules_keeps(merge->engine->stamper->scope->view.rules, key, rule))
-		return BYTES_LITERAL("by this side's rules it does not travel");
-	return BYTES_LITERAL("by this site's rules it does not travel in this direction");
+		return BYTES_LITERAL("the local rules do not replicate this key");
+	return BYTES_LITERAL("the local rules do not replicate this key in this direction");
 }
 
 static enum err find_unfit(struct merge *merge, const struct passing *passing, bool is_held,
@@ -119,8 +119,8 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 	if (e || held->why.size)
 		return e;
 	if (forged)
-		held->why = BYTES_LITERAL("its parts do not make an object that an apiserver can"
-					  " have written");
+		held->why =
+			BYTES_LITERAL("the merged fields do not form a valid Kubernetes object");
 	else if (comes_the_wrong_way(merge, passing))
 		held->why = why_not(merge, passing->entry->key);
 	else if (!may_write(merge, passing, is_held))
@@ -171,7 +171,8 @@ static enum err guard(struct merge *merge, const struct passing *passing, struct
 		if (e || !does)
 			return e;
 		held->cause = HELD_GUARDED;
-		snprintf(why, sizeof(why), "deleting it deletes the %lld objects in it, too",
+		snprintf(why, sizeof(why),
+			 "deleting this object also deletes the objects that it contains (%lld)",
 			 (long long)gating->guarded[i].inside);
 		return arena_copy(&merge->arena, bytes_of_string(why), &held->why)
 			       ? ERR_OK
@@ -217,7 +218,8 @@ static enum err goes_with(struct merge *merge, const struct passing *passing,
 			continue;
 		held->cause = HELD_GUARDED;
 		held->with = guardian;
-		held->why = BYTES_LITERAL("it goes with what it is in, whose deletion is held");
+		held->why = BYTES_LITERAL("the deletion of its namespace or "
+					  "CustomResourceDefinition is pending approval");
 	}
 	return e;
 }
@@ -246,8 +248,8 @@ static enum err break_off(struct merge *merge, const struct passing *passing,
 	if (e || passes)
 		return e;
 	held->cause = HELD_BREAKER;
-	held->why = BYTES_LITERAL("the breaker: others delete too many of this kind and namespace"
-				  " within ten minutes");
+	held->why = BYTES_LITERAL("mass-deletion breaker: peers deleted too many objects of this "
+				  "kind and namespace within ten minutes");
 	return ERR_OK;
 }
 
@@ -285,14 +287,15 @@ static void hold_after_cut(struct merge *merge, const struct passing *passing,
 	} else if (gates->on_reconnect == RECONNECT_AUTO) {
 		return;
 	} else if (gates->on_reconnect == RECONNECT_HOLD) {
-		held->why = BYTES_LITERAL("it was written while the link was cut");
+		held->why = BYTES_LITERAL("written while the peer was disconnected");
 	} else if (gates_list_has(&hold_if->changes_to, &key)) {
-		held->why = BYTES_LITERAL("it was written while the link was cut, and"
-					  " changes-to names it");
+		held->why = BYTES_LITERAL("written while the peer was disconnected, and matches "
+					  "changes-to in the rule file");
 	} else if (hold_if->changes != GATES_OFF || hold_if->deletes != GATES_OFF) {
 		held->cause = HELD_STAGED;
-		held->why = BYTES_LITERAL("it was written while the link was cut; when all of that"
-					  " has come, it is let through unless it is too much");
+		held->why = BYTES_LITERAL(
+			"written while the peer was disconnected; will be applied when all such "
+			"changes have arrived, unless they exceed a hold-if limit");
 	}
 }
 
@@ -305,8 +308,7 @@ static void hold_secret(struct merge *merge, const struct passing *passing,
 	    !bytes_equal(key.resource, BYTES_LITERAL("secrets")))
 		return;
 	held->cause = HELD_SECRET;
-	held->why =
-		BYTES_LITERAL("Secrets wait for approval here (secrets: hold in the rule file)");
+	held->why = BYTES_LITERAL("Secrets need approval (secrets: hold in the rule file)");
 }
 
 /* --- the decision ----------------------------------------------------------------------------- */

@@ -295,18 +295,18 @@ static const char *suspicion(const struct engine *engine, const struct watermark
 	bool is_of_self = !actor_compare(&watermark->self, &self);
 
 	if (!is_there)
-		return "the watermark (sync/witness) is missing or cannot be read";
+		return "the watermark file (sync/witness) is missing or unreadable";
 	if (!is_of_self && !is_of_former(engine, &watermark->self))
-		return "the watermark is of another incarnation";
+		return "the watermark belongs to another incarnation";
 	if (!bytes_equal(disk, engine->config.ledger.disk))
-		return "the database stands on another disk, or was copied";
+		return "the database was copied, or moved to another disk";
 	if (!is_of_self)
 		return NULL; /* it speaks of what was before, and is the reason for this one */
 	if (store_settled(engine->store) + 1 < watermark->from)
 		return "the database is older than the watermark";
 	/* Its head is far above the watermark then: the store moved it, and notices more. */
 	if (watermark->from <= store_moved(engine->store))
-		return "the database is older than what clients have seen";
+		return "the database is older than the revision that clients have seen";
 	return NULL;
 }
 
@@ -356,7 +356,7 @@ void heal_start(struct engine *engine)
 	}
 	why = engine->config.is_handed_over ? NULL : suspicion(engine, &watermark, is_there);
 	if (!why && doubt_from)
-		why = "clients wrote while the disk had no room for a new incarnation";
+		why = "clients wrote while the disk was too full to record a new incarnation";
 	if (engine->heal.old.incarnation && !why) {
 		jump(engine, store_settled(engine->store) + INCARNATION_JUMP);
 		return;

@@ -231,16 +231,15 @@ static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 		engine_refuse(peer, REFUSED_PROTOCOL, why);
 	else if (!rules_is_cover(hello->namespaces))
 		engine_refuse(peer, REFUSED_PROTOCOL,
-			      "the list of namespaces in the hello cannot be read: bring both sites"
-			      " to the same release");
+			      "cannot decode the list of namespaces in the handshake. Run the same "
+			      "release of kedge at the hub and the site");
 	else if (hello->layout != CODEC_LAYOUT)
 		engine_refuse(peer, REFUSED_LAYOUT,
-			      "this site cuts objects at other places: bring both sites to"
-			      " releases with one layout");
+			      "the peers split objects into fields differently. Run the same "
+			      "release of kedge at the hub and the site");
 	else if (memcmp(&hello->cluster, &engine->config.cluster, SITE_BYTES) != 0)
-		engine_refuse(
-			peer, REFUSED_CLUSTER,
-			"this site belongs to another cluster: check the address of the peer");
+		engine_refuse(peer, REFUSED_CLUSTER,
+			      "the peers belong to different clusters. Check the hub's address");
 	else if (!memcmp(&hello->self.site, &engine->clock.self.site, SITE_BYTES))
 		engine_refuse_clone(peer, hello->nonce);
 	else
@@ -350,7 +349,7 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 	if (memory.is_lost && !mistake(&engine->config.ledger, MISTAKE_NO_BUMP)) {
 		horizon_agree(peer, memory.common); /* durable with the incarnation */
 		heal_begin(engine, memory.common, memory.seen,
-			   "a peer remembers writes that this site has forgotten");
+			   "a peer has writes of this server that are missing from its database");
 		return;
 	}
 	peer->is_ready = true;
@@ -370,8 +369,8 @@ static void compare_rules(struct engine_peer *peer, const struct hello *hello)
 	rules_hash(peer->engine->config.ledger.rules, own);
 	if (memcmp(own, hello->rules_hash, sizeof(own)) != 0)
 		engine_notice(peer->engine, NOTICE_RULES_DIFFER, peer, bytes_of(NULL, 0),
-			      "this site and its peer have different rules, and may show different"
-			      " values: give both the same rule file");
+			      "this server and its peer have different rules, so their effective "
+			      "values may differ. Give both the same rule file");
 }
 
 void hello_receive(struct engine_peer *peer, const struct hello *hello)
@@ -397,7 +396,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 		return;
 	record = record_for(engine, &hello->self.site);
 	if (!record) {
-		engine_refuse(peer, REFUSED_BUSY, "this site knows as many peers as it can");
+		engine_refuse(peer, REFUSED_BUSY, "the server has reached its limit of peers");
 		return;
 	}
 	peer->is_hub = hello->is_hub;

@@ -68,8 +68,8 @@ void engine_refuse(struct engine_peer *peer, enum refusal why, const char *text)
 void engine_refuse_clone(struct engine_peer *peer, uint64_t nonce)
 {
 	refuse(peer, REFUSED_CLONE, nonce,
-	       "another running server has this site's identity: one of them is a copy, and goes on"
-	       " as a site of its own");
+	       "another running server has this site's identity. One of the two is a copy, and "
+	       "continues under a new identity");
 }
 
 int64_t engine_waited_ms(struct engine_peer *peer, int64_t since_ms)

@@ -34,11 +34,12 @@ static void say_since(int64_t even_ms, char text[MESSAGE_BYTES])
 
 	if (even_ms)
 		strftime(text, MESSAGE_BYTES,
-			 "The site is not linked to its hub; last in sync %Y-%m-%dT%H:%M:%SZ.",
+			 "The site is disconnected from its hub; last in sync %Y-%m-%dT%H:%M:%SZ.",
 			 gmtime_r(&at, &tm));
 	else
 		snprintf(text, MESSAGE_BYTES,
-			 "The site is not linked to its hub, and was not since the hub started.");
+			 "The site is disconnected from its hub, and has not been in sync since "
+			 "the hub started.");
 }
 
 static enum err lay_on(struct open_key *open, const struct object *object, int64_t even_ms)

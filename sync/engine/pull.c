@@ -49,7 +49,8 @@ static void window_failed(struct merge_job *job, enum err e)
 		engine_notice(engine, NOTICE_BASE_UNKNOWN, peer, bytes_of(NULL, 0), "");
 		pull_retry(peer, group, RETRY_BASE_UNKNOWN);
 	} else if (e == ERR_MALFORMED && peer) {
-		engine_refuse(peer, REFUSED_PROTOCOL, "a window holds what no site writes");
+		engine_refuse(peer, REFUSED_PROTOCOL,
+			      "a batch of changes contains an invalid entry");
 	} else if (e == ERR_REQUEST_TOO_LARGE && peer && engine->config.one_change &&
 		   job->entry_count > 1) {
 		compare_instead(&peer->pulls[group]); /* which brings them one by one */

@@ -49,7 +49,7 @@ static enum err say_version(struct bytes api_version, const char *rest, struct a
 {
 	char why[WHY_BYTES];
 
-	snprintf(why, sizeof(why), "it is stored as %.*s, %s", (int)api_version.size,
+	snprintf(why, sizeof(why), "the object is stored as %.*s, %s", (int)api_version.size,
 		 (const char *)api_version.data, rest);
 	return arena_copy(arena, bytes_of_string(why), &held->why) ? ERR_OK
 								   : fault(ERR_NOMEM, "a reason");
@@ -78,15 +78,15 @@ static enum err check_version(const struct reading *reading, struct bytes api_ve
 
 	if (gates && !gates_read(gates, api_version))
 		return say_version(api_version,
-				   "which the apiserver here does not read (cannot-read in the rule"
-				   " file): upgrade it, and take that line out",
+				   "which the local apiserver cannot read (cannot-read in the rule "
+				   "file). Upgrade the apiserver, then remove that line",
 				   arena, held);
 	if (!definition.size || !definition_lacks(&reading->stamper->definition, api_version))
 		return ERR_OK;
 	held->with = definition;
 	return say_version(api_version,
-			   "which its CustomResourceDefinition here does not have: add that"
-			   " version here, or store one that both sites have",
+			   "which the local CustomResourceDefinition does not define. Add that "
+			   "version here, or store a version that the hub and the site both have",
 			   arena, held);
 }
 

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#define SAID "the peer says: "
+#define SAID "the peer reports: "
 
 static void heed_refusal(struct engine_peer *peer, const struct refuse *refuse)
 {

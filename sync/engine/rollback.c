@@ -102,7 +102,7 @@ enum err rollback_take(struct asking *asking)
 
 	asking->undone = calloc(asking->count + 1, sizeof(*asking->undone));
 	if (!asking->undone)
-		return fault(ERR_NOMEM, "%zu keys to write anew", asking->count);
+		return fault(ERR_NOMEM, "%zu keys to rewrite", asking->count);
 	for (size_t i = 0; !e && i < asking->count; i++) {
 		bool waits = false;
 
@@ -118,7 +118,7 @@ enum err rollback_take(struct asking *asking)
 	asking->is_rolling = true;
 	engine->rollback = ROLLBACK_BEGUN;
 	engine_notice(engine, NOTICE_ROLLBACK, asking->peer, bytes_of(NULL, 0),
-		      "what the restored backup says is written over what the peer had");
+		      "the contents of the restored backup overwrite the peer's later changes");
 	return ERR_OK;
 }
 

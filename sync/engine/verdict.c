@@ -80,8 +80,8 @@ static void verdict_done(struct job *base, enum err e)
 		if (!job->results[i])
 			engine_notice(base->engine, NOTICE_DECIDED, NULL, job->keys[i],
 				      job->verdict == VERDICT_APPROVE
-					      ? "what was held is shown"
-					      : "what was held was rejected");
+					      ? "the pending change was approved"
+					      : "the pending change was rejected");
 	answer(job, e);
 }
 

@@ -19,8 +19,8 @@ enum err hub_check_clock(int64_t now_s, char problem[ENROL_PROBLEM_BYTES])
 		return ERR_OK;
 	time_print(now_s < 0 ? 0 : now_s, now);
 	return problem_say(problem, ERR_MALFORMED,
-			   "the clock of the hub's machine says %s, which cannot be: set it"
-			   " (`timedatectl`), then try again",
+			   "the hub's clock shows %s, which cannot be correct. Set the clock "
+			   "(`timedatectl`), then try again",
 			   now);
 }
 
@@ -32,11 +32,12 @@ static enum err make_ca(struct enrol_hub *hub, int64_t now_s, char problem[ENROL
 	enum err e = hub_check_clock(now_s, problem);
 
 	if (hub->list.count)
-		return problem_say(problem, ERR_DAMAGED,
-				   "%.200s/" CA_FILE " is missing, and with it what the sites of"
-				   " " LIST_FILE " trust: take it from a backup, or remove"
-				   " " LIST_FILE " too and let every site join anew",
-				   hub->folder);
+		return problem_say(
+			problem, ERR_DAMAGED,
+			"%.200s/" CA_FILE " is missing, but the sites in " LIST_FILE
+			" trust that CA. Restore the file from a backup, or also remove " LIST_FILE
+			" and join every site again",
+			hub->folder);
 	if (!e)
 		e = pair_make(NULL, now_s + ENROL_CA_DAYS * DAY_S, &hub->ca, problem);
 	return e ? e : pair_save(hub->folder, CA_FILE, &hub->ca, problem);
@@ -49,7 +50,7 @@ static enum err load_ca(struct enrol_hub *hub, int64_t now_s, char problem[ENROL
 	if (!e && !hub->ca.key)
 		e = make_ca(hub, now_s, problem);
 	if (!e && !certificate_print(hub->ca.certificate, &hub->ca_pem))
-		e = problem_of_openssl(problem, "print the CA's certificate");
+		e = problem_of_openssl(problem, "encode the CA's certificate");
 	return e;
 }
 
@@ -80,7 +81,7 @@ static enum err install_own(struct enrol_hub *hub, const struct pair *own,
 	if (!certificate_print(own->certificate, &certificate) || !key_print(own->key, &key)) {
 		buffer_fini(&certificate);
 		secret_fini(&key);
-		return problem_of_openssl(problem, "print the hub's certificate");
+		return problem_of_openssl(problem, "encode the hub's certificate");
 	}
 	pthread_mutex_lock(&hub->lock);
 	buffer_fini(&hub->own_pem);
@@ -169,8 +170,9 @@ enum err hub_reload(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 	return e != ERR_MEMBER_NOT_FOUND
 		       ? e
 		       : problem_say(problem, ERR_DAMAGED,
-				     "%.200s/" LIST_FILE " is gone: take it from a backup; until"
-				     " then its last contents count",
+				     "%.200s/" LIST_FILE
+				     " is missing. Restore it from a backup. Until then, the hub "
+				     "uses the list that it has in memory",
 				     hub->folder);
 }
 
@@ -192,7 +194,7 @@ static enum err make_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTE
 	enum err e;
 
 	if (RAND_bytes(list.shared_cluster.bytes, SITE_BYTES) != 1)
-		return problem_of_openssl(problem, "give random numbers");
+		return problem_of_openssl(problem, "generate random numbers");
 	/* An empty list beside an agreement would say that all its sites were removed. */
 	e = hub_is_shared(hub) ? file_remove(hub->folder, AGREED_FILE, problem) : ERR_OK;
 	if (!e)

@@ -21,14 +21,14 @@ static enum err take_request(struct asking *asking, struct bytes bytes)
 {
 	if (enrol_request_decode(bytes, &asking->request))
 		return problem_say(asking->problem, ERR_MALFORMED,
-				   "the hub does not understand this request: is it of another"
-				   " version of kedge?");
+				   "the hub cannot decode the request. Check that the hub and the "
+				   "site run compatible versions of kedge");
 	take_text(asking->request.name, asking->name, sizeof(asking->name));
 	asking->key = request_take(asking->request.csr);
 	if (!asking->key || !key_fingerprint(asking->key, asking->fingerprint))
 		return problem_say(asking->problem, ERR_MALFORMED,
-				   "the request is not signed with a P-256 key that is its own: is"
-				   " it of another version of kedge?");
+				   "the request is not signed with its own P-256 key. Check that "
+				   "the hub and the site run compatible versions of kedge");
 	return ERR_OK;
 }
 
@@ -61,16 +61,16 @@ static enum err refuse_unknown(const struct asking *asking)
 	if (asking->request.proof.size)
 		return problem_say(
 			asking->problem, ERR_MEMBER_NOT_FOUND,
-			"this hub knows no such token for %s: the site was removed, or"
-			" a newer token was made, or it is another hub's.  Make one there"
-			" with `kedge site add %s`",
+			"the hub does not know this token for site %s: the site was removed, a "
+			"newer token replaced this one, or another hub issued it. Run `kedge site "
+			"add %s` at the hub to get a new token",
 			name, name);
-	return problem_say(
-		asking->problem, ERR_MEMBER_NOT_FOUND,
-		"this hub does not know this key of %s: it may be another box now.  Make a"
-		" token there with `kedge site add` or, to have this box in its place,"
-		" `kedge site replace %s`, and use it here with `kedge join --replace`",
-		name, name);
+	return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
+			   "the hub does not know this key for site %s; another machine may have "
+			   "replaced this one. At the hub, run `kedge site add` with another name, "
+			   "or `kedge site replace %s` to use this machine instead. Then run "
+			   "`kedge join --replace` here with the new token",
+			   name, name);
 }
 
 /* By its key: a renewal, a join whose answer was lost, or one who may not come back. */
@@ -81,19 +81,20 @@ static enum err judge_known(const struct asking *asking, const struct enrol_site
 
 	if (site->state == SITE_REMOVED) {
 		time_print(site->removed_s, when);
-		return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
-				   "%s was removed from this hub at %s.  To let it come back:"
-				   " `kedge site add %s` there, then `kedge join --replace` here",
-				   site->name, when, site->name);
+		return problem_say(
+			asking->problem, ERR_MEMBER_NOT_FOUND,
+			"site %s was removed from the hub at %s. To add it again, run `kedge site "
+			"add %s` at the hub, then `kedge join --replace` here with the new token",
+			site->name, when, site->name);
 	}
 	if (asking->now_s <= until_s)
 		return ERR_OK;
 	time_print(site->expires_s, when);
-	return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
-			   "the certificate of %s expired at %s, which is more than %d days ago."
-			   "  To let it come back: `kedge site replace %s` at the hub, then `kedge"
-			   " join --replace` here",
-			   site->name, when, ENROL_READMIT_DAYS, site->name);
+	return problem_say(
+		asking->problem, ERR_MEMBER_NOT_FOUND,
+		"the certificate of site %s expired at %s, more than %d days ago. Run `kedge site "
+		"replace %s` at the hub, then `kedge join --replace` here with the new token",
+		site->name, when, ENROL_READMIT_DAYS, site->name);
 }
 
 static enum err judge_token(const struct asking *asking, const struct enrol_site *site)
@@ -102,17 +103,17 @@ static enum err judge_token(const struct asking *asking, const struct enrol_site
 
 	if (site->state == SITE_JOINED)
 		return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
-				   "this token was used already, with another key.  If that was not"
-				   " you, see who joined; in either case: `kedge site remove %s`"
-				   " and `kedge site add %s` at the hub make a new one",
+				   "this token was already used with another key. If you did not "
+				   "use it, find out who did. To get a new token, run `kedge site "
+				   "remove %s` and `kedge site add %s` at the hub",
 				   site->name, site->name);
 	if (asking->now_s <= site->token_expires_s)
 		return ERR_OK;
 	time_print(site->token_expires_s, when);
 	time_print(asking->now_s, now);
 	return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
-			   "the token expired at %s (the hub's clock says %s): make a new one with"
-			   " `kedge site add %s`",
+			   "the token expired at %s (the hub's clock shows %s). Run `kedge site "
+			   "add %s` at the hub to get a new token",
 			   when, now, site->name);
 }
 
@@ -149,12 +150,12 @@ static enum err make_certificate(const struct asking *asking, const struct enrol
 		order.until_s = ca_until_s;
 	if (order.until_s <= asking->now_s)
 		return problem_say(asking->problem, ERR_MALFORMED,
-				   "by the clock of the hub's machine its CA has expired: set the"
-				   " clock; if it is right, remove ca.pem and sites.txt at the hub"
-				   " and let every site join anew");
+				   "the hub's CA has expired according to the hub's clock. Correct "
+				   "the clock. If the clock is right, remove ca.pem and sites.txt "
+				   "at the hub and join every site again");
 	*ret_certificate = certificate_make(&order);
 	return *ret_certificate ? ERR_OK
-				: problem_of_openssl(asking->problem, "make a certificate");
+				: problem_of_openssl(asking->problem, "create a certificate");
 }
 
 /* Whom to trust: a CA, and its successor. */

@@ -21,7 +21,7 @@ static enum err trust_all(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTE
 	for (const struct pair *ca = &hub->ca; ca; ca = ca->next)
 		if (!certificate_print(ca->certificate, &pem)) {
 			buffer_fini(&pem);
-			return problem_of_openssl(problem, "print the CA's certificate");
+			return problem_of_openssl(problem, "encode the CA's certificate");
 		}
 	pthread_mutex_lock(&hub->lock);
 	before = hub->ca_pem;
@@ -185,10 +185,12 @@ static enum err check_alone(const struct enrol_hub *hub, char problem[ENROL_PROB
 {
 	if (!hub_is_shared(hub))
 		return ERR_OK;
-	return problem_say(problem, ERR_MALFORMED,
-			   "the hubs over an etcd have one CA, that of --sync-ca: say this with the"
-			   " folder in which that was made, and start them all with its ca.pem, and"
-			   " its ca.next.pem beside that while there is one (docs/hub-on-etcd.md)");
+	return problem_say(
+		problem, ERR_MALFORMED,
+		"cannot rotate the CA here: all hubs on one etcd share the CA given with "
+		"--sync-ca. Run this command on the data directory in which that CA was created. "
+		"Then restart every hub with that directory's ca.pem, and with ca.next.pem beside "
+		"it while that file exists (see docs/hub-on-etcd.md)");
 }
 
 static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES])
@@ -198,7 +200,9 @@ static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_P
 	int lock;
 
 	if (hub->ca.next)
-		return problem_say(problem, ERR_BUSY, "this hub gets another CA already");
+		return problem_say(problem, ERR_BUSY,
+				   "cannot begin a CA rotation: one is already in progress. Finish "
+				   "it with `kedge site rotate-ca --end`");
 	e = pair_make(NULL, now_s + ENROL_CA_DAYS * DAY_S, &next, problem);
 	if (!e)
 		e = folder_lock(hub->folder, &lock, problem);
@@ -237,7 +241,9 @@ enum err enrol_hub_end_rotation(struct enrol_hub *hub, int64_t now_s,
 	if (!e)
 		e = reload(hub, now_s, problem);
 	if (!e && !hub->ca.next)
-		e = problem_say(problem, ERR_MALFORMED, "this hub gets no other CA");
+		e = problem_say(problem, ERR_MALFORMED,
+				"cannot end the CA rotation: none is in progress. Start one with "
+				"`kedge site rotate-ca --begin`");
 	if (!e)
 		e = end(hub, now_s, problem);
 	pthread_mutex_unlock(&hub->change);

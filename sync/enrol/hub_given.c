@@ -21,8 +21,8 @@ static enum err read_given(const char *path, struct buffer *text, char problem[E
 	if (fd >= 0)
 		close(fd);
 	if (size <= 0)
-		return problem_say(problem, ERR_MALFORMED, "the CA %.200s cannot be read: %s", path,
-				   size ? strerror(errno) : "it is empty");
+		return problem_say(problem, ERR_MALFORMED, "cannot read the CA %.200s: %s", path,
+				   size ? strerror(errno) : "the file is empty");
 	text->size = (size_t)size;
 	return ERR_OK;
 }
@@ -49,8 +49,8 @@ static enum err refuse(const char *folder, const char *name, const char *path,
 		       char problem[ENROL_PROBLEM_BYTES])
 {
 	return problem_say(problem, ERR_PEER_URL_EXISTS,
-			   "%.180s/%s is another CA than %.180s: sites that trust the one would not"
-			   " trust the other; take another --data-dir",
+			   "the CA in %.180s/%s differs from %.180s, and sites trust only the CA "
+			   "that they joined with. Use another --data-dir",
 			   folder, name, path);
 }
 
@@ -73,8 +73,8 @@ static enum err look_at(const char *folder, const char *path, struct given *give
 	pair_fini(&pair);
 	if (e)
 		return problem_say(problem, e,
-				   "the CA %.200s does not hold a private key and its certificate:"
-				   " use the file sync/" CA_FILE
+				   "the CA file %.200s does not contain a private key and its "
+				   "certificate. Use the file sync/" CA_FILE
 				   " from the data directory of a hub",
 				   path);
 	e = compare(folder, CA_FILE, buffer_bytes(&given->text), &given->ca, problem);

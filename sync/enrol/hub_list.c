@@ -19,14 +19,15 @@ static enum err check_namespaces(const char *namespaces, enum rules_profile prof
 				 char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!rules_is_cover(bytes_of_string(namespaces)))
-		return problem_say(problem, ERR_MALFORMED,
-				   "\"%.100s\" is no list of namespaces: say names with commas"
-				   " between them and no spaces, `*` for any letters: shop,team-*",
-				   namespaces);
+		return problem_say(
+			problem, ERR_MALFORMED,
+			"invalid namespace list \"%.100s\". Separate the names with commas and no "
+			"spaces; `*` matches any characters. Example: shop,team-*",
+			namespaces);
 	if (namespaces[0] && profile == PROFILE_SHARED)
 		return problem_say(problem, ERR_MALFORMED,
-				   "a site of profile shared takes all namespaces: what travels to"
-				   " all of them, the rule file says");
+				   "cannot limit the namespaces of a site with profile shared. Use "
+				   "the rule file to choose what all shared sites replicate");
 	return ERR_OK;
 }
 
@@ -37,7 +38,7 @@ static enum err check_invitation(const struct enrol_invitation *invitation,
 		return ERR_MALFORMED;
 	if (invitation->address_count > ENROL_ADDRESSES_MAX)
 		return problem_say(problem, ERR_MALFORMED,
-				   "%zu addresses are too many for a token: %d at most",
+				   "cannot put %zu addresses into a token: the limit is %d",
 				   invitation->address_count, ENROL_ADDRESSES_MAX);
 	for (size_t i = 0; i < invitation->address_count; i++)
 		if (!hub_address_is_valid(bytes_of_string(invitation->addresses[i]), problem))
@@ -45,7 +46,7 @@ static enum err check_invitation(const struct enrol_invitation *invitation,
 	if (invitation->valid_s < 1 || invitation->valid_s > ENROL_TOKEN_VALID_S_MAX)
 		return problem_say(
 			problem, ERR_MALFORMED,
-			"a token can be valid for a second to a year: give another time");
+			"invalid token lifetime. Use a duration from one second to one year");
 	if (invitation->namespaces &&
 	    check_namespaces(invitation->namespaces, invitation->profile, problem))
 		return ERR_MALFORMED;
@@ -58,8 +59,9 @@ static enum err take_addresses(const struct enrol_invitation *invitation, struct
 {
 	if (!invitation->address_count && !list->address_count)
 		return problem_say(problem, ERR_MALFORMED,
-				   "where do sites reach this hub?  Give --address host:port; later"
-				   " tokens will have the same");
+				   "cannot create a token: the hub's address is not known. Pass "
+				   "--address HOST:PORT, at which sites reach this hub. Later "
+				   "tokens reuse that address");
 	if (invitation->address_count)
 		list->address_count = 0;
 	for (size_t i = 0; i < invitation->address_count; i++)
@@ -71,8 +73,7 @@ static enum err take_addresses(const struct enrol_invitation *invitation, struct
 static enum err no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES])
 {
 	return problem_say(problem, ERR_MEMBER_NOT_FOUND,
-			   "this hub has no site %.70s; `kedge site list` shows those it has",
-			   name);
+			   "this hub has no site %.70s. `kedge site list` shows its sites", name);
 }
 
 /* The same cluster, so that the hub's engine goes on with all that it knows of the site.  A removed
@@ -84,7 +85,7 @@ static enum err vacate(struct enrol_site *site, const char *name, struct enrol_s
 		return no_such_site(name, problem);
 	if (site->state == SITE_REMOVED && site->profile == PROFILE_TWIN &&
 	    RAND_bytes(site->cluster.bytes, SITE_BYTES) != 1)
-		return problem_of_openssl(problem, "give random numbers");
+		return problem_of_openssl(problem, "generate random numbers");
 	site->state = SITE_INVITED;
 	site->joined_s = site->expires_s = site->removed_s = 0;
 	site->serial[0] = 0;
@@ -104,8 +105,8 @@ static enum err place_for(const struct enrol_invitation *invitation, struct site
 		return vacate(site, name, ret_site, problem);
 	if (site && site->state == SITE_JOINED)
 		return problem_say(problem, ERR_PEER_URL_EXISTS,
-				   "%s has joined already.  For another box in its place: `kedge"
-				   " site replace %s`",
+				   "site %s has already joined. To move it to another machine, run "
+				   "`kedge site replace %s`",
 				   name, name);
 	if (site && (site->state == SITE_REMOVED || site->profile != invitation->profile)) {
 		list_remove(list, site);
@@ -113,7 +114,8 @@ static enum err place_for(const struct enrol_invitation *invitation, struct site
 	}
 	if (!site && list->count == ENROL_SITES_MAX)
 		return problem_say(problem, ERR_TOO_MANY_REQUESTS,
-				   "a hub has %d sites at most, and this has them: remove one",
+				   "cannot add the site: the hub has reached its limit of %d "
+				   "sites. Remove a site first",
 				   ENROL_SITES_MAX);
 	*ret_site = site ? site : list_insert(list, name);
 	return *ret_site ? ERR_OK : problem_no_memory(problem);
@@ -128,7 +130,7 @@ static enum err fill_in(const struct enrol_invitation *invitation, const struct 
 		if (site->profile == PROFILE_SHARED)
 			site->cluster = list->shared_cluster;
 		else if (RAND_bytes(site->cluster.bytes, SITE_BYTES) != 1)
-			return problem_of_openssl(problem, "give random numbers");
+			return problem_of_openssl(problem, "generate random numbers");
 	}
 	if (invitation->namespaces)
 		snprintf(site->namespaces, sizeof(site->namespaces), "%s", invitation->namespaces);
@@ -151,7 +153,7 @@ static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
 	memcpy(token.addresses, list->addresses, sizeof(token.addresses));
 	if (!secret_make(token.secret) || !secret_verifier(token.secret, site->verifier) ||
 	    !certificate_der(hub->ca.certificate, &ca))
-		e = problem_of_openssl(problem, "make a token");
+		e = problem_of_openssl(problem, "create a token");
 	if (!e) {
 		token.ca_bytes = ca.size;
 		memcpy(token.ca, buffer_bytes(&ca).data, ca.size);
@@ -331,25 +333,24 @@ static void say_no(const struct enrol_site *site, const char *name, char why[ENR
 
 	if (!site) {
 		problem_say(why, ERR_MEMBER_NOT_FOUND,
-			    "this hub has no site %.70s.  To let it come: `kedge site add %.70s` at"
-			    " the hub, then `kedge join --replace` with that token at the site",
+			    "the hub has no site %.70s. Run `kedge site add %.70s` at the hub, "
+			    "then `kedge join --replace` at the site with the new token",
 			    name, name);
 	} else if (site->state == SITE_REMOVED) {
 		time_print(site->removed_s, when);
 		problem_say(why, ERR_MEMBER_NOT_FOUND,
-			    "%s was removed from this hub at %s.  To let it come back: `kedge site"
-			    " add %s` at the hub, then `kedge join --replace` with that token at"
-			    " the site",
+			    "site %s was removed from the hub at %s. To add it again, run `kedge "
+			    "site add %s` at the hub, then `kedge join --replace` at the site with "
+			    "the new token",
 			    site->name, when, site->name);
 	} else {
-		problem_say(
-			why, ERR_MEMBER_NOT_FOUND,
-			"this certificate is of an earlier site called %.63s: another box has the"
-			" name.  This one works on alone; `kedge diff --peer hub` shows what was"
-			" written here and is not there.  To let it come: `kedge site add` (another"
-			" name) or `kedge site replace %.63s` at the hub, then `kedge join"
-			" --replace` with that token here",
-			site->name, site->name);
+		problem_say(why, ERR_MEMBER_NOT_FOUND,
+			    "this certificate is of an earlier site named %.63s; another machine "
+			    "now has that name. This server keeps running without sync, and `kedge "
+			    "diff` lists its changes that the hub does not have. To reconnect, run "
+			    "`kedge site add` with another name or `kedge site replace %.63s` at "
+			    "the hub, then `kedge join --replace` here with the new token",
+			    site->name, site->name);
 	}
 }
 

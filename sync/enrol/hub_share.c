@@ -314,10 +314,10 @@ static enum err share(struct round round)
 	buffer_fini(&round.theirs);
 	buffer_fini(&round.wanted);
 	buffer_fini(&round.told);
-	return e != ERR_AGAIN
-		       ? e
-		       : problem_say(round.problem, e,
-				     "other hubs keep changing the list of sites: try again");
+	return e != ERR_AGAIN ? e
+			      : problem_say(round.problem, e,
+					    "cannot update the list of sites: other hubs keep "
+					    "changing it. Try again");
 }
 
 enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,

@@ -200,7 +200,7 @@ struct parsing {
 static enum err fail_line(struct parsing *parsing, const char *what)
 {
 	return problem_say(parsing->problem, ERR_DAMAGED,
-			   "line %zu: %s; mend the line, or take the file from a backup",
+			   "line %zu: %s. Correct the line, or restore the file from a backup",
 			   parsing->line, what);
 }
 
@@ -215,8 +215,8 @@ static enum err end_site(struct parsing *parsing)
 	if (!parsing->site || parsing->seen == needed)
 		return ERR_OK;
 	return problem_say(parsing->problem, ERR_DAMAGED,
-			   "line %zu: the site before this line, %s, has too few or too many lines"
-			   " for state %s; mend it, or take the file from a backup",
+			   "line %zu: the preceding site, %s, has too few or too many fields for "
+			   "state %s. Correct the entry, or restore the file from a backup",
 			   parsing->line, parsing->site->name,
 			   list_state_words[parsing->site->state]);
 }
@@ -230,12 +230,12 @@ static enum err begin_site(struct parsing *parsing, struct bytes name)
 	if (e)
 		return e;
 	if (!site_name_is_valid(name, why))
-		return fail_line(parsing, "that is no name of a site");
+		return fail_line(parsing, "invalid site name");
 	if (list->count == ENROL_SITES_MAX)
-		return fail_line(parsing, "there are more sites than a hub can have");
+		return fail_line(parsing, "the number of sites exceeds the hub's limit");
 	if (list->count &&
 	    bytes_compare(bytes_of_string(list->sites[list->count - 1].name), name) >= 0)
-		return fail_line(parsing, "sites must be in the order of their names, each once");
+		return fail_line(parsing, "site names must be sorted and unique");
 	take_text(name, copy, sizeof(copy));
 	parsing->site = list_insert(list, copy);
 	parsing->seen = 0;
@@ -281,19 +281,18 @@ static enum err take_site_line(struct parsing *parsing, struct bytes name, struc
 		return rules_is_cover(value) && take_text(value, parsing->site->namespaces,
 							  sizeof(parsing->site->namespaces))
 			       ? ERR_OK
-			       : fail_line(parsing, "that is no list of namespaces");
+			       : fail_line(parsing, "invalid namespace list");
 	for (size_t i = 0; i < LINES; i++) {
 		if (!slice_is(name, lines[i].name))
 			continue;
 		if (parsing->seen & 1U << i)
-			return fail_line(parsing, "that is there twice for this site");
+			return fail_line(parsing, "duplicate field for this site");
 		parsing->seen |= 1U << i;
 		return take_site_value(parsing->site, &lines[i], value)
 			       ? ERR_OK
-			       : fail_line(parsing,
-					   "that value has not the form that it must have");
+			       : fail_line(parsing, "invalid value");
 	}
-	return fail_line(parsing, "nothing of a site is called so");
+	return fail_line(parsing, "unknown site field");
 }
 
 /* Before the first site. */
@@ -306,19 +305,20 @@ static enum err take_head_line(struct parsing *parsing, struct bytes name, struc
 		parsing->has_version = bytes_equal(value, BYTES_LITERAL(LIST_VERSION));
 		return parsing->has_version
 			       ? ERR_OK
-			       : fail_line(parsing, "this version of the file is not known here: a"
-						    " newer kedge wrote it");
+			       : fail_line(
+					 parsing,
+					 "unsupported file version; a newer kedge wrote this file");
 	}
 	if (bytes_equal(name, BYTES_LITERAL("shared-cluster"))) {
 		parsing->has_cluster = take_hex(value, list->shared_cluster.bytes, SITE_BYTES);
 		return parsing->has_cluster
 			       ? ERR_OK
-			       : fail_line(parsing, "a cluster is 32 hexadecimal digits");
+			       : fail_line(parsing, "the cluster ID must be 32 hexadecimal digits");
 	}
 	if (!bytes_equal(name, BYTES_LITERAL("address")))
-		return fail_line(parsing, "nothing before the first site is called so");
+		return fail_line(parsing, "unknown field before the first site");
 	if (list->address_count == ENROL_ADDRESSES_MAX || !hub_address_is_valid(value, why))
-		return fail_line(parsing, "that is no address of a hub, or there are more than 8");
+		return fail_line(parsing, "invalid hub address, or more than 8 addresses");
 	take_text(value, list->addresses[list->address_count++], ENROL_ADDRESS_BYTES_MAX + 1);
 	return ERR_OK;
 }
@@ -330,7 +330,7 @@ static enum err take_line(struct parsing *parsing, struct bytes line)
 	if (!line.size || line.data[0] == '#')
 		return ERR_OK;
 	if (!line_split(line, &name, &value))
-		return fail_line(parsing, "this is not of the form  name: value");
+		return fail_line(parsing, "expected `name: value`");
 	if (bytes_equal(name, BYTES_LITERAL("site")))
 		return begin_site(parsing, value);
 	return parsing->site ? take_site_line(parsing, name, value)
@@ -351,7 +351,7 @@ enum err list_parse(struct bytes text, struct site_list *list, char problem[ENRO
 		e = end_site(&parsing);
 	if (!e && (!parsing.has_version || !parsing.has_cluster))
 		e = problem_say(problem, ERR_DAMAGED,
-				"the lines \"version\" and \"shared-cluster\" are missing at the"
-				" top: take the file from a backup");
+				"the fields \"version\" and \"shared-cluster\" are missing at the "
+				"top. Restore the file from a backup");
 	return e;
 }

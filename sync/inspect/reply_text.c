@@ -13,6 +13,7 @@ static const struct text_label labels[] = {
 	{"quiet", "no-decision-needed"},
 	{"closed", "superseded"},
 	{"held", "pending-because"},
+	{"pending", "pending changes"},
 	{"still-held", "still-pending"},
 	{"approve", "if-approved"},
 	{"reject", "if-rejected"},

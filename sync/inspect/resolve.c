@@ -5,6 +5,7 @@
 #include "sync/inspect/edit.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The rules, but one actor goes before all others. */
@@ -106,8 +107,17 @@ static void consider_all(struct candidates *candidates, const struct resolving *
 
 static void tell_candidates(const struct candidates *candidates)
 {
-	char *names = json_dumps(candidates->names, JSON_COMPACT);
+	char names[QUESTION_PROBLEM_BYTES] = "";
+	const json_t *name;
+	size_t i;
 
+	json_array_foreach(candidates->names, i, name)
+	{
+		size_t used = strlen(names);
+
+		snprintf(names + used, sizeof(names) - used, "%s%s", i ? ", " : "",
+			 json_string_value(name));
+	}
 	if (candidates->count > 1)
 		reply_fail(candidates->reply,
 			   "Use --take SITE@REVISION, as `kedge conflicts show` prints it",
@@ -118,8 +128,7 @@ static void tell_candidates(const struct candidates *candidates)
 		reply_fail(
 			candidates->reply, "`kedge conflicts show KEY` lists the versions",
 			"%s has no conflicting version of this key; the sites that have one are %s",
-			candidates->wanted, names ? names : "");
-	free(names);
+			candidates->wanted, names);
 }
 
 static bool find_actor(struct resolving *resolving)

@@ -116,7 +116,7 @@ static enum err decode(struct claims *claims, struct bytes value)
 
 		if (claims->count == CLAIMS_MAX || !wire_take_fixed(&wire, 8, &id) ||
 		    vector_decode(&wire, &claim.vector))
-			return fault(ERR_DAMAGED, "the record of claims cannot be read");
+			return fault(ERR_DAMAGED, "cannot decode the record of claims");
 		memcpy(&claim.id, id.data, 8);
 		claims->list[claims->count++] = claim;
 	}

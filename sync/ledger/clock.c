@@ -176,7 +176,7 @@ static enum err put(struct space_apply *apply, struct record_name name, int64_t 
 
 static enum err damaged(void)
 {
-	return fault(ERR_DAMAGED, "a record of the revision vector cannot be read");
+	return fault(ERR_DAMAGED, "cannot decode a record of the revision vector");
 }
 
 static enum err take(struct bytes value, int64_t revision_max, int64_t *ret_revision,

@@ -204,11 +204,11 @@ enum err identity_get(struct space_reader *reader, struct identity *ret_identity
 	e = record_get(reader, record_named("identity"), &arena, &value);
 	*ret_found = !e && value.size;
 	if (*ret_found && !identity_decode(value, ret_identity))
-		e = fault(ERR_DAMAGED, "the record of this site's identity cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the record of this site's identity");
 	if (!e)
 		e = record_get(reader, record_named("healing"), &arena, &value);
 	if (!e && value.size && !decode_healing(value, ret_healing))
-		e = fault(ERR_DAMAGED, "the record of an incarnation cannot be read");
+		e = fault(ERR_DAMAGED, "cannot decode the record of an incarnation");
 	arena_fini(&arena);
 	return e;
 }

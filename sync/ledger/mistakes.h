@@ -16,7 +16,7 @@
 	X(NO_SESSION_CONTEXT, "no-session-context",                                                \
 	  "what a session took over is forgotten until the session ends")                          \
 	X(CUT_INSIDE, "cut-inside", "windows are cut between the rows of one merge")               \
-	X(SEES_ALL, "sees-all", "who writes a key that waits for a person supersedes what waits")  \
+	X(SEES_ALL, "sees-all", "a local write supersedes a change that is pending approval")      \
 	X(ONE_JOURNAL, "one-journal", "a value that is superseded unseen is in one journal only")  \
 	X(OLD_DELETES, "old-deletes", "a site that is added again gets the deletes from before")   \
 	/* Of windows in parts (sync/engine/parts.h). */                                           \
@@ -28,10 +28,10 @@
 	X(NO_FENCE, "no-fence", "a commit does not look at the one before it")                     \
 	X(TWO_TXNS, "two-txns", "the value goes first, what is known of it second")                \
 	X(ECHO, "echo", "what a hub put comes back as a client's write")                           \
-	X(HOLE, "hole", "after a compaction the watch goes on from now")                           \
+	X(HOLE, "hole", "after a compaction the watch resumes at the latest revision")             \
 	X(NO_AUDIT, "no-audit", "nobody looks for events that were left out")                      \
 	X(TOLD_EARLY, "told-early", "a commit counts before the etcd has it")                      \
-	X(NO_RELOAD, "no-reload", "who takes a site goes on from what was there before")           \
+	X(NO_RELOAD, "no-reload", "a hub takes over a site without reloading it")                  \
 	X(COUNTED, "counted", "commits are told apart by their number alone")                      \
 	X(ANEW, "anew", "of a value that changed unseen nothing is known")
 

@@ -170,7 +170,7 @@ enum err record_get_number(struct space_reader *reader, struct record_name name,
 	arena_init(&arena, KIB);
 	e = record_get(reader, name, &arena, &value);
 	if (!e && value.size && value.size != sizeof(*ret_number))
-		e = fault(ERR_DAMAGED, "the record %.*s has another size", (int)name.size,
+		e = fault(ERR_DAMAGED, "the record %.*s has the wrong size", (int)name.size,
 			  (const char *)name.data);
 	if (!e && value.size)
 		memcpy(ret_number, value.data, sizeof(*ret_number));

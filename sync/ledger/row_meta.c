@@ -143,15 +143,15 @@ enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_met
 	}
 	if (!wire_take_fixed(&wire, 1, &flags) || !wire_take_fixed(&wire, TAG_BYTES, &tag) ||
 	    (flags.data[0] & ~FLAGS_ALL))
-		return fault(ERR_DAMAGED, "the meta of a row has an unknown form");
+		return fault(ERR_DAMAGED, "the sync metadata of a row has an unknown format");
 	memcpy(&row.tag, tag.data, TAG_BYTES);
 	row.merged = flags.data[0] & FLAG_MERGED;
 	row.wildcard = flags.data[0] & FLAG_WILDCARD;
 	row.overlaid = flags.data[0] & FLAG_OVERLAID;
 	if ((flags.data[0] & FLAG_TOUCHES) && !take_touches(&wire, arena, &row))
-		return fault(ERR_DAMAGED, "the touches of a row cannot be read");
+		return fault(ERR_DAMAGED, "cannot decode the touches of a row");
 	if ((flags.data[0] & FLAG_CLAIMS) && !take_claims(&wire, arena, &row))
-		return fault(ERR_DAMAGED, "the claims of a row cannot be read");
+		return fault(ERR_DAMAGED, "cannot decode the claims of a row");
 	row.state = bytes_of(wire.at, wire_left(&wire));
 	*ret_row = row;
 	return ERR_OK;

@@ -15,13 +15,13 @@ uint32_t protocols_common(struct protocols ours, struct protocols theirs, char *
 	if (newest >= ours.oldest && newest >= their_oldest)
 		return newest;
 	snprintf(why, why_bytes,
-		 "kedge " KEDGE_VERSION " speaks versions %" PRIu32 " to %" PRIu32
-		 " of the sync protocol and its peer %" PRIu32 " to %" PRIu32
-		 ": update the %s, one release after the other if it missed several; both sides"
-		 " work on meanwhile and nothing is lost",
+		 "kedge " KEDGE_VERSION " supports sync protocol versions %" PRIu32 " to %" PRIu32
+		 ", but its peer supports %" PRIu32 " to %" PRIu32
+		 ". Upgrade the %s, one release at a time. Both keep serving their clients, and no "
+		 "data is lost",
 		 ours.oldest, ours.newest, their_oldest, theirs.newest,
-		 ours.newest < their_oldest ? "side that runs kedge " KEDGE_VERSION
-					    : "other side than that with kedge " KEDGE_VERSION);
+		 ours.newest < their_oldest ? "server that runs kedge " KEDGE_VERSION
+					    : "peer of the server that runs kedge " KEDGE_VERSION);
 	return 0;
 }
 
@@ -39,9 +39,9 @@ bool protocols_meet(bool is_part, struct protocols theirs, char *why, size_t why
 	if (!is_part || theirs.oldest)
 		return protocols_common(ours, theirs, why, why_bytes) != 0;
 	snprintf(why, why_bytes,
-		 "the hub is to have only some namespaces of the site, which kedge there is too old"
-		 " for: update kedge at the site, or let the hub have all until then with `kedge"
-		 " site set NAME --namespaces '*'`; both sides work on meanwhile and nothing is"
-		 " lost");
+		 "the hub replicates only some namespaces of the site, but the site's kedge is too "
+		 "old for that. Upgrade kedge at the site, or replicate all namespaces until then "
+		 "with `kedge site set NAME --namespaces '*'`. Both keep serving their clients, "
+		 "and no data is lost");
 	return false;
 }

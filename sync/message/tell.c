@@ -5,9 +5,10 @@
 
 static void tell_window(const struct window *window, char text[TELL_BYTES])
 {
-	snprintf(text, TELL_BYTES, "window (%lld, %lld], group %d, %zu keys%s%s",
+	snprintf(text, TELL_BYTES, "changes (%lld, %lld], group %d, %zu keys%s%s",
 		 (long long)window->from, (long long)window->to, window->group, window->entry_count,
-		 window->delta_is_whole ? ", whole" : "", window->barrier ? ", barrier" : "");
+		 window->delta_is_whole ? ", complete vector" : "",
+		 window->barrier ? ", barrier" : "");
 }
 
 void tell_message(const struct message *message, size_t size, char text[TELL_BYTES])
@@ -31,5 +32,5 @@ void tell_message(const struct message *message, size_t size, char text[TELL_BYT
 void tell_row(const struct log_row *row, bool is_claimed, char text[TELL_BYTES])
 {
 	snprintf(text, TELL_BYTES, "%s%s%s", row->merged ? "merged" : "written",
-		 row->invisible ? ", not seen" : "", is_claimed ? ", claimed" : "");
+		 row->invisible ? ", not visible to clients" : "", is_claimed ? ", claimed" : "");
 }

@@ -15,10 +15,11 @@ bool draft_pattern(struct row_draft *draft, struct arena *arena, struct bytes te
 
 	while (text.size && text.data[text.size - 1] == '/')
 		text.size--;
-	*ret_problem = !text.size ? "a key begins with a resource, as in configmaps/kube-system"
-		       : text.data[0] == '/'
-			       ? "keys stand below the registry: without a slash in front"
-			       : NULL;
+	*ret_problem =
+		!text.size ? "a key must begin with a resource, for example configmaps/kube-system"
+		: text.data[0] == '/'
+			? "a key is relative to the registry prefix; remove the leading slash"
+			: NULL;
 	if (*ret_problem)
 		return false;
 	if (!arena_copy(arena, text, &rule->pattern))
@@ -26,9 +27,9 @@ bool draft_pattern(struct row_draft *draft, struct arena *arena, struct bytes te
 	rule->component_count = components_of(rule->pattern, rule->components);
 	for (size_t i = 0; i < rule->component_count; i++) {
 		if (!rule->components[i].size)
-			*ret_problem = "two slashes in a row";
+			*ret_problem = "a key must not contain two consecutive slashes";
 		if (memchr(rule->components[i].data, '/', rule->components[i].size))
-			*ret_problem = "at most 8 parts between slashes";
+			*ret_problem = "a key may have at most 8 segments";
 	}
 	return !*ret_problem;
 }
@@ -81,8 +82,9 @@ bool draft_winner(struct row_draft *draft, struct arena *arena, struct bytes tex
 
 	*ret_problem = NULL;
 	if (!column_read(text, &column)) {
-		*ret_problem = "a column is *, a field (spec), what is in it (spec.replicas), or "
-			       "an entry (metadata.labels[tier], data[app.conf])";
+		*ret_problem =
+			"invalid field; use *, a top-level field (spec), a subfield "
+			"(spec.replicas), or a map entry (metadata.labels[tier], data[app.conf])";
 		return false;
 	}
 	column.winner = winner;
@@ -93,7 +95,7 @@ bool draft_winner(struct row_draft *draft, struct arena *arena, struct bytes tex
 		return true;
 	}
 	if (count == RULES_COLUMNS_MAX) {
-		*ret_problem = "too many columns in one row";
+		*ret_problem = "the rule has too many fields";
 		return false;
 	}
 	if (!copy_column(arena, &column))
@@ -135,7 +137,7 @@ bool draft_finish(const struct row_draft *draft, struct rules *rules, const char
 	size_t at = find_place(rules, &draft->rule), count = draft->rule.column_count;
 	struct rule_column *columns = arena_calloc(&rules->arena, count + 1, sizeof(*columns));
 
-	*ret_problem = at == RULES_ROWS_MAX ? "too many rows" : NULL;
+	*ret_problem = at == RULES_ROWS_MAX ? "there are too many rules" : NULL;
 	if (!columns || *ret_problem)
 		return false;
 	memcpy(columns, draft->columns, count * sizeof(*columns));

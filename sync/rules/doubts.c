@@ -47,9 +47,10 @@ static int size_of(struct bytes text)
 void file_doubt_namespace(struct reader *reader, const yaml_node_t *node, struct bytes name)
 {
 	if (!may_be_namespace(name))
-		file_doubt(reader, node,
-			   "no namespace can be called %.*s: they have small letters, digits and -",
-			   TEXT(name));
+		file_doubt(
+			reader, node,
+			"%.*s is not a valid namespace name; use lower-case letters, digits and -",
+			TEXT(name));
 }
 
 void file_doubt_kind(struct reader *reader, const yaml_node_t *node, struct bytes name)
@@ -60,7 +61,8 @@ void file_doubt_kind(struct reader *reader, const yaml_node_t *node, struct byte
 		return;
 	near = kind_near(name);
 	if (near) /* else it is a custom resource's */
-		file_doubt(reader, node, "no kind of Kubernetes is called %.*s; did you mean %.*s?",
+		file_doubt(reader, node,
+			   "%.*s is not a built-in Kubernetes resource; did you mean %.*s?",
 			   TEXT(name), (int)strcspn(near->names, " "), near->names);
 }
 
@@ -72,8 +74,8 @@ void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct b
 
 	if (count > 2 || last.size < 2 || last.data[0] != 'v' || last.data[1] > '9')
 		file_doubt(reader, node,
-			   "%.*s is no API version, so it holds nothing back: write it as objects"
-			   " have it, resource.k8s.io/v1",
+			   "%.*s is not an API version, so it matches no object; write it like "
+			   "apiVersion, for example resource.k8s.io/v1",
 			   TEXT(version));
 }
 
@@ -81,8 +83,8 @@ void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct byte
 {
 	if (reader->rules->profile == PROFILE_SHARED) /* a twin has one */
 		file_doubt(reader, node,
-			   "%.*s has no effect: shared sites do not tell each other their names;"
-			   " write owner: site, or cloud",
+			   "%.*s has no effect: sites with profile shared do not know each other's "
+			   "names; use owner: site or owner: cloud",
 			   TEXT(name));
 }
 
@@ -112,11 +114,12 @@ static void doubt_resource(struct reader *reader, const yaml_node_t *node, const
 
 	if (bytes_equal(first, BYTES_LITERAL("services")))
 		return; /* with their endpoints */
-	file_doubt(reader, node,
-		   "this row may match nothing: no kind of Kubernetes is called %.*s%s%.*s%s",
-		   TEXT(first), near ? "; did you mean " : "",
-		   near ? (int)strcspn(near->names, " ") : 0, near ? near->names : "",
-		   near ? "?" : "; a custom resource is written example.com/widgets");
+	file_doubt(
+		reader, node,
+		"this rule may match nothing: %.*s is not a built-in Kubernetes resource%s%.*s%s",
+		TEXT(first), near ? "; did you mean " : "",
+		near ? (int)strcspn(near->names, " ") : 0, near ? near->names : "",
+		near ? "?" : "; write a custom resource as example.com/widgets");
 }
 
 void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct rule *rule)
@@ -135,13 +138,14 @@ void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct
 	}
 	left = rule->component_count - parts;
 	if (kind->names[0] && left > (kind->is_namespaced ? 2U : 1U))
-		file_doubt(reader, node, "this row matches nothing: keys of this kind are %.*s/%s",
+		file_doubt(reader, node,
+			   "this rule matches nothing: keys of this resource have the form %.*s/%s",
 			   (int)strcspn(kind->names, " "), kind->names,
 			   kind->is_namespaced ? "NAMESPACE/NAME" : "NAME");
 	else if (kind->is_namespaced && left && !may_be_namespace(rule->components[parts]))
 		file_doubt(reader, node,
-			   "this row matches nothing: no namespace can be called %.*s; for the"
-			   " object of this name in each of them write %.*s/*/%.*s",
+			   "this rule matches nothing: %.*s is not a valid namespace name; to "
+			   "match an object with this name in every namespace, write %.*s/*/%.*s",
 			   TEXT(rule->components[parts]), (int)strcspn(kind->names, " "),
 			   kind->names, TEXT(rule->components[parts]));
 }
@@ -153,7 +157,6 @@ void file_doubt_column(struct reader *reader, const yaml_node_t *node, struct by
 	if (column_read(text, &column) && (column.sub.size || column.entry.size) &&
 	    !layout_is_cut(column.field, column.sub))
 		file_doubt(reader, node,
-			   "this winner has no effect: objects are not cut there, all of %.*s goes"
-			   " together",
+			   "this winner has no effect: %.*s is not merged at that level of detail",
 			   TEXT(column.field));
 }

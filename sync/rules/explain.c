@@ -4,27 +4,27 @@
 #include <inttypes.h>
 
 static const char *const flow_texts[] = {
-	"never: each site has its own",
+	"never: not replicated; each site has its own",
 	"up: from the site to the cloud",
 	"down: from the cloud to the site",
-	"both ways",
+	"both: replicated in both directions",
 };
 static const char *const existence_texts[] = {
-	"delete-wins: a delete ends what was updated at the same time elsewhere",
-	"update-wins: what was updated at the same time elsewhere stays",
+	"delete-wins: a deletion wins over a concurrent update",
+	"update-wins: an update wins over a concurrent deletion",
 };
 static const char *const home_texts[] = {
-	"of its namespace",
-	"of the node with this name",
-	"of the node to which the pod is bound, else of its namespace",
+	"the home site of the object's namespace",
+	"the home site of the Node with this name",
+	"the home site of the Pod's Node, or else of its namespace",
 };
 const char *const rules_winner_texts[] = {
 	"the last write",
-	"the cloud, then the home",
-	"the home; while it is not known, a site before the cloud",
-	"the home of the namespace where one is named, else the cloud",
-	"the home of the namespace where one is named, else the side that created the object",
-	"a site before the cloud",
+	"the cloud, then the home site",
+	"the home site; if that is unknown, any site wins over the cloud",
+	"the namespace's home site if one is set, otherwise the cloud",
+	"the namespace's home site if one is set, otherwise the object's creator",
+	"a site wins over the cloud",
 };
 
 static bool put_line(struct buffer *buffer, const char *name, struct bytes text)
@@ -44,8 +44,8 @@ static bool put_column(struct buffer *buffer, const struct rule_column *column)
 static bool put_source(struct buffer *buffer, const struct rules *rules, const struct rule *rule)
 {
 	if (!rule->pattern.size)
-		return put_line(buffer, "row", BYTES_LITERAL("none"));
-	if (!buffer_append_format(buffer, "%-10s ", "row") ||
+		return put_line(buffer, "rule", BYTES_LITERAL("none"));
+	if (!buffer_append_format(buffer, "%-10s ", "rule") ||
 	    !plain_append(buffer, PLAIN_TEXT, rule->pattern))
 		return false;
 	if (rule->line)
@@ -85,15 +85,16 @@ static bool put_merging(struct buffer *buffer, const struct rule *rule)
 		ok = put_column(buffer, &rule->columns[i]);
 	if (rule->atomic)
 		ok = ok && put_line(buffer, "atomic",
-				    BYTES_LITERAL("columns of two writes are never mixed"));
+				    BYTES_LITERAL("fields of concurrent writes are never merged"));
 	if (rule->guarded)
 		ok = ok && put_line(buffer, "guarded",
-				    BYTES_LITERAL("deletes take much along and may stop to ask"));
+				    BYTES_LITERAL("a deletion also deletes the contained objects, "
+						  "and may need approval"));
 	if (rule->coalesce_s)
-		ok = ok && buffer_append_format(buffer, "%-10s at most every %u s\n", "travels",
-						rule->coalesce_s);
+		ok = ok && buffer_append_format(buffer, "%-10s replicated at most every %u s\n",
+						"interval", rule->coalesce_s);
 	for (size_t i = 0; ok && i < rule->except_type_count; i++)
-		ok = put_line(buffer, "never type", rule->except_types[i]);
+		ok = put_line(buffer, "skip type", rule->except_types[i]);
 	return ok;
 }
 
@@ -111,5 +112,5 @@ bool rules_explain(const struct rules *rules, struct bytes key, struct buffer *b
 	     put_line(buffer, "flow", bytes_of_string(flow_texts[rules_flow(&subject, NULL)]));
 	if (!rules_keeps(rules, key, rule))
 		ok = ok && put_merging(buffer, rule);
-	return ok && put_line(buffer, "why", rule->why);
+	return ok && put_line(buffer, "reason", rule->why);
 }

@@ -14,8 +14,9 @@ static bool root_registry(struct reader *reader, yaml_node_t *node, void *target
 	if (!file_text(reader, node, "registry", &text))
 		return false;
 	if (text.data[0] != '/')
-		return file_fail(reader, node,
-				 "registry is the apiserver's --etcd-prefix: /registry");
+		return file_fail(
+			reader, node,
+			"registry must be the apiserver's --etcd-prefix, for example /registry");
 	text.size -= text.data[text.size - 1] == '/';
 	return slice_join(&rules->arena, (struct bytes[]){text, BYTES_LITERAL("/")}, 2,
 			  &rules->registry) ||
@@ -78,7 +79,8 @@ static bool read_yaml(struct bytes yaml, struct reader *reader)
 	yaml_document_delete(&reader->document);
 	if (ok && next_line)
 		snprintf(reader->problem, RULES_PROBLEM_BYTES,
-			 "line %zu, column 1: a second document begins here: join them into one",
+			 "line %zu, column 1: a second YAML document begins here; merge the "
+			 "documents into one",
 			 next_line);
 	return ok && !next_line;
 }
@@ -89,7 +91,7 @@ enum err rules_parse(struct bytes yaml, struct rules **ret_rules, char problem[R
 
 	problem[0] = 0;
 	if (yaml.size > RULES_FILE_BYTES_MAX) {
-		snprintf(problem, RULES_PROBLEM_BYTES, "the file has %zu bytes, %d at most",
+		snprintf(problem, RULES_PROBLEM_BYTES, "the file has %zu bytes; the limit is %d",
 			 yaml.size, RULES_FILE_BYTES_MAX);
 		return ERR_MALFORMED;
 	}

@@ -18,9 +18,10 @@ static bool read_names(struct reader *reader, yaml_node_t *node, const struct by
 	struct bytes *texts;
 
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node, "%s is a list: [one, another]", name);
+		return file_fail(reader, node, "%s must be a list, for example [one, another]",
+				 name);
 	if (!count)
-		return file_fail(reader, node, "%s is empty: name some, or leave the line out",
+		return file_fail(reader, node, "%s is empty; add an entry, or remove the line",
 				 name);
 	texts = arena_calloc(&reader->rules->arena, count, sizeof(*texts));
 	if (!texts)
@@ -74,9 +75,10 @@ static bool set_keys(struct reader *reader, yaml_node_t *node, void *into)
 	struct gates_keys *list;
 
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node,
-				 "%s is a list: each entry begins with  - kinds: or  - namespaces:",
-				 reader->setting->name);
+		return file_fail(
+			reader, node,
+			"%s must be a list whose entries begin with `- kinds:` or `- namespaces:`",
+			reader->setting->name);
 	list = arena_calloc(&reader->rules->arena, count + 1, sizeof(*list));
 	if (!list)
 		return file_fail_build(reader, node, NULL);
@@ -86,7 +88,8 @@ static bool set_keys(struct reader *reader, yaml_node_t *node, void *into)
 		if (!file_settings(reader, entry, SETTINGS("an entry", keys_list), &list[i]))
 			return false;
 		if (!list[i].kind_count && !list[i].namespace_count)
-			return file_fail(reader, entry, "an entry names kinds, namespaces or both");
+			return file_fail(reader, entry,
+					 "an entry must have kinds, namespaces or both");
 	}
 	*(struct gates_list *)into = (struct gates_list){list, count};
 	return true;
@@ -149,7 +152,8 @@ static bool gates_secrets(struct reader *reader, yaml_node_t *node, void *target
 		return false;
 	return gates->secrets != SECRETS_NEVER || gates == reader->rules->gates ||
 	       file_fail(reader, node,
-			 "secrets: never holds for all sites: write it above sites:, or hold here");
+			 "`secrets: never` cannot be set for one site; set it above `sites:`, or "
+			 "use `secrets: hold` here");
 }
 
 static bool gates_may_write(struct reader *reader, yaml_node_t *node, void *target)
@@ -181,7 +185,7 @@ static bool site_name(struct reader *reader, yaml_node_t *node, void *target)
 	for (size_t i = 1; i < rules->gate_count; i++)
 		if (bytes_equal(rules->gates[i].site, gates->site))
 			return file_fail(reader, node,
-					 "this site is there twice: make it one entry");
+					 "this site is listed twice; merge the entries");
 	return true;
 }
 
@@ -207,20 +211,21 @@ static bool is_sound(struct reader *reader, yaml_node_t *node, const struct gate
 		    hold->deletes != GATES_OFF || hold->restored || hold->changes_to.count;
 
 	if (gates->on_reconnect == RECONNECT_HOLD_IF && !says)
-		return file_fail(reader, node,
-				 "on-reconnect is hold-if, and hold-if names no condition: add"
-				 " hold-if: with changes-more-than: 100, or write hold");
+		return file_fail(
+			reader, node,
+			"on-reconnect is hold-if, but no condition is set; add `hold-if:` with a "
+			"condition such as `changes-more-than: 100`, or use `on-reconnect: hold`");
 	if (gates->on_reconnect != RECONNECT_HOLD_IF && says && file_value(reader, node, "hold-if"))
 		return file_fail(reader, file_value(reader, node, "hold-if"),
-				 "hold-if has no effect while on-reconnect is %s: write"
-				 " on-reconnect: hold-if",
+				 "hold-if has no effect while on-reconnect is %s; set "
+				 "`on-reconnect: hold-if`",
 				 gates_reconnect_words[gates->on_reconnect]);
 	return true;
 }
 
 static bool read_site(struct reader *reader, yaml_node_t *node)
 {
-	struct settings settings = {"a site's gates", gates_settings, GATES_SETTINGS - 1};
+	struct settings settings = {"a site entry", gates_settings, GATES_SETTINGS - 1};
 	struct rules *rules = reader->rules;
 	struct gates *gates = &rules->gates[rules->gate_count];
 
@@ -228,7 +233,8 @@ static bool read_site(struct reader *reader, yaml_node_t *node)
 	if (!file_settings(reader, node, &settings, gates))
 		return false;
 	if (!gates->site.size)
-		return file_fail(reader, node, "an entry needs a name: for example  site: berlin");
+		return file_fail(reader, node,
+				 "the entry needs a site name, for example `site: berlin`");
 	rules->gate_count++;
 	return is_sound(reader, node, gates);
 }
@@ -236,7 +242,8 @@ static bool read_site(struct reader *reader, yaml_node_t *node)
 static bool read_sites(struct reader *reader, yaml_node_t *node)
 {
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node, "sites are a list: each begins with  - site:");
+		return file_fail(reader, node,
+				 "sites must be a list whose entries begin with `- site:`");
 	for (size_t i = 0; i < file_count(node); i++)
 		if (!read_site(reader, file_item(reader, node, i)))
 			return false;
@@ -275,7 +282,7 @@ bool file_gates_close(struct reader *reader, yaml_node_t *node)
 	base = rules_base(rules, &draft, &same);
 	memcpy(draft.columns, base->columns, base->column_count * sizeof(*draft.columns));
 	draft.rule.column_count = base->column_count;
-	draft.rule.why = BYTES_LITERAL("secrets: never, below gates: in the rule file");
+	draft.rule.why = BYTES_LITERAL("The rule file sets `secrets: never` under `gates:`.");
 	if (!draft_finish(&draft, rules, &problem))
 		return file_fail_build(reader, node, problem);
 	for (size_t i = 0; i < rules->row_count; i++)

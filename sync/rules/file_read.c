@@ -54,17 +54,17 @@ bool file_text(struct reader *reader, const yaml_node_t *node, const char *name,
 	struct bytes text = {0};
 
 	if (node->type != YAML_SCALAR_NODE)
-		return file_fail(reader, node, "%s is a plain value, not a list or a mapping",
+		return file_fail(reader, node, "%s must be a single value, not a list or a mapping",
 				 name);
 	text = bytes_of(node->data.scalar.value, node->data.scalar.length);
 	if (!text.size)
-		return file_fail(reader, node, "%s has no value: give one, or leave the line out",
+		return file_fail(reader, node, "%s has no value; add one, or remove the line",
 				 name);
 	if (text.size > RULES_TEXT_BYTES_MAX)
 		return file_fail(reader, node, "%s is longer than %d bytes", name,
 				 RULES_TEXT_BYTES_MAX);
 	if (memchr(text.data, 0, text.size))
-		return file_fail(reader, node, "%s holds a zero byte", name);
+		return file_fail(reader, node, "%s contains a NUL byte", name);
 	*ret_text = text;
 	return true;
 }
@@ -126,7 +126,7 @@ bool file_word(struct reader *reader, const yaml_node_t *node, const struct word
 					 : i + 1 == words->count ? " or "
 								 : ", ",
 					 words->list[i]);
-	return file_fail(reader, node, "%s cannot be \"%.*s\": write %s", words->name,
+	return file_fail(reader, node, "%s cannot be \"%.*s\"; use %s", words->name,
 			 text.size > 60 ? 60 : (int)text.size, (const char *)text.data, list);
 }
 
@@ -194,10 +194,10 @@ bool set_number(struct reader *reader, yaml_node_t *node, void *into)
 		memcpy(into, &number, sizeof(number));
 		return true;
 	}
-	return setting->most
-		       ? file_fail(reader, node, "%s is a number from 0 to %lld", setting->name,
-				   (long long)setting->most)
-		       : file_fail(reader, node, "%s is a whole number, 0 or more", setting->name);
+	return setting->most ? file_fail(reader, node, "%s must be an integer from 0 to %lld",
+					 setting->name, (long long)setting->most)
+			     : file_fail(reader, node, "%s must be an integer, 0 or greater",
+					 setting->name);
 }
 
 bool set_duration(struct reader *reader, yaml_node_t *node, void *into)
@@ -218,7 +218,8 @@ bool set_duration(struct reader *reader, yaml_node_t *node, void *into)
 			*(int64_t *)into = number * units[i].ms;
 			return true;
 		}
-	return file_fail(reader, node, "%s is a number with s, m, h or d behind it: 90s, 12h",
+	return file_fail(reader, node,
+			 "%s must be a duration with the unit s, m, h or d, for example 90s or 12h",
 			 name);
 }
 
@@ -277,7 +278,7 @@ static bool fail_unknown(struct reader *reader, const yaml_node_t *key,
 	for (size_t i = 0; i < settings->count; i++)
 		used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", i ? ", " : "",
 					 settings->list[i].name);
-	return file_fail(reader, key, "nothing here is called \"%.*s\"; %s has %s",
+	return file_fail(reader, key, "unknown setting \"%.*s\"; %s accepts %s",
 			 name.size > 60 ? 60 : (int)name.size, (const char *)name.data,
 			 settings->what, list);
 }
@@ -286,7 +287,7 @@ bool file_settings(struct reader *reader, const yaml_node_t *mapping,
 		   const struct settings *settings, void *target)
 {
 	if (mapping->type != YAML_MAPPING_NODE)
-		return file_fail(reader, mapping, "%s is written as lines of the form  name: value",
+		return file_fail(reader, mapping, "%s must be a mapping of `name: value` lines",
 				 settings->what);
 	for (const yaml_node_pair_t *pair = mapping->data.mapping.pairs.start;
 	     pair < mapping->data.mapping.pairs.top; pair++) {
@@ -300,7 +301,7 @@ bool file_settings(struct reader *reader, const yaml_node_t *mapping,
 		if (!setting)
 			return fail_unknown(reader, key, settings, name);
 		if (file_is_twice(reader, mapping, pair, name))
-			return file_fail(reader, key, "%s is there twice: keep one", setting->name);
+			return file_fail(reader, key, "%s is set twice; remove one", setting->name);
 		reader->setting = setting;
 		if (!setting->read(reader, file_node(reader, pair->value),
 				   (char *)target + setting->at))

@@ -15,8 +15,8 @@ static bool row_identity(struct reader *reader, yaml_node_t *node, void *target)
 		return false;
 	return *winner != WINNER_CREATOR ||
 	       file_fail(reader, node,
-			 "identity cannot be creator: each of two objects has its own; write site,"
-			 " cloud, home, owner or lww");
+			 "identity cannot be creator, because each of the two objects has its own "
+			 "creator; use site, cloud, home, owner or lww");
 }
 
 static bool row_coalesce(struct reader *reader, yaml_node_t *node, void *target)
@@ -35,7 +35,8 @@ static bool row_winners(struct reader *reader, yaml_node_t *node, void *target)
 	struct words words = {"a winner", rules_winner_words, RULES_WINNERS};
 
 	if (node->type != YAML_MAPPING_NODE)
-		return file_fail(reader, node, "winners are lines of the form  column: winner");
+		return file_fail(reader, node,
+				 "winners must be a mapping of `field: winner` lines");
 	if (file_value(reader, node, "*"))
 		draft->rule.column_count = 0;
 	for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
@@ -45,11 +46,11 @@ static bool row_winners(struct reader *reader, yaml_node_t *node, void *target)
 		struct bytes column = {0};
 		int winner;
 
-		if (!file_text(reader, key, "a column", &column) ||
+		if (!file_text(reader, key, "a field", &column) ||
 		    !file_word(reader, file_node(reader, pair->value), &words, &winner))
 			return false;
 		if (file_is_twice(reader, node, pair, column))
-			return file_fail(reader, key, "this column is there twice: keep one");
+			return file_fail(reader, key, "this field is listed twice; remove one");
 		if (!draft_winner(draft, &reader->rules->arena, column, (enum rules_winner)winner,
 				  &problem))
 			return file_fail_build(reader, key, problem);
@@ -68,10 +69,12 @@ static bool row_types(struct reader *reader, yaml_node_t *node, void *target)
 	if (!types)
 		return file_fail_build(reader, node, NULL);
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node, "except-types is a list: [type, type], or []");
+		return file_fail(reader, node,
+				 "except-types must be a list, for example [type, type] or []");
 	for (size_t i = 0; i < count; i++) {
 		if (i == RULES_COLUMNS_MAX)
-			return file_fail(reader, node, "at most %d types", RULES_COLUMNS_MAX);
+			return file_fail(reader, node, "too many types; the limit is %d",
+					 RULES_COLUMNS_MAX);
 		if (!file_keep_text(reader, file_item(reader, node, i), "a type", &types[i]))
 			return false;
 	}
@@ -110,7 +113,7 @@ static void inherit(struct reader *reader, struct row_draft *draft, const yaml_n
 	draft->rule.component_count = mine.component_count;
 	draft->rule.line = (unsigned)node->start_mark.line + 1;
 	if (!same)
-		draft->rule.why = BYTES_LITERAL("said in the rule file");
+		draft->rule.why = BYTES_LITERAL("Set in the rule file.");
 	memcpy(draft->columns, base->columns, base->column_count * sizeof(*draft->columns));
 }
 
@@ -119,7 +122,7 @@ static bool read_row(struct reader *reader, yaml_node_t *node, struct row_draft 
 	const char *problem;
 
 	inherit(reader, draft, node);
-	if (!file_settings(reader, node, SETTINGS("a row", row_list), draft))
+	if (!file_settings(reader, node, SETTINGS("a rule", row_list), draft))
 		return false;
 	return draft_finish(draft, reader->rules, &problem) ||
 	       file_fail_build(reader, node, problem);
@@ -148,10 +151,10 @@ static bool find_key(struct reader *reader, yaml_node_t *row, yaml_node_t **ret_
 		     struct bytes *ret_text)
 {
 	if (row->type != YAML_MAPPING_NODE)
-		return file_fail(reader, row, "a row is written as lines of the form  name: value");
+		return file_fail(reader, row, "a rule must be a mapping of `name: value` lines");
 	*ret_node = file_value(reader, row, "key");
 	if (!*ret_node)
-		return file_fail(reader, row, "a row needs a key: for example  key: configmaps");
+		return file_fail(reader, row, "a rule needs a key, for example `key: configmaps`");
 	return file_text(reader, *ret_node, "key", ret_text);
 }
 
@@ -191,11 +194,11 @@ static bool read_sorted(struct reader *reader, struct waiting *list, size_t coun
 
 		if (is_twice && !list[i].is_renamed)
 			return file_fail(reader, list[i].node,
-					 "line %zu has this key, too: make it one row",
+					 "line %zu has the same key; merge the two rules",
 					 last->node->start_mark.line + 1);
 		if (is_twice) {
 			file_doubt(reader, list[i].node,
-				   "this row has no effect: line %zu speaks of the same keys",
+				   "this rule has no effect: line %zu matches the same keys",
 				   last->node->start_mark.line + 1);
 			continue;
 		}
@@ -213,9 +216,10 @@ bool file_rows(struct reader *reader, yaml_node_t *node, void *target)
 
 	(void)target;
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node, "rules are a list: each row begins with  - key:");
+		return file_fail(reader, node,
+				 "rules must be a list whose entries begin with `- key:`");
 	if (rows > RULES_ROWS_MAX)
-		return file_fail(reader, node, "at most %d rows", RULES_ROWS_MAX);
+		return file_fail(reader, node, "too many rules; the limit is %d", RULES_ROWS_MAX);
 	list = calloc(2 * rows + 1, sizeof(*list));
 	if (!list)
 		return file_fail_build(reader, node, NULL);
@@ -235,12 +239,12 @@ static bool said_name(struct reader *reader, yaml_node_t *node, void *target)
 	if (!file_keep_name(reader, node, "namespace", &said->pattern))
 		return false;
 	if (memchr(said->pattern.data, '/', said->pattern.size))
-		return file_fail(reader, node, "a namespace's name has no slash");
+		return file_fail(reader, node, "a namespace name must not contain a slash");
 	file_doubt_namespace(reader, node, said->pattern);
 	for (size_t i = 0; i < reader->rules->namespace_count; i++)
 		if (bytes_equal(reader->rules->namespaces[i].pattern, said->pattern))
 			return file_fail(reader, node,
-					 "line %u speaks of it already: make it one entry",
+					 "line %u already lists this namespace; merge the entries",
 					 reader->rules->namespaces[i].line);
 	return true;
 }
@@ -253,7 +257,7 @@ static bool said_home(struct reader *reader, yaml_node_t *node, void *target)
 	if (!file_keep_name(reader, node, "home", &said->home_name))
 		return false;
 	if (rules_owner_of(said->home_name, &name) != OWNER_NAMED)
-		return file_fail(reader, node, "a home is one site: write its name");
+		return file_fail(reader, node, "home must be the name of one site");
 	file_doubt_site(reader, node, name);
 	return true;
 }
@@ -291,11 +295,12 @@ static bool read_said(struct reader *reader, yaml_node_t *node)
 	struct rules_namespace *said = &reader->rules->namespaces[reader->rules->namespace_count];
 
 	*said = (struct rules_namespace){.line = (unsigned)node->start_mark.line + 1};
-	if (!file_settings(reader, node, SETTINGS("a namespace", said_list), said))
+	if (!file_settings(reader, node, SETTINGS("a namespace entry", said_list), said))
 		return false;
 	if (!said->pattern.size)
-		return file_fail(reader, node,
-				 "an entry needs a name: for example  namespace: payments");
+		return file_fail(
+			reader, node,
+			"the entry needs a namespace name, for example `namespace: payments`");
 	reader->rules->namespace_count++;
 	return true;
 }
@@ -307,10 +312,12 @@ bool file_namespaces(struct reader *reader, yaml_node_t *node, void *target)
 
 	(void)target;
 	if (node->type != YAML_SEQUENCE_NODE)
-		return file_fail(reader, node,
-				 "namespaces are a list: each begins with  - namespace:");
+		return file_fail(
+			reader, node,
+			"namespaces must be a list whose entries begin with `- namespace:`");
 	if (count > RULES_NAMESPACES_MAX)
-		return file_fail(reader, node, "at most %d namespaces", RULES_NAMESPACES_MAX);
+		return file_fail(reader, node, "too many namespaces; the limit is %d",
+				 RULES_NAMESPACES_MAX);
 	rules->namespaces = arena_calloc(&rules->arena, count + 1, sizeof(*rules->namespaces));
 	if (!rules->namespaces)
 		return file_fail_build(reader, node, NULL);

@@ -46,16 +46,15 @@ const char *hold_text(enum hold hold)
 	case HOLD_NOT:
 		break;
 	case HOLD_VERSION:
-		return "it is stored in an API version that the apiserver here does not read: "
-		       "upgrade it, or store the older version at the other site";
+		return "the object is stored in an API version that the local apiserver cannot "
+		       "read. Upgrade the apiserver, or store the older version at the peer";
 	case HOLD_KEY:
-		return "it is encrypted with a key that this site does not have: give both the "
-		       "same "
-		       "EncryptionConfiguration, or leave the resource unencrypted in the store";
+		return "the object is encrypted with a key that this site does not have. Give both "
+		       "apiservers the same EncryptionConfiguration, or leave the resource "
+		       "unencrypted";
 	case HOLD_MOVED:
-		return "it is encrypted for one etcd key (aesgcm, kms) and stored under another "
-		       "here: "
-		       "use secretbox or aescbc, or the same --etcd-prefix";
+		return "the object's encryption (aesgcm, kms) is bound to its etcd key, which "
+		       "differs here. Use secretbox or aescbc, or the same --etcd-prefix";
 	}
 	return "";
 }

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 /* Keys that are no objects: the apiserver's housekeeping, foreign keys, reserved prefixes. */
-static const char why_outside[] =
-	"no object below the registry: an apiserver's housekeeping, or a foreign key";
+static const char why_outside[] = "The key is not an object under the registry prefix. It is "
+				  "internal to the apiserver, or belongs to another application.";
 static const struct rule_column no_columns[] = {{.winner = WINNER_LWW}};
 #define OUTSIDE(number)                                                                            \
 	{                                                                                          \

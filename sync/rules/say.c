@@ -14,7 +14,7 @@ static bool put_row(const struct rules_subject *subject, const struct rule_colum
 {
 	const struct rules *rules = subject->view->rules;
 	enum rules_winner winner = column->winner;
-	bool ok = buffer_append(buffer, BYTES_LITERAL("row `")) &&
+	bool ok = buffer_append(buffer, BYTES_LITERAL("rule `")) &&
 		  plain_append(buffer, PLAIN_TEXT,
 			       subject->rule->pattern.size ? subject->rule->pattern
 							   : BYTES_LITERAL("*"));
@@ -35,18 +35,16 @@ static bool put_owner(const struct rules_subject *subject, const struct facts *f
 		      struct buffer *buffer)
 {
 	static const char *const owners[] = {
-		[OWNER_NONE] = "nobody",
-		[OWNER_CLOUD] = "the cloud",
-		[OWNER_SITE] = "the site",
-		[OWNER_LWW] = "the last write",
-		[OWNER_NAMED] = "one site by name",
+		[OWNER_NONE] = "nobody",	[OWNER_CLOUD] = "the cloud",
+		[OWNER_SITE] = "the site",	[OWNER_LWW] = "the last write",
+		[OWNER_NAMED] = "a named site",
 	};
 	struct facts said = {.owner = OWNER_NONE};
 	bool is_said;
 
 	subject_set_owner(subject, &said);
 	is_said = said.owner == facts->owner && is_same_site(&said.owner_site, &facts->owner_site);
-	return buffer_append_format(buffer, "; stronger than the row: %s is the owner, says ",
+	return buffer_append_format(buffer, "; overridden: %s wins, according to ",
 				    owners[facts->owner]) &&
 	       (is_said ? buffer_append_format(buffer, "line %u of the rule file",
 					       subject->said->line)
@@ -78,6 +76,6 @@ const char *rules_say_site(const struct rules_subject *subject, const struct fac
 		return cloud ? "the cloud, which created the object"
 			     : "the site that created the object";
 	if (facts->has_home && is_same_site(&facts->home, site))
-		return "the home";
+		return "the home site";
 	return cloud ? "the cloud" : "a site";
 }

@@ -7,49 +7,54 @@
  * allocators, authorities) does not travel at all. */
 #include "sync/rules/internal.h"
 
-#define APISERVER .why = "addresses of this site's apiservers"
-#define OWN_ADDRESSES .why = "address blocks of this site, repaired by its apiserver"
-#define OWN_SELF .why = "the site's own apiserver"
-#define PRIORITY .why = "each apiserver makes and mends its own"
-#define STORE .why = "describe this store"
-#define SETUP .why = "how one cluster was set up: its endpoints and authorities"
-#define NODES .why = "certificates and nodes of one cluster"
-#define SIGNED .why = "approved and signed locally; up where the signer is in the cloud"
+#define APISERVER .why = "These are the addresses of the local apiservers."
+#define OWN_ADDRESSES .why = "The local apiserver allocates and repairs these addresses."
+#define OWN_SELF .why = "This object points to the local apiserver."
+#define PRIORITY .why = "Each apiserver creates and maintains its own."
+#define STORE .why = "These objects describe the local datastore."
+#define SETUP                                                                                      \
+	.why = "This object holds one cluster's setup, with its endpoints and certificate "        \
+	       "authorities."
+#define NODES .why = "These certificates and node credentials belong to one cluster."
+#define SIGNED                                                                                     \
+	.why = "Requests are approved and signed locally. Set `flow: up` if the signer runs in "   \
+	       "the cloud."
 #define WEBHOOK                                                                                    \
 	.identity = WINNER_CLOUD, .winners = "*=cloud", .atomic = true,                            \
-	.why = "a webhook that fails closed and cannot be reached stops a site that is cut off; "  \
-	       "down where yours can be reached"
+	.why = "An unreachable webhook that fails closed would block a disconnected site. Set "    \
+	       "`flow: down` if sites can always reach your webhooks."
 #define POLICY                                                                                     \
 	.identity = WINNER_CLOUD, .winners = "*=cloud", .atomic = true,                            \
-	.why = "a policy that refuses what a site needs stops it while it is cut off; down where " \
-	       "yours do not"
+	.why = "A policy that denies what a site needs would block that site while it is "         \
+	       "disconnected. Set `flow: down` if your policies cannot do that."
 #define PRIVILEGES                                                                                 \
 	.flow = FLOW_DOWN, .identity = WINNER_CLOUD, .winners = "*=cloud", .atomic = true,         \
-	.why = "privileges are never joined"
+	.why = "Permissions from concurrent writes are never merged."
 #define CONFIGURATION                                                                              \
 	.flow = FLOW_DOWN, .identity = WINNER_CLOUD, .winners = "*=cloud", .atomic = true,         \
-	.why = "configuration"
+	.why = "The cloud manages this configuration."
 #define INTENT                                                                                     \
 	.flow = FLOW_BOTH, .identity = WINNER_CLOUD, .winners = "spec=cloud status=home *=cloud",  \
-	.why = "intent and observation"
+	.why = "The cloud sets the spec, and the home site reports the status."
 #define WORKLOAD                                                                                   \
 	.flow = FLOW_BOTH, .identity = WINNER_CLOUD,                                               \
 	.winners = "spec=owner spec.replicas=home status=home "                                    \
 		   "metadata.annotations[deployment.kubernetes.io/revision]=home *=owner",         \
-	.why = "intent and observation; the home decides all where the namespace has one, and "    \
-	       "always how many run, for there the autoscaler is"
+	.why = "The namespace's home site wins if one is set, otherwise the cloud. The home "      \
+	       "site always wins for the status and the replica count, because the autoscaler "    \
+	       "runs there."
 #define DERIVED                                                                                    \
 	.flow = FLOW_UP, .identity = WINNER_HOME, .winners = "*=home", .atomic = true,             \
-	.why = "derived by the home's controllers; the cloud looks on"
+	.why = "Controllers at the home site create these objects. The cloud only observes them."
 #define ADDRESSES                                                                                  \
 	.flow = FLOW_UP, .identity = WINNER_HOME, .winners = "*=home", .atomic = true,             \
-	.why = "addresses of one site"
+	.why = "These addresses belong to one site."
 #define DRIVER                                                                                     \
 	.flow = FLOW_UP, .identity = WINNER_HOME, .winners = "*=home",                             \
-	.why = "registered by a driver of the site"
+	.why = "A driver at the site registers these objects."
 #define HANDSHAKE                                                                                  \
 	.flow = FLOW_BOTH, .identity = WINNER_HOME, .winners = "*=home", .atomic = true,           \
-	.why = "binding is a handshake of two objects: never mix fields of two writes"
+	.why = "A binding involves two objects, so fields of concurrent writes are never merged."
 
 const struct built_in_row rules_shared_rows[] = {
 
@@ -58,61 +63,65 @@ const struct built_in_row rules_shared_rows[] = {
 	 .flow = FLOW_BOTH,
 	 .identity = WINNER_CLOUD,
 	 .atomic = true,
-	 .why = "unknown: nobody can say which side is right, and columns may belong together"},
+	 .why = "The resource is unknown and its fields may depend on each other, so concurrent "
+		"writes are never merged."},
 	{.pattern = "*.*",
 	 .flow = FLOW_BOTH,
 	 .identity = WINNER_CLOUD,
 	 .winners = "spec=cloud status=home *=cloud",
-	 .why = "custom resources: by convention the spec is intent and the status is observed"},
+	 .why = "By convention, the spec of a custom resource is the desired state and the status "
+		"is the observed state."},
 
 	/* What each site has for itself. */
 	{.pattern = "masterleases", APISERVER},
 	{.pattern = "peerserverleases", APISERVER},
 	{.pattern = "leases",
-	 .why = "leader election: two sites must each have a leader; a lease from elsewhere would "
-		"stop one"},
+	 .why = "Each site needs its own leader election. A Lease from another site would stop the "
+		"local controllers."},
 	{.pattern = "leases/kube-node-lease",
 	 .flow = FLOW_UP,
 	 .home = HOME_NODE,
 	 .identity = WINNER_HOME,
 	 .winners = "*=home",
 	 .coalesce_s = 10,
-	 .why = "heartbeats: without them the cloud marks the nodes NotReady"},
-	{.pattern = "leasecandidates", .why = "leader election: two sites must each have a leader"},
+	 .why = "Without these heartbeats, the cloud marks the Nodes NotReady."},
+	{.pattern = "leasecandidates", .why = "Each site needs its own leader election."},
 	{.pattern = "ranges",
-	 .why = "bitmaps of addresses and ports that the local apiserver hands out and repairs; "
-		"merged they give one address twice"},
+	 .why = "The local apiserver allocates addresses and ports from these bitmaps. Merging "
+		"them could allocate an address twice."},
 	{.pattern = "ipaddresses", OWN_ADDRESSES},
 	{.pattern = "servicecidrs", OWN_ADDRESSES},
 	{.pattern = "services/specs/default/kubernetes", OWN_SELF},
 	{.pattern = "services/endpoints/default/kubernetes", OWN_SELF},
 	{.pattern = "endpointslices/default/kubernetes", OWN_SELF},
 	{.pattern = "apiregistration.k8s.io/apiservices",
-	 .why = "registered by each apiserver; their availability is local"},
+	 .why = "Each apiserver registers its own APIServices and tracks their availability."},
 	{.pattern = "flowschemas", PRIORITY},
 	{.pattern = "prioritylevelconfigurations", PRIORITY},
 	{.pattern = "storageversions", STORE},
 	{.pattern = "storageversionmigrations", STORE},
 	{.pattern = "configmaps/kube-system/extension-apiserver-authentication",
-	 .why = "certificate authorities of this site's apiserver"},
+	 .why = "These are the certificate authorities of the local apiserver."},
 	{.pattern = "configmaps/kube-system/kube-apiserver-legacy-service-account-token-tracking",
-	 .why = "each apiserver notes when it began"},
+	 .why = "Each apiserver records when it started tracking legacy tokens."},
 	{.pattern = "configmaps/*/kube-root-ca.crt",
-	 .why = "the certificate authority of one cluster"},
+	 .why = "This certificate authority belongs to one cluster."},
 	{.pattern = "configmaps/kube-public/cluster-info",
-	 .why = "address and authority of one cluster"},
+	 .why = "This address and certificate authority belong to one cluster."},
 	{.pattern = "configmaps/kube-system/kubeadm-config", SETUP},
 	{.pattern = "configmaps/kube-system/kubelet-config*", SETUP},
 	{.pattern = "configmaps/kube-system/kube-proxy", SETUP},
 	{.pattern = "configmaps/kube-system/k3s-*", SETUP},
-	{.pattern = "secrets/kube-system/bootstrap-token-*", .why = "admits nodes to one cluster"},
+	{.pattern = "secrets/kube-system/bootstrap-token-*",
+	 .why = "A bootstrap token admits nodes to one cluster."},
 	{.pattern = "secrets/kube-system/k3s-*", NODES},
 	{.pattern = "secrets/kube-system/*.node-password.k3s", NODES},
 	{.pattern = "certificatesigningrequests", SIGNED},
 	{.pattern = "podcertificaterequests", SIGNED},
 	{.pattern = "resourcepoolstatusrequests",
-	 .why = "a question that the controllers of one side answer once"},
-	{.pattern = "clustertrustbundles", .why = "published by the signers of one cluster"},
+	 .why = "The local controllers answer each request once."},
+	{.pattern = "clustertrustbundles",
+	 .why = "The signers of one cluster publish these bundles."},
 	{.pattern = "validatingwebhookconfigurations", WEBHOOK},
 	{.pattern = "mutatingwebhookconfigurations", WEBHOOK},
 	{.pattern = "validatingadmissionpolicies", POLICY},
@@ -126,25 +135,26 @@ const struct built_in_row rules_shared_rows[] = {
 	 .identity = WINNER_CLOUD,
 	 .winners = "status=home *=cloud",
 	 .guarded = true,
-	 .why = "lifetime of everything inside; a Terminating phase stays, finalizers are kept one "
-		"by one"},
+	 .why = "Deleting a namespace deletes everything in it. The Terminating phase is never "
+		"undone, and finalizers are merged individually."},
 	{.pattern = "configmaps",
 	 .flow = FLOW_DOWN,
 	 .identity = WINNER_CLOUD,
 	 .winners = "*=cloud",
-	 .why = "entries are independent; both where a namespace is written at the site"},
+	 .why = "Entries are merged individually. Set `flow: both` for namespaces that are edited "
+		"at the site."},
 	{.pattern = "secrets",
 	 .flow = FLOW_DOWN,
 	 .identity = WINNER_CLOUD,
 	 .winners = "*=cloud",
 	 .except_types = "kubernetes.io/service-account-token bootstrap.kubernetes.io/token",
-	 .why = "entries are independent; tokens of service accounts and of nodes are signed for "
-		"one cluster"},
+	 .why = "Entries are merged individually. Service account tokens and bootstrap tokens are "
+		"valid in one cluster only."},
 	{.pattern = "serviceaccounts",
 	 .flow = FLOW_DOWN,
 	 .identity = WINNER_CLOUD,
 	 .winners = "*=cloud",
-	 .why = "tokens are bound to the uid"},
+	 .why = "Tokens are bound to the UID of the ServiceAccount."},
 	{.pattern = "roles", PRIVILEGES},
 	{.pattern = "clusterroles", PRIVILEGES},
 	{.pattern = "rolebindings", PRIVILEGES},
@@ -154,8 +164,8 @@ const struct built_in_row rules_shared_rows[] = {
 	 .identity = WINNER_CLOUD,
 	 .winners = "spec=cloud status=site *=cloud",
 	 .guarded = true,
-	 .why = "a definition takes all custom resources along when it goes; conditions are the "
-		"site's, stored versions are joined"},
+	 .why = "Deleting a definition deletes all its custom resources. The site wins for "
+		"conditions, and stored versions are merged."},
 	{.pattern = "storageclasses", CONFIGURATION},
 	{.pattern = "csidrivers", CONFIGURATION},
 	{.pattern = "ingressclasses", CONFIGURATION},
@@ -171,7 +181,7 @@ const struct built_in_row rules_shared_rows[] = {
 	 .flow = FLOW_DOWN,
 	 .identity = WINNER_CLOUD,
 	 .winners = "spec=cloud status=site *=cloud",
-	 .why = "usage is counted by each apiserver for itself: each site shows its own"},
+	 .why = "Each apiserver counts usage separately, so each site shows its own."},
 
 	/* Intent from the cloud, observed at the home. */
 	{.pattern = "ingress", INTENT},
@@ -188,8 +198,8 @@ const struct built_in_row rules_shared_rows[] = {
 	 .flow = FLOW_BOTH,
 	 .identity = WINNER_CLOUD,
 	 .winners = "spec=cloud status=home *=cloud",
-	 .why = "allocated addresses and ports belong to the side that created it, and do not "
-		"change"},
+	 .why = "Allocated addresses and ports come from the cluster that created the Service, and "
+		"do not change."},
 
 	/* What the home knows. */
 	{.pattern = "replicasets", DERIVED},
@@ -203,15 +213,15 @@ const struct built_in_row rules_shared_rows[] = {
 	 .identity = WINNER_HOME,
 	 .winners = "*=owner",
 	 .atomic = true,
-	 .why = "which pods are scheduled together: said by a person, or derived from a Job by the "
-		"home's controller"},
+	 .why = "A Workload groups Pods for scheduling. A user writes it, or a controller at the "
+		"home site derives it from a Job."},
 	{.pattern = "pods",
 	 .flow = FLOW_BOTH,
 	 .home = HOME_POD,
 	 .identity = WINNER_HOME,
 	 .winners = "metadata.labels=lww metadata.annotations=lww *=home",
-	 .why = "the kubelet is the truth; the home's binding wins. A delete from the cloud goes "
-		"down, evictions while the site was cut off are filtered"},
+	 .why = "The kubelet's reports and the home site's binding win. Deletions from the cloud "
+		"are replicated, except for evictions made while the site was disconnected."},
 	{.pattern = "services/endpoints", ADDRESSES},
 	{.pattern = "endpointslices", ADDRESSES},
 	{.pattern = "minions",
@@ -220,14 +230,14 @@ const struct built_in_row rules_shared_rows[] = {
 	 .home = HOME_NODE,
 	 .identity = WINNER_HOME,
 	 .winners = "spec.taints=cloud spec.unschedulable=cloud *=home",
-	 .why = "the kubelet registers and reports: a node that still reports stays; the cloud may "
-		"cordon and taint"},
+	 .why = "The kubelet registers and updates its Node, so a Node that still reports is kept. "
+		"The cloud may cordon and taint it."},
 	{.pattern = "csinodes",
 	 .flow = FLOW_UP,
 	 .home = HOME_NODE,
 	 .identity = WINNER_HOME,
 	 .winners = "*=home",
-	 .why = "registered by the kubelet"},
+	 .why = "The kubelet registers these objects."},
 	{.pattern = "csistoragecapacities", DRIVER},
 	{.pattern = "resourceslices", DRIVER},
 	{.pattern = "persistentvolumes", HANDSHAKE},
@@ -239,14 +249,15 @@ const struct built_in_row rules_shared_rows[] = {
 	 .group = GROUP_EVENTS,
 	 .identity = WINNER_SITE,
 	 .winners = "*=site",
-	 .why = "many, short-lived, each written by one: they travel apart and may be dropped"},
+	 .why = "Events are numerous and short-lived, and each has one writer. They are replicated "
+		"separately and may be dropped."},
 
 	/* What kedge itself writes for the clients of one side. */
-	{.pattern = "kedge.dev/sites", .why = "the hub's word on its sites, for the cloud alone"},
+	{.pattern = "kedge.dev/sites", .why = "The hub writes Site objects for the cloud only."},
 	{.pattern = "apiextensions.k8s.io/customresourcedefinitions/sites.kedge.dev",
-	 .why = "written by the hub with its Site objects"},
+	 .why = "The hub writes this definition together with its Site objects."},
 	{.pattern = "events/*/kedge-conflict.*",
-	 .why = "each side tells its own clients of conflicts"},
+	 .why = "The hub and the site each report conflicts to their own clients."},
 };
 
 const size_t rules_shared_count = sizeof(rules_shared_rows) / sizeof(*rules_shared_rows);

@@ -49,9 +49,9 @@ head -c 300000 /dev/zero >"$work/big.yaml"
 "$kedge" rules check "$work/big.yaml" >"$work/out" 2>&1
 ok "a rule file that is too large is refused" says 'is larger than 262144 bytes' "$work/out"
 "$kedge" rules explain configmaps/payments/app --file "$work/rules.yaml" >"$work/out"
-ok "a key is explained by a file" says '^row *configmaps/payments (line 6 of the rule file)' "$work/out"
+ok "a key is explained by a file" says '^rule *configmaps/payments (line 6 of the rule file)' "$work/out"
 "$kedge" rules explain nodes/one >"$work/out"
-ok "and by the built-in table, by the name that people know" says '^row *minions (built in, profile twin)' "$work/out"
+ok "and by the built-in table, by the name that people know" says '^rule *minions (built in, profile twin)' "$work/out"
 "$kedge" rules show --profile shared --output json >"$work/out"
 ok "the table comes as JSON" [ "$(jq -r .profile "$work/out")" = shared ]
 ok "with all its rows" [ "$(jq '.rules | length' "$work/out")" -gt 50 ]
@@ -285,11 +285,11 @@ reloadable debug 'max-txn-ops: 7'
 printf 'rules:\n  - {key: secrets, flow: up, why: they go}\n' >"$work/live.yaml"
 kill -HUP $pid
 ok "a reload takes over the log level" logs '"log-level": *"debug"'
-ok "and the rules" logs 'other rules are in effect'
+ok "and the rules" logs 'new rules are in effect'
 ok "and names what takes a restart" logs 'a restart.*max-txn-ops"'
 printf 'rules:\n  - {key: secrets, flow: sideways}\n' >"$work/live.yaml"
 kill -HUP $pid
-ok "wrong rules are named, and the former stay" logs 'keeping the former rules.*sideways'
+ok "wrong rules are named, and the former stay" logs 'keeping the previous rules.*sideways'
 reloadable loud
 kill -HUP $pid
 ok "a wrong configuration, too" logs 'configuration.*line 4: log-level'
@@ -305,7 +305,7 @@ ok "and is said to be none" says 'not the data directory of a hub' "$work/second
 ok "and stays none" [ ! -e "$work/hub/sync" ]
 site add berlin
 ok "the first token needs an address" [ $? = 1 ]
-ok "which is asked for" says '--address host:port' "$work/second"
+ok "which is asked for" says '--address HOST:PORT' "$work/second"
 site add berlin --address hub.example.com:2390 --address=10.0.0.1:2390 --valid 30m
 ok "site add" [ $? = 0 ]
 ok "prints one line, a token" eval '[ "$(wc -l <"$work/out")" = 1 ] && grep -qxE "kedge1\.[A-Za-z0-9_-]{500,}" "$work/out"'
@@ -392,7 +392,7 @@ join --hub hub.example.com:2390 --data-dir "$work/hub2"
 ok "only a site has a hub" says 'has not joined a hub' "$work/second"
 join "$(cat "$work/token")" --data-dir "$work/thief"
 ok "a token serves one site" [ $? = 1 ]
-ok "and the second is told" says 'was used already' "$work/second"
+ok "and the second is told" says 'was already used' "$work/second"
 "$kedge" site add berlin --data-dir "$work/hub" --address "$sync" >/dev/null 2>&1
 sed -i '$d' "$work/hub/sync/sites.txt" # mended
 "$kedge" site add berlin --data-dir "$work/hub" --address "$sync" >"$work/token" 2>"$work/second"
@@ -409,8 +409,8 @@ printf 'profile: shared\nrules:\n- {key: secrest, flow: never}\ngates: {sites: [
 	>"$work/rules.yaml"
 ok "a rule file that is for nobody here is taken" start "$work/hub2" --sync-listen "$sync" --sync-rules "$work/rules.yaml"
 ok "but the log has its doubts on names" says 'did you mean secrets' "$work/log"
-ok "... on the profile" says 'nothing in the rule file has an effect' "$work/log"
-ok "... and on sites" says 'gates for a site that is not there.*berlni' "$work/log"
+ok "... on the profile" says 'the rule file has no effect' "$work/log"
+ok "... and on sites" says 'gates for an unknown site.*berlni' "$work/log"
 stop
 
 # --- repair, while another process reads ------------------------------------------------------------

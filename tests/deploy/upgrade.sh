@@ -78,7 +78,7 @@ check "what is in other namespaces comes first" soon is_value "$work/hub" "/site
 check "the hub is to have some namespaces only" "$new" site set part-site --namespaces 'def*' --data-dir "$work/hub/data"
 check "... and lets go of the others" soon is_value "$work/hub" "/sites/part-site$key/other/a" ""
 case $(release "$old") in
-0.1.*) check "... a site that does not know that says to update it" soon says 'update kedge at the site' cat "$work"/part-site/kedge.*.log ;;
+0.1.*) check "... a site that does not know that says to update it" soon says 'Upgrade kedge at the site' cat "$work"/part-site/kedge.*.log ;;
 *) check "... and the site goes on with it" soon is_even part-site ;;
 esac
 check "... and nothing is deleted at the site" is_value "$work/part-site" $key/other/a site

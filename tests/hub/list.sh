@@ -76,7 +76,7 @@ for i in 0 1 2; do member_start "$i"; done
 for i in 0 1; do check "hub$i has its etcd again" says "hub$i" 'etcd: *healthy'; done
 check "the token is not used up" join oslo "$invitation"
 stop hub0
-once "and no other box has it at the other hub" refuses 'used already' join early "$invitation"
+once "and no other box has it at the other hub" refuses 'already used' join early "$invitation"
 at hub1 remove oslo >/dev/null
 check "it is removed" in_etcd oslo removed
 start 0

@@ -54,6 +54,7 @@ for name in oslo rome; do
 done
 patience=30
 check "a site without changes is not stalled" stall_is hub idle null
+check "the hub shows the site as stalled" ask hub 'any(.sites[]; .site == "rome" and .status == "stalled")' status
 check "the hub has the metric" metric_is hub 'kedge_site_stalled{site="rome"}' 1
 check "the hub's status page lists the stall" has_trouble hub KedgeSyncStalled
 check "the site's status page lists the stall" has_trouble rome KedgeSyncStalled

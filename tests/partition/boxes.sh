@@ -9,7 +9,7 @@ set -uo pipefail
 
 key=/registry/configmaps/default
 twin=/sites/rome$key
-other="another box is rome"
+other="another machine has been connected as site rome"
 
 has_other() { # DIR: it says that it is kept out
 	status_of "$work/$1" | jq -e --arg text "$other" '.hub | contains($text)'
@@ -72,7 +72,7 @@ check "what both had before, too" soon is_value "$work/hub" /sites/oslo$key/firs
 check "or it takes the place of the other" join_anew copy "$(token_of replace rome)"
 check "and brings what it has" soon is_value "$work/hub" $twin/copy 2
 check "it gets what the hub had of the site" soon is_value "$work/copy" $key/rome 1
-check "who was replaced is told so" soon says "another box has the name" "$kedge" status --data-dir "$work/rome/data"
+check "who was replaced is told so" soon says "another machine now has that name" "$kedge" status --data-dir "$work/rome/data"
 put "$work/rome" $key/late 3
 check "what it writes now can be looked at" says configmaps/default/late "$kedge" diff --peer hub --data-dir "$work/rome/data"
 kedge_stop "$work/copy"
@@ -152,12 +152,12 @@ rotate() { # FLAGS...
 	"$kedge" site rotate-ca --data-dir "$work/hub/data" "$@"
 }
 if [ "${HUB:-}" = etcd ]; then # tests/hub/list.sh has their steps
-	check "a hub over an etcd does not change its CA alone" says "over an etcd" rotate --begin
+	check "a hub over an etcd does not change its CA alone" says "--sync-ca" rotate --begin
 	checks_end
 	exit
 fi
 before=$(issuer_of "$work/live/data/sync/site.pem")
-check "the hub gets another CA" says "an old and a new CA" rotate --begin
+check "the hub gets another CA" says "both the old and the new CA" rotate --begin
 check "the site gets a certificate by it over its link" soon is_by_another live site.pem "$before"
 check "and goes on" soon is_linked live
 check "the new CA takes over" says "has one CA" rotate --end

@@ -328,7 +328,7 @@ scenario_snapshot() {
 # --- 5: two of one ------------------------------------------------------------------------------
 
 is_kept_out() {
-	status_of "$work/copy" | jq -e '.hub | contains("another box is a")'
+	status_of "$work/copy" | jq -e '.hub | contains("another machine has been connected as site a")'
 }
 scenario_clone() {
 	one_site a

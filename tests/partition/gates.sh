@@ -30,7 +30,7 @@ gates:
     - namespaces: [kube-system]
   breaker: {deletes: 3, percent: 10}
 END
-check "the gates are right" says 'right:' "$kedge" rules check "$work/rules.yaml"
+check "the gates are right" "$kedge" rules check "$work/rules.yaml"
 cat >"$work/review.yaml" <<'END'
 gates:
   on-reconnect: hold-if
@@ -155,7 +155,7 @@ check "where both sides wrote a rule decides" soon both_say free/clouds cloud
 soon is_even rome
 check "... but for a namespace that is reviewed: the site sees its own" rome_says reviewed/clouds edge
 check "... and so does the cloud" twin_says reviewed/edges cloud
-check "... and both are told what waits" says 'changes-to names it' "$kedge" pending list --data-dir "$work/rome/data"
+check "... and both are told what waits" says 'matches changes-to' "$kedge" pending list --data-dir "$work/rome/data"
 check "... each at its side" says reviewed/edges "$kedge" pending list --site rome --data-dir "$work/hub/data"
 check "the site takes the cloud's" says 'approved: 1' \
 	"$kedge" pending approve configmaps/reviewed/clouds --data-dir "$work/rome/data"

@@ -55,12 +55,12 @@ tracer=$!
 told() { grep -qE "$1" "$work/trace"; }
 traced() { # it begins some time after its process: a write is told once it looks on
 	put "$work/berlin" $key/traced edge
-	told "hub:[0-9]+ $twin/traced merged, holds berlin:[0-9]+$" && told 'berlin says window .* 1 keys' &&
-		told 'hub says ack [0-9]+, group 0, to berlin'
+	told "hub:[0-9]+ $twin/traced merged, versions: berlin:[0-9]+$" && told 'berlin sent changes .* 1 keys' &&
+		told 'hub sent ack [0-9]+, group 0, to berlin'
 }
 check "a trace tells messages and rows while the hub runs" soon traced
 kill "$tracer"
-traces_again() { says 'hub says' timeout 1 "$kedge" trace --data-dir "$work/hub/data"; }
+traces_again() { says 'hub sent' timeout 1 "$kedge" trace --data-dir "$work/hub/data"; }
 (for _ in $(seq 20); do put "$work/berlin" $key/traced again; done) &
 check "... until its client goes, and then another may look on" traces_again
 wait $!
@@ -112,7 +112,7 @@ check "waiting for a token that does not come ends in time" says 'timed out' \
 check "waiting for a token ends when it has come" \
 	"$kedge" wait "$token" --timeout 20s --site berlin --data-dir "$work/hub/data"
 check "... and then the write is there" is_value "$work/hub" $twin/e edge
-check "what is no token is refused" says 'kedge token' "$kedge" wait nonsense --site berlin --data-dir "$work/hub/data"
+check "what is no token is refused" says 'kedge position' "$kedge" wait nonsense --site berlin --data-dir "$work/hub/data"
 
 other=/registry/configmaps/other
 put "$work/berlin" $other/a edge

@@ -13,9 +13,9 @@ usage() {
 usage: twin.sh [--pods N] [--cut SECONDS] [--kedge PROGRAM] [--keep] [--kills]
 
   --pods    pods of the edge cluster (60)
-  --cut     how long the link stays cut (20)
-  --keep    keep both control planes running afterwards, and say how to reach them
-  --kills   with HUB=etcd: two hubs and three members of etcd, which are killed in turn all the while
+  --cut     duration of the network partition (20)
+  --keep    keep both control planes running afterwards, and print how to reach them
+  --kills   with HUB=etcd: run two hubs and three etcd members, and kill them in turn
 
 With HUB=etcd the hub keeps the twin in an etcd, which has no Site objects and no Events of conflicts.
 
@@ -39,7 +39,7 @@ done
 [ -z "$kills" ] || [ "${HUB:-}" = etcd ] || die "--kills is for HUB=etcd"
 need_tool jq jq
 need_tool python3 python3
-[ -x "$kedge" ] || die "there is no program $kedge; run 'make' first"
+[ -x "$kedge" ] || die "cannot find $kedge; run 'make' first"
 
 paths=$("$root/tests/kube/build.sh") || exit $?
 while IFS='=' read -r name value; do
@@ -58,7 +58,7 @@ cleanup() {
 	local status=$?
 	trap - EXIT INT TERM HUP
 	if [ -n "$keep" ] && [ "$status" -eq 0 ]; then
-		printf '\nBoth still run:\n  kubectl --kubeconfig %s/berlin/pki/admin.conf        (edge)\n' "$work"
+		printf '\nBoth control planes are still running:\n  kubectl --kubeconfig %s/berlin/pki/admin.conf        (edge)\n' "$work"
 		printf '  kubectl --kubeconfig %s/berlin.cloud/pki/admin.conf  (cloud)\n' "$work"
 		exit 0
 	fi
@@ -169,39 +169,39 @@ steady_pods() { # those that no node lost
 
 # --- before the cut -----------------------------------------------------------------------------
 
-tell "A hub in the cloud, and a site that joins it with one token."
+tell "A hub starts in the cloud, and a site joins it with a token."
 if [ -n "$kills" ]; then hubs_start --sync-events; else hub_start --sync-events; fi
 site_invite berlin
 site_start berlin --sync-events
-check "the site is linked" within 120 is_even berlin
+check "the site connects and is in sync" within 120 is_even berlin
 
 if [ -n "$kills" ]; then
-	tell "From now on the hub that has the site is killed every few seconds, and the members of its etcd in turn."
+	tell "From now on, the hub that serves the site and the etcd members are killed in turn every few seconds."
 	kills_begin
 fi
 
-tell "The edge gets a control plane, six nodes and $pods pods."
+tell "The site starts a control plane with six nodes and $pods pods."
 control_plane_start berlin
 cluster_objects >"$work/objects.yaml"
 at_site berlin apply -f "$work/objects.yaml" >/dev/null
 check "all pods run" within 180 is_ready site web $((pods * 2 / 3))
 within 120 is_ready site steady $((pods / 3 - 5))
 
-tell "The cloud gets an apiserver on the site's twin: no controllers, no nodes of its own."
+tell "The cloud starts an apiserver on the site's twin (its cloud replica), without controllers or nodes."
 within 120 is_even berlin
 cloud_start berlin
 check "the cloud sees the same pods" \
 	test "$(at_cloud berlin get pods -o name | wc -l)" -eq "$(at_site berlin get pods -o name | wc -l)"
-check "both sides have the same bytes under the same keys" within 120 sides_are_equal berlin
+check "the site and the cloud store identical objects" within 120 sides_are_equal berlin
 # shellcheck disable=SC2016 # for the other shell
-check "what is written in the cloud comes to the edge" bash -c '
+check "a write in the cloud reaches the site" bash -c '
 	'"$(declare -f at_cloud at_site)"'
 	work=$0 KUBE_BIN=$1
 	at_cloud berlin create configmap ping --from-literal=a=b || exit 1
 	for i in $(seq 300); do at_site berlin get configmap ping && exit 0; sleep 0.1; done; exit 1' "$work" "$KUBE_BIN"
 
 if shows_sites; then
-	check "the cloud knows how the site is: kubectl get sites" within 120 site_state InSync
+	check "kubectl get sites in the cloud shows the site as InSync" within 120 site_state InSync
 	at_cloud berlin get sites | sed 's/^/       /'
 fi
 at_site berlin delete configmap leaving --wait=false >/dev/null
@@ -209,18 +209,18 @@ within 120 is_even berlin
 
 # --- the cut ------------------------------------------------------------------------------------
 
-tell "The link is cut."
+tell "A network partition separates the site from the hub."
 wire berlin cut >/dev/null
 cut_at=$SECONDS
-check "the hub says that the site is away" within 120 bash -c "\"$kedge\" status --data-dir \"$work/hub/data\" --output json | jq -e '.sites[0].state == \"not linked\"'"
+check "the hub reports the site as disconnected" within 120 bash -c "\"$kedge\" status --data-dir \"$work/hub/data\" --output json | jq -e '.sites[0].state == \"not linked\"'"
 if shows_sites; then
-	check "so does kubectl get sites, in the cloud" within 120 site_state Away
+	check "kubectl get sites in the cloud shows the site as Away" within 120 site_state Away
 	at_cloud berlin get sites | sed 's/^/       /'
 fi
 lost=$(at_site berlin get pods -l app=web -o 'jsonpath={.items[0].spec.nodeName}')
 steady_pods "$lost" >"$work/steady.before"
 
-tell "At the edge: $lost dies, web is scaled, settings change, objects come and go."
+tell "At the site: $lost fails, web is scaled up, settings is edited, and objects are created and deleted."
 at_site berlin delete node "$lost" --wait=false >/dev/null
 at_site berlin scale deployment web --replicas=$((pods * 2 / 3 + 6)) >/dev/null
 at_site berlin patch configmap settings -p '{"data":{"colour":"blue"}}' >/dev/null
@@ -231,7 +231,7 @@ at_site berlin create configmap twice --from-literal=by=edge >/dev/null
 at_site berlin set image deployment/api main=none.invalid/main:edge >/dev/null
 at_site berlin patch configmap leaving --type=json -p '[{"op":"remove","path":"/metadata/finalizers/0"}]' >/dev/null
 
-tell "In the cloud, at the same time: another image for web, labels, settings; one object is deleted."
+tell "Meanwhile in the cloud: web gets a new image and a label, settings is edited, and an object is deleted."
 at_cloud berlin set image deployment/web main=none.invalid/main:2 >/dev/null
 at_cloud berlin label deployment web team=cloud >/dev/null
 at_cloud berlin patch configmap settings -p '{"data":{"size":"large"}}' >/dev/null
@@ -241,29 +241,29 @@ at_cloud berlin create configmap twice --from-literal=by=cloud >/dev/null
 at_cloud berlin set image deployment/api main=none.invalid/main:cloud >/dev/null
 at_cloud berlin patch configmap leaving --type=json -p '[{"op":"remove","path":"/metadata/finalizers/1"}]' >/dev/null
 
-tell "The edge works on alone; its kedge is killed and comes back."
+tell "The site keeps running while disconnected. Its kedge process is killed and restarted."
 kedge_kill "$work/berlin"
 kedge_start "$work/berlin"
-check "the pods of $lost have moved" within 120 is_ready site web $((pods * 2 / 3 + 6))
-check "steady's, too" within 120 is_ready site steady $((pods / 3 - 5))
+check "the web pods of $lost are rescheduled" within 120 is_ready site web $((pods * 2 / 3 + 6))
+check "the steady pods of $lost are rescheduled" within 120 is_ready site steady $((pods / 3 - 5))
 rest=$((cut - (SECONDS - cut_at)))
 [ "$rest" -le 0 ] || sleep "$rest"
 # The hub notices the cut within 15 s, and waits for another 40.
 [ "$cut" -lt 50 ] ||
-	check "the cloud shows the site's nodes as Unknown, and why" within 120 nodes_are berlin Unknown SiteNotLinked
+	check "the cloud shows the site's nodes as Unknown, with the reason" within 120 nodes_are berlin Unknown SiteNotLinked
 
 # --- together again -----------------------------------------------------------------------------
 
-tell "The link is back after $((SECONDS - cut_at)) seconds."
+tell "The network is restored after $((SECONDS - cut_at)) seconds."
 healed=$(now_ms)
 wire berlin up >/dev/null
-check "both sides know all that the other knows" within 120 is_even berlin
-tell "It took $(($(now_ms) - healed)) ms."
-check "the rollout that the cloud asked for is made at the edge" within 180 is_ready site web $((pods * 2 / 3 + 6))
-check "both sides have the same bytes under the same keys" within 120 sides_are_equal berlin
+check "the site and the hub are in sync" within 120 is_even berlin
+tell "Catching up took $(($(now_ms) - healed)) ms."
+check "the site completes the rollout that was started in the cloud" within 180 is_ready site web $((pods * 2 / 3 + 6))
+check "the site and the cloud store identical objects" within 120 sides_are_equal berlin
 
-tell "What became of it:"
-check "web has the edge's count and the cloud's image and label" bash -c "
+tell "The merged result:"
+check "web has the site's replica count and the cloud's image and label" bash -c "
 	$(declare -f everywhere is_field field at_site at_cloud)
 	work='$work' KUBE_BIN='$KUBE_BIN'
 	everywhere deployment web .spec.replicas $((pods * 2 / 3 + 6)) &&
@@ -273,47 +273,47 @@ check "settings has both changes" bash -c "
 	$(declare -f everywhere is_field field at_site at_cloud)
 	work='$work' KUBE_BIN='$KUBE_BIN'
 	everywhere configmap settings .data.colour blue && everywhere configmap settings .data.size large"
-check "what was born on one side is on both" bash -c "
+check "objects created during the partition exist in both clusters" bash -c "
 	$(declare -f everywhere is_field field at_site at_cloud)
 	work='$work' KUBE_BIN='$KUBE_BIN'
 	everywhere configmap born-at-the-edge .data.a b && everywhere configmap born-in-the-cloud .data.a b"
-check "what was deleted on one side is gone on both" is_gone configmap old
-check "a delete beats the edit that it had not seen" is_gone configmap doomed
-check "an object whose last two finalizers went on two sides is gone" within 120 is_gone configmap leaving
-check "of two objects of one name the site's stays" everywhere configmap twice .data.by edge
-check "of two images for api the side's that made it is shown" \
+check "an object deleted at the site is deleted in both clusters" is_gone configmap old
+check "a deletion wins over a concurrent edit" is_gone configmap doomed
+check "an object is deleted after each cluster removed one of its two finalizers" within 120 is_gone configmap leaving
+check "the site's object wins when both clusters create the same name" everywhere configmap twice .data.by edge
+check "the site's image for api wins, because the site created api" \
 	everywhere deployment api '.spec.template.spec.containers[0].image' none.invalid/main:edge
 check "controllers have seen the newest spec of each deployment" within 120 observed site
-! shows_sites || check "kubectl get sites says that both have the same" within 120 site_state InSync
-check "no pod was restarted without a reason" bash -c "
+! shows_sites || check "kubectl get sites shows the site as InSync again" within 120 site_state InSync
+check "no unaffected pod was restarted" bash -c "
 	$(declare -f steady_pods at_site)
 	work='$work' KUBE_BIN='$KUBE_BIN'
 	comm -23 '$work/steady.before' <(steady_pods '$lost') | grep . && exit 1; exit 0"
-check "no apiserver ended, no controller was revived" test ! -e "$work/berlin/unexpected"
+check "no apiserver or controller exited unexpectedly" test ! -e "$work/berlin/unexpected"
 
 if [ -n "$kills" ]; then
 	kills_end
-	tell "$(grep -c hub "$work/killed") hubs and $(grep -c member "$work/killed") members were killed. That ends here."
-	check "each of the hubs died with the site" test "$(grep hub "$work/killed" | sort -u | wc -l)" -eq 2
-	check "the site is at the hub that is left" within 120 is_even berlin
+	tell "$(grep -c hub "$work/killed") hubs and $(grep -c member "$work/killed") etcd members were killed. No more processes are killed from here on."
+	check "each hub was killed while it served the site" test "$(grep hub "$work/killed" | sort -u | wc -l)" -eq 2
+	check "the site is in sync with the remaining hub" within 120 is_even berlin
 fi
 
-tell "Every conflict is listed, explained, and can be decided otherwise:"
+tell "An operator can list, explain and override each conflict:"
 "$kedge" conflicts list --data-dir "$work/berlin/data" | sed 's/^/       /'
 check "api is listed as a conflict" bash -c \
 	"'$kedge' conflicts list --data-dir '$work/berlin/data' | grep deployments/default/api >/dev/null"
-check "kubectl describe tells of it at the edge" within 120 has_event site deployment api
+check "kubectl describe shows the conflict at the site" within 120 has_event site deployment api
 if shows_sites; then
-	check "... and in the cloud" within 120 has_event cloud deployment api
+	check "kubectl describe shows the conflict in the cloud" within 120 has_event cloud deployment api
 	at_cloud berlin describe deployment api | grep WrittenApart | fold -s -w 100 | sed 's/^ */       /'
 fi
 "$kedge" conflicts explain deployments/default/api --data-dir "$work/berlin/data" | sed 's/^/       /' | head -n 20
 "$kedge" conflicts resolve deployments/default/api --take hub --data-dir "$work/berlin/data" | sed 's/^/       /'
-check "the cloud's image is taken after all" within 120 everywhere deployment api \
+check "the cloud's image is now effective in both clusters" within 120 everywhere deployment api \
 	'.spec.template.spec.containers[0].image' none.invalid/main:cloud
-check "the conflict is gone at the edge and in the cloud" within 120 bash -c "
-	! '$kedge' conflicts list --data-dir '$work/berlin/data' | grep '^.*deployments/default/api.*open' >/dev/null &&
-	! '$kedge' conflicts list --site berlin --data-dir '$work/hub/data' | grep '^.*deployments/default/api.*open' >/dev/null"
+check "the conflict is resolved at the site and in the cloud" within 120 bash -c "
+	! '$kedge' conflicts list --data-dir '$work/berlin/data' | grep '^.*open.*deployments/default/api' >/dev/null &&
+	! '$kedge' conflicts list --site berlin --data-dir '$work/hub/data' | grep '^.*open.*deployments/default/api' >/dev/null"
 # Who heard of the other first has it: one side, or both.
 for where in "$work/berlin/data" "$work/hub/data --site berlin"; do
 	# shellcheck disable=SC2086
@@ -321,13 +321,13 @@ for where in "$work/berlin/data" "$work/hub/data --site berlin"; do
 		jq -r '[.. | objects | select(((.key? // "") | test("doomed")) and .id?) | .id][0] // empty')
 	[ -z "$id" ] || break
 done
-check "the edit of doomed is kept" test -n "$id"
+check "the conflict journal has the edit that lost to the deletion" test -n "$id"
 # shellcheck disable=SC2086
 [ -z "$id" ] || "$kedge" conflicts restore "$id" --data-dir $where | sed 's/^/       /'
-check "and comes back where a person wants it" within 120 everywhere configmap doomed .data.text "written at the edge"
-check "both sides have the same bytes under the same keys" within 120 sides_are_equal berlin
+check "restoring the journal entry recreates the object with that edit" within 120 everywhere configmap doomed .data.text "written at the edge"
+check "the site and the cloud store identical objects" within 120 sides_are_equal berlin
 
-check "no apiserver found its cache different from the store" caches_are_true
+check "every apiserver's cache is consistent with its datastore" caches_are_true
 
 tell "Done."
 story_end

@@ -212,7 +212,7 @@ static void test_another_box_takes_the_place_of_a_site(void **state)
 	assert_says(&rig, "kedge site replace rome");
 	assert_int_equal(replace_site(&rig, "rome", &token), ERR_OK);
 	assert_false(enrol_hub_check(rig.hub, "rome", before.serial, &now, rig.problem));
-	assert_says(&rig, "another box has the name");
+	assert_says(&rig, "another machine now has that name");
 	enrol_rig_reopen(&rig); /* the file is as it must be */
 	assert_int_equal(enrol_rig_join(&rig, &token, true), ERR_OK);
 	assert_true(enrol_rig_find(&rig, "rome", &now));

@@ -28,7 +28,7 @@ static const char *const ready =
 static const char *const unknown =
 	"{\"type\":\"Ready\",\"status\":\"Unknown\",\"lastHeartbeatTime\":\"2023-11-14T22:12:00Z\","
 	"\"lastTransitionTime\":\"2023-11-14T22:13:20Z\",\"reason\":\"SiteNotLinked\",\"message\":"
-	"\"The site is not linked to its hub; last in sync 2023-11-14T22:13:20Z.\"}";
+	"\"The site is disconnected from its hub; last in sync 2023-11-14T22:13:20Z.\"}";
 
 /* Texts live until the eighth call after. */
 static const char *node(const char *label, const char *spec, const char *condition)
@@ -456,8 +456,8 @@ static void test_protobuf_is_written_by_number(void **state)
 {
 	/* type, status, lastTransitionTime 1700000000, reason, message */
 	static const char wanted[] =
-		"\x22\x70\x0a\x05Ready\x12\x07Unknown\x22\x08\x08\x80\xe2\xcf\xaa"
-		"\x06\x10\0\x2a\x0dSiteNotLinked\x32\x45The site is not";
+		"\x22\x74\x0a\x05Ready\x12\x07Unknown\x22\x08\x08\x80\xe2\xcf\xaa"
+		"\x06\x10\0\x2a\x0dSiteNotLinked\x32\x49The site is disconnected";
 	struct range_op range = {.key = BYTES_LITERAL("/sites/s0" NODE)};
 	struct range_result result;
 	struct fixture fixture;

@@ -166,7 +166,7 @@ static void test_a_token_is_for_one_key(void **state)
 	assert_int_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
 	snprintf(rig.site_dir, sizeof(rig.site_dir), "%s/thief", rig.base);
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
-	assert_says(&rig, "was used already, with another key");
+	assert_says(&rig, "was already used with another key");
 	assert_false(is_there(rig.site_dir, "site.pem"));
 	enrol_rig_close(&rig);
 }
@@ -206,7 +206,7 @@ static void test_an_expired_token_is_refused_with_both_times(void **state)
 	assert_int_equal(enrol_rig_add(&rig, "berlin", &token), ERR_OK);
 	rig.now_s += 24 * HOUR_S + 1;
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
-	assert_says(&rig, "expired at 2027-01-16T08:00:00Z (the hub's clock says "
+	assert_says(&rig, "expired at 2027-01-16T08:00:00Z (the hub's clock shows "
 			  "2027-01-16T08:00:01Z)");
 	rig.now_s--;
 	assert_int_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
@@ -227,10 +227,10 @@ static void test_a_newer_token_makes_the_older_one_void(void **state)
 	assert_true(enrol_rig_find(&rig, "berlin", &after));
 	assert_memory_equal(&before.cluster, &after.cluster, SITE_BYTES);
 	assert_int_not_equal(enrol_rig_join(&rig, &old, false), ERR_OK);
-	assert_says(&rig, "knows no such token for berlin");
+	assert_says(&rig, "does not know this token for site berlin");
 	assert_int_equal(enrol_rig_join(&rig, &new, false), ERR_OK);
 	assert_int_equal(enrol_rig_add(&rig, "berlin", &new), ERR_PEER_URL_EXISTS);
-	assert_says(&rig, "berlin has joined already");
+	assert_says(&rig, "berlin has already joined");
 	enrol_rig_close(&rig);
 }
 
@@ -251,15 +251,15 @@ static void test_what_strangers_ask_changes_nothing(void **state)
 	assert_int_equal(stat(path, &before), 0);
 	/* Another hub's token, another name's, a secret that is a bit wrong. */
 	assert_int_not_equal(enrol_rig_join(&rig, &forged, false), ERR_OK);
-	assert_says(&rig, "knows no such token for berlin");
+	assert_says(&rig, "does not know this token for site berlin");
 	forged = token;
 	snprintf(forged.name, sizeof(forged.name), "paris");
 	assert_int_not_equal(enrol_rig_join(&rig, &forged, false), ERR_OK);
-	assert_says(&rig, "knows no such token for paris");
+	assert_says(&rig, "does not know this token for site paris");
 	forged = token;
 	forged.secret[31] ^= 0x40;
 	assert_int_not_equal(enrol_rig_join(&rig, &forged, false), ERR_OK);
-	assert_says(&rig, "knows no such token for berlin");
+	assert_says(&rig, "does not know this token for site berlin");
 	assert_int_equal(enrol_hub_answer(rig.hub, BYTES_LITERAL("garbage"), rig.now_s, &answer,
 					  rig.problem),
 			 ERR_MALFORMED);
@@ -534,7 +534,7 @@ static void test_a_clock_beyond_the_ca_is_named_before_anybody_is_asked(void **s
 	rig.now_s = 5; /* 1970 is no reason: the hub judges times */
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
 	assert_int_equal(rig.calls, 2);
-	assert_says(&rig, "the clock of the hub's machine says 1970");
+	assert_says(&rig, "the hub's clock shows 1970");
 	enrol_rig_close(&rig);
 }
 
@@ -553,7 +553,7 @@ static void test_a_removed_site_is_refused_until_it_is_added_anew(void **state)
 	assert_true(enrol_rig_find(&rig, "berlin", &before));
 	assert_int_equal(enrol_hub_remove(rig.hub, "berlin", rig.now_s, rig.problem), ERR_OK);
 	assert_false(is_admitted(&rig, self, &site));
-	assert_says(&rig, "berlin was removed from this hub at 2027-01-15T08:00:00Z");
+	assert_says(&rig, "berlin was removed from the hub at 2027-01-15T08:00:00Z");
 	assert_int_not_equal(enrol_rig_renew(&rig, self), ERR_OK);
 	assert_says(&rig, "was removed");
 	assert_int_equal(enrol_hub_remove(rig.hub, "berlin", rig.now_s, rig.problem),
@@ -562,7 +562,7 @@ static void test_a_removed_site_is_refused_until_it_is_added_anew(void **state)
 			 ERR_MEMBER_NOT_FOUND);
 	assert_int_equal(enrol_rig_add(&rig, "berlin", &token), ERR_OK);
 	assert_false(is_admitted(&rig, self, &site));
-	assert_says(&rig, "earlier site called berlin");
+	assert_says(&rig, "earlier site named berlin");
 	assert_int_not_equal(enrol_rig_renew(&rig, self), ERR_OK);
 	assert_says(&rig, "does not know this key");
 	enrol_self_close(self);
@@ -586,9 +586,9 @@ static void test_an_invitation_that_is_removed_leaves_nothing(void **state)
 	assert_int_equal(enrol_hub_remove(rig.hub, "berlin", rig.now_s, rig.problem), ERR_OK);
 	assert_false(enrol_rig_find(&rig, "berlin", &site));
 	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
-	assert_says(&rig, "knows no such token");
+	assert_says(&rig, "does not know this token");
 	assert_false(enrol_hub_check(rig.hub, "berlin", "01", &site, rig.problem));
-	assert_says(&rig, "this hub has no site berlin");
+	assert_says(&rig, "hub has no site berlin");
 	enrol_rig_close(&rig);
 }
 
@@ -661,7 +661,7 @@ static void test_a_hub_without_a_clock_issues_nothing(void **state)
 	(void)state;
 	enrol_rig_folders(&rig);
 	assert_int_not_equal(enrol_hub_open(rig.hub_dir, 1000, &rig.hub, rig.problem), ERR_OK);
-	assert_says(&rig, "the clock of the hub's machine says 1970-01-01T00:16:40Z");
+	assert_says(&rig, "the hub's clock shows 1970-01-01T00:16:40Z");
 	assert_false(is_there(rig.hub_dir, "ca.pem"));
 	enrol_rig_reopen(&rig);
 	self = joined(&rig, "berlin");
@@ -688,7 +688,7 @@ static void test_what_is_asked_for_wrongly_is_said(void **state)
 	(void)state;
 	enrol_rig_open(&rig);
 	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_MALFORMED);
-	assert_says(&rig, "--address host:port");
+	assert_says(&rig, "--address HOST:PORT");
 	invitation.addresses = bad;
 	invitation.address_count = 1;
 	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_MALFORMED);
@@ -744,7 +744,7 @@ static void test_damaged_files_are_named_and_kept(void **state)
 	snprintf(path, sizeof(path), "%s/sync/sites.txt", rig.hub_dir);
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(enrol_rig_add(&rig, "paris", &token), ERR_DAMAGED);
-	assert_says(&rig, "sites.txt is gone");
+	assert_says(&rig, "sites.txt is missing");
 	write_file(rig.hub_dir, "ca.pem", "nonsense\n", "w");
 	assert_int_equal(enrol_hub_open(rig.hub_dir, rig.now_s, &hub, rig.problem), ERR_DAMAGED);
 	assert_says(&rig, "ca.pem does not contain");

@@ -508,7 +508,7 @@ static void a_join_counts_when_all_hubs_can_know_it(void **state)
 	assert_int_equal(join(0, &only_token), ERR_OK);
 	assert_int_equal(site_at(0, "berlin").state, SITE_JOINED);
 	assert_int_not_equal(join(1, &only_token), ERR_OK);
-	assert_says(&hubs[1], "used already");
+	assert_says(&hubs[1], "already used");
 }
 
 static void join_at_the_second(void)
@@ -523,7 +523,7 @@ static void of_two_boxes_that_join_at_once_one_is_let_in(void **state)
 	invite_at_both();
 	kept.meanwhile = join_at_the_second;
 	assert_int_not_equal(join(0, &only_token), ERR_OK);
-	assert_says(&hubs[0], "used already");
+	assert_says(&hubs[0], "already used");
 	assert_memory_equal(site_at(0, "berlin").key, site_at(1, "berlin").key, ENROL_KEY_BYTES);
 }
 

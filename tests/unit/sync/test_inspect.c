@@ -196,7 +196,7 @@ static void test_explain_names_row_winner_and_what_would_change_it(void **state)
 	begin();
 	two_images();
 	ask(BERLIN, "conflicts explain deployments/shop/web");
-	says("row `*` (built in, profile twin), * = creator");
+	says("rule `*` (built in, profile twin), * = creator");
 	says("hub (the cloud, which created the object) wins over berlin (a site): the rules rank "
 	     "it"
 	     " higher");
@@ -228,7 +228,7 @@ static void test_explain_tells_of_later_writes(void **state)
 	}
 	meet();
 	ask(BERLIN, "conflicts explain example.com/widgets/shop/one");
-	says("the last write is the owner, says the object's annotation");
+	says("the last write wins, according to the object's annotation");
 	says("hub wins over berlin: the rules rank both equally, and the later write wins");
 	ask(BERLIN, "conflicts show example.com/widgets/shop/one");
 	says("size   3    2");
@@ -261,7 +261,7 @@ static void test_what_is_not_understood_gets_the_usage(void **state)
 	begin();
 	ask(HUB, "conflicts");
 	assert_int_equal(status, ANSWER_USAGE);
-	says("kedge conflicts resolve KEY --take SITE[@REVISION] [--column COLUMN]");
+	says("kedge conflicts resolve KEY --take SITE[@REVISION] [--field FIELD]");
 	says_not("kedge pending");
 	ask(HUB, "conflicts show");
 	assert_int_equal(status, ANSWER_USAGE);
@@ -283,7 +283,7 @@ static void test_rules_are_told(void **state)
 	(void)state;
 	begin();
 	ask(HUB, "rules explain nodes/one");
-	says("row        minions (built in, profile twin)");
+	says("rule       minions (built in, profile twin)");
 	ask(HUB, "rules show");
 	says("profile:  twin");
 	says("status=site, *=creator");
@@ -366,7 +366,7 @@ static void test_a_conflict_is_told_once_and_in_a_sentence(void **state)
 		text,
 		"Deployment deployments/shop/web: Conflicting writes to metadata.labels[tier] (the "
 		"effective value is hub's, not berlin's), spec (the effective value is hub's, not "
-		"berlin's). Decided by row `*` (built in, profile twin)"));
+		"berlin's). Decided by rule `*` (built in, profile twin)"));
 	text[0] = 0;
 	rig_put(&rig.sites[BERLIN], WEB, deployment(4, 1, "app:new", "web-new"));
 	rig_settle(&rig);

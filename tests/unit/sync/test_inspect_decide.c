@@ -111,7 +111,7 @@ static void test_one_write_of_one_column_can_be_taken(void **state)
 	expect_counts(BERLIN, 1, 0, 0);
 	ask(HUB, "conflicts resolve deployments/shop/web --take paris");
 	assert_int_equal(status, ANSWER_FAILED);
-	says("[\"hub\",\"berlin\"]");
+	says("are hub, berlin.");
 	ask(HUB, "conflicts resolve deployments/shop/web");
 	says("--take SITE is required");
 	end();
@@ -450,7 +450,7 @@ static void test_what_is_held_is_listed_and_approved(void **state)
 	begin_with_rights();
 	one_is_held();
 	ask(BERLIN, "pending list");
-	says("others may not write this here");
+	says("(others-may-write in the rule file)");
 	ask(BERLIN, "conflicts list");
 	says_row("pending approval configmaps/shop/app");
 	ask(BERLIN, "pending diff configmaps/shop/app");

@@ -68,7 +68,7 @@ static void test_what_was_written_during_a_cut_waits(void **state)
 	part();				    /* and all of it also without a link */
 	ask(BERLIN, "pending list");
 	says("deployments/shop/web");
-	says("while the link was cut");
+	says("while the peer was disconnected");
 	ask(BERLIN, "pending diff deployments/shop/web");
 	says("app:1  app:2");
 	ask(BERLIN, "pending approve deployments/shop/web");
@@ -241,7 +241,7 @@ static void test_few_changes_are_let_through_and_many_wait(void **state)
 	meet_unequal();
 	expect_counts(BERLIN, 0, 0, 300);
 	ask(BERLIN, "pending list --limit 2");
-	says("300 objects changed while the link was cut, more than 3");
+	says("300 objects changed while the peer was disconnected; the limit is 3");
 	ask(BERLIN, "pending approve --all");
 	says("approved: 300");
 	rig_settle(&rig);
@@ -264,7 +264,7 @@ static void test_conditions_may_name_kinds_and_deletes(void **state)
 	meet_unequal();
 	expect_shown(BERLIN, APP, "green");
 	ask(BERLIN, "pending list");
-	says("1 objects were deleted while the link was cut, more than 0");
+	says("1 objects were deleted while the peer was disconnected; the limit is 0");
 	end();
 }
 
@@ -380,7 +380,7 @@ static void test_a_namespace_with_something_in_it_is_guarded(void **state)
 	assert_null(rig_get(&rig.sites[BERLIN], "/registry/namespaces/empty"));
 	expect_shown(BERLIN, APP, "blue"); /* goes with its namespace */
 	ask(BERLIN, "pending list");
-	says("deleting it deletes the 2 objects in it, too");
+	says("the objects that it contains (2)");
 	ask(BERLIN, "pending approve namespaces/shop");
 	says("approved: 2");
 	rig_settle(&rig);
@@ -433,7 +433,7 @@ static void test_too_many_deletes_of_a_kind_wait(void **state)
 	expect_counts(BERLIN, 0, 0, 15);
 	assert_null(rig_get(&rig.sites[BERLIN], WEB));
 	ask(BERLIN, "pending list");
-	says("the breaker");
+	says("mass-deletion breaker");
 	ask(BERLIN, "pending approve --all --kind configmaps --namespace shop");
 	says("approved: 15");
 	rig_settle(&rig);
@@ -500,7 +500,7 @@ static void test_a_version_that_the_file_names_is_held(void **state)
 	expect_shown(BERLIN, APP, "green");
 	assert_null(rig_get(&rig.sites[BERLIN], WEB));
 	ask(BERLIN, "pending list");
-	says("it is stored as apps/v1, which the apiserver here does not read");
+	says("stored as apps/v1, which the local apiserver cannot read");
 	part();
 	set_gates(BERLIN, "{}");
 	engine_tick(rig.sites[BERLIN].engine);
@@ -598,7 +598,7 @@ static void test_a_write_that_is_held_there_is_not_visible(void **state)
 	ask_until_told(HUB, "wait visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_NOT_YET);
 	says("pending approval at the peer");
-	says("it was written while the link was cut");
+	says("written while the peer was disconnected");
 	ask(HUB, "wait delivered deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
 	/* An answer that nobody fetched may be wrong by now; and many may ask. */

@@ -510,9 +510,9 @@ static void test_neighbouring_protocols_meet_and_others_say_whom_to_update(void 
 	assert_int_equal(protocols_common(two, (struct protocols){3, 2}, why, sizeof(why)), 2);
 	assert_string_equal(why, "");
 	assert_int_equal(protocols_common(two, (struct protocols){4, 3}, why, sizeof(why)), 0);
-	assert_non_null(strstr(why, "its peer 3 to 4: update the side that runs kedge"));
+	assert_non_null(strstr(why, "peer supports 3 to 4. Upgrade the server that runs"));
 	assert_int_equal(protocols_common((struct protocols){4, 3}, two, why, sizeof(why)), 0);
-	assert_non_null(strstr(why, "its peer 1 to 2: update the other side"));
+	assert_non_null(strstr(why, "peer supports 1 to 2. Upgrade the peer"));
 }
 
 static void test_a_part_of_the_keys_is_refused_by_whoever_does_not_know_it(void **state)
@@ -527,9 +527,9 @@ static void test_a_part_of_the_keys_is_refused_by_whoever_does_not_know_it(void 
 	assert_string_equal(why, "");
 	assert_int_equal(protocols_said(false).newest, first.newest); /* it takes no other */
 	assert_int_equal(protocols_common(before, protocols_said(true), why, sizeof(why)), 0);
-	assert_non_null(strstr(why, "update the side that runs kedge"));
+	assert_non_null(strstr(why, "Upgrade the server that runs kedge"));
 	assert_false(protocols_meet(true, first, why, sizeof(why)));
-	assert_non_null(strstr(why, "update kedge at the site, or let the hub have all"));
+	assert_non_null(strstr(why, "Upgrade kedge at the site, or replicate all"));
 }
 
 int main(void)

@@ -573,46 +573,49 @@ static void test_what_is_wrong_is_named_with_its_line_and_mend(void **state)
 		const char *yaml;
 		const char *problem;
 	} cases[] = {
-		{"profil: twin\n", "line 1, column 1: nothing here is called \"profil\"; a rule "
-				   "file has profile, registry, namespaces, gates, rules"},
+		{"profil: twin\n", "line 1, column 1: unknown setting \"profil\"; a rule "
+				   "file accepts profile, registry, namespaces, gates, rules"},
 		{"profile: both\n",
-		 "line 1, column 10: profile cannot be \"both\": write twin or shared"},
-		{"profile: twin\nprofile: twin\n", "line 2, column 1: profile is there twice"},
+		 "line 1, column 10: profile cannot be \"both\"; use twin or shared"},
+		{"profile: twin\nprofile: twin\n", "line 2, column 1: profile is set twice"},
 		{"rules:\n  - key: pods\n    flow: sideways\n",
-		 "line 3, column 11: flow cannot be \"sideways\": write never, up, down or both"},
-		{"rules:\n  - flow: up\n", "line 2, column 5: a row needs a key"},
-		{"rules:\n  - key: /pods\n", "line 2, column 10: keys stand below the registry"},
-		{"rules:\n  - key: a//b\n", "line 2, column 10: two slashes in a row"},
-		{"rules:\n  - key: a/b/c/d/e/f/g/h/i\n", "line 2, column 10: at most 8 parts"},
+		 "line 3, column 11: flow cannot be \"sideways\"; use never, up, down or both"},
+		{"rules:\n  - flow: up\n", "line 2, column 5: a rule needs a key"},
+		{"rules:\n  - key: /pods\n",
+		 "line 2, column 10: a key is relative to the registry"},
+		{"rules:\n  - key: a//b\n", "line 2, column 10: a key must not contain two"},
+		{"rules:\n  - key: a/b/c/d/e/f/g/h/i\n",
+		 "line 2, column 10: a key may have at most 8"},
 		{"rules:\n  - key: pods\n    floww: up\n",
-		 "line 3, column 5: nothing here is called \"floww\"; a row has key, flow"},
-		{"rules:\n  - key: pods\n  - key: pods/\n", "line 2 has this key, too"},
+		 "line 3, column 5: unknown setting \"floww\"; a rule accepts key, flow"},
+		{"rules:\n  - key: pods\n  - key: pods/\n", "line 2 has the same key"},
 		{"rules:\n  - key: pods\n    winners: {spec: everybody}\n",
-		 "line 3, column 21: a winner cannot be \"everybody\": write lww, cloud, home"},
-		{"rules:\n  - key: pods\n    winners: {.: cloud}\n", "a column is *, a field"},
+		 "line 3, column 21: a winner cannot be \"everybody\"; use lww, cloud, home"},
+		{"rules:\n  - key: pods\n    winners: {.: cloud}\n", "invalid field; use *"},
 		{"rules:\n  - key: pods\n    winners: {spec: cloud, spec: home}\n",
-		 "this column is there twice"},
+		 "this field is listed twice"},
 		{"rules:\n  - key: pods\n    winners: {*: cloud}\n", "quote the asterisk: \"*\""},
 		{"rules:\n  - key: pods\n    identity: creator\n", "identity cannot be creator"},
-		{"rules:\n  - key: pods\n    atomic: maybe\n", "atomic cannot be \"maybe\": write "
+		{"rules:\n  - key: pods\n    atomic: maybe\n", "atomic cannot be \"maybe\"; use "
 							       "false or true"},
-		{"rules:\n  - key: pods\n    coalesce-seconds: soon\n", "a number from 0 to 86400"},
+		{"rules:\n  - key: pods\n    coalesce-seconds: soon\n",
+		 "an integer from 0 to 86400"},
 		{"rules:\n  - key: pods\n    coalesce-seconds: 86401\n",
-		 "a number from 0 to 86400"},
+		 "an integer from 0 to 86400"},
 		{"rules:\n  - key: pods\n    flow:\n", "flow has no value"},
-		{"rules:\n  - key: pods\n    why: [a]\n", "why is a plain value"},
-		{"rules:\n  - key: pods\n    except-types: a\n", "except-types is a list"},
-		{"rules: {}\n", "rules are a list"},
-		{"rules: [pods]\n", "a row is written as lines"},
-		{"- a\n", "a rule file is written as lines"},
-		{"registry: registry\n", "registry is the apiserver's --etcd-prefix"},
-		{"namespaces:\n  - home: berlin\n", "an entry needs a name"},
-		{"namespaces:\n  - {namespace: a, home: cloud}\n", "a home is one site"},
-		{"namespaces:\n  - {namespace: a/b}\n", "a namespace's name has no slash"},
-		{"namespaces:\n  - {namespace: a}\n  - {namespace: a}\n", "line 2 speaks of it"},
+		{"rules:\n  - key: pods\n    why: [a]\n", "why must be a single value"},
+		{"rules:\n  - key: pods\n    except-types: a\n", "except-types must be a list"},
+		{"rules: {}\n", "rules must be a list"},
+		{"rules: [pods]\n", "a rule must be a mapping"},
+		{"- a\n", "a rule file must be a mapping"},
+		{"registry: registry\n", "registry must be the apiserver's --etcd-prefix"},
+		{"namespaces:\n  - home: berlin\n", "needs a namespace name"},
+		{"namespaces:\n  - {namespace: a, home: cloud}\n", "the name of one site"},
+		{"namespaces:\n  - {namespace: a/b}\n", "must not contain a slash"},
+		{"namespaces:\n  - {namespace: a}\n  - {namespace: a}\n", "line 2 already lists"},
 		{"a: [\n", "not valid YAML"},
 		{"\xff\xfe\xff", "not UTF-8"},
-		{"profile: twin\n---\nprofile: twin\n", "line 3, column 1: a second document"},
+		{"profile: twin\n---\nprofile: twin\n", "line 3, column 1: a second YAML document"},
 	};
 
 	(void)state;
@@ -639,11 +642,11 @@ static void test_files_have_a_largest_size(void **state)
 	for (int i = 0; i < RULES_ROWS_MAX; i++)
 		assert_true(buffer_append_format(&text, "- key: kind%d\n", i));
 	assert_int_equal(rules_parse(buffer_bytes(&text), &rules, problem), ERR_MALFORMED);
-	assert_non_null(strstr(problem, "too many rows"));
+	assert_non_null(strstr(problem, "too many rules"));
 	while (text.size <= RULES_FILE_BYTES_MAX)
 		assert_true(buffer_append(&text, BYTES_LITERAL("# more\n")));
 	assert_int_equal(rules_parse(buffer_bytes(&text), &rules, problem), ERR_MALFORMED);
-	assert_non_null(strstr(problem, "at most"));
+	assert_non_null(strstr(problem, "the limit is"));
 	buffer_fini(&text);
 }
 
@@ -741,17 +744,18 @@ static void test_a_key_is_explained(void **state)
 	assert_explained(
 		rules, "/registry/configmaps/payments/app",
 		(const char *const[]){"key        /registry/configmaps/payments/app\n",
-				      "row        configmaps (built in, profile shared)\n",
+				      "rule       configmaps (built in, profile shared)\n",
 				      "namespace  payments, flow both, owner berlin (line 3 of the",
-				      "flow       both ways\n", "existence  delete-wins",
-				      "winner     * = cloud: the cloud, then the home\n",
-				      "why        entries are independent", NULL});
+				      "flow       both:", "existence  delete-wins",
+				      "winner     * = cloud: the cloud, then the home site\n",
+				      "reason     Entries are merged", NULL});
 	assert_explained(rules, "/registry/widgets/a\n",
 			 (const char *const[]){"key        /registry/widgets/a\\n\n",
-					       "row        widgets (line 5 of the rule file)\n",
-					       "flow       never", "why        local\n", NULL});
+					       "rule       widgets (line 5 of the rule file)\n",
+					       "flow       never", "reason     local\n", NULL});
 	assert_explained(rules, "/registry/health",
-			 (const char *const[]){"row        none\n", "why        no object", NULL});
+			 (const char *const[]){"rule       none\n",
+					       "reason     The key is not an object", NULL});
 	rules_free(rules);
 }
 

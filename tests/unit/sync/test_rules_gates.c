@@ -131,23 +131,23 @@ static void test_mistakes_are_named_with_their_mend(void **state)
 		const char *problem;
 	} cases[] = {
 		{"gates:\n  on-reconnect: maybe\n", "line 2, column 17: on-reconnect cannot be "
-						    "\"maybe\": write auto, hold-if or hold"},
-		{"gates:\n  on-reconnect: hold-if\n", "hold-if names no condition"},
+						    "\"maybe\"; use auto, hold-if or hold"},
+		{"gates:\n  on-reconnect: hold-if\n", "no condition is set"},
 		{"gates:\n  hold-if: {changes-more-than: 1}\n",
 		 "line 2, column 12: hold-if has no effect while on-reconnect is auto"},
 		{"gates:\n  on-reconnect: hold-if\n  hold-if: {away-longer-than: 12}\n",
-		 "a number with s, m, h or d"},
+		 "the unit s, m, h or d"},
 		{"gates:\n  on-reconnect: hold-if\n  hold-if: {deletes-more-than: few}\n",
-		 "a whole number"},
+		 "must be an integer"},
 		{"gates:\n  breaker: {percent: 101}\n", "from 0 to 100"},
-		{"gates:\n  others-may-write: [pods]\n", "an entry is written as lines"},
-		{"gates:\n  others-may-write: [{}]\n", "names kinds, namespaces or both"},
+		{"gates:\n  others-may-write: [pods]\n", "an entry must be a mapping"},
+		{"gates:\n  others-may-write: [{}]\n", "must have kinds, namespaces or both"},
 		{"gates:\n  others-may-write: [{kinds: []}]\n", "kinds is empty"},
-		{"gates:\n  cannot-read: apps/v1\n", "cannot-read is a list"},
-		{"gates:\n  sites: [{on-reconnect: hold}]\n", "an entry needs a name"},
-		{"gates:\n  sites: [{site: a}, {site: a}]\n", "this site is there twice"},
-		{"gates:\n  sites: [{site: a, secrets: never}]\n", "holds for all sites"},
-		{"gates:\n  secret: hold\n", "nothing here is called \"secret\"; gates has"},
+		{"gates:\n  cannot-read: apps/v1\n", "cannot-read must be a list"},
+		{"gates:\n  sites: [{on-reconnect: hold}]\n", "needs a site name"},
+		{"gates:\n  sites: [{site: a}, {site: a}]\n", "this site is listed twice"},
+		{"gates:\n  sites: [{site: a, secrets: never}]\n", "cannot be set for one site"},
+		{"gates:\n  secret: hold\n", "unknown setting \"secret\"; gates accepts"},
 	};
 
 	(void)state;

@@ -98,7 +98,7 @@ static void test_a_row_by_the_stored_name_goes_before(void **state)
 
 	(void)state;
 	assert_int_equal(rules_find(rules, BYTES_LITERAL("/registry/minions/n"))->flow, FLOW_UP);
-	assert_non_null(strstr(rules_doubt(rules, 0), "line 2: this row has no effect: line 3"));
+	assert_non_null(strstr(rules_doubt(rules, 0), "line 2: this rule has no effect: line 3"));
 	rules_free(rules);
 }
 
@@ -107,25 +107,28 @@ static void test_what_may_match_nothing_is_questioned(void **state)
 	static const struct {
 		const char *yaml, *doubt; /* NULL: none */
 	} cases[] = {
-		{"rules:\n- {key: secrest, flow: never}\n", "line 2: this row may match nothing: no"
-							    " kind of Kubernetes is called secrest;"
-							    " did you mean secrets?"},
+		{"rules:\n- {key: secrest, flow: never}\n",
+		 "line 2: this rule may match nothing:"
+		 " secrest is not a built-in Kubernetes resource;"
+		 " did you mean secrets?"},
 		{"rules:\n- {key: widgets, flow: never}\n", "example.com/widgets"},
 		{"rules:\n- {key: configmaps/kube-root-ca.crt, flow: up}\n",
 		 "write configmaps/*/kube-root-ca.crt"},
 		{"rules:\n- {key: nodes/shop/one, flow: up}\n", "nodes/NAME"},
 		{"rules:\n- {key: roles/shop/one/two, flow: up}\n", "roles/NAMESPACE/NAME"},
-		{"rules:\n- {key: deploy, winners: {spec.template: site}}\n", "all of spec goes"},
-		{"rules:\n- {key: cm, winners: {\"immutable[a]\": site}}\n", "all of immutable"},
-		{"namespaces:\n- {namespace: team_a, flow: up}\n", "called team_a"},
+		{"rules:\n- {key: deploy, winners: {spec.template: site}}\n",
+		 ": spec is not merged"},
+		{"rules:\n- {key: cm, winners: {\"immutable[a]\": site}}\n",
+		 ": immutable is not merged"},
+		{"namespaces:\n- {namespace: team_a, flow: up}\n", "team_a is not a valid"},
 		{"profile: shared\nnamespaces:\n- {namespace: shop, owner: berlin}\n",
 		 "berlin has no effect"},
 		{"profile: shared\nnamespaces:\n- {namespace: shop, home: berlin}\n",
 		 "berlin has no effect"},
 		{"namespaces:\n- {namespace: shop, owner: berlin}\n", NULL},
 		{"gates:\n  others-may-write: [{kinds: [secrest]}]\n", "did you mean secrets?"},
-		{"gates:\n  others-may-write: [{namespaces: [a.b]}]\n", "called a.b"},
-		{"gates:\n  cannot-read: [resource.k8s.io]\n", "no API version"},
+		{"gates:\n  others-may-write: [{namespaces: [a.b]}]\n", "a.b is not a valid"},
+		{"gates:\n  cannot-read: [resource.k8s.io]\n", "not an API version"},
 		{"rules:\n- {key: deploy, winners: {spec.replicas: site, \"data[a]\": site,"
 		 " \"metadata.labels[b]\": site, \"status.conditions[Ready]\": site,"
 		 " type: site}}\n",
