@@ -158,8 +158,8 @@ static enum err read_back(const struct part *part, const char *path,
 		 : ERR_OK;
 }
 
-enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_status *ret_status,
-		       char problem[STORE_PROBLEM_BYTES])
+static enum err save_file(const char *data_dir, const char *path,
+			  struct snapshot_status *ret_status, char problem[STORE_PROBLEM_BYTES])
 {
 	struct part part = {.path = NULL};
 	struct snapshot_status found;
@@ -180,9 +180,18 @@ enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_s
 	part_close(&part);
 	if (e)
 		return explain(e, data_dir, path, problem);
-	datadir_mark_backup(data_dir);
 	*ret_status = found;
 	return ERR_OK;
+}
+
+enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_status *ret_status,
+		       char problem[STORE_PROBLEM_BYTES])
+{
+	enum err e = save_file(data_dir, path, ret_status, problem);
+
+	if (!e)
+		datadir_mark_backup(data_dir);
+	return e;
 }
 
 enum err store_snapshot_save(const char *data_dir, const char *path,
@@ -190,7 +199,7 @@ enum err store_snapshot_save(const char *data_dir, const char *path,
 {
 	struct snapshot_status found;
 
-	return save_snapshot(data_dir, path, &found, problem);
+	return save_file(data_dir, path, &found, problem);
 }
 
 /* --- saving to a stream ----------------------------------------------------------------------- */

@@ -8,9 +8,10 @@
 
 #include "shim/store/store.h"
 
-/* store_snapshot_save() with the status of the new snapshot.  It follows symbolic links, replaces
- * only an empty file or an older snapshot, and does so atomically.  It also removes the temporary
- * files that killed runs left in the same directory (part.h).  Threads: any. */
+/* store_snapshot_save() as a backup: it also records the time of the backup, and returns the status
+ * of the new snapshot.  It follows symbolic links, replaces only an empty file or an older
+ * snapshot, and does so atomically.  It also removes the temporary files that killed runs left in
+ * the same directory (part.h).  Threads: any. */
 enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_status *ret_status,
 		       char problem[STORE_PROBLEM_BYTES]);
 

@@ -88,6 +88,16 @@ static int find_service(struct location *location)
 	return set_directory(location, "", SERVICE_DATA_DIR);
 }
 
+bool location_is_of_service(const char *data_dir)
+{
+	char given[PATH_MAX], configured[PATH_MAX];
+	struct location service = {0};
+
+	return !access(SERVICE_CONFIG_FILE, R_OK) && !find_service(&service) &&
+	       realpath(data_dir, given) && realpath(service.data_dir, configured) &&
+	       !strcmp(given, configured);
+}
+
 static int find_default(bool asks_server, struct location *location)
 {
 	bool has_local = exists(DEFAULT_DATA_DIR);

@@ -30,5 +30,7 @@ struct location_flags {
 
 /* Returns an exit status; errors go to stderr. */
 int location_find(const struct location_flags *flags, struct location *location);
+/* Whether the installed service is configured to use this existing directory. */
+bool location_is_of_service(const char *data_dir);
 
 #endif

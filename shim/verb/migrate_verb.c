@@ -150,7 +150,7 @@ static int print_import(const struct migration *migration, const struct source *
 		puts("Users and roles were imported too.");
 	if (source->users_remark[0])
 		print_note(source->users_remark);
-	verb_print_command("Start it with: kedge serve", migration->data_dir);
+	verb_print_start(migration->data_dir);
 	return EXIT_OK;
 }
 

@@ -232,7 +232,7 @@ static int print_restored(const struct invocation *call, const char *name, const
 	plain_line(stdout, "Restored %s into %s", name, data_dir);
 	if (note[0])
 		plain_line(stdout, "NOTE: %s", note);
-	verb_print_command("Start it with: kedge serve", data_dir);
+	verb_print_start(data_dir);
 	return EXIT_OK;
 }
 

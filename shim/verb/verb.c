@@ -3,6 +3,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/verb/location.h"
 #include "shim/verb/yaml_print.h"
 
 #include <stdlib.h>
@@ -63,6 +64,14 @@ void verb_print_command(const char *before, const char *data_dir)
 
 	printf("%s --data-dir %s\n", before, word ? word : "DIR");
 	free(word);
+}
+
+void verb_print_start(const char *data_dir)
+{
+	if (location_is_of_service(data_dir))
+		puts("Start it with: systemctl start kedge");
+	else
+		verb_print_command("Start it with: kedge serve", data_dir);
 }
 
 void verb_print_restart(const struct location *location)

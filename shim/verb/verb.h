@@ -66,6 +66,8 @@ int verb_print(const struct invocation *call, struct out *out);
 int verb_print_json(const struct invocation *call, struct bytes json);
 /* Prints `before`, then the data directory as a flag, quoted for a shell. */
 void verb_print_command(const char *before, const char *data_dir);
+/* Prints the command that starts a server on a new data directory. */
+void verb_print_start(const char *data_dir);
 /* Prints the command that restarts the server of the data directory. */
 void verb_print_restart(const struct location *location);
 

@@ -157,7 +157,7 @@ new_rules() { # FLOW
 	printf 'rules:\n  - {key: secrets, flow: %s, why: a test}\n' "$1" >rules.yaml
 	[ -z "${boxes[f]:-}" ] || kill -HUP "${boxes[f]}"
 }
-has_taken() { [ "$(grep -c 'other rules are in effect' f.log)" = "$1" ]; }
+has_taken() { [ "$(grep -c 'new rules are in effect' f.log)" = "$1" ]; }
 go_on() { timeout 20 "$kedge" pair go-on --data-dir "$1" >out 2>&1; }
 urls[e]=http://127.0.0.1:$(free_port) urls[f]=http://127.0.0.1:$(free_port)
 new_rules never
@@ -173,7 +173,7 @@ until_true 10 is f waits
 new_rules up
 ok "a box that waits takes new rules" until_true 10 has_taken 1
 new_rules never
-ok "... or puts them off while its store is held up" until_true 10 grep -q 'read again when' f.log
+ok "... or puts them off while its store is held up" until_true 10 grep -q 'will be reloaded when' f.log
 ok "a person lets it go on all the same" go_on f
 ok "... and then they are in effect" until_true 10 has_taken 2
 count_end

@@ -414,7 +414,6 @@ static void test_a_restored_snapshot_is_no_loss(void **state)
 	assert_int_equal(store_snapshot_save(scene->rig.dir, snapshot, problem), ERR_OK);
 	put(scene, 5);
 	close_scene(scene);
-	remove_file(scene->rig.dir, "last-backup");
 	remove_file(scene->rig.dir, DB); /* what is remembered stays, and is not in the way */
 	if (store_snapshot_restore(snapshot, scene->rig.dir, &how, problem))
 		fail_msg("%s", problem);
