@@ -37,23 +37,31 @@ static bool hold_entry(void *context, struct bytes name, struct bytes value)
 	return true;
 }
 
-static void read_store(struct store *store, bool holds[BOXES_WRITES_MAX])
+static void hold_values(struct store_reader *reader, int64_t revision, bool holds[BOXES_WRITES_MAX])
 {
-	const struct range_op all = {.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
-	struct log_op op = {.from = store_swept(store),
-			    .to = store_head(store),
-			    .rows_max = 10000,
-			    .bytes_max = SIZE_MAX};
+	const struct range_op all = {
+		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .revision = revision};
 	struct range_result result = {0};
-	struct store_reader *reader;
 	struct arena arena;
 
-	assert(!store_reader_new(store, &reader));
 	arena_init(&arena, MIB);
 	assert(!store_range(reader, &all, &arena, &result));
 	for (size_t i = 0; i < result.kv_count; i++)
 		holds[box_number_of(result.kvs[i].value)] = true;
 	arena_fini(&arena);
+}
+
+/* The values at the compaction, and every write since. */
+static void read_store(struct store *store, bool holds[BOXES_WRITES_MAX])
+{
+	struct log_op op = {.from = store_swept(store),
+			    .to = store_head(store),
+			    .rows_max = 10000,
+			    .bytes_max = SIZE_MAX};
+	struct store_reader *reader;
+
+	assert(!store_reader_new(store, &reader));
+	hold_values(reader, store_compacted(store), holds);
 	while (op.from < op.to && !store_log(reader, &op, hold_row, holds, &op.from))
 		;
 	assert(!store_state_scan(reader, BYTES_LITERAL("journal/"), BYTES_LITERAL("journal0"),
