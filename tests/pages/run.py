@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""run.py [--long] [--show] [PAGE...] : does what the README and the pages for users say, as typed there.
+"""run.py [--long] [--show] [JOURNEY...] : runs the commands of the README and the user pages as they are printed.
 
-Two machines that are copies of this one (machine.py), each with its own systemd and a wire between them, follow
-the pages in their order. What is special about a command stands in `steps`; one without an entry there has to
-end with status 0. Of commands inside a sentence the words are checked: verb, action, flags.
---long: also what takes minutes; the package in place of its files. --show: what each command printed.
+A journey, journeys/NAME.steps, lists pages in the order in which a reader follows them. Each journey gets two fresh
+machines that are copies of this one (machine.py), each with its own systemd, and a network between them. steps.py
+describes the format. For a command inside a sentence, only the command's words and flags are checked.
+--long: also run what takes minutes, and install the package instead of its files. --show: print each command's output.
 """
 import os
 import re
@@ -17,12 +17,10 @@ from pathlib import Path
 
 from commands import Command, commands_of
 from machine import Machine, shell_word
-from steps import Step, read_steps
+from steps import Step, read_pages, read_steps
 
-# Each goes on with what those before it have left.
-PAGES = ["README.md"] + [f"docs/{name}.md" for name in (
-    "install", "authentication", "hosts", "operations", "alerts", "rules", "sites", "conflicts", "migration",
-    "pair", "hub-on-etcd", "security", "kind", "limits", "compatibility", "performance")]
+JOURNEYS = Path("tests/pages/journeys")
+GROUPS = ("auth", "config", "conflicts", "pair", "pending", "rules", "site", "snapshot")  # have subcommands
 PATIENCE_S = 20.0
 COMPILES_S = 600.0  # `make run`, where something has changed
 LONG_S = 3600.0
@@ -32,16 +30,16 @@ SKIPPED = 77
 class Walk:
     """Through the pages, with what was found on the way."""
 
-    def __init__(self, machines: dict[str, Machine], is_long: bool, shows: bool) -> None:
+    def __init__(self, machines: dict[str, Machine], journey: Path, is_long: bool, shows: bool) -> None:
         self.machines = machines
-        self.steps = read_steps("tests/pages/steps")
+        self.steps = read_steps(journey)
         self.is_long = is_long
         self.shows = shows
         self.said = ""  # by the last command
         self.passed = 0
         self.failed = 0
         self.not_run = 0
-        self.help: dict[str, str] = {}
+        self.help: dict[str, tuple[int, str]] = {}
 
     def fail(self, command: Command, why: str) -> None:
         self.failed += 1
@@ -128,18 +126,22 @@ class Walk:
         words = command.text.split()
         if words[0] != "kedge" or words[1] in ("...", "help"):
             return
-        if words[1] not in self.help:
-            self.help[words[1]] = subprocess.run(["build/kedge", words[1], "--help"], stdout=subprocess.PIPE,
-                                                 stderr=subprocess.STDOUT, text=True, check=False).stdout
-        known = self.help[words[1]]
+        has_subcommand = len(words) > 2 and words[1] in GROUPS and re.fullmatch("[a-z][a-z-]*", words[2])
+        name = " ".join(words[1:3] if has_subcommand else words[1:2])
+        status, known = self.help_of(name)
         wanted = [word.split("=")[0] for word in words[2:] if word.startswith("--") and word != "--help"]
-        if len(words) > 2 and re.fullmatch("[a-z][a-z-]*", words[2]) and f"kedge {words[1]} " in known:
-            wanted.append(words[2])
         missing = [word for word in wanted if not re.search(rf"(?<![\w-]){re.escape(word)}(?![\w-])", known)]
-        if "unknown verb" in known or missing:
-            self.fail(command, f"kedge {words[1]} --help does not tell of it: {' '.join(missing)}")
+        if status or missing:
+            self.fail(command, f"kedge {name} --help fails or does not list: {' '.join(missing)}")
         else:
             self.passed += 1
+
+    def help_of(self, name: str) -> tuple[int, str]:
+        if name not in self.help:
+            done = subprocess.run(["build/kedge", *name.split(), "--help"], stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT, text=True, check=False)
+            self.help[name] = (done.returncode, done.stdout)
+        return self.help[name]
 
     def look_at_version(self, command: Command) -> None:
         """Images are called by the version that is built here."""
@@ -168,7 +170,7 @@ class Walk:
         for step in steps:
             if not step.is_used:
                 self.failed += 1
-                print(f"FAILED: {page} has no more \"{step.begins}\", of which tests/pages/steps tells\n")
+                print(f"FAILED: {page} no longer has \"{step.begins}\", which its journey expects\n")
 
 
 def wire(site: Machine, hub: Machine) -> None:
@@ -185,10 +187,12 @@ def wire(site: Machine, hub: Machine) -> None:
         machine.run(f"echo 10.0.0.5 hub.example.com >>/etc/hosts; echo {state} >/run/state", 5)
 
 
-def forgotten() -> set[str]:
-    """Pages for users, as the README names them, that nobody follows here."""
-    rows = Path("README.md").read_text(encoding="utf-8").split("\n| you | read |\n")[1].split("\n| work on it")[0]
-    return set(re.findall(r"\((docs/\w+\.md)", rows)) - set(PAGES)
+def forgotten() -> list[str]:
+    """User pages that are part of no journey."""
+    pages = {"README.md", "docs/alerts.md"}
+    for directory in ("tutorials", "how-to", "reference", "concepts"):
+        pages |= {str(page) for page in Path("docs", directory).glob("*.md")}
+    return sorted(pages - {page for journey in JOURNEYS.glob("*.steps") for page in read_pages(journey)})
 
 
 def find_programs(is_long: bool) -> bool:
@@ -202,37 +206,48 @@ def find_programs(is_long: bool) -> bool:
     return True
 
 
-def main() -> int:
-    words = sys.argv[1:]
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # and so through `finally`
-    is_long = "--long" in words
-    pages = [word for word in words if not word.startswith("--")] or PAGES
-    if not find_programs(is_long):
-        return SKIPPED
-    if is_long:  # the machines have no network to install it from
-        subprocess.run(["deploy/deps.sh", "dist"], check=True)
+def travel(journey: Path, is_long: bool, shows: bool) -> Walk | None:
+    """None: this machine cannot be copied."""
     machines = {name: Machine(name) for name in ("site", "hub")}
     try:
         for machine in machines.values():
             problem = machine.wait()
             if problem:
                 print(f"skipped: this machine cannot be copied to try the pages in: {problem}")
-                return SKIPPED
+                return None
         wire(machines["site"], machines["hub"])
-        walk = Walk(machines, is_long, "--show" in words)
-        for page in forgotten():
-            walk.failed += 1
-            print(f"FAILED: tests/pages/run.py does not know {page}, which the README has for users")
-        for page in pages:
+        walk = Walk(machines, journey, is_long, shows)
+        for page in read_pages(journey):
             begun = time.monotonic()
             walk.read(page)
             print(f"{page}: {time.monotonic() - begun:.1f} s", flush=True)
+        return walk
     finally:
         for machine in machines.values():
             machine.stop()
-    print(f"{walk.not_run} commands are for other places or for make test-long, see tests/pages/steps")
-    print(f"{walk.passed} passed, {walk.failed} failed")
-    return 1 if walk.failed else 0
+
+
+def main() -> int:
+    words = sys.argv[1:]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # and so through `finally`
+    is_long = "--long" in words
+    named = [JOURNEYS / f"{word}.steps" for word in words if not word.startswith("--")]
+    if not find_programs(is_long):
+        return SKIPPED
+    if is_long:  # the machines have no network to install it from
+        subprocess.run(["deploy/deps.sh", "dist"], check=True)
+    passed = failed = not_run = 0
+    for page in [] if named else forgotten():
+        failed += 1
+        print(f"FAILED: no journey in {JOURNEYS} has {page}")
+    for journey in named or sorted(JOURNEYS.glob("*.steps")):
+        walk = travel(journey, is_long, "--show" in words)
+        if not walk:
+            return SKIPPED
+        passed, failed, not_run = passed + walk.passed, failed + walk.failed, not_run + walk.not_run
+    print(f"{not_run} commands are for other machines or for make test-long; see {JOURNEYS}")
+    print(f"{passed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

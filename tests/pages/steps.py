@@ -1,5 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The file `steps`: what is special about commands of the pages. Its head tells its form."""
+"""A journey file: which pages a reader follows, and what is special about their commands, in the order of each page.
+
+A command without an entry runs as it is printed, and must exit with status 0 within 20 s.
+
+    = PAGE                the entries that follow belong to this page
+    BEGIN                 a command that begins with this text; an entry without such a command fails
+        on hub            run it on the second machine; the default is the machine "site"
+        first COMMAND     set up what the page takes for granted; "@hub COMMAND" runs on the second machine
+        then COMMAND      must succeed afterwards, within 20 s
+        says TEXT         a regular expression for the output
+        as shown          the output must equal the rest of the page's block
+        until so          repeat the command for up to 20 s, until its output matches
+        status N          the expected exit status
+        typed COMMAND     the output of COMMAND is the standard input
+        into FILE         write the output to FILE
+        with A = B        replace the page's placeholder A by B
+        serves COMMAND    the command keeps running in the background; COMMAND succeeds once it is ready
+        file NAME         the block is no command: write it to this file; "added to NAME" appends it
+        text WHY          the block is only text
+        long              run it only with --long; otherwise "short COMMAND" takes its place
+        not here WHY      never run it, because these machines lack something that it needs
+"""
 from pathlib import Path
 
 WORDS = ("on", "first", "then", "says", "as shown", "until so", "status", "typed", "into", "serves", "file", "added to",
@@ -30,9 +51,13 @@ class Step:
         return [(pair[0], pair[1]) for pair in pairs]
 
 
-def read_steps(path: str) -> list[Step]:
+def read_pages(path: Path) -> list[str]:
+    return [line[2:] for line in path.read_text(encoding="utf-8").splitlines() if line.startswith("= ")]
+
+
+def read_steps(path: Path) -> list[Step]:
     page, steps = "", []
-    for number, line in enumerate(Path(path).read_text(encoding="utf-8").splitlines(), 1):
+    for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
         if line.startswith("= "):

@@ -42,7 +42,7 @@ else
 	echo "tidy no longer reports the dead links in tests/tidy/seeded/links.md"
 	failed=$((failed + 1))
 fi
-if tests/tidy/links.py README.md docs/*.md; then
+if tests/tidy/links.py README.md docs/*.md docs/*/*.md; then
 	passed=$((passed + 1))
 else
 	failed=$((failed + 1))
