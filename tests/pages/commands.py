@@ -55,10 +55,12 @@ def commands_of_block(page: str, first: int, block: list[str]) -> list[Command]:
 
 
 def commands_of(page: str, text: str) -> list[Command]:
+    """The commands in blocks and in sentences. A fenced block that is marked `text` contains none."""
     lines = text.split("\n")
     blocks = blocks_of(lines)
     inside = {first + i for first, block in blocks.items() for i in range(len(block))}
-    found = [command for first, block in blocks.items() for command in commands_of_block(page, first, block)]
+    found = [command for first, block in blocks.items() if lines[first - 1].strip() != "```text"
+             for command in commands_of_block(page, first, block)]
     for number, line in enumerate(lines):
         if number not in inside:
             found += [Command(page, number + 1, match.replace("\\|", "|"), "", True) for match in INLINE.findall(line)]

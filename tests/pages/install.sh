@@ -1,15 +1,24 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# install.sh : installs build/kedge as docs/install.md tells who has another Linux: from a folder like the unpacked
-# bundle, by the table of that page. For the machines of this folder's test alone: it writes to /usr and /etc.
+# install.sh [PAGE] : installs build/kedge with its systemd units and starts it. A journey that needs an installed kedge
+# begins with "first $TREE/tests/pages/install.sh". With PAGE, the files to copy are read from the table on that page
+# whose rows look like those below. Run it only on the test machines of run.py: it writes to /usr and /etc.
 set -eu
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+rows='| ARCH/kedge | /usr/bin/kedge |
+| common/kedge.yaml | /etc/kedge/ |
+| common/systemd/kedge*.service kedge.socket kedge-failed.target kedge-snapshot.timer | /etc/systemd/system/ |
+| common/systemd/kedge.sysusers | /usr/lib/sysusers.d/kedge.conf |
+| common/systemd/kedge.tmpfiles | /usr/lib/tmpfiles.d/kedge.conf |'
+[ $# = 0 ] || rows=$(grep -E '^ *\| `(ARCH|common)/' "$1" | tr -d '`,')
+
+# A directory with the layout of the unpacked bundle.
 arch=$(dpkg --print-architecture)
 bundle=$(mktemp -d)
 mkdir "$bundle/$arch"
 cp build/kedge "$bundle/$arch/"
 ln -s "$PWD/deploy" "$bundle/common"
 cd "$bundle"
-rows=$(sed -n '/^| from the unpacked bundle/,/^$/p' "$OLDPWD/docs/install.md" | grep '^| `' | tr -d '`,')
 while IFS='|' read -r _ from to _; do
 	folder=
 	for name in $from; do
