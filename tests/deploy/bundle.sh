@@ -19,7 +19,7 @@ done
 # Each link of a page leads to what was carried along.
 dead_links() {
 	local page
-	for page in common/README.md common/docs/*.md; do
+	for page in common/README.md common/docs/*.md common/docs/*/*.md; do
 		grep -oE '\]\([^):#]+[)#]' "$page" | sed -E 's/^..(.*).$/\1/' | while read -r link; do
 			[ -s "$(dirname "$page")/$link" ] || echo "$page $link"
 		done
