@@ -84,11 +84,11 @@ def restart(bench, disk, server):
 
 # name, title, figures of it, disks, servers
 ROWS = [
-    ("put", "puts a second, 1 client", ("rate",), ("own", "card"), put),
-    ("pod", "a pod runs after, us: median; p99", ("p50_us", "p99_us"), ("own", "card"), pod),
-    ("restart", "start after a power cut, ms", ("ms",), ("card",), restart),
+    ("put", "puts per second, 1 client", ("rate",), ("own", "card"), put),
+    ("pod", "time until a Pod runs, us (median; p99)", ("p50_us", "p99_us"), ("own", "card"), pod),
+    ("restart", "start after a power failure, ms", ("ms",), ("card",), restart),
 ]
-DAY = "what a quiet node writes to the disk in a day, MB"
+DAY = "disk writes per day of an idle one-node cluster, MB"
 SERVERS = {"kedge": "kedge", "light": "with `light-writes`", "etcd": "etcd"}
 
 
@@ -143,9 +143,9 @@ def table(results, markdown, number):
         for where in disks:
             found = [[results.median(f"{where}_{name}", kind, metric) for metric in metrics] for kind in SERVERS]
             if found[0][0] is not None:
-                lines.append([title, {"own": "this machine's", "card": "card"}[where],
+                lines.append([title, {"own": "virtual disk", "card": "card"}[where],
                               *("; ".join(map(number, figures)) for figures in found)])
     days = [results.median("card_day", kind, "mb") for kind in SERVERS]
     if days[0] is not None:
         lines.append([DAY, "any", *map(number, days)])
-    return markdown(["what", "disk", *SERVERS.values()], lines) if lines else ""
+    return markdown(["Measurement", "Disk", *SERVERS.values()], lines) if lines else ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pictures of docs/performance.md, from the results."""
+"""The pictures of docs/reference/performance.md, from the results."""
 import os
 from statistics import median
 

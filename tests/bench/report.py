@@ -159,7 +159,7 @@ def client_share(results):
 
 
 class Page:
-    """What docs/performance.md has of the results: medians, a line for each load."""
+    """What docs/reference/performance.md has of the results: medians, a line for each load."""
 
     def __init__(self, results):
         self.results = results
@@ -178,14 +178,15 @@ class Page:
             lines.append([title, *self.of(name, metric),
                           f"{own / other:.1f}" if other else "-",
                           "; ".join(self.of(name, "p99_us", divided_by=1000))])
-        return markdown(["a second", "kedge", "etcd", "kine", "kedge / etcd", "p99, ms: kedge; etcd; kine"], lines)
+        return markdown(["Requests per second", "kedge", "etcd", "kine", "kedge / etcd", "p99, ms (kedge; etcd; kine)"],
+                        lines)
 
     def process(self):
         written = [(name, f"{title}: {row.title}", metric, "B")
                    for _, title, metric, names, _, _ in plan.SHARES if metric == "written_bytes"
                    for name in names for row in plan.ROWS if row.name == name]
         single = [figure[:4] for figure in plan.FIGURES if not figure[0].startswith(("sync", "sites"))]
-        return markdown(["what", "kedge", "etcd", "kine"],
+        return markdown(["Measurement", "kedge", "etcd", "kine"],
                         [[f"{title}, {unit}", *self.of(row, metric)]
                          for row, title, metric, unit in [*single, *written]
                          if self.results.median(row, "kedge", metric) is not None])
@@ -194,7 +195,7 @@ class Page:
         lines = [[f"{title}, {unit}", *self.of(row, metric, ("kedge",))]
                  for row, title, metric, unit, *_ in plan.FIGURES
                  if row.startswith(("sync", "sites")) and self.results.median(row, "kedge", metric) is not None]
-        return markdown(["what", "figure"], lines)
+        return markdown(["Measurement", "Result"], lines)
 
 
 def write(out, results_file):
@@ -212,8 +213,8 @@ def write(out, results_file):
 
 
 def publish(out, docs, results):
-    """Puts the tables between their marks in docs/performance.md, and the pictures into docs/img."""
-    path = os.path.join(docs, "performance.md")
+    """Puts the tables between their marks in docs/reference/performance.md, and the pictures into docs/img."""
+    path = os.path.join(docs, "reference", "performance.md")
     with open(path, encoding="utf-8") as file:
         text = file.read()
     page = Page(results)
