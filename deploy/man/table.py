@@ -39,3 +39,10 @@ def serve_options() -> list[tuple[str, str, str, str]]:
         found.append(("".join(parts[:kind]), parts[kind], parts[kind + 1], "".join(parts[kind + 2:])))
     assert found, "no options in shim/config/options.h"
     return found
+
+
+def other_options(macro: str) -> list[list[str]]:
+    """Returns the string arguments of each row of IGNORED_OPTIONS or RENAMED_OPTIONS."""
+    source = f'#include "shim/config/options.h"\n#define ROW(...) @ __VA_ARGS__\n{macro}(ROW)\n'
+    text = output(os.environ.get("CPP", "cpp"), "-P", "-I", TOP, "-", stdin=source)
+    return [re.findall(r'"([^"]*)"', row) for row in text.split("@")[1:]]
