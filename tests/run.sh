@@ -28,6 +28,8 @@ part setback tests/commandline/set_back.sh
 part light_writes tests/commandline/light_writes.sh
 part waiters tests/commandline/locks.sh
 part pages tests/pages/run.py
+part reference tests/reference/run.py --check
+part site_resource deploy/man/site_resource.py --check
 part service tests/commandline/service.py
 part unit_file tests/commandline/unit.py
 part restarts tests/pages/restarts.py

@@ -334,7 +334,7 @@ static char **read_list(const char *path)
 	char **list = NULL, *text;
 	size_t count = 0;
 
-	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) && all.size &&
+	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) &&
 	    buffer_append(&all, bytes_of("", 1)))
 		list = calloc(all.size, sizeof(*list));
 	if (!list) {
