@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""first_day.py : docs/first-day.md as an engineer follows it, in a copy of this tree with what is built.
+"""first_day.py : follows the code tour in a copy of this tree, including its build directory.
 
-The functions that it names are where it says; its flag, RPC and verb compile and work, and so does the test of the RPC.
+Each function that the tour names must be in the file that it names. The flag, the RPC and the command of its exercises
+must compile and work, and the test of the RPC must pass.
 """
 import re
 import subprocess
@@ -10,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-PAGE = "docs/first-day.md"
+PAGE = "docs/internals/code-tour.md"
 passed = failed = 0
 
 
@@ -63,7 +64,7 @@ class Tree:
 
 def type_flag(tree: Tree, example: str) -> None:
     options = "shim/config/options.h"
-    tree.change(options, 'X("warning-unary-request-duration", false)', "/* taken out */")
+    tree.change("shim/config/etcd_options.h", 'X("warning-unary-request-duration", false)', "/* removed */")
     head = "#define SERVE_OPTIONS(X)"
     line = next(line for line in Path(options).read_text(encoding="utf-8").splitlines() if line.startswith(head))
     tree.change(options, line, line + "\n" + between(example, 'X("warning', "\n\n"))
@@ -89,18 +90,17 @@ def type_rpc(tree: Tree, example: str, test: str) -> None:
     tree.change(tests, "		TEST(", "		TEST(test_a_new_store_has_no_keys),\n		TEST(")
 
 
-def type_verb(tree: Tree, example: str) -> None:
-    row, function = between(example, "{\"leases\", leases}").split("\n\n", 1)
-    for path, table, text in re.findall(r"/\* (\S+), in (\w+)\[\].*\n([^/]*)", example):
-        text = row if path.endswith("answers.c") else text
-        tree.change(path, f"}} {table}[] = {{\n", f"}} {table}[] = {{\n	{text.strip()}\n")
+def type_command(tree: Tree, example: str) -> None:
+    for path, table, row in re.findall(r"/\* (\S+), in (\w+)\[\].*\n((?:.+\n)+)", example):
+        tree.change(path, f" {table}[] = {{\n", f" {table}[] = {{\n{row}")
+    function = between(example, "static void")
     answers = Path(tree.folder, "shim/serve/answers.c").read_text(encoding="utf-8")
     above = re.findall(r"^static const struct \w* ?\{\n(?:(?!^\}).*\n)*\} verbs\[\]", answers, re.MULTILINE)[0]
     tree.change("shim/serve/answers.c", above, function + "\n" + above)
 
 
 def ask(folder: str) -> tuple[str, str]:
-    """What the verb and the RPC say of a new store."""
+    """Returns the responses of the command and the RPC on a new store."""
     program, data = folder + "/build/kedge", folder + "/data"
     socket = f"unix://{data}/port.sock"
     Path(data).mkdir(mode=0o700)
@@ -120,19 +120,19 @@ def ask(folder: str) -> tuple[str, str]:
 def main() -> int:
     page = Path(PAGE).read_text(encoding="utf-8")
     look_up_functions(page)
-    flag, rpc, test, verb = re.findall(r"^```c\n(.*?)^```", page, re.MULTILINE | re.DOTALL)[:4]
+    flag, rpc, test, command = re.findall(r"^```c\n(.*?)^```", page, re.MULTILINE | re.DOTALL)[:4]
     with tempfile.TemporaryDirectory(prefix="kedge-first-day-") as folder:
         subprocess.run(["cp", "-a", "--reflink=auto", ".", folder], check=True)
         tree = Tree(folder)
         type_flag(tree, flag)
         type_rpc(tree, rpc, test)
-        type_verb(tree, verb)
+        type_command(tree, command)
         built = tree.make("all")
-        ok("flag, RPC and verb compile", built.returncode == 0, built.stdout[-3000:])
+        ok("flag, RPC and command compile", built.returncode == 0, built.stdout[-3000:])
         told = subprocess.run([folder + "/build/kedge", "serve", "--help"], stdout=subprocess.PIPE, check=False).stdout
         ok("the flag is in the help", b"--warning-unary-request-duration '300ms'" in told)
         said = ask(folder)  # a number that is 0 is left out
-        ok("verb and RPC answer", said == ("leases: 0", "{}"), str(said))
+        ok("command and RPC answer", said == ("leases: 0", "{}"), str(said))
         tested = tree.make("unit", "TEST=rpc/test_services")
         ok("the test of the RPC passes", tested.returncode == 0, tested.stdout[-3000:])
     print(f"{passed} passed, {failed} failed")
