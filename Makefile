@@ -262,7 +262,7 @@ test-long: deps
 .PHONY: test-programs
 test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH) $(SIM)
 
-# Sites, links and disks in one process: make sim SEED=1 RUNS=1000 TOPOLOGY=star; docs/simulator.md.
+# Sites, links and disks in one process: make sim SEED=1 RUNS=1000 TOPOLOGY=star; docs/internals/simulator.md.
 .PHONY: sim
 sim: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) $(SIM)

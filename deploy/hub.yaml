@@ -1,4 +1,4 @@
-# Two kedge hubs that share an etcd cluster (docs/hub-on-etcd.md). Create these Secrets first:
+# Two kedge hubs that share an etcd cluster (docs/how-to/hub-on-etcd.md). Create these Secrets first:
 #
 #   kubectl -n kedge create secret generic kedge-ca --from-file=ca.pem
 #   kubectl -n kedge create secret generic kedge-etcd --from-file=ca.crt --from-file=hub.crt --from-file=hub.key

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/simulator.md), two processes with half of the seeds each,
+# sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/internals/simulator.md), two processes with half of the seeds each,
 # then a quarter as many of the twin and of two boxes, and a twentieth (of more than 2000 half) of hubs over an
 # etcd; each seed that fails prints a short trace and how to replay it.
 #

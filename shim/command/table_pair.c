@@ -22,10 +22,11 @@ const struct command pair_commands[] = {
 	{
 		.name = "pair create",
 		.summary = "Make this server the first member of a new pair",
-		.details = "Prints a token for `kedge pair join` on the second member. Without a"
-			   " witness, the second member cannot take over automatically. Restart the"
-			   " server afterwards. The token contains the second member's private key, so"
-			   " keep it secret.",
+		.details =
+			"Prints a token for `kedge pair join` on the second member. Without a"
+			" witness, the second member cannot take over automatically. Restart the"
+			" server afterwards. The token contains the second member's private key, so"
+			" keep it secret.",
 		.examples = "kedge pair create --address 10.0.0.1:2392 --witness 10.0.0.3:2393",
 		.flags = FLAGS(
 			FLAG("--address", "IP:PORT[,IP:PORT]",

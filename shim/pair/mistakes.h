@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mistakes.h - designs that one might have built and that are wrong, kept as switches, so that the
- * simulator (docs/simulator.md), and for rules the search of tests/unit/pair, can be seen finding
- * each.  The program knows none of them. */
+ * simulator (docs/internals/simulator.md), and for rules the search of tests/unit/pair, can be seen
+ * finding each.  The program knows none of them. */
 #ifndef SHIM_PAIR_MISTAKES_H
 #define SHIM_PAIR_MISTAKES_H
 

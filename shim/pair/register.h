@@ -20,7 +20,7 @@
 
 #define REGISTER_PAIRS_MAX 10000	     /* where registering needs a credential */
 #define REGISTER_OPEN_PAIRS_MAX 1000	     /* where any client may register */
-#define REGISTER_IDLE_MS (24 * 3600 * 1000LL) /* members poll every 30 s */
+#define REGISTER_IDLE_MS (24 * 3600 * 1000LL) /* members poll at least every 30 s */
 #define WITNESS_TEXT_BYTES 200
 
 enum question_kind {

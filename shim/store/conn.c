@@ -141,10 +141,11 @@ static enum err set_pragmas(struct conn *conn, enum conn_mode mode, bool no_fsyn
 		return conn_exec(conn, sql);
 	}
 	/* page_size and auto_vacuum take effect in an empty file only.  Small pages write few bytes
-	 * for a small put: docs/decisions.md has figures.  An incremental vacuum's pointer pages
-	 * would cost 14 % more bytes per single put, so free pages are reused and given back by
-	 * Defragment alone.  FULL: an acknowledged write survives a power cut.  Without mmap an
-	 * I/O error is an answer, and no signal.  To overwrite deleted values would help nobody.
+	 * for a small put: docs/internals/decisions.md has figures.  An incremental vacuum's
+	 * pointer pages would cost 14 % more bytes per single put, so free pages are reused and
+	 * given back by Defragment alone.  FULL: an acknowledged write survives a power cut.
+	 * Without mmap an I/O error is an answer, and no signal.  To overwrite deleted values would
+	 * help nobody.
 	 *
 	 * No page goes to the WAL ahead of its commit: SQLite
 	 * before 3.50.2 writes frames without checksums when a savepoint is rolled back after that,

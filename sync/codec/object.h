@@ -11,8 +11,8 @@
  * which that would not hold is opaque.  Any mixture of columns that agree in `layout` with their
  * type column gives a well-formed object.
  *
- * The layout is a constant of the protocol (docs/sync.md): the same at every site, whatever its
- * rules.  CODEC_LAYOUT names it; a change of any cut needs a new number.
+ * The layout is a constant of the protocol (docs/internals/sync-protocol.md): the same at every
+ * site, whatever its rules.  CODEC_LAYOUT names it; a change of any cut needs a new number.
  *
  * Columns from elsewhere are not looked into: whoever does not trust them splits what they give,
  * and takes an opaque result for a forgery.

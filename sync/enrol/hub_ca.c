@@ -190,7 +190,7 @@ static enum err check_alone(const struct enrol_hub *hub, char problem[ENROL_PROB
 		"cannot rotate the CA here: all hubs on one etcd share the CA given with "
 		"--sync-ca. Run this command on the data directory in which that CA was created. "
 		"Then restart every hub with that directory's ca.pem, and with ca.next.pem beside "
-		"it while that file exists (see docs/hub-on-etcd.md)");
+		"it while that file exists (see docs/how-to/hub-on-etcd.md)");
 }
 
 static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES])

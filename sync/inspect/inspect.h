@@ -16,7 +16,8 @@
  *   rules explain KEY | show
  *
  * A KEY is resource/namespace/name as it stands below the registry, or a whole key, which begins
- * with a slash.  `--output json` for programs.  docs/conflicts.md tells people of it.
+ * with a slash.  `--output json` for programs.  docs/how-to/resolve-conflicts.md tells people of
+ * it.
  *
  * Ownership: inspect_new .. inspect_free; engine and store outlive it, and the engine is closed
  * before it is freed, so that no decision is under way.

@@ -8,7 +8,8 @@
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
  *	     stateRoot, stateRootEqual, stateRootTime; the condition Ready
  *
- * A hub writes both; they never travel (sync/rules).  docs/sites.md tells people of them.
+ * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
+ * of them.
  * Pure; errors as in object.h. */
 #ifndef SYNC_KUBE_SITE_CARD_H
 #define SYNC_KUBE_SITE_CARD_H

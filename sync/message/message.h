@@ -2,7 +2,8 @@
 /* message.h - what two sites say to each other, as plain structs, and their form on the wire.
  *
  * The wire is api/proto/sync.proto: protobuf, so that a newer site may add fields which an older
- * one skips.  What a field means is said here; docs/sync.md tells the conversation.
+ * one skips.  What a field means is said here; docs/internals/sync-protocol.md tells the
+ * conversation.
  *
  * Ownership: encoding borrows everything.  A decoded message is in the arena and points into the
  * bytes that were given, but for vectors, which own heap memory: message_fini().
@@ -95,7 +96,7 @@ struct hello {
 };
 
 /* A vector that counts for some keys alone: what a comparison of states that has not ended took
- * over with them (docs/sync.md). */
+ * over with them (docs/internals/sync-protocol.md). */
 struct claim {
 	uint64_t id; /* random, the same at every site */
 	struct vector vector;
@@ -113,7 +114,7 @@ struct entry {
 	uint64_t base_digest;
 	struct bytes value;
 	uint64_t value_digest;
-	/* In windows: why it is told.  wildcard: always, see docs/sync.md. */
+	/* In windows: why it is told.  wildcard: always, see docs/internals/sync-protocol.md. */
 	bool wildcard;
 	struct dot *touches;
 	size_t touch_count;

@@ -4,7 +4,7 @@
  * Gates stand in the rule file, below `gates:`, and are this side's alone: other sites may have
  * other ones, and the hash of the rules does not count them.  A hub may have some for single sites.
  * They decide what clients see here, never what is known: what a gate holds is merged and told on.
- * docs/rules.md is their manual.
+ * docs/reference/sync-rules.md is their manual.
  *
  * Ownership: of the rules that they came with.  Pure; any thread. */
 #ifndef SYNC_RULES_GATES_H

@@ -3,9 +3,9 @@
  *
  * A table of rows, each for the keys that begin with its pattern: which way they travel, what a
  * delete means against an update, and who wins each column.  Two tables are built in, `twin` and
- * `shared`; a file in YAML starts from one of them and changes or adds rows (docs/rules.md).  Rules
- * never touch a state: another table shows the same states otherwise, and going back shows them as
- * before.
+ * `shared`; a file in YAML starts from one of them and changes or adds rows
+ * (docs/reference/sync-rules.md).  Rules never touch a state: another table shows the same states
+ * otherwise, and going back shows them as before.
  *
  * The row of a key is the one with most components; of as many, the one that is plain for longer.
  * A component of a pattern may hold `*`, which stands for any run of bytes.

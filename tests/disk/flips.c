@@ -385,7 +385,7 @@ static void judge(struct flips *flips, enum kind kind, long number, size_t byte,
 	}
 	if (*why && !(is_last && outcome == WRONG) && flips->shown++ < FAILURES_SHOWN)
 		printf("flip %ld, %s, byte %zu: %s\n", number, kind_names[kind], byte, why);
-	if (is_last && outcome == WRONG) { /* see docs/storage.md: it looks like a torn commit */
+	if (is_last && outcome == WRONG) { /* like a torn commit: docs/internals/storage.md */
 		flips->counts[kind][WRONG]--;
 		flips->counts[kind][HARMLESS]++;
 	}

@@ -81,7 +81,7 @@ at hub1 remove oslo >/dev/null
 check "it is removed" in_etcd oslo removed
 start 0
 
-# --- another CA, as docs/hub-on-etcd.md has it --------------------------------------------------------------------------
+# --- another CA, as docs/how-to/hub-on-etcd.md has it --------------------------------------------------------------------------
 cas() { grep -c 'BEGIN CERTIFICATE' "$work/berlin/sync/site.pem"; }
 trusts() { [ "$(cas)" = $(($1 + 1)) ]; }
 rotation() { at "$1" rotate-ca | grep "$2"; }

@@ -233,7 +233,7 @@ port=$(docker port "$HUB_NODE" $TWIN_PORT)
 sed "s#server: .*#server: https://$port#" "$work/kedge-cloud.conf" >"$work/twin.conf"
 check "it answers" within 180 twin get --raw /readyz
 
-# What travels (docs/rules.md), as kubectl shows it on either side.
+# What travels (docs/reference/sync-rules.md), as kubectl shows it on either side.
 KINDS=namespaces,nodes,pods,deployments,replicasets,daemonsets,services,endpointslices,configmaps,secrets
 KINDS=$KINDS,serviceaccounts,roles,rolebindings,clusterroles,clusterrolebindings,storageclasses,controllerrevisions
 objects() { # SIDE

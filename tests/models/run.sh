@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# run.sh [--long] [--show NAME] : checks the models exhaustively with spin (docs/simulator.md).
+# run.sh [--long] [--show NAME] : checks the models exhaustively with spin (docs/internals/simulator.md).
 #
 # Every row below is a run: what must come out, its name, the model and its switches.  "holds" means
 # that the whole state space was searched and nothing was found; "fails" that a counterexample was;

@@ -7,7 +7,7 @@ box.  Each fault is a row of the matrix below, in an order that the seed decides
 address that moves goes to the BOOK, one line a fault, when all that was acknowledged has been found again.  Started by
 matrix.sh.
 
-What must happen is what docs/pair.md promises.  With the policy `available` that is more: whoever hears nobody goes on,
+What must happen is what docs/concepts/high-availability.md promises.  With the policy `available` that is more: whoever hears nobody goes on,
 also apart from the other box; then all that was acknowledged is shown or, where both wrote the same, in the journal.
 """
 import itertools

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# The drill of docs/operations.md, "Backup": a site and then its hub are lost and restored from a snapshot; without
+# The drill of docs/how-to/backup-and-restore.md: a site and then its hub are lost and restored from a snapshot; without
 # Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh

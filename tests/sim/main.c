@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* main.c - the simulator as a program: docs/simulator.md.
+/* main.c - the simulator as a program: docs/internals/simulator.md.
  *
- * sim [--seed N] [--runs N] [--topology star|pair|tree|mesh|random|twin|boxes]
- *     [--mistake WORD] [--first] [--keep LIST] [--trace] [--all-paths]
+ * sim [--seed N] [--runs N] [--topology star|pair|tree|mesh|random|twin|etcd|boxes]
+ *     [--mistake WORD] [--first] [--no-shrink] [--keep LIST] [--trace] [--all-paths]
  * --keep replays one seed with the listed steps alone, as a failure prints
  * them; --first stops at the first failure; --all-paths fails when a path that
  * must be reached was not. */

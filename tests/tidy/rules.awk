@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# rules.awk FILE... : prints "file:line rule: what" for each breach of the rules in docs/style.md.
+# rules.awk FILE... : prints "file:line rule: what" for each breach of the rules in docs/internals/style.md.
 
 function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what }
 
-# Which folders an include of ours may name, seen from a folder: the floors of docs/architecture.md.
+# Which folders an include of ours may name, seen from a folder: the floors of docs/internals/architecture.md.
 BEGIN {
 	below["shim/base"] = "shim/base"
 	below["shim/index"] = "shim/(base|index)"

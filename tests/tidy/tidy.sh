@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# tidy.sh : the house style as a test (docs/style.md).  First proves on seeded/ that it still bites:
+# tidy.sh : the house style as a test (docs/internals/style.md).  First proves on seeded/ that it still bites:
 # every file there breaks the rule it is named after and must be reported for it.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

@@ -101,7 +101,7 @@ static void a_torn_write_leaves_the_one_before(void **state)
 	pair_state_close(&read);
 	spoil(SLOT_BYTES + 40);
 	assert_int_equal(pair_state_open(folder, &read, problem), ERR_DAMAGED);
-	assert_non_null(strstr(problem, "damaged"));
+	assert_non_null(strstr(problem, "corrupt"));
 }
 
 static void an_invitation_is_whole_or_refused(void **state)

@@ -455,7 +455,8 @@ static void test_what_cannot_be_read_is_not_remembered(void **state)
 	assert_int_equal(rmdir(path), 0);
 }
 
-/* A node with 1.4 writes a second (docs/operations.md) folds its WAL every 20 minutes. */
+/* A node with 1.4 writes a second (docs/reference/performance.md) folds its WAL every 20
+ * minutes. */
 static void test_a_quiet_day_costs_a_few_writes(void **state)
 {
 	struct scene *scene = *state;

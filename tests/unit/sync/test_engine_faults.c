@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_engine_faults.c - what the simulator found (docs/simulator.md), on the engine itself. */
+/* test_engine_faults.c - what the simulator found (docs/internals/simulator.md), on the engine
+ * itself. */
 #include "sync/engine/internal.h"
 #include "tests/unit/sync/engine_rig.h"
 

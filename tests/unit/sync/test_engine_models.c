@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_engine_models.c - what the models found (docs/simulator.md), on the engine itself. */
+/* test_engine_models.c - what the models found (docs/internals/simulator.md), on the engine
+ * itself. */
 #include "tests/unit/sync/engine_rig.h"
 
 #include <setjmp.h>
