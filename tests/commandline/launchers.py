@@ -284,7 +284,7 @@ def main():
         os.symlink(KEDGE, work + "/etcd")
         make_pki(work)
         test_what_is_asked_before(work)
-        for row in [*SEVERAL, ("a store that is said to exist", LOST, "is its disk mounted?")]:
+        for row in [*SEVERAL, ("a store that is said to exist", LOST, "its disk is mounted")]:
             test_refused(work, *row)
         test_left_over(work)
         for number, row in enumerate(LAUNCHERS):

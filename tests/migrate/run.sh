@@ -285,7 +285,7 @@ if [ -n "$kine" ]; then
 	ok "has its keys" says 'Imported 22 keys .* and 1 leases' # one is kine's own, /registry/health
 	there=$(sum)
 	ok "import from its file, beside it" run 0 import "$work/kine/state.db" --data-dir "$work/from-kine"
-	ok "has the same" says "($there)"
+	ok "has the same" says "(checksum $there)"
 	ok "says that the kine may go on" says "NOTE: .* is open in kine (process $kine_pid)"
 	ok "and not that all is there" says 'NOT ALL'
 	ok "an export into a running kine" run 1 export --endpoints "http://127.0.0.1:$port" --data-dir "$work/from-kine" --overwrite
