@@ -253,7 +253,7 @@ groups:
           description: "Run `kedge pair status` to find the file. Recover the writes that you need, then run `kedge pair acknowledge`."
           runbook_url: "docs/alerts.md#kedgepairdiverged"
       - alert: KedgePairIncident
-        expr: kedge_pair_condition{condition=~"rolled-back|restored|clone|vote-used|witness-restored"} == 1
+        expr: kedge_pair_condition{condition=~"rolled-back|writes-missing|restored|clone|vote-used|witness-restored"} == 1
         labels: {severity: warning}
         annotations:
           summary: "HA pair member {{ $labels.instance }} reports an incident: {{ $labels.condition }}"

@@ -31,7 +31,8 @@ bool step_note_restored_peer(struct rules *rules, struct rules_order *order)
 		return false;
 	order->what =
 		"the peer is older than it was before: it was restored, or replaced by a clone";
-	order->incident = INCIDENT_PEER_RESTORED;
+	if (!rules->other.stale) /* a stale peer reports that itself, with the right cause */
+		order->incident = INCIDENT_PEER_RESTORED;
 	order->write = true;
 	rules->saw_restored_peer = false;
 	rules->facts.peer_restored = true;
@@ -157,6 +158,8 @@ bool step_lead_with_best_copy(struct rules *rules, struct rules_order *order)
 		return false;
 	order->what = "neither member can prove that it has every acknowledged write: this member"
 		      " has the newest remaining copy, and leads";
+	if (rules->other.stale)
+		order->incident = INCIDENT_WRITES_MISSING;
 	if (rules->other.turn > turn)
 		turn = rules->other.turn;
 	rules->facts.apart = rules->is_aside = false;

@@ -83,6 +83,7 @@ enum pair_incident {
 	INCIDENT_CLONE = 1 << 3,	    /* two machines connected as the same member */
 	INCIDENT_VOTE_USED = 1 << 4,	    /* the witness knew an epoch that neither member held */
 	INCIDENT_WITNESS_RESTORED = 1 << 5, /* the witness's epoch went down */
+	INCIDENT_WRITES_MISSING = 1 << 6,   /* this member leads although it may have been behind */
 };
 
 /* What a box says of itself.  One that another word has followed may still be under way. */

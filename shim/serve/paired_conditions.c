@@ -41,6 +41,7 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_SETTING_MISMATCH] = {"setting-mismatch", "warning", "KedgePairSettingMismatch"},
 	[CONDITION_DIVERGED] = {"diverged", "critical", "KedgePairDiverged"},
 	[CONDITION_ROLLED_BACK] = {"rolled-back", "warning", "KedgePairIncident"},
+	[CONDITION_WRITES_MISSING] = {"writes-missing", "warning", "KedgePairIncident"},
 	[CONDITION_RESTORED] = {"restored", "warning", "KedgePairIncident"},
 	[CONDITION_CLONE] = {"clone", "warning", "KedgePairIncident"},
 	[CONDITION_VOTE_USED] = {"vote-used", "warning", "KedgePairIncident"},
@@ -145,7 +146,7 @@ static void add_waiting_disconnected(const struct listing *list)
 	if (!status->facts.turn)
 		add(list, CONDITION_NO_DATA,
 		    status->problem[0]
-			    ? "Resolve the fault that `kedge pair status` reports."
+			    ? status->problem
 			    : "Start the other member, or restart it if it has been running since"
 			      " before `kedge pair create`. Check that its address is reachable.",
 		    NOT_SERVING "it does not have the data of the pair, and the other member is"
@@ -314,6 +315,10 @@ static const struct incident_text {
 	{INCIDENT_ROLLED_BACK, PEER, CONDITION_ROLLED_BACK,
 	 "The other member's database was lost, or rolled back to an older state.",
 	 "Find out why, and check that the data is complete." THEN_ACKNOWLEDGE},
+	{INCIDENT_WRITES_MISSING, OWN | PEER, CONDITION_WRITES_MISSING,
+	 "Acknowledged writes may be lost. The member that led last lost its data, and the pair"
+	 " continued with the other member's copy, which was not known to be in sync.",
+	 "Check the data that was written while the pair was degraded." THEN_ACKNOWLEDGE},
 	{INCIDENT_PEER_RESTORED, OWN, CONDITION_RESTORED,
 	 "The other member was restored from an older image, or replaced by a clone.",
 	 "Check that this was intended, and that only one copy of it runs." THEN_ACKNOWLEDGE},

@@ -53,6 +53,7 @@ enum condition_id {
 	/* Incidents hold until an operator acknowledges them. */
 	CONDITION_DIVERGED,
 	CONDITION_ROLLED_BACK,
+	CONDITION_WRITES_MISSING,
 	CONDITION_RESTORED,
 	CONDITION_CLONE,
 	CONDITION_VOTE_USED,

@@ -48,9 +48,8 @@ static int print_token(const struct invocation *call, struct bytes token)
 		puts("    kedge pair join -");
 	else /* the directory probably has the same name there */
 		verb_print_command("    kedge pair join -", call->location.data_dir);
-	printf("\nThe command asks for the following token. It works once. Keep it secret, "
-	       "because\n"
-	       "anyone who has it can become the second member.\n\n%.*s\n",
+	printf("\nThe command asks for the following token. It contains the private key of the\n"
+	       "second member and does not expire, so keep it secret.\n\n%.*s\n",
 	       (int)token.size, (const char *)token.data);
 	return EXIT_OK;
 }

@@ -25,7 +25,7 @@ LIB = os.path.join(os.path.dirname(SCRIPT), "..", "lib.sh")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PARALLEL = 8
 BULK_MB = 12
-INCIDENTS = {"diverged", "rolled-back", "restored", "clone", "vote-used", "witness-restored"}
+INCIDENTS = {"diverged", "rolled-back", "writes-missing", "restored", "clone", "vote-used", "witness-restored"}
 
 
 class Failed(Exception):
@@ -279,6 +279,8 @@ def deleted_database(site, first):
     start_in_order(site, first)
     site.serves("old")
     site.reports("rolled-back")
+    site.reports("writes-missing")
+    require("nobody is said to be restored", "restored" not in a.incidents())
 
 
 def old_image(site, first, disk="same"):

@@ -23,7 +23,7 @@ NET = "10.79.0."
 ADDRESS = NET + "10"  # the one that moves
 PATIENCE_S = 90  # of a busy machine
 DISK_MB = 192
-INCIDENTS = {"diverged", "rolled-back", "restored", "clone", "vote-used", "witness-restored"}
+INCIDENTS = {"diverged", "rolled-back", "writes-missing", "restored", "clone", "vote-used", "witness-restored"}
 METRICS = "http://127.0.0.1:2381"  # of each box, as the package has it
 
 

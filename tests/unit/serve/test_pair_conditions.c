@@ -174,8 +174,9 @@ static void test_the_witness_and_each_setting_are_reported(void **state)
 
 static void test_each_incident_of_either_member_needs_an_acknowledgement(void **state)
 {
-	static const char *const names[] = {"diverged", "rolled-back", "restored",
-					    "clone",	"vote-used",   "witness-restored"};
+	static const char *const names[] = {"diverged",	     "rolled-back", "restored",
+					    "clone",	     "vote-used",   "witness-restored",
+					    "writes-missing"};
 
 	(void)state;
 	for (unsigned i = 0; i < 2 * sizeof(names) / sizeof(*names); i++) {
