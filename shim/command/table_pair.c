@@ -160,7 +160,7 @@ const struct command pair_commands[] = {
 		.details =
 			"When the members of a pair lose contact, the witness votes for one of"
 			" them, which prevents a split brain. Run it on a third machine that both"
-			" members reach, such as a router or a NAS. It needs about 20 KB of disk"
+			" members reach, such as a router or a NAS. It needs 16 KiB of disk"
 			" for each pair.\n"
 			"Keep the data directory. A witness that has lost it does not vote until"
 			" the pair has registered again.",
