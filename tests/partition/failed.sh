@@ -122,7 +122,7 @@ check "... and reaches it" soon is_value "$work/berlin" $key/busy "of now"
 
 # The engine that shared sites have in common dies of a record, and is made once more as what it was.
 shared_has_died_twice() {
-	[ "$(cat "$work"/hub/kedge.*.log | grep -c '"site":"","error":"the record of a peer')" -ge 2 ]
+	[ "$(cat "$work"/hub/kedge.*.log | grep -c '"site":"","error":".*the record of a peer')" -ge 2 ]
 }
 kedge_stop "$work/hub"
 sqlite3 "$work/hub/data/kedge.db" \
