@@ -64,6 +64,7 @@ part hub_cover tests/hub/cover.sh
 part routes tests/hub/routes.sh
 part hub_cleanup tests/hub/cleanup.sh
 part hub_restored tests/hub/restored.sh
+part hub_reports tests/hub/reports.sh
 part observe tests/observe/run.sh
 part text tests/observe/text.sh
 part gates tests/partition/gates.sh

@@ -177,8 +177,8 @@ static bool is_first(const struct fleet_site *site)
 {
 	return site->enrolled.state == SITE_JOINED &&
 	       (!site->is_linked || site->lag_ms / 1000 > TROUBLE_LAG_S || site->held_deletes ||
-		site->stall || site->oversized || site->health.nospace_alarm ||
-		site->health.corrupt_alarm);
+		site->stall || site->oversized || site->has_duplicate ||
+		site->health.nospace_alarm || site->health.corrupt_alarm);
 }
 
 static void put_fleet(struct program *program, struct out *out)

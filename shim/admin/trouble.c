@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/admin/trouble.h"
 
+#include "shim/base/plural.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -96,8 +98,8 @@ static void put_certificate(struct out *out, const struct health *health, int64_
 	if (left_s < 0)
 		put(out, &kind, "The certificate of the client port has expired.");
 	else
-		put(out, &kind, "The certificate of the client port expires in %" PRId64 " days.",
-		    left_s / DAY_S);
+		put(out, &kind, "The certificate of the client port expires in %s.",
+		    COUNTED(left_s / DAY_S, "day"));
 }
 
 static void put_backup(struct out *out, const struct health *health, int64_t now_s)
@@ -182,13 +184,37 @@ static void put_control_plane(struct out *out, const struct health *health, int6
 	int64_t left_s = expiry_s - now_s;
 
 	if (expiry_s && left_s < 0)
-		put(out, &kind,
-		    "A certificate of its Kubernetes control plane expired %" PRId64 " days ago.",
-		    -left_s / DAY_S);
+		put(out, &kind, "A certificate of its Kubernetes control plane expired %s ago.",
+		    COUNTED(-left_s / DAY_S, "day"));
 	else if (expiry_s && left_s < KUBE_SOON_S)
-		put(out, &kind,
-		    "A certificate of its Kubernetes control plane expires in %" PRId64 " days.",
-		    left_s / DAY_S);
+		put(out, &kind, "A certificate of its Kubernetes control plane expires in %s.",
+		    COUNTED(left_s / DAY_S, "day"));
+}
+
+/* A problem that no alert covers has a `condition` instead. */
+static void put_condition(struct out *out, const char *condition, const char *says,
+			  const char *todo)
+{
+	out_begin(out, NULL);
+	out_format(out, "alert", "%s", "");
+	out_format(out, "condition", "%s", condition);
+	out_format(out, "severity", "critical");
+	out_format(out, "says", "%s", says);
+	out_format(out, "do", "%s", todo);
+	out_end(out);
+}
+
+/* The hub's first sentence is the cause, and the rest is the remedy. */
+static void put_refusal(struct out *out, const char *refusal)
+{
+	const char *end = strstr(refusal, ". ");
+	char says[2 * ENROL_PROBLEM_BYTES];
+
+	snprintf(says, sizeof(says), "The hub refuses this site, so nothing replicates: %.*s.",
+		 (int)(end ? (size_t)(end - refusal) : strlen(refusal)), refusal);
+	put_condition(out, "refused", says,
+		      end ? end + 1 + strspn(end + 1, " ")
+			  : "Get a new token at the hub, then run `kedge join --replace` here.");
 }
 
 void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t now_s)
@@ -212,8 +238,17 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 	const struct kind stalled = {"KedgeSyncStalled", "critical", site->stall};
 	int64_t away_s = now_s - site->seen_ms / 1000;
 
-	if (!site->is_linked && site->enrolled.state == SITE_JOINED &&
-	    (!site->seen_ms || away_s > TROUBLE_AWAY_S))
+	if (site->has_duplicate)
+		put_condition(
+			out, "duplicate",
+			"The hub rejected a second machine that has the identity of this site.",
+			"`kedge status` at the hub shows its address. Shut it down, or run `kedge"
+			" status` on it for the remedy. This problem ends 30 minutes after its"
+			" last attempt to connect.");
+	if (site->refusal)
+		put_refusal(out, site->refusal);
+	else if (!site->is_linked && site->enrolled.state == SITE_JOINED &&
+		 (!site->seen_ms || away_s > TROUBLE_AWAY_S))
 		put(out, &away,
 		    site->seen_ms ? "Disconnected for %" PRId64 " min."
 				  : "Disconnected since this server started.",
@@ -224,9 +259,8 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 		put(out, &oversized, "Objects that are too large for the hub's etcd: %" PRId64 ".",
 		    site->oversized);
 	if (site->held_deletes)
-		put(out, &deletes,
-		    "The mass-deletion breaker holds %" PRId64 " deletions for approval.",
-		    site->held_deletes);
+		put(out, &deletes, "The mass-deletion breaker holds %s for approval.",
+		    COUNTED(site->held_deletes, "deletion"));
 	if (site->is_linked && site->lag_ms / 1000 > TROUBLE_LAG_S)
 		put(out, &behind, "Replication is %" PRId64 " s behind.", site->lag_ms / 1000);
 	put_control_plane(out, &site->health, now_s);

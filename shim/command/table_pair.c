@@ -122,9 +122,10 @@ const struct command pair_commands[] = {
 		.examples = "kedge pair replace",
 		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
 				    "Where the new member reaches this one. Required if this member"
-				    " joined without an address.")),
+				    " joined without an address."),
+			       DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = pair_replace_run,
 	},
 	{
 		.name = "pair set",

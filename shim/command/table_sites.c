@@ -64,7 +64,9 @@ const struct command site_commands[] = {
 		.details = "The hub deletes its copy of the namespaces that are no longer listed."
 			   " Nothing is deleted on the site. Use '*' for all namespaces.",
 		.examples = "kedge site set berlin --namespaces 'shop,team-*'",
-		.flags = FLAGS(FLAG("--namespaces", "LIST", NAMESPACES_HELP, .is_required = true)),
+		.flags = FLAGS(FLAG("--namespaces", "LIST", NAMESPACES_HELP, .is_required = true),
+			       SWITCH("--dry-run", "Count the objects that the hub would delete, "
+						   "and change nothing. The hub must be running.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = site_set_run,
 	},
@@ -152,7 +154,9 @@ const struct command site_commands[] = {
 			FLAG("--sync-proxy-credentials-file", "FILE",
 			     "A file that contains USER:PASSWORD for the HTTP proxy.",
 			     .kind = FLAG_PATH),
-			SWITCH("--replace", "Join even though this server is already a site.")),
+			SWITCH("--replace", "Join even though this server is already a site."),
+			SWITCH("--dry-run", "Show which identity the token would replace. The hub "
+					    "is not contacted, and the token stays unused.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = join_run,
 	},

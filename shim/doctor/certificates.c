@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificates.c - whether the server can read its certificates, and clients will take them. */
+#include "shim/base/plural.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
 
@@ -100,15 +101,15 @@ static void judge_dates(struct doctor *doctor, const char *option, const char *p
 	if (days < 0 || seconds < 0)
 		findings_say(doctor->findings, FINDING_WRONG, option,
 			     "renew the certificate; kedge reloads the file automatically",
-			     "%s (%s) expired %d days ago, so clients reject it", path, name,
-			     -days);
+			     "%s (%s) expired %s ago, so clients reject it", path, name,
+			     COUNTED(-days, "day"));
 	else
 		findings_say(doctor->findings, days < DAYS_WARNING ? FINDING_WARNING : FINDING_OK,
 			     option,
 			     days < DAYS_WARNING
 				     ? "renew the certificate; kedge reloads the file automatically"
 				     : NULL,
-			     "%s (%s) is valid for %d more days", path, name, days);
+			     "%s (%s) is valid for %s", path, name, COUNTED(days, "more day"));
 }
 
 /* The first is the server's, or one CA of several. */

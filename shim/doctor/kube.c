@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kube.c - certificates of the Kubernetes control plane that end soon. */
+#include "shim/base/plural.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
 
@@ -45,9 +46,9 @@ static void say_soon(struct doctor *doctor, const struct kube_certificates *foun
 	if (found->count && !soon)
 		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
 			     "the control plane certificate that expires first, %s, is valid for "
-			     "%lld more days",
+			     "%s",
 			     found->soonest[0].path,
-			     (long long)(found->soonest[0].expiry_s - now_s) / 86400);
+			     COUNTED((found->soonest[0].expiry_s - now_s) / 86400, "more day"));
 }
 
 void doctor_kube(struct doctor *doctor)

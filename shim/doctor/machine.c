@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the date, file descriptors, the SQLite library, and whether the server answers. */
+#include "shim/base/plural.h"
 #include "shim/base/small_file.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
@@ -105,7 +106,7 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 	else if (alarms) /* an older server */
 		findings_say(doctor->findings, FINDING_WRONG, "server",
 			     !strcmp(alarms, "CORRUPT")
-				     ? "run kedge check --data-dir DIR, then kedge repair"
+				     ? "run kedge check, then kedge repair"
 				     : "free some disk space, then run etcdctl compact, etcdctl "
 				       "defrag and etcdctl alarm disarm",
 			     "the %s alarm is raised, so writes are refused", alarms);
@@ -114,9 +115,9 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 			     "running, but not serving clients");
 	else
 		findings_say(doctor->findings, FINDING_OK, "server", NULL,
-			     "responding at revision %lld with %lld keys",
+			     "responding at revision %lld with %s",
 			     json_integer_value(json_object_get(status, "revision")),
-			     json_integer_value(json_object_get(status, "keys")));
+			     COUNTED(json_integer_value(json_object_get(status, "keys")), "key"));
 }
 
 static void judge_authentication(struct doctor *doctor, const json_t *status)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sites.c - checks the route from a site to each of its hubs, and a hub's own port for sites. */
+#include "shim/base/plural.h"
 #include "shim/doctor/bounded.h"
 #include "shim/doctor/doctor.h"
 
@@ -133,13 +134,13 @@ static void look_at_certificate(struct doctor *doctor, const struct enrol_identi
 			     "Check this machine's clock. kedge renews the certificate when it "
 			     "reaches the hub, for up to a year after expiry. After that, run "
 			     "`kedge join --replace`",
-			     "the certificate of site %s expired %lld days ago", identity->name,
-			     -days);
+			     "the certificate of site %s expired %s ago", identity->name,
+			     COUNTED(-days, "day"));
 	else
 		findings_say(doctor->findings, FINDING_OK, "site", NULL,
-			     "the certificate of site %s is valid for %lld days and is renewed "
+			     "the certificate of site %s is valid for %s and is renewed "
 			     "automatically",
-			     identity->name, days);
+			     identity->name, COUNTED(days, "day"));
 }
 
 /* The server records in the data directory that the hub rejected it as a duplicate. */

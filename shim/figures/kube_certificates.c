@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/figures/kube_certificates.h"
 
+#include "shim/base/plural.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -217,9 +219,9 @@ static void name_one(const struct kube_certificate *certificate, int64_t now_s, 
 	int64_t left_s = certificate->expiry_s - now_s;
 	size_t used = strlen(text);
 
-	snprintf(text + used, KUBE_TEXT_BYTES - used, "%s%s %s %lld days%s", used ? ", " : "",
+	snprintf(text + used, KUBE_TEXT_BYTES - used, "%s%s %s %s%s", used ? ", " : "",
 		 certificate->path, left_s < 0 ? "expired" : "expires in",
-		 (long long)(left_s < 0 ? -left_s : left_s) / 86400, left_s < 0 ? " ago" : "");
+		 COUNTED((left_s < 0 ? -left_s : left_s) / 86400, "day"), left_s < 0 ? " ago" : "");
 }
 
 bool kube_certificates_name(const struct kube_certificates *certificates, size_t at, int64_t now_s,

@@ -2,6 +2,7 @@
 #include "shim/migrate/export.h"
 
 #include "shim/base/arena.h"
+#include "shim/base/plural.h"
 #include "shim/migrate/heartbeat.h"
 #include "shim/migrate/leases.h"
 #include "shim/migrate/progress.h"
@@ -209,10 +210,10 @@ static enum err check_empty(struct export *export, char *problem)
 	if (e || !count || export->order->overwrite)
 		return e;
 	return schema_problem(problem, ERR_DUPLICATE_KEY,
-			      "cannot export to %s: it already contains %lld keys%s%s, so nothing "
+			      "cannot export to %s: it already contains %s%s%s, so nothing "
 			      "was written. Choose an empty etcd, or pass --overwrite to replace "
 			      "keys with the same name and keep the others",
-			      etcd_client_name(export->client), (long long)count,
+			      etcd_client_name(export->client), COUNTED(count, "key"),
 			      export->order->prefix[0] ? " under " : "", export->order->prefix);
 }
 

@@ -279,6 +279,8 @@ static void on_request(struct loop_task *task)
 
 	if (pair->is_stopping || pair->is_fatal)
 		request->done(request, "cannot change the pair: this member is stopping");
+	else if (request->is_dry_run)
+		request->done(request, replace_check(pair, &request->addresses));
 	else if (request->invitation)
 		request->done(request,
 			      replace_member(pair, &request->addresses, request->invitation));

@@ -42,6 +42,7 @@ struct reconfigure_request {
 	void (*done)(struct reconfigure_request *request, const char *error);
 	/* Not NULL: `kedge pair replace` with `addresses` instead, see replace.h. */
 	struct buffer *invitation;
+	bool is_dry_run; /* with an invitation: only replace_check() */
 
 	struct loop_task task;
 	struct pair *pair;

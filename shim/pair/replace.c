@@ -62,13 +62,19 @@ static bool can_listen(struct pair *pair, const struct addresses *addresses, cha
 	return ok;
 }
 
+const char *replace_check(struct pair *pair, const struct addresses *addresses)
+{
+	return find_obstacle(pair,
+			     (addresses && addresses->list[0][0]) || pair->state.box.listen[0][0]);
+}
+
 const char *replace_member(struct pair *pair, const struct addresses *addresses,
 			   struct buffer *token)
 {
 	static char problem[PAIR_PROBLEM_BYTES];
 	struct pair_box box = pair->state.box;
 	bool moves = addresses && addresses->list[0][0];
-	const char *obstacle = find_obstacle(pair, moves || box.listen[0][0]);
+	const char *obstacle = replace_check(pair, addresses);
 
 	if (obstacle)
 		return obstacle;

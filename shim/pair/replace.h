@@ -11,5 +11,7 @@ struct pair;
  * member listens from now on; NULL or empty: unchanged. Returns NULL, or why it was refused. */
 const char *replace_member(struct pair *pair, const struct addresses *addresses,
 			   struct buffer *token);
+/* Returns NULL, or why replace_member() would be refused. It does not open the addresses. */
+const char *replace_check(struct pair *pair, const struct addresses *addresses);
 
 #endif

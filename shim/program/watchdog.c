@@ -3,6 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
+#include "shim/base/plural.h"
 #include "shim/store/obstacle.h"
 
 #include <stdio.h>
@@ -25,9 +26,9 @@ static void describe_store(const struct watchdog *watchdog, struct buffer *out)
 	struct store_stats stats;
 
 	store_stats(watchdog->store, &stats);
-	buffer_append_format(out, "revision %lld, %lld keys, %.1f MiB",
-			     (long long)store_head(watchdog->store), (long long)stats.key_count,
-			     (double)stats.file_bytes / MIB);
+	buffer_append_format(out, "revision %lld, %s, %.1f MiB",
+			     (long long)store_head(watchdog->store),
+			     COUNTED(stats.key_count, "key"), (double)stats.file_bytes / MIB);
 	if (stats.defragment_ns)
 		buffer_append_format(out, ", defragmenting");
 	if (store_refuses(watchdog->store, &obstacle))

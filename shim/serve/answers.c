@@ -336,6 +336,7 @@ static const struct {
 	{"pair", pair},
 	{"trace", trace},
 	{"site-purge", site_command},
+	{"site-set-preview", site_command},
 	{"site-confirm-restore", site_command},
 };
 

@@ -38,6 +38,12 @@ static void answer(struct loop_task *task)
 
 	if (call->error[0])
 		answer_error(&call->to, EXIT_FAILED, call->error);
+	else if (call->request.is_dry_run && call->to.form == OUT_JSON)
+		control_answer(call->to.call, EXIT_OK, BYTES_LITERAL("{\"dry-run\":true}\n"));
+	else if (call->request.is_dry_run)
+		answer_say(&call->to, "text",
+			   "Dry run: the key of the other member would be revoked, so writes that "
+			   "only that member has could no longer be merged. Nothing was changed.");
 	else if (!call->request.invitation && !strcmp(call->request.witness, PAIR_NO_WITNESS))
 		answer_say(
 			&call->to, "text",
@@ -114,7 +120,8 @@ static const char *parse(char **words, int word_count, struct set_call *call)
 	if (!sort_words(words, word_count, &sorted, call->error) ||
 	    !addresses_parse(sorted.addresses, &request->addresses, call->error))
 		return call->error;
-	replaces = sorted.command && !strcmp(sorted.command, "replace");
+	request->is_dry_run = sorted.command && !strcmp(sorted.command, "replace-preview");
+	replaces = request->is_dry_run || (sorted.command && !strcmp(sorted.command, "replace"));
 	request->invitation = replaces ? &call->invitation : NULL;
 	snprintf(request->witness, sizeof(request->witness), "%s",
 		 sorted.witness ? sorted.witness : "");

@@ -149,6 +149,7 @@ static const struct pair_command {
 	{"go-on", .wish = WISH_GO_ON},
 	{"acknowledge", .acknowledges = true},
 	{"replace", .reconfigures = true},
+	{"replace-preview", .reconfigures = true},
 	{"set", .reconfigures = true},
 };
 

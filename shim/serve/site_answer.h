@@ -2,6 +2,7 @@
 /* site_answer.h - the `kedge site` commands that need a running hub.
  *
  *   site-purge NAME [--dry-run]     the second half of `kedge site remove NAME --purge`
+ *   site-set-preview NAME --namespaces LIST     `kedge site set --dry-run`
  *   site-confirm-restore
  *
  * Threads: the sync daemon's loop. */

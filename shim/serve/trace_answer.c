@@ -3,6 +3,7 @@
 #include "shim/serve/internal.h"
 
 #include "shim/base/exit.h"
+#include "shim/base/plural.h"
 #include "sync/daemon/trace.h"
 
 #include <stdio.h>
@@ -20,7 +21,8 @@ static void on_line(void *context, struct bytes line)
 	char text[64];
 
 	if (tracing->left_out) {
-		snprintf(text, sizeof(text), "... %zu lines were dropped\n", tracing->left_out);
+		snprintf(text, sizeof(text), "... dropped %s\n",
+			 COUNTED(tracing->left_out, "line"));
 		if (!control_say(tracing->call, bytes_of_string(text))) {
 			tracing->left_out++;
 			return;

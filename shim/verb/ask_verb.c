@@ -193,6 +193,16 @@ int pair_go_on_run(const struct invocation *call)
 	return ask_as(call, "pair go-on", false);
 }
 
+int pair_replace_run(const struct invocation *call)
+{
+	struct invocation request = *call;
+
+	if (!invocation_has(call, "--dry-run"))
+		return ask_server(call);
+	invocation_remove(&request, "--dry-run");
+	return ask_as(&request, "pair replace-preview", false);
+}
+
 int pair_promote_run(const struct invocation *call)
 {
 	if (invocation_has(call, "--force"))

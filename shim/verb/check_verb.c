@@ -4,6 +4,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/plural.h"
 #include "shim/copy/check.h"
 #include "shim/copy/input_file.h"
 #include "shim/verb/activity.h"
@@ -86,8 +87,8 @@ int check_run(const struct invocation *call)
 	else if (e)
 		verb_cannot(examination.problem, "check %s", data_dir);
 	else if (call->format == OUTPUT_TEXT)
-		printf("Checked %lld rows and found no corruption.\n",
-		       (long long)examination.report.rows);
+		printf("Checked %s and found no corruption.\n",
+		       COUNTED(examination.report.rows, "row"));
 	return finish(call, &out, e);
 }
 
@@ -116,11 +117,11 @@ int repair_run(const struct invocation *call)
 	if (e)
 		verb_cannot(examination.problem, "repair %s", data_dir);
 	else if (call->format == OUTPUT_TEXT && is_dry_run)
-		printf("Dry run: %lld of %lld rows would be repaired. The data was not changed.\n",
-		       (long long)report->rows_repaired, (long long)report->rows);
+		printf("Dry run: %lld of %s would be repaired. The data was not changed.\n",
+		       (long long)report->rows_repaired, COUNTED(report->rows, "row"));
 	else if (call->format == OUTPUT_TEXT)
-		printf("Repaired %lld of %lld rows. The old database is kept as "
+		printf("Repaired %lld of %s. The old database is kept as "
 		       "kedge.db.damaged.\n",
-		       (long long)report->rows_repaired, (long long)report->rows);
+		       (long long)report->rows_repaired, COUNTED(report->rows, "row"));
 	return finish(call, &out, e);
 }

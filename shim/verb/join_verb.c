@@ -87,6 +87,55 @@ static int move(const struct invocation *call, const struct hubs *hubs)
 	return verb_print_json(call, bytes_of_string(json));
 }
 
+static int print_preview(const struct invocation *call, const struct token *token,
+			 const char *former)
+{
+	struct out out;
+
+	if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_truth(&out, "dry-run", true);
+		out_format(&out, "site", "%s", token->name);
+		out_format(&out, "hub", "%s", token->addresses[0]);
+		if (former[0])
+			out_format(&out, "would-replace-site", "%s", former);
+		return verb_print(call, &out);
+	}
+	plain_line(stdout,
+		   "Dry run: %s would join the hub at %s as the site %s, and its keys would be "
+		   "merged with the hub's.",
+		   call->location.data_dir, token->addresses[0], token->name);
+	if (former[0])
+		plain_line(stdout,
+			   "Its private key and certificate as the site %s would be deleted.",
+			   former);
+	puts("The hub was not asked whether the token is still valid. Nothing was changed.");
+	return EXIT_OK;
+}
+
+static int preview(const struct invocation *call, const struct token *token)
+{
+	struct enrol_identity former = {.name = ""};
+	bool replaces = invocation_has(call, "--replace");
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	struct enrol_self *self;
+
+	/* --replace also replaces an identity that cannot be read. */
+	if (enrol_self_open(call->location.data_dir, &self, problem)) {
+		if (!replaces)
+			return verb_cannot(problem, "join the hub");
+		return print_preview(call, token, "(unreadable)");
+	}
+	if (self)
+		enrol_self_identity(self, &former);
+	enrol_self_close(self);
+	if (former.name[0] && !replaces)
+		return verb_cannot(
+			"this server is already a site. To replace that identity, add --replace",
+			"join the hub");
+	return print_preview(call, token, former.name);
+}
+
 int join_run(const struct invocation *call)
 {
 	struct join_options options = {
@@ -105,6 +154,8 @@ int join_run(const struct invocation *call)
 		return verb_usage_error(call,
 					"a token is required. Run `kedge site add NAME` on the"
 					" hub to get one.");
+	if (!call->argument && invocation_has(call, "--dry-run"))
+		return verb_usage_error(call, "--dry-run needs a token.");
 	if (!call->argument)
 		return move(call, &hubs);
 	if (!join_proxy_configure(invocation_text(call, "--sync-proxy"),
@@ -114,6 +165,8 @@ int join_run(const struct invocation *call)
 	e = token_parse(paste_read(call->argument, "kedge site add", is_whole), &token, problem);
 	if (!e)
 		e = take_hubs(&hubs, &token, problem);
+	if (!e && invocation_has(call, "--dry-run"))
+		return preview(call, &token);
 	if (!e) {
 		e = enrol_join(&options, &token, problem);
 		leave_entry(&options, &token, e ? problem : NULL);

@@ -4,6 +4,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/plural.h"
 #include "shim/copy/input_file.h"
 #include "shim/migrate/export_preview.h"
 #include "shim/migrate/import.h"
@@ -76,7 +77,8 @@ static int move_sites(struct migration *migration, bool is_import)
 	const struct move_order order = {.data_dir = migration->data_dir,
 					 .access = &migration->access,
 					 .ca_file = invocation_text(call, "--sync-ca"),
-					 .overwrite = invocation_has(call, "--overwrite")};
+					 .overwrite = invocation_has(call, "--overwrite"),
+					 .is_dry_run = invocation_has(call, "--dry-run")};
 	struct moved moved;
 	enum err e = (is_import ? move_in : move_out)(&order, &moved, migration->problem);
 	struct out out;
@@ -89,10 +91,22 @@ static int move_sites(struct migration *migration, bool is_import)
 		out_format(&out, "data-dir", "%s", migration->data_dir);
 		out_number(&out, "sites", (int64_t)moved.sites);
 		out_number(&out, "keys", moved.keys);
+		if (order.is_dry_run) {
+			out_truth(&out, "dry-run", true);
+			out_number(&out, "existing-keys", moved.existing_keys);
+		}
 		return verb_print(call, &out);
 	}
-	plain_line(stdout, "Moved %zu sites with %lld keys %s %s.", moved.sites,
-		   (long long)moved.keys, is_import ? "into" : "from", migration->data_dir);
+	if (order.is_dry_run) {
+		plain_line(stdout,
+			   "Dry run: the export would move %s with %s. The etcd already has %s of "
+			   "these sites. Nothing was changed.",
+			   COUNTED(moved.sites, "site"), COUNTED(moved.keys, "key"),
+			   COUNTED(moved.existing_keys, "key"));
+		return EXIT_OK;
+	}
+	plain_line(stdout, "Moved %s with %s %s %s.", COUNTED(moved.sites, "site"),
+		   COUNTED(moved.keys, "key"), is_import ? "into" : "from", migration->data_dir);
 	puts(is_import ? "Start the hub without --sync-etcd. Never start a hub on that etcd again."
 		       : "Start the hubs with --sync-etcd. Never start a hub on this data directory"
 			 " without that flag again.");
@@ -138,9 +152,10 @@ static int print_import(const struct migration *migration, const struct source *
 
 	if (migration->call->format != OUTPUT_TEXT)
 		return put_import(migration, source, imported);
-	plain_line(stdout, "Imported %lld keys (%.1f MB) and %lld leases of revision %lld into %s.",
-		   (long long)imported->tally.keys, (double)imported->tally.bytes / 1e6,
-		   (long long)imported->leases, (long long)source->revision, migration->data_dir);
+	plain_line(stdout, "Imported %s (%.1f MB) and %s of revision %lld into %s.",
+		   COUNTED(imported->tally.keys, "key"), (double)imported->tally.bytes / 1e6,
+		   COUNTED(imported->leases, "lease"), (long long)source->revision,
+		   migration->data_dir);
 	printf("%s (checksum %016llx). The store begins at revision %lld.\n",
 	       verdicts[source->extent], (unsigned long long)imported->tally.sum[0],
 	       (long long)imported->head);
@@ -247,15 +262,14 @@ static int print_export(const struct migration *migration, const struct exported
 		out_format(&out, "completeness", exported->written ? "incomplete" : "complete");
 		return verb_print(migration->call, &out);
 	}
-	plain_line(stdout, "Exported %lld keys and %lld leases of revision %lld from %s to %s.",
-		   (long long)exported->keys, (long long)exported->leases,
+	plain_line(stdout, "Exported %s and %s of revision %lld from %s to %s.",
+		   COUNTED(exported->keys, "key"), COUNTED(exported->leases, "lease"),
 		   (long long)exported->revision, migration->data_dir, migration->endpoints);
 	puts(exported->written ? EXPORT_SHORT "." : EXPORT_EQUAL ".");
 	if (exported->ended)
-		printf("%lld keys have expired with their leases since.\n",
-		       (long long)exported->ended);
+		printf("Expired leases have deleted %s since.\n", COUNTED(exported->ended, "key"));
 	if (exported->others)
-		printf("The etcd also has %lld other keys.\n", (long long)exported->others);
+		printf("The etcd also has %s.\n", COUNTED(exported->others, "other key"));
 	if (exported->written)
 		print_still_written(migration, exported->revision);
 	printf("\nNOTE: The keys have new revisions, and the etcd is at revision %lld. Once the API"
@@ -276,9 +290,9 @@ static int preview_export(struct migration *migration, const struct export_order
 		return verb_cannot("the etcd is not empty. Use an empty etcd, or add --overwrite",
 				   "export the data");
 	if (migration->call->format == OUTPUT_TEXT) {
-		printf("Dry run: the export would write %lld keys, of which %lld would replace a"
+		printf("Dry run: the export would write %s, of which %lld would replace a"
 		       " different value. Nothing was changed.\n",
-		       (long long)preview.keys, (long long)preview.replaced);
+		       COUNTED(preview.keys, "key"), (long long)preview.replaced);
 		return EXIT_OK;
 	}
 	out_init(&out);
@@ -328,16 +342,16 @@ static int export_to_kine(struct migration *migration)
 		out_format(&out, "completeness", exported.written ? "incomplete" : "complete");
 		return verb_print(migration->call, &out);
 	}
-	plain_line(stdout, "Exported %lld keys (%.1f MB) of revision %lld from %s to %s.",
-		   (long long)exported.tally.keys, (double)exported.tally.bytes / 1e6,
+	plain_line(stdout, "Exported %s (%.1f MB) of revision %lld from %s to %s.",
+		   COUNTED(exported.tally.keys, "key"), (double)exported.tally.bytes / 1e6,
 		   (long long)exported.revision, migration->data_dir, migration->file);
 	printf("%s (checksum %016llx). The file begins at revision %lld.\n",
 	       exported.written ? EXPORT_SHORT : EXPORT_EQUAL,
 	       (unsigned long long)exported.tally.sum[0], (long long)exported.head);
 	if (exported.moved)
-		printf("%lld keys got a higher revision, because kine needs one revision per "
+		printf("%s got a higher revision, because kine needs one revision per "
 		       "key.\n",
-		       (long long)exported.moved);
+		       COUNTED(exported.moved, "key"));
 	if (exported.written)
 		print_still_written(migration, exported.revision);
 	return EXIT_OK;
@@ -361,8 +375,8 @@ int export_command_run(const struct invocation *call)
 	if (!migration.file && migration.bump_revision)
 		return verb_usage_error(call, "--bump-revision needs FILE. An etcd sets its own"
 					      " revisions.");
-	if ((migration.file || moves_sites) && invocation_has(call, "--dry-run"))
-		return verb_usage_error(call, "--dry-run cannot be combined with FILE or --sites.");
+	if (migration.file && invocation_has(call, "--dry-run"))
+		return verb_usage_error(call, "--dry-run cannot be combined with FILE.");
 	if (moves_sites)
 		return move_sites(&migration, false);
 	return migration.file ? export_to_kine(&migration) : export_to_etcd(&migration);

@@ -7,6 +7,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/config/config_values.h"
+#include "shim/doctor/bounded.h"
+#include "shim/program/control.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/list.h"
 #include "sync/enrol/papers.h"
@@ -21,6 +23,7 @@
 
 #define LIST_BYTES_MAX (8 * MIB)
 #define VALID_DEFAULT "24h"
+#define STATUS_TIMEOUT_S 3
 
 /* --- what all subcommands share --------------------------------------------------------------- */
 
@@ -212,6 +215,38 @@ int site_replace_run(const struct invocation *call)
 
 /* --- list, remove, set ------------------------------------------------------------------------ */
 
+/* Only a running hub that reaches its etcd keeps the local list current. */
+static void warn_if_stale(const struct location *location)
+{
+	const char *const words[] = {"/proc/self/exe",
+				     "status",
+				     "--control-socket",
+				     location->control_socket,
+				     "--data-dir",
+				     location->data_dir,
+				     "--output",
+				     "json",
+				     NULL};
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	const char *etcd, *cause = NULL;
+	json_t *status = NULL;
+
+	if (!bounded_command(STATUS_TIMEOUT_S, words, &answer))
+		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
+	etcd = json_string_value(json_object_get(status, "etcd"));
+	if (!status && shared_list_is_copy(location->data_dir))
+		cause = "is not running or does not answer";
+	else if (etcd && strcmp(etcd, "good") != 0 && strncmp(etcd, "full", 4) != 0)
+		cause = "cannot use its etcd";
+	if (cause)
+		plain_line(stderr,
+			   "kedge: warning: this list may be out of date, because this hub %s. Run "
+			   "the command on another hub",
+			   cause);
+	json_decref(status);
+	buffer_fini(&answer);
+}
+
 static enum err list(struct site_task *task)
 {
 	struct buffer text = BUFFER_INIT(LIST_BYTES_MAX);
@@ -219,6 +254,7 @@ static enum err list(struct site_task *task)
 	size_t count = 0;
 	enum err e = enrol_hub_list(task->hub, &sites, &count);
 
+	warn_if_stale(&task->call->location);
 	if (!e)
 		e = task->call->format == OUTPUT_TEXT ? enrol_print_table(sites, count, &text)
 						      : enrol_print_json(sites, count, &text);
@@ -307,8 +343,24 @@ static enum err set(struct site_task *task)
 	return ERR_OK;
 }
 
+/* Only the running hub can count the objects. */
+static int preview_set(const struct invocation *call)
+{
+	const char *namespaces = namespaces_of(call);
+	struct invocation request = *call;
+
+	request.request = "site-set-preview";
+	request.flags[0] = (struct given_flag){.name = "--namespaces",
+					       .sent_as = "--namespaces",
+					       .value = namespaces[0] ? namespaces : "*"};
+	request.flag_count = 1;
+	return ask_server(&request);
+}
+
 int site_set_run(const struct invocation *call)
 {
+	if (invocation_has(call, "--dry-run"))
+		return preview_set(call);
 	return run(call, set, "change the site", true);
 }
 

@@ -4,6 +4,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/plural.h"
 #include "shim/copy/input_file.h"
 #include "shim/copy/save.h"
 #include "shim/pair/in_sync.h"
@@ -30,8 +31,8 @@ static int fail(enum err e, const char *problem, const char *operation)
 static void print_saved(FILE *to, const char *name, const struct snapshot_status *found)
 {
 	plain_line(to, "Snapshot saved at %s", name);
-	fprintf(to, "Verified: revision %lld, %lld keys, %lld bytes\n", (long long)found->revision,
-		(long long)found->total_keys, (long long)found->total_bytes);
+	fprintf(to, "Verified: revision %lld, %s, %lld bytes\n", (long long)found->revision,
+		COUNTED(found->total_keys, "key"), (long long)found->total_bytes);
 }
 
 /* Before the copy starts: a member that catches up meanwhile does not make it complete. */
@@ -201,8 +202,8 @@ static enum err try_restore(const char *path, const char *data_dir, const struct
 	if (e)
 		return e;
 	new_data_fini(&data);
-	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %lld keys at revision %lld.%s",
-		 (long long)found.total_keys, (long long)found.revision,
+	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %s at revision %lld.%s",
+		 COUNTED(found.total_keys, "key"), (long long)found.revision,
 		 how->rolls_back ? " Later writes would be undone on the peers too." : "");
 	return ERR_OK;
 }
@@ -284,8 +285,8 @@ int snapshot_status_run(const struct invocation *call)
 	if (e)
 		return fail(e, problem, "verify");
 	if (call->format == OUTPUT_TEXT) {
-		printf("hash %08x, revision %lld, %lld keys, %lld bytes\n", found.hash,
-		       (long long)found.revision, (long long)found.total_keys,
+		printf("hash %08x, revision %lld, %s, %lld bytes\n", found.hash,
+		       (long long)found.revision, COUNTED(found.total_keys, "key"),
 		       (long long)found.total_bytes);
 		return EXIT_OK;
 	}

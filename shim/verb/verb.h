@@ -18,6 +18,7 @@ int trace_run(const struct invocation *call);
 int pending_decide_run(const struct invocation *call);
 int pair_switchover_run(const struct invocation *call);
 int pair_promote_run(const struct invocation *call);
+int pair_replace_run(const struct invocation *call);
 int pair_go_on_run(const struct invocation *call);
 
 /* --- commands that work on files -------------------------------------------------------------- */

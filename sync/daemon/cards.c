@@ -2,6 +2,7 @@
 #include "sync/daemon/cards.h"
 
 #include "shim/base/log.h"
+#include "sync/daemon/hosted.h"
 #include "sync/daemon/internal.h"
 #include "sync/slice.h"
 
@@ -92,6 +93,9 @@ static enum err make_object(void *context, struct bytes old, struct buffer *valu
 {
 	struct cards *cards = context;
 
+	if (cards->is_reported && !cards->is_definition && cards->card.state == CARD_REMOVED &&
+	    !old.size)
+		return ERR_OK; /* it was purged or deleted */
 	return cards->is_definition ? site_definition_write(&cards->birth, old, value)
 				    : site_card_write(&cards->card, &cards->birth, old, value);
 }
@@ -105,6 +109,11 @@ static void written(void *context, enum err e)
 	struct daemon_site *site = daemon_find_site(daemon, cards->name);
 	struct card_record *record = site ? &site->cards[cards->place] : NULL;
 
+	if (cards->is_reported) {
+		struct fleet_site *listed = fleet_find(&daemon->fleet, cards->name);
+
+		record = listed ? &listed->reported.record : NULL;
+	}
 	if (e && !daemon->is_stopping)
 		log_warn("sync: cannot write a Site object", LOG_STRING("key", cards->key),
 			 LOG_STRING("why", err_text(e)));
@@ -121,7 +130,9 @@ static void written(void *context, enum err e)
 		write_next(daemon);
 }
 
-static void start(struct sync_daemon *daemon, struct daemon_site *site, enum place place)
+/* site: NULL if this hub does not serve it. */
+static void start(struct sync_daemon *daemon, const char *name, struct daemon_site *site,
+		  enum place place)
 {
 	struct cards *cards = &daemon->cards;
 	struct bytes registry =
@@ -129,7 +140,8 @@ static void start(struct sync_daemon *daemon, struct daemon_site *site, enum pla
 	const char *space = place == PLACE_HUB ? "" : site->space;
 	uint8_t random[16];
 
-	snprintf(cards->name, sizeof(cards->name), "%s", site->site->name);
+	snprintf(cards->name, sizeof(cards->name), "%s", name);
+	cards->is_reported = !site;
 	cards->card.name = cards->name;
 	cards->place = place;
 	cards->is_definition =
@@ -154,6 +166,8 @@ static bool write_of(struct daemon_site *site, int64_t now_ms)
 {
 	struct sync_daemon *daemon = site->daemon;
 
+	if (site->is_hosted && !hosted_has(daemon, site->site->name))
+		return false;
 	make_card(site, &daemon->cards.card);
 	for (int place = 0; place < CARD_PLACES; place++) {
 		struct card_record *record = &site->cards[place];
@@ -162,10 +176,50 @@ static bool write_of(struct daemon_site *site, int64_t now_ms)
 		    !is_due(record, &daemon->cards.card, now_ms))
 			continue;
 		record->tried_ms = now_ms;
-		start(daemon, site, place);
+		start(daemon, site->site->name, site, place);
 		return true;
 	}
 	return false;
+}
+
+static bool write_removed(struct sync_daemon *daemon)
+{
+	struct cards *cards = &daemon->cards;
+	char name[ENROL_NAME_BYTES_MAX + 1];
+	size_t count;
+
+	while ((count = json_array_size(cards->removed))) {
+		snprintf(name, sizeof(name), "%s",
+			 json_string_value(json_array_get(cards->removed, count - 1)));
+		if (cards->is_defined) /* otherwise this write is the definition's */
+			json_array_remove(cards->removed, count - 1);
+		if (cards->is_defined && hosted_has(daemon, name))
+			continue; /* it was added again */
+		cards->card = (struct site_card){.profile = "twin", .state = CARD_REMOVED};
+		start(daemon, name, NULL, PLACE_HUB);
+		return true;
+	}
+	return false;
+}
+
+/* last: the site at which the round continues; NULL: the first. */
+static void write_reported(struct sync_daemon *daemon, const struct fleet_site *last,
+			   int64_t now_ms)
+{
+	struct fleet *fleet = &daemon->fleet;
+
+	for (size_t i = last ? (size_t)(last - fleet->sites) : 0; i < fleet->count; i++) {
+		struct reported_card *reported = &fleet->sites[i].reported;
+		const char *name = fleet->sites[i].enrolled.name;
+
+		if (!reported->is_valid || !is_due(&reported->record, &reported->card, now_ms) ||
+		    daemon_find_site(daemon, name) || !hosted_has(daemon, name))
+			continue;
+		reported->record.tried_ms = now_ms;
+		daemon->cards.card = reported->card;
+		start(daemon, name, NULL, PLACE_HUB);
+		return;
+	}
 }
 
 /* Goes on where it stopped, or a write for each of thousands of sites would look at all of them. */
@@ -175,6 +229,11 @@ static void write_next(struct sync_daemon *daemon)
 	struct cards *cards = &daemon->cards;
 	struct daemon_site *last = cards->is_amid ? daemon_find_site(daemon, cards->name) : NULL;
 
+	if (cards->is_reported) {
+		if (!write_removed(daemon))
+			write_reported(daemon, fleet_find(&daemon->fleet, cards->name), now_ms);
+		return;
+	}
 	cards->is_amid = true;
 	for (struct list *node = last ? &last->node : daemon->sites.next; node != &daemon->sites;
 	     node = node->next) {
@@ -184,10 +243,27 @@ static void write_next(struct sync_daemon *daemon)
 			return;
 	}
 	cards->is_amid = false;
+	if (daemon->keeper && !write_removed(daemon))
+		write_reported(daemon, NULL, now_ms);
 }
 
 void cards_tick(struct sync_daemon *daemon)
 {
-	if (!daemon->cards.write.is_busy)
-		write_next(daemon);
+	if (daemon->cards.write.is_busy)
+		return;
+	daemon->cards.is_reported = false; /* each round begins with the sites of this hub */
+	write_next(daemon);
+}
+
+void cards_note_removal(struct sync_daemon *daemon, const char *name)
+{
+	if (!daemon->cards.removed)
+		daemon->cards.removed = json_array();
+	json_array_append_new(daemon->cards.removed, json_string(name));
+}
+
+void cards_fini(struct cards *cards)
+{
+	object_write_fini(&cards->write);
+	json_decref(cards->removed);
 }

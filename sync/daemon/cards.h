@@ -5,6 +5,9 @@
  * and in the hub's own registry, where an apiserver shows all sites.  Both places get the
  * definition first, once a start.
  *
+ * A hub on an etcd writes only to its own registry, and also for the sites that it does not serve
+ * (reported_card.h).
+ *
  * Writes are bounded: one at a time; of one object one in CARD_PAUSE_MS where its state changed, in
  * CARD_FIGURES_MS where only figures did, in CARD_REFRESH_MS where only time went by.
  *
@@ -15,6 +18,8 @@
 #include "sync/daemon/object_write.h"
 #include "sync/enrol/name.h"
 #include "sync/kube/site_card.h"
+
+#include <jansson.h>
 
 #define CARD_PLACES 2
 #define CARD_KEY_BYTES (2 * SPACE_BYTES_MAX + RULES_TEXT_BYTES_MAX)
@@ -40,8 +45,13 @@ struct cards {
 	bool is_definition;
 	bool is_defined; /* in the hub's own registry */
 	struct kube_birth birth;
+	bool is_reported; /* this hub does not serve the site */
+	json_t *removed;  /* names of sites in an etcd whose objects do not say so yet; or NULL */
 };
 
 void cards_tick(struct sync_daemon *daemon);
+/* At a hub on an etcd, where a removed site has no engine that could report the removal. */
+void cards_note_removal(struct sync_daemon *daemon, const char *name);
+void cards_fini(struct cards *cards);
 
 #endif

@@ -463,7 +463,7 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	delta_context_free(daemon->deltas);
 	delta_context_free(daemon->writer_deltas);
 	store_reader_free(daemon->reader);
-	object_write_fini(&daemon->cards.write);
+	cards_fini(&daemon->cards);
 	events_fini(&daemon->events);
 	fleet_fini(&daemon->fleet);
 	buffer_fini(&daemon->metrics);

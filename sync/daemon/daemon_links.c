@@ -4,6 +4,7 @@
 #include "sync/daemon/asked_witness.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/hosted.h"
+#include "sync/daemon/refusal.h"
 #include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
 
@@ -101,6 +102,7 @@ static void on_state(void *context, const char *hub, const char *text)
 {
 	struct sync_daemon *daemon = context;
 
+	refusal_note(daemon, text);
 	if (!strcmp(text, LINK_LINKED)) {
 		daemon->hub_state[0] = 0;
 		return;

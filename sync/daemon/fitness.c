@@ -94,7 +94,8 @@ static enum status put_ca(struct etcd_client *client, int64_t mod_revision, stru
 	return etcd_txn(client, &txn, NULL, &answer, problem); /* else the next look does it */
 }
 
-static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, char *problem)
+static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
+			    char *problem)
 {
 	struct buffer all = BUFFER_INIT(CA_BYTES_MAX);
 	struct kv found;
@@ -112,14 +113,15 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, c
 			       "Pass their CA with --sync-ca, or use a separate etcd",
 			       etcd_client_name(client));
 		status = STATUS_FAILED_PRECONDITION;
-	} else if (status == STATUS_OK && !bytes_equal(buffer_bytes(&all), found.value)) {
+	} else if (status == STATUS_OK && records_ca &&
+		   !bytes_equal(buffer_bytes(&all), found.value)) {
 		status = put_ca(client, found.mod_revision, buffer_bytes(&all), problem);
 	}
 	buffer_fini(&all);
 	return status;
 }
 
-enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub,
+enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
 			  struct etcd_health *ret_health, char problem[STORE_PROBLEM_BYTES])
 {
 	enum status status = etcd_health(client, ret_health, problem);
@@ -128,5 +130,5 @@ enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub,
 		status = check_version(client, ret_health, problem);
 	if (status == STATUS_OK)
 		status = check_leader(client, ret_health, problem);
-	return status == STATUS_OK ? check_ca(client, hub, problem) : status;
+	return status == STATUS_OK ? check_ca(client, hub, records_ca, problem) : status;
 }

@@ -12,7 +12,8 @@
 #include "sync/enrol/hub.h"
 #include "sync/etcd/health.h"
 
-enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub,
+/* records_ca: false only for a dry run, which must not claim the etcd. */
+enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
 			  struct etcd_health *ret_health, char problem[STORE_PROBLEM_BYTES]);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "sync/daemon/internal.h"
 #include "sync/daemon/others.h"
+#include "sync/daemon/refusal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -110,7 +111,13 @@ static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *e
 		site->held_deletes = engine->counters.conflicts.deletes;
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
 		site->oversized = engine->counters.conflicts.oversized;
+		site->has_duplicate = site->has_duplicate_elsewhere = false;
+		site->reported = (struct reported_card){.is_valid = false};
 	}
+	site = boxes_has_other(&engine->boxes) ? fleet_find(&daemon->fleet, engine->boxes.name)
+					       : NULL;
+	if (site)
+		site->has_duplicate = true;
 	list_for_each (node, &engine->conns)
 		look_at(daemon, container_of(node, struct sync_conn, node));
 }
@@ -126,12 +133,19 @@ static bool row_says(const json_t *row, const char *name, const char *value)
 static void read_reports(struct sync_daemon *daemon)
 {
 	json_t *rows = others_sites(daemon);
+	bool is_fresh = rows && !others_etcd_warning(daemon);
+	bool is_whole = is_fresh && others_are_reports_whole(daemon);
 
 	for (size_t i = 0; rows && i < daemon->fleet.count; i++) {
 		struct fleet_site *site = &daemon->fleet.sites[i];
 		const json_t *row = json_object_get(rows, site->enrolled.name);
 
 		site->is_linked_elsewhere = row_says(row, "state", "linked");
+		site->has_duplicate_elsewhere = json_object_get(row, "kept-out");
+		if (site->enrolled.profile == PROFILE_TWIN)
+			reported_card_make(&site->reported, &site->enrolled, row,
+					   row ? is_fresh : is_whole,
+					   pause_is_on(daemon, site->enrolled.name));
 		if (!row)
 			continue;
 		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
@@ -225,6 +239,8 @@ void fleet_tick(struct sync_daemon *daemon)
 		read_reports(daemon);
 	for (size_t i = 0; i < fleet->count; i++) {
 		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
+		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
+		fleet->sites[i].refusal = refusal_text(daemon);
 		fleet->sites[i].is_elsewhere =
 			daemon->keeper && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
 	}

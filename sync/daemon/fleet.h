@@ -7,13 +7,14 @@
  * over a restart.
  *
  * Ownership: the daemon's.  Threads: the daemon's loop.
- * Limits: ENROL_SITES_MAX sites of some 900 bytes. */
+ * Limits: ENROL_SITES_MAX sites of some 1.5 kB. */
 #ifndef SYNC_DAEMON_FLEET_H
 #define SYNC_DAEMON_FLEET_H
 
 #include "shim/base/buffer.h"
 #include "shim/base/health.h"
 #include "sync/daemon/daemon.h"
+#include "sync/daemon/reported_card.h"
 #include "sync/enrol/hub.h"
 
 #define FLEET_SLOT_S 30
@@ -27,7 +28,11 @@ struct fleet_site {
 	bool is_even;
 	bool is_elsewhere;	  /* another hub over the same etcd has it, or none yet */
 	bool is_linked_elsewhere; /* by that hub's latest report */
-	int64_t held_deletes;	  /* of its twin here: they wait for a person */
+	bool has_duplicate;	  /* a second machine with its identity was rejected recently */
+	bool has_duplicate_elsewhere;
+	const char *refusal;	       /* at a site: the daemon's refusal_text() */
+	struct reported_card reported; /* while this hub does not serve it */
+	int64_t held_deletes;	       /* of its twin here: they wait for a person */
 	int64_t lag_revisions;
 	int64_t lag_ms;
 	int64_t oversized; /* objects that are too large for the hub's etcd */

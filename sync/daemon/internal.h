@@ -97,6 +97,7 @@ struct sync_daemon {
 	struct enrol_identity identity;
 	struct registry registry;
 	char hub_state[LINK_PROBLEM_BYTES]; /* how it goes with the hub, in words */
+	char refusal[LINK_PROBLEM_BYTES];   /* refusal.h */
 	struct renewal renewal;
 	struct leading leading;
 	sync_witness_fn *witness; /* of a hub; NULL: it is none */

@@ -310,7 +310,7 @@ static enum status look(struct keeper *keeper, unsigned number)
 	enum status status = STATUS_OK;
 
 	if (!keeper->is_fit || number % ORPHAN_LOOKS == 0)
-		status = fitness_check(keeper->client, keeper->hub, &keeper->health,
+		status = fitness_check(keeper->client, keeper->hub, true, &keeper->health,
 				       keeper->problem);
 	keeper->is_fit = status == STATUS_OK;
 	if (status == STATUS_OK)

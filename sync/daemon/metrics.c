@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* metrics.c - kedge_sync_* for the metrics page.  The text is made by the daemon's tick, once a
  * second, and copied by whoever serves the page on another thread. */
+#include "shim/base/plural.h"
 #include "sync/daemon/internal.h"
 #include "sync/daemon/others.h"
 #include "sync/daemon/site_metric.h"
@@ -222,9 +223,11 @@ static void make_summary(struct sync_daemon *daemon, char summary[SUMMARY_BYTES_
 				behind_ms = conn->uneven_ms;
 		}
 	}
+	if (daemon->keeper) /* other hubs may serve the rest */
+		sites = daemon->fleet.count;
 	used = daemon->is_hub
-		       ? snprintf(summary, SUMMARY_BYTES_MAX, ", %zu of %zu sites connected",
-				  linked, sites)
+		       ? snprintf(summary, SUMMARY_BYTES_MAX, ", %zu of %s connected%s", linked,
+				  COUNTED(sites, "site"), daemon->keeper ? " to this hub" : "")
 		       : snprintf(summary, SUMMARY_BYTES_MAX, ", %s",
 				  linked ? "connected to the hub" : "disconnected from the hub");
 	if (behind_ms >= 1000)

@@ -16,11 +16,13 @@ struct move_order {
 	const struct etcd_access *access;
 	const char *ca_file; /* on the way back: the hubs' CA */
 	bool overwrite;	     /* the etcd may have the sites already */
+	bool is_dry_run;     /* move_out() checks and counts, and writes nothing */
 };
 
 struct moved {
 	size_t sites;
 	int64_t keys;
+	int64_t existing_keys; /* move_out(): what the etcd had of these sites before */
 };
 
 enum err move_out(const struct move_order *order, struct moved *ret_moved,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/move.h"
 
+#include "shim/base/plural.h"
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
 #include "sync/daemon/dates.h"
@@ -84,12 +85,13 @@ static enum err check_seen(const struct coming *coming, const char *site, int64_
 
 	if (!coming->unseen && !missing)
 		return ERR_OK;
-	return schema_problem(problem, ERR_BUSY,
-			      "cannot import %lld objects of site %s: they changed while no hub "
-			      "was running%s%s. Stop the site's cloud apiserver, run a hub on the "
-			      "etcd for a minute, stop the hub, and try again",
-			      (long long)(missing > coming->unseen ? missing : coming->unseen),
-			      site, coming->unseen ? ", for example " : "", coming->first);
+	return schema_problem(
+		problem, ERR_BUSY,
+		"cannot import %s of site %s: the data changed while no hub "
+		"was running%s%s. Stop the site's cloud apiserver, run a hub on the "
+		"etcd for a minute, stop the hub, and try again",
+		COUNTED(missing > coming->unseen ? missing : coming->unseen, "object"), site,
+		coming->unseen ? ", for example " : "", coming->first);
 }
 
 static enum err count_live(void *context, struct bytes key, int64_t version, bool is_live,
@@ -167,7 +169,7 @@ static enum err come_all(struct coming *coming, struct enrol_hub *hub, char *pro
 {
 	struct enrol_site *sites = NULL;
 	size_t count = 0;
-	enum err e = move_check(coming->client, hub, problem);
+	enum err e = move_check(coming->client, hub, false, problem);
 
 	if (!e)
 		e = move_list(coming->client, hub, problem);

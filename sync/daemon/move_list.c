@@ -8,14 +8,14 @@
 #include "sync/daemon/list_value.h"
 #include "sync/etcd/keys.h"
 
-enum err move_check(struct etcd_client *client, struct enrol_hub *hub,
+enum err move_check(struct etcd_client *client, struct enrol_hub *hub, bool is_dry_run,
 		    char problem[STORE_PROBLEM_BYTES])
 {
 	struct etcd_health health;
 	int64_t revision, count;
 	enum err e;
 
-	if (fitness_check(client, hub, &health, problem) != STATUS_OK)
+	if (fitness_check(client, hub, !is_dry_run, &health, problem) != STATUS_OK)
 		return ERR_MALFORMED;
 	e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
 	return e || !count ? e

@@ -7,7 +7,7 @@
 #include "sync/etcd/client.h"
 
 /* The etcd is fit, and no hub runs over it: that would take a site of which half is there. */
-enum err move_check(struct etcd_client *client, struct enrol_hub *hub,
+enum err move_check(struct etcd_client *client, struct enrol_hub *hub, bool is_dry_run,
 		    char problem[STORE_PROBLEM_BYTES]);
 /* The folder and the etcd have all sites of both. */
 enum err move_list(struct etcd_client *client, struct enrol_hub *hub,

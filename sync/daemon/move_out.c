@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/move.h"
 
+#include "shim/base/plural.h"
 #include "shim/store/schema.h"
 #include "shim/store/sync.h"
 #include "sync/daemon/dates.h"
@@ -45,7 +46,7 @@ static enum err flush(struct moving *moving)
 	struct etcd_txn_answer answer;
 	enum status status = STATUS_OK;
 
-	if (moving->count)
+	if (moving->count && !moving->order->is_dry_run)
 		status = etcd_txn(moving->client, &txn, NULL, &answer, moving->problem);
 	arena_reset(&moving->arena);
 	moving->count = moving->bytes = 0;
@@ -131,15 +132,18 @@ static enum err check_free(struct moving *moving)
 	int64_t revision, count = 0;
 	enum err e = ERR_OK;
 
-	for (int i = 0; !e && !count && !moving->order->overwrite && i < 2; i++) {
+	for (int i = 0; !e && !count && i < 2; i++) {
 		snprintf(prefix, sizeof(prefix), "%s%s/", places[i], moving->site);
 		e = keys_count(moving->client, prefix, &revision, &count, moving->problem);
+		if (!e && !i)
+			moving->moved.existing_keys += count;
 	}
-	return e || !count ? e
-			   : schema_problem(moving->problem, ERR_DUPLICATE_KEY,
-					    "cannot export: etcd already has %lld keys under %s. "
-					    "If an earlier attempt left them, add --overwrite",
-					    (long long)count, prefix);
+	return e || !count || moving->order->overwrite
+		       ? e
+		       : schema_problem(moving->problem, ERR_DUPLICATE_KEY,
+					"cannot export: etcd already has %s under %s. "
+					"If an earlier attempt left them, add --overwrite",
+					COUNTED(count, "key"), prefix);
 }
 
 static enum err move_keys(struct moving *moving)
@@ -195,12 +199,12 @@ static enum err move_sites(struct moving *moving, struct enrol_hub *hub)
 	enum err e = enrol_hub_list(hub, &sites, &count);
 
 	if (!e)
-		e = move_check(moving->client, hub, moving->problem);
+		e = move_check(moving->client, hub, moving->order->is_dry_run, moving->problem);
 	for (size_t i = 0; !e && i < count; i++)
 		if (sites[i].profile == PROFILE_TWIN && sites[i].state != SITE_REMOVED)
 			e = move_site(moving, sites[i].name);
 	free(sites);
-	return e ? e : move_list(moving->client, hub, moving->problem);
+	return e || moving->order->is_dry_run ? e : move_list(moving->client, hub, moving->problem);
 }
 
 enum err move_out(const struct move_order *order, struct moved *ret_moved,
@@ -234,7 +238,7 @@ enum err move_out(const struct move_order *order, struct moved *ret_moved,
 		e = etcd_client_new(order->access, &moving->client, problem);
 	if (!e)
 		e = move_sites(moving, hub);
-	if (!e)
+	if (!e && !order->is_dry_run)
 		e = pause_table_move(order->data_dir, moving->client, problem);
 	*ret_moved = moving->moved;
 	etcd_client_free(moving->client);

@@ -3,6 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
+#include "shim/base/plural.h"
 #include "sync/daemon/hosted.h"
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/site_metric.h"
@@ -101,7 +102,7 @@ static bool is_etcd_usable(struct sync_daemon *daemon)
 	return view.has_begun && !view.is_cut && !view.problem[0];
 }
 
-static bool are_reports_whole(struct sync_daemon *daemon)
+bool others_are_reports_whole(struct sync_daemon *daemon)
 {
 	json_t *all = read_all(daemon), *report;
 	bool is_whole = all;
@@ -145,7 +146,7 @@ void others_put(struct sync_daemon *daemon, struct out *out)
 {
 	json_t *rows = others_sites(daemon);
 	bool is_fresh = rows && is_etcd_usable(daemon);
-	bool is_whole = is_fresh && are_reports_whole(daemon);
+	bool is_whole = is_fresh && others_are_reports_whole(daemon);
 
 	for (const char *name = hosted_next(daemon, NULL); name; name = hosted_next(daemon, name)) {
 		json_t *row = json_incref(json_object_get(rows, name));
@@ -170,7 +171,7 @@ void others_put_freshness(struct sync_daemon *daemon, struct out *out)
 	if (!is_etcd_usable(daemon))
 		warning = "this hub cannot use its etcd, so it does not know the state of the sites"
 			  " that other hubs serve";
-	else if (!are_reports_whole(daemon))
+	else if (!others_are_reports_whole(daemon))
 		warning = "another hub serves more sites than it can report. Run `kedge status` on"
 			  " that hub too";
 	out_truth(out, "complete", !warning);
@@ -242,11 +243,10 @@ void others_put_coverage(struct sync_daemon *daemon, struct out *out)
 	if (warning)
 		out_format(out, "warning", "%s", warning);
 	else if (count)
-		out_format(
-			out, "warning",
-			"this answer is incomplete: it omits %zu %s that this hub does not serve."
-			" Run the command on the other hubs too",
-			count, count == 1 ? "site" : "sites");
+		out_format(out, "warning",
+			   "this answer is incomplete: it omits %s that this hub does not serve."
+			   " Run the command on the other hubs too",
+			   COUNTED(count, "site"));
 	if (count)
 		put_other_hubs(daemon, out);
 }

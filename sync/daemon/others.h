@@ -26,6 +26,8 @@ bool others_shares_pauses(struct bytes report);
 /* Returns the rows of the sites that other hubs serve, by site name, each with its "hub".  The
  * caller owns the object.  NULL: this hub has no etcd, or memory ran out. */
 json_t *others_sites(struct sync_daemon *daemon);
+/* False if another hub serves more sites than it can report. */
+bool others_are_reports_whole(struct sync_daemon *daemon);
 /* For a site that this hub does not serve: says where to run a command instead. */
 void others_explain_site(struct sync_daemon *daemon, const char *name,
 			 char problem[SYNC_PROBLEM_BYTES]);

@@ -6,6 +6,7 @@
 #include "sync/daemon/internal.h"
 #include "sync/daemon/keeper.h"
 #include "sync/daemon/list_value.h"
+#include "sync/daemon/pauses.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/recovery.h"
 #include "sync/etcd/keys.h"
@@ -77,6 +78,24 @@ static bool is_enrolled(struct enrol_hub *hub, const char *name)
 
 /* --- the hub's own store and files ------------------------------------------------------------ */
 
+static void on_resumed(void *context, const char *problem)
+{
+	finish(context, problem);
+}
+
+/* Hubs on an etcd keep their pauses there, and would write the file again. */
+static void end_pause(struct purge *purge)
+{
+	const struct pause_request request = {
+		.site = purge->name, .action = PAUSE_OFF, .done = on_resumed, .context = purge};
+	struct pauses *pauses = purge->daemon->pauses;
+
+	if (pauses && pauses_has(pauses, purge->name))
+		pauses_decide(pauses, &request);
+	else
+		finish(purge, NULL);
+}
+
 static void remove_files(struct purge *purge)
 {
 	static const char *const kinds[] = {"witness", "box", "paused"};
@@ -90,7 +109,7 @@ static void remove_files(struct purge *purge)
 			return;
 		}
 	}
-	finish(purge, NULL);
+	end_pause(purge);
 }
 
 /* On the writer. */

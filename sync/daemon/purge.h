@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* purge.h - `kedge site remove --purge`: deletes all that the hub has of a removed twin.
  *
- * That is its objects, the states and journal that sync keeps of them, its Site object, and its
- * files in the hub's data directory.  The entry in the list of sites stays, because it is the
- * revocation.  Nothing of a purge reaches the site: if it joins again, it uploads its objects.
+ * That is its objects, the states and journal that sync keeps of them, its Site object, its pause,
+ * and its files in the hub's data directory.  The entry in the list of sites stays, because it is
+ * the revocation.  Nothing of a purge reaches the site: if it joins again, it uploads its objects.
  *
  * A purge can be repeated, and one that was interrupted does no harm.  One runs at a time.
  * Threads: the loop's. */

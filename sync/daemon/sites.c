@@ -6,6 +6,7 @@
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/hosted.h"
+#include "sync/daemon/keeper.h"
 #include "sync/daemon/recovery.h"
 
 #include <stdio.h>
@@ -69,6 +70,7 @@ static void went(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 
 	if (enrolled->profile == PROFILE_TWIN && daemon->options.mirrors) {
 		hosted_remove(daemon, enrolled->name);
+		cards_note_removal(daemon, enrolled->name);
 		return;
 	}
 	retry_forget(daemon, enrolled->name);
@@ -136,6 +138,17 @@ struct daemon_site *sites_of_peer(struct sync_daemon *daemon, const struct link_
 	return engine_of(daemon, &enrolled);
 }
 
+/* Such a hub may lack a site that joined at another hub, so its refusal must not be final. */
+static bool may_lack_site(struct sync_daemon *daemon, const char *name)
+{
+	const struct keeper_view view = keeper_look(daemon->keeper);
+	struct enrol_site listed;
+
+	if (enrol_hub_find(daemon->hub, name, &listed) && listed.state == SITE_REMOVED)
+		return false;
+	return daemon->keeper && (!view.has_begun || view.is_cut || view.problem[0]);
+}
+
 bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 		 char why[LINK_PROBLEM_BYTES])
 {
@@ -147,6 +160,9 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 	if (daemon->list_changed)
 		sites_tick(daemon);
 	if (!enrol_hub_check(daemon->hub, peer->name, peer->serial, &enrolled, why)) {
+		if (may_lack_site(daemon, peer->name))
+			snprintf(why, LINK_PROBLEM_BYTES,
+				 "this hub has not read the current list of sites from its etcd");
 		audit_refuse(&(struct audit_entry){.verb = "link",
 						   .object = bytes_of_string(peer->name),
 						   .source = peer->address,

@@ -249,6 +249,8 @@ static void put_brief(struct out *out, struct daemon_site *site)
 	out_number(out, "held", counters->conflicts.held);
 	if (counters->conflicts.deletes)
 		out_number(out, "deletions-pending", counters->conflicts.deletes);
+	if (counters->conflicts.oversized)
+		out_number(out, "too-large-for-etcd", counters->conflicts.oversized);
 	if (counters->root.wall_ms)
 		out_format(out, "roots", "%s", counters->root.is_equal ? "equal" : "DIFFERENT");
 	out_end(out);

@@ -2,6 +2,7 @@
 #include "sync/daemon/trace.h"
 
 #include "shim/base/plain.h"
+#include "shim/base/plural.h"
 #include "sync/daemon/internal.h"
 #include "sync/daemon/others.h"
 #include "sync/ledger/row_meta.h"
@@ -184,7 +185,7 @@ static void tell_rows(const struct trace *trace, struct store_reader *reader,
 		     holders[0] ? holders : " none");
 	}
 	if (rows->left_out)
-		tell(trace, "... and %zu more keys", rows->left_out);
+		tell(trace, "... and %s", COUNTED(rows->left_out, "more key"));
 }
 
 /* told_to: rows of the store up to it are. */

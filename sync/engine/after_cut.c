@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/after_cut.h"
 
+#include "shim/base/plural.h"
 #include "sync/engine/gate.h"
 #include "sync/engine/key_report.h"
 #include "sync/engine/oversize.h"
@@ -287,14 +288,13 @@ static void say_too_much(struct staged *staged, const struct gates *gates)
 
 	if (hold_if && hold_if->changes != GATES_OFF && staged->changes > hold_if->changes)
 		snprintf(staged->why, sizeof(staged->why),
-			 "%" PRId64
-			 " objects changed while the peer was disconnected; the limit is %" PRId64,
-			 staged->changes, hold_if->changes);
+			 "%s changed while the peer was disconnected; the limit is %" PRId64,
+			 COUNTED(staged->changes, "object"), hold_if->changes);
 	else if (hold_if && hold_if->deletes != GATES_OFF && staged->deletes > hold_if->deletes)
 		snprintf(staged->why, sizeof(staged->why),
-			 "%" PRId64 " objects were deleted while the peer was disconnected; the "
+			 "the peer deleted %s while it was disconnected; the "
 			 "limit is %" PRId64,
-			 staged->deletes, hold_if->deletes);
+			 COUNTED(staged->deletes, "object"), hold_if->deletes);
 }
 
 /* Also where the gates have changed since. */

@@ -28,12 +28,20 @@ static bool is_shared(const char *folder)
 	return is_same;
 }
 
+bool shared_list_is_copy(const char *data_dir)
+{
+	char folder[PATH_BYTES];
+
+	return file_exists(folder_of(data_dir, folder), AGREED_FILE);
+}
+
 bool shared_list_wait(const char *data_dir)
 {
 	char folder[PATH_BYTES];
 
-	if (!file_exists(folder_of(data_dir, folder), AGREED_FILE))
+	if (!shared_list_is_copy(data_dir))
 		return true;
+	folder_of(data_dir, folder);
 	for (int waited_ms = 0; !is_shared(folder); waited_ms += LOOK_MS) {
 		if (waited_ms >= SHARED_LIST_WAIT_MS)
 			return false;

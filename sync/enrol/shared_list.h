@@ -12,6 +12,8 @@
 
 #define SHARED_LIST_WAIT_MS 5000
 
+/* Whether the list in the data directory is a copy of one in an etcd. */
+bool shared_list_is_copy(const char *data_dir);
 /* Returns true once the etcd has the list, and at once for a hub that has never used an etcd. */
 bool shared_list_wait(const char *data_dir);
 

@@ -100,6 +100,10 @@ static void tell_choice(struct reply *reply, const struct key_report *report,
 		flat = flat && is_flat(versions[i].tree);
 	out_begin(&reply->out, NULL);
 	reply_out_column(reply, "column", choice->id);
+	if (choice->id->part == PART_VALUE)
+		out_format(&reply->out, "note",
+			   "kedge merges field by field only unencrypted Kubernetes objects that "
+			   "have a metadata.uid. Any other value conflicts as a whole");
 	tell_siblings(reply, choice, versions, flat);
 	if (!flat && choice->count > 1)
 		values_differences(reply, "differences", versions, choice->count);

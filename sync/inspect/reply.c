@@ -296,7 +296,8 @@ void reply_decide(struct reply *reply, const struct decision *decision)
 
 	if (reply->question.is_dry_run) {
 		out_bytes(&reply->out, "text", BYTES_LITERAL("Dry run: nothing was changed."));
-		out_truth(&reply->out, "dry-run", true);
+		if (reply->question.form == OUT_JSON)
+			out_truth(&reply->out, "dry-run", true);
 		return;
 	}
 	reply->waits = true;

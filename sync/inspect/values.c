@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* values.c - values of columns beside each other. */
+#include "shim/base/plural.h"
 #include "sync/codec/peek.h"
 #include "sync/inspect/internal.h"
 #include "sync/slice.h"
@@ -136,8 +137,9 @@ void values_differences(struct reply *reply, const char *name, const struct vers
 		tell_paths(&differing);
 		out_end(&reply->out);
 		if (differing.found > INSPECT_DIFFERENCES_MAX && !reply->question.full)
-			out_format(&reply->out, "more", "%zu more fields differ; --full shows all",
-				   differing.found - INSPECT_DIFFERENCES_MAX);
+			out_format(
+				&reply->out, "more", "differences in %s; --full shows all",
+				COUNTED(differing.found - INSPECT_DIFFERENCES_MAX, "more field"));
 	}
 	for (size_t i = 0; differing.paths && i < count; i++)
 		json_decref(differing.paths[i]);

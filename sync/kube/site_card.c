@@ -12,6 +12,7 @@ const char *const card_states[CARD_STATES] = {
 	[CARD_IN_SYNC] = "InSync",  [CARD_DELETES_HELD] = "DeletesHeld",
 	[CARD_FAILED] = "Failed",   [CARD_REMOVED] = "Removed",
 	[CARD_STALLED] = "Stalled", [CARD_OBJECTS_TOO_LARGE] = "ObjectsTooLarge",
+	[CARD_UNKNOWN] = "Unknown",
 };
 
 /* What a state means, and the verb for a person at the hub who wants another. */
@@ -32,6 +33,9 @@ static const struct {
 			 "gives the cause",
 			 NULL},
 	[CARD_REMOVED] = {"The site was removed from the hub. You can delete this object", NULL},
+	[CARD_UNKNOWN] = {"This hub does not serve the site and has no current report about it. "
+			  "Run kedge status at the hubs",
+			  NULL},
 	[CARD_STALLED] = {"The site is connected, but replication has made no progress for at "
 			  "least a minute",
 			  NULL},

@@ -31,6 +31,7 @@ enum card_state {
 	CARD_REMOVED,
 	CARD_STALLED,		/* connected, but replication makes no progress */
 	CARD_OBJECTS_TOO_LARGE, /* for the hub's etcd; all others replicate */
+	CARD_UNKNOWN,		/* this hub has no current report from the hub that serves it */
 	CARD_STATES
 };
 

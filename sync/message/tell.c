@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/message/tell.h"
 
+#include "shim/base/plural.h"
+
 #include <stdio.h>
 
 static void tell_window(const struct window *window, char text[TELL_BYTES])
 {
-	snprintf(text, TELL_BYTES, "changes (%lld, %lld], group %d, %zu keys%s%s",
-		 (long long)window->from, (long long)window->to, window->group, window->entry_count,
+	snprintf(text, TELL_BYTES, "changes (%lld, %lld], group %d, %s%s%s",
+		 (long long)window->from, (long long)window->to, window->group,
+		 COUNTED(window->entry_count, "key"),
 		 window->delta_is_whole ? ", complete vector" : "",
 		 window->barrier ? ", barrier" : "");
 }
@@ -19,8 +22,8 @@ void tell_message(const struct message *message, size_t size, char text[TELL_BYT
 		snprintf(text, TELL_BYTES, "ack %lld, group %d", (long long)message->as.ack.cursor,
 			 message->as.ack.group);
 	else if (message->kind == MESSAGE_SESSION_PAGE)
-		snprintf(text, TELL_BYTES, "page of %zu keys",
-			 message->as.session_page.entry_count);
+		snprintf(text, TELL_BYTES, "page of %s",
+			 COUNTED(message->as.session_page.entry_count, "key"));
 	else if (message->kind == MESSAGE_HELLO)
 		snprintf(text, TELL_BYTES, "hello, %s%zu hubs, %zu bytes",
 			 message->as.hello.is_answer ? "answer, " : "",

@@ -103,6 +103,7 @@ class Recorder:
 
     def __init__(self, path):
         self.requests = []
+        self.last = None
         self.answer = "{}\n"
         self.listener = socket.socket(socket.AF_UNIX)
         self.listener.bind(path)
@@ -121,7 +122,7 @@ class Recorder:
     def sent(self, line):
         """The request that a command line causes; None if it causes none."""
         self.requests.clear()
-        kedge(*shlex.split(line))
+        self.last = kedge(*shlex.split(line))
         return self.requests[0] if self.requests else None
 
 
@@ -158,13 +159,18 @@ def walk_table(commands, recorder):
 
 
 def check_examples(commands, recorder):
+    """An example sends a request, or succeeds without one. The file and the site that examples name must exist."""
+    with open("token", "w", encoding="utf-8") as file:
+        file.write("0123456789abcdef" * 4)
+    result("site", "add", "berlin", "--address", "127.0.0.1:1")
     for command in commands:
         names = [flag["name"] for flag in command["flags"]]
         ok(f"{command['name']} has an example", command["group"] or command["examples"])
         ok(f"{command['name']} has --output", "--output" in names or command["group"]
            or command["name"] in ("serve", "witness", "completion"))
         for line in command["examples"].splitlines() if "--control-socket" in names else []:
-            ok(f"the example `{line}` is accepted", line[0] == "#" or recorder.sent(line.removeprefix("kedge ")))
+            ok(f"the example `{line}` is accepted",
+               line[0] == "#" or recorder.sent(line.removeprefix("kedge ")) or recorder.last.returncode == 0)
 
 
 def check_requests(recorder):
@@ -185,6 +191,8 @@ def check_requests(recorder):
         "pair switch": "pair switch",
         "pair switchover": "pair switch",
         "pair switch --dry-run": "pair switchover --dry-run",
+        "pair replace": "pair replace",
+        "pair replace --dry-run": "pair replace-preview",
         "pair go-on": "pair go-on",
         "pair go-on --dry-run": "pair promote --force --dry-run",
         "pair promote": "pair promote",
@@ -310,7 +318,8 @@ def check_decisions(hub, site):
     ok("and decides nothing", at_site("pending", "approve", "--all")["approved"] == held)
     before = site.value(key + "a")
     resolve = ["conflicts", "resolve", key + "a", "--take", "hub" if b"site" in binascii.a2b_base64(before) else "rome"]
-    at_site(*resolve, "--dry-run")
+    ok("a dry run says so in JSON", at_site(*resolve, "--dry-run")["dry-run"])
+    ok("and once in text", kedge(*resolve, "--dry-run", "--data-dir", "rome").stdout.lower().count("dry") == 1)
     ok("a dry run resolves nothing", site.value(key + "a") == before)
     at_site(*resolve)
     ok("unlike the real run", site.value(key + "a") != before)
@@ -328,6 +337,13 @@ def check_sites():
         result("site", word, "rome", "--dry-run", "--data-dir", "hub")
         ok(f"a dry run of site {word} changes nothing", result("site", "list", "--data-dir", "hub") == before)
         ok("and needs the site", kedge("site", word, "oslo", "--dry-run", "--data-dir", "hub").returncode == 1)
+    other = result("site", "add", "oslo", "--data-dir", "hub", "--address", address)["token"]
+    before = tree("rome")
+    join = ["join", other, "--dry-run", "--data-dir", "rome"]
+    ok("a dry run of join names the identity to replace", result(*join, "--replace")["would-replace-site"] == "rome")
+    ok("and needs --replace too", kedge(*join).returncode == 1)
+    ok("and changes nothing", tree("rome") == before)
+    result("join", other, "--data-dir", "oslo")
     check_decisions(hub, Server("rome"))
     hub.stop()
 

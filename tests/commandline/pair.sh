@@ -79,6 +79,7 @@ for name in b a; do
 done
 refused "to go on while the other is here" 'cannot promote' go-on --data-dir b
 refused "to replace a box that is here" 'still connected' replace --data-dir a
+refused "a dry run of that" 'still connected' replace --dry-run --data-dir a
 refused "to leave while the server runs" 'stop the server' leave --data-dir a
 pair switch --data-dir a
 ok "the lead can be handed over" until_true 10 is b leads
@@ -95,6 +96,8 @@ kill_box c
 kill_box b
 ok "who is left leads" until_true 20 is a 'leads alone'
 ok "and has everything" at a has_data
+ok "a dry run of replace succeeds" until_true 20 pair replace --dry-run --data-dir a --output json
+ok "and prints no token" [ "$(cat out)" = '{"dry-run":true}' ]
 ok "a new box is invited" until_true 20 pair replace --data-dir a --output json
 token=$(grep -o 'kedgepair1[^"]*' out)
 box b

@@ -139,7 +139,7 @@ ok "and still has the data" has_data
 "$kedge" snapshot save "$work/snap" --data-dir "$work/data" >"$work/out" 2>&1
 ok "snapshot save while it runs" [ $? = 0 ]
 "$kedge" snapshot status "$work/snap" >"$work/out" 2>&1
-ok "snapshot status" says '1 keys' "$work/out"
+ok "snapshot status" says '1 key,' "$work/out"
 "$kedge" snapshot restore "$work/snap" --data-dir "$work/restored" >"$work/out" 2>&1
 ok "snapshot restore" [ $? = 0 ]
 "$kedge" snapshot restore "$work/snap" --data-dir "$work/restored" >"$work/out" 2>&1
@@ -147,7 +147,7 @@ ok "restore does not overwrite" [ $? = 1 ]
 mkdir "$work/nightly"
 touch "$work/nightly"/kedge-2026010{1,2,3}T030000Z.db "$work/nightly/mine.db"
 "$kedge" snapshot save "$work/nightly" --keep 2 --data-dir "$work/data" >"$work/out" 2>&1
-ok "a snapshot into a folder" says 'revision [0-9]*, 1 keys' "$work/out"
+ok "a snapshot into a folder" says 'revision [0-9]*, 1 key,' "$work/out"
 ok "removes the oldest, and nothing else" [ "$(cd "$work/nightly" && ls | sed 's/-2026.*Z\.db/-TIME/;s/-20[0-9T]*Z.db/-TIME/' | tr '\n' ' ')" = "kedge-TIME kedge-TIME mine.db " ]
 ok "of the old ones the newest stays" [ -e "$work/nightly/kedge-20260103T030000Z.db" ]
 rm "$work/nightly"/kedge-*
@@ -161,7 +161,7 @@ printf 'data-dir: %s\ncert-file: /not/for/this/user\n' "$work/data" >"$work/nigh
 read -ra nightly < <(sed -n "s|^ExecStart=/usr/bin/kedge ||; T; s|/var/lib/kedge/snapshots|$work/nightly|; s|/etc/kedge/kedge.yaml|$work/nightly.yaml|; p" \
 	"$(dirname "${BASH_SOURCE[0]}")/../../deploy/systemd/kedge-snapshot.service")
 "$kedge" "${nightly[@]}" >"$work/out" 2>&1
-ok "the nightly unit saves the data folder that is configured" says ' 1 keys' "$work/out"
+ok "the nightly unit saves the data folder that is configured" says ' 1 key,' "$work/out"
 ok "what killed runs left goes, and nothing else" [ "$(cd "$work/nightly" && echo ./*.part)" = ./mine.db.part ]
 "$kedge" snapshot save "$work/snap" --config-file "$work/none.yaml" >"$work/out" 2>&1
 ok "a configuration that is not there is exit status 2" [ $? = 2 ]

@@ -190,9 +190,9 @@ def test_sync(manager):
                            capture_output=True)
             site = subprocess.Popen([*command[:3], f"unix://{manager.folder}/site.sock", *command[4:], "--data-dir",
                                      manager.folder + "/site"], stderr=log, env=environment)
-            ok("the hub tells of its site", manager.status(", 1 of 1 sites connected"))
+            ok("the hub tells of its site", manager.status(", 1 of 1 site connected"))
             site.terminate()
-            ok("and of its end", manager.status(", 0 of 1 sites connected"))
+            ok("and of its end", manager.status(", 0 of 1 site connected"))
             site.wait(PATIENCE_S)
             process.kill()
             process.wait()

@@ -56,7 +56,7 @@ ok "nor through the unix socket" eval '! stranger --unix-socket /run/kedge/kedge
 ok "nor to the keys" eval '! runuser -u nobody -- cat $tls/client.key 2>/dev/null'
 ok "he sees how it is" [ "$(stranger http://127.0.0.1:2381/health)" = '{"health":"true","reason":""}' ]
 status_says() { property StatusText | grep "$1" >/dev/null; }
-ok "STATUS= tells the revision" eventually status_says 'revision 2, 1 keys'
+ok "STATUS= tells the revision" eventually status_says 'revision 2, 1 key,'
 ok "both are enabled" [ "$(systemctl is-enabled kedge.service kedge.socket | sort -u)" = enabled ]
 man -w 8 kedge kedge-serve kedge-snapshot >/dev/null 2>&1
 ok "there are manual pages" [ $? = 0 ]
@@ -159,7 +159,7 @@ kedge join - --data-dir /tmp/site </tmp/token >/tmp/out 2>&1
 ok "which joins" [ $? = 0 ]
 kedge serve --data-dir /tmp/site --listen-client-urls http://127.0.0.1:2479 --advertise-client-urls http://127.0.0.1:2479 2>/tmp/site.log &
 site=$!
-ok "and is linked, in spite of the hardening" eventually status_says '1 of 1 sites connected'
+ok "and is linked, in spite of the hardening" eventually status_says '1 of 1 site connected'
 kedge status >/tmp/out 2>&1
 ok "kedge status finds the service: $(cat /tmp/out)" grep -q berlin /tmp/out
 kill "$site"

@@ -92,7 +92,7 @@ ok "is told with its mend" says 'Create the parent directory'
 mkdir "$work/new"
 ok "import from a running etcd, over TLS" run 0 import --endpoints "$url" "${tls[@]}" --data-dir "$work/new/data"
 live=$(sum)
-ok "all keys are compared" says 'Imported 121 keys .* and 1 leases'
+ok "all keys are compared" says 'Imported 121 keys .* and 1 lease '
 ok "the second endpoint is asked when the first is away" run 0 import --data-dir "$work/second" "${tls[@]}" \
 	--endpoints "https://127.0.0.1:$(free_port),$url"
 ok "an import is not repeated over data" run 1 import --endpoints "$url" "${tls[@]}" --data-dir "$work/new/data"
@@ -139,7 +139,7 @@ sleep 1
 "$store" start "$work/old"
 wait "$importer"
 ok "waits for an etcd that is started again" [ $? = 0 ]
-ok "and has all of the moment at which it began" says 'Imported 3721 keys .* and 1 leases'
+ok "and has all of the moment at which it began" says 'Imported 3721 keys .* and 1 lease '
 ok "tells that the etcd was written to" says 'NOTE: .* still receiving writes'
 ok "another one under way" halted "$work/killed-import"
 kill -9 "$importer"
@@ -228,7 +228,7 @@ ok "a second one is refused" run 1 export "${back[@]}"
 ok "and says why" says 'already contains 121 keys'
 ctl back put /theirs x >/dev/null
 ok "unless it may overwrite" run 0 export "${back[@]}" --overwrite
-ok "and others stay" says 'has 1 other keys'
+ok "and others stay" says 'has 1 other key\.'
 
 # --- an etcd that was killed --------------------------------------------------------------------------
 ok "import from the database of a stopped etcd" run 0 import "$work/old/data/member/snap/db" --data-dir "$work/stopped"
@@ -282,7 +282,7 @@ if [ -n "$kine" ]; then
 	for i in $(seq 20); do kine_create "/registry/k$i" "value $i" >/dev/null 2>&1; done
 	kine_ctl put --lease=3600 /registry/event x >/dev/null
 	ok "import from a running kine" run 0 import --endpoints "http://127.0.0.1:$port" --data-dir "$work/from-api"
-	ok "has its keys" says 'Imported 22 keys .* and 1 leases' # one is kine's own, /registry/health
+	ok "has its keys" says 'Imported 22 keys .* and 1 lease ' # one is kine's own, /registry/health
 	there=$(sum)
 	ok "import from its file, beside it" run 0 import "$work/kine/state.db" --data-dir "$work/from-kine"
 	ok "has the same" says "(checksum $there)"

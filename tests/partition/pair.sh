@@ -55,7 +55,7 @@ tracer=$!
 told() { grep -qE "$1" "$work/trace"; }
 traced() { # it begins some time after its process: a write is told once it looks on
 	put "$work/berlin" $key/traced edge
-	told "hub:[0-9]+ $twin/traced merged, versions: berlin:[0-9]+$" && told 'berlin sent changes .* 1 keys' &&
+	told "hub:[0-9]+ $twin/traced merged, versions: berlin:[0-9]+$" && told 'berlin sent changes .* 1 key' &&
 		told 'hub sent ack [0-9]+, group 0, to berlin'
 }
 check "a trace tells messages and rows while the hub runs" soon traced

@@ -134,7 +134,7 @@ static void test_it_is_fed_while_the_writer_answers(void **state)
 	do { /* what was on its way */
 		message(f, PATIENCE_MS, text);
 	} while (!strcmp(text, "WATCHDOG=1\n"));
-	assert_memory_equal(text, "WATCHDOG=1\nSTATUS=revision 2, 1 keys, ", 38);
+	assert_memory_equal(text, "WATCHDOG=1\nSTATUS=revision 2, 1 key, ", 37);
 }
 
 static enum err hold_writer(struct apply *apply, void *context)

@@ -264,7 +264,7 @@ static void test_conditions_may_name_kinds_and_deletes(void **state)
 	meet_unequal();
 	expect_shown(BERLIN, APP, "green");
 	ask(BERLIN, "pending list");
-	says("1 objects were deleted while the peer was disconnected; the limit is 0");
+	says("the peer deleted 1 object while it was disconnected; the limit is 0");
 	end();
 }
 

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/daemon/refusal.h"
+
+#include "sync/daemon/dates.h"
+#include "sync/daemon/internal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_permanent(const char *text)
+{
+	return strstr(text, "`kedge site add") || strstr(text, "`kedge site replace");
+}
+
+void refusal_note(struct sync_daemon *daemon, const char *text)
+{
+	const char *step = links_failed_step(daemon->links);
+
+	/* The text of an earlier step, such as TLS, is this site's own guess. */
+	if (!strcmp(text, LINK_LINKED))
+		daemon->refusal[0] = 0;
+	else if ((!step || !strcmp(step, "admission")) && is_permanent(text))
+		snprintf(daemon->refusal, sizeof(daemon->refusal), "%s", text);
+}
+
+const char *refusal_text(struct sync_daemon *daemon)
+{
+	const struct renewal *renewal = &daemon->renewal;
+
+	if (daemon->is_hub || sync_daemon_is_elsewhere(daemon) || links_count(daemon->links))
+		return NULL;
+	if (daemon->refusal[0])
+		return daemon->refusal;
+	/* An expired certificate fails in TLS, so only its renewal gets an answer from the hub. */
+	if (renewal->was_refused && daemon->identity.expires_s < daemon_wall_s() &&
+	    is_permanent(renewal->problem))
+		return renewal->problem;
+	return NULL;
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/daemon/reported_card.h"
+
+#include "sync/daemon/dates.h"
+
+#include <string.h>
+#include <time.h>
+
+static bool says(const json_t *row, const char *name, const char *value)
+{
+	const char *text = json_string_value(json_object_get(row, name));
+
+	return text && !strcmp(text, value);
+}
+
+static int64_t number_of(const json_t *row, const char *name)
+{
+	return json_integer_value(json_object_get(row, name));
+}
+
+static int64_t time_ms_of(const json_t *row, const char *name)
+{
+	const char *text = json_string_value(json_object_get(row, name));
+	struct tm parts = {0};
+
+	return text && strptime(text, "%Y-%m-%dT%H:%M:%S", &parts)
+		       ? (int64_t)timegm(&parts) * MS_PER_SECOND
+		       : 0;
+}
+
+static enum card_state state_of(const struct enrol_site *enrolled, const json_t *row,
+				bool is_paused)
+{
+	if (says(row, "engine", "failed"))
+		return CARD_FAILED;
+	if (!says(row, "state", "linked") && is_paused)
+		return CARD_PAUSED;
+	if (!says(row, "state", "linked"))
+		return enrolled->state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
+	if (!json_object_get(row, "status")) /* release 0.3.0 reports no details */
+		return CARD_UNKNOWN;
+	if (json_object_get(row, "stalled"))
+		return CARD_STALLED;
+	if (number_of(row, "deletions-pending"))
+		return CARD_DELETES_HELD;
+	if (number_of(row, "too-large-for-etcd"))
+		return CARD_OBJECTS_TOO_LARGE;
+	return says(row, "status", "in sync") ? CARD_IN_SYNC : CARD_CATCHING_UP;
+}
+
+void reported_card_make(struct reported_card *reported, const struct enrol_site *enrolled,
+			const json_t *row, bool is_known, bool is_paused)
+{
+	struct site_card *card = &reported->card;
+
+	reported->is_valid = true;
+	*card = (struct site_card){.profile = "twin", .state = CARD_UNKNOWN};
+	if (!is_known)
+		return;
+	card->state = state_of(enrolled, row, is_paused);
+	card->linked_since_ms = time_ms_of(row, "linked-since");
+	card->last_sync_ms =
+		says(row, "status", "in sync") ? daemon_wall_ms() : time_ms_of(row, "last-even");
+	card->lag_s = number_of(row, "lag-ms") / MS_PER_SECOND;
+	card->lag_revisions = number_of(row, "lag-revisions");
+	card->conflicts = number_of(row, "conflicts");
+	card->held = number_of(row, "held");
+}
