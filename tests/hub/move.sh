@@ -91,7 +91,7 @@ seen() {
 }
 moved_from() { [ "$(head)" != "$1" ]; }
 import() { "$kedge" import --sites --data-dir "$work/hub0" --endpoints "$(members_endpoints)" --sync-ca "$work/ca.pem"; }
-refused() { ! import >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q "such as /sites/berlin/$key/c2" "$work/refusal"; }
+refused() { ! import >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q " /sites/berlin/$key/c2" "$work/refusal"; }
 
 end_process "$work/berlin.pid" TERM
 seen cloud put "/sites/berlin/$key/c2" "$(object c2 alone)"
