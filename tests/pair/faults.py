@@ -7,8 +7,9 @@ box.  Each fault is a row of the matrix below, in an order that the seed decides
 address that moves goes to the BOOK, one line a fault, when all that was acknowledged has been found again.  Started by
 matrix.sh.
 
-What must happen is what docs/concepts/high-availability.md promises.  With the policy `available` that is more: whoever hears nobody goes on,
-also apart from the other box; then all that was acknowledged is shown or, where both wrote the same, in the journal.
+What must happen is what docs/concepts/high-availability.md promises.  With the policy `available`, a member that
+reaches nobody keeps serving, even in a split brain.  Every acknowledged write is then served or, where both members
+wrote the same key, in the journal.
 """
 import itertools
 import json
