@@ -183,7 +183,6 @@ enum err etcd_take(struct sim_site *site, char problem[STORE_PROBLEM_BYTES])
 	world_tell(etcd->world, "    %s takes %s", hold->leader, site_name(site));
 	if (etcd->applied_count)
 		qsort(etcd->applied, etcd->applied_count, sizeof(*etcd->applied), compare_applied);
-	etcd_observe(site);
 	return ERR_OK;
 }
 

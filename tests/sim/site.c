@@ -411,6 +411,8 @@ static enum err open_site(struct sim_site *site)
 	site->store = site->host->store;
 	if (!e)
 		e = store_reader_new(site->store, &site->reader);
+	if (!e && site->etcd)
+		etcd_observe(site); /* needs the reader, and must precede the engine's writes */
 	if (!e)
 		e = engine_open(&config, site->store, site->stamper, &site->engine);
 	if (e || !engine_is_dead(site->engine))
