@@ -5,6 +5,7 @@
 #include "sync/etcd/txn.h"
 #include "sync/ledger/mistakes.h"
 #include "sync/mirror/place.h"
+#include "sync/mirror/reference.h"
 #include "tests/sim/clients.h"
 
 #include <assert.h>
@@ -437,7 +438,10 @@ static void apply_values(struct hold *hold, const struct etcd_txn *txn)
 }
 
 /* The limit grows with the largest object of the request, or its copy, because the checks expect
- * every object to replicate.  tests/hub/oversize.sh covers objects that do not fit at all. */
+ * every object to replicate.  tests/hub/oversize.sh covers objects that do not fit at all.
+ *
+ * References to pieces do not count.  The simulator scales the other sizes down by a factor of
+ * several hundred, but a reference keeps its real size, so a few would fill a request. */
 static bool is_too_large(const struct sim_etcd *etcd, const struct etcd_txn *txn)
 {
 	const char *site =
@@ -447,8 +451,11 @@ static bool is_too_large(const struct sim_etcd *etcd, const struct etcd_txn *txn
 	for (size_t i = 0; i < txn->put_count; i++) {
 		const struct kv *put = &txn->puts[i];
 		enum place_part part;
+		struct reference reference;
 		struct bytes tail;
 
+		if (reference_decode(put->value, &reference))
+			continue;
 		bytes += put->value.size;
 		if (put->value.size + BESIDE_BYTES > limit &&
 		    (!place_part_of(site, put->key, &part, &tail) || part == PLACE_COPIES ||
