@@ -74,6 +74,35 @@ static unsigned write_of(struct sim_site *site, unsigned key, const struct dot *
 	return found;
 }
 
+/* When a new incarnation renames a birth, it gives other sites' values in that birth new dots of
+ * its own (sync/merge/rename.h).  Such a dot stands for no earlier write, even if a write that a
+ * restore took away had the same revision.  It begins as an empty write, to which oracle_adopt()
+ * adds only values that the site held before. */
+static void note_adopted(struct sim_site *site, unsigned key, unsigned born, const struct dot *dot)
+{
+	struct oracle *oracle = &site->world->oracle;
+	const struct fact_set *held = &site->now.held[key].facts, none = {0};
+	const struct sim_write adopted = {.key = key,
+					  .site = site->number,
+					  .actor = dot->actor,
+					  .revision = dot->revision,
+					  .is_retold = true};
+
+	if (born >= oracle->count || !oracle->writes[born].is_retold ||
+	    oracle->writes[born].site != site->number ||
+	    actor_compare(&oracle->writes[born].actor, &dot->actor) ||
+	    !actor_compare(&site->self, &dot->actor) ||
+	    oracle_find(oracle, site->number, key, dot) != WRITES_MAX)
+		return;
+	for (size_t i = 0; i < held->count; i++) {
+		const struct sim_write *write = &oracle->writes[held->list[i].write];
+
+		if (write->site == site->number && write->revision == dot->revision)
+			return; /* a write of its own, which site_restamp() renames */
+	}
+	oracle_add(oracle, &adopted, &none, &none);
+}
+
 static void read_births(struct sim_site *site, unsigned key, int64_t own, const struct state *state,
 			struct reading *reading)
 {
@@ -84,10 +113,13 @@ static void read_births(struct sim_site *site, unsigned key, int64_t own, const 
 		for (size_t j = 0; j < birth->count; j++)
 			for (size_t k = 0; k < birth->cells[j].count; k++) {
 				const struct sibling *sibling = &birth->cells[j].siblings[k];
-				struct fact fact = {born, write_of(site, key, &sibling->dot, own),
-						    column_hash(&birth->cells[j].id),
-						    value_hash(sibling->value)};
+				struct fact fact = {.birth = born,
+						    .column = column_hash(&birth->cells[j].id),
+						    .value = value_hash(sibling->value)};
 
+				if (own < 0)
+					note_adopted(site, key, born, &sibling->dot);
+				fact.write = write_of(site, key, &sibling->dot, own);
 				if (fact.write == site->world->oracle.count)
 					reading->writer = sibling->dot.actor;
 				put_fact(&reading->facts, &fact);
