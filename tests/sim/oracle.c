@@ -202,11 +202,29 @@ void oracle_take_all(struct oracle *oracle, unsigned number, const struct known 
 	facts_sort(&write->taken);
 }
 
-bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts)
+/* A delete takes concurrent values away only through their object, which now returns. */
+static void take_missing(const struct oracle *oracle, struct sim_write *write,
+			 const struct fact_set *facts, const struct known *missing)
+{
+	for (unsigned i = 0; i < oracle->count; i++) {
+		const struct fact_set *made = &oracle->writes[i].made;
+
+		for (size_t j = 0; known_has(missing, i) && j < made->count; j++)
+			if (took_birth(write, made->list[j].birth) &&
+			    facts_have_birth(facts, made->list[j].birth))
+				facts_put(&write->taken, &made->list[j]);
+	}
+	facts_sort(&write->taken);
+}
+
+bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts,
+		      const struct known *missing)
 {
 	struct sim_write *write = &oracle->writes[number];
-	size_t before = write->taken.count + write->birth_count, values = 0, births = 0;
+	size_t before, values = 0, births = 0;
 
+	take_missing(oracle, write, facts, missing);
+	before = write->taken.count + write->birth_count;
 	for (size_t i = 0; i < write->taken.count; i++)
 		if (!facts_have(facts, &write->taken.list[i]))
 			write->taken.list[values++] = write->taken.list[i];

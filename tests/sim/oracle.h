@@ -104,8 +104,10 @@ unsigned oracle_add(struct oracle *oracle, const struct sim_write *write,
  * there of its key. */
 void oracle_take_all(struct oracle *oracle, unsigned number, const struct known *known);
 
-/* The write no longer takes away these values or their objects; false: it took none of them. */
-bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts);
+/* The write no longer takes away these values or their objects; false: it took none of them.
+ * Other values that the writes in `missing` had put into those objects stay taken away. */
+bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_set *facts,
+		      const struct known *missing);
 
 /* The same write once more, under another actor: a site that was set back tells
  * again what it cannot know that others have.  Where both are known, the value

@@ -223,11 +223,30 @@ bool removal_step(struct world *world, const struct step *step)
 
 /* --- what comes of it ------------------------------------------------------------------------- */
 
+/* The hub takes an object back as the site has it.  If the site was restored, that version lacks
+ * writes which the hub had received before the object was deleted. */
+static void note_taken_back(struct sim_site *hub, unsigned key, const struct fact_set *facts)
+{
+	const struct sim_site *site = hub->world->sites[hub->circle];
+	struct oracle *oracle = &hub->world->oracle;
+	struct known heard = {0}, missing = {0};
+
+	for (unsigned i = 0; i < oracle->count; i++) {
+		if (oracle->writes[i].key != key ||
+		    (oracle->writes[i].site != hub->number && !site_has_heard(hub, i)))
+			continue;
+		known_add(&heard, i);
+		if (!known_has(&site->now.known, i))
+			known_add(&missing, i);
+	}
+	for (unsigned i = 0; i < oracle->count; i++)
+		if (known_has(&heard, i) && oracle_give_back(oracle, i, facts, &missing))
+			world_count(hub->world, SEEN_TAKEN_BACK);
+}
+
 void removal_note_row(struct sim_site *site, unsigned key, const struct log_row *row,
 		      const struct reading *reading)
 {
-	struct oracle *oracle = &site->world->oracle;
-
 	if (!row->merged) {
 		site->world->keys[key].must_stay = false;
 		return;
@@ -235,11 +254,8 @@ void removal_note_row(struct sim_site *site, unsigned key, const struct log_row 
 	if (!site->is_hub && site->world->keys[key].must_stay && !reading->facts.count)
 		world_fail(site->world, "I23", "%s has lost %s by joining its hub again",
 			   site_name(site), site->world->keys[key].text);
-	for (unsigned i = 0; site->is_readmitting && i < oracle->count; i++)
-		if (oracle->writes[i].key == key &&
-		    (oracle->writes[i].site == site->number || site_has_heard(site, i)) &&
-		    oracle_give_back(oracle, i, &reading->facts))
-			world_count(site->world, SEEN_TAKEN_BACK);
+	if (site->is_readmitting)
+		note_taken_back(site, key, &reading->facts);
 }
 
 void removal_look(struct sim_site *site)
