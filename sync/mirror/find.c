@@ -67,7 +67,11 @@ static int compare_outside(const void *a, const void *b)
 	return (x->mod_revision > y->mod_revision) - (x->mod_revision < y->mod_revision);
 }
 
-/* They are named in the order in which they were written, and before what came meanwhile. */
+/* They are named in the order in which they were written, and before what came meanwhile.
+ *
+ * If the watch broke during the search, later events of these keys may have been dropped.  The next
+ * audit would not notice that a key found here was deleted since, because neither the mirror nor
+ * etcd has it.  So the findings are dropped as well, and that audit repeats the search. */
 static enum err give_found(struct finding *finding)
 {
 	struct mirror *mirror = finding->mirror;
@@ -84,6 +88,10 @@ static enum err give_found(struct finding *finding)
 		all[count++] = container_of(node, struct outside, node);
 	qsort(all, count, sizeof(struct outside *), compare_outside);
 	pthread_mutex_lock(&mirror->lock);
+	if (count && mirror->doubt_count != mirror->doubts_at_audit) {
+		mirror->doubt = DOUBT_FORGOTTEN;
+		count = 0;
+	}
 	while (count--) {
 		list_remove(&all[count]->node);
 		list_append(mirror->outside.next, &all[count]->node);
@@ -175,6 +183,9 @@ enum err mirror_audit(struct mirror *mirror, struct etcd_client *client)
 
 	if (mirror->is_lost || mirror->is_asked)
 		return ERR_AGAIN;
+	pthread_mutex_lock(&mirror->lock);
+	mirror->doubts_at_audit = mirror->doubt_count;
+	pthread_mutex_unlock(&mirror->lock);
 	snprintf(prefix, sizeof(prefix), "%s/", mirror->space);
 	e = check_head(mirror, client, &revision);
 	if (!e)

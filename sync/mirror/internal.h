@@ -89,7 +89,8 @@ struct mirror {
 	bool is_begun;
 	bool has_ended; /* nobody would answer another op */
 	enum doubt doubt;
-	unsigned doubt_count; /* how often the watch broke */
+	unsigned doubt_count;	  /* how often the watch broke */
+	unsigned doubts_at_audit; /* doubt_count when the last audit began */
 	struct list outside;
 	struct inbox_chain ops; /* the engine's, and others' */
 	struct buffer watermark;
