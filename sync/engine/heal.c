@@ -13,6 +13,7 @@
  * The watermark file is of the old incarnation until 1. is durable: what it says may be the reason
  * for the new one, and a full disk may refuse it.  What clients write meanwhile is the old one's,
  * and in doubt (stamper.h). */
+#include "sync/engine/pass.h"
 #include "sync/engine/readmit.h"
 #include "sync/engine/rollback.h"
 
@@ -310,23 +311,87 @@ static const char *suspicion(const struct engine *engine, const struct watermark
 	return NULL;
 }
 
+static void raise_to(int64_t *revision, int64_t other)
+{
+	if (other > *revision)
+		*revision = other;
+}
+
+/* The newest revision that this engine's own records mention. */
+static int64_t newest_recorded(const struct engine *engine)
+{
+	int64_t newest = engine->clock.begin;
+
+	for (int group = 0; group < GROUPS; group++) {
+		const struct group_clock *clock = &engine->clock.groups[group];
+
+		raise_to(&newest, clock->base_revision);
+		if (clock->count)
+			raise_to(&newest, clock->steps[clock->count - 1].last);
+		for (size_t i = 0; i < engine->record_count; i++)
+			raise_to(&newest, engine->records[i].acked[group]);
+	}
+	return newest;
+}
+
+/* The newest revision at which this engine provably had the store: in its records or its rows. */
+static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
+{
+	const struct keys_op op = {.key = PASS_ALL, .end = PASS_ALL};
+	struct store_keys *keys = NULL;
+	struct keys_row row;
+	enum group group;
+	bool found = true;
+	int64_t head;
+	enum err e = space_keys_open(&engine->reader, &op, &keys, &head);
+
+	*ret_revision = newest_recorded(engine);
+	while (!e && found) {
+		e = space_keys_next(&engine->reader, keys, &row, &found);
+		if (!e && found && row.meta.size &&
+		    scope_tells(engine->stamper->scope, row.key, row.meta, &group))
+			raise_to(ret_revision, row.newest_revision);
+	}
+	store_keys_close(keys);
+	return e;
+}
+
 /* Up to where this site's own log is its own.  A restored snapshot has its head moved forward, over
  * revisions of which others may have heard and this log has not.  An incarnation that began since
- * has noted its vector above that when it was whole: what came after is its own. */
-static int64_t own_end(const struct engine *engine)
+ * has noted its vector above that when it was whole: what came after is its own.
+ *
+ * Files that were copied back have no such mark.  If the engines of a hub share the store, another
+ * one may have moved the head since, over revisions that this one had used before the restore.  Its
+ * vector must not include those, or its peers would drop their values as superseded. */
+static enum err own_end(struct engine *engine, int64_t *ret_end)
 {
+	bool shares_store = engine->config.stampers && engine->config.ledger.is_hub;
 	int64_t restored = store_restored(engine->store);
 	int64_t whole = engine->clock.groups[GROUP_CORE].base_revision;
+	bool is_marked = restored && restored >= whole;
+	int64_t newest;
+	enum err e;
 
-	return restored && restored >= whole ? restored : store_settled(engine->store);
+	*ret_end = is_marked ? restored : store_settled(engine->store);
+	if (is_marked || !shares_store)
+		return ERR_OK;
+	e = find_newest_own(engine, &newest);
+	if (!e && newest < *ret_end)
+		*ret_end = newest;
+	return e;
 }
 
 /* One that was not whole yet leaves its rows to the next. */
 static void begin_again(struct engine *engine, int64_t seen, int64_t doubt_from, const char *why)
 {
 	struct actor old = engine->heal.old.incarnation ? engine->heal.old : engine->clock.self;
-	int64_t common = own_end(engine);
+	int64_t common;
+	enum err e = own_end(engine, &common);
 
+	if (e) {
+		engine_die(engine, e);
+		return;
+	}
 	if (engine->heal.old.incarnation && engine->heal.common < common)
 		common = engine->heal.common;
 	if (doubt_from && doubt_from <= common)
