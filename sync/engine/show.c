@@ -62,6 +62,25 @@ static enum err put_note(const struct scope *scope, struct space_apply *apply)
 	return record_put(apply, record_named("shown"), &buffer, fits);
 }
 
+/* From here on, some keys follow other rules than the note says.  Without its hash, a start goes
+ * through all keys even if the old rules are back by then. */
+static enum err void_note(const struct scope *scope, struct space_apply *apply)
+{
+	struct buffer buffer = BUFFER_INIT(PEERS_MAX * SITE_BYTES + RULES_HASH_BYTES);
+	uint8_t hash[RULES_HASH_BYTES];
+	struct bytes note;
+	bool found, fits;
+	enum err e = space_get_state(apply, record_named("shown"), &found, &note);
+
+	rules_hash(scope->view.rules, hash);
+	if (e || !found || note.size < sizeof(hash) || !memcmp(note.data, hash, sizeof(hash)))
+		return e;
+	fits = buffer_append(&buffer, note);
+	if (fits)
+		memset(buffer.data, 0, sizeof(hash));
+	return record_put(apply, record_named("shown"), &buffer, fits);
+}
+
 static enum err take_hubs(struct engine *engine, struct bytes value)
 {
 	struct scope *scope;
@@ -160,9 +179,11 @@ struct scope_job {
 static enum err run_scope(struct job *base, struct space_apply *apply)
 {
 	struct scope_job *job = container_of(base, struct scope_job, job);
+	enum err e = void_note(job->scope, apply);
 
-	stamper_exchange_scope(base->engine->stamper, apply, &job->scope);
-	return ERR_OK;
+	if (!e)
+		stamper_exchange_scope(base->engine->stamper, apply, &job->scope);
+	return e;
 }
 
 /* What clients wrote before the writer had the new scope is there by now. */

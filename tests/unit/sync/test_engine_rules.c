@@ -113,6 +113,35 @@ static void test_both_sides_values_are_there_when_they_begin_to_travel(void **st
 	rules_free(cloud);
 }
 
+/* The server ends in the middle of a change of the rules, and starts with the old ones. */
+static void test_an_interrupted_change_of_rules_is_undone(void **state)
+{
+	struct rules *cloud = rules_of(clouds);
+	struct engine_rig rig;
+
+	(void)state;
+	for (unsigned last_op = 1; last_op <= 4; last_op++) {
+		struct rig_site *site = &rig.sites[1];
+
+		rig_new(&rig, 2, true);
+		for (unsigned i = 0; i < 2; i++)
+			rig_put(&rig.sites[i], BLOB, i ? "of the site" : "of the hub");
+		rig_connect(&rig, 0, 1);
+		rig_settle(&rig);
+		rig_disconnect(&rig, 0, 1);
+		site->takes_back = last_op;
+		assert_int_equal(engine_set_rules(site->engine, cloud), ERR_OK);
+		rig_step(&rig);
+		rig_stop(site);
+		site->takes_back = 0;
+		rig_start(site);
+		rig_settle(&rig);
+		assert_string_equal(rig_get(site, BLOB), "of the site");
+		rig_free(&rig);
+	}
+	rules_free(cloud);
+}
+
 /* The site's own value is shown; by other rules it would be the hub's, which may not write there.
  */
 static void test_other_rules_show_nothing_that_others_may_not_write(void **state)
@@ -800,6 +829,7 @@ int main(void)
 		cmocka_unit_test(test_equal_objects_that_become_one_are_told_once),
 		cmocka_unit_test(test_what_begins_to_travel_is_not_taken_for_deleted),
 		cmocka_unit_test(test_both_sides_values_are_there_when_they_begin_to_travel),
+		cmocka_unit_test(test_an_interrupted_change_of_rules_is_undone),
 		cmocka_unit_test(test_other_rules_show_nothing_that_others_may_not_write),
 		cmocka_unit_test(test_a_copys_write_does_not_show_what_is_held),
 		cmocka_unit_test(test_a_write_while_a_key_begins_to_travel_is_not_lost),
