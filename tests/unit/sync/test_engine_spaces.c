@@ -815,6 +815,40 @@ static void test_objects_below_another_prefix_travel_by_the_usual_names(void **s
 	rig_free(&rig);
 }
 
+/* The twin that starts first moves the head of the store over the other one's lost writes. */
+static void test_a_twin_that_starts_late_after_a_restore_gets_its_writes_back(void **state)
+{
+	struct engine_rig rig;
+	struct rig_site *late = &rig.sites[3];
+	char backup[sizeof(rig.hub.dir) + 8];
+
+	(void)state;
+	rig_new_twin(&rig, 2, 2);
+	rig_settle(&rig);
+	rig_hub_stop(&rig);
+	snprintf(backup, sizeof(backup), "%s.backup", rig.hub.dir);
+	rig_copy_folder(rig.hub.dir, backup);
+	rig_hub_start(&rig);
+	rig_connect(&rig, 1, 3);
+	rig_put(late, KEY, widget("u", "after the backup", "-"));
+	rig_settle(&rig);
+	rig_disconnect(&rig, 1, 3);
+	rig.link_count = 0;
+	rig_hub_stop(&rig);
+	rig_copy_folder(backup, rig.hub.dir);
+	rig_remove_folder(backup);
+	rig.sites[2].watermark_bytes = late->watermark_bytes = 0;
+	late->is_enrolled = false;
+	rig_hub_start(&rig);
+	rig_settle(&rig);
+	rig_start(late);
+	rig_connect(&rig, 1, 3);
+	rig_settle(&rig);
+	assert_non_null(rig_get(&rig.sites[1], KEY));
+	rig_expect_same(&rig.sites[1], late);
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -837,6 +871,7 @@ int main(void)
 		cmocka_unit_test(test_the_breaker_counts_the_space_s_own_keys),
 		cmocka_unit_test(test_a_long_key_is_held_like_any),
 		cmocka_unit_test(test_a_key_of_a_long_resource_is_merged),
+		cmocka_unit_test(test_a_twin_that_starts_late_after_a_restore_gets_its_writes_back),
 		cmocka_unit_test(test_random_twins_come_to_rest_equal),
 		cmocka_unit_test(test_objects_below_another_prefix_travel_by_the_usual_names),
 	};
