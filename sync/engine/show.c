@@ -75,9 +75,9 @@ static enum err void_note(const struct scope *scope, struct space_apply *apply)
 	rules_hash(scope->view.rules, hash);
 	if (e || !found || note.size < sizeof(hash) || !memcmp(note.data, hash, sizeof(hash)))
 		return e;
-	fits = buffer_append(&buffer, note);
-	if (fits)
-		memset(buffer.data, 0, sizeof(hash));
+	memset(hash, 0, sizeof(hash));
+	fits = buffer_append(&buffer, bytes_of(hash, sizeof(hash))) &&
+	       buffer_append(&buffer, bytes_of(note.data + sizeof(hash), note.size - sizeof(hash)));
 	return record_put(apply, record_named("shown"), &buffer, fits);
 }
 
