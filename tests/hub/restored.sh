@@ -23,7 +23,7 @@ hub_on_etcd
 enrol rome
 serve rome
 check "the first site syncs" in_sync rome
-once "an etcd that was not restored raises no alert" metric 0
+check "an etcd that was not restored raises no alert" metric 0
 ctl etcd snapshot save "$work/snapshot" >/dev/null 2>&1 || die "cannot save a snapshot"
 
 enrol oslo --namespaces shop
@@ -50,7 +50,7 @@ rm -rf "$work/hub" "$work/etcd"
 etcd_start
 put etcd /sites/rome/registry/secrets/shop/new
 hub_on_etcd
-once "the restore is noticed" tells hub '.["etcd-restored"]' status
+check "the restore is noticed" tells hub '.["etcd-restored"]' status
 check "and raises the alert" metric 1
 serve rome
 serve oslo
