@@ -76,7 +76,7 @@ help:
 	@echo "make deb                 build the Debian package"
 	@echo "make dist                build a static binary, its SBOM and a container image (ARCH=arm64 cross-compiles)"
 	@echo "make DEBUG=1             build build/debug/kedge for a debugger"
-	@echo "make test                install dependencies, build, and run all tests that fit in 20 minutes"
+	@echo "make test                install dependencies, build, and run the tests that take about 30 minutes"
 	@echo "make unit                run only the unit tests (TEST=store/test_txn, SAN=address,undefined or SAN=thread)"
 	@echo "make check               run tests/tidy, the formatter and the static analyzer"
 	@echo "make test-long           run the tests for hours; tests/long.sh lists the settings"

@@ -284,9 +284,9 @@ scenario_restored() {
 }
 
 # The name is given to what was restored, which is another site to the hub from then on.
-rejoin() {
-	"$kedge" site remove a --data-dir "$work/hub/data" >"$work/rejoin.log" 2>&1
-	"$kedge" site add a --data-dir "$work/hub/data" --output json >"$work/a.invitation"
+rejoin() { # add|replace
+	[ "$1" = replace ] || "$kedge" site remove a --data-dir "$work/hub/data" >"$work/rejoin.log" 2>&1
+	"$kedge" site "$1" a --data-dir "$work/hub/data" --output json >"$work/a.invitation"
 	"$kedge" join "$(jq -r .token <"$work/a.invitation")" --data-dir "$work/a/data" >>"$work/rejoin.log" 2>&1
 	kedge_start "$work/a"
 	load back 2 "$(at a)" "$(at_hub a)"
@@ -300,7 +300,10 @@ lose() {
 	mv "$work/a/data" "$work/a/data.lost"
 }
 
+# When a removed name is added again, the hub takes back every object that only the site has, even one that was deleted
+# after the backup. So this scenario deletes nothing; the next one checks that `site replace` keeps such deletes.
 scenario_rejoined() {
+	local deletes=0
 	one_site a
 	load w 2 "$(at a)" "$(at_hub a)"
 	within 60 is_even a
@@ -311,7 +314,7 @@ scenario_rejoined() {
 	lose
 	cp -a "$work/backup" "$work/a/data"
 	rm -r "$work/a/data/sync"
-	rejoin
+	rejoin add
 }
 
 scenario_snapshot() {
@@ -322,7 +325,7 @@ scenario_snapshot() {
 	load later 2 "$(at a)" "$(at_hub a)"
 	lose
 	"$kedge" snapshot restore "$work/snapshot" --data-dir "$work/a/data" >>"$work/snapshot.log" 2>&1
-	rejoin
+	rejoin replace
 }
 
 # --- 5: two of one ------------------------------------------------------------------------------
