@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/check.h"
 
+#include "api/writer.h"
+
 enum err check_range(const struct range_op *op)
 {
 	if (!op->key.size)
@@ -129,22 +131,13 @@ int64_t check_txn_cost(const struct txn_op *op)
 	return success > failure ? success : failure;
 }
 
-static size_t varint_size(uint64_t value)
-{
-	size_t size = 1;
-
-	for (; value >= 0x80; value >>= 7)
-		size++;
-	return size;
-}
-
 enum err check_size(size_t message_bytes, uint64_t member_id, size_t request_bytes_max)
 {
 	/* The request's number has the low 16 bits of the member id on top; what is below decides
 	 * its size only when those are zero, and is then milliseconds << 8. */
 	uint64_t number = (member_id & 0xffff) << 48 | (UINT64_C(1) << 47);
-	size_t header = 1 + varint_size(number);
-	size_t envelope = 2 + 1 + header + 1 + varint_size(message_bytes);
+	size_t header = 1 + pb_varint_size(number);
+	size_t envelope = 2 + 1 + header + 1 + pb_varint_size(message_bytes);
 
 	if (message_bytes > request_bytes_max || envelope > request_bytes_max - message_bytes)
 		return ERR_REQUEST_TOO_LARGE;

@@ -8,7 +8,7 @@
 #ifndef API_CHECK_H
 #define API_CHECK_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 enum err check_range(const struct range_op *op);
 enum err check_range_stream(const struct range_op *op);

@@ -14,7 +14,7 @@
 #ifndef API_CODEC_H
 #define API_CODEC_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 #include <protobuf-c/protobuf-c.h>
 

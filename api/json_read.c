@@ -1,53 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* json_read.c - from a JSON value that json_scan() has passed to a message on the wire.
+/* json_read.c - converts a JSON value that json_scan() has validated to a protobuf message.
  *
- * The length of a message is known when it ends, and stands in front of it.  So room is left there,
- * a slot, and one pass over the whole takes out what was left over. */
+ * The length of a nested message precedes it, but is known only at its end.  The converter
+ * therefore reserves a fixed-size slot for each length.  A final pass replaces the slots with
+ * varints and closes the gaps. */
 #include "api/json.h"
 
 #include "api/json_text.h"
+#include "api/writer.h"
 
 #include <assert.h>
 #include <ctype.h>
 
 struct slot {
-	uint32_t next; /* the slot behind this one: an offset in the output */
-	uint32_t size; /* of what follows, as it will be */
+	uint32_t next; /* the offset of the next slot in the output */
+	uint32_t size; /* the final size of the nested message */
 };
 
 struct input {
 	struct json_text text;
 	struct buffer *out;
-	size_t first, last; /* slots; 0: none, as a tag stands before each */
-	size_t spare;	    /* bytes of closed slots that will go */
+	size_t first, last; /* offsets of slots; 0 means none, because a tag precedes each */
+	size_t spare;	    /* the bytes that the final pass will remove from closed slots */
 	size_t depth;	    /* of messages */
 };
 
-/* --- the wire --------------------------------------------------------------------------------- */
-
-enum wire_type { WIRE_VARINT = 0, WIRE_BYTES = 2 };
-
-static size_t put_varint(uint8_t *to, uint64_t value)
-{
-	size_t size = 0;
-
-	for (; value >= 0x80; value >>= 7)
-		to[size++] = (uint8_t)(value | 0x80);
-	to[size++] = (uint8_t)value;
-	return size;
-}
+/* --- protobuf output -------------------------------------------------------------------------- */
 
 static bool append_varint(struct buffer *out, uint64_t value)
 {
-	uint8_t bytes[10];
+	uint8_t bytes[PB_VARINT_BYTES_MAX];
 
-	return buffer_append(out, bytes_of(bytes, put_varint(bytes, value)));
+	return buffer_append(out, bytes_of(bytes, (size_t)(pb_put_varint(bytes, value) - bytes)));
 }
 
 static bool append_tag(struct buffer *out, const ProtobufCFieldDescriptor *field,
-		       enum wire_type type)
+		       enum field_type type)
 {
-	return append_varint(out, (uint64_t)field->id << 3 | type);
+	return append_varint(out, pb_tag(field->id, type));
 }
 
 static struct slot slot_at(const struct buffer *out, size_t at)
@@ -63,7 +53,7 @@ static void set_slot(struct buffer *out, size_t at, struct slot slot)
 	memcpy(out->data + BUFFER_HEADROOM + at, &slot, sizeof(slot));
 }
 
-/* What the closing of a slot needs to know of its opening. */
+/* The state at the opening of a slot, which is needed to close it. */
 struct opened {
 	size_t at;
 	size_t spare;
@@ -92,30 +82,29 @@ static void close_slot(struct input *in, const struct opened *opened)
 {
 	struct slot slot = slot_at(in->out, opened->at);
 	size_t written = in->out->size - opened->at - sizeof(slot);
-	uint8_t length[10];
 
 	slot.size = (uint32_t)(written - (in->spare - opened->spare));
 	set_slot(in->out, opened->at, slot);
-	in->spare += sizeof(slot) - put_varint(length, slot.size);
+	in->spare += sizeof(slot) - pb_varint_size(slot.size);
 }
 
+/* There must be a slot. */
 static void close_gaps(struct input *in)
 {
 	uint8_t *data = in->out->data + BUFFER_HEADROOM;
-	size_t from = in->first, to = in->first;
+	size_t from, to = in->first;
 
 	for (size_t at = in->first; at;) {
 		struct slot slot = slot_at(in->out, at);
 		size_t end = slot.next ? slot.next : in->out->size;
 
-		to += put_varint(data + to, slot.size);
+		to = (size_t)(pb_put_varint(data + to, slot.size) - data);
 		from = at + sizeof(slot);
 		memmove(data + to, data + from, end - from);
 		to += end - from;
 		at = slot.next;
 	}
-	if (in->first)
-		in->out->size = to;
+	in->out->size = to;
 }
 
 /* --- values ----------------------------------------------------------------------------------- */
@@ -143,7 +132,7 @@ static const char *kind_name(const ProtobufCFieldDescriptor *field)
 	}
 }
 
-/* The next letter of a field's name in lowerCamelCase; 0: its end. */
+/* Returns the next letter of a field's name in lowerCamelCase, or 0 at the end. */
 static char camel_next(const char **name)
 {
 	bool is_begin = false;
@@ -182,7 +171,7 @@ static bool refuse_value(struct input *in, const ProtobufCFieldDescriptor *field
 	       json_text_quote(&in->text, token);
 }
 
-/* Found: whether the name is one of the type's. */
+/* Returns whether the enum has a value with this name. */
 static bool read_enum(const ProtobufCFieldDescriptor *field, struct bytes name, uint64_t *ret_value)
 {
 	const ProtobufCEnumDescriptor *type = field->descriptor;
@@ -210,7 +199,7 @@ static bool in_range(const ProtobufCFieldDescriptor *field, bool is_negative, ui
 	}
 }
 
-/* A number as such, or as text, but for enums. */
+/* Accepts a number, and also a quoted number unless the field is an enum. */
 static bool read_integer(const ProtobufCFieldDescriptor *field, struct bytes token,
 			 struct bytes text, uint64_t *ret_value)
 {
@@ -224,7 +213,7 @@ static bool read_integer(const ProtobufCFieldDescriptor *field, struct bytes tok
 	return true;
 }
 
-/* A type whose values are numbers on the wire.  ret_is_none: an enum's name that nobody knows. */
+/* Reads a field that is a varint in protobuf.  ret_is_none: the value is an unknown enum name. */
 static bool read_number(struct input *in, const ProtobufCFieldDescriptor *field,
 			uint64_t *ret_value, bool *ret_is_none)
 {
@@ -249,7 +238,8 @@ static bool read_number(struct input *in, const ProtobufCFieldDescriptor *field,
 	return ok;
 }
 
-/* The text of the token stands behind the output, with room for tag and length before it. */
+/* The decoded string is in the output's unused capacity, with space for a tag and a length before
+ * it. */
 static bool read_bytes(struct input *in, const ProtobufCFieldDescriptor *field)
 {
 	bool is_in_oneof = field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF;
@@ -266,9 +256,9 @@ static bool read_bytes(struct input *in, const ProtobufCFieldDescriptor *field)
 	}
 	if (!size && !is_in_oneof && field->label != PROTOBUF_C_LABEL_REPEATED)
 		return true;
-	if (!append_tag(in->out, field, WIRE_BYTES) || !append_varint(in->out, size))
+	if (!append_tag(in->out, field, FIELD_BYTES) || !append_varint(in->out, size))
 		return false;
-	/* Within what json_text_token() has reserved. */
+	/* json_text_token() has reserved this memory. */
 	memmove(buffer_end(in->out), text.data, size);
 	in->out->size += size;
 	return true;
@@ -288,7 +278,7 @@ static bool read_inner(struct input *in, const ProtobufCFieldDescriptor *field)
 {
 	struct opened opened;
 
-	if (!append_tag(in->out, field, WIRE_BYTES) || !open_slot(in, &opened) ||
+	if (!append_tag(in->out, field, FIELD_BYTES) || !open_slot(in, &opened) ||
 	    !read_message(in, field->descriptor))
 		return false;
 	close_slot(in, &opened);
@@ -308,14 +298,14 @@ static bool read_single(struct input *in, const ProtobufCFieldDescriptor *field)
 		return false;
 	if (is_none || (!value && !(field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)))
 		return true;
-	return append_tag(in->out, field, WIRE_VARINT) && append_varint(in->out, value);
+	return append_tag(in->out, field, FIELD_VARINT) && append_varint(in->out, value);
 }
 
 static bool read_packed(struct input *in, const ProtobufCFieldDescriptor *field)
 {
 	struct opened opened;
 
-	if (!append_tag(in->out, field, WIRE_BYTES) || !open_slot(in, &opened))
+	if (!append_tag(in->out, field, FIELD_BYTES) || !open_slot(in, &opened))
 		return false;
 	while (!json_text_take(&in->text, ']')) {
 		uint64_t value;
@@ -343,10 +333,10 @@ static bool read_list(struct input *in, const ProtobufCFieldDescriptor *field)
 	return true;
 }
 
-/* Which fields of a message were there. */
-struct seen {
+/* The fields of a message that have occurred. */
+struct fields_present {
 	uint64_t fields;
-	uint64_t oneofs; /* a bit for the first field of each */
+	uint64_t oneofs; /* one bit for each oneof, at the index of its first field */
 };
 
 static unsigned first_of_oneof(const ProtobufCMessageDescriptor *type, unsigned at)
@@ -359,7 +349,7 @@ static unsigned first_of_oneof(const ProtobufCMessageDescriptor *type, unsigned 
 	return first;
 }
 
-/* Names of a oneof, which the descriptors do not have. */
+/* Returns the name of the message's oneof, which the descriptors lack. */
 static const char *oneof_name(const ProtobufCMessageDescriptor *type)
 {
 	if (!strcmp(type->short_name, "Compare"))
@@ -371,7 +361,7 @@ static const char *oneof_name(const ProtobufCMessageDescriptor *type)
 
 /* token: the field's name as written. */
 static bool read_field(struct input *in, const ProtobufCMessageDescriptor *type, unsigned at,
-		       struct bytes token, struct seen *seen)
+		       struct bytes token, struct fields_present *seen)
 {
 	const ProtobufCFieldDescriptor *field = &type->fields[at];
 	uint64_t oneof;
@@ -403,7 +393,7 @@ static bool read_field(struct input *in, const ProtobufCMessageDescriptor *type,
 
 static bool read_message(struct input *in, const ProtobufCMessageDescriptor *type)
 {
-	struct seen seen = {0};
+	struct fields_present seen = {0};
 
 	if (in->depth == JSON_MESSAGES_MAX)
 		return json_text_skip(&in->text, in->out);
@@ -437,7 +427,8 @@ enum err json_read(const ProtobufCMessageDescriptor *type, struct bytes value, s
 	bool ok = !value.size || read_message(&in, type);
 
 	if (ok) {
-		close_gaps(&in);
+		if (in.first)
+			close_gaps(&in);
 		ok = buffer_append(out, buffer_bytes(&message));
 	}
 	buffer_fini(&message);

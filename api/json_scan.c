@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* json_scan.c - where a JSON value ends, and what is wrong with it in the words of Go's
+/* json_scan.c - finds the end of a JSON value, and reports syntax errors with the texts of Go's
  * encoding/json. */
 #include "api/json.h"
 
@@ -8,9 +8,9 @@
 struct scan {
 	const uint8_t *at;
 	const uint8_t *end;
-	char context[64]; /* of the character that should not be there; "": the text ends early */
+	char context[64]; /* describes the invalid character; "": the text ended early */
 	size_t depth;
-	uint8_t is_object[JSON_DEPTH_MAX / 8 + 1]; /* a bit for each that is open */
+	uint8_t is_object[JSON_DEPTH_MAX / 8 + 1]; /* one bit for each open container */
 };
 
 static bool fail(struct scan *scan, const char *context)
@@ -52,7 +52,7 @@ static bool take_escape(struct scan *scan)
 	return true;
 }
 
-/* Behind its first quote. */
+/* Starts after the opening quote. */
 static bool take_string(struct scan *scan)
 {
 	while (scan->at < scan->end && *scan->at >= 0x20) {
@@ -137,7 +137,7 @@ static bool take_name(struct scan *scan)
 	return take(scan, ':') || fail(scan, "after object key");
 }
 
-/* A plain value, an empty container, or the beginning of one: then it is open. */
+/* Consumes a scalar, an empty container, or the start of a container, which sets *ret_is_open. */
 static bool take_begin(struct scan *scan, bool *ret_is_open)
 {
 	bool is_object;
@@ -160,7 +160,7 @@ static bool take_begin(struct scan *scan, bool *ret_is_open)
 	return !is_object || take_name(scan);
 }
 
-/* Behind a value: closes what ends there, and stands before the next value or at the end. */
+/* Consumes the closing brackets and the separator after a value. */
 static bool take_after(struct scan *scan)
 {
 	while (scan->depth) {
@@ -177,10 +177,10 @@ static bool take_after(struct scan *scan)
 	return true;
 }
 
-/* As Go quotes a byte, which it takes for a character of Latin-1. */
+/* Quotes a byte as Go does, which treats it as a Latin-1 character. */
 static bool put_character(uint8_t c, struct buffer *out)
 {
-	static const char letters[] = "abtnvfr"; /* from 7 on */
+	static const char letters[] = "abtnvfr"; /* the escapes of bytes 7 to 13 */
 
 	if (c == '\'' || c == '\\')
 		return buffer_append_format(out, "'\\%c'", c);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/json_text.h"
 
+#include "shim/base/base64.h"
 #include "shim/base/utf8.h"
 
 #include <limits.h>
@@ -15,9 +16,9 @@ static const uint8_t *end_of(const struct json_text *text)
 	return text->all.data + text->all.size;
 }
 
-/* --- what is wrong ---------------------------------------------------------------------------- */
+/* --- errors ----------------------------------------------------------------------------------- */
 
-/* Lines and characters, from 1. */
+/* Computes the line and the column in characters, both counted from 1. */
 static void find_place(const struct json_text *text, const uint8_t *at, size_t *ret_line,
 		       size_t *ret_column)
 {
@@ -62,7 +63,7 @@ static void refuse_token(struct json_text *text, struct bytes token)
 		json_text_quote(text, token);
 }
 
-/* With the quotes of Go's %q. */
+/* Quotes the escape sequence as Go's %q does. */
 static bool refuse_escape(struct json_text *text, const uint8_t *string, const uint8_t *escape)
 {
 	json_text_refuse(text, string, SYNTAX, "invalid escape code \"");
@@ -107,8 +108,7 @@ static uint32_t hex_of(const uint8_t *digits)
 	return (uint32_t)strtoul(text, NULL, 16);
 }
 
-/* \u, and a second one where the first is half a character.  The grammar is sound, so there are
- * four digits. */
+/* Decodes a \u escape, or two for a surrogate pair.  json_scan() has verified the four digits. */
 static bool take_unicode(struct json_text *text, const uint8_t *string, const uint8_t **at,
 			 uint8_t **to)
 {
@@ -144,7 +144,7 @@ static bool take_escape(struct json_text *text, const uint8_t *string, const uin
 	return true;
 }
 
-/* token: with its quotes.  What it says is never longer than how it is written. */
+/* The token includes its quotes.  The decoded string is never longer than the token. */
 static bool read_string(struct json_text *text, struct bytes token, uint8_t *to, size_t *ret_size)
 {
 	const uint8_t *at = token.data + 1, *end = token.data + token.size - 1;
@@ -177,7 +177,7 @@ static void skip_space(struct json_text *text)
 		text->at++;
 }
 
-/* The grammar is sound: strings end, and so do the others. */
+/* json_scan() has verified that every token is terminated. */
 static size_t token_size(const struct json_text *text)
 {
 	const uint8_t *at = text->at, *end = end_of(text);
@@ -259,9 +259,9 @@ bool json_text_skip(struct json_text *text, struct buffer *scratch)
 	return true;
 }
 
-/* --- what they say ---------------------------------------------------------------------------- */
+/* --- numbers and base64 ----------------------------------------------------------------------- */
 
-/* A number as its digits and how many of them stand behind the point. */
+/* The parts of a number: the digits before and after the point, and the exponent. */
 struct number {
 	bool is_negative;
 	struct bytes whole, part;
@@ -277,14 +277,14 @@ static struct bytes take_digits(const uint8_t **at, const uint8_t *end)
 	return bytes_of(begin, (size_t)(*at - begin));
 }
 
-/* Whether it would go on a word: then it is none of our numbers. */
+/* Whether the character would continue the token, which is then not a valid number. */
 static bool is_word(uint8_t c)
 {
 	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
 	       (c && strchr("-+._", c));
 }
 
-/* False: an exponent that no number of 64 bits has. */
+/* Returns false if the exponent is too large for a 64-bit number. */
 static bool take_exponent(const uint8_t **at, const uint8_t *end, long *ret_exponent)
 {
 	bool is_negative = ++*at < end && **at == '-';
@@ -324,7 +324,7 @@ static bool take_number(struct bytes text, struct number *ret_number)
 	return at == end || (!is_word(*at) && !strchr(" \t\r\n\v\f", end[-1]));
 }
 
-/* False: more than 64 bits. */
+/* Returns false on overflow. */
 static bool add_digits(uint64_t *size, struct bytes digits)
 {
 	for (size_t i = 0; i < digits.size; i++)
@@ -361,44 +361,23 @@ bool json_text_integer(struct bytes token, bool *ret_is_negative, uint64_t *ret_
 	return true;
 }
 
-static int letter_value(uint8_t c, bool is_url)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	if (c == (is_url ? '-' : '+'))
-		return 62;
-	return c == (is_url ? '_' : '/') ? 63 : -1;
-}
-
-/* Line ends are no part of it, though they count where Go asks whether it is padded. */
+/* As in Go, line breaks are skipped, but they count in the length that decides whether the text
+ * must be padded. */
 bool json_text_base64(uint8_t *text, size_t *size)
 {
 	bool is_url = memchr(text, '-', *size) || memchr(text, '_', *size);
-	bool is_padded = *size % 4 == 0;
-	size_t letters = 0, pads = 0, used = 0;
-	uint32_t bits = 0;
+	size_t kept = 0, letters;
 
-	for (size_t i = 0; i < *size; i++) {
-		int value = letter_value(text[i], is_url);
-
-		if (text[i] == '\n' || text[i] == '\r')
-			continue;
-		if (text[i] == '=' && is_padded) {
-			pads++;
-			continue;
-		}
-		if (value < 0 || pads)
+	for (size_t i = 0; i < *size; i++)
+		if (text[i] != '\n' && text[i] != '\r')
+			text[kept++] = text[i];
+	letters = kept;
+	if (*size % 4 == 0) {
+		if (kept % 4)
 			return false;
-		bits = bits << 6 | (uint32_t)value;
-		if (++letters % 4 != 1)
-			text[used++] = (uint8_t)(bits >> (6 - 2 * ((letters + 3) % 4)));
+		while (letters && kept - letters < 2 && text[letters - 1] == '=')
+			letters--;
 	}
-	*size = used;
-	if (is_padded)
-		return (letters + pads) % 4 == 0 && pads <= 2;
-	return letters % 4 != 1;
+	return base64_decode(text, bytes_of(text, letters), is_url ? BASE64_URL : BASE64_STANDARD,
+			     size);
 }

@@ -2,14 +2,14 @@
 #include "api/json.h"
 
 #include "api/reader.h"
+#include "shim/base/base64.h"
 
 #include <assert.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
 
 static bool write_escaped(uint8_t c, struct buffer *out)
 {
-	static const char letters[] = "btn\0fr"; /* from 8 on */
+	static const char letters[] = "btn\0fr"; /* the escapes of bytes 8 to 13 */
 
 	if (c == '"' || c == '\\')
 		return buffer_append_format(out, "\\%c", c);
@@ -38,15 +38,10 @@ bool json_write_string(struct bytes text, struct buffer *out)
 
 static bool write_base64(struct bytes bytes, struct buffer *out)
 {
-	size_t size = (bytes.size + 2) / 3 * 4;
-
-	/* The encoder takes an int, and ends its text with a NUL. */
-	if (bytes.size > INT32_MAX || !buffer_append(out, BYTES_LITERAL("\"")) ||
-	    !buffer_reserve(out, size + 1))
+	if (!buffer_append(out, BYTES_LITERAL("\"")) ||
+	    !buffer_reserve(out, BASE64_BYTES(bytes.size)))
 		return false;
-	if (size)
-		EVP_EncodeBlock(buffer_end(out), bytes.data, (int)bytes.size);
-	out->size += size;
+	out->size += base64_encode((char *)buffer_end(out), bytes, BASE64_STANDARD);
 	return buffer_append(out, BYTES_LITERAL("\""));
 }
 
@@ -94,7 +89,7 @@ static bool write_value(const ProtobufCFieldDescriptor *field, const struct fiel
 						    : json_write_string(value->bytes, out);
 }
 
-/* The next occurrence of the field that has its type, or many numbers in one. */
+/* Finds the next occurrence of the field that has the right wire type or is a packed list. */
 static bool next_of(const ProtobufCFieldDescriptor *field, struct reader *reader,
 		    struct field *ret_value)
 {
@@ -172,7 +167,7 @@ static bool write_field(const ProtobufCFieldDescriptor *field, struct bytes mess
 	while (next_of(field, &reader, &value))
 		last = value;
 	is_default = is_number(field) ? !last.value : !last.bytes.size;
-	/* What has a type of its own, or a place in a oneof, is there even when it says nothing. */
+	/* A message or a member of a oneof is written even if it has its default value. */
 	if (!last.number || (is_default && field->type != PROTOBUF_C_TYPE_MESSAGE &&
 			     !(field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)))
 		return true;

@@ -5,8 +5,8 @@
  * live in the op's arena.  Threads: an op belongs to whoever holds it: store_submit() gives it to
  * the writer, on_done gives it back.
  * Source of the rules: etcd's Range, Put, DeleteRange, Txn (server/etcdserver/txn). */
-#ifndef SHIM_STORE_OP_H
-#define SHIM_STORE_OP_H
+#ifndef API_OP_H
+#define API_OP_H
 
 #include "shim/base/arena.h"
 #include "shim/base/bytes.h"
@@ -161,7 +161,7 @@ enum op_kind {
 	OP_REPLAY, /* a group of another store with the same history: see group.h */
 };
 
-/* Who asks, as a user of etcd; see shim/auth/may.h. */
+/* Who asks, as a user of etcd; see shim/auth/permission.h. */
 struct asker {
 	const char *name;  /* "": nobody said */
 	uint64_t revision; /* of the users, when he said it; 0: nobody did */

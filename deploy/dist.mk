@@ -15,7 +15,7 @@ STATIC_WARNINGS := in statically linked applications requires|: in function
 dist:
 	@deploy/dist.sh $(DIST_VERSION) $(DIST_ARCH)
 
-$(OUT)/kedge-static: $(OUT)/shim/main.o $(OUT)/deploy/static.o $(OUT)/libkedge.a
+$(OUT)/kedge-static: $(OUT)/shim/app/main.o $(OUT)/deploy/static.o $(OUT)/libkedge.a
 	@echo "  LINK  $@"
 	@$(filter-out -pie,$(LINK)) -static-pie -Wl,-Map=$@.map -o $@ $^ $(STATIC_LIBS) \
 		2> >(grep -vE '$(STATIC_WARNINGS)' >&2)

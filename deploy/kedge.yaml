@@ -41,6 +41,9 @@ listen-admin-urls: http://127.0.0.1:2391
 # to 30 s. A kill or a power cut loses the deferred writes. All other writes stay durable.
 #light-writes: true
 
+# The same for an HA pair, on both members. The deferred writes are lost if both members crash.
+#pair-light-writes: true
+
 # Sync between sites. sync-listen makes this server a hub. Run `kedge site add NAME` on the hub to invite a
 # site, and `kedge join -` on the site to accept the invitation.
 #sync-listen: 0.0.0.0:2390

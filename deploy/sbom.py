@@ -20,6 +20,7 @@ LICENCES = {
     "libyaml": "MIT", "http-parser": "MIT", "jansson": "MIT", "glibc": "LGPL-2.1-or-later",
     "gcc": "GPL-3.0-or-later WITH GCC-exception-3.1",
     "grpc": "Apache-2.0", "abseil": "Apache-2.0", "re2": "BSD-3-Clause", "c-ares": "MIT",
+    "libxcrypt": "LGPL-2.1-or-later",
 }
 
 

@@ -4,7 +4,7 @@
 # CC, CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS belong to the user.  They come after the project's own flags, so they win.
 
 # A newer compiler may warn about more, and that must not stop a user's build.  Only tests treat warnings as errors.
-WERROR ?= $(if $(filter test test-% unit sim fuzz check,$(MAKECMDGOALS)),1,0)
+WERROR ?= $(if $(filter quick test test-% unit sim fuzz check,$(MAKECMDGOALS)),1,0)
 export WERROR
 
 PKGS := libuv libnghttp2 libssl libcrypto libprotobuf-c sqlite3 zlib libzstd yaml-0.1 jansson

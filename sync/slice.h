@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* slice.h - takes texts apart that are no C strings, and puts them together.
+/* slice.h - splits and joins byte strings that are not NUL-terminated.
  *
- * Ownership: parts point into the text that they are of.  Pure; any thread. */
+ * Ownership: the parts of a split point into the original text.  No side effects; any thread. */
 #ifndef SYNC_SLICE_H
 #define SYNC_SLICE_H
 
@@ -12,7 +12,7 @@ static inline bool slice_is(struct bytes text, const char *word)
 	return bytes_equal(text, bytes_of_string(word));
 }
 
-/* What stands before the first separator; all of it where there is none. */
+/* Returns the text before the first separator, or the whole text if it has none. */
 static inline struct bytes slice_until(struct bytes text, char separator)
 {
 	const uint8_t *end = text.size ? memchr(text.data, separator, text.size) : NULL;
@@ -20,7 +20,7 @@ static inline struct bytes slice_until(struct bytes text, char separator)
 	return bytes_of(text.data, end ? (size_t)(end - text.data) : text.size);
 }
 
-/* The same, which is taken off the text with its separator. */
+/* Like slice_until(), and also removes that part and its separator from the text. */
 static inline struct bytes slice_cut(struct bytes *text, char separator)
 {
 	struct bytes first = slice_until(*text, separator);
@@ -31,7 +31,7 @@ static inline struct bytes slice_cut(struct bytes *text, char separator)
 	return first;
 }
 
-/* Takes the prefix off; false: the text does not begin with it, and stays. */
+/* Removes the prefix.  Returns false, and leaves the text unchanged, if it lacks the prefix. */
 static inline bool slice_skip(struct bytes *text, const char *prefix)
 {
 	size_t size = strlen(prefix);
@@ -42,10 +42,10 @@ static inline bool slice_skip(struct bytes *text, const char *prefix)
 	return true;
 }
 
-/* One after the other, in the arena; false: no memory. */
+/* Concatenates the parts in the arena.  Returns false if memory runs out. */
 bool slice_join(struct arena *arena, const struct bytes *parts, size_t count,
 		struct bytes *ret_text);
-/* Two small digits for each byte, and a NUL; gives the text. */
+/* Writes two lowercase hex digits for each byte and a NUL, and returns ret_text. */
 char *slice_hex(const uint8_t *data, size_t size, char *ret_text);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/wire.h"
 
-#define NUMBER_BYTES_MAX 10
+#include "api/writer.h"
 
 struct wire wire_of(struct bytes message)
 {
@@ -16,7 +16,7 @@ bool wire_take_number(struct wire *wire, uint64_t max, uint64_t *ret_number)
 	const uint8_t *at = wire->at;
 	uint64_t number = 0;
 
-	for (unsigned shift = 0; shift < 7 * NUMBER_BYTES_MAX && at < wire->end; shift += 7) {
+	for (unsigned shift = 0; shift < 7 * PB_VARINT_BYTES_MAX && at < wire->end; shift += 7) {
 		uint8_t byte = *at++;
 
 		if (shift == 63 && byte > 1)
@@ -53,12 +53,9 @@ bool wire_take_bytes(struct wire *wire, size_t size_max, struct bytes *ret_bytes
 
 bool wire_put_number(struct buffer *buffer, uint64_t number)
 {
-	uint8_t bytes[NUMBER_BYTES_MAX];
-	size_t size = 0;
+	uint8_t bytes[PB_VARINT_BYTES_MAX];
+	size_t size = (size_t)(pb_put_varint(bytes, number) - bytes);
 
-	for (; number >= 0x80; number >>= 7)
-		bytes[size++] = (uint8_t)(number | 0x80);
-	bytes[size++] = (uint8_t)number;
 	return buffer_append(buffer, bytes_of(bytes, size));
 }
 

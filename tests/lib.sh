@@ -101,8 +101,9 @@ end_process() {
 	rm -f "$file"
 }
 
+# The counter does not follow TMPDIR, which tests change. harness/ports.py and harness/ports/ports.go use it too.
 port_counter() {
-	printf '%s\n' "${TMPDIR:-/tmp}/kedge-test-ports-$(id -u)"
+	printf '%s\n' "/tmp/kedge-test-ports-$(id -u)"
 }
 
 # Below the range the kernel hands out by itself, so that a port stays ours while its server is down.

@@ -7,50 +7,63 @@ cd "$(dirname "$0")/.." || exit 1
 . tests/parts.sh
 
 part differential tests/differential/run.sh --requests "${DIFFERENTIAL_REQUESTS:-5000000}" --seed "${SEED:-1}"
-part locks tests/locks/run.sh
-part users tests/users/run.sh build/kedge "${SEED:-1}" 20000
+part etcdctl tests/etcdctl/run.sh
+part permissions tests/users/run.sh build/kedge "${SEED:-1}" 20000
 part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2
-part power tests/disk/power.sh "${POWER_ROUNDS:-300}"
-part flips tests/disk/flips.sh "${FLIPS:-20000}"
-part faults tests/disk/faults.sh "${FAULTS_EVERY:-5}"
+part power_loss tests/disk/power.sh "${POWER_ROUNDS:-300}"
+part bit_flips tests/disk/flips.sh "${FLIPS:-20000}"
+part io_errors tests/disk/faults.sh "${FAULTS_EVERY:-5}"
 part histories tests/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
-part pressure tests/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
+part overload tests/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
 part models tests/models/run.sh --long
-part sim tests/sim.sh "${SIM_RUNS:-20000}"
-part mistakes tests/sim/mistakes.sh 5
+part simulator tests/sim.sh "${SIM_RUNS:-20000}"
+part simulator_mistakes tests/sim/mistakes.sh 5
+part fleet_simulator tests/sim/fleet/run.sh "${FLEET_SIM_RUNS:-2000}"
 part crash tests/crash/run.sh --rounds "${CRASH_ROUNDS:-5000}" --no-control
-part crash-pair tests/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
-part pair-faults tests/pair/matrix.sh --fresh --faults "${PAIR_FAULTS:-200}"
-part pair-kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:-20}"
-part pair-available tests/pair/matrix.sh --fresh --policy available --faults "${PAIR_AVAILABLE_FAULTS:-100}"
-part pair-restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
-part pair-restores-available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
-part pair-lineage tests/commandline/lineage.py build/kedge --long
-part pair-split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
-part pair-split-hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
-part crash-etcd tests/crash/run.sh --etcd --rounds 30
-part chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
-part hubs tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
-part claimed tests/hub/claimed.sh
-part hubs-as-one tests/hub/as_one.sh
-part hub-oversize tests/hub/oversize.sh
-part hub-stall tests/hub/stall.sh
-part hub-etcd-versions tests/hub/versions.sh
-part hub-cleanup-etcd env HUB=etcd tests/hub/cleanup.sh
-part heal tests/hub/heal.sh 5000
-part hub-moves tests/hub/move.sh
-part hub-list tests/hub/list.sh
-part hub-troubles tests/hub/troubles.sh
-part hub-yaml tests/hub/yaml.sh
-part hub-fleet tests/hub/fleet.sh "${HUB_SITES:-100}"
-part mirrors tests/hub/mirrors.sh 30
-part gateway tests/gateway/run.sh
-part upstream tests/upstream/run.sh
+part crash_pair tests/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
+part pair_faults tests/pair/matrix.sh --fresh --faults "${PAIR_FAULTS:-200}"
+part pair_kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:-20}"
+part pair_available tests/pair/matrix.sh --fresh --policy available --faults "${PAIR_AVAILABLE_FAULTS:-100}"
+part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
+part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
+part pair_lineage tests/commandline/lineage.py build/kedge --long
+part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
+part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
+part pair_deferred_site tests/pair/split.sh --deferred --rounds "${PAIR_DEFERRED_ROUNDS:-60}"
+part crash_etcd tests/crash/run.sh --etcd --rounds 30
+part hub_chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
+part hub_failover tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
+part hub_claimed tests/hub/claimed.sh
+part hubs_as_one tests/hub/as_one.sh
+part hub_oversize tests/hub/oversize.sh
+part hub_restored_twice tests/hub/restored_twice.sh
+part site_owned tests/hub/site_owned.sh
+part hub_stall tests/hub/stall.sh
+part hub_etcd_versions tests/hub/versions.sh
+part hub_cleanup_etcd env HUB=etcd tests/hub/cleanup.sh
+part hub_catch_up tests/hub/heal.sh 5000
+part hub_moves tests/hub/move.sh
+part hub_list tests/hub/list.sh
+part hub_troubles tests/hub/troubles.sh
+part hub_yaml tests/hub/yaml.sh
+part twin_launcher tests/twin/launcher.sh
+part twin_apiservers tests/twin/apiservers.sh
+part twin_apiservers_etcd env HUB=etcd tests/twin/apiservers.sh
+part fleet_delivery tests/fleet/delivery.sh
+part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
+part fleet_clients tests/fleet/clients.sh
+part fleet_kinds tests/fleet/kinds.sh
+part fleet_demo tests/fleet/demo.sh
+part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
+part hub_many_sites tests/hub/fleet.sh "${HUB_SITES:-100}"
+part hub_mirrors tests/hub/mirrors.sh 30
+part k3s tests/k3s/run.sh
+part etcd_upstream tests/upstream/run.sh
 part tenants tests/tenants/run.sh
-part slow tests/partition/slow.sh
-part pages tests/pages/run.py --long
-part first-day tests/pages/first_day.py
-part bare-debian-12 tests/deploy/bare.sh bookworm
-part bare-debian-13 tests/deploy/bare.sh trixie
+part slow_link tests/partition/slow.sh
+part manual tests/pages/run.py --long
+part code_tour tests/pages/first_day.py
+part bare_debian_12 tests/deploy/bare.sh bookworm
+part bare_debian_13 tests/deploy/bare.sh trixie
 
 parts_end

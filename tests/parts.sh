@@ -9,6 +9,7 @@
 # part_jobs is the number of parts that may run at the same time (default 1).
 
 passed=0 failed=0 skipped=0
+known=()     # the names of all parts
 broken=()    # the parts that failed
 durations=() # "SECONDS NAME" of each part
 part_seconds=${part_seconds:-0}
@@ -32,6 +33,7 @@ trap broken_off INT TERM
 part() {
 	local name=$1
 	shift
+	known+=("$name")
 	[[ -z ${TEST_PARTS:-} || " $TEST_PARTS " == *" $name "* ]] || return 0
 	echo "== $name"
 	set -m
@@ -87,6 +89,11 @@ count_part() {
 parts_end() {
 	local name
 	parts_wait
+	for name in ${TEST_PARTS:-}; do
+		[[ " ${known[*]} " != *" $name "* ]] || continue
+		echo "there is no part named $name. The parts are: ${known[*]}"
+		failed=$((failed + 1))
+	done
 	echo
 	echo "The slowest parts:"
 	printf '%s\n' "${durations[@]}" | sort -rn | head -n 10 | awk 'NF { printf "  %5d s  %s\n", $1, $2 }'

@@ -14,7 +14,8 @@ trap 'rm -rf "$results"' EXIT
 
 run_one() { # INDEX
 	local start=$SECONDS
-	timeout 300 "${programs[$1]}" >"$results/$1.log" 2>&1
+	# The limit only ends a hang. With sanitizers on a busy machine, test_engine_overflow needs more than 300 s.
+	timeout 800 "${programs[$1]}" >"$results/$1.log" 2>&1
 	echo "$? $((SECONDS - start))" >"$results/$1"
 }
 

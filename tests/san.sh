@@ -53,25 +53,25 @@ part differential tests/differential/run.sh --kedge "$kedge" --no-control --requ
 part histories tests/histories/run.sh --kedge "$kedge"
 part crash tests/crash/run.sh --kedge "$kedge" --no-control --rounds "${CRASH_ROUNDS:-5}"
 part clock tests/clock/run.sh
-own_part power tests/disk/power.sh
-part full tests/disk/full.sh "$kedge"
-own_part flips tests/disk/flips.sh
-own_part faults tests/disk/faults.sh
+own_part power_loss tests/disk/power.sh
+part disk_full tests/disk/full.sh "$kedge"
+own_part bit_flips tests/disk/flips.sh
+own_part io_errors tests/disk/faults.sh
 # A server that crashes in the simulator leaves its memory behind.
-asan="$asan detect_leaks=0" own_part sim tests/sim.sh 200
-part pressure tests/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
+asan="$asan detect_leaks=0" own_part simulator tests/sim.sh 200
+part overload tests/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
 
 # gRPC-core links sites and calls other servers, and is not built with a sanitizer.
 TSAN_OPTIONS+=" suppressions=$PWD/tests/san.supp"
 part commandline tests/commandline/run.sh "$kedge"
 part migrate tests/migrate/run.sh "$kedge"
 part doctor tests/commandline/doctor.sh "$kedge"
-part service tests/commandline/service.py "$kedge"
-part pair tests/partition/pair.sh
-part observe tests/observe/run.sh
-part gates tests/partition/gates.sh
-part restore tests/partition/restore.sh
-part small tests/partition/small.sh
+part systemd_service tests/commandline/service.py "$kedge"
+part site_and_hub tests/partition/pair.sh
+part monitoring tests/observe/run.sh
+part site_approvals tests/partition/gates.sh
+part site_restore tests/partition/restore.sh
+part site_small_disk tests/partition/small.sh
 part chaos tests/partition/chaos.sh --kedge "$kedge" --heavy
 [ -z "${KUBE_TOO:-}" ] || part kube tests/kube/run.sh --short --kedge "$kedge"
 TEST_PARTS=${TEST_PARTS:+$TEST_PARTS reports}

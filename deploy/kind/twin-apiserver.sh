@@ -10,8 +10,8 @@ manifests=${MANIFESTS:-/etc/kubernetes/manifests}
 	echo "cannot find $manifests/kube-apiserver.yaml. Run this script on a control plane node of the hub" >&2
 	exit 1
 }
-# No controllers run on a twin, and the site's webhooks cannot be reached from here.
-without=ValidatingAdmissionWebhook,MutatingAdmissionWebhook,ServiceAccount
+# The site's webhooks cannot be reached from here.
+without=ValidatingAdmissionWebhook,MutatingAdmissionWebhook
 sed -e "s/\([:= ]\)6443$/\1$port/" \
 	-e "s/^  name: kube-apiserver$/  name: twin-$name/" \
 	-e "s/component: kube-apiserver$/component: twin-$name/" \

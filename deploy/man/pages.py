@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """pages.py KEDGE OUT : writes the manual pages and shell completions for the program KEDGE.
 
-Commands come from `KEDGE help --output json`, and the options of `kedge serve` from shim/config/options.h.
+Commands come from `KEDGE help --output json`, and the options of `kedge serve` from shim/app/config/options.h.
 """
 import os
 import re

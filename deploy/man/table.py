@@ -8,7 +8,7 @@ from typing import Any
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 KINDS = ("STRING", "BOOL", "INT", "UINT", "DURATION")
-ROWS = """#include "shim/config/options.h"
+ROWS = """#include "shim/app/config/options.h"
 #define ROW(flag, field, kind, fallback, help) @ flag #kind fallback help
 SERVE_OPTIONS(ROW)
 """
@@ -37,12 +37,12 @@ def serve_options() -> list[tuple[str, str, str, str]]:
         parts = [part.replace('\\"', '"') for part in re.findall(r'"((?:[^"\\]|\\.)*)"', row)]
         kind = next(i for i, part in enumerate(parts) if part in KINDS)
         found.append(("".join(parts[:kind]), parts[kind], parts[kind + 1], "".join(parts[kind + 2:])))
-    assert found, "no options in shim/config/options.h"
+    assert found, "no options in shim/app/config/options.h"
     return found
 
 
 def other_options(macro: str) -> list[list[str]]:
     """Returns the string arguments of each row of IGNORED_OPTIONS or RENAMED_OPTIONS."""
-    source = f'#include "shim/config/options.h"\n#define ROW(...) @ __VA_ARGS__\n{macro}(ROW)\n'
+    source = f'#include "shim/app/config/options.h"\n#define ROW(...) @ __VA_ARGS__\n{macro}(ROW)\n'
     text = output(os.environ.get("CPP", "cpp"), "-P", "-I", TOP, "-", stdin=source)
     return [re.findall(r'"([^"]*)"', row) for row in text.split("@")[1:]]

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* main.c - the entry point.  Under the name `etcd` the program is the server, as launchers expect.
  */
-#include "shim/command/command.h"
-#include "shim/serve/serve.h"
+#include "shim/app/command/command.h"
+#include "shim/app/serve/serve.h"
 
 #include <string.h>
 

@@ -2,6 +2,7 @@
 #include "shim/auth/jwt.h"
 
 #include "shim/auth/jwt_key.h"
+#include "shim/base/base64.h"
 #include "shim/base/clock.h"
 
 #include <inttypes.h>
@@ -42,55 +43,24 @@ void jwt_free(struct jwt *jwt)
 	free(jwt);
 }
 
-/* --- base64url, without padding --------------------------------------------------------------- */
-
-static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-/* The text's end, where a NUL stands. */
+/* Returns the end of the text, where it puts a NUL. */
 static char *put_base64(char *to, struct bytes from)
 {
-	uint32_t bits = 0;
-	int count = 0;
-
-	for (size_t i = 0; i < from.size; i++) {
-		bits = bits << 8 | from.data[i];
-		for (count += 8; count >= 6; count -= 6)
-			*to++ = letters[bits >> (count - 6) & 63];
-	}
-	if (count)
-		*to++ = letters[bits << (6 - count) & 63];
-	*to = 0;
-	return to;
+	return to + base64_encode(to, from, BASE64_URL);
 }
 
-/* In the arena, with a NUL behind; false: it is none. */
+/* Decodes into the arena.  Returns false if the text is invalid or the arena is full. */
 static bool take_base64(struct arena *arena, const char *from, size_t size, struct bytes *ret_bytes)
 {
 	uint8_t *to = arena_alloc(arena, size + 1);
-	size_t taken = 0;
-	uint32_t bits = 0;
-	int count = 0;
 
-	if (!to || size % 4 == 1)
+	if (!to || !base64_decode(to, bytes_of(from, size), BASE64_URL, &size))
 		return false;
-	for (size_t i = 0; i < size; i++) {
-		const char *letter = from[i] ? strchr(letters, from[i]) : NULL;
-
-		if (!letter)
-			return false;
-		bits = bits << 6 | (uint32_t)(letter - letters);
-		count += 6;
-		if (count >= 8) {
-			count -= 8;
-			to[taken++] = (uint8_t)(bits >> count);
-		}
-	}
-	to[taken] = 0;
-	*ret_bytes = bytes_of(to, taken);
+	*ret_bytes = bytes_of(to, size);
 	return true;
 }
 
-/* --- giving ----------------------------------------------------------------------------------- */
+/* --- signing ---------------------------------------------------------------------------------- */
 
 static char *claims_of(const struct jwt *jwt, const struct asker *asker)
 {
@@ -134,11 +104,11 @@ enum err jwt_sign(const struct jwt *jwt, const struct asker *asker, struct arena
 	return ERR_OK;
 }
 
-/* --- reading ---------------------------------------------------------------------------------- */
+/* --- verifying -------------------------------------------------------------------------------- */
 
-#define SECONDS_MAX 9.2e18 /* etcd counts in 64 bits, and what is beyond has passed */
+#define SECONDS_MAX 9.2e18 /* etcd overflows above this and rejects the token */
 
-/* A time that is not there is no bound, nor is an end at 0. */
+/* A missing claim sets no limit, and neither does an `exp` of 0. */
 static bool is_time_good(const json_t *claims)
 {
 	const json_t *end = json_object_get(claims, "exp");

@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* jwt.h - etcd's signed tokens: the claims username, revision and exp under a key of a file.
+/* jwt.h - etcd's JSON Web Tokens, with the claims username, revision and exp.
  *
- * With a public key alone tokens of others are read, and none is given.
- * Threads: one.  Errors: AUTH_BAD_TOKEN, AUTH_VERIFY_ONLY; NOMEM; a key that cannot be used is told
- * in words by jwt_new().  Source: server/auth/jwt.go and options.go. */
+ * With only a public key, the server verifies tokens but cannot issue them.  The rules follow
+ * etcd's server/auth/jwt.go and options.go.
+ *
+ * Threads: one.
+ * Errors: AUTH_BAD_TOKEN, AUTH_VERIFY_ONLY, NOMEM.  jwt_new() explains an unusable key in
+ * `problem`. */
 #ifndef SHIM_AUTH_JWT_H
 #define SHIM_AUTH_JWT_H
 
+#include "api/op.h"
 #include "shim/base/arena.h"
 #include "shim/base/err.h"
-#include "shim/store/op.h"
 
 #define JWT_PROBLEM_BYTES 256
 
-/* As --auth-token has them; NULL where it does not. */
+/* The options of --auth-token.  An option that is not given is NULL or 0. */
 struct jwt_options {
 	const char *sign_method; /* "RS256" */
-	const char *public_key;	 /* a file */
-	const char *private_key; /* a file; for HS256 and its like its bytes are the key */
+	const char *public_key;	 /* a path */
+	/* A path; for HS256, HS384 and HS512, the file's bytes are the key. */
+	const char *private_key;
 	int64_t ttl_ns;
 };
 

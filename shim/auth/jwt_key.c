@@ -17,8 +17,8 @@ enum kind { KIND_HMAC, KIND_RSA, KIND_PSS, KIND_EC, KIND_ED };
 struct jwt_method {
 	const char *name;
 	enum kind kind;
-	const char *digest; /* NULL: the method has its own */
-	int type;	    /* of the key */
+	const char *digest; /* NULL: the algorithm has a built-in digest */
+	int type;	    /* OpenSSL's key type */
 	int part_bytes;	    /* KIND_EC: a signature is two numbers of this size */
 };
 
@@ -40,7 +40,7 @@ static const struct jwt_method methods[] = {
 
 /* --- files ------------------------------------------------------------------------------------ */
 
-/* Keys are none of the log's business: only `problem` says what is wrong. */
+/* Reports the error only in `problem`, and logs nothing. */
 static enum err refuse(char *problem, const char *what, const char *path)
 {
 	snprintf(problem, JWT_PROBLEM_BYTES, "--auth-token: %s%s%s", what, *path ? ": " : "", path);
@@ -62,7 +62,7 @@ static enum err read_file(const char *path, char *room, size_t *ret_size, char *
 	return ERR_OK;
 }
 
-/* Instead of asking at the terminal, while the server would wait. */
+/* Keeps OpenSSL from prompting on the terminal, which would block the server. */
 static int on_password(char *text, int text_bytes, int is_writing, void *was_asked)
 {
 	(void)text, (void)text_bytes, (void)is_writing;
@@ -85,7 +85,7 @@ static EVP_PKEY *read_public(BIO *bio, bool *was_asked)
 
 static bool is_for(const EVP_PKEY *pkey, const struct jwt_method *method)
 {
-	if (method->kind == KIND_HMAC) /* any bytes will do */
+	if (method->kind == KIND_HMAC) /* any bytes are a valid key */
 		return true;
 	return EVP_PKEY_get_base_id(pkey) == method->type &&
 	       (!method->part_bytes || (EVP_PKEY_get_bits(pkey) + 7) / 8 == method->part_bytes);
@@ -191,7 +191,7 @@ static bool set_padding(const struct jwt_method *method, EVP_PKEY_CTX *padding, 
 							       : RSA_PSS_SALTLEN_AUTO) > 0;
 }
 
-/* OpenSSL writes the two numbers in DER. */
+/* Converts an ECDSA signature from OpenSSL's DER to the two fixed-size numbers of a JWT. */
 static bool from_der(const struct jwt_method *method, uint8_t *signature, size_t *size)
 {
 	const uint8_t *at = signature;
@@ -234,7 +234,8 @@ enum err jwt_key_sign(const struct jwt_key *key, struct bytes text,
 	return ERR_OK;
 }
 
-/* In the room; nothing where it is none. */
+/* Converts the ECDSA signature of a JWT to DER in `room`.  The result is empty if the signature is
+ * malformed. */
 static struct bytes to_der(const struct jwt_method *method, struct bytes signature,
 			   uint8_t room[JWT_SIGNATURE_BYTES_MAX])
 {
@@ -248,7 +249,7 @@ static struct bytes to_der(const struct jwt_method *method, struct bytes signatu
 	r = BN_bin2bn(signature.data, method->part_bytes, NULL);
 	s = BN_bin2bn(signature.data + method->part_bytes, method->part_bytes, NULL);
 	if (parts && r && s && ECDSA_SIG_set0(parts, r, s)) {
-		r = s = NULL; /* the signature's */
+		r = s = NULL; /* `parts` owns them now */
 		size = i2d_ECDSA_SIG(parts, &room);
 		room -= size > 0 ? size : 0;
 	}
@@ -258,7 +259,7 @@ static struct bytes to_der(const struct jwt_method *method, struct bytes signatu
 	return bytes_of(room, size > 0 ? (size_t)size : 0);
 }
 
-/* A MAC is made again and compared. */
+/* Verifies a MAC by computing it again. */
 static enum err verify_mac(const struct jwt_key *key, struct bytes text, struct bytes signature)
 {
 	uint8_t own[JWT_SIGNATURE_BYTES_MAX];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* jwt_key.h - the key of signed tokens, and the signatures of RFC 7518.
+/* jwt_key.h - loads the key for JWTs, and creates and verifies the signatures of RFC 7518.
  *
- * Threads: one.  Errors: AUTH_BAD_TOKEN for a signature that is not its; NOMEM. */
+ * Threads: one.  Errors: AUTH_BAD_TOKEN for an invalid signature; NOMEM. */
 #ifndef SHIM_AUTH_JWT_KEY_H
 #define SHIM_AUTH_JWT_KEY_H
 
@@ -15,7 +15,7 @@
 struct jwt_key {
 	const struct jwt_method *method;
 	EVP_PKEY *pkey;
-	bool is_public; /* signs nothing */
+	bool is_public; /* the key can only verify */
 };
 
 enum err jwt_key_open(const struct jwt_options *options, struct jwt_key *ret_key,

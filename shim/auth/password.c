@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/auth/password.h"
 
+#include <assert.h>
 #include <crypt.h>
 #include <errno.h>
 #include <openssl/crypto.h>
@@ -9,14 +10,14 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* Go's bcrypt writes "$2a$" and computes what libcrypt has under "$2b$"; under "$2a$" libcrypt
- * guards against hashes of an old fault, and some come out different. */
+/* Go's bcrypt writes the prefix "$2a$", but computes what libcrypt calls "$2b$".  For "$2a$",
+ * libcrypt applies a countermeasure against an old bug, which changes some hashes. */
 #define PREFIX "$2a$"
 #define PREFIX_COMPUTED "$2b$"
 #define PREFIX_BYTES 4
 #define SALT_BYTES 16
 
-/* The setting is a whole hash, or its beginning. */
+/* setting: a whole hash, or its prefix with the cost and the salt. */
 static enum err compute(const char *password, const char *setting, char ret_hash[])
 {
 	struct crypt_data *data = calloc(1, sizeof(*data));
@@ -39,6 +40,7 @@ enum err password_hash(const char *password, int cost, char ret_hash[PASSWORD_HA
 {
 	char salt[SALT_BYTES], setting[PASSWORD_HASH_BYTES];
 
+	assert(cost >= PASSWORD_COST_MIN && cost <= PASSWORD_COST_MAX);
 	if (strlen(password) > PASSWORD_BYTES_MAX)
 		return ERR_AUTH_LONG_PASSWORD;
 	if (getrandom(salt, sizeof(salt), 0) != (ssize_t)sizeof(salt) ||
@@ -54,7 +56,7 @@ enum err password_check(const char *password, const char *hash)
 	size_t size = strlen(hash);
 	enum err e;
 
-	/* "$2b$" and "$2y$" are of others, and etcd takes them as well. */
+	/* Like etcd, accept the prefixes "$2b$" and "$2y$" that other tools write. */
 	if (size < PREFIX_BYTES || size >= sizeof(setting) || strncmp(hash, "$2", 2) != 0)
 		return ERR_AUTH_FAILED;
 	snprintf(setting, sizeof(setting), PREFIX_COMPUTED "%s", hash + PREFIX_BYTES);

@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/auth/may.h"
+#include "shim/auth/permission.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* [from, end) */
-struct span {
+struct key_interval {
 	struct bytes from;
-	struct bytes end; /* empty: there is none */
+	struct bytes end; /* empty: unbounded */
 };
 
-/* Sorted, with room between one and the next. */
-struct spans {
-	struct span *list;
+/* Sorted by key.  No two intervals overlap or touch. */
+struct key_intervals {
+	struct key_interval *list;
 	size_t count;
 };
 
-struct may_role {
-	struct spans spans[MAY_KINDS];
+struct permission_role {
+	struct key_intervals spans[MAY_KINDS];
 };
 
 static int compare_ends(struct bytes a, struct bytes b)
@@ -28,17 +29,18 @@ static int compare_ends(struct bytes a, struct bytes b)
 
 /* --- merging ---------------------------------------------------------------------------------- */
 
-/* Any other number can be granted, too, and permits nothing. */
-static bool is_of_kind(const Authpb__Permission *permission, enum may_do what)
+/* A client can also grant an unknown type, which permits nothing. */
+static bool is_of_kind(const Authpb__Permission *permission, enum permission_kind what)
 {
 	return permission->permtype == AUTHPB__PERMISSION__TYPE__READWRITE ||
 	       permission->permtype == (what == MAY_READ ? AUTHPB__PERMISSION__TYPE__READ
 							 : AUTHPB__PERMISSION__TYPE__WRITE);
 }
 
-/* What comes next after a key is the key with a NUL behind it. */
+/* Converts a permission's range.  A single key ends at its successor, which is the key plus a
+ * NUL. */
 static bool take_span(struct arena *arena, const Authpb__Permission *permission,
-		      struct span *ret_span)
+		      struct key_interval *ret_span)
 {
 	struct bytes key = bytes_of(permission->key.data, permission->key.len);
 	struct bytes end = bytes_of(permission->range_end.data, permission->range_end.len);
@@ -53,23 +55,25 @@ static bool take_span(struct arena *arena, const Authpb__Permission *permission,
 	} else if (range_is_open(end)) {
 		end = bytes_of(NULL, 0);
 	}
-	*ret_span = (struct span){key, end};
+	*ret_span = (struct key_interval){key, end};
 	return true;
 }
 
 static int compare_spans(const void *a, const void *b)
 {
-	return bytes_compare(((const struct span *)a)->from, ((const struct span *)b)->from);
+	return bytes_compare(((const struct key_interval *)a)->from,
+			     ((const struct key_interval *)b)->from);
 }
 
-static void merge(struct spans *spans)
+static void merge(struct key_intervals *spans)
 {
 	size_t kept = 0;
 
 	if (spans->count)
 		qsort(spans->list, spans->count, sizeof(*spans->list), compare_spans);
 	for (size_t i = 0; i < spans->count; i++) {
-		struct span next = spans->list[i], *last = kept ? &spans->list[kept - 1] : NULL;
+		struct key_interval next = spans->list[i],
+				    *last = kept ? &spans->list[kept - 1] : NULL;
 
 		if (!last || (last->end.size && bytes_compare(last->end, next.from) < 0))
 			spans->list[kept++] = next;
@@ -77,10 +81,14 @@ static void merge(struct spans *spans)
 			last->end = next.end;
 	}
 	spans->count = kept;
+	/* span_of() relies on the order and on the gaps. */
+	for (size_t i = 1; i < kept; i++)
+		assert(spans->list[i - 1].end.size &&
+		       bytes_compare(spans->list[i - 1].end, spans->list[i].from) < 0);
 }
 
-static bool make_spans(struct arena *arena, const Authpb__Role *role, enum may_do what,
-		       struct spans *spans)
+static bool make_spans(struct arena *arena, const Authpb__Role *role, enum permission_kind what,
+		       struct key_intervals *spans)
 {
 	spans->list = arena_calloc(arena, role->n_keypermission, sizeof(*spans->list));
 	if (!spans->list)
@@ -93,37 +101,39 @@ static bool make_spans(struct arena *arena, const Authpb__Role *role, enum may_d
 	return true;
 }
 
-struct may_role *may_role_new(struct arena *arena, const Authpb__Role *role)
+struct permission_role *permission_role_new(struct arena *arena, const Authpb__Role *role)
 {
-	struct may_role *ranges = arena_new(arena, struct may_role);
+	struct permission_role *ranges = arena_new(arena, struct permission_role);
 
-	for (enum may_do what = 0; ranges && what < MAY_KINDS; what++)
+	for (enum permission_kind what = 0; ranges && what < MAY_KINDS; what++)
 		if (!make_spans(arena, role, what, &ranges->spans[what]))
 			return NULL;
 	return ranges;
 }
 
-enum err may_init(struct may *may, const struct users *users)
+enum err permission_init(struct permission *permissions, const struct users *users)
 {
 	size_t count = users->record->n_roles, made = 0;
-	struct may_role **roles = arena_calloc(users->arena, count, sizeof(struct may_role *));
+	struct permission_role **roles =
+		arena_calloc(users->arena, count, sizeof(struct permission_role *));
 
 	while (roles && made < count &&
-	       (roles[made] = may_role_new(users->arena, users->record->roles[made])))
+	       (roles[made] = permission_role_new(users->arena, users->record->roles[made])))
 		made++;
 	if (!roles || made < count)
 		return fault(ERR_NOMEM, "the permissions of %zu roles", count);
-	*may = (struct may){*users, roles};
+	*permissions = (struct permission){*users, roles};
 	return ERR_OK;
 }
 
-/* --- asking ----------------------------------------------------------------------------------- */
+/* --- checks ----------------------------------------------------------------------------------- */
 
-/* The last that begins at the key or before it holds the key, or none does. */
-static const struct span *span_of(const struct spans *spans, struct bytes key)
+/* Returns the interval that contains the key, or NULL.  The only candidate is the last interval
+ * that starts at or before the key. */
+static const struct key_interval *span_of(const struct key_intervals *spans, struct bytes key)
 {
 	size_t low = 0, high = spans->count;
-	const struct span *span;
+	const struct key_interval *span;
 
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
@@ -139,21 +149,22 @@ static const struct span *span_of(const struct spans *spans, struct bytes key)
 	return span->end.size && bytes_compare(key, span->end) >= 0 ? NULL : span;
 }
 
-/* Follows the range from its start, through the spans of any of the user's roles.  It ends when
- * the range is covered, or when every role has been asked in vain for the same key. */
-static bool covers(const struct may *may, const Authpb__User *user, enum may_do what,
-		   struct bytes key, struct bytes end)
+/* Walks the range from its start through the intervals of the user's roles.  The walk ends when the
+ * range is covered, or when no role contains the current key. */
+static bool covers(const struct permission *permissions, const Authpb__User *user,
+		   enum permission_kind what, struct bytes key, struct bytes end)
 {
 	struct bytes last = range_is_open(end) ? bytes_of(NULL, 0) : end;
 
 	for (size_t i = 0, misses = 0; key.size && misses < user->n_roles; i++) {
-		const struct span *span = NULL;
+		const struct key_interval *span = NULL;
 		size_t at;
 
-		if (users_place_role(&may->users, user->roles[i % user->n_roles], &at))
-			span = span_of(&may->roles[at]->spans[what], key);
+		if (users_place_role(&permissions->users, user->roles[i % user->n_roles], &at))
+			span = span_of(&permissions->roles[at]->spans[what], key);
 		if (span && (range_is_single(end) || compare_ends(last, span->end) <= 0))
 			return true;
+		assert(!span || compare_ends(key, span->end) < 0); /* the walk advances */
 		misses = span ? 0 : misses + 1;
 		if (span)
 			key = span->end;
@@ -161,40 +172,40 @@ static bool covers(const struct may *may, const Authpb__User *user, enum may_do 
 	return false;
 }
 
-enum err may_touch(const struct may *may, const struct asker *asker, enum may_do what,
-		   struct bytes key, struct bytes end)
+enum err permission_check_range(const struct permission *permissions, const struct asker *asker,
+				enum permission_kind what, struct bytes key, struct bytes end)
 {
 	const Authpb__User *user;
 
-	if (!may->users.record->enabled)
+	if (!permissions->users.record->enabled)
 		return ERR_OK;
 	if (!asker->revision)
 		return ERR_AUTH_USER_EMPTY;
-	if (asker->revision < may->users.record->revision)
+	if (asker->revision < permissions->users.record->revision)
 		return ERR_AUTH_OLD_REVISION;
-	user = users_find(&may->users, asker->name);
-	if (user && (users_has_role(user, USERS_ROOT) || covers(may, user, what, key, end)))
+	user = users_find(&permissions->users, asker->name);
+	if (user && (users_has_role(user, USERS_ROOT) || covers(permissions, user, what, key, end)))
 		return ERR_OK;
 	return ERR_AUTH_DENIED;
 }
 
-enum err may_have_read(const struct may *may, const struct asker *asker)
+enum err permission_check_revision(const struct permission *permissions, const struct asker *asker)
 {
-	return may->users.record->enabled && asker->revision &&
-			       asker->revision != may->users.record->revision
+	return permissions->users.record->enabled && asker->revision &&
+			       asker->revision != permissions->users.record->revision
 		       ? ERR_AUTH_OLD_REVISION
 		       : ERR_OK;
 }
 
-enum err may_manage(const struct may *may, const struct asker *asker)
+enum err permission_check_root(const struct permission *permissions, const struct asker *asker)
 {
 	const Authpb__User *user;
 
-	if (!may->users.record->enabled)
+	if (!permissions->users.record->enabled)
 		return ERR_OK;
 	if (!*asker->name)
 		return ERR_AUTH_USER_EMPTY;
-	user = users_find(&may->users, asker->name);
+	user = users_find(&permissions->users, asker->name);
 	if (!user)
 		return ERR_AUTH_NO_USER;
 	return users_has_role(user, USERS_ROOT) ? ERR_OK : ERR_AUTH_DENIED;

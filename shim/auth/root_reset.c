@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/auth/root_reset.h"
 
-#include "shim/auth/guard.h"
+#include "shim/auth/auth_cache.h"
 #include "shim/base/limits.h"
 #include "shim/store/sync.h"
 
 struct reset {
-	struct guard guard;
+	struct auth_cache auth;
 	const char *hash;
 	bool is_done;
 };
@@ -20,7 +20,7 @@ static enum err on_writer(struct apply *apply, void *context)
 {
 	struct reset *reset = context;
 
-	return guard_change(&reset->guard, apply, on_draft, reset->hash, STATE_VALUE_BYTES_MAX);
+	return auth_cache_change(&reset->auth, apply, on_draft, reset->hash, STATE_VALUE_BYTES_MAX);
 }
 
 static void on_done(struct op *op)
@@ -41,11 +41,11 @@ enum err root_reset(struct store *store, const char *hash)
 		return e;
 	/* Sync is not running to protect the compacted rows that its peers still need. */
 	store_hold_move(hold, 0);
-	guard_init(&reset.guard);
+	auth_cache_init(&reset.auth);
 	e = store_submit(store, &op);
 	while (!e && !reset.is_done)
 		e = store_turn(store);
-	guard_fini(&reset.guard);
+	auth_cache_fini(&reset.auth);
 	store_hold_close(hold);
 	return reset.is_done ? op.err : e;
 }

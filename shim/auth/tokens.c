@@ -7,6 +7,7 @@
 #include "shim/base/list.h"
 #include "shim/base/table.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,22 +18,24 @@
 #define LETTERS 16
 #define TTL_DEFAULT_NS (300 * NS_PER_SECOND)
 
+static_assert(TOKEN_BYTES >= LETTERS + sizeof(".18446744073709551615"), "a token is not truncated");
+
 struct tokens {
-	struct jwt *jwt; /* NULL: simple ones */
+	struct jwt *jwt; /* NULL: the tokens are simple */
 	int64_t ttl_ns;
 	struct table table;
-	struct list shown; /* the longest ago first, roughly the order of their ends */
+	struct list by_use; /* least recently used first, which is roughly the order of expiry */
 };
 
-struct entry {
+struct token_entry {
 	struct table_node node;
-	struct list shown;
-	int64_t ends_ns;
-	int64_t told_ns;	  /* when the other member of a pair was last told; 0: never */
-	struct simple_token told; /* points behind this struct */
+	struct list by_use;
+	int64_t expires_ns;
+	int64_t shared_ns;	    /* when it was last sent to the other member; 0: never */
+	struct simple_token shared; /* the strings are allocated after this struct */
 };
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- creation and destruction ----------------------------------------------------------------- */
 
 enum err tokens_new(int64_t ttl_ns, struct jwt *jwt, struct tokens **ret_tokens)
 {
@@ -43,46 +46,48 @@ enum err tokens_new(int64_t ttl_ns, struct jwt *jwt, struct tokens **ret_tokens)
 		jwt_free(jwt);
 		return fault(ERR_NOMEM, "the tokens of users");
 	}
-	list_init(&tokens->shown);
+	list_init(&tokens->by_use);
 	tokens->jwt = jwt;
 	tokens->ttl_ns = ttl_ns > 0 ? ttl_ns : TTL_DEFAULT_NS;
 	*ret_tokens = tokens;
 	return ERR_OK;
 }
 
-static void forget(struct tokens *tokens, struct entry *entry)
+static void forget(struct tokens *tokens, struct token_entry *entry)
 {
 	table_remove(&tokens->table, &entry->node);
-	list_remove(&entry->shown);
+	list_remove(&entry->by_use);
 	free(entry);
 }
 
-static struct entry *oldest(const struct tokens *tokens)
+static struct token_entry *oldest(const struct tokens *tokens)
 {
-	return container_of(tokens->shown.next, struct entry, shown);
+	return container_of(tokens->by_use.next, struct token_entry, by_use);
 }
 
 void tokens_free(struct tokens *tokens)
 {
 	if (!tokens)
 		return;
-	while (!list_is_empty(&tokens->shown))
+	while (!list_is_empty(&tokens->by_use))
 		forget(tokens, oldest(tokens));
 	table_fini(&tokens->table);
 	jwt_free(tokens->jwt);
 	free(tokens);
 }
 
-/* --- simple ones ------------------------------------------------------------------------------ */
+/* --- simple tokens ---------------------------------------------------------------------------- */
 
-static void forget_ended(struct tokens *tokens, int64_t now_ns)
+static void forget_expired(struct tokens *tokens, int64_t now_ns)
 {
-	while (!list_is_empty(&tokens->shown) &&
-	       (oldest(tokens)->ends_ns < now_ns || tokens->table.count > TOKENS_MAX))
+	while (!list_is_empty(&tokens->by_use) &&
+	       (oldest(tokens)->expires_ns < now_ns || tokens->table.count > TOKENS_MAX))
 		forget(tokens, oldest(tokens));
+	assert(tokens->table.count <= TOKENS_MAX);
+	assert(list_is_empty(&tokens->by_use) == !tokens->table.count);
 }
 
-/* They are random from the first letter on. */
+/* A simple hash is enough, because the tokens are random. */
 static uint64_t hash_of(const char *token)
 {
 	uint64_t hash = 0;
@@ -92,15 +97,15 @@ static uint64_t hash_of(const char *token)
 	return hash ^ hash >> 32;
 }
 
-static struct entry *find(const struct tokens *tokens, const char *token)
+static struct token_entry *find(const struct tokens *tokens, const char *token)
 {
 	uint64_t hash = hash_of(token);
 
 	for (struct table_node *node = table_bucket(&tokens->table, hash); node;
 	     node = node->next) {
-		struct entry *entry = container_of(node, struct entry, node);
+		struct token_entry *entry = container_of(node, struct token_entry, node);
 
-		if (node->hash == hash && !strcmp(entry->told.token, token))
+		if (node->hash == hash && !strcmp(entry->shared.token, token))
 			return entry;
 	}
 	return NULL;
@@ -116,21 +121,22 @@ static const char *put_text(char **at, const char *text)
 	return copy;
 }
 
-static void renew(struct tokens *tokens, struct entry *entry, int64_t ends_ns)
+static void renew(struct tokens *tokens, struct token_entry *entry, int64_t expires_ns)
 {
-	if (ends_ns > entry->ends_ns)
-		entry->ends_ns = ends_ns;
-	list_remove(&entry->shown);
-	list_append(&tokens->shown, &entry->shown);
+	if (expires_ns > entry->expires_ns)
+		entry->expires_ns = expires_ns;
+	list_remove(&entry->by_use);
+	list_append(&tokens->by_use, &entry->by_use);
 }
 
-static enum err add(struct tokens *tokens, const struct simple_token *told, int64_t lasts_ns)
+static enum err add(struct tokens *tokens, const struct simple_token *shared, int64_t lasts_ns)
 {
-	size_t size = strlen(told->token) + strlen(told->name) + strlen(told->hash) + 3;
+	size_t size = strlen(shared->token) + strlen(shared->name) + strlen(shared->hash) + 3;
 	int64_t now_ns = clock_now_ns(&clock_system);
-	struct entry *entry = find(tokens, told->token);
+	struct token_entry *entry = find(tokens, shared->token);
 	char *text;
 
+	assert(!tokens->jwt);
 	if (entry) {
 		renew(tokens, entry, now_ns + lasts_ns);
 		return ERR_OK;
@@ -139,15 +145,15 @@ static enum err add(struct tokens *tokens, const struct simple_token *told, int6
 	if (!entry)
 		return fault(ERR_NOMEM, "a token");
 	text = (char *)(entry + 1);
-	entry->ends_ns = now_ns + lasts_ns;
-	entry->told_ns = 0;
-	entry->told.token = put_text(&text, told->token);
-	entry->told.name = put_text(&text, told->name);
-	entry->told.hash = put_text(&text, told->hash);
-	entry->told.since = told->since;
-	table_add(&tokens->table, &entry->node, hash_of(told->token));
-	list_append(&tokens->shown, &entry->shown);
-	forget_ended(tokens, now_ns);
+	entry->expires_ns = now_ns + lasts_ns;
+	entry->shared_ns = 0;
+	entry->shared.token = put_text(&text, shared->token);
+	entry->shared.name = put_text(&text, shared->name);
+	entry->shared.hash = put_text(&text, shared->hash);
+	entry->shared.since = shared->since;
+	table_add(&tokens->table, &entry->node, hash_of(shared->token));
+	list_append(&tokens->by_use, &entry->by_use);
+	forget_expired(tokens, now_ns);
 	return ERR_OK;
 }
 
@@ -156,33 +162,34 @@ static int64_t share_interval_ns(const struct tokens *tokens)
 	return tokens->ttl_ns / 4 < TOKEN_SHARE_NS ? tokens->ttl_ns / 4 : TOKEN_SHARE_NS;
 }
 
-enum err tokens_learn(struct tokens *tokens, const struct simple_token *told)
+enum err tokens_import(struct tokens *tokens, const struct simple_token *shared)
 {
-	return tokens->jwt ? ERR_OK : add(tokens, told, tokens->ttl_ns + share_interval_ns(tokens));
+	return tokens->jwt ? ERR_OK
+			   : add(tokens, shared, tokens->ttl_ns + share_interval_ns(tokens));
 }
 
-bool tokens_tell_if_due(struct tokens *tokens, const char *token, struct simple_token *ret_told)
+bool tokens_export_if_due(struct tokens *tokens, const char *token, struct simple_token *ret_shared)
 {
-	struct entry *entry = tokens->jwt ? NULL : find(tokens, token);
+	struct token_entry *entry = tokens->jwt ? NULL : find(tokens, token);
 	int64_t now_ns = clock_now_ns(&clock_system);
 
-	if (!entry || (entry->told_ns && now_ns - entry->told_ns < share_interval_ns(tokens)))
+	if (!entry || (entry->shared_ns && now_ns - entry->shared_ns < share_interval_ns(tokens)))
 		return false;
-	entry->told_ns = now_ns;
-	*ret_told = entry->told;
+	entry->shared_ns = now_ns;
+	*ret_shared = entry->shared;
 	return true;
 }
 
-bool tokens_tell(struct tokens *tokens, const char *token, struct simple_token *ret_told)
+bool tokens_export(struct tokens *tokens, const char *token, struct simple_token *ret_shared)
 {
-	const struct entry *entry = tokens->jwt ? NULL : find(tokens, token);
+	const struct token_entry *entry = tokens->jwt ? NULL : find(tokens, token);
 
 	if (entry)
-		*ret_told = entry->told;
+		*ret_shared = entry->shared;
 	return entry;
 }
 
-/* As Go's rand.Int: a byte that would favour some letters is thrown away. */
+/* Discards bytes that would make some letters more likely, as Go's rand.Int does. */
 static enum err random_letters(char *to)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -231,48 +238,50 @@ static enum err give_simple(struct tokens *tokens, const struct users *users, co
 		   tokens->ttl_ns);
 }
 
-/* What it was given for still holds. */
-static bool is_good(const struct entry *entry, const struct users *users)
+/* Whether the user still has the same password, and authentication has stayed enabled. */
+static bool is_valid(const struct token_entry *entry, const struct users *users)
 {
-	const Authpb__User *user = users_find(users, entry->told.name);
+	const Authpb__User *user = users_find(users, entry->shared.name);
 	char hash[PASSWORD_HASH_BYTES];
 
-	return user && entry->told.since == users->record->since &&
-	       !strcmp(hash_text(user, hash), entry->told.hash);
+	return user && entry->shared.since == users->record->since &&
+	       !strcmp(hash_text(user, hash), entry->shared.hash);
 }
 
 static enum err find_simple(struct tokens *tokens, const struct users *users, const char *token,
 			    struct arena *arena, struct asker *ret_asker)
 {
 	int64_t now_ns = clock_now_ns(&clock_system);
-	struct entry *entry;
+	struct token_entry *entry;
 	const char *name;
 
-	forget_ended(tokens, now_ns);
+	forget_expired(tokens, now_ns);
 	entry = find(tokens, token);
-	if (!entry || entry->ends_ns < now_ns || !is_good(entry, users))
+	if (!entry || entry->expires_ns < now_ns || !is_valid(entry, users))
 		return ERR_AUTH_BAD_TOKEN;
 	renew(tokens, entry, now_ns + tokens->ttl_ns);
-	name = arena_text(arena, bytes_of_string(entry->told.name));
+	name = arena_text(arena, bytes_of_string(entry->shared.name));
 	if (!name)
 		return fault(ERR_NOMEM, "a user's name");
 	*ret_asker = (struct asker){name, users->record->revision};
 	return ERR_OK;
 }
 
-/* --- of either kind --------------------------------------------------------------------------- */
+/* --- both kinds of tokens --------------------------------------------------------------------- */
 
-enum err tokens_give(struct tokens *tokens, const struct users *users, const char *name,
-		     uint64_t number, struct arena *arena, const char **ret_token)
+enum err tokens_issue(struct tokens *tokens, const struct users *users,
+		      const struct token_request *request, struct arena *arena,
+		      const char **ret_token)
 {
 	char *token;
 	enum err e;
 
 	if (tokens->jwt)
-		return jwt_sign(tokens->jwt, &(struct asker){name, users->record->revision}, arena,
+		return jwt_sign(tokens->jwt,
+				&(struct asker){request->name, users->record->revision}, arena,
 				ret_token);
 	token = arena_alloc(arena, TOKEN_BYTES);
-	e = token ? give_simple(tokens, users, name, number, token) : ERR_NOMEM;
+	e = token ? give_simple(tokens, users, request->name, request->number, token) : ERR_NOMEM;
 	if (!e)
 		*ret_token = token;
 	return e;

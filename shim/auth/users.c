@@ -39,7 +39,7 @@ enum err users_write(const struct users *users, struct buffer *out)
 	return ERR_OK;
 }
 
-/* --- who is there ----------------------------------------------------------------------------- */
+/* --- lookup ----------------------------------------------------------------------------------- */
 
 /* Users and roles both begin with their name, so one search serves both lists. */
 static_assert(offsetof(Authpb__User, name) == offsetof(Authpb__Role, name), "one layout");
@@ -117,4 +117,57 @@ bool users_has_role(const Authpb__User *user, const char *role)
 
 	users_place_held(user, role, &found);
 	return found;
+}
+
+/* --- invariants ------------------------------------------------------------------------------- */
+
+static bool is_list_sorted(const void *list, size_t count)
+{
+	for (size_t i = 1; i < count; i++)
+		if (bytes_compare(users_name_at(list, i - 1), users_name_at(list, i)) >= 0)
+			return false;
+	return true;
+}
+
+static bool is_sorted(const Kedge__Users__Record *record)
+{
+	return is_list_sorted(record->users, record->n_users) &&
+	       is_list_sorted(record->roles, record->n_roles);
+}
+
+/* If authentication is enabled, a user must remain who can disable it. */
+static bool is_manageable(const struct users *users)
+{
+	const Authpb__User *root = users_find(users, USERS_ROOT);
+
+	return !users->record->enabled || (root && users_has_role(root, USERS_ROOT));
+}
+
+static bool is_same_list(const void *a, const void *b, size_t count)
+{
+	return !count || !memcmp(a, b, count * sizeof(void *));
+}
+
+static bool has_same_entries(const Kedge__Users__Record *a, const Kedge__Users__Record *b)
+{
+	return a->n_users == b->n_users && a->n_roles == b->n_roles &&
+	       is_same_list(a->users, b->users, a->n_users) &&
+	       is_same_list(a->roles, b->roles, a->n_roles);
+}
+
+void users_assert_change(const struct users *before, const struct users *draft)
+{
+	const Kedge__Users__Record *old = before->record, *new = draft->record;
+	bool is_enabling = new->enabled && !old->enabled;
+
+	assert(new != old);
+	/* A JWT is bound to a revision, so every change of an entry needs a new one. */
+	assert(new->revision == old->revision + 1 ||
+	       (new->revision == old->revision &&has_same_entries(old, new)));
+	assert(!old->enabled || new->enabled || new->revision != old->revision);
+	/* Simple tokens are bound to `since`. */
+	assert(new->since == (is_enabling ? old->revision : old->since));
+	/* An imported record may break these rules already, which must not stop the server. */
+	assert((is_sorted(new) && is_manageable(draft)) || !is_sorted(old) ||
+	       !is_manageable(before));
 }

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* users.h - etcd's users and roles, and the rules by which they change.
+/* users.h - etcd's users and roles, and the rules for changing them.
  *
- * All of them are one record, which the store keeps beside the records of sync under USERS_RECORD:
- * it is written in one commit with its change, goes to the other box of a pair and into snapshots,
- * and a kedge that does not know it leaves it alone.  A change calls one function below on a draft
- * of the record and writes the draft; a draft is discarded after an error.  A function never
- * modifies a user or role in place: it replaces the entry with a copy.  Unchanged entries can
- * therefore be recognized by their address (users_cache.h).  No record is the store of a new etcd.
- * Who asks, and whether he may, is may.h's.
+ * All users and roles form one state record, USERS_RECORD.  The store commits it with the change,
+ * replicates it to the other member of a pair, and includes it in snapshots.  A release that does
+ * not know the record preserves it.  A store without the record has no users, like a new etcd.
  *
- * Ownership: all is in the arena; what is handed in is copied, but for names and keys of requests,
- * which must stay until users_write().
- * Errors: a change gives etcd's answers, in etcd's order (server/auth/store.go); a record that
- * cannot be read is DAMAGED.
- * Limits: the record's, STATE_VALUE_BYTES_MAX, told by users_write() with REQUEST_TOO_LARGE. */
+ * A change calls one of the functions below on a draft of the record, and then writes the draft.
+ * After an error, discard the draft.  A function never modifies a user or role in place: it
+ * replaces the entry with a copy.  Unchanged entries can therefore be recognized by their address
+ * (users_cache.h).  permission.h decides who may do what.
+ *
+ * Ownership: everything is in the arena.  Arguments are copied, except for the names and keys of
+ * requests, which must stay valid until users_write().
+ * Errors: a change returns etcd's errors in etcd's order (server/auth/store.go).  An undecodable
+ * record is DAMAGED.
+ * Limits: users_write() returns REQUEST_TOO_LARGE above STATE_VALUE_BYTES_MAX. */
 #ifndef SHIM_AUTH_USERS_H
 #define SHIM_AUTH_USERS_H
 
@@ -24,41 +25,44 @@
 #include "api/proto/users.pb-c.h"
 
 #define USERS_RECORD "users"
-#define USERS_NAME_BYTES_MAX 32768 /* longer ones are no keys of etcd's database */
-#define USERS_ROOT "root" /* the user without whom nothing is enabled, and the role that may all */
+#define USERS_NAME_BYTES_MAX 32768 /* the longest key of etcd's database */
+/* The name of the user that must exist before authentication is enabled, and of the role that has
+ * all permissions. */
+#define USERS_ROOT "root"
 
 struct users {
 	struct arena *arena;
-	Kedge__Users__Record *record; /* to be read by everybody, to be changed here */
+	Kedge__Users__Record *record; /* only this module modifies the record */
 };
 
-/* An empty record: there is none. */
+/* Decodes a stored record.  Empty bytes give a record without users. */
 enum err users_read(struct users *users, struct arena *arena, struct bytes record);
 enum err users_write(const struct users *users, struct buffer *out);
 /* A copy that can be changed without affecting `users`, whose entries it shares. */
 enum err users_draft(const struct users *users, struct arena *arena, struct users *ret_draft);
 
-/* Whether there is such a user, and which of the record's, or before which one he would stand. */
+/* These two return whether the user or role exists.  ret_at is its index in the record, or the
+ * index at which it would be inserted. */
 bool users_place(const struct users *users, const char *name, size_t *ret_at);
 bool users_place_role(const struct users *users, const char *name, size_t *ret_at);
 /* The index at which the role is, or would be, in the user's list of roles. */
 size_t users_place_held(const Authpb__User *user, const char *role, bool *ret_found);
 /* The name of one entry of record->users or record->roles. */
 struct bytes users_name_at(const void *list, size_t at);
-/* NULL: there is none. */
+/* These two return NULL if the name is unknown. */
 Authpb__User *users_find(const struct users *users, const char *name);
 Authpb__Role *users_find_role(const struct users *users, const char *name);
 bool users_has_role(const Authpb__User *user, const char *role);
 
-/* --- changes ---------------------------------------------------------------------------------- *
+/* --- changes ----------------------------------------------------------------------------------
  *
- * Each that changes something makes the revision one higher, but for users_enable().  What is so
- * already is no error, and changes nothing, where etcd has it so: enable, disable, grant_role. */
+ * Each change increments the record's revision, except for users_enable().  As in etcd, repeating
+ * users_enable(), users_disable() or users_grant_role() succeeds and changes nothing. */
 
 enum err users_enable(struct users *users);
 enum err users_disable(struct users *users);
 
-/* hash: of bcrypt, "$2a$..."; empty where the user has no password, which options tell. */
+/* hash: a bcrypt hash, "$2a$...".  It is ignored if no_password is true. */
 enum err users_add(struct users *users, const char *name, struct bytes hash, bool no_password);
 enum err users_delete(struct users *users, const char *name);
 enum err users_set_hash(struct users *users, const char *name, struct bytes hash);
@@ -68,12 +72,15 @@ enum err users_grant_role(struct users *users, const char *name, const char *rol
 enum err users_revoke_role(struct users *users, const char *name, const char *role);
 
 enum err users_add_role(struct users *users, const char *name);
-/* Those who had it have it no more. */
+/* Also revokes the role from all users. */
 enum err users_delete_role(struct users *users, const char *name);
-/* NULL: not given.  One for the same range is replaced; in etcd it stays beside the new one where
- * another range of the role begins with the same key. */
+/* Replaces a permission for the same range.  (etcd keeps both if another range of the role starts
+ * with the same key.) A NULL permission is the error AUTH_NOT_GIVEN. */
 enum err users_grant(struct users *users, const char *role, const Authpb__Permission *permission);
-/* Of exactly this range. */
+/* Revokes the permission for exactly this range. */
 enum err users_revoke(struct users *users, const char *role, struct bytes key, struct bytes end);
+
+/* Asserts the rules above for a draft to which one change was applied successfully. */
+void users_assert_change(const struct users *before, const struct users *draft);
 
 #endif

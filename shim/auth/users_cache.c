@@ -3,6 +3,7 @@
 
 #include "api/reader.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define FIELD_USERS 3 /* of kedge.users.Record */
@@ -61,7 +62,7 @@ static bool grow(struct users_cache_list *list)
 	if (decoded)
 		list->decoded = (void **)decoded;
 	if (ranges)
-		list->ranges = (struct may_role **)ranges;
+		list->ranges = (struct permission_role **)ranges;
 	if (!encoded || !decoded || !ranges)
 		return false;
 	list->capacity = capacity;
@@ -115,12 +116,13 @@ static enum err decode(struct update *update, enum users_cache_kind kind, struct
 	if ((at == list->capacity && !grow(list)) ||
 	    !arena_copy(&cache->arena, field, &list->encoded[at]))
 		return no_memory();
+	assert((kind == USERS_CACHE_USERS ? one.record->n_users : one.record->n_roles) == 1);
 	if (kind == USERS_CACHE_USERS) {
 		list->decoded[at] = one.record->users[0];
 		list->ranges[at] = NULL;
 	} else {
 		list->decoded[at] = one.record->roles[0];
-		list->ranges[at] = may_role_new(&cache->arena, one.record->roles[0]);
+		list->ranges[at] = permission_role_new(&cache->arena, one.record->roles[0]);
 		if (!list->ranges[at])
 			return no_memory();
 	}
@@ -157,7 +159,7 @@ static enum err take_fields(struct update *update, struct bytes text, size_t *re
 }
 
 static void publish(struct users_cache *cache, struct users users, size_t record_bytes,
-		    struct may *ret_may)
+		    struct permission *ret_permissions)
 {
 	for (enum users_cache_kind kind = 0; kind < USERS_CACHE_KINDS; kind++) {
 		struct users_cache_list old = cache->lists[kind];
@@ -170,18 +172,20 @@ static void publish(struct users_cache *cache, struct users users, size_t record
 	users.record->n_users = cache->lists[USERS_CACHE_USERS].count;
 	users.record->roles = (Authpb__Role **)cache->lists[USERS_CACHE_ROLES].decoded;
 	users.record->n_roles = cache->lists[USERS_CACHE_ROLES].count;
-	*ret_may = (struct may){users, cache->lists[USERS_CACHE_ROLES].ranges};
+	*ret_permissions = (struct permission){users, cache->lists[USERS_CACHE_ROLES].ranges};
 	cache->record_bytes = record_bytes;
 	if (!cache->live_bytes)
 		cache->live_bytes = cache->arena.used_bytes;
 }
 
-enum err users_cache_update(struct users_cache *cache, struct bytes record, struct may *ret_may)
+enum err users_cache_update(struct users_cache *cache, struct bytes record,
+			    struct permission *ret_permissions)
 {
 	struct update update = {.cache = cache, .rest = BUFFER_INIT(record.size)};
 	struct users users;
 	enum err e = ERR_OK;
 
+	assert(!cache->spare[USERS_CACHE_USERS].count && !cache->spare[USERS_CACHE_ROLES].count);
 	if (cache->arena.used_bytes > 2 * cache->live_bytes + GARBAGE_BYTES)
 		users_cache_fini(cache);
 	for (size_t at = 0, taken = 0; !e && at < record.size; at += taken)
@@ -192,7 +196,7 @@ enum err users_cache_update(struct users_cache *cache, struct bytes record, stru
 	if (e)
 		users_cache_fini(cache);
 	else
-		publish(cache, users, record.size, ret_may);
+		publish(cache, users, record.size, ret_permissions);
 	return e;
 }
 

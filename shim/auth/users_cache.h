@@ -11,14 +11,14 @@
 #ifndef SHIM_AUTH_USERS_CACHE_H
 #define SHIM_AUTH_USERS_CACHE_H
 
-#include "shim/auth/may.h"
+#include "shim/auth/permission.h"
 
 /* The users or the roles: parallel arrays, sorted by name. */
 struct users_cache_list {
 	size_t count, capacity;
 	struct bytes *encoded; /* the whole field, with its tag and length */
 	void **decoded;
-	struct may_role **ranges; /* NULL for each user */
+	struct permission_role **ranges; /* NULL for each user */
 };
 
 enum users_cache_kind { USERS_CACHE_USERS, USERS_CACHE_ROLES, USERS_CACHE_KINDS };
@@ -35,7 +35,8 @@ void users_cache_init(struct users_cache *cache);
 void users_cache_fini(struct users_cache *cache);
 
 /* The bytes are copied.  An empty record means that there are no users. */
-enum err users_cache_update(struct users_cache *cache, struct bytes record, struct may *ret_may);
+enum err users_cache_update(struct users_cache *cache, struct bytes record,
+			    struct permission *ret_permissions);
 
 /* Writes the same bytes as users_write(), for a draft of the result of the last update.
  * AUTH_FULL: they exceed the maximum of the buffer. */

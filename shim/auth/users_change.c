@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* --- lists of pointers, sorted, in the arena -------------------------------------------------- */
+/* --- sorted lists of pointers in the arena ---------------------------------------------------- */
 
 static struct bytes of_binary(ProtobufCBinaryData data)
 {
@@ -21,8 +21,9 @@ static bool to_binary(struct arena *arena, struct bytes from, ProtobufCBinaryDat
 	return true;
 }
 
-/* The list with one more; the old one stays as it is.  NULL: no memory. */
-static void *with(struct arena *arena, const void *list, size_t count, size_t at, const void *item)
+/* Returns a copy of the list with the item inserted, or NULL when out of memory. */
+static void *insert_copy(struct arena *arena, const void *list, size_t count, size_t at,
+			 const void *item)
 {
 	char *grown = arena_alloc(arena, (count + 1) * sizeof(item));
 
@@ -45,7 +46,7 @@ static void *copy_list(struct arena *arena, const void *list, size_t count)
 	return copy && count ? memcpy(copy, list, count * sizeof(void *)) : copy;
 }
 
-static void take_out(void *list, size_t *count, size_t at)
+static void remove_at(void *list, size_t *count, size_t at)
 {
 	char *place = (char *)list + at * sizeof(void *);
 
@@ -105,7 +106,7 @@ static Authpb__Role *edit_role(struct users *users, size_t at)
 	return role;
 }
 
-/* --- on and off ------------------------------------------------------------------------------- */
+/* --- enabling and disabling ------------------------------------------------------------------- */
 
 enum err users_enable(struct users *users)
 {
@@ -129,8 +130,8 @@ enum err users_disable(struct users *users)
 	return ERR_OK;
 }
 
-/* While it is on, root stays root. */
-static bool is_guarded(const struct users *users, const char *name)
+/* While authentication is enabled, the user root and the role root cannot be removed. */
+static bool is_protected(const struct users *users, const char *name)
 {
 	return users->record->enabled && !strcmp(name, USERS_ROOT);
 }
@@ -168,7 +169,7 @@ enum err users_add(struct users *users, const char *name, struct bytes hash, boo
 	if (users_place(users, name, &at))
 		return ERR_AUTH_USER_EXISTS;
 	user = new_user(users->arena, name, hash, no_password);
-	grown = user ? with(users->arena, record->users, record->n_users, at, user) : NULL;
+	grown = user ? insert_copy(users->arena, record->users, record->n_users, at, user) : NULL;
 	if (!grown)
 		return no_memory();
 	record->users = grown;
@@ -181,11 +182,11 @@ enum err users_delete(struct users *users, const char *name)
 {
 	size_t at;
 
-	if (is_guarded(users, name))
+	if (is_protected(users, name))
 		return ERR_AUTH_BAD_CHANGE;
 	if (!users_place(users, name, &at))
 		return ERR_AUTH_NO_USER;
-	take_out(users->record->users, &users->record->n_users, at);
+	remove_at(users->record->users, &users->record->n_users, at);
 	users->record->revision++;
 	return ERR_OK;
 }
@@ -237,7 +238,7 @@ enum err users_grant_role(struct users *users, const char *name, const char *rol
 	if (found)
 		return ERR_OK;
 	user = edit_user(users, place);
-	grown = user ? with(users->arena, user->roles, user->n_roles, at, role) : NULL;
+	grown = user ? insert_copy(users->arena, user->roles, user->n_roles, at, role) : NULL;
 	if (!grown)
 		return no_memory();
 	user->roles = grown;
@@ -246,8 +247,8 @@ enum err users_grant_role(struct users *users, const char *name, const char *rol
 	return ERR_OK;
 }
 
-/* Takes the role from the user at this index. */
-static enum err take_role(struct users *users, size_t place, const char *role)
+/* Revokes the role from the user at this index. */
+static enum err revoke_role(struct users *users, size_t place, const char *role)
 {
 	bool found;
 	size_t at = users_place_held(users->record->users[place], role, &found);
@@ -258,7 +259,7 @@ static enum err take_role(struct users *users, size_t place, const char *role)
 	user = edit_user(users, place);
 	if (!user)
 		return no_memory();
-	take_out(user->roles, &user->n_roles, at);
+	remove_at(user->roles, &user->n_roles, at);
 	return ERR_OK;
 }
 
@@ -267,11 +268,11 @@ enum err users_revoke_role(struct users *users, const char *name, const char *ro
 	size_t place;
 	enum err e;
 
-	if (is_guarded(users, name) && !strcmp(role, USERS_ROOT))
+	if (is_protected(users, name) && !strcmp(role, USERS_ROOT))
 		return ERR_AUTH_BAD_CHANGE;
 	if (!users_place(users, name, &place))
 		return ERR_AUTH_NO_USER;
-	e = take_role(users, place, role);
+	e = revoke_role(users, place, role);
 	users->record->revision += !e;
 	return e;
 }
@@ -291,7 +292,7 @@ enum err users_add_role(struct users *users, const char *name)
 	if (users_place_role(users, name, &at))
 		return ERR_AUTH_ROLE_EXISTS;
 	role = arena_new(users->arena, Authpb__Role);
-	grown = role ? with(users->arena, record->roles, record->n_roles, at, role) : NULL;
+	grown = role ? insert_copy(users->arena, record->roles, record->n_roles, at, role) : NULL;
 	if (!grown)
 		return no_memory();
 	authpb__role__init(role);
@@ -308,19 +309,19 @@ enum err users_delete_role(struct users *users, const char *name)
 	Kedge__Users__Record *record = users->record;
 	size_t at;
 
-	if (is_guarded(users, name))
+	if (is_protected(users, name))
 		return ERR_AUTH_BAD_CHANGE;
 	if (!users_place_role(users, name, &at))
 		return ERR_AUTH_NO_ROLE;
 	for (size_t i = 0; i < record->n_users; i++)
-		if (take_role(users, i, name) == ERR_NOMEM)
+		if (revoke_role(users, i, name) == ERR_NOMEM)
 			return ERR_NOMEM;
-	take_out(record->roles, &record->n_roles, at);
+	remove_at(record->roles, &record->n_roles, at);
 	record->revision++;
 	return ERR_OK;
 }
 
-/* A key alone, [key, end), or [key, the last]. */
+/* A valid range is one key, [key, end), or all keys from `key` on. */
 static bool is_range(struct bytes key, struct bytes end)
 {
 	return key.size &&
@@ -333,7 +334,7 @@ static bool is_for(const Authpb__Permission *permission, struct bytes key, struc
 	       bytes_equal(of_binary(permission->range_end), end);
 }
 
-/* The new one stands behind those of the same key. */
+/* Inserts the permission in key order, after any others with the same key. */
 static enum err add_permission(struct arena *arena, Authpb__Role *role,
 			       const Authpb__Permission *permission)
 {
@@ -344,7 +345,8 @@ static enum err add_permission(struct arena *arena, Authpb__Role *role,
 	while (at < role->n_keypermission &&
 	       bytes_compare(of_binary(role->keypermission[at]->key), key) <= 0)
 		at++;
-	grown = copy ? with(arena, role->keypermission, role->n_keypermission, at, copy) : NULL;
+	grown = copy ? insert_copy(arena, role->keypermission, role->n_keypermission, at, copy)
+		     : NULL;
 	if (!grown)
 		return no_memory();
 	authpb__permission__init(copy);
@@ -409,10 +411,9 @@ enum err users_revoke(struct users *users, const char *name, struct bytes key, s
 	if (!role)
 		return no_memory();
 	before = role->n_keypermission;
-	for (size_t i = before;
-	     i-- > 0;) /* one that was taken over from an etcd may be there twice */
+	for (size_t i = before; i-- > 0;) /* an imported role may have duplicates */
 		if (is_for(role->keypermission[i], key, end))
-			take_out(role->keypermission, &role->n_keypermission, i);
+			remove_at(role->keypermission, &role->n_keypermission, i);
 	if (role->n_keypermission == before)
 		return ERR_AUTH_NOT_GRANTED;
 	users->record->revision++;

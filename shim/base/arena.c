@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/arena.h"
 
+#include "shim/base/block_cache.h"
+
 #include <assert.h>
 #include <stdalign.h>
-#include <stdlib.h>
 
 #define BLOCK_BYTES_MIN 2048
 #define KEPT_BYTES_MAX (64u * 1024)
@@ -29,7 +30,7 @@ void arena_fini(struct arena *arena)
 
 		if (arena->meter)
 			meter_sub(arena->meter, block->size);
-		free(block);
+		block_cache_free(block);
 		block = next;
 	}
 	arena->blocks = NULL;
@@ -39,7 +40,7 @@ void arena_fini(struct arena *arena)
 
 static struct arena_block *block_new(struct arena *arena, size_t size)
 {
-	struct arena_block *block = malloc(sizeof *block + size);
+	struct arena_block *block = block_cache_alloc(sizeof *block + size);
 
 	if (!block)
 		return NULL;

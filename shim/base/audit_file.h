@@ -10,12 +10,13 @@
 #define SHIM_BASE_AUDIT_FILE_H
 
 #include "shim/base/err.h"
+#include "shim/base/problem.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define AUDIT_PROBLEM_BYTES 512
+#define AUDIT_PROBLEM_BYTES PROBLEM_BYTES
 
 struct audit_file_config {
 	const char *path;  /* "-": stdout; copied */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/buffer.h"
 
+#include "shim/base/block_cache.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +11,7 @@
 
 void buffer_fini(struct buffer *buffer)
 {
-	free(buffer->data);
+	block_cache_free(buffer->data);
 	*buffer = BUFFER_INIT(buffer->bytes_max);
 }
 
@@ -31,7 +33,8 @@ bool buffer_reserve(struct buffer *buffer, size_t more)
 		capacity = needed;
 	if (capacity > SIZE_MAX - BUFFER_HEADROOM)
 		return false;
-	data = realloc(buffer->data, capacity + BUFFER_HEADROOM);
+	data = buffer->data ? realloc(buffer->data, capacity + BUFFER_HEADROOM)
+			    : block_cache_alloc(capacity + BUFFER_HEADROOM);
 	if (!data)
 		return false;
 	buffer->data = data;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static uint64_t read_limit(const char *root, const char *tree, const char *group, const char *name)
 {
@@ -81,4 +82,14 @@ uint64_t container_memory_bytes(const char *root)
 	free(line);
 	fclose(file);
 	return least;
+}
+
+uint64_t usable_memory_bytes(const char *root)
+{
+	long pages = sysconf(_SC_PHYS_PAGES);
+	uint64_t machine =
+		pages > 0 ? (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE) : UINT64_MAX;
+	uint64_t container = container_memory_bytes(root);
+
+	return container < machine ? container : machine;
 }

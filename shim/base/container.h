@@ -11,5 +11,7 @@
 /* The lowest limit of its group and of those around it, in bytes; UINT64_MAX: there is none.
  * root: where /proc and /sys stand, "" but in tests. */
 uint64_t container_memory_bytes(const char *root);
+/* Returns the lower of that limit and the machine's physical memory. */
+uint64_t usable_memory_bytes(const char *root);
 
 #endif

@@ -6,27 +6,28 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define TURN_NS 200000 /* most are shorter */
-#define USUAL_TURN 0   /* the kernel's */
+#define SLICE_NS 200000 /* longer than most bursts of work */
+#define DEFAULT_SLICE 0   /* the kernel's default */
 
-/* What the administrator chose, like the weight or real time, stays. */
-static void set_turn(__u64 turn_ns)
+/* Changes only the time slice.  A nice value or a real-time policy that the administrator set
+ * stays. */
+static void set_slice(__u64 slice_ns)
 {
 	struct sched_attr attr = {0};
 
 	if (syscall(SYS_sched_getattr, 0, &attr, SCHED_ATTR_SIZE_VER0, 0) ||
 	    attr.sched_policy != SCHED_NORMAL)
 		return;
-	attr.sched_runtime = turn_ns;
+	attr.sched_runtime = slice_ns;
 	syscall(SYS_sched_setattr, 0, &attr, 0);
 }
 
 void foreground_begin(void)
 {
-	set_turn(TURN_NS);
+	set_slice(SLICE_NS);
 }
 
 void foreground_end(void)
 {
-	set_turn(USUAL_TURN);
+	set_slice(DEFAULT_SLICE);
 }

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* foreground.h - threads that clients wait for: the net loop's and the writer's.
+/* foreground.h - requests short time slices for the threads that clients wait for: the network loop
+ * and the writer.
  *
- * They work for 0.1 ms at a time, and a request needs three such turns, one after the other.  On a
- * busy machine each would wait until somebody else's turn of some milliseconds is over.  The kernel
- * (Linux 6.12 and later) lets who has short turns go first; the share of the core stays the same.
+ * These threads run for about 0.1 ms at a time, and a request needs three such runs in sequence.
+ * On a busy machine, each run would wait several milliseconds for another process's time slice to
+ * end.  Linux 6.12 and later schedules a thread with a short slice sooner, without giving it more
+ * CPU time.
  *
- * Threads: each call is about the thread that makes it, and those that it starts from then on.  No
- * errors: where the kernel refuses, clients wait a little longer. */
+ * Threads: a call affects the calling thread and the threads that it starts afterwards.
+ * Errors: none.  If the kernel refuses, latency is slightly higher. */
 #ifndef SHIM_BASE_FOREGROUND_H
 #define SHIM_BASE_FOREGROUND_H
 

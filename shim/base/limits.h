@@ -98,7 +98,6 @@
 #define H2_UNSENT_BYTES_MAX (16 * MIB)	     /* answers not taken; beyond, no call is begun */
 #define H2_TURN_NS (2 * 1000 * 1000) /* calls begun for one connection before others get theirs */
 #define H2_CALLS_MAX 65536	     /* calls whose memory is in use; beyond: REFUSED_STREAM */
-#define H2_CALLS_POOLED_MAX 32	     /* finished calls kept for the next ones */
 #define H2_HEADER_LIST_BYTES_MAX (64 * KIB) /* request headers, counted as in RFC 9113 6.5.2 */
 #define H2_RESETS_BURST 2000		    /* resets by the peer or its mistakes (rapid reset) */
 #define H2_RESETS_PER_SECOND 200	    /* ... and how fast the allowance comes back */

@@ -9,7 +9,7 @@ static bool is_letter(uint8_t byte)
 	       (byte >= '0' && byte <= '9') || (byte && strchr("+/-_", byte));
 }
 
-/* It may end wherever something else stands. */
+/* The token may end at any character that is not base64, so each such position is tried. */
 static bool is_whole(struct bytes text, pasted_fn *fn, void *context)
 {
 	uint8_t letters[PASTED_BYTES_MAX];

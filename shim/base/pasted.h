@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pasted.h - finds a token in what a person pasted: with the command that it was printed with, with
- * quotes around it, with line breaks and the marks that a mail puts before or behind each line.
+/* pasted.h - finds a token in pasted text.  The text may include the command that was printed with
+ * the token, quotes, line breaks, and the quotation marks of an email.
  *
- * A token is a prefix that no other text has, and letters of either base64 with a checksum, which
- * alone says where it ends.
+ * A token is a unique prefix, followed by base64 in either alphabet.  Only its checksum shows where
+ * it ends.
  *
- * Pure; any thread. */
+ * Threads: any. */
 #ifndef SHIM_BASE_PASTED_H
 #define SHIM_BASE_PASTED_H
 
@@ -15,13 +15,14 @@
 
 #define PASTED_BYTES_MAX 8192 /* of a token, without its prefix */
 
-/* Whether these letters, no padding among them, are a whole token; then it is taken. */
+/* Returns whether the letters, which have no padding, are a complete token.  The search ends at the
+ * first true. */
 typedef bool pasted_fn(void *context, struct bytes letters);
 
 enum pasted {
 	PASTED_WHOLE,
-	PASTED_TORN,  /* it begins there, and no end of it is right */
-	PASTED_OTHER, /* the prefix is not there */
+	PASTED_TORN,  /* the prefix was found, but no valid token follows it */
+	PASTED_OTHER, /* the prefix was not found */
 };
 
 enum pasted pasted_find(struct bytes text, const char *prefix, pasted_fn *fn, void *context);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* prefetch.h - asks the processor for memory that will be read soon.  Nothing is read here: the
- * bytes may end sooner than is said. */
+/* prefetch.h - asks the processor to load memory that will be read soon.  Nothing is dereferenced,
+ * so the size may exceed the object. */
 #ifndef SHIM_BASE_PREFETCH_H
 #define SHIM_BASE_PREFETCH_H
 
@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define CACHE_LINE_BYTES 64
-#define PREFETCH_BYTES_MAX 512 /* the processor itself looks ahead in what is longer */
+#define PREFETCH_BYTES_MAX 512 /* beyond this, the hardware prefetcher takes over */
 
 static inline void prefetch_bytes(const void *data, size_t size)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/small_file.h"
 
+#include "shim/base/replace_file.h"
 #include "shim/base/user_path.h"
 
 #include <errno.h>
@@ -64,19 +65,7 @@ int small_file_take(int fd, struct buffer *to)
 
 bool small_file_replace(const char *path, struct bytes contents, mode_t mode)
 {
-	char *fresh;
-	bool ok;
-	int fd;
+	const struct file_replacement file = {.path = path, .suffix = PART_ENDING, .mode = mode};
 
-	if (!user_path_is_free_or(path, S_IFREG) || asprintf(&fresh, "%s" PART_ENDING, path) < 0)
-		return false;
-	(void)user_path_remove(fresh, S_IFREG); /* open() reports what is still in the way */
-	fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	ok = fd >= 0 && write(fd, contents.data, contents.size) == (ssize_t)contents.size &&
-	     !fsync(fd);
-	ok = fd >= 0 && !close(fd) && ok && !rename(fresh, path);
-	if (!ok && fd >= 0)
-		unlink(fresh);
-	free(fresh);
-	return ok;
+	return user_path_is_free_or(path, S_IFREG) && replace_file(&file, contents);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* small_file.h - files that are read or written at one go: those of /proc, and what people wrote.
+/* small_file.h - reads and writes small files in one step, such as those in /proc and configuration
+ * files.
  *
- * Threads: any.  Errors: errno, for the caller to put into words. */
+ * Threads: any.  Errors: errno, which the caller reports. */
 #ifndef SHIM_BASE_SMALL_FILE_H
 #define SHIM_BASE_SMALL_FILE_H
 
@@ -9,12 +10,14 @@
 
 #include <sys/types.h>
 
-/* Its beginning, as far as that fits with a NUL behind it; how long that is, or -1 with errno. */
+/* Reads as much of the file as fits, and appends a NUL.  Returns the length, or -1 with errno. */
 ssize_t small_file_read(const char *path, void *to, size_t to_bytes);
-/* The number behind `label` in its first 4 KiB, else `missing`; with "" the one it begins with. */
+/* Returns the number after `label` in the file's first 4 KiB, or `missing`.  An empty label selects
+ * the number at the start of the file. */
 uint64_t small_file_number(const char *path, const char *label, uint64_t missing);
-/* Appends all that an open file has, and closes it; takes the -1 of one that did not open.  0, or
- * an errno; EFBIG: the buffer is filled to its maximum, and there is more. */
+/* Appends the contents of an open file, and closes it.  fd may be the -1 of a failed open().
+ * Returns 0 or an errno.  EFBIG means that the buffer reached its maximum before the end of the
+ * file. */
 int small_file_take(int fd, struct buffer *to);
 /* Creates or atomically replaces a regular file, by way of PATH.kedge.part, which is synced.  It
  * refuses a symbolic link or a special file (EEXIST).  The caller syncs the directory.  False:

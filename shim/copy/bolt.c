@@ -2,9 +2,10 @@
 #include "shim/copy/bolt.h"
 
 #include "shim/copy/bolt_format.h"
-#include "shim/store/schema.h"
-#include "shim/store/trailer.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/trailer.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -21,20 +22,20 @@ struct bolt {
 	int64_t data_bytes;
 	bool is_snapshot;
 	uint64_t page_bytes;
-	uint64_t page_end; /* numbers of pages are below it */
+	uint64_t page_end; /* the number of pages */
 	uint64_t root;
 	uint64_t transaction;
 };
 
 enum err bolt_damaged(const struct bolt *bolt, const char *what, char problem[STORE_PROBLEM_BYTES])
 {
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot read %s: the file is corrupt (%s). Copy it again, or take a "
-			      "new snapshot with `etcdctl snapshot save`",
-			      bolt->path, what);
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot read %s: the file is corrupt (%s). Copy it again, or take a "
+			   "new snapshot with `etcdctl snapshot save`",
+			   bolt->path, what);
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- meta pages ------------------------------------------------------------------------------- */
 
 static bool meta_is_whole(const uint8_t *meta)
 {
@@ -48,7 +49,8 @@ bool bolt_is_one(struct bytes beginning)
 	       bolt_number(beginning.data + BOLT_HEAD_BYTES, 4) == BOLT_MAGIC;
 }
 
-/* The first page, or the second one, whose place depends on the size of pages. */
+/* Uses the meta page at this offset if it is valid and newer.  The offset of the second meta page
+ * is the page size, which is unknown if the first one is corrupt. */
 static void meta_try(struct bolt *bolt, int64_t at)
 {
 	uint8_t page[BOLT_HEAD_BYTES + BOLT_META_BYTES];
@@ -91,9 +93,9 @@ static enum err sum_check(struct bolt *bolt, char *problem)
 	if (!bolt->is_snapshot)
 		return ERR_OK;
 	if (!trailer_fits(bolt->fd, bolt->data_bytes, &fits))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s to its end. Check the disk that it is on",
-				      bolt->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s to its end. Check the disk that it is on",
+				   bolt->path);
 	return fits ? ERR_OK : bolt_damaged(bolt, "its SHA-256 does not match", problem);
 }
 
@@ -103,16 +105,16 @@ static enum err file_open(struct bolt *bolt, char *problem)
 
 	bolt->fd = open(bolt->path, O_RDONLY | O_CLOEXEC);
 	if (bolt->fd < 0 || fstat(bolt->fd, &status) || !S_ISREG(status.st_mode))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot open %s: %s. Check its path, owner and permissions",
-				      bolt->path,
-				      bolt->fd < 0 ? strerror(errno) : "not a regular file");
-	/* bbolt's own lock, which whoever writes to it holds. */
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s: %s. Check its path, owner and permissions",
+				   bolt->path,
+				   bolt->fd < 0 ? strerror(errno) : "not a regular file");
+	/* A process that writes to a bbolt file holds an exclusive flock(). */
 	if (flock(bolt->fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: it is in use by a running etcd. Import from "
-				      "that etcd with --endpoints, or stop it first",
-				      bolt->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: it is in use by a running etcd. Import from "
+				   "that etcd with --endpoints, or stop it first",
+				   bolt->path);
 	bolt->is_snapshot = trailer_is_there(status.st_size);
 	bolt->data_bytes = status.st_size - (bolt->is_snapshot ? SNAPSHOT_TRAILER_BYTES : 0);
 	return metas_read(bolt, problem);
@@ -127,7 +129,7 @@ enum err bolt_open(const char *path, struct bolt **ret_bolt, char problem[STORE_
 		bolt->path = strdup(path);
 	if (!bolt || !bolt->path) {
 		free(bolt);
-		return schema_problem(problem, fault(ERR_NOMEM, "a file"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a file"), "out of memory");
 	}
 	e = file_open(bolt, problem);
 	if (!e)
@@ -171,27 +173,27 @@ uint64_t bolt_transaction(const struct bolt *bolt)
 
 /* --- the tree --------------------------------------------------------------------------------- */
 
-/* A page on the way from the root to where the cursor stands. */
+/* A page on the path from the root to the cursor's position. */
 struct level {
-	uint8_t *data; /* malloc'ed; NULL: of the bucket itself */
+	uint8_t *data; /* on the heap; NULL for the inline page of a bucket */
 	struct bytes page;
-	uint64_t next; /* element */
+	uint64_t next; /* the index of the next element */
 	uint64_t count;
 	bool is_branch;
 };
 
 struct bolt_cursor {
 	struct bolt *bolt;
-	uint64_t root;	    /* 0: the page is in_parent */
-	uint8_t *in_parent; /* malloc'ed; a small bucket lies in its parent's page */
+	uint64_t root;	    /* 0: the bucket's only page is `in_parent` */
+	uint8_t *in_parent; /* a heap copy of the inline page of a small bucket */
 	size_t in_parent_bytes;
 	struct level levels[BOLT_DEPTH_MAX];
 	size_t depth;
-	uint8_t *last; /* the key before, malloc'ed */
+	uint8_t *last; /* a heap copy of the previous key */
 	size_t last_bytes;
-	uint64_t pages_left; /* a tree has no page twice */
-	bool has_buckets;    /* gives those alone; else all but those */
-	bool is_missing;     /* there is no such bucket, so it has nothing */
+	uint64_t pages_left; /* detects loops: a scan reads no page twice */
+	bool has_buckets;    /* the cursor returns only buckets; else it skips them */
+	bool is_missing;     /* the bucket does not exist, and counts as empty */
 };
 
 static enum err damaged(const struct bolt_cursor *cursor, const char *what, char *problem)
@@ -201,7 +203,7 @@ static enum err damaged(const struct bolt_cursor *cursor, const char *what, char
 
 static enum err out_of_memory(char *problem)
 {
-	return schema_problem(problem, fault(ERR_NOMEM, "a page"), "out of memory");
+	return problem_say(problem, fault(ERR_NOMEM, "a page"), "out of memory");
 }
 
 static void level_pop(struct bolt_cursor *cursor)
@@ -209,7 +211,7 @@ static void level_pop(struct bolt_cursor *cursor)
 	free(cursor->levels[--cursor->depth].data);
 }
 
-/* Takes data, whatever the outcome. */
+/* Takes ownership of `data`, even on failure. */
 static enum err level_push(struct bolt_cursor *cursor, uint8_t *data, struct bytes page,
 			   char *problem)
 {
@@ -236,7 +238,7 @@ static enum err level_push(struct bolt_cursor *cursor, uint8_t *data, struct byt
 	return ERR_OK;
 }
 
-/* The size of a page with what follows it, or 0 when its head is wrong. */
+/* Returns the size of a page with its overflow pages, or 0 if its header is invalid. */
 static uint64_t page_size(struct bolt_cursor *cursor, uint64_t page, const uint8_t *head)
 {
 	const struct bolt *bolt = cursor->bolt;
@@ -340,9 +342,10 @@ static enum err key_remember(struct bolt_cursor *cursor, struct bytes key, char 
 enum err bolt_cursor_next(struct bolt_cursor *cursor, struct bytes *ret_key,
 			  struct bytes *ret_value, char problem[STORE_PROBLEM_BYTES])
 {
-	struct element element;
+	struct element element = {0};
 	enum err e = ERR_OK;
 
+	assert(cursor);
 	while (!e && cursor->depth) {
 		struct level *level = &cursor->levels[cursor->depth - 1];
 
@@ -367,8 +370,8 @@ enum err bolt_cursor_next(struct bolt_cursor *cursor, struct bytes *ret_key,
 	return e;
 }
 
-/* Steps over what comes before the key.  In a branch the page that may have the key is the last one
- * that does not begin above it. */
+/* Skips the elements before the key.  In a branch, the key can only be in the last child that does
+ * not start above it. */
 static enum err level_seek(struct bolt_cursor *cursor, struct level *level, struct bytes key,
 			   uint64_t *ret_page, char *problem)
 {
@@ -403,7 +406,7 @@ enum err bolt_cursor_seek(struct bolt_cursor *cursor, struct bytes key,
 
 /* --- buckets ---------------------------------------------------------------------------------- */
 
-/* Turns a cursor over all buckets into one over the bucket that has this value there. */
+/* Turns a cursor over the top-level tree into a cursor over the bucket that `value` describes. */
 static enum err enter(struct bolt_cursor *cursor, struct bytes value, char *problem)
 {
 	if (value.size < BOLT_BUCKET_BYTES)
@@ -420,7 +423,7 @@ static enum err enter(struct bolt_cursor *cursor, struct bytes value, char *prob
 	return root_push(cursor, problem);
 }
 
-/* The whole page is looked at, as in any scan. */
+/* Scans the buckets in order, which also validates each entry. */
 static enum err bucket_find(struct bolt_cursor *cursor, struct bytes name, char *problem)
 {
 	struct bytes key, value;

@@ -1,58 +1,58 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* bolt.h - a bbolt file (bolt_format.h), read only: etcd's database, and what `etcdctl snapshot
- * save` writes.
+/* bolt.h - reads a bbolt file (bolt_format.h): etcd's database, or the output of `etcdctl snapshot
+ * save`.
  *
- * Of pages bbolt keeps no checksum, so everything that is read is checked against its bounds, and
- * keys must ascend through the whole bucket: a page in a wrong place, or a loop, ends a scan with
- * an error.
- * Ownership: bolt_open() .. bolt_close().
- * Threads: one.  Memory: one page of each level.  Errors: in words, with what mends them. */
+ * bbolt has no page checksums.  This reader therefore checks the bounds of everything, and requires
+ * the keys of a bucket to ascend, so that a misplaced page or a loop ends a scan with an error.
+ *
+ * Ownership: bolt_open() .. bolt_close().  Threads: one.
+ * Memory: one page for each level of the tree.  Errors: described in `problem`. */
 #ifndef SHIM_COPY_BOLT_H
 #define SHIM_COPY_BOLT_H
 
 #include "shim/base/bytes.h"
 #include "shim/store/store.h"
 
-#define BOLT_PAGE_BYTES_MAX (256 * 1024 * 1024) /* a page with its overflow: two values and more */
+#define BOLT_PAGE_BYTES_MAX (256 * 1024 * 1024) /* a page with its overflow pages */
 #define BOLT_DEPTH_MAX 32
 
 struct bolt;
 
-/* Where the file is a snapshot its checksum is compared, which reads all of it. */
+/* If the file is a snapshot, this reads all of it to verify its SHA-256. */
 enum err bolt_open(const char *path, struct bolt **ret_bolt, char problem[STORE_PROBLEM_BYTES]);
 void bolt_close(struct bolt *bolt);
 
 const char *bolt_path(const struct bolt *bolt);
 int64_t bolt_file_bytes(const struct bolt *bolt);
-bool bolt_is_snapshot(const struct bolt *bolt); /* it had a checksum */
+bool bolt_is_snapshot(const struct bolt *bolt); /* the file ends with a SHA-256 */
 
-/* The transaction that wrote it last; a snapshot of kedge that no etcd has changed has the
- * first. */
+/* The ID of the last transaction that wrote the file.  It is BOLT_FIRST_TRANSACTION in a snapshot
+ * from kedge that no etcd has modified. */
 #define BOLT_FIRST_TRANSACTION 1
 uint64_t bolt_transaction(const struct bolt *bolt);
 
-/* The keys of a bucket in order; a bucket that is not there has none.  Closed before the file.
- * Keys of buckets are not among them. */
+/* A cursor returns the keys of a bucket in order, without nested buckets.  A missing bucket is
+ * empty.  Close the cursor before the file. */
 struct bolt_cursor;
 enum err bolt_cursor_open(struct bolt *bolt, const char *bucket, struct bolt_cursor **ret_cursor,
 			  char problem[STORE_PROBLEM_BYTES]);
 void bolt_cursor_close(struct bolt_cursor *cursor);
-/* ret_key->data is NULL behind the last.  Both are valid until the next call. */
+/* At the end, ret_key->data is NULL.  The key and the value are valid until the next call. */
 enum err bolt_cursor_next(struct bolt_cursor *cursor, struct bytes *ret_key,
 			  struct bytes *ret_value, char problem[STORE_PROBLEM_BYTES]);
-/* The next one is the first that is not below `key`. */
+/* Positions the cursor before the first key that is not less than `key`. */
 enum err bolt_cursor_seek(struct bolt_cursor *cursor, struct bytes key,
 			  char problem[STORE_PROBLEM_BYTES]);
 
-/* The same with a function, whose error ends the scan and is returned. */
+/* Calls fn for each key of a bucket.  An error from fn ends the scan and is returned. */
 typedef enum err bolt_fn(void *context, struct bytes key, struct bytes value, char *problem);
 enum err bolt_scan(struct bolt *bolt, const char *bucket, bolt_fn *fn, void *context,
 		   char problem[STORE_PROBLEM_BYTES]);
 
-/* Whether a file with these first 4 KiB is one. */
+/* Returns whether a file that begins with these bytes is a bbolt file. */
 bool bolt_is_one(struct bytes beginning);
 
-/* "PATH is damaged (WHAT): ..." */
+/* Reports that the file is corrupt, with `what` as the cause, and returns DAMAGED. */
 enum err bolt_damaged(const struct bolt *bolt, const char *what, char problem[STORE_PROBLEM_BYTES]);
 
 #endif

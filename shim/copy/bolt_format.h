@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* bolt_format.h - what a bbolt file consists of, for who reads and who writes one.
+/* bolt_format.h - the layout of a bbolt file, as defined in bbolt's internal/common.
  *
- * All numbers are little endian, as on all machines that etcd runs on.  Page 0 and page 1 say where
- * the tree begins, and the newer one that is whole counts.  Source: bbolt, internal/common. */
+ * All numbers are little endian, as on the machines that etcd runs on.  Pages 0 and 1 are meta
+ * pages, which point to the root of the tree.  The newer valid one applies. */
 #ifndef SHIM_COPY_BOLT_FORMAT_H
 #define SHIM_COPY_BOLT_FORMAT_H
 
@@ -12,21 +12,21 @@
 #define BOLT_MAGIC 0xed0cdaedu
 #define BOLT_VERSION 2
 
-/* Of a page: */
-#define BOLT_HEAD_BYTES 16    /* number 8, kind 2, elements 2, further pages 4 */
-#define BOLT_ELEMENT_BYTES 16 /* each; their keys and values follow behind the last */
-#define BOLT_IS_BRANCH 1      /* elements: place 4, key size 4, page 8 */
-#define BOLT_IS_LEAF 2	      /* elements: flags 4, place 4, key size 4, value size 4 */
+/* A page.  The numbers in the comments are the sizes of fields in bytes. */
+#define BOLT_HEAD_BYTES 16    /* page number 8, kind 2, elements 2, overflow pages 4 */
+#define BOLT_ELEMENT_BYTES 16 /* the keys and values follow the last element */
+#define BOLT_IS_BRANCH 1      /* element: offset 4, key size 4, page 8 */
+#define BOLT_IS_LEAF 2	      /* element: flags 4, offset 4, key size 4, value size 4 */
 #define BOLT_IS_META 4
-#define BOLT_IS_FREE_LIST 16 /* elements: pages, 8 each */
+#define BOLT_IS_FREE_LIST 16 /* element: page 8 */
 
-/* Of one of the first two, behind its head: magic 4, version 4, page size 4, flags 4; root page 8,
- * sequence 8; free list 8, end of all pages 8, transaction 8, sum 8. */
+/* A meta page, after its header: magic 4, version 4, page size 4, flags 4, root page 8, sequence 8,
+ * free list 8, page count 8, transaction 8, checksum 8. */
 #define BOLT_META_BYTES 64
 #define BOLT_META_SUMMED_BYTES 56
 
 #define BOLT_ELEMENT_IS_BUCKET 1
-#define BOLT_BUCKET_BYTES 16 /* root page, or 0: the page follows here; sequence */
+#define BOLT_BUCKET_BYTES 16 /* root page 8 (0: an inline page follows), sequence 8 */
 
 static inline uint64_t bolt_sum(const uint8_t *from) /* FNV-1a */
 {
@@ -46,7 +46,7 @@ static inline uint64_t bolt_number(const uint8_t *from, size_t bytes)
 	return value;
 }
 
-/* In keys and values numbers are big endian, as SQLite's are in its header. */
+/* Numbers in etcd's keys and values are big endian, as are those in SQLite's header. */
 static inline uint64_t big_endian(const uint8_t *from, size_t bytes)
 {
 	uint64_t value = 0;

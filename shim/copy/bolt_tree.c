@@ -11,7 +11,7 @@ static_assert(BOLT_HEAD_BYTES + BOLT_BRANCH_KEYS_MAX * (BOLT_ELEMENT_BYTES + BOL
 		      BOLT_PAGE_BYTES,
 	      "a branch is one page");
 
-/* bbolt takes a branch that names one page alone for a mistake, once it deletes there. */
+/* bbolt fails an assertion when it deletes below a branch that has only one child. */
 #define BRANCH_KEYS_MIN 2
 
 void bolt_tree_init(struct bolt_tree *tree, struct bolt_pages *pages)
@@ -35,8 +35,8 @@ static struct bytes bytes_of_key(const struct bolt_tree_key *key)
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
-/* Takes the numbers of a page and those that follow it, and gives zeroed room for them; NULL where
- * pages are counted, or memory is out. */
+/* Allocates the numbers of a page and its overflow pages, and returns memory for them with the
+ * header filled in.  Returns NULL if pages are only counted, or if there is not enough memory. */
 static uint8_t *page_begin(struct bolt_pages *pages, unsigned kind, size_t elements, size_t bytes)
 {
 	uint64_t count = (bytes + BOLT_PAGE_BYTES - 1) / BOLT_PAGE_BYTES;
@@ -64,7 +64,7 @@ static enum err leaf_write(struct bolt_tree *tree)
 	size_t elements_bytes = tree->leaf_keys * BOLT_ELEMENT_BYTES;
 	uint8_t *page = page_begin(tree->pages, BOLT_IS_LEAF, tree->leaf_keys, tree->leaf_bytes);
 	uint8_t *element = page ? page + BOLT_HEAD_BYTES : NULL;
-	size_t place = elements_bytes; /* from this element on */
+	size_t place = elements_bytes; /* the key's offset from its element */
 
 	if (!page)
 		return tree->pages->out ? fault(ERR_NOMEM, "a page for a snapshot") : ERR_OK;
@@ -110,8 +110,8 @@ static enum err branch_write(struct bolt_tree *tree, const struct bolt_branch *b
 
 /* --- the tree --------------------------------------------------------------------------------- */
 
-/* Names a page that was written in the level above it.  Is that full, all but the last of it
- * become a page, so that the next one does not begin with a single name. */
+/* Adds a written page to the branch above it.  If that branch is full, all but its last child are
+ * written as a page, so that the next branch has at least two children. */
 static enum err name(struct bolt_tree *tree, size_t level, uint64_t page,
 		     const struct bolt_tree_key *key)
 {
@@ -150,7 +150,7 @@ static enum err leaf_end(struct bolt_tree *tree)
 	tree->leaf_keys = tree->leaf_bytes = 0;
 	tree->data.size = 0;
 	if (tree->data.capacity > 4 * BOLT_LEAF_BYTES)
-		buffer_fini(&tree->data); /* of one large value */
+		buffer_fini(&tree->data); /* it grew for one large value */
 	return e;
 }
 
@@ -167,7 +167,7 @@ static enum err data_append(struct bolt_tree *tree, struct bytes key, const stru
 	return ok ? ERR_OK : fault(ERR_NOMEM, "a page for a snapshot");
 }
 
-static enum err take_first(struct bolt_tree *tree, struct bytes key)
+static enum err set_first_key(struct bolt_tree *tree, struct bytes key)
 {
 	tree->first = (struct bolt_tree_key){.size = 0};
 	if (key.size > BOLT_TREE_KEY_BYTES)
@@ -196,7 +196,7 @@ enum err bolt_tree_add(struct bolt_tree *tree, struct bytes key, const struct by
 		e = data_append(tree, key, pieces, piece_count);
 	if (!e && !tree->leaf_keys) {
 		tree->leaf_bytes = BOLT_HEAD_BYTES;
-		e = take_first(tree, key);
+		e = set_first_key(tree, key);
 	}
 	if (e)
 		return e;
@@ -217,7 +217,7 @@ enum err bolt_tree_end(struct bolt_tree *tree, uint64_t *ret_root)
 		uint64_t number = tree->pages->next;
 
 		if (branch->count == 1) {
-			*ret_root = branch->pages[0]; /* above it there is nothing */
+			*ret_root = branch->pages[0]; /* this page has no parent */
 			return ERR_OK;
 		}
 		e = branch_write(tree, branch, branch->count);
@@ -237,7 +237,7 @@ enum err bolt_tree_add_bucket(struct bolt_tree *tree, const char *name, uint64_t
 	return bolt_tree_add(tree, bytes_of_string(name), &value, 1);
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- the meta pages and the free list --------------------------------------------------------- */
 
 static void meta_put(uint8_t *page, uint64_t number, uint64_t root, uint64_t end)
 {
@@ -253,7 +253,7 @@ static void meta_put(uint8_t *page, uint64_t number, uint64_t root, uint64_t end
 	to = bolt_put(to, 0, 8);
 	to = bolt_put(to, BOLT_BEGINNING_PAGES - 1, 8); /* the list of free pages */
 	to = bolt_put(to, end, 8);
-	to = bolt_put(to, number, 8); /* the transaction: the second page counts */
+	to = bolt_put(to, number, 8); /* the transaction ID, which makes page 1 the newer one */
 	bolt_put(to, bolt_sum(meta), 8);
 }
 

@@ -2,12 +2,12 @@
 #include "shim/copy/check.h"
 
 #include "shim/base/plain.h"
-#include "shim/store/datadir.h"
-#include "shim/store/examine.h"
+#include "shim/store/db/examine.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
 #include "shim/store/load.h"
-#include "shim/store/schema.h"
-#include "shim/store/wal.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -42,9 +42,9 @@ static enum err count_row(void *context, const struct row *row, bool sound)
 	return ERR_OK;
 }
 
-/* --- all -------------------------------------------------------------------------------------- */
+/* --- the whole database ----------------------------------------------------------------------- */
 
-/* Pages that another program wrote are sound if all that they hold is. */
+/* A page that another program wrote has no checksum.  It counts as valid if all rows are valid. */
 static void note_pages(struct examined *examined)
 {
 	const struct pages_noted *noted = &examined->noted;
@@ -99,7 +99,7 @@ static enum err examine(const char *db_path, struct check_report *report, char *
 		e = check_open(examined, db_path, false);
 	if (!e)
 		e = check_structure(examined);
-	/* A server may compact meanwhile, so all is read from one moment. */
+	/* One transaction gives a consistent view, even if a running server compacts. */
 	if (!e && !conn_do(&examined->conn, STMT_READ_BEGIN)) {
 		check_small(examined, &numbers);
 		check_log(examined, &numbers);
@@ -119,9 +119,9 @@ enum err store_check(const char *data_dir, struct check_report *report,
 
 	problem[0] = 0;
 	if (!db_path)
-		return schema_problem(problem, fault(ERR_NOMEM, "path"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "path"), "out of memory");
 	if (access(db_path, R_OK | W_OK))
-		e = schema_problem(
+		e = problem_say(
 			problem, ERR_STORAGE,
 			"cannot open %s for reading and writing. Pass the --data-dir that `kedge "
 			"serve` uses, and run the command as the server's user",
@@ -129,7 +129,7 @@ enum err store_check(const char *data_dir, struct check_report *report,
 	else
 		e = examine(db_path, report, problem);
 	if (e && !problem[0])
-		schema_problem(problem, e, "%s: %s", db_path, err_text(e));
+		problem_say(problem, e, "%s: %s", db_path, err_text(e));
 	free(db_path);
 	return e;
 }

@@ -6,7 +6,7 @@
 #ifndef SHIM_COPY_CHECK_H
 #define SHIM_COPY_CHECK_H
 
-#include "shim/store/examine.h"
+#include "shim/store/db/examine.h"
 #include "shim/store/store.h"
 
 /* Reads and verifies everything: WAL, every page in use, the structure of the database, every row

@@ -2,20 +2,20 @@
 #include "shim/copy/etcd_image.h"
 
 #include "shim/copy/etcd_small.h"
-#include "shim/store/backup.h"
+#include "shim/store/files/backup.h"
 #include "shim/store/internal.h"
-#include "shim/store/walk.h"
+#include "shim/store/read/walk.h"
 
 #include <stdlib.h>
 
-/* What is made of the rows, once to count and once to write. */
+/* The state of one pass over the rows.  The first pass counts pages, and the second writes them. */
 struct rows {
 	struct bolt_pages pages;
 	struct bolt_tree keys;
 	struct bolt_tree extras;
-	int64_t next;	/* row */
-	int64_t newest; /* revision in etcd's bucket */
-	uint64_t root;	/* of all, at the end */
+	int64_t next;	/* the next row to read */
+	int64_t newest; /* the newest revision in etcd's bucket */
+	uint64_t root;	/* the root of the top-level tree, set at the end */
 };
 
 struct etcd_image {
@@ -29,7 +29,7 @@ struct etcd_image {
 	struct spool small;
 	struct rows rows;
 	struct buffer out;
-	uint64_t root; /* as counted, like the next */
+	uint64_t root; /* `root` and `end` are the results of the first pass */
 	uint64_t end;
 	enum { IMAGE_BEGINS, IMAGE_SMALL, IMAGE_ROWS, IMAGE_ENDED } state;
 };
@@ -37,12 +37,12 @@ struct etcd_image {
 /* --- rows ------------------------------------------------------------------------------------- */
 
 struct presence {
-	bool in_keys; /* etcd's bucket */
+	bool in_keys; /* in etcd's bucket */
 	bool in_extras;
 };
 
-/* All above the compaction; of the rest what a sweep leaves there (index.h), so that none of it
- * goes between the two readings. */
+/* Selects the buckets for a row.  The image has all rows above the compaction.  Of the others, it
+ * has only those that a sweep keeps (index.h), so that no row disappears between the two passes. */
 static struct presence presence_of(struct etcd_image *image, const struct row *row)
 {
 	struct store *store = image->reader->store;
@@ -74,7 +74,7 @@ static enum err add_extra(struct rows *rows, const struct row *row, const struct
 	struct bytes pieces[EXTRA_PIECES];
 	uint8_t text[EXTRA_TEXT_BYTES];
 
-	/* An etcd that compacts loses deletions, and what sync knows of them with them. */
+	/* A compaction in etcd removes tombstones, so kedge's bucket keeps a copy for sync. */
 	extra_row_write(row, etcd, !in_keys || row->flags & ROW_TOMBSTONE, text, pieces);
 	return bolt_tree_add(&rows->extras, bytes_of(etcd->key, ETCD_ROW_KEY_BYTES), pieces,
 			     EXTRA_PIECES);
@@ -104,8 +104,8 @@ static enum err on_row(void *context, struct conn *conn, sqlite3_stmt *stmt, con
 	return e || !place.in_extras ? e : add_extra(rows, &full, &etcd, place.in_keys);
 }
 
-/* An etcd begins at its newest row.  Where the newest revisions are merges that no client sees, it
- * gets an empty one there, as `etcdutl snapshot restore --bump-revision` writes it. */
+/* etcd takes its revision from its newest row.  If the newest revisions are merges that no client
+ * sees, this adds an empty row at the head, as `etcdutl snapshot restore --bump-revision` does. */
 static enum err add_head(struct etcd_image *image)
 {
 	struct rows *rows = &image->rows;
@@ -162,7 +162,8 @@ static enum err rows_step(struct etcd_image *image, bool *ret_ended)
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
-/* As for HashKV: all rows above the compaction, and those at or below that are needed at it. */
+/* Pins the rows as HashKV does: all above the compaction, and the older ones that are still
+ * live. */
 static enum err hold_rows(struct etcd_image *image)
 {
 	struct store *store = image->reader->store;
@@ -173,7 +174,7 @@ static enum err hold_rows(struct etcd_image *image)
 	return e;
 }
 
-/* In one read transaction, so that leases and state are those of the head. */
+/* Uses one read transaction, so that the leases and the state records match the head. */
 static enum err copy_small(struct etcd_image *image, struct bolt_pages *pages)
 {
 	struct conn *conn = &image->reader->conn;
@@ -256,7 +257,7 @@ int64_t etcd_image_bytes(const struct etcd_image *image)
 	return (int64_t)image->end * BOLT_PAGE_BYTES;
 }
 
-/* --- the bytes -------------------------------------------------------------------------------- */
+/* --- output ----------------------------------------------------------------------------------- */
 
 static enum err begin(struct etcd_image *image)
 {

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcd_image.h - a running store as a database of etcd: what `etcdctl snapshot save` gets.
+/* etcd_image.h - streams a running store as an etcd database, for `etcdctl snapshot save`.
  *
- * It has etcd's buckets with all history since the compaction, and kedge's own (extra.h).  The
- * bytes come from first to last, made when they are asked for: nothing is copied to the disk first.
- *  As the file begins with the number of its last page, the rows are read twice, the first time
- * without their values.
+ * The image has etcd's buckets with all history since the compaction, and kedge's own buckets
+ * (extra.h).  It is generated on demand, without a copy on disk.  The file begins with its page
+ * count, so the rows are read twice, the first time without their values.
  *
- * What sync knows has no history, so it is copied when the image is opened, like leases: into
- * memory, and beyond ETCD_IMAGE_SMALL_BYTES into a file in spool_dir that has no name.
- * Ownership: etcd_image_open() .. close(), in which rows that it needs are held back from the
- * sweep.
- * Threads: one at a time.  Memory: some MiB and the largest value.
- * Errors: faults, logged; COPY_SPACE where the file finds no room. */
+ * Leases and state records have no history, so they are copied when the image is opened.  The copy
+ * is in memory up to ETCD_IMAGE_SMALL_BYTES, and beyond that in an unnamed file in spool_dir.
+ *
+ * Ownership: etcd_image_open() .. etcd_image_close().  An open image keeps its rows from being
+ * swept.
+ * Threads: one at a time.  Memory: a few MiB plus the largest value.
+ * Errors: faults, which are logged; COPY_SPACE if the disk has no space for the file. */
 #ifndef SHIM_COPY_ETCD_IMAGE_H
 #define SHIM_COPY_ETCD_IMAGE_H
 
@@ -27,8 +27,8 @@ void etcd_image_close(struct etcd_image *image);
 
 int64_t etcd_image_bytes(const struct etcd_image *image);
 
-/* The next piece, at least ETCD_IMAGE_PIECE_BYTES but for the last, valid until the next call; of
- * size 0 behind the last. */
+/* Returns the next piece, which is valid until the next call.  Every piece but the last has at
+ * least ETCD_IMAGE_PIECE_BYTES.  At the end, the piece is empty. */
 enum err etcd_image_next(struct etcd_image *image, struct bytes *ret_piece);
 
 #endif

@@ -6,11 +6,11 @@
 #include "shim/copy/bolt_format.h"
 #include "shim/copy/records.h"
 #include "shim/index/index.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 /* --- one entry -------------------------------------------------------------------------------- */
 
-/* The row that a key names.  Revision 0 is one of a compaction alone. */
+/* Decodes the row number in a key.  Revision 0 occurs only as a compaction revision. */
 static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *ret_number,
 			    char *problem)
 {
@@ -21,11 +21,10 @@ static enum err number_read(const struct bolt *bolt, struct bytes key, int64_t *
 	revision = (int64_t)big_endian(key.data, 8);
 	sub = (int64_t)big_endian(key.data + 9, 8);
 	if (revision > REV_MAIN_MAX)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: its revision %lld exceeds kedge's maximum "
-				      "of %lld. Copy its keys with `etcdctl make-mirror` instead",
-				      bolt_path(bolt), (long long)revision,
-				      (long long)REV_MAIN_MAX);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: its revision %lld exceeds kedge's maximum "
+				   "of %lld. Copy its keys with `etcdctl make-mirror` instead",
+				   bolt_path(bolt), (long long)revision, (long long)REV_MAIN_MAX);
 	if (revision < 0 || sub < 0 || sub > REV_SUB_MAX)
 		return bolt_damaged(bolt, "a revision has an invalid encoding", problem);
 	*ret_number = ROW_OF(revision, sub);
@@ -85,7 +84,7 @@ static enum err key_step(struct etcd_rows *rows, char *problem)
 	return e;
 }
 
-/* Behind the revisions stand the numbers. */
+/* The entry EXTRA_NUMBERS follows the revisions, and ends the rows. */
 static enum err extra_step(struct etcd_rows *rows, char *problem)
 {
 	enum err e = bolt_cursor_next(rows->extras, &rows->extra_key, &rows->extra_value, problem);
@@ -99,7 +98,8 @@ static enum err extra_step(struct etcd_rows *rows, char *problem)
 	return ERR_OK;
 }
 
-/* What kedge knows of a row, put into it; a row that etcd's bucket has not comes whole. */
+/* Adds kedge's flags and metadata to the row.  A row that is missing from etcd's bucket is taken
+ * completely from kedge's. */
 static enum err join(struct etcd_rows *rows, struct row *row, char *problem)
 {
 	struct extra_row extra;
@@ -123,8 +123,8 @@ static enum err join(struct etcd_rows *rows, struct row *row, char *problem)
 	return bolt_damaged(rows->bolt, "a key-value record is invalid", problem);
 }
 
-/* The next entry of either bucket, or of both; without a key where etcd has no row any more, or one
- * that only says how far it is. */
+/* Merges the next entries of the two buckets.  The row has no key if etcd has compacted it, or if
+ * the entry only marks a revision. */
 static enum err take(struct etcd_rows *rows, struct row *row, char *problem)
 {
 	int order = !rows->key.data ? 1
@@ -158,7 +158,8 @@ static enum err step(struct etcd_rows *rows, char *problem)
 	return e;
 }
 
-/* As the writer notes it: how many rows the revision before it has. */
+/* Computes the flag bits that record the last sub-revision of the previous revision, as the store's
+ * writer does. */
 static unsigned flags_before(const struct etcd_rows *rows, const struct row *row)
 {
 	if (row->rev & REV_SUB_MAX || row_main(rows->before) != row_main(row->rev) - 1 ||
@@ -199,7 +200,7 @@ enum err etcd_rows_seek(struct etcd_rows *rows, int64_t number, char problem[STO
 	return e;
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- opening and closing ---------------------------------------------------------------------- */
 
 static enum err numbers_find(struct etcd_rows *rows, char *problem)
 {
@@ -215,7 +216,7 @@ static enum err numbers_find(struct etcd_rows *rows, char *problem)
 	return bolt_damaged(rows->bolt, "kedge's metadata is invalid", problem);
 }
 
-/* Whether etcd's bucket has anything above the revision at which kedge wrote it. */
+/* Checks whether etcd's bucket has a revision above the one at which kedge wrote the file. */
 static enum err change_find(struct etcd_rows *rows, char *problem)
 {
 	enum err e = etcd_rows_seek(rows, ROW_OF(rows->numbers.head + 1, 0), problem);

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcd_small.h - the buckets of an etcd's database, and those that have no history: leases, alarms,
- * etcd's own numbers, and what sync knows.
+/* etcd_small.h - lists the buckets of an etcd database, and writes those without history: leases,
+ * alarms, users, etcd's metadata, and sync's state records.
  *
- * Source: server/storage/schema of etcd.  Threads: one.  Errors: of the database; NOMEM; the
- * spool's. */
+ * The layout follows etcd's server/storage/schema.
+ * Threads: one.  Errors: those of the database and of the spool; NOMEM. */
 #ifndef SHIM_COPY_ETCD_SMALL_H
 #define SHIM_COPY_ETCD_SMALL_H
 
 #include "shim/copy/bolt_tree.h"
 #include "shim/copy/extra.h"
 #include "shim/copy/spool.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
-/* In the order of their names.  Of the members etcd wants to know nothing in a snapshot, and
- * forgets them when it restores one. */
+/* Sorted by name.  The member buckets can be empty, because etcd replaces them in a restore. */
 #define ETCD_BUCKETS(X)                                                                            \
 	X(ALARM, "alarm")                                                                          \
 	X(AUTH, "auth")                                                                            \
@@ -35,7 +34,7 @@ enum etcd_bucket {
 		ETCD_BUCKET_COUNT
 };
 
-/* Of `meta`; the first two are revisions as in etcd_row.h. */
+/* The keys of the bucket `meta`.  The first two have revisions as values (etcd_row.h). */
 #define ETCD_META_FINISHED "finishedCompactRev"
 #define ETCD_META_SCHEDULED "scheduledCompactRev"
 #define ETCD_META_INDEX "consistent_index"
@@ -43,19 +42,20 @@ enum etcd_bucket {
 #define ETCD_META_TERM "term"
 
 struct etcd_small {
-	struct conn *source; /* in the read transaction in which the next two were read */
+	struct conn *source; /* still in the transaction that read `numbers` and `head` */
 	const struct schema_numbers *numbers;
 	int64_t head;
 	int64_t compacted;
-	struct bolt_pages *pages; /* go into the spool */
+	struct bolt_pages *pages; /* appends to the spool */
 	struct spool *spool;
 };
 
-/* All buckets but those of rows.  Fills their places in roots, and the sums of leases and state. */
+/* Writes all buckets except the two with rows.  Sets their entries in `roots`, and the checksums of
+ * the leases and the state records. */
 enum err etcd_small_write(const struct etcd_small *small, uint64_t roots[ETCD_BUCKET_COUNT],
 			  uint32_t sums[SUM_COUNT]);
 
-/* The tree of all buckets, with which the file ends. */
+/* Writes the top-level tree, which ends the file. */
 enum err etcd_roots_write(struct bolt_pages *pages, const uint64_t roots[ETCD_BUCKET_COUNT],
 			  uint64_t *ret_root);
 

@@ -8,7 +8,7 @@
 #include "shim/copy/etcd_small.h"
 #include "shim/copy/etcd_users.h"
 #include "shim/copy/records.h"
-#include "shim/store/backup.h"
+#include "shim/store/files/backup.h"
 #include "shim/store/load.h"
 
 #include <stdlib.h>
@@ -33,10 +33,10 @@ bool etcd_snapshot_is_one(const char *path)
 
 /* --- leases and state ------------------------------------------------------------------------- */
 
-/* One reading of a small bucket: only summed up, or copied as well. */
+/* One pass over a small bucket, which computes its checksum and may copy it. */
 struct copying {
 	struct etcd_snapshot *snapshot;
-	struct conn *target; /* may be NULL */
+	struct conn *target; /* NULL: nothing is copied */
 	uint32_t *sum;
 };
 
@@ -82,9 +82,9 @@ static enum err small_read(struct etcd_snapshot *snapshot, struct conn *target, 
 	return bolt_scan(snapshot->bolt, EXTRA_STATE_BUCKET, on_state, &copying, problem);
 }
 
-/* --- the first reading ------------------------------------------------------------------------ */
+/* --- verification ----------------------------------------------------------------------------- */
 
-/* Both are revisions as in etcd_row.h; a compaction that is scheduled counts. */
+/* Reads the compaction revision.  A compaction that is only scheduled also counts. */
 static enum err on_meta(void *context, struct bytes key, struct bytes value, char *problem)
 {
 	struct etcd_snapshot *snapshot = context;
@@ -106,13 +106,13 @@ static enum err row_count(struct etcd_snapshot *snapshot, const struct row *row,
 	struct version version = row_version(row);
 
 	if (!load_follows(row, before, snapshot->compacted))
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot read %s: revision %lld is missing, so the file is "
-				      "corrupt or was copied while etcd was running. Use `etcdctl "
-				      "snapshot save`, or stop etcd before you copy the file",
-				      bolt_path(snapshot->bolt), (long long)row_main(row->rev) - 1);
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot read %s: revision %lld is missing, so the file is "
+				   "corrupt or was copied while etcd was running. Use `etcdctl "
+				   "snapshot save`, or stop etcd before you copy the file",
+				   bolt_path(snapshot->bolt), (long long)row_main(row->rev) - 1);
 	if (index_add(snapshot->index, row->key, &version))
-		return schema_problem(problem, ERR_NOMEM, "out of memory");
+		return problem_say(problem, ERR_NOMEM, "out of memory");
 	return contents_row(&snapshot->contents, row, NULL);
 }
 
@@ -147,19 +147,20 @@ static bool is_as_kedge_made_it(const struct etcd_snapshot *snapshot)
 	       bolt_transaction(snapshot->bolt) <= BOLT_FIRST_TRANSACTION;
 }
 
-/* An etcd's own database has what it has applied; the rest stands in its log. */
+/* Refuses the database of an etcd, because writes that etcd has not applied yet are only in its
+ * WAL. */
 static enum err kind_check(const struct etcd_snapshot *snapshot, char *problem)
 {
 	if (bolt_is_snapshot(snapshot->bolt) || is_as_kedge_made_it(snapshot))
 		return ERR_OK;
-	return schema_problem(
+	return problem_say(
 		problem, ERR_STORAGE,
 		"%s is an etcd database, not a snapshot, so the newest writes may be missing. Use "
 		"`kedge import FILE --data-dir NEWDIR`, which checks for missing writes",
 		bolt_path(snapshot->bolt));
 }
 
-/* What kedge wrote is known to the byte, also where the checksum of the whole file was cut off. */
+/* Verifies kedge's own checksums, which work even if the file has lost its SHA-256 trailer. */
 static enum err sums_check(struct etcd_snapshot *snapshot, char *problem)
 {
 	const struct etcd_rows *rows = &snapshot->rows;
@@ -196,7 +197,7 @@ enum err etcd_snapshot_open(const char *path, struct etcd_snapshot **ret_snapsho
 
 	if (!snapshot || index_new(&snapshot->index)) {
 		free(snapshot);
-		return schema_problem(problem, ERR_NOMEM, "out of memory");
+		return problem_say(problem, ERR_NOMEM, "out of memory");
 	}
 	snapshot->compacted = NEVER_COMPACTED;
 	e = bolt_open(path, &snapshot->bolt, problem);
@@ -219,7 +220,7 @@ void etcd_snapshot_close(struct etcd_snapshot *snapshot)
 	free(snapshot);
 }
 
-/* --- what it has ------------------------------------------------------------------------------ */
+/* --- contents --------------------------------------------------------------------------------- */
 
 struct snapshot_status etcd_snapshot_status(const struct etcd_snapshot *snapshot)
 {
@@ -246,13 +247,14 @@ void etcd_snapshot_remark(const struct etcd_snapshot *snapshot, char problem[STO
 	const char *path = bolt_path(snapshot->bolt);
 
 	if (etcd_snapshot_forgets(snapshot))
-		schema_problem(problem, ERR_OK,
-			       "etcd has written to %s since kedge created it, so its sync "
-			       "metadata is discarded, as in an import",
-			       path);
+		problem_say(problem, ERR_OK,
+			    "etcd has written to %s since kedge created it, so its sync "
+			    "metadata is discarded, as in an import",
+			    path);
 }
 
-/* An etcd that wrote to the file may have changed them in its own buckets alone. */
+/* Takes the users from etcd's buckets if etcd has written to the file, because kedge's record may
+ * then be out of date. */
 static enum err users_copy(struct etcd_snapshot *snapshot, struct conn *target, char *problem)
 {
 	struct buffer record = BUFFER_INIT(STATE_VALUE_BYTES_MAX);

@@ -13,12 +13,12 @@
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-/* Users or roles; they come in the order of their names. */
-struct listing {
+/* Collects users or roles, which a bucket returns in the order of their names. */
+struct auth_listing {
 	struct bolt *bolt;
 	struct arena *arena;
 	const ProtobufCMessageDescriptor *type;
-	void *list; /* of pointers, in the arena */
+	void *list; /* an array of pointers in the arena */
 	size_t count;
 	size_t capacity;
 };
@@ -37,7 +37,7 @@ static enum err on_auth(void *context, struct bytes key, struct bytes value, cha
 
 static enum err on_listed(void *context, struct bytes key, struct bytes value, char *problem)
 {
-	struct listing *listing = context;
+	struct auth_listing *listing = context;
 	struct codec codec = CODEC_INIT(listing->arena);
 	ProtobufCMessage *one;
 	enum err e = codec_unpack(&codec, listing->type, value, &one);
@@ -66,8 +66,8 @@ enum err etcd_users_read(struct bolt *bolt, struct buffer *ret_record,
 			 char problem[STORE_PROBLEM_BYTES])
 {
 	struct arena arena;
-	struct listing names = {bolt, &arena, .type = &authpb__user__descriptor};
-	struct listing roles = {bolt, &arena, .type = &authpb__role__descriptor};
+	struct auth_listing names = {bolt, &arena, .type = &authpb__user__descriptor};
+	struct auth_listing roles = {bolt, &arena, .type = &authpb__role__descriptor};
 	struct users users;
 	enum err e;
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcd_users.h - users and roles in the buckets of an etcd's database: auth, authUsers, authRoles.
+/* etcd_users.h - converts between kedge's record of users (shim/auth/users.h) and etcd's buckets
+ * auth, authUsers and authRoles.
  *
- * kedge keeps them in one record (shim/auth/users.h).  Source: server/storage/schema/auth.go.
- * Threads: one.  Errors: NOMEM; DAMAGED, in words in `problem`. */
+ * The layout follows etcd's server/storage/schema/auth.go.
+ * Threads: one.  Errors: NOMEM; DAMAGED, described in `problem`. */
 #ifndef SHIM_COPY_ETCD_USERS_H
 #define SHIM_COPY_ETCD_USERS_H
 
@@ -10,11 +11,11 @@
 #include "shim/copy/bolt.h"
 #include "shim/copy/bolt_tree.h"
 
-/* The record as it is stored; empty where the file has no users, no roles and no change of them. */
+/* Returns the encoded record.  It is empty if the file's users and roles were never changed. */
 enum err etcd_users_read(struct bolt *bolt, struct buffer *ret_record,
 			 char problem[STORE_PROBLEM_BYTES]);
 
-/* Fill one bucket each. */
+/* Each of these fills one bucket. */
 enum err etcd_users_put_auth(const struct users *users, struct bolt_tree *tree);
 enum err etcd_users_put_roles(const struct users *users, struct bolt_tree *tree);
 enum err etcd_users_put_users(const struct users *users, struct bolt_tree *tree);

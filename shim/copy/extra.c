@@ -3,6 +3,7 @@
 
 #include "api/key_value.h"
 #include "api/reader.h"
+#include "api/writer.h"
 
 #define TAG_FIXED64(field) ((uint8_t)((field) << 3 | 1))
 
@@ -13,16 +14,16 @@ enum row_field { ROW_FLAGS = 1, ROW_META, ROW_KV };
 void extra_row_write(const struct row *row, const struct etcd_row *etcd, bool with_kv,
 		     uint8_t text[EXTRA_TEXT_BYTES], struct bytes pieces[EXTRA_PIECES])
 {
-	uint8_t *meta = etcd_put_field(text, ETCD_TAG_NUMBER(ROW_FLAGS), row->flags);
-	uint8_t *kv = etcd_put_field(meta, ETCD_TAG_BYTES(ROW_META), row->meta.size);
-	uint8_t *end = kv;
+	uint8_t *meta = pb_put_uint(text, ROW_FLAGS, row->flags);
+	uint8_t *kv = pb_put_bytes_head(meta, ROW_META, row->meta.size);
+	uint8_t *end;
 	size_t kv_bytes = 0;
 
 	for (size_t i = 0; i < ETCD_ROW_PIECES; i++) {
 		pieces[3 + i] = with_kv ? etcd->pieces[i] : bytes_of(NULL, 0);
 		kv_bytes += pieces[3 + i].size;
 	}
-	end = etcd_put_field(kv, ETCD_TAG_BYTES(ROW_KV), kv_bytes);
+	end = pb_put_bytes_head(kv, ROW_KV, kv_bytes);
 	pieces[0] = bytes_of(text, (size_t)(kv - text));
 	pieces[1] = row->meta;
 	pieces[2] = bytes_of(kv, (size_t)(end - kv));
@@ -53,8 +54,8 @@ enum record_field { RECORD_NAME = 1, RECORD_VALUE };
 void extra_record_write(struct bytes name, struct bytes value, uint8_t text[EXTRA_TEXT_BYTES],
 			struct bytes pieces[EXTRA_RECORD_PIECES])
 {
-	uint8_t *second = etcd_put_field(text, ETCD_TAG_BYTES(RECORD_NAME), name.size);
-	uint8_t *end = etcd_put_field(second, ETCD_TAG_BYTES(RECORD_VALUE), value.size);
+	uint8_t *second = pb_put_bytes_head(text, RECORD_NAME, name.size);
+	uint8_t *end = pb_put_bytes_head(second, RECORD_VALUE, value.size);
 
 	pieces[0] = bytes_of(text, (size_t)(second - text));
 	pieces[1] = name;

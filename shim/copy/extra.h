@@ -1,41 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* extra.h - what a snapshot for etcd has of kedge's own: two buckets, which an etcd passes on
- * without looking into them.
+/* extra.h - kedge's own two buckets in a snapshot for etcd, which etcd preserves and ignores.
  *
- *	kedge        a revision (etcd_row.h) -> extra_row; "numbers" -> extra_numbers
- *	kedge_state  a count, 8 bytes big endian -> extra_record
+ *   bucket        key                             value
+ *   kedge         a revision (etcd_row.h)         extra_row
+ *   kedge         "numbers"                       extra_numbers
+ *   kedge_state   a counter, 8 bytes big endian   a state record
  *
- * All are protobuf messages: a later version may add fields, and skips those that it does not know.
- * Pure values; what is read points into the message.  Errors: false, it is none. */
+ * All values are protobuf messages.  A later release may add fields, and unknown fields are
+ * skipped.
+ *
+ * Decoded values point into the message.  A read returns false if the message is invalid. */
 #ifndef SHIM_COPY_EXTRA_H
 #define SHIM_COPY_EXTRA_H
 
-#include "shim/store/etcd_row.h"
-#include "shim/store/op.h"
+#include "api/op.h"
+#include "shim/store/read/etcd_row.h"
 
 #define EXTRA_BUCKET "kedge"
 #define EXTRA_STATE_BUCKET "kedge_state"
-#define EXTRA_NUMBERS "numbers" /* comes behind all revisions */
+#define EXTRA_NUMBERS "numbers" /* sorts after all revisions */
 
 #define EXTRA_PIECES (ETCD_ROW_PIECES + 3)
 #define EXTRA_TEXT_BYTES 48
 
-/* --- what etcd has no room for in a row --- */
+/* --- the parts of a row that etcd's format lacks ---------------------------------------------- */
 
 struct extra_row {
-	unsigned flags; /* conn.h */
+	unsigned flags; /* see row_format.h */
 	struct bytes meta;
-	/* The row itself, where etcd's bucket has it not, or may lose it to a compaction. */
+	/* A copy of the row, if etcd's bucket lacks it or may lose it in a compaction. */
 	bool has_kv;
 	struct kv kv;
 };
 
-/* As pieces: of the row, of etcd, and of text, which must stay in their places. */
+/* Encodes the message as pieces, which point into `row`, `etcd` and `text`. */
 void extra_row_write(const struct row *row, const struct etcd_row *etcd, bool with_kv,
 		     uint8_t text[EXTRA_TEXT_BYTES], struct bytes pieces[EXTRA_PIECES]);
 bool extra_row_read(struct bytes message, struct extra_row *ret_row);
 
-/* --- a record of sync's state --- */
+/* --- a state record --------------------------------------------------------------------------- */
 
 #define EXTRA_RECORD_PIECES 4
 
@@ -43,10 +46,10 @@ void extra_record_write(struct bytes name, struct bytes value, uint8_t text[EXTR
 			struct bytes pieces[EXTRA_RECORD_PIECES]);
 bool extra_record_read(struct bytes message, struct bytes *ret_name, struct bytes *ret_value);
 
-/* --- what all must come to --- */
+/* --- the head and the checksums --------------------------------------------------------------- */
 
-/* CRC-32C over keys and values of a bucket, one after the other; of EXTRA_BUCKET without the
- * numbers.  They hold for as long as no etcd has written to the file. */
+/* Each checksum is the CRC-32C of the keys and values of one bucket, without the entry
+ * EXTRA_NUMBERS.  The checksums are valid until etcd writes to the file. */
 enum extra_sum { SUM_KEYS, SUM_ROWS, SUM_LEASES, SUM_STATE, SUM_COUNT };
 
 struct extra_numbers {
@@ -54,7 +57,7 @@ struct extra_numbers {
 	uint32_t sums[SUM_COUNT];
 };
 
-/* Of one size, whatever the numbers are. */
+/* The encoding has a fixed size. */
 #define EXTRA_NUMBERS_BYTES (9 * (1 + SUM_COUNT))
 void extra_numbers_write(const struct extra_numbers *numbers, uint8_t to[EXTRA_NUMBERS_BYTES]);
 bool extra_numbers_read(struct bytes message, struct extra_numbers *ret_numbers);

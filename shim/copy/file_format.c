@@ -3,7 +3,7 @@
 
 #include "shim/copy/bolt.h"
 #include "shim/copy/bolt_format.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 #include <ctype.h>
 #include <strings.h>

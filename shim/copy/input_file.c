@@ -4,7 +4,7 @@
 #include "shim/copy/scratch.h"
 #include "shim/copy/stream.h"
 #include "shim/copy/unpack.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,9 +29,9 @@ static struct bytes head_of(const struct layer *layer)
 
 static enum err unreadable(const struct input_file *input, const char *action, char *problem)
 {
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot %s %s: %s. Check its path, owner and permissions", action,
-			      input->name, strerror(errno));
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot %s %s: %s. Check its path, owner and permissions", action,
+			   input->name, strerror(errno));
 }
 
 static enum err check_format(const struct layer *layer, char *problem)
@@ -40,9 +40,9 @@ static enum err check_format(const struct layer *layer, char *problem)
 
 	if (format != FILE_UNKNOWN && format != FILE_UNSUPPORTED)
 		return ERR_OK;
-	return schema_problem(problem, ERR_STORAGE, "%s%s %s",
-			      layer->is_unpacked ? "the content of " : "", layer->input->name,
-			      file_format_complaint(head_of(layer)));
+	return problem_say(problem, ERR_STORAGE, "%s%s %s",
+			   layer->is_unpacked ? "the content of " : "", layer->input->name,
+			   file_format_complaint(head_of(layer)));
 }
 
 /* --- copying ---------------------------------------------------------------------------------- */
@@ -105,10 +105,10 @@ static enum err unpack_layers(struct layer *layer, int original_fd, char *proble
 		int fd;
 
 		if (count == LAYERS_MAX)
-			return schema_problem(problem, ERR_STORAGE,
-					      "%s is compressed more than %d times: decompress it"
-					      " first",
-					      input->name, LAYERS_MAX);
+			return problem_say(problem, ERR_STORAGE,
+					   "%s is compressed more than %d times: decompress it"
+					   " first",
+					   input->name, LAYERS_MAX);
 		fd = input->scratch.path ? scratch_detach(&input->scratch) : original_fd;
 		e = write_layer(layer, fd, file_format_of(head_of(layer)), problem);
 		if (fd != original_fd)
@@ -136,9 +136,9 @@ static enum err prepare(struct input_file *input, int fd, bool is_stream, char *
 	enum err e;
 
 	if (isatty(fd))
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a terminal. Specify a file, or connect a pipe to it",
-				      input->name);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is a terminal. Specify a file, or connect a pipe to it",
+				   input->name);
 	e = is_stream ? write_layer(&layer, fd, FILE_UNKNOWN, problem)
 		      : read_head(&layer, fd, problem);
 	if (!e)
@@ -168,9 +168,9 @@ enum err input_file_open(struct input_file *input, const char *argument,
 	if (kind == USER_PATH_ERROR || kind == USER_PATH_MISSING)
 		return unreadable(input, "open", problem);
 	if (kind != USER_PATH_FILE && kind != USER_PATH_STREAM)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is %s. Specify a snapshot or a database file", argument,
-				      user_path_kind_text(kind));
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is %s. Specify a snapshot or a database file", argument,
+				   user_path_kind_text(kind));
 	fd = open(input->target, O_RDONLY | O_NOCTTY | O_CLOEXEC);
 	if (fd < 0)
 		return unreadable(input, "open", problem);

@@ -18,7 +18,7 @@ struct input_file {
 	const char *path; /* for readers */
 	bool lacks_wal;	  /* it is a copy of an SQLite database that uses a write-ahead log */
 	char target[PATH_MAX];
-	struct part scratch;
+	struct part_file scratch;
 };
 
 enum err input_file_open(struct input_file *input, const char *argument,

@@ -3,9 +3,9 @@
 
 #include "shim/auth/users.h"
 #include "shim/copy/records.h"
+#include "shim/store/files/new_data.h"
 #include "shim/store/load.h"
-#include "shim/store/new_data.h"
-#include "shim/store/walk.h"
+#include "shim/store/read/walk.h"
 
 #define TEXT_OF(number) #number
 #define TEXT(number) TEXT_OF(number)
@@ -19,13 +19,13 @@ static enum err explain(const struct new_data *data, enum err e, char *problem)
 	if (!e || problem[0])
 		return e;
 	if (e == ERR_NO_SPACE)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot write to %s: the disk is full. Free some space, or "
-				      "choose a directory on another disk",
-				      data->data_dir);
-	return schema_problem(problem, e,
-			      "cannot write to %s: %s. Check the disk and the messages above",
-			      data->data_dir, err_text(e));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot write to %s: the disk is full. Free some space, or "
+				   "choose a directory on another disk",
+				   data->data_dir);
+	return problem_say(problem, e,
+			   "cannot write to %s: %s. Check the disk and the messages above",
+			   data->data_dir, err_text(e));
 }
 
 enum err intake_open(struct new_data *data, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
@@ -37,9 +37,9 @@ enum err intake_open(struct new_data *data, const char *data_dir, char problem[S
 	if (!e)
 		e = conn_exec(&data->file.conn, CACHE_PRAGMA);
 	if (e && !problem[0])
-		schema_problem(problem, e,
-			       "cannot write to %s: %s. Check the disk and the messages above",
-			       data_dir, err_text(e));
+		problem_say(problem, e,
+			    "cannot write to %s: %s. Check the disk and the messages above",
+			    data_dir, err_text(e));
 	if (e)
 		new_data_fini(data);
 	return e;
@@ -78,13 +78,13 @@ enum err intake_key(struct new_data *data, const struct kv *kv, char problem[STO
 	enum err e;
 
 	if (!is_sound(kv))
-		return schema_problem(problem, ERR_DAMAGED,
-				      "the source is corrupt: key %.*s has invalid metadata "
-				      "(create revision %lld, mod revision %lld, version %lld)",
-				      kv->key.size < 200 ? (int)kv->key.size : 200,
-				      kv->key.size ? (const char *)kv->key.data : "",
-				      (long long)kv->create_revision, (long long)kv->mod_revision,
-				      (long long)kv->version);
+		return problem_say(problem, ERR_DAMAGED,
+				   "the source is corrupt: key %.*s has invalid metadata "
+				   "(create revision %lld, mod revision %lld, version %lld)",
+				   kv->key.size < 200 ? (int)kv->key.size : 200,
+				   kv->key.size ? (const char *)kv->key.data : "",
+				   (long long)kv->create_revision, (long long)kv->mod_revision,
+				   (long long)kv->version);
 	e = row_number(conn, kv->mod_revision, &row.rev);
 	if (!e)
 		e = conn_row_insert(conn, &row);
@@ -95,10 +95,9 @@ enum err intake_lease(struct new_data *data, int64_t id, int64_t ttl_seconds,
 		      char problem[STORE_PROBLEM_BYTES])
 {
 	if (!load_lease_is_sound(id, ttl_seconds))
-		return schema_problem(
-			problem, ERR_DAMAGED,
-			"the source is corrupt: lease %llx has an invalid TTL of %lld s",
-			(long long)id, (long long)ttl_seconds);
+		return problem_say(problem, ERR_DAMAGED,
+				   "the source is corrupt: lease %llx has an invalid TTL of %lld s",
+				   (long long)id, (long long)ttl_seconds);
 	return explain(data, records_set_lease(&data->file.conn, id, ttl_seconds), problem);
 }
 

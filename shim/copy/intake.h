@@ -13,7 +13,7 @@
 #ifndef SHIM_COPY_INTAKE_H
 #define SHIM_COPY_INTAKE_H
 
-#include "shim/store/new_data.h"
+#include "shim/store/files/new_data.h"
 #include "shim/store/store.h"
 
 /* Where an import into this folder was cut off before, what was left of it is gone: found_part. */

@@ -4,8 +4,8 @@
 #include "shim/base/buffer.h"
 #include "shim/copy/records.h"
 #include "shim/copy/shell.h"
-#include "shim/store/schema.h"
-#include "shim/store/walk.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/read/walk.h"
 
 #include <stdlib.h>
 
@@ -18,8 +18,8 @@ static enum err explain(const struct live *live, enum err e, char *problem)
 {
 	if (!e || problem[0])
 		return e;
-	return schema_problem(problem, e, "cannot read %s: %s. Run `kedge check` for details",
-			      live->shell.store.db_path, err_text(e));
+	return problem_say(problem, e, "cannot read %s: %s. Run `kedge check` for details",
+			   live->shell.store.db_path, err_text(e));
 }
 
 enum err live_open(const char *data_dir, struct live **ret_live, char problem[STORE_PROBLEM_BYTES])
@@ -28,12 +28,12 @@ enum err live_open(const char *data_dir, struct live **ret_live, char problem[ST
 	enum err e;
 
 	if (!live)
-		return schema_problem(problem, fault(ERR_NOMEM, "a reader"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a reader"), "out of memory");
 	live->value = BUFFER_INIT(SIZE_MAX / 2);
 	e = shell_open(&live->shell, data_dir, problem);
 	if (e && !problem[0])
-		schema_problem(problem, e, "cannot read %s: %s. See the messages above", data_dir,
-			       err_text(e));
+		problem_say(problem, e, "cannot read %s: %s. See the messages above", data_dir,
+			    err_text(e));
 	if (e)
 		free(live);
 	else
@@ -58,6 +58,11 @@ int64_t live_revision(const struct live *live)
 int64_t live_count(const struct live *live)
 {
 	return index_key_count(live->shell.store.index);
+}
+
+int64_t live_restored(const struct live *live)
+{
+	return store_restored(&live->shell.store);
 }
 
 static enum err find_written(struct conn *conn, int64_t revision, bool *ret_written)
@@ -142,7 +147,7 @@ enum err live_get(struct live *live, struct bytes key, struct kv *ret_kv, bool *
 	if (!*ret_found)
 		return ERR_OK;
 	if (!buffer_reserve(&live->value, newest->value_bytes))
-		return schema_problem(problem, fault(ERR_NOMEM, "a value"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a value"), "out of memory");
 	e = conn_value_read(&live->shell.conn, newest->row, newest->value_bytes,
 			    buffer_end(&live->value));
 	if (!e)

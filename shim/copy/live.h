@@ -16,6 +16,7 @@ void live_close(struct live *live);
 
 int64_t live_revision(const struct live *live);
 int64_t live_count(const struct live *live);
+int64_t live_restored(const struct live *live); /* see store_restored() */
 
 /* Whether a server that runs on the folder has written since; leases that ended do not count. */
 enum err live_written(const struct live *live, bool *ret_written,

@@ -13,10 +13,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Neither SQLite's locks nor any data are there: over a network flock() would be in their way. */
+/* The lock covers a byte far from the data and from SQLite's locks.  On a network file system,
+ * flock() would conflict with those locks. */
 #define LOCKED_BYTE (INT64_C(1) << 62)
 
-/* Where there are no locks nobody else has one. */
+/* Also succeeds if the file system does not support locks. */
 static bool lock(int fd)
 {
 	struct flock byte = {.l_type = F_WRLCK, .l_start = LOCKED_BYTE, .l_len = 1};
@@ -32,7 +33,8 @@ static bool has_name(int fd, int folder, const char *name)
 	       held.st_dev == named.st_dev && held.st_ino == named.st_ino;
 }
 
-/* One that cannot be opened goes, too: if its run lives, that fails and replaces nothing. */
+/* Also removes a file that cannot be opened.  If its writer is still running, that writer fails and
+ * replaces nothing. */
 static void remove_if_left(int folder, const char *name)
 {
 	struct stat status;
@@ -67,13 +69,13 @@ static enum err failed(const char *path, const char *doing)
 	return fault(ERR_STORAGE, "cannot %s %s: %s", doing, path, strerror(errno));
 }
 
-enum err part_open(struct part *part, const char *path)
+enum err part_open(struct part_file *part, const char *path)
 {
 	enum err e = ERR_OK;
 	char *name;
 	int fd;
 
-	*part = (struct part){.path = NULL};
+	*part = (struct part_file){.path = NULL};
 	if (asprintf(&name, "%s" PART_ENDING, path) < 0)
 		return fault(ERR_NOMEM, "no memory for the name of a file");
 	remove_if_left(AT_FDCWD, name);
@@ -82,9 +84,9 @@ enum err part_open(struct part *part, const char *path)
 		e = errno == EEXIST && user_path_is_free_or(name, S_IFREG) ? ERR_BUSY
 									   : failed(name, "create");
 	else if (!lock(fd) || !has_name(fd, AT_FDCWD, name))
-		e = ERR_BUSY; /* another run has taken it for one that was left */
+		e = ERR_BUSY; /* another process has removed the file as a leftover */
 	if (!e) {
-		*part = (struct part){.path = name, .fd = fd};
+		*part = (struct part_file){.path = name, .fd = fd};
 		return ERR_OK;
 	}
 	if (fd >= 0)
@@ -93,7 +95,7 @@ enum err part_open(struct part *part, const char *path)
 	return e;
 }
 
-enum err part_settle(const struct part *part)
+enum err part_settle(const struct part_file *part)
 {
 	if (fsync(part->fd))
 		return failed(part->path, "fsync");
@@ -101,7 +103,7 @@ enum err part_settle(const struct part *part)
 	return ERR_OK;
 }
 
-void part_close(struct part *part)
+void part_close(struct part_file *part)
 {
 	if (!part->path)
 		return;
@@ -109,5 +111,5 @@ void part_close(struct part *part)
 		unlink(part->path);
 	close(part->fd);
 	free(part->path);
-	*part = (struct part){.path = NULL};
+	*part = (struct part_file){.path = NULL};
 }

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* records.h - keys, leases and sync's records on their way between a database and other forms.
+/* records.h - helpers that convert rows, leases and state records between a database and other
+ * formats.
  *
- * Threads: the connection's.  Errors: of conn.h. */
+ * Threads: the connection's.  Errors: as in conn.h. */
 #ifndef SHIM_COPY_RECORDS_H
 #define SHIM_COPY_RECORDS_H
 
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
 #include "shim/store/internal.h"
 
-/* Both point to the same key and value. */
+/* In both conversions, the result points to the argument's key and value. */
 struct kv records_kv(const struct row *row);
 struct row records_row(const struct kv *kv, int64_t number, unsigned flags);
 
-/* Lives until the statement moves. */
+/* The result is valid until the statement is stepped or reset. */
 struct bytes records_column(sqlite3_stmt *stmt, int index);
 void records_bind(sqlite3_stmt *stmt, int index, struct bytes bytes);
 

@@ -5,12 +5,12 @@
  * and settings and leases of a snapshot are of another time.  There a restore is the answer. */
 #include "shim/copy/check.h"
 #include "shim/copy/etcd_snapshot.h"
-#include "shim/store/adopt.h"
-#include "shim/store/backup.h"
-#include "shim/store/datadir.h"
-#include "shim/store/examine.h"
+#include "shim/store/db/examine.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
-#include "shim/store/wal.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -92,7 +92,8 @@ static enum err copy_row(void *context, const struct row *row, bool sound)
 
 /* --- what stands beside them ------------------------------------------------------------------ */
 
-/* A member of a pair must know where its newest group of writes begins (twin_before_newest()). */
+/* A member of a pair must know where its newest group of writes begins
+ * (replica_before_newest()). */
 static enum err copy_newest_group(struct repair *repair)
 {
 	static const char *const names[] = {SETTING_GROUP_HEAD, SETTING_GROUP_BEFORE};
@@ -144,10 +145,10 @@ static enum err copy_small(struct repair *repair)
 
 static enum err not_by_rows(struct repair *repair, const char *what)
 {
-	return schema_problem(repair->problem, ERR_DAMAGED,
-			      "cannot repair %s: %s is corrupt, and repair replaces only key-value "
-			      "rows. To recover, " MEND_RESTORE,
-			      repair->db_path, what);
+	return problem_say(repair->problem, ERR_DAMAGED,
+			   "cannot repair %s: %s is corrupt, and repair replaces only key-value "
+			   "rows. To recover, " MEND_RESTORE,
+			   repair->db_path, what);
 }
 
 /* Folds the WAL, so that the database file alone is all there is.  What is left of it would lie
@@ -158,7 +159,7 @@ static enum err fold_all(struct repair *repair)
 					     NULL, NULL);
 
 	if ((code & 0xff) == SQLITE_BUSY)
-		return schema_problem(
+		return problem_say(
 			repair->problem, ERR_STORAGE,
 			"cannot repair %s: another process is reading it, so nothing was changed. "
 			"Wait for the running snapshot, check or export to finish",
@@ -188,10 +189,10 @@ static enum err open_snapshot(struct repair *repair, const char *path)
 	if (etcd_snapshot_is_one(path)) {
 		e = etcd_snapshot_open(path, &repair->etcd, repair->problem);
 		if (!e && etcd_snapshot_forgets(repair->etcd))
-			e = schema_problem(repair->problem, ERR_STORAGE,
-					   "cannot repair from %s: etcd has written to it. Use an "
-					   "unmodified snapshot that kedge created",
-					   path);
+			e = problem_say(repair->problem, ERR_STORAGE,
+					"cannot repair from %s: etcd has written to it. Use an "
+					"unmodified snapshot that kedge created",
+					path);
 		return e;
 	}
 	e = store_snapshot_status(path, &status, repair->problem);
@@ -226,7 +227,7 @@ static enum err copy_all(struct repair *repair)
 		e = check_rows(&repair->examined, copy_row, repair);
 	if (e || report->rows_damaged == report->rows_repaired)
 		return e;
-	return schema_problem(
+	return problem_say(
 		repair->problem, ERR_DAMAGED,
 		"cannot repair the database: %lld of %lld corrupt rows are not in the snapshot, so "
 		"nothing was changed. Try a newer snapshot, or " MEND_RESTORE,
@@ -255,10 +256,10 @@ static enum err repair_all(struct repair *repair, const char *data_dir, const ch
 	enum err e = datadir_lock(data_dir, &repair->lock_fd, repair->problem);
 
 	if (!e && access(repair->db_path, R_OK | W_OK))
-		e = schema_problem(repair->problem, ERR_STORAGE,
-				   "cannot open %s for reading and writing. Pass the --data-dir "
-				   "that `kedge serve` uses",
-				   repair->db_path);
+		e = problem_say(repair->problem, ERR_STORAGE,
+				"cannot open %s for reading and writing. Pass the --data-dir "
+				"that `kedge serve` uses",
+				repair->db_path);
 	if (!e)
 		e = open_snapshot(repair, snapshot);
 	if (!e)
@@ -294,8 +295,8 @@ static enum err run(const char *data_dir, const char *snapshot, bool is_dry_run,
 		datadir_unlock(repair->lock_fd);
 	}
 	if (e && !problem[0])
-		schema_problem(problem, e, "cannot repair %s: %s. See the messages above", data_dir,
-			       err_text(e));
+		problem_say(problem, e, "cannot repair %s: %s. See the messages above", data_dir,
+			    err_text(e));
 	if (repair)
 		free(repair->db_path);
 	free(repair);

@@ -6,13 +6,13 @@
  * new one for one that they have seen.  All history is marked compacted, so watchers list anew. */
 #include "shim/copy/bolt_format.h"
 #include "shim/copy/etcd_snapshot.h"
-#include "shim/store/adopt.h"
-#include "shim/store/backup.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/files/new_data.h"
+#include "shim/store/files/trailer.h"
 #include "shim/store/internal.h"
-#include "shim/store/new_data.h"
-#include "shim/store/pages.h"
-#include "shim/store/trailer.h"
-#include "shim/store/walk.h"
+#include "shim/store/read/walk.h"
+#include "shim/store/vfs/pages.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -46,30 +46,30 @@ static enum err header_check(const struct snapshot *snapshot, const uint8_t *hea
 	int64_t page_bytes = (int64_t)big_endian(header + 16, 2);
 
 	if (memcmp(header, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
-		return schema_problem(
-			problem, ERR_STORAGE,
-			"%s is not a kedge snapshot. Choose another file, or " MEND_SAVE, path);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is not a kedge snapshot. Choose another file, or " MEND_SAVE,
+				   path);
 	if (big_endian(header + 68, 4) != SCHEMA_APPLICATION_ID)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is another program's SQLite database, not a kedge "
-				      "snapshot. Choose another file, or " MEND_SAVE,
-				      path);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is another program's SQLite database, not a kedge "
+				   "snapshot. Choose another file, or " MEND_SAVE,
+				   path);
 	if (big_endian(header + 60, 4) > SCHEMA_VERSION)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: a newer kedge created it (schema %u; this "
-				      "version supports %d). Restore it with the newer version",
-				      path, (unsigned)big_endian(header + 60, 4), SCHEMA_VERSION);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: a newer kedge created it (schema %u; this "
+				   "version supports %d). Restore it with the newer version",
+				   path, (unsigned)big_endian(header + 60, 4), SCHEMA_VERSION);
 	if (header[18] != 1 || header[19] != 1)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"%s is a server's live database, not a snapshot, and is incomplete without "
 			"its -wal file. Instead of copying the database, " MEND_SAVE,
 			path);
 	if (page_bytes * (int64_t)big_endian(header + 28, 4) != snapshot->data_bytes)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot read %s: the file is truncated or has trailing data. "
-				      "Copy it again, or " MEND_SAVE,
-				      path);
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot read %s: the file is truncated or has trailing data. "
+				   "Copy it again, or " MEND_SAVE,
+				   path);
 	return ERR_OK;
 }
 
@@ -78,14 +78,14 @@ static enum err trailer_check(const struct snapshot *snapshot, int fd, char *pro
 	bool fits = false;
 
 	if (!trailer_fits(fd, snapshot->data_bytes, &fits))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s to its end. Check the disk that it is on",
-				      snapshot->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s to its end. Check the disk that it is on",
+				   snapshot->path);
 	if (!fits)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot read %s: the file is corrupt (its SHA-256 does not "
-				      "match). Copy it again, or " MEND_SAVE,
-				      snapshot->path);
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot read %s: the file is corrupt (its SHA-256 does not "
+				   "match). Copy it again, or " MEND_SAVE,
+				   snapshot->path);
 	return ERR_OK;
 }
 
@@ -97,18 +97,18 @@ static enum err file_check_open(struct snapshot *snapshot, int fd, char *problem
 	enum err e;
 
 	if (fstat(fd, &status) || !S_ISREG(status.st_mode))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: not a regular file. Specify a snapshot file",
-				      snapshot->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: not a regular file. Specify a snapshot file",
+				   snapshot->path);
 	snapshot->file_bytes = status.st_size;
 	trailer = trailer_is_there(status.st_size);
 	snapshot->data_bytes = status.st_size - (trailer ? SNAPSHOT_TRAILER_BYTES : 0);
 	if (snapshot->data_bytes < SQLITE_HEADER_BYTES ||
 	    !file_read_fully(fd, header, sizeof(header), 0))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: it has only %lld bytes, too few for a "
-				      "snapshot. Copy it again, or " MEND_SAVE,
-				      snapshot->path, (long long)status.st_size);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: it has only %lld bytes, too few for a "
+				   "snapshot. Copy it again, or " MEND_SAVE,
+				   snapshot->path, (long long)status.st_size);
 	e = header_check(snapshot, header, problem);
 	if (!e && trailer)
 		e = trailer_check(snapshot, fd, problem);
@@ -121,9 +121,9 @@ static enum err file_check(struct snapshot *snapshot, char *problem)
 	enum err e;
 
 	if (fd < 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot open %s: %s. Check its path, owner and permissions",
-				      snapshot->path, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s: %s. Check its path, owner and permissions",
+				   snapshot->path, strerror(errno));
 	e = file_check_open(snapshot, fd, problem);
 	close(fd);
 	return e;
@@ -191,10 +191,10 @@ static enum err contents_check(struct snapshot *snapshot, char *problem)
 	if (e)
 		return e;
 	if (rows < 0 || hash < 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a kedge database, not a snapshot. Instead of copying "
-				      "the database, " MEND_SAVE,
-				      snapshot->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is a kedge database, not a snapshot. Instead of copying "
+				   "the database, " MEND_SAVE,
+				   snapshot->path);
 	e = schema_numbers_read(&snapshot->conn, &snapshot->numbers);
 	if (!e)
 		e = copy_all(snapshot, NULL, &snapshot->contents);
@@ -202,16 +202,16 @@ static enum err contents_check(struct snapshot *snapshot, char *problem)
 		return e;
 	/* The head is not in the hash; a store that began below its rows would not open. */
 	if (row_main(snapshot->contents.newest_row) > snapshot->numbers.head)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot read %s: the file is corrupt (it has rows newer than "
-				      "its revision %lld). Copy it again, or " MEND_SAVE,
-				      snapshot->path, (long long)snapshot->numbers.head);
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot read %s: the file is corrupt (it has rows newer than "
+				   "its revision %lld). Copy it again, or " MEND_SAVE,
+				   snapshot->path, (long long)snapshot->numbers.head);
 	if (snapshot->contents.rows == rows && contents_hash(&snapshot->contents) == hash)
 		return ERR_OK;
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot read %s: the file is corrupt (its contents do not match its "
-			      "checksum; found %lld of %lld rows). Copy it again, or " MEND_SAVE,
-			      snapshot->path, (long long)snapshot->contents.rows, (long long)rows);
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot read %s: the file is corrupt (its contents do not match its "
+			   "checksum; found %lld of %lld rows). Copy it again, or " MEND_SAVE,
+			   snapshot->path, (long long)snapshot->contents.rows, (long long)rows);
 }
 
 /* For what was a fault and had no words yet. */
@@ -220,15 +220,14 @@ static enum err explain(char *problem, enum err e, const char *path)
 	if (!e || problem[0])
 		return e;
 	if (e == ERR_DAMAGED)
-		return schema_problem(problem, e,
-				      "cannot read %s: the file is corrupt (see the log for "
-				      "details). Copy it again, or " MEND_SAVE,
-				      path);
+		return problem_say(problem, e,
+				   "cannot read %s: the file is corrupt (see the log for "
+				   "details). Copy it again, or " MEND_SAVE,
+				   path);
 	if (e == ERR_NO_SPACE)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot write to %s: the disk is full. Free some space",
-				      path);
-	return schema_problem(problem, e, "%s: %s", path, err_text(e));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot write to %s: the disk is full. Free some space", path);
+	return problem_say(problem, e, "%s: %s", path, err_text(e));
 }
 
 /* Opens and verifies every byte that matters. */
@@ -351,11 +350,11 @@ enum err store_snapshot_restore(const char *path, const char *data_dir,
 	if (e)
 		return e;
 	if (how->rolls_back && snapshot.etcd && etcd_snapshot_forgets(snapshot.etcd))
-		e = schema_problem(problem, ERR_STORAGE,
-				   "cannot roll back other sites to %s: etcd has written to it "
-				   "since kedge created it, so its sync metadata is lost. Restore "
-				   "it without --policy rollback",
-				   path);
+		e = problem_say(problem, ERR_STORAGE,
+				"cannot roll back other sites to %s: etcd has written to it "
+				"since kedge created it, so its sync metadata is lost. Restore "
+				"it without --policy rollback",
+				path);
 	if (!e)
 		e = restore_into(&snapshot, data_dir, how, problem);
 	if (!e && snapshot.etcd)

@@ -7,10 +7,10 @@
 #include "shim/copy/scratch.h"
 #include "shim/copy/shell.h"
 #include "shim/copy/stream.h"
-#include "shim/store/backup.h"
-#include "shim/store/datadir.h"
-#include "shim/store/room.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/room.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -30,10 +30,10 @@ static enum err check_folder(const char *path, char *problem)
 
 	if (!access(folder, W_OK | X_OK))
 		return ERR_OK;
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot save to %s: %s: %s. Check that the directory exists and that "
-			      "its disk is mounted",
-			      path, folder, strerror(errno));
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot save to %s: %s: %s. Check that the directory exists and that "
+			   "its disk is mounted",
+			   path, folder, strerror(errno));
 }
 
 /* The server's files may be empty or missing at this moment, so their content does not tell. */
@@ -68,15 +68,15 @@ static enum err check_replaceable(const char *path, char *problem)
 	struct stat status;
 
 	if (size < 0 || stat(path, &status))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot check whether the existing file %s is a snapshot: "
-				      "%s. Remove it or choose another name",
-				      path, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot check whether the existing file %s is a snapshot: "
+				   "%s. Remove it or choose another name",
+				   path, strerror(errno));
 	format = file_format_of(bytes_of(head, (size_t)size));
 	if (!size || format == FILE_KEDGE_SNAPSHOT ||
 	    (format == FILE_BOLT && trailer_is_there(status.st_size)))
 		return ERR_OK;
-	return schema_problem(
+	return problem_say(
 		problem, ERR_STORAGE,
 		"cannot save to %s: the file exists and is not an uncompressed snapshot, so it was "
 		"left unchanged. Remove it or choose another name",
@@ -90,20 +90,20 @@ static enum err find_target(const char *data_dir, const char *path, char ret_tar
 	enum err e;
 
 	if (kind == USER_PATH_ERROR)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot save to %s: %s. Check the path and its permissions",
-				      path, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot save to %s: %s. Check the path and its permissions",
+				   path, strerror(errno));
 	if (kind != USER_PATH_MISSING && kind != USER_PATH_FILE)
-		return schema_problem(problem, ERR_STORAGE, "cannot save to %s: it is %s. %s", path,
-				      user_path_kind_text(kind),
-				      kind == USER_PATH_DIRECTORY
-					      ? "Specify a file in it, or add --keep N"
-					      : "Specify a regular file or a pipe");
+		return problem_say(problem, ERR_STORAGE, "cannot save to %s: it is %s. %s", path,
+				   user_path_kind_text(kind),
+				   kind == USER_PATH_DIRECTORY
+					   ? "Specify a file in it, or add --keep N"
+					   : "Specify a regular file or a pipe");
 	if (is_server_file(data_dir, ret_target))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot save to %s: the server uses that name in its data "
-				      "directory. Choose another name",
-				      path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot save to %s: the server uses that name in its data "
+				   "directory. Choose another name",
+				   path);
 	e = check_folder(ret_target, problem);
 	return e || kind == USER_PATH_MISSING ? e : check_replaceable(ret_target, problem);
 }
@@ -117,27 +117,28 @@ static enum err explain(enum err e, const char *data_dir, const char *path, char
 	if (!e || problem[0])
 		return e;
 	if (e != ERR_NO_SPACE)
-		return schema_problem(problem, e,
-				      "cannot copy %s/" STORE_DB_NAME
-				      " to %s: %s. See the messages above",
-				      data_dir, path, err_text(e));
+		return problem_say(problem, e,
+				   "cannot copy %s/" STORE_DB_NAME
+				   " to %s: %s. See the messages above",
+				   data_dir, path, err_text(e));
 	room_words(user_path_directory(path, room), words, sizeof(words));
-	return schema_problem(problem, e,
-			      "cannot save to %s: the disk is full or its quota is used up "
-			      "(without the snapshot, %s). The server is not affected",
-			      path, words);
+	return problem_say(problem, e,
+			   "cannot save to %s: the disk is full or its quota is used up "
+			   "(without the snapshot, %s). The server is not affected",
+			   path, words);
 }
 
-static enum err write_part(const char *data_dir, const char *path, struct part *part, char *problem)
+static enum err write_part(const char *data_dir, const char *path, struct part_file *part,
+			   char *problem)
 {
 	struct shell shell;
 	enum err e = shell_open(&shell, data_dir, problem);
 
 	if (!e && (e = part_open(part, path)) == ERR_BUSY)
-		schema_problem(problem, e,
-			       "%s" PART_ENDING
-			       " is in use by another `kedge snapshot save`. Wait for it to finish",
-			       path);
+		problem_say(problem, e,
+			    "%s" PART_ENDING
+			    " is in use by another `kedge snapshot save`. Wait for it to finish",
+			    path);
 	if (!e)
 		e = backup_write(shell.store.index, &shell.conn, part->path);
 	shell_close(&shell);
@@ -145,23 +146,23 @@ static enum err write_part(const char *data_dir, const char *path, struct part *
 }
 
 /* What cannot be read back is no snapshot: it is better missed now than on the day it is needed. */
-static enum err read_back(const struct part *part, const char *path,
+static enum err read_back(const struct part_file *part, const char *path,
 			  struct snapshot_status *ret_status, char *problem)
 {
 	char why[STORE_PROBLEM_BYTES];
 	enum err e = store_snapshot_status(part->path, ret_status, why);
 
-	return e ? schema_problem(problem, e,
-				  "cannot save to %s: the new snapshot failed verification (%s), "
-				  "so the path was left unchanged. Check its disk",
-				  path, err_text(e))
+	return e ? problem_say(problem, e,
+			       "cannot save to %s: the new snapshot failed verification (%s), "
+			       "so the path was left unchanged. Check its disk",
+			       path, err_text(e))
 		 : ERR_OK;
 }
 
 static enum err save_file(const char *data_dir, const char *path,
 			  struct snapshot_status *ret_status, char problem[STORE_PROBLEM_BYTES])
 {
-	struct part part = {.path = NULL};
+	struct part_file part = {.path = NULL};
 	struct snapshot_status found;
 	char room[PATH_MAX], target[PATH_MAX];
 	enum err e;
@@ -204,7 +205,7 @@ enum err store_snapshot_save(const char *data_dir, const char *path,
 
 /* --- saving to a stream ----------------------------------------------------------------------- */
 
-static enum err write_scratch(const char *data_dir, struct part *scratch, char *problem)
+static enum err write_scratch(const char *data_dir, struct part_file *scratch, char *problem)
 {
 	struct shell shell;
 	enum err e = shell_open(&shell, data_dir, problem);
@@ -227,11 +228,10 @@ static enum err send_file(int from, int to, const char *name, char *problem)
 	while (size > 0 && stream_write(to, bytes_of(piece, (size_t)size)));
 	if (!size && stream_finish(to))
 		return ERR_OK;
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot write the snapshot to %s: %s. The output is incomplete, so "
-			      "discard it and save again",
-			      name,
-			      errno == EPIPE ? "the reader closed the pipe" : strerror(errno));
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot write the snapshot to %s: %s. The output is incomplete, so "
+			   "discard it and save again",
+			   name, errno == EPIPE ? "the reader closed the pipe" : strerror(errno));
 }
 
 /* A snapshot that was discarded must not silence the alert about a missing backup. */
@@ -247,7 +247,7 @@ static bool is_null_device(int fd)
 enum err save_to_stream(const char *data_dir, int fd, const char *name,
 			struct snapshot_status *ret_status, char problem[STORE_PROBLEM_BYTES])
 {
-	struct part scratch = {.path = NULL};
+	struct part_file scratch = {.path = NULL};
 	struct snapshot_status found;
 	enum err e;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/scratch.h"
 
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -51,21 +51,22 @@ static const char *choose_directory(const char *fallback)
 
 static enum err explain(const char *directory, int error, char *problem)
 {
-	return schema_problem(
+	return problem_say(
 		problem, ERR_STORAGE,
 		"cannot write a temporary copy of the database in %s: %s. Set TMPDIR to a writable "
 		"directory with enough space for the uncompressed database",
 		directory, strerror(error));
 }
 
-enum err scratch_failed(const struct part *scratch, int error, char problem[STORE_PROBLEM_BYTES])
+enum err scratch_failed(const struct part_file *scratch, int error,
+			char problem[STORE_PROBLEM_BYTES])
 {
 	char directory[PATH_MAX];
 
 	return explain(user_path_directory(scratch->path, directory), error, problem);
 }
 
-enum err scratch_open(struct part *scratch, const char *fallback_directory,
+enum err scratch_open(struct part_file *scratch, const char *fallback_directory,
 		      char problem[STORE_PROBLEM_BYTES])
 {
 	const char *directory = choose_directory(fallback_directory);
@@ -86,18 +87,18 @@ enum err scratch_open(struct part *scratch, const char *fallback_directory,
 	return ERR_OK;
 }
 
-int scratch_detach(struct part *scratch)
+int scratch_detach(struct part_file *scratch)
 {
 	int fd = scratch->fd;
 
 	unlink(scratch->path);
 	named = NULL;
 	free(scratch->path);
-	*scratch = (struct part){.path = NULL};
+	*scratch = (struct part_file){.path = NULL};
 	return fd;
 }
 
-void scratch_close(struct part *scratch)
+void scratch_close(struct part_file *scratch)
 {
 	if (scratch->path)
 		close(scratch_detach(scratch));

@@ -14,13 +14,14 @@
 #include "shim/copy/part.h"
 #include "shim/store/store.h"
 
-enum err scratch_open(struct part *scratch, const char *fallback_directory,
+enum err scratch_open(struct part_file *scratch, const char *fallback_directory,
 		      char problem[STORE_PROBLEM_BYTES]);
-void scratch_close(struct part *scratch);
+void scratch_close(struct part_file *scratch);
 /* Removes the name and returns the descriptor, which the caller then owns. */
-int scratch_detach(struct part *scratch);
+int scratch_detach(struct part_file *scratch);
 
 /* Describes a failed write to the file; `error` is an errno. */
-enum err scratch_failed(const struct part *scratch, int error, char problem[STORE_PROBLEM_BYTES]);
+enum err scratch_failed(const struct part_file *scratch, int error,
+			char problem[STORE_PROBLEM_BYTES]);
 
 #endif

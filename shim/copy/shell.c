@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/shell.h"
 
-#include "shim/store/adopt.h"
-#include "shim/store/datadir.h"
-#include "shim/store/examine.h"
+#include "shim/store/db/examine.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/datadir.h"
 #include "shim/store/load.h"
-#include "shim/store/schema.h"
 
 #include <stdlib.h>
 
@@ -27,11 +27,12 @@ static enum err load(struct shell *shell, char *problem)
 		e = schema_numbers_read(&shell->conn, &numbers);
 	if (!e)
 		e = load_all(store, &shell->conn, problem);
-	if (!e)
-		store->head = row_main(store->newest_row) > numbers.head
-				      ? row_main(store->newest_row)
-				      : numbers.head;
-	return e;
+	if (e)
+		return e;
+	store->head = row_main(store->newest_row) > numbers.head ? row_main(store->newest_row)
+								 : numbers.head;
+	store->restored = numbers.restored;
+	return ERR_OK;
 }
 
 /* What another program wrote has no checksums until the server starts, and was found to be true. */
@@ -59,15 +60,15 @@ enum err shell_open(struct shell *shell, const char *data_dir, char problem[STOR
 	*shell = (struct shell){.store.config.clock = &clock_system};
 	shell->store.db_path = datadir_path(data_dir, STORE_DB_NAME);
 	if (!shell->store.db_path)
-		return schema_problem(problem, fault(ERR_NOMEM, "path"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "path"), "out of memory");
 	if (adopt_would(shell->store.db_path))
 		return open_foreign(shell, problem);
 	e = schema_probe(shell->store.db_path, &fresh, problem);
 	if (!e && fresh)
-		e = schema_problem(problem, ERR_KEY_NOT_FOUND,
-				   "%s does not exist or is empty. Pass the --data-dir that `kedge "
-				   "serve` uses",
-				   shell->store.db_path);
+		e = problem_say(problem, ERR_KEY_NOT_FOUND,
+				"%s does not exist or is empty. Pass the --data-dir that `kedge "
+				"serve` uses",
+				shell->store.db_path);
 	if (!e)
 		e = conn_open(&shell->conn, shell->store.db_path, CONN_READ, false);
 	if (!e)

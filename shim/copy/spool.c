@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/spool.h"
 
-#include "shim/store/trailer.h"
+#include "shim/store/files/trailer.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +37,8 @@ static enum err failed(const struct spool *spool, const char *doing)
 		     strerror(errno));
 }
 
-/* Not every file system makes files without a name. */
+/* Falls back to a file that is unlinked at once, because not every file system supports
+ * O_TMPFILE. */
 static enum err file_open(struct spool *spool)
 {
 	char *path = NULL;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* spool.h - bytes that are put aside and read once: in memory, and beyond a limit in a file that
- * has no name, so that nothing of it is left however the process ends.
+/* spool.h - stores bytes that are read back once.  Beyond a limit, they move from memory to an
+ * unnamed file, which disappears however the process ends.
  *
- * Who writes appends to `memory`, and calls spool_settle() now and then.
+ * The writer appends to `memory`, and calls spool_settle() regularly to enforce the limit.
+ *
  * Ownership: spool_init() .. spool_fini().  Threads: one at a time.
- * Errors: COPY_SPACE, FILES, STORAGE; faults, logged. */
+ * Errors: COPY_SPACE, FILES, STORAGE; faults are logged. */
 #ifndef SHIM_COPY_SPOOL_H
 #define SHIM_COPY_SPOOL_H
 
@@ -12,10 +13,10 @@
 #include "shim/base/err.h"
 
 struct spool {
-	const char *dir; /* the caller's; where the file would be */
+	const char *dir; /* the directory for the file; not copied */
 	struct buffer memory;
 	size_t memory_bytes_max;
-	int fd; /* -1: none was needed */
+	int fd; /* -1: there is no file yet */
 	int64_t filed_bytes;
 	int64_t read_bytes;
 };
@@ -25,7 +26,7 @@ void spool_fini(struct spool *spool);
 
 enum err spool_settle(struct spool *spool);
 
-/* Appends the next bytes, at most so many; fewer, then none, at the end. */
+/* Appends up to bytes_max bytes to `to`.  At the end, it appends nothing. */
 enum err spool_read(struct spool *spool, size_t bytes_max, struct buffer *to);
 
 #endif

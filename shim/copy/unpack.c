@@ -2,8 +2,8 @@
 #include "shim/copy/unpack.h"
 
 #include "shim/copy/zip.h"
-#include "shim/store/schema.h"
-#include "shim/store/trailer.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/trailer.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -27,29 +27,28 @@ struct unpack {
 
 static enum err damaged(const struct unpack *unpack, const char *cause)
 {
-	return schema_problem(unpack->problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is corrupt (%s). Copy it again",
-			      unpack->order->name, cause);
+	return problem_say(unpack->problem, ERR_DAMAGED,
+			   "cannot decompress %s: the archive is corrupt (%s). Copy it again",
+			   unpack->order->name, cause);
 }
 
 static enum err truncated(const struct unpack *unpack)
 {
-	return schema_problem(unpack->problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is truncated. Compare its size "
-			      "with the original and copy it again",
-			      unpack->order->name);
+	return problem_say(unpack->problem, ERR_DAMAGED,
+			   "cannot decompress %s: the archive is truncated. Compare its size "
+			   "with the original and copy it again",
+			   unpack->order->name);
 }
 
 static enum err unreadable(const struct unpack_order *order, char *problem)
 {
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot read %s to its end. Check the disk that it is on",
-			      order->name);
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot read %s to its end. Check the disk that it is on", order->name);
 }
 
 static enum err out_of_memory(char *problem)
 {
-	return schema_problem(problem, ERR_NOMEM, "out of memory");
+	return problem_say(problem, ERR_NOMEM, "out of memory");
 }
 
 /* Fills unpack->input. */
@@ -176,10 +175,10 @@ static enum err zstd_failed(const struct unpack *unpack, size_t code)
 		return out_of_memory(unpack->problem);
 	if (ZSTD_getErrorCode(code) != ZSTD_error_frameParameter_windowTooLarge)
 		return damaged(unpack, ZSTD_getErrorName(code));
-	return schema_problem(unpack->problem, ERR_STORAGE,
-			      "cannot decompress %s: it needs more than 128 MiB of memory. "
-			      "Decompress it with `unzstd --long=31` first",
-			      unpack->order->name);
+	return problem_say(unpack->problem, ERR_STORAGE,
+			   "cannot decompress %s: it needs more than 128 MiB of memory. "
+			   "Decompress it with `unzstd --long=31` first",
+			   unpack->order->name);
 }
 
 static enum err zstd_frames(struct unpack *unpack, ZSTD_DCtx *context)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/copy/zip.h"
 
-#include "shim/store/schema.h"
-#include "shim/store/trailer.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/trailer.h"
 
 #include <stdio.h>
 
@@ -53,10 +53,10 @@ static bool read_record(const struct zip_archive *archive, uint64_t offset, cons
 
 static enum err damaged(const struct zip_archive *archive, char *problem)
 {
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot decompress %s: the archive is corrupt (invalid zip "
-			      "directory). Copy it again",
-			      archive->name);
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot decompress %s: the archive is corrupt (invalid zip "
+			   "directory). Copy it again",
+			   archive->name);
 }
 
 /* --- the central directory -------------------------------------------------------------------- */
@@ -88,7 +88,7 @@ static enum err find_directory(const struct zip_archive *archive, struct directo
 	uint64_t offset = 0;
 
 	if (!find_end(archive, end, &offset))
-		return schema_problem(
+		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot decompress %s: the archive is truncated (it has no zip directory). "
 			"Compare its size with the original and copy it again",
@@ -152,15 +152,15 @@ static enum err find_only_header(const struct zip_archive *archive, struct heade
 			memcpy(second, header.name, sizeof(second));
 	}
 	if (!files)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a zip archive without files: create the archive again",
-				      archive->name);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is a zip archive without files: create the archive again",
+				   archive->name);
 	if (files > 1)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is a zip archive with %llu files (%.80s, %.80s%s), and"
-				      " kedge reads only an archive with one: " EXTRACT_FIRST,
-				      archive->name, files, ret_header->name, second,
-				      files > 2 ? ", ..." : "");
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is a zip archive with %llu files (%.80s, %.80s%s), and"
+				   " kedge reads only an archive with one: " EXTRACT_FIRST,
+				   archive->name, files, ret_header->name, second,
+				   files > 2 ? ", ..." : "");
 	return ERR_OK;
 }
 
@@ -220,13 +220,12 @@ enum err zip_find_only_file(const struct zip_archive *archive, struct zip_entry 
 	if (e)
 		return e;
 	if (number(header.fixed + 8, 2) & FLAG_ENCRYPTED)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s is an encrypted zip archive: " EXTRACT_FIRST,
-				      archive->name);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s is an encrypted zip archive: " EXTRACT_FIRST, archive->name);
 	if (method != METHOD_STORED && method != METHOD_DEFLATE)
-		return schema_problem(problem, ERR_STORAGE,
-				      "%s uses zip compression method %u, and kedge reads only"
-				      " deflate: " EXTRACT_FIRST,
-				      archive->name, method);
+		return problem_say(problem, ERR_STORAGE,
+				   "%s uses zip compression method %u, and kedge reads only"
+				   " deflate: " EXTRACT_FIRST,
+				   archive->name, method);
 	return locate(archive, &header, ret_entry) ? ERR_OK : damaged(archive, problem);
 }

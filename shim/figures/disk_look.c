@@ -2,7 +2,7 @@
 #include "shim/figures/disk_look.h"
 
 #include "shim/base/aside.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* vars_page.h - /debug/vars: what etcd tells there and this process has, in the same words.
+/* vars_page.h - /debug/vars, with those of etcd's variables that apply to this process.
  *
- * Threads: any.  Errors: false without memory. */
+ * Threads: any.  Errors: false if there is not enough memory. */
 #ifndef SHIM_FIGURES_VARS_PAGE_H
 #define SHIM_FIGURES_VARS_PAGE_H
 

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* index_older.h - the versions of a key but for its newest, packed: 8 bytes each, not 40.
+/* index_older.h - the versions of a key but for its newest, packed: 2 to 8 bytes each, not 40.
  *
  * Inner to the index.  Successive versions of a key have the same creation and lease, and a version
  * number that grows by one: these are kept once for a *run* of versions, 40 bytes.  A version has
  * its distance in revisions to the run's, its size and its flags.  What does not follow from its
  * run so begins a new one: after a deletion, after a compaction that left a gap, with another place
  * in a transaction.
+ *
+ * All versions of a key occupy cells of the same width, which is the least that their distances and
+ * sizes need.  A version with the size of its run and without flags stores only its distance.
  *
  *     | header | version 0 | version 1 | ... | free | ... | run 1 | run 0 |
  *

@@ -7,14 +7,14 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define MIX 0x9e3779b97f4a7c15ULL /* keys that differ in a few digits have sums that are alike */
+#define MIX 0x9e3779b97f4a7c15ULL /* spreads the similar checksums of similar keys */
 
 static struct index_key **place_of(const struct recent *recent, struct bytes key)
 {
 	return &recent->places[(crc32c(0, key) * MIX >> 32) % RECENT_PLACES];
 }
 
-/* Those that are not here, which come here then. */
+/* Looks up the cache misses in the tree, and caches them. */
 static void find_rest(struct recent *recent, const struct tree *tree, const struct bytes *keys,
 		      size_t count, struct index_key **found)
 {
@@ -49,7 +49,7 @@ void recent_find_many(struct recent *recent, const struct tree *tree, const stru
 		tree_find_many(tree, keys, count, ret_keys);
 		return;
 	}
-	/* Step by step for all, so that they wait for their memory together. */
+	/* Each step runs for all keys, so that their memory loads overlap. */
 	for (size_t i = 0; i < count; i++) {
 		places[i] = place_of(recent, keys[i]);
 		__builtin_prefetch(places[i]);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* index_recent.h - keys that were written lately, by a hash of their bytes: most writes go to keys
- * that are written again and again, and one look finds them here where the tree takes a dozen.
+/* index_recent.h - a direct-mapped cache of recently written keys, internal to the index.
  *
- * Inner to the index.  A key has one place, which the next with that hash takes from it.
- * Ownership: the keys are the index's, and are forgotten here before they are freed.
- * Threads: the one that changes the index.  Errors: none; without memory the tree finds all.
- * Limits: RECENT_BYTES, from the first time that INDEX_FIND_MAX keys are looked for together. */
+ * Most writes go to keys that are written repeatedly.  The cache finds such a key with one memory
+ * access, where the tree needs about a dozen.  A key replaces any other that hashes to its slot.
+ *
+ * Ownership: the index owns the keys, and calls recent_forget() before it frees one.
+ * Threads: the thread that changes the index.
+ * Errors: none.  Without memory for the cache, lookups use the tree.
+ * Limits: RECENT_BYTES, allocated at the first lookup of INDEX_FIND_MAX keys at once. */
 #ifndef SHIM_INDEX_INDEX_RECENT_H
 #define SHIM_INDEX_INDEX_RECENT_H
 
@@ -14,7 +16,7 @@
 #define RECENT_PLACES 65536
 #define RECENT_BYTES (RECENT_PLACES * sizeof(struct index_key *))
 
-/* Zeroed memory is an empty one. */
+/* Zeroed memory is an empty cache. */
 struct recent {
 	struct index_key **places;
 };

@@ -1,40 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/h2_internal.h"
 
+#include "shim/base/block_cache.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <strings.h>
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static struct call *call_from_pool(struct h2_session *session)
-{
-	struct call *call;
-
-	if (list_is_empty(&session->pool)) {
-		call = calloc(1, sizeof *call);
-		if (call)
-			grpc_reader_init(&call->reader, session->config.server->message_bytes_max);
-		return call;
-	}
-	call = container_of(session->pool.next, struct call, node);
-	list_remove(&call->node);
-	session->pool_count--;
-	return call;
-}
-
-/* Everything but the reader, whose small buffer is worth keeping, starts from zero. */
-static void call_clear(struct call *call)
-{
-	struct grpc_reader reader = call->reader;
-
-	memset(call, 0, sizeof *call);
-	call->reader = reader;
-}
-
 struct call *call_new(struct h2_session *session, int32_t stream_id)
 {
-	struct call *call = call_from_pool(session);
+	struct call *call = block_cache_calloc(1, sizeof *call);
 
 	if (!call)
 		return NULL;
@@ -52,6 +29,7 @@ struct call *call_new(struct h2_session *session, int32_t stream_id)
 	call->backlog = BUFFER_INIT(call->window_bytes ? session->config.server->stream_window_max
 						       : H2_STREAM_WINDOW_BYTES);
 	call->status_text = "";
+	grpc_reader_init(&call->reader, session->config.server->message_bytes_max);
 	arena_init(&call->arena, CALL_ARENA_BYTES_MAX);
 	list_append(&session->calls, &call->node);
 	list_init(&call->due_node);
@@ -64,7 +42,6 @@ struct call *call_new(struct h2_session *session, int32_t stream_id)
 	return call;
 }
 
-/* What a pooled call does not keep. */
 static void call_fini(struct call *call)
 {
 	for (size_t i = 0; i < call->header_count; i++) {
@@ -79,13 +56,7 @@ static void call_fini(struct call *call)
 		free(call->headers);
 	buffer_fini(&call->backlog);
 	arena_fini(&call->arena);
-	grpc_reader_reset(&call->reader);
-}
-
-void call_destroy(struct call *call)
-{
 	grpc_reader_fini(&call->reader);
-	free(call);
 }
 
 void call_hold(struct call *call)
@@ -103,19 +74,11 @@ void call_release(struct call *call)
 	assert(!call->out_first && !call->has_source);
 	call_fini(call);
 	call_forget(call);
-	if (!session) {
-		call_destroy(call);
-		return;
+	if (session) {
+		list_remove(&call->node);
+		session->memory_count--;
 	}
-	list_remove(&call->node);
-	session->memory_count--;
-	if (session->pool_count >= H2_CALLS_POOLED_MAX) {
-		call_destroy(call);
-		return;
-	}
-	call_clear(call);
-	list_append(&session->pool, &call->node);
-	session->pool_count++;
+	block_cache_free(call);
 }
 
 bool call_header_add(struct call *call, nghttp2_rcbuf *name, nghttp2_rcbuf *value)

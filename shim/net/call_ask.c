@@ -3,7 +3,7 @@
 
 #include "shim/net/call_internal.h"
 
-bool call_hears_end(const struct call *call)
+bool call_reports_end(const struct call *call)
 {
 	return !call_is_relayed(call);
 }

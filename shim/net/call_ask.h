@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* call_ask.h - a request that a handler asks of its own server, in the name of its call's client.
+/* call_ask.h - lets a handler send a request to its own server, on behalf of its client.
  *
- * It is a call without a connection (see call_relay() in call.h): relay->peer is filled in here.
- * Threads: the loop's.  Errors: NOMEM, and nothing was begun. */
+ * The request is a call without a connection (call_relay() in call.h), and call_ask() fills in
+ * relay->peer.
+ *
+ * Threads: the loop.  Errors: NOMEM, in which case nothing was sent. */
 #ifndef SHIM_NET_CALL_ASK_H
 #define SHIM_NET_CALL_ASK_H
 
@@ -10,11 +12,11 @@
 
 enum err call_ask(struct call *call, struct call_relay *relay);
 
-/* For call_relay() of a request that may outlive this call. */
+/* Returns the server, for a call_relay() that may outlive this call. */
 const struct server_config *call_server(const struct call *call);
 
-/* Whether on_end comes when the client goes away or the server stops.  It does not for a call that
- * another server passes on, which must not wait without end. */
-bool call_hears_end(const struct call *call);
+/* Returns whether on_end() is called when the client disconnects or the server stops.  That is not
+ * so for a call that the other member forwarded, so such a call must not wait indefinitely. */
+bool call_reports_end(const struct call *call);
 
 #endif

@@ -6,8 +6,8 @@
  *	       \--> ENDED			refused before a handler saw it
  *
  * The stream has a life of its own: after ENDED it may still send what is queued, and it may close
- * before.  When both are over and on_end has run, the session lets go of the call; its memory goes
- * back to the session's pool with the last call_release().
+ * before.  When both are over and on_end has run, the session lets go of the call; its memory is
+ * freed by the last call_release().
  * Threads: the loop's. */
 #ifndef SHIM_NET_CALL_INTERNAL_H
 #define SHIM_NET_CALL_INTERNAL_H
@@ -159,7 +159,6 @@ void call_stream_closed(struct call *call);
 void call_detach_if_done(struct call *call);
 /* The connection is gone: what others still hold loses its session. */
 void call_orphan(struct call *call);
-void call_destroy(struct call *call); /* frees a pooled call */
 void call_mark_due(struct call *call, enum call_due due);
 /* Runs the callbacks that are due. */
 void call_run_due(struct call *call);

@@ -8,7 +8,7 @@ static bool is_single(const struct call *call)
 	return call->method->kind == METHOD_UNARY || call->method->kind == METHOD_SERVER_STREAM;
 }
 
-static void tell_message(struct call *call, struct bytes message)
+static void describe_message(struct call *call, struct bytes message)
 {
 	const struct server_config *server = call->server;
 
@@ -30,7 +30,7 @@ void call_serve(struct call *call)
 {
 	if (call->method->kind == METHOD_UNARY)
 		start_unary(call);
-	tell_message(call, call->request);
+	describe_message(call, call->request);
 	call->method->on_message(call, call->request);
 	call_recount(call);
 }
@@ -49,7 +49,7 @@ static void take_turn(struct call *call)
 static void take_message(struct call *call, struct bytes message)
 {
 	if (!is_single(call)) {
-		tell_message(call, message);
+		describe_message(call, message);
 		call->method->on_message(call, message);
 		call_message_done(call);
 		return;

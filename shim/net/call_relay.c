@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* call_relay.c - calls without a connection: requests that another server passes on, or that came
- * as JSON. */
+/* call_relay.c - calls without a connection: forwarded requests, JSON requests, and loopback
+ * requests. */
 #include "shim/net/h2_internal.h"
 
+#include "shim/base/block_cache.h"
+
+#include <assert.h>
 #include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* In the call's arena. */
+/* Allocated in the call's arena. */
 struct call_way {
 	struct call *call;
-	struct call_relay *relay; /* NULL once it is answered */
-	struct call_peer peer;	  /* with a reference to its certificate */
+	struct call_relay *relay; /* NULL after the call is answered */
+	struct call_peer peer;	  /* holds a reference to the certificate */
 	bool is_own;
 	bool is_stream;
-	bool is_due; /* the task is on its way, and holds the call */
+	bool is_due; /* `turn` is scheduled, and holds the call */
 	struct loop_task turn;
 };
 
@@ -56,7 +59,7 @@ bool call_is_relayed(const struct call *call)
 	return call->way && !call->way->is_own;
 }
 
-static void tell_message(const struct call *call, bool sent)
+static void describe_message(const struct call *call, bool sent)
 {
 	const struct server_config *server = call->server;
 
@@ -80,10 +83,11 @@ void call_relay_answer(struct call *call, enum status status, const char *text,
 	struct buffer none = BUFFER_INIT(0);
 
 	if (call->phase == CALL_OPEN) {
+		assert(relay);
 		call->way->relay = NULL;
 		relay->call = NULL;
 		if (status == STATUS_OK && !call->way->is_stream)
-			tell_message(call, true);
+			describe_message(call, true);
 		keep_text_for_observer(call, text);
 		call_end(call, status);
 		relay->on_answer(relay, status, text ? text : "", message ? message : &none);
@@ -108,7 +112,7 @@ bool call_relay_send(struct call *call, struct buffer *message)
 	if (call->phase == CALL_OPEN) {
 		call->unsent_bytes += message->size;
 		call->was_full |= call_is_full(call);
-		tell_message(call, true);
+		describe_message(call, true);
 		relay->on_message(relay, message);
 	}
 	buffer_fini(message);
@@ -134,21 +138,22 @@ void call_relay_cancel(struct call_relay *relay, enum status status, const char 
 		call_relay_answer(relay->call, status, text, NULL);
 }
 
-/* The next message, or the half close. */
+/* Delivers the next request message, or the end of the requests. */
 static void take_next(struct call *call, struct call_relay *relay)
 {
 	struct buffer message = BUFFER_INIT(INT32_MAX);
-	bool is_stream = relay->next != NULL; /* a handler may answer, and then the relay is gone */
+	/* Read first, because a handler that answers frees the relay. */
+	bool is_stream = relay->next != NULL;
 
 	if (is_stream && relay->next(relay, &message)) {
-		tell_message(call, false);
+		describe_message(call, false);
 		call->method->on_message(call, buffer_bytes(&message));
 	} else {
 		call->is_half_closed = true;
 		if (is_stream && call->method->on_half_close)
 			call->method->on_half_close(call);
 		if (!is_stream) {
-			tell_message(call, false);
+			describe_message(call, false);
 			call->method->on_message(call, call->request);
 		}
 	}
@@ -211,7 +216,7 @@ static char *copy_text(struct arena *arena, const char *text)
 
 static struct call *relayed_new(struct loop *loop, const struct server_config *server)
 {
-	struct call *call = calloc(1, sizeof(*call));
+	struct call *call = block_cache_calloc(1, sizeof(*call));
 
 	if (!call)
 		return NULL;
@@ -234,7 +239,7 @@ static struct call *relayed_new(struct loop *loop, const struct server_config *s
 	return call;
 }
 
-/* False: memory is out. */
+/* Returns false if there is not enough memory. */
 static bool relayed_fill(struct call *call, struct call_relay *relay)
 {
 	struct arena *arena = &call->arena;
@@ -269,8 +274,8 @@ static bool relayed_fill(struct call *call, struct call_relay *relay)
 	return true;
 }
 
-/* As call_serve() does for those that have a connection. */
-static void tell_start(struct call *call)
+/* Reports the start of the call, as call_serve() does for a call on a connection. */
+static void report_start(struct call *call)
 {
 	const struct server_config *server = call->server;
 
@@ -294,7 +299,7 @@ enum err call_relay(struct loop *loop, const struct server_config *server, struc
 	call_recount(call);
 	relay->call = call;
 	if (relay->is_own)
-		tell_start(call);
+		report_start(call);
 	if (call->method->on_open)
 		call->method->on_open(call);
 	if (call->phase != CALL_OPEN)
@@ -303,7 +308,7 @@ enum err call_relay(struct loop *loop, const struct server_config *server, struc
 		call_mark_due(call, DUE_INPUT);
 		return ERR_OK;
 	}
-	tell_message(call, false);
+	describe_message(call, false);
 	call->method->on_message(call, call->request);
 	return ERR_OK;
 }

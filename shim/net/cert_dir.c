@@ -2,8 +2,10 @@
 #include "shim/net/cert_dir.h"
 
 #include "shim/base/log.h"
+#include "shim/base/replace_file.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
+#include "shim/base/x509_build.h"
 #include "shim/net/tls_internal.h"
 
 #include <arpa/inet.h>
@@ -17,7 +19,7 @@
 #include <unistd.h>
 
 #define OPTION "--cert-dir"
-#define NEVER "99991231235959Z" /* RFC 5280's word for a certificate without an end */
+#define NEVER "99991231235959Z" /* X509_NO_EXPIRY_S as a certificate has it */
 #define OWN_HOSTS 4
 
 /* A key and its certificate; either may be NULL. */
@@ -81,16 +83,6 @@ static bool replace(const char *path, BIO *text, mode_t mode)
 	       small_file_replace(target, bytes_of(data, (size_t)size), mode);
 }
 
-static bool sync_names(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool ok = fd >= 0 && !fsync(fd);
-
-	if (fd >= 0)
-		close(fd);
-	return ok;
-}
-
 /* A key does not show who created it, so an existing one is never overwritten. */
 static bool save_key(const char *path, EVP_PKEY *key)
 {
@@ -122,32 +114,25 @@ struct order {
 	const char *purpose;	  /* NULL: a CA */
 	const char *const *hosts; /* NULL: none */
 	bool *would_write;	  /* in a dry run, this is set instead of writing; else NULL */
+	const char *organization; /* NULL: none */
 };
 
-static bool fill(X509 *certificate, EVP_PKEY *key, const struct order *order, const struct pair *ca)
+static X509 *certify(EVP_PKEY *key, const struct order *order, const struct pair *ca)
 {
-	const struct pair own = {.key = key, .certificate = certificate};
-	const struct pair *issuer = ca ? ca : &own;
-	X509_NAME *subject = X509_get_subject_name(certificate);
-	X509V3_CTX context;
-
-	X509V3_set_ctx(&context, issuer->certificate, certificate, NULL, NULL, 0);
-	return X509_set_version(certificate, X509_VERSION_3) && tls_set_serial(certificate) &&
-	       X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
-					  (const uint8_t *)order->common_name, -1, -1, 0) &&
-	       X509_set_issuer_name(certificate, X509_get_subject_name(issuer->certificate)) &&
-	       ASN1_TIME_set(X509_getm_notBefore(certificate), 0) &&
-	       ASN1_TIME_set_string(X509_getm_notAfter(certificate), NEVER) &&
-	       X509_set_pubkey(certificate, key) &&
-	       tls_add_extension(certificate, NULL, NID_basic_constraints, order->constraints) &&
-	       tls_add_extension(certificate, NULL, NID_key_usage, order->usage) &&
-	       tls_add_extension(certificate, &context, NID_subject_key_identifier, "hash") &&
-	       (!ca ||
-		tls_add_extension(certificate, &context, NID_authority_key_identifier, "keyid")) &&
-	       (!order->purpose ||
-		tls_add_extension(certificate, NULL, NID_ext_key_usage, order->purpose)) &&
-	       (!order->hosts || tls_add_hosts(certificate, order->hosts)) &&
-	       X509_sign(certificate, issuer->key, EVP_sha256());
+	return x509_build(&(struct x509_template){
+		.key = key,
+		.issuer = ca ? ca->certificate : NULL,
+		.issuer_key = ca ? ca->key : NULL,
+		.organization = order->organization,
+		.common_name = order->common_name,
+		.until_s = X509_NO_EXPIRY_S,
+		.constraints = order->constraints,
+		.usage = order->usage,
+		.extended_usage = order->purpose,
+		.has_subject_key_id = true,
+		.has_authority_key_id = ca,
+		.hosts = order->hosts,
+	});
 }
 
 static bool is_signed_by(X509 *certificate, const struct pair *ca)
@@ -173,8 +158,8 @@ static bool issue(const char *folder, const struct order *order, const struct pa
 		pair->key = EVP_EC_gen("P-256");
 	}
 	X509_free(pair->certificate);
-	pair->certificate = X509_new();
-	if (!pair->key || !pair->certificate || !fill(pair->certificate, pair->key, order, ca))
+	pair->certificate = certify(pair->key, order, ca);
+	if (!pair->certificate)
 		return false;
 	if (order->would_write) {
 		*order->would_write = true;
@@ -183,7 +168,7 @@ static bool issue(const char *folder, const struct order *order, const struct pa
 	return (!is_key_new || save_key(path_of(folder, order->name, "key", path), pair->key)) &&
 	       save_certificate(path_of(folder, order->name, "crt", path), pair->certificate,
 				is_renewal) &&
-	       sync_names(folder);
+	       directory_sync(folder);
 }
 
 static enum err make(const char *folder, const struct order *order, const struct pair *ca,
@@ -279,7 +264,8 @@ static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct p
 				    "critical,keyCertSign,cRLSign",
 				    NULL,
 				    NULL,
-				    plan ? &plan->ca : NULL};
+				    plan ? &plan->ca : NULL,
+				    NULL};
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/%s", folder, CERT_DIR_CA);
@@ -294,34 +280,51 @@ static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct p
 			     OPTION, path);
 }
 
+static enum err make_client(const char *folder, const struct cert_dir_client *client,
+			    const struct pair *ca, struct cert_dir_plan *plan, char *problem)
+{
+	const struct order order = {
+		.name = client->name,
+		.common_name = client->common_name,
+		.organization = client->organization,
+		.constraints = "critical,CA:FALSE",
+		.usage = "critical,digitalSignature",
+		.purpose = "clientAuth",
+		.would_write = plan ? &plan->client : NULL,
+	};
+	struct pair pair = load(folder, order.name);
+	enum err e = ERR_OK;
+
+	if (!is_left_alone(folder, &order, &pair) && !is_from(&pair, ca))
+		e = make(folder, &order, ca, &pair, problem);
+	pair_fini(&pair);
+	return e;
+}
+
 /* The machine's own name is known by its address among the hosts, unless a URL has it, too. */
 static enum err make_missing(const char *folder, const char *const *hosts, const char *machine,
 			     struct cert_dir_plan *plan, char *problem)
 {
-	const struct order client_order = {
-		"client",     "client", "critical,CA:FALSE",	    "critical,digitalSignature",
-		"clientAuth", NULL,	plan ? &plan->client : NULL};
+	static const struct cert_dir_client client = {"client", "client", NULL};
 	const struct order server_order = {
-		"server",     "kedge", "critical,CA:FALSE",	   "critical,digitalSignature",
-		"serverAuth", hosts,   plan ? &plan->server : NULL};
+		"server",     "kedge", "critical,CA:FALSE",	    "critical,digitalSignature",
+		"serverAuth", hosts,   plan ? &plan->server : NULL, NULL};
 	struct pair ca;
 	struct pair server = load(folder, server_order.name);
-	struct pair client = load(folder, client_order.name);
 	enum err e = load_ca(folder, plan, &ca, problem);
 
 	if (!e && !is_left_alone(folder, &server_order, &server) &&
 	    !is_right(&server, &ca, hosts, machine))
 		e = make(folder, &server_order, &ca, &server, problem);
-	if (!e && !is_left_alone(folder, &client_order, &client) && !is_from(&client, &ca))
-		e = make(folder, &client_order, &ca, &client, problem);
+	if (!e)
+		e = make_client(folder, &client, &ca, plan, problem);
 	pair_fini(&ca);
 	pair_fini(&server);
-	pair_fini(&client);
 	ERR_clear_error();
 	return e;
 }
 
-/* Not "every address", which is no name, and nothing that tls_add_hosts() leaves out. */
+/* Not "every address", which is no name, and nothing that x509_build() leaves out. */
 static bool is_name(const char *host)
 {
 	struct in6_addr address;
@@ -368,4 +371,20 @@ enum err cert_dir_make(const char *folder, const char *const *hosts,
 		       char problem[SERVER_PROBLEM_BYTES])
 {
 	return cert_dir_prepare(folder, hosts, NULL, problem);
+}
+
+enum err cert_dir_make_for(const char *folder, const char *const *hosts,
+			   const struct cert_dir_client *clients,
+			   char problem[SERVER_PROBLEM_BYTES])
+{
+	struct pair ca = {0};
+	enum err e = cert_dir_make(folder, hosts, problem);
+
+	if (!e)
+		e = load_ca(folder, NULL, &ca, problem);
+	for (; !e && clients->name; clients++)
+		e = make_client(folder, clients, &ca, NULL, problem);
+	pair_fini(&ca);
+	ERR_clear_error();
+	return e;
 }

@@ -23,6 +23,18 @@
 enum err cert_dir_make(const char *folder, const char *const *hosts,
 		       char problem[SERVER_PROBLEM_BYTES]);
 
+/* A client certificate besides client.crt. */
+struct cert_dir_client {
+	const char *name; /* of its files; NULL ends a list */
+	const char *common_name;
+	const char *organization; /* NULL: none */
+};
+
+/* cert_dir_make(), which also keeps these certificates. */
+enum err cert_dir_make_for(const char *folder, const char *const *hosts,
+			   const struct cert_dir_client *clients,
+			   char problem[SERVER_PROBLEM_BYTES]);
+
 /* The certificates that a start would write; zeroed at first. */
 struct cert_dir_plan {
 	bool ca;

@@ -60,11 +60,9 @@ struct grpc_problem {
 
 void grpc_reader_init(struct grpc_reader *reader, size_t bytes_max);
 void grpc_reader_fini(struct grpc_reader *reader);
-/* Ready for another call; a small buffer stays for it. */
-void grpc_reader_reset(struct grpc_reader *reader);
 
 /* Takes from the front of *input.  MESSAGE: ret_message is valid until the next step or as long as
- * the input, with keep until the next step or reset.  FAILED: ret_problem is the answer. */
+ * the input, with keep until the next step.  FAILED: ret_problem is the answer. */
 enum grpc_read grpc_reader_step(struct grpc_reader *reader, struct bytes *input,
 				struct bytes *ret_message, struct grpc_problem *ret_problem);
 /* The length of the message that begins in the reader or in front of input; false while its prefix

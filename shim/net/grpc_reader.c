@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <zlib.h>
 
-#define KEPT_BODY_BYTES 4096 /* a buffer up to this size waits for the next call */
 #define INFLATE_STEP_BYTES (16 * 1024)
 
 void grpc_reader_init(struct grpc_reader *reader, size_t bytes_max)
@@ -21,17 +20,6 @@ void grpc_reader_fini(struct grpc_reader *reader)
 {
 	buffer_fini(&reader->body);
 	buffer_fini(&reader->inflated);
-}
-
-void grpc_reader_reset(struct grpc_reader *reader)
-{
-	if (reader->body.capacity > KEPT_BODY_BYTES)
-		buffer_fini(&reader->body);
-	reader->body.size = 0;
-	buffer_fini(&reader->inflated);
-	reader->prefix_size = 0;
-	reader->keep = false;
-	reader->encoding = GRPC_IDENTITY;
 }
 
 __attribute__((format(printf, 3, 4))) static enum grpc_read

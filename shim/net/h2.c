@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/h2_internal.h"
 
+#include "shim/base/block_cache.h"
+
 #include <assert.h>
 #include <malloc.h>
 #include <stdlib.h>
-
-#define OUTPUT_IDLE_BYTES 8192 /* what a quiet connection may keep */
 
 int64_t h2_now_ns(struct h2_session *session)
 {
@@ -74,8 +74,33 @@ static void release_withheld(struct h2_session *session)
 
 /* --- birth and death --- */
 
+static void *ng_malloc(size_t size, void *unused)
+{
+	(void)unused;
+	return block_cache_alloc(size);
+}
+
+static void ng_free(void *block, void *unused)
+{
+	(void)unused;
+	block_cache_free(block);
+}
+
+static void *ng_calloc(size_t count, size_t size, void *unused)
+{
+	(void)unused;
+	return block_cache_calloc(count, size);
+}
+
+static void *ng_realloc(void *block, size_t size, void *unused)
+{
+	(void)unused;
+	return realloc(block, size);
+}
+
 static enum err session_create(struct h2_session *session)
 {
+	static nghttp2_mem allocator = {NULL, ng_malloc, ng_free, ng_calloc, ng_realloc};
 	nghttp2_session_callbacks *callbacks = NULL;
 	nghttp2_option *option = NULL;
 	enum err e = h2_frames_callbacks(&callbacks);
@@ -89,7 +114,8 @@ static enum err session_create(struct h2_session *session)
 		nghttp2_option_set_no_closed_streams(option, 1);
 		/* Resets have an allowance of our own, which answers ENHANCE_YOUR_CALM. */
 		nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
-		if (nghttp2_session_server_new2(&session->ng, callbacks, session, option) != 0)
+		if (nghttp2_session_server_new3(&session->ng, callbacks, session, option,
+						&allocator))
 			e = fault(ERR_NOMEM, "no memory for an HTTP/2 session");
 	}
 	nghttp2_option_del(option);
@@ -134,7 +160,6 @@ enum err h2_session_new(const struct h2_config *config, struct h2_session **ret_
 	list_init(&session->kept);
 	list_init(&session->due);
 	list_init(&session->ready);
-	list_init(&session->pool);
 	list_init(&session->memory_node);
 	list_init(&session->waiting);
 	list_init(&session->waiting_node);
@@ -179,8 +204,6 @@ void h2_session_free(struct h2_session *session)
 	assert(list_is_empty(&session->calls));
 	list_for_each_safe (node, after, &session->kept)
 		call_orphan(container_of(node, struct call, node));
-	list_for_each_safe (node, after, &session->pool)
-		call_destroy(container_of(node, struct call, node));
 	h2_memory_remove(session);
 	heap_fini(&session->deadlines);
 	nghttp2_session_del(session->ng);
@@ -278,8 +301,8 @@ enum err h2_pull(struct h2_session *session, struct bytes *ret_output)
 		session->is_dead = true;
 		return fault(ERR_NOMEM, "no memory for frames to send");
 	}
-	if (!session->output_size && session->output_capacity > OUTPUT_IDLE_BYTES) {
-		free(session->output);
+	if (!session->output_size && session->output) { /* an idle connection has none */
+		block_cache_free(session->output);
 		session->output = NULL;
 		session->output_capacity = 0;
 	}

@@ -2,10 +2,12 @@
 /* nghttp2's callbacks: frames to calls, and calls to frames. */
 #include "shim/net/h2_internal.h"
 
+#include "shim/base/block_cache.h"
+
 #include <stdlib.h>
 
 #define FRAME_HEADER_BYTES 9
-#define OUTPUT_FIRST_BYTES 512	 /* the answer to a put; grows by doubling, and stays */
+#define OUTPUT_FIRST_BYTES BLOCK_CACHE_BLOCK_BYTES_MAX /* grows by doubling */
 #define HEADER_OVERHEAD_BYTES 32 /* RFC 9113 6.5.2 */
 
 static struct call *stream_call(struct h2_session *session, int32_t stream_id)
@@ -297,7 +299,7 @@ static uint8_t *output_room(struct h2_session *session, size_t size)
 	capacity = capacity ? capacity : OUTPUT_FIRST_BYTES;
 	while (capacity < needed)
 		capacity *= 2;
-	output = realloc(session->output, capacity);
+	output = session->output ? realloc(session->output, capacity) : block_cache_alloc(capacity);
 	if (!output) {
 		session->is_dead = true;
 		return NULL;

@@ -27,16 +27,14 @@ struct h2_block {
 struct h2_session {
 	struct h2_config config;
 	nghttp2_session *ng;
-	struct list calls;   /* streams and calls that are not over */
-	struct list kept;    /* over and closed, but held by somebody */
-	struct list due;     /* calls with callbacks to run */
-	struct list ready;   /* calls with a request that waits for its turn */
-	int64_t turn_ns;     /* when this turn began */
-	size_t call_count;   /* of calls */
-	size_t open_count;   /* streams that grpc-go would call active */
-	size_t memory_count; /* of calls and kept */
-	struct list pool;
-	size_t pool_count;
+	struct list calls;	  /* streams and calls that are not over */
+	struct list kept;	  /* over and closed, but held by somebody */
+	struct list due;	  /* calls with callbacks to run */
+	struct list ready;	  /* calls with a request that waits for its turn */
+	int64_t turn_ns;	  /* when this turn began */
+	size_t call_count;	  /* of calls */
+	size_t open_count;	  /* streams that grpc-go would call active */
+	size_t memory_count;	  /* of calls and kept */
 	struct call *header_call; /* whose header block is being read */
 	struct h2_block block;
 	struct heap deadlines;

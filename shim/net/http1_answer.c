@@ -9,7 +9,7 @@ static bool append_text(struct buffer *buffer, const char *text)
 	return buffer_append(buffer, bytes_of_string(text));
 }
 
-/* What the Connection header says; NULL: nothing. */
+/* Returns the value of the Connection header, or NULL to omit the header. */
 static const char *connection_word(const struct http1_session *session)
 {
 	if (session->is_last)
@@ -18,7 +18,8 @@ static const char *connection_word(const struct http1_session *session)
 										  : NULL;
 }
 
-/* Answers of that kind may be large, and stand in memory until they are pulled. */
+/* Charges a response to the server's memory budget, because it may be large and stays in memory
+ * until it is sent. */
 static bool count_answer(struct http1_session *session, size_t bytes)
 {
 	if (!net_memory_take(session->body.memory, session->output_counted, bytes))
@@ -27,7 +28,7 @@ static bool count_answer(struct http1_session *session, size_t bytes)
 	return true;
 }
 
-/* A piece of an open answer. */
+/* Appends a piece of a streaming response. */
 static bool append_part(struct http1_session *session, struct bytes part)
 {
 	struct buffer *output = &session->output;
@@ -42,14 +43,15 @@ static bool append_part(struct http1_session *session, struct bytes part)
 	       append_text(output, "\r\n");
 }
 
-/* Queues the answer to the request under way, or its begin; its body is freed here. */
+/* Queues the response to the current request, or the start of a streaming one.  Frees
+ * reply->body. */
 static enum err answer(struct http1_session *session, struct http_reply *reply)
 {
 	bool is_head = session->parser.method == HTTP_HEAD;
 	struct bytes body;
 	bool ok;
 
-	/* Without a length it ends in chunks, or with the connection. */
+	/* A streaming response has no length: it uses chunks, or ends with the connection. */
 	session->is_chunked = reply->is_open && session->parser.http_minor;
 	session->is_last |= reply->is_open && !session->is_chunked;
 	if (!reply->is_open && session->keeps_body && !count_answer(session, reply->body.size)) {
@@ -69,7 +71,7 @@ static enum err answer(struct http1_session *session, struct http_reply *reply)
 	return ok ? ERR_OK : fault(ERR_NOMEM, "no memory for an HTTP answer");
 }
 
-/* The answer to a mistake, after which the bytes that follow mean nothing to us. */
+/* Sends an error response and ends the connection, because the remaining input cannot be parsed. */
 enum err http1_refuse(struct http1_session *session, int status, const char *text)
 {
 	static const struct http_header nosniff[] = {{"x-content-type-options", "nosniff"}, {0}};
@@ -106,7 +108,7 @@ static void answer_later(struct http_later *later, struct http_reply *reply)
 	session->config.on_wants_send(session->config.owner);
 }
 
-static void go_on_later(struct http_later *later, struct buffer *part, bool is_last)
+static void continue_stream(struct http_later *later, struct buffer *part, bool is_last)
 {
 	struct http1_session *session = later->asker;
 
@@ -159,6 +161,6 @@ enum err http1_answer_request(struct http1_session *session)
 	session->later = reply.later;
 	session->later->asker = session;
 	session->later->answer = answer_later;
-	session->later->go_on = go_on_later;
+	session->later->go_on = continue_stream;
 	return ERR_OK;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http1_body.h - the body of one HTTP/1.1 request, where its handler reads it.
+/* http1_body.h - buffers the body of one HTTP/1.1 request for a handler that reads it.
  *
- * Ownership: fini gives everything back; it then is as new.  Threads: the loop's. */
+ * Ownership: http1_body_fini() frees the memory and leaves the struct reusable.  Threads: the
+ * loop. */
 #ifndef SHIM_NET_HTTP1_BODY_H
 #define SHIM_NET_HTTP1_BODY_H
 
@@ -10,11 +11,11 @@
 
 struct http1_body {
 	struct buffer bytes;
-	struct net_memory *memory; /* that it is counted in, or NULL */
+	struct net_memory *memory; /* the budget to which the body is charged, or NULL */
 	size_t counted_bytes;
 };
 
-/* False: there is no memory for it now. */
+/* Returns false if the memory or the budget is exhausted. */
 bool http1_body_append(struct http1_body *body, struct bytes chunk);
 void http1_body_fini(struct http1_body *body);
 

@@ -9,7 +9,7 @@ void http1_fields_begin(struct http1_fields *fields)
 	fields->is_in_value = false;
 }
 
-static bool turn_to(struct http1_fields *fields, bool is_in_value)
+static bool switch_part(struct http1_fields *fields, bool is_in_value)
 {
 	bool is_new = fields->is_in_value != is_in_value;
 
@@ -19,17 +19,17 @@ static bool turn_to(struct http1_fields *fields, bool is_in_value)
 
 bool http1_fields_name(struct http1_fields *fields, struct bytes piece)
 {
-	return turn_to(fields, false) && buffer_append(&fields->text, piece);
+	return switch_part(fields, false) && buffer_append(&fields->text, piece);
 }
 
 bool http1_fields_value(struct http1_fields *fields, struct bytes piece)
 {
-	return turn_to(fields, true) && buffer_append(&fields->text, piece);
+	return switch_part(fields, true) && buffer_append(&fields->text, piece);
 }
 
 bool http1_fields_end(struct http1_fields *fields)
 {
-	return turn_to(fields, false);
+	return switch_part(fields, false);
 }
 
 const char *http1_field(const struct http1_fields *fields, const char *name, unsigned *ret_count)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http1_fields.h - the headers of one HTTP/1.1 request, as its parser brings them: in pieces.
+/* http1_fields.h - collects the headers of one HTTP/1.1 request, which the parser delivers in
+ * pieces.
  *
- * Ownership: text is BUFFER_INIT at first and the caller's to free; a session keeps it from one
- * request to the next.  Threads: the loop's.
- * Errors: false without memory.  Limits: text's; the caller counts the bytes. */
+ * Ownership: the caller initializes and frees `text`, and may reuse it for the next request.
+ * Threads: the loop.  Errors: false if there is not enough memory.
+ * Limits: the maximum of `text`.  The caller enforces the size limit for headers. */
 #ifndef SHIM_NET_HTTP1_FIELDS_H
 #define SHIM_NET_HTTP1_FIELDS_H
 
@@ -19,8 +20,8 @@ bool http1_fields_name(struct http1_fields *fields, struct bytes piece);
 bool http1_fields_value(struct http1_fields *fields, struct bytes piece);
 bool http1_fields_end(struct http1_fields *fields);
 
-/* After the end: the first one of that name in any case of letters, or NULL.  ret_count may be
- * NULL. */
+/* Returns the first header with this name, ignoring case, or NULL.  ret_count may be NULL.  Call it
+ * after http1_fields_end(). */
 const char *http1_field(const struct http1_fields *fields, const char *name, unsigned *ret_count);
 
 #endif

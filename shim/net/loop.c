@@ -1,16 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/loop.h"
 
+#include "shim/base/block_cache.h"
 #include "shim/base/clock.h"
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
+#include "shim/net/loop_cache.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+
+#define CACHE_IDLE_BYTES (64 * KIB) /* a block cache up to this size causes no wake-up */
+#define CACHE_BURST_BYTES (1 * MIB) /* a larger one is worth a malloc_trim() afterwards */
+#define CACHE_FLUSH_MS 1000
 
 /* Tasks of the next turn, oldest first. */
 struct task_queue {
@@ -23,6 +30,11 @@ struct loop {
 	uv_async_t wake; /* posted tasks wait in the inbox */
 	uv_idle_t turn; /* runs while `soon` or `later` has tasks, so that polling does not block */
 	uv_timer_t clock; /* set to the first due timer */
+	struct loop_task cache_start;
+	uv_prepare_t cache_check; /* before each wait, if the thread has a block cache */
+	uv_timer_t cache_flush;
+	bool uses_block_cache;
+	bool is_trim_due; /* a burst has left free pages in the heap */
 	struct inbox inbox;
 	struct task_queue soon;
 	struct task_queue later;
@@ -304,6 +316,55 @@ enum err loop_offload(struct loop *loop, struct loop_job *job)
 	return ERR_OK;
 }
 
+/* --- the block cache -------------------------------------------------------------------------- */
+
+/* Also runs under load, so that blocks of sizes that are no longer requested do not stay.
+ * malloc_trim() walks the whole heap, so it waits for the first quiet interval after a burst. */
+static void on_cache_flush(uv_timer_t *timer)
+{
+	struct loop *loop = timer->data;
+	size_t bytes = block_cache_bytes();
+
+	block_cache_flush();
+	loop->is_trim_due |= bytes > CACHE_BURST_BYTES;
+	if (bytes > CACHE_IDLE_BYTES || !loop->is_trim_due)
+		return;
+	loop->is_trim_due = false;
+	malloc_trim(0);
+}
+
+static void on_cache_check(uv_prepare_t *check)
+{
+	struct loop *loop = check->data;
+
+	if ((loop->is_trim_due || block_cache_bytes() > CACHE_IDLE_BYTES) &&
+	    !uv_is_active((uv_handle_t *)&loop->cache_flush))
+		uv_timer_start(&loop->cache_flush, on_cache_flush, CACHE_FLUSH_MS, 0);
+}
+
+static void on_cache_start(struct loop_task *task)
+{
+	struct loop *loop = container_of(task, struct loop, cache_start);
+
+	if (loop_of_thread != loop) /* the loop has no thread */
+		return;
+	block_cache_start();
+	loop->uses_block_cache = true;
+	uv_prepare_init(&loop->uv, &loop->cache_check);
+	uv_timer_init(&loop->uv, &loop->cache_flush);
+	loop->cache_check.data = loop->cache_flush.data = loop;
+	uv_prepare_start(&loop->cache_check, on_cache_check);
+	/* Neither handle keeps the loop alive. */
+	uv_unref((uv_handle_t *)&loop->cache_check);
+	uv_unref((uv_handle_t *)&loop->cache_flush);
+}
+
+void loop_use_block_cache(struct loop *loop)
+{
+	loop->cache_start.fn = on_cache_start;
+	loop_post(loop, &loop->cache_start);
+}
+
 /* --- life ------------------------------------------------------------------------------------- */
 
 uv_loop_t *loop_uv(struct loop *loop)
@@ -355,6 +416,7 @@ static void *loop_main(void *argument)
 	loop_of_thread = loop;
 	pthread_setname_np(pthread_self(), "kedge-loop");
 	uv_run(&loop->uv, UV_RUN_DEFAULT);
+	block_cache_stop();
 	return NULL;
 }
 
@@ -421,6 +483,10 @@ void loop_free(struct loop *loop)
 	uv_close((uv_handle_t *)&loop->wake, NULL);
 	uv_close((uv_handle_t *)&loop->turn, NULL);
 	uv_close((uv_handle_t *)&loop->clock, NULL);
+	if (loop->uses_block_cache) {
+		uv_close((uv_handle_t *)&loop->cache_check, NULL);
+		uv_close((uv_handle_t *)&loop->cache_flush, NULL);
+	}
 	uv_run(&loop->uv, UV_RUN_DEFAULT);
 	result = uv_loop_close(&loop->uv);
 	assert(result == 0);

@@ -18,11 +18,8 @@ void net_memory_init(struct net_memory *memory, size_t bytes_max)
 
 size_t net_memory_default(void)
 {
-	uint64_t machine = uv_get_total_memory();
-	uint64_t container = container_memory_bytes("");
+	uint64_t machine = usable_memory_bytes("");
 
-	if (container < machine)
-		machine = container;
 	if (machine / SHARE_OF_MACHINE < MEMORY_CALLS_BYTES_MIN)
 		return MEMORY_CALLS_BYTES_MIN;
 	if (machine / SHARE_OF_MACHINE > MEMORY_CALLS_BYTES_MAX)

@@ -4,7 +4,7 @@
  *     size, 2 bytes, big endian | request   ->
  *                                          <-   size | response, then the server closes
  *
- * Set server_config.oneshot and use https URLs. A client counts as a stranger until its request is
+ * Set server_config.oneshot and use https URLs. A client is unauthenticated until its request is
  * complete. strangers.handshake_ms limits the whole exchange, from accept to response.
  * Ownership: a request belongs to the handler until oneshot_respond().
  * Threads: the loop's. */

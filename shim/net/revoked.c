@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* revoked.c - who comes is judged by the list of revoked certificates; this judges who is there. */
+/* revoked.c - applies changes of the certificate revocation list to established connections.  The
+ * TLS handshake checks new ones. */
 #include "shim/net/conn_internal.h"
 
 #include "shim/base/log.h"
 #include "shim/net/tls.h"
 
-#define LOOK_MS 2000
+#define CHECK_MS 2000
 
-static void on_look(struct loop_timer *timer)
+static void on_check(struct loop_timer *timer)
 {
 	struct conn_host *host = container_of(timer, struct conn_host, revocations);
 
@@ -27,6 +28,6 @@ static void on_look(struct loop_timer *timer)
 
 void conn_watch_revocations(struct conn_host *host)
 {
-	host->revocations.fn = on_look;
-	loop_timer_start(host->loop, &host->revocations, LOOK_MS, LOOK_MS);
+	host->revocations.fn = on_check;
+	loop_timer_start(host->loop, &host->revocations, CHECK_MS, CHECK_MS);
 }

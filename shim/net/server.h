@@ -10,6 +10,7 @@
 #ifndef SHIM_NET_SERVER_H
 #define SHIM_NET_SERVER_H
 
+#include "shim/base/problem.h"
 #include "shim/net/call.h"
 #include "shim/net/http.h"
 #include "shim/net/memory.h"
@@ -128,7 +129,7 @@ size_t strings_count(const char *const *strings);
 const struct method *server_method(const struct server_config *config, const char *service,
 				   const char *name);
 
-#define SERVER_PROBLEM_BYTES 512
+#define SERVER_PROBLEM_BYTES PROBLEM_BYTES
 
 /* Says what is wrong with a configuration, and gives the error for that. */
 enum err server_refuse(char problem[SERVER_PROBLEM_BYTES], const char *format, ...)

@@ -4,18 +4,16 @@
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
+#include "shim/base/x509_build.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SERIAL_BYTES 16
 #define SECONDS_PER_YEAR (365L * 24 * 3600)
 #define SELF_SIGNED_YEARS_MAX 100
 
@@ -47,79 +45,20 @@ enum err tls_make_folders(const char *folder, const char *option, char *problem)
 	return ERR_OK;
 }
 
-bool tls_add_extension(X509 *certificate, X509V3_CTX *context, int nid, const char *value)
-{
-	X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, context, nid, value);
-	bool ok = extension && X509_add_ext(certificate, extension, -1);
-
-	X509_EXTENSION_free(extension);
-	return ok;
-}
-
-/* "IP:127.0.0.1,DNS:localhost" */
-bool tls_add_hosts(X509 *certificate, const char *const *hosts)
-{
-	struct buffer names = BUFFER_INIT(64 * 1024);
-	uint8_t address[16];
-	bool ok = true;
-
-	for (size_t i = 0; ok && hosts[i]; i++) {
-		const char *host = hosts[i][0] ? hosts[i] : "localhost";
-		bool is_ip = inet_pton(AF_INET, host, address) == 1 ||
-			     inet_pton(AF_INET6, host, address) == 1;
-
-		/* A name that could be read as syntax has no place in a certificate. */
-		if (strpbrk(host, ",%:") && !is_ip)
-			continue;
-		ok = buffer_append_format(&names, "%s%s:%s", names.size ? "," : "",
-					  is_ip ? "IP" : "DNS", host);
-	}
-	ok = ok && buffer_append(&names, bytes_of("", 1));
-	if (ok && names.size > 1)
-		ok = tls_add_extension(certificate, NULL, NID_subject_alt_name,
-				       (const char *)buffer_bytes(&names).data);
-	buffer_fini(&names);
-	return ok;
-}
-
-bool tls_set_serial(X509 *certificate)
-{
-	uint8_t random[SERIAL_BYTES];
-	BIGNUM *number;
-	bool ok;
-
-	if (RAND_bytes(random, sizeof(random)) != 1)
-		return false;
-	random[0] &= 0x7f; /* positive */
-	number = BN_bin2bn(random, sizeof(random), NULL);
-	ok = number && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate));
-	BN_free(number);
-	return ok;
-}
-
 static X509 *make_certificate(EVP_PKEY *key, const char *const *hosts, int years)
 {
-	X509 *certificate = X509_new();
-	X509_NAME *name = certificate ? X509_get_subject_name(certificate) : NULL;
-	bool ok =
-		certificate && X509_set_version(certificate, X509_VERSION_3) &&
-		tls_set_serial(certificate) &&
-		X509_NAME_add_entry_by_txt(name, "O", MBSTRING_ASC, (const uint8_t *)"etcd", -1, -1,
-					   0) &&
-		X509_set_issuer_name(certificate, name) &&
-		X509_gmtime_adj(X509_getm_notBefore(certificate), 0) &&
-		X509_gmtime_adj(X509_getm_notAfter(certificate), years * SECONDS_PER_YEAR) &&
-		X509_set_pubkey(certificate, key) &&
-		tls_add_extension(certificate, NULL, NID_basic_constraints, "critical,CA:TRUE") &&
-		tls_add_extension(certificate, NULL, NID_key_usage,
-				  "critical,digitalSignature,keyEncipherment,cRLSign") &&
-		tls_add_extension(certificate, NULL, NID_ext_key_usage, "serverAuth,clientAuth") &&
-		tls_add_hosts(certificate, hosts) && X509_sign(certificate, key, EVP_sha256());
+	int64_t now_s = time(NULL);
 
-	if (ok)
-		return certificate;
-	X509_free(certificate);
-	return NULL;
+	return x509_build(&(struct x509_template){
+		.key = key,
+		.organization = "etcd",
+		.from_s = now_s,
+		.until_s = now_s + (int64_t)years * SECONDS_PER_YEAR,
+		.constraints = "critical,CA:TRUE",
+		.usage = "critical,digitalSignature,keyEncipherment,cRLSign",
+		.extended_usage = "serverAuth,clientAuth",
+		.hosts = hosts,
+	});
 }
 
 static bool write_text(const char *path, BIO *text, mode_t mode)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/tls_check.h"
 
+#include "shim/base/x509_build.h"
 #include "shim/net/tls.h"
 
 #include <limits.h>
@@ -14,13 +15,9 @@
 static bool write_self_signed(int fd)
 {
 	EVP_PKEY *key = EVP_EC_gen("P-256");
-	X509 *certificate = X509_new();
+	X509 *certificate = x509_build(&(struct x509_template){.key = key});
 	BIO *file = BIO_new_fd(fd, BIO_NOCLOSE);
-	bool ok = key && certificate && file &&
-		  X509_gmtime_adj(X509_getm_notBefore(certificate), 0) &&
-		  X509_gmtime_adj(X509_getm_notAfter(certificate), 0) &&
-		  X509_set_pubkey(certificate, key) && X509_sign(certificate, key, EVP_sha256()) &&
-		  PEM_write_bio_X509(file, certificate) &&
+	bool ok = certificate && file && PEM_write_bio_X509(file, certificate) &&
 		  PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL);
 
 	BIO_free(file);

@@ -91,11 +91,6 @@ enum err tls_map_ciphers(const char *names, struct tls_context *context, char *p
 /* Makes cert.pem and key.pem in config->auto_tls_dir unless both are there. */
 enum err tls_make_certificate(const struct tls_config *config, const char *const *hosts,
 			      char *problem);
-/* For others that make certificates, cert_dir.c. */
-bool tls_set_serial(X509 *certificate);
-bool tls_add_extension(X509 *certificate, X509V3_CTX *context, int nid, const char *value);
-/* Names of the server; "" is localhost. */
-bool tls_add_hosts(X509 *certificate, const char *const *hosts);
 enum err tls_make_folders(const char *folder, const char *option, char *problem);
 /* "OPTION: cannot WHAT PATH: why", by errno or else by OpenSSL. */
 enum err tls_cannot(char *problem, const char *option, const char *what, const char *path);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mistakes.h - designs that one might have built and that are wrong, kept as switches, so that the
- * simulator (docs/internals/simulator.md), and for rules the search of tests/unit/pair, can be seen
- * finding each.  The program knows none of them. */
+/* mistakes.h - design errors that can be switched on, to prove that the tests find them.  The
+ * simulator (docs/internals/simulator.md) must find all of them, and the exhaustive search in
+ * tests/unit/pair those of the election.  The product is compiled without them. */
 #ifndef SHIM_PAIR_MISTAKES_H
 #define SHIM_PAIR_MISTAKES_H
+
+#include <assert.h>
+#include <stdlib.h>
 
 #define PAIR_RULE_MISTAKE_TABLE(X)                                                                 \
 	X(OLD_TURN, "old-turn", "boxes that meet keep their turn")                                 \
@@ -17,7 +20,7 @@
 	X(BOTH_LEAVE, "both-leave", "who leaves does not ask whether the other does")              \
 	X(OLD_YES, "old-yes", "a late yes counts, whatever happened since")
 
-/* Outside of the rules. */
+/* The same, followed by the mistakes outside the election. */
 #define PAIR_MISTAKE_TABLE(X)                                                                      \
 	PAIR_RULE_MISTAKE_TABLE(X)                                                                 \
 	X(PING, "ping", "whoever gets any answer of the witness goes on")                          \
@@ -39,7 +42,8 @@
 	X(TRUST_TAIL, "trust-tail", "a last group that the leader lacks is always dropped") \
 	X(TRUST_MERGE, "trust-merge", "merged data is dropped after the leader lost it") \
 	X(EMPTY_LEADS, "empty-leads", "a member that lost its database keeps its right to lead") \
-	X(USED_VOTE, "used-vote", "the members ignore a vote that a clone has used")
+	X(USED_VOTE, "used-vote", "the members ignore a vote that a clone has used") \
+	X(REUSE_DEFERRED, "reuse-deferred", "a member leads without passing lost deferred writes")
 
 enum pair_mistake {
 #define PAIR_MISTAKE_NUMBER(name, word, text) PAIR_MISTAKE_##name,
@@ -48,11 +52,17 @@ enum pair_mistake {
 		PAIR_MISTAKES
 };
 
+/* pair_assert() checks an invariant of the pair.  While a mistake is switched on, it does so only
+ * if PAIR_ASSERTS is set, because the tests must also find each mistake by its effect on
+ * clients. */
 #ifdef PAIR_HAS_MISTAKES
 extern enum pair_mistake pair_mistake; /* PAIR_MISTAKES: none */
-#define errs(name) (pair_mistake == PAIR_MISTAKE_##name)
+#define has_mistake(name) (pair_mistake == PAIR_MISTAKE_##name)
+#define pair_assert(holds) \
+	assert((holds) || (pair_mistake != PAIR_MISTAKES && !getenv("PAIR_ASSERTS")))
 #else
-#define errs(name) false
+#define pair_assert(holds) assert(holds)
+#define has_mistake(name) false
 #endif
 
 #endif

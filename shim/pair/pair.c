@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair.c - the conductor's life. */
+/* pair.c - starts and stops a member, and serves calls from other threads. */
 #include "shim/pair/pair.h"
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/adopt_copy.h"
+#include "shim/pair/membership/replace.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/pair/replication/snapshot_install.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
@@ -18,9 +19,10 @@
 
 const char pair_refusal_behind[] = "cannot promote this member: it is behind its peer";
 
-/* --- what line and stream tell ---------------------------------------------------------------- */
+/* --- callbacks of the transport and of replication -------------------------------------------- */
 
-/* Random, so that no word of an earlier session, or of an earlier process, ever has it. */
+/* The first state number of a session.  It is random, so that no earlier session or process has
+ * used it. */
 static uint64_t new_number(void)
 {
 	uint64_t number = 0;
@@ -29,86 +31,106 @@ static uint64_t new_number(void)
 	return number >> 1 | 1;
 }
 
-static void on_linked(void *context, uint64_t session)
+static void on_connected(void *context, uint64_t session)
 {
-	struct pair *pair = context;
+	struct ha_pair *pair = context;
 
 	(void)session;
-	rules_linked(&pair->rules, new_number());
-	reconfigure_on_session(pair);
+	election_connected(&pair->core.election, new_number());
+	reconfigure_on_session(&pair->reconfigure);
 	pair_decide(pair);
-	stream_lost(pair->stream); /* of the session before, if any */
-	pair->hooks.on_change(pair->hooks.context);
+	replication_session_ended(pair->core.stream); /* the previous session, if any */
+	pair->core.hooks.on_change(pair->core.hooks.context);
 }
 
-static void on_silent(void *context)
+static void on_disconnected(void *context)
 {
-	struct pair *pair = context;
+	struct ha_pair *pair = context;
 
-	rules_silent(&pair->rules);
-	reconfigure_on_session(pair);
+	election_disconnected(&pair->core.election);
+	reconfigure_on_session(&pair->reconfigure);
 	pair_decide(pair);
-	stream_lost(pair->stream);
-	pair->hooks.on_change(pair->hooks.context);
+	replication_session_ended(pair->core.stream);
+	pair->core.hooks.on_change(pair->core.hooks.context);
 }
 
-static void on_rest(void *context, int64_t head)
+static void on_quiesced(void *context, int64_t head)
 {
-	struct pair *pair = context;
+	struct ha_pair *pair = context;
 
-	rules_at_rest(&pair->rules, head);
+	election_quiesced(&pair->core.election, head);
 	pair_decide(pair);
 }
 
-static void on_in_step(void *context)
+static void on_caught_up(void *context)
 {
-	pair_decide(context); /* which looks whether it is still so */
-}
-
-void pair_begin_anew(struct pair *pair, const char *why)
-{
-	if (pair->is_fatal)
-		return;
-	pair->is_fatal = true;
-	pair_publish_status(pair);
-	pair->hooks.on_begin_anew(pair->hooks.context, why);
+	pair_decide(context); /* reads the current state of replication */
 }
 
 static void on_copied(void *context)
 {
-	pair_begin_anew(context, "replacing the local database with the leader's copy");
+	struct ha_pair *pair = context;
+
+	core_restart(&pair->core, "replacing the local database with the leader's copy");
 }
 
 static void on_doubt(void *context, enum err e)
 {
+	struct ha_pair *pair = context;
+
 	(void)e;
-	pair_begin_anew(context, "the disk refused a write that the peer may have stored");
+	core_restart(&pair->core, "the disk refused a write that the peer may have stored");
 }
 
 static int64_t stalled_ms(void *context)
 {
-	struct pair *pair = context;
+	struct ha_pair *pair = context;
 
-	return stream_stalled_ms(pair->stream);
+	return replication_stalled_ms(pair->core.stream);
 }
 
-/* --- up --------------------------------------------------------------------------------------- */
+/* --- starting --------------------------------------------------------------------------------- */
 
-bool pair_is_here(const char *data_dir)
+bool pair_is_configured(const char *data_dir)
 {
 	char path[4096];
 
-	snprintf(path, sizeof(path), "%s/" PAIR_FOLDER "/state", data_dir);
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/state", data_dir);
 	return !access(path, F_OK);
 }
 
-enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct pair **ret_pair,
+static void decide(struct pair_core *core)
+{
+	pair_decide(container_of(core, struct ha_pair, core));
+}
+
+static void init_parts(struct ha_pair *pair)
+{
+	struct pair_core *core = &pair->core;
+
+	core->decide = decide;
+	pair->jumped.fn = pair_on_jumped;
+	pair->ready.fn = pair_on_ready;
+	pair->witness.core = core;
+	pair->disk.core = core;
+	pair->disk.pause.begin.fn = low_disk_on_pause;
+	pair->receiver.core = core;
+	pair->sender.core = core;
+	pair->sender.receiver = &pair->receiver;
+	pair->sender.must_clean = true;
+	pair->demotion.core = core;
+	pair->demotion.sender = &pair->sender;
+	pair->reconfigure.core = core;
+	pair->reconfigure.witness = &pair->witness;
+}
+
+enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct ha_pair **ret_pair,
 		   char problem[PAIR_PROBLEM_BYTES])
 {
-	struct pair *pair = calloc(1, sizeof(*pair));
-	struct stream_config stream = {
-		.on_rest = on_rest,
-		.on_in_step = on_in_step,
+	struct ha_pair *pair = calloc(1, sizeof(*pair));
+	struct replication_config stream = {
+		.on_quiesced = on_quiesced,
+		.on_caught_up = on_caught_up,
 		.on_copied = on_copied,
 		.on_doubt = on_doubt,
 		.context = pair,
@@ -118,186 +140,188 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 	*ret_pair = NULL;
 	if (!pair)
 		return fault(ERR_NOMEM, "the pair");
-	e = pair_state_open(data_dir, &pair->state, problem);
+	e = pair_state_open(data_dir, &pair->core.state, problem);
 	if (e) {
 		free(pair);
 		return e == ERR_KEY_NOT_FOUND ? ERR_OK : e;
 	}
-	pthread_mutex_init(&pair->lock, NULL);
-	pthread_cond_init(&pair->left, NULL);
-	pair->hooks = *hooks;
-	pair->jumped.fn = pair_on_jumped;
-	pair->ready.fn = pair_on_ready;
-	pair->pause.begin.fn = pair_on_pause;
-	pair->telling.must_clean = true;
-	pair->data_dir = strdup(data_dir);
-	stream.box = pair->state.box.box;
-	stream.data_dir = pair->data_dir;
-	e = pair->data_dir ? ancestry_before_adoption(pair, problem) : fault(ERR_NOMEM, "the pair");
+	pthread_mutex_init(&pair->core.lock, NULL);
+	pthread_cond_init(&pair->core.left, NULL);
+	pair->core.hooks = *hooks;
+	init_parts(pair);
+	pair->core.data_dir = strdup(data_dir);
+	stream.member = pair->core.state.member.index;
+	stream.data_dir = pair->core.data_dir;
+	e = pair->core.data_dir ? ancestry_before_adoption(&pair->core, problem)
+				: fault(ERR_NOMEM, "the pair");
 	if (!e)
-		e = adopt_copy(data_dir, problem);
+		e = snapshot_install(data_dir, problem);
 	if (!e)
-		e = stream_new(&stream, &pair->stream);
+		e = replication_new(&stream, &pair->core.stream);
 	if (!e)
-		e = loop_new(&pair->loop);
+		e = loop_new(&pair->core.loop);
 	*ret_pair = pair;
 	return e;
 }
 
-struct store_consent pair_consent(struct pair *pair)
+struct store_consent pair_consent(struct ha_pair *pair)
 {
-	return pair ? stream_consent(pair->stream) : (struct store_consent){0};
+	return pair ? replication_consent(pair->core.stream) : (struct store_consent){0};
 }
 
-struct store_stamp pair_stamp(struct pair *pair, const struct store_stamp *inner)
+struct store_stamp pair_stamp(struct ha_pair *pair, const struct store_stamp *inner)
 {
-	return pair ? fork_hook(&pair->fork, inner) : *inner;
+	return pair ? divergence_log_hook(&pair->core.divergence_log, inner) : *inner;
 }
 
 static void list_addresses(const char addresses[][PAIR_ADDRESS_BYTES],
-			   const char *ret_list[LINE_ADDRESSES_MAX + 1])
+			   const char *ret_list[TRANSPORT_ADDRESSES_MAX + 1])
 {
 	size_t count = 0;
 
-	for (; count < LINE_ADDRESSES_MAX && addresses[count][0]; count++)
+	for (; count < TRANSPORT_ADDRESSES_MAX && addresses[count][0]; count++)
 		ret_list[count] = addresses[count];
 	ret_list[count] = NULL;
 }
 
-enum err pair_link(struct pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES])
+enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES])
 {
-	const char *listen[LINE_ADDRESSES_MAX + 1], *others[LINE_ADDRESSES_MAX + 1];
-	struct line_config line = {
-		.on_linked = on_linked,
-		.on_silent = on_silent,
-		.on_twin = pair_on_twin,
+	const char *listen[TRANSPORT_ADDRESSES_MAX + 1], *others[TRANSPORT_ADDRESSES_MAX + 1];
+	struct transport_config transport = {
+		.on_connected = on_connected,
+		.on_disconnected = on_disconnected,
+		.on_clone = pair_on_clone,
 		.on_unknown = pair_on_unknown,
 		.stalled_ms = stalled_ms,
 		.context = pair,
 	};
-	struct stream_state stream;
+	struct replication_status stream;
 	enum err e;
 
 	if (!pair)
 		return ERR_OK;
-	pair->store = store;
-	list_addresses(pair->state.box.listen, listen);
-	list_addresses(pair->state.box.others, others);
-	if (pair->state.box.is_refused) {
+	pair->core.store = store;
+	list_addresses(pair->core.state.member.listen, listen);
+	list_addresses(pair->core.state.member.others, others);
+	if (pair->core.state.member.is_refused) {
 		listen[0] = others[0] = NULL;
-		pair_say_problem(pair, PAIR_REFUSED);
+		core_set_problem(&pair->core, PAIR_REFUSED);
 	}
-	line.loop = pair->loop;
-	line.key = bytes_of_string(pair->state.box.key);
-	memcpy(line.other, pair->state.box.other_key, sizeof(line.other));
-	line.listen = listen;
-	line.others = others;
-	line.receivers[LINE_CONTROL] = (struct line_receiver){pair_on_control, pair};
-	line.receivers[LINE_FORWARD] = pair->hooks.forward;
-	line.receivers[LINE_PAPERS] = pair->hooks.papers;
-	line.receivers[LINE_STREAM] = stream_receiver(pair->stream);
-	line.receivers[LINE_APART] = (struct line_receiver){telling_hear, pair};
-	e = line_new(&line, &pair->line, problem);
+	transport.loop = pair->core.loop;
+	transport.key = bytes_of_string(pair->core.state.member.key);
+	memcpy(transport.other, pair->core.state.member.other_key, sizeof(transport.other));
+	transport.listen = listen;
+	transport.others = others;
+	transport.receivers[TRANSPORT_CONTROL] = (struct transport_receiver){pair_on_control, pair};
+	transport.receivers[TRANSPORT_FORWARD] = pair->core.hooks.forward;
+	transport.receivers[TRANSPORT_IDENTITY] = pair->core.hooks.identity;
+	transport.receivers[TRANSPORT_STREAM] = replication_receiver(pair->core.stream);
+	transport.receivers[TRANSPORT_DIVERGENCE] =
+		(struct transport_receiver){divergence_send_receive, &pair->sender};
+	e = transport_new(&transport, &pair->core.transport, problem);
 	if (!e)
-		e = stream_open(pair->stream, store, pair->line, pair->loop);
+		e = replication_open(pair->core.stream, store, pair->core.transport,
+				     pair->core.loop);
 	if (e)
 		return e;
-	e = ancestry_check_database(pair, problem);
+	e = ancestry_check_database(&pair->core, problem);
 	if (e)
 		return e;
-	stream_state(pair->stream, &stream);
-	rules_init(&pair->rules, pair->state.box.box, &pair->state.box.facts, stream.head);
-	if (pair->state.box.is_available)
-		rules_be_available(&pair->rules);
-	if (pair->must_listen)
-		rules_listen_first(&pair->rules);
-	pair_note_apart(pair);
+	replication_status(pair->core.stream, &stream);
+	election_init(&pair->core.election, pair->core.state.member.index,
+		      &pair->core.state.member.facts, stream.head);
+	if (pair->core.state.member.is_available)
+		election_set_available(&pair->core.election);
+	if (pair->core.must_listen)
+		election_listen_first(&pair->core.election);
+	core_update_divergence_log(&pair->core);
 	return ERR_OK;
 }
 
 static void on_tick(struct loop_timer *timer)
 {
-	struct pair *pair = container_of(timer, struct pair, tick);
-	struct line_state line;
+	struct ha_pair *pair = container_of(timer, struct ha_pair, tick);
+	struct transport_state transport;
 
-	line_state(pair->line, &line);
-	pthread_mutex_lock(&pair->lock);
-	pair->status.line = line;
-	pthread_mutex_unlock(&pair->lock);
-	pair->hooks.on_tick(pair->hooks.context);
+	transport_state(pair->core.transport, &transport);
+	pthread_mutex_lock(&pair->core.lock);
+	pair->core.status.transport = transport;
+	pthread_mutex_unlock(&pair->core.lock);
+	pair->core.hooks.on_tick(pair->core.hooks.context);
 }
 
-enum err pair_start(struct pair *pair)
+enum err pair_start(struct ha_pair *pair)
 {
 	enum err e;
 
 	if (!pair)
 		return ERR_OK;
-	e = pair_witness_start(pair);
+	e = pair_witness_start(&pair->witness);
 	if (e)
 		return e;
 	pair->is_started = true;
 	pair->tick.fn = on_tick;
-	if (pair->hooks.on_tick)
-		loop_timer_start(pair->loop, &pair->tick, TICK_MS, TICK_MS);
-	pair_room_start(pair);
+	if (pair->core.hooks.on_tick)
+		loop_timer_start(pair->core.loop, &pair->tick, TICK_MS, TICK_MS);
+	low_disk_start(&pair->disk);
 	pair_decide(pair);
-	e = loop_start(pair->loop);
+	e = loop_start(pair->core.loop);
 	pair->is_started = !e;
 	return e;
 }
 
-/* --- down ------------------------------------------------------------------------------------- */
+/* --- stopping --------------------------------------------------------------------------------- */
 
-static void done_with_leaving(struct pair_asked *asked, const char *why_not)
+static void done_with_leaving(struct pair_request *request, const char *refusal)
 {
-	(void)why_not;
-	free(asked);
+	(void)refusal;
+	free(request);
 }
 
-void pair_leave(struct pair *pair)
+void pair_leave(struct ha_pair *pair)
 {
-	struct pair_asked *asked = pair && pair->is_started ? calloc(1, sizeof(*asked)) : NULL;
+	struct pair_request *request =
+		pair && pair->is_started ? calloc(1, sizeof(*request)) : NULL;
 	struct timespec until;
 
-	if (!asked)
+	if (!request)
 		return;
-	pthread_mutex_lock(&pair->lock);
-	pair->is_free = false;
-	pthread_mutex_unlock(&pair->lock);
-	asked->wish = WISH_STOP;
-	asked->done = done_with_leaving;
-	pair_ask(pair, asked);
+	pthread_mutex_lock(&pair->core.lock);
+	pair->core.is_free = false;
+	pthread_mutex_unlock(&pair->core.lock);
+	request->intent = INTENT_STOP;
+	request->done = done_with_leaving;
+	pair_submit(pair, request);
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += PAIR_LEAVE_MS / 1000;
-	pthread_mutex_lock(&pair->lock);
-	while (!pair->is_free && !pthread_cond_timedwait(&pair->left, &pair->lock, &until))
+	pthread_mutex_lock(&pair->core.lock);
+	while (!pair->core.is_free &&
+	       !pthread_cond_timedwait(&pair->core.left, &pair->core.lock, &until))
 		;
-	pthread_mutex_unlock(&pair->lock);
+	pthread_mutex_unlock(&pair->core.lock);
 }
 
-static void close_all(struct pair *pair)
+static void close_all(struct ha_pair *pair)
 {
-	pair->is_stopping = true;
+	pair->core.is_stopping = true;
 	loop_timer_stop(&pair->tick);
 	loop_timer_stop(&pair->wake);
 	loop_timer_stop(&pair->jump_again);
-	loop_timer_stop(&pair->save_again);
-	loop_timer_stop(&pair->replacing);
-	loop_timer_stop(&pair->room);
-	loop_timer_stop(&pair->pause.timer);
-	reconfigure_stop(pair);
-	telling_stop(pair);
-	pair_witness_stop(pair);
-	if (pair->line)
-		stream_end_line(pair->stream); /* the writer goes on for a moment */
-	line_free(pair->line);
-	pair->line = NULL;
+	loop_timer_stop(&pair->demotion.retry);
+	loop_timer_stop(&pair->reconfigure.replacing);
+	low_disk_stop(&pair->disk);
+	reconfigure_stop(&pair->reconfigure);
+	divergence_send_stop(&pair->sender);
+	pair_witness_stop(&pair->witness);
+	if (pair->core.transport)
+		replication_detach(pair->core.stream); /* the writer is still running */
+	transport_free(pair->core.transport);
+	pair->core.transport = NULL;
 }
 
 struct stopping {
 	struct loop_task task;
-	struct pair *pair;
+	struct ha_pair *pair;
 };
 
 static void stop(struct loop_task *task)
@@ -305,138 +329,148 @@ static void stop(struct loop_task *task)
 	close_all(container_of(task, struct stopping, task)->pair);
 }
 
-void pair_stop(struct pair *pair)
+void pair_stop(struct ha_pair *pair)
 {
 	struct stopping stopping = {.task.fn = stop, .pair = pair};
 
-	if (!pair || !pair->loop || pair->is_stopping)
+	if (!pair || !pair->core.loop || pair->core.is_stopping)
 		return;
 	if (pair->is_started) {
-		loop_post(pair->loop, &stopping.task);
-		loop_join(pair->loop);
+		loop_post(pair->core.loop, &stopping.task);
+		loop_join(pair->core.loop);
 	} else {
 		close_all(pair);
 	}
 }
 
-static void note_the_end(struct pair *pair)
+static void record_shutdown(struct ha_pair *pair)
 {
 	char problem[PAIR_PROBLEM_BYTES];
-	struct stream_state stream;
+	struct replication_status stream;
 
-	if (!pair->store || !pair->is_started)
+	if (!pair->core.store || !pair->is_started)
 		return;
-	stream_state(pair->stream, &stream);
-	ancestry_record(pair);
-	pair->state.box.left_at = stream.head;
-	pair_state_write(&pair->state, problem); /* else it counts as killed */
+	replication_status(pair->core.stream, &stream);
+	ancestry_record(&pair->core);
+	pair->core.state.member.left_at = stream.head;
+	pair_state_write(&pair->core.state, problem); /* on failure, the stop counts as a crash */
 }
 
-void pair_close(struct pair *pair)
+void pair_close(struct ha_pair *pair)
 {
 	if (!pair)
 		return;
 	pair_stop(pair);
-	note_the_end(pair);
-	stream_free(pair->stream);
-	loop_free(pair->loop);
-	telling_free(&pair->telling);
-	heeding_free(&pair->heeding);
-	pair_state_close(&pair->state);
-	free(pair->data_dir);
+	record_shutdown(pair);
+	replication_free(pair->core.stream);
+	loop_free(pair->core.loop);
+	divergence_send_free(&pair->sender);
+	divergence_apply_free(&pair->receiver);
+	pair_state_close(&pair->core.state);
+	free(pair->core.data_dir);
 	free(pair);
 }
 
 /* --- from other threads ----------------------------------------------------------------------- */
 
-enum pair_role pair_role(const struct pair *pair)
+enum pair_role pair_role(const struct ha_pair *pair)
 {
-	return (enum pair_role)atomic_load(&pair->told);
+	return (enum pair_role)atomic_load(&pair->published_role);
 }
 
-bool pair_is_sure(const struct pair *pair)
+bool pair_is_readable(const struct ha_pair *pair)
 {
-	return atomic_load(&pair->is_sure);
+	return atomic_load(&pair->is_readable);
 }
 
-bool pair_is_stalled(const struct pair *pair)
+bool pair_is_stalled(const struct ha_pair *pair)
 {
-	return stream_stalled_ms(pair->stream) >= PAIR_STALLED_MS;
+	return replication_stalled_ms(pair->core.stream) >= PAIR_STALLED_MS;
 }
 
-void pair_ready(struct pair *pair, uint64_t turn)
+void pair_ready(struct ha_pair *pair, uint64_t epoch)
 {
-	atomic_store(&pair->ready_turn, turn);
+	atomic_store(&pair->ready_epoch, epoch);
 	if (!atomic_exchange(&pair->is_ready_posted, true))
-		loop_post(pair->loop, &pair->ready);
+		loop_post(pair->core.loop, &pair->ready);
 }
 
-uint64_t pair_number(const struct pair *pair)
+uint64_t pair_number(const struct ha_pair *pair)
 {
 	uint64_t number;
 
-	memcpy(&number, pair->state.box.pair, sizeof(number));
+	memcpy(&number, pair->core.state.member.pair, sizeof(number));
 	return number | 1;
 }
 
-uint8_t pair_box(const struct pair *pair)
+uint8_t pair_member_index(const struct ha_pair *pair)
 {
-	return pair->state.box.box;
+	return pair->core.state.member.index;
 }
 
-struct line *pair_line(struct pair *pair)
+struct transport *pair_transport(struct ha_pair *pair)
 {
-	return pair->line;
+	return pair->core.transport;
 }
 
-void pair_peek(struct pair *pair, struct pair_status *ret_status)
+void pair_get_status(struct ha_pair *pair, struct pair_status *ret_status)
 {
-	pthread_mutex_lock(&pair->lock);
-	*ret_status = pair->status;
-	memcpy(ret_status->witness, pair->state.box.witness, sizeof(ret_status->witness));
-	pthread_mutex_unlock(&pair->lock);
-	ret_status->box = pair->state.box.box;
-	ret_status->is_available = pair->state.box.is_available;
-	stream_state(pair->stream, &ret_status->stream);
+	pthread_mutex_lock(&pair->core.lock);
+	*ret_status = pair->core.status;
+	memcpy(ret_status->witness, pair->core.state.member.witness, sizeof(ret_status->witness));
+	pthread_mutex_unlock(&pair->core.lock);
+	ret_status->member = pair->core.state.member.index;
+	ret_status->is_available = pair->core.state.member.is_available;
+	replication_status(pair->core.stream, &ret_status->stream);
 }
 
-static const char *grant_wish(struct pair *pair, const struct pair_asked *asked)
+static const char *apply_intent(struct ha_pair *pair, const struct pair_request *request)
 {
-	struct rules trial = pair->rules;
-	const char *why_not = rules_wish(&trial, asked->wish);
+	struct election trial = pair->core.election;
+	const char *refusal = election_set_intent(&trial, request->intent);
 
-	if (!why_not && asked->needs_sync && rules_is_behind(&pair->rules))
-		why_not = pair_refusal_behind;
-	if (why_not || asked->is_dry_run)
-		return why_not;
-	pair->stands_back = false;
-	return rules_wish(&pair->rules, asked->wish);
+	if (!refusal && request->needs_sync && election_is_behind(&pair->core.election))
+		refusal = pair_refusal_behind;
+	if (refusal || request->is_dry_run)
+		return refusal;
+	pair->disk.is_withdrawn = false;
+	return election_set_intent(&pair->core.election, request->intent);
 }
 
-static void take_wish(struct loop_task *task)
+static void handle_request(struct loop_task *task)
 {
-	struct pair_asked *asked = container_of(task, struct pair_asked, task);
-	struct pair *pair = asked->pair;
-	const char *why_not = NULL;
+	struct pair_request *request = container_of(task, struct pair_request, task);
+	struct ha_pair *pair = request->pair;
+	const char *refusal = NULL;
 
-	pair_publish_status(pair);
-	pair_peek(pair, &asked->before);
-	if (asked->token)
-		why_not = pair_replace(pair, asked->token);
-	else if (asked->acknowledges)
+	core_publish_status(&pair->core);
+	pair_get_status(pair, &request->before);
+	if (request->token)
+		refusal = replace_member(&pair->reconfigure, NULL, request->token);
+	else if (request->acknowledges)
 		pair_acknowledge(pair);
-	else if (asked->wish)
-		why_not = grant_wish(pair, asked);
+	else if (request->intent)
+		refusal = apply_intent(pair, request);
 	pair_decide(pair);
-	pair_peek(pair, &asked->status);
-	if (pair->line)
-		line_state(pair->line, &asked->status.line);
-	asked->done(asked, why_not);
+	pair_get_status(pair, &request->status);
+	if (pair->core.transport)
+		transport_state(pair->core.transport, &request->status.transport);
+	request->done(request, refusal);
 }
 
-void pair_ask(struct pair *pair, struct pair_asked *asked)
+void pair_submit(struct ha_pair *pair, struct pair_request *request)
 {
-	asked->pair = pair;
-	asked->task.fn = take_wish;
-	loop_post(pair->loop, &asked->task);
+	request->pair = pair;
+	request->task.fn = handle_request;
+	loop_post(pair->core.loop, &request->task);
+}
+
+void pair_reconfigure(struct ha_pair *pair, struct reconfigure_request *request)
+{
+	reconfigure_submit(&pair->reconfigure, request);
+}
+
+bool pair_may_pause(struct ha_pair *pair)
+{
+	return low_disk_may_pause(&pair->disk);
 }

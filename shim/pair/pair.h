@@ -1,142 +1,149 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair.h - the conductor: does what the rules decide (rules.h), with the file, the line to the
- * other box, the witness and the store.
+/* pair.h - a running member of an HA pair.  It connects the election (election.h) to the state
+ * file, the transport, the witness and the store.
  *
  *     pair_open() -> store_open() with pair_consent(), pair_stamp() -> pair_link()
  *                 -> store_start() -> pair_start()
  *     pair_leave() -> store_stop() -> pair_close() -> store_close()
  *
- * It has a loop and a thread of its own, so that a disk that hangs while the state is written holds
- * up no client, and is silence to the other box.  A folder that is in no pair has none of this:
- * pair_open() gives NULL, which all else accepts.
- * Threads: the functions of this picture from one, the rest from any.
- * Errors: what only a restart can mend is told by the hooks. */
+ * The pair has its own loop and thread.  A disk that hangs while the state is written therefore
+ * blocks no client, and makes this member unreachable for its peer.  For a data directory that is
+ * in no pair, pair_open() returns NULL, which the functions above accept.
+ *
+ * Threads: call the functions above from one thread, and the others from any.
+ * Errors: the hooks report faults that require a restart. */
 #ifndef SHIM_PAIR_PAIR_H
 #define SHIM_PAIR_PAIR_H
 
+#include "shim/pair/replication/replication.h"
 #include "shim/pair/state.h"
-#include "shim/pair/stream.h"
-#include "shim/pair/witness.h"
+#include "shim/pair/witness/witness.h"
 
 #define PAIR_LEAVE_MS 3000
-/* Half of LINE_STALLED_MS: an address takes its time to move, and is to be there when the other box
- * goes on.  Who leads does not depend on it. */
+/* Half of TRANSPORT_STALLED_MS, because a virtual IP address needs time to move and should have
+ * arrived when the peer takes over.  The election does not depend on this value. */
 #define PAIR_STALLED_MS 1000
-#define PAIR_HUB "hub" /* as the witness's address: the hub whose site the pair is */
+#define PAIR_HUB "hub" /* as the witness's address: the hub of which the pair is a site */
 
-struct pair;
+struct ha_pair;
+struct reconfigure_request;
 
-/* What the other box wrote of a key while both were alone. */
+/* A key that the peer wrote during a split brain. */
 struct pair_change {
 	struct bytes key;
-	bool was; /* when they parted */
+	bool was; /* the key existed at the split */
 	struct bytes before;
 	bool is;
 	struct bytes after;
 	int64_t lease;
-	struct bytes before_meta; /* what sync knew of the key, beside these values */
+	struct bytes before_meta; /* sync's metadata for the two values */
 	struct bytes after_meta;
 };
 
 /* Called on the pair's own thread. */
 struct pair_hooks {
-	/* pair_role() gives something else now, or the session is another. */
+	/* The result of pair_role() or the session has changed. */
 	void (*on_change)(void *context);
-	/* This box has another part in the pair, or the turn has changed.  True: it leads, and
-	 * clients wait until pair_ready().  unsure: the other box may lead, too.  May be NULL, as
-	 * the next. */
-	bool (*on_role)(void *context, enum pair_role role, uint64_t turn, bool unsure);
-	/* Before this box goes on by a person's word alone: the other one may, too. */
-	void (*on_unsure)(void *context);
-	/* The process is to begin anew: what is on the disk decides, or a copy is to be adopted. */
-	void (*on_begin_anew)(void *context, const char *why);
+	/* The role or the epoch has changed.  If it returns true, this member leads, and clients
+	 * wait until pair_ready(). unfenced: the peer may lead too.  This hook and the next may be
+	 * NULL. */
+	bool (*on_role)(void *context, enum pair_role role, uint64_t epoch, bool unfenced);
+	/* Called before this member leads although its peer may have assigned later revisions. */
+	void (*on_unfenced)(void *context);
+	/* The process must restart, to recover from what is on the disk or to install a full
+	 * copy. */
+	void (*on_restart)(void *context, const char *why);
 	/* The state cannot be written: the process must end. */
 	void (*on_fault)(void *context, enum err e);
-	void (*on_tick)(void *context); /* each second; NULL: nobody needs it */
-	/* On the store's writer: makes the change part of what is here.  An error undoes it, and it
-	 * comes again. */
+	void (*on_tick)(void *context); /* called every second; may be NULL */
+	/* Merges the change into this member's data, on the store's writer.  After an error, the
+	 * merge is rolled back and the change is delivered again. */
 	enum err (*merge)(void *context, struct apply *apply, const struct pair_change *change);
-	witness_way_fn *ask_hub;      /* the way to the witness PAIR_HUB */
-	struct line_receiver forward; /* for LINE_FORWARD */
-	struct line_receiver papers;  /* for LINE_PAPERS */
+	witness_route_fn *ask_hub;	    /* the route to the witness PAIR_HUB */
+	struct transport_receiver forward;  /* for TRANSPORT_FORWARD */
+	struct transport_receiver identity; /* for TRANSPORT_IDENTITY */
 	void *context;
 };
 
-bool pair_is_here(const char *data_dir); /* whether this folder is in a pair */
-/* Adopts a full copy that waits, then reads the state.  *ret_pair is NULL where there is none. */
-enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct pair **ret_pair,
+bool pair_is_configured(const char *data_dir); /* whether it is in a pair */
+/* Installs a pending full copy, and reads the state.  *ret_pair is NULL if there is no state. */
+enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct ha_pair **ret_pair,
 		   char problem[PAIR_PROBLEM_BYTES]);
-struct store_consent pair_consent(struct pair *pair); /* zeroed for NULL */
-/* The store's hook, with `inner` behind it; for NULL that itself. */
-struct store_stamp pair_stamp(struct pair *pair, const struct store_stamp *inner);
-/* Listens for the other box. */
-enum err pair_link(struct pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES]);
-enum err pair_start(struct pair *pair); /* from here on it may lead or follow */
+struct store_consent pair_consent(struct ha_pair *pair); /* zeroed if pair is NULL */
+/* Returns the store's hook, which wraps `inner`; or `inner` itself if pair is NULL. */
+struct store_stamp pair_stamp(struct ha_pair *pair, const struct store_stamp *inner);
+/* Starts to listen for the peer. */
+enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES]);
+enum err pair_start(struct ha_pair *pair); /* the member may now lead or follow */
 
-void pair_ready(struct pair *pair, uint64_t turn); /* see on_role() */
-uint64_t pair_number(const struct pair *pair);	   /* the same at both boxes, and never 0 */
-uint8_t pair_box(const struct pair *pair);	   /* 0: the first, 1: the second */
+void pair_ready(struct ha_pair *pair, uint64_t epoch); /* see on_role() */
+uint64_t pair_number(const struct ha_pair *pair);      /* identifies the pair; never 0 */
+uint8_t pair_member_index(const struct ha_pair *pair); /* 0: the first, 1: the second */
 
-/* The process is about to end: gives its right to the other box, and waits until that has it, or
- * for PAIR_LEAVE_MS.  The store still works. */
-void pair_leave(struct pair *pair);
-void pair_stop(struct pair *pair);  /* no hook is called any more */
-void pair_close(struct pair *pair); /* after the store was stopped */
+/* Call it before the process ends.  Hands the role over to the peer, and waits until the peer has
+ * taken it, for at most PAIR_LEAVE_MS. The store must still be running. */
+void pair_leave(struct ha_pair *pair);
+void pair_stop(struct ha_pair *pair);  /* no hook is called afterwards */
+void pair_close(struct ha_pair *pair); /* after the store was stopped */
 
-/* What clients may be told: leads only when the head has jumped, where it must. */
-enum pair_role pair_role(const struct pair *pair);
-/* What the store shows counts.  After a start it may show a group that nobody was answered and that
- * the other box went on without: until this box leads, or follows. */
-bool pair_is_sure(const struct pair *pair);
-/* A commit has waited for this box's own disk for PAIR_STALLED_MS, and still does. */
-bool pair_is_stalled(const struct pair *pair);
-/* The writer is to defragment, and would hold up both boxes: this one leaves the work to the other.
- * True when it has, or there is nobody to do it.  To be asked each 50 ms until then; the box comes
- * back when nobody asks, and nothing is defragmented any more. */
-bool pair_may_pause(struct pair *pair);
-struct line *pair_line(struct pair *pair);
+/* The role that clients see.  A member leads only after any required jump of its head. */
+enum pair_role pair_role(const struct ha_pair *pair);
+/* Whether clients may read from the store.  After a start, the store may contain a group that was
+ * never acknowledged and that the peer lacks, so this is false until the member leads or
+ * follows. */
+bool pair_is_readable(const struct ha_pair *pair);
+/* Whether the current commit has been waiting for this member's disk for PAIR_STALLED_MS. */
+bool pair_is_stalled(const struct ha_pair *pair);
+/* Defragmenting would block both members, so this member first hands its role to the peer.  Returns
+ * true when it has done so, or if no peer can take over.  Call it every 50 ms until then.  The
+ * member rejoins when the calls and the defragmentation have ended. */
+bool pair_may_pause(struct ha_pair *pair);
+struct transport *pair_transport(struct ha_pair *pair);
 
-/* --- for people ------------------------------------------------------------------------------- */
+/* --- status and operator requests ------------------------------------------------------------- */
 
 struct pair_status {
-	uint8_t box;
-	char witness[PAIR_ADDRESS_BYTES]; /* "": the first box is its own */
-	bool is_available;		  /* the policy; else it is `safe` */
+	uint8_t member;
+	char witness[PAIR_ADDRESS_BYTES]; /* "": the pair has no witness */
+	bool is_available;		  /* the policy is `available` instead of `safe` */
 	enum pair_role role;
-	struct pair_facts facts;
-	struct pair_word other; /* number 0: it is not here */
-	struct line_state line;
-	struct stream_state stream;
-	int64_t witness_ms; /* the witness answered last, by a clock that is not set; 0: never */
+	struct election_facts facts;
+	struct peer_state other; /* number 0: the peer is disconnected */
+	struct transport_state transport;
+	struct replication_status stream;
+	int64_t witness_ms; /* monotonic time of the witness's latest answer; 0: never */
 	char witness_problem[PAIR_PROBLEM_BYTES];
-	char event[200]; /* the last change of a role, in words */
+	char event[200]; /* describes the latest change of role */
 	int64_t event_ms;
-	bool is_behind;		/* see rules_is_behind() */
+	bool is_behind;		/* see election_is_behind() */
 	uint64_t witness_epoch; /* from the witness's latest answer; 0: there is none */
-	struct kinship kin;	/* while the members decide which of them leads */
+	struct lineage_comparison comparison; /* while the members decide which of them leads */
+	bool defers;			      /* the member has the option pair-light-writes */
 	bool cannot_save;   /* the member waits, because it cannot save its database to a file */
 	unsigned incidents; /* enum pair_incident: not acknowledged yet */
 	unsigned peer_incidents;	  /* the same, as the peer last reported them */
-	char problem[PAIR_PROBLEM_BYTES]; /* what somebody must look at; "": nothing */
+	char problem[PAIR_PROBLEM_BYTES]; /* a problem that needs an operator; "": none */
 };
 
-/* Without the line's state; from any thread, and at once. */
-void pair_peek(struct pair *pair, struct pair_status *ret_status);
+/* Does not wait for the pair's loop, so the transport state may be a second old.  Any thread. */
+void pair_get_status(struct ha_pair *pair, struct pair_status *ret_status);
 
-/* A person's wish, or none, and then how it is.  done() comes on the pair's thread, with NULL or
- * why the wish is not granted (rules_wish()). */
-struct pair_asked {
+/* An operator's request, which also returns the status. done() is called on the pair's thread, with
+ * NULL or the reason for a refusal (election_set_intent()). */
+struct pair_request {
 	struct loop_task task;
-	struct pair *pair;
-	enum pair_wish wish;
-	struct buffer *token; /* not NULL: a new box is invited, and this is for it */
-	bool is_dry_run;      /* only find out whether the wish would be granted */
-	bool needs_sync;      /* refuse the wish with pair_refusal_behind if the member is behind */
+	struct ha_pair *pair;
+	enum pair_intent intent;
+	struct buffer *token; /* not NULL: invite a new member, and append its token here */
+	bool is_dry_run;      /* only check whether the request would be accepted */
+	bool needs_sync;      /* refuse with pair_refusal_behind if the member is behind */
 	bool acknowledges;    /* clear the incidents of both members */
 	struct pair_status before, status;
-	void (*done)(struct pair_asked *asked, const char *why_not);
+	void (*done)(struct pair_request *request, const char *refusal);
 };
 extern const char pair_refusal_behind[];
-void pair_ask(struct pair *pair, struct pair_asked *asked);
+void pair_submit(struct ha_pair *pair, struct pair_request *request);
+/* `kedge pair set` and `kedge pair replace`; see reconfigure.h. */
+void pair_reconfigure(struct ha_pair *pair, struct reconfigure_request *request);
 
 #endif

@@ -1,246 +1,266 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair_witness.c - the conductor's questions to the witness: one at a time, and a look now and
- * then, so that it is known before it is needed whether it answers, and whether it knows the pair.
- */
+/* pair_witness.c - requests to the witness, and what their replies mean for the election. */
+#include "shim/pair/pair_witness.h"
+
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/reconfigure_internal.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_MS 10000 /* a vote that a clone has used blocks failover for at most this long */
-#define LOOK_HUB_MS 30000 /* a hub is the witness of many sites */
-#define LOOK_FIRST_MS 3000
+#define POLL_MS 10000 /* a vote that a clone has used blocks failover for at most this long */
+#define POLL_HUB_MS 30000 /* a hub is the witness of many sites */
+#define POLL_FIRST_MS 3000
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
 	" set`, and does not know which witness is in effect. Start the other member. If that" \
 	" member is off for good, run `kedge pair promote`"
 
-/* 0: it cannot be noted. */
-static uint64_t asker_of(struct pair *pair, uint64_t turn)
+/* Returns the stored nonce for a vote request in this epoch, or 0 if none can be stored. */
+static uint64_t nonce_for(struct pair_witness *witness, uint64_t epoch)
 {
-	struct pair_box *box = &pair->state.box;
+	struct member_record *member = &witness->core->state.member;
 	char problem[PAIR_PROBLEM_BYTES] = "";
-	uint64_t asker = 0;
+	uint64_t nonce = 0;
 
-	if (box->asked_turn == turn && box->asker)
-		return box->asker;
-	if (RAND_bytes((uint8_t *)&asker, sizeof(asker)) != 1)
+	if (member->requested_epoch == epoch && member->nonce)
+		return member->nonce;
+	if (RAND_bytes((uint8_t *)&nonce, sizeof(nonce)) != 1)
 		return 0;
-	box->asked_turn = turn;
-	box->asker = asker | 1;
-	if (!pair_state_write(&pair->state, problem))
-		return box->asker;
+	member->requested_epoch = epoch;
+	member->nonce = nonce | 1;
+	if (!pair_state_write(&witness->core->state, problem))
+		return member->nonce;
 	log_error("cannot request a vote: the state of the pair cannot be written",
 		  LOG_STRING("error", problem));
-	box->asker = 0;
+	member->nonce = 0;
 	return 0;
 }
 
-static void ask(struct pair *pair, enum question_kind kind, uint64_t run)
+static void send_request(struct pair_witness *witness, enum witness_request_kind kind, uint64_t run)
 {
-	struct question question = {
+	struct witness_request request = {
 		.kind = kind,
-		.box = pair->state.box.box,
-		.turn = pair->rules.facts.turn,
+		.member = witness->core->state.member.index,
+		.epoch = witness->core->election.facts.epoch,
 		.run = run,
 	};
 
-	memcpy(question.pair, pair->state.box.pair, PAIR_ID_BYTES);
-	memcpy(question.credential, pair->state.box.witness_credential, PAIR_CREDENTIAL_BYTES);
-	if (kind == QUESTION_ASK) {
-		question.asker = asker_of(pair, question.turn);
-		if (!question.asker) {
-			rules_witness(&pair->rules, WITNESS_SILENT, question.turn + 1);
+	memcpy(request.pair, witness->core->state.member.pair, PAIR_ID_BYTES);
+	memcpy(request.credential, witness->core->state.member.witness_credential,
+	       PAIR_CREDENTIAL_BYTES);
+	if (kind == WITNESS_VOTE) {
+		request.nonce = nonce_for(witness, request.epoch);
+		if (!request.nonce) {
+			election_vote_result(&witness->core->election, VOTE_UNANSWERED,
+					     request.epoch + 1);
 			return;
 		}
 	}
-	if (witness_caller_ask(pair->caller, &question))
+	if (witness_client_ask(witness->client, &request))
 		return;
-	/* Another one is under way, which has an end. */
-	pair->wants_to_ask |= kind == QUESTION_ASK;
-	pair->wants_to_teach |= kind == QUESTION_TEACH && run;
-	pair->wants_to_look |= kind != QUESTION_ASK && !run;
+	/* Another request is in progress.  This one is sent when that has finished or timed out. */
+	witness->wants_vote |= kind == WITNESS_VOTE;
+	witness->wants_registration |= kind == WITNESS_REGISTER && run;
+	witness->wants_poll |= kind != WITNESS_VOTE && !run;
 }
 
-static void note(struct pair *pair, bool answered, const char *problem)
+static void publish_contact(struct pair_witness *witness, bool answered, const char *problem)
 {
-	pthread_mutex_lock(&pair->lock);
+	pthread_mutex_lock(&witness->core->lock);
 	if (answered)
-		pair->status.witness_ms = clock_now_ns(&clock_system) / NS_PER_MS;
-	snprintf(pair->status.witness_problem, sizeof(pair->status.witness_problem), "%s", problem);
-	pthread_mutex_unlock(&pair->lock);
+		witness->core->status.witness_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	snprintf(witness->core->status.witness_problem,
+		 sizeof(witness->core->status.witness_problem), "%s", problem);
+	pthread_mutex_unlock(&witness->core->lock);
 }
 
-static enum witness_answer meaning_of(const struct reply *reply)
+static enum vote_result vote_result_of(const struct witness_reply *reply)
 {
-	return reply && reply->kind == REPLY_YES  ? WITNESS_YES
-	       : reply && reply->kind == REPLY_NO ? WITNESS_NO
-						  : WITNESS_SILENT;
+	return reply && reply->kind == REPLY_YES  ? VOTE_GRANTED
+	       : reply && reply->kind == REPLY_NO ? VOTE_DENIED
+						  : VOTE_UNANSWERED;
 }
 
-/* One that was started anew since it said "unknown" is asked again: it may have said yes. */
-static void learn_of_it(struct pair *pair, const struct reply *reply)
+/* Keeps the witness's run for the registration.  A witness that has restarted since this reply
+ * refuses that run, because it may have voted in the meantime. */
+static void handle_unknown_pair(struct pair_witness *witness, const struct witness_reply *reply)
 {
-	pair->witness_run = reply->run;
-	rules_witness_is_new(&pair->rules);
+	witness->run = reply->run;
+	election_witness_is_new(&witness->core->election);
 }
 
 /* The witness's epoch never goes down, unless the witness was restored from a backup. */
-static void note_epoch(struct pair *pair, const struct reply *reply)
+static void note_epoch(struct pair_witness *witness, const struct witness_reply *reply)
 {
-	struct pair_history *history = &pair->state.box.history;
-	bool went_back = reply->kind != REPLY_UNKNOWN && reply->turn < history->witness_epoch;
+	struct pair_history *history = &witness->core->state.member.history;
+	bool went_back = reply->kind != REPLY_UNKNOWN && reply->epoch < history->witness_epoch;
 
 	if (reply->kind == REPLY_REFUSED)
 		return;
-	history->witness_epoch = reply->kind == REPLY_UNKNOWN ? 0 : reply->turn;
-	rules_witness_knows(&pair->rules, history->witness_epoch);
+	history->witness_epoch = reply->kind == REPLY_UNKNOWN ? 0 : reply->epoch;
+	election_witness_knows(&witness->core->election, history->witness_epoch);
 	if (!went_back)
 		return;
 	log_error("pair: the witness reports an earlier epoch than before: it was restored from a"
 		  " backup",
-		  LOG_INT("turn", (int64_t)reply->turn));
-	pair_raise_incident(pair, INCIDENT_WITNESS_RESTORED);
-	pair->wants_to_look = true;
+		  LOG_INT("turn", (int64_t)reply->epoch));
+	core_raise_incident(witness->core, INCIDENT_WITNESS_RESTORED);
+	witness->wants_poll = true;
 }
 
-static void on_answer(void *context, const struct question *question, const struct reply *reply,
-		      const char *problem)
+static void on_answer(void *context, const struct witness_request *request,
+		      const struct witness_reply *reply, const char *problem)
 {
-	struct pair *pair = context;
+	struct pair_witness *witness = context;
 	bool is_unknown = reply && reply->kind == REPLY_UNKNOWN;
 
-	if (reply && !is_unknown && reply->turn > pair->witness_turn)
-		pair->witness_turn = reply->turn;
+	if (reply && !is_unknown && reply->epoch > witness->epoch)
+		witness->epoch = reply->epoch;
 
 	if (reply)
-		note_epoch(pair, reply);
+		note_epoch(witness, reply);
 	if (is_unknown && !reply->text[0])
 		problem = "the pair is not registered at the witness yet";
-	note(pair, reply, reply && reply->text[0] ? reply->text : problem);
-	if (question->kind == QUESTION_ASK && pair->state.box.is_change_pending)
-		rules_witness(&pair->rules, WITNESS_SILENT, question->turn + 1);
-	else if (question->kind == QUESTION_ASK)
-		rules_witness(&pair->rules, meaning_of(reply), question->turn + 1);
-	else if (question->kind == QUESTION_LOOK)
-		rules_looked(&pair->rules, reply && !is_unknown);
+	publish_contact(witness, reply, reply && reply->text[0] ? reply->text : problem);
+	if (request->kind == WITNESS_VOTE && witness->core->state.member.is_change_pending)
+		election_vote_result(&witness->core->election, VOTE_UNANSWERED, request->epoch + 1);
+	else if (request->kind == WITNESS_VOTE)
+		election_vote_result(&witness->core->election, vote_result_of(reply),
+				     request->epoch + 1);
+	else if (request->kind == WITNESS_POLL)
+		election_polled(&witness->core->election, reply && !is_unknown);
 	if (is_unknown)
-		learn_of_it(pair, reply);
+		handle_unknown_pair(witness, reply);
 	/* A vote requested after the members have reconnected would block the next failover. */
-	pair->wants_to_ask &= pair->rules.role == PAIR_WAITS && !pair->rules.linked;
-	if (pair->wants_to_ask) {
-		pair->wants_to_ask = false;
-		pair_witness_ask(pair);
-	} else if (pair->wants_to_teach) {
-		pair->wants_to_teach = false;
-		ask(pair, QUESTION_TEACH, pair->witness_run);
-	} else if (pair->wants_to_look) {
-		pair->wants_to_look = false;
-		pair_witness_look(pair);
+	witness->wants_vote &=
+		witness->core->election.role == PAIR_WAITING && !witness->core->election.connected;
+	if (witness->wants_vote) {
+		witness->wants_vote = false;
+		pair_witness_request_vote(witness);
+	} else if (witness->wants_registration) {
+		witness->wants_registration = false;
+		send_request(witness, WITNESS_REGISTER, witness->run);
+	} else if (witness->wants_poll) {
+		witness->wants_poll = false;
+		pair_witness_poll(witness);
 	}
-	pair_decide(pair);
+	core_decide(witness->core);
 }
 
-void pair_witness_ask(struct pair *pair)
+void pair_witness_request_vote(struct pair_witness *witness)
 {
-	bool is_pending = pair->state.box.is_change_pending;
+	bool is_pending = witness->core->state.member.is_change_pending;
 
 	if (is_pending)
-		pair_say_problem(pair, CHANGE_PENDING);
-	if (is_pending || line_is_taken(pair->line)) /* the other box is there, and has a box */
-		rules_witness(&pair->rules, WITNESS_SILENT, pair->rules.facts.turn + 1);
-	else if (pair->caller)
-		ask(pair, QUESTION_ASK, 0);
-	else /* the first box always goes on, the second never by itself */
-		rules_witness(&pair->rules,
-			      pair->state.box.box || rules_must_listen(&pair->rules)
-				      ? WITNESS_SILENT
-				      : WITNESS_YES,
-			      pair->rules.facts.turn + 1);
+		core_set_problem(witness->core, CHANGE_PENDING);
+	if (is_pending ||
+	    transport_is_duplicate(witness->core->transport)) /* the peer is alive, with a clone */
+		election_vote_result(&witness->core->election, VOTE_UNANSWERED,
+				     witness->core->election.facts.epoch + 1);
+	else if (witness->client)
+		send_request(witness, WITNESS_VOTE, 0);
+	else /* without a witness, the first member gets every vote and the second gets none */
+		election_vote_result(&witness->core->election,
+				     witness->core->state.member.index ||
+						     election_must_listen(&witness->core->election)
+					     ? VOTE_UNANSWERED
+					     : VOTE_GRANTED,
+				     witness->core->election.facts.epoch + 1);
 }
 
 /* A leader reports each new epoch, so that the witness can expose a member that is restored to an
  * earlier one.  Without a run, the report cannot register a pair that the witness has forgotten. */
-void pair_witness_look(struct pair *pair)
+void pair_witness_poll(struct pair_witness *witness)
 {
-	const struct rules *rules = &pair->rules;
-	bool must_report = (rules->role == PAIR_ALONE || rules->role == PAIR_LEADS) &&
-			   !rules->facts.unsure && rules->witness_turn < rules->facts.turn;
+	const struct election *election = &witness->core->election;
+	bool must_report = (election->role == PAIR_DEGRADED || election->role == PAIR_LEADER) &&
+			   !election->facts.unfenced &&
+			   election->witness_epoch < election->facts.epoch;
 
-	if (pair->caller)
-		ask(pair, must_report ? QUESTION_TEACH : QUESTION_LOOK, 0);
+	if (witness->client)
+		send_request(witness, must_report ? WITNESS_REGISTER : WITNESS_POLL, 0);
 	else
-		rules_looked(&pair->rules, false);
+		election_polled(&witness->core->election, false);
 }
 
-void pair_witness_teach(struct pair *pair)
+void pair_witness_register(struct pair_witness *witness)
 {
-	if (pair->caller)
-		ask(pair, QUESTION_TEACH, pair->witness_run);
+	if (witness->client)
+		send_request(witness, WITNESS_REGISTER, witness->run);
 }
 
-static void on_look(struct loop_timer *timer)
+static void on_poll_timer(struct loop_timer *timer)
 {
-	struct pair *pair = container_of(timer, struct pair, look);
+	struct pair_witness *witness = container_of(timer, struct pair_witness, poll_timer);
 
-	pair_witness_look(pair);
+	pair_witness_poll(witness);
 }
 
-void pair_witness_locate(const struct pair *pair, const struct witness_setting *setting,
-			 struct witness_at *ret_at)
+void pair_witness_locate(const struct pair_core *core, const struct witness_setting *setting,
+			 struct witness_endpoint *ret_at)
 {
-	*ret_at = (struct witness_at){0};
+	*ret_at = (struct witness_endpoint){0};
 	memcpy(ret_at->address, setting->address, sizeof(ret_at->address));
 	memcpy(ret_at->key, setting->key, sizeof(ret_at->key));
 	if (!strcmp(ret_at->address, PAIR_HUB)) {
-		ret_at->way = pair->hooks.ask_hub;
-		ret_at->way_context = pair->hooks.context;
+		ret_at->route = core->hooks.ask_hub;
+		ret_at->route_context = core->hooks.context;
 	}
 }
 
-static enum err start(struct pair *pair, uint64_t first_look_ms)
+static enum err start(struct pair_witness *witness, uint64_t first_poll_ms)
 {
-	struct witness_setting setting = witness_setting_of(&pair->state.box);
-	struct witness_at at;
+	struct witness_setting setting = witness_setting_of(&witness->core->state.member);
+	struct witness_endpoint at;
 	enum err e;
 
 	if (!setting.address[0])
 		return ERR_OK;
-	pair_witness_locate(pair, &setting, &at);
-	e = witness_caller_new(pair->loop, &at, on_answer, pair, &pair->caller);
+	pair_witness_locate(witness->core, &setting, &at);
+	e = witness_client_new(witness->core->loop, &at, on_answer, witness, &witness->client);
 	if (e)
 		return e;
-	pair->look.fn = on_look;
-	loop_timer_start(pair->loop, &pair->look, first_look_ms, at.way ? LOOK_HUB_MS : LOOK_MS);
+	witness->poll_timer.fn = on_poll_timer;
+	loop_timer_start(witness->core->loop, &witness->poll_timer, first_poll_ms,
+			 at.route ? POLL_HUB_MS : POLL_MS);
 	return ERR_OK;
 }
 
-enum err pair_witness_start(struct pair *pair)
+enum err pair_witness_start(struct pair_witness *witness)
 {
-	return start(pair, LOOK_FIRST_MS);
+	return start(witness, POLL_FIRST_MS);
 }
 
 /* No answer of the former witness arrives after this. */
-enum err pair_witness_restart(struct pair *pair)
+enum err pair_witness_restart(struct pair_witness *witness)
 {
-	pair_witness_stop(pair);
-	pair->witness_run = pair->witness_turn = pair->state.box.history.witness_epoch = 0;
-	rules_witness_knows(&pair->rules, 0);
-	pair->wants_to_ask = pair->wants_to_teach = false;
-	pthread_mutex_lock(&pair->lock);
-	pair->status.witness_ms = 0;
-	pair->status.witness_problem[0] = 0;
-	pthread_mutex_unlock(&pair->lock);
-	return start(pair, 0);
+	pair_witness_stop(witness);
+	witness->run = witness->epoch = witness->core->state.member.history.witness_epoch = 0;
+	election_witness_knows(&witness->core->election, 0);
+	witness->wants_vote = witness->wants_registration = false;
+	pthread_mutex_lock(&witness->core->lock);
+	witness->core->status.witness_ms = 0;
+	witness->core->status.witness_problem[0] = 0;
+	pthread_mutex_unlock(&witness->core->lock);
+	return start(witness, 0);
 }
 
-void pair_witness_stop(struct pair *pair)
+void pair_witness_stop(struct pair_witness *witness)
 {
-	loop_timer_stop(&pair->look);
-	witness_caller_free(pair->caller);
-	pair->caller = NULL;
+	loop_timer_stop(&witness->poll_timer);
+	witness_client_free(witness->client);
+	witness->client = NULL;
+}
+
+struct witness_setting witness_setting_of(const struct member_record *member)
+{
+	struct witness_setting setting = {0};
+
+	snprintf(setting.address, sizeof(setting.address), "%s", member->witness);
+	memcpy(setting.key, member->witness_key, sizeof(setting.key));
+	memcpy(setting.credential, member->witness_credential, sizeof(setting.credential));
+	return setting;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/record.h"
+#include "shim/pair/state.h"
 
 #include "api/proto/pair.pb-c.h"
+#include "shim/pair/record.h"
 #include "shim/store/store.h"
 
 #include <errno.h>
@@ -23,59 +24,59 @@ static ProtobufCBinaryData data_of(const void *data, size_t size)
 }
 
 static size_t list_addresses(const char addresses[][PAIR_ADDRESS_BYTES],
-			     char *ret_list[LINE_ADDRESSES_MAX])
+			     char *ret_list[TRANSPORT_ADDRESSES_MAX])
 {
 	size_t count = 0;
 
-	for (; count < LINE_ADDRESSES_MAX && addresses[count][0]; count++)
+	for (; count < TRANSPORT_ADDRESSES_MAX && addresses[count][0]; count++)
 		ret_list[count] = (char *)(uintptr_t)addresses[count];
 	return count;
 }
 
-enum err pair_box_encode(const struct pair_box *box, struct buffer *to)
+enum err member_record_encode(const struct member_record *member, struct buffer *to)
 {
-	Kedge__Pair__PairBox record = KEDGE__PAIR__PAIR_BOX__INIT;
-	char *listen[LINE_ADDRESSES_MAX], *others[LINE_ADDRESSES_MAX];
+	Kedge__Pair__PairMember record = KEDGE__PAIR__PAIR_MEMBER__INIT;
+	char *listen[TRANSPORT_ADDRESSES_MAX], *others[TRANSPORT_ADDRESSES_MAX];
 	struct buffer history = BUFFER_INIT(SLOT_BYTES);
-	bool ok = history_encode(&box->history, &box->facts, &history);
+	bool ok = history_encode(&member->history, &member->facts, &history);
 
-	record.version = box->is_change_pending ? VERSION : VERSION_WITHOUT_PENDING;
-	record.pair = data_of(box->pair, PAIR_ID_BYTES);
-	record.box = box->box;
-	record.id = data_of(box->id, PAIR_ID_BYTES);
-	record.other_id = data_of(box->other_id, PAIR_ID_BYTES);
-	record.key = data_of(box->key, strlen(box->key));
-	record.other_key = data_of(box->other_key, BOX_FINGERPRINT_BYTES);
-	record.n_listen = list_addresses(box->listen, listen);
+	record.version = member->is_change_pending ? VERSION : VERSION_WITHOUT_PENDING;
+	record.pair = data_of(member->pair, PAIR_ID_BYTES);
+	record.member = member->index;
+	record.id = data_of(member->id, PAIR_ID_BYTES);
+	record.other_id = data_of(member->other_id, PAIR_ID_BYTES);
+	record.key = data_of(member->key, strlen(member->key));
+	record.other_key = data_of(member->other_key, KEY_FINGERPRINT_BYTES);
+	record.n_listen = list_addresses(member->listen, listen);
 	record.listen = listen;
-	record.n_others = list_addresses(box->others, others);
+	record.n_others = list_addresses(member->others, others);
 	record.others = others;
-	record.witness = (char *)(uintptr_t)box->witness;
-	record.witness_key = data_of(box->witness_key, BOX_FINGERPRINT_BYTES);
-	record.disk = data_of(box->disk, PAIR_DISK_BYTES);
-	record.refused = box->is_refused;
-	record.unknown = box->is_unknown;
-	record.turn = box->facts.turn;
-	record.floor = box->facts.floor;
-	record.level = box->facts.level;
-	record.alone = box->facts.alone;
-	record.unsure = box->facts.unsure;
-	record.apart = box->facts.apart;
-	record.fork = box->facts.fork;
-	record.refused_turn = box->facts.refused;
-	record.behind = box->facts.behind;
-	record.strange = box->facts.strange;
-	record.policy = box->is_available;
-	record.asked_turn = box->asked_turn;
-	record.asker = box->asker;
-	record.left_at = box->left_at;
-	record.generation = box->generation;
-	record.change_pending = box->is_change_pending;
-	record.witness_credential = data_of(box->witness_credential, PAIR_CREDENTIAL_BYTES);
+	record.witness = (char *)(uintptr_t)member->witness;
+	record.witness_key = data_of(member->witness_key, KEY_FINGERPRINT_BYTES);
+	record.disk = data_of(member->disk, PAIR_DISK_BYTES);
+	record.refused = member->is_refused;
+	record.unknown = member->is_unknown;
+	record.epoch = member->facts.epoch;
+	record.floor = member->facts.floor;
+	record.in_sync = member->facts.in_sync;
+	record.degraded = member->facts.degraded;
+	record.unfenced = member->facts.unfenced;
+	record.diverged = member->facts.diverged;
+	record.fork = member->facts.fork;
+	record.refused_epoch = member->facts.refused;
+	record.behind = member->facts.behind;
+	record.foreign_from = member->facts.foreign_from;
+	record.policy = member->is_available;
+	record.requested_epoch = member->requested_epoch;
+	record.nonce = member->nonce;
+	record.left_at = member->left_at;
+	record.generation = member->generation;
+	record.change_pending = member->is_change_pending;
+	record.witness_credential = data_of(member->witness_credential, PAIR_CREDENTIAL_BYTES);
 	record.history = data_of(buffer_bytes(&history).data, history.size);
-	ok = ok && buffer_reserve(to, kedge__pair__pair_box__get_packed_size(&record));
+	ok = ok && buffer_reserve(to, kedge__pair__pair_member__get_packed_size(&record));
 	if (ok)
-		to->size += kedge__pair__pair_box__pack(&record, buffer_end(to));
+		to->size += kedge__pair__pair_member__pack(&record, buffer_end(to));
 	buffer_fini(&history);
 	return ok ? ERR_OK : fault(ERR_NOMEM, "the state of the pair");
 }
@@ -96,63 +97,65 @@ static bool take_string(const char *text, char *to, size_t to_bytes)
 
 static bool take_addresses(char **from, size_t count, char to[][PAIR_ADDRESS_BYTES])
 {
-	bool ok = count <= LINE_ADDRESSES_MAX;
+	bool ok = count <= TRANSPORT_ADDRESSES_MAX;
 
 	for (size_t i = 0; ok && i < count; i++)
 		ok = take_string(from[i], to[i], PAIR_ADDRESS_BYTES);
 	return ok;
 }
 
-static bool take_record(const Kedge__Pair__PairBox *record, struct pair_box *box)
+static bool take_record(const Kedge__Pair__PairMember *record, struct member_record *member)
 {
-	*box = (struct pair_box){.box = (uint8_t)record->box,
-				 .is_refused = record->refused,
-				 .is_unknown = record->unknown,
-				 .is_available = record->policy == 1,
-				 .asked_turn = record->asked_turn,
-				 .asker = record->asker,
-				 .generation = record->generation,
-				 .is_change_pending = record->change_pending,
-				 .left_at = record->left_at};
-	box->facts = (struct pair_facts){
-		.turn = record->turn,
+	*member = (struct member_record){.index = (uint8_t)record->member,
+					 .is_refused = record->refused,
+					 .is_unknown = record->unknown,
+					 .is_available = record->policy == 1,
+					 .requested_epoch = record->requested_epoch,
+					 .nonce = record->nonce,
+					 .generation = record->generation,
+					 .is_change_pending = record->change_pending,
+					 .left_at = record->left_at};
+	member->facts = (struct election_facts){
+		.epoch = record->epoch,
 		.floor = record->floor,
-		.level = record->level,
-		.alone = record->alone,
-		.unsure = record->unsure,
-		.apart = record->apart,
-		.refused = record->refused_turn,
+		.in_sync = record->in_sync,
+		.degraded = record->degraded,
+		.unfenced = record->unfenced,
+		.diverged = record->diverged,
+		.refused = record->refused_epoch,
 		.behind = record->behind,
 		.fork = record->fork,
-		.strange = record->strange,
+		.foreign_from = record->foreign_from,
 	};
-	if (!history_decode(bytes_of(record->history.data, record->history.len), &box->history,
-			    &box->facts))
+	if (!history_decode(bytes_of(record->history.data, record->history.len), &member->history,
+			    &member->facts))
 		return false;
-	if (record->key.len >= PAIR_KEY_BYTES || record->box > 1 || record->policy > 1)
+	if (record->key.len >= PAIR_KEY_BYTES || record->member > 1 || record->policy > 1)
 		return false;
-	memcpy(box->key, record->key.len ? record->key.data : (uint8_t *)"", record->key.len);
-	return take_data(record->pair, box->pair, PAIR_ID_BYTES) &&
-	       take_data(record->id, box->id, PAIR_ID_BYTES) &&
-	       take_data(record->other_id, box->other_id, PAIR_ID_BYTES) &&
-	       take_data(record->other_key, box->other_key, BOX_FINGERPRINT_BYTES) &&
-	       take_data(record->witness_key, box->witness_key, BOX_FINGERPRINT_BYTES) &&
-	       take_data(record->witness_credential, box->witness_credential,
+	memcpy(member->key, record->key.len ? record->key.data : (uint8_t *)"", record->key.len);
+	return take_data(record->pair, member->pair, PAIR_ID_BYTES) &&
+	       take_data(record->id, member->id, PAIR_ID_BYTES) &&
+	       take_data(record->other_id, member->other_id, PAIR_ID_BYTES) &&
+	       take_data(record->other_key, member->other_key, KEY_FINGERPRINT_BYTES) &&
+	       take_data(record->witness_key, member->witness_key, KEY_FINGERPRINT_BYTES) &&
+	       take_data(record->witness_credential, member->witness_credential,
 			 PAIR_CREDENTIAL_BYTES) &&
-	       take_data(record->disk, box->disk, PAIR_DISK_BYTES) &&
-	       take_addresses(record->listen, record->n_listen, box->listen) &&
-	       take_addresses(record->others, record->n_others, box->others) &&
-	       take_string(record->witness, box->witness, PAIR_ADDRESS_BYTES);
+	       take_data(record->disk, member->disk, PAIR_DISK_BYTES) &&
+	       take_addresses(record->listen, record->n_listen, member->listen) &&
+	       take_addresses(record->others, record->n_others, member->others) &&
+	       take_string(record->witness, member->witness, PAIR_ADDRESS_BYTES);
 }
 
-enum err pair_box_decode(struct bytes from, struct pair_box *ret_box, uint32_t *ret_version)
+enum err member_record_decode(struct bytes from, struct member_record *ret_member,
+			      uint32_t *ret_version)
 {
-	Kedge__Pair__PairBox *record = kedge__pair__pair_box__unpack(NULL, from.size, from.data);
-	bool ok = record && record->version <= VERSION && take_record(record, ret_box);
+	Kedge__Pair__PairMember *record =
+		kedge__pair__pair_member__unpack(NULL, from.size, from.data);
+	bool ok = record && record->version <= VERSION && take_record(record, ret_member);
 
 	*ret_version = record ? record->version : 0;
 	if (record)
-		kedge__pair__pair_box__free_unpacked(record, NULL);
+		kedge__pair__pair_member__free_unpacked(record, NULL);
 	return ok ? ERR_OK : ERR_MALFORMED;
 }
 
@@ -160,7 +163,7 @@ enum err pair_box_decode(struct bytes from, struct pair_box *ret_box, uint32_t *
 
 static void path_of(const char *data_dir, const char *name, char path[4096])
 {
-	snprintf(path, 4096, "%s/" PAIR_FOLDER "%s", data_dir, name);
+	snprintf(path, 4096, "%s/" PAIR_DIRECTORY "%s", data_dir, name);
 }
 
 enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
@@ -172,13 +175,14 @@ enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 	enum err e;
 
 	path_of(data_dir, "/state", path);
-	e = slots_open(path, false, &ret_state->slots, &contents, problem);
-	if (!e && !contents.size) { /* `create` or `join` did not come to its end */
+	e = slot_file_open(path, false, &ret_state->slots, &contents, problem);
+	if (!e && !contents.size) { /* `create` or `join` was interrupted */
 		e = ERR_KEY_NOT_FOUND;
-		slots_close(&ret_state->slots);
-	} else if (!e && pair_box_decode(buffer_bytes(&contents), &ret_state->box, &version)) {
+		slot_file_close(&ret_state->slots);
+	} else if (!e &&
+		   member_record_decode(buffer_bytes(&contents), &ret_state->member, &version)) {
 		e = ERR_MALFORMED;
-		slots_close(&ret_state->slots);
+		slot_file_close(&ret_state->slots);
 		snprintf(problem, PAIR_PROBLEM_BYTES,
 			 version > VERSION
 				 ? "%.300s was written by a newer release. Install that release"
@@ -193,16 +197,17 @@ enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BYTES])
 {
 	struct buffer contents = BUFFER_INIT(SLOT_CONTENTS_BYTES_MAX);
-	enum err e = pair_box_encode(&state->box, &contents);
+	enum err e = member_record_encode(&state->member, &contents);
 
 	if (!e)
-		e = slots_write(&state->slots, buffer_bytes(&contents), problem);
+		e = slot_file_write(&state->slots, buffer_bytes(&contents), problem);
 	buffer_fini(&contents);
 	return e;
 }
 
-/* As its parent's owner's, where root makes it beside a server that is not root. */
-static bool make_folder(const char *data_dir, const char *path)
+/* If root creates the directory, it gets the owner of the data directory, so that a server that
+ * does not run as root can use it. */
+static bool make_directory(const char *data_dir, const char *path)
 {
 	struct stat owner;
 
@@ -211,7 +216,7 @@ static bool make_folder(const char *data_dir, const char *path)
 	return geteuid() || stat(data_dir, &owner) || !chown(path, owner.st_uid, owner.st_gid);
 }
 
-enum err pair_state_make(const char *data_dir, const struct pair_box *box,
+enum err pair_state_make(const char *data_dir, const struct member_record *member,
 			 struct pair_state *ret_state, char problem[PAIR_PROBLEM_BYTES])
 {
 	struct buffer old = BUFFER_INIT(SLOT_BYTES);
@@ -219,29 +224,29 @@ enum err pair_state_make(const char *data_dir, const struct pair_box *box,
 	enum err e;
 
 	path_of(data_dir, "", path);
-	if ((mkdir(data_dir, 0700) && errno != EEXIST) || !make_folder(data_dir, path)) {
+	if ((mkdir(data_dir, 0700) && errno != EEXIST) || !make_directory(data_dir, path)) {
 		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot create %.300s: %s", path,
 			 strerror(errno));
 		return ERR_STORAGE;
 	}
 	path_of(data_dir, "/state", path);
-	e = slots_open(path, true, &ret_state->slots, &old, problem);
+	e = slot_file_open(path, true, &ret_state->slots, &old, problem);
 	if (e == ERR_DAMAGED && !unlink(path))
-		e = slots_open(path, true, &ret_state->slots, &old, problem);
+		e = slot_file_open(path, true, &ret_state->slots, &old, problem);
 	buffer_fini(&old);
 	if (e)
 		return e;
-	ret_state->box = *box;
+	ret_state->member = *member;
 	e = pair_state_write(ret_state, problem);
 	if (e)
-		slots_close(&ret_state->slots);
+		slot_file_close(&ret_state->slots);
 	return e;
 }
 
 void pair_state_close(struct pair_state *state)
 {
-	slots_close(&state->slots);
-	explicit_bzero(&state->box, sizeof(state->box)); /* the key */
+	slot_file_close(&state->slots);
+	explicit_bzero(&state->member, sizeof(state->member)); /* it contains the private key */
 }
 
 enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES])
@@ -259,7 +264,7 @@ enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES
 	return errno == ENOENT ? ERR_KEY_NOT_FOUND : ERR_STORAGE;
 }
 
-/* The device's number is not in it, for that may change with each boot. */
+/* The device number is left out, because it may change at each boot. */
 void pair_state_disk(const char *data_dir, uint8_t ret_disk[PAIR_DISK_BYTES])
 {
 	char path[4096];

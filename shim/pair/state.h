@@ -1,82 +1,86 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* state.h - what a box knows of its pair: DATA_DIR/pair/state.
+/* state.h - the stored state of a member: DATA_DIR/pair/state.
  *
- * One small file of two slots (slots.h), so that it can be written on a full disk; written when
- * roles change, never for a write.  It holds the private key: mode 0600, in a folder of mode 0700.
- * A second box begins with what its invitation says, which is the same record as one line of text.
+ * The state is a small file with two slots (two_slot_file.h), so that it can be written on a full
+ * disk.  It is written when the role changes, and never for a client's write.  It holds the private
+ * key, so the file has mode 0600 and its directory 0700.  The second member gets its initial state
+ * from the join token, which is the same record as one line of text.
  *
- * Ownership: pair_state_open(), pair_state_make() .. pair_state_close(); struct pair_box is a plain
- * value.  Threads: one at a time.
- * Errors: a word for people in problem[]. */
+ * Ownership: pair_state_open() or pair_state_make(), then pair_state_close(). struct member_record
+ * is a plain value.
+ * Threads: one at a time.
+ * Errors: a message in problem[]. */
 #ifndef SHIM_PAIR_STATE_H
 #define SHIM_PAIR_STATE_H
 
-#include "shim/pair/box_key.h"
-#include "shim/pair/history.h"
-#include "shim/pair/line.h"
-#include "shim/pair/rules.h"
-#include "shim/pair/slots.h"
+#include "shim/pair/election/election.h"
+#include "shim/pair/lineage/history.h"
+#include "shim/pair/transport/member_key.h"
+#include "shim/pair/transport/transport.h"
+#include "shim/pair/two_slot_file.h"
 
-#define PAIR_FOLDER "pair"
+#define PAIR_DIRECTORY "pair"
 #define PAIR_ID_BYTES 16
 #define PAIR_ADDRESS_BYTES 128
 #define PAIR_KEY_BYTES 1024
 #define PAIR_DISK_BYTES 32
 #define PAIR_CREDENTIAL_BYTES 32
-#define PAIR_PROBLEM_BYTES SLOTS_PROBLEM_BYTES
+#define PAIR_PROBLEM_BYTES SLOT_FILE_PROBLEM_BYTES
 #define INVITATION_PREFIX "kedgepair1."
 #define INVITATION_BYTES_MAX 8192
 
-struct pair_box {
+struct member_record {
 	uint8_t pair[PAIR_ID_BYTES];
-	uint8_t box; /* 0: the first, 1: the second */
+	uint8_t index; /* 0: the first, 1: the second */
 	uint8_t id[PAIR_ID_BYTES];
-	uint8_t other_id[PAIR_ID_BYTES]; /* zeroed before they met */
+	uint8_t other_id[PAIR_ID_BYTES]; /* zeroed before the first connection */
 	char key[PAIR_KEY_BYTES];	 /* PEM */
-	uint8_t other_key[BOX_FINGERPRINT_BYTES];
-	char listen[LINE_ADDRESSES_MAX][PAIR_ADDRESS_BYTES]; /* "" behind the last */
-	char others[LINE_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
-	char witness[PAIR_ADDRESS_BYTES]; /* "": the first box is its own */
-	uint8_t witness_key[BOX_FINGERPRINT_BYTES];
+	uint8_t other_key[KEY_FINGERPRINT_BYTES];
+	char listen[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES]; /* unused entries are "" */
+	char others[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
+	char witness[PAIR_ADDRESS_BYTES]; /* "": the pair has no witness */
+	uint8_t witness_key[KEY_FINGERPRINT_BYTES];
 	uint8_t disk[PAIR_DISK_BYTES]; /* see pair_state_disk() */
-	bool is_refused;	       /* by the other box: another one had used the token before */
-	bool is_unknown;   /* the other box did not know its key when it last answered */
-	bool is_available; /* the policy; else it is `safe` */
-	/* The newest turn that the witness was asked for, and a random number noted before that.
-	 * A box that was started anew has it; one that runs from a copy of this disk has not. */
-	uint64_t asked_turn;
-	uint64_t asker;
+	bool is_refused;   /* the peer refused this member, because the token had been used */
+	bool is_unknown;   /* at the last contact, the peer rejected this member's key */
+	bool is_available; /* the policy is `available` instead of `safe` */
+	/* The epoch of the latest vote request, and a random number that was stored before that
+	 * request.  A member that restarts still has the number, but a clone from an earlier copy
+	 * of the disk does not. */
+	uint64_t requested_epoch;
+	uint64_t nonce;
 	struct pair_history history;
-	int64_t left_at; /* the head when the process ended as planned; 0: it runs, or was killed */
-	struct pair_facts facts;
+	int64_t left_at; /* the head at a clean shutdown; 0: the member runs or was killed */
+	struct election_facts facts;
 	uint8_t witness_credential[PAIR_CREDENTIAL_BYTES]; /* see witness_token.h; zeroed: none */
-	uint64_t generation;				   /* see reconfigure.h, as the next */
+	uint64_t generation; /* see reconfigure.h, also for the next field */
 	bool is_change_pending;
 };
 
 struct pair_state {
-	struct slots slots;
-	struct pair_box box;
+	struct slot_file slots;
+	struct member_record member;
 };
 
-/* KEY_NOT_FOUND: this folder is in no pair. */
+/* KEY_NOT_FOUND: the data directory is in no pair. */
 enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 			 char problem[PAIR_PROBLEM_BYTES]);
-/* Makes the folder, too; an older state is replaced. */
-enum err pair_state_make(const char *data_dir, const struct pair_box *box,
+/* Creates the state and its directory.  Replaces an existing state. */
+enum err pair_state_make(const char *data_dir, const struct member_record *member,
 			 struct pair_state *ret_state, char problem[PAIR_PROBLEM_BYTES]);
-/* state->box, durable when it returns. */
+/* Writes state->member, which is durable when the function returns. */
 enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BYTES]);
 void pair_state_close(struct pair_state *state);
 enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES]);
 
-/* What differs when the database is copied or replaced; zeroed: there is none. */
+/* Returns an identity of the database file that changes when the file is copied or replaced.  It is
+ * zeroed if there is no database. */
 void pair_state_disk(const char *data_dir, uint8_t ret_disk[PAIR_DISK_BYTES]);
 
-/* The record of a box that has yet to join, as text without a newline. */
-enum err invitation_print(const struct pair_box *box, struct buffer *text);
-/* White space does not count. */
-enum err invitation_parse(struct bytes text, struct pair_box *ret_box,
+/* Appends the join token for a new member with this record, without a newline. */
+enum err invitation_print(const struct member_record *member, struct buffer *text);
+/* Ignores white space. */
+enum err invitation_parse(struct bytes text, struct member_record *ret_member,
 			  char problem[PAIR_PROBLEM_BYTES]);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/slots.h"
+#include "shim/pair/two_slot_file.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/replace_file.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -16,7 +17,8 @@ static const char magic[8] = "kedgslot"; /* without its NUL */
 
 static enum err failed(char *problem, const char *what, const char *path)
 {
-	snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot %s %.300s: %s", what, path, strerror(errno));
+	snprintf(problem, SLOT_FILE_PROBLEM_BYTES, "cannot %s %.300s: %s", what, path,
+		 strerror(errno));
 	return ERR_STORAGE;
 }
 
@@ -52,7 +54,7 @@ static void slot_make(uint8_t slot[SLOT_BYTES], uint64_t number, struct bytes co
 	put_number(slot + 20, sum_of(slot, contents.size), 4);
 }
 
-/* 0: was never written, or not to the end. */
+/* Returns 0 if the slot was never written, or only in part. */
 static uint64_t slot_number(const uint8_t slot[SLOT_BYTES])
 {
 	size_t size = (size_t)take_number(slot + 16, 4);
@@ -81,32 +83,27 @@ static bool write_at(int fd, const uint8_t *from, size_t size, off_t at)
 	return true;
 }
 
-static bool sync_folder_of(const char *path)
+static bool sync_directory_of(const char *path)
 {
 	const char *slash = strrchr(path, '/');
-	char folder[4096];
-	int fd;
-	bool ok;
+	char directory[4096];
 
-	snprintf(folder, sizeof(folder), "%.*s", slash ? (int)(slash - path) : 1,
+	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
 		 slash ? path : ".");
-	fd = open(folder[0] ? folder : "/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	ok = fd >= 0 && !fsync(fd);
-	if (fd >= 0)
-		close(fd);
-	return ok;
+	return directory_sync(directory[0] ? directory : "/");
 }
 
-/* Who works as root beside a server that does not leaves the file to the folder's owner. */
+/* If root creates the file, it gets the owner of its directory, so that a server that does not run
+ * as root can use it. */
 static bool give_to_owner(int fd, const char *path)
 {
 	const char *slash = strrchr(path, '/');
-	char folder[4096];
+	char directory[4096];
 	struct stat owner;
 
-	snprintf(folder, sizeof(folder), "%.*s", slash ? (int)(slash - path) : 1,
+	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
 		 slash ? path : ".");
-	return geteuid() || stat(folder, &owner) || !fchown(fd, owner.st_uid, owner.st_gid);
+	return geteuid() || stat(directory, &owner) || !fchown(fd, owner.st_uid, owner.st_gid);
 }
 
 static int make_file(const char *path)
@@ -117,7 +114,7 @@ static int make_file(const char *path)
 	if (fd < 0)
 		return -1;
 	if (give_to_owner(fd, path) && write_at(fd, nothing, sizeof(nothing), 0) && !fsync(fd) &&
-	    sync_folder_of(path))
+	    sync_directory_of(path))
 		return fd;
 	reason = errno;
 	close(fd);
@@ -126,7 +123,7 @@ static int make_file(const char *path)
 	return -1;
 }
 
-static enum err read_newest(struct slots *slots, struct buffer *contents, const char *path,
+static enum err read_newest(struct slot_file *slots, struct buffer *contents, const char *path,
 			    char *problem)
 {
 	uint8_t both[2][SLOT_BYTES + 1];
@@ -145,9 +142,9 @@ static enum err read_newest(struct slots *slots, struct buffer *contents, const 
 	slots->number = numbers[newest];
 	if (!slots->number) {
 		if (!both[0][0] && !both[1][0])
-			return ERR_OK; /* made, and never written */
-		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot read %.300s: the file is corrupt",
-			 path);
+			return ERR_OK; /* created, but never written */
+		snprintf(problem, SLOT_FILE_PROBLEM_BYTES,
+			 "cannot read %.300s: the file is corrupt", path);
 		return ERR_DAMAGED;
 	}
 	if (!buffer_append(contents, bytes_of(both[newest] + HEAD_BYTES,
@@ -156,15 +153,15 @@ static enum err read_newest(struct slots *slots, struct buffer *contents, const 
 	return ERR_OK;
 }
 
-enum err slots_open(const char *path, bool make, struct slots *ret_slots, struct buffer *contents,
-		    char problem[SLOTS_PROBLEM_BYTES])
+enum err slot_file_open(const char *path, bool make, struct slot_file *ret_slots,
+			struct buffer *contents, char problem[SLOT_FILE_PROBLEM_BYTES])
 {
 	enum err e;
 
-	*ret_slots = (struct slots){.fd = open(path, O_RDWR | O_CLOEXEC)};
+	*ret_slots = (struct slot_file){.fd = open(path, O_RDWR | O_CLOEXEC)};
 	if (ret_slots->fd < 0 && errno == ENOENT) {
 		if (!make) {
-			snprintf(problem, SLOTS_PROBLEM_BYTES, "%.300s does not exist", path);
+			snprintf(problem, SLOT_FILE_PROBLEM_BYTES, "%.300s does not exist", path);
 			return ERR_KEY_NOT_FOUND;
 		}
 		ret_slots->fd = make_file(path);
@@ -173,11 +170,12 @@ enum err slots_open(const char *path, bool make, struct slots *ret_slots, struct
 		return failed(problem, "open", path);
 	e = read_newest(ret_slots, contents, path, problem);
 	if (e)
-		slots_close(ret_slots);
+		slot_file_close(ret_slots);
 	return e;
 }
 
-enum err slots_write(struct slots *slots, struct bytes contents, char problem[SLOTS_PROBLEM_BYTES])
+enum err slot_file_write(struct slot_file *slots, struct bytes contents,
+			 char problem[SLOT_FILE_PROBLEM_BYTES])
 {
 	uint64_t number = slots->number + 1;
 	uint8_t slot[SLOT_BYTES];
@@ -186,7 +184,7 @@ enum err slots_write(struct slots *slots, struct bytes contents, char problem[SL
 	slot_make(slot, number, contents);
 	if (!write_at(slots->fd, slot, SLOT_BYTES, (off_t)(number % 2) * SLOT_BYTES) ||
 	    fdatasync(slots->fd)) {
-		snprintf(problem, SLOTS_PROBLEM_BYTES, "cannot write to the disk: %s",
+		snprintf(problem, SLOT_FILE_PROBLEM_BYTES, "cannot write to the disk: %s",
 			 strerror(errno));
 		return ERR_STORAGE;
 	}
@@ -194,7 +192,7 @@ enum err slots_write(struct slots *slots, struct bytes contents, char problem[SL
 	return ERR_OK;
 }
 
-void slots_close(struct slots *slots)
+void slot_file_close(struct slot_file *slots)
 {
 	if (slots->fd >= 0)
 		close(slots->fd);

@@ -246,7 +246,7 @@ void maintenance_alarm(struct call *call, struct bytes message)
 		return;
 	action = (uint32_t)numbers[0];
 	alarm = (int32_t)(uint32_t)numbers[2];
-	e = asker_check(call, action == ALARM_GET ? NEEDS_USER : NEEDS_ROOT);
+	e = principal_check(call, action == ALARM_GET ? NEEDS_USER : NEEDS_ROOT);
 	if (!e)
 		e = rpc_check_entry(call, message);
 	if (!e && action > ALARM_DEACTIVATE)

@@ -3,7 +3,7 @@
 
 #include "shim/base/plain.h"
 #include "shim/base/x509_name.h"
-#include "shim/rpc/recipe.h"
+#include "shim/rpc/loopback_client.h"
 
 #define GROUPS_BYTES_MAX (2 * KIB)
 #define DETAIL_BYTES_MAX (4 * KIB)
@@ -52,7 +52,7 @@ bool audit_client_of_write(struct call *call, struct audit_entry *ret_entry)
 {
 	const struct rpc_write *write = call_state(call);
 
-	if (recipe_is_from_server(call)) {
+	if (loopback_is_from_server(call)) {
 		*ret_entry = (struct audit_entry){
 			.user = "kedge", .authenticated_by = "server", .source = "local"};
 		return true;
@@ -63,11 +63,11 @@ bool audit_client_of_write(struct call *call, struct audit_entry *ret_entry)
 static bool describe_requester(struct call *call, struct audit_entry *ret_entry)
 {
 	struct asker user = {.name = ""};
-	const struct may *may;
+	const struct permission *may;
 
-	if (!asker_users(rpc_of(call), &may) && !asker_is_required(may))
+	if (!principal_users(rpc_of(call), &may) && !principal_is_required(may))
 		return describe_client(call, NULL, ret_entry);
-	if (asker_of(call, call_arena(call), &user))
+	if (principal_of(call, call_arena(call), &user))
 		user = (struct asker){.name = ""};
 	return describe_client(call, &user, ret_entry);
 }
@@ -136,7 +136,7 @@ static void detail_revoke_permission(const void *message, struct buffer *detail)
 }
 
 /* Verbs are etcdctl's commands.  Field 1 of each request, if it has one, is the user or role. */
-static const struct change {
+static const struct audited_change {
 	const char *method;
 	const char *verb;
 	const ProtobufCMessageDescriptor *type;
@@ -159,7 +159,7 @@ static const struct change {
 #undef TYPE
 };
 
-static const struct change *change_of(const struct method *method)
+static const struct audited_change *change_of(const struct method *method)
 {
 	if (strcmp(method->service, "etcdserverpb.Auth") != 0)
 		return NULL;
@@ -171,7 +171,7 @@ static const struct change *change_of(const struct method *method)
 
 /* The request is decoded as its handler decodes it, so the entry names what is really changed.  A
  * malformed request has no object. */
-static enum err describe_change(struct arena *arena, const struct change *change,
+static enum err describe_change(struct arena *arena, const struct audited_change *change,
 				struct bytes message, struct audit_entry *entry)
 {
 	const ProtobufCFieldDescriptor *name =
@@ -221,7 +221,7 @@ static struct attempt *attempt_of(const struct call *call)
 
 bool audit_client_begin(struct call *call, struct bytes message)
 {
-	const struct change *change = change_of(call_method(call));
+	const struct audited_change *change = change_of(call_method(call));
 	struct attempt *attempt;
 
 	if (!change)

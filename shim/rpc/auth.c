@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* auth.c - the service etcdserverpb.Auth: what it tells.  Its changes are in auth_change.c, tokens
- * in authenticate.c. */
+/* auth.c - the methods of etcdserverpb.Auth that only read.  auth_change.c has the changes, and
+ * authenticate.c issues tokens. */
 #include "shim/rpc/rpc_internal.h"
 
 #include <string.h>
 
-/* For the name of a user or role, which has no NUL behind it. */
+/* Copies the name of a user or role, and appends a NUL. */
 static char *copy_name(struct call *call, ProtobufCBinaryData name)
 {
 	return arena_text(call_arena(call), bytes_of(name.data, name.len));
 }
 
-/* The request and who asks for it; NULL: the call is answered. */
+/* Decodes the request and identifies its user.  Returns NULL if it has failed the call. */
 static void *begin(struct call *call, const ProtobufCMessageDescriptor *type, struct bytes message,
-		   const struct may **ret_may, struct asker *ret_asker)
+		   const struct permission **ret_permissions, struct asker *ret_asker)
 {
 	void *request = rpc_take_request(call, type, message);
 	enum err e;
 
 	if (!request)
 		return NULL;
-	e = asker_of(call, call_arena(call), ret_asker);
+	e = principal_of(call, call_arena(call), ret_asker);
 	if (!e)
-		e = asker_users(rpc_of(call), ret_may);
+		e = principal_users(rpc_of(call), ret_permissions);
 	if (e)
 		call_fail(call, e);
 	return e ? NULL : request;
@@ -37,14 +37,15 @@ void auth_status(struct call *call, struct bytes message)
 {
 	Etcdserverpb__AuthStatusResponse response = ETCDSERVERPB__AUTH_STATUS_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header = header_of(call);
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 
-	if (!begin(call, &etcdserverpb__auth_status_request__descriptor, message, &may, &asker))
+	if (!begin(call, &etcdserverpb__auth_status_request__descriptor, message, &permissions,
+		   &asker))
 		return;
 	response.header = &header;
-	response.enabled = may->users.record->enabled;
-	response.authrevision = may->users.record->revision;
+	response.enabled = permissions->users.record->enabled;
+	response.authrevision = permissions->users.record->revision;
 	rpc_reply_packed(call, &response.base);
 }
 
@@ -55,23 +56,23 @@ void auth_user_get(struct call *call, struct bytes message)
 	Etcdserverpb__AuthUserGetResponse response = ETCDSERVERPB__AUTH_USER_GET_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header = header_of(call);
 	const Etcdserverpb__AuthUserGetRequest *request;
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 	const Authpb__User *user;
 	enum err e;
 
-	request = begin(call, &etcdserverpb__auth_user_get_request__descriptor, message, &may,
-			&asker);
+	request = begin(call, &etcdserverpb__auth_user_get_request__descriptor, message,
+			&permissions, &asker);
 	if (!request)
 		return;
-	e = may_manage(may, &asker);
-	if (!e || !strcmp(request->name, asker.name)) /* everybody may know himself */
-		e = users_find(&may->users, request->name) ? ERR_OK : ERR_AUTH_NO_USER;
+	e = permission_check_root(permissions, &asker);
+	if (!e || !strcmp(request->name, asker.name)) /* users may read their own entry */
+		e = users_find(&permissions->users, request->name) ? ERR_OK : ERR_AUTH_NO_USER;
 	if (e) {
 		call_fail(call, e);
 		return;
 	}
-	user = users_find(&may->users, request->name);
+	user = users_find(&permissions->users, request->name);
 	response.header = &header;
 	response.roles = user->roles;
 	response.n_roles = user->n_roles;
@@ -83,14 +84,15 @@ void auth_user_list(struct call *call, struct bytes message)
 	Etcdserverpb__AuthUserListResponse response = ETCDSERVERPB__AUTH_USER_LIST_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header = header_of(call);
 	const Kedge__Users__Record *record;
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 	enum err e;
 
-	if (!begin(call, &etcdserverpb__auth_user_list_request__descriptor, message, &may, &asker))
+	if (!begin(call, &etcdserverpb__auth_user_list_request__descriptor, message, &permissions,
+		   &asker))
 		return;
-	record = may->users.record;
-	e = may_manage(may, &asker);
+	record = permissions->users.record;
+	e = permission_check_root(permissions, &asker);
 	response.users =
 		arena_calloc(call_arena(call), record->n_users + 1, sizeof(*response.users));
 	for (size_t i = 0; response.users && i < record->n_users; i++) {
@@ -108,9 +110,10 @@ void auth_user_list(struct call *call, struct bytes message)
 
 /* --- roles ------------------------------------------------------------------------------------ */
 
-static bool has_role(const struct may *may, const struct asker *asker, const char *role)
+static bool has_role(const struct permission *permissions, const struct asker *asker,
+		     const char *role)
 {
-	const Authpb__User *user = users_find(&may->users, asker->name);
+	const Authpb__User *user = users_find(&permissions->users, asker->name);
 
 	return user && users_has_role(user, role);
 }
@@ -121,18 +124,18 @@ void auth_role_get(struct call *call, struct bytes message)
 	Etcdserverpb__ResponseHeader header = header_of(call);
 	const Etcdserverpb__AuthRoleGetRequest *request;
 	Authpb__Permission all = AUTHPB__PERMISSION__INIT, *only = &all;
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 	Authpb__Role *role;
 	enum err e;
 
-	request = begin(call, &etcdserverpb__auth_role_get_request__descriptor, message, &may,
-			&asker);
+	request = begin(call, &etcdserverpb__auth_role_get_request__descriptor, message,
+			&permissions, &asker);
 	if (!request)
 		return;
-	role = users_find_role(&may->users, request->role);
-	e = may_manage(may, &asker);
-	if (!e || has_role(may, &asker, request->role))
+	role = users_find_role(&permissions->users, request->role);
+	e = permission_check_root(permissions, &asker);
+	if (!e || has_role(permissions, &asker, request->role))
 		e = role ? ERR_OK : ERR_AUTH_NO_ROLE;
 	if (e) {
 		call_fail(call, e);
@@ -155,14 +158,15 @@ void auth_role_list(struct call *call, struct bytes message)
 	Etcdserverpb__AuthRoleListResponse response = ETCDSERVERPB__AUTH_ROLE_LIST_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header = header_of(call);
 	const Kedge__Users__Record *record;
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 	enum err e;
 
-	if (!begin(call, &etcdserverpb__auth_role_list_request__descriptor, message, &may, &asker))
+	if (!begin(call, &etcdserverpb__auth_role_list_request__descriptor, message, &permissions,
+		   &asker))
 		return;
-	record = may->users.record;
-	e = may_manage(may, &asker);
+	record = permissions->users.record;
+	e = permission_check_root(permissions, &asker);
 	response.roles =
 		arena_calloc(call_arena(call), record->n_roles + 1, sizeof(*response.roles));
 	for (size_t i = 0; response.roles && i < record->n_roles; i++) {

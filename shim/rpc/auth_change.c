@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* auth_change.c - the service etcdserverpb.Auth: what it changes.
+/* auth_change.c - the methods of etcdserverpb.Auth that change users and roles.
  *
- * Each change is a function of shim/auth/users.h, done on the writer to the record as it is then;
- * the store's guard has asked there whether its client is root. */
+ * Each change is a function of shim/auth/users.h, which the writer applies to the current record.
+ * Before that, the store's guard has verified on the writer that the client is root. */
 #include "shim/rpc/rpc_internal.h"
 
 #include "api/json_text.h"
@@ -14,45 +14,45 @@
 /* Each change rewrites the record while other writes wait.  The text of ERR_AUTH_FULL states it. */
 #define USERS_BYTES_MAX (4 * MIB)
 
-struct change {
-	struct rpc_write write; /* first: the state of a write's call begins with it */
+struct auth_change {
+	struct rpc_write write; /* must be the first member */
 	struct password_job password;
-	struct guard *guard; /* the writer's */
+	struct auth_cache *auth; /* the writer's cache */
 	const ProtobufCMessage *request;
 	struct bytes hash; /* of a password, or empty */
-	enum err (*make)(struct users *users, const struct change *change);
+	enum err (*make)(struct users *users, const struct auth_change *change);
 };
 
-typedef enum err make_fn(struct users *users, const struct change *change);
+typedef enum err make_fn(struct users *users, const struct auth_change *change);
 
-static_assert(sizeof(struct change) <= AUTH_STATE_BYTES, "room of the call");
+static_assert(sizeof(struct auth_change) <= AUTH_STATE_BYTES, "room of the call");
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
 static enum err on_draft(struct users *draft, const void *context)
 {
-	const struct change *change = context;
+	const struct auth_change *change = context;
 
 	return change->make(draft, change);
 }
 
 static enum err on_writer(struct apply *apply, void *context)
 {
-	const struct change *change = context;
+	const struct auth_change *change = context;
 
-	return guard_change(change->guard, apply, on_draft, change, USERS_BYTES_MAX);
+	return auth_cache_change(change->auth, apply, on_draft, change, USERS_BYTES_MAX);
 }
 
 /* --- on the loop ------------------------------------------------------------------------------ */
 
-/* The request; NULL: the call is answered. */
+/* Decodes the request.  Returns NULL if it has failed the call. */
 static const void *begin(struct call *call, const ProtobufCMessageDescriptor *type,
 			 struct bytes message, make_fn *make)
 {
-	struct change *change = call_state(call);
+	struct auth_change *change = call_state(call);
 
 	change->request = rpc_take_request(call, type, message);
-	change->guard = &rpc_of(call)->writer_users;
+	change->auth = &rpc_of(call)->writer_users;
 	change->make = make;
 	return change->request;
 }
@@ -71,9 +71,10 @@ static void run(struct call *call, const ProtobufCMessageDescriptor *type, struc
 		rpc_apply(call, on_writer, rpc_reply_revision);
 }
 
-/* A row for each that is nothing but a function of users.h. */
+/* Defines the handler of a method that only calls one function of users.h. */
 #define CHANGE(handler, type, name, expression)                                                    \
-	static enum err make_##handler(struct users *users, const struct change *change)           \
+	static enum err make_##handler(struct users *users,                                        \
+				       const struct auth_change *change)                           \
 	{                                                                                          \
 		const Etcdserverpb__##type *request = (const void *)change->request;               \
                                                                                                    \
@@ -109,7 +110,7 @@ CHANGE(auth_role_revoke_permission, AuthRoleRevokePermissionRequest,
 
 static void on_hashed(struct call *call, enum err e)
 {
-	struct change *change = call_state(call);
+	struct auth_change *change = call_state(call);
 
 	if (e) {
 		call_fail(call, e);
@@ -119,16 +120,17 @@ static void on_hashed(struct call *call, enum err e)
 	rpc_apply(call, on_writer, rpc_reply_revision);
 }
 
-/* Nobody but root has a password hashed: the answer of the others is known, and hashes are dear. */
+/* Checks for root before hashing, because hashing is expensive and other users will be refused
+ * anyway. */
 static void hash(struct call *call, struct bytes message, const char *password)
 {
-	struct change *change = call_state(call);
+	struct auth_change *change = call_state(call);
 	enum err e = strlen(password) > PASSWORD_BYTES_MAX ? ERR_AUTH_LONG_PASSWORD : ERR_OK;
 
 	if (!e)
 		e = rpc_check_entry(call, message);
 	if (!e)
-		e = asker_check(call, NEEDS_ROOT);
+		e = principal_check(call, NEEDS_ROOT);
 	if (e) {
 		call_fail(call, e);
 		return;
@@ -139,7 +141,7 @@ static void hash(struct call *call, struct bytes message, const char *password)
 	passwords_do(&rpc_of(call)->passwords, &change->password);
 }
 
-static enum err make_add(struct users *users, const struct change *change)
+static enum err make_add(struct users *users, const struct auth_change *change)
 {
 	const Etcdserverpb__AuthUserAddRequest *request = (const void *)change->request;
 
@@ -160,7 +162,7 @@ void auth_user_add(struct call *call, struct bytes message)
 		hash(call, message, request->password);
 }
 
-static enum err make_set_hash(struct users *users, const struct change *change)
+static enum err make_set_hash(struct users *users, const struct auth_change *change)
 {
 	const Etcdserverpb__AuthUserChangePasswordRequest *request = (const void *)change->request;
 	const Authpb__User *user = users_find(users, request->name);
@@ -170,8 +172,8 @@ static enum err make_set_hash(struct users *users, const struct change *change)
 	return users_set_hash(users, request->name, change->hash);
 }
 
-/* Without data where it is none.  As Go's base64.StdEncoding, in place: the JSON of protobuf takes
- * more, the alphabet of URLs and what lacks its padding. */
+/* Decodes the hash in place, as Go's base64.StdEncoding does.  Unlike protobuf's JSON, that rejects
+ * the URL alphabet and missing padding.  The result has no data if the text is invalid. */
 static struct bytes read_hash(char *text)
 {
 	size_t size = 0;
@@ -185,12 +187,12 @@ static struct bytes read_hash(char *text)
 	return bytes_of(text, size);
 }
 
-/* Without a password the client gives a hash, or an empty one: then no password fits. */
+/* Instead of a password, the client may send a hash.  An empty hash matches no password. */
 void auth_user_change_password(struct call *call, struct bytes message)
 {
 	const ProtobufCMessageDescriptor *type =
 		&etcdserverpb__auth_user_change_password_request__descriptor;
-	struct change *change = call_state(call);
+	struct auth_change *change = call_state(call);
 	const Etcdserverpb__AuthUserChangePasswordRequest *request =
 		begin(call, type, message, make_set_hash);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* authenticate.c - Auth.Authenticate: a token for a name and a password. */
+/* authenticate.c - Auth.Authenticate, which issues a token for a name and a password. */
 #include "shim/rpc/rpc_internal.h"
 
 #include "shim/base/log.h"
@@ -8,20 +8,21 @@
 #include <string.h>
 
 struct login {
-	struct password_job password; /* first */
+	struct password_job password; /* must be the first member */
 	const Etcdserverpb__AuthenticateRequest *request;
-	uint64_t revision; /* of the users whose hash is checked */
+	uint64_t revision; /* the auth revision from which the hash was read */
 };
 
 static_assert(sizeof(struct login) <= AUTH_STATE_BYTES, "room of the call");
 
 static void check(struct call *call);
 
-static enum err find_hash(const struct may *may, const char *name, char hash[PASSWORD_HASH_BYTES])
+static enum err find_hash(const struct permission *permissions, const char *name,
+			  char hash[PASSWORD_HASH_BYTES])
 {
-	const Authpb__User *user = users_find(&may->users, name);
+	const Authpb__User *user = users_find(&permissions->users, name);
 
-	if (!may->users.record->enabled)
+	if (!permissions->users.record->enabled)
 		return ERR_AUTH_NOT_ENABLED;
 	if (!user)
 		return ERR_AUTH_FAILED;
@@ -34,21 +35,21 @@ static enum err find_hash(const struct may *may, const char *name, char hash[PAS
 	return ERR_OK;
 }
 
-static void tell_other(const struct rpc_server *server, const char *token)
+static void share_token(const struct rpc_server *server, const char *token)
 {
 	const struct lead_port *lead = &server->config.lead;
-	struct simple_token told;
+	struct simple_token shared;
 
-	if (lead->tell_token && tokens_tell(server->tokens, token, &told))
-		lead->tell_token(lead->context, &told);
+	if (lead->tell_token && tokens_export(server->tokens, token, &shared))
+		lead->tell_token(lead->context, &shared);
 }
 
 void rpc_lead_token(struct rpc_server *server, const struct simple_token *token)
 {
-	tokens_learn(server->tokens, token); /* without it the client asks for a new one */
+	tokens_import(server->tokens, token); /* on failure, the client logs in again */
 }
 
-static void give_token(struct call *call, const struct may *may)
+static void issue_token(struct call *call, const struct permission *permissions)
 {
 	Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
 	struct rpc_server *server = rpc_of(call);
@@ -56,14 +57,15 @@ static void give_token(struct call *call, const struct may *may)
 	int64_t head = store_head(server->config.store);
 	Etcdserverpb__ResponseHeader header = rpc_pb_header(server, head);
 	const char *token;
-	enum err e = tokens_give(server->tokens, &may->users, login->request->name, (uint64_t)head,
-				 call_arena(call), &token);
+	const struct token_request request = {login->request->name, (uint64_t)head};
+	enum err e = tokens_issue(server->tokens, &permissions->users, &request, call_arena(call),
+				  &token);
 
 	if (e) {
 		call_fail(call, e);
 		return;
 	}
-	tell_other(server, token);
+	share_token(server, token);
 	response.header = &header;
 	response.token = (char *)(uintptr_t)token;
 	rpc_reply_packed(call, &response.base);
@@ -73,36 +75,36 @@ static void give_token(struct call *call, const struct may *may)
 static void on_checked(struct call *call, enum err e)
 {
 	const struct login *login = call_state(call);
-	const struct may *may;
+	const struct permission *permissions;
 
 	if (e == ERR_AUTH_FAILED)
 		log_warn("authentication failed: invalid user name or password",
 			 LOG_STRING("user", login->request->name),
 			 LOG_STRING("client", call_peer(call).address));
 	if (!e)
-		e = asker_users(rpc_of(call), &may);
+		e = principal_users(rpc_of(call), &permissions);
 	if (e)
 		call_fail(call, e);
-	else if (may->users.record->revision != login->revision)
+	else if (permissions->users.record->revision != login->revision)
 		check(call);
 	else
-		give_token(call, may);
+		issue_token(call, permissions);
 }
 
 static void check(struct call *call)
 {
 	struct rpc_server *server = rpc_of(call);
 	struct login *login = call_state(call);
-	const struct may *may;
-	enum err e = asker_users(server, &may);
+	const struct permission *permissions;
+	enum err e = principal_users(server, &permissions);
 
 	if (!e)
-		e = find_hash(may, login->request->name, login->password.hash);
+		e = find_hash(permissions, login->request->name, login->password.hash);
 	if (e) {
 		call_fail(call, e);
 		return;
 	}
-	login->revision = may->users.record->revision;
+	login->revision = permissions->users.record->revision;
 	login->password.call = call;
 	login->password.password = login->request->password;
 	login->password.on_done = on_checked;

@@ -158,7 +158,7 @@ static void update_member(Etcdserverpb__Member *member, const Kedge__Cluster__Re
 static enum err list_as_it_is(struct call *call, struct member_list *list)
 {
 	const Kedge__Cluster__Record *record;
-	enum err e = cluster_record_look(&rpc_of(call)->cluster, &record);
+	enum err e = cluster_record_get(&rpc_of(call)->cluster, &record);
 
 	if (!e)
 		e = list_as_started(call, list);
@@ -371,7 +371,7 @@ static enum err check_peer_urls(struct call *call, char *const *urls, size_t cou
 		if (!is_peer_url(urls[i]))
 			e = ERR_BAD_MEMBER_URLS;
 	if (!e)
-		e = asker_check(call, NEEDS_ROOT);
+		e = principal_check(call, NEEDS_ROOT);
 	if (!e)
 		e = list_as_it_is(call, &list);
 	if (e)

@@ -5,7 +5,7 @@
 #include "shim/base/limits.h"
 #include "shim/store/sync.h"
 
-/* No record is an empty one. */
+/* A missing record is decoded as an empty one. */
 static enum err unpack(struct arena *arena, struct bytes value, Kedge__Cluster__Record **ret_record)
 {
 	struct codec codec = CODEC_INIT(arena);
@@ -20,7 +20,7 @@ static enum err unpack(struct arena *arena, struct bytes value, Kedge__Cluster__
 	return e;
 }
 
-/* --- the loop's copy --- */
+/* --- the loop's cache ------------------------------------------------------------------------- */
 
 static enum err refresh(struct cluster_record *record)
 {
@@ -46,7 +46,7 @@ void cluster_record_init(struct cluster_record *record, const struct store *stor
 {
 	*record = (struct cluster_record){.store = store, .reader = reader};
 	arena_init(&record->arena, STATE_VALUE_BYTES_MAX);
-	(void)refresh(record); /* a fault is logged, and the next look tries again */
+	(void)refresh(record); /* a failure is logged, and the next read retries */
 }
 
 void cluster_record_fini(struct cluster_record *record)
@@ -54,8 +54,8 @@ void cluster_record_fini(struct cluster_record *record)
 	arena_fini(&record->arena);
 }
 
-enum err cluster_record_look(struct cluster_record *record,
-			     const Kedge__Cluster__Record **ret_record)
+enum err cluster_record_get(struct cluster_record *record,
+			    const Kedge__Cluster__Record **ret_record)
 {
 	enum err e = refresh(record);
 
@@ -64,7 +64,7 @@ enum err cluster_record_look(struct cluster_record *record,
 	return e;
 }
 
-/* --- on the writer --- */
+/* --- on the writer ---------------------------------------------------------------------------- */
 
 enum err cluster_record_read(struct apply *apply, struct arena *arena,
 			     Kedge__Cluster__Record **ret_record)

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster_record.h - what clients have changed of the cluster: peer URLs, a downgrade.
+/* cluster_record.h - the cluster settings that clients can change: peer URLs and the downgrade.
  *
- * It is one record of the store, like that of users: it is written by a commit, goes to the other
- * box of a pair and into snapshots, and a kedge that does not know it leaves it alone.  The loop
- * has a copy, so that Status and its like do not read the disk.
- * Threads: the copy is the loop's; what takes a struct apply is the writer's.
- * Errors: the store's; a record that cannot be read is DAMAGED. */
+ * The settings are one state record, like the users.  The store commits it, replicates it to the
+ * other member of a pair, and includes it in snapshots.  A release that does not know the record
+ * preserves it.  The loop caches the record, so that Status and similar calls do not read the disk.
+ *
+ * Threads: the loop owns the cache.  The functions that take a struct apply run on the writer.
+ * Errors: those of the store.  An undecodable record is DAMAGED. */
 #ifndef SHIM_RPC_CLUSTER_RECORD_H
 #define SHIM_RPC_CLUSTER_RECORD_H
 
@@ -13,12 +14,12 @@
 
 #include "api/proto/cluster.pb-c.h"
 
-#define CLUSTER_RECORD "cluster" /* the guard's `beside`, see store.h */
+#define CLUSTER_RECORD "cluster" /* see `beside` in struct store_guard */
 
 struct cluster_record {
 	const struct store *store;
 	struct store_reader *reader;
-	uint64_t version; /* store_guard_version() of the copy; 0: there is none */
+	uint64_t version; /* the store_guard_version() of `copy`; 0: nothing is cached */
 	struct arena arena;
 	Kedge__Cluster__Record *copy;
 };
@@ -26,11 +27,11 @@ struct cluster_record {
 void cluster_record_init(struct cluster_record *record, const struct store *store,
 			 struct store_reader *reader);
 void cluster_record_fini(struct cluster_record *record);
-/* As it is now; it lives until the next look. */
-enum err cluster_record_look(struct cluster_record *record,
-			     const Kedge__Cluster__Record **ret_record);
+/* Returns the current record, which is valid until the next call. */
+enum err cluster_record_get(struct cluster_record *record,
+			    const Kedge__Cluster__Record **ret_record);
 
-/* A change: read into an arena, and write. */
+/* To change the record, read it into an arena, modify it, and write it. */
 enum err cluster_record_read(struct apply *apply, struct arena *arena,
 			     Kedge__Cluster__Record **ret_record);
 enum err cluster_record_write(struct apply *apply, struct arena *arena,

@@ -2,7 +2,7 @@
 #include "shim/rpc/dispatch.h"
 
 #include "shim/rpc/audit_client.h"
-#include "shim/rpc/recipe.h"
+#include "shim/rpc/loopback_client.h"
 
 /* As in etcd, a malformed request is refused before its sender is checked. */
 void dispatch_run(struct call *call, struct bytes message)
@@ -16,9 +16,9 @@ void dispatch_run(struct call *call, struct bytes message)
 	if (route->needs != NEEDS_HANDLER && !rpc_take_numbers(call, message, NULL, 0))
 		return;
 	/* A follower forwards its own revocation of a waiter's lease without a user. */
-	e = route->needs == NEEDS_USER && recipe_is_from_server(call)
+	e = route->needs == NEEDS_USER && loopback_is_from_server(call)
 		    ? ERR_OK
-		    : asker_check(call, route->needs);
+		    : principal_check(call, route->needs);
 	if (e) {
 		call_fail(call, e);
 		return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* downgrade.c - source of the rules: server/etcdserver/version/version.go. */
+/* downgrade.c - the rules follow etcd's server/etcdserver/version/version.go. */
 #include "shim/rpc/downgrade.h"
 
 #include "shim/base/version.h"
@@ -13,9 +13,9 @@
 
 #define ACTION(name) ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__##name
 
-/* --- what is told --- */
+/* --- the reported version --------------------------------------------------------------------- */
 
-/* One that another kedge enabled, to another version, is over. */
+/* A downgrade to another version, which another release of kedge enabled, counts as finished. */
 static bool is_enabled(const Kedge__Cluster__Record *record)
 {
 	return !strcmp(record->downgrade_target, ETCD_DOWNGRADE_VERSION);
@@ -30,7 +30,7 @@ bool downgrade_is_enabled(struct cluster_record *record)
 {
 	const Kedge__Cluster__Record *now;
 
-	return !cluster_record_look(record, &now) && is_enabled(now);
+	return !cluster_record_get(record, &now) && is_enabled(now);
 }
 
 const char *downgrade_version(struct cluster_record *record)
@@ -40,11 +40,12 @@ const char *downgrade_version(struct cluster_record *record)
 
 /* --- versions --- */
 
-struct version {
+struct semantic_version {
 	long long number[3]; /* major, minor, patch */
 };
 
-/* "-..." and "+..." of a semantic version: nothing, or letters, digits, dots and hyphens. */
+/* Accepts the optional "-..." and "+..." of a semantic version: letters, digits, dots and
+ * hyphens. */
 static bool is_suffix(const char *text)
 {
 	static const char allowed[] =
@@ -57,10 +58,10 @@ static bool is_suffix(const char *text)
 	return !*text;
 }
 
-/* Numbers divided by dots, and a suffix only behind the third. */
-static bool parse_version(const char *text, size_t parts, struct version *ret_version)
+/* Parses `parts` numbers separated by dots.  Only a version of three parts may have a suffix. */
+static bool parse_version(const char *text, size_t parts, struct semantic_version *ret_version)
 {
-	struct version version = {0};
+	struct semantic_version version = {0};
 
 	for (size_t i = 0; i < parts; i++) {
 		char *end;
@@ -79,15 +80,15 @@ static bool parse_version(const char *text, size_t parts, struct version *ret_ve
 /* --- the call --- */
 
 struct downgrading {
-	struct rpc_write write; /* first: the state of a write's call begins with it */
+	struct rpc_write write; /* must be the first member */
 	int action;
-	struct version target;
-	struct version found; /* of the cluster, before the change */
+	struct semantic_version target;
+	struct semantic_version found; /* the cluster's version before the change */
 };
 
 static_assert(sizeof(struct downgrading) <= CLUSTER_STATE_BYTES, "room of the call");
 
-/* VALIDATE comes here too, and so sees all that was acknowledged. */
+/* VALIDATE also runs on the writer, so that it sees every acknowledged change. */
 static enum err on_writer(struct apply *apply, void *context)
 {
 	static char none[] = "", target[] = ETCD_DOWNGRADE_VERSION;
@@ -100,7 +101,7 @@ static enum err on_writer(struct apply *apply, void *context)
 	parse_version(version_of(is_enabled(record)), 3, &job->found);
 	if (job->action == ACTION(CANCEL)) {
 		if (!*record->downgrade_target)
-			return ERR_OK; /* etcd only logs that there is none */
+			return ERR_OK; /* etcd only logs that no downgrade is enabled */
 		record->downgrade_target = none;
 		return cluster_record_write(apply, &job->write.results, record);
 	}

@@ -27,12 +27,12 @@ static void wrote(struct buffer *out, const uint8_t *end, uint64_t size)
 
 static size_t header_field_size(const struct wire_header *header)
 {
-	return wire_message_size(RANGE_HEADER, wire_header_size(header)); /* field 1 everywhere */
+	return pb_message_size(RANGE_HEADER, wire_header_size(header)); /* field 1 everywhere */
 }
 
 static uint8_t *put_header_field(uint8_t *to, const struct wire_header *header)
 {
-	to = wire_put_message(to, RANGE_HEADER, wire_header_size(header));
+	to = pb_put_message(to, RANGE_HEADER, wire_header_size(header));
 	return wire_put_header(to, header);
 }
 
@@ -41,14 +41,14 @@ static size_t kvs_size(unsigned field, const struct kv *kvs, size_t count)
 	size_t size = 0;
 
 	for (size_t i = 0; i < count; i++)
-		size += wire_message_size(field, wire_kv_size(&kvs[i]));
+		size += pb_message_size(field, wire_kv_size(&kvs[i]));
 	return size;
 }
 
 static uint8_t *put_kvs(uint8_t *to, unsigned field, const struct kv *kvs, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
-		to = wire_put_message(to, field, wire_kv_size(&kvs[i]));
+		to = pb_put_message(to, field, wire_kv_size(&kvs[i]));
 		to = wire_put_kv(to, &kvs[i]);
 	}
 	return to;
@@ -66,24 +66,24 @@ uint8_t *encode_range_head(uint8_t *to, const struct wire_header *header)
 
 size_t encode_range_tail_size(const struct range_result *result)
 {
-	return wire_uint_size(RANGE_MORE, result->more) + wire_int_size(RANGE_COUNT, result->count);
+	return pb_uint_size(RANGE_MORE, result->more) + pb_int_size(RANGE_COUNT, result->count);
 }
 
 uint8_t *encode_range_tail(uint8_t *to, const struct range_result *result)
 {
-	to = wire_put_uint(to, RANGE_MORE, result->more);
-	return wire_put_int(to, RANGE_COUNT, result->count);
+	to = pb_put_uint(to, RANGE_MORE, result->more);
+	return pb_put_int(to, RANGE_COUNT, result->count);
 }
 
 size_t encode_kv_head_size(const struct kv *kv)
 {
-	return wire_message_size(RANGE_KVS, wire_kv_size(kv)) - wire_kv_size(kv) +
+	return pb_message_size(RANGE_KVS, wire_kv_size(kv)) - wire_kv_size(kv) +
 	       wire_kv_head_size(kv);
 }
 
 uint8_t *encode_kv_head(uint8_t *to, const struct kv *kv)
 {
-	to = wire_put_message(to, RANGE_KVS, wire_kv_size(kv));
+	to = pb_put_message(to, RANGE_KVS, wire_kv_size(kv));
 	return wire_put_kv_head(to, kv);
 }
 
@@ -117,7 +117,7 @@ static uint8_t *put_put(uint8_t *to, const struct wire_header *header,
 
 static size_t delete_size(const struct wire_header *header, const struct delete_result *result)
 {
-	return header_field_size(header) + wire_int_size(DELETE_DELETED, result->deleted) +
+	return header_field_size(header) + pb_int_size(DELETE_DELETED, result->deleted) +
 	       kvs_size(DELETE_PREV_KVS, result->prevs, result->prev_count);
 }
 
@@ -125,7 +125,7 @@ static uint8_t *put_delete(uint8_t *to, const struct wire_header *header,
 			   const struct delete_result *result)
 {
 	to = put_header_field(to, header);
-	to = wire_put_int(to, DELETE_DELETED, result->deleted);
+	to = pb_put_int(to, DELETE_DELETED, result->deleted);
 	return put_kvs(to, DELETE_PREV_KVS, result->prevs, result->prev_count);
 }
 
@@ -209,15 +209,15 @@ static size_t response_size(const struct response *response, size_t **sizes)
 static size_t txn_size(const struct wire_header *header, const struct txn_result *result,
 		       size_t **sizes)
 {
-	size_t size = header_field_size(header) + wire_uint_size(TXN_SUCCEEDED, result->succeeded);
+	size_t size = header_field_size(header) + pb_uint_size(TXN_SUCCEEDED, result->succeeded);
 
 	for (size_t i = 0; i < result->response_count; i++) {
 		size_t *mine = (*sizes)++;
 		size_t member;
 
 		*mine = response_size(&result->responses[i], sizes);
-		member = wire_message_size(RESPONSE_RANGE, *mine);
-		size += wire_message_size(TXN_RESPONSES, member);
+		member = pb_message_size(RESPONSE_RANGE, *mine);
+		size += pb_message_size(TXN_RESPONSES, member);
 	}
 	return size;
 }
@@ -257,13 +257,13 @@ static uint8_t *put_txn(uint8_t *to, const struct wire_header *header,
 	};
 
 	to = put_header_field(to, header);
-	to = wire_put_uint(to, TXN_SUCCEEDED, result->succeeded);
+	to = pb_put_uint(to, TXN_SUCCEEDED, result->succeeded);
 	for (size_t i = 0; i < result->response_count; i++) {
 		const struct response *response = &result->responses[i];
 		size_t mine = *(*sizes)++;
 
-		to = wire_put_message(to, TXN_RESPONSES, wire_message_size(RESPONSE_RANGE, mine));
-		to = wire_put_message(to, fields[response->kind], mine);
+		to = pb_put_message(to, TXN_RESPONSES, pb_message_size(RESPONSE_RANGE, mine));
+		to = pb_put_message(to, fields[response->kind], mine);
 		to = put_response(to, response, sizes);
 	}
 	return to;
@@ -291,7 +291,7 @@ enum err encode_txn(const struct wire_header *header, const struct txn_result *r
 
 size_t encode_part_kv_size(const struct range_cursor *cursor, size_t index)
 {
-	return wire_message_size(RANGE_KVS, wire_kv_size(store_range_peek(cursor, index)));
+	return pb_message_size(RANGE_KVS, wire_kv_size(store_range_peek(cursor, index)));
 }
 
 uint64_t encode_part_size(const struct range_part *part)
@@ -316,7 +316,7 @@ static enum err put_cursor_kv(struct range_cursor *cursor, size_t index, uint8_t
 		return e;
 	assert(value.size == kv->value.size);
 	*to = encode_kv_head(*to, kv);
-	*to = wire_put_raw(*to, value);
+	*to = pb_put_raw(*to, value);
 	*to = wire_put_kv_tail(*to, kv);
 	return ERR_OK;
 }

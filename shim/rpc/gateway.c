@@ -8,7 +8,7 @@
 
 /* --- paths ------------------------------------------------------------------------------------ */
 
-/* Behind the prefix; NULL: not ours. */
+/* Returns the path without its prefix, or NULL if it is not a gateway path. */
 static const char *own_path(const char *path)
 {
 	if (!strncmp(path, PREFIX, strlen(PREFIX)))
@@ -21,8 +21,8 @@ bool gateway_is_path(const char *path)
 	return own_path(path);
 }
 
-/* An encoded path is none of ours, though it would be found.  One with more slashes is redirected,
- * and the client must get to the end of its body to hear that. */
+/* The body of a percent-encoded path is not kept.  A path with extra leading slashes is redirected,
+ * but its body is read, so that the client can finish sending and receive the redirect. */
 bool gateway_keeps_body(const char *method, const char *path)
 {
 	while (path[0] == '/' && path[1] == '/')

@@ -4,16 +4,16 @@
 #include "api/json.h"
 #include "shim/base/list.h"
 #include "shim/rpc/access.h"
-#include "shim/rpc/line.h"
+#include "shim/rpc/wait_queue.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PATIENCE_MS_MAX (1000ull * 3600 * 24 * 365) /* and more: without end */
+#define TIMEOUT_MS_MAX (1000ull * 3600 * 24 * 365) /* longer timeouts mean none */
 
 static const char json_type[] = "application/json";
-static const char late[] = "context deadline exceeded";
+static const char deadline_text[] = "context deadline exceeded";
 
 #define HEADER_GRPC                                                                                \
 	{                                                                                          \
@@ -29,22 +29,22 @@ static const struct http_header cors_and_grpc[] = {HEADERS_CORS, HEADER_GRPC, {0
 static const struct http_header challenge_only[] = {HEADER_CHALLENGE, {0}};
 static const struct http_header cors_and_challenge[] = {HEADERS_CORS, HEADER_CHALLENGE, {0}};
 
-/* A request on its way. */
-struct asked {
+/* A request in progress. */
+struct gateway_request {
 	struct call_relay relay;
 	struct http_later later;
 	struct http_reply reply;
 	const struct gateway_path *path;
-	struct loop_timer patience; /* grpc-timeout */
-	struct buffer body;	    /* of a stream: its messages, ... */
-	size_t body_taken;	    /* ... of which it has had so much */
+	struct loop_timer timeout; /* grpc-timeout */
+	struct buffer body;	   /* the JSON requests of a stream */
+	size_t body_taken;	   /* how much of the body is consumed */
 	bool is_answered;
-	bool is_late;  /* its answer goes to later */
-	bool is_begun; /* a stream has said something */
+	bool is_async; /* the response is asynchronous, and is sent through `later` */
+	bool is_begun; /* the stream has sent a response */
 	char origin[];
 };
 
-/* --- answers ---------------------------------------------------------------------------------- */
+/* --- responses -------------------------------------------------------------------------------- */
 
 static int http_status(enum status status)
 {
@@ -93,71 +93,73 @@ static void refuse(struct http_reply *reply, enum err e)
 	gateway_refuse(reply, err_status(e), bytes_of_string(err_text(e)));
 }
 
-/* The head of an answer that is a message, or several. */
-static void fulfil(struct http_reply *reply)
+/* Sets the status and headers of a successful response. */
+static void set_success(struct http_reply *reply)
 {
 	reply->status = 200;
 	reply->content_type = json_type;
 	reply->headers = reply->allow_origin ? cors_and_grpc : grpc_only;
 }
 
-static void finish(struct asked *asked)
+static void finish(struct gateway_request *pending)
 {
-	loop_timer_stop(&asked->patience);
-	buffer_fini(&asked->body);
-	free(asked);
+	loop_timer_stop(&pending->timeout);
+	buffer_fini(&pending->body);
+	free(pending);
 }
 
 static void on_answer(struct call_relay *relay, enum status status, const char *text,
 		      struct buffer *message)
 {
-	struct asked *asked = container_of(relay, struct asked, relay);
-	struct http_reply *reply = &asked->reply;
+	struct gateway_request *pending = container_of(relay, struct gateway_request, relay);
+	struct http_reply *reply = &pending->reply;
 
-	asked->is_answered = true;
+	pending->is_answered = true;
 	if (status != STATUS_OK) {
 		gateway_refuse(reply, status, bytes_of_string(text));
 	} else {
-		fulfil(reply);
-		if (!json_write(asked->path->response, buffer_bytes(message), &reply->body))
-			refuse(reply, ERR_TIMEOUT); /* not a refusal: a write is committed by now */
+		set_success(reply);
+		/* Not a rejection, because a write is committed by now. */
+		if (!json_write(pending->path->response, buffer_bytes(message), &reply->body))
+			refuse(reply, ERR_TIMEOUT);
 	}
-	if (!asked->is_late)
+	if (!pending->is_async)
 		return;
-	http_answer(&asked->later, reply);
-	finish(asked);
+	http_answer(&pending->later, reply);
+	finish(pending);
 }
 
 /* --- streams ---------------------------------------------------------------------------------- */
 
 static void on_message(struct call_relay *relay, struct buffer *message)
 {
-	struct asked *asked = container_of(relay, struct asked, relay);
+	struct gateway_request *pending = container_of(relay, struct gateway_request, relay);
 	struct buffer line = BUFFER_INIT(INT32_MAX);
 
 	if (!buffer_append(&line, BYTES_LITERAL("{\"result\":")) ||
-	    !json_write(asked->path->response, buffer_bytes(message), &line) ||
+	    !json_write(pending->path->response, buffer_bytes(message), &line) ||
 	    !buffer_append(&line, BYTES_LITERAL("}\n"))) {
 		buffer_fini(&line);
 		call_relay_cancel(relay, err_status(ERR_NOMEM), err_text(ERR_NOMEM));
 		return;
 	}
-	if (asked->is_begun) {
-		http_go_on(&asked->later, &line, false);
+	if (pending->is_begun) {
+		http_go_on(&pending->later, &line, false);
 		return;
 	}
-	asked->is_begun = true;
-	fulfil(&asked->reply);
-	asked->reply.is_open = true;
-	asked->reply.body = line;
-	http_answer(&asked->later, &asked->reply);
+	pending->is_begun = true;
+	set_success(&pending->reply);
+	pending->reply.is_open = true;
+	pending->reply.body = line;
+	http_answer(&pending->later, &pending->reply);
 }
 
-/* An error is the last line; of a stream that has said nothing it is the status, too. */
+/* Sends an error as the last line.  If the stream has sent nothing yet, the error also sets the
+ * HTTP status. */
 static void on_end(struct call_relay *relay, enum status status, const char *text,
 		   struct buffer *message)
 {
-	struct asked *asked = container_of(relay, struct asked, relay);
+	struct gateway_request *pending = container_of(relay, struct gateway_request, relay);
 	struct buffer line = BUFFER_INIT(INT32_MAX);
 
 	(void)message;
@@ -165,109 +167,111 @@ static void on_end(struct call_relay *relay, enum status status, const char *tex
 				    !write_refusal(status, bytes_of_string(text), &line) ||
 				    !buffer_append(&line, BYTES_LITERAL("}\n"))))
 		line.size = 0;
-	asked->is_answered = true;
-	if (asked->is_begun) {
-		http_go_on(&asked->later, &line, true);
+	pending->is_answered = true;
+	if (pending->is_begun) {
+		http_go_on(&pending->later, &line, true);
 	} else {
-		asked->reply.status = http_status(status);
-		asked->reply.content_type = status == STATUS_OK ? NULL : json_type;
-		asked->reply.body = line;
-		if (!asked->is_late)
+		pending->reply.status = http_status(status);
+		pending->reply.content_type = status == STATUS_OK ? NULL : json_type;
+		pending->reply.body = line;
+		if (!pending->is_async)
 			return;
-		http_answer(&asked->later, &asked->reply);
+		http_answer(&pending->later, &pending->reply);
 	}
-	finish(asked);
+	finish(pending);
 }
 
-/* What is no message ends them, as in etcd. */
+/* As in etcd, an invalid message ends the stream of requests. */
 static bool next_message(struct call_relay *relay, struct buffer *message)
 {
-	struct asked *asked = container_of(relay, struct asked, relay);
-	struct bytes body = buffer_bytes(&asked->body);
-	struct bytes left = bytes_of(body.data + asked->body_taken, body.size - asked->body_taken);
+	struct gateway_request *pending = container_of(relay, struct gateway_request, relay);
+	struct bytes body = buffer_bytes(&pending->body);
+	struct bytes left =
+		bytes_of(body.data + pending->body_taken, body.size - pending->body_taken);
 	struct buffer problem = BUFFER_INIT(INT32_MAX);
 	struct bytes value;
 	bool is_there = !json_scan(left, &value, &problem) && value.size &&
-			!json_read(asked->path->request, value, message, &problem);
+			!json_read(pending->path->request, value, message, &problem);
 
 	buffer_fini(&problem);
 	if (is_there)
-		asked->body_taken = (size_t)(value.data + value.size - body.data);
+		pending->body_taken = (size_t)(value.data + value.size - body.data);
 	else
-		buffer_fini(&asked->body);
+		buffer_fini(&pending->body);
 	return is_there;
 }
 
-/* --- the client ------------------------------------------------------------------------------- */
+/* --- events of the client --------------------------------------------------------------------- */
 
 static void on_gone(struct http_later *later)
 {
-	struct asked *asked = container_of(later, struct asked, later);
+	struct gateway_request *pending = container_of(later, struct gateway_request, later);
 
-	call_relay_cancel(&asked->relay, STATUS_CANCELLED, "context canceled");
+	call_relay_cancel(&pending->relay, STATUS_CANCELLED, "context canceled");
 }
 
 static void on_taken(struct http_later *later)
 {
-	struct asked *asked = container_of(later, struct asked, later);
+	struct gateway_request *pending = container_of(later, struct gateway_request, later);
 
-	call_relay_taken(&asked->relay);
+	call_relay_taken(&pending->relay);
 }
 
-static void on_patience_over(struct loop_timer *timer)
+static void on_timeout(struct loop_timer *timer)
 {
-	struct asked *asked = container_of(timer, struct asked, patience);
+	struct gateway_request *pending = container_of(timer, struct gateway_request, timeout);
 
-	call_relay_cancel(&asked->relay, STATUS_DEADLINE_EXCEEDED, late);
+	call_relay_cancel(&pending->relay, STATUS_DEADLINE_EXCEEDED, deadline_text);
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-/* What the reply says of web pages outlives the request with it. */
-static struct asked *asked_new(const struct http_request *request, const struct http_reply *reply)
+/* Copies the request's origin, because the reply's CORS header outlives the request. */
+static struct gateway_request *pending_new(const struct http_request *request,
+					   const struct http_reply *reply)
 {
-	struct asked *asked = malloc(sizeof(*asked) + strlen(request->origin) + 1);
+	struct gateway_request *pending = malloc(sizeof(*pending) + strlen(request->origin) + 1);
 
-	if (!asked)
+	if (!pending)
 		return NULL;
-	*asked = (struct asked){
+	*pending = (struct gateway_request){
 		.reply = *reply,
 		.later = {.on_gone = on_gone, .on_taken = on_taken},
-		.patience = {.fn = on_patience_over},
+		.timeout = {.fn = on_timeout},
 		.body = BUFFER_INIT(INT32_MAX),
 	};
-	asked->reply.body = BUFFER_INIT(INT32_MAX);
-	memcpy(asked->origin, request->origin, strlen(request->origin) + 1);
+	pending->reply.body = BUFFER_INIT(INT32_MAX);
+	memcpy(pending->origin, request->origin, strlen(request->origin) + 1);
 	if (reply->allow_origin == request->origin)
-		asked->reply.allow_origin = asked->origin;
-	return asked;
+		pending->reply.allow_origin = pending->origin;
+	return pending;
 }
 
-/* Begins the call, whose answer may be there at once. */
-static enum err ask(const struct gateway *gateway, struct asked *asked, uint64_t patience_ms,
-		    struct http_reply *reply)
+/* Starts the call, which may be answered before this function returns. */
+static enum err start_call(const struct gateway *gateway, struct gateway_request *pending,
+			   uint64_t timeout_ms, struct http_reply *reply)
 {
-	enum err e = call_relay(gateway->loop, gateway->server, &asked->relay);
+	enum err e = call_relay(gateway->loop, gateway->server, &pending->relay);
 
-	if (!e && !asked->is_answered) {
-		if (patience_ms < PATIENCE_MS_MAX)
-			loop_timer_start(gateway->loop, &asked->patience, patience_ms, 0);
-		asked->is_late = true;
-		reply->later = &asked->later;
+	if (!e && !pending->is_answered) {
+		if (timeout_ms < TIMEOUT_MS_MAX)
+			loop_timer_start(gateway->loop, &pending->timeout, timeout_ms, 0);
+		pending->is_async = true;
+		reply->later = &pending->later;
 		return ERR_OK;
 	}
 	if (!e) {
-		if (asked->reply.allow_origin == asked->origin)
-			asked->reply.allow_origin = reply->allow_origin;
+		if (pending->reply.allow_origin == pending->origin)
+			pending->reply.allow_origin = reply->allow_origin;
 		buffer_fini(&reply->body);
-		*reply = asked->reply;
+		*reply = pending->reply;
 	}
-	finish(asked);
+	finish(pending);
 	return e;
 }
 
-/* As etcd's gateway hands on what says who asks. */
-static const char *shown_token(const struct http_request *request)
+/* Finds the token in the headers that etcd's gateway passes on. */
+static const char *find_token(const struct http_request *request)
 {
 	static const char *const names[] = {"grpc-metadata-token", "authorization",
 					    "grpc-metadata-authorization"};
@@ -278,18 +282,18 @@ static const char *shown_token(const struct http_request *request)
 	return token ? call_bare_token(token) : NULL;
 }
 
-static void prepare(struct asked *asked, const struct gateway_path *path,
+static void prepare(struct gateway_request *pending, const struct gateway_path *path,
 		    const struct method *method, const struct http_request *request,
 		    struct bytes message)
 {
-	asked->path = path;
-	asked->relay = (struct call_relay){
+	pending->path = path;
+	pending->relay = (struct call_relay){
 		.method = method,
 		.message = message,
 		.peer = {.address = request->peer_address,
 			 .common_name = request->common_name,
 			 .certificate = request->certificate,
-			 .token = shown_token(request),
+			 .token = find_token(request),
 			 .by_gateway = true},
 		.is_own = true,
 		.answer_bytes_max = JSON_ANSWER_BYTES_MAX,
@@ -297,33 +301,36 @@ static void prepare(struct asked *asked, const struct gateway_path *path,
 	};
 	/* Like a stream, Lock and Campaign end when an HTTP/1.1 client closes its side. Otherwise
 	 * a client that has given up could still get the lock. */
-	asked->later.is_stream = method->kind != METHOD_UNARY || method->on_end == line_end;
+	pending->later.is_stream = method->kind != METHOD_UNARY || method->on_end == wait_queue_end;
 	if (method->kind == METHOD_UNARY)
 		return;
-	asked->relay.on_answer = on_end;
-	asked->relay.on_message = on_message;
+	pending->relay.on_answer = on_end;
+	pending->relay.on_message = on_message;
 	if (method->kind == METHOD_BIDI_STREAM)
-		asked->relay.next = next_message;
+		pending->relay.next = next_message;
 }
 
-static enum err begin(const struct gateway *gateway, const struct gateway_path *path,
-		      const struct method *method, const struct http_request *request,
-		      struct bytes message, uint64_t patience_ms, struct http_reply *reply)
+/* Returns NULL if there is not enough memory. */
+static struct gateway_request *translate(const struct gateway_path *path,
+					 const struct method *method,
+					 const struct http_request *request, struct bytes message,
+					 struct http_reply *reply)
 {
-	struct asked *asked = asked_new(request, reply);
+	struct gateway_request *pending = pending_new(request, reply);
 
-	if (!asked)
-		return fault(ERR_NOMEM, "a request in JSON");
-	prepare(asked, path, method, request, message);
-	if (asked->relay.next && !buffer_append(&asked->body, request->body)) {
-		finish(asked);
-		return fault(ERR_NOMEM, "a stream's requests in JSON");
+	if (!pending)
+		return NULL;
+	prepare(pending, path, method, request, message);
+	if (pending->relay.next && !buffer_append(&pending->body, request->body)) {
+		finish(pending);
+		return NULL;
 	}
-	return ask(gateway, asked, patience_ms, reply);
+	return pending;
 }
 
-/* As the gateway reads grpc-timeout, which is less strict than gRPC.  False: it makes no sense. */
-static bool parse_patience(const char *text, uint64_t *ret_ms)
+/* Parses grpc-timeout as grpc-gateway does, which is less strict than gRPC.  Returns false if the
+ * text is invalid. */
+static bool parse_timeout(const char *text, uint64_t *ret_ms)
 {
 	static const char units[] = "HMSmun";
 	static const double unit_ms[] = {3600e3, 60e3, 1e3, 1, 1e-3, 1e-6};
@@ -339,25 +346,25 @@ static bool parse_patience(const char *text, uint64_t *ret_ms)
 	count = strtoll(text, &end, 10);
 	if (errno || end != text + size - 1)
 		return false;
-	ms = count ? (double)count * unit_ms[unit - units] : PATIENCE_MS_MAX; /* 0: without end */
-	*ret_ms = ms < 0 ? 0 : ms < PATIENCE_MS_MAX ? (uint64_t)ms : PATIENCE_MS_MAX;
+	ms = count ? (double)count * unit_ms[unit - units] : TIMEOUT_MS_MAX; /* 0: no timeout */
+	*ret_ms = ms < 0 ? 0 : ms < TIMEOUT_MS_MAX ? (uint64_t)ms : TIMEOUT_MS_MAX;
 	return true;
 }
 
-/* MALFORMED: problem says so. */
-static enum err read_patience(const struct http_request *request, uint64_t *ret_ms,
-			      struct buffer *problem)
+/* On MALFORMED, `problem` has the message. */
+static enum err read_timeout(const struct http_request *request, uint64_t *ret_ms,
+			     struct buffer *problem)
 {
 	const char *text = request->header ? request->header(request, "grpc-timeout") : NULL;
 
-	*ret_ms = PATIENCE_MS_MAX;
-	if (!text || !*text || parse_patience(text, ret_ms))
+	*ret_ms = TIMEOUT_MS_MAX;
+	if (!text || !*text || parse_timeout(text, ret_ms))
 		return ERR_OK;
 	return buffer_append_format(problem, "invalid grpc-timeout: %s", text) ? ERR_MALFORMED
 									       : ERR_NOMEM;
 }
 
-/* MALFORMED: problem says so. */
+/* On MALFORMED, `problem` has the message. */
 static enum err read_message(const struct http_request *request, const struct gateway_path *path,
 			     struct buffer *message, struct buffer *problem)
 {
@@ -367,7 +374,7 @@ static enum err read_message(const struct http_request *request, const struct ga
 	return e ? e : json_read(path->request, value, message, problem);
 }
 
-/* As gRPC refuses it. */
+/* Rejects an oversized message with gRPC's error. */
 static bool is_too_large(size_t bytes, size_t bytes_max, struct http_reply *reply)
 {
 	char text[96];
@@ -386,19 +393,23 @@ void gateway_call(const struct gateway *gateway, const struct gateway_path *path
 {
 	struct buffer message = BUFFER_INIT(INT32_MAX);
 	struct buffer problem = BUFFER_INIT(INT32_MAX);
-	uint64_t patience_ms;
-	enum err e = read_patience(request, &patience_ms, &problem);
+	uint64_t timeout_ms;
+	enum err e = read_timeout(request, &timeout_ms, &problem);
 	bool is_refused = false;
 
 	if (!e && method->kind != METHOD_BIDI_STREAM)
 		e = read_message(request, path, &message, &problem);
 	if (!e)
 		is_refused = is_too_large(message.size, gateway->server->message_bytes_max, reply);
-	if (!e && !is_refused && patience_ms)
-		e = begin(gateway, path, method, request, buffer_bytes(&message), patience_ms,
-			  reply);
-	if (!e && !is_refused && !patience_ms)
-		gateway_refuse(reply, STATUS_DEADLINE_EXCEEDED, bytes_of_string(late));
+	if (!e && !is_refused && timeout_ms) {
+		struct gateway_request *pending =
+			translate(path, method, request, buffer_bytes(&message), reply);
+
+		e = pending ? start_call(gateway, pending, timeout_ms, reply)
+			    : fault(ERR_NOMEM, "a request in JSON");
+	}
+	if (!e && !is_refused && !timeout_ms)
+		gateway_refuse(reply, STATUS_DEADLINE_EXCEEDED, bytes_of_string(deadline_text));
 	else if (e == ERR_MALFORMED)
 		gateway_refuse(reply, STATUS_INVALID_ARGUMENT, buffer_bytes(&problem));
 	else if (e)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* gateway_paths.c - which path is which method, as etcd's protos have it in google.api.http. */
+/* gateway_paths.c - maps paths to methods, as the google.api.http options in etcd's protos do. */
 #include "shim/rpc/gateway_paths.h"
 
 #include "api/proto/rpc.pb-c.h"

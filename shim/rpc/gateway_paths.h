@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* gateway_paths.h - the paths of gateway.h and what stands behind them. */
+/* gateway_paths.h - the table of the gateway's paths, with their methods and message types. */
 #ifndef SHIM_RPC_GATEWAY_PATHS_H
 #define SHIM_RPC_GATEWAY_PATHS_H
 

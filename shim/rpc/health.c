@@ -46,7 +46,7 @@ void health_watch(struct call *call, struct bytes message)
 		call_fail(call, fault(ERR_NOMEM, "a health answer"));
 		return;
 	}
-	to = wire_put_uint(
+	to = pb_put_uint(
 		buffer_end(&out), 1,
 		is_known
 			? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING

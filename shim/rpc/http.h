@@ -11,10 +11,10 @@
 #ifndef SHIM_RPC_HTTP_H
 #define SHIM_RPC_HTTP_H
 
+#include "api/op.h"
 #include "shim/net/http.h"
 #include "shim/rpc/gateway.h"
 #include "shim/store/obstacle.h"
-#include "shim/store/op.h"
 
 struct rpc_alarms;
 

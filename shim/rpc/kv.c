@@ -68,6 +68,24 @@ static void range_found(struct call *call, struct range_cursor *cursor, uint64_t
 	reply_or_fail(call, e, &out);
 }
 
+/* A client would create keys that it does not find, although they are about to be restored. */
+static bool refuse_incomplete(struct call *call, const struct range_op *op)
+{
+	const struct rpc_server *server = rpc_of(call);
+	const struct rpc_config *config = &server->config;
+	const struct range_op count = {.key = op->key, .end = op->end, .count_only = true};
+	struct range_result result;
+	const char *why;
+
+	why = config->why_incomplete ? config->why_incomplete(config->pause_context, op->key)
+				     : NULL;
+	if (!why ||
+	    (!store_range(server->reader, &count, call_arena(call), &result) && result.count))
+		return false;
+	call_finish(call, STATUS_UNAVAILABLE, why);
+	return true;
+}
+
 void kv_range(struct call *call, struct bytes message)
 {
 	struct codec codec = CODEC_INIT(call_arena(call));
@@ -80,9 +98,11 @@ void kv_range(struct call *call, struct bytes message)
 	}
 	e = check_range(&op);
 	if (!e)
-		e = asker_may_read(call, op.key, op.end);
+		e = principal_may_read(call, op.key, op.end);
 	if (e)
 		call_fail(call, e);
+	else if (refuse_incomplete(call, &op))
+		return;
 	else if (range_is_single(op.end))
 		range_one(call, &op);
 	else

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lead.h - who answers a request, where two servers keep one history.
+/* leadership.h - the interface through which the RPC layer learns which member of a pair leads.
  *
- * rpc_config.lead zeroed: this server answers everything, and nothing else here is used.  Else rpc
- * asks its functions, and whoever implements them answers with those at the end of this file.
- * Ownership: an errand is rpc's, and the implementation's from forward() to its done().
- * Threads: all on the loop.
- * Errors: what never reaches an answer ends after rpc_config.request_timeout_ms, as in etcd. */
-#ifndef SHIM_RPC_LEAD_H
-#define SHIM_RPC_LEAD_H
+ * If rpc_config.lead is zeroed, this server answers every request, and nothing else in this file is
+ * used.  Otherwise the RPC layer calls the functions of struct lead_port, and the pair responds
+ * through the functions at the end of this file.
+ *
+ * Ownership: the RPC layer owns a forwarded request, and lends it from forward() until done().
+ * Threads: the loop.
+ * Errors: as in etcd, a request that gets no answer fails after rpc_config.request_timeout_ms. */
+#ifndef SHIM_RPC_LEADERSHIP_H
+#define SHIM_RPC_LEADERSHIP_H
 
 #include "shim/auth/tokens.h"
 #include "shim/net/call.h"
@@ -15,20 +17,20 @@
 struct rpc_server;
 
 enum lead {
-	LEAD_ALONE,  /* this server, by itself */
-	LEAD_HERE,   /* this server, for as long as the other one says so */
-	LEAD_THERE,  /* the other one */
-	LEAD_NOBODY, /* nobody yet: writes and linearizable reads wait */
-	LEAD_UNSURE, /* ... and the newest that is here may not count: so all reads wait */
+	LEAD_ALONE,  /* this member leads without its peer */
+	LEAD_HERE,   /* this member leads, and its peer must confirm that for a read */
+	LEAD_THERE,  /* the other member leads */
+	LEAD_NOBODY, /* there is no leader yet: writes and linearizable reads wait */
+	LEAD_UNSURE, /* as above, and the newest local writes may be undone: all reads wait */
 };
 
 enum lead_outcome {
 	LEAD_ANSWERED,
-	LEAD_UNSENT, /* nothing of it was done, or will be: it is decided anew who answers */
-	LEAD_UNKNOWN /* it may have been done: the client is told ERR_TIMEOUT */
+	LEAD_UNSENT, /* the request was not executed and never will be, so it is routed again */
+	LEAD_UNKNOWN /* the request may have been executed, so the client gets ERR_TIMEOUT */
 };
 
-/* As MemberList tells of it; lists end with NULL. */
+/* A member as MemberList reports it.  The lists end with NULL. */
 struct lead_member {
 	uint64_t id;
 	const char *name;
@@ -37,29 +39,30 @@ struct lead_member {
 	const char *const *pair_urls; /* listed instead of default peer URLs; may be NULL */
 };
 
-/* A request that the other server answers as if its client were there. */
-struct lead_errand {
+/* A request that the leader executes as if the client had sent it there. */
+struct lead_request {
 	const struct method *method;
 	struct bytes message;
-	struct call_peer peer; /* of the client; no certificate */
-	/* Once.  The answer: the message of a call that went well, else status and text.
-	 * `revision` is what the other server had published then. */
-	void (*done)(struct lead_errand *errand, enum lead_outcome outcome);
+	struct call_peer peer; /* the client, without its certificate */
+	/* Called once.  The result is `answer` if status is OK, and `text` otherwise.  `revision`
+	 * is the leader's head when it answered. */
+	void (*done)(struct lead_request *request, enum lead_outcome outcome);
 	enum status status;
-	const char *text;    /* until done() returns, like ... */
-	struct bytes answer; /* ... this */
+	const char *text;    /* valid until done() returns */
+	struct bytes answer; /* valid until done() returns */
 	int64_t revision;
 };
 
 struct lead_port {
 	enum lead (*who)(void *context);
-	/* Is it still as who() says?  rpc_lead_confirmed() answers; one question at a time, for all
-	 * that wait. */
+	/* Starts a check that who() is still true, which ends with rpc_lead_confirmed().  One check
+	 * runs at a time, for all requests that are waiting. */
 	void (*confirm)(void *context);
-	void (*forward)(void *context, struct lead_errand *errand);
+	void (*forward)(void *context, struct lead_request *request);
 	/* Sends a token that was issued or used here, so that it is valid at both members. */
 	void (*tell_token)(void *context, const struct simple_token *token);
-	/* NULL: it was never heard.  Until the loop turns. */
+	/* Returns the other member, or NULL if it has never connected.  The result is valid until
+	 * the next iteration of the loop. */
 	const struct lead_member *(*other)(void *context);
 	/* This member's pair_urls; may be NULL. */
 	const char *const *(*pair_urls)(void *context);
@@ -68,14 +71,14 @@ struct lead_port {
 	void *context;
 };
 
-/* ERR_OK: it is, and whoever leads had published `revision` after the question.  Any other answer:
- * it is no longer so, or nobody knows. */
+/* Completes confirm().  ERR_OK: the leadership is unchanged, and the leader's head was `revision`
+ * after the check started.  Any other error: the leadership has changed or is unknown. */
 void rpc_lead_confirmed(struct rpc_server *server, enum err e, int64_t revision);
-/* who() answers something else now: what waits is decided anew. */
+/* Reports that who() has changed.  The waiting requests are routed again. */
 void rpc_lead_changed(struct rpc_server *server);
-/* The other one has given it. */
+/* Accepts a token that the other member has sent. */
 void rpc_lead_token(struct rpc_server *server, const struct simple_token *token);
-/* What the other one is to know of this server. */
+/* Describes this member, for the other member's MemberList. */
 struct lead_member rpc_lead_self(const struct rpc_server *server);
 
 #endif

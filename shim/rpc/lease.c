@@ -25,16 +25,15 @@ static enum err encode_answer(struct call *call, const struct lease_answer *answ
 	uint8_t *to;
 
 	if (!buffer_reserve(
-		    &out, wire_message_size(LEASE_HEADER, size) +
-				  wire_int_size(LEASE_ID, answer->id) +
-				  wire_int_size(LEASE_TTL, answer->ttl_seconds) +
-				  wire_int_size(LEASE_GRANTED_TTL, answer->granted_seconds) + more))
+		    &out, pb_message_size(LEASE_HEADER, size) + pb_int_size(LEASE_ID, answer->id) +
+				  pb_int_size(LEASE_TTL, answer->ttl_seconds) +
+				  pb_int_size(LEASE_GRANTED_TTL, answer->granted_seconds) + more))
 		return fault(ERR_NOMEM, "a lease's answer and %zu bytes", more);
-	to = wire_put_message(buffer_end(&out), LEASE_HEADER, size);
+	to = pb_put_message(buffer_end(&out), LEASE_HEADER, size);
 	to = wire_put_header(to, &header);
-	to = wire_put_int(to, LEASE_ID, answer->id);
-	to = wire_put_int(to, LEASE_TTL, answer->ttl_seconds);
-	to = wire_put_int(to, LEASE_GRANTED_TTL, answer->granted_seconds);
+	to = pb_put_int(to, LEASE_ID, answer->id);
+	to = pb_put_int(to, LEASE_TTL, answer->ttl_seconds);
+	to = pb_put_int(to, LEASE_GRANTED_TTL, answer->granted_seconds);
 	out.size = (size_t)(to - buffer_end(&out));
 	*ret_out = out;
 	return ERR_OK;
@@ -71,7 +70,7 @@ void lease_grant(struct call *call, struct bytes message)
 	op->in.lease_grant.id = (int64_t)numbers[1];
 	e = store_quota_check(server->config.store, COST_LEASE_BYTES);
 	if (!e)
-		e = asker_check(call, NEEDS_USER);
+		e = principal_check(call, NEEDS_USER);
 	if (!e)
 		e = rpc_check_entry(call, message);
 	if (e)
@@ -131,7 +130,7 @@ static void renew(struct call *call)
 	const struct keep_alive *state = call_state(call);
 	struct lease_answer answer = {.revision = state->revision, .id = state->id};
 	struct buffer out;
-	enum err e = asker_may_leases(call, MAY_WRITE, &answer.id, 1);
+	enum err e = principal_may_leases(call, MAY_WRITE, &answer.id, 1);
 
 	if (!e)
 		e = store_lease_renew(rpc_of(call)->config.store, answer.id, &answer.ttl_seconds);
@@ -175,7 +174,7 @@ static size_t keys_size(const struct lease_info *info)
 	size_t size = 0;
 
 	for (size_t i = 0; i < info->key_count; i++)
-		size += wire_message_size(LEASE_KEYS, info->keys[i].size);
+		size += pb_message_size(LEASE_KEYS, info->keys[i].size);
 	return size;
 }
 
@@ -184,8 +183,8 @@ static void put_keys(const struct lease_info *info, struct buffer *out)
 	uint8_t *to = buffer_end(out);
 
 	for (size_t i = 0; i < info->key_count; i++) {
-		to = wire_put_message(to, LEASE_KEYS, info->keys[i].size);
-		to = wire_put_raw(to, info->keys[i]);
+		to = pb_put_message(to, LEASE_KEYS, info->keys[i].size);
+		to = pb_put_raw(to, info->keys[i]);
 	}
 	out->size += (size_t)(to - buffer_end(out));
 }
@@ -203,7 +202,7 @@ void lease_time_to_live(struct call *call, struct bytes message)
 	if (!rpc_take_numbers(call, message, numbers, 2))
 		return;
 	id = (int64_t)numbers[0];
-	e = numbers[1] ? asker_may_leases(call, MAY_READ, &id, 1) : ERR_OK;
+	e = numbers[1] ? principal_may_leases(call, MAY_READ, &id, 1) : ERR_OK;
 	if (!e)
 		e = store_lease_info(store, id, numbers[1], call_arena(call), &info);
 	if (e == ERR_LEASE_NOT_FOUND) {
@@ -240,9 +239,9 @@ void lease_leases(struct call *call, struct bytes message)
 		return;
 	e = store_lease_list(store, call_arena(call), &ids, &count);
 	if (!e)
-		e = asker_may_leases(call, MAY_READ, ids, count);
+		e = principal_may_leases(call, MAY_READ, ids, count);
 	for (size_t i = 0; !e && i < count; i++)
-		size += wire_message_size(LEASES_LEASES, wire_int_size(1, ids[i]));
+		size += pb_message_size(LEASES_LEASES, pb_int_size(1, ids[i]));
 	if (!e)
 		e = encode_answer(call, &answer, size, &out);
 	if (e) {
@@ -251,8 +250,8 @@ void lease_leases(struct call *call, struct bytes message)
 	}
 	to = buffer_end(&out);
 	for (size_t i = 0; i < count; i++) {
-		to = wire_put_message(to, LEASES_LEASES, wire_int_size(1, ids[i]));
-		to = wire_put_int(to, 1, ids[i]);
+		to = pb_put_message(to, LEASES_LEASES, pb_int_size(1, ids[i]));
+		to = pb_put_int(to, 1, ids[i]);
 	}
 	out.size += (size_t)(to - buffer_end(&out));
 	call_reply(call, &out);

@@ -1,71 +1,71 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lock.c - the service v3lockpb.Lock: who is first in a line has the lock. */
+/* lock.c - the service v3lockpb.Lock.  The first client in the wait queue holds the lock. */
 #include "shim/rpc/lock.h"
-#include "shim/rpc/line.h"
+#include "shim/rpc/wait_queue.h"
 
 #include "api/proto/v3lock.pb-c.h"
 
 #include <assert.h>
 
-static_assert(sizeof(struct line) <= LOCK_STATE_BYTES, "it must fit into the call's state");
+static_assert(sizeof(struct wait_queue) <= LOCK_STATE_BYTES, "it must fit into the call's state");
 
 /* --- Lock --- */
 
-static void give(struct line *line, int64_t revision)
+static void grant_lock(struct wait_queue *waiter, int64_t revision)
 {
-	struct call *call = line->recipe.call;
+	struct call *call = waiter->client.call;
 	Etcdserverpb__ResponseHeader header = rpc_pb_header(rpc_of(call), revision);
 	V3lockpb__LockResponse response = V3LOCKPB__LOCK_RESPONSE__INIT;
 
-	if (!line_settle(line))
+	if (!wait_queue_settle(waiter))
 		return;
 	response.header = &header;
-	response.key = recipe_binary(line->key);
+	response.key = loopback_binary(waiter->key);
 	rpc_reply_packed(call, &response.base);
 }
 
-static void on_entered(struct line *line, const ProtobufCBinaryData *former, bool is_first)
+static void on_entered(struct wait_queue *waiter, const ProtobufCBinaryData *former, bool is_first)
 {
 	(void)former;
 	if (is_first)
-		give(line, line->revision);
+		grant_lock(waiter, waiter->revision);
 	else
-		line_wait(line);
+		wait_queue_wait(waiter);
 }
 
 void lock_lock(struct call *call, struct bytes message)
 {
 	const V3lockpb__LockRequest *request =
-		recipe_begin(call, &v3lockpb__lock_request__descriptor, message);
-	struct line *line = call_state(call);
+		loopback_begin(call, &v3lockpb__lock_request__descriptor, message);
+	struct wait_queue *waiter = call_state(call);
 
 	if (!request)
 		return;
-	line->name = recipe_bytes(request->name);
-	line->lease = request->lease;
-	line->expired = "mutex: session is expired";
-	line->on_entered = on_entered;
-	line->on_turn = give;
-	line_enter(line);
+	waiter->name = loopback_bytes(request->name);
+	waiter->lease = request->lease;
+	waiter->expired = "mutex: session is expired";
+	waiter->on_entered = on_entered;
+	waiter->on_turn = grant_lock;
+	wait_queue_enter(waiter);
 }
 
-/* --- Unlock: of any key, as in etcd --- */
+/* --- Unlock, which deletes any key, as in etcd ------------------------------------------------ */
 
-static void on_unlocked(struct recipe *recipe, const void *answer)
+static void on_unlocked(struct loopback *client, const void *answer)
 {
 	const Etcdserverpb__DeleteRangeResponse *deleted = answer;
 
-	rpc_reply_header(recipe->call, deleted->header->revision);
+	rpc_reply_header(client->call, deleted->header->revision);
 }
 
 void lock_unlock(struct call *call, struct bytes message)
 {
 	const V3lockpb__UnlockRequest *request =
-		recipe_begin(call, &v3lockpb__unlock_request__descriptor, message);
+		loopback_begin(call, &v3lockpb__unlock_request__descriptor, message);
 	Etcdserverpb__DeleteRangeRequest delete = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
 
 	if (!request)
 		return;
 	delete.key = request->key;
-	recipe_ask(call_state(call), RECIPE_DELETE, &delete.base, on_unlocked);
+	loopback_ask(call_state(call), LOOPBACK_DELETE, &delete.base, on_unlocked);
 }

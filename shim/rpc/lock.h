@@ -5,7 +5,7 @@
 
 #include "shim/net/call.h"
 
-#define LOCK_STATE_BYTES 512 /* of each of their calls; for the method table */
+#define LOCK_STATE_BYTES 512 /* the size of a call's state, for the method table */
 
 void lock_lock(struct call *call, struct bytes message);
 void lock_unlock(struct call *call, struct bytes message);

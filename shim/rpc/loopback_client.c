@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/rpc/recipe.h"
+#include "shim/rpc/loopback_client.h"
 
 #include "shim/base/limits.h"
 #include "shim/net/call_ask.h"
 
 #include <assert.h>
 
-#define ITEMS_PER_TURN 256 /* then others get their turn */
+#define ITEMS_PER_TURN 256 /* before the loop serves other calls */
 
 /* Marks the server's own requests.  The address of a client comes from its socket and never has
  * this form.  A member passes the address on when it forwards a request to the leader. */
 #define SERVER_ADDRESS "kedge"
 
-/* The rows of the method table once more, as requests of the server's own. */
+/* Copies of the entries in the method table.  Their addresses identify loopback requests. */
 #define OWN(service_, name_, handler, who, state, end)                                             \
 	{                                                                                          \
 		.service = "etcdserverpb." service_, .name = (name_), .kind = METHOD_UNARY,        \
@@ -29,18 +29,18 @@ static const struct {
 	struct method method;
 	const ProtobufCMessageDescriptor *answer_type;
 } requests[] = {
-	[RECIPE_RANGE] = {OWN("KV", "Range", kv_range, ANSWERS_LEVEL, 0, NULL),
-			  &etcdserverpb__range_response__descriptor},
-	[RECIPE_DELETE] = {OWN_WRITE("KV", "DeleteRange", kv_delete_range),
-			   &etcdserverpb__delete_range_response__descriptor},
-	[RECIPE_TXN] = {OWN_WRITE("KV", "Txn", kv_txn), &etcdserverpb__txn_response__descriptor},
-	[RECIPE_GRANT] = {OWN_WRITE("Lease", "LeaseGrant", lease_grant),
-			  &etcdserverpb__lease_grant_response__descriptor},
-	[RECIPE_REVOKE] = {OWN_WRITE("Lease", "LeaseRevoke", lease_revoke),
-			   &etcdserverpb__lease_revoke_response__descriptor},
+	[LOOPBACK_RANGE] = {OWN("KV", "Range", kv_range, ANSWERS_LEVEL, 0, NULL),
+			    &etcdserverpb__range_response__descriptor},
+	[LOOPBACK_DELETE] = {OWN_WRITE("KV", "DeleteRange", kv_delete_range),
+			     &etcdserverpb__delete_range_response__descriptor},
+	[LOOPBACK_TXN] = {OWN_WRITE("KV", "Txn", kv_txn), &etcdserverpb__txn_response__descriptor},
+	[LOOPBACK_GRANT] = {OWN_WRITE("Lease", "LeaseGrant", lease_grant),
+			    &etcdserverpb__lease_grant_response__descriptor},
+	[LOOPBACK_REVOKE] = {OWN_WRITE("Lease", "LeaseRevoke", lease_revoke),
+			     &etcdserverpb__lease_revoke_response__descriptor},
 };
 
-bool recipe_is_own(const struct call *call)
+bool loopback_is_own(const struct call *call)
 {
 	const struct method *method = call_method(call);
 
@@ -50,12 +50,12 @@ bool recipe_is_own(const struct call *call)
 	return false;
 }
 
-bool recipe_is_from_server(const struct call *call)
+bool loopback_is_from_server(const struct call *call)
 {
 	return call_is_relayed(call) && !strcmp(call_peer(call).address, SERVER_ADDRESS);
 }
 
-enum err recipe_error(const char *text)
+enum err loopback_error(const char *text)
 {
 	for (enum err e = ERR_OK + 1; e < ERR_COUNT; e++)
 		if (!strcmp(text, err_text(e)))
@@ -63,7 +63,7 @@ enum err recipe_error(const char *text)
 	return ERR_STORAGE;
 }
 
-bool recipe_is_invalid(enum err e)
+bool loopback_is_invalid(enum err e)
 {
 	enum status status = err_status(e);
 
@@ -73,7 +73,8 @@ bool recipe_is_invalid(enum err e)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static void take_answer(struct recipe *recipe, recipe_answer_fn *on_answer, struct bytes message)
+static void take_answer(struct loopback *client, loopback_answer_fn *on_answer,
+			struct bytes message)
 {
 	struct arena arena;
 	struct codec codec = CODEC_INIT(&arena);
@@ -81,26 +82,26 @@ static void take_answer(struct recipe *recipe, recipe_answer_fn *on_answer, stru
 	enum err e;
 
 	arena_init(&arena, CALL_ARENA_BYTES_MAX);
-	e = codec_unpack(&codec, recipe->answer_type, message, &answer);
+	e = codec_unpack(&codec, client->answer_type, message, &answer);
 	if (e)
-		recipe->on_failure(recipe, err_text(e));
+		client->on_failure(client, err_text(e));
 	else
-		on_answer(recipe, answer);
+		on_answer(client, answer);
 	arena_fini(&arena);
 }
 
 static void on_relay_answer(struct call_relay *relay, enum status status, const char *text,
 			    struct buffer *message)
 {
-	struct recipe *recipe = container_of(relay, struct recipe, relay);
-	struct call *call = recipe->call;
-	recipe_answer_fn *on_answer = recipe->on_answer;
+	struct loopback *client = container_of(relay, struct loopback, relay);
+	struct call *call = client->call;
+	loopback_answer_fn *on_answer = client->on_answer;
 
-	recipe->on_answer = NULL;
+	client->on_answer = NULL;
 	if (status == STATUS_OK)
-		take_answer(recipe, on_answer, buffer_bytes(message));
+		take_answer(client, on_answer, buffer_bytes(message));
 	else
-		recipe->on_failure(recipe, text);
+		client->on_failure(client, text);
 	call_release(call);
 }
 
@@ -112,9 +113,9 @@ static bool pack(const ProtobufCMessage *request, struct buffer *packed)
 	return true;
 }
 
-enum err recipe_ask_as_server(struct loop *loop, const struct server_config *server,
-			      enum recipe_request kind, const ProtobufCMessage *request,
-			      struct call_relay *relay)
+enum err loopback_ask_as_server(struct loop *loop, const struct server_config *server,
+				enum loopback_request kind, const ProtobufCMessage *request,
+				struct call_relay *relay)
 {
 	struct buffer packed = BUFFER_INIT(ANSWER_BYTES_MAX);
 	enum err e = ERR_NOMEM;
@@ -129,199 +130,199 @@ enum err recipe_ask_as_server(struct loop *loop, const struct server_config *ser
 	return e;
 }
 
-void recipe_ask(struct recipe *recipe, enum recipe_request kind, const ProtobufCMessage *request,
-		recipe_answer_fn *on_answer)
+void loopback_ask(struct loopback *client, enum loopback_request kind,
+		  const ProtobufCMessage *request, loopback_answer_fn *on_answer)
 {
 	struct buffer packed = BUFFER_INIT(ANSWER_BYTES_MAX);
 	enum err e = ERR_NOMEM;
 
-	assert(!recipe->on_answer && !recipe->stream);
+	assert(!client->on_answer && !client->stream);
 	if (pack(request, &packed)) {
-		recipe->on_answer = on_answer;
-		recipe->answer_type = requests[kind].answer_type;
-		recipe->relay = (struct call_relay){
+		client->on_answer = on_answer;
+		client->answer_type = requests[kind].answer_type;
+		client->relay = (struct call_relay){
 			.method = &requests[kind].method,
 			.message = buffer_bytes(&packed),
 			.on_answer = on_relay_answer,
 		};
-		call_hold(recipe->call);
-		e = call_ask(recipe->call, &recipe->relay);
+		call_hold(client->call);
+		e = call_ask(client->call, &client->relay);
 	}
 	buffer_fini(&packed);
 	if (!e)
 		return;
-	if (recipe->on_answer)
-		call_release(recipe->call);
-	recipe->on_answer = NULL;
-	recipe->on_failure(recipe, err_text(e));
+	if (client->on_answer)
+		call_release(client->call);
+	client->on_answer = NULL;
+	client->on_failure(client, err_text(e));
 }
 
-/* --- keys ------------------------------------------------------------------------------------- */
+/* --- watches ---------------------------------------------------------------------------------- */
 
-static void release_if_over(struct recipe *recipe)
+static void release_if_over(struct loopback *client)
 {
-	if (!recipe->is_holding || !call_is_ended(recipe->call) || recipe->stream ||
-	    recipe->is_turn_due || atomic_load(&recipe->is_posted))
+	if (!client->is_holding || !call_is_ended(client->call) || client->stream ||
+	    client->is_turn_due || atomic_load(&client->is_posted))
 		return;
-	recipe->is_holding = false;
-	call_release(recipe->call);
+	client->is_holding = false;
+	call_release(client->call);
 }
 
-void recipe_listen_no_more(struct recipe *recipe)
+void loopback_stop_watch(struct loopback *client)
 {
-	hub_stream_close(recipe->stream); /* no wake-up comes after this */
-	recipe->stream = NULL;
-	call_set_held(recipe->call, 0);
+	hub_stream_close(client->stream); /* no wake-up follows */
+	client->stream = NULL;
+	call_set_held(client->call, 0);
 }
 
-static void go_on_later(struct recipe *recipe)
+static void resume_later(struct loopback *client)
 {
-	if (recipe->is_turn_due)
+	if (client->is_turn_due)
 		return;
-	recipe->is_turn_due = true;
-	loop_later(call_loop(recipe->call), &recipe->turn);
+	client->is_turn_due = true;
+	loop_later(call_loop(client->call), &client->turn);
 }
 
-/* False: that was enough. */
-static bool hear(struct recipe *recipe, const struct hub_item *item)
+/* Delivers the item's events.  Returns false if the callback has ended the watch. */
+static bool deliver(struct loopback *client, const struct hub_item *item)
 {
 	for (size_t i = 0; i < item->match_count; i++) {
 		const struct hub_match *match = &item->matches[i];
 		size_t at = hub_match_next(item, match, match->first);
 
 		for (; at <= match->last; at = hub_match_next(item, match, at + 1))
-			if (!recipe->on_event(recipe, item->header_revision,
+			if (!client->on_event(client, item->header_revision,
 					      event_batch_at(match->batch, at)))
 				return false;
 	}
 	return true;
 }
 
-/* One item.  False: nothing more for now. */
-static bool hear_next(struct recipe *recipe)
+/* Processes one item of the watch.  Returns false if no more should be processed now. */
+static bool deliver_next(struct loopback *client)
 {
 	struct hub_item item;
 	bool more_now = false;
-	bool is_enough = false;
+	bool is_finished = false;
 	bool from_history;
 	enum err e =
-		hub_stream_next(recipe->stream, rpc_of(recipe->call)->reader, &item, &more_now);
+		hub_stream_next(client->stream, rpc_of(client->call)->reader, &item, &more_now);
 
 	if (e == ERR_AGAIN) {
 		if (more_now)
-			go_on_later(recipe);
+			resume_later(client);
 		return false;
 	}
 	if (!e) {
 		from_history = item.kind == HUB_EVENTS && item.from_history;
 		if (item.kind == HUB_EVENTS)
-			is_enough = !hear(recipe, &item);
+			is_finished = !deliver(client, &item);
 		else if (item.kind == HUB_CANCELED)
 			e = ERR_COMPACTED;
 		hub_item_done(&item);
-		if (!e && !is_enough && from_history)
-			go_on_later(recipe);
-		if (!e && !is_enough)
+		if (!e && !is_finished && from_history)
+			resume_later(client);
+		if (!e && !is_finished)
 			return !from_history;
 	}
-	recipe_listen_no_more(recipe);
+	loopback_stop_watch(client);
 	if (e)
-		recipe->on_failure(recipe, err_text(e));
+		client->on_failure(client, err_text(e));
 	else
-		recipe->on_heard(recipe);
+		client->on_watch_end(client);
 	return false;
 }
 
-void recipe_go_on(struct recipe *recipe)
+void loopback_resume(struct loopback *client)
 {
-	for (unsigned items = 0; recipe->stream; items++) {
-		if (call_is_ended(recipe->call) || call_is_full(recipe->call))
+	for (unsigned items = 0; client->stream; items++) {
+		if (call_is_ended(client->call) || call_is_full(client->call))
 			return;
 		if (items == ITEMS_PER_TURN) {
-			go_on_later(recipe);
+			resume_later(client);
 			return;
 		}
-		if (!hear_next(recipe))
+		if (!deliver_next(client))
 			return;
 	}
 }
 
 static void on_posted(struct call *call)
 {
-	struct recipe *recipe = call_state(call);
+	struct loopback *client = call_state(call);
 
-	atomic_store(&recipe->is_posted, false);
-	recipe_go_on(recipe);
-	release_if_over(recipe);
+	atomic_store(&client->is_posted, false);
+	loopback_resume(client);
+	release_if_over(client);
 }
 
 static void on_turn(struct loop_task *task)
 {
-	struct recipe *recipe = container_of(task, struct recipe, turn);
+	struct loopback *client = container_of(task, struct loopback, turn);
 
-	recipe->is_turn_due = false;
-	recipe_go_on(recipe);
-	release_if_over(recipe);
+	client->is_turn_due = false;
+	loopback_resume(client);
+	release_if_over(client);
 }
 
 static void on_ready(void *context) /* any thread, under the hub's lock */
 {
-	struct recipe *recipe = context;
+	struct loopback *client = context;
 
-	if (!atomic_exchange(&recipe->is_posted, true))
-		call_post(recipe->call, on_posted);
+	if (!atomic_exchange(&client->is_posted, true))
+		call_post(client->call, on_posted);
 }
 
-void recipe_listen(struct recipe *recipe, struct bytes key, struct bytes end, int64_t revision,
-		   recipe_event_fn *on_event, void (*on_heard)(struct recipe *recipe))
+void loopback_watch(struct loopback *client, const struct watch_spec *spec,
+		    loopback_event_fn *on_event, void (*on_watch_end)(struct loopback *client))
 {
-	const struct watch_spec spec = {.key = key, .end = end, .start_revision = revision};
 	enum err e;
 
-	assert(!recipe->stream && !recipe->on_answer && !call_is_ended(recipe->call));
-	if (!recipe->is_holding)
-		call_hold(recipe->call);
-	recipe->is_holding = true;
-	recipe->on_event = on_event;
-	recipe->on_heard = on_heard;
-	e = hub_stream_open(rpc_of(recipe->call)->config.hub, on_ready, recipe, &recipe->stream);
+	assert(!client->stream && !client->on_answer && !call_is_ended(client->call));
+	if (!client->is_holding)
+		call_hold(client->call);
+	client->is_holding = true;
+	client->on_event = on_event;
+	client->on_watch_end = on_watch_end;
+	e = hub_stream_open(rpc_of(client->call)->config.hub, on_ready, client, &client->stream);
 	if (!e) {
-		e = hub_watch(recipe->stream, &spec);
-		call_set_held(recipe->call, hub_stream_bytes(recipe->stream));
+		e = hub_watch(client->stream, spec);
+		call_set_held(client->call, hub_stream_bytes(client->stream));
 		if (e)
-			recipe_listen_no_more(recipe);
+			loopback_stop_watch(client);
 	}
 	if (e)
-		recipe->on_failure(recipe, err_text(e));
+		client->on_failure(client, err_text(e));
 	else
-		go_on_later(recipe);
+		resume_later(client);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- start and end of the call ---------------------------------------------------------------- */
 
-void recipe_refuse(struct recipe *recipe, const char *text)
+void loopback_refuse(struct loopback *client, const char *text)
 {
-	call_finish(recipe->call, STATUS_UNKNOWN, text);
+	call_finish(client->call, STATUS_UNKNOWN, text);
 }
 
-void *recipe_begin(struct call *call, const ProtobufCMessageDescriptor *type, struct bytes message)
+void *loopback_begin(struct call *call, const ProtobufCMessageDescriptor *type,
+		     struct bytes message)
 {
-	struct recipe *recipe = call_state(call);
+	struct loopback *client = call_state(call);
 	void *request = rpc_take_request(call, type, message);
 
 	if (!request)
 		return NULL;
-	recipe->call = call;
-	recipe->on_failure = recipe_refuse;
-	recipe->turn.fn = on_turn;
+	client->call = call;
+	client->on_failure = loopback_refuse;
+	client->turn.fn = on_turn;
 	return request;
 }
 
-void recipe_end(struct recipe *recipe)
+void loopback_end(struct loopback *client)
 {
-	if (!recipe->call)
-		return; /* it never began */
-	if (recipe->stream)
-		recipe_listen_no_more(recipe);
-	release_if_over(recipe);
+	if (!client->call)
+		return; /* loopback_begin() failed or never ran */
+	if (client->stream)
+		loopback_stop_watch(client);
+	release_if_over(client);
 }

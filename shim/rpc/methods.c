@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* methods.c - which method exists, and who answers it.  What is not in this table is refused by the
  * net layer in grpc-go's words ("unknown service X", "unknown method Y for service X"). */
-#include "shim/rpc/line.h"
 #include "shim/rpc/lock.h"
 #include "shim/rpc/rpc_internal.h"
+#include "shim/rpc/wait_queue.h"
 #include "shim/rpc/watch.h"
 
 #define ROUTE_FOR(needs, handler, who)                                                             \
@@ -25,9 +25,9 @@
 #define LEADER(service_, name_, handler) UNARY(service_, name_, handler, ANSWERS_LEADER, 0, NULL)
 #define WRITE(service_, name_, handler)                                                            \
 	UNARY(service_, name_, handler, ANSWERS_WRITE, sizeof(struct rpc_write), rpc_write_end)
-/* These ask this server in their turn, see recipe.h. */
+/* These ask this server in their turn, see loopback_client.h. */
 #define WAIT(service_, name_, handler)                                                             \
-	UNARY(service_, name_, handler, ANSWERS_THIS, LOCK_STATE_BYTES, line_end)
+	UNARY(service_, name_, handler, ANSWERS_THIS, LOCK_STATE_BYTES, wait_queue_end)
 #define STEPS(service_, name_, handler)                                                            \
 	UNARY(service_, name_, handler, ANSWERS_THIS, LOCK_STATE_BYTES, NULL)
 #define CHANGE(name_, handler)                                                                     \

@@ -1,38 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* observe.c - Election.Observe: each leader, and what it proclaims.
+/* observe.c - Election.Observe, which streams each leader and its proclamations.
  *
- *	who is first? -- nobody --> the first put of any ---+
- *	  ^    +------------------------------------------->+--> told --> its key: each put is told
- *	  +-------------------------------- deleted --------------------------+
- *
- * Some may have led in between and are not told, as in etcd. */
-#include "shim/rpc/line.h"
+ * The observer reads the oldest key, or waits for the first put if there is none.  It sends that
+ * key, and then each put to it.  When the key is deleted, it starts again.  As in etcd, it can miss
+ * a leader that comes and goes in between. */
 #include "shim/rpc/lock.h"
+#include "shim/rpc/wait_queue.h"
 
 #include "api/proto/v3election.pb-c.h"
 
 #include <assert.h>
 
 struct observer {
-	struct recipe recipe; /* first */
+	struct loopback client; /* must be the first member */
 	struct bytes prefix;
 	struct bytes end;
-	struct buffer leader;  /* whose key came with an event */
-	int64_t next_revision; /* from which on it is listened to */
+	struct buffer leader;  /* the key of the current leader */
+	int64_t next_revision; /* where the watch of that key starts */
 };
 
 static_assert(sizeof(struct observer) <= LOCK_STATE_BYTES, "it must fit into the call's state");
 
-static struct observer *observer_of(struct recipe *recipe)
+static struct observer *observer_of(struct loopback *client)
 {
-	return container_of(recipe, struct observer, recipe);
+	return container_of(client, struct observer, client);
 }
 
-static void look(struct recipe *recipe);
+static void find_leader(struct loopback *client);
 
-static void tell(struct recipe *recipe, int64_t revision, const struct kv *kv)
+static void send_leader(struct loopback *client, int64_t revision, const struct kv *kv)
 {
-	struct call *call = recipe->call;
+	struct call *call = client->call;
 	struct wire_header header = rpc_header(rpc_of(call), revision);
 	struct buffer out = BUFFER_INIT(ANSWER_BYTES_MAX);
 	size_t header_size = wire_header_size(&header);
@@ -40,120 +38,127 @@ static void tell(struct recipe *recipe, int64_t revision, const struct kv *kv)
 	uint8_t *to;
 
 	open_access_check(call); /* If this ends the call, the message below is not sent. */
-	if (!buffer_reserve(&out,
-			    wire_message_size(1, header_size) + wire_message_size(2, kv_size))) {
+	if (!buffer_reserve(&out, pb_message_size(1, header_size) + pb_message_size(2, kv_size))) {
 		call_fail(call, fault(ERR_NOMEM, "a leader of %zu bytes", kv_size));
 		return;
 	}
-	to = wire_put_message(buffer_end(&out), 1, header_size);
+	to = pb_put_message(buffer_end(&out), 1, header_size);
 	to = wire_put_header(to, &header);
-	to = wire_put_message(to, 2, kv_size);
+	to = pb_put_message(to, 2, kv_size);
 	to = wire_put_kv(to, kv);
 	out.size = (size_t)(to - buffer_end(&out));
 	call_send(call, &out);
 }
 
-static bool on_word(struct recipe *recipe, int64_t header_revision, const struct event *event)
+static bool on_leader_event(struct loopback *client, int64_t header_revision,
+			    const struct event *event)
 {
 	if (event->type == EVENT_DELETE)
 		return false;
-	tell(recipe, header_revision, &event->kv);
+	send_leader(client, header_revision, &event->kv);
 	return true;
 }
 
-static void listen_to_leader(struct recipe *recipe)
+static void watch_leader(struct loopback *client)
 {
-	struct observer *observer = observer_of(recipe);
+	struct observer *observer = observer_of(client);
 
-	if (!call_is_ended(recipe->call))
-		recipe_listen(recipe, buffer_bytes(&observer->leader), bytes_of(NULL, 0),
-			      observer->next_revision, on_word, look);
+	if (!call_is_ended(client->call))
+		loopback_watch(client,
+			       &(struct watch_spec){.key = buffer_bytes(&observer->leader),
+						    .start_revision = observer->next_revision},
+			       on_leader_event, find_leader);
 }
 
-static void lead(struct recipe *recipe, int64_t revision, const struct kv *kv)
+static void set_leader(struct loopback *client, int64_t revision, const struct kv *kv)
 {
-	struct observer *observer = observer_of(recipe);
+	struct observer *observer = observer_of(client);
 
 	observer->next_revision = revision + 1;
 	observer->leader.size = 0;
 	if (buffer_append(&observer->leader, kv->key))
-		tell(recipe, revision, kv);
+		send_leader(client, revision, kv);
 	else
-		call_fail(recipe->call, fault(ERR_NOMEM, "a leader's key"));
+		call_fail(client->call, fault(ERR_NOMEM, "a leader's key"));
 }
 
-static bool on_first_put(struct recipe *recipe, int64_t header_revision, const struct event *event)
+static bool on_first_put(struct loopback *client, int64_t header_revision,
+			 const struct event *event)
 {
 	(void)header_revision;
 	if (event->type == EVENT_DELETE)
 		return true;
-	lead(recipe, event->kv.mod_revision, &event->kv);
+	set_leader(client, event->kv.mod_revision, &event->kv);
 	return false;
 }
 
-static void on_first(struct recipe *recipe, const void *answer)
+static void on_first(struct loopback *client, const void *answer)
 {
 	const Etcdserverpb__RangeResponse *range = answer;
-	const struct observer *observer = observer_of(recipe);
+	const struct observer *observer = observer_of(client);
 	const Mvccpb__KeyValue *first = range->n_kvs ? range->kvs[0] : NULL;
 
-	if (call_is_ended(recipe->call))
+	if (call_is_ended(client->call))
 		return;
 	if (!first) {
-		recipe_listen(recipe, observer->prefix, observer->end, range->header->revision + 1,
-			      on_first_put, listen_to_leader);
+		const struct watch_spec spec = {.key = observer->prefix,
+						.end = observer->end,
+						.start_revision = range->header->revision + 1};
+
+		loopback_watch(client, &spec, on_first_put, watch_leader);
 		return;
 	}
-	lead(recipe, range->header->revision,
-	     &(const struct kv){.key = recipe_bytes(first->key),
-				.value = recipe_bytes(first->value),
-				.create_revision = first->create_revision,
-				.mod_revision = first->mod_revision,
-				.version = first->version,
-				.lease = first->lease});
-	listen_to_leader(recipe);
+	set_leader(client, range->header->revision,
+		   &(const struct kv){.key = loopback_bytes(first->key),
+				      .value = loopback_bytes(first->value),
+				      .create_revision = first->create_revision,
+				      .mod_revision = first->mod_revision,
+				      .version = first->version,
+				      .lease = first->lease});
+	watch_leader(client);
 }
 
-static void look(struct recipe *recipe)
+static void find_leader(struct loopback *client)
 {
-	const struct observer *observer = observer_of(recipe);
+	const struct observer *observer = observer_of(client);
 
-	if (!call_is_ended(recipe->call))
-		line_ask_first(recipe, observer->prefix, observer->end, on_first);
+	if (!call_is_ended(client->call))
+		wait_queue_ask_first(client, observer->prefix, observer->end, on_first);
 }
 
-/* etcd closes the stream without a word of why. */
-static void on_failure(struct recipe *recipe, const char *text)
+/* etcd closes the stream without an error. */
+static void on_failure(struct loopback *client, const char *text)
 {
 	(void)text;
-	call_finish(recipe->call, STATUS_OK, NULL);
+	call_finish(client->call, STATUS_OK, NULL);
 }
 
 void election_observe(struct call *call, struct bytes message)
 {
 	const V3electionpb__LeaderRequest *request =
-		recipe_begin(call, &v3electionpb__leader_request__descriptor, message);
+		loopback_begin(call, &v3electionpb__leader_request__descriptor, message);
 	struct observer *observer = call_state(call);
 
-	if (!request ||
-	    !line_prefix(call, recipe_bytes(request->name), &observer->prefix, &observer->end))
+	if (!request || !wait_queue_prefix(call, loopback_bytes(request->name), &observer->prefix,
+					   &observer->end))
 		return;
 	observer->leader = BUFFER_INIT(ANSWER_BYTES_MAX);
-	observer->recipe.on_failure = on_failure;
-	look(&observer->recipe);
+	observer->client.on_failure = on_failure;
+	find_leader(&observer->client);
 }
 
-bool election_observe_is_permitted(struct call *call, const struct may *may,
+bool election_observe_is_permitted(struct call *call, const struct permission *permissions,
 				   const struct asker *user)
 {
 	const struct observer *observer = call_state(call);
 
-	return !may_touch(may, user, MAY_READ, observer->prefix, observer->end);
+	return !permission_check_range(permissions, user, MAY_READ, observer->prefix,
+				       observer->end);
 }
 
 void election_observe_writable(struct call *call)
 {
-	recipe_go_on(call_state(call));
+	loopback_resume(call_state(call));
 }
 
 void election_observe_end(struct call *call)
@@ -161,5 +166,5 @@ void election_observe_end(struct call *call)
 	struct observer *observer = call_state(call);
 
 	buffer_fini(&observer->leader);
-	recipe_end(&observer->recipe);
+	loopback_end(&observer->client);
 }

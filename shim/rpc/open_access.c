@@ -3,24 +3,25 @@
 
 #include "api/reader.h"
 #include "shim/base/log.h"
-#include "shim/rpc/line.h"
 #include "shim/rpc/lock.h"
+#include "shim/rpc/wait_queue.h"
 #include "shim/rpc/watch.h"
 
-struct entry;
+struct open_call;
 
 /* What a method needs for as long as its call is open. */
-struct rule {
+struct open_call_rule {
 	void (*handler)(struct call *call, struct bytes message);
 	/* Ends whatever the user may no longer do, and returns whether it ended anything. */
-	bool (*enforce)(struct entry *entry, const struct may *may, const struct asker *user);
+	bool (*enforce)(struct open_call *entry, const struct permission *permissions,
+			const struct asker *user);
 };
 
-struct entry {
+struct open_call {
 	struct call_observer observer;
 	struct list node;
 	struct call *call;
-	const struct rule *rule;
+	const struct open_call_rule *rule;
 	struct bytes request; /* empty for a bidirectional stream, whose messages are not kept */
 	const char *user;     /* NULL until authentication is enabled and identifies the client */
 	bool user_existed;    /* a certificate may name a user that was never added */
@@ -30,14 +31,14 @@ struct entry {
 
 /* --- rules ------------------------------------------------------------------------------------ */
 
-static bool end_if(const struct entry *entry, bool is_denied)
+static bool end_if(const struct open_call *entry, bool is_denied)
 {
 	if (is_denied)
 		call_deny(entry->call);
 	return is_denied;
 }
 
-static struct bytes request_field(const struct entry *entry, uint32_t number)
+static struct bytes request_field(const struct open_call *entry, uint32_t number)
 {
 	struct reader reader = reader_of(entry->request);
 	struct bytes value = {0};
@@ -49,49 +50,57 @@ static struct bytes request_field(const struct entry *entry, uint32_t number)
 	return value;
 }
 
-static bool enforce_range(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_range(struct open_call *entry, const struct permission *permissions,
+			  const struct asker *user)
 {
 	struct bytes key = request_field(entry, 1), end = request_field(entry, 2);
 
-	return end_if(entry, may_touch(may, user, MAY_READ, key, end));
+	return end_if(entry, permission_check_range(permissions, user, MAY_READ, key, end));
 }
 
-static bool enforce_root(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_root(struct open_call *entry, const struct permission *permissions,
+			 const struct asker *user)
 {
-	return end_if(entry, may_manage(may, user));
+	return end_if(entry, permission_check_root(permissions, user));
 }
 
 /* A waiter reads the keys of the other waiters and writes its own, once that has a name. */
-static bool enforce_waiter(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_waiter(struct open_call *entry, const struct permission *permissions,
+			   const struct asker *user)
 {
-	const struct line *line = call_state(entry->call);
-	enum err e = may_touch(may, user, MAY_READ, line->prefix, line->end);
+	const struct wait_queue *line = call_state(entry->call);
+	enum err e = permission_check_range(permissions, user, MAY_READ, line->prefix, line->end);
 
 	if (!e && line->key.size)
-		e = may_touch(may, user, MAY_WRITE, line->key, bytes_of(NULL, 0));
+		e = permission_check_range(permissions, user, MAY_WRITE, line->key,
+					   bytes_of(NULL, 0));
 	return end_if(entry, e);
 }
 
-static bool enforce_observer(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_observer(struct open_call *entry, const struct permission *permissions,
+			     const struct asker *user)
 {
-	return end_if(entry, !election_observe_is_permitted(entry->call, may, user));
+	return end_if(entry, !election_observe_is_permitted(entry->call, permissions, user));
 }
 
 /* The leader authorizes each renewal by the keys of its lease, so only a stream whose user is gone
  * has to be ended here.  A follower may not know a token that the leader accepts. */
-static bool enforce_keep_alive(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_keep_alive(struct open_call *entry, const struct permission *permissions,
+			       const struct asker *user)
 {
 	if (!entry->user)
 		return end_if(entry, !call_peer(entry->call).token);
-	return end_if(entry, entry->user_existed && may_manage(may, user) == ERR_AUTH_NO_USER);
+	return end_if(entry, entry->user_existed &&
+				     permission_check_root(permissions, user) == ERR_AUTH_NO_USER);
 }
 
-static bool enforce_watch(struct entry *entry, const struct may *may, const struct asker *user)
+static bool enforce_watch(struct open_call *entry, const struct permission *permissions,
+			  const struct asker *user)
 {
-	return watch_revoke(entry->call, may, user, entry->was_authorized);
+	return watch_revoke(entry->call, permissions, user, entry->was_authorized);
 }
 
-static const struct rule rules[] = {
+static const struct open_call_rule rules[] = {
 	{kv_range, enforce_range},
 	{kv_range_stream, enforce_range},
 	{watch_message, enforce_watch},
@@ -102,7 +111,7 @@ static const struct rule rules[] = {
 	{election_observe, enforce_observer},
 };
 
-static const struct rule *rule_of(const struct call *call)
+static const struct open_call_rule *rule_of(const struct call *call)
 {
 	const struct rpc_route *route = call_method(call)->about;
 
@@ -115,41 +124,41 @@ static const struct rule *rule_of(const struct call *call)
 /* --- checking --------------------------------------------------------------------------------- */
 
 /* A client without valid credentials stays unidentified, which is no error. */
-static enum err identify(struct entry *entry)
+static enum err identify(struct open_call *entry)
 {
-	const struct may *may;
+	const struct permission *permissions;
 	struct asker asker;
 	enum err e;
 
 	if (entry->user)
 		return ERR_OK;
-	e = asker_keep(entry->call, &asker);
+	e = principal_keep(entry->call, &asker);
 	if (e || !asker.revision)
 		return e == ERR_AUTH_BAD_TOKEN ? ERR_OK : e;
-	e = asker_users(rpc_of(entry->call), &may);
+	e = principal_users(rpc_of(entry->call), &permissions);
 	if (e)
 		return e;
 	entry->user = asker.name;
-	entry->user_existed = may_manage(may, &asker) != ERR_AUTH_NO_USER;
+	entry->user_existed = permission_check_root(permissions, &asker) != ERR_AUTH_NO_USER;
 	return ERR_OK;
 }
 
-static void check(struct entry *entry)
+static void check(struct open_call *entry)
 {
 	struct call *call = entry->call;
 	uint64_t version = store_guard_version(rpc_of(call)->config.store);
 	struct asker user = {.name = ""};
-	const struct may *may;
+	const struct permission *permissions;
 
 	if (entry->version == version || call_is_ended(call) || identify(entry) ||
-	    asker_users(rpc_of(call), &may))
+	    principal_users(rpc_of(call), &permissions))
 		return;
 	entry->version = version;
-	if (!asker_is_required(may))
+	if (!principal_is_required(permissions))
 		return;
 	if (entry->user)
-		user = asker_named(may, entry->user);
-	if (entry->rule->enforce(entry, may, &user))
+		user = principal_named(permissions, entry->user);
+	if (entry->rule->enforce(entry, permissions, &user))
 		log_warn("revoked an open request because its user no longer has permission",
 			 LOG_STRING("user", user.name),
 			 LOG_STRING("method", call_method(call)->name),
@@ -163,14 +172,14 @@ static void on_timer(struct loop_timer *timer)
 	struct open_access *access = container_of(timer, struct open_access, timer);
 
 	list_for_each (node, &access->calls)
-		check(container_of(node, struct entry, node));
+		check(container_of(node, struct open_call, node));
 }
 
 /* --- tracking --------------------------------------------------------------------------------- */
 
 static void on_end(struct call_observer *observer, enum status status, const char *text)
 {
-	struct entry *entry = container_of(observer, struct entry, observer);
+	struct open_call *entry = container_of(observer, struct open_call, observer);
 	struct open_access *access = &rpc_of(entry->call)->open_access;
 
 	(void)status;
@@ -180,21 +189,22 @@ static void on_end(struct call_observer *observer, enum status status, const cha
 		loop_timer_stop(&access->timer);
 }
 
-static struct entry *entry_of(const struct call *call)
+static struct open_call *entry_of(const struct call *call)
 {
 	struct call_observer *observer = call_observer(call, on_end);
 
-	return observer ? container_of(observer, struct entry, observer) : NULL;
+	return observer ? container_of(observer, struct open_call, observer) : NULL;
 }
 
-static struct entry *entry_new(struct call *call, const struct rule *rule, struct bytes message)
+static struct open_call *entry_new(struct call *call, const struct open_call_rule *rule,
+				   struct bytes message)
 {
 	struct open_access *access = &rpc_of(call)->open_access;
-	struct entry *entry = arena_new(call_arena(call), struct entry);
+	struct open_call *entry = arena_new(call_arena(call), struct open_call);
 
 	if (!entry)
 		return NULL;
-	*entry = (struct entry){.observer.on_end = on_end, .call = call, .rule = rule};
+	*entry = (struct open_call){.observer.on_end = on_end, .call = call, .rule = rule};
 	if (call_method(call)->kind != METHOD_BIDI_STREAM)
 		entry->request = message;
 	call_observe(call, &entry->observer);
@@ -209,8 +219,8 @@ static struct entry *entry_new(struct call *call, const struct rule *rule, struc
 
 void open_access_track(struct call *call, struct bytes message)
 {
-	const struct rule *rule = rule_of(call);
-	struct entry *entry = rule ? entry_of(call) : NULL;
+	const struct open_call_rule *rule = rule_of(call);
+	struct open_call *entry = rule ? entry_of(call) : NULL;
 
 	if (!rule)
 		return;
@@ -222,7 +232,7 @@ void open_access_track(struct call *call, struct bytes message)
 
 void open_access_check(struct call *call)
 {
-	struct entry *entry = entry_of(call);
+	struct open_call *entry = entry_of(call);
 
 	if (entry)
 		check(entry);

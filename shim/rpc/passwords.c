@@ -10,7 +10,7 @@ static void finish(struct password_job *job, enum err e)
 	struct call *call = job->call;
 
 	if (!call_is_ended(call))
-		job->on_done(call, e); /* which may begin the job anew */
+		job->on_done(call, e); /* may submit the job again */
 	call_release(call);
 }
 
@@ -36,7 +36,7 @@ static enum err start(struct passwords *passwords, struct password_job *job)
 {
 	enum err e;
 
-	if (job->since_ns + passwords->patience_ns < clock_now_ns(&clock_system))
+	if (job->since_ns + passwords->timeout_ns < clock_now_ns(&clock_system))
 		return ERR_TIMEOUT;
 	job->job = (struct loop_job){.work = work, .done = on_worked};
 	e = loop_offload(call_loop(job->call), &job->job);
@@ -60,11 +60,11 @@ static void start_next(struct passwords *passwords)
 	}
 }
 
-void passwords_init(struct passwords *passwords, int cost, int64_t patience_ms)
+void passwords_init(struct passwords *passwords, int cost, int64_t timeout_ms)
 {
 	*passwords = (struct passwords){
 		.cost = cost ? cost : PASSWORD_COST_DEFAULT,
-		.patience_ns = patience_ms * NS_PER_MS,
+		.timeout_ns = timeout_ms * NS_PER_MS,
 	};
 	list_init(&passwords->waiting);
 }

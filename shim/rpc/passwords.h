@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* passwords.h - hashes of passwords, made on pool threads, a few at a time.
+/* passwords.h - runs password hashing on pool threads, a few jobs at a time.
  *
- * They are slow on purpose, so that many wrong passwords must not take the threads and processors
- * of all else: the others wait in the order in which they came.
- * Ownership: a job is part of its call's state; the call's memory is held until the job is done.
- * Threads: the loop's, but for the hashing.
- * Errors: BUSY when PASSWORDS_MAX wait; TIMEOUT for who waited longer than a request may.
- * Limits: PASSWORDS_AT_ONCE, PASSWORDS_MAX. */
+ * Hashing is slow on purpose, and a flood of wrong passwords must not occupy all threads and cores.
+ * Further jobs wait in order of arrival.
+ *
+ * Ownership: a job is part of its call's state, and holds the call's memory until it is done.
+ * Threads: the loop, except for the hashing itself.
+ * Errors: BUSY if PASSWORDS_MAX jobs are waiting; TIMEOUT if a job waited longer than the request
+ * timeout. */
 #ifndef SHIM_RPC_PASSWORDS_H
 #define SHIM_RPC_PASSWORDS_H
 
@@ -15,14 +16,14 @@
 #include "shim/net/call.h"
 
 #define PASSWORDS_AT_ONCE 2 /* of the four threads of libuv's pool */
-#define PASSWORDS_MAX 256   /* that wait: some seconds of hashing */
+#define PASSWORDS_MAX 256   /* waiting jobs, which is several seconds of hashing */
 
 struct passwords {
 	struct list waiting;
 	unsigned waiting_count;
 	unsigned running;
-	int cost; /* of new ones */
-	int64_t patience_ns;
+	int cost; /* the bcrypt cost of new hashes */
+	int64_t timeout_ns;
 };
 
 struct password_job {
@@ -31,17 +32,17 @@ struct password_job {
 	struct call *call;
 	struct passwords *passwords;
 	int64_t since_ns;
-	const char *password;		/* the call's */
-	char hash[PASSWORD_HASH_BYTES]; /* to check against, or "": a new one is made here */
+	const char *password;		/* owned by the call */
+	char hash[PASSWORD_HASH_BYTES]; /* the hash to verify, or "" to create one here */
 	bool is_new;
 	enum err err;
-	/* On the loop; not for a call that has ended. */
+	/* Called on the loop, unless the call has ended. */
 	void (*on_done)(struct call *call, enum err e);
 };
 
-void passwords_init(struct passwords *passwords, int cost, int64_t patience_ms);
+void passwords_init(struct passwords *passwords, int cost, int64_t timeout_ms);
 
-/* The job has call, password and on_done, and a hash where there is one to check. */
+/* Submits a job.  The caller sets call, password and on_done, and hash to verify a password. */
 void passwords_do(struct passwords *passwords, struct password_job *job);
 
 #endif

@@ -63,11 +63,10 @@ static enum err send_part(struct range_stream *stream, const struct range_part *
 	enum err e;
 
 	if (size > ANSWER_BYTES_MAX - 16 ||
-	    !buffer_reserve(&out, wire_message_size(RANGE_STREAM_RESPONSE, (size_t)size)))
+	    !buffer_reserve(&out, pb_message_size(RANGE_STREAM_RESPONSE, (size_t)size)))
 		return fault(ERR_NOMEM, "a part of %llu bytes", (unsigned long long)size);
-	out.size =
-		(size_t)(wire_put_message(buffer_end(&out), RANGE_STREAM_RESPONSE, (size_t)size) -
-			 buffer_end(&out));
+	out.size = (size_t)(pb_put_message(buffer_end(&out), RANGE_STREAM_RESPONSE, (size_t)size) -
+			    buffer_end(&out));
 	e = encode_part(part, size, &out);
 	if (e)
 		buffer_fini(&out);
@@ -125,7 +124,7 @@ void kv_range_stream(struct call *call, struct bytes message)
 	}
 	e = check_range_stream(&op);
 	if (!e)
-		e = asker_may_read(call, op.key, op.end);
+		e = principal_may_read(call, op.key, op.end);
 	if (e)
 		call_fail(call, e);
 	else

@@ -4,10 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Others may mean something to a browser: a backslash is a slash there. */
+/* Only paths of these characters are redirected.  A browser may interpret others: it treats a
+ * backslash as a slash. */
 static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.~%/";
 
-/* Takes the last part off; the root stays. */
+/* Removes the last segment, but not the root. */
 static char *go_up(char *begin, char *end)
 {
 	while (end > begin && *--end != '/')
@@ -15,7 +16,7 @@ static char *go_up(char *begin, char *end)
 	return end;
 }
 
-/* Parts are joined by one slash, ".." takes one back; a slash at the end stays. */
+/* Removes empty and "." segments and resolves "..".  A trailing slash is kept. */
 static void clean(const char *path, char *out)
 {
 	char *end = out;
@@ -42,7 +43,7 @@ bool redirect_is_due(const struct http_request *request, char location[HTTP_LOCA
 	const char *path = request->path;
 	size_t size = strlen(path), length;
 
-	/* A slash may be added, and a question mark. */
+	/* The location may also need a slash, a question mark and a NUL. */
 	if (*path != '/' || strspn(path, plain) != size ||
 	    size + strlen(request->query) + 3 > HTTP_LOCATION_BYTES)
 		return false;

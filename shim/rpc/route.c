@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* route.c - the way of each request: who may ask; who answers; the handler.
+/* route.c - authorizes each request, decides which member answers it, and runs its handler.
  *
- * Most go straight to the handler.  The others become errands, each with a place to wait in:
+ * Most requests go straight to the handler.  The others wait in one of these queues:
  *
- *	HELD: nobody leads, or a write hangs
- *	   |--> AWAY: with who leads -----------------> EARLY: until  --> its answer
- *	   |--> ASKING, ASKED: does who leads still --> it is shown   --> the handler
+ *   HELD            there is no leader, or a write is stalled
+ *   AWAY            the request was forwarded to the leader
+ *   ASKING, ASKED   the read waits for confirmation that the leader still leads
+ *   EARLY           the request waits until a revision is visible on this member
  *
- * Who asks for a linearizable read wants to know whether the server is well, above all the health
- * check of kube-apiserver.  So such reads wait while a write hangs, though they need no disk; etcd
- * lets them wait behind that write, too. */
+ * A request moves from HELD to AWAY or ASKING, and from there through EARLY to its answer.
+ *
+ * Clients use linearizable reads as health checks, above all the kube-apiserver.  Such reads
+ * therefore wait while a write is stalled, although they need no disk.  etcd does the same. */
 #include "shim/rpc/audit_client.h"
 #include "shim/rpc/dispatch.h"
+#include "shim/rpc/loopback_client.h"
 #include "shim/rpc/readers.h"
-#include "shim/rpc/recipe.h"
 
 #include "api/reader.h"
 #include "shim/base/utf8.h"
@@ -21,119 +23,122 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define TICK_MS 50 /* between looks at what waits */
+#define TICK_MS 50 /* the interval for timeouts and retries */
 
-struct errand {
-	struct lead_errand out;
-	struct list node; /* in one of the server's lists, or by itself when its time was over */
+struct pending_request {
+	struct lead_request out;
+	struct list node; /* in one of the queues; unlinked after a forwarded request times out */
 	struct call *call;
 	enum rpc_answers answers;
-	struct bytes message; /* the call's, or of a stream: behind this struct */
+	struct bytes message; /* owned by the call; for a stream, a copy after this struct */
 	int64_t since_ns;
-	int64_t revision; /* to be shown here before it goes on */
-	bool is_answered; /* by another server: */
+	int64_t revision; /* must be visible on this member before the request continues */
+	bool is_answered; /* the leader has answered, with the following fields */
 	enum status status;
 	const char *text;     /* in the call's arena */
 	struct buffer answer; /* when status is OK */
 };
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- creation and completion ------------------------------------------------------------------ */
 
-static void errand_free(struct errand *errand)
+static void pending_free(struct pending_request *pending)
 {
-	struct call *call = errand->call;
+	struct call *call = pending->call;
 
-	list_remove(&errand->node);
-	buffer_fini(&errand->answer);
-	free(errand);
+	list_remove(&pending->node);
+	buffer_fini(&pending->answer);
+	free(pending);
 	call_release(call);
 }
 
-static void fail(struct errand *errand, enum err e)
+static void fail(struct pending_request *pending, enum err e)
 {
-	call_fail(errand->call, e);
-	errand_free(errand);
+	call_fail(pending->call, e);
+	pending_free(pending);
 }
 
-/* A stream's message is gone when its handler returns, and the next one has to wait. */
-static struct errand *errand_new(struct call *call, struct bytes message, enum rpc_answers answers)
+/* Pauses a stream and copies its message, which is freed when the handler returns. */
+static struct pending_request *pending_new(struct call *call, struct bytes message,
+					   enum rpc_answers answers)
 {
 	bool is_stream = call_method(call)->kind == METHOD_BIDI_STREAM;
 	size_t copied_bytes = is_stream ? message.size : 0;
-	struct errand *errand = malloc(sizeof(*errand) + copied_bytes);
+	struct pending_request *pending = malloc(sizeof(*pending) + copied_bytes);
 
-	if (!errand) {
+	if (!pending) {
 		call_fail(call, fault(ERR_NOMEM, "a queued request"));
 		return NULL;
 	}
-	*errand = (struct errand){
+	*pending = (struct pending_request){
 		.call = call,
 		.answers = answers,
 		.message = message,
 		.since_ns = clock_now_ns(&clock_system),
 		.answer = BUFFER_INIT(ANSWER_BYTES_MAX),
 	};
-	list_init(&errand->node);
+	list_init(&pending->node);
 	call_hold(call);
 	if (is_stream) {
 		if (message.size)
-			memcpy(errand + 1, message.data, message.size);
-		errand->message.data = (const uint8_t *)(errand + 1);
+			memcpy(pending + 1, message.data, message.size);
+		pending->message.data = (const uint8_t *)(pending + 1);
 		call_set_held(call, message.size);
 		call_set_busy(call, true);
 	}
-	return errand;
+	return pending;
 }
 
-/* The handler, or the answer of another server. */
-static void finish(struct errand *errand)
+/* Runs the handler, or sends the leader's answer. */
+static void finish(struct pending_request *pending)
 {
-	struct call *call = errand->call;
+	struct call *call = pending->call;
 
 	if (call_is_ended(call)) {
-		errand_free(errand);
+		pending_free(pending);
 		return;
 	}
 	if (call_method(call)->kind == METHOD_BIDI_STREAM) {
 		call_set_held(call, 0);
 		call_set_busy(call, false);
 	}
-	if (!errand->is_answered)
-		dispatch_run(call, errand->message);
-	else if (errand->status != STATUS_OK)
-		call_finish(call, errand->status, errand->text);
+	if (!pending->is_answered)
+		dispatch_run(call, pending->message);
+	else if (pending->status != STATUS_OK)
+		call_finish(call, pending->status, pending->text);
 	else if (call_method(call)->kind == METHOD_BIDI_STREAM)
-		call_send(call, &errand->answer);
+		call_send(call, &pending->answer);
 	else
-		call_reply(call, &errand->answer);
-	errand_free(errand);
+		call_reply(call, &pending->answer);
+	pending_free(pending);
 }
 
-/* --- what waits ------------------------------------------------------------------------------- */
+/* --- queues ----------------------------------------------------------------------------------- */
 
-static void decide(struct errand *errand);
+static void decide(struct pending_request *pending);
 
-static void wait_before(struct list *node, struct errand *errand)
+static void wait_before(struct list *node, struct pending_request *pending)
 {
-	struct rpc_errands *errands = &rpc_of(errand->call)->errands;
+	struct rpc_errands *queues = &rpc_of(pending->call)->errands;
 
-	list_remove(&errand->node);
-	list_append(node, &errand->node);
-	if (!errands->ticker.loop)
-		loop_timer_start(call_loop(errand->call), &errands->ticker, TICK_MS, TICK_MS);
+	list_remove(&pending->node);
+	list_append(node, &pending->node);
+	if (!queues->ticker.loop)
+		loop_timer_start(call_loop(pending->call), &queues->ticker, TICK_MS, TICK_MS);
 }
 
-static void wait_in(enum rpc_place place, struct errand *errand)
+static void wait_in(enum rpc_place place, struct pending_request *pending)
 {
-	wait_before(&rpc_of(errand->call)->errands.places[place], errand);
+	wait_before(&rpc_of(pending->call)->errands.places[place], pending);
 }
 
-static struct errand *first_of(const struct list *list)
+static struct pending_request *first_of(const struct list *list)
 {
-	return list_is_empty(list) ? NULL : container_of(list->next, struct errand, node);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a request is unlinked before it is freed */
+	return list_is_empty(list) ? NULL : container_of(list->next, struct pending_request, node);
 }
 
-/* Of a moment: what comes to the list meanwhile is not among them. */
+/* Moves all entries to ret_list, so that requests that are queued again meanwhile are not processed
+ * twice. */
 static void take_all(struct list *from, struct list *ret_list)
 {
 	list_init(ret_list);
@@ -154,19 +159,20 @@ static void decide_held(struct rpc_server *server)
 		decide(first_of(&all));
 }
 
-/* Who has given an errand away gets it back: until then it stays, without a place. */
-static void expire(struct list *place, int64_t before_ns, bool is_away)
+/* Fails the requests that have timed out.  A forwarded request is only unlinked here: the pair
+ * still has it, and on_done() frees it. */
+static void expire(struct list *place, int64_t before_ns, bool is_forwarded)
 {
 	list_for_each_safe (node, after, place) {
-		struct errand *errand = container_of(node, struct errand, node);
+		struct pending_request *pending = container_of(node, struct pending_request, node);
 
-		if (errand->since_ns > before_ns && !call_is_ended(errand->call))
+		if (pending->since_ns > before_ns && !call_is_ended(pending->call))
 			continue;
-		call_fail(errand->call, ERR_TIMEOUT);
-		if (is_away)
-			list_remove(&errand->node);
+		call_fail(pending->call, ERR_TIMEOUT);
+		if (is_forwarded)
+			list_remove(&pending->node);
 		else
-			errand_free(errand);
+			pending_free(pending);
 	}
 }
 
@@ -187,93 +193,96 @@ static void on_tick(struct loop_timer *timer)
 		loop_timer_stop(timer);
 }
 
-/* --- until a revision is shown here --- */
+/* --- waiting for a revision ------------------------------------------------------------------- */
 
-static void show_more(struct rpc_server *server)
+static void finish_visible(struct rpc_server *server)
 {
 	struct list *early = &server->errands.places[RPC_EARLY];
-	struct errand *first;
+	struct pending_request *first;
 
 	while ((first = first_of(early)) && first->revision <= store_head(server->config.store))
 		finish(first);
 	atomic_store(&server->errands.is_early, !list_is_empty(early));
 }
 
-static void on_shown(struct loop_task *task)
+static void on_head_moved(struct loop_task *task)
 {
 	struct rpc_server *server = container_of(task, struct rpc_server, errands.shown);
 
 	atomic_store(&server->errands.is_posted, false);
-	show_more(server);
+	finish_visible(server);
 }
 
-void rpc_errands_shown(struct rpc_server *server) /* writer */
+void rpc_route_head_moved(struct rpc_server *server) /* on the writer's thread */
 {
-	struct rpc_errands *errands = &server->errands;
+	struct rpc_errands *queues = &server->errands;
 
-	if (atomic_load(&errands->is_early) && !atomic_exchange(&errands->is_posted, true))
-		loop_post(errands->loop, &errands->shown);
+	if (atomic_load(&queues->is_early) && !atomic_exchange(&queues->is_posted, true))
+		loop_post(queues->loop, &queues->shown);
 }
 
-/* The list is sorted by revision; they mostly come so. */
-static void finish_when_shown(struct errand *errand, int64_t revision)
+/* Keeps the queue sorted by revision.  Requests mostly arrive in that order. */
+static void finish_when_visible(struct pending_request *pending, int64_t revision)
 {
-	struct rpc_server *server = rpc_of(errand->call);
+	struct rpc_server *server = rpc_of(pending->call);
 	struct list *early = &server->errands.places[RPC_EARLY];
 	struct list *before = early->prev;
 
-	errand->revision = revision;
+	pending->revision = revision;
 	if (revision <= store_head(server->config.store)) {
-		finish(errand);
+		finish(pending);
 		return;
 	}
-	while (before != early && container_of(before, struct errand, node)->revision > revision)
+	while (before != early &&
+	       container_of(before, struct pending_request, node)->revision > revision)
 		before = before->prev;
-	wait_before(before->next, errand);
-	server->errands.loop = call_loop(errand->call);
-	/* The writer looks at this after it has shown something, we at the head after this. */
+	wait_before(before->next, pending);
+	server->errands.loop = call_loop(pending->call);
+	/* The writer advances the head and then reads this flag.  Setting the flag before reading
+	 * the head therefore cannot miss a wake-up. */
 	atomic_store(&server->errands.is_early, true);
-	show_more(server);
+	finish_visible(server);
 }
 
-/* --- reads, and what else is true of a leader alone --- */
+/* --- confirming the leader for reads ---------------------------------------------------------- */
 
-static void ask(struct rpc_server *server)
+static void confirm_leader(struct rpc_server *server)
 {
-	struct rpc_errands *errands = &server->errands;
+	struct rpc_errands *queues = &server->errands;
 
-	if (errands->is_asking || list_is_empty(&errands->places[RPC_ASKING]))
+	if (queues->is_asking || list_is_empty(&queues->places[RPC_ASKING]))
 		return;
-	take_all(&errands->places[RPC_ASKING], &errands->places[RPC_ASKED]);
-	errands->is_asking = true;
+	take_all(&queues->places[RPC_ASKING], &queues->places[RPC_ASKED]);
+	queues->is_asking = true;
 	server->config.lead.confirm(server->config.lead.context);
 }
 
 void rpc_lead_confirmed(struct rpc_server *server, enum err e, int64_t revision)
 {
-	struct rpc_errands *errands = &server->errands;
+	struct rpc_errands *queues = &server->errands;
 	struct list all;
 
-	assert(errands->is_asking);
-	errands->is_asking = false;
-	take_all(&errands->places[RPC_ASKED], &all);
+	assert(queues->is_asking);
+	queues->is_asking = false;
+	take_all(&queues->places[RPC_ASKED], &all);
 	while (!list_is_empty(&all)) {
 		if (e)
 			wait_in(RPC_HELD, first_of(&all));
 		else
-			finish_when_shown(first_of(&all), revision);
+			finish_when_visible(first_of(&all), revision);
 	}
-	ask(server);
+	confirm_leader(server);
 }
 
-/* --- what another server answers --- */
+/* --- forwarding ------------------------------------------------------------------------------- */
 
-/* Its answer begins with its header, which becomes ours.  ret_revision: the header's. */
-static enum err take_answer(struct errand *errand, int64_t *ret_revision)
+/* Copies the leader's response, but replaces its header with this member's.  ret_revision: the
+ * revision in the leader's header. */
+static enum err take_answer(struct pending_request *pending, int64_t *ret_revision)
 {
-	struct reader reader = reader_of(errand->out.answer);
-	struct wire_header header = rpc_header(rpc_of(errand->call), 0);
-	struct buffer *out = &errand->answer;
+	struct reader reader = reader_of(pending->out.answer);
+	struct wire_header header = rpc_header(rpc_of(pending->call), 0);
+	struct buffer *out = &pending->answer;
 	struct field field, inner;
 	struct bytes rest;
 	size_t size;
@@ -285,74 +294,75 @@ static enum err take_answer(struct errand *errand, int64_t *ret_revision)
 		if (inner.number == 3)
 			header.revision = (int64_t)inner.value;
 	size = wire_header_size(&header);
-	if (!buffer_reserve(out, wire_message_size(1, size) + rest.size))
+	if (!buffer_reserve(out, pb_message_size(1, size) + rest.size))
 		return fault(ERR_NOMEM, "a response from the leader");
-	out->size = (size_t)(wire_put_header(wire_put_message(buffer_end(out), 1, size), &header) -
+	out->size = (size_t)(wire_put_header(pb_put_message(buffer_end(out), 1, size), &header) -
 			     buffer_end(out));
 	*ret_revision = header.revision;
 	return buffer_append(out, rest) ? ERR_OK : ERR_NOMEM;
 }
 
-static void take_refusal(struct errand *errand)
+static void take_refusal(struct pending_request *pending)
 {
-	size_t size = strlen(errand->out.text) + 1;
-	char *text = arena_alloc(call_arena(errand->call), size);
+	size_t size = strlen(pending->out.text) + 1;
+	char *text = arena_alloc(call_arena(pending->call), size);
 
 	if (text)
-		memcpy(text, errand->out.text, size);
-	errand->text = text;
+		memcpy(text, pending->out.text, size);
+	pending->text = text;
 }
 
-static void on_done(struct lead_errand *out, enum lead_outcome outcome)
+static void on_done(struct lead_request *out, enum lead_outcome outcome)
 {
-	struct errand *errand = container_of(out, struct errand, out);
+	struct pending_request *pending = container_of(out, struct pending_request, out);
 	int64_t revision = out->revision;
 	enum err e = outcome == LEAD_UNKNOWN ? ERR_TIMEOUT : ERR_OK;
 
-	if (call_is_ended(errand->call)) {
-		errand_free(errand);
+	if (call_is_ended(pending->call)) {
+		pending_free(pending);
 		return;
 	}
 	if (outcome == LEAD_UNSENT) {
-		wait_in(RPC_HELD, errand);
+		wait_in(RPC_HELD, pending);
 		return;
 	}
 	if (!e)
-		audit_client_forwarded(errand->call);
-	errand->is_answered = true;
-	errand->status = out->status;
+		audit_client_forwarded(pending->call);
+	pending->is_answered = true;
+	pending->status = out->status;
 	if (!e && out->status == STATUS_OK)
-		e = take_answer(errand, &revision);
+		e = take_answer(pending, &revision);
 	else if (!e)
-		take_refusal(errand);
+		take_refusal(pending);
 	if (e) /* the leader may have committed it, so this must not look like a refusal */
-		fail(errand, ERR_TIMEOUT);
+		fail(pending, ERR_TIMEOUT);
 	else
-		finish_when_shown(errand, revision);
+		finish_when_visible(pending, revision);
 }
 
-static void forward(struct errand *errand)
+static void forward(struct pending_request *pending)
 {
-	const struct lead_port *lead = &rpc_of(errand->call)->config.lead;
+	const struct lead_port *lead = &rpc_of(pending->call)->config.lead;
 
-	errand->out = (struct lead_errand){
-		.method = call_method(errand->call),
-		.message = errand->message,
-		.peer = call_peer(errand->call),
+	pending->out = (struct lead_request){
+		.method = call_method(pending->call),
+		.message = pending->message,
+		.peer = call_peer(pending->call),
 		.done = on_done,
 	};
-	/* The certificate stays here; what counts there is that there was one. */
-	if (errand->out.peer.certificate && !errand->out.peer.common_name)
-		errand->out.peer.common_name = "";
-	errand->out.peer.certificate = NULL;
-	open_access_track(errand->call, errand->message);
-	wait_in(RPC_AWAY, errand);
-	lead->forward(lead->context, &errand->out);
+	/* The certificate is not forwarded.  An empty name tells the leader that the client had
+	 * one. */
+	if (pending->out.peer.certificate && !pending->out.peer.common_name)
+		pending->out.peer.common_name = "";
+	pending->out.peer.certificate = NULL;
+	open_access_track(pending->call, pending->message);
+	wait_in(RPC_AWAY, pending);
+	lead->forward(lead->context, &pending->out);
 }
 
-/* --- who answers ------------------------------------------------------------------------------ */
+/* --- routing ---------------------------------------------------------------------------------- */
 
-/* What cannot be read is refused by who reads it. */
+/* A malformed request counts as serializable, so that the local handler rejects it. */
 static bool is_serializable(struct bytes message)
 {
 	struct reader reader = reader_of(message);
@@ -367,7 +377,7 @@ static bool is_serializable(struct bytes message)
 
 enum way { WAY_RUN, WAY_HOLD, WAY_ASK, WAY_FORWARD };
 
-static inline enum way way_of(const struct rpc_server *server, enum rpc_answers answers)
+static inline enum way choose_way(const struct rpc_server *server, enum rpc_answers answers)
 {
 	const struct lead_port *lead = &server->config.lead;
 	enum lead who;
@@ -384,28 +394,28 @@ static inline enum way way_of(const struct rpc_server *server, enum rpc_answers 
 	return who == LEAD_ALONE || answers == ANSWERS_WRITE ? WAY_RUN : WAY_ASK;
 }
 
-static void take(struct errand *errand, enum way way)
+static void take(struct pending_request *pending, enum way way)
 {
 	switch (way) {
 	case WAY_RUN:
-		finish(errand);
+		finish(pending);
 		break;
 	case WAY_HOLD:
-		wait_in(RPC_HELD, errand);
+		wait_in(RPC_HELD, pending);
 		break;
 	case WAY_ASK:
-		wait_in(RPC_ASKING, errand);
-		ask(rpc_of(errand->call));
+		wait_in(RPC_ASKING, pending);
+		confirm_leader(rpc_of(pending->call));
 		break;
 	case WAY_FORWARD:
-		forward(errand);
+		forward(pending);
 		break;
 	}
 }
 
-static void decide(struct errand *errand)
+static void decide(struct pending_request *pending)
 {
-	take(errand, way_of(rpc_of(errand->call), errand->answers));
+	take(pending, choose_way(rpc_of(pending->call), pending->answers));
 }
 
 void rpc_lead_changed(struct rpc_server *server)
@@ -413,7 +423,8 @@ void rpc_lead_changed(struct rpc_server *server)
 	decide_held(server);
 }
 
-/* What another server has passed on comes from who would be asked, and is not passed back. */
+/* Serves a request that the other member forwarded.  It needs no confirmation, because it comes
+ * from the member that would confirm, and it is never forwarded back. */
 static void serve_relayed(struct call *call, struct bytes message, enum way way)
 {
 	if (way == WAY_ASK)
@@ -425,17 +436,17 @@ static void serve_relayed(struct call *call, struct bytes message, enum way way)
 static void serve_later(struct call *call, struct bytes message, enum rpc_answers answers,
 			enum way way)
 {
-	struct errand *errand;
+	struct pending_request *pending;
 
-	if (call_is_relayed(call) && !recipe_is_own(call)) {
+	if (call_is_relayed(call) && !loopback_is_own(call)) {
 		serve_relayed(call, message, way);
 		return;
 	}
 	if (answers == ANSWERS_WRITE && !audit_client_begin(call, message))
 		return;
-	errand = errand_new(call, message, answers);
-	if (errand)
-		take(errand, way);
+	pending = pending_new(call, message, answers);
+	if (pending)
+		take(pending, way);
 }
 
 void rpc_serve(struct call *call, struct bytes message)
@@ -456,10 +467,10 @@ void rpc_serve(struct call *call, struct bytes message)
 		dispatch_refuse(call, message, e);
 		return;
 	}
-	way = way_of(server, answers);
+	way = choose_way(server, answers);
 	if (way != WAY_RUN && answers == ANSWERS_LEVEL && is_serializable(message)) {
 		answers = ANSWERS_SHOWN;
-		way = way_of(server, answers);
+		way = choose_way(server, answers);
 	}
 	if (way == WAY_RUN)
 		dispatch_run(call, message);
@@ -471,7 +482,7 @@ void rpc_serve_again(struct call *call)
 {
 	const struct method *method = call_method(call);
 
-	if (method->kind != METHOD_UNARY) { /* its message is gone */
+	if (method->kind != METHOD_UNARY) { /* a stream's message is already freed */
 		call_fail(call, ERR_TIMEOUT);
 		return;
 	}
@@ -480,10 +491,10 @@ void rpc_serve_again(struct call *call)
 		    WAY_HOLD);
 }
 
-void rpc_errands_init(struct rpc_errands *errands)
+void rpc_route_init(struct rpc_errands *queues)
 {
 	for (enum rpc_place place = 0; place < RPC_PLACES; place++)
-		list_init(&errands->places[place]);
-	errands->shown.fn = on_shown;
-	errands->ticker.fn = on_tick;
+		list_init(&queues->places[place]);
+	queues->shown.fn = on_head_moved;
+	queues->ticker.fn = on_tick;
 }

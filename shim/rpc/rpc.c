@@ -3,10 +3,10 @@
 
 #include "shim/base/limits.h"
 #include "shim/rpc/audit_client.h"
-#include "shim/rpc/line_key.h"
-#include "shim/rpc/recipe.h"
+#include "shim/rpc/loopback_client.h"
+#include "shim/rpc/wait_queue_key.h"
 #include "shim/rpc/watch.h"
-#include "shim/store/expect.h"
+#include "shim/store/write/prev_kv_preload.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -79,11 +79,11 @@ void rpc_reply_header(struct call *call, int64_t revision)
 	size_t size = wire_header_size(&header);
 	uint8_t *to;
 
-	if (!buffer_reserve(&out, wire_message_size(1, size))) {
+	if (!buffer_reserve(&out, pb_message_size(1, size))) {
 		fail_response(call, size);
 		return;
 	}
-	to = wire_put_message(buffer_end(&out), 1, size);
+	to = pb_put_message(buffer_end(&out), 1, size);
 	to = wire_put_header(to, &header);
 	out.size = (size_t)(to - buffer_end(&out));
 	call_reply(call, &out);
@@ -116,7 +116,7 @@ static size_t asker_size(const struct asker *asker)
 {
 	struct bytes name = bytes_of_string(asker->name);
 
-	return wire_bytes_size(2, name) + wire_uint_size(3, asker->revision);
+	return pb_bytes_size(2, name) + pb_uint_size(3, asker->revision);
 }
 
 static enum err check_request_size(struct call *call, struct bytes message,
@@ -125,7 +125,7 @@ static enum err check_request_size(struct call *call, struct bytes message,
 	const struct rpc_server *server = rpc_of(call);
 	uint64_t asked_id = server->identity.member_id; /* of the member that the client asked */
 
-	if (call_is_relayed(call) && !recipe_is_own(call) && server->config.lead.other) {
+	if (call_is_relayed(call) && !loopback_is_own(call) && server->config.lead.other) {
 		const struct lead_member *other =
 			server->config.lead.other(server->config.lead.context);
 
@@ -139,12 +139,12 @@ enum err rpc_know_asker(struct call *call)
 {
 	struct rpc_write *write = call_state(call);
 
-	if (recipe_is_from_server(call)) {
+	if (loopback_is_from_server(call)) {
 		write->asker = (struct asker){.name = ""};
 		write->op.asker = NULL; /* The store checks no permissions of the server itself. */
 		return ERR_OK;
 	}
-	return asker_of(call, call_arena(call), &write->asker);
+	return principal_of(call, call_arena(call), &write->asker);
 }
 
 enum err rpc_check_entry(struct call *call, struct bytes message)
@@ -215,7 +215,7 @@ static void wait_for_loop(const struct rpc_server *server)
 
 void rpc_server_answered(struct rpc_server *server) /* writer */
 {
-	rpc_errands_shown(server);
+	rpc_route_head_moved(server);
 	if (!server->done.first)
 		return;
 	loop_post_chain(server->done_loop, &server->done);
@@ -293,9 +293,9 @@ static void submit_all(struct rpc_server *server)
 	enum err e;
 
 	for (struct inbox_node *next = node; next; next = next->next)
-		store_expect(server->reader, container_of(next, struct op, node));
+		store_preload_note(server->reader, container_of(next, struct op, node));
 	e = node ? store_submit_chain(server->config.store, &server->submitted) : ERR_OK;
-	store_read_expected(server->reader);
+	store_preload(server->reader);
 	if (!e)
 		return;
 	server->submitted = (struct inbox_chain){0};
@@ -382,17 +382,17 @@ void rpc_job_give(struct rpc_server *server)
 enum err rpc_server_init(struct rpc_server *server, const struct rpc_config *config)
 {
 	struct store_reader *reader;
-	struct line_keys *line_keys = NULL;
+	struct wait_queue_keys *wait_queue_keys = NULL;
 	struct tokens *tokens;
 	enum err e = tokens_new(config->token_ttl_ns, config->jwt, &tokens);
 
 	if (e)
 		return e;
-	e = line_keys_new(&line_keys);
+	e = wait_queue_keys_new(&wait_queue_keys);
 	if (!e)
 		e = store_reader_new(config->store, &reader);
 	if (e) {
-		line_keys_free(line_keys);
+		wait_queue_keys_free(wait_queue_keys);
 		tokens_free(tokens);
 		return e;
 	}
@@ -401,16 +401,16 @@ enum err rpc_server_init(struct rpc_server *server, const struct rpc_config *con
 		.identity = store_identity(config->store),
 		.reader = reader,
 		.tokens = tokens,
-		.line_keys = line_keys,
+		.wait_queue_keys = wait_queue_keys,
 		.submit = {.fn = on_submit},
 		.patience = {.fn = on_patience_over},
 		.leader_look = {.fn = watch_look_for_leader},
 	};
-	guard_init(&server->users);
-	guard_init(&server->writer_users);
-	guard_store(&server->writer_users, config->store, CLUSTER_RECORD);
+	auth_cache_init(&server->users);
+	auth_cache_init(&server->writer_users);
+	auth_cache_guard_store(&server->writer_users, config->store, CLUSTER_RECORD);
 	cluster_record_init(&server->cluster, config->store, reader);
-	rpc_errands_init(&server->errands);
+	rpc_route_init(&server->errands);
 	open_access_init(&server->open_access);
 	list_init(&server->requiring);
 	list_init(&server->writes);
@@ -428,11 +428,11 @@ void rpc_server_fini(struct rpc_server *server)
 	assert(server->jobs == 0 && !server->submitted.first && !server->done.first);
 	store_reader_free(server->reader);
 	cluster_record_fini(&server->cluster);
-	guard_fini(&server->users);
-	guard_fini(&server->writer_users);
+	auth_cache_fini(&server->users);
+	auth_cache_fini(&server->writer_users);
 	tokens_free(server->tokens);
-	line_keys_free(server->line_keys);
-	server->line_keys = NULL;
+	wait_queue_keys_free(server->wait_queue_keys);
+	server->wait_queue_keys = NULL;
 	server->tokens = NULL;
 	server->reader = NULL;
 }

@@ -11,13 +11,13 @@
 #ifndef SHIM_RPC_RPC_H
 #define SHIM_RPC_RPC_H
 
-#include "shim/auth/guard.h"
+#include "shim/auth/auth_cache.h"
 #include "shim/auth/tokens.h"
 #include "shim/base/list.h"
 #include "shim/base/meter.h"
 #include "shim/net/call.h"
 #include "shim/rpc/cluster_record.h"
-#include "shim/rpc/lead.h"
+#include "shim/rpc/leadership.h"
 #include "shim/rpc/open_access.h"
 #include "shim/rpc/passwords.h"
 #include "shim/store/store.h"
@@ -48,6 +48,9 @@ struct rpc_config {
 	/* Whether the writer may be away to defragment; asked until it may.  NULL: always. */
 	bool (*may_pause)(void *context);
 	void *pause_context;
+	/* Why a Range from this key must fail instead of finding nothing, or NULL.  The function
+	 * is optional, and gets pause_context. */
+	const char *(*why_incomplete)(void *context, struct bytes key);
 	/* For who is a user of etcd. */
 	struct jwt *jwt;	      /* taken; NULL: tokens are simple */
 	int64_t token_ttl_ns;	      /* of simple ones; 0: etcd's, like ... */
@@ -94,15 +97,16 @@ struct rpc_server {
 	struct rpc_config config;
 	struct store_identity identity;
 	struct store_reader *reader;
-	unsigned jobs;	      /* running */
-	struct meter results; /* of writes, until they are answered */
-	struct guard users;   /* for reads */
-	struct guard writer_users;
+	unsigned jobs;		 /* running */
+	struct meter results;	 /* of writes, until they are answered */
+	struct auth_cache users; /* for reads */
+	struct auth_cache writer_users;
 	struct cluster_record cluster;
 	struct tokens *tokens;
 	struct passwords passwords;
 	struct rpc_alarms alarms;
-	struct line_keys *line_keys; /* of Lock and Campaign calls, see line_key.h */
+	struct wait_queue_keys
+		*wait_queue_keys; /* of Lock and Campaign calls, see wait_queue_key.h */
 
 	/* Writes of this turn of the loop: they go to the writer together, so that one commit
 	 * serves them and one wake-up starts it. */

@@ -7,7 +7,7 @@
 #include "api/check.h"
 #include "api/codec.h"
 #include "shim/base/list.h"
-#include "shim/rpc/asker.h"
+#include "shim/rpc/principal.h"
 #include "shim/rpc/rpc.h"
 #include "shim/rpc/wire.h"
 
@@ -99,7 +99,7 @@ enum rpc_answers {
 struct rpc_route {
 	void (*run)(struct call *call, struct bytes message);
 	enum rpc_answers answers;
-	enum asker_needs needs;
+	enum principal_needs needs;
 };
 
 /* on_message of every row. */
@@ -107,8 +107,8 @@ void rpc_serve(struct call *call, struct bytes message);
 /* For a write that was taken back, for another server leads now. */
 void rpc_serve_again(struct call *call);
 
-void rpc_errands_init(struct rpc_errands *errands);
-void rpc_errands_shown(struct rpc_server *server); /* writer: the head has moved */
+void rpc_route_init(struct rpc_errands *errands);
+void rpc_route_head_moved(struct rpc_server *server); /* writer: the head has moved */
 
 /* --- jobs that read everything --- */
 
@@ -226,7 +226,7 @@ void auth_role_grant_permission(struct call *call, struct bytes message);
 void auth_role_revoke_permission(struct call *call, struct bytes message);
 
 /* observe.c: whether the user may read the election of this open Observe call. */
-bool election_observe_is_permitted(struct call *call, const struct may *may,
+bool election_observe_is_permitted(struct call *call, const struct permission *may,
 				   const struct asker *user);
 
 /* authenticate.c */

@@ -13,7 +13,7 @@
 #include "shim/base/user_path.h"
 #include "shim/copy/etcd_image.h"
 #include "shim/rpc/downgrade.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -145,8 +145,8 @@ static void snapshot_close(struct snapshot *snapshot)
 /* `blob` bytes follow the returned place. */
 static uint8_t *put_message_head(uint8_t *to, uint64_t remaining_bytes, size_t blob)
 {
-	to = wire_put_uint(to, SNAPSHOT_REMAINING_BYTES, remaining_bytes);
-	return wire_put_message(to, SNAPSHOT_BLOB, blob);
+	to = pb_put_uint(to, SNAPSHOT_REMAINING_BYTES, remaining_bytes);
+	return pb_put_message(to, SNAPSHOT_BLOB, blob);
 }
 
 static enum err send_blob(struct snapshot *snapshot, struct bytes blob)
@@ -156,13 +156,13 @@ static enum err send_blob(struct snapshot *snapshot, struct bytes blob)
 	uint64_t remaining = (uint64_t)(snapshot->total_bytes - snapshot->sent_bytes);
 	uint8_t *to;
 
-	if (!buffer_reserve(&out, wire_uint_size(SNAPSHOT_REMAINING_BYTES, remaining) +
-					  wire_message_size(SNAPSHOT_BLOB, blob.size) +
-					  wire_bytes_size(SNAPSHOT_VERSION, version)))
+	if (!buffer_reserve(&out, pb_uint_size(SNAPSHOT_REMAINING_BYTES, remaining) +
+					  pb_message_size(SNAPSHOT_BLOB, blob.size) +
+					  pb_bytes_size(SNAPSHOT_VERSION, version)))
 		return fault(ERR_NOMEM, "a blob of a snapshot");
 	to = put_message_head(buffer_end(&out), remaining, blob.size);
-	to = wire_put_raw(to, blob);
-	to = wire_put_bytes(to, SNAPSHOT_VERSION, version);
+	to = pb_put_raw(to, blob);
+	to = pb_put_bytes(to, SNAPSHOT_VERSION, version);
 	out.size = (size_t)(to - buffer_end(&out));
 	call_send(snapshot->call, &out);
 	return ERR_OK;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/rpc/line_key.h"
+#include "shim/rpc/wait_queue_key.h"
 
 #include "shim/base/crc32c.h"
 #include "shim/base/table.h"
 #include "shim/net/call_ask.h"
-#include "shim/rpc/recipe.h"
+#include "shim/rpc/loopback_client.h"
 
 #include <stdlib.h>
 
-struct line_keys {
+struct wait_queue_keys {
 	struct table table;
 	bool is_stopping;
 	struct loop_task stop;
@@ -23,9 +23,9 @@ enum removal {
 	REMOVE_CREATED_AFTER,
 };
 
-struct line_key {
+struct wait_queue_key {
 	struct table_node node;
-	struct line_keys *keys;
+	struct wait_queue_keys *keys;
 	struct loop *loop;
 	const struct server_config *server;
 	bool is_in_pair;
@@ -39,20 +39,20 @@ struct line_key {
 
 	struct call_relay attempt;
 	bool is_attempting;
-	bool is_attempt_outdated;	/* Another call has joined since the attempt began. */
-	struct line_key_user *listener; /* waits for the end of the attempt */
+	bool is_attempt_outdated;	      /* Another call has joined since the attempt began. */
+	struct wait_queue_key_user *listener; /* waits for the end of the attempt */
 	struct loop_timer retry;
 
 	size_t name_bytes;
 	uint8_t name[];
 };
 
-static struct bytes name_of(const struct line_key *key)
+static struct bytes name_of(const struct wait_queue_key *key)
 {
 	return bytes_of(key->name, key->name_bytes);
 }
 
-static void key_free(struct line_key *key)
+static void key_free(struct wait_queue_key *key)
 {
 	table_remove(&key->keys->table, &key->node);
 	atomic_fetch_sub(&key->keys->count, 1);
@@ -61,9 +61,9 @@ static void key_free(struct line_key *key)
 
 /* --- removal ---------------------------------------------------------------------------------- */
 
-static void attempt_removal(struct line_key *key);
+static void attempt_removal(struct wait_queue_key *key);
 
-static bool needs_removal(const struct line_key *key)
+static bool needs_removal(const struct wait_queue_key *key)
 {
 	if (key->own_lease && !key->held_revision)
 		return true;
@@ -73,15 +73,15 @@ static bool needs_removal(const struct line_key *key)
 }
 
 /* Whether the removal could hit a key that the client has since created at the other member. */
-static bool needs_waiting_client(const struct line_key *key)
+static bool needs_waiting_client(const struct wait_queue_key *key)
 {
 	return key->is_in_pair && !key->own_lease && key->removal == REMOVE_CREATED_AFTER;
 }
 
 /* The caller notifies the listener last, when it no longer uses the record. */
-static struct line_key_user *take_listener(struct line_key *key)
+static struct wait_queue_key_user *take_listener(struct wait_queue_key *key)
 {
-	struct line_key_user *listener = key->listener;
+	struct wait_queue_key_user *listener = key->listener;
 
 	key->listener = NULL;
 	if (listener)
@@ -89,17 +89,17 @@ static struct line_key_user *take_listener(struct line_key *key)
 	return listener;
 }
 
-static void notify(struct line_key_user *listener)
+static void notify(struct wait_queue_key_user *listener)
 {
 	if (listener)
 		listener->on_left(listener);
 }
 
-static bool may_retry(const struct line_key *key, const char *error)
+static bool may_retry(const struct wait_queue_key *key, const char *error)
 {
-	enum err e = recipe_error(error);
+	enum err e = loopback_error(error);
 
-	if (key->keys->is_stopping || needs_waiting_client(key) || recipe_is_invalid(e))
+	if (key->keys->is_stopping || needs_waiting_client(key) || loopback_is_invalid(e))
 		return false;
 	return e != ERR_STOPPED || key->is_in_pair;
 }
@@ -107,8 +107,8 @@ static bool may_retry(const struct line_key *key, const char *error)
 static void on_attempt_over(struct call_relay *relay, enum status status, const char *text,
 			    struct buffer *message)
 {
-	struct line_key *key = container_of(relay, struct line_key, attempt);
-	struct line_key_user *listener = take_listener(key);
+	struct wait_queue_key *key = container_of(relay, struct wait_queue_key, attempt);
+	struct wait_queue_key_user *listener = take_listener(key);
 
 	(void)message;
 	key->is_attempting = false;
@@ -119,25 +119,25 @@ static void on_attempt_over(struct call_relay *relay, enum status status, const 
 	if (key->is_attempt_outdated)
 		attempt_removal(key);
 	else if (status != STATUS_OK && may_retry(key, text))
-		loop_timer_start(key->loop, &key->retry, LINE_KEY_RETRY_MS, 0);
+		loop_timer_start(key->loop, &key->retry, WAIT_QUEUE_KEY_RETRY_MS, 0);
 	else
 		key_free(key);
 	notify(listener);
 }
 
-static enum err ask_to_revoke(struct line_key *key)
+static enum err ask_to_revoke(struct wait_queue_key *key)
 {
 	Etcdserverpb__LeaseRevokeRequest revoke = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
 
 	revoke.id = key->own_lease;
-	return recipe_ask_as_server(key->loop, key->server, RECIPE_REVOKE, &revoke.base,
-				    &key->attempt);
+	return loopback_ask_as_server(key->loop, key->server, LOOPBACK_REVOKE, &revoke.base,
+				      &key->attempt);
 }
 
-static void fill_conditions(const struct line_key *key, Etcdserverpb__Compare *created,
+static void fill_conditions(const struct wait_queue_key *key, Etcdserverpb__Compare *created,
 			    Etcdserverpb__Compare *unchanged)
 {
-	created->key = unchanged->key = recipe_binary(name_of(key));
+	created->key = unchanged->key = loopback_binary(name_of(key));
 	created->target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
 	created->target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
 	created->create_revision = key->removal_revision;
@@ -155,7 +155,7 @@ static void fill_conditions(const struct line_key *key, Etcdserverpb__Compare *c
 	unchanged->version = 1;
 }
 
-static enum err ask_to_delete(struct line_key *key)
+static enum err ask_to_delete(struct wait_queue_key *key)
 {
 	Etcdserverpb__Compare created = ETCDSERVERPB__COMPARE__INIT;
 	Etcdserverpb__Compare unchanged = ETCDSERVERPB__COMPARE__INIT;
@@ -171,16 +171,17 @@ static enum err ask_to_delete(struct line_key *key)
 	txn.compare = (Etcdserverpb__Compare *[]){&created, &unchanged};
 	txn.n_success = 1;
 	txn.success = (Etcdserverpb__RequestOp *[]){&op};
-	return recipe_ask_as_server(key->loop, key->server, RECIPE_TXN, &txn.base, &key->attempt);
+	return loopback_ask_as_server(key->loop, key->server, LOOPBACK_TXN, &txn.base,
+				      &key->attempt);
 }
 
 /* The record may be freed before this returns. */
-static void attempt_removal(struct line_key *key)
+static void attempt_removal(struct wait_queue_key *key)
 {
 	enum err e;
 
 	if (!needs_removal(key) || (needs_waiting_client(key) && !key->listener)) {
-		struct line_key_user *listener = take_listener(key);
+		struct wait_queue_key_user *listener = take_listener(key);
 
 		key_free(key);
 		notify(listener);
@@ -196,16 +197,16 @@ static void attempt_removal(struct line_key *key)
 
 static void on_retry(struct loop_timer *timer)
 {
-	attempt_removal(container_of(timer, struct line_key, retry));
+	attempt_removal(container_of(timer, struct wait_queue_key, retry));
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
-static struct line_key *key_find(const struct line_keys *keys, struct bytes name)
+static struct wait_queue_key *key_find(const struct wait_queue_keys *keys, struct bytes name)
 {
 	for (struct table_node *node = table_bucket(&keys->table, crc32c(0, name)); node;
 	     node = node->next) {
-		struct line_key *key = container_of(node, struct line_key, node);
+		struct wait_queue_key *key = container_of(node, struct wait_queue_key, node);
 
 		if (bytes_equal(name_of(key), name))
 			return key;
@@ -213,13 +214,13 @@ static struct line_key *key_find(const struct line_keys *keys, struct bytes name
 	return NULL;
 }
 
-static struct line_key *key_new(struct call *call, struct bytes name, int64_t own_lease)
+static struct wait_queue_key *key_new(struct call *call, struct bytes name, int64_t own_lease)
 {
-	struct line_key *key = calloc(1, sizeof(*key) + name.size);
+	struct wait_queue_key *key = calloc(1, sizeof(*key) + name.size);
 
 	if (!key)
 		return NULL;
-	key->keys = rpc_of(call)->line_keys;
+	key->keys = rpc_of(call)->wait_queue_keys;
 	key->loop = call_loop(call);
 	key->server = call_server(call);
 	key->is_in_pair = rpc_of(call)->config.lead.who != NULL;
@@ -235,10 +236,10 @@ static struct line_key *key_new(struct call *call, struct bytes name, int64_t ow
 
 /* An attempt that is under way cannot remove the key after this call has found it: the attempt is
  * ahead in the writer's queue, and in a pair the call also rewrites the key. */
-enum err line_key_join(struct line_key_user *user, struct bytes name, int64_t own_lease)
+enum err wait_queue_key_join(struct wait_queue_key_user *user, struct bytes name, int64_t own_lease)
 {
-	struct line_keys *keys = rpc_of(user->call)->line_keys;
-	struct line_key *key = key_find(keys, name);
+	struct wait_queue_keys *keys = rpc_of(user->call)->wait_queue_keys;
+	struct wait_queue_key *key = key_find(keys, name);
 
 	if (keys->is_stopping)
 		return ERR_STOPPED;
@@ -253,9 +254,9 @@ enum err line_key_join(struct line_key_user *user, struct bytes name, int64_t ow
 	return ERR_OK;
 }
 
-void line_key_leave(struct line_key_user *user)
+void wait_queue_key_leave(struct wait_queue_key_user *user)
 {
-	struct line_key *key = user->key;
+	struct wait_queue_key *key = user->key;
 	bool is_listening = !call_is_ended(user->call);
 
 	if (!key || key->listener == user)
@@ -274,9 +275,9 @@ void line_key_leave(struct line_key_user *user)
 	attempt_removal(key);
 }
 
-void line_key_cancel_on_left(struct line_key_user *user)
+void wait_queue_key_cancel_on_left(struct wait_queue_key_user *user)
 {
-	struct line_key *key = user->key;
+	struct wait_queue_key *key = user->key;
 
 	if (!key || key->listener != user)
 		return;
@@ -288,7 +289,8 @@ void line_key_cancel_on_left(struct line_key_user *user)
 /* --- what the calls learn --------------------------------------------------------------------- */
 
 /* Whether the key that a call found was left by another call here that has not succeeded. */
-static bool is_left_by_us(const struct line_key *key, const struct line_key_entry *entry)
+static bool is_left_by_us(const struct wait_queue_key *key,
+			  const struct wait_queue_key_entry *entry)
 {
 	if (key->is_in_pair && entry->former_mod_revision != key->written_revision)
 		return false;
@@ -300,20 +302,21 @@ static bool is_left_by_us(const struct line_key *key, const struct line_key_entr
 
 /* A key that has others before it cannot be held.  A key that is first and of unknown origin may
  * be the result of an earlier successful call, so it stays. */
-void line_key_note_entry(struct line_key_user *user, const struct line_key_entry *entry)
+void wait_queue_key_note_entry(struct wait_queue_key_user *user,
+			       const struct wait_queue_key_entry *entry)
 {
-	struct line_key *key = user->key;
+	struct wait_queue_key *key = user->key;
 
 	if (entry->former_mod_revision && entry->is_first && !is_left_by_us(key, entry))
-		line_key_note_success(user, entry->create_revision);
+		wait_queue_key_note_success(user, entry->create_revision);
 	key->removal = REMOVE_CREATED_AT;
 	key->removal_revision = entry->create_revision;
 	key->written_revision = entry->revision;
 }
 
-void line_key_note_unknown_entry(struct line_key_user *user, int64_t after_revision)
+void wait_queue_key_note_unknown_entry(struct wait_queue_key_user *user, int64_t after_revision)
 {
-	struct line_key *key = user->key;
+	struct wait_queue_key *key = user->key;
 
 	/* The condition must still cover the key that an earlier call has left. */
 	if (key->removal == REMOVE_CREATED_AT)
@@ -323,18 +326,18 @@ void line_key_note_unknown_entry(struct line_key_user *user, int64_t after_revis
 	key->removal = REMOVE_CREATED_AFTER;
 }
 
-void line_key_note_success(struct line_key_user *user, int64_t create_revision)
+void wait_queue_key_note_success(struct wait_queue_key_user *user, int64_t create_revision)
 {
 	if (create_revision > user->key->held_revision)
 		user->key->held_revision = create_revision;
 }
 
-bool line_key_is_in_pair(const struct line_key_user *user)
+bool wait_queue_key_is_in_pair(const struct wait_queue_key_user *user)
 {
 	return user->key->is_in_pair;
 }
 
-bool line_key_needs_rewrite(const struct line_key_user *user, int64_t mod_revision)
+bool wait_queue_key_needs_rewrite(const struct wait_queue_key_user *user, int64_t mod_revision)
 {
 	return user->key->is_in_pair && mod_revision != user->key->written_revision;
 }
@@ -344,32 +347,34 @@ bool line_key_needs_rewrite(const struct line_key_user *user, int64_t mod_revisi
 /* The calls leave later, in their on_end, so the table does not change meanwhile. */
 static void on_stop(struct loop_task *task)
 {
-	struct line_keys *keys = container_of(task, struct line_keys, stop);
+	struct wait_queue_keys *keys = container_of(task, struct wait_queue_keys, stop);
 
 	keys->is_stopping = true;
 	for (size_t i = 0; i < keys->table.bucket_count; i++)
 		for (struct table_node *node = keys->table.buckets[i]; node; node = node->next)
-			list_for_each (user, &container_of(node, struct line_key, node)->users)
-				call_fail(container_of(user, struct line_key_user, node)->call,
-					  ERR_STOPPED);
+			list_for_each (user,
+				       &container_of(node, struct wait_queue_key, node)->users)
+				call_fail(
+					container_of(user, struct wait_queue_key_user, node)->call,
+					ERR_STOPPED);
 	atomic_store(&keys->has_ended_calls, true);
 }
 
-void line_keys_stop(struct line_keys *keys, struct loop *loop)
+void wait_queue_keys_stop(struct wait_queue_keys *keys, struct loop *loop)
 {
 	const struct timespec pause = {0, NS_PER_MS};
 
 	loop_post(loop, &keys->stop);
-	for (int waited_ms = 0; waited_ms < LINE_KEY_STOP_MS; waited_ms++) {
+	for (int waited_ms = 0; waited_ms < WAIT_QUEUE_KEY_STOP_MS; waited_ms++) {
 		if (atomic_load(&keys->has_ended_calls) && !atomic_load(&keys->count))
 			return;
 		nanosleep(&pause, NULL);
 	}
 }
 
-enum err line_keys_new(struct line_keys **ret_keys)
+enum err wait_queue_keys_new(struct wait_queue_keys **ret_keys)
 {
-	struct line_keys *keys = calloc(1, sizeof(*keys));
+	struct wait_queue_keys *keys = calloc(1, sizeof(*keys));
 
 	if (!keys || !table_init(&keys->table)) {
 		free(keys);
@@ -380,7 +385,7 @@ enum err line_keys_new(struct line_keys **ret_keys)
 	return ERR_OK;
 }
 
-void line_keys_free(struct line_keys *keys)
+void wait_queue_keys_free(struct wait_queue_keys *keys)
 {
 	if (!keys)
 		return;

@@ -9,7 +9,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
-#include "shim/rpc/asker.h"
+#include "shim/rpc/principal.h"
 #include "shim/rpc/rpc.h"
 #include "shim/rpc/watch_request.h"
 #include "shim/rpc/watch_response.h"
@@ -265,7 +265,7 @@ static enum err create(struct watch_call *watch, struct watch_spec *spec)
 {
 	struct bytes key =
 		spec->key.size ? spec->key : bytes_of("", 1); /* the first possible one */
-	enum err e = asker_may_watch(watch->call, key, spec->end);
+	enum err e = principal_may_watch(watch->call, key, spec->end);
 
 	if (e)
 		spec->refusal = refusal(e);
@@ -315,7 +315,7 @@ void watch_message(struct call *call, struct bytes message)
 }
 
 struct permissions {
-	const struct may *may;
+	const struct permission *may;
 	const struct asker *user;
 };
 
@@ -323,7 +323,7 @@ static bool permits(const void *context, struct bytes key, struct bytes end)
 {
 	const struct permissions *permissions = context;
 
-	return !may_touch(permissions->may, permissions->user, MAY_READ, key, end);
+	return !permission_check_range(permissions->may, permissions->user, MAY_READ, key, end);
 }
 
 /* etcd's Go client closes a canceled watch without passing on the reason, but it reports the
@@ -331,7 +331,7 @@ static bool permits(const void *context, struct bytes key, struct bytes end)
  *
  * A client that has a password but connected while authentication was disabled has no token yet.
  * UNAVAILABLE makes it authenticate and resume; a client without permission is refused then. */
-bool watch_revoke(struct call *call, const struct may *may, const struct asker *user,
+bool watch_revoke(struct call *call, const struct permission *may, const struct asker *user,
 		  bool was_authorized)
 {
 	const struct permissions permissions = {may, user};

@@ -9,7 +9,7 @@
 #ifndef SHIM_RPC_WATCH_H
 #define SHIM_RPC_WATCH_H
 
-#include "shim/auth/may.h"
+#include "shim/auth/permission.h"
 #include "shim/net/call.h"
 
 #define WATCH_TURN_ITEMS 256 /* then others get their turn */
@@ -24,7 +24,7 @@ void watch_end(struct call *call);
 /* Cancels the watchers that the user may no longer read, and ends the call if none remains.
  * was_authorized is false if the call began while authentication was disabled.  Returns whether any
  * watcher was canceled. */
-bool watch_revoke(struct call *call, const struct may *may, const struct asker *user,
+bool watch_revoke(struct call *call, const struct permission *may, const struct asker *user,
 		  bool was_authorized);
 
 /* Of rpc_server.leader_look, which runs while there are streams in `requiring`. */

@@ -46,25 +46,25 @@ static size_t frame_size(const struct watch_voice *voice, const struct hub_item 
 {
 	struct wire_header header = header_of(voice, item);
 
-	return wire_message_size(RESPONSE_HEADER, wire_header_size(&header)) +
-	       wire_int_size(RESPONSE_WATCH_ID, item->watch_id) +
-	       wire_uint_size(RESPONSE_CREATED, is_created(item)) +
-	       wire_uint_size(RESPONSE_CANCELED, item->kind == HUB_CANCELED) +
-	       wire_int_size(RESPONSE_COMPACT_REVISION, item->compact_revision) +
-	       wire_bytes_size(RESPONSE_CANCEL_REASON, reason_of(item));
+	return pb_message_size(RESPONSE_HEADER, wire_header_size(&header)) +
+	       pb_int_size(RESPONSE_WATCH_ID, item->watch_id) +
+	       pb_uint_size(RESPONSE_CREATED, is_created(item)) +
+	       pb_uint_size(RESPONSE_CANCELED, item->kind == HUB_CANCELED) +
+	       pb_int_size(RESPONSE_COMPACT_REVISION, item->compact_revision) +
+	       pb_bytes_size(RESPONSE_CANCEL_REASON, reason_of(item));
 }
 
 static uint8_t *put_frame(uint8_t *to, const struct watch_voice *voice, const struct hub_item *item)
 {
 	struct wire_header header = header_of(voice, item);
 
-	to = wire_put_message(to, RESPONSE_HEADER, wire_header_size(&header));
+	to = pb_put_message(to, RESPONSE_HEADER, wire_header_size(&header));
 	to = wire_put_header(to, &header);
-	to = wire_put_int(to, RESPONSE_WATCH_ID, item->watch_id);
-	to = wire_put_uint(to, RESPONSE_CREATED, is_created(item));
-	to = wire_put_uint(to, RESPONSE_CANCELED, item->kind == HUB_CANCELED);
-	to = wire_put_int(to, RESPONSE_COMPACT_REVISION, item->compact_revision);
-	return wire_put_bytes(to, RESPONSE_CANCEL_REASON, reason_of(item));
+	to = pb_put_int(to, RESPONSE_WATCH_ID, item->watch_id);
+	to = pb_put_uint(to, RESPONSE_CREATED, is_created(item));
+	to = pb_put_uint(to, RESPONSE_CANCELED, item->kind == HUB_CANCELED);
+	to = pb_put_int(to, RESPONSE_COMPACT_REVISION, item->compact_revision);
+	return pb_put_bytes(to, RESPONSE_CANCEL_REASON, reason_of(item));
 }
 
 /* --- one event -------------------------------------------------------------------------------- */
@@ -88,23 +88,23 @@ static enum err event_parts(const struct watch_voice *voice, const struct hub_it
 		e = event_prev(batch, at->event, voice->reader, &parts.prev, &parts.has_prev);
 	if (e)
 		return e;
-	parts.size = wire_uint_size(FIELD_TYPE, parts.event->type) +
-		     wire_message_size(FIELD_KV, wire_kv_size(&parts.event->kv));
+	parts.size = pb_uint_size(FIELD_TYPE, parts.event->type) +
+		     pb_message_size(FIELD_KV, wire_kv_size(&parts.event->kv));
 	if (parts.has_prev)
-		parts.size += wire_message_size(FIELD_PREV_KV, wire_kv_size(&parts.prev));
+		parts.size += pb_message_size(FIELD_PREV_KV, wire_kv_size(&parts.prev));
 	*ret_parts = parts;
 	return ERR_OK;
 }
 
 static uint8_t *put_event(uint8_t *to, const struct event_parts *parts)
 {
-	to = wire_put_message(to, RESPONSE_EVENTS, parts->size);
-	to = wire_put_uint(to, FIELD_TYPE, parts->event->type);
-	to = wire_put_message(to, FIELD_KV, wire_kv_size(&parts->event->kv));
+	to = pb_put_message(to, RESPONSE_EVENTS, parts->size);
+	to = pb_put_uint(to, FIELD_TYPE, parts->event->type);
+	to = pb_put_message(to, FIELD_KV, wire_kv_size(&parts->event->kv));
 	to = wire_put_kv(to, &parts->event->kv);
 	if (!parts->has_prev)
 		return to;
-	to = wire_put_message(to, FIELD_PREV_KV, wire_kv_size(&parts->prev));
+	to = pb_put_message(to, FIELD_PREV_KV, wire_kv_size(&parts->prev));
 	return wire_put_kv(to, &parts->prev);
 }
 
@@ -147,7 +147,7 @@ static enum err measure(const struct watch_voice *voice, const struct hub_item *
 
 		if (e)
 			return e;
-		more = wire_message_size(RESPONSE_EVENTS, parts.size);
+		more = pb_message_size(RESPONSE_EVENTS, parts.size);
 		if (item->fragment && at.count > cursor->count &&
 		    size + more + (is_all ? 0 : FLAG_SIZE) >= voice->fragment_bytes)
 			break;
@@ -184,7 +184,7 @@ enum err watch_response_next(const struct watch_voice *voice, const struct hub_i
 	if (!buffer_reserve(&message, size))
 		return fault(ERR_NOMEM, "a watch response of %zu bytes", size);
 	to = put_frame(buffer_end(&message), voice, item);
-	to = wire_put_uint(to, RESPONSE_FRAGMENT, !is_last);
+	to = pb_put_uint(to, RESPONSE_FRAGMENT, !is_last);
 	while (!e && at.count < end.count) {
 		struct event_parts parts;
 

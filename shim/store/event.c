@@ -168,7 +168,7 @@ static enum err load_prev(struct event_batch *batch, size_t index, struct store_
 	if (!value)
 		return fault(ERR_NOMEM, "a previous value of %zu bytes", value_bytes);
 	if (!value_cache_get(batch->store->values, event->prev_row, value_bytes, value)) {
-		reader->expected.writes_left = EXPECT_WRITES;
+		reader->preload.writes_left = PRELOAD_WRITES;
 		e = conn_value_read(&reader->conn, event->prev_row, value_bytes, value);
 	}
 	if (e)

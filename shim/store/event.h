@@ -13,7 +13,7 @@
 #ifndef SHIM_STORE_EVENT_H
 #define SHIM_STORE_EVENT_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 struct store;
 struct store_reader;

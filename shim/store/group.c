@@ -1,32 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* group.c - a batch as others are told of it, and the same done to another store. */
-#include "shim/store/batch.h"
-
-#include <stdlib.h>
+#include "shim/store/replica.h"
+#include "shim/store/write/batch.h"
 
 /* --- told ------------------------------------------------------------------------------------- */
-
-enum err batch_note_state(struct batch *batch, struct bytes name, const struct bytes *value)
-{
-	struct group_state state = {.is_deleted = !value};
-	struct group_state *list = batch->states;
-	size_t capacity = batch->state_capacity ? 2 * batch->state_capacity : 64;
-
-	if (!batch->store->config.consent.before_commit)
-		return ERR_OK;
-	if (batch->state_count == batch->state_capacity) {
-		list = reallocarray(list, capacity, sizeof(*list));
-		if (!list)
-			return fault(ERR_NOMEM, "a list of %zu records", capacity);
-		batch->states = list;
-		batch->state_capacity = capacity;
-	}
-	if (!arena_copy(&batch->scratch, name, &state.name) ||
-	    (value && !arena_copy(&batch->scratch, *value, &state.value)))
-		return fault(ERR_NOMEM, "a record of %zu bytes", value ? value->size : 0);
-	list[batch->state_count++] = state;
-	return ERR_OK;
-}
 
 static void row_at(const struct store_group *group, size_t index, struct log_row *ret_row)
 {
@@ -68,13 +45,14 @@ enum err batch_describe(struct batch *batch, struct store_group *ret_group)
 				&ret_group->lease_count);
 }
 
-/* A lone write costs no page more. */
+/* A lone write costs no page more.  Deferred rows count as part of the newest group, because the
+ * other store may lose them too. */
 enum err batch_mark_group(struct batch *batch)
 {
-	int64_t before = store_head(batch->store);
+	int64_t before = store_required(batch->store);
 	enum err e;
 
-	if (batch->head <= before + 1)
+	if (batch->head <= before + 1 || batch->head == store_settled(batch->store))
 		return ERR_OK;
 	e = conn_setting_set(batch->conn, SETTING_GROUP_BEFORE, before);
 	return e ? e : conn_setting_set(batch->conn, SETTING_GROUP_HEAD, batch->head);
@@ -218,6 +196,8 @@ enum err batch_replay(struct batch *batch, const struct store_group *group)
 		if (!e)
 			e = group->go_on(group);
 	}
+	batch->replays_deferred = group->is_deferred;
+	batch->settles = !group->is_deferred;
 	if (!e)
 		e = replay_leases(batch, group);
 	if (!e)

@@ -62,6 +62,7 @@ struct store_group {
 	int64_t compacted;			/* NEVER_COMPACTED: not by this group */
 	unsigned alarms_raised, alarms_cleared; /* bits, as in store_alarms() */
 	bool is_asked; /* an op's answer tells how the store is, as that of a failed compare does */
+	bool is_deferred; /* it may stay in memory until a later commit (deferred.h) */
 };
 
 /* Who else must agree to each group, also to one that changes nothing and answers a failed compare.
@@ -69,7 +70,8 @@ struct store_group {
  * ERR_AGAIN: no answer yet.  Reads go on, nothing else is written, and the question comes again: at
  * once where the store has a thread of its own, so that a call should wait there, for 100 ms at
  * most; else with the next store_turn().  When the store is to stop it is not asked again, and what
- * became of the group shows after the next start, as after a crash. */
+ * became of the group shows after the next start, as after a crash.  Deferred groups to which
+ * before_commit() has agreed are committed first. */
 struct store_consent {
 	/* All ops have run, nothing is on the disk.  ERR_OK: commit.  ERR_STOPPED: nobody knows who
 	 * has the group, and the store stops.  Any other error: it is taken back, and its ops get
@@ -89,6 +91,9 @@ struct store_consent {
 	 * call has another group.  May be NULL. */
 	void (*on_rows)(void *context, const struct store_group *group);
 	size_t rows_min;
+	/* Whether the current group may be deferred.  For a deferred group, "on the disk" above
+	 * means "in memory".  NULL: no group is deferred. */
+	bool (*may_defer)(void *context);
 };
 
 #endif

@@ -9,16 +9,17 @@
 #define SHIM_STORE_INTERNAL_H
 
 #include "shim/base/inbox.h"
+#include "shim/base/list.h"
 #include "shim/index/index.h"
-#include "shim/store/conn.h"
-#include "shim/store/expect.h"
-#include "shim/store/lease.h"
-#include "shim/store/light.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/files/place.h"
+#include "shim/store/files/seen.h"
+#include "shim/store/lease/lease.h"
 #include "shim/store/obstacle.h"
-#include "shim/store/pin.h"
-#include "shim/store/place.h"
-#include "shim/store/seen.h"
+#include "shim/store/read/pin.h"
 #include "shim/store/store.h"
+#include "shim/store/write/deferred.h"
+#include "shim/store/write/prev_kv_preload.h"
 
 #include <stdatomic.h>
 
@@ -48,6 +49,7 @@ struct store {
 	struct store_config config; /* data_dir points to our copy */
 	char *data_dir;
 	char *db_path;
+	bool is_scratch; /* scratch.h */
 	int lock_fd;
 	int64_t quota_bytes; /* 0: off */
 	struct store_identity identity;
@@ -63,9 +65,10 @@ struct store {
 	struct lessor *lessor;
 	struct pins pins;
 	struct value_cache *values;
-	struct light *light; /* NULL: what readers see is on the disk */
+	struct deferred *light; /* NULL: what readers see is on the disk */
 
-	_Atomic int64_t head; /* newest published revision */
+	_Atomic int64_t head;	    /* newest published revision */
+	_Atomic int64_t lost_until; /* see store_lost_until() */
 	_Atomic unsigned alarms;
 	_Atomic int64_t file_bytes;
 	_Atomic int64_t room_bytes; /* on the disk, for clients' writes: without the reserve */
@@ -88,7 +91,9 @@ struct store {
 struct store_reader {
 	struct store *store;
 	struct conn conn;
-	struct expected expected;
+	struct prev_kv_preload preload;
+	struct reader_pool *pool; /* NULL: none (scratch.h) */
+	struct list pool_node;	  /* in the pool while the connection is open */
 };
 
 /* A row as the index knows it. */
@@ -117,6 +122,11 @@ static inline void count_up(_Atomic uint64_t *counter, uint64_t by)
 enum err store_hold_read(struct store *store, int64_t asked, struct pin *pin, int64_t *ret_revision,
 			 int64_t *ret_head);
 void store_release(struct store *store, struct pin *pin);
+
+/* scratch.c: these prepare the connections of a scratch store for suspension. */
+enum err scratch_writer_init(struct writer *writer);
+void scratch_reader_init(struct store_reader *reader);
+void scratch_reader_fini(struct store_reader *reader); /* accepts the reader of any store */
 
 /* Sets the in-memory alarm and asks the writer to make it durable. */
 void store_raise_alarm(struct store *store, enum alarm alarm);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/load.h"
 
-#include "shim/store/schema.h"
+#include "shim/store/cache_sizes.h"
+#include "shim/store/db/schema.h"
 
 #include <stdio.h>
 
@@ -150,15 +151,15 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 	if (!e)
 		e = load_log(store, conn);
 	if (!e)
-		e = set_cache(conn, DB_CACHE_KIB);
+		e = set_cache(conn, cache_sizes_for(&store->config).writer_kib);
 	if (e == ERR_DAMAGED)
-		return schema_problem(
+		return problem_say(
 			problem, e,
 			"cannot load %s: the database is corrupt. Run `kedge check` for details, "
 			"then try `kedge repair`, or restore a snapshot into a new --data-dir",
 			store->db_path);
 	if (e)
-		return schema_problem(problem, e, "cannot load %s: %s. See the log for details",
-				      store->db_path, err_text(e));
+		return problem_say(problem, e, "cannot load %s: %s. See the log for details",
+				   store->db_path, err_text(e));
 	return ERR_OK;
 }

@@ -2,8 +2,8 @@
 #include "shim/store/obstacle.h"
 
 #include "shim/base/log.h"
-#include "shim/store/rival.h"
-#include "shim/store/room.h"
+#include "shim/store/db/rival.h"
+#include "shim/store/db/room.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -162,4 +162,13 @@ void obstacle_end(struct store *store)
 	atomic_store(&store->obstacle.is_over_quota, false);
 	if (e == ERR_LOCKED || e == ERR_HELD || e == ERR_READ_ONLY)
 		log_info("writes are accepted again");
+}
+
+void obstacle_stop(struct store *store, const char *message, enum err e)
+{
+	if (atomic_exchange(&store->stopped, true))
+		return;
+	log_error(message, LOG_STRING("error", err_text(e)));
+	if (store->config.listener.on_fault)
+		store->config.listener.on_fault(store->config.listener.context, e);
 }

@@ -43,4 +43,10 @@ void obstacle_end(struct store *store);
 /* Says in the log why writes are refused. */
 void obstacle_tell(const struct store *store);
 
+#define FAILED_WRITE "stopping the store: a disk write failed"
+#define FAILED_CONSENT                                                                             \
+	"stopping the store: cannot determine whether the latest writes were replicated"
+/* Stops the store for good, because only a restart can determine what is durable. */
+void obstacle_stop(struct store *store, const char *message, enum err e);
+
 #endif

@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/twin.h"
+#include "shim/store/replica.h"
 
 #include "shim/store/internal.h"
+#include "shim/store/read/walk.h"
 #include "shim/store/sync.h"
-#include "shim/store/walk.h"
+#include "shim/store/write/deferred.h"
 
 #include <stdlib.h>
 
-/* --- a moment --------------------------------------------------------------------------------- */
+/* --- leases, state records and settings ------------------------------------------------------- */
 
-enum err moment_hold(struct store_reader *reader)
+enum err replica_state_hold(struct store_reader *reader)
 {
 	int64_t head;
 	enum err e = conn_do(&reader->conn, STMT_READ_BEGIN);
 
-	/* SQLite decides what a transaction sees at its first reading. */
+	/* SQLite fixes a transaction's snapshot at its first read. */
 	return e ? e : conn_setting_get(&reader->conn, SETTING_HEAD, 1, &head);
 }
 
-/* A list that grows, in memory of its own. */
+/* Makes room for one more element.  The capacity is implicit: a power of two, at least 64. */
 static void *grow(void *list, size_t count, size_t size)
 {
 	if (count & (count - 1) || (count && count < 64))
@@ -26,7 +27,7 @@ static void *grow(void *list, size_t count, size_t size)
 	return reallocarray(list, count ? 2 * count : 64, size);
 }
 
-static enum err read_leases(struct conn *conn, struct moment *moment)
+static enum err read_leases(struct conn *conn, struct replica_state *replica)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_LEASE_SCAN);
 	bool found = false;
@@ -35,14 +36,14 @@ static enum err read_leases(struct conn *conn, struct moment *moment)
 	if (!stmt)
 		return ERR_STORAGE;
 	while (!(e = conn_step(conn, stmt, &found)) && found) {
-		void *list = grow(moment->leases, moment->lease_count, sizeof(*moment->leases));
+		void *list = grow(replica->leases, replica->lease_count, sizeof(*replica->leases));
 
 		if (!list) {
-			e = fault(ERR_NOMEM, "a list of %zu leases", moment->lease_count);
+			e = fault(ERR_NOMEM, "a list of %zu leases", replica->lease_count);
 			break;
 		}
-		moment->leases = list;
-		moment->leases[moment->lease_count++] = (struct group_lease){
+		replica->leases = list;
+		replica->leases[replica->lease_count++] = (struct group_lease){
 			sqlite3_column_int64(stmt, 0), sqlite3_column_int64(stmt, 1)};
 	}
 	sqlite3_reset(stmt);
@@ -57,7 +58,7 @@ static bool copy_column(struct arena *arena, sqlite3_stmt *stmt, int index, stru
 			  ret_copy);
 }
 
-static enum err read_states(struct conn *conn, struct moment *moment)
+static enum err read_states(struct conn *conn, struct replica_state *replica)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SCAN);
 	bool found = false;
@@ -66,17 +67,17 @@ static enum err read_states(struct conn *conn, struct moment *moment)
 	if (!stmt)
 		return ERR_STORAGE;
 	while (!(e = conn_step(conn, stmt, &found)) && found) {
-		void *list = grow(moment->states, moment->state_count, sizeof(*moment->states));
+		void *list = grow(replica->states, replica->state_count, sizeof(*replica->states));
 		struct group_state state = {0};
 
 		if (list)
-			moment->states = list;
-		if (!list || !copy_column(&moment->arena, stmt, 0, &state.name) ||
-		    !copy_column(&moment->arena, stmt, 1, &state.value)) {
-			e = fault(ERR_NOMEM, "a list of %zu records", moment->state_count);
+			replica->states = list;
+		if (!list || !copy_column(&replica->arena, stmt, 0, &state.name) ||
+		    !copy_column(&replica->arena, stmt, 1, &state.value)) {
+			e = fault(ERR_NOMEM, "a list of %zu records", replica->state_count);
 			break;
 		}
-		moment->states[moment->state_count++] = state;
+		replica->states[replica->state_count++] = state;
 	}
 	sqlite3_reset(stmt);
 	return e;
@@ -93,52 +94,68 @@ static enum err newest_row(struct conn *conn, int64_t *ret_row)
 	return conn_number(conn, stmt, 0, ret_row);
 }
 
-static enum err read_numbers(struct conn *conn, struct moment *moment)
+static enum err read_numbers(struct conn *conn, struct replica_state *replica)
 {
 	int64_t newest = 0;
-	enum err e = schema_numbers_read(conn, &moment->numbers);
+	enum err e = schema_numbers_read(conn, &replica->numbers);
 
 	if (!e)
 		e = newest_row(conn, &newest);
-	if (row_main(newest) > moment->numbers.head)
-		moment->numbers.head = row_main(newest);
+	if (row_main(newest) > replica->numbers.head)
+		replica->numbers.head = row_main(newest);
 	return e;
 }
 
-enum err moment_read(struct store_reader *reader, struct moment *ret_moment)
+static void remove_lease(struct replica_state *replica, int64_t id)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < replica->lease_count; i++)
+		if (replica->leases[i].id != id)
+			replica->leases[count++] = replica->leases[i];
+	replica->lease_count = count;
+}
+
+enum err replica_state_read(struct store_reader *reader, struct replica_state *ret_replica)
 {
 	struct conn *conn = &reader->conn;
-	struct moment moment = {.leases = NULL};
+	struct replica_state replica = {.leases = NULL};
+	struct deferred *deferred = conn_in_transaction(conn) ? NULL : reader->store->light;
+	struct group_lease expired[DEFERRED_LEASES_MAX];
+	/* The expiries are read first, because a commit may move them to the disk at any time. */
+	size_t expired_count = deferred ? deferred_expiries(deferred, expired) : 0;
 	enum err end, e = conn_in_transaction(conn) ? ERR_OK : conn_do(conn, STMT_READ_BEGIN);
 
-	arena_init(&moment.arena, SIZE_MAX);
+	arena_init(&replica.arena, SIZE_MAX);
 	if (!e)
-		e = read_numbers(conn, &moment);
+		e = read_numbers(conn, &replica);
 	if (!e)
-		e = read_leases(conn, &moment);
+		e = read_leases(conn, &replica);
 	if (!e)
-		e = read_states(conn, &moment);
+		e = read_states(conn, &replica);
 	end = conn_in_transaction(conn) ? conn_do(conn, STMT_COMMIT) : ERR_OK;
 	if (e || end) {
-		moment_fini(&moment);
+		replica_state_fini(&replica);
 		return e ? e : end;
 	}
-	*ret_moment = moment;
+	for (size_t i = 0; i < expired_count; i++)
+		remove_lease(&replica, expired[i].id);
+	*ret_replica = replica;
 	return ERR_OK;
 }
 
-void moment_fini(struct moment *moment)
+void replica_state_fini(struct replica_state *replica)
 {
-	free(moment->leases);
-	free(moment->states);
-	arena_fini(&moment->arena);
-	*moment = (struct moment){.leases = NULL};
+	free(replica->leases);
+	free(replica->states);
+	arena_fini(&replica->arena);
+	*replica = (struct replica_state){.leases = NULL};
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
-enum err twin_rows(struct store_reader *reader, int64_t *next, int64_t to, twin_row_fn *fn,
-		   void *context)
+enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
+		      void *context)
 {
 	struct conn *conn = &reader->conn;
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_ROW_SCAN);
@@ -169,7 +186,7 @@ enum err twin_rows(struct store_reader *reader, int64_t *next, int64_t to, twin_
 	return e;
 }
 
-enum err twin_before_newest(struct store_reader *reader, int64_t *ret_revision)
+enum err replica_before_newest(struct store_reader *reader, int64_t *ret_revision)
 {
 	int64_t head = store_head(reader->store), swept = store_swept(reader->store);
 	int64_t marked = 0, before = head - 1;
@@ -182,7 +199,29 @@ enum err twin_before_newest(struct store_reader *reader, int64_t *ret_revision)
 	return e;
 }
 
-/* --- standing still --------------------------------------------------------------------------- */
+/* --- deferred writes -------------------------------------------------------------------------- */
+
+bool store_defers(const struct store *store)
+{
+	return store->config.light;
+}
+
+int64_t store_required(const struct store *store)
+{
+	return store->light ? atomic_load(&store->light->required) : store_head(store);
+}
+
+int64_t store_lost_until(const struct store *store)
+{
+	return atomic_load(&store->lost_until);
+}
+
+void store_forget_lost(struct store *store)
+{
+	atomic_store(&store->lost_until, 0);
+}
+
+/* --- follower mode ---------------------------------------------------------------------------- */
 
 void store_follow(struct store *store)
 {

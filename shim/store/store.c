@@ -2,16 +2,18 @@
 #include "shim/store/store.h"
 
 #include "shim/base/log.h"
-#include "shim/store/adopt.h"
-#include "shim/store/datadir.h"
+#include "shim/store/cache_sizes.h"
+#include "shim/store/db/rival.h"
+#include "shim/store/db/room.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/set_back.h"
 #include "shim/store/load.h"
-#include "shim/store/pages.h"
-#include "shim/store/rival.h"
-#include "shim/store/room.h"
-#include "shim/store/schema.h"
-#include "shim/store/set_back.h"
-#include "shim/store/wal.h"
-#include "shim/store/writer.h"
+#include "shim/store/scratch.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/write/writer.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -30,7 +32,7 @@ static enum err make_private(const char *db_path, char *problem)
 	int fd = open(db_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot create %s: %s. Check the owner and permissions of the directory",
 			db_path, strerror(errno));
@@ -44,23 +46,28 @@ static enum err explain(const char *db_path, enum err e, char *problem)
 	char who[64];
 
 	if (e == ERR_NO_SPACE)
-		return schema_problem(
-			problem, e, "cannot write %s: the disk is full. Free some space", db_path);
+		return problem_say(problem, e, "cannot write %s: the disk is full. Free some space",
+				   db_path);
 	if (e == ERR_READ_ONLY)
-		return schema_problem(
+		return problem_say(
 			problem, e,
 			"cannot write %s: its file system is read-only. Check dmesg for the cause",
 			db_path);
 	if (e != ERR_LOCKED)
-		return schema_problem(problem, e,
-				      "cannot open %s: %s. Check the log and the disk, or restore "
-				      "a snapshot into a new --data-dir",
-				      db_path, err_text(e));
+		return problem_say(problem, e,
+				   "cannot open %s: %s. Check the log and the disk, or restore "
+				   "a snapshot into a new --data-dir",
+				   db_path, err_text(e));
 	rival_words(db_path, RIVAL_WRITES, who, sizeof(who));
-	return schema_problem(problem, e,
-			      "cannot open %s: it is locked by %s (for example with an sqlite3 "
-			      "transaction or VACUUM). Stop that process, or wait for it to finish",
-			      db_path, who);
+	return problem_say(problem, e,
+			   "cannot open %s: it is locked by %s (for example with an sqlite3 "
+			   "transaction or VACUUM). Stop that process, or wait for it to finish",
+			   db_path, who);
+}
+
+static enum err sync_directory(const struct store *store, char *problem)
+{
+	return store->is_scratch ? ERR_OK : datadir_sync(store->data_dir, problem);
 }
 
 static enum err open_database(struct store *store, struct conn *conn,
@@ -77,12 +84,12 @@ static enum err open_database(struct store *store, struct conn *conn,
 	if (!e)
 		e = schema_probe(store->db_path, &fresh, problem);
 	if (!e && fresh && store->config.refuses_new)
-		return schema_problem(problem, ERR_STORAGE, "%s", store->config.refuses_new);
+		return problem_say(problem, ERR_STORAGE, "%s", store->config.refuses_new);
 	if (!e && fresh)
 		e = make_private(store->db_path, problem);
 	/* Before there is anything in it: a database that is not fresh has a durable name. */
 	if (!e && fresh)
-		e = datadir_sync(store->data_dir, problem);
+		e = sync_directory(store, problem);
 	if (e)
 		return e;
 	e = conn_open(conn, store->db_path, CONN_WRITE, store->config.no_fsync);
@@ -94,7 +101,7 @@ static enum err open_database(struct store *store, struct conn *conn,
 		e = schema_start(conn, numbers);
 	/* The WAL is a new file now; SQLite does not look whether its sync of the folder failed. */
 	if (!e)
-		return datadir_sync(store->data_dir, problem);
+		return sync_directory(store, problem);
 	return explain(store->db_path, e, problem);
 }
 
@@ -103,6 +110,18 @@ static int64_t highest(int64_t a, int64_t b, int64_t c)
 	int64_t ab = a > b ? a : b;
 
 	return ab > c ? ab : c;
+}
+
+/* A member that no longer has the option defers nothing, but must still end its reservation. */
+static enum err open_deferred(struct store *store, struct conn *conn)
+{
+	int64_t reserved = 0;
+	enum err e;
+
+	if (!store->config.light && !atomic_load(&store->lost_until))
+		return ERR_OK;
+	e = conn_setting_get(conn, SETTING_LIGHT, 0, &reserved);
+	return e ? e : deferred_new(store_head(store), reserved, &store->light);
 }
 
 static enum err open_rest(struct store *store, struct conn *conn, char *problem)
@@ -115,7 +134,12 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	if (e)
 		return e;
 	place_note(&store->place, store->db_path);
-	seen_open(&store->seen, store->data_dir);
+	if (!store->is_scratch)
+		seen_open(&store->seen, store->data_dir);
+	if (store->config.consent.before_commit) { /* the pair decides when the head moves */
+		atomic_store(&store->lost_until, numbers.light);
+		numbers.light = 0;
+	}
 	e = set_back_mend(conn, &store->seen, row_main(store->newest_row), &numbers, problem);
 	if (e)
 		return e;
@@ -126,7 +150,8 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	/* The scan went through every page once; the writer needs the last ones only. */
 	sqlite3_db_release_memory(conn->db);
 	pages_rest(conn->db);
-	malloc_trim(0);
+	if (!store->is_scratch) /* its cost grows with the heap of the whole process */
+		malloc_trim(0);
 	atomic_store(&store->pins.compacted, numbers.compacted);
 	atomic_store(&store->pins.swept,
 		     numbers.swept > numbers.sweeping ? numbers.swept : numbers.sweeping);
@@ -135,15 +160,15 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	atomic_store(&store->head,
 		     highest(row_main(store->newest_row), numbers.head, numbers.compacted));
 	conn->values = store->values;
-	if (store->config.light && !store->config.consent.before_commit)
-		e = light_new(store_head(store), &store->light);
+	e = open_deferred(store, conn);
 	if (!e)
 		e = writer_new(store, conn, numbers.swept, &store->writer);
+	if (!e && store->is_scratch)
+		e = scratch_writer_init(store->writer);
 	if (!e)
-		e = writer_measure(store->writer);
-	return e ? schema_problem(problem, e,
-				  "cannot open the database: %s. See the log for details",
-				  err_text(e))
+		e = usage_measure(&store->writer->usage);
+	return e ? problem_say(problem, e, "cannot open the database: %s. See the log for details",
+			       err_text(e))
 		 : ERR_OK;
 }
 
@@ -171,8 +196,8 @@ static enum err fill_paths(struct store *store, const struct store_config *confi
 	return ERR_OK;
 }
 
-enum err store_open(const struct store_config *config, struct store **ret_store,
-		    char problem[STORE_PROBLEM_BYTES])
+static enum err open_store(const struct store_config *config, bool is_scratch,
+			   struct store **ret_store, char *problem)
 {
 	struct store *store = calloc(1, sizeof(*store));
 	struct conn conn = {0};
@@ -180,26 +205,27 @@ enum err store_open(const struct store_config *config, struct store **ret_store,
 
 	assert(config->data_dir && config->clock);
 	if (!store)
-		return schema_problem(problem, fault(ERR_NOMEM, "the store"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "the store"), "out of memory");
 	store->config = *config;
+	store->is_scratch = is_scratch;
 	store->quota_bytes = config->quota_bytes ? config->quota_bytes : QUOTA_BYTES_DEFAULT;
 	store->lock_fd = -1;
 	store->seen.fd = -1;
 	store->guard_written = 1;
 	atomic_init(&store->guard_published, 1);
 	init_locks(store);
-	schema_problem(problem, ERR_OK,
-		       "cannot open the database: out of memory"); /* unless something else is */
-	e = conn_library_problem()
-		    ? schema_problem(problem, ERR_STORAGE, "%s", conn_library_problem())
-		    : fill_paths(store, config);
+	problem_say(problem, ERR_OK,
+		    "cannot open the database: out of memory"); /* unless something else is */
+	e = conn_library_problem() ? problem_say(problem, ERR_STORAGE, "%s", conn_library_problem())
+				   : fill_paths(store, config);
 	if (!e)
-		e = value_cache_new(VALUE_CACHE_BYTES, &store->values);
+		e = value_cache_new(is_scratch ? 0 : cache_sizes_for(config).value_bytes,
+				    &store->values);
 	if (!e)
 		e = index_new(&store->index);
 	if (!e)
 		e = lessor_new(&store->lessor);
-	if (!e)
+	if (!e && !is_scratch)
 		e = datadir_lock(store->data_dir, &store->lock_fd, problem);
 	if (!e)
 		e = open_rest(store, &conn, problem);
@@ -210,6 +236,18 @@ enum err store_open(const struct store_config *config, struct store **ret_store,
 	}
 	*ret_store = store;
 	return ERR_OK;
+}
+
+enum err store_open(const struct store_config *config, struct store **ret_store,
+		    char problem[STORE_PROBLEM_BYTES])
+{
+	return open_store(config, false, ret_store, problem);
+}
+
+enum err store_open_scratch(const struct store_config *config, struct store **ret_store,
+			    char problem[STORE_PROBLEM_BYTES])
+{
+	return open_store(config, true, ret_store, problem);
 }
 
 /* --- start, stop, close ---------------------------------------------------------------------- */
@@ -246,7 +284,7 @@ void store_close(struct store *store)
 	writer_free(store->writer); /* the last connection: folds the WAL into the database */
 	index_free(store->index);
 	value_cache_free(store->values);
-	light_free(store->light);
+	deferred_free(store->light);
 	lessor_free(store->lessor);
 	inbox_fini(&store->inbox);
 	pins_fini(&store->pins);
@@ -309,7 +347,7 @@ enum err store_settle(struct store *store)
 	struct settling settling = {.op = {.kind = OP_SETTLE, .on_done = settled}};
 	enum err e;
 
-	if (!store->light)
+	if (!store->config.light)
 		return ERR_OK;
 	sem_init(&settling.done, 0, 0);
 	e = store_submit(store, &settling.op);
@@ -382,12 +420,15 @@ enum err store_quota_check(struct store *store, int64_t cost_bytes)
 enum err store_reader_new(struct store *store, struct store_reader **ret_reader)
 {
 	struct store_reader *reader = calloc(1, sizeof(*reader));
-	enum err e;
+	enum err e = ERR_OK;
 
 	if (!reader)
 		return fault(ERR_NOMEM, "a reader");
 	reader->store = store;
-	e = conn_open(&reader->conn, store->db_path, CONN_READ, store->config.no_fsync);
+	if (store->is_scratch)
+		scratch_reader_init(reader);
+	else
+		e = conn_open(&reader->conn, store->db_path, CONN_READ, store->config.no_fsync);
 	if (!e)
 		e = place_check(&store->place, store->db_path);
 	if (e) {
@@ -396,7 +437,8 @@ enum err store_reader_new(struct store *store, struct store_reader **ret_reader)
 		return e;
 	}
 	reader->conn.values = store->values;
-	reader->conn.light = store->light;
+	if (store->light)
+		reader->conn.uncommitted = deferred_rows(store->light);
 	reader->conn.keeps_values = true;
 	*ret_reader = reader;
 	return ERR_OK;
@@ -406,24 +448,9 @@ void store_reader_free(struct store_reader *reader)
 {
 	if (!reader)
 		return;
+	scratch_reader_fini(reader);
 	conn_close(&reader->conn);
 	free(reader);
-}
-
-int64_t store_head(const struct store *store)
-{
-	return atomic_load_explicit(&store->head, memory_order_acquire);
-}
-
-int64_t store_settled(const struct store *store)
-{
-	int64_t head = store_head(store), settled;
-
-	if (!store->light)
-		return head;
-	/* A commit is on the disk before readers see it. */
-	settled = atomic_load_explicit(&store->light->settled, memory_order_acquire);
-	return settled < head ? settled : head;
 }
 
 void store_set_guard(struct store *store, const struct store_guard *guard)
@@ -449,9 +476,4 @@ bool store_rolls_back(const struct store *store)
 int64_t store_moved(const struct store *store)
 {
 	return store->moved;
-}
-
-int64_t store_compacted(const struct store *store)
-{
-	return atomic_load_explicit(&store->pins.compacted, memory_order_acquire);
 }

@@ -9,18 +9,18 @@
  * Errors: answers are etcd's (COMPACTED, FUTURE_REVISION, LEASE_NOT_FOUND, NO_SPACE ...); a full
  * disk is one of them; any other failure of a commit stops the store: only a restart knows what is
  * on disk, and every later op gets STOPPED.
- * Guarantees: an op is answered after its COMMIT was synced (but see light.h) and its revision
+ * Guarantees: an op is answered after its COMMIT was synced (but see deferred.h) and its revision
  * published; readers see a revision whole or not at all; revisions are never given out twice, not
  * after a crash or a restore; the head never goes below the compaction revision. */
 #ifndef SHIM_STORE_STORE_H
 #define SHIM_STORE_STORE_H
 
+#include "api/op.h"
 #include "shim/base/clock.h"
+#include "shim/store/deferred_rule.h"
 #include "shim/store/event.h"
 #include "shim/store/group.h"
-#include "shim/store/light_rule.h"
 #include "shim/store/listener.h"
-#include "shim/store/op.h"
 
 #define STORE_DB_NAME "kedge.db" /* inside the data folder */
 
@@ -47,6 +47,7 @@ struct store_stamp {
 struct store_config {
 	const char *data_dir;	 /* made when missing, mode 0700 */
 	int64_t quota_bytes;	 /* 0: the default, < 0: off */
+	uint64_t memory_bytes;	 /* of the machine or container, limits the caches; 0: unknown */
 	bool no_fsync;		 /* --unsafe-no-fsync: for tests only */
 	int64_t commit_delay_ns; /* the first write of a group waits so long for company */
 	const char *refuses_new; /* a store that is not there is not made, and that is why */
@@ -54,7 +55,7 @@ struct store_config {
 	struct store_listener listener;
 	struct store_stamp stamp; /* zeroed where sync is off */
 	struct store_consent consent;
-	light_judge_fn *light; /* NULL: every write is durable first; not used with `consent` */
+	deferred_judge_fn *light; /* NULL: every write is durable first */
 };
 
 #define STORE_PROBLEM_BYTES 512

@@ -95,9 +95,9 @@ struct stamp_row {
 	bool tombstone;
 	struct bytes value;
 	int64_t revision; /* main revision being written */
-	/* The write repeats one of the other box of a pair (sync/ledger/reunion.h); else NULL.
-	 * Where it would change nothing there is no meta, and it is not written. */
-	const struct reunion_change *repeats;
+	/* The write repeats one of the other box of a pair (sync/ledger/divergence_write.h);
+	 * else NULL.  Where it would change nothing there is no meta, and it is not written. */
+	const struct divergence_write_change *repeats;
 };
 
 /* --- state records, from any thread ----------------------------------------------------------- */

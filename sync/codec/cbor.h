@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cbor.h - how each item of CBOR begins: what it is, and a number. */
+/* cbor.h - the head of a CBOR item: its major type and its argument. */
 #ifndef SYNC_CODEC_CBOR_H
 #define SYNC_CODEC_CBOR_H
 
@@ -13,16 +13,16 @@ enum cbor_major {
 	MAJOR_ARRAY,
 	MAJOR_MAP,
 	MAJOR_TAG,
-	MAJOR_OTHER, /* floats and simple values have bits, not lengths */
+	MAJOR_OTHER, /* floats and simple values, whose argument is not a length */
 };
 
 struct cbor_head {
 	enum cbor_major major;
-	unsigned low; /* of MAJOR_OTHER: which */
+	unsigned low; /* MAJOR_OTHER: the additional information, which selects the type */
 	uint64_t number;
 };
 
-/* Of definite lengths alone. */
+/* Only definite lengths are supported. */
 bool cbor_take_head(struct wire *wire, struct cbor_head *ret_head);
 bool cbor_put_head(struct buffer *buffer, enum cbor_major major, uint64_t number);
 

@@ -18,13 +18,13 @@ static const struct field_name spec = {"spec", 2};
 static const struct field_name holder_identity = {"holderIdentity", 1};
 static const struct field_name renew_time = {"renewTime", 4};
 
-struct comparison {
+struct lease_comparison {
 	struct work work;
 	const struct format *format;
 };
 
 /* The fields of the same structure, or the elements of the same list, in the two values. */
-struct versions {
+struct field_versions {
 	struct items old;
 	struct items new;
 };
@@ -44,15 +44,16 @@ bool classify_has_type(struct bytes value, const char *api_version, const char *
 	return type_find(&work, value, NULL, &type, &fields) && is_type(&type, api_version, kind);
 }
 
-static const struct item *find(const struct comparison *comparison, const struct items *fields,
-			       struct field_name field)
+static const struct item *find(const struct lease_comparison *comparison,
+			       const struct items *fields, struct field_name field)
 {
 	return items_find(fields, comparison->format->format, field.name, field.number);
 }
 
 /* Compares the fields in order.  A field that is skipped must be in both versions. */
-static bool is_equal_except(const struct comparison *comparison, const struct versions *fields,
-			    const struct field_name *skipped, size_t skipped_count)
+static bool is_equal_except(const struct lease_comparison *comparison,
+			    const struct field_versions *fields, const struct field_name *skipped,
+			    size_t skipped_count)
 {
 	if (fields->old.count != fields->new.count)
 		return false;
@@ -71,7 +72,7 @@ static bool is_equal_except(const struct comparison *comparison, const struct ve
 
 /* Protobuf allows a field to occur twice.  Its item then has the value of the first occurrence
  * only, and a change in the second would go unnoticed. */
-static bool read_struct(struct comparison *comparison, const struct item *field,
+static bool read_struct(struct lease_comparison *comparison, const struct item *field,
 			struct items *ret_fields)
 {
 	return field && field->value.size &&
@@ -79,17 +80,17 @@ static bool read_struct(struct comparison *comparison, const struct item *field,
 	       comparison->format->read_fields(&comparison->work, field->value, ret_fields);
 }
 
-static bool descend(struct comparison *comparison, const struct versions *outer,
-		    struct field_name field, struct versions *ret_inner)
+static bool descend(struct lease_comparison *comparison, const struct field_versions *outer,
+		    struct field_name field, struct field_versions *ret_inner)
 {
 	return read_struct(comparison, find(comparison, &outer->old, field), &ret_inner->old) &&
 	       read_struct(comparison, find(comparison, &outer->new, field), &ret_inner->new);
 }
 
-static bool is_spec_renewed(struct comparison *comparison, const struct versions *lease)
+static bool is_spec_renewed(struct lease_comparison *comparison, const struct field_versions *lease)
 {
 	const struct item *holder, *old_time, *new_time;
-	struct versions fields;
+	struct field_versions fields;
 	struct bytes name;
 
 	if (!descend(comparison, lease, spec, &fields) ||
@@ -102,7 +103,8 @@ static bool is_spec_renewed(struct comparison *comparison, const struct versions
 	       old_time && new_time && !bytes_equal(old_time->whole, new_time->whole);
 }
 
-static bool has_one_new_time_at_most(struct comparison *comparison, const struct versions *entries)
+static bool has_one_new_time_at_most(struct lease_comparison *comparison,
+				     const struct field_versions *entries)
 {
 	size_t changed = 0;
 
@@ -110,7 +112,7 @@ static bool has_one_new_time_at_most(struct comparison *comparison, const struct
 		return false;
 	for (size_t i = 0; i < entries->old.count; i++) {
 		const struct item *old = &entries->old.list[i], *new = &entries->new.list[i];
-		struct versions fields;
+		struct field_versions fields;
 
 		if (bytes_equal(old->whole, new->whole))
 			continue;
@@ -122,11 +124,12 @@ static bool has_one_new_time_at_most(struct comparison *comparison, const struct
 	return true;
 }
 
-static bool is_metadata_renewed(struct comparison *comparison, const struct versions *lease)
+static bool is_metadata_renewed(struct lease_comparison *comparison,
+				const struct field_versions *lease)
 {
 	const struct format *format = comparison->format;
 	const struct item *old, *new;
-	struct versions fields, entries;
+	struct field_versions fields, entries;
 
 	if (!descend(comparison, lease, metadata, &fields) ||
 	    !is_equal_except(comparison, &fields, &managed_fields, 1))
@@ -142,10 +145,10 @@ static bool is_metadata_renewed(struct comparison *comparison, const struct vers
 
 bool classify_is_lease_renewal(struct bytes old, struct bytes value, struct arena *arena)
 {
-	struct comparison comparison = {.work = {.arena = arena}};
+	struct lease_comparison comparison = {.work = {.arena = arena}};
 	const struct field_name changing[] = {metadata, spec};
 	struct type old_type, type;
-	struct versions lease;
+	struct field_versions lease;
 
 	if (!type_find(&comparison.work, old, NULL, &old_type, &lease.old) ||
 	    !type_find(&comparison.work, value, NULL, &type, &lease.new) ||

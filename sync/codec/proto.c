@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/reader.h"
+#include "api/writer.h"
 #include "sync/codec/format.h"
 
 #define TYPE_BYTES 2 /* wire type of length-delimited fields */
@@ -90,15 +91,6 @@ static bool put_struct(struct buffer *buffer, struct frame frame, struct bytes c
 	       wire_put_bytes(buffer, container);
 }
 
-static size_t number_bytes(uint64_t number)
-{
-	size_t bytes = 1;
-
-	while (number >>= 7)
-		bytes++;
-	return bytes;
-}
-
 /* One record, whose tag and length are as short as they can be. */
 static bool is_exact(const struct item *field)
 {
@@ -106,7 +98,7 @@ static bool is_exact(const struct item *field)
 
 	return (field->whole.data[0] & 7) == TYPE_BYTES &&
 	       field->whole.size ==
-		       number_bytes(tag) + number_bytes(field->value.size) + field->value.size;
+		       pb_varint_size(tag) + pb_varint_size(field->value.size) + field->value.size;
 }
 
 static bool put_inside(struct buffer *buffer, struct frame frame, bool list,

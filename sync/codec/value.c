@@ -22,6 +22,35 @@ static bool take_part(struct bytes *left, struct bytes *ret_part)
 	return true;
 }
 
+/* In the pattern, 0 stands for any digit. */
+static bool begins_like(struct bytes text, const char *pattern)
+{
+	for (size_t i = 0; pattern[i]; i++)
+		if (i == text.size || (pattern[i] == '0' ? text.data[i] < '0' || text.data[i] > '9'
+							 : text.data[i] != (uint8_t)pattern[i]))
+			return false;
+	return true;
+}
+
+/* k3s names a rotated key after the time, colons included: "aescbckey-2026-12-27T01:12:34Z". */
+static bool take_key(struct bytes *left, struct bytes *ret_key)
+{
+	static const char *const times[] = {"00:00Z:", "00:00+00:00:", "00:00-00:00:"};
+
+	if (!take_part(left, ret_key))
+		return false;
+	for (size_t i = 0; i < sizeof(times) / sizeof(*times); i++) {
+		size_t size = strlen(times[i]);
+
+		if (begins_like(*left, times[i])) {
+			ret_key->size += size;
+			*left = bytes_of(left->data + size, left->size - size);
+			break;
+		}
+	}
+	return true;
+}
+
 static struct bytes read_key_id(struct bytes encrypted)
 {
 	struct reader reader = reader_of(encrypted);
@@ -41,7 +70,7 @@ static void read_encrypted(struct bytes value, struct value_kind *kind)
 
 	kind->form = VALUE_ENCRYPTED;
 	if (take_part(&left, &kind->provider) && take_part(&left, &kind->version) &&
-	    take_part(&left, &kind->key))
+	    take_key(&left, &kind->key))
 		kind->key_name = bytes_of(kind->provider.data,
 					  (size_t)(left.data - 1 - kind->provider.data));
 	kms = bytes_equal(kind->provider, BYTES_LITERAL("kms"));

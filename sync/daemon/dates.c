@@ -20,17 +20,14 @@ void dates_begin(struct sync_daemon *daemon)
 	daemon->boot_ms = boot_ms();
 }
 
-void dates_tick(struct sync_daemon *daemon)
+int64_t dates_tick(struct sync_daemon *daemon)
 {
 	int64_t now_ms = boot_ms(), by_ms = now_ms - daemon->boot_ms;
 
 	if (llabs(by_ms) < MS_PER_SECOND)
-		return;
+		return 0;
 	daemon->boot_ms = now_ms;
 	list_for_each (node, &daemon->sites)
 		sync_site_date_set(container_of(node, struct daemon_site, node)->site, by_ms);
-	for (size_t i = 0; i < daemon->fleet.count; i++) {
-		date_move(&daemon->fleet.sites[i].seen_ms, by_ms);
-		date_move(&daemon->fleet.sites[i].told_ms, by_ms);
-	}
+	return by_ms;
 }

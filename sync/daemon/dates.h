@@ -40,6 +40,7 @@ static inline void date_move(int64_t *moment_ms, int64_t by_ms)
 
 /* Before the first moment is noted. */
 void dates_begin(struct sync_daemon *daemon);
-void dates_tick(struct sync_daemon *daemon);
+/* Returns by how many milliseconds the date was set since the last call. */
+int64_t dates_tick(struct sync_daemon *daemon);
 
 #endif

@@ -4,6 +4,7 @@
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
 #include "sync/daemon/join_call.h"
+#include "sync/daemon/replacement.h"
 #include "sync/daemon/turn.h"
 
 #include <stdio.h>
@@ -156,6 +157,7 @@ void edge_tick(struct sync_daemon *daemon)
 		daemon->renewal.from_ms = 0; /* though it went well lately */
 	registry_tick(daemon);
 	retry_tick(daemon);
+	replacement_tick(daemon);
 	if (renewal_is_wanted(&daemon->renewal, &seen, &jumped) && !pause_is_on(daemon, ""))
 		renew(daemon);
 	if (jumped)

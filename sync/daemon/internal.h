@@ -1,30 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* internal.h - what the daemon's files share.
+/* internal.h - the daemon's state, for sync/daemon and the layers above it.
  *
- * sites.c: sites come and go by the list of sync/enrol; edge.c: one site, its hub and its
- * certificate; daemon.c: life, and what links call. */
+ * daemon.c: the table of sites; edge.c: one site, its hub and its certificate. */
 #ifndef SYNC_DAEMON_INTERNAL_H
 #define SYNC_DAEMON_INTERNAL_H
 
 #include "shim/base/table.h"
-#include "sync/daemon/cards.h"
 #include "sync/daemon/daemon.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/events.h"
-#include "sync/daemon/fleet.h"
-#include "sync/daemon/leading.h"
+#include "sync/daemon/pair_role.h"
+#include "sync/daemon/pause.h"
 #include "sync/daemon/registry.h"
 #include "sync/daemon/renewal.h"
 #include "sync/daemon/site.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/join.h"
+#include "sync/kube/site_card.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 
 #define PROFILES 2
 #define SPACES "/sites" /* of a hub: the twins' keys are below it */
-#define SUMMARY_BYTES_MAX 128
 
 /* A site of this daemon, in the order in which they came. */
 struct daemon_site {
@@ -35,11 +33,11 @@ struct daemon_site {
 	struct enrol_site enrolled; /* on a hub */
 	char space[sizeof(SPACES) + 1 + ENROL_NAME_BYTES_MAX];
 	char records[ENROL_NAME_BYTES_MAX + 2];
-	bool is_hosted;	  /* its keys are in an etcd: hosted.h */
+	bool is_hosted;	  /* its keys are in an etcd: site_ownership.h */
 	int64_t traced;	  /* ... and its rows up to this revision were told (trace.h) */
-	bool is_removed;  /* no link is admitted any more; the engine goes soon (past.c) */
+	bool is_removed;  /* no link is admitted any more; the engine goes soon (removed_sites.c) */
 	bool is_replaced; /* ... or until its links are down, for `successor` */
-	bool is_past;	  /* ... or not at all, as it was removed before this start: past.c */
+	bool is_past; /* ... or not at all, as it was removed before this start: removed_sites.c */
 	struct enrol_site successor; /* of the same name: another site, or the same once more */
 	int64_t retry_ms; /* of one that failed: when it is tried again, and how long that waits */
 	int64_t pause_ms;
@@ -55,8 +53,27 @@ struct missing_site {
 	int64_t pause_ms;
 };
 
+/* The calls from the daemon to the layers above it.  sync/service sets all of them. */
+struct daemon_hooks {
+	/* Completes the configuration of a site whose engine is about to be created. */
+	void (*configure_site)(struct sync_daemon *daemon, struct daemon_site *site,
+			       struct sync_site_config *config);
+	/* Loads the hub's sites, when this member of a pair first becomes the leader. */
+	enum err (*open_hub)(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
+	/* Whether the peer last reported that its disk or quota is full. */
+	bool (*is_peer_full)(struct sync_daemon *daemon, const struct sync_conn *conn);
+};
+
+/* A hub on an etcd sets this to replace the pause files (pause.h). */
+struct shared_pauses {
+	bool (*has)(void *context, const char *site);
+	void *context;
+};
+
 struct sync_daemon {
 	struct sync_options options;
+	struct daemon_hooks hooks;
+	struct shared_pauses shared_pauses;
 	char *data_dir;
 	char *database;
 	struct rules *rules[PROFILES];
@@ -77,20 +94,11 @@ struct sync_daemon {
 	struct list sites;
 	struct table by_name; /* the same: 10,000 of them may dial at once */
 	struct list missing;
-	struct list left;      /* stamp on until their successors have the space (succession.h) */
-	struct keeper *keeper; /* with it: what hubs have in common */
-	struct pauses *pauses; /* with a keeper: the pauses that all hubs share */
-	struct list hosted;    /* all twins, where an etcd has them: hosted.h */
-	struct list past;      /* the same, of removed sites; without engines */
-	struct list joins;     /* that wait; the first is being answered */
-	struct fleet fleet;
+	struct list left; /* stamp on until their successors have the space (succession.h) */
 	size_t not_ready; /* sites whose identity is not certain yet */
-	struct loop_timer timer;
-	bool is_running; /* the loop's thread is */
 	atomic_bool is_stopping;
 	bool is_hub;
-	bool list_changed; /* of sites, since the last sites_tick() */
-	bool has_links;	   /* they were started */
+	bool has_links; /* they were started */
 	/* A hub has the first, from open on; a site the second. */
 	struct enrol_hub *hub;
 	struct enrol_self *self;
@@ -99,32 +107,15 @@ struct sync_daemon {
 	char hub_state[LINK_PROBLEM_BYTES]; /* how it goes with the hub, in words */
 	char refusal[LINK_PROBLEM_BYTES];   /* refusal.h */
 	struct renewal renewal;
-	struct leading leading;
-	sync_witness_fn *witness; /* of a hub; NULL: it is none */
-	void *witness_context;
-	int64_t boot_ms;    /* by the date: dates.c */
-	struct cards cards; /* a hub's */
+	struct pair_duty leading;
+	int64_t boot_ms; /* by the date: dates.c */
 	struct events events;
-
-	atomic_bool head_is_posted; /* or will be looked at after the pause */
-	int64_t head_seen;
-	struct loop_timer pause;
-	struct loop_task begin;
-	struct loop_task head_moved;
-	struct loop_task stop;
-	pthread_mutex_t lock; /* guards the rest, for who looks from outside the loop */
-	pthread_cond_t changed;
-	bool is_ready;
-	bool links_are_down;
-	struct buffer metrics;
-	char summary[SUMMARY_BYTES_MAX];
+	pthread_mutex_t lock; /* guards a part of `leading` */
 };
 
 /* Makes an engine; enrolled: on a hub, NULL where one engine serves all. */
 enum err daemon_add_site(struct sync_daemon *daemon, const struct enrol_site *enrolled,
 			 struct daemon_site **ret_site);
-/* Listens for sites, or will dial the hub: daemon_links.c. */
-enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
 enum err daemon_start_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
 struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct daemon_site *site,
 					   const struct enrol_site *enrolled);
@@ -150,16 +141,6 @@ void rules_close(struct sync_daemon *daemon);
 void rules_look_at_sites(struct sync_daemon *daemon);
 const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct daemon_site *site);
 
-/* --- metrics.c */
-
-void metrics_make(struct sync_daemon *daemon);
-
-/* --- asks.c ----------------------------------------------------------------------------------- */
-
-#define PAUSE_AT_HUB "sync with this site is paused at the hub; run `kedge resume` on the hub"
-
-bool pause_is_on(struct sync_daemon *daemon, const char *name);
-
 /* --- retry.c ---------------------------------------------------------------------------------- */
 
 /* Makes an engine for the site, now or later; NULL: later. */
@@ -171,24 +152,6 @@ void retry_tick(struct sync_daemon *daemon);
 void retry_now(struct daemon_site *site);
 bool retry_missing_now(struct sync_daemon *daemon, const char *name);
 void retry_fini(struct sync_daemon *daemon);
-
-/* --- past.c ----------------------------------------------------------------------------------- */
-
-enum err past_open(struct sync_daemon *daemon);
-void past_tick(struct sync_daemon *daemon);
-
-/* --- sites.c ------------------------------------------------------------------------------- */
-
-enum err sites_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
-/* Sites that came and went by `kedge site`, and the hub's own certificate. */
-void sites_tick(struct sync_daemon *daemon);
-bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
-		 char why[LINK_PROBLEM_BYTES]);
-struct daemon_site *sites_of_peer(struct sync_daemon *daemon, const struct link_peer *peer);
-
-/* --- joins.c ------------------------------------------------------------------------------- */
-
-void joins_add(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply);
 
 /* --- edge.c -------------------------------------------------------------------------------- */
 

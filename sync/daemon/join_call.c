@@ -2,7 +2,7 @@
 #include "sync/daemon/join_call.h"
 
 #include "sync/link/channel.h"
-#include "sync/link/outcall.h"
+#include "sync/link/outgoing_call.h"
 
 #include <grpc/support/alloc.h>
 #include <stdio.h>
@@ -26,34 +26,35 @@ struct hub_call {
 	struct route_failure failure;
 };
 
-static void ask(const struct hub_call *call, struct outcall *out, grpc_completion_queue *queue)
+static void ask(const struct hub_call *call, struct outgoing_call *out,
+		grpc_completion_queue *queue)
 {
 	grpc_slice slice =
 		grpc_slice_from_copied_buffer((const char *)call->request.data, call->request.size);
 	grpc_byte_buffer *message = grpc_raw_byte_buffer_create(&slice, 1);
 
 	grpc_slice_unref(slice);
-	outcall_ask(out, NULL, message);
-	while (grpc_completion_queue_pluck(queue, out, outcall_deadline(POLL_MS), NULL).type !=
-	       GRPC_OP_COMPLETE)
+	outgoing_call_start_unary(out, NULL, message);
+	while (grpc_completion_queue_pluck(queue, out, outgoing_call_deadline(POLL_MS), NULL)
+		       .type != GRPC_OP_COMPLETE)
 		if (call->is_over && atomic_load(call->is_over))
 			grpc_call_cancel(out->call, NULL);
 	grpc_byte_buffer_destroy(message);
 }
 
-static bool take_answer(struct outcall *out, struct buffer *answer)
+static bool take_answer(struct outgoing_call *out, struct buffer *answer)
 {
 	grpc_slice slice;
 	bool fits;
 
-	if (!outcall_take(out, &slice))
+	if (!outgoing_call_take(out, &slice))
 		return false;
-	fits = buffer_append(answer, outcall_bytes(&slice));
+	fits = buffer_append(answer, outgoing_call_bytes(&slice));
 	grpc_slice_unref(slice);
 	return fits;
 }
 
-static void take_result(struct hub_call *call, struct outcall *out, grpc_channel *channel)
+static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_channel *channel)
 {
 	char *details = grpc_slice_to_c_string(out->details);
 
@@ -76,13 +77,13 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 		.route = &call->route, .ca = call->ca, .timeout_ms = call->wait_ms};
 	grpc_completion_queue *queue = grpc_completion_queue_create_for_pluck(NULL);
 	grpc_channel *channel = channel_open(&config);
-	struct outcall out;
+	struct outgoing_call out;
 
 	call->failure = (struct route_failure){.step = ROUTE_NONE};
-	outcall_init(&out, channel, queue, call->method, deadline);
+	outgoing_call_init(&out, channel, queue, call->method, deadline);
 	ask(call, &out, queue);
 	take_result(call, &out, channel);
-	outcall_fini(&out);
+	outgoing_call_fini(&out);
 	grpc_channel_destroy(channel);
 	grpc_completion_queue_shutdown(queue);
 	grpc_completion_queue_destroy(queue);
@@ -109,7 +110,7 @@ static void run(struct hub_call *call, const char *address)
 	call->status = GRPC_STATUS_UNAVAILABLE;
 	if (route_init(&call->route, address, &call->failure)) {
 		grpc_init();
-		deadline = outcall_deadline(call->wait_ms);
+		deadline = outgoing_call_deadline(call->wait_ms);
 		attempt(call, deadline);
 		if (call->failure.may_need_legacy_name)
 			retry_with_legacy_name(call, deadline);

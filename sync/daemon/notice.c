@@ -48,11 +48,16 @@ static const char *text_of(enum notice_kind kind)
 	case NOTICE_ROLLBACK:
 		return "sync: rolling back the changes made after the restored backup";
 	case NOTICE_TOO_LARGE:
-		return "sync: a key is too large for the peer";
+		return "sync: a key is too large";
 	case NOTICE_DECIDED:
 		return "sync: applied an operator's decision";
 	case NOTICE_BASE_UNKNOWN:
 		return "sync: cannot apply a delta; the whole value is sent instead";
+	case NOTICE_IGNORED:
+		return "sync: a change from the peer is not applied";
+	case NOTICE_ALLOCATED_TWICE:
+		return "sync: two Services have the same node port or cluster IP; change or delete "
+		       "one of them";
 	case NOTICE_KINDS:
 		break;
 	}
@@ -77,6 +82,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_COMPLETED:
 	case NOTICE_COVER:
 	case NOTICE_DECIDED:
+	case NOTICE_IGNORED:
 	case NOTICE_KINDS:
 		break;
 	case NOTICE_PEER_REFUSED:
@@ -86,6 +92,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_RULES_DIFFER:
 	case NOTICE_ROLLBACK:
 	case NOTICE_TOO_LARGE:
+	case NOTICE_ALLOCATED_TWICE:
 		return LOG_WARN;
 	case NOTICE_BAD_MESSAGE:
 		return LOG_ERROR;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/leading.h"
+#include "sync/daemon/pair_role.h"
 
 #include "shim/base/log.h"
 #include "sync/daemon/internal.h"
@@ -10,13 +10,13 @@
 
 #define AGAIN_MS 10 /* an engine ends with the writer's next group */
 
-/* --- the end of an engine --------------------------------------------------------------------- */
+/* --- stopping the engines --------------------------------------------------------------------- */
 
 static bool end_all(struct sync_daemon *daemon)
 {
 	bool has_ended = true;
 
-	daemon_close_links(daemon, LEADING_ELSEWHERE);
+	daemon_close_links(daemon, PAIR_DUTY_ELSEWHERE);
 	list_for_each_safe (node, next, &daemon->sites)
 		has_ended &= daemon_end_site(container_of(node, struct daemon_site, node));
 	if (has_ended)
@@ -26,33 +26,23 @@ static bool end_all(struct sync_daemon *daemon)
 
 /* --- the watermark ---------------------------------------------------------------------------- */
 
-static enum err change(const struct sync_daemon *daemon, const char *name,
-		       enum err (*fn)(struct watermark_file *file))
-{
-	struct watermark_file file;
-	enum err e = watermark_file_init(&file, daemon->data_dir, name);
-
-	if (!e)
-		e = fn(&file);
-	watermark_file_fini(&file);
-	return e;
-}
-
-/* A hub has one for each site: while it follows, this one stands for all. */
-#define OF_ALL ""
+/* A hub has a watermark for each site.  While the hub follows, the file with this name stands for
+ * all of them. */
+#define ALL_SITES ""
 
 static void yield(const struct sync_daemon *daemon)
 {
 	if (daemon->is_hub) {
-		change(daemon, OF_ALL, watermark_yield);
+		watermark_change(daemon->data_dir, ALL_SITES, watermark_yield);
 		return;
 	}
-	/* Which of the two a site has depends on its apiserver's prefix, found at any time. */
-	change(daemon, NULL, watermark_yield);
-	change(daemon, daemon->identity.name, watermark_yield);
+	/* Which file a site uses depends on its apiserver's prefix, which may be detected at any
+	 * time. */
+	watermark_change(daemon->data_dir, NULL, watermark_yield);
+	watermark_change(daemon->data_dir, daemon->identity.name, watermark_yield);
 }
 
-static enum err read_of_all(struct watermark_file *file)
+static enum err check_yielded(struct watermark_file *file)
 {
 	struct buffer watermark = BUFFER_INIT(WATERMARK_BYTES_MAX);
 	bool is_there =
@@ -62,12 +52,7 @@ static enum err read_of_all(struct watermark_file *file)
 	return is_there ? ERR_OK : ERR_KEY_NOT_FOUND;
 }
 
-enum err leading_hand_over(struct sync_daemon *daemon, const char *name)
-{
-	return daemon->leading.is_handed_over ? change(daemon, name, watermark_yield) : ERR_OK;
-}
-
-/* All there are. */
+/* Removes all watermark files. */
 static enum err forget(const struct sync_daemon *daemon)
 {
 	char path[4096];
@@ -81,16 +66,16 @@ static enum err forget(const struct sync_daemon *daemon)
 		const char *name = entry->d_name;
 
 		if (!strcmp(name, "witness"))
-			e = change(daemon, NULL, watermark_forget);
+			e = watermark_change(daemon->data_dir, NULL, watermark_forget);
 		else if (!strncmp(name, "witness.", 8))
-			e = change(daemon, name + 8, watermark_forget);
+			e = watermark_change(daemon->data_dir, name + 8, watermark_forget);
 	}
 	if (folder)
 		closedir(folder);
 	return e;
 }
 
-/* --- parts ------------------------------------------------------------------------------------ */
+/* --- role changes ----------------------------------------------------------------------------- */
 
 static bool take_flag(struct sync_daemon *daemon, bool *flag)
 {
@@ -103,36 +88,36 @@ static bool take_flag(struct sync_daemon *daemon, bool *flag)
 	return is_set;
 }
 
-void leading_ready(struct sync_daemon *daemon)
+void pair_duty_ready(struct sync_daemon *daemon)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 
 	if (take_flag(daemon, &leading->owes_ready))
 		leading->pair.ready(leading->pair.context, leading->turn);
 }
 
-/* The list of sites is that of the box which led before. */
+/* The list of sites comes from the member that was the leader before. */
 static void open_hub(struct sync_daemon *daemon)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 	char problem[SYNC_PROBLEM_BYTES] = "";
 	enum err e;
 
-	leading->is_handed_over = !change(daemon, OF_ALL, read_of_all);
-	e = sites_open(daemon, problem);
+	leading->is_handed_over = !watermark_change(daemon->data_dir, ALL_SITES, check_yielded);
+	e = daemon->hooks.open_hub(daemon, problem);
 	if (!e)
 		e = daemon_start_links(daemon, problem);
 	if (e)
 		log_error("sync: cannot start serving sites. Fix the error, then restart kedge",
 			  LOG_STRING("error", problem[0] ? problem : err_text(e)));
 	if (!e && leading->is_handed_over)
-		change(daemon, OF_ALL, watermark_forget);
+		watermark_change(daemon->data_dir, ALL_SITES, watermark_forget);
 	leading->is_handed_over = false;
 }
 
 static void lead(struct sync_daemon *daemon)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 
 	if (daemon->is_hub && !daemon->hub)
 		open_hub(daemon);
@@ -143,14 +128,15 @@ static void lead(struct sync_daemon *daemon)
 			engine_take_turn(container_of(node, struct daemon_site, node)->site->engine,
 					 leading->turn);
 	if (!daemon->not_ready)
-		leading_ready(daemon);
+		pair_duty_ready(daemon);
 	links_kick(daemon->links);
 }
 
-/* What is to end has done so; false: not yet. */
-static bool end_what_must(struct sync_daemon *daemon)
+/* Stops the engines if this member has followed or may have diverged.  Returns false if they are
+ * still stopping. */
+static bool stop_outdated_engines(struct sync_daemon *daemon)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 	bool must_end;
 
 	pthread_mutex_lock(&daemon->lock);
@@ -159,11 +145,12 @@ static bool end_what_must(struct sync_daemon *daemon)
 	pthread_mutex_unlock(&daemon->lock);
 	if (!must_end)
 		return true;
-	if (!daemon->hub && !end_all(daemon)) /* a hub's process begins anew */
+	if (!daemon->hub && !end_all(daemon)) /* a hub restarts its process instead */
 		return false;
 	if (take_flag(daemon, &leading->has_followed))
 		yield(daemon);
-	if (take_flag(daemon, &leading->has_doubt)) /* the engine may have written it since */
+	/* The engine may have written a watermark since. */
+	if (take_flag(daemon, &leading->has_doubt))
 		forget(daemon);
 	return true;
 }
@@ -172,12 +159,12 @@ static void look(struct sync_daemon *daemon)
 {
 	if (daemon->is_stopping)
 		return;
-	if (!end_what_must(daemon)) {
+	if (!stop_outdated_engines(daemon)) {
 		loop_timer_start(daemon->loop, &daemon->leading.again, AGAIN_MS, 0);
 		return;
 	}
 	if (sync_daemon_is_elsewhere(daemon))
-		daemon_close_links(daemon, LEADING_ELSEWHERE);
+		daemon_close_links(daemon, PAIR_DUTY_ELSEWHERE);
 	else
 		lead(daemon);
 }
@@ -195,9 +182,9 @@ static void on_again(struct loop_timer *timer)
 	look(container_of(timer, struct sync_daemon, leading.again));
 }
 
-/* --- from other threads ----------------------------------------------------------------------- */
+/* --- calls from other threads ----------------------------------------------------------------- */
 
-bool leading_opens(const struct sync_daemon *daemon)
+bool pair_duty_defers_open(const struct sync_daemon *daemon)
 {
 	return daemon->leading.pair.number && daemon->is_hub;
 }
@@ -209,7 +196,7 @@ bool sync_daemon_is_elsewhere(struct sync_daemon *daemon)
 
 void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 
 	leading->pair = *pair;
 	leading->look.fn = on_look;
@@ -218,7 +205,7 @@ void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair)
 
 bool sync_daemon_take_part(struct sync_daemon *daemon, enum sync_part part, uint64_t turn)
 {
-	struct leading *leading = &daemon->leading;
+	struct pair_duty *leading = &daemon->leading;
 	bool was_posted, must_end;
 
 	pthread_mutex_lock(&daemon->lock);

@@ -9,6 +9,7 @@
 #include "shim/base/condition.h"
 #include "shim/base/input.h"
 #include "shim/base/log.h"
+#include "sync/enrol/markers.h"
 #include "sync/mirror/mirrors.h"
 #include "sync/rules/gates.h"
 
@@ -84,6 +85,15 @@ static enum err make_tables(const char *path, struct bytes text, struct rules *t
 	rules_free(tables[rules_profile_of(rules)]);
 	tables[rules_profile_of(rules)] = rules;
 	return ERR_OK;
+}
+
+static void set_role(const struct sync_daemon *daemon, struct rules *tables[PROFILES])
+{
+	enum rules_role role =
+		daemon->is_hub ? RULES_ROLE_HUB : markers_site_role(daemon->data_dir);
+
+	for (int profile = 0; profile < PROFILES; profile++)
+		rules_set_role(tables[profile], role);
 }
 
 /* --- whom it is for --------------------------------------------------------------------------- */
@@ -197,6 +207,8 @@ enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]
 		e = read_file(path, &daemon->rules_text, problem);
 	if (!e)
 		e = make_tables(path, buffer_bytes(&daemon->rules_text), daemon->rules, problem);
+	if (!e)
+		set_role(daemon, daemon->rules);
 	if (!e && daemon->self)
 		rules_look_at_sites(daemon);
 	return e;
@@ -214,13 +226,6 @@ void rules_close(struct sync_daemon *daemon)
 	pthread_cond_destroy(&daemon->exchange->changed);
 	pthread_mutex_destroy(&daemon->exchange->lock);
 	free(daemon->exchange);
-}
-
-const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct daemon_site *site)
-{
-	if (site->enrolled.name[0])
-		return daemon->rules[PROFILE_TWIN];
-	return daemon->rules[daemon->is_hub ? PROFILE_SHARED : daemon->identity.profile];
 }
 
 /* --- again, while sites run ------------------------------------------------------------------- */
@@ -294,8 +299,9 @@ static enum err exchange(struct sync_daemon *daemon, struct rules *fresh[PROFILE
 
 	if (daemon->former_count + PROFILES > FORMER_RULES_MAX)
 		return ERR_STOPPED;
+	set_role(daemon, fresh);
 	if (daemon->options.mirrors)
-		mirrors_hold(daemon->options.mirrors);
+		mirrors_suspend(daemon->options.mirrors);
 	pthread_mutex_lock(&exchange->lock);
 	if (!exchange->is_out)
 		meet_writer(daemon, fresh);
@@ -303,7 +309,7 @@ static enum err exchange(struct sync_daemon *daemon, struct rules *fresh[PROFILE
 	e = exchange->is_owed ? ERR_AGAIN : fresh[0] ? ERR_STOPPED : ERR_OK;
 	pthread_mutex_unlock(&exchange->lock);
 	if (daemon->options.mirrors)
-		mirrors_go_on(daemon->options.mirrors);
+		mirrors_resume(daemon->options.mirrors);
 	return e;
 }
 

@@ -20,17 +20,6 @@
 
 /* --- the engine's host ------------------------------------------------------------------------ */
 
-struct sync_conn *sync_site_conn(struct sync_site *site, const struct engine_peer *peer)
-{
-	list_for_each (node, &site->conns) {
-		struct sync_conn *conn = container_of(node, struct sync_conn, node);
-
-		if (conn->peer == peer)
-			return conn;
-	}
-	return site->connecting;
-}
-
 static void host_send(void *context, struct engine_peer *peer, struct bytes message)
 {
 	struct sync_conn *conn = sync_site_conn(context, peer);
@@ -148,9 +137,15 @@ static void host_notice(void *context, const struct notice *notice)
 
 static void host_health(void *context, struct engine_peer *peer, const struct health *health)
 {
-	const struct sync_site *site = context;
+	struct sync_site *site = context;
+	struct sync_conn *conn = sync_site_conn(site, peer);
 
-	site->config.health(site->config.context, sync_site_conn(context, peer), health);
+	/* Until it is in sync, the site may have a receipt without the objects before it. */
+	if (site->config.is_hub && site->config.is_twin && conn->was_even &&
+	    !conn->status.checks_receipts)
+		held_check_at_hub(&site->held_check, site->engine, &conn->held_reports,
+				  health->held > 0);
+	site->config.health(site->config.context, conn, health);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -209,13 +204,6 @@ static bool is_still(const struct sync_site *site, bool is_even)
 					   : is_even && site->conns.next->next == &site->conns;
 }
 
-void sync_site_stir(struct sync_site *site)
-{
-	if (site->is_still && !list_is_empty(&site->conns))
-		site->counters.even_ms = daemon_wall_ms();
-	site->is_still = false;
-}
-
 static void on_timer(struct loop_timer *timer)
 {
 	struct sync_site *site = container_of(timer, struct sync_site, timer);
@@ -225,13 +213,17 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	engine_tick(site->engine);
 	look_for_death(site);
-	if (site->ticks++ % CONFLICTS_TICKS == 0)
+	if (site->ticks++ >= site->recount_tick) {
+		site->recount_tick = site->ticks + CONFLICTS_TICKS - 1;
 		engine_conflicts(site->engine, &site->counters.conflicts);
+	}
 	list_for_each (node, &site->conns) {
 		struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
+		if (site->engine_config.checks_receipts)
+			held_check_at_site(&site->held_check, site->engine, conn->peer);
 		is_even |= look_at(site, conn);
-		conn_close_given_up(conn);
+		conn_close_superseded(conn);
 	}
 	look_at_overlay(site, is_even);
 	site->is_still = is_still(site, is_even);
@@ -270,6 +262,7 @@ static void fill_engine_config(struct sync_site *site)
 		.run_before = site->boxes.run_before,
 		.turn = config->turn,
 		.is_handed_over = watermark_is_yielded(buffer_bytes(&site->watermark)),
+		.checks_receipts = config->is_twin && !config->is_hub,
 		.one_change = config->mirror != NULL,
 		.compare_every_ms = config->compare_every_ms,
 		.deltas = config->deltas,

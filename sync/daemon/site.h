@@ -21,6 +21,7 @@
 #include "sync/daemon/watermark.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/name.h"
+#include "sync/fleet/held_check.h"
 #include "sync/inspect/inspect.h"
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
@@ -46,7 +47,7 @@ struct sync_site_config {
 	struct bytes records;
 	struct bytes others; /* keys below it are of other engines */
 	int64_t compare_every_ms;
-	/* Of a site in two boxes: leading.h; 0: it is in one. */
+	/* Of a site in two boxes: pair_role.h; 0: it is in one. */
 	uint64_t run;
 	uint64_t turn;
 	struct mirror *mirror; /* where an etcd has the site: the store is its; or NULL */
@@ -84,6 +85,7 @@ struct sync_conn {
 	bool is_kept_out;	   /* another box is the site (boxes.h) */
 	uint64_t checks;	   /* peer_status.check that were taken over */
 	struct stall stall;
+	struct held_reports held_reports;
 };
 
 /* root_watch.h */
@@ -102,6 +104,7 @@ struct sync_site_counters {
 	struct conflict_counts conflicts; /* counted each few seconds */
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
+	int64_t held_at_peer; /* keys with held changes, as the peer last reported them */
 };
 
 /* The daemon's files read it; site.c and site_links.c write it. */
@@ -125,8 +128,10 @@ struct sync_site {
 	struct sync_conn *connecting; /* inside engine_connected() */
 	struct sync_site_counters counters;
 	struct boxes boxes;
+	struct held_check held_check;
 	unsigned ticks;
-	bool is_still; /* nothing is under way, and nothing has happened since */
+	unsigned recount_tick; /* when the conflicts and held changes are counted next */
+	bool is_still;	       /* nothing is under way, and nothing has happened since */
 	int64_t head_seen;
 	/* Of a hub's twin: what it says of the site's nodes while nobody hears of the site. */
 	int64_t away_from_ms; /* without a link since */
@@ -159,7 +164,7 @@ void sync_site_down(struct link *link);
 /* All of them; each is down a little later. */
 void sync_site_close_links(struct sync_site *site, const char *why);
 /* Where its site has another link by now. */
-void conn_close_given_up(const struct sync_conn *conn);
+void conn_close_superseded(const struct sync_conn *conn);
 /* conn_stall.c: updates conn->stall from conn->status, and logs each change. */
 void conn_check_stall(struct sync_conn *conn, int64_t now_ms);
 /* Whether a peer is linked that is a box of this pair (engine_config.run). */

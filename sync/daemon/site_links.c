@@ -1,12 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* site_links.c - a site's peers, each from the moment its link is up until it is down. */
+/* site_links.c - the connections of a site to its peers, from link up to link down. */
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/site.h"
 
 #include <stdlib.h>
 
-#define GIVEN_UP_MS 2000 /* a link on which nothing came since its site came again */
+/* An old link is closed if it receives nothing for this long after its site has reconnected. */
+#define SUPERSEDED_MS 2000
+
+struct sync_conn *sync_site_conn(struct sync_site *site, const struct engine_peer *peer)
+{
+	list_for_each (node, &site->conns) {
+		struct sync_conn *conn = container_of(node, struct sync_conn, node);
+
+		if (conn->peer == peer)
+			return conn;
+	}
+	return site->connecting;
+}
+
+void sync_site_stir(struct sync_site *site)
+{
+	if (site->is_still && !list_is_empty(&site->conns))
+		site->counters.even_ms = daemon_wall_ms();
+	site->is_still = false;
+}
 
 enum err sync_site_up(struct sync_site *site, struct link *link)
 {
@@ -52,7 +71,8 @@ void sync_site_down(struct link *link)
 		return;
 	link_set_context(link, NULL);
 	sync_site_stir(conn->site);
-	engine_disconnected(conn->site->engine, conn->peer); /* which asks for its name */
+	/* The engine still needs the peer's name. */
+	engine_disconnected(conn->site->engine, conn->peer);
 	list_remove(&conn->node);
 	conn->site->away_from_ms = daemon_now_ms();
 	conn->site->is_overlaid = false;
@@ -77,23 +97,23 @@ void sync_site_close_links(struct sync_site *site, const char *why)
 		link_close(container_of(node, struct sync_conn, node)->link, why);
 }
 
-static bool has_come_again(const struct sync_conn *conn, const struct sync_conn *newer)
+static bool has_reconnected(const struct sync_conn *conn, const struct sync_conn *newer)
 {
 	return newer->up_ms > conn->up_ms && !newer->is_kept_out &&
 	       !strcmp(link_peer(conn->link)->name, link_peer(newer->link)->name);
 }
 
-/* A site that has come again has given up its older link, which may look alive here for long.  A
- * copy of it has not: the engine asks there, and the copy answers. */
-void conn_close_given_up(const struct sync_conn *conn)
+/* A site that has reconnected has abandoned its older link, which may look alive here for a long
+ * time.  A clone of the site has not: the engine probes the older link, and the clone answers. */
+void conn_close_superseded(const struct sync_conn *conn)
 {
 	int64_t now_ms = daemon_now_ms();
 
 	list_for_each (node, &conn->site->conns) {
 		const struct sync_conn *newer = container_of(node, struct sync_conn, node);
 
-		if (now_ms - newer->up_ms >= GIVEN_UP_MS && conn->heard_ms < newer->up_ms &&
-		    has_come_again(conn, newer)) {
+		if (now_ms - newer->up_ms >= SUPERSEDED_MS && conn->heard_ms < newer->up_ms &&
+		    has_reconnected(conn, newer)) {
 			link_close(conn->link, "the site has opened a newer connection");
 			return;
 		}

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define WHOLE_MAX 1e15 /* each whole number below it has a double of its own */
+#define WHOLE_MAX 1e15 /* a double represents every integer below this exactly */
 #define DIGITS_MAX 20
 
 static bool put_whole(struct buffer *out, int64_t number)

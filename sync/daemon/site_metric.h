@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* site_metric.h - a line of the metrics page about one site.
+/* site_metric.h - writes lines of the metrics page.
  *
- * A hub of thousands writes half a million of them, for which printf() takes ten times as long.
- * Threads: any.  Errors: false without room or memory. */
+ * A hub with thousands of sites writes half a million lines, for which printf() takes ten times as
+ * long.
+ * Threads: any.  Errors: false if the buffer is full or memory runs out. */
 #ifndef SYNC_DAEMON_SITE_METRIC_H
 #define SYNC_DAEMON_SITE_METRIC_H
 
 #include "shim/base/buffer.h"
 
-/* family and name, which are ours, make the metric's name. */
+/* Writes one site's sample.  The metric's name is `family` followed by `name`, both constants. */
 bool site_metric(struct buffer *out, const char *family, const char *name, const char *site,
 		 double value);
 
-/* What stands above the lines of one metric.  A name that ends in _total is a counter's. */
+/* Writes the HELP and TYPE lines of a metric.  A name that ends in _total is a counter. */
 bool metric_head(struct buffer *out, const char *family, const char *name, const char *help);
 
-struct metric_row { /* of no site */
+struct metric_row { /* a metric without a site label */
 	const char *name;
 	const char *help;
 	int64_t value;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/status.h"
+#include "sync/daemon/site_status.h"
 
 #include "sync/daemon/internal.h"
-#include "sync/daemon/others.h"
+#include "sync/engine/key_report.h"
 
 #include <stdlib.h>
 
@@ -24,15 +24,6 @@ static void put_failure(struct out *out, const char *why)
 	if (why)
 		out_format(out, "failure",
 			   "%s. kedge retries automatically; `kedge resume` retries now", why);
-}
-
-/* By its own last word. */
-static bool is_full(const struct sync_daemon *daemon, const struct sync_conn *conn)
-{
-	const struct fleet_site *site = fleet_find(
-		&daemon->fleet, daemon->is_hub ? link_peer(conn->link)->name : FLEET_HUB_NAME);
-
-	return site && site->health.nospace_alarm;
 }
 
 static const char *conn_status(const struct peer_status *status, bool is_stalled)
@@ -63,7 +54,7 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		   : status.has_more	 ? "receiving"
 					 : "sending");
 	out_format(out, "status", "%s", conn_status(&status, conn->stall.cause));
-	if (!status.is_even && is_full(daemon, conn))
+	if (!status.is_even && daemon->hooks.is_peer_full(daemon, conn))
 		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
 		out_format(out, "too-large-for-peer", "%s", status.too_large);
@@ -76,6 +67,22 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 	out_number(out, "lag-ms", conn->uneven_ms);
 }
 
+static void append_key(void *context, struct bytes key)
+{
+	json_array_append_new(context, out_json_text(key));
+}
+
+/* An empty list is left out. */
+static void put_keys(struct out *out, const char *name, struct engine *engine,
+		     enum err (*visit)(struct engine *engine, shed_key_fn *fn, void *context))
+{
+	json_t *keys = json_array();
+
+	if (!visit(engine, append_key, keys) && json_array_size(keys))
+		out_json(out, name, json_incref(keys));
+	json_decref(keys);
+}
+
 static void put_conflicts(struct out *out, struct daemon_site *site)
 {
 	struct conflict_counts counts;
@@ -86,6 +93,9 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 	out_number(out, "held", counts.held);
 	if (counts.oversized)
 		out_number(out, "too-large-for-etcd", counts.oversized);
+	if (counts.unsendable)
+		put_keys(out, "too-large-for-sync", site->site->engine, engine_unsendable_keys);
+	put_keys(out, "conflicts-too-large", site->site->engine, engine_shed_keys);
 }
 
 static void put_root(struct out *out, const struct root_watch *root)
@@ -188,13 +198,11 @@ static void put_missing(struct out *out, const struct missing_site *missing)
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
-void status_put_role(struct sync_daemon *daemon, struct out *out)
+void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 {
 	if (daemon->is_hub) {
 		out_format(out, "role", "hub");
 		out_format(out, "sync-listen", "%s", daemon->options.listen);
-		if (daemon->keeper)
-			others_put_etcd(daemon, out);
 	} else {
 		out_format(out, "role", "site");
 		out_format(out, "site", "%s", daemon->identity.name);
@@ -247,6 +255,10 @@ static void put_brief(struct out *out, struct daemon_site *site)
 	put_other_box(out, &site->site->boxes);
 	out_number(out, "conflicts", counters->conflicts.open);
 	out_number(out, "held", counters->conflicts.held);
+	if (counters->held_at_peer)
+		out_number(out, "held-at-site", counters->held_at_peer);
+	if (engine_namespaces(site->site->engine)[0])
+		out_format(out, "namespaces", "%s", engine_namespaces(site->site->engine));
 	if (counters->conflicts.deletes)
 		out_number(out, "deletions-pending", counters->conflicts.deletes);
 	if (counters->conflicts.oversized)
@@ -266,19 +278,6 @@ void status_put_briefs(struct sync_daemon *daemon, struct out *out)
 			put_brief(out, site);
 	}
 	out_end(out);
-}
-
-void status_put(struct sync_daemon *daemon, struct out *out)
-{
-	status_put_role(daemon, out);
-	out_begin_list(out, daemon->is_hub ? "sites" : "peers");
-	list_for_each (node, &daemon->sites)
-		put_site(out, container_of(node, struct daemon_site, node));
-	list_for_each (node, &daemon->missing)
-		put_missing(out, container_of(node, struct missing_site, node));
-	others_put(daemon, out);
-	out_end(out);
-	others_put_freshness(daemon, out);
 }
 
 static void put_counts(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
@@ -304,12 +303,17 @@ static void put_counts(struct sync_daemon *daemon, struct out *out, const struct
 	out_end(out);
 }
 
-void status_put_peers(struct sync_daemon *daemon, struct out *out)
+void status_put_site_rows(struct sync_daemon *daemon, struct out *out)
 {
-	out_begin_list(out, "peers");
+	list_for_each (node, &daemon->sites)
+		put_site(out, container_of(node, struct daemon_site, node));
+	list_for_each (node, &daemon->missing)
+		put_missing(out, container_of(node, struct missing_site, node));
+}
+
+void status_put_peer_rows(struct sync_daemon *daemon, struct out *out)
+{
 	list_for_each (node, &daemon->sites)
 		list_for_each (conn, &container_of(node, struct daemon_site, node)->site->conns)
 			put_counts(daemon, out, container_of(conn, struct sync_conn, node));
-	out_end(out);
-	others_put_coverage(daemon, out);
 }

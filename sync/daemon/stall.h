@@ -42,7 +42,7 @@ struct stall {
 bool stall_update(struct stall *stall, const struct peer_progress *progress, bool is_network_busy,
 		  int64_t now_ms);
 
-/* A stable word for programs, such as "store-full". */
+/* Returns a stable, machine-readable name, such as "store-full". */
 const char *stall_cause_name(enum stall_cause cause);
 /* The cause and its remedy, in sentences. */
 const char *stall_cause_text(enum stall_cause cause);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/watermark.h"
 
+#include "shim/base/replace_file.h"
 #include "sync/enrol/file.h"
 
 #include <errno.h>
@@ -62,13 +63,10 @@ enum err watermark_read(struct watermark_file *file, struct buffer *buffer)
 
 static bool replace(struct watermark_file *file, struct bytes watermark)
 {
-	char fresh[PATH_BYTES];
-	int fd;
+	const struct file_replacement replacement = {
+		.path = file->path, .suffix = ".new", .mode = 0600};
 
-	snprintf(fresh, sizeof(fresh), "%s.new", file->path);
-	fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	return fd >= 0 && file_fill(fd, watermark, true) && !rename(fresh, file->path) &&
-	       folder_flush(file->folder);
+	return replace_file(&replacement, watermark) && directory_sync(file->folder);
 }
 
 enum err watermark_write(struct watermark_file *file, struct bytes watermark)
@@ -106,7 +104,7 @@ enum err watermark_forget(struct watermark_file *file)
 	bool is_gone;
 
 	pthread_mutex_lock(&file->lock);
-	is_gone = (!unlink(file->path) || errno == ENOENT) && folder_flush(file->folder);
+	is_gone = (!unlink(file->path) || errno == ENOENT) && directory_sync(file->folder);
 	pthread_mutex_unlock(&file->lock);
 	return is_gone ? ERR_OK
 		       : fault(ERR_STORAGE, "cannot remove %s: %s", file->path, strerror(errno));
@@ -132,4 +130,16 @@ enum err watermark_disk(const char *database, uint8_t ret_disk[WATERMARK_DISK_BY
 	memcpy(ret_disk + sizeof(number), birth, sizeof(birth));
 	*ret_size = sizeof(number) + sizeof(birth);
 	return ERR_OK;
+}
+
+enum err watermark_change(const char *data_dir, const char *name,
+			  enum err (*fn)(struct watermark_file *file))
+{
+	struct watermark_file file;
+	enum err e = watermark_file_init(&file, data_dir, name);
+
+	if (!e)
+		e = fn(&file);
+	watermark_file_fini(&file);
+	return e;
 }

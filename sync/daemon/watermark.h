@@ -39,6 +39,10 @@ bool watermark_is_yielded(struct bytes watermark);
 /* The identity may be somebody else's as well: without the file the next start takes a new one. */
 enum err watermark_forget(struct watermark_file *file);
 
+/* Calls fn with the watermark file of `name`, for a caller that has no engine for that site. */
+enum err watermark_change(const char *data_dir, const char *name,
+			  enum err (*fn)(struct watermark_file *file));
+
 /* What differs when the database is copied: number and time of birth of its file.  The device's
  * number is not in it, for that may change with each boot. */
 enum err watermark_disk(const char *database, uint8_t ret_disk[WATERMARK_DISK_BYTES],

@@ -242,7 +242,7 @@ static bool take_staged(void *context, struct bytes key, struct bytes value)
 	struct held_record held;
 
 	return !held_record_decode(value, &held) || held.cause != HELD_STAGED ||
-	       pass_take(&staged->pass, key);
+	       pass_add(&staged->pass, key);
 }
 
 static enum err leave(struct bytes why, struct open_key *open)

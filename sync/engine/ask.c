@@ -114,7 +114,7 @@ static void compared(struct asking *asking)
 	if (rollback_is_due(asking->engine, asking->group))
 		e = rollback_take(asking);
 	if (e)
-		asking_give_up(asking->engine, e);
+		asking_abort(asking->engine, e);
 	else
 		asking_go_on(asking);
 }
@@ -134,7 +134,7 @@ void ask_compare(struct engine_peer *peer, const struct session_compare *compare
 	reconcile = compare_as_asker(asking);
 	e = reconcile_step(&reconcile, compare->body, &body, &done);
 	if (e)
-		asking_give_up(peer->engine, e);
+		asking_abort(peer->engine, e);
 	else if (done)
 		compared(asking);
 	else
@@ -216,5 +216,5 @@ void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 	if (!e)
 		e = pin(asking, opened);
 	if (e)
-		asking_give_up(engine, e);
+		asking_abort(engine, e);
 }

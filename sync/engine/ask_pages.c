@@ -33,9 +33,10 @@ static void page_done(struct job *base, enum err e)
 	struct engine *engine = base->engine;
 	struct asking *asking;
 
-	e = merge_job_take_over(job, e);
+	e = merge_job_finish(job, e);
 	/* Without memory it is told again, which only costs time. */
-	if (!e && base->peer && merge->first <= merge->last && job->merged == job->entry_count)
+	if (!e && base->peer && merge->first <= merge->last && job->merged == job->entry_count &&
+	    !merge->counts.overflows)
 		(void)revset_add(&base->peer->brought[merge->group], merge->first, merge->last);
 	if (!ask_has(engine, merge->session))
 		return;
@@ -46,7 +47,7 @@ static void page_done(struct job *base, enum err e)
 	if (!e && merge->counts.private < job->entry_count)
 		asking_judge(asking, false);
 	if (e)
-		asking_give_up(engine, e);
+		asking_abort(engine, e);
 	else
 		asking_go_on(asking);
 }
@@ -375,7 +376,7 @@ static void end_done(struct job *base, enum err e)
 	engine->asking->is_over = !e;
 	if (!e)
 		asking_judge(engine->asking, true);
-	asking_give_up(engine, e);
+	asking_abort(engine, e);
 	if (e || !peer)
 		return;
 	engine_notice(engine, NOTICE_SESSION_DONE, peer, bytes_of(NULL, 0), "");

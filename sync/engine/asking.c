@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* asking.c - the comparison that is under way: what all know of it, and its end. */
+/* asking.c - the requesting side of the state comparison in progress: its shared state and its
+ * end. */
 #include "sync/engine/asking.h"
 
 #include "sync/grow.h"
@@ -47,8 +48,8 @@ void ask_end(struct engine *engine)
 	free(asking);
 }
 
-/* Tries again from the start; a fault ends the engine. */
-void asking_give_up(struct engine *engine, enum err e)
+/* Ends the comparison, which later starts again from the beginning.  A fault ends the engine. */
+void asking_abort(struct engine *engine, enum err e)
 {
 	if (e && err_is_fault(e))
 		engine_die(engine, e);
@@ -83,11 +84,12 @@ void ask_late(struct engine *engine, enum group group, struct bytes key)
 	struct asking *asking = engine->asking;
 	enum err e;
 
-	/* The vector of one group says nothing of the other's keys. */
+	/* The vector of one group says nothing about the keys of another group. */
 	if (!asking || !asking->mine || asking->group != group)
 		return;
 	if (++asking->late > SESSION_LATE_KEYS_MAX) {
-		ask_end(engine); /* too much goes on: once more, later */
+		/* Too many keys changed meanwhile; the comparison is repeated later. */
+		ask_end(engine);
 		return;
 	}
 	e = asking_want(asking, key);

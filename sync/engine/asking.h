@@ -54,7 +54,7 @@ void asking_go_on(struct asking *asking);
 /* The peer need not keep what it pinned for its answer. */
 void asking_close(struct engine_peer *peer, uint64_t answer);
 /* Lets go of it, to try again from the start; a fault ends the engine. */
-void asking_give_up(struct engine *engine, enum err e);
+void asking_abort(struct engine *engine, enum err e);
 /* peer_status.check: what both had at a common moment. */
 void asking_judge(struct asking *asking, bool is_equal);
 enum err asking_want(struct asking *asking, struct bytes key);

@@ -87,7 +87,7 @@ void detach_go_on(struct engine *engine)
 		job_add(job);
 }
 
-static void end_work(struct engine *engine, enum phase phase)
+static void end_work(struct engine *engine, enum engine_phase phase)
 {
 	peers_end(engine);
 	jobs_drop(engine);

@@ -209,7 +209,7 @@ static void sweep(struct engine *engine)
 		return;
 	sweep->cover = engine->cover;
 	sweep->cover.phase = COVER_RESTS;
-	pass_end(&sweep->pass, pass_take_range(&sweep->pass, PASS_ALL, PASS_ALL, is_swept));
+	pass_end(&sweep->pass, pass_add_range(&sweep->pass, PASS_ALL, PASS_ALL, is_swept));
 }
 
 /* --- 1. the change ---------------------------------------------------------------------------- */
@@ -315,4 +315,9 @@ enum err engine_take_namespaces(struct engine *engine, struct bytes namespaces)
 		return ERR_MALFORMED;
 	take_text(namespaces, engine->cover.wanted);
 	return ERR_OK;
+}
+
+const char *engine_namespaces(const struct engine *engine)
+{
+	return engine->cover.now;
 }

@@ -2,6 +2,7 @@
 #include "sync/engine/decide.h"
 
 #include "sync/engine/internal.h"
+#include "sync/ledger/held_record.h"
 
 struct decide_job {
 	struct job job;
@@ -50,10 +51,13 @@ static enum err decide_write(struct engine *engine, struct space_apply *apply,
 		.is_visible = row->live,
 		.is_own = true};
 	enum group group;
-	bool travels = scope_has(engine->stamper->scope, decision->key, &group);
-	enum err e = travels ? stamper_decide(engine->stamper, apply, &stamped, &decision->closes,
-					      &made.meta)
-			     : ERR_OK;
+	/* A value that does not replicate is never stamped, because it would be sent.  The deletion
+	 * of a state that peers have is stamped, whatever the rules say. */
+	bool is_stamped = scope_tells(engine->stamper->scope, decision->key,
+				      deleted ? row->meta : bytes_of(NULL, 0), &group);
+	enum err e = is_stamped ? stamper_decide(engine->stamper, apply, &stamped,
+						 &decision->closes, &made.meta)
+				: held_record_drop(engine->stamper, apply, decision->key);
 
 	if (!e && decision->claim_count)
 		e = add_claims(decision, &engine->stamper->arena, &made.meta);
@@ -87,6 +91,17 @@ enum err decide_anew(struct engine *engine, struct space_apply *apply, struct de
 		return e;
 	decision->value = row.kv.value;
 	return decide_write(engine, apply, decision, &row, !row.live);
+}
+
+enum err decide_delete(struct engine *engine, struct space_apply *apply, struct bytes key)
+{
+	const struct decision decision = {.key = key, .closes = {.all = true}};
+	struct apply_row row;
+	enum err e = space_next_revision(apply);
+
+	if (!e)
+		e = space_get(apply, key, &row);
+	return e ? e : decide_write(engine, apply, &decision, &row, true);
 }
 
 /* --- the job ---------------------------------------------------------------------------------- */
@@ -123,7 +138,7 @@ static void decide_done(struct job *base, enum err e)
 	};
 	struct decide_job *job = container_of(base, struct decide_job, job);
 
-	if (!e)
+	if (!e && !job->decision.is_automatic)
 		engine_notice(base->engine, NOTICE_DECIDED, NULL, job->decision.key,
 			      texts[job->decision.kind]);
 	answer(job, e);

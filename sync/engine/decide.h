@@ -28,6 +28,7 @@ struct decision {
 	/* Claims that count for the key from now on, beside those that it has (claims.h). */
 	const uint64_t *claims;
 	size_t claim_count;
+	bool is_automatic; /* No person made it, so there is no notice. */
 };
 
 typedef void decided_fn(void *context, enum err e);
@@ -39,5 +40,7 @@ enum err engine_decide(struct engine *engine, const struct decision *decision, d
 
 /* That the key is as clients see it now, or deleted: a write of a revision of its own. */
 enum err decide_anew(struct engine *engine, struct space_apply *apply, struct decision *decision);
+/* On the writer: deletes the key as a client would, at a revision of its own. */
+enum err decide_delete(struct engine *engine, struct space_apply *apply, struct bytes key);
 
 #endif

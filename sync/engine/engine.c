@@ -110,6 +110,7 @@ void engine_tick(struct engine *engine)
 	show_tick(engine);
 	overlay_tick(engine);
 	reads_tick(engine);
+	review_tick(engine);
 	complete_tick(engine);
 	list_for_each (node, &engine->peers)
 		tick_peer(container_of(node, struct engine_peer, node), now_ms);
@@ -295,8 +296,6 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 		e = store_hold_open(store, &engine->hold);
 	if (!e && !engine->deltas)
 		e = delta_context_new(&engine->deltas);
-	if (!e && !engine->writer_deltas)
-		e = delta_context_new(&engine->writer_deltas);
 	if (e) {
 		engine_close(engine);
 		return e;
@@ -326,8 +325,6 @@ void engine_close(struct engine *engine)
 	breaker_fini(&engine->breaker);
 	if (!engine->config.deltas)
 		delta_context_free(engine->deltas);
-	if (!engine->config.writer_deltas)
-		delta_context_free(engine->writer_deltas);
 	if (!engine->config.reader)
 		store_reader_free(engine->reader.store);
 	store_hold_close(engine->hold);

@@ -61,6 +61,8 @@ enum notice_kind {
 	NOTICE_COVER,	     /* this site takes other namespaces: text names them */
 	NOTICE_ROLLBACK,     /* a restored backup wins over what the peer had */
 	NOTICE_TOO_LARGE, /* what is known of the key cannot be told to the peer: text says why */
+	NOTICE_IGNORED,	  /* A change is not applied and needs no operator (ignore.h). */
+	NOTICE_ALLOCATED_TWICE, /* Two Services have the same node port or cluster IP. */
 	NOTICE_KINDS
 };
 
@@ -115,6 +117,7 @@ struct engine_config {
 	/* Another server had this identity, and the store has its history whole: what the watermark
 	 * says does not count. */
 	bool is_handed_over;
+	bool checks_receipts;	  /* The host does, and the hello says so. */
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */
 	/* Each change that clients see is a commit of its own, for what others make of a commit
@@ -178,6 +181,8 @@ void engine_exchange_rules(struct engine *engine, const struct rules *rules,
  * longer taken is let go of, and is not deleted anywhere else; what is new is fetched (cover.h).
  * MALFORMED. */
 enum err engine_take_namespaces(struct engine *engine, struct bytes namespaces);
+/* The list that is in effect; "": all.  The text changes when another list takes effect. */
+const char *engine_namespaces(const struct engine *engine);
 /* A hub, of its site: on while it is cut off shows its nodes with Ready as Unknown, and when it was
  * in sync last (0: not known; one that is shown stays); off shows them as they are.  States and the
  * site know nothing of it (overlay.h).  It outlives a restart: then the host decides anew. */
@@ -206,12 +211,13 @@ enum err engine_wait(struct engine *engine, enum group group, const struct vecto
 		     void *context);
 
 struct conflict_counts {
-	int64_t open;	   /* keys with siblings that somebody should look at */
-	int64_t quiet;	   /* ... that nobody needs to */
-	int64_t held;	   /* keys that are merged and not shown */
-	int64_t deletes;   /* ... of them those that wait because deleting them takes much along */
-	int64_t oversized; /* ... and those that are too large for the hub's etcd */
-	uint64_t closed;   /* siblings that went to the journal since the start */
+	int64_t open;	    /* keys with siblings that somebody should look at */
+	int64_t quiet;	    /* ... that nobody needs to */
+	int64_t held;	    /* keys that are merged and not shown */
+	int64_t deletes;    /* ... of them those that wait because deleting them takes much along */
+	int64_t oversized;  /* ... and those that are too large for the hub's etcd */
+	int64_t unsendable; /* ... and those whose value at the hub is too large to be sent */
+	uint64_t closed;    /* siblings that went to the journal since the start */
 };
 
 /* Counts records, 1 us each, when some were written since it was asked last. */
@@ -241,6 +247,7 @@ struct peer_status {
 	uint64_t turn;
 	bool ready;
 	bool is_comparing;
+	bool checks_receipts;	/* as its hello says */
 	bool is_outdated;	/* the link is to be closed and made anew */
 	bool is_displaced;	/* ... or for good: another server has the peer's identity now */
 	bool has_more;		/* it has told of writes that are not here yet */

@@ -2,6 +2,7 @@
 /* entry.c - a key's state on its way out of the log. */
 #include "sync/engine/internal.h"
 #include "sync/ledger/key.h"
+#include "sync/ledger/unsendable.h"
 
 #include <stdlib.h>
 
@@ -16,6 +17,26 @@ static void keep_known(const struct claims *claims, struct row_meta *meta)
 	meta->claim_count = kept;
 }
 
+/* Replaces a value that was set aside (unsendable.h) by the effective value of the key's state. */
+static enum err leave_out_value(const struct engine *engine, struct apply_row *row,
+				struct arena *arena)
+{
+	struct row_meta meta;
+	struct state state;
+	struct visible visible;
+	struct shown shown;
+	enum err e = key_decode(engine->stamper, row, arena, &meta, &state);
+
+	if (!e)
+		e = key_visible(engine->stamper, row->kv.key, &state, arena, &visible);
+	if (e || !visible.present)
+		return e;
+	shown = visible_shown(&visible);
+	row->kv.value = visible.value;
+	e = meta_encode(&state, &shown, arena, &meta.state);
+	return e ? e : row_meta_encode(&meta, arena, &row->meta);
+}
+
 enum err entry_make(const struct engine *engine, const struct claims *claims,
 		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry)
 {
@@ -25,6 +46,8 @@ enum err entry_make(const struct engine *engine, const struct claims *claims,
 	bool live = row->live;
 	enum err e = overlaid_lift_row(engine->stamper, row->kv.key, &told, arena);
 
+	if (!e && told.meta.size && told.kv.value.size > ROW_BYTES_MAX)
+		e = leave_out_value(engine, &told, arena);
 	if (!e)
 		e = row_meta_decode(told.meta, arena, &meta);
 	/* Held: it was deleted, and clients still see it. */
@@ -32,7 +55,7 @@ enum err entry_make(const struct engine *engine, const struct claims *claims,
 		live = false;
 	/* A row from before sync was on gets the meta of the one write that it is. */
 	if (!e && !meta.state.size && live) {
-		e = key_decode(engine->stamper, &told, NULL, arena, &meta, &state);
+		e = key_decode(engine->stamper, &told, arena, &meta, &state);
 		if (!e)
 			e = meta_encode(&state, &(struct shown){true, told.kv.value, NULL}, arena,
 					&meta.state);
@@ -102,7 +125,7 @@ enum err entry_hash(const struct engine *engine, const struct claims *counted,
 	struct buffer canonical = BUFFER_INIT(META_BYTES_MAX);
 	struct row_meta meta;
 	struct state state;
-	enum err e = key_decode(engine->stamper, row, NULL, arena, &meta, &state);
+	enum err e = key_decode(engine->stamper, row, arena, &meta, &state);
 
 	if (!e &&
 	    !(state_put_canonical(&state, &canonical) && put_claims(counted, &meta, &canonical)))

@@ -9,6 +9,8 @@
 
 #include "sync/grow.h"
 #include "sync/rules/gates.h"
+#include "sync/rules/site_secrets.h"
+#include "sync/slice.h"
 
 struct preparing {
 	struct gating *gating;
@@ -82,9 +84,9 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 		struct rules_subject subject;
 		int64_t count = 0, made = 0;
 
-		e = space_find(&preparing->engine->reader, from, preparing->arena, &found, &key);
-		found = found && key.size > registry.size &&
-			!memcmp(key.data, registry.data, registry.size);
+		e = space_find(&preparing->engine->reader, from, BYTES_LITERAL("0"),
+			       preparing->arena, &key);
+		found = key.size > registry.size && !memcmp(key.data, registry.data, registry.size);
 		if (e || !found)
 			break;
 		rules_subject_of(view, key, &subject);
@@ -205,6 +207,26 @@ static enum err expect_deletes(struct preparing *preparing, const struct entry *
 	return e;
 }
 
+/* --- the bootstrap data of k3s ---------------------------------------------------------------- */
+
+static enum err find_bootstrap(struct preparing *preparing, const struct entry *entries,
+			       size_t count)
+{
+	int64_t keys = 0;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && !keys && i < count; i++) {
+		struct bytes key = entries[i].key;
+
+		if (slice_skip(&key, K3S_BOOTSTRAP_PREFIX))
+			e = gate_count_folder(preparing->engine,
+					      BYTES_LITERAL(K3S_BOOTSTRAP_PREFIX), preparing->arena,
+					      &keys);
+	}
+	preparing->gating->has_bootstrap = keys > 0;
+	return e;
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
@@ -223,6 +245,10 @@ enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum grou
 	e = after_cut_left(peer, group, &gating->backlog);
 	if (!e)
 		e = expect_deletes(&preparing, entries, count);
+	if (!e)
+		e = find_bootstrap(&preparing, entries, count);
+	if (!e)
+		e = survey_for_entries(&gating->survey, engine, entries, count, arena);
 	if (!e)
 		e = gate_count_kinds(gating, peer, entries, count, arena);
 	return e ? e : find_guarded(&preparing, entries, count);

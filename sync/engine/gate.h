@@ -12,6 +12,8 @@
  *   the link was cut, one delete too many, a deletion that takes much along, Secrets.  Until a
  *   person approves or rejects it, or nothing is left that differs.
  *
+ * Some unfit changes need no operator, and are ignored (ignore.h).
+ *
  * The direction of a rule is heeded here, by who receives.  A row that only goes up is sent down
  * all the same, and held: a vector that counted what was kept back would say of it, once the rules
  * change, that it was seen and deleted.  So a site also holds what its own rules never let travel,
@@ -32,6 +34,7 @@
 #define SYNC_ENGINE_GATE_H
 
 #include "sync/engine/merge.h"
+#include "sync/engine/survey.h"
 #include "sync/ledger/held_record.h"
 
 /* --- on the engine's thread ------------------------------------------------------------------- */
@@ -49,7 +52,9 @@ struct gating {
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
 	struct guarded_key *guarded;
 	size_t guarded_count;
-	bool is_oversized; /* the one key of the message is too large (oversize.h) */
+	struct survey survey;
+	bool has_bootstrap; /* The site has bootstrap data of k3s. */
+	bool is_oversized;  /* the one key of the message is too large (oversize.h) */
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* gate_cluster.c - the breaker for cluster-scoped kinds at a site.
+/* gate_cluster.c - the mass-deletion breaker for cluster-scoped kinds at a site.
  *
  * A site has few Nodes, PersistentVolumes and ClusterRoleBindings, so the breaker's usual minimum
  * would let a hub delete all of them.  These kinds have a lower limit, and the last Node has one of
  * its own.  A deletionTimestamp counts as a delete, because the site's controllers complete it.
  *
- * When one message passes a limit, all its deletes of that kind wait, and not only the last ones.
- * The writer sees one key at a time, so it gives the merge up and runs it again. */
+ * When one message exceeds a limit, all its deletes of that kind are held, not only the last ones.
+ * The writer sees one key at a time, so it aborts the merge and runs it again. */
 #include "sync/engine/gate.h"
 
 #include "sync/rules/gates.h"
@@ -60,7 +60,7 @@ enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
-/* Why one more delete must wait; NULL: it may pass. */
+/* Returns why one more delete must be held, or NULL if it may be applied. */
 static const char *find_limit(const struct gates *gates, const struct breaker_kind *kind,
 			      bool is_node)
 {

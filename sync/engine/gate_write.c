@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/gate.h"
 
+#include "sync/engine/ignore.h"
 #include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
 #include "sync/grow.h"
 #include "sync/ledger/definition.h"
+#include "sync/ledger/unsendable.h"
 #include "sync/rules/gates.h"
+#include "sync/rules/site_secrets.h"
 
 #include <stdio.h>
 
@@ -27,9 +30,10 @@ enum err gate_is_forged(const struct apply_row *row, const struct visible *visib
 	return e;
 }
 
-/* --- what is unfit ---------------------------------------------------------------------------- */
+/* --- changes that cannot be applied ----------------------------------------------------------- */
 
-/* All of it was written at this site, which was set back and hears of it again. */
+/* Whether this site wrote all of the state.  A site that was rolled back receives its own writes
+ * again. */
 static bool is_own(const struct stamper *stamper, const struct state *merged)
 {
 	struct site self = identity_self(stamper->identity).site;
@@ -46,8 +50,8 @@ static bool is_own(const struct stamper *stamper, const struct state *merged)
 	return merged->count > 0;
 }
 
-/* The same of what is new in it, where the entry says what that is. */
-static bool is_own_news(const struct merge *merge, const struct passing *passing)
+/* Like is_own(), but only for the writes that are new, if the entry lists them. */
+static bool has_only_own_writes(const struct merge *merge, const struct passing *passing)
 {
 	struct site self = identity_self(merge->engine->stamper->identity).site;
 
@@ -57,14 +61,24 @@ static bool is_own_news(const struct merge *merge, const struct passing *passing
 	return passing->unknown_count || is_own(merge->engine->stamper, passing->merged);
 }
 
-/* What the rules let travel the other way alone. */
+/* A machine without bootstrap data of k3s receives the data of the machine that it replaces. */
+static bool restores_bootstrap(const struct merge *merge, const struct passing *passing)
+{
+	const struct scope *scope = merge->engine->stamper->scope;
+
+	return rule_is_bootstrap(rules_find(scope->view.rules, passing->entry->key)) &&
+	       !merge->gating->has_bootstrap && !passing->row->live &&
+	       !ignore_is_from_cloud(scope, passing->merged);
+}
+
+/* Whether the rules replicate this change only in the opposite direction. */
 static bool comes_the_wrong_way(const struct merge *merge, const struct passing *passing)
 {
 	const struct engine *engine = merge->engine;
 
 	return !scope_comes(engine->stamper->scope, passing->entry->key, passing->merged,
 			    merge->from_hub, engine->config.ledger.is_hub) &&
-	       !is_own(engine->stamper, passing->merged);
+	       !is_own(engine->stamper, passing->merged) && !restores_bootstrap(merge, passing);
 }
 
 static bool shows_the_same(const struct passing *passing)
@@ -83,20 +97,26 @@ static bool is_forbidden(const struct stamper *stamper, struct bytes key)
 	return !gates_allow(gates, &parts);
 }
 
-/* News of this site's own shows all that is known of the key: what others wrote in it, too, unless
- * that is held. */
+/* Applying this site's own writes makes the whole state of the key effective, including what peers
+ * wrote.  If peers' writes are held, the whole state must therefore be this site's own. */
 static bool may_write(const struct merge *merge, const struct passing *passing, bool is_held)
 {
 	if (!is_forbidden(merge->engine->stamper, passing->entry->key) || shows_the_same(passing))
 		return true;
 	return is_held ? is_own(merge->engine->stamper, passing->merged)
-		       : is_own_news(merge, passing);
+		       : has_only_own_writes(merge, passing);
 }
 
 static struct bytes why_not(const struct merge *merge, struct bytes key)
 {
 	const struct rule *rule = rules_find(merge->engine->stamper->scope->view.rules, key);
 
+	if (rule_is_bootstrap(rule))
+		return BYTES_LITERAL("the hub's backup of the k3s bootstrap data differs from this "
+				     "site's data. Reject the change to keep the site's keys and "
+				     "update the backup");
+	if (rule_is_credential(rule))
+		return BYTES_LITERAL("this site keeps its own credentials (credentials: keep)");
 	if (!rule->pattern.size)
 		return BYTES_LITERAL(
 			"the key is outside this server's registry prefix. Set the same "
@@ -118,6 +138,10 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 		e = reads_check(&reading, &merge->arena, held);
 	if (e || held->why.size)
 		return e;
+	held->why = ignore_reconciled(merge->engine->stamper, passing->entry->key, passing->row,
+				      passing->merged, passing->visible);
+	if (held->why.size)
+		return ERR_OK;
 	if (forged)
 		held->why =
 			BYTES_LITERAL("the merged fields do not form a valid Kubernetes object");
@@ -128,6 +152,9 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 	else if (merge->gating->is_oversized && passing->visible->present &&
 		 !shows_the_same(passing))
 		held->why = OVERSIZE_WHY;
+	else
+		e = survey_check(&merge->gating->survey, &reading, passing->row, &merge->arena,
+				 &held->why);
 	return e;
 }
 
@@ -181,9 +208,10 @@ static enum err guard(struct merge *merge, const struct passing *passing, struct
 	return ERR_OK;
 }
 
-/* The key whose deletion would take this one along: of its namespace, of its definition. */
-static enum err guardian_key(struct merge *merge, const struct rules_key *key, bool definition,
-			     struct bytes *ret_key)
+/* Returns the key whose deletion would also delete this key: its namespace or its
+ * CustomResourceDefinition. */
+static enum err parent_key(struct merge *merge, const struct rules_key *key, bool definition,
+			   struct bytes *ret_key)
 {
 	const struct rules *rules = merge->engine->stamper->scope->view.rules;
 	const struct bytes parts[] = {rules_registry(rules), BYTES_LITERAL("namespaces/"),
@@ -197,35 +225,36 @@ static enum err guardian_key(struct merge *merge, const struct rules_key *key, b
 	return ERR_OK;
 }
 
-/* What is in something whose deletion waits, waits with it. */
-static enum err goes_with(struct merge *merge, const struct passing *passing,
-			  struct held_record *held)
+/* The deletion of an object is held while the deletion of its namespace or definition is held. */
+static enum err hold_with_parent(struct merge *merge, const struct passing *passing,
+				 struct held_record *held)
 {
 	struct stamper *stamper = merge->engine->stamper;
 	struct rules_key key = scope_key(merge->engine->stamper->scope, passing->entry->key);
 	struct held_record other;
-	struct bytes guardian = {0};
+	struct bytes parent = {0};
 	enum err e = ERR_OK;
 
 	if (!stamper->has_held || passing->visible->present)
 		return ERR_OK;
 	for (int definition = 0; !e && !held->why.size && definition < 2; definition++) {
-		e = guardian_key(merge, &key, definition, &guardian);
-		if (e || !guardian.size || bytes_equal(guardian, passing->entry->key))
+		e = parent_key(merge, &key, definition, &parent);
+		if (e || !parent.size || bytes_equal(parent, passing->entry->key))
 			continue;
-		e = held_record_get(stamper, merge->apply, guardian, &other);
+		e = held_record_get(stamper, merge->apply, parent, &other);
 		if (e || other.cause != HELD_GUARDED)
 			continue;
 		held->cause = HELD_GUARDED;
-		held->with = guardian;
+		held->with = parent;
 		held->why = BYTES_LITERAL("the deletion of its namespace or "
 					  "CustomResourceDefinition is pending approval");
 	}
 	return e;
 }
 
-/* A site may clear away what it made itself; a hub only shows that. */
-static bool is_sender_s_own(const struct merge *merge, const struct state *old)
+/* At a hub, a site may delete the objects that it created itself, because the hub only mirrors
+ * them. */
+static bool is_created_by_sender(const struct merge *merge, const struct state *old)
 {
 	for (size_t i = 0; i < old->count; i++)
 		if (memcmp(&old->births[i].dot.actor.site, &merge->peer.site, SITE_BYTES) != 0)
@@ -233,15 +262,15 @@ static bool is_sender_s_own(const struct merge *merge, const struct state *old)
 	return merge->engine->config.ledger.is_hub;
 }
 
-static enum err break_off(struct merge *merge, const struct passing *passing,
-			  struct held_record *held)
+static enum err check_breaker(struct merge *merge, const struct passing *passing,
+			      struct held_record *held)
 {
 	const struct gates *gates = merge->engine->config.ledger.gates;
 	struct breaker_bounds bounds = {gates->breaker_deletes, gates->breaker_permille};
 	bool passes = true;
 	enum err e = ERR_OK;
 
-	if (passing->visible->present || is_sender_s_own(merge, passing->old))
+	if (passing->visible->present || is_created_by_sender(merge, passing->old))
 		return ERR_OK;
 	e = breaker_passes(&merge->engine->breaker, breaker_folder_of(passing->entry->key),
 			   merge->gating->now_ms, &bounds, &passes);
@@ -253,16 +282,16 @@ static enum err break_off(struct merge *merge, const struct passing *passing,
 	return ERR_OK;
 }
 
-/* --- after a cut ------------------------------------------------------------------------------ */
+/* --- changes made while disconnected ---------------------------------------------------------- */
 
-/* Whether it brings what was written while the link was cut. */
+/* Whether the entry contains writes that the peer made while it was disconnected. */
 static bool is_backlog(const struct merge *merge, const struct passing *passing)
 {
 	const struct vector *backlog = &merge->gating->backlog;
 	const struct rule *rule =
 		rules_find(merge->engine->stamper->scope->view.rules, passing->entry->key);
 
-	/* Events and heartbeats are news of then. */
+	/* Events and heartbeats only describe the past, and are never held for this reason. */
 	if (!backlog->count || rule->group == GROUP_EVENTS || rule->coalesce_s)
 		return false;
 	for (size_t i = 0; i < passing->unknown_count; i++)
@@ -316,10 +345,14 @@ static void hold_secret(struct merge *merge, const struct passing *passing,
 static enum err find_wait(struct merge *merge, const struct passing *passing,
 			  struct held_record *held)
 {
-	enum err e = passing->row->live ? guard(merge, passing, held) : ERR_OK;
+	const struct rules *rules = merge->engine->stamper->scope->view.rules;
+	enum err e;
 
+	if (ignore_is_transient(rules_find(rules, passing->entry->key)))
+		return ERR_OK;
+	e = passing->row->live ? guard(merge, passing, held) : ERR_OK;
 	if (!e && !held->why.size)
-		e = goes_with(merge, passing, held);
+		e = hold_with_parent(merge, passing, held);
 	if (!e && !held->why.size)
 		hold_after_cut(merge, passing, held);
 	if (!e && !held->why.size)
@@ -327,7 +360,7 @@ static enum err find_wait(struct merge *merge, const struct passing *passing,
 	if (!e && !held->why.size)
 		e = gate_hold_cluster_scoped(merge, passing, held);
 	if (!e && !held->why.size)
-		e = break_off(merge, passing, held);
+		e = check_breaker(merge, passing, held);
 	return e;
 }
 
@@ -349,7 +382,7 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 				     ret_held);
 	bool is_held = !e && ret_held->why.size;
 
-	if (e)
+	if (e || unsendable_is_held(ret_held))
 		return e;
 	if (ret_held->cause != HELD_UNFIT && !shows_the_same(passing)) {
 		ret_held->deletes = !passing->visible->present;
@@ -357,8 +390,10 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 	}
 	*ret_held = (struct held_record){.cause = HELD_UNFIT};
 	e = find_unfit(merge, passing, is_held, ret_held);
+	ignore_unfit(merge->engine->stamper->scope, passing->entry->key, passing->merged,
+		     shows_the_same(passing), ret_held);
 	if (e || ret_held->why.size || !merge->engine->config.ledger.gates ||
-	    shows_the_same(passing) || is_own_news(merge, passing))
+	    shows_the_same(passing) || has_only_own_writes(merge, passing))
 		return e;
 	e = find_wait(merge, passing, ret_held);
 	return e || !ret_held->why.size ? e : begin_wait(merge, passing, ret_held);
@@ -376,6 +411,7 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
 	*ret_keeps |= held.cause != HELD_UNFIT || oversize_is_held(&held) ||
+		      unsendable_is_held(&held) || survey_is_reason(held.why) ||
 		      !scope_comes(stamper->scope, open->key, &open->state, !is_hub, is_hub) ||
 		      is_forbidden(stamper, open->key);
 	return e;

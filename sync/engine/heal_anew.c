@@ -147,7 +147,7 @@ static enum err visit_log(void *context, const struct log_row *row)
 
 	if (row->merged ||
 	    !scope_tells(pass->engine->stamper->scope, row->key, row->meta, &group) ||
-	    pass_take(pass, row->key))
+	    pass_add(pass, row->key))
 		return ERR_OK;
 	return fault(ERR_NOMEM, "keys of an incarnation");
 }
@@ -171,7 +171,7 @@ void heal_go_on(struct engine *engine)
 		return;
 	if (engine->heal.common < engine->heal.end)
 		e = engine->heal.common < store_swept(engine->store)
-			    ? pass_take_range(pass, PASS_ALL, PASS_ALL, is_told)
+			    ? pass_add_range(pass, PASS_ALL, PASS_ALL, is_told)
 			    : space_log_all(&engine->reader, engine->heal.common, engine->heal.end,
 					    visit_log, pass, NULL);
 	pass_end(pass, e);

@@ -74,6 +74,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.cloud_count = engine->hub_count,
 		.takes_health = engine->config.host.health != NULL,
 		.tells_gated = true,
+		.checks_receipts = engine->config.checks_receipts,
 		.run = engine->config.run,
 		.run_before = engine->config.run_before,
 		.turn = engine->config.turn,
@@ -403,6 +404,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	hear_namespaces(peer, hello->namespaces);
 	peer->takes_health = hello->takes_health;
 	peer->tells_gated |= hello->tells_gated;
+	peer->status.checks_receipts |= hello->checks_receipts;
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* host.c - what passes between the engine and its host: time, chance, notices, messages. */
+/* host.c - the engine's calls to its host: time, random numbers, notices and messages. */
 #include "sync/engine/internal.h"
 
 #include <stdlib.h>
 
-#define BUSY_LINE_MS_MAX 600000 /* then a busy line is no excuse any more */
+#define BUSY_LINK_MS_MAX 600000 /* after this time, a busy link no longer delays a timeout */
 #define MESSAGE_ARENA_BYTES (64 * MIB)
 
 int64_t engine_now(const struct engine *engine)
@@ -64,7 +64,7 @@ void engine_refuse(struct engine_peer *peer, enum refusal why, const char *text)
 	refuse(peer, why, 0, text);
 }
 
-/* The nonce says which hello is meant, so that a site that heeded it does not heed it again. */
+/* The nonce identifies the hello, so that a site does not act on the same refusal twice. */
 void engine_refuse_clone(struct engine_peer *peer, uint64_t nonce)
 {
 	refuse(peer, REFUSED_CLONE, nonce,
@@ -77,13 +77,13 @@ int64_t engine_waited_ms(struct engine_peer *peer, int64_t since_ms)
 	const struct engine_host *host = &peer->engine->config.host;
 	int64_t waited_ms = engine_now(peer->engine) - since_ms, quiet_ms;
 
-	if (!host->quiet_ms || waited_ms > BUSY_LINE_MS_MAX)
+	if (!host->quiet_ms || waited_ms > BUSY_LINK_MS_MAX)
 		return waited_ms;
 	quiet_ms = host->quiet_ms(host->context, peer);
 	return quiet_ms < waited_ms ? quiet_ms : waited_ms;
 }
 
-/* --- a message that came ---------------------------------------------------------------------- */
+/* --- received messages ------------------------------------------------------------------------ */
 
 struct inbound *inbound_new(struct engine_peer *peer, struct bytes bytes)
 {

@@ -16,6 +16,8 @@
 #include "sync/engine/entry.h"
 #include "sync/engine/job.h"
 #include "sync/engine/life.h"
+#include "sync/engine/overlay.h"
+#include "sync/engine/review.h"
 #include "sync/ledger/breaker.h"
 #include "sync/ledger/claims.h"
 #include "sync/ledger/clock.h"
@@ -42,12 +44,6 @@ enum show {
 	SHOW_AGAIN, /* the same, and once more after it */
 };
 
-struct overlay_state {	 /* overlay.h */
-	bool is_on;	 /* nodes are shown as Unknown ... */
-	int64_t even_ms; /* ... since; wall */
-	bool is_due;	 /* some had no room on the disk */
-};
-
 struct engine {
 	struct engine_config config;
 	struct store *store;
@@ -63,8 +59,8 @@ struct engine {
 	struct peer_record *records;
 	size_t record_count;
 	int64_t barriers[GROUPS];
-
-	struct site *hubs; /* hubs that are known, this one too; ascending */
+	int64_t deletes_acked; /* no record of a delete up to this revision is left: readmit.h */
+	struct site *hubs;     /* hubs that are known, this one too; ascending */
 	size_t hub_count;
 	uint64_t clock_versions[GROUPS]; /* count what the clock took over */
 	uint32_t heard_incarnation;	 /* the newest of this site that a peer spoke of */
@@ -73,10 +69,11 @@ struct engine {
 	struct list jobs, later; /* of now, and for the next tick */
 	struct job *running;
 	int64_t cut_max; /* while a job runs: the head before it */
-	enum phase phase;
+	enum engine_phase phase;
 	enum show show;
 	int64_t definitions_end; /* above the newest that reads.h looked at; 0: none yet */
 	struct overlay_state overlay;
+	struct review_state review;
 	enum rollback rollback; /* a restored backup is to win: rollback.h */
 	struct cover cover;
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/key_report.h"
 
+#include "sync/engine/ignore.h"
 #include "sync/engine/internal.h"
 #include "sync/engine/oversize.h"
 #include "sync/ledger/siblings.h"
+#include "sync/ledger/unsendable.h"
 
 enum err engine_scope(const struct engine *engine, struct scope **ret_scope)
 {
@@ -13,6 +15,16 @@ enum err engine_scope(const struct engine *engine, struct scope **ret_scope)
 struct space_reader engine_reader(const struct engine *engine, struct store_reader *reader)
 {
 	return (struct space_reader){.space = &engine->stamper->space, .store = reader};
+}
+
+struct space_reader *engine_own_reader(struct engine *engine)
+{
+	return &engine->reader;
+}
+
+int64_t engine_revision(const struct engine *engine)
+{
+	return store_settled(engine->store);
 }
 
 enum err engine_report_key(struct engine *engine, struct space_reader *reader,
@@ -36,7 +48,7 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 	scope_policy(scope, key, &ret_report->policy);
 	if (!row.found || !ret_report->in_scope)
 		return ERR_OK;
-	e = key_decode(engine->stamper, &row, NULL, arena, &meta, &ret_report->state);
+	e = key_decode(engine->stamper, &row, arena, &meta, &ret_report->state);
 	if (!e)
 		e = held_record_read(reader, key, arena, &ret_report->held);
 	ret_report->is_held = ret_report->held.why.size;
@@ -92,10 +104,13 @@ static bool count_held(void *context, struct bytes name, struct bytes value)
 	struct held_record held;
 
 	(void)name;
+	if (ignore_is_record(value))
+		return true;
 	counts->held++;
 	counts->deletes += held_record_decode(value, &held) &&
 			   (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);
 	counts->oversized += oversize_is_held(&held);
+	counts->unsendable += unsendable_is_held(&held);
 	return true;
 }
 
@@ -134,4 +149,37 @@ enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_cou
 	engine->counts.closed = atomic_load(&engine->stamper->closed_siblings);
 	*ret_counts = engine->counts;
 	return ERR_OK;
+}
+
+/* --- keys that `kedge status` names ----------------------------------------------------------- */
+
+struct key_naming {
+	shed_key_fn *fn;
+	void *context;
+	size_t left;
+};
+
+static bool name_unsendable(void *context, struct bytes key, struct bytes record)
+{
+	struct key_naming *naming = context;
+	struct held_record held;
+
+	if (!held_record_decode(record, &held) || !unsendable_is_held(&held))
+		return true;
+	naming->fn(naming->context, key);
+	return --naming->left > 0;
+}
+
+enum err engine_unsendable_keys(struct engine *engine, shed_key_fn *fn, void *context)
+{
+	struct key_naming naming = {fn, context, SHED_KEYS_MAX};
+
+	return engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), name_unsendable,
+			      &naming);
+}
+
+enum err engine_shed_keys(struct engine *engine, shed_key_fn *fn, void *context)
+{
+	return shed_keys_visit(&engine->reader, ledger_wall_ms(&engine->config.ledger), fn,
+			       context);
 }

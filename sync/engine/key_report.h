@@ -11,6 +11,7 @@
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/records.h"
 #include "sync/ledger/scope.h"
+#include "sync/ledger/shed_keys.h"
 #include "sync/ledger/space.h"
 #include "sync/merge/state.h"
 
@@ -33,6 +34,9 @@ enum err engine_scope(const struct engine *engine, struct scope **ret_scope);
 
 /* The engine's space, read by somebody else's reader. */
 struct space_reader engine_reader(const struct engine *engine, struct store_reader *reader);
+/* The engine's own reader, and the newest revision that it can read. */
+struct space_reader *engine_own_reader(struct engine *engine);
+int64_t engine_revision(const struct engine *engine);
 
 enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 			   const struct scope *scope, struct bytes key, struct arena *arena,
@@ -43,5 +47,10 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 typedef bool record_visit_fn(void *context, struct bytes name, struct bytes value);
 enum err engine_records(struct space_reader *reader, enum record_kind kind, struct bytes from,
 			record_visit_fn *fn, void *context);
+
+/* Each visits at most SHED_KEYS_MAX keys: those whose value at the hub is too large to be sent, and
+ * those whose conflicting versions recently went to the journal because they were too large. */
+enum err engine_unsendable_keys(struct engine *engine, shed_key_fn *fn, void *context);
+enum err engine_shed_keys(struct engine *engine, shed_key_fn *fn, void *context);
 
 #endif

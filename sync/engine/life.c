@@ -11,7 +11,7 @@ void engine_note_fault(struct engine *engine)
 	snprintf(engine->why_dead, sizeof(engine->why_dead), "%s", fault_last());
 }
 
-void engine_enter(struct engine *engine, enum phase phase)
+void engine_enter(struct engine *engine, enum engine_phase phase)
 {
 	assert(engine->phase < PHASE_STOPPED &&
 	       (phase >= engine->phase || engine->phase == PHASE_HEALING));

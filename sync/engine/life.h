@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* life.h - the phases of an engine.  A fault ends it, and what the fault said is kept: the host
- * tells it to people, and makes another engine.
+/* life.h - the phases of an engine.  A fault ends the engine, and the fault's message is kept.  The
+ * host reports that message to operators, and creates a new engine.
  *
  *   starting --> running <--> healing --> dead --> stopping --> stopped
- *       \____________\_____________\________\____> left: another goes on over the same keys
+ *       \____________\_____________\________\____> left: another engine continues with the keys
  *
- * Each phase may be passed over.  Threads: the engine's, but engine_note_fault(). */
+ * Any phase may be skipped.  Threads: the engine's thread, except for engine_note_fault(). */
 #ifndef SYNC_ENGINE_LIFE_H
 #define SYNC_ENGINE_LIFE_H
 
@@ -15,19 +15,20 @@
 
 struct engine;
 
-enum phase {
-	PHASE_STARTING, /* it is not certain who this site is: nothing is said */
+enum engine_phase {
+	PHASE_STARTING, /* this site's identity is not established, so nothing is sent */
 	PHASE_RUNNING,
-	PHASE_HEALING,	/* an incarnation began, and rows still name the old one */
-	PHASE_DEAD,	/* from here on nothing goes on ... */
-	PHASE_STOPPING, /* ... but the stamper, until it is out of the hook */
+	PHASE_HEALING,	/* a new incarnation has begun, and rows still name the old one */
+	PHASE_DEAD,	/* from this phase on, the engine does no more work */
+	PHASE_STOPPING, /* only the stamper works, until it is removed from the store's hook */
 	PHASE_STOPPED,
-	PHASE_LEFT, /* ... but the stamper, until another takes its place (succession.h) */
+	PHASE_LEFT, /* only the stamper works, until another one replaces it (succession.h) */
 };
 
-void engine_enter(struct engine *engine, enum phase phase);
+void engine_enter(struct engine *engine, enum engine_phase phase);
 void engine_die(struct engine *engine, enum err e);
-/* Keeps the words of this thread's fault; on the writer, too, while it runs an op of the engine. */
+/* Saves the message of this thread's last fault.  The writer may also call it, while it runs an op
+ * of the engine. */
 void engine_note_fault(struct engine *engine);
 
 #endif

@@ -246,6 +246,45 @@ static bool has_from_copy(const struct comparing *comparing, int64_t common)
 	return false;
 }
 
+/* --- points that the current rows prove ------------------------------------------------------- */
+
+static void raise_to_tag(const struct engine *engine, const struct hello *hello, uint64_t tag,
+			 int64_t *common)
+{
+	for (size_t i = 0; i < hello->point_count; i++) {
+		const struct chain_point *point = &hello->points[i];
+
+		if (point->hash == tag && tag > CHAIN_OF_NO_ROW && point->revision > *common &&
+		    point->revision <= memory_cursor_end(engine, point->incarnation))
+			*common = point->revision;
+	}
+}
+
+/* A hub on etcd has no log from before it took the site over, but each key's row has kept its tag.
+ * A tag covers the row's revision, so it proves a point just as a row of the log does.  Without
+ * this proof, a second restore of one snapshot would send writes again that the site has, and
+ * thereby undo their deletion.  An error only leaves points unproven. */
+static void raise_to_rows(struct engine *engine, const struct hello *hello, int64_t *common)
+{
+	const struct keys_op op = {.key = bytes_of("\0", 1), .end = bytes_of("\0", 1)};
+	struct store_keys *keys = NULL;
+	struct keys_row row;
+	struct row_meta meta;
+	struct arena arena;
+	bool found = true;
+	int64_t head;
+	enum err e = space_keys_open(&engine->reader, &op, &keys, &head);
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	while (!e && !(e = space_keys_next(&engine->reader, keys, &row, &found)) && found) {
+		arena_reset(&arena);
+		if (row.meta.size && !row_meta_decode(row.meta, &arena, &meta))
+			raise_to_tag(engine, hello, meta.tag, common);
+	}
+	arena_fini(&arena);
+	store_keys_close(keys);
+}
+
 struct memory memory_compare(struct engine *engine, const struct hello *hello)
 {
 	struct comparing comparing = {engine, hello, told_to(engine, hello),
@@ -270,6 +309,8 @@ struct memory memory_compare(struct engine *engine, const struct hello *hello)
 		memory.common = confirmed(engine);
 	memory.is_lost = comparing.is_forgotten || is_doubted || doubts_cursors(&comparing) ||
 			 has_from_copy(&comparing, memory.common);
+	if (memory.is_lost && engine->config.one_change)
+		raise_to_rows(engine, hello, &memory.common);
 	if (memory.common > head)
 		memory.common = head;
 	return memory;

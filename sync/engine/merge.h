@@ -15,7 +15,8 @@
 struct merge_counts {
 	unsigned wildcards;
 	unsigned clocks_ahead;
-	unsigned private; /* entries that one of the two sites keeps to itself */
+	unsigned overflows; /* keys whose row differs from what the sender has: overflow.h */
+	unsigned private;   /* entries that one of the two sites keeps to itself */
 };
 
 /* What became of a key, for the host to tell. */
@@ -31,6 +32,11 @@ struct due {
 	int64_t revision; /* at which it became so */
 };
 
+struct readmission {	    /* readmit.h */
+	bool knows_deletes; /* the hub can tell which deletes the sender has acknowledged */
+	int64_t acked;	    /* the newest revision of the hub that the sender has acknowledged */
+};
+
 struct merge {
 	struct engine *engine;
 	struct space_apply *apply;
@@ -42,6 +48,7 @@ struct merge {
 	const struct claims *known; /* this site's, those included */
 	uint64_t session;	    /* the claim that rows get; 0: not a comparison */
 	struct bytes taken; /* namespaces that the peer takes; of others it has nothing to say */
+	struct readmission readmission;
 	bool from_hub;
 	bool grew; /* this site's vector gains something with the message */
 
@@ -64,6 +71,8 @@ struct merge {
 
 enum err merge_begin(struct merge *merge, struct space_apply *apply);
 enum err merge_entry(struct merge *merge, const struct entry *entry);
+/* Records what became of a key, and why.  The key must outlive the job. */
+enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
 void merge_fini(struct merge *merge);
 
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/merge_job.h"
 
+#include "sync/engine/ignore.h"
+#include "sync/engine/readmit.h"
 #include "sync/engine/rollback.h"
 
-/* Whoever makes commits of their own of the parts finds the end of each by its step. */
+#include <assert.h>
+
+/* A store that commits the parts separately finds the end of each part by its clock step. */
 static enum err run_part(struct merge_job *job, size_t begin, struct merge_part *part)
 {
 	struct merge *merge = &job->merge;
@@ -118,8 +122,9 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 	return NULL;
 }
 
-/* Of a window those that say more than this site's vector; of a comparison all, and its own. */
-static enum err know_claims(struct merge_job *job)
+/* Collects the claims to keep.  From a window, these are the claims that this site's vector does
+ * not cover.  From a comparison, they are all claims and the comparison's own. */
+static enum err collect_claims(struct merge_job *job)
 {
 	const struct merge *merge = &job->merge;
 	enum err e = claims_copy(&merge->engine->claims, &job->known);
@@ -148,11 +153,12 @@ enum err merge_job_prepare(struct merge_job *job)
 	enum err e = count ? store_room_check(peer->engine->store) : ERR_OK;
 
 	if (!e)
-		e = know_claims(job);
+		e = collect_claims(job);
 	if (e)
 		return e;
 	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	merge->peer = peer->actor;
+	merge->readmission = readmit_prepare(peer, merge->group);
 	merge->from_hub = peer->is_hub;
 	merge->grew = job->step.delta.count || job->gains_claims;
 	merge->written = arena_calloc(arena, count + 1, sizeof(*merge->written));
@@ -163,21 +169,32 @@ enum err merge_job_prepare(struct merge_job *job)
 	return gate_prepare(&job->gating, peer, merge->group, job->entries, job->merged, arena);
 }
 
-/* What the merge came to, key by key, when it is durable. */
-static void tell(struct engine *engine, struct engine_peer *peer, const struct merge *merge)
+static void tell_note(struct engine *engine, struct engine_peer *peer,
+		      const struct merge_note *note)
+{
+	if (note->kind != NOTICE_HELD || !ignore_is_reason(bytes_of_string(note->text)))
+		engine_notice(engine, note->kind, peer, note->key, note->text);
+	else if (!ignore_is_transient(rules_find(engine->config.ledger.rules, note->key)))
+		engine_notice(engine, NOTICE_IGNORED, peer, note->key, note->text);
+}
+
+/* Reports the notices of the merge, once the merge is durable. */
+static void report_notices(struct engine *engine, struct engine_peer *peer,
+			   const struct merge *merge)
 {
 	for (const struct merge_note *note = merge->notes; note; note = note->next)
-		engine_notice(engine, note->kind, peer, note->key, note->text);
+		tell_note(engine, peer, note);
 	if (merge->counts.wildcards)
 		engine_notice(engine, NOTICE_WILDCARD_RELAYED, peer, bytes_of(NULL, 0), "");
 	if (merge->counts.clocks_ahead)
 		engine_notice(engine, NOTICE_CLOCK_AHEAD, peer, bytes_of(NULL, 0), "");
 }
 
-enum err merge_job_take_over(struct merge_job *job, enum err e)
+enum err merge_job_finish(struct merge_job *job, enum err e)
 {
 	struct engine *engine = job->job.engine;
 	struct merge *merge = &job->merge;
+	struct peer_record *record;
 
 	breaker_settle(&engine->breaker, !e);
 	for (size_t i = 0; !e && i < job->part_count; i++)
@@ -186,14 +203,17 @@ enum err merge_job_take_over(struct merge_job *job, enum err e)
 		e = clock_step(&engine->clock, merge->group, &job->step);
 	if (e)
 		return e;
-	peer_record_take(peer_record_of(engine, &job->record.site), &job->record);
+	record = peer_record_of(engine, &job->record.site);
+	assert(record);
+	peer_record_take(record, &job->record);
 	if (job->gains_claims)
 		claims_move(&job->known, &engine->claims);
-	/* A page that the writer had when its comparison broke off says what the peer knew then:
-	 * the next one may have looked at these keys already. */
+	/* If the writer was merging a page when its comparison was interrupted, the page reflects
+	 * what the peer knew then.  The next comparison may already have passed these keys, so it
+	 * must fetch them. */
 	for (size_t i = 0; !ask_has(engine, merge->session) && i < merge->written_count; i++)
 		ask_late(engine, merge->group, merge->written[i]);
-	tell(engine, job->job.peer, merge);
+	report_notices(engine, job->job.peer, merge);
 	complete_due(engine, merge);
 	return ERR_OK;
 }

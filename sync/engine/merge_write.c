@@ -3,9 +3,11 @@
 
 #include "sync/engine/cover.h"
 #include "sync/engine/gate.h"
+#include "sync/engine/overflow.h"
 #include "sync/engine/readmit.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
+#include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
 
 /* One key on its way through. */
@@ -24,47 +26,13 @@ struct one {
 	struct dot *unknown; /* touches that this site had not heard of */
 	size_t unknown_count;
 	bool changed;
+	bool is_shed;	  /* versions were set aside: overflow.h */
 	bool claims_more; /* than the row has, and the vector covers */
 	struct visible visible;
+	bool has_token;		 /* in `visible`, as an overlay */
 	struct held_record held; /* without a reason: it is shown */
 	int64_t shown_at;	 /* the revision of what clients see after the merge */
 };
-
-enum err merge_begin(struct merge *merge, struct space_apply *apply)
-{
-	merge->apply = apply;
-	merge->sender_revision = 0;
-	merge->first = space_revision(apply);
-	merge->last = merge->first - 1;
-	arena_init(&merge->arena, KEY_ARENA_BYTES);
-	return clock_at(&merge->engine->clock, merge->group, merge->first - 1, &merge->local);
-}
-
-/* What became of the entry's key, and why. */
-static enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key,
-			   struct bytes why)
-{
-	struct merge_note *note = arena_new(merge->job_arena, struct merge_note);
-	char *text = arena_calloc(merge->job_arena, why.size + 1, 1);
-
-	if (!note || !text)
-		return fault(ERR_NOMEM, "a note on a key");
-	if (why.size)
-		memcpy(text, why.data, why.size);
-	*note = (struct merge_note){.kind = kind, .key = key, .text = text};
-	if (merge->last_note)
-		merge->last_note->next = note;
-	else
-		merge->notes = note;
-	merge->last_note = note;
-	return ERR_OK;
-}
-
-void merge_fini(struct merge *merge)
-{
-	vector_fini(&merge->local);
-	arena_fini(&merge->arena);
-}
 
 /* --- contexts -------------------------------------------------------------------------------- */
 
@@ -91,9 +59,9 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 {
 	static const struct vector none;
 	struct merge *merge = one->merge;
-	bool takes_back = readmit_takes_back(merge->engine, merge->group, &one->old, theirs);
+	bool takes_back = false;
+	enum err e = readmit_takes_back(merge, one->entry->key, &one->old, theirs, &takes_back);
 	bool knows = !takes_back && cover_knows(merge->engine, merge->group, one->entry->key);
-	enum err e = ERR_OK;
 
 	one->here.vector = knows ? &merge->local : &none;
 	one->there.vector = merge->sender;
@@ -108,6 +76,20 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 
 /* --- the two states -------------------------------------------------------------------------- */
 
+/* An engine keeps no decoder of its own: a decoder takes about 100 kB, and a hub on etcd has
+ * thousands of engines that cannot share one. */
+static enum err apply_delta(struct one *one, struct bytes base)
+{
+	struct delta_context *shared = one->merge->engine->writer_deltas, *own = NULL;
+	enum err e = shared ? ERR_OK : delta_context_new(&own);
+
+	if (!e)
+		e = delta_apply(shared ? shared : own, base, one->entry->value, &one->merge->arena,
+				&one->value);
+	delta_context_free(own);
+	return e;
+}
+
 static enum err whole_value(struct one *one)
 {
 	const struct entry *entry = one->entry;
@@ -121,8 +103,7 @@ static enum err whole_value(struct one *one)
 	if (!e && (!base.live || value_digest(base.kv.value) != entry->base_digest))
 		e = ERR_AGAIN;
 	if (!e)
-		e = delta_apply(one->merge->engine->writer_deltas, base.kv.value, entry->value,
-				&one->merge->arena, &one->value);
+		e = apply_delta(one, base.kv.value);
 	if (!e && value_digest(one->value) != entry->value_digest)
 		e = ERR_AGAIN;
 	return e == ERR_MALFORMED ? ERR_AGAIN : e;
@@ -136,8 +117,8 @@ static enum err read_states(struct one *one, struct state *ret_theirs)
 	enum err e = space_get(merge->apply, entry->key, &one->row);
 
 	if (!e)
-		e = key_decode(merge->engine->stamper, &one->row, NULL, &merge->arena,
-			       &one->old_meta, &one->old);
+		e = key_decode(merge->engine->stamper, &one->row, &merge->arena, &one->old_meta,
+			       &one->old);
 	if (!e)
 		e = whole_value(one);
 	if (e)
@@ -196,11 +177,15 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	};
 	enum err e = journal_ended(&ending, &one->old, &one->merged);
 
+	if (!e)
+		e = journal_terminated(&ending, &one->old, &one->merged);
 	if (!e && !mistake(&stamper->config, MISTAKE_ONE_JOURNAL))
-		e = journal_superseded(&ending, &merge->peer.site, one->entry->unseen, &one->old,
-				       &one->merged);
+		e = journal_superseded(&ending, &merge->peer.site, overflow_unseen(one->entry),
+				       &one->old, &one->merged);
 	ending.by = (struct dot){identity_self(stamper->identity), 0};
 	ending.seen = &one->here;
+	if (!e)
+		e = journal_terminated(&ending, theirs, &one->merged);
 	return e ? e : journal_ended(&ending, theirs, &one->merged);
 }
 
@@ -248,10 +233,16 @@ static enum err merge_states(struct one *one)
 	scope_policy(merge->engine->stamper->scope, one->entry->key, &policy);
 	if (mistake(&merge->engine->config.ledger, MISTAKE_DISCARD))
 		e = discard(&one->merged, &policy.policy, &merge->arena);
+	if (!e)
+		e = overflow_shed(merge, one->entry->key, &policy.policy, &one->merged,
+				  &one->is_shed);
 	if (e)
 		return e;
 	one->changed = !state_equal(&one->old, &one->merged);
-	return state_visible(&one->merged, &policy.policy, &merge->arena, &one->visible);
+	e = state_visible(&one->merged, &policy.policy, &merge->arena, &one->visible);
+	return e ? e
+		 : service_token_carry(&one->row, &one->old_meta, &merge->arena, &one->visible,
+				       &one->has_token);
 }
 
 /* --- the row --------------------------------------------------------------------------------- */
@@ -262,7 +253,7 @@ static bool is_wildcard(const struct one *one)
 
 	if (mistake(&merge->engine->config.ledger, MISTAKE_NO_WILDCARD | MISTAKE_LIVE_DOTS))
 		return false;
-	return merge->session || one->claims_more ||
+	return merge->session || one->claims_more || one->is_shed ||
 	       (one->entry->wildcard && (one->changed || merge->grew)) ||
 	       (one->changed && !one->unknown_count);
 }
@@ -330,7 +321,7 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 	struct row_meta meta = {
 		.merged = true,
 		.wildcard = is_wildcard(one),
-		.overlaid = one->held.why.size && one->old_meta.overlaid,
+		.overlaid = one->held.why.size ? one->old_meta.overlaid : one->has_token,
 		.touches = one->unknown,
 		.touch_count = one->unknown_count,
 	};
@@ -440,7 +431,7 @@ static enum err merge_one(struct one *one)
 
 	if (!e)
 		note_claims(one);
-	if (e || (!one->changed && !one->unknown_count && !one->claims_more &&
+	if (e || (!one->changed && !one->is_shed && !one->unknown_count && !one->claims_more &&
 		  !(one->entry->wildcard && merge->grew)))
 		return e;
 	passing.unknown = one->unknown;

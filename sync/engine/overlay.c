@@ -66,9 +66,8 @@ static enum err lay_on(struct open_key *open, const struct object *object, int64
 
 static enum err take_off(struct open_key *open, const struct object *object)
 {
-	struct bare_row made;
-	enum err e =
-		overlaid_lift(open->stamper, open->key, &open->state, object, &open->arena, &made);
+	struct bare_row made = {.object = *object};
+	enum err e = overlaid_lift(open->stamper, open->key, &open->state, &open->arena, &made);
 
 	return e ? e : write_row(open, &made, false);
 }
@@ -132,7 +131,7 @@ static void show_nodes(struct engine *engine)
 	struct pass *pass = pass_new(engine, &steps, sizeof(struct overlay));
 
 	if (pass)
-		pass_end(pass, pass_take_range(pass, NODES, NODES_END, is_wanted));
+		pass_end(pass, pass_add_range(pass, NODES, NODES_END, is_wanted));
 }
 
 void overlay_again(struct engine *engine)

@@ -14,7 +14,16 @@
 #ifndef SYNC_ENGINE_OVERLAY_H
 #define SYNC_ENGINE_OVERLAY_H
 
-#include "sync/engine/internal.h"
+#include <stdbool.h>
+#include <stdint.h>
+
+struct engine;
+
+struct overlay_state {
+	bool is_on;	 /* nodes are shown as Unknown ... */
+	int64_t even_ms; /* ... since; wall */
+	bool is_due;	 /* some had no room on the disk */
+};
 
 /* What show.c showed by the state is overlaid anew, if it is to be. */
 void overlay_again(struct engine *engine);

@@ -12,7 +12,7 @@
 #include "sync/ledger/held_record.h"
 #include "sync/slice.h"
 
-/* Stored in held records and recognized there, so this beginning must never change. */
+/* Held records store this prefix and are recognized by it, so it must never change. */
 #define OVERSIZE_MARK "too large for etcd"
 #define OVERSIZE_WHY                                                                               \
 	BYTES_LITERAL(OVERSIZE_MARK ": make the object smaller at the site, or raise"              \

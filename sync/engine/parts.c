@@ -3,63 +3,63 @@
 
 #include <stdlib.h>
 
-struct place { /* of a dot */
+struct dot_entry { /* a dot, and an entry that names it */
 	struct dot dot;
 	size_t entry;
 };
 
-static int compare_places(const void *a, const void *b)
+static int compare_dot_entries(const void *a, const void *b)
 {
-	const struct place *x = a, *y = b;
+	const struct dot_entry *x = a, *y = b;
 	int order = dot_compare(&x->dot, &y->dot);
 
 	return order ? order : (x->entry > y->entry) - (x->entry < y->entry);
 }
 
-/* For each entry the last one with which it shares a dot, itself at least. */
-static void reach(struct place *places, size_t count, size_t *ret_reach)
+/* Finds for each entry the last entry with which it shares a dot, or else the entry itself. */
+static void reach(struct dot_entry *pairs, size_t count, size_t *ret_reach)
 {
-	qsort(places, count, sizeof(*places), compare_places);
+	qsort(pairs, count, sizeof(*pairs), compare_dot_entries);
 	for (size_t i = count, last = 0; i-- > 0;) {
-		size_t *own = &ret_reach[places[i].entry];
+		size_t *own = &ret_reach[pairs[i].entry];
 
-		if (i + 1 == count || dot_compare(&places[i].dot, &places[i + 1].dot) != 0)
-			last = places[i].entry;
+		if (i + 1 == count || dot_compare(&pairs[i].dot, &pairs[i + 1].dot) != 0)
+			last = pairs[i].entry;
 		if (*own < last)
 			*own = last;
 	}
 }
 
-enum err parts_cut(const struct entry *entries, size_t count, struct arena *arena,
-		   size_t **ret_ends, size_t *ret_count, bool *ret_fits)
+enum err parts_split(const struct entry *entries, size_t count, struct arena *arena,
+		     struct window_parts *ret_parts)
 {
 	size_t dots = 0, placed = 0, parts = 0, furthest = 0;
 	size_t *reaches = arena_calloc(arena, count + 1, sizeof(*reaches));
-	struct place *places;
+	struct dot_entry *pairs;
+	bool fits = true;
 
-	*ret_fits = true;
 	for (size_t i = 0; i < count; i++) {
 		dots += entries[i].touch_count;
-		*ret_fits &= !entries[i].wildcard;
+		fits &= !entries[i].wildcard;
 	}
-	places = arena_calloc(arena, dots + 1, sizeof(*places));
-	if (!reaches || !places)
+	pairs = arena_calloc(arena, dots + 1, sizeof(*pairs));
+	if (!reaches || !pairs)
 		return fault(ERR_NOMEM, "the parts of a window");
 	for (size_t i = 0; i < count; i++) {
 		reaches[i] = i;
 		for (size_t j = 0; j < entries[i].touch_count; j++)
-			places[placed++] = (struct place){entries[i].touches[j], i};
+			pairs[placed++] = (struct dot_entry){entries[i].touches[j], i};
 	}
-	reach(places, placed, reaches);
-	for (size_t i = 0; i < count; i++) { /* no end is written over a reach that is to come */
+	reach(pairs, placed, reaches);
+	/* The ends overwrite only elements that were already read. */
+	for (size_t i = 0; i < count; i++) {
 		furthest = reaches[i] > furthest ? reaches[i] : furthest;
 		if (furthest != i)
 			continue;
-		*ret_fits &= i + 1 - (parts ? reaches[parts - 1] : 0) <= PART_KEYS_MAX;
+		fits &= i + 1 - (parts ? reaches[parts - 1] : 0) <= PART_KEYS_MAX;
 		reaches[parts++] = i + 1;
 	}
-	*ret_ends = reaches;
-	*ret_count = parts;
+	*ret_parts = (struct window_parts){reaches, parts, fits};
 	return ERR_OK;
 }
 

@@ -1,31 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* parts.h - a window in parts, each of which is true by itself.
+/* parts.h - splits a window into parts, each of which is consistent by itself.
  *
- * Where each change that clients see must be a commit of its own (engine_config.one_change), the
- * entries of a window are taken over one after the other.  Who stops in between must not claim dots
- * whose effect it has not, nor have the effect of dots that it does not claim: so keys that one
- * write touched stay together, and with each part the vector grows by the dots that its entries
- * name.  What no entry names comes with the last part, as does the cursor.
+ * If each visible change needs its own commit (engine_config.one_change), the entries of a window
+ * are merged one after another.  A server that stops halfway must not claim dots whose effects it
+ * lacks, nor have the effects of dots that it does not claim.  Keys that one write touched
+ * therefore stay in one part, and each part adds the dots of its entries to the vector.  The
+ * cursor, and dots that no entry names, come with the last part.
  *
- * A few parts are a job each, so that a client of this site who was faster is waited for.  Many are
- * one job, which tells them by their steps of the clock: all can be on their way at once. */
+ * If there are few parts, each gets its own job, so that a concurrent write of a local client can
+ * be imported in between.  Many parts share one job, which marks each with a clock step, so that
+ * all can be sent concurrently. */
 #ifndef SYNC_ENGINE_PARTS_H
 #define SYNC_ENGINE_PARTS_H
 
 #include "sync/message/message.h"
 
-#ifndef PARTS_ALONE_MAX /* fewer in the simulator */
+#ifndef PARTS_ALONE_MAX /* the simulator uses a lower limit */
 #define PARTS_ALONE_MAX 32
 #endif
 
-#define PART_KEYS_MAX 56 /* each takes two of the 128 operations of an etcd's transaction */
+#define PART_KEYS_MAX 56 /* each key takes two of the 128 operations of an etcd transaction */
 
-/* Where each part ends, ascending, the last at `count`; in the arena.  false: an entry stands for
- * dots that nobody can list, so it cannot be parted from the others; or a part has more than
- * PART_KEYS_MAX entries, as when a lease ends on which the Events of a minute hang. */
-enum err parts_cut(const struct entry *entries, size_t count, struct arena *arena,
-		   size_t **ret_ends, size_t *ret_count, bool *ret_fits);
-/* The dots that the entries name; the caller's to end. */
+struct window_parts {
+	size_t *ends; /* ascending, in the arena; the last one is the number of entries */
+	size_t count;
+	/* False if an entry stands for dots that cannot be listed, and so cannot be separated from
+	 * the others.  Also false if a part has more than PART_KEYS_MAX entries, as when the lease
+	 * of a minute's Events expires. */
+	bool fits;
+};
+
+enum err parts_split(const struct entry *entries, size_t count, struct arena *arena,
+		     struct window_parts *ret_parts);
+/* Returns the dots that the entries name.  The caller calls vector_fini(). */
 enum err parts_dots(const struct entry *entries, size_t count, struct vector *ret_dots);
 
 #endif

@@ -8,11 +8,11 @@ struct page {
 	struct pass *pass;
 	struct bytes *keys; /* in the job's arena */
 	size_t count;
-	bool is_end; /* has no keys */
+	bool is_end; /* this page has no keys, and runs the step `end` */
 	bool is_last;
 };
 
-static void let_go(struct pass *pass)
+static void pass_unref(struct pass *pass)
 {
 	if (--pass->owners)
 		return;
@@ -74,7 +74,7 @@ static void page_done(struct job *base, enum err e)
 
 static void page_fini(struct job *base)
 {
-	let_go(container_of(base, struct page, job)->pass);
+	pass_unref(container_of(base, struct page, job)->pass);
 }
 
 static bool page_new(struct pass *pass)
@@ -100,7 +100,7 @@ static void send_page(struct pass *pass)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-bool pass_take(struct pass *pass, struct bytes key)
+bool pass_add(struct pass *pass, struct bytes key)
 {
 	const struct engine_config *config = &pass->engine->config;
 	size_t page_keys = config->one_change ? 1 : config->page_keys;
@@ -116,8 +116,8 @@ bool pass_take(struct pass *pass, struct bytes key)
 	return page->keys && arena_copy(&page->job.arena, key, &page->keys[page->count++]);
 }
 
-enum err pass_take_range(struct pass *pass, struct bytes from, struct bytes end,
-			 pass_wants_fn *wants)
+enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
+			pass_wants_fn *wants)
 {
 	struct space_reader *reader = &pass->engine->reader;
 	const struct keys_op op = {.key = from, .end = end};
@@ -129,7 +129,7 @@ enum err pass_take_range(struct pass *pass, struct bytes from, struct bytes end,
 
 	while (!e && found) {
 		e = space_keys_next(reader, keys, &row, &found);
-		if (!e && found && wants(pass, &row) && !pass_take(pass, row.key))
+		if (!e && found && wants(pass, &row) && !pass_add(pass, row.key))
 			e = fault(ERR_NOMEM, "the keys of a pass");
 	}
 	store_keys_close(keys);
@@ -153,5 +153,5 @@ void pass_end(struct pass *pass, enum err e)
 		pass->page->is_last = true;
 		send_page(pass);
 	}
-	let_go(pass);
+	pass_unref(pass);
 }

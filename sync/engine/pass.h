@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pass.h - going through many keys, a page of them in a job each, so that clients wait for one page
- * at most.
+/* pass.h - processes many keys in pages, one job for each page, so that clients wait for at most
+ * one page.
  *
- * Who makes a pass has a struct that begins with it, takes keys into it and ends it; pages go to
- * the writer as they are full.  What a full disk or a busy store keeps off does not stop the rest:
- * `done` hears of it, and whoever cares makes another pass.
+ * The caller embeds struct pass at the start of its own struct, adds keys, and ends the pass.  Each
+ * page goes to the writer when it is full.  If a page fails because the disk is full or the store
+ * is busy, the other pages still run.  `done` receives the error, and the caller may start another
+ * pass.
  *
- * Ownership: pass_new .. pass_end, which gives it away; it is freed with its last page.
- * Threads: the engine's, but for the steps that say so.  Errors: a fault ends the engine. */
+ * Ownership: pass_new() .. pass_end(), which gives up the pass.  It is freed with its last page.
+ * Threads: the engine's thread, except where a step says otherwise.
+ * Errors: a fault ends the engine. */
 #ifndef SYNC_ENGINE_PASS_H
 #define SYNC_ENGINE_PASS_H
 
@@ -15,33 +17,36 @@
 
 struct pass;
 
-struct pass_steps {			    /* all but `key` may be NULL */
+struct pass_steps {			    /* all except `key` may be NULL */
 	void (*prepare)(struct pass *pass); /* before each page */
 	/* On the writer. */
 	enum err (*key)(struct pass *pass, struct open_key *open);
-	/* On the writer, when all keys are durable: an op of its own, so that nothing is ended that
-	 * may be undone.  Not where one of them failed. */
+	/* On the writer, after all keys are durable.  It is a separate op, so that it never
+	 * concludes work that may still be rolled back.  It is skipped if a key failed. */
 	enum err (*end)(struct pass *pass, struct space_apply *apply);
-	void (*done)(struct pass *pass, enum err e); /* once, unless there was nothing to do */
+	void (*done)(struct pass *pass, enum err e); /* called once, unless the pass was empty */
 };
 
 struct pass {
 	const struct pass_steps *steps;
 	struct engine *engine;
-	struct page *page;   /* that is being filled */
-	unsigned owners;     /* its pages, and who fills them */
-	enum err failed;     /* the first that did, of all pages */
-	struct scope *spent; /* that `end` no longer needs (stamper_end_before()); freed with it */
+	struct page *page; /* the page that is being filled */
+	unsigned owners;   /* references from its pages and from the caller */
+	enum err failed;   /* the first error of any page */
+	/* A scope that `end` has retired (stamper_end_before()); freed with the pass. */
+	struct scope *spent;
 };
 
-/* size: of the struct that begins with the pass.  NULL: the engine has ended of it. */
+/* size: the size of the struct that begins with the pass.  Returns NULL after a failure, which has
+ * ended the engine. */
 void *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size);
-bool pass_take(struct pass *pass, struct bytes key); /* false: no memory */
-/* Takes keys in [from, end) that are wanted, as the log has them now; both "\0": all. */
+bool pass_add(struct pass *pass, struct bytes key); /* false if memory runs out */
+/* Adds the current keys in [from, end) that `wants` accepts.  PASS_ALL as both bounds selects all
+ * keys. */
 typedef bool pass_wants_fn(const struct pass *pass, const struct keys_row *row);
-enum err pass_take_range(struct pass *pass, struct bytes from, struct bytes end,
-			 pass_wants_fn *wants);
-/* e: what taking them came to. */
+enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
+			pass_wants_fn *wants);
+/* e: the result of adding the keys. */
 void pass_end(struct pass *pass, enum err e);
 
 #define PASS_ALL bytes_of("\0", 1)

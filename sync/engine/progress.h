@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* progress.h - what replication with a peer is waiting for, and how far it has come.
  *
- * Threads: the engine's. */
+ * Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_PROGRESS_H
 #define SYNC_ENGINE_PROGRESS_H
 
@@ -11,8 +11,8 @@ enum direction { DIRECTION_IN, DIRECTION_OUT, DIRECTIONS };
 
 struct direction_progress {
 	bool is_pending[GROUPS]; /* changes are waiting to be replicated */
-	int64_t position
-		[GROUPS]; /* in the sender's log, up to which the receiver has stored them */
+	/* The position in the sender's log up to which the receiver has stored the changes. */
+	int64_t position[GROUPS];
 	uint32_t attempt[GROUPS]; /* changes whenever the sender starts again from that position */
 	uint64_t resync;	  /* identifies the full resync that is under way; 0: none */
 	uint64_t resync_position; /* changes while that resync advances */

@@ -81,7 +81,7 @@ static void window_done(struct job *base, enum err e)
 
 	if (peer)
 		peer->pulls[window->group].pending--;
-	e = merge_job_take_over(job, e);
+	e = merge_job_finish(job, e);
 	if (e) {
 		job->inbound->is_broken = true;
 		window_failed(job, e);
@@ -230,33 +230,33 @@ static void add_parts(struct engine_peer *peer, struct inbound *inbound)
 {
 	const struct window *window = &inbound->message.as.window;
 	struct pull *pull = &peer->pulls[window->group];
-	size_t *ends, count, begin = 0;
+	struct window_parts parts;
+	size_t begin = 0;
 	struct merge_job *job;
-	bool fits;
-	enum err e = parts_cut(window->entries, window->entry_count, &inbound->arena, &ends, &count,
-			       &fits);
+	enum err e = parts_split(window->entries, window->entry_count, &inbound->arena, &parts);
 
 	if (e) {
 		engine_die(peer->engine, e);
 		return;
 	}
 	if (mistake(&peer->engine->config.ledger, MISTAKE_APART))
-		for (count = 0; count < window->entry_count; count++)
-			ends[count] = count + 1;
-	if (!fits) { /* a comparison brings them one by one */
+		for (parts.count = 0; parts.count < window->entry_count; parts.count++)
+			parts.ends[parts.count] = parts.count + 1;
+	if (!parts.fits) { /* a comparison brings them one by one */
 		compare_instead(pull);
 		return;
 	}
-	if (count > PARTS_ALONE_MAX) {
+	if (parts.count > PARTS_ALONE_MAX) {
 		job = new_job(peer, inbound, 0, window->entry_count);
 		if (job)
-			name_parts(job, ends, count);
+			name_parts(job, parts.ends, parts.count);
 		add_job(peer, window, job);
 		return;
 	}
 	for (size_t i = 0;
-	     i < count && add_job(peer, window, new_job(peer, inbound, begin, ends[i])); i++)
-		begin = ends[i];
+	     i < parts.count && add_job(peer, window, new_job(peer, inbound, begin, parts.ends[i]));
+	     i++)
+		begin = parts.ends[i];
 }
 
 static void add_window(struct engine_peer *peer, struct inbound *inbound)
@@ -286,6 +286,19 @@ static bool follows(const struct pull *pull, const struct window *window)
 	       window->number == pull->number + 1 && window->from == pull->next;
 }
 
+/* A comparison from the previous link may be committed after this link has begun.  If the peer was
+ * restored, that commit moves the stored cursor back, and the peer continues from there. */
+static void follow_stored_cursor(struct engine_peer *peer, const struct window *window)
+{
+	const struct peer_record *record = peer_record_of(peer->engine, &peer->actor.site);
+	struct pull *pull = &peer->pulls[window->group];
+	int64_t cursor = record ? peer_record_cursor(record, window->group) : 0;
+
+	if (cursor && cursor < pull->next && !pull->is_told && !pull->pending &&
+	    record->incarnation == window->incarnation)
+		pull->next = cursor;
+}
+
 void pull_window(struct engine_peer *peer, struct inbound *inbound)
 {
 	const struct window *window = &inbound->message.as.window;
@@ -302,6 +315,7 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 	}
 	if (!peer->is_ready || !pull->on || (pull->wanted && !pull->is_periodic))
 		return; /* a comparison brings it */
+	follow_stored_cursor(peer, window);
 	if (came_before(pull, window) || (pull->retrying && !window->delta_is_whole))
 		return;
 	if (window->delta_is_whole ? window->from > pull->next : !follows(pull, window)) {

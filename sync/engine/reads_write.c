@@ -6,9 +6,10 @@
 
 #include <stdio.h>
 
-#define WHY_BYTES 512 /* with a group and a version, of 253 and 63 */
+#define WHY_BYTES 512 /* fits an API group of 253 bytes and a version of 63 */
 
-/* Encrypted values are never cut: one sibling is the whole of it. */
+/* Whether this site wrote the effective value.  An encrypted value is never split into fields, so
+ * one sibling holds all of it. */
 static bool wrote_it(const struct reading *reading)
 {
 	struct site self = identity_self(reading->stamper->identity).site;
@@ -44,8 +45,8 @@ static enum hold judge(const struct readable *reads, struct bytes key,
 	return hold_for(&receiver, key, reads->is_moved, kind);
 }
 
-static enum err say_version(struct bytes api_version, const char *rest, struct arena *arena,
-			    struct held_record *held)
+static enum err hold_for_version(struct bytes api_version, const char *rest, struct arena *arena,
+				 struct held_record *held)
 {
 	char why[WHY_BYTES];
 
@@ -55,7 +56,7 @@ static enum err say_version(struct bytes api_version, const char *rest, struct a
 								   : fault(ERR_NOMEM, "a reason");
 }
 
-/* Of a custom resource; ret_key: empty where nothing is known. */
+/* Finds the definition of a custom resource.  ret_key is empty if its versions are not known. */
 static enum err find_definition(const struct reading *reading, struct arena *arena,
 				struct bytes *ret_key)
 {
@@ -77,17 +78,19 @@ static enum err check_version(const struct reading *reading, struct bytes api_ve
 	const struct gates *gates = reading->stamper->config.gates;
 
 	if (gates && !gates_read(gates, api_version))
-		return say_version(api_version,
-				   "which the local apiserver cannot read (cannot-read in the rule "
-				   "file). Upgrade the apiserver, then remove that line",
-				   arena, held);
+		return hold_for_version(
+			api_version,
+			"which the local apiserver cannot read (cannot-read in the rule "
+			"file). Upgrade the apiserver, then remove that line",
+			arena, held);
 	if (!definition.size || !definition_lacks(&reading->stamper->definition, api_version))
 		return ERR_OK;
 	held->with = definition;
-	return say_version(api_version,
-			   "which the local CustomResourceDefinition does not define. Add that "
-			   "version here, or store a version that the hub and the site both have",
-			   arena, held);
+	return hold_for_version(
+		api_version,
+		"which the local CustomResourceDefinition does not define. Add that "
+		"version here, or store a version that the hub and the site both have",
+		arena, held);
 }
 
 static bool knows_anything(const struct stamper *stamper)

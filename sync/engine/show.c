@@ -18,6 +18,7 @@
 #include "sync/engine/key_report.h"
 #include "sync/engine/overlay.h"
 #include "sync/engine/pass.h"
+#include "sync/rules/site_secrets.h"
 
 #include <stdlib.h>
 
@@ -55,7 +56,7 @@ static enum err put_note(const struct scope *scope, struct space_apply *apply)
 	uint8_t hash[RULES_HASH_BYTES];
 	bool fits;
 
-	rules_hash(scope->view.rules, hash);
+	rules_local_hash(scope->view.rules, hash);
 	fits = buffer_append(&buffer, bytes_of(hash, sizeof(hash)));
 	for (size_t i = 0; fits && i < scope->site_count; i++)
 		fits = buffer_append(&buffer, bytes_of(&scope->sites[i].site, SITE_BYTES));
@@ -72,7 +73,7 @@ static enum err void_note(const struct scope *scope, struct space_apply *apply)
 	bool found, fits;
 	enum err e = space_get_state(apply, record_named("shown"), &found, &note);
 
-	rules_hash(scope->view.rules, hash);
+	rules_local_hash(scope->view.rules, hash);
 	if (e || !found || note.size < sizeof(hash) || !memcmp(note.data, hash, sizeof(hash)))
 		return e;
 	memset(hash, 0, sizeof(hash));
@@ -105,7 +106,7 @@ enum err shown_load(struct engine *engine)
 	struct bytes value;
 	enum err e;
 
-	rules_hash(engine->config.ledger.rules, hash);
+	rules_local_hash(engine->config.ledger.rules, hash);
 	arena_init(&arena, (size_t)PEERS_MAX * SITE_BYTES + KIB);
 	e = record_get(&engine->reader, record_named("shown"), &arena, &value);
 	if (value.size < sizeof(hash) || memcmp(value.data, hash, sizeof(hash)) != 0)
@@ -166,7 +167,7 @@ static void show_keys(struct engine *engine)
 	struct pass *pass = pass_new(engine, &steps, sizeof(*pass));
 
 	if (pass)
-		pass_end(pass, pass_take_range(pass, PASS_ALL, PASS_ALL, is_wanted));
+		pass_end(pass, pass_add_range(pass, PASS_ALL, PASS_ALL, is_wanted));
 }
 
 /* --- the scope -------------------------------------------------------------------------------- */

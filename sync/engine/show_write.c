@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* show_write.c - a key is shown by what is known of it, and by the rules of now. */
+/* show_write.c - makes a key's effective value visible to clients, according to its state and the
+ * current rules. */
 #include "sync/engine/gate.h"
+#include "sync/engine/ignore.h"
 #include "sync/engine/internal.h"
 #include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
 #include "sync/ledger/journal.h"
+#include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
 #include "sync/merge/behind.h"
 
@@ -13,7 +16,7 @@ static enum err show_change(struct open_key *open, const struct visible *visible
 	bool is_other = false;
 	enum err e = ERR_OK;
 
-	open->meta.wildcard = open->meta.overlaid = false;
+	open->meta.wildcard = false;
 	if (visible->present)
 		e = key_has_other_uid(&open->row, visible->uid, &open->arena, &is_other);
 	if (!e && is_other)
@@ -21,7 +24,7 @@ static enum err show_change(struct open_key *open, const struct visible *visible
 	return e ? e : key_rewrite(open, visible_shown(visible), true);
 }
 
-static enum err write_anew(struct open_key *open)
+static enum err stamp_as_new(struct open_key *open)
 {
 	struct stamper *stamper = open->stamper;
 	const struct state nothing = {0};
@@ -39,6 +42,9 @@ static enum err write_anew(struct open_key *open)
 	if (!e)
 		e = stamper_stamp(stamper, open->apply, &write.stamp);
 	if (!e)
+		e = service_token_remove(stamper, write.value, &open->arena, &meta.overlaid,
+					 &write.value);
+	if (!e)
 		e = state_write(&write, &policy.policy, &open->arena, &open->state);
 	if (!e)
 		e = key_write(stamper, open->apply, &row, &meta, &open->arena);
@@ -47,7 +53,8 @@ static enum err write_anew(struct open_key *open)
 	return e;
 }
 
-/* What clients wrote here while a deletion waited goes with it, but into the journal. */
+/* Writes that local clients made while a deletion was pending are deleted with the object, and are
+ * kept in the journal. */
 static enum err end_view(struct open_key *open)
 {
 	struct stamper *stamper = open->stamper;
@@ -77,8 +84,8 @@ static enum err end_view(struct open_key *open)
 	return e;
 }
 
-static enum err let_in(struct engine *engine, struct open_key *open, const struct visible *visible,
-		       bool asked)
+static enum err apply_state(struct engine *engine, struct open_key *open,
+			    const struct visible *visible, bool asked)
 {
 	struct siblings_change change = {
 		.key = open->key, .before = &open->state, .after = &open->state};
@@ -104,31 +111,38 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked)
 	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
 					&visible};
 	struct held_record unfit = {0};
-	bool forged, is_changed, keeps = false;
+	bool forged, is_changed, keeps = false, has_token = false;
 	enum err e;
 
 	if (!asked && open->row.live && stamper_begins(open->stamper, open->key, open->row.meta))
-		return write_anew(open);
+		return stamp_as_new(open);
 	e = key_read_state(open, NULL);
 	if (!e)
 		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
+	if (!e)
+		e = service_token_carry(&open->row, &open->meta, &open->arena, &visible,
+					&has_token);
 	if (!e)
 		e = gate_is_forged(&open->row, &visible, &open->arena, &forged);
 	if (!e && !asked)
 		e = gate_keeps(open, &keeps);
 	if (keeps)
-		return ERR_OK;
+		return e ? e : ignore_held(open, &visible);
 	if (!e)
 		e = reads_check(&reading, &open->arena, &unfit);
 	if (e || forged || (asked && unfit.why.size))
 		return e || !asked ? e : ERR_MALFORMED;
 	is_changed = !shown_equal(visible_shown(&visible), key_shown(&open->row));
 	if (!asked && is_changed && !unfit.why.size)
+		unfit.why = ignore_reconciled(open->stamper, open->key, &open->row, &open->state,
+					      &visible);
+	if (!asked && is_changed && !unfit.why.size)
 		gate_refuse(open, &unfit);
 	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)
 		unfit.why = OVERSIZE_WHY;
-	if (unfit.why.size) /* what is shown stays */
+	if (unfit.why.size) /* clients keep seeing the old value */
 		return is_changed ? held_record_put(open->stamper, open->apply, open->key, &unfit)
 				  : ERR_OK;
-	return let_in(engine, open, &visible, asked);
+	open->meta.overlaid = has_token;
+	return apply_state(engine, open, &visible, asked);
 }

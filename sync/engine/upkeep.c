@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* upkeep.c - what the engine keeps within bounds: steps of the clock, rows held back from the
  * sweep, the journal of closed siblings. */
-#include "sync/engine/internal.h"
+#include "sync/engine/readmit.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 
@@ -193,6 +193,7 @@ enum err upkeep_load(struct engine *engine)
 void upkeep_tick(struct engine *engine)
 {
 	hold(engine);
+	readmit_tick(engine);
 	if (engine_has_jobs(engine))
 		return;
 	fold(engine);

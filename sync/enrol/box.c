@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/box.h"
 
+#include "shim/base/replace_file.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
@@ -122,15 +123,15 @@ static enum err read_file(const char *data_dir, const char *name, struct buffer 
 static enum err write_file(const char *data_dir, const char *name, struct bytes text,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
-	char folder[PATH_BYTES], path[PATH_BYTES], fresh[PATH_BYTES + 4];
+	char folder[PATH_BYTES], path[PATH_BYTES];
+	const struct file_replacement file = {
+		.path = path, .suffix = ".new", .mode = 0600, .skips_sync = true};
 	enum err e = folder_make(data_dir, false, folder, problem);
-	int fd;
 
 	if (e)
 		return e;
-	snprintf(fresh, sizeof(fresh), "%s.new", path_join(folder, name, path));
-	fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd >= 0 && file_fill(fd, text, false) && !rename(fresh, path))
+	path_join(folder, name, path);
+	if (replace_file(&file, text))
 		return ERR_OK;
 	return problem_say(problem, ERR_STORAGE, "cannot write %.300s: %s", path, strerror(errno));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/certificate.h"
 
+#include "shim/base/x509_build.h"
 #include "shim/base/x509_name.h"
 
 #include <ctype.h>
@@ -17,95 +18,51 @@
 
 /* --- making one ------------------------------------------------------------------------------- */
 
-static bool set_serial(X509 *certificate, EVP_PKEY *key)
+/* The name of a CA contains its key's fingerprint, so that a site that trusts the CAs of two hubs
+ * can tell them apart. */
+static void common_name_of(const struct certificate_order *order, const uint8_t *fingerprint,
+			   char ret_name[TEXT_BYTES])
 {
-	uint8_t serial[SERIAL_HEAD_BYTES + SERIAL_CHANCE_BYTES] = {1};
-	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
-	BIGNUM *number;
-	bool ok;
-
-	if (!key_fingerprint(key, fingerprint) ||
-	    RAND_bytes(serial + SERIAL_HEAD_BYTES, SERIAL_CHANCE_BYTES) != 1)
-		return false;
-	memcpy(serial + 1, fingerprint, SERIAL_HEAD_BYTES - 1);
-	number = BN_bin2bn(serial, sizeof(serial), NULL);
-	ok = number && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate));
-	BN_free(number);
-	return ok;
-}
-
-/* CAs of two hubs have two names, so that a site that trusts both finds the right one. */
-static bool set_names(X509 *certificate, const struct certificate_order *order)
-{
-	X509_NAME *subject = X509_get_subject_name(certificate);
-	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
-	char name[TEXT_BYTES];
-
-	if (!key_fingerprint(order->key, fingerprint))
-		return false;
 	if (order->kind == CERTIFICATE_CA)
-		snprintf(name, sizeof(name), "kedge CA %02x%02x%02x%02x", fingerprint[0],
+		snprintf(ret_name, TEXT_BYTES, "kedge CA %02x%02x%02x%02x", fingerprint[0],
 			 fingerprint[1], fingerprint[2], fingerprint[3]);
 	else
-		snprintf(name, sizeof(name), "%s",
+		snprintf(ret_name, TEXT_BYTES, "%s",
 			 order->kind == CERTIFICATE_HUB ? HUB_COMMON_NAME : order->name);
-	return X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const uint8_t *)name, -1,
-					  -1, 0) &&
-	       X509_set_issuer_name(certificate,
-				    order->ca ? X509_get_subject_name(order->ca) : subject);
-}
-
-static bool set_times(X509 *certificate, const struct certificate_order *order)
-{
-	return ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)order->from_s) &&
-	       ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)order->until_s);
-}
-
-static bool add_extension(X509 *certificate, X509V3_CTX *context, int number, const char *value)
-{
-	X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, context, number, value);
-	bool ok = extension && X509_add_ext(certificate, extension, -1);
-
-	X509_EXTENSION_free(extension);
-	return ok;
-}
-
-static bool add_extensions(X509 *certificate, const struct certificate_order *order)
-{
-	bool is_ca = order->kind == CERTIFICATE_CA;
-	bool is_hub = order->kind == CERTIFICATE_HUB;
-	char dns_name[TEXT_BYTES];
-	X509V3_CTX context;
-
-	snprintf(dns_name, sizeof(dns_name), is_hub ? "DNS:%s" : "DNS:%s.site.kedge.internal",
-		 is_hub ? HUB_DNS_NAME : order->name);
-	X509V3_set_ctx(&context, order->ca ? order->ca : certificate, certificate, NULL, NULL, 0);
-	if (!add_extension(certificate, &context, NID_basic_constraints,
-			   is_ca ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE") ||
-	    !add_extension(certificate, &context, NID_key_usage,
-			   is_ca ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature"))
-		return false;
-	if (is_ca)
-		return add_extension(certificate, &context, NID_subject_key_identifier, "hash");
-	return add_extension(certificate, &context, NID_authority_key_identifier, "keyid") &&
-	       add_extension(certificate, &context, NID_ext_key_usage,
-			     is_hub ? "serverAuth,clientAuth" : "clientAuth") &&
-	       add_extension(certificate, &context, NID_subject_alt_name, dns_name);
 }
 
 X509 *certificate_make(const struct certificate_order *order)
 {
-	X509 *certificate = X509_new();
-	bool ok = certificate && X509_set_version(certificate, X509_VERSION_3) &&
-		  set_serial(certificate, order->key) && set_names(certificate, order) &&
-		  set_times(certificate, order) && X509_set_pubkey(certificate, order->key) &&
-		  add_extensions(certificate, order) &&
-		  X509_sign(certificate, order->ca_key, EVP_sha256());
+	bool is_ca = order->kind == CERTIFICATE_CA, is_hub = order->kind == CERTIFICATE_HUB;
+	uint8_t serial[SERIAL_HEAD_BYTES + SERIAL_CHANCE_BYTES] = {1};
+	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
+	char name[TEXT_BYTES], site_host[2 * TEXT_BYTES];
+	const char *hosts[] = {is_hub ? HUB_DNS_NAME : site_host, NULL};
+	struct x509_template fields = {
+		.key = order->key,
+		.issuer = order->ca,
+		.issuer_key = order->ca_key,
+		.serial = bytes_of(serial, sizeof(serial)),
+		.common_name = name,
+		.from_s = order->from_s,
+		.until_s = order->until_s,
+		.constraints = is_ca ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE",
+		.usage = is_ca ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature",
+		.has_subject_key_id = is_ca,
+		.has_authority_key_id = !is_ca,
+	};
 
-	if (ok)
-		return certificate;
-	X509_free(certificate);
-	return NULL;
+	if (!order->ca_key || !key_fingerprint(order->key, fingerprint) ||
+	    RAND_bytes(serial + SERIAL_HEAD_BYTES, SERIAL_CHANCE_BYTES) != 1)
+		return NULL;
+	memcpy(serial + 1, fingerprint, SERIAL_HEAD_BYTES - 1);
+	common_name_of(order, fingerprint, name);
+	if (!is_ca) {
+		snprintf(site_host, sizeof(site_host), "%s.site.kedge.internal", name);
+		fields.extended_usage = is_hub ? "serverAuth,clientAuth" : "clientAuth";
+		fields.hosts = hosts;
+	}
+	return x509_build(&fields);
 }
 
 /* --- reading and writing ---------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/file.h"
 
-#include "shim/store/datadir.h"
+#include "shim/base/replace_file.h"
+#include "shim/store/files/datadir.h"
 #include "sync/enrol/problem.h"
 
 #include <errno.h>
@@ -70,12 +71,6 @@ static enum err find_data_dir(const char *data_dir, bool make, struct stat *ret_
 	return ERR_OK;
 }
 
-/* What root makes belongs to whom the data belongs to. */
-static bool give_away(int fd, const struct stat *owner)
-{
-	return geteuid() || !owner->st_uid || !fchown(fd, owner->st_uid, owner->st_gid);
-}
-
 static enum err make_folder(const char *folder, const struct stat *data_dir,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
@@ -86,14 +81,12 @@ static enum err make_folder(const char *folder, const struct stat *data_dir,
 		return errno == EEXIST ? ERR_OK
 				       : cannot(problem, "create the directory", folder, errno);
 	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0 || !give_away(fd, data_dir))
+	if (fd < 0 || !file_set_owner(fd, data_dir))
 		e = cannot(problem, "set the owner of the directory", folder, errno);
 	if (fd >= 0)
 		close(fd);
 	return e ? e : datadir_sync(folder, problem);
 }
-
-static_assert(ENROL_PROBLEM_BYTES >= STORE_PROBLEM_BYTES, "the store writes its words here");
 
 enum err folder_make(const char *data_dir, bool with_data_dir, char ret_folder[PATH_BYTES],
 		     char problem[ENROL_PROBLEM_BYTES])
@@ -124,7 +117,7 @@ static int make_file(const char *folder, const char *path, int flags)
 
 	if (fd < 0)
 		return -1;
-	if (!stat(folder, &owner) && give_away(fd, &owner))
+	if (!stat(folder, &owner) && file_set_owner(fd, &owner))
 		return fd;
 	close(fd);
 	return -1;
@@ -190,46 +183,10 @@ enum err file_read(const char *folder, const char *name, struct buffer *contents
 	return e;
 }
 
-static bool write_all(int fd, struct bytes contents)
-{
-	while (contents.size) {
-		ssize_t size = write(fd, contents.data, contents.size);
-
-		if (size < 0 && errno != EINTR)
-			return false;
-		if (size > 0)
-			contents = bytes_of(contents.data + size, contents.size - (size_t)size);
-	}
-	return true;
-}
-
-/* errno stays that of a failure before. */
-static bool close_after(int fd, bool ok)
-{
-	int number = errno;
-
-	if (close(fd) && ok)
-		return false;
-	errno = number;
-	return ok;
-}
-
-bool file_fill(int fd, struct bytes contents, bool is_durable)
-{
-	return close_after(fd, write_all(fd, contents) && (!is_durable || !fsync(fd)));
-}
-
-bool folder_flush(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	return fd >= 0 && close_after(fd, !fsync(fd));
-}
-
 /* A file system may know no sync of folders. */
 static enum err sync_folder(const char *folder, char problem[ENROL_PROBLEM_BYTES])
 {
-	if (folder_flush(folder) || errno == EINVAL || errno == ENOTSUP)
+	if (directory_sync(folder) || errno == EINVAL || errno == ENOTSUP)
 		return ERR_OK;
 	return cannot(problem, "sync", folder, errno);
 }
@@ -237,17 +194,15 @@ static enum err sync_folder(const char *folder, char problem[ENROL_PROBLEM_BYTES
 enum err file_replace(const char *folder, const char *name, struct bytes contents,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
-	char path[PATH_BYTES], fresh[PATH_BYTES];
-	int fd;
+	char path[PATH_BYTES];
+	struct stat owner;
+	const struct file_replacement file = {.path = path_join(folder, name, path),
+					      .suffix = ".new",
+					      .mode = 0600,
+					      .owner = &owner};
 
-	snprintf(fresh, sizeof(fresh), "%s/%s.new", folder, name);
-	fd = make_file(folder, fresh, O_WRONLY | O_TRUNC);
-	if (fd < 0)
-		return cannot(problem, "make", fresh, errno);
-	if (!file_fill(fd, contents, true))
-		return cannot(problem, "write", fresh, errno);
-	if (rename(fresh, path_join(folder, name, path)))
-		return cannot(problem, "replace", path, errno);
+	if (stat(folder, &owner) || !replace_file(&file, contents))
+		return cannot(problem, "write", path, errno);
 	return sync_folder(folder, problem);
 }
 

@@ -39,10 +39,6 @@ enum err file_remove(const char *folder, const char *name, char problem[ENROL_PR
 
 bool file_exists(const char *folder, const char *name);
 
-/* For who replaces a file in a way of its own; false with errno.  The first closes the file. */
-bool file_fill(int fd, struct bytes contents, bool is_durable);
-bool folder_flush(const char *folder);
-
 /* What a file looked like; zeroed: never seen, like no other. */
 struct file_look {
 	struct timespec modified;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hub_given.c - a CA, and its successor, that were made elsewhere: the same for several hubs. */
+/* hub_import_ca.c - installs a CA and its successor from outside, so that several hubs share
+ * them. */
 #include "sync/enrol/hub_internal.h"
 
 #include "sync/enrol/problem.h"
@@ -11,7 +12,8 @@
 
 #define CA_BYTES_MAX (32 * KIB)
 
-static enum err read_given(const char *path, struct buffer *text, char problem[ENROL_PROBLEM_BYTES])
+static enum err read_imported(const char *path, struct buffer *text,
+			      char problem[ENROL_PROBLEM_BYTES])
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t size = -1;
@@ -27,20 +29,20 @@ static enum err read_given(const char *path, struct buffer *text, char problem[E
 	return ERR_OK;
 }
 
-/* What a file of the folder is to one that is given. */
-enum likeness { IS_MISSING, IS_SAME, IS_ANOTHER };
+/* How a file in the data directory compares with an imported file. */
+enum file_match { IS_MISSING, IS_SAME, IS_ANOTHER };
 
-static enum err compare(const char *folder, const char *name, struct bytes given,
-			enum likeness *ret_likeness, char problem[ENROL_PROBLEM_BYTES])
+static enum err compare(const char *folder, const char *name, struct bytes imported,
+			enum file_match *ret_match, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer own = BUFFER_INIT(CA_BYTES_MAX);
 	bool found = false;
 	enum err e = file_read(folder, name, &own, &found, problem);
 
 	if (!e && !found)
-		*ret_likeness = IS_MISSING;
+		*ret_match = IS_MISSING;
 	else if (!e)
-		*ret_likeness = bytes_equal(given, buffer_bytes(&own)) ? IS_SAME : IS_ANOTHER;
+		*ret_match = bytes_equal(imported, buffer_bytes(&own)) ? IS_SAME : IS_ANOTHER;
 	secret_fini(&own);
 	return e;
 }
@@ -54,22 +56,22 @@ static enum err refuse(const char *folder, const char *name, const char *path,
 			   folder, name, path);
 }
 
-/* A given CA and its successor, each compared with the files of the data directory. */
-struct given {
+/* An imported CA or successor, compared with both CA files of the data directory. */
+struct imported_ca {
 	struct buffer text; /* empty: there is no such file */
-	enum likeness ca;
-	enum likeness next;
+	enum file_match ca;
+	enum file_match next;
 };
 
-static enum err look_at(const char *folder, const char *path, struct given *given,
-			char problem[ENROL_PROBLEM_BYTES])
+static enum err inspect_ca(const char *folder, const char *path, struct imported_ca *imported,
+			   char problem[ENROL_PROBLEM_BYTES])
 {
 	struct pair pair = {0};
-	enum err e = read_given(path, &given->text, problem);
+	enum err e = read_imported(path, &imported->text, problem);
 
 	if (e)
 		return e;
-	e = pair_read(buffer_bytes(&given->text), "", "", &pair, problem);
+	e = pair_read(buffer_bytes(&imported->text), "", "", &pair, problem);
 	pair_fini(&pair);
 	if (e)
 		return problem_say(problem, e,
@@ -77,18 +79,19 @@ static enum err look_at(const char *folder, const char *path, struct given *give
 				   "certificate. Use the file sync/" CA_FILE
 				   " from the data directory of a hub",
 				   path);
-	e = compare(folder, CA_FILE, buffer_bytes(&given->text), &given->ca, problem);
+	e = compare(folder, CA_FILE, buffer_bytes(&imported->text), &imported->ca, problem);
 	return e ? e
-		 : compare(folder, NEXT_FILE, buffer_bytes(&given->text), &given->next, problem);
+		 : compare(folder, NEXT_FILE, buffer_bytes(&imported->text), &imported->next,
+			   problem);
 }
 
 /* Reads the CA, and the successor if one is beside it, and refuses those that do not fit. */
-static enum err look_at_both(const char *folder, const char *path, struct given *ca,
-			     struct given *next, char problem[ENROL_PROBLEM_BYTES])
+static enum err inspect_both(const char *folder, const char *path, struct imported_ca *ca,
+			     struct imported_ca *next, char problem[ENROL_PROBLEM_BYTES])
 {
 	const char *slash = strrchr(path, '/');
 	char next_path[4096];
-	enum err e = look_at(folder, path, ca, problem);
+	enum err e = inspect_ca(folder, path, ca, problem);
 
 	if (e)
 		return e;
@@ -98,16 +101,17 @@ static enum err look_at_both(const char *folder, const char *path, struct given 
 		 slash ? (int)(slash + 1 - path) : 0, path);
 	if (access(next_path, F_OK))
 		return ERR_OK;
-	e = look_at(folder, next_path, next, problem);
+	e = inspect_ca(folder, next_path, next, problem);
 	/* A stored successor that becomes the CA now makes room for the next one. */
 	if (ca->next == IS_SAME)
 		next->next = IS_MISSING;
 	return !e && next->next == IS_ANOTHER ? refuse(folder, NEXT_FILE, next_path, problem) : e;
 }
 
-/* One that was the successor here takes over.  Under the folder's lock. */
-static enum err give_both(const char *folder, const struct given *ca, const struct given *next,
-			  char problem[ENROL_PROBLEM_BYTES])
+/* Installs both.  If the imported CA was the stored successor, the rotation completes.  Call with
+ * the directory locked. */
+static enum err install_both(const char *folder, const struct imported_ca *ca,
+			     const struct imported_ca *next, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct bytes ca_text = buffer_bytes(&ca->text), next_text = buffer_bytes(&next->text);
 	enum err e = ca->ca == IS_SAME ? ERR_OK : file_replace(folder, CA_FILE, ca_text, problem);
@@ -116,20 +120,21 @@ static enum err give_both(const char *folder, const struct given *ca, const stru
 		e = file_remove(folder, NEXT_FILE, problem);
 	if (e || !next_text.size || next->next != IS_MISSING || bytes_equal(ca_text, next_text))
 		return e;
-	/* Another one is made, and says to sites that there is news. */
+	/* The hub then creates a new certificate, from which sites learn that the CAs have
+	 * changed. */
 	e = file_remove(folder, OWN_FILE, problem);
 	return e ? e : file_replace(folder, NEXT_FILE, next_text, problem);
 }
 
-static enum err take(const char *folder, const char *path, bool is_dry_run,
-		     char problem[ENROL_PROBLEM_BYTES])
+static enum err import_ca(const char *folder, const char *path, bool is_dry_run,
+			  char problem[ENROL_PROBLEM_BYTES])
 {
-	struct given ca = {.text = BUFFER_INIT(CA_BYTES_MAX)};
-	struct given next = {.text = BUFFER_INIT(CA_BYTES_MAX)};
-	enum err e = look_at_both(folder, path, &ca, &next, problem);
+	struct imported_ca ca = {.text = BUFFER_INIT(CA_BYTES_MAX)};
+	struct imported_ca next = {.text = BUFFER_INIT(CA_BYTES_MAX)};
+	enum err e = inspect_both(folder, path, &ca, &next, problem);
 
 	if (!e && !is_dry_run)
-		e = give_both(folder, &ca, &next, problem);
+		e = install_both(folder, &ca, &next, problem);
 	secret_fini(&ca.text);
 	secret_fini(&next.text);
 	return e;
@@ -140,7 +145,7 @@ enum err enrol_hub_check_ca(const char *data_dir, const char *path,
 {
 	char folder[PATH_BYTES];
 
-	return take(folder_of(data_dir, folder), path, true, problem);
+	return import_ca(folder_of(data_dir, folder), path, true, problem);
 }
 
 enum err enrol_hub_take_ca(const char *data_dir, const char *path,
@@ -153,7 +158,7 @@ enum err enrol_hub_take_ca(const char *data_dir, const char *path,
 	if (!e)
 		e = folder_lock(folder, &lock, problem);
 	if (!e) {
-		e = take(folder, path, false, problem);
+		e = import_ca(folder, path, false, problem);
 		folder_unlock(lock);
 	}
 	return e;

@@ -141,10 +141,11 @@ static enum err fill_in(const struct enrol_invitation *invitation, const struct 
 }
 
 static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
-			   struct enrol_site *site, struct buffer *text,
+			   struct enrol_site *site, bool is_replacement, struct buffer *text,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
-	struct token token = {.expires_s = site->token_expires_s,
+	struct token token = {.is_replacement = is_replacement,
+			      .expires_s = site->token_expires_s,
 			      .address_count = list->address_count};
 	struct buffer ca = BUFFER_INIT(sizeof(token.ca));
 	enum err e = ERR_OK;
@@ -165,6 +166,23 @@ static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
 	return e;
 }
 
+/* A twin's records begin with its name and a slash.  The records of a pair and of the shared sites
+ * begin with these words.  A site that an earlier release has listed keeps its name. */
+static enum err check_new_name(const char *name, char problem[ENROL_PROBLEM_BYTES])
+{
+	static const char *const reserved[] = {"pair", "clock", "peer",	    "linked",
+					       "held", "due",	"siblings", "journal"};
+
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++)
+		if (!strcmp(name, reserved[i]))
+			return problem_say(
+				problem, ERR_MALFORMED,
+				"invalid site name \"%s\": the hub's database uses the name "
+				"for its own records. Choose another name, such as %s-1",
+				name, name);
+	return ERR_OK;
+}
+
 static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *invitation,
 		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES])
 {
@@ -173,6 +191,7 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 	enum err e = hub_change_begin(hub, &change, problem);
 	const struct enrol_site *before =
 		list_find(&change.draft, bytes_of_string(invitation->name));
+	bool is_new = !before;
 	int64_t decided_s = before ? list_decided_s(before) : 0;
 
 	if (!e)
@@ -180,10 +199,12 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 	if (!e)
 		e = place_for(invitation, &change.draft, &site, problem);
 	assert(e || site);
+	if (!e && is_new)
+		e = check_new_name(invitation->name, problem);
 	if (!e)
 		e = fill_in(invitation, &change.draft, site, decided_s, problem);
 	if (!e)
-		e = make_token(hub, &change.draft, site, token, problem);
+		e = make_token(hub, &change.draft, site, invitation->replace, token, problem);
 	return hub_change_end(&change, e, invitation->now_s, problem);
 }
 

@@ -8,7 +8,7 @@
 
 #include <openssl/x509v3.h>
 
-/* The entry is a list of one site, without the remarks at the top of the file. */
+/* The entry is a list with one site, without the comments at the top of the file. */
 bool hub_certify_entry(const struct enrol_hub *hub, const struct enrol_site *site,
 		       X509 *certificate)
 {
@@ -49,7 +49,7 @@ static bool read_entry(struct enrol_hub *hub, const struct enrol_certified *cert
 	return ok;
 }
 
-static bool is_news(const struct site_list *list, const struct enrol_site *site)
+static bool is_newer(const struct site_list *list, const struct enrol_site *site)
 {
 	const struct enrol_site *listed = list_find(list, bytes_of_string(site->name));
 
@@ -65,7 +65,7 @@ static enum err put_back(struct site_list *draft, const struct enrol_site *site,
 {
 	struct enrol_site *listed = list_find(draft, bytes_of_string(site->name));
 
-	if (!is_news(draft, site))
+	if (!is_newer(draft, site))
 		return ERR_AGAIN;
 	if (!listed)
 		listed = list_insert(draft, site->name);
@@ -87,7 +87,7 @@ enum err enrol_hub_rejoin(struct enrol_hub *hub, const struct enrol_certified *c
 	if (!read_entry(hub, certified, &site))
 		return ERR_OK;
 	pthread_mutex_lock(&hub->lock);
-	is_wanted = is_news(&hub->list, &site);
+	is_wanted = is_newer(&hub->list, &site);
 	pthread_mutex_unlock(&hub->lock);
 	if (!is_wanted)
 		return ERR_OK;

@@ -25,7 +25,7 @@
 #define NONCE_BYTES 12
 #define TAG_BYTES 16
 #define HEAD_BYTES (CLEAR_BYTES + NONCE_BYTES + TAG_BYTES)
-#define TIME_S_MAX INT64_C(253402300799) /* the end of the year 9999, the last that a list has */
+#define TIME_S_MAX INT64_C(253402300799) /* the end of 9999, the latest time that a list can hold */
 
 /* --- the seal --------------------------------------------------------------------------------- */
 
@@ -82,7 +82,8 @@ static bool put_removal(struct buffer *out, const struct enrol_site *site)
 	       wire_put_number(out, (uint64_t)site->removed_s);
 }
 
-/* With a head whose nonce and tag are zeros; empty if no site is removed. */
+/* Encodes the removals after a head whose nonce and tag are zeros.  Writes nothing if no site is
+ * removed. */
 static bool print_removals(const struct site_list *list, const uint8_t *key_id, struct buffer *out)
 {
 	const struct enrol_site **removed = calloc(list->count + 1, sizeof(struct enrol_site *));
@@ -138,10 +139,10 @@ void enrol_hub_revocations(struct enrol_hub *hub, struct buffer *sealed)
 		memcpy(data, buffer_bytes(&hub->revocations.plain).data, size);
 	memcpy(key, hub->revocations.key, sizeof(key));
 	pthread_mutex_unlock(&hub->lock);
+	/* On failure, the next hello sends them. */
 	if (size && RAND_bytes(data + CLEAR_BYTES, NONCE_BYTES) == 1 &&
 	    run_cipher(key, data, size, true))
-		(void)buffer_append(sealed,
-				    bytes_of(data, size)); /* else the next hello has them */
+		(void)buffer_append(sealed, bytes_of(data, size));
 }
 
 bool enrol_hub_has_new_revocations(struct enrol_hub *hub)
@@ -179,7 +180,8 @@ static bool take_removal(struct wire *wire, struct enrol_site *ret_site)
 
 /* A removal also voids the earlier tokens of its name.  A name that the list lacks gets an entry,
  * so that the site's certificate cannot bring it back. */
-static bool is_news(const struct site_list *list, const struct enrol_site *removal, int64_t now_s)
+static bool is_missing(const struct site_list *list, const struct enrol_site *removal,
+		       int64_t now_s)
 {
 	const struct enrol_site *listed = list_find(list, bytes_of_string(removal->name));
 
@@ -190,14 +192,14 @@ static bool is_news(const struct site_list *list, const struct enrol_site *remov
 	return listed->added_s < removal->added_s;
 }
 
-static size_t count_news(const struct site_list *list, struct bytes removals, int64_t now_s)
+static size_t count_missing(const struct site_list *list, struct bytes removals, int64_t now_s)
 {
 	struct wire wire = wire_of(removals);
 	struct enrol_site removal;
 	size_t count = 0;
 
 	while (take_removal(&wire, &removal))
-		count += is_news(list, &removal, now_s);
+		count += is_missing(list, &removal, now_s);
 	return count;
 }
 
@@ -207,7 +209,7 @@ static bool remove_all(struct site_list *draft, struct bytes removals, int64_t n
 	struct enrol_site removal, *listed;
 
 	while (take_removal(&wire, &removal)) {
-		if (!is_news(draft, &removal, now_s))
+		if (!is_missing(draft, &removal, now_s))
 			continue;
 		listed = list_find(draft, bytes_of_string(removal.name));
 		if (listed &&
@@ -238,7 +240,7 @@ enum err enrol_hub_take_revocations(struct enrol_hub *hub, struct bytes sealed, 
 	removals = bytes_of(data + HEAD_BYTES, sealed.size - HEAD_BYTES);
 	pthread_mutex_lock(&hub->lock);
 	if (hub->revocations.has_key && run_cipher(hub->revocations.key, data, sealed.size, false))
-		*ret_removed = count_news(&hub->list, removals, now_s);
+		*ret_removed = count_missing(&hub->list, removals, now_s);
 	pthread_mutex_unlock(&hub->lock);
 	if (!*ret_removed)
 		return ERR_OK;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hub_share.c - one list of sites for several hubs. */
+/* hub_share.c - keeps one list of sites in sync between several hubs, through shared storage
+ * (struct enrol_place). */
 #include "sync/enrol/hub_internal.h"
 
 #include "sync/enrol/list_merge.h"
@@ -10,13 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define TRIES_MAX 8 /* while other hubs are faster */
-/* Of an agreement from before a restore: no list counts as its successor. */
+#define TRIES_MAX 8 /* while other hubs keep changing the list first */
+/* The revision of an agreement from before a restore.  No shared list counts as its successor. */
 #define REVISION_LOST INT64_MAX
 
-/* --- what was agreed -------------------------------------------------------------------------- */
+/* --- the last agreed list --------------------------------------------------------------------- */
 
-/* A file that is none counts as no agreement.  Under change. */
+/* A malformed file counts as no agreement.  Call with hub->change held. */
 static enum err load_agreed(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
@@ -50,7 +51,8 @@ static bool is_agreed(const struct enrol_hub *hub, struct bytes text, int64_t re
 	       bytes_equal(text, buffer_bytes(&hub->agreed.text));
 }
 
-/* After the list has all of it: what it lacked would count as removed here.  Under change. */
+/* Call only after the local list contains all of `text`, because what it lacked would count as
+ * removed by this hub.  Call with hub->change held. */
 static enum err save_agreed(struct enrol_hub *hub, struct bytes text, int64_t revision,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
@@ -99,7 +101,8 @@ enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory
 	e = load_agreed(hub, problem);
 	if (!e)
 		e = file_read(hub->folder, EPOCH_FILE, &file, &found, problem);
-	(void)take_text(buffer_bytes(&file), number, sizeof(number)); /* else it counts as none */
+	/* A malformed file counts as no epoch. */
+	(void)take_text(buffer_bytes(&file), number, sizeof(number));
 	ret_memory->epoch = strtoll(number, NULL, 10);
 	ret_memory->revision = hub->agreed.revision == REVISION_LOST ? 0 : hub->agreed.revision;
 	pthread_mutex_unlock(&hub->change);
@@ -107,7 +110,7 @@ enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory
 	return e;
 }
 
-/* Under change. */
+/* Call with hub->change held. */
 static enum err lose_agreement(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
@@ -136,9 +139,9 @@ enum err enrol_hub_enter_epoch(struct enrol_hub *hub, int64_t epoch, bool was_re
 	return e;
 }
 
-/* --- their list comes here -------------------------------------------------------------------- */
+/* --- merging the shared list into the local list ---------------------------------------------- */
 
-/* The draft becomes what all three come to. */
+/* Replaces the draft with the three-way merge of the agreed, the local and the shared list. */
 static enum err merge(struct hub_change *change, struct bytes agreed_text, struct bytes theirs_text,
 		      char problem[ENROL_PROBLEM_BYTES])
 {
@@ -168,33 +171,34 @@ static enum err merge(struct hub_change *change, struct bytes agreed_text, struc
 	return e;
 }
 
-/* One sharing, and the list as the place has it. */
-struct round {
+/* One attempt to synchronize the local list with the shared list. */
+struct share_round {
 	struct enrol_hub *hub;
 	const struct enrol_place *place;
-	const struct hub_edit *edit; /* NULL: none */
+	const struct hub_edit *edit; /* an edit to apply to the shared list, or NULL */
 	int64_t now_s;
 	char *problem;
 	struct buffer theirs;
 	int64_t revision;
-	struct buffer wanted; /* what the place is to have */
-	struct buffer told;   /* the list here when that was made; empty before */
+	struct buffer wanted; /* what the shared list should become */
+	struct buffer local;  /* the local list when `wanted` was computed; empty until then */
 };
 
-/* A place that was set back has not removed what it lacks. */
-static struct bytes agreed_before(const struct round *round)
+/* Returns the base of the merge.  A shared list that was rolled back has not removed the sites that
+ * it lacks, so there is no base then. */
+static struct bytes agreed_before(const struct share_round *round)
 {
 	const struct enrol_hub *hub = round->hub;
 
-	if (round->told.size)
-		return buffer_bytes(&round->told);
+	if (round->local.size)
+		return buffer_bytes(&round->local);
 	return round->revision > hub->agreed.revision ||
 			       is_agreed(hub, buffer_bytes(&round->theirs), round->revision)
 		       ? buffer_bytes(&hub->agreed.text)
 		       : bytes_of(NULL, 0);
 }
 
-static enum err put_in_force(struct round *round)
+static enum err apply_merge(struct share_round *round)
 {
 	struct buffer before = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	char *problem = round->problem;
@@ -209,14 +213,15 @@ static enum err put_in_force(struct round *round)
 	if (!e && list_print(&change.draft, &round->wanted))
 		e = problem_no_memory(problem);
 	is_same = !e && bytes_equal(buffer_bytes(&before), buffer_bytes(&round->wanted));
-	/* Then there is nothing to write. */
+	/* An unchanged list need not be written. */
 	failed = hub_change_end(&change, is_same ? ERR_AGAIN : e, round->now_s, problem);
 	buffer_fini(&before);
 	return is_same ? ERR_OK : failed;
 }
 
-/* Afterwards the list here differs from theirs by what they have yet to hear.  Under change. */
-static enum err take(struct round *round)
+/* Afterwards the local list differs from the shared list only by local changes that are not shared
+ * yet.  Call with hub->change held. */
+static enum err merge_shared(struct share_round *round)
 {
 	struct enrol_hub *hub = round->hub;
 	struct bytes theirs = buffer_bytes(&round->theirs);
@@ -230,7 +235,7 @@ static enum err take(struct round *round)
 		return buffer_append(&round->wanted, theirs) ? ERR_OK
 							     : problem_no_memory(round->problem);
 	if (!e)
-		e = put_in_force(round);
+		e = apply_merge(round);
 	if (!e && !is_known)
 		e = save_agreed(hub, theirs, round->revision, round->problem);
 	hub->shared = !e && bytes_equal(buffer_bytes(&round->wanted), theirs)
@@ -239,10 +244,11 @@ static enum err take(struct round *round)
 	return e;
 }
 
-/* --- and ours goes there ---------------------------------------------------------------------- */
+/* --- writing local changes to the shared list ------------------------------------------------- */
 
-/* In a copy: it counts here when it comes back from the place.  Under change. */
-static enum err want_edit(struct round *round)
+/* Applies the edit to a copy.  It takes effect locally when it comes back in the shared list.  Call
+ * with hub->change held. */
+static enum err want_edit(struct share_round *round)
 {
 	struct site_list draft = {0};
 	enum err e;
@@ -256,8 +262,9 @@ static enum err want_edit(struct round *round)
 	return e;
 }
 
-/* No lock is held while the place is asked, so another thread may have seen a newer list since. */
-static enum err fetch(struct round *round)
+/* No lock is held while the shared list is read, so another thread may have seen a newer list
+ * meanwhile. */
+static enum err fetch(struct share_round *round)
 {
 	const struct enrol_place *place = round->place;
 	struct enrol_hub *hub = round->hub;
@@ -267,14 +274,15 @@ static enum err fetch(struct round *round)
 	pthread_mutex_lock(&hub->change);
 	before = hub->agreed.revision;
 	pthread_mutex_unlock(&hub->change);
-	round->theirs.size = round->told.size = 0;
+	round->theirs.size = round->local.size = 0;
 	e = place->read(place->context, &round->theirs, &round->revision, round->problem);
 	if (e)
 		return e;
 	pthread_mutex_lock(&hub->change);
-	e = hub->agreed.revision != before && hub->agreed.revision > round->revision ? ERR_AGAIN
-										     : take(round);
-	if (!e && !buffer_append(&round->told, buffer_bytes(&round->wanted)))
+	e = hub->agreed.revision != before && hub->agreed.revision > round->revision
+		    ? ERR_AGAIN
+		    : merge_shared(round);
+	if (!e && !buffer_append(&round->local, buffer_bytes(&round->wanted)))
 		e = problem_no_memory(round->problem);
 	if (!e && round->edit)
 		e = want_edit(round);
@@ -282,7 +290,7 @@ static enum err fetch(struct round *round)
 	return e;
 }
 
-static enum err deliver(struct round *round)
+static enum err deliver(struct share_round *round)
 {
 	const struct enrol_place *place = round->place;
 	struct enrol_hub *hub = round->hub;
@@ -296,16 +304,16 @@ static enum err deliver(struct round *round)
 	round->wanted = before;
 	pthread_mutex_lock(&hub->change);
 	if (hub->agreed.revision < round->revision)
-		e = take(round);
+		e = merge_shared(round);
 	pthread_mutex_unlock(&hub->change);
 	return e;
 }
 
-static enum err share(struct round round)
+static enum err share(struct share_round round)
 {
 	enum err e = ERR_AGAIN;
 
-	round.theirs = round.wanted = round.told = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
+	round.theirs = round.wanted = round.local = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	for (int i = 0; e == ERR_AGAIN && i < TRIES_MAX; i++) {
 		e = fetch(&round);
 		if (!e && !bytes_equal(buffer_bytes(&round.wanted), buffer_bytes(&round.theirs)))
@@ -313,7 +321,7 @@ static enum err share(struct round round)
 	}
 	buffer_fini(&round.theirs);
 	buffer_fini(&round.wanted);
-	buffer_fini(&round.told);
+	buffer_fini(&round.local);
 	return e != ERR_AGAIN ? e
 			      : problem_say(round.problem, e,
 					    "cannot update the list of sites: other hubs keep "
@@ -323,14 +331,14 @@ static enum err share(struct round round)
 enum err enrol_hub_share(struct enrol_hub *hub, const struct enrol_place *place, int64_t now_s,
 			 char problem[ENROL_PROBLEM_BYTES])
 {
-	return share(
-		(struct round){.hub = hub, .place = place, .now_s = now_s, .problem = problem});
+	return share((struct share_round){
+		.hub = hub, .place = place, .now_s = now_s, .problem = problem});
 }
 
 enum err hub_edit_shared(struct enrol_hub *hub, const struct hub_edit *edit, int64_t now_s,
 			 char problem[ENROL_PROBLEM_BYTES])
 {
-	return share((struct round){
+	return share((struct share_round){
 		.hub = hub, .place = hub->place, .edit = edit, .now_s = now_s, .problem = problem});
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/enrol/papers.h"
+#include "sync/enrol/identity_bundle.h"
 
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
@@ -14,13 +14,14 @@
 #define NAME_BYTES_MAX 255
 #define NOTE_FILE "sync/follows"
 
-/* --- which files ------------------------------------------------------------------------------ */
+/* --- the files of a bundle -------------------------------------------------------------------- */
 
+/* Do not add names: a member of an earlier release would refuse the whole bundle (markers.h). */
 static const char *const whole[] = {IDENTITY_FILE, HUB_SEEN_FILE, "paused",   "ca.pem",
 				    "ca.next.pem", "hub.pem",	  "sites.txt"};
-static const char *const begins[] = {"box.", "paused."}; /* with a site's name */
+static const char *const begins[] = {"box.", "paused."}; /* followed by a site's name or a marker */
 
-static bool is_paper(const char *name)
+static bool is_bundle_file(const char *name)
 {
 	size_t size = strlen(name);
 
@@ -35,15 +36,15 @@ static bool is_paper(const char *name)
 	return false;
 }
 
-static int select_paper(const struct dirent *entry)
+static int select_bundle_file(const struct dirent *entry)
 {
-	return is_paper(entry->d_name);
+	return is_bundle_file(entry->d_name);
 }
 
-/* By their names; *ret_names is scandir()'s.  0: there is no folder. */
+/* Lists the bundle's files by name, with scandir().  Returns 0 if the directory does not exist. */
 static int list(const char *folder, struct dirent ***ret_names)
 {
-	int count = scandir(folder, ret_names, select_paper, alphasort);
+	int count = scandir(folder, ret_names, select_bundle_file, alphasort);
 
 	if (count < 0)
 		*ret_names = NULL;
@@ -57,25 +58,25 @@ static void free_list(struct dirent **names, int count)
 	free(names);
 }
 
-/* --- there ------------------------------------------------------------------------------------ */
+/* --- creating a bundle ------------------------------------------------------------------------ */
 
-static enum err add(const char *folder, const char *name, struct buffer *papers,
+static enum err add(const char *folder, const char *name, struct buffer *bundle,
 		    char problem[ENROL_PROBLEM_BYTES])
 {
-	struct buffer contents = BUFFER_INIT(PAPERS_BYTES_MAX);
+	struct buffer contents = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	bool found = false;
 	enum err e = file_read(folder, name, &contents, &found, problem);
 
 	if (!e && found &&
-	    !(wire_put_bytes(papers, bytes_of_string(name)) &&
-	      wire_put_bytes(papers, buffer_bytes(&contents))))
+	    !(wire_put_bytes(bundle, bytes_of_string(name)) &&
+	      wire_put_bytes(bundle, buffer_bytes(&contents))))
 		e = problem_no_memory(problem);
 	secret_fini(&contents);
 	return e;
 }
 
-enum err papers_gather(const char *data_dir, struct buffer *papers,
-		       char problem[ENROL_PROBLEM_BYTES])
+enum err identity_bundle_gather(const char *data_dir, struct buffer *bundle,
+				char problem[ENROL_PROBLEM_BYTES])
 {
 	struct dirent **names = NULL;
 	char folder[PATH_BYTES];
@@ -83,29 +84,29 @@ enum err papers_gather(const char *data_dir, struct buffer *papers,
 	enum err e = ERR_OK;
 
 	for (int i = 0; i < count && !e; i++)
-		e = add(folder, names[i]->d_name, papers, problem);
+		e = add(folder, names[i]->d_name, bundle, problem);
 	free_list(names, count);
 	return e;
 }
 
-/* --- here ------------------------------------------------------------------------------------- */
+/* --- installing a bundle ---------------------------------------------------------------------- */
 
 static bool next(struct wire *wire, char name[NAME_BYTES_MAX + 1], struct bytes *ret_contents)
 {
 	struct bytes bytes;
 
 	if (!wire_take_bytes(wire, NAME_BYTES_MAX, &bytes) ||
-	    !wire_take_bytes(wire, PAPERS_BYTES_MAX, ret_contents))
+	    !wire_take_bytes(wire, IDENTITY_BUNDLE_BYTES_MAX, ret_contents))
 		return false;
 	memcpy(name, bytes.data, bytes.size);
 	name[bytes.size] = 0;
-	return strlen(name) == bytes.size && !strchr(name, '/') && is_paper(name);
+	return strlen(name) == bytes.size && !strchr(name, '/') && is_bundle_file(name);
 }
 
-/* Whole, or nothing of it counts. */
-static bool is_sound(struct bytes papers)
+/* A bundle is installed only if all of it is valid. */
+static bool is_valid(struct bytes bundle)
 {
-	struct wire wire = wire_of(papers);
+	struct wire wire = wire_of(bundle);
 	char name[NAME_BYTES_MAX + 1];
 	struct bytes contents;
 
@@ -115,9 +116,9 @@ static bool is_sound(struct bytes papers)
 	return true;
 }
 
-static bool find(struct bytes papers, const char *wanted, struct bytes *ret_contents)
+static bool find(struct bytes bundle, const char *wanted, struct bytes *ret_contents)
 {
-	struct wire wire = wire_of(papers);
+	struct wire wire = wire_of(bundle);
 	char name[NAME_BYTES_MAX + 1];
 
 	while (wire_left(&wire) && next(&wire, name, ret_contents))
@@ -127,7 +128,7 @@ static bool find(struct bytes papers, const char *wanted, struct bytes *ret_cont
 	return false;
 }
 
-bool papers_are_of_one_site(struct bytes a, struct bytes b)
+bool identity_bundle_same_site(struct bytes a, struct bytes b)
 {
 	struct bytes one, other;
 
@@ -139,7 +140,7 @@ bool papers_are_of_one_site(struct bytes a, struct bytes b)
 static enum err replace(const char *folder, const char *name, struct bytes contents,
 			bool *ret_changed, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct buffer before = BUFFER_INIT(PAPERS_BYTES_MAX);
+	struct buffer before = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	bool found = false;
 	enum err e = file_read(folder, name, &before, &found, problem);
 
@@ -151,7 +152,7 @@ static enum err replace(const char *folder, const char *name, struct bytes conte
 	return e;
 }
 
-static enum err remove_others(const char *folder, struct bytes papers, bool *ret_changed,
+static enum err remove_others(const char *folder, struct bytes bundle, bool *ret_changed,
 			      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct dirent **names = NULL;
@@ -160,7 +161,7 @@ static enum err remove_others(const char *folder, struct bytes papers, bool *ret
 	enum err e = ERR_OK;
 
 	for (int i = 0; i < count && !e; i++) {
-		if (find(papers, names[i]->d_name, &contents))
+		if (find(bundle, names[i]->d_name, &contents))
 			continue;
 		*ret_changed = true;
 		e = file_remove(folder, names[i]->d_name, problem);
@@ -169,7 +170,7 @@ static enum err remove_others(const char *folder, struct bytes papers, bool *ret
 	return e;
 }
 
-/* Renewed certificates are read by a server that runs. */
+/* Ignores the certificates, because a running server reloads renewed ones. */
 static bool is_same(const struct identity_file *a, const struct identity_file *b)
 {
 	const struct enrol_identity *one = &a->about, *other = &b->about;
@@ -183,10 +184,10 @@ static bool is_same(const struct identity_file *a, const struct identity_file *b
 	       EVP_PKEY_eq(a->pair.key, b->pair.key) == 1;
 }
 
-static enum err take(const char *folder, struct bytes papers, bool *ret_changed,
+static enum err take(const char *folder, struct bytes bundle, bool *ret_changed,
 		     char problem[ENROL_PROBLEM_BYTES])
 {
-	struct wire wire = wire_of(papers);
+	struct wire wire = wire_of(bundle);
 	char name[NAME_BYTES_MAX + 1];
 	struct bytes contents;
 	enum err e = ERR_OK;
@@ -198,17 +199,17 @@ static enum err take(const char *folder, struct bytes papers, bool *ret_changed,
 	while (!e && wire_left(&wire) && next(&wire, name, &contents))
 		e = replace(folder, name, contents, ret_changed, problem);
 	if (!e)
-		e = remove_others(folder, papers, ret_changed, problem);
+		e = remove_others(folder, bundle, ret_changed, problem);
 	folder_unlock(lock);
 	return e;
 }
 
-enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_changed,
-		     bool *ret_is_another, char problem[ENROL_PROBLEM_BYTES])
+enum err identity_bundle_take(const char *data_dir, struct bytes bundle, bool *ret_changed,
+			      bool *ret_is_another, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct identity_file before = {0}, now = {0};
 	char folder[PATH_BYTES], unread[ENROL_PROBLEM_BYTES];
-	enum err e = is_sound(papers)
+	enum err e = is_valid(bundle)
 			     ? folder_make(data_dir, false, folder, problem)
 			     : problem_say(problem, ERR_MALFORMED,
 					   "cannot read the sync files that the other member sent. "
@@ -217,8 +218,8 @@ enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_change
 	*ret_changed = *ret_is_another = false;
 	if (e)
 		return e;
-	identity_load(folder, &before, unread); /* one that is damaged is replaced */
-	e = take(folder, papers, ret_changed, problem);
+	identity_load(folder, &before, unread); /* a corrupt file is replaced */
+	e = take(folder, bundle, ret_changed, problem);
 	if (!e)
 		e = identity_load(folder, &now, problem);
 	*ret_is_another = !e && !is_same(&before, &now);
@@ -227,7 +228,7 @@ enum err papers_take(const char *data_dir, struct bytes papers, bool *ret_change
 	return e;
 }
 
-void papers_follow(const char *data_dir, bool follows)
+void identity_bundle_follow(const char *data_dir, bool follows)
 {
 	char path[PATH_BYTES];
 	int fd;
@@ -242,12 +243,12 @@ void papers_follow(const char *data_dir, bool follows)
 		close(fd);
 }
 
-bool papers_do_follow(const char *data_dir)
+bool identity_bundle_is_following(const char *data_dir)
 {
 	return file_exists(data_dir, NOTE_FILE);
 }
 
-void papers_fini(struct buffer *papers)
+void identity_bundle_fini(struct buffer *bundle)
 {
-	secret_fini(papers);
+	secret_fini(bundle);
 }

@@ -6,6 +6,7 @@
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
+#include "sync/enrol/markers.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
@@ -176,6 +177,8 @@ static enum err save(const struct joining *joining, const struct identity_file *
 	if (e)
 		return e;
 	e = check_folder(joining); /* somebody may have been faster */
+	if (!e)
+		e = markers_write(joining->folder, joining->token, joining->problem);
 	if (!e)
 		e = identity_save(joining->folder, identity, joining->problem);
 	if (!e)

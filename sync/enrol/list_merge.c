@@ -3,7 +3,7 @@
 
 #include "sync/enrol/problem.h"
 
-/* --- one site; NULL: it is not on that list --------------------------------------------------- */
+/* --- one site; NULL means that a list lacks the site ------------------------------------------ */
 
 static bool has_token_of(const struct enrol_site *a, const struct enrol_site *b)
 {
@@ -35,7 +35,7 @@ int64_t list_decided_s(const struct enrol_site *site)
 	return site->removed_s > site->added_s ? site->removed_s : site->added_s;
 }
 
-/* With one token a site only goes forward: invited, joined, renewed, removed. */
+/* With the same token, a site only moves forward: invited, joined, renewed, removed. */
 static const struct enrol_site *further(const struct enrol_site *ours,
 					const struct enrol_site *theirs)
 {
@@ -46,7 +46,7 @@ static const struct enrol_site *further(const struct enrol_site *ours,
 	return ours->expires_s > theirs->expires_s ? ours : theirs;
 }
 
-/* `kedge site add` would have refused, had its hub known of the site. */
+/* `kedge site add` would have refused, if its hub had known the site. */
 static bool is_added_over(const struct enrol_site *ours, const struct enrol_site *theirs)
 {
 	return ours->state == SITE_INVITED && theirs->state == SITE_JOINED &&
@@ -75,7 +75,8 @@ static const struct enrol_site *choose(const struct enrol_site *agreed,
 	return list_decided_s(ours) > list_decided_s(theirs) ? ours : theirs;
 }
 
-/* They are set apart from all else, so the side that lost may have set them. */
+/* Namespaces are set independently of the other fields, so the losing side may have changed
+ * them. */
 static void take_namespaces(const struct enrol_site *agreed, const struct enrol_site *from,
 			    struct enrol_site *site)
 {
@@ -105,7 +106,7 @@ static enum err merge_site(const struct list_sides *sides, struct bytes name,
 	return ERR_OK;
 }
 
-/* --- all -------------------------------------------------------------------------------------- */
+/* --- the whole list --------------------------------------------------------------------------- */
 
 static bool has_addresses_of(const struct site_list *a, const struct site_list *b)
 {
@@ -123,7 +124,7 @@ enum err list_merge(const struct list_sides *sides, struct site_list *merged,
 	const struct site_list *addressed = has_addresses_of(ours, sides->agreed) ? theirs : ours;
 	enum err e = ERR_OK;
 
-	merged->shared_cluster = theirs->shared_cluster; /* that of the first hub */
+	merged->shared_cluster = theirs->shared_cluster; /* the ID that the first hub chose */
 	memcpy(merged->addresses, addressed->addresses, sizeof(merged->addresses));
 	merged->address_count = addressed->address_count;
 	for (size_t i = 0; !e && i < theirs->count; i++)

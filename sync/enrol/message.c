@@ -9,7 +9,7 @@
 
 #define ROWS(parts) (parts), sizeof(parts) / sizeof(*(parts))
 
-static enum err encode(const struct part *parts, size_t count, const void *from,
+static enum err encode(const struct message_field *parts, size_t count, const void *from,
 		       struct buffer *buffer)
 {
 	struct coding coding = {.err = ERR_OK};
@@ -18,8 +18,8 @@ static enum err encode(const struct part *parts, size_t count, const void *from,
 	return coding.err;
 }
 
-static bool decode(const struct part *parts, size_t count, struct bytes bytes, struct arena *arena,
-		   void *into)
+static bool decode(const struct message_field *parts, size_t count, struct bytes bytes,
+		   struct arena *arena, void *into)
 {
 	struct coding coding = {.arena = arena};
 
@@ -28,11 +28,11 @@ static bool decode(const struct part *parts, size_t count, struct bytes bytes, s
 	       take_parts(&coding, parts, count, bytes, into);
 }
 
-static const struct part run = {.type = PART_BYTES};
+static const struct message_field run = {.type = PART_BYTES};
 
 /* --- request ---------------------------------------------------------------------------------- */
 
-static const struct part request_parts[] = {
+static const struct message_field request_parts[] = {
 	[1] = PART(BYTES, enrol_request, name),
 	[2] = PART(BYTES, enrol_request, csr),
 	[3] = PART(BYTES, enrol_request, proof),
@@ -67,7 +67,7 @@ struct wire_answer { /* its list is elsewhere */
 	size_t ca_count;
 };
 
-static const struct part answer_parts[] = {
+static const struct message_field answer_parts[] = {
 	[1] = PART(BYTES, enrol_answer, certificate),
 	[2] = LIST(wire_answer, ca, ca_count, ENROL_CAS_MAX, run),
 	[3] = PART_TO(ARRAY, enrol_answer, cluster, SITE_BYTES),
@@ -110,14 +110,16 @@ struct wire_token {
 	int64_t expires_s;
 	struct bytes *addresses;
 	size_t count;
+	bool is_replacement;
 };
 
-static const struct part token_parts[] = {
+static const struct message_field token_parts[] = {
 	[1] = PART(BYTES, wire_token, name),
 	[2] = PART(BYTES, wire_token, ca),
 	[3] = PART_TO(ARRAY, wire_token, secret, TOKEN_SECRET_BYTES),
 	[4] = PART_TO(I64, wire_token, expires_s, ENROL_TIME_S_MAX),
 	[5] = LIST(wire_token, addresses, count, ENROL_ADDRESSES_MAX, run),
+	[6] = PART(BOOL, wire_token, is_replacement),
 };
 
 enum err token_encode(const struct token *token, struct buffer *buffer)
@@ -127,7 +129,8 @@ enum err token_encode(const struct token *token, struct buffer *buffer)
 				  .ca = bytes_of(token->ca, token->ca_bytes),
 				  .expires_s = token->expires_s,
 				  .addresses = addresses,
-				  .count = token->address_count};
+				  .count = token->address_count,
+				  .is_replacement = token->is_replacement};
 
 	assert(wire.count <= ENROL_ADDRESSES_MAX);
 	/* All room at once: a buffer that grows leaves the secret where it was before. */
@@ -148,7 +151,9 @@ static bool take_token(const struct wire_token *wire, struct token *token)
 	    wire->ca.size > ENROL_CERTIFICATE_BYTES_MAX || !wire->expires_s || !wire->count ||
 	    !memcmp(wire->secret, no_secret, sizeof(no_secret)))
 		return false;
-	*token = (struct token){.ca_bytes = wire->ca.size, .expires_s = wire->expires_s};
+	*token = (struct token){.ca_bytes = wire->ca.size,
+				.expires_s = wire->expires_s,
+				.is_replacement = wire->is_replacement};
 	take_text(wire->name, token->name, sizeof(token->name));
 	memcpy(token->ca, wire->ca.data, wire->ca.size);
 	memcpy(token->secret, wire->secret, sizeof(wire->secret));

@@ -8,9 +8,10 @@
 #define SYNC_ENROL_NAME_H
 
 #include "shim/base/bytes.h"
+#include "shim/base/problem.h"
 #include "sync/limits.h"
 
-#define ENROL_PROBLEM_BYTES 512
+#define ENROL_PROBLEM_BYTES PROBLEM_BYTES
 
 bool site_name_is_valid(struct bytes name, char problem[ENROL_PROBLEM_BYTES]);
 bool hub_address_is_valid(struct bytes address, char problem[ENROL_PROBLEM_BYTES]);

@@ -2,18 +2,7 @@
 #include "sync/enrol/problem.h"
 
 #include <openssl/err.h>
-#include <stdarg.h>
 #include <stdio.h>
-
-enum err problem_say(char problem[ENROL_PROBLEM_BYTES], enum err e, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(problem, ENROL_PROBLEM_BYTES, format, args);
-	va_end(args);
-	return e;
-}
 
 enum err problem_no_memory(char problem[ENROL_PROBLEM_BYTES])
 {

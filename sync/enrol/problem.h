@@ -4,11 +4,9 @@
 #define SYNC_ENROL_PROBLEM_H
 
 #include "shim/base/err.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/name.h"
 
-/* Writes the words and returns e. */
-enum err problem_say(char problem[ENROL_PROBLEM_BYTES], enum err e, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
 /* Memory is out, or what comes to the same. */
 enum err problem_no_memory(char problem[ENROL_PROBLEM_BYTES]);
 /* OpenSSL refused what it should not; what: "make a key". */

@@ -33,11 +33,11 @@ enum err enrol_hub_enter_epoch(struct enrol_hub *hub, int64_t epoch, bool was_re
 
 /* --- certificates ----------------------------------------------------------------------------- */
 
-/* What a verified certificate says. */
+/* The fields of a verified certificate. */
 struct enrol_certified {
 	const char *name;
 	const char *serial;
-	const char *entry; /* its comment; empty in certificates of earlier releases */
+	const char *entry; /* the comment extension; empty in certificates of earlier releases */
 };
 
 /* Puts the entry back, unless the list has a later decision about that name.  Call it only after a
@@ -47,18 +47,19 @@ enum err enrol_hub_rejoin(struct enrol_hub *hub, const struct enrol_certified *c
 
 /* --- revocations ------------------------------------------------------------------------------ */
 
-#define REVOCATIONS_MAX 64 /* the newest removals; some 70 bytes each in every connection's hello */
+#define REVOCATIONS_MAX 64 /* the newest removals; each adds about 70 bytes to every hello */
 #define REVOCATIONS_BYTES_MAX (16 * KIB)
 
-/* Appends them as of the last enrol_hub_refresh(); nothing if no site was removed. */
+/* Appends the revocations as of the last enrol_hub_refresh(), or nothing if no site was removed. */
 void enrol_hub_revocations(struct enrol_hub *hub, struct buffer *sealed);
-/* Whether they have changed since the last call. */
+/* Whether the revocations have changed since the last call. */
 bool enrol_hub_has_new_revocations(struct enrol_hub *hub);
-/* Removes the sites that they name.  Bytes that no hub of this CA has sealed are ignored. */
+/* Removes the sites that the revocations name.  Ignores bytes that no hub of this CA has sealed. */
 enum err enrol_hub_take_revocations(struct enrol_hub *hub, struct bytes sealed, int64_t now_s,
 				    size_t *ret_removed, char problem[ENROL_PROBLEM_BYTES]);
 
-/* At a site, in DATA_DIR/sync/revocations.  Older ones, of a restored hub, are not stored. */
+/* A site keeps the revocations in DATA_DIR/sync/revocations.  Older ones, from a restored hub, are
+ * not stored. */
 enum err revocations_load(const char *data_dir, struct buffer *sealed,
 			  char problem[ENROL_PROBLEM_BYTES]);
 enum err revocations_store(const char *data_dir, struct bytes sealed,

@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#define LOOK_MS 100
+#define POLL_MS 100
 
 /* After its first line, the agreed file has the list as the etcd has it. */
 static bool is_shared(const char *folder)
@@ -42,10 +42,10 @@ bool shared_list_wait(const char *data_dir)
 	if (!shared_list_is_copy(data_dir))
 		return true;
 	folder_of(data_dir, folder);
-	for (int waited_ms = 0; !is_shared(folder); waited_ms += LOOK_MS) {
+	for (int waited_ms = 0; !is_shared(folder); waited_ms += POLL_MS) {
 		if (waited_ms >= SHARED_LIST_WAIT_MS)
 			return false;
-		usleep(LOOK_MS * 1000);
+		usleep(POLL_MS * 1000);
 	}
 	return true;
 }

@@ -2,6 +2,7 @@
 #include "sync/enrol/token.h"
 
 #include "api/json_text.h"
+#include "shim/base/base64.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
 #include "sync/enrol/certificate.h"
@@ -11,7 +12,6 @@
 #include "sync/enrol/text.h"
 
 #include <ctype.h>
-#include <openssl/evp.h>
 
 #define CHECKSUM_BYTES 4
 #define TOKEN_WORDS ". Copy the whole line that `kedge site add` printed"
@@ -20,14 +20,9 @@
 
 static bool put_base64(struct bytes from, struct buffer *text)
 {
-	uint8_t *letter;
-
-	if (!buffer_reserve(text, (from.size + 2) / 3 * 4 + 1))
+	if (!buffer_reserve(text, BASE64_BYTES(from.size)))
 		return false;
-	EVP_EncodeBlock(buffer_end(text), from.data, (int)from.size);
-	for (letter = buffer_end(text); *letter && *letter != '='; letter++, text->size++)
-		if (*letter == '+' || *letter == '/')
-			*letter = *letter == '+' ? '-' : '_';
+	text->size += base64_encode((char *)buffer_end(text), from, BASE64_URL);
 	return true;
 }
 

@@ -26,6 +26,7 @@ struct token {
 	int64_t expires_s; /* Unix, by the hub's clock */
 	char addresses[ENROL_ADDRESSES_MAX][ENROL_ADDRESS_BYTES_MAX + 1]; /* by preference */
 	size_t address_count;						  /* 1 at least */
+	bool is_replacement; /* The token is from `kedge site replace`. */
 };
 
 /* Without a newline. */

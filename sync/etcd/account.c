@@ -80,7 +80,7 @@ enum status account_log_in(struct etcd_client *client, char problem[STORE_PROBLE
 	return status;
 }
 
-bool account_is_over(struct etcd_client *client, enum status status, const char *problem)
+bool account_needs_login(struct etcd_client *client, enum status status, const char *problem)
 {
 	if (!client->access.user || etcd_refusal_of(status, problem) != ETCD_NEEDS_LOGIN)
 		return false;

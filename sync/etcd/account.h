@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* account.h - the user as whom a client asks an etcd with authentication.  Internal to sync/etcd.
+/* account.h - logs a client in to an etcd that has authentication enabled.  Internal to sync/etcd.
  *
- * A token stands for name and password, in each call's metadata.  It ends when nobody has used it
- * for some minutes, and with each change of the etcd's users; then there is another one. */
+ * Each call carries a token instead of the name and password.  The token expires after some minutes
+ * without use, and whenever etcd's users change.  The client then logs in again. */
 #ifndef SYNC_ETCD_ACCOUNT_H
 #define SYNC_ETCD_ACCOUNT_H
 
@@ -10,12 +10,13 @@
 
 #include <grpc/grpc.h>
 
-/* At the endpoint at which the client is.  OK also where the etcd has no users, or access no name.
- */
+/* Logs in at the client's current endpoint.  Also returns OK if etcd has no users, or if no user
+ * name is configured. */
 enum status account_log_in(struct etcd_client *client, char problem[STORE_PROBLEM_BYTES]);
-/* Whether another token helps; then the old one is gone. */
-bool account_is_over(struct etcd_client *client, enum status status, const char *problem);
-/* Returns how many there are, 0 or 1; its value is the caller's to release. */
+/* Returns whether the call failed because it needs a new token.  If so, the old token is
+ * discarded. */
+bool account_needs_login(struct etcd_client *client, enum status status, const char *problem);
+/* Returns the number of metadata entries, 0 or 1.  The caller must release the entry's value. */
 size_t account_metadata(const struct etcd_client *client, grpc_metadata *ret_metadata);
 void account_forget(struct etcd_client *client);
 

@@ -3,11 +3,11 @@
 
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/internal.h"
 #include "sync/etcd/stream.h"
 
-/* Both answers are a header and then names. */
+/* The user list and the role list both consist of a header and names. */
 static enum status has_names(struct etcd_client *client, const char *method,
 			     const ProtobufCMessage *request, bool *ret_has, char *problem)
 {
@@ -42,7 +42,7 @@ enum status etcd_has_users(struct etcd_client *client, bool *ret_has,
 	return status;
 }
 
-/* SnapshotResponse: 1 header, 2 what remains, 3 blob. */
+/* The fields of SnapshotResponse are 1 header, 2 remaining bytes, 3 blob. */
 static enum status piece_take(struct etcd_client *client, struct bytes message,
 			      const struct backup_taker *taker, char *problem)
 {
@@ -55,8 +55,7 @@ static enum status piece_take(struct etcd_client *client, struct bytes message,
 		if (field.number == 3 && field.type == FIELD_BYTES)
 			e = taker->piece(taker->context, field.bytes);
 		if (e) {
-			schema_problem(problem, e, "cannot store the etcd snapshot: %s",
-				       err_text(e));
+			problem_say(problem, e, "cannot store the etcd snapshot: %s", err_text(e));
 			return STATUS_RESOURCE_EXHAUSTED;
 		}
 	}

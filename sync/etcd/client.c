@@ -4,7 +4,7 @@
 #include "api/reader.h"
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
 #include "sync/etcd/refusal.h"
@@ -59,7 +59,7 @@ enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **
 	enum err e;
 
 	if (!client)
-		return schema_problem(problem, fault(ERR_NOMEM, "a client"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a client"), "out of memory");
 	client->access = *access;
 	gpr_set_log_function(on_line);
 	grpc_init();
@@ -166,15 +166,16 @@ void client_begin(struct etcd_client *client, const char *method, grpc_byte_buff
 	int64_t wait_ms = client->has_answered ? client->patience.call_ms : ETCD_DIAL_MS;
 	grpc_byte_buffer *copy = grpc_byte_buffer_copy(request); /* for a call takes it away */
 
-	outcall_init(&call->out, client_channel(client), client->queue, method,
-		     outcall_deadline(wait_ms));
+	outgoing_call_init(&call->out, client_channel(client), client->queue, method,
+			   outgoing_call_deadline(wait_ms));
 	call->token_count = account_metadata(client, &call->token);
-	call->is_begun = outcall_ask(&call->out, call->token_count ? &call->token : NULL, copy);
+	call->is_begun = outgoing_call_start_unary(&call->out,
+						   call->token_count ? &call->token : NULL, copy);
 	grpc_byte_buffer_destroy(copy);
 }
 
-void client_say_end(const struct etcd_client *client, const struct outcall *call,
-		    enum status status, const char *instead, char *problem)
+void client_describe_end(const struct etcd_client *client, const struct outgoing_call *call,
+			 enum status status, const char *instead, char *problem)
 {
 	char *details = grpc_slice_to_c_string(call->details);
 
@@ -194,19 +195,19 @@ enum status client_end(struct etcd_client *client, struct client_call *call, cha
 	if (status == STATUS_OK && !client_keep(client, &call->out))
 		status = STATUS_INTERNAL;
 	if (status != STATUS_OK)
-		client_say_end(client, &call->out, status, "(no error text)", problem);
+		client_describe_end(client, &call->out, status, "(no error text)", problem);
 	if (status != STATUS_OK && etcd_refusal_of(status, problem) == ETCD_LEARNER)
 		status = STATUS_UNAVAILABLE; /* so that the next endpoint is tried */
 	if (call->token_count)
 		grpc_slice_unref(call->token.value);
-	outcall_fini(&call->out);
+	outgoing_call_fini(&call->out);
 	return status;
 }
 
-bool client_keep(struct etcd_client *client, struct outcall *call)
+bool client_keep(struct etcd_client *client, struct outgoing_call *call)
 {
 	answer_drop(client);
-	return outcall_take(call, &client->answer);
+	return outgoing_call_take(call, &client->answer);
 }
 
 enum status client_ask_once(struct etcd_client *client, const char *method,
@@ -226,13 +227,13 @@ static enum status ask(struct etcd_client *client, const char *method, grpc_byte
 
 	if (status == STATUS_OK)
 		status = client_ask_once(client, method, request, problem);
-	if (!account_is_over(client, status, problem))
+	if (!account_needs_login(client, status, problem))
 		return status;
 	status = account_log_in(client, problem);
 	return status == STATUS_OK ? client_ask_once(client, method, request, problem) : status;
 }
 
-bool client_is_passing(enum status status)
+bool client_is_transient(enum status status)
 {
 	return status == STATUS_UNAVAILABLE || status == STATUS_DEADLINE_EXCEEDED;
 }
@@ -242,10 +243,11 @@ bool client_is_passing(enum status status)
 static void await_connection(struct etcd_client *client)
 {
 	grpc_channel *channel = client_channel(client);
-	gpr_timespec until = outcall_deadline(CONNECT_MS);
+	gpr_timespec until = outgoing_call_deadline(CONNECT_MS);
 	grpc_connectivity_state state = grpc_channel_check_connectivity_state(channel, 1);
 
-	gpr_sleep_until(outcall_deadline(RETRY_MS)); /* it may be connected, and have no leader */
+	gpr_sleep_until(
+		outgoing_call_deadline(RETRY_MS)); /* it may be connected, and have no leader */
 	while (state != GRPC_CHANNEL_READY &&
 	       gpr_time_cmp(gpr_now(GPR_CLOCK_MONOTONIC), until) < 0) {
 		grpc_channel_watch_connectivity_state(channel, state, until, client->queue, client);
@@ -269,7 +271,7 @@ static void look_at_files(struct etcd_client *client)
 	client->credentials = fresh;
 }
 
-void client_move_on(struct etcd_client *client)
+void client_next_endpoint(struct etcd_client *client)
 {
 	look_at_files(client);
 	client->at = (client->at + 1) % client->count;
@@ -285,7 +287,7 @@ static enum status ask_all(struct etcd_client *client, const char *method,
 	for (size_t tries = 1;; tries++) {
 		enum status status = ask(client, method, request, problem);
 
-		if (!client_is_passing(status)) {
+		if (!client_is_transient(status)) {
 			client->has_answered = true;
 			return status;
 		}
@@ -294,7 +296,7 @@ static enum status ask_all(struct etcd_client *client, const char *method,
 			client->at = (client->at + 1) % client->count;
 			return status;
 		}
-		client_move_on(client);
+		client_next_endpoint(client);
 	}
 }
 
@@ -311,21 +313,21 @@ grpc_byte_buffer *client_pack(const ProtobufCMessage *request)
 
 struct bytes client_answer(const struct etcd_client *client)
 {
-	return outcall_bytes(&client->answer);
+	return outgoing_call_bytes(&client->answer);
 }
 
 enum status client_not_understood(const struct etcd_client *client, char *problem)
 {
-	schema_problem(problem, ERR_MALFORMED,
-		       "cannot decode the response from %s. Check that the address belongs to an "
-		       "etcd server",
-		       etcd_client_name(client));
+	problem_say(problem, ERR_MALFORMED,
+		    "cannot decode the response from %s. Check that the address belongs to an "
+		    "etcd server",
+		    etcd_client_name(client));
 	return STATUS_INTERNAL;
 }
 
 enum status client_no_memory(char *problem)
 {
-	schema_problem(problem, fault(ERR_NOMEM, "a call to an etcd"), "out of memory");
+	problem_say(problem, fault(ERR_NOMEM, "a call to an etcd"), "out of memory");
 	return STATUS_RESOURCE_EXHAUSTED;
 }
 

@@ -3,7 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/input.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/certificate.h"
 #include "sync/etcd/internal.h"
 #include "sync/link/credentials.h"
@@ -41,13 +41,13 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 		return ERR_OK;
 	text = calloc(1, ETCD_PEM_BYTES_MAX + 1);
 	if (!text)
-		return schema_problem(problem, fault(ERR_NOMEM, "a certificate"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a certificate"), "out of memory");
 	fd = input_open(path, INPUT_WAIT_MS);
 	size = fd < 0 ? -1 : read_up_to(fd, text, ETCD_PEM_BYTES_MAX);
 	if (size < 0)
-		schema_problem(problem, ERR_MALFORMED,
-			       "cannot read %s %s: %s. Check the file's name, owner and mode", flag,
-			       path, strerror(errno));
+		problem_say(problem, ERR_MALFORMED,
+			    "cannot read %s %s: %s. Check the file's name, owner and mode", flag,
+			    path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
 	if (size < 0) {
@@ -60,10 +60,10 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 
 static enum err no_certificate(const char *flag, const char *path, char *problem)
 {
-	return schema_problem(problem, ERR_MALFORMED,
-			      "%s %s contains no certificate. Give a file that begins with "
-			      "-----BEGIN CERTIFICATE-----",
-			      flag, path);
+	return problem_say(problem, ERR_MALFORMED,
+			   "%s %s contains no certificate. Give a file that begins with "
+			   "-----BEGIN CERTIFICATE-----",
+			   flag, path);
 }
 
 /* gRPC does not say what is wrong with them. */
@@ -81,15 +81,14 @@ static enum err texts_check(const struct etcd_access *access, const struct link_
 	else if (texts->certificate && !own)
 		e = no_certificate("--cert", access->certificate_file, problem);
 	else if (!texts->certificate != !texts->key)
-		e = schema_problem(problem, ERR_MALFORMED,
-				   "--cert and --key must be given together");
+		e = problem_say(problem, ERR_MALFORMED, "--cert and --key must be given together");
 	else if (texts->key && !key)
-		e = schema_problem(problem, ERR_MALFORMED,
-				   "--key %s contains no private key, or an encrypted one. Give "
-				   "the unencrypted key of --cert",
-				   access->key_file);
+		e = problem_say(problem, ERR_MALFORMED,
+				"--key %s contains no private key, or an encrypted one. Give "
+				"the unencrypted key of --cert",
+				access->key_file);
 	else if (key && !certificate_is_of_key(own, key))
-		e = schema_problem(
+		e = problem_say(
 			problem, ERR_MALFORMED,
 			"--key %s is not the key of --cert %s. Give a matching certificate and key",
 			access->key_file, access->certificate_file);
@@ -166,8 +165,8 @@ void credentials_words(const struct etcd_client *client, enum status status,
 	    clock_system.wall_ms(clock_system.context) / MS_PER_SECOND < until)
 		return;
 	strftime(date, sizeof(date), "%F %T UTC", gmtime_r(&ended, &tm));
-	schema_problem(problem, ERR_MALFORMED,
-		       "cannot reach etcd at %s: the client certificate %.200s expired at %s. "
-		       "Replace the file; kedge reloads it automatically",
-		       etcd_client_name(client), client->access.certificate_file, date);
+	problem_say(problem, ERR_MALFORMED,
+		    "cannot reach etcd at %s: the client certificate %.200s expired at %s. "
+		    "Replace the file; kedge reloads it automatically",
+		    etcd_client_name(client), client->access.certificate_file, date);
 }

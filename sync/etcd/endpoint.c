@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/etcd/endpoint.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -66,18 +66,16 @@ static enum err parse_one(struct endpoint *endpoint, bool has_files, char *probl
 	find_place(endpoint->name, scheme, place);
 	endpoint->is_secure = scheme ? scheme->is_secure : has_files;
 	if (!*place || (!scheme && strstr(place, "://")))
-		return schema_problem(problem, ERR_MALFORMED,
-				      "endpoint \"%s\" has no address: " FORM, endpoint->name);
+		return problem_say(problem, ERR_MALFORMED, "endpoint \"%s\" has no address: " FORM,
+				   endpoint->name);
 	if (!(scheme && scheme->is_unix) && !has_port(place))
-		return schema_problem(problem, ERR_MALFORMED,
-				      "endpoint \"%s\" does not end in a port: " FORM,
-				      endpoint->name);
+		return problem_say(problem, ERR_MALFORMED,
+				   "endpoint \"%s\" does not end in a port: " FORM, endpoint->name);
 	if (scheme && !scheme->is_secure && has_files)
-		return schema_problem(
-			problem, ERR_MALFORMED,
-			"endpoint \"%s\" does not use TLS, but certificates are given."
-			" Use https://, or omit the certificates",
-			endpoint->name);
+		return problem_say(problem, ERR_MALFORMED,
+				   "endpoint \"%s\" does not use TLS, but certificates are given."
+				   " Use https://, or omit the certificates",
+				   endpoint->name);
 	snprintf(endpoint->target, sizeof(endpoint->target), "%s%.*s", scheme ? scheme->target : "",
 		 (int)(ETCD_ENDPOINT_BYTES - sizeof("unix:")), place);
 	return ERR_OK;
@@ -98,13 +96,13 @@ enum err endpoints_parse(const char *text, bool has_files,
 		while (size && isspace((unsigned char)text[size - 1]))
 			size--;
 		if (count == ETCD_ENDPOINTS_MAX)
-			return schema_problem(problem, ERR_MALFORMED,
-					      "too many endpoints: give at most %d",
-					      ETCD_ENDPOINTS_MAX);
+			return problem_say(problem, ERR_MALFORMED,
+					   "too many endpoints: give at most %d",
+					   ETCD_ENDPOINTS_MAX);
 		if (size >= ETCD_ENDPOINT_BYTES - sizeof("unix:"))
-			return schema_problem(problem, ERR_MALFORMED,
-					      "an endpoint of %zu characters is too long: " FORM,
-					      size);
+			return problem_say(problem, ERR_MALFORMED,
+					   "an endpoint of %zu characters is too long: " FORM,
+					   size);
 		snprintf(ret_endpoints[count].name, ETCD_ENDPOINT_BYTES, "%.*s", (int)size, text);
 		e = parse_one(&ret_endpoints[count++], has_files, problem);
 		if (!text[rest])

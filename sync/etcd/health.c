@@ -15,7 +15,8 @@ static void read_health(const Etcdserverpb__StatusResponse *response, struct etc
 		.quota_bytes = response->dbsizequota,
 	};
 	snprintf(health->version, sizeof(health->version), "%s", response->version);
-	(void)!sscanf(health->version, "%d.%d", &health->major, &health->minor); /* else 0 */
+	/* They stay 0 if the version cannot be parsed. */
+	(void)!sscanf(health->version, "%d.%d", &health->major, &health->minor);
 	for (size_t i = 0; i < response->n_errors; i++)
 		health->is_full |= strstr(response->errors[i], "NOSPACE") != NULL;
 }
@@ -75,7 +76,7 @@ enum status etcd_health(struct etcd_client *client, struct etcd_health *ret_heal
 
 	for (size_t i = 1; i < client->count && status == STATUS_OK && !ret_health->has_leader;
 	     i++) {
-		client_move_on(client);
+		client_next_endpoint(client);
 		status = ask_member(client, ret_health, problem);
 	}
 	return status;

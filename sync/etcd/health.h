@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* health.h - how the endpoint is that a client asks.
+/* health.h - the health of the etcd endpoint that a client uses.
  *
- * Threads, errors: the client's. */
+ * Threads and errors: as in client.h. */
 #ifndef SYNC_ETCD_HEALTH_H
 #define SYNC_ETCD_HEALTH_H
 
@@ -13,9 +13,9 @@ struct etcd_health {
 	bool is_restricted;
 	int major, minor;
 	bool has_leader;
-	bool is_full; /* it takes no writes until somebody makes room and disarms the alarm */
+	bool is_full; /* etcd refuses writes until an operator frees space and disarms the alarm */
 	int64_t database_bytes;
-	int64_t quota_bytes; /* 0: an etcd before 3.6, which does not say */
+	int64_t quota_bytes; /* 0 before etcd 3.6, which does not report it */
 };
 
 enum status etcd_health(struct etcd_client *client, struct etcd_health *ret_health,

@@ -2,7 +2,7 @@
 #include "sync/etcd/keys.h"
 
 #include "shim/base/buffer.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/kv.h"
 
 #include <stdlib.h>
@@ -30,7 +30,7 @@ static bool set_range(struct range_op *op, const char *prefix, uint8_t **ret_end
 static enum err failed(enum status status, int64_t revision, char *problem)
 {
 	if (status == STATUS_OUT_OF_RANGE)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_COMPACTED,
 			"etcd compacted revision %lld while kedge was reading it. For an import, "
 			"stop the apiservers and start again, or import a snapshot",
@@ -47,7 +47,7 @@ static enum err ask(struct etcd_client *client, const char *prefix, struct range
 	enum status status;
 
 	if (!set_range(&op, prefix, &end))
-		return schema_problem(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
 	status = etcd_range(client, &op, &page, problem);
 	free(end);
 	*ret_result = page.result;
@@ -134,7 +134,7 @@ static enum err pages_read(struct etcd_client *client, struct range_op *op,
 			break;
 		op->limit = next_limit(op->limit, page->result.kv_count, bytes);
 		if (!key_after(&next, page))
-			e = schema_problem(problem, fault(ERR_NOMEM, "a key"), "out of memory");
+			e = problem_say(problem, fault(ERR_NOMEM, "a key"), "out of memory");
 		op->key = buffer_bytes(&next);
 	} while (!e && page->result.more);
 	buffer_fini(&next);
@@ -149,7 +149,7 @@ static enum err read_all(struct etcd_client *client, const char *prefix, struct 
 	enum err e;
 
 	if (!set_range(&op, prefix, &end))
-		return schema_problem(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a prefix"), "out of memory");
 	op.limit = FIRST_KEYS;
 	e = pages_read(client, &op, taker, &page, problem);
 	etcd_page_fini(&page);

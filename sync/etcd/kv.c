@@ -4,7 +4,7 @@
 #include "api/key_value.h"
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/internal.h"
 
 #include <stdlib.h>
@@ -107,7 +107,7 @@ enum status etcd_lease_renew(struct etcd_client *client, int64_t id,
 	ttl = response->ttl;
 	etcdserverpb__lease_keep_alive_response__free_unpacked(response, NULL);
 	if (ttl <= 0)
-		schema_problem(problem, ERR_LEASE_NOT_FOUND, "the lease has expired");
+		problem_say(problem, ERR_LEASE_NOT_FOUND, "the lease has expired");
 	return ttl > 0 ? STATUS_OK : STATUS_NOT_FOUND;
 }
 

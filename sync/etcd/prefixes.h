@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* prefixes.h - deletes all keys with some prefixes in one transaction.
  *
- * Threads, errors: the client's. */
+ * Threads and errors: as in client.h. */
 #ifndef SYNC_ETCD_PREFIXES_H
 #define SYNC_ETCD_PREFIXES_H
 

@@ -9,12 +9,12 @@
 
 struct etcd_stream {
 	struct etcd_client *client;
-	struct outcall out;
+	struct outgoing_call out;
 	grpc_byte_buffer *request;
 	bool asks_once;
 	bool has_begun;
-	bool has_ended;			   /* status and details are there */
-	char at_start, at_message, at_end; /* their addresses name what is waited for */
+	bool has_ended;			   /* the call's status and details have arrived */
+	char at_start, at_message, at_end; /* their addresses are the completion queue's tags */
 };
 
 static void await(const struct etcd_stream *stream, void *what)
@@ -38,7 +38,7 @@ static void begin(struct etcd_stream *stream)
 		{.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT},
 	};
 	size_t count = sizeof(start) / sizeof(*start) - (stream->asks_once ? 0 : 1);
-	grpc_op end = outcall_end_op(&stream->out);
+	grpc_op end = outgoing_call_status_op(&stream->out);
 
 	grpc_call_start_batch(stream->out.call, &end, 1, &stream->at_end, NULL);
 	grpc_call_start_batch(stream->out.call, start, count, &stream->at_start, NULL);
@@ -58,8 +58,8 @@ struct etcd_stream *etcd_stream_open(struct etcd_client *client, const char *met
 	stream->asks_once = asks_once;
 	stream->client = client;
 	stream->request = client_pack(request);
-	outcall_init(&stream->out, client_channel(client), client->queue, method,
-		     gpr_inf_future(GPR_CLOCK_MONOTONIC));
+	outgoing_call_init(&stream->out, client_channel(client), client->queue, method,
+			   gpr_inf_future(GPR_CLOCK_MONOTONIC));
 	return stream;
 }
 
@@ -71,8 +71,8 @@ static enum status end_read(struct etcd_stream *stream, char *problem)
 		await(stream, &stream->at_end);
 	stream->has_ended = true;
 	status = (enum status)stream->out.status;
-	client_say_end(stream->client, &stream->out, status, "the server closed the stream",
-		       problem);
+	client_describe_end(stream->client, &stream->out, status, "the server closed the stream",
+			    problem);
 	return status == STATUS_OK ? STATUS_UNAVAILABLE : status;
 }
 
@@ -113,7 +113,7 @@ void etcd_stream_close(struct etcd_stream *stream)
 		grpc_call_cancel(stream->out.call, NULL);
 		await(stream, &stream->at_end);
 	}
-	outcall_fini(&stream->out);
+	outgoing_call_fini(&stream->out);
 	grpc_byte_buffer_destroy(stream->request);
 	free(stream);
 }

@@ -11,12 +11,13 @@
 #include <stdlib.h>
 
 #define TXN "/etcdserverpb.KV/Txn"
-#define ARENA_BYTES_MAX (16 * 1024 * 1024) /* of the request's parts, without keys and values */
+/* For the request's structure, without keys and values. */
+#define ARENA_BYTES_MAX (16 * 1024 * 1024)
 
 /* --- the request ------------------------------------------------------------------------------ */
 
-/* An operation, with room for what it asks. */
-struct operation {
+/* An operation, with storage for its request. */
+struct txn_operation {
 	Etcdserverpb__RequestOp op;
 	union {
 		Etcdserverpb__PutRequest put;
@@ -43,7 +44,7 @@ static Etcdserverpb__Compare *compare_of(Etcdserverpb__Compare *compare,
 	return compare;
 }
 
-static Etcdserverpb__RequestOp *put_of(struct operation *room, const struct kv *kv)
+static Etcdserverpb__RequestOp *put_of(struct txn_operation *room, const struct kv *kv)
 {
 	etcdserverpb__request_op__init(&room->op);
 	etcdserverpb__put_request__init(&room->put);
@@ -56,7 +57,7 @@ static Etcdserverpb__RequestOp *put_of(struct operation *room, const struct kv *
 	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *delete_of(struct operation *room, struct bytes key)
+static Etcdserverpb__RequestOp *delete_of(struct txn_operation *room, struct bytes key)
 {
 	etcdserverpb__request_op__init(&room->op);
 	etcdserverpb__delete_range_request__init(&room->delete_range);
@@ -66,7 +67,7 @@ static Etcdserverpb__RequestOp *delete_of(struct operation *room, struct bytes k
 	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *get_of(struct operation *room, struct bytes key)
+static Etcdserverpb__RequestOp *get_of(struct txn_operation *room, struct bytes key)
 {
 	etcdserverpb__request_op__init(&room->op);
 	etcdserverpb__range_request__init(&room->range);
@@ -82,7 +83,7 @@ static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool w
 	size_t conditions = txn->condition_count;
 	size_t writes = txn->put_count + txn->delete_count;
 	Etcdserverpb__Compare *compares = arena_calloc(arena, conditions + 1, sizeof(*compares));
-	struct operation *room = arena_calloc(arena, conditions + writes + 1, sizeof(*room));
+	struct txn_operation *room = arena_calloc(arena, conditions + writes + 1, sizeof(*room));
 
 	request->compare = arena_calloc(arena, conditions + 1, sizeof(*request->compare));
 	request->failure = arena_calloc(arena, conditions + 1, sizeof(*request->failure));
@@ -101,9 +102,9 @@ static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool w
 	return true;
 }
 
-/* --- the answer ------------------------------------------------------------------------------- */
+/* --- the response ----------------------------------------------------------------------------- */
 
-/* The first message of the number in the one that is given. */
+/* Returns the first embedded message that has this field number. */
 static struct bytes part(struct bytes message, uint32_t number)
 {
 	struct reader reader = reader_of(message);
@@ -143,7 +144,7 @@ static bool answer_read(struct bytes message, size_t found_count, struct etcd_tx
 	return !reader.malformed && answer->revision && (answer->is_done || count == found_count);
 }
 
-/* NULL: out of memory. */
+/* Returns NULL if memory runs out. */
 static grpc_byte_buffer *pack(const struct etcd_txn *txn, bool wants_found, char *problem)
 {
 	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
@@ -177,15 +178,15 @@ enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, str
 		       : client_not_understood(client, problem);
 }
 
-/* --- many ------------------------------------------------------------------------------------- */
+/* --- concurrent transactions ------------------------------------------------------------------ */
 
 static enum status end(struct etcd_client *client, struct client_call *call,
 		       const struct etcd_txn *txn, struct etcd_txn_answer *answer, char *problem)
 {
 	enum status status = client_end(client, call, problem);
 
-	if (account_is_over(client, status, problem))
-		status = STATUS_UNAVAILABLE; /* then there is another token */
+	if (account_needs_login(client, status, problem))
+		status = STATUS_UNAVAILABLE; /* the retry gets a new token */
 	if (status == STATUS_OK && answer->found &&
 	    !answer_read(client_answer(client), txn->condition_count, answer))
 		status = client_not_understood(client, problem);
@@ -207,11 +208,11 @@ static size_t begin_all(struct etcd_client *client, const struct etcd_txn *txns,
 }
 
 void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t count,
-	       etcd_txns_fn *on_answer, void *context, char problem[STORE_PROBLEM_BYTES])
+	       struct etcd_txns_handler handler, char problem[STORE_PROBLEM_BYTES])
 {
 	struct client_call *calls = calloc(count + 1, sizeof(*calls));
 	size_t begun = 0, room = 1;
-	bool is_away = false;
+	bool is_unreachable = false;
 	struct kv *found;
 
 	if (calls && (client->token || account_log_in(client, problem) == STATUS_OK))
@@ -221,15 +222,16 @@ void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t c
 	found = calloc(room, sizeof(*found));
 	for (size_t i = 0; i < count; i++) {
 		struct etcd_txn_answer answer = {.found = found};
-		enum status status = STATUS_UNAVAILABLE; /* of one that was not sent, too */
+		/* Also for a transaction that was not sent. */
+		enum status status = STATUS_UNAVAILABLE;
 
 		if (i < begun)
 			status = end(client, &calls[i], &txns[i], &answer, problem);
-		is_away |= client_is_passing(status);
-		on_answer(context, i, found ? status : STATUS_UNAVAILABLE, &answer);
+		is_unreachable |= client_is_transient(status);
+		handler.on_answer(handler.context, i, found ? status : STATUS_UNAVAILABLE, &answer);
 	}
 	free(found);
 	free(calls);
-	if (is_away)
-		client_move_on(client);
+	if (is_unreachable)
+		client_next_endpoint(client);
 }

@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* txn.h - one transaction: writes that are done if conditions hold, all or none.
+/* txn.h - an etcd transaction: writes that are applied atomically if all conditions hold.
  *
- * It may be sent twice, as a break of the connection does not tell whether it arrived.  So one
- * that must not be done twice has a condition that it makes false; then a refusal may mean that
- * the first try arrived, and what is found says so.
- * Threads, errors: the client's.  OUT_OF_RANGE and the like are etcd's own words.
- * Limits: 128 writes with an etcd's defaults, and 1.5 MB. */
+ * A transaction may be sent twice, because a broken connection does not reveal whether it arrived.
+ * If it must not be applied twice, it needs a condition that it makes false itself.  A failed
+ * condition may then mean that the first attempt succeeded, which `found` reveals.
+ *
+ * Threads and errors: as in client.h.  Statuses such as OUT_OF_RANGE come from etcd.
+ * Limits: 128 writes and 1.5 MB with etcd's defaults. */
 #ifndef SYNC_ETCD_TXN_H
 #define SYNC_ETCD_TXN_H
 
 #include "sync/etcd/client.h"
 
-#define ETCD_SAME_LEASE (-1) /* of a key that is there: what it hangs on stays */
+#define ETCD_SAME_LEASE (-1) /* an existing key keeps its lease */
 
-/* Of one key: its value, or at which revision it was written last, 0 meaning that it is not there.
- * A key that is not there has no value, not even an empty one. */
+/* Compares a key's value, or its mod revision, where 0 means that the key does not exist.  A
+ * missing key matches no value, not even an empty one. */
 struct etcd_condition {
 	struct bytes key;
 	bool has_value;
@@ -25,31 +26,38 @@ struct etcd_condition {
 struct etcd_txn {
 	const struct etcd_condition *conditions;
 	size_t condition_count;
-	const struct kv *puts; /* key, value and lease count */
+	const struct kv *puts; /* only key, value and lease are used */
 	size_t put_count;
-	const struct bytes *deletes; /* keys; none is put as well */
+	const struct bytes *deletes; /* keys, none of which may be in `puts` */
 	size_t delete_count;
 };
 
 struct etcd_txn_answer {
 	bool is_done;
-	int64_t revision; /* of the writes; else the newest there is */
-	uint64_t cluster; /* which etcd this is */
-	/* If it was not done: the key of each condition, as it is, in their order; mod_revision 0:
-	 * it is not there.  Until the client's next call. */
+	/* The revision of the writes, or the current revision if a condition failed. */
+	int64_t revision;
+	uint64_t cluster; /* etcd's cluster ID */
+	/* If a condition failed: the current state of each condition's key, in order, with
+	 * mod_revision 0 for a missing key.  Valid until the client's next call. */
 	struct kv *found;
 };
 
-/* found: room for the conditions; may be NULL, then nothing is asked for. */
+/* found: an array with an element for each condition, or NULL to read no keys on failure. */
 enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
 		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES]);
 
-/* Each once, at one endpoint, all on their way at the same time: the etcd takes them in any order.
- * The answers come in that of the list.  UNAVAILABLE and DEADLINE_EXCEEDED: it may have arrived,
- * and the next endpoint is asked from then on. */
 typedef void etcd_txns_fn(void *context, size_t index, enum status status,
 			  const struct etcd_txn_answer *answer);
+
+struct etcd_txns_handler {
+	etcd_txns_fn *on_answer;
+	void *context;
+};
+
+/* Sends the transactions concurrently to one endpoint, each once.  etcd may apply them in any
+ * order, but on_answer() is called in list order.  After UNAVAILABLE or DEADLINE_EXCEEDED the
+ * transaction may have been applied, and the client switches to the next endpoint. */
 void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t count,
-	       etcd_txns_fn *on_answer, void *context, char problem[STORE_PROBLEM_BYTES]);
+	       struct etcd_txns_handler handler, char problem[STORE_PROBLEM_BYTES]);
 
 #endif

@@ -8,7 +8,8 @@
 #include "shim/base/clock.h"
 #include "shim/base/condition.h"
 #include "shim/base/crc32c.h"
-#include "shim/store/schema.h"
+#include "shim/base/limits.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
 #include "sync/etcd/keys.h"
@@ -18,13 +19,13 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define AGAIN_MS 500 /* after a refusal, which comes at once */
+#define AGAIN_MS 500 /* delay before a retry, because a refusal is immediate */
 #define MARK_BYTES_MAX (64 * KIB)
 
-static const struct etcd_patience patience = {.call_ms = 5000, .again_ms = 1000};
+static const struct etcd_patience timeouts = {.call_ms = 5000, .again_ms = 1000};
 
-/* The newest value that was told. */
-struct mark {
+/* The newest put that was delivered. */
+struct watch_mark {
 	struct buffer key;
 	int64_t revision; /* 0: there is none */
 	uint32_t crc;	  /* of the value */
@@ -34,22 +35,22 @@ struct etcd_watch {
 	struct etcd_watch_config config;
 	struct etcd_client *client;
 	pthread_t thread;
-	int64_t next; /* the first revision that was not told; 0: not known yet */
+	int64_t next; /* the first revision that was not delivered; 0: not known yet */
 	uint64_t cluster;
-	struct mark mark;
+	struct watch_mark mark;
 	struct etcd_event *events;
 	size_t capacity;
-	pthread_mutex_t lock; /* guards the rest */
+	pthread_mutex_t lock; /* guards the following fields */
 	pthread_cond_t stopped;
-	struct etcd_stream *stream; /* to be cancelled; NULL: none is open */
+	struct etcd_stream *stream; /* the stream to cancel on stop, or NULL */
 	bool is_stopping;
 };
 
-/* --- one answer ------------------------------------------------------------------------------- */
+/* --- one response ----------------------------------------------------------------------------- */
 
-/* What counts of a WatchResponse. */
-struct answer {
-	struct etcd_events told;
+/* The fields of a WatchResponse that are used. */
+struct watch_response {
+	struct etcd_events batch;
 	bool is_created;
 	bool is_canceled;
 	struct bytes reason;
@@ -70,9 +71,9 @@ static bool event_read(struct bytes message, struct etcd_event *event)
 	return has_kv && !reader.malformed;
 }
 
-static bool event_add(struct etcd_watch *watch, struct bytes message, struct answer *answer)
+static bool event_add(struct etcd_watch *watch, struct bytes message, struct watch_response *answer)
 {
-	if (answer->told.count == watch->capacity) {
+	if (answer->batch.count == watch->capacity) {
 		size_t capacity = watch->capacity ? 2 * watch->capacity : 64;
 		struct etcd_event *events = reallocarray(watch->events, capacity, sizeof(*events));
 
@@ -81,64 +82,66 @@ static bool event_add(struct etcd_watch *watch, struct bytes message, struct ans
 		watch->events = events;
 		watch->capacity = capacity;
 	}
-	return event_read(message, &watch->events[answer->told.count++]);
+	return event_read(message, &watch->events[answer->batch.count++]);
 }
 
-static bool answer_read(struct etcd_watch *watch, struct bytes message, struct answer *answer)
+static bool answer_read(struct etcd_watch *watch, struct bytes message,
+			struct watch_response *answer)
 {
 	struct reader reader = reader_of(message);
 	struct field field;
 	bool ok = true;
 
-	*answer = (struct answer){.reason = BYTES_LITERAL("(nothing)")};
+	*answer = (struct watch_response){.reason = BYTES_LITERAL("(nothing)")};
 	while (ok && reader_next(&reader, &field)) {
 		if (field.number == 1 && field.type == FIELD_BYTES)
-			client_read_header(field.bytes, &answer->told.cluster, &answer->told.head);
+			client_read_header(field.bytes, &answer->batch.cluster,
+					   &answer->batch.head);
 		else if (field.number == 3)
 			answer->is_created = field.value != 0;
 		else if (field.number == 4)
 			answer->is_canceled = field.value != 0;
 		else if (field.number == 5)
-			answer->told.compacted = (int64_t)field.value;
+			answer->batch.compacted = (int64_t)field.value;
 		else if (field.number == 6 && field.type == FIELD_BYTES && field.bytes.size)
 			answer->reason = field.bytes;
 		else if (field.number == 11 && field.type == FIELD_BYTES)
 			ok = event_add(watch, field.bytes, answer);
 	}
-	answer->told.events = watch->events;
+	answer->batch.events = watch->events;
 	return ok && !reader.malformed;
 }
 
 /* --- one stream ------------------------------------------------------------------------------- */
 
-static void mark_newest(struct mark *mark, const struct etcd_events *told)
+static void mark_newest(struct watch_mark *mark, const struct etcd_events *batch)
 {
-	size_t i = told->count;
+	size_t i = batch->count;
 
-	while (i > 0 && told->events[i - 1].is_delete)
+	while (i > 0 && batch->events[i - 1].is_delete)
 		i--;
 	if (!i)
 		return;
 	mark->key.size = 0;
-	mark->revision = buffer_append(&mark->key, told->events[i - 1].kv.key)
-				 ? told->events[i - 1].kv.mod_revision
+	mark->revision = buffer_append(&mark->key, batch->events[i - 1].kv.key)
+				 ? batch->events[i - 1].kv.mod_revision
 				 : 0;
-	mark->crc = crc32c(0, told->events[i - 1].kv.value);
+	mark->crc = crc32c(0, batch->events[i - 1].kv.value);
 }
 
-static void tell(struct etcd_watch *watch, struct etcd_events *told)
+static void deliver(struct etcd_watch *watch, struct etcd_events *batch)
 {
-	mark_newest(&watch->mark, told);
-	watch->cluster = told->cluster;
-	/* The head of an answer with events may be later than what it has. */
-	if (told->count)
-		watch->next = told->events[told->count - 1].kv.mod_revision + 1;
-	else if (told->compacted)
-		watch->next = told->compacted + 1;
-	else if (told->head >= watch->next && !(told->is_first && watch->next))
-		watch->next = told->head + 1;
-	told->revision = watch->next - 1;
-	watch->config.on_events(watch->config.context, told);
+	mark_newest(&watch->mark, batch);
+	watch->cluster = batch->cluster;
+	/* The header of a response with events may have a later revision than its events. */
+	if (batch->count)
+		watch->next = batch->events[batch->count - 1].kv.mod_revision + 1;
+	else if (batch->compacted)
+		watch->next = batch->compacted + 1;
+	else if (batch->head >= watch->next && !(batch->is_first && watch->next))
+		watch->next = batch->head + 1;
+	batch->revision = watch->next - 1;
+	watch->config.on_events(watch->config.context, batch);
 }
 
 static void trouble(const struct etcd_watch *watch, enum status status, const char *problem)
@@ -147,12 +150,12 @@ static void trouble(const struct etcd_watch *watch, enum status status, const ch
 		watch->config.on_trouble(watch->config.context, status, problem);
 }
 
-/* Until the stream ends. */
+/* Delivers responses until the stream ends. */
 static void follow(struct etcd_watch *watch, struct etcd_stream *stream)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
 	enum status status;
-	struct answer answer;
+	struct watch_response answer;
 	struct bytes message;
 
 	while ((status = etcd_stream_next(stream, &message, problem)) == STATUS_OK) {
@@ -160,25 +163,25 @@ static void follow(struct etcd_watch *watch, struct etcd_stream *stream)
 			status = client_not_understood(watch->client, problem);
 			break;
 		}
-		answer.told.is_first = answer.is_created;
-		if (!answer.is_canceled || answer.told.compacted)
-			tell(watch, &answer.told);
+		answer.batch.is_first = answer.is_created;
+		if (!answer.is_canceled || answer.batch.compacted)
+			deliver(watch, &answer.batch);
 		if (!answer.is_canceled)
 			continue;
-		if (answer.told.compacted)
+		if (answer.batch.compacted)
 			return;
 		status = STATUS_UNAVAILABLE;
-		schema_problem(problem, ERR_AGAIN, "etcd at %s canceled the watch: %.*s",
-			       etcd_client_name(watch->client),
-			       answer.reason.size < 255 ? (int)answer.reason.size : 255,
-			       (const char *)answer.reason.data);
+		problem_say(problem, ERR_AGAIN, "etcd at %s canceled the watch: %.*s",
+			    etcd_client_name(watch->client),
+			    answer.reason.size < 255 ? (int)answer.reason.size : 255,
+			    (const char *)answer.reason.data);
 		break;
 	}
 	if (status != STATUS_CANCELLED)
 		trouble(watch, status, problem);
 }
 
-/* NULL: the etcd does not know the user, or memory is out. */
+/* Returns NULL if the login fails or memory runs out. */
 static struct etcd_stream *stream_begin(struct etcd_watch *watch)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
@@ -201,10 +204,10 @@ static struct etcd_stream *stream_begin(struct etcd_watch *watch)
 
 /* --- between two streams ---------------------------------------------------------------------- */
 
-/* Whether it has the newest value that was told, at its revision. */
+/* Checks that etcd still has the newest delivered value, at its revision. */
 static enum status find_mark(struct etcd_watch *watch, bool *ret_is_there, char *problem)
 {
-	const struct mark *mark = &watch->mark;
+	const struct watch_mark *mark = &watch->mark;
 	struct kv found;
 	enum status status =
 		keys_get(watch->client, buffer_bytes(&mark->key), mark->revision, &found, problem);
@@ -212,74 +215,75 @@ static enum status find_mark(struct etcd_watch *watch, bool *ret_is_there, char 
 	if (status == STATUS_OK)
 		*ret_is_there =
 			found.mod_revision == mark->revision && crc32c(0, found.value) == mark->crc;
-	return status == STATUS_OUT_OF_RANGE ? STATUS_OK : status; /* compacted: nobody knows */
+	/* Compacted, so there is no way to tell. */
+	return status == STATUS_OUT_OF_RANGE ? STATUS_OK : status;
 }
 
-/* Whether it still has what was told; else that is told. */
-static enum status look_back(struct etcd_watch *watch, char *problem)
+/* Checks that etcd still has the delivered history.  If not, reports a rollback to the receiver. */
+static enum status check_history(struct etcd_watch *watch, char *problem)
 {
 	const struct range_op op = {
 		.key = watch->config.key, .end = watch->config.end, .count_only = true};
 	struct etcd_page page = {.capacity = 0};
-	struct etcd_events told = {.is_set_back = true, .revision = watch->next - 1};
+	struct etcd_events batch = {.is_set_back = true, .revision = watch->next - 1};
 	bool is_same = true;
 	enum status status;
 
 	if (!watch->next)
 		return STATUS_OK;
 	status = etcd_range(watch->client, &op, &page, problem);
-	told.head = page.result.revision;
-	told.cluster = page.cluster;
+	batch.head = page.result.revision;
+	batch.cluster = page.cluster;
 	if (status == STATUS_OK)
-		is_same = told.head >= told.revision &&
-			  (!watch->cluster || told.cluster == watch->cluster);
+		is_same = batch.head >= batch.revision &&
+			  (!watch->cluster || batch.cluster == watch->cluster);
 	if (status == STATUS_OK && is_same && watch->mark.revision)
 		status = find_mark(watch, &is_same, problem);
 	etcd_page_fini(&page);
 	if (status != STATUS_OK || is_same)
 		return status;
-	watch->next = told.head + 1;
+	watch->next = batch.head + 1;
 	watch->mark.revision = 0;
-	watch->cluster = told.cluster;
-	watch->config.on_events(watch->config.context, &told);
+	watch->cluster = batch.cluster;
+	watch->config.on_events(watch->config.context, &batch);
 	return STATUS_OK;
 }
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-/* Whether it goes on. */
+/* Returns false if the watch is stopping. */
 static bool stream_set(struct etcd_watch *watch, struct etcd_stream *stream)
 {
-	bool goes_on;
+	bool is_running;
 
 	pthread_mutex_lock(&watch->lock);
 	watch->stream = stream;
-	goes_on = !watch->is_stopping;
+	is_running = !watch->is_stopping;
 	pthread_mutex_unlock(&watch->lock);
-	return goes_on;
+	return is_running;
 }
 
 static bool pause_for(struct etcd_watch *watch, int64_t ms)
 {
 	int64_t until = clock_now_ns(&clock_system) + ms * NS_PER_MS;
-	bool goes_on;
+	bool is_running;
 
 	pthread_mutex_lock(&watch->lock);
 	while (!watch->is_stopping && condition_wait_until(&watch->stopped, &watch->lock, until))
 		continue;
-	goes_on = !watch->is_stopping;
+	is_running = !watch->is_stopping;
 	pthread_mutex_unlock(&watch->lock);
-	return goes_on;
+	return is_running;
 }
 
 static void *run(void *context)
 {
 	struct etcd_watch *watch = context;
-	bool goes_on = true;
+	bool is_running = true;
 
-	while (goes_on) {
+	while (is_running) {
 		char problem[STORE_PROBLEM_BYTES] = "";
-		enum status status = look_back(watch, problem);
+		enum status status = check_history(watch, problem);
 		struct etcd_stream *stream = NULL;
 
 		if (status == STATUS_OK)
@@ -290,9 +294,9 @@ static void *run(void *context)
 			follow(watch, stream);
 		stream_set(watch, NULL);
 		etcd_stream_close(stream);
-		goes_on = pause_for(watch, AGAIN_MS);
-		if (goes_on && !client_is_passing(status))
-			client_move_on(watch->client);
+		is_running = pause_for(watch, AGAIN_MS);
+		if (is_running && !client_is_transient(status))
+			client_next_endpoint(watch->client);
 	}
 	return NULL;
 }
@@ -304,7 +308,7 @@ enum err etcd_watch_start(const struct etcd_watch_config *config, struct etcd_wa
 	enum err e;
 
 	if (!watch)
-		return schema_problem(problem, fault(ERR_NOMEM, "a watch"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a watch"), "out of memory");
 	watch->config = *config;
 	watch->next = config->from;
 	watch->mark.key = BUFFER_INIT(MARK_BYTES_MAX);
@@ -312,9 +316,9 @@ enum err etcd_watch_start(const struct etcd_watch_config *config, struct etcd_wa
 	condition_init(&watch->stopped);
 	e = etcd_client_new(config->access, &watch->client, problem);
 	if (!e)
-		etcd_client_be_patient(watch->client, &patience);
+		etcd_client_be_patient(watch->client, &timeouts);
 	if (!e && pthread_create(&watch->thread, NULL, run, watch))
-		e = schema_problem(problem, fault(ERR_NOMEM, "a thread"), "cannot create a thread");
+		e = problem_say(problem, fault(ERR_NOMEM, "a thread"), "cannot create a thread");
 	if (e) {
 		etcd_client_free(watch->client);
 		pthread_cond_destroy(&watch->stopped);

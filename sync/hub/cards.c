@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/cards.h"
+#include "sync/hub/cards.h"
 
+#include "shim/base/crc32c.h"
 #include "shim/base/log.h"
-#include "sync/daemon/hosted.h"
-#include "sync/daemon/internal.h"
+#include "sync/hub/etcd/site_ownership.h"
+#include "sync/hub/hub.h"
 #include "sync/slice.h"
 
 #include <stdio.h>
@@ -51,9 +52,12 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.lag_revisions = conn && conn->uneven_ms >= 1000 ? conn->status.lag_revisions : 0,
 		.conflicts = counters->conflicts.open,
 		.held = counters->conflicts.held,
+		.held_at_site = counters->held_at_peer,
+		.namespaces = engine_namespaces(site->site->engine),
 		.root_ms = counters->root.wall_ms,
 		.root_is_equal = counters->root.is_equal,
 	};
+	card->namespaces_sum = crc32c(0, bytes_of_string(card->namespaces));
 	if (conn && card->state == CARD_STALLED)
 		card->cause = stall_cause_text(conn->stall.cause);
 	if (counters->root.wall_ms)
@@ -65,14 +69,16 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 static bool is_other_state(const struct site_card *a, const struct site_card *b)
 {
 	return a->state != b->state || a->cause != b->cause ||
-	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms;
+	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms ||
+	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
+	       a->namespaces_sum != b->namespaces_sum;
 }
 
 static bool has_other_figures(const struct site_card *a, const struct site_card *b)
 {
 	return a->lag_s != b->lag_s || a->lag_revisions != b->lag_revisions ||
 	       a->conflicts != b->conflicts || a->held != b->held || a->root_ms != b->root_ms ||
-	       a->linked_since_ms != b->linked_since_ms;
+	       a->linked_since_ms != b->linked_since_ms || a->held_at_site != b->held_at_site;
 }
 
 static bool is_due(const struct card_record *record, const struct site_card *card, int64_t now_ms)
@@ -100,21 +106,21 @@ static enum err make_object(void *context, struct bytes old, struct buffer *valu
 				    : site_card_write(&cards->card, &cards->birth, old, value);
 }
 
-static void write_next(struct sync_daemon *daemon);
+static void write_next(struct sync_hub *hub);
 
 static void written(void *context, enum err e)
 {
 	struct cards *cards = context;
-	struct sync_daemon *daemon = container_of(cards, struct sync_daemon, cards);
-	struct daemon_site *site = daemon_find_site(daemon, cards->name);
+	struct sync_hub *hub = container_of(cards, struct sync_hub, cards);
+	struct daemon_site *site = daemon_find_site(hub->daemon, cards->name);
 	struct card_record *record = site ? &site->cards[cards->place] : NULL;
 
 	if (cards->is_reported) {
-		struct fleet_site *listed = fleet_find(&daemon->fleet, cards->name);
+		struct fleet_site *listed = fleet_find(hub->fleet, cards->name);
 
 		record = listed ? &listed->reported.record : NULL;
 	}
-	if (e && !daemon->is_stopping)
+	if (e && !hub->daemon->is_stopping)
 		log_warn("sync: cannot write a Site object", LOG_STRING("key", cards->key),
 			 LOG_STRING("why", err_text(e)));
 	else if (cards->is_definition && cards->place == PLACE_HUB)
@@ -126,23 +132,26 @@ static void written(void *context, enum err e)
 		record->is_tried = true;
 		record->is_written = !e;
 	}
-	if (!daemon->is_stopping && !e)
-		write_next(daemon);
+	if (!hub->daemon->is_stopping && !e)
+		write_next(hub);
 }
 
 /* site: NULL if this hub does not serve it. */
-static void start(struct sync_daemon *daemon, const char *name, struct daemon_site *site,
+static void start(struct sync_hub *hub, const char *name, struct daemon_site *site,
 		  enum place place)
 {
-	struct cards *cards = &daemon->cards;
-	struct bytes registry =
-		rules_registry(daemon->rules[place == PLACE_HUB ? PROFILE_SHARED : PROFILE_TWIN]);
+	struct cards *cards = &hub->cards;
+	struct bytes registry = rules_registry(
+		hub->daemon->rules[place == PLACE_HUB ? PROFILE_SHARED : PROFILE_TWIN]);
 	const char *space = place == PLACE_HUB ? "" : site->space;
 	uint8_t random[16];
 
 	snprintf(cards->name, sizeof(cards->name), "%s", name);
 	cards->is_reported = !site;
 	cards->card.name = cards->name;
+	snprintf(cards->namespaces, sizeof(cards->namespaces), "%s",
+		 cards->card.namespaces ? cards->card.namespaces : "");
+	cards->card.namespaces = cards->namespaces;
 	cards->place = place;
 	cards->is_definition =
 		place == PLACE_HUB ? !cards->is_defined : !site->cards[place].is_defined;
@@ -153,8 +162,8 @@ static void start(struct sync_daemon *daemon, const char *name, struct daemon_si
 		return;
 	kube_uid(random, cards->birth.uid);
 	cards->birth.now_ms = daemon_wall_s() * 1000;
-	cards->write.loop = daemon->loop;
-	cards->write.store = daemon->store;
+	cards->write.loop = hub->daemon->loop;
+	cards->write.store = hub->daemon->store;
 	cards->write.key = bytes_of_string(cards->key);
 	cards->write.make = make_object;
 	cards->write.done = written;
@@ -162,29 +171,27 @@ static void start(struct sync_daemon *daemon, const char *name, struct daemon_si
 	object_write_start(&cards->write);
 }
 
-static bool write_of(struct daemon_site *site, int64_t now_ms)
+static bool write_of(struct sync_hub *hub, struct daemon_site *site, int64_t now_ms)
 {
-	struct sync_daemon *daemon = site->daemon;
-
-	if (site->is_hosted && !hosted_has(daemon, site->site->name))
+	if (site->is_hosted && !ownership_has(hub->etcd, site->site->name))
 		return false;
-	make_card(site, &daemon->cards.card);
+	make_card(site, &hub->cards.card);
 	for (int place = 0; place < CARD_PLACES; place++) {
 		struct card_record *record = &site->cards[place];
 
 		if ((site->is_hosted && place == PLACE_TWIN) ||
-		    !is_due(record, &daemon->cards.card, now_ms))
+		    !is_due(record, &hub->cards.card, now_ms))
 			continue;
 		record->tried_ms = now_ms;
-		start(daemon, site->site->name, site, place);
+		start(hub, site->site->name, site, place);
 		return true;
 	}
 	return false;
 }
 
-static bool write_removed(struct sync_daemon *daemon)
+static bool write_removed(struct sync_hub *hub)
 {
-	struct cards *cards = &daemon->cards;
+	struct cards *cards = &hub->cards;
 	char name[ENROL_NAME_BYTES_MAX + 1];
 	size_t count;
 
@@ -193,73 +200,75 @@ static bool write_removed(struct sync_daemon *daemon)
 			 json_string_value(json_array_get(cards->removed, count - 1)));
 		if (cards->is_defined) /* otherwise this write is the definition's */
 			json_array_remove(cards->removed, count - 1);
-		if (cards->is_defined && hosted_has(daemon, name))
+		if (cards->is_defined && ownership_has(hub->etcd, name))
 			continue; /* it was added again */
 		cards->card = (struct site_card){.profile = "twin", .state = CARD_REMOVED};
-		start(daemon, name, NULL, PLACE_HUB);
+		start(hub, name, NULL, PLACE_HUB);
 		return true;
 	}
 	return false;
 }
 
 /* last: the site at which the round continues; NULL: the first. */
-static void write_reported(struct sync_daemon *daemon, const struct fleet_site *last,
-			   int64_t now_ms)
+static void write_reported(struct sync_hub *hub, const struct fleet_site *last, int64_t now_ms)
 {
-	struct fleet *fleet = &daemon->fleet;
+	struct fleet *fleet = hub->fleet;
 
 	for (size_t i = last ? (size_t)(last - fleet->sites) : 0; i < fleet->count; i++) {
 		struct reported_card *reported = &fleet->sites[i].reported;
 		const char *name = fleet->sites[i].enrolled.name;
 
 		if (!reported->is_valid || !is_due(&reported->record, &reported->card, now_ms) ||
-		    daemon_find_site(daemon, name) || !hosted_has(daemon, name))
+		    daemon_find_site(hub->daemon, name) || !ownership_has(hub->etcd, name))
 			continue;
 		reported->record.tried_ms = now_ms;
-		daemon->cards.card = reported->card;
-		start(daemon, name, NULL, PLACE_HUB);
+		hub->cards.card = reported->card;
+		hub->cards.card.namespaces = reported->namespaces;
+		start(hub, name, NULL, PLACE_HUB);
 		return;
 	}
 }
 
 /* Goes on where it stopped, or a write for each of thousands of sites would look at all of them. */
-static void write_next(struct sync_daemon *daemon)
+static void write_next(struct sync_hub *hub)
 {
 	int64_t now_ms = daemon_now_ms();
-	struct cards *cards = &daemon->cards;
-	struct daemon_site *last = cards->is_amid ? daemon_find_site(daemon, cards->name) : NULL;
+	struct cards *cards = &hub->cards;
+	struct daemon_site *last =
+		cards->is_amid ? daemon_find_site(hub->daemon, cards->name) : NULL;
 
 	if (cards->is_reported) {
-		if (!write_removed(daemon))
-			write_reported(daemon, fleet_find(&daemon->fleet, cards->name), now_ms);
+		if (!write_removed(hub))
+			write_reported(hub, fleet_find(hub->fleet, cards->name), now_ms);
 		return;
 	}
 	cards->is_amid = true;
-	for (struct list *node = last ? &last->node : daemon->sites.next; node != &daemon->sites;
-	     node = node->next) {
+	for (struct list *node = last ? &last->node : hub->daemon->sites.next;
+	     node != &hub->daemon->sites; node = node->next) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
-		if (site->space[0] && engine_is_ready(site->site->engine) && write_of(site, now_ms))
+		if (site->space[0] && engine_is_ready(site->site->engine) &&
+		    write_of(hub, site, now_ms))
 			return;
 	}
 	cards->is_amid = false;
-	if (daemon->keeper && !write_removed(daemon))
-		write_reported(daemon, NULL, now_ms);
+	if (hub->etcd->membership && !write_removed(hub))
+		write_reported(hub, NULL, now_ms);
 }
 
-void cards_tick(struct sync_daemon *daemon)
+void cards_tick(struct sync_hub *hub)
 {
-	if (daemon->cards.write.is_busy)
+	if (hub->cards.write.is_busy)
 		return;
-	daemon->cards.is_reported = false; /* each round begins with the sites of this hub */
-	write_next(daemon);
+	hub->cards.is_reported = false; /* each round begins with the sites of this hub */
+	write_next(hub);
 }
 
-void cards_note_removal(struct sync_daemon *daemon, const char *name)
+void cards_note_removal(struct sync_hub *hub, const char *name)
 {
-	if (!daemon->cards.removed)
-		daemon->cards.removed = json_array();
-	json_array_append_new(daemon->cards.removed, json_string(name));
+	if (!hub->cards.removed)
+		hub->cards.removed = json_array();
+	json_array_append_new(hub->cards.removed, json_string(name));
 }
 
 void cards_fini(struct cards *cards)

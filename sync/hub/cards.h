@@ -6,14 +6,14 @@
  * definition first, once a start.
  *
  * A hub on an etcd writes only to its own registry, and also for the sites that it does not serve
- * (reported_card.h).
+ * (reported_site.h).
  *
  * Writes are bounded: one at a time; of one object one in CARD_PAUSE_MS where its state changed, in
  * CARD_FIGURES_MS where only figures did, in CARD_REFRESH_MS where only time went by.
  *
  * Threads: the loop's. */
-#ifndef SYNC_DAEMON_CARDS_H
-#define SYNC_DAEMON_CARDS_H
+#ifndef SYNC_HUB_CARDS_H
+#define SYNC_HUB_CARDS_H
 
 #include "sync/daemon/object_write.h"
 #include "sync/enrol/name.h"
@@ -21,24 +21,16 @@
 
 #include <jansson.h>
 
-#define CARD_PLACES 2
 #define CARD_KEY_BYTES (2 * SPACE_BYTES_MAX + RULES_TEXT_BYTES_MAX)
 
-struct sync_daemon;
-
-struct card_record { /* of one site in one place */
-	struct site_card written;
-	int64_t tried_ms;
-	bool is_tried;
-	bool is_written;
-	bool is_defined;
-};
+struct sync_hub;
 
 struct cards {
 	struct object_write write;
 	bool is_amid; /* a round goes on at the site of `name` */
 	/* What is written now.  The site may be gone when it is done. */
 	char name[ENROL_NAME_BYTES_MAX + 1];
+	char namespaces[COVER_BYTES_MAX + 1];
 	char key[CARD_KEY_BYTES];
 	struct site_card card;
 	int place;
@@ -49,9 +41,9 @@ struct cards {
 	json_t *removed;  /* names of sites in an etcd whose objects do not say so yet; or NULL */
 };
 
-void cards_tick(struct sync_daemon *daemon);
+void cards_tick(struct sync_hub *hub);
 /* At a hub on an etcd, where a removed site has no engine that could report the removal. */
-void cards_note_removal(struct sync_daemon *daemon, const char *name);
+void cards_note_removal(struct sync_hub *hub, const char *name);
 void cards_fini(struct cards *cards);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/fleet.h"
+#include "sync/hub/fleet.h"
 
-#include "sync/daemon/internal.h"
-#include "sync/daemon/others.h"
 #include "sync/daemon/refusal.h"
+#include "sync/hub/etcd/hub_peers.h"
+#include "sync/hub/etcd/state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,25 +72,25 @@ static void take_list(struct fleet *fleet, const struct enrol_site *sites, size_
 	fleet->count = kept;
 }
 
-static void look_at_list(struct sync_daemon *daemon)
+static void look_at_list(struct fleet *fleet)
 {
 	struct enrol_site hub = {.name = FLEET_HUB_NAME, .state = SITE_JOINED};
 	struct enrol_site *sites = NULL;
 	size_t count = 0;
 
-	if (!daemon->hub)
-		take_list(&daemon->fleet, &hub, 1);
-	else if (!enrol_hub_list(daemon->hub, &sites, &count))
-		take_list(&daemon->fleet, sites, count);
+	if (!fleet->daemon->hub)
+		take_list(fleet, &hub, 1);
+	else if (!enrol_hub_list(fleet->daemon->hub, &sites, &count))
+		take_list(fleet, sites, count);
 	free(sites);
 }
 
 /* --- how far they are ------------------------------------------------------------------------- */
 
-static void look_at(struct sync_daemon *daemon, const struct sync_conn *conn)
+static void look_at(struct fleet *fleet, const struct sync_conn *conn)
 {
-	struct fleet_site *site = fleet_find(
-		&daemon->fleet, daemon->hub ? link_peer(conn->link)->name : FLEET_HUB_NAME);
+	struct fleet_site *site = fleet_find(fleet, fleet->daemon->hub ? link_peer(conn->link)->name
+								       : FLEET_HUB_NAME);
 
 	if (!site)
 		return;
@@ -102,10 +102,10 @@ static void look_at(struct sync_daemon *daemon, const struct sync_conn *conn)
 	site->stall = conn->stall.cause ? stall_cause_text(conn->stall.cause) : NULL;
 }
 
-static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *engine)
+static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 {
 	struct fleet_site *site =
-		fleet_find(&daemon->fleet, daemon->hub ? engine->name : FLEET_HUB_NAME);
+		fleet_find(fleet, fleet->daemon->hub ? engine->name : FLEET_HUB_NAME);
 
 	if (site) {
 		site->held_deletes = engine->counters.conflicts.deletes;
@@ -114,12 +114,11 @@ static void look_at_engine(struct sync_daemon *daemon, const struct sync_site *e
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
 		site->reported = (struct reported_card){.is_valid = false};
 	}
-	site = boxes_has_other(&engine->boxes) ? fleet_find(&daemon->fleet, engine->boxes.name)
-					       : NULL;
+	site = boxes_has_other(&engine->boxes) ? fleet_find(fleet, engine->boxes.name) : NULL;
 	if (site)
 		site->has_duplicate = true;
 	list_for_each (node, &engine->conns)
-		look_at(daemon, container_of(node, struct sync_conn, node));
+		look_at(fleet, container_of(node, struct sync_conn, node));
 }
 
 static bool row_says(const json_t *row, const char *name, const char *value)
@@ -130,14 +129,14 @@ static bool row_says(const json_t *row, const char *name, const char *value)
 }
 
 /* A site that another hub serves must not appear as disconnected on this hub's status page. */
-static void read_reports(struct sync_daemon *daemon)
+static void read_reports(struct fleet *fleet)
 {
-	json_t *rows = others_sites(daemon);
-	bool is_fresh = rows && !others_etcd_warning(daemon);
-	bool is_whole = is_fresh && others_are_reports_whole(daemon);
+	json_t *rows = hub_peers_sites(fleet->etcd);
+	bool is_fresh = rows && !hub_peers_etcd_warning(fleet->etcd);
+	bool is_whole = is_fresh && hub_peers_are_reports_whole(fleet->etcd);
 
-	for (size_t i = 0; rows && i < daemon->fleet.count; i++) {
-		struct fleet_site *site = &daemon->fleet.sites[i];
+	for (size_t i = 0; rows && i < fleet->count; i++) {
+		struct fleet_site *site = &fleet->sites[i];
 		const json_t *row = json_object_get(rows, site->enrolled.name);
 
 		site->is_linked_elsewhere = row_says(row, "state", "linked");
@@ -145,7 +144,7 @@ static void read_reports(struct sync_daemon *daemon)
 		if (site->enrolled.profile == PROFILE_TWIN)
 			reported_card_make(&site->reported, &site->enrolled, row,
 					   row ? is_fresh : is_whole,
-					   pause_is_on(daemon, site->enrolled.name));
+					   pause_is_on(fleet->daemon, site->enrolled.name));
 		if (!row)
 			continue;
 		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
@@ -180,25 +179,39 @@ static void remember(struct fleet *fleet)
 
 /* --- what is told ----------------------------------------------------------------------------- */
 
+/* Fleet delivery shows a site as held for as long as its hub believes that it holds changes. */
+static bool has_news_of_held(struct fleet *fleet)
+{
+	bool was_told = fleet->told_held;
+
+	if (fleet->daemon->hub)
+		return false;
+	fleet->told_held = false;
+	list_for_each (node, &fleet->daemon->sites)
+		if (container_of(node, struct daemon_site, node)->site->counters.conflicts.held)
+			fleet->told_held = true;
+	return fleet->told_held != was_told;
+}
+
 /* A site says how it is; and a hub, to sites that listen: one whose disk is full takes nothing from
  * them, and they can tell people why. */
-static void tell(struct sync_daemon *daemon, bool is_time)
+static void tell(struct fleet *fleet, bool is_time)
 {
 	struct health health = {0};
 
-	if (!daemon->options.health || (!is_time && !daemon->hub))
+	if (!fleet->daemon->options.health || (!is_time && !fleet->daemon->hub))
 		return;
-	daemon->options.health(daemon->options.health_context, &health);
-	if (!is_time && health.nospace_alarm == daemon->fleet.told_full)
+	fleet->daemon->options.health(fleet->daemon->options.health_context, &health);
+	if (!is_time && health.nospace_alarm == fleet->told_full)
 		return;
-	daemon->fleet.told_full = health.nospace_alarm;
-	list_for_each (node, &daemon->sites) {
+	fleet->told_full = health.nospace_alarm;
+	list_for_each (node, &fleet->daemon->sites) {
 		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
 
 		list_for_each (at, &site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
-			if (!daemon->hub) {
+			if (!fleet->daemon->hub) {
 				health.conflicts = site->counters.conflicts.open;
 				health.held = site->counters.conflicts.held;
 				health.unsent_seconds = conn->uneven_ms / 1000;
@@ -208,13 +221,13 @@ static void tell(struct sync_daemon *daemon, bool is_time)
 	}
 }
 
-void fleet_hear(void *context, const struct sync_conn *conn, const struct health *health)
+void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct health *health)
 {
-	struct sync_daemon *daemon = context;
-	struct fleet_site *site = fleet_find(&daemon->fleet, link_peer(conn->link)->name);
+	struct fleet_site *site = fleet_find(fleet, link_peer(conn->link)->name);
 
 	if (!site)
 		return;
+	conn->site->counters.held_at_peer = health->held;
 	site->health = *health;
 	site->health.version = bytes_of(NULL, 0);
 	site->told_ms = daemon_wall_ms();
@@ -229,25 +242,32 @@ void fleet_hear(void *context, const struct sync_conn *conn, const struct health
 	site->version[health->version.size] = 0;
 }
 
-void fleet_tick(struct sync_daemon *daemon)
+void fleet_tick(struct fleet *fleet)
 {
-	struct fleet *fleet = &daemon->fleet;
-
 	if (fleet->ticks % LIST_TICKS == 0)
-		look_at_list(daemon);
+		look_at_list(fleet);
 	if (fleet->ticks % (LIST_TICKS + fleet->count / SITES_PER_TICK) == 0)
-		read_reports(daemon);
+		read_reports(fleet);
 	for (size_t i = 0; i < fleet->count; i++) {
 		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
 		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
-		fleet->sites[i].refusal = refusal_text(daemon);
+		fleet->sites[i].refusal = refusal_text(fleet->daemon);
 		fleet->sites[i].is_elsewhere =
-			daemon->keeper && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
+			fleet->etcd->membership && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
 	}
-	list_for_each (node, &daemon->sites)
-		look_at_engine(daemon, container_of(node, struct daemon_site, node)->site);
+	list_for_each (node, &fleet->daemon->sites)
+		look_at_engine(fleet, container_of(node, struct daemon_site, node)->site);
 	remember(fleet);
-	tell(daemon, fleet->ticks++ % TELL_TICKS == 0);
+	tell(fleet, has_news_of_held(fleet) || fleet->ticks % TELL_TICKS == 0);
+	fleet->ticks++;
+}
+
+void fleet_date_set(struct fleet *fleet, int64_t by_ms)
+{
+	for (size_t i = 0; by_ms && i < fleet->count; i++) {
+		date_move(&fleet->sites[i].seen_ms, by_ms);
+		date_move(&fleet->sites[i].told_ms, by_ms);
+	}
 }
 
 void fleet_fini(struct fleet *fleet)
@@ -256,11 +276,6 @@ void fleet_fini(struct fleet *fleet)
 }
 
 /* --- who asks --------------------------------------------------------------------------------- */
-
-const struct fleet *sync_daemon_fleet(const struct sync_daemon *daemon)
-{
-	return daemon ? &daemon->fleet : NULL;
-}
 
 size_t fleet_lags(const struct fleet *fleet, const struct fleet_site *site,
 		  uint32_t lags[FLEET_SLOTS])

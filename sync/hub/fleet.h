@@ -7,15 +7,15 @@
  * over a restart.
  *
  * Ownership: the daemon's.  Threads: the daemon's loop.
- * Limits: ENROL_SITES_MAX sites of some 1.5 kB. */
-#ifndef SYNC_DAEMON_FLEET_H
-#define SYNC_DAEMON_FLEET_H
+ * Limits: ENROL_SITES_MAX sites of some 2 kB. */
+#ifndef SYNC_HUB_FLEET_H
+#define SYNC_HUB_FLEET_H
 
 #include "shim/base/buffer.h"
 #include "shim/base/health.h"
 #include "sync/daemon/daemon.h"
-#include "sync/daemon/reported_card.h"
 #include "sync/enrol/hub.h"
+#include "sync/hub/etcd/reported_site.h"
 
 #define FLEET_SLOT_S 30
 #define FLEET_SLOTS 120 /* an hour */
@@ -49,24 +49,27 @@ struct fleet_site {
 struct sync_conn;
 
 struct fleet {
+	struct sync_daemon *daemon;
+	struct hub_etcd *etcd;
 	struct fleet_site *sites; /* by name */
 	size_t count;
 	unsigned ticks;
 	int64_t told_full;  /* a hub's own alarm, as its sites know it */
+	bool told_held;	    /* whether a site holds changes, as its hub knows it */
 	int64_t first_slot; /* since when there are lags */
 	int64_t slot;
 };
 
 /* Once a second. */
-void fleet_tick(struct sync_daemon *daemon);
+void fleet_tick(struct fleet *fleet);
+/* The date was set by so much (dates.h). */
+void fleet_date_set(struct fleet *fleet, int64_t by_ms);
 void fleet_fini(struct fleet *fleet);
 /* A peer said how it is. */
-void fleet_hear(void *daemon, const struct sync_conn *conn, const struct health *health);
+void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct health *health);
 
 struct fleet_site *fleet_find(const struct fleet *fleet, const char *name); /* or NULL */
 
-/* NULL where sync is off. */
-const struct fleet *sync_daemon_fleet(const struct sync_daemon *daemon);
 /* Oldest first; returns how many. */
 size_t fleet_lags(const struct fleet *fleet, const struct fleet_site *site,
 		  uint32_t lags[FLEET_SLOTS]);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* joins.c - who asks the hub for a certificate.  An answer waits for the disk, or for the hubs'
- * etcd, so it is made off the loop: one at a time, which leaves the pool to others.  How many may
- * wait is the links' to say (LINK_ENROLS_BYTES_MAX). */
-#include "sync/daemon/internal.h"
+/* joins.c - answers the certificate requests of sites.  An answer waits for the disk or for the
+ * hubs' etcd, so it is made on a pool thread.  Requests run one at a time, which leaves the pool
+ * free for other jobs.  The links limit how many may wait (LINK_ENROLS_BYTES_MAX). */
+#include "sync/hub/hub.h"
 
 #include "shim/base/audit.h"
 #include "sync/enrol/message.h"
@@ -10,25 +10,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct join {
+struct join_request {
 	struct list node;
 	struct loop_job job;
-	struct sync_daemon *daemon;
+	struct sync_hub *hub;
 	struct link_reply *reply;
 	struct buffer request, answer;
 	enum err e;
 	char problem[ENROL_PROBLEM_BYTES];
 };
 
-/* Who was given one, and who was not: anybody may ask, and is told of by what he says himself. */
-static void tell_enrolled(struct bytes request, const char *address, const char *why)
+/* Records a granted or refused request in the audit trail.  Anyone may send a request, so a refused
+ * one is recorded under the name that it claims. */
+static void audit_request(struct bytes request, const char *address, const char *why)
 {
-	struct enrol_request said = {.name = BYTES_LITERAL("")};
-	bool is_renewal = !enrol_request_decode(request, &said) && !said.proof.size;
+	struct enrol_request claimed = {.name = BYTES_LITERAL("")};
+	bool is_renewal = !enrol_request_decode(request, &claimed) && !claimed.proof.size;
 	char site[ENROL_NAME_BYTES_MAX + sizeof("site ")];
 	struct audit_entry entry = {
 		.verb = is_renewal ? "renew certificate" : "join",
-		.object = said.name,
+		.object = claimed.name,
 		.source = address,
 		.result = why,
 	};
@@ -37,16 +38,16 @@ static void tell_enrolled(struct bytes request, const char *address, const char 
 		audit_refuse(&entry);
 		return;
 	}
-	snprintf(site, sizeof(site), "site %.*s", (int)said.name.size,
-		 (const char *)said.name.data);
+	snprintf(site, sizeof(site), "site %.*s", (int)claimed.name.size,
+		 (const char *)claimed.name.data);
 	entry.user = site;
 	entry.authenticated_by = is_renewal ? "site key" : "join token";
 	audit_put(&entry);
 }
 
-static void answer(struct join *join)
+static void answer(struct join_request *join)
 {
-	tell_enrolled(buffer_bytes(&join->request), link_reply_address(join->reply),
+	audit_request(buffer_bytes(&join->request), link_reply_address(join->reply),
 		      join->e ? join->problem : NULL);
 	link_reply_send(join->reply, !join->e,
 			join->e ? bytes_of_string(join->problem) : buffer_bytes(&join->answer));
@@ -56,56 +57,59 @@ static void answer(struct join *join)
 	free(join);
 }
 
-static void begin_first(struct sync_daemon *daemon)
+static void begin_first(struct sync_hub *hub)
 {
-	while (!list_is_empty(&daemon->joins)) {
-		struct join *join = container_of(daemon->joins.next, struct join, node);
+	while (!list_is_empty(&hub->joins)) {
+		struct join_request *join =
+			container_of(hub->joins.next, struct join_request, node);
 
-		if (!daemon->is_stopping && !loop_offload(daemon->loop, &join->job))
+		if (!hub->daemon->is_stopping && !loop_offload(hub->daemon->loop, &join->job))
 			return;
 		join->e = ERR_STOPPED;
 		snprintf(join->problem, sizeof(join->problem), "the hub is stopping. Try again");
+		list_remove(&join->node);
+		assert(hub->joins.next != &join->node);
 		answer(join);
 	}
 }
 
 static void on_work(struct loop_job *job)
 {
-	struct join *join = container_of(job, struct join, job);
+	struct join_request *join = container_of(job, struct join_request, job);
 
-	join->e = enrol_hub_answer(join->daemon->hub, buffer_bytes(&join->request), daemon_wall_s(),
-				   &join->answer, join->problem);
+	join->e = enrol_hub_answer(join->hub->daemon->hub, buffer_bytes(&join->request),
+				   daemon_wall_s(), &join->answer, join->problem);
 }
 
-/* The site has its engine before the next answer holds the list. */
+/* The new site gets its engine before the next answer locks the list of sites. */
 static void on_done(struct loop_job *job)
 {
-	struct join *join = container_of(job, struct join, job);
-	struct sync_daemon *daemon = join->daemon;
+	struct join_request *join = container_of(job, struct join_request, job);
+	struct sync_hub *hub = join->hub;
 
 	answer(join);
-	if (!daemon->is_stopping)
-		sites_tick(daemon);
-	begin_first(daemon);
+	if (!hub->daemon->is_stopping)
+		sites_tick(hub);
+	begin_first(hub);
 }
 
-void joins_add(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply)
+void joins_add(struct sync_hub *hub, struct bytes request, struct link_reply *reply)
 {
-	struct join *join = malloc(sizeof(*join));
-	bool is_first = list_is_empty(&daemon->joins);
+	struct join_request *join = malloc(sizeof(*join));
+	bool is_first = list_is_empty(&hub->joins);
 
 	if (join)
-		*join = (struct join){.job = {.work = on_work, .done = on_done},
-				      .daemon = daemon,
-				      .reply = reply,
-				      .request = BUFFER_INIT(LINK_ENROL_BYTES_MAX),
-				      .answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX)};
+		*join = (struct join_request){.job = {.work = on_work, .done = on_done},
+					      .hub = hub,
+					      .reply = reply,
+					      .request = BUFFER_INIT(LINK_ENROL_BYTES_MAX),
+					      .answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX)};
 	if (!join || !buffer_append(&join->request, request)) {
 		free(join);
 		link_reply_send(reply, false, BYTES_LITERAL("out of memory"));
 		return;
 	}
-	list_append(&daemon->joins, &join->node);
+	list_append(&hub->joins, &join->node);
 	if (is_first)
-		begin_first(daemon);
+		begin_first(hub);
 }

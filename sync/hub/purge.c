@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/purge.h"
+#include "sync/hub/purge.h"
 
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
-#include "sync/daemon/internal.h"
-#include "sync/daemon/keeper.h"
-#include "sync/daemon/list_value.h"
-#include "sync/daemon/pauses.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/recovery.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/prefixes.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/list_value.h"
+#include "sync/hub/etcd/pauses.h"
+#include "sync/hub/hub.h"
 #include "sync/ledger/purge.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOK_MS 100
+#define POLL_MS 100
 #define LEAVE_MS_MAX 30000 /* for the site's engine to end */
 /* Another hub reads the list each second and closes the site's link a second later.  Until then it
  * would upload the site again. */
@@ -27,11 +27,11 @@
 enum purge_step { PURGE_DETACH, PURGE_KEYS, PURGE_RECORDS, PURGE_CARD };
 
 struct purge {
-	struct sync_daemon *daemon;
+	struct sync_hub *hub;
 	struct purge_order order;
 	char name[ENROL_NAME_BYTES_MAX + 1];
-	char keys[sizeof(PLACE_VALUES) + ENROL_NAME_BYTES_MAX + 1];
-	char records[sizeof(PLACE_STATES) + ENROL_NAME_BYTES_MAX + 1];
+	char keys[sizeof(LAYOUT_VALUES) + ENROL_NAME_BYTES_MAX + 1];
+	char records[sizeof(LAYOUT_STATES) + ENROL_NAME_BYTES_MAX + 1];
 	struct purge_counts counts;
 	int64_t begin_ms;
 	struct loop_timer timer;
@@ -42,7 +42,7 @@ struct purge {
 	/* In the hub's own store. */
 	enum purge_step step;
 	struct space space;
-	struct stamper *stamper; /* that the site's last engine has left; or NULL */
+	struct stamper *stamper; /* the stamper that the site's last engine has left, or NULL */
 	struct purge_batch batch;
 	char card[CARD_KEY_BYTES];
 	struct arena arena;
@@ -54,7 +54,7 @@ static void finish(struct purge *purge, const char *problem)
 {
 	loop_timer_stop(&purge->timer);
 	if (!purge->order.is_dry_run)
-		enrol_hub_end_purge(purge->daemon->hub);
+		enrol_hub_end_purge(purge->hub->daemon->hub);
 	if (!problem && !purge->order.is_dry_run)
 		log_info("hub: the data of a removed site was deleted",
 			 LOG_STRING("site", purge->name), LOG_INT("keys", purge->counts.keys));
@@ -88,7 +88,7 @@ static void end_pause(struct purge *purge)
 {
 	const struct pause_request request = {
 		.site = purge->name, .action = PAUSE_OFF, .done = on_resumed, .context = purge};
-	struct pauses *pauses = purge->daemon->pauses;
+	struct pauses *pauses = purge->hub->etcd->pauses;
 
 	if (pauses && pauses_has(pauses, purge->name))
 		pauses_decide(pauses, &request);
@@ -101,7 +101,7 @@ static void remove_files(struct purge *purge)
 	static const char *const kinds[] = {"witness", "box", "paused"};
 	char folder[PATH_BYTES], file[ENROL_NAME_BYTES_MAX + 16];
 
-	folder_of(purge->daemon->data_dir, folder);
+	folder_of(purge->hub->daemon->data_dir, folder);
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
 		snprintf(file, sizeof(file), "%s.%s", kinds[i], purge->name);
 		if (file_exists(folder, file) && file_remove(folder, file, purge->problem)) {
@@ -123,8 +123,8 @@ static enum err run_step(struct apply *store, void *context)
 	if (purge->step == PURGE_RECORDS)
 		return purge_records(&apply);
 	if (purge->stamper) {
-		stampers_remove(purge->daemon->stampers, purge->stamper);
-		purge->stamper->is_attached = false; /* past_tick() frees it from now on */
+		stampers_remove(purge->hub->daemon->stampers, purge->stamper);
+		purge->stamper->is_attached = false; /* removed_sites_tick() frees it from now on */
 		purge->stamper = NULL;
 	}
 	return ERR_OK;
@@ -134,12 +134,12 @@ static void on_op_done(struct op *op) /* on the writer */
 {
 	struct purge *purge = op->owner;
 
-	loop_post(purge->daemon->loop, &purge->answered);
+	loop_post(purge->hub->daemon->loop, &purge->answered);
 }
 
 static void submit(struct purge *purge, enum purge_step step)
 {
-	struct bytes registry = rules_registry(purge->daemon->rules[PROFILE_SHARED]);
+	struct bytes registry = rules_registry(purge->hub->daemon->rules[PROFILE_SHARED]);
 	enum err e;
 
 	purge->step = step;
@@ -154,7 +154,7 @@ static void submit(struct purge *purge, enum purge_step step)
 		purge->op.in.apply.fn = run_step;
 		purge->op.in.apply.context = purge;
 	}
-	e = store_submit(purge->daemon->store, &purge->op);
+	e = store_submit(purge->hub->daemon->store, &purge->op);
 	if (e)
 		fail(purge, e);
 }
@@ -162,7 +162,7 @@ static void submit(struct purge *purge, enum purge_step step)
 /* Each batch begins behind the one before, so an apiserver that still writes cannot prolong it. */
 static void next_batch(struct purge *purge)
 {
-	struct space_reader reader = {.space = &purge->space, .store = purge->daemon->reader};
+	struct space_reader reader = {.space = &purge->space, .store = purge->hub->daemon->reader};
 	struct purge_batch *batch = &purge->batch;
 	struct buffer from = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
 	enum err e = ERR_OK;
@@ -184,7 +184,7 @@ static void on_answered(struct loop_task *task)
 {
 	struct purge *purge = container_of(task, struct purge, answered);
 
-	if (purge->op.err || purge->daemon->is_stopping)
+	if (purge->op.err || purge->hub->daemon->is_stopping)
 		fail(purge, purge->op.err ? purge->op.err : ERR_STOPPED);
 	else if (purge->step == PURGE_CARD)
 		remove_files(purge);
@@ -207,8 +207,8 @@ static struct stamper *find_stamper(const struct list *sites, const char *name)
 
 static void begin_in_store(struct purge *purge)
 {
-	struct sync_daemon *daemon = purge->daemon;
-	struct space_reader reader = {.space = &purge->space, .store = daemon->reader};
+	struct sync_hub *hub = purge->hub;
+	struct space_reader reader = {.space = &purge->space, .store = hub->daemon->reader};
 	enum err e;
 
 	snprintf(purge->keys, sizeof(purge->keys), SPACES "/%s", purge->name);
@@ -221,17 +221,18 @@ static void begin_in_store(struct purge *purge)
 	} else if (purge->order.is_dry_run) {
 		finish(purge, NULL);
 	} else {
-		purge->stamper = find_stamper(&daemon->past, purge->name);
+		purge->stamper = find_stamper(&hub->past, purge->name);
 		if (!purge->stamper)
-			purge->stamper = find_stamper(&daemon->left, purge->name);
+			purge->stamper = find_stamper(&hub->daemon->left, purge->name);
 		submit(purge, PURGE_DETACH);
 	}
 }
 
 /* --- an etcd ---------------------------------------------------------------------------------- */
 
-/* Keys and records go in one transaction, and only while the shared list says that the site is
- * removed.  A hub that still has the site then fails its next commit, and sends no deletes. */
+/* Keys and records are deleted in one transaction, and only while the shared list says that the
+ * site is removed.  A hub that still serves the site then fails its next commit, and sends no
+ * deletes. */
 static enum err purge_in_etcd(void *context, struct restore_watch *watch, char *problem)
 {
 	struct purge *purge = context;
@@ -252,14 +253,14 @@ static enum err purge_in_etcd(void *context, struct restore_watch *watch, char *
 	if (e)
 		return e;
 	if (is_enrolled(watch->hub, purge->name))
-		return schema_problem(problem, ERR_BUSY,
-				      "the site was added again meanwhile. Nothing was deleted");
+		return problem_say(problem, ERR_BUSY,
+				   "the site was added again meanwhile. Nothing was deleted");
 	deletion.guard_revision = memory.revision;
 	if (etcd_delete_prefixes(watch->client, &deletion, &done, problem) != STATUS_OK)
 		return ERR_TIMEOUT;
 	return done ? ERR_OK
-		    : schema_problem(problem, ERR_AGAIN,
-				     "the list of sites keeps changing. Run the command again");
+		    : problem_say(problem, ERR_AGAIN,
+				  "the list of sites keeps changing. Run the command again");
 }
 
 static void on_work(struct loop_job *job)
@@ -268,7 +269,8 @@ static void on_work(struct loop_job *job)
 
 	purge->e = ERR_AGAIN;
 	for (int i = 0; purge->e == ERR_AGAIN && i < TRIES_MAX; i++)
-		purge->e = keeper_call(purge->daemon->keeper, purge_in_etcd, purge, purge->problem);
+		purge->e = hub_membership_call(purge->hub->etcd->membership, purge_in_etcd, purge,
+					       purge->problem);
 }
 
 static void on_work_done(struct loop_job *job)
@@ -285,31 +287,32 @@ static void begin_in_etcd(struct purge *purge)
 {
 	enum err e;
 
-	snprintf(purge->keys, sizeof(purge->keys), PLACE_VALUES "%s/", purge->name);
-	snprintf(purge->records, sizeof(purge->records), PLACE_STATES "%s/", purge->name);
+	snprintf(purge->keys, sizeof(purge->keys), LAYOUT_VALUES "%s/", purge->name);
+	snprintf(purge->records, sizeof(purge->records), LAYOUT_STATES "%s/", purge->name);
 	purge->job = (struct loop_job){.work = on_work, .done = on_work_done};
-	e = loop_offload(purge->daemon->loop, &purge->job);
+	e = loop_offload(purge->hub->daemon->loop, &purge->job);
 	if (e)
 		fail(purge, e);
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- starting a purge ------------------------------------------------------------------------- */
 
 static void on_timer(struct loop_timer *timer)
 {
 	struct purge *purge = container_of(timer, struct purge, timer);
-	struct sync_daemon *daemon = purge->daemon;
+	struct sync_hub *hub = purge->hub;
 	int64_t waited_ms = daemon_now_ms() - purge->begin_ms;
-	bool waits = !purge->order.is_dry_run && (daemon_find_site(daemon, purge->name) ||
-						  (daemon->keeper && waited_ms < OTHER_HUBS_MS));
+	bool waits =
+		!purge->order.is_dry_run && (daemon_find_site(hub->daemon, purge->name) ||
+					     (hub->etcd->membership && waited_ms < OTHER_HUBS_MS));
 
-	if (daemon->is_stopping)
+	if (hub->daemon->is_stopping)
 		fail(purge, ERR_STOPPED);
 	else if (waits && waited_ms > LEAVE_MS_MAX)
 		finish(purge, "sync with the site has not ended yet. Run the command again");
 	else if (waits)
-		loop_timer_start(daemon->loop, &purge->timer, LOOK_MS, 0);
-	else if (daemon->keeper)
+		loop_timer_start(hub->daemon->loop, &purge->timer, POLL_MS, 0);
+	else if (hub->etcd->membership)
 		begin_in_etcd(purge);
 	else
 		begin_in_store(purge);
@@ -327,49 +330,49 @@ static bool shares_records(const char *name)
 	return false;
 }
 
-static const char *find_obstacle(struct sync_daemon *daemon, const struct purge_order *order,
-				 char problem[ENROL_PROBLEM_BYTES])
+static const char *validate(struct sync_hub *hub, const struct purge_order *order,
+			    char problem[ENROL_PROBLEM_BYTES])
 {
 	struct enrol_site site;
 
-	if (!daemon->hub)
+	if (!hub->daemon->hub)
 		return "this server is not a hub. Run the command at the hub";
 	if (!site_name_is_valid(bytes_of_string(order->name), problem))
 		return problem;
-	sites_tick(daemon); /* the removal may be a moment old */
-	if (enrol_hub_find(daemon->hub, order->name, &site) && site.profile == PROFILE_SHARED)
+	sites_tick(hub); /* the removal may be a moment old */
+	if (enrol_hub_find(hub->daemon->hub, order->name, &site) && site.profile == PROFILE_SHARED)
 		return "its profile is shared, so its objects belong to all shared sites. Delete"
 		       " them with kubectl";
-	if (!daemon->keeper && shares_records(order->name))
+	if (!hub->etcd->membership && shares_records(order->name))
 		return "the database uses this name for records of its own. Delete the site's keys"
 		       " with etcdctl instead";
 	if (order->is_dry_run)
 		return NULL;
-	if (is_enrolled(daemon->hub, order->name))
+	if (is_enrolled(hub->daemon->hub, order->name))
 		return "the site is not removed. Run `kedge site remove` first";
-	if (!enrol_hub_begin_purge(daemon->hub, order->name))
+	if (!enrol_hub_begin_purge(hub->daemon->hub, order->name))
 		return "another purge is under way. Run the command again when it has ended";
 	return NULL;
 }
 
-void purge_start(struct sync_daemon *daemon, const struct purge_order *order)
+void purge_start(struct sync_hub *hub, const struct purge_order *order)
 {
 	struct purge *purge = calloc(1, sizeof(*purge));
 	const struct purge_counts none = {0};
 	char problem[ENROL_PROBLEM_BYTES];
-	const char *obstacle = purge ? find_obstacle(daemon, order, problem) : "out of memory";
+	const char *obstacle = purge ? validate(hub, order, problem) : "out of memory";
 
 	if (obstacle || !purge) {
 		free(purge);
 		order->done(order->context, obstacle, &none);
 		return;
 	}
-	purge->daemon = daemon;
+	purge->hub = hub;
 	purge->order = *order;
 	snprintf(purge->name, sizeof(purge->name), "%s", order->name);
 	purge->begin_ms = daemon_now_ms();
 	purge->timer.fn = on_timer;
 	purge->answered.fn = on_answered;
 	arena_init(&purge->arena, CALL_ARENA_BYTES_MAX);
-	loop_timer_start(daemon->loop, &purge->timer, 0, 0);
+	loop_timer_start(hub->daemon->loop, &purge->timer, 0, 0);
 }

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* purge.h - `kedge site remove --purge`: deletes all that the hub has of a removed twin.
+/* purge.h - `kedge site remove --purge`: deletes all data that the hub has for a removed twin.
  *
- * That is its objects, the states and journal that sync keeps of them, its Site object, its pause,
- * and its files in the hub's data directory.  The entry in the list of sites stays, because it is
- * the revocation.  Nothing of a purge reaches the site: if it joins again, it uploads its objects.
+ * This covers its objects, their sync state and journal, its Site object, its pause, and its files
+ * in the hub's data directory.  The entry in the list of sites stays, because it is the revocation.
+ * A purge is not replicated to the site: if the site joins again, it uploads its objects.
  *
- * A purge can be repeated, and one that was interrupted does no harm.  One runs at a time.
- * Threads: the loop's. */
-#ifndef SYNC_DAEMON_PURGE_H
-#define SYNC_DAEMON_PURGE_H
+ * A purge can be repeated, and an interrupted purge does no harm.  One purge runs at a time.
+ * Threads: the daemon's loop. */
+#ifndef SYNC_HUB_PURGE_H
+#define SYNC_HUB_PURGE_H
 
 #include "sync/daemon/daemon.h"
 
+struct sync_hub;
+
 struct purge_counts {
 	int64_t keys;	 /* below /sites/NAME/ */
-	int64_t records; /* of sync */
+	int64_t records; /* sync records */
 };
 
 /* problem: the cause and the remedy; NULL if it succeeded. */
@@ -27,7 +29,7 @@ struct purge_order {
 	void *context;
 };
 
-/* The callback comes once, maybe from within the call. */
-void purge_start(struct sync_daemon *daemon, const struct purge_order *order);
+/* The callback is called once, possibly before this function returns. */
+void purge_start(struct sync_hub *hub, const struct purge_order *order);
 
 #endif

@@ -1,27 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* recovery.h - the daemon's part in repairing a restored list of sites (sync/enrol/recovery.h).
+/* recovery.h - the hub's part in repairing a restored list of sites (sync/enrol/recovery.h).
  *
- * Threads: the loop's. */
-#ifndef SYNC_DAEMON_RECOVERY_H
-#define SYNC_DAEMON_RECOVERY_H
+ * Threads: the daemon's loop. */
+#ifndef SYNC_HUB_RECOVERY_H
+#define SYNC_HUB_RECOVERY_H
 
 #include "sync/daemon/daemon.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/recovery.h"
 
-/* Lets an engine exchange revocations.  The host's context is a struct sync_site of a daemon. */
-void recovery_host(struct engine_host *host);
-/* At a hub: sends new revocations to all connected sites. */
-void recovery_tick(struct sync_daemon *daemon);
-/* At a hub whose etcd was restored: puts a site back on the list. */
-void recovery_rejoin(struct sync_daemon *daemon, const struct enrol_certified *certified);
+struct sync_conn;
+struct sync_hub;
 
-/* When a restore of the hubs' etcd was noticed; 0: there is none that waits for confirmation. */
-int64_t recovery_restored_s(struct sync_daemon *daemon);
+/* Appends the revocations that an engine sends to its peer, at a hub or at a site. */
+void recovery_write_revocations(struct sync_daemon *daemon, struct buffer *revocations);
+/* Handles the revocations that a peer has sent.  Returns false if the peer must not sync now. */
+bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
+				 struct bytes revocations);
+/* At a hub: sends new revocations to all connected sites. */
+void recovery_tick(struct sync_hub *hub);
+/* At a hub whose etcd was restored: puts a site back on the list. */
+void recovery_rejoin(struct sync_hub *hub, const struct enrol_certified *certified);
+
+/* Returns when a restore of the hubs' etcd was noticed, or 0 if none waits for confirmation. */
+int64_t recovery_restored_s(struct sync_hub *hub);
 
 /* `kedge site confirm-restore`.  problem: NULL if it succeeded.  was_open: there was a restore to
  * confirm.  The callback may come from within the call. */
 typedef void recovery_confirmed_fn(void *context, const char *problem, bool was_open);
-void recovery_confirm(struct sync_daemon *daemon, recovery_confirmed_fn *done, void *context);
+void recovery_confirm(struct sync_hub *hub, recovery_confirmed_fn *done, void *context);
 
 #endif

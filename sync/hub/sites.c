@@ -5,9 +5,10 @@
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
-#include "sync/daemon/hosted.h"
-#include "sync/daemon/keeper.h"
-#include "sync/daemon/recovery.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/site_ownership.h"
+#include "sync/hub/hub.h"
+#include "sync/hub/recovery.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,9 +16,10 @@
 
 /* --- the list --------------------------------------------------------------------------------- */
 
-static struct daemon_site *engine_of(struct sync_daemon *daemon, const struct enrol_site *enrolled)
+static struct daemon_site *engine_of(struct sync_hub *hub, const struct enrol_site *enrolled)
 {
-	return daemon_find_site(daemon, enrolled->profile == PROFILE_TWIN ? enrolled->name : "");
+	return daemon_find_site(hub->daemon,
+				enrolled->profile == PROFILE_TWIN ? enrolled->name : "");
 }
 
 static void close_links_of(struct daemon_site *site, const char *name, const char *why)
@@ -37,20 +39,20 @@ static bool is_another(const struct daemon_site *site, const struct enrol_site *
 	return memcmp(&site->enrolled.cluster, &enrolled->cluster, sizeof(enrolled->cluster)) != 0;
 }
 
-static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
+static void came(struct sync_hub *hub, const struct enrol_site *enrolled)
 {
 	bool twin = enrolled->profile == PROFILE_TWIN;
-	struct daemon_site *site = engine_of(daemon, enrolled);
+	struct daemon_site *site = engine_of(hub, enrolled);
 
-	if (twin && daemon->options.mirrors) {
-		hosted_add(daemon, enrolled);
+	if (twin && hub->daemon->options.mirrors) {
+		ownership_add(hub->etcd, enrolled);
 		if (site && !is_another(site, enrolled))
 			engine_take_namespaces(site->site->engine,
 					       bytes_of_string(enrolled->namespaces));
 		return;
 	}
 	if (!site)
-		site = retry_add(daemon, enrolled);
+		site = retry_add(hub->daemon, enrolled);
 	if (!site || !twin)
 		return;
 	if (is_another(site, enrolled)) {
@@ -64,16 +66,16 @@ static void came(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 	engine_take_namespaces(site->site->engine, bytes_of_string(site->enrolled.namespaces));
 }
 
-static void went(struct sync_daemon *daemon, const struct enrol_site *enrolled)
+static void went(struct sync_hub *hub, const struct enrol_site *enrolled)
 {
-	struct daemon_site *site = engine_of(daemon, enrolled);
+	struct daemon_site *site = engine_of(hub, enrolled);
 
-	if (enrolled->profile == PROFILE_TWIN && daemon->options.mirrors) {
-		hosted_remove(daemon, enrolled->name);
-		cards_note_removal(daemon, enrolled->name);
+	if (enrolled->profile == PROFILE_TWIN && hub->daemon->options.mirrors) {
+		ownership_remove(hub->etcd, enrolled->name);
+		cards_note_removal(hub, enrolled->name);
 		return;
 	}
-	retry_forget(daemon, enrolled->name);
+	retry_forget(hub->daemon, enrolled->name);
 	if (!site)
 		return;
 	if (enrolled->profile == PROFILE_TWIN)
@@ -83,84 +85,85 @@ static void went(struct sync_daemon *daemon, const struct enrol_site *enrolled)
 
 static void on_changed(void *context, enum enrol_change change, const struct enrol_site *enrolled)
 {
-	struct sync_daemon *daemon = context;
+	struct sync_hub *hub = context;
 
-	daemon->list_changed = true;
+	hub->list_changed = true;
 	if (change == ENROL_REMOVED)
-		went(daemon, enrolled);
+		went(hub, enrolled);
 	else
-		came(daemon, enrolled);
+		came(hub, enrolled);
 }
 
-static void refresh(struct sync_daemon *daemon)
+static void refresh(struct sync_hub *hub)
 {
 	char problem[ENROL_PROBLEM_BYTES] = "";
 
-	if (enrol_hub_refresh(daemon->hub, daemon_wall_s(), on_changed, daemon, problem))
+	if (enrol_hub_refresh(hub->daemon->hub, daemon_wall_s(), on_changed, hub, problem))
 		log_error("sync: cannot reload the list of sites", LOG_STRING("error", problem));
 }
 
-void sites_tick(struct sync_daemon *daemon)
+void sites_tick(struct sync_hub *hub)
 {
-	refresh(daemon);
-	daemon->list_changed = false;
+	refresh(hub);
+	hub->list_changed = false;
 	/* At once, also for who asks to be admitted: what clients write below a site without an
 	 * engine counts as written anew, and stands beside what the site has replaced. */
-	retry_tick(daemon);
-	past_tick(daemon);
-	hosted_tick(daemon);
-	recovery_tick(daemon);
+	retry_tick(hub->daemon);
+	removed_sites_tick(hub);
+	hub_etcd_tick(hub->etcd, hub->fleet->ticks, hub->fleet->count);
+	recovery_tick(hub);
 }
 
 /* The folder is there and locked by now. */
-enum err sites_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
+enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES])
 {
-	enum err e = enrol_hub_open(daemon->data_dir, daemon_wall_s(), &daemon->hub, problem);
+	enum err e =
+		enrol_hub_open(hub->daemon->data_dir, daemon_wall_s(), &hub->daemon->hub, problem);
 
 	if (!e)
-		e = hosted_open(daemon, problem);
+		e = hub_etcd_open(hub->etcd, problem);
 	if (!e)
-		rules_look_at_sites(daemon);
+		rules_look_at_sites(hub->daemon);
 	if (!e)
-		e = enrol_hub_refresh(daemon->hub, daemon_wall_s(), on_changed, daemon, problem);
-	return e || daemon->options.mirrors ? e : past_open(daemon);
+		e = enrol_hub_refresh(hub->daemon->hub, daemon_wall_s(), on_changed, hub, problem);
+	return e || hub->daemon->options.mirrors ? e : removed_sites_open(hub);
 }
 
 /* --- who may come ----------------------------------------------------------------------------- */
 
-struct daemon_site *sites_of_peer(struct sync_daemon *daemon, const struct link_peer *peer)
+struct daemon_site *sites_of_peer(struct sync_hub *hub, const struct link_peer *peer)
 {
 	struct enrol_site enrolled;
 	char why[ENROL_PROBLEM_BYTES];
 
-	if (!enrol_hub_check(daemon->hub, peer->name, peer->serial, &enrolled, why))
+	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, &enrolled, why))
 		return NULL;
-	return engine_of(daemon, &enrolled);
+	return engine_of(hub, &enrolled);
 }
 
 /* Such a hub may lack a site that joined at another hub, so its refusal must not be final. */
-static bool may_lack_site(struct sync_daemon *daemon, const char *name)
+static bool may_lack_site(struct sync_hub *hub, const char *name)
 {
-	const struct keeper_view view = keeper_look(daemon->keeper);
+	const struct membership_status view = hub_membership_status(hub->etcd->membership);
 	struct enrol_site listed;
 
-	if (enrol_hub_find(daemon->hub, name, &listed) && listed.state == SITE_REMOVED)
+	if (enrol_hub_find(hub->daemon->hub, name, &listed) && listed.state == SITE_REMOVED)
 		return false;
-	return daemon->keeper && (!view.has_begun || view.is_cut || view.problem[0]);
+	return hub->etcd->membership &&
+	       (!view.is_verified || view.is_unavailable || view.problem[0]);
 }
 
-bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
-		 char why[LINK_PROBLEM_BYTES])
+bool sites_admit(struct sync_hub *hub, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES])
 {
 	struct enrol_site enrolled;
 	struct daemon_site *site;
 
-	recovery_rejoin(daemon, &(struct enrol_certified){peer->name, peer->serial, peer->comment});
-	refresh(daemon); /* it may have joined this second */
-	if (daemon->list_changed)
-		sites_tick(daemon);
-	if (!enrol_hub_check(daemon->hub, peer->name, peer->serial, &enrolled, why)) {
-		if (may_lack_site(daemon, peer->name))
+	recovery_rejoin(hub, &(struct enrol_certified){peer->name, peer->serial, peer->comment});
+	refresh(hub); /* it may have joined this second */
+	if (hub->list_changed)
+		sites_tick(hub);
+	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, &enrolled, why)) {
+		if (may_lack_site(hub, peer->name))
 			snprintf(why, LINK_PROBLEM_BYTES,
 				 "this hub has not read the current list of sites from its etcd");
 		audit_refuse(&(struct audit_entry){.verb = "link",
@@ -169,10 +172,10 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 						   .result = why});
 		return false;
 	}
-	site = engine_of(daemon, &enrolled);
-	if (daemon->options.mirrors && enrolled.profile == PROFILE_TWIN) {
+	site = engine_of(hub, &enrolled);
+	if (hub->daemon->options.mirrors && enrolled.profile == PROFILE_TWIN) {
 		/* One that is here, too: refused, it goes to another hub. */
-		bool admits = hosted_admits(daemon, why);
+		bool admits = ownership_admits(hub->etcd, why);
 
 		if (!site || !admits)
 			return admits;
@@ -189,7 +192,7 @@ bool sites_admit(struct sync_daemon *daemon, const struct link_peer *peer,
 			 sync_site_failure(site->site));
 		return false;
 	}
-	if (pause_is_on(daemon, site->site->name)) {
+	if (pause_is_on(hub->daemon, site->site->name)) {
 		snprintf(why, LINK_PROBLEM_BYTES, "sync with this site is paused at the hub");
 		return false;
 	}

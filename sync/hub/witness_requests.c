@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/asked_witness.h"
+#include "sync/hub/witness_requests.h"
 
 #include "api/proto/pair.pb-c.h"
 #include "shim/base/log.h"
 #include "sync/daemon/join_call.h"
+#include "sync/hub/hub.h"
 #include "sync/slice.h"
 
 #include <stdio.h>
@@ -13,17 +14,11 @@
 #define WAIT_MS 1000
 #define MARK "kedge witness 1\n"
 
-void sync_daemon_witness(struct sync_daemon *daemon, sync_witness_fn *fn, void *context)
-{
-	daemon->witness = fn;
-	daemon->witness_context = context;
-}
-
 /* --- the hub ---------------------------------------------------------------------------------- */
 
-struct asked {
+struct hub_witness_job {
 	struct loop_job job;
-	struct sync_daemon *daemon;
+	struct sync_hub *hub;
 	struct link_reply *reply;
 	struct buffer question;
 	struct buffer answer;
@@ -33,29 +28,29 @@ struct asked {
 
 static void on_work(struct loop_job *job)
 {
-	struct asked *asked = container_of(job, struct asked, job);
-	const struct sync_daemon *daemon = asked->daemon;
+	struct hub_witness_job *pending = container_of(job, struct hub_witness_job, job);
+	const struct sync_hub *hub = pending->hub;
 
-	asked->ok = daemon->witness(daemon->witness_context, buffer_bytes(&asked->question),
-				    asked->is_of_a_site, &asked->answer);
+	pending->ok = hub->witness(hub->witness_context, buffer_bytes(&pending->question),
+				   pending->is_of_a_site, &pending->answer);
 }
 
 static void on_done(struct loop_job *job)
 {
-	struct asked *asked = container_of(job, struct asked, job);
+	struct hub_witness_job *pending = container_of(job, struct hub_witness_job, job);
 
-	link_reply_send(asked->reply, asked->ok,
-			asked->ok ? buffer_bytes(&asked->answer)
-				  : BYTES_LITERAL("the hub cannot act as the witness now, or the"
-						  " request is malformed"));
-	buffer_fini(&asked->question);
-	buffer_fini(&asked->answer);
-	free(asked);
+	link_reply_send(pending->reply, pending->ok,
+			pending->ok ? buffer_bytes(&pending->answer)
+				    : BYTES_LITERAL("the hub cannot act as the witness now, or the"
+						    " request is malformed"));
+	buffer_fini(&pending->question);
+	buffer_fini(&pending->answer);
+	free(pending);
 }
 
-static bool is_of_a_site(const struct sync_daemon *daemon, uint64_t pair)
+static bool is_of_a_site(const struct sync_hub *hub, uint64_t pair)
 {
-	list_for_each (node, &daemon->sites) {
+	list_for_each (node, &hub->daemon->sites) {
 		const struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		if (sync_site_has_pair(site->site, pair))
@@ -80,31 +75,31 @@ static bool is_about(struct bytes question, uint64_t pair)
 	return (number | 1) == pair;
 }
 
-static enum err answer_later(struct sync_daemon *daemon, uint64_t pair, struct bytes question,
+static enum err answer_later(struct sync_hub *hub, uint64_t pair, struct bytes question,
 			     struct link_reply *reply)
 {
-	struct asked *asked = calloc(1, sizeof(*asked));
+	struct hub_witness_job *pending = calloc(1, sizeof(*pending));
 	enum err e = ERR_NOMEM;
 
-	if (!asked)
+	if (!pending)
 		return e;
-	*asked = (struct asked){.job = {.work = on_work, .done = on_done},
-				.daemon = daemon,
-				.reply = reply,
-				.is_of_a_site =
-					is_of_a_site(daemon, pair) && is_about(question, pair),
-				.question = BUFFER_INIT(QUESTION_BYTES_MAX),
-				.answer = BUFFER_INIT(QUESTION_BYTES_MAX)};
-	if (buffer_append(&asked->question, question))
-		e = loop_offload(daemon->loop, &asked->job);
+	*pending = (struct hub_witness_job){.job = {.work = on_work, .done = on_done},
+					    .hub = hub,
+					    .reply = reply,
+					    .is_of_a_site = is_of_a_site(hub, pair) &&
+							    is_about(question, pair),
+					    .question = BUFFER_INIT(QUESTION_BYTES_MAX),
+					    .answer = BUFFER_INIT(QUESTION_BYTES_MAX)};
+	if (buffer_append(&pending->question, question))
+		e = loop_offload(hub->daemon->loop, &pending->job);
 	if (!e)
 		return ERR_OK;
-	buffer_fini(&asked->question);
-	free(asked);
+	buffer_fini(&pending->question);
+	free(pending);
 	return e;
 }
 
-bool asked_witness(struct sync_daemon *daemon, struct bytes request, struct link_reply *reply)
+bool witness_requests_handle(struct sync_hub *hub, struct bytes request, struct link_reply *reply)
 {
 	const char *why = NULL;
 	uint64_t pair;
@@ -113,16 +108,16 @@ bool asked_witness(struct sync_daemon *daemon, struct bytes request, struct link
 		return false;
 	memcpy(&pair, request.data, sizeof(pair));
 	request = bytes_of(request.data + sizeof(pair), request.size - sizeof(pair));
-	if (!daemon->witness)
+	if (!hub->witness)
 		why = "this server does not act as a witness";
-	else if (answer_later(daemon, pair, request, reply))
+	else if (answer_later(hub, pair, request, reply))
 		why = "the hub is out of memory";
 	if (why)
 		link_reply_send(reply, false, bytes_of_string(why));
 	return true;
 }
 
-/* --- the box ---------------------------------------------------------------------------------- */
+/* --- a member of a pair ----------------------------------------------------------------------- */
 
 bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_list.c - which keys have siblings, which are held, which siblings were closed: from the
  * records, so that it costs what it shows. */
+#include "sync/engine/ignore.h"
 #include "sync/inspect/internal.h"
 
 #include "sync/ledger/siblings.h"
@@ -167,6 +168,8 @@ static bool visit_held(void *context, struct bytes key, struct bytes record)
 	struct out *out = &reply->out;
 	struct held_record held;
 
+	if (ignore_is_record(record))
+		return true;
 	if (!has_room(listing, reply_key_text(reply, key)) || !held_record_decode(record, &held))
 		return false;
 	if (!reply_wants(reply, key))

@@ -264,7 +264,7 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 	out_end(out);
 }
 
-/* Of one that does not travel a pair may have something (sync/ledger/reunion.h). */
+/* Of one that does not travel a pair may have something (sync/ledger/divergence_write.h). */
 static bool tell_closed_alone(struct reply *reply)
 {
 	struct bytes key = reply_key(reply, reply->question.subject);

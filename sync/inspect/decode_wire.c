@@ -2,12 +2,12 @@
 /* decode_wire.c - texts, and CBOR. */
 #include "sync/inspect/decode.h"
 
+#include "shim/base/base64.h"
 #include "shim/base/limits.h"
 #include "shim/base/utf8.h"
 #include "sync/codec/cbor.h"
 #include "sync/inspect/out.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 
 #define BASE64_SHOWN_BYTES 48 /* of bytes that nothing reads, unless all are wanted */
@@ -27,12 +27,12 @@ bool decode_is_text(struct bytes bytes)
 static json_t *base64(struct bytes bytes, bool full)
 {
 	size_t shown = full || bytes.size <= BASE64_SHOWN_BYTES ? bytes.size : BASE64_SHOWN_BYTES;
-	char *text = malloc(shown / 3 * 4 + 5);
+	char *text = malloc(BASE64_BYTES(shown));
 	json_t *value = NULL;
 
 	if (!text)
 		return NULL;
-	EVP_EncodeBlock((unsigned char *)text, bytes.data, (int)shown);
+	base64_encode(text, bytes_of(bytes.data, shown), BASE64_STANDARD);
 	value = shown == bytes.size ? json_sprintf("base64:%s", text)
 				    : json_sprintf("base64:%s... (%zu bytes)", text, bytes.size);
 	free(text);

@@ -4,6 +4,7 @@
  * there: what was written here since the peer acknowledged something last; the log has it, also
  * while there is no link.  here: what has come and waits.  What the peer has written and could not
  * tell is not known, and the answer says so. */
+#include "sync/engine/ignore.h"
 #include "sync/engine/peer_lag.h"
 #include "sync/inspect/internal.h"
 
@@ -42,8 +43,7 @@ static bool take(void *context, struct bytes key)
 
 static bool take_held(void *context, struct bytes key, struct bytes record)
 {
-	(void)record;
-	return take(context, key);
+	return ignore_is_record(record) || take(context, key);
 }
 
 static void put_cut(const struct comparing *comparing)

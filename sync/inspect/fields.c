@@ -94,6 +94,25 @@ static struct message_names message_of(struct message_names of, struct bytes typ
 	return find_joined(package, type);
 }
 
+/* Reads TYPE and the marks after it; fields.py describes them. */
+static void read_type(struct message_names message, struct bytes word, struct field_names *field)
+{
+	bool is_renamed = memchr(word.data, '@', word.size);
+	struct bytes type = slice_cut(&word, '@');
+
+	field->json_name = is_renamed ? word : field->name;
+	field->json_keeps_zero = memchr(type.data, '!', type.size);
+	type = slice_until(type, '!');
+	if (slice_skip(&type, "*"))
+		field->mark = FIELD_LIST;
+	else if (slice_skip(&type, "{"))
+		field->mark = FIELD_MAP;
+	if (type.size == 1)
+		field->scalar = (char)type.data[0];
+	else
+		field->message = message_of(message, type);
+}
+
 /* By its number, or for 0 by its name.  Behind the message's name each word is NAME=NUMBER:TYPE. */
 static bool find_field(struct message_names message, uint32_t number, struct bytes name,
 		       struct field_names *ret_field)
@@ -109,14 +128,7 @@ static bool find_field(struct message_names message, uint32_t number, struct byt
 			(uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
 		if (number ? field.number != number : !bytes_equal(field.name, name))
 			continue;
-		if (slice_skip(&word, "*"))
-			field.mark = FIELD_LIST;
-		else if (slice_skip(&word, "{"))
-			field.mark = FIELD_MAP;
-		if (word.size == 1)
-			field.scalar = (char)word.data[0];
-		else
-			field.message = message_of(message, word);
+		read_type(message, word, &field);
 		*ret_field = field;
 		return true;
 	}
@@ -131,4 +143,32 @@ bool fields_by_number(struct message_names message, uint32_t number, struct fiel
 bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field)
 {
 	return find_field(message, 0, name, ret_field);
+}
+
+bool fields_next_message(struct message_names *message)
+{
+	size_t at = 0;
+
+	if (message->line.size)
+		at = (size_t)(message->line.data - text) + message->line.size + 1;
+	if (at >= sizeof(text))
+		return false;
+	message->line = line_at(at);
+	return true;
+}
+
+bool fields_next(struct message_names message, struct field_names *field)
+{
+	const uint8_t *from = field->name.size ? field->name.data : message.line.data;
+	struct bytes rest = bytes_of(from, message.line.size - (size_t)(from - message.line.data));
+	struct bytes word;
+
+	slice_cut(&rest, ' ');
+	if (!rest.size)
+		return false;
+	word = slice_until(rest, ' ');
+	*field = (struct field_names){.name = slice_cut(&word, '=')};
+	field->number = (uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
+	read_type(message, word, field);
+	return true;
 }

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
+#include "sync/engine/ignore.h"
 #include "sync/engine/verdict.h"
 #include "sync/inspect/internal.h"
+#include "sync/ledger/unsendable.h"
+#include "sync/rules/site_secrets.h"
 
 static bool look_at_held(struct reply *reply, struct key_report *ret_report)
 {
@@ -46,6 +49,16 @@ struct judging {
 	json_t *left; /* what stays held, and why */
 };
 
+/* Whether --all skips the change.  An approval would discard the only copy of a value that is too
+ * large for sync, or replace the keys of the site's k3s. */
+static bool needs_its_key(const struct reply *reply, struct bytes key,
+			  const struct held_record *held)
+{
+	return ignore_is_reason(held->why) || unsendable_is_held(held) ||
+	       (reply->judging->verdict == VERDICT_APPROVE && held->cause == HELD_UNFIT &&
+		rule_is_bootstrap(rules_find(reply->scope->view.rules, key)));
+}
+
 static bool gather(void *context, struct bytes key, struct bytes record)
 {
 	struct reply *reply = context;
@@ -61,7 +74,7 @@ static bool gather(void *context, struct bytes key, struct bytes record)
 	}
 	if (judging->only.size
 		    ? bytes_equal(key, judging->only) || bytes_equal(held.with, judging->only)
-		    : reply_wants(reply, key))
+		    : reply_wants(reply, key) && !needs_its_key(reply, key, &held))
 		judging->keys[judging->count++] = judging->after;
 	return true;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* reply.c - what all verbs do: names of keys and sites, errors, the end. */
+/* reply.c - what all commands share: names of keys and sites, errors, and sending the reply. */
 #include "sync/inspect/internal.h"
 #include "sync/inspect/rules_verbs.h"
-#include "sync/ledger/reunion.h"
+#include "sync/ledger/divergence_write.h"
 #include "sync/rules/kind.h"
 #include "sync/slice.h"
 
@@ -13,7 +13,7 @@
 
 #define SITE_NAME_BYTES 64
 
-/* --- the end ---------------------------------------------------------------------------------- */
+/* --- sending the reply ------------------------------------------------------------------------ */
 
 static enum err print(struct reply *reply, struct buffer *buffer)
 {
@@ -38,7 +38,7 @@ void reply_give(struct reply *reply)
 			   "the answer is longer than %d bytes", OUT_BYTES_MAX);
 		e = print(reply, &buffer);
 	}
-	inspect_end(reply->inspect); /* first: it may be freed by who is answered */
+	inspect_end(reply->inspect); /* first, because the callback may free `inspect` */
 	if (e)
 		reply->fn(reply->context, ANSWER_FAILED,
 			  BYTES_LITERAL("kedge: out of memory. See the server's log\n"));
@@ -132,7 +132,7 @@ bool reply_failed(const struct reply *reply)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-/* A whole key as the store has it, where an apiserver with another prefix wrote it. */
+/* Converts a full key from a site with another --etcd-prefix into the form that sync uses. */
 static bool as_inside(struct space_reader *reader, struct arena *arena, struct bytes *key)
 {
 	const struct space *space = reader->space;
@@ -233,8 +233,8 @@ const char *reply_site(struct reply *reply, const struct site *site)
 
 	if (!name)
 		return "?";
-	if (reunion_box_name(site))
-		return reunion_box_name(site);
+	if (divergence_write_box_name(site))
+		return divergence_write_box_name(site);
 	if (config->site_name && config->site_name(config->context, site, name, SITE_NAME_BYTES))
 		return name;
 	return slice_hex(site->bytes, 4, name);
@@ -284,7 +284,8 @@ static void decided(void *context, enum err e)
 
 	reply_error(reply, e);
 	reply->waits = false;
-	/* A store that refuses at once answers while the question is still being asked. */
+	/* If the store refuses at once, this runs while the command's handler is still on the
+	 * stack. */
 	if (!reply->is_asking)
 		reply_give(reply);
 }

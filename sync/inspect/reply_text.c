@@ -54,7 +54,7 @@ static const struct text_value values[] = {
 	{0},
 };
 
-/* The first column of the next two is for lists of all sites. */
+/* The next two tables use their first column only in lists of all sites. */
 static const struct text_column conflict_columns[] = {
 	{"site", {"site"}},
 	{"state", {"state"}},
@@ -104,7 +104,7 @@ static const struct text_column hub_columns[] = {
 void inspect_to_text(struct out *out, bool has_all_sites)
 {
 	size_t first = has_all_sites ? 0 : 1;
-	const struct text_table tables[] = {
+	const struct text_view_table tables[] = {
 		{"conflicts", conflict_columns + first},
 		{"pending", pending_columns + first},
 		{"siblings", version_columns},

@@ -60,7 +60,7 @@ static json_t *view_of_list(const struct text_view *view, const char *member, co
 	bool ok = elements;
 	size_t i;
 
-	for (const struct text_table *at = view->tables; at && at->list; at++)
+	for (const struct text_view_table *at = view->tables; at && at->list; at++)
 		if (!strcmp(at->list, member))
 			columns = at->columns;
 	json_array_foreach(list, i, element)

@@ -34,7 +34,7 @@ struct text_column {
 };
 
 /* The rows of this list have exactly these columns, whatever members they have. */
-struct text_table {
+struct text_view_table {
 	const char *list;
 	const struct text_column *columns;
 };
@@ -42,7 +42,7 @@ struct text_table {
 struct text_view {
 	const struct text_label *labels;
 	const struct text_value *values;
-	const struct text_table *tables;
+	const struct text_view_table *tables;
 };
 
 void text_view_apply(const struct text_view *view, struct out *out);

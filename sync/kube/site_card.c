@@ -99,6 +99,11 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 	failed = !status;
 	failed |= set_time(status, "linkedSince", card->linked_since_ms);
 	failed |= set_time(status, "lastSyncTime", card->last_sync_ms);
+	if (card->held_at_site)
+		failed |=
+			json_object_set_new(status, "heldAtSite", json_integer(card->held_at_site));
+	if (card->namespaces && card->namespaces[0])
+		failed |= json_object_set_new(status, "namespaces", json_string(card->namespaces));
 	if (card->root_ms) {
 		failed |= set_time(status, "stateRootTime", card->root_ms);
 		failed |= json_object_set_new(status, "stateRoot", json_string(card->root));

@@ -6,7 +6,7 @@
  *   kind: Site, metadata.name: berlin
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
- *	     stateRoot, stateRootEqual, stateRootTime; the condition Ready
+ *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime; the condition Ready
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -50,9 +50,22 @@ struct site_card {
 	int64_t lag_revisions;
 	int64_t conflicts;
 	int64_t held;
-	int64_t root_ms; /* when the sites last compared; 0: did not */
+	int64_t held_at_site;	 /* as the site last reported it */
+	const char *namespaces;	 /* that the hub replicates now; NULL or "": all */
+	uint32_t namespaces_sum; /* to compare with a card whose text is gone */
+	int64_t root_ms;	 /* when the sites last compared; 0: did not */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
+};
+
+#define CARD_PLACES 2 /* a site's twin, and the hub's own registry */
+
+struct card_record { /* of one site in one place */
+	struct site_card written;
+	int64_t tried_ms;
+	bool is_tried;
+	bool is_written;
+	bool is_defined;
 };
 
 /* old: what is stored under the key; empty: nothing.  An empty value: it says so already. */

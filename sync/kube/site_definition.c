@@ -1,73 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* site_definition.c - the CustomResourceDefinition of Site, from site.json.  Apiservers add what
- * they know of it (conditions, accepted names).  An annotation names the text that it was made
- * from, so that another kedge writes its own once. */
+/* site_definition.c - the CustomResourceDefinition of Site, from site.json. */
+#include "sync/kube/definition_object.h"
 #include "sync/kube/site_card.h"
-#include "sync/reconcile/digest.h"
-
-#include <stdio.h>
-#include <string.h>
-
-#define ANNOTATION "kedge.dev/definition"
-#define DIGEST_BYTES 8
 
 static const uint8_t spec_text[] = {
 #include "sync/kube/site.inc"
 };
 
-static void digest_text(char text[2 * DIGEST_BYTES + 1])
-{
-	struct bytes all = bytes_of(spec_text, sizeof(spec_text));
-	uint8_t digest[DIGEST_BYTES];
-
-	digest_of(&all, 1, sizeof(digest), digest);
-	for (size_t i = 0; i < sizeof(digest); i++)
-		snprintf(text + 2 * i, 3, "%02x", digest[i]);
-}
-
-static bool is_of(const json_t *object, const char *digest)
-{
-	const json_t *metadata = json_object_get(object, "metadata");
-	const char *made_of = json_string_value(
-		json_object_get(json_object_get(metadata, "annotations"), ANNOTATION));
-
-	return made_of && !strcmp(made_of, digest);
-}
-
-/* Of an older one the status stays: whether it is established, and which versions were stored. */
-static int fill(json_t *object, const char *digest)
-{
-	json_t *spec = json_loadb((const char *)spec_text, sizeof(spec_text), 0, NULL);
-	json_t *status = json_pack("{s[] s{ss ss} s[s]}", "conditions", "acceptedNames", "plural",
-				   "", "kind", "", "storedVersions", "v1alpha1");
-	json_t *metadata = json_object_get(object, "metadata");
-	int failed =
-		json_object_set_new(object, "apiVersion", json_string("apiextensions.k8s.io/v1"));
-
-	failed |= json_object_set_new(object, "kind", json_string("CustomResourceDefinition"));
-	failed |= json_object_set_new(object, "spec", spec);
-	if (json_object_get(object, "status"))
-		json_decref(status);
-	else
-		failed |= json_object_set_new(object, "status", status);
-	if (!json_object_get(metadata, "annotations"))
-		failed |= json_object_set_new(metadata, "annotations", json_object());
-	return failed | json_object_set_new(json_object_get(metadata, "annotations"), ANNOTATION,
-					    json_string(digest));
-}
-
 enum err site_definition_write(const struct kube_birth *birth, struct bytes old,
 			       struct buffer *value)
 {
-	char digest[2 * DIGEST_BYTES + 1];
-	json_t *object = kube_object(old, "sites.kedge.dev", birth);
-	enum err e = ERR_OK;
-
-	value->size = 0;
-	digest_text(digest);
-	if (!is_of(object, digest))
-		e = fill(object, digest) ? fault(ERR_NOMEM, "a definition")
-					 : kube_print(object, value);
-	json_decref(object);
-	return e;
+	return definition_object_write("sites.kedge.dev", bytes_of(spec_text, sizeof(spec_text)),
+				       birth, old, value);
 }

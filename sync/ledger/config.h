@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* config.h - whose ledger it is, and by which rules: what the stamper needs, and the engine, too.
+/* config.h - the identity and the rules of a ledger, which the stamper and the engine both use.
  *
- * What is pointed to is borrowed. */
+ * All pointers are borrowed. */
 #ifndef SYNC_LEDGER_CONFIG_H
 #define SYNC_LEDGER_CONFIG_H
 
@@ -11,36 +11,38 @@
 
 struct gates;
 
-/* What the apiserver of this site reads; others' values that it cannot read are held (reads.h).
- * The lists are borrowed while the engine is there. */
+/* What this site's apiserver can read.  Values from peers that it cannot read are held (reads.h).
+ * The lists are borrowed for the lifetime of the engine. */
 struct readable {
-	const struct storage_versions *versions; /* by prefix of keys; none: any */
+	const struct storage_versions *versions; /* by key prefix; if empty, all are readable */
 	size_t version_count;
-	const struct bytes *key_ids; /* of encryption: "aescbc:v1:key1" */
+	const struct bytes *key_ids; /* encryption keys, such as "aescbc:v1:key1" */
 	size_t key_id_count;
-	bool knows_keys; /* false: what is encrypted counts as readable */
-	bool is_moved;	 /* other sites keep these keys under another prefix, as both sides of a
-			  * twin do: what aesgcm or kms bound to its key cannot be read here */
+	bool knows_keys; /* false: every encrypted value counts as readable */
+	/* Peers store these keys under another prefix, as both sides of a twin do.  A value that
+	 * aesgcm or kms has bound to its key is then unreadable here. */
+	bool is_moved;
 };
 
 struct ledger_config {
-	void *context;			   /* for these two, which any thread may call: */
-	int64_t (*wall_ms)(void *context); /* 0: not known */
+	void *context; /* for the next two callbacks, which any thread may call */
+	int64_t (*wall_ms)(void *context); /* 0: the time is not known */
 	/* Durable when it returns OK. */
 	enum err (*watermark_write)(void *context, struct bytes watermark);
-	struct bytes disk; /* what changes when the database is copied: its inode and device */
+	struct bytes disk; /* changes when the database is copied: its inode and device */
 	struct readable readable;
 	const struct rules *rules;
-	/* What is let in without a person.  NULL: all that can be shown. */
+	/* Which changes are applied without approval.  NULL: all that can be applied. */
 	const struct gates *gates;
-	/* What this site takes (rules_covers()); empty: everything.  Who takes a part has one peer,
-	 * which takes everything.  engine_take_namespaces() changes it. */
+	/* The namespaces that this site replicates (rules_covers()); empty: all.  A site that
+	 * replicates only some has a single peer, which replicates all.  engine_take_namespaces()
+	 * changes this field. */
 	struct bytes namespaces;
-	struct bytes twin; /* of a twin, the site's name, by which rules speak of it; or empty */
+	struct bytes twin; /* for a twin, the site's name as the rules use it; otherwise empty */
 	bool is_hub;
-	/* Where the store holds several sites: the prefix of this one's keys, "/sites/berlin", and
-	 * of its records, "berlin/" (space.h).  Empty where the store is the site's alone.
-	 * others: below it are keys of other spaces, for an engine that has all the rest. */
+	/* If the store holds several sites: the prefix of this site's keys, "/sites/berlin", and of
+	 * its records, "berlin/" (space.h).  Both are empty if the site has the whole store.
+	 * `others` is the prefix of other spaces, for an engine that has all remaining keys. */
 	struct bytes space;
 	struct bytes records;
 	struct bytes others;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/ledger/reunion.h"
+#include "sync/ledger/divergence_write.h"
 
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/space.h"
 #include "sync/limits.h"
-#include "sync/merge/apart.h"
+#include "sync/merge/three_way.h"
 
-#define JOURNAL_FRAME_BYTES 128 /* of an entry, beside its key and value */
+#define JOURNAL_FRAME_BYTES 128 /* the size of an entry without its key and value */
 
 static const char *const boxes[] = {"first box", "second box"};
 
@@ -19,7 +19,7 @@ static struct site site_of(uint8_t box)
 	return site;
 }
 
-const char *reunion_box_name(const struct site *site)
+const char *divergence_write_box_name(const struct site *site)
 {
 	for (uint8_t box = 0; box < 2; box++) {
 		struct site known = site_of(box);
@@ -32,19 +32,20 @@ const char *reunion_box_name(const struct site *site)
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
-/* The next row of a key. */
-struct writing {
-	const struct reunion *reunion;
+/* The next row to write for a key. */
+struct pending_row {
+	const struct divergence_write *merger;
 	struct apply *apply;
-	const struct reunion_change *repeats; /* NULL: a person here decides */
+	/* NULL for an operator's decision on this member. */
+	const struct divergence_write_change *repeats;
 	struct kv kv;
-	struct apply_row row; /* the newest that is there */
+	struct apply_row row; /* the key's newest existing row */
 	struct arena *arena;
 };
 
-static enum err stamp(const struct writing *writing, bool tombstone, struct bytes *ret_meta)
+static enum err stamp(const struct pending_row *writing, bool tombstone, struct bytes *ret_meta)
 {
-	const struct store_stamp *hook = &writing->reunion->stamp;
+	const struct store_stamp *hook = &writing->merger->stamp;
 	const struct apply_row *old = &writing->row;
 	struct stamp_row row = {
 		.rule = hook->stamp ? hook->in_scope(hook->context, writing->kv.key) : NULL,
@@ -62,7 +63,7 @@ static enum err stamp(const struct writing *writing, bool tombstone, struct byte
 	return row.rule ? hook->stamp(hook->context, writing->apply, &row, ret_meta) : ERR_OK;
 }
 
-static enum err write(const struct writing *writing, bool tombstone)
+static enum err write(const struct pending_row *writing, bool tombstone)
 {
 	struct apply *apply = writing->apply;
 	struct bytes meta;
@@ -74,8 +75,9 @@ static enum err write(const struct writing *writing, bool tombstone)
 			 : apply_own_put(apply, &writing->kv, meta);
 }
 
-/* Clients see what they saw, but something of it was decided. */
-static enum err write_same(struct writing *writing)
+/* The visible value does not change, but the other member may have resolved a conflict in the
+ * key. */
+static enum err write_same(struct pending_row *writing)
 {
 	const struct apply_row *row = &writing->row;
 	struct bytes meta = {0};
@@ -91,7 +93,7 @@ static enum err write_same(struct writing *writing)
 			 : apply_own_delete(writing->apply, writing->kv.key, meta, false);
 }
 
-static enum err show(struct writing *writing, const struct shown *shown)
+static enum err show(struct pending_row *writing, const struct shown *shown)
 {
 	bool is_other = false;
 	enum err e = ERR_OK;
@@ -108,24 +110,25 @@ static enum err show(struct writing *writing, const struct shown *shown)
 	return e ? e : write(writing, !shown->present);
 }
 
-/* --- what is not shown ------------------------------------------------------------------------ */
+/* --- values that lose ------------------------------------------------------------------------- */
 
 static const struct space all;
 
-/* decided: by a person here; else by what the other one wrote. */
-static enum err note_lost(struct reunion *reunion, struct apply *apply, struct bytes key,
-			  const struct apart_merged *merged, bool decided)
+/* decided: an operator on this member replaced the values.  Otherwise they lost to the other
+ * member's write. */
+static enum err note_lost(struct divergence_write *merger, struct apply *apply, struct bytes key,
+			  const struct three_way_merged *merged, bool decided)
 {
 	struct space_apply space = {&all, apply};
 	int64_t revision = apply_revision(apply);
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < merged->lost_count && !e; i++) {
-		const struct apart_lost *lost = &merged->lost[i];
-		uint8_t loser = lost->is_there ? !reunion->here : reunion->here;
+		const struct three_way_lost *lost = &merged->lost[i];
+		uint8_t loser = lost->is_there ? !merger->here : merger->here;
 		const struct journal_entry entry = {
 			.key = key,
-			.by = {{site_of(decided ? reunion->here : !loser), 1}, revision},
+			.by = {{site_of(decided ? merger->here : !loser), 1}, revision},
 			.uid = lost->uid,
 			.id = lost->column.id,
 			.sibling = {.dot = {{site_of(loser), 1}, revision},
@@ -133,7 +136,7 @@ static enum err note_lost(struct reunion *reunion, struct apply *apply, struct b
 		};
 
 		e = journal_add(&space, revision, &entry);
-		reunion->journaled += key.size + lost->column.bytes.size + JOURNAL_FRAME_BYTES;
+		merger->journaled += key.size + lost->column.bytes.size + JOURNAL_FRAME_BYTES;
 	}
 	return e;
 }
@@ -141,32 +144,32 @@ static enum err note_lost(struct reunion *reunion, struct apply *apply, struct b
 /* --- a key ------------------------------------------------------------------------------------ */
 
 /* Sync knows the rule of a key that it replicates, also below the prefix of a site at a hub. */
-static const struct rule *rule_of(const struct reunion *reunion, struct bytes key)
+static const struct rule *rule_of(const struct divergence_write *merger, struct bytes key)
 {
-	const struct store_stamp *hook = &reunion->stamp;
+	const struct store_stamp *hook = &merger->stamp;
 	const struct rule *rule = hook->stamp ? hook->in_scope(hook->context, key) : NULL;
 
-	return rule ? rule : rules_find(reunion->rules, key);
+	return rule ? rule : rules_find(merger->rules, key);
 }
 
-static enum err take(struct reunion *reunion, struct apply *apply,
-		     const struct reunion_change *change, struct arena *arena)
+static enum err take(struct divergence_write *merger, struct apply *apply,
+		     const struct divergence_write_change *change, struct arena *arena)
 {
-	const struct rule *rule = rule_of(reunion, change->key);
+	const struct rule *rule = rule_of(merger, change->key);
 	const struct policy policy = {
 		.update_wins = rule->existence == EXISTENCE_UPDATE_WINS,
 		.atomic = rule->atomic,
 	};
-	struct apart apart = {.before = change->before, .there = change->there};
-	struct writing writing = {reunion, apply, change, {.key = change->key}, {0}, arena};
+	struct three_way input = {.before = change->before, .there = change->there};
+	struct pending_row writing = {merger, apply, change, {.key = change->key}, {0}, arena};
 	const struct apply_row *row = &writing.row;
-	struct apart_merged merged;
+	struct three_way_merged merged;
 	enum err e = apply_get(apply, change->key, &writing.row);
 
 	if (e)
 		return e;
-	apart.here = key_shown(row);
-	e = apart_merge(&apart, &policy, arena, &merged);
+	input.here = key_shown(row);
+	e = three_way_merge(&input, &policy, arena, &merged);
 	if (e)
 		return e;
 	writing.kv.value = merged.shown.value;
@@ -174,45 +177,47 @@ static enum err take(struct reunion *reunion, struct apply *apply,
 		change->there.present && bytes_equal(merged.shown.value, change->there.value)
 			? change->lease
 			: row->kv.lease;
-	e = shown_equal(merged.shown, apart.here) ? write_same(&writing)
+	e = shown_equal(merged.shown, input.here) ? write_same(&writing)
 						  : show(&writing, &merged.shown);
-	return e ? e : note_lost(reunion, apply, change->key, &merged, false);
+	return e ? e : note_lost(merger, apply, change->key, &merged, false);
 }
 
-enum err reunion_take(struct reunion *reunion, struct apply *apply,
-		      const struct reunion_change *change)
+enum err divergence_write_merge(struct divergence_write *merger, struct apply *apply,
+				const struct divergence_write_change *change)
 {
 	struct arena arena;
 	enum err e;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = take(reunion, apply, change, &arena);
+	e = take(merger, apply, change, &arena);
 	arena_fini(&arena);
 	return e ? e : apply_next_revision(apply);
 }
 
-/* --- a person decides ------------------------------------------------------------------------- */
+/* --- an operator's decision ------------------------------------------------------------------- */
 
-static enum err decide(struct reunion *reunion, struct writing *writing)
+static enum err decide(struct divergence_write *merger, struct pending_row *writing)
 {
 	const struct apply_row *row = &writing->row;
 	const struct shown shown = {.present = true, .value = writing->kv.value};
-	struct apart_merged merged = {0};
-	enum err e = row->live ? apart_replaced(row->kv.value, shown.value, writing->arena, &merged)
-			       : ERR_OK;
+	struct three_way_merged merged = {0};
+	enum err e =
+		row->live ? three_way_replaced(row->kv.value, shown.value, writing->arena, &merged)
+			  : ERR_OK;
 
 	if (!e)
 		e = apply_note(writing->apply, writing->kv.key);
 	if (!e)
 		e = show(writing, &shown);
-	return e ? e : note_lost(reunion, writing->apply, writing->kv.key, &merged, true);
+	return e ? e : note_lost(merger, writing->apply, writing->kv.key, &merged, true);
 }
 
-enum err reunion_decide(struct reunion *reunion, struct apply *apply, struct bytes key,
-			int64_t seen, struct bytes value)
+enum err divergence_write_decide(struct divergence_write *merger, struct apply *apply,
+				 struct bytes key, int64_t seen, struct bytes value)
 {
 	struct arena arena;
-	struct writing writing = {reunion, apply, NULL, {.key = key, .value = value}, {0}, &arena};
+	struct pending_row writing = {merger, apply, NULL, {.key = key, .value = value},
+				      {0},    &arena};
 	enum err e = apply_get(apply, key, &writing.row);
 
 	if (e)
@@ -221,14 +226,14 @@ enum err reunion_decide(struct reunion *reunion, struct apply *apply, struct byt
 		return ERR_AGAIN;
 	writing.kv.lease = writing.row.kv.lease;
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = decide(reunion, &writing);
+	e = decide(merger, &writing);
 	arena_fini(&arena);
 	return e;
 }
 
-/* --- how much is kept ------------------------------------------------------------------------- */
+/* --- the size of the journal ------------------------------------------------------------------ */
 
-enum err reunion_trim(struct store_reader *reader, struct apply *apply)
+enum err divergence_write_trim(struct store_reader *reader, struct apply *apply)
 {
 	struct space_apply space = {&all, apply};
 	struct space_reader records = {.space = &all, .store = reader};

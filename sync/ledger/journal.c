@@ -203,6 +203,80 @@ enum err journal_ended(const struct ending *ending, const struct state *old,
 	return e;
 }
 
+static bool is_column(const struct cell *cell, const char *field, const char *sub)
+{
+	return bytes_equal(cell->id.field, bytes_of_string(field)) &&
+	       (!sub || bytes_equal(cell->id.sub, bytes_of_string(sub)));
+}
+
+static bool is_terminating(const struct state *state, struct bytes uid)
+{
+	for (size_t i = 0; i < state->count; i++)
+		for (size_t j = 0; j < state->births[i].count; j++)
+			if (is_column(&state->births[i].cells[j], "metadata",
+				      "deletionTimestamp") &&
+			    bytes_equal(state->births[i].uid, uid))
+				return true;
+	return false;
+}
+
+/* Controllers change the status and most of the metadata all the time, and nobody misses that. */
+static bool has_unseen_edit(const struct birth *birth, const struct context *context)
+{
+	for (size_t i = 0; i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i];
+
+		if (is_column(cell, "status", NULL) ||
+		    (is_column(cell, "metadata", NULL) && !is_column(cell, "metadata", "labels") &&
+		     !is_column(cell, "metadata", "annotations")))
+			continue;
+		for (size_t j = 0; j < cell->count; j++)
+			if (!context_has(context, &cell->siblings[j].dot))
+				return true;
+	}
+	return false;
+}
+
+enum err journal_terminated(const struct ending *ending, const struct state *old,
+			    const struct state *merged)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < old->count; i++) {
+		const struct birth *birth = &old->births[i];
+
+		if (state_birth(merged, &birth->dot) && is_terminating(merged, birth->uid) &&
+		    !is_terminating(old, birth->uid) && has_unseen_edit(birth, ending->seen))
+			e = note_birth(ending, birth);
+	}
+	return e;
+}
+
+static enum err note_removed(const struct ending *ending, const struct birth *birth,
+			     const struct birth *after)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i], *kept = birth_cell(after, &cell->id);
+
+		for (size_t j = 0; !e && j < cell->count; j++)
+			if (!cell_has(kept, &cell->siblings[j].dot))
+				e = note_sibling(ending, birth, cell, &cell->siblings[j]);
+	}
+	return e;
+}
+
+enum err journal_removed(const struct ending *ending, const struct state *old,
+			 const struct state *new)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < old->count; i++)
+		e = note_removed(ending, &old->births[i], state_birth(new, &old->births[i].dot));
+	return e;
+}
+
 /* --- what another site superseded unseen ------------------------------------------------------ */
 
 struct superseding {

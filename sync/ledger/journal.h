@@ -34,6 +34,15 @@ struct ending {
 enum err journal_ended(const struct ending *ending, const struct state *old,
 		       const struct state *merged);
 
+/* Saves each object that the merge gives a deletionTimestamp, if it has an edit that the deleter
+ * had not seen.  The final delete follows the merge, so journal_ended() takes the edit as seen. */
+enum err journal_terminated(const struct ending *ending, const struct state *old,
+			    const struct state *merged);
+
+/* Notes every value of the old state that the new one lacks.  `seen` is not used. */
+enum err journal_removed(const struct ending *ending, const struct state *old,
+			 const struct state *new);
+
 /* Notes the values that a merge removes and that its sender lists as superseded unseen (unseen.h).
  * A site keeps those that it wrote.  A hub also keeps those of third sites, so that the list
  * reaches them.  An object that is gone is kept whole, so that it can be restored. */

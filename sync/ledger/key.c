@@ -1,20 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/key.h"
 
-enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
-		    const struct object *object, struct arena *arena, struct row_meta *ret_meta,
-		    struct state *ret_state)
+#include "sync/ledger/service_token.h"
+
+enum err key_decode_split(const struct stamper *stamper, struct split_row split,
+			  struct arena *arena, struct row_meta *ret_meta, struct state *ret_state)
 {
-	const struct shown shown = {row->live, row->kv.value, object};
+	const struct apply_row *row = split.row;
+	struct shown shown = {row->live, row->kv.value, split.object};
 	struct dot plain = {identity_actor_at(stamper->identity, row->newest_revision),
 			    row->newest_revision};
 	enum err e = row_meta_decode(row->meta, arena, ret_meta);
 
 	if (!e && !ret_meta->state.size && (row->meta.size || !row->live)) {
-		*ret_state = (struct state){0}; /* deleted */
+		*ret_state = (struct state){0}; /* the key is deleted */
 		return ERR_OK;
 	}
+	if (!e && !row->meta.size)
+		e = service_token_remove(stamper, row->kv.value, arena, &ret_meta->overlaid,
+					 &shown.value);
+	if (!e && !row->meta.size && ret_meta->overlaid)
+		shown = (struct shown){true, shown.value, NULL};
 	return e ? e : meta_decode(ret_meta->state, &shown, &plain, arena, ret_state);
+}
+
+enum err key_decode(const struct stamper *stamper, const struct apply_row *row, struct arena *arena,
+		    struct row_meta *ret_meta, struct state *ret_state)
+{
+	return key_decode_split(stamper, (struct split_row){row, NULL}, arena, ret_meta, ret_state);
 }
 
 enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
@@ -62,7 +75,7 @@ enum err key_write(struct stamper *stamper, struct space_apply *apply, const str
 	return e ? e : space_write(apply, &made);
 }
 
-/* --- one key that the writer works on --------------------------------------------------------- */
+/* --- a key that the writer has opened --------------------------------------------------------- */
 
 enum err key_open(struct stamper *stamper, struct space_apply *apply, struct bytes key,
 		  struct open_key *ret_open)
@@ -74,8 +87,8 @@ enum err key_open(struct stamper *stamper, struct space_apply *apply, struct byt
 
 enum err key_read_state(struct open_key *open, const struct object *object)
 {
-	return key_decode(open->stamper, &open->row, object, &open->arena, &open->meta,
-			  &open->state);
+	return key_decode_split(open->stamper, (struct split_row){&open->row, object}, &open->arena,
+				&open->meta, &open->state);
 }
 
 enum err key_rewrite(struct open_key *open, struct shown shown, bool is_heard)
@@ -93,7 +106,7 @@ void key_close(struct open_key *open)
 	arena_fini(&open->arena);
 }
 
-/* --- the column ------------------------------------------------------------------------------- */
+/* --- the overlaid field ----------------------------------------------------------------------- */
 
 const struct column *overlaid_column(const struct object *object)
 {
@@ -105,10 +118,10 @@ const struct column *overlaid_column(const struct object *object)
 		    bytes_equal(id->entry, BYTES_LITERAL("Ready")))
 			return &object->columns[i];
 	}
-	return NULL;
+	return service_token_column(object);
 }
 
-/* The object with another column, or without it. */
+/* Returns the object with its Ready condition replaced by `ready`, or removed. */
 enum err overlaid_replace(const struct object *object, const struct column *ready,
 			  struct arena *arena, struct bare_row *ret_lifted)
 {
@@ -131,50 +144,53 @@ enum err overlaid_replace(const struct object *object, const struct column *read
 	return object_splice(made->columns, made->count, arena, &ret_lifted->value);
 }
 
-/* --- taking it off ---------------------------------------------------------------------------- */
+/* --- removing an overlay ---------------------------------------------------------------------- */
 
 enum err overlaid_lift(const struct stamper *stamper, struct bytes key, const struct state *state,
-		       const struct object *object, struct arena *arena,
-		       struct bare_row *ret_lifted)
+		       struct arena *arena, struct bare_row *row)
 {
+	const struct object shown = row->object;
 	struct object by_state = {0};
 	struct visible visible;
 	enum err e = key_visible(stamper, key, state, arena, &visible);
 
 	if (!e && visible.present)
 		e = object_split(visible.value, arena, &by_state);
-	return e ? e : overlaid_replace(object, overlaid_column(&by_state), arena, ret_lifted);
+	return e ? e : overlaid_replace(&shown, overlaid_column(&by_state), arena, row);
 }
 
-enum err overlaid_lift_write(const struct object *shown, const struct object *written,
-			     const struct bare_row *old, struct arena *arena, bool *ret_is_on,
-			     struct bare_row *ret_lifted)
+enum err overlaid_lift_write(const struct object *shown, const struct bare_row *old,
+			     struct arena *arena, struct bare_row *write, bool *ret_is_on)
 {
-	const struct column *before = overlaid_column(shown), *after = overlaid_column(written);
+	const struct object written = write->object;
+	const struct column *before = overlaid_column(shown), *after = overlaid_column(&written);
 
 	*ret_is_on = before && after && column_id_equal(&before->id, &after->id) &&
 		     bytes_equal(before->bytes, after->bytes);
-	return *ret_is_on
-		       ? overlaid_replace(written, overlaid_column(&old->object), arena, ret_lifted)
-		       : ERR_OK;
+	return *ret_is_on ? overlaid_replace(&written, overlaid_column(&old->object), arena, write)
+			  : ERR_OK;
 }
 
 enum err overlaid_lift_row(const struct stamper *stamper, struct bytes key, struct apply_row *row,
 			   struct arena *arena)
 {
-	struct object object;
 	struct bare_row lifted;
 	struct row_meta meta;
 	struct state state;
 	enum err e = row_meta_decode(row->meta, arena, &meta);
 
+	/* A row from before sync was on stays one without meta. */
+	if (!e && row->live && !row->meta.size)
+		return service_token_remove(stamper, row->kv.value, arena, &meta.overlaid,
+					    &row->kv.value);
 	if (e || !meta.overlaid || !row->live)
 		return e;
-	e = object_split(row->kv.value, arena, &object);
+	e = object_split(row->kv.value, arena, &lifted.object);
 	if (!e)
-		e = key_decode(stamper, row, &object, arena, &meta, &state);
+		e = key_decode_split(stamper, (struct split_row){row, &lifted.object}, arena, &meta,
+				     &state);
 	if (!e)
-		e = overlaid_lift(stamper, key, &state, &object, arena, &lifted);
+		e = overlaid_lift(stamper, key, &state, arena, &lifted);
 	if (e)
 		return e;
 	meta.overlaid = false;

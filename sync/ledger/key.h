@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* key.h - the newest row of a key: what it says, and how the next one is written.
+/* key.h - decodes the newest row of a key, and writes the next row.
  *
- * A row may show a column otherwise than its state has it, as a hub does with nodes of a site that
- * it does not hear of (sync/engine/overlay.h).  It says so in its meta (row_meta.h), and whoever
- * reads it takes the column off first: what is told to peers, what a client's write is compared
- * with, what a delta is made against.
+ * A row may show a field with another value than its state has.  A hub uses such an overlay for the
+ * Nodes of a disconnected site (sync/engine/overlay.h).  The row's metadata records the overlay
+ * (row_meta.h).  Readers remove it first, before they send the value to a peer, compare a client's
+ * write with it, or compute a delta against it.
  *
- * What is made is in the arena.  Threads: the writer's, and for reading any that may use the
- * stamper's scope. */
+ * Results are in the arena.
+ * Threads: the writer.  Any thread that may use the stamper's scope may call the functions that
+ * only read. */
 #ifndef SYNC_LEDGER_KEY_H
 #define SYNC_LEDGER_KEY_H
 
@@ -16,24 +17,32 @@
 #include "sync/ledger/stamper.h"
 #include "sync/merge/visible.h"
 
-/* What clients see of it. */
+/* Returns the value of the row as clients see it. */
 static inline struct shown key_shown(const struct apply_row *row)
 {
 	return (struct shown){row->live, row->kv.value, NULL};
 }
 
-/* The key's state as its newest row says it; a row from before sync was on is one write.  object:
- * its value split, where the caller has that; or NULL. */
-enum err key_decode(const struct stamper *stamper, const struct apply_row *row,
-		    const struct object *object, struct arena *arena, struct row_meta *ret_meta,
-		    struct state *ret_state);
+/* Decodes a key's state from its newest row.  A row from before sync was enabled counts as one
+ * write. */
+enum err key_decode(const struct stamper *stamper, const struct apply_row *row, struct arena *arena,
+		    struct row_meta *ret_meta, struct state *ret_state);
 
-/* What the state alone shows. */
+struct split_row {
+	const struct apply_row *row;
+	const struct object *object; /* the row's value split into fields, or NULL */
+};
+
+/* As key_decode(), for a caller that has already split the value. */
+enum err key_decode_split(const struct stamper *stamper, struct split_row split,
+			  struct arena *arena, struct row_meta *ret_meta, struct state *ret_state);
+
+/* Computes the effective value from the state alone. */
 enum err key_visible(const struct stamper *stamper, struct bytes key, const struct state *state,
 		     struct arena *arena, struct visible *ret_visible);
 
-/* Whether clients see an object of another uid than this one, or than the value's: watchers must
- * see the one go before the other comes. */
+/* These two check whether clients see an object with another UID than `uid`, or than that of
+ * `value`.  Watchers must see the old object's delete before the new object. */
 enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct arena *arena,
 			   bool *ret_has);
 enum err key_has_other_object(const struct apply_row *row, struct bytes value, struct arena *arena,
@@ -42,62 +51,63 @@ enum err key_has_other_object(const struct apply_row *row, struct bytes value, s
 struct key_write {
 	struct bytes key;
 	const struct state *state;
-	struct shown shown; /* to clients, after it; not present: a deletion */
+	struct shown shown; /* what clients see afterwards; a deletion if not present */
 	int64_t lease;
-	bool is_heard; /* by watchers: what is shown changes */
+	bool is_heard; /* the visible value changes, so watchers get an event */
 };
 
-/* Writes it at the revision under way, which is reserved, with this meta, which gets state and tag.
- * All rows with meta come about here but those that clients write. */
+/* Writes the row at the current revision, which it reserves.  It adds the state and the tag to
+ * `meta`.  Every row with metadata is written here, except for clients' writes. */
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
 		   struct row_meta *meta, struct arena *arena);
 
-/* --- one key that the writer works on --------------------------------------------------------- */
+/* --- a key that the writer has opened --------------------------------------------------------- */
 
 struct open_key {
 	struct stamper *stamper;
 	struct space_apply *apply;
 	struct bytes key;
 	struct apply_row row;
-	struct row_meta meta; /* these two after key_read_state() */
+	struct row_meta meta; /* key_read_state() sets this field and the next */
 	struct state state;
 	struct arena arena;
 };
 
-/* Reads its row; key_close() follows, also after an error. */
+/* Reads the key's newest row.  Call key_close() afterwards, even after an error. */
 enum err key_open(struct stamper *stamper, struct space_apply *apply, struct bytes key,
 		  struct open_key *ret_open);
+/* As key_decode().  object: the row's value split into fields, if the caller has it, or NULL. */
 enum err key_read_state(struct open_key *open, const struct object *object);
-/* Its state and meta as a row of a revision of its own, merged and without touches: no write of
- * this site. */
+/* Writes the key's state and metadata as a row with its own revision.  The row is marked as merged
+ * and has no touches, so it does not count as a write of this site. */
 enum err key_rewrite(struct open_key *open, struct shown shown, bool is_heard);
 void key_close(struct open_key *open);
 
-/* --- without its overlay ---------------------------------------------------------------------- */
+/* --- overlays --------------------------------------------------------------------------------- */
 
-/* What the row of a key shows, once split and without its overlay. */
+/* The value of a row without its overlay, whole and split into fields. */
 struct bare_row {
 	struct bytes value;
 	struct object object;
 };
 
-/* The condition Ready; NULL: there is none. */
+/* Returns the Ready condition, the token of a Secret (service_token.h), or NULL. */
 const struct column *overlaid_column(const struct object *object);
-/* The object with another column in its place; NULL: without it. */
+/* Returns the object with its Ready condition replaced by `ready`, or removed if that is NULL. */
 enum err overlaid_replace(const struct object *object, const struct column *ready,
 			  struct arena *arena, struct bare_row *ret_lifted);
 
-/* object: the value as it is shown. */
+/* Removes the overlay in place.  On entry, row->object is the value as clients see it. */
 enum err overlaid_lift(const struct stamper *stamper, struct bytes key, const struct state *state,
-		       const struct object *object, struct arena *arena,
-		       struct bare_row *ret_lifted);
+		       struct arena *arena, struct bare_row *row);
 
-/* Of what a client wrote over such a row: ret_is_on says whether it left the overlay there. */
-enum err overlaid_lift_write(const struct object *shown, const struct object *written,
-			     const struct bare_row *old, struct arena *arena, bool *ret_is_on,
-			     struct bare_row *ret_lifted);
+/* Removes the overlay from a client's write to an overlaid row, in place.  ret_is_on: the client
+ * left the overlay unchanged. */
+enum err overlaid_lift_write(const struct object *shown, const struct bare_row *old,
+			     struct arena *arena, struct bare_row *write, bool *ret_is_on);
 
-/* For peers, and for deltas against it: changes value and meta where the row has an overlay. */
+/* Removes any overlay from the row's value and metadata, for peers and for deltas against the
+ * row. */
 enum err overlaid_lift_row(const struct stamper *stamper, struct bytes key, struct apply_row *row,
 			   struct arena *arena);
 

@@ -45,6 +45,9 @@ void peer_record_point(struct peer_record *record, struct chain_point point)
 		memmove(record->points + at + 1, record->points + at,
 			(record->point_count - at) * sizeof(*record->points));
 		record->point_count++;
+	} else if (point.hash == CHAIN_OF_NO_ROW &&
+		   point.incarnation == record->points[at].incarnation) {
+		return; /* The row's tag proves more, if the peer is restored to that row again. */
 	}
 	record->points[at] = point;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/purge.h"
 
+#include "sync/ledger/unacked.h"
+
 /* Every record's name begins with a letter. */
 #define RECORDS_FROM record_named("")
 #define RECORDS_END record_named("\x7f")
@@ -50,7 +52,7 @@ enum err purge_read_batch(struct space_reader *reader, struct bytes from, struct
 
 enum err purge_keys(struct space_apply *apply, const struct purge_batch *batch)
 {
-	enum err e = ERR_OK;
+	enum err e = unacked_put_all(apply, space_revision(apply));
 
 	for (size_t i = 0; !e && i < batch->count; i++) {
 		struct space_row deletion = {.kv.key = batch->keys[i], .is_deleted = true};

@@ -19,6 +19,8 @@
  *   claims                      vectors that count for some keys (claims.h)
  *   held/KEY                    merged but not shown, and why
  *   due/KEY                     its deletion is to be completed here (complete.c)
+ *   unacked/SLOT                a delete in a twin that its site has not acknowledged (unacked.h)
+ *   shed                        keys whose conflicting versions were too large (shed_keys.h)
  *   siblings/KEY                there are siblings, and whether somebody should look at them
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
  *

@@ -478,17 +478,18 @@ enum err space_count(struct space_reader *reader, struct bytes from, struct byte
 	return e;
 }
 
-enum err space_find(struct space_reader *reader, struct bytes from, struct arena *arena,
-		    bool *ret_found, struct bytes *ret_key)
+enum err space_find(struct space_reader *reader, struct bytes from, struct bytes end,
+		    struct arena *arena, struct bytes *ret_key)
 {
-	const struct range_op op = {.key = from, .end = SPACE_END, .limit = 1, .keys_only = true};
+	const struct range_op op = {.key = from, .end = end, .limit = 1, .keys_only = true};
 	struct range_result result;
 	enum err e = read_range(reader, op, arena, &result);
 
-	*ret_found = !e && result.kv_count;
-	if (*ret_found)
-		*ret_key = space_inside(reader->space, result.kvs[0].key, reader->name);
-	if (*ret_found && reader->space->inside.size && !arena_copy(arena, *ret_key, ret_key))
+	*ret_key = BYTES_LITERAL("");
+	if (e || !result.kv_count)
+		return e;
+	*ret_key = space_inside(reader->space, result.kvs[0].key, reader->name);
+	if (reader->space->inside.size && !arena_copy(arena, *ret_key, ret_key))
 		e = fault(ERR_NOMEM, "a key");
 	return e;
 }

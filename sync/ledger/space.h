@@ -130,8 +130,9 @@ enum err space_keys_get(struct space_reader *reader, struct store_keys *keys, st
  * 100,000. */
 enum err space_count(struct space_reader *reader, struct bytes from, struct bytes end,
 		     struct arena *arena, int64_t *ret_count);
-/* The first live key that is not before `from`, which begins with a slash; in the arena. */
-enum err space_find(struct space_reader *reader, struct bytes from, struct arena *arena,
-		    bool *ret_found, struct bytes *ret_key);
+/* The first live key in [from, end), in the arena; empty if there is none.  `from` begins with a
+ * slash.  The search costs as much as space_count() of the range. */
+enum err space_find(struct space_reader *reader, struct bytes from, struct bytes end,
+		    struct arena *arena, struct bytes *ret_key);
 
 #endif

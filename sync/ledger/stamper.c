@@ -3,18 +3,33 @@
 
 #include "shim/base/list.h"
 #include "sync/ledger/records.h"
+#include "sync/rules/site_secrets.h"
+#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 #define GAP_REVISIONS_MIN 16 /* a shorter one is read as quickly as it is noted */
 
+/* The state of a Secret without meta lacked its token, and peers have seen that state's dot.  The
+ * token needs a new dot, or a merge would remove it as superseded (service_token.h). */
+static bool begins_to_send_token(const struct stamper *stamper, struct bytes key)
+{
+	const struct scope *scope = stamper->scope;
+
+	return rules_keep_credentials(stamper->before->view.rules) &&
+	       !rules_keep_credentials(scope->view.rules) &&
+	       slice_is(scope_key(scope, key).resource, "secrets");
+}
+
 bool stamper_begins(const struct stamper *stamper, struct bytes key, struct bytes meta)
 {
 	enum group group;
 
-	return !meta.size && (stamper->is_before_unknown ||
-			      (stamper->before && !scope_has(stamper->before, key, &group)));
+	if (meta.size || stamper->is_before_unknown)
+		return !meta.size;
+	return stamper->before &&
+	       (!scope_has(stamper->before, key, &group) || begins_to_send_token(stamper, key));
 }
 
 /* --- changes inside an op --------------------------------------------------------------------- */

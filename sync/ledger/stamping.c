@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stamping.c - the store's hook: the meta of what a client writes. */
+/* stamping.c - the store's stamping hook, which computes the sync metadata of each client write. */
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/mistakes.h"
+#include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
+#include "sync/ledger/unacked.h"
+#include "sync/ledger/unsendable.h"
 #include "sync/merge/behind.h"
+#include "sync/merge/shed.h"
 
 const struct rule *stamper_rule(const struct stamper *stamper, struct bytes key)
 {
@@ -16,7 +20,8 @@ const struct rule *stamper_rule(const struct stamper *stamper, struct bytes key)
 	return scope_rule(stamper->scope, space_inside(&stamper->space, key, room));
 }
 
-/* One write on its way; both values are split once, which is most of the work. */
+/* The state of stamping one write.  Splitting a value into fields is most of the work, so the old
+ * and the new value are each split once. */
 struct stamping {
 	struct stamper *stamper;
 	struct space_apply *apply;
@@ -27,16 +32,17 @@ struct stamping {
 	struct object old_object;
 	struct object object;
 	struct row_meta old_meta;
-	struct state old; /* as the client sees it */
+	struct state old; /* the key's state as the client sees it */
 	struct state new;
-	/* Where something waits for a person the client sees less than is known (held_record.h). */
+	/* If a change to the key is pending approval, the client sees only part of the full state
+	 * in `known` (held_record.h). */
 	struct held_record held;
 	struct state known;
-	/* What was shown and what is written, as the state knows it: without an overlay. */
+	/* The previous value and the written value, both without an overlay. */
 	struct bare_row seen;
 	struct bare_row written;
-	bool is_overlaid; /* still */
-	bool was_there;	  /* for others, too */
+	bool is_overlaid; /* the overlay remains after this write */
+	bool was_there;	  /* the key existed, and peers could know it */
 };
 
 static enum err split_values(struct stamping *stamping)
@@ -68,11 +74,12 @@ static enum err old_state(struct stamping *stamping)
 		e = space_get(stamping->apply, row->key, &found);
 	old.newest_revision = found.newest_revision;
 	return e ? e
-		 : key_decode(stamping->stamper, &old, &stamping->old_object,
-			      &stamping->stamper->arena, &stamping->old_meta, &stamping->old);
+		 : key_decode_split(stamping->stamper,
+				    (struct split_row){&old, &stamping->old_object},
+				    &stamping->stamper->arena, &stamping->old_meta, &stamping->old);
 }
 
-/* A person who decides has seen all. */
+/* Reduces stamping->old to the client's view.  An operator's decision applies to the full state. */
 static enum err find_view(struct stamping *stamping)
 {
 	struct stamper *stamper = stamping->stamper;
@@ -97,15 +104,24 @@ static enum err lift_overlay(struct stamping *stamping)
 	stamping->written = (struct bare_row){row->value, stamping->object};
 	if (!row->old_present || !stamping->old_meta.overlaid)
 		return ERR_OK;
-	e = overlaid_lift(stamper, row->key, &stamping->old, &stamping->old_object, &stamper->arena,
-			  &stamping->seen);
+	e = overlaid_lift(stamper, row->key, &stamping->old, &stamper->arena, &stamping->seen);
 	if (e || row->tombstone)
 		return e;
-	return overlaid_lift_write(&stamping->old_object, &stamping->object, &stamping->seen,
-				   &stamper->arena, &stamping->is_overlaid, &stamping->written);
+	return overlaid_lift_write(&stamping->old_object, &stamping->seen, &stamper->arena,
+				   &stamping->written, &stamping->is_overlaid);
 }
 
-/* The write goes into the client's view, and from there into what is known. */
+static enum err keep_token(struct stamping *stamping)
+{
+	if (!service_token_is_kept(stamping->stamper, &stamping->object))
+		return ERR_OK;
+	stamping->is_overlaid = true;
+	return overlaid_replace(&stamping->object, NULL, &stamping->stamper->arena,
+				&stamping->written);
+}
+
+/* Handles a write to a key with a pending change: stores the client's new view, and merges the
+ * write into the full state. */
 static enum err write_behind(struct stamping *stamping, const struct policy *policy)
 {
 	struct stamper *stamper = stamping->stamper;
@@ -163,8 +179,9 @@ static enum err write_state(struct stamping *stamping)
 	return e;
 }
 
-/* Nearly every write is of a key of which nothing is known but who wrote what is shown: then its
- * meta follows from the old one, and there is nothing to note beside.  No bytes: the long way. */
+/* The fast path.  Most keys have no conflicting versions and no pending change.  The new metadata
+ * then follows from the old, and no other record changes.  An empty result selects the general
+ * path. */
 static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 {
 	struct stamper *stamper = stamping->stamper;
@@ -182,7 +199,8 @@ static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 	enum err e = row_meta_decode(row->old_meta, &stamper->arena, &old);
 
 	*ret_meta = bytes_of(NULL, 0);
-	if (e || !old.state.size || old.overlaid || stamper->has_held || row->was_hidden)
+	if (e || !old.state.size || old.overlaid || stamper->has_held || row->was_hidden ||
+	    service_token_is_kept(stamper, &stamping->object))
 		return e;
 	meta = (struct row_meta){.claims = old.claims, .claim_count = old.claim_count};
 	e = meta_write(&write, &stamping->policy.policy, old.state, &stamper->arena, &meta.state);
@@ -209,6 +227,36 @@ static enum err encode_row(struct stamping *stamping, struct bytes *ret_meta)
 			       ret_meta);
 }
 
+/* A write of another UID ends an object too.  A hub on etcd sees a delete and a later create as
+ * such a write if no hub served the twin in between. */
+static enum err note_unacked(const struct stamping *stamping)
+{
+	const struct ledger_config *config = &stamping->stamper->config;
+	const struct stamp_row *row = stamping->row;
+	bool ends = row->tombstone || (row->old_present && !bytes_equal(stamping->old_object.uid,
+									stamping->object.uid));
+
+	if (!ends || !config->is_hub || !config->space.size ||
+	    stamping->policy.subject.rule->group != GROUP_CORE)
+		return ERR_OK;
+	return unacked_put(stamping->apply, row->key, row->revision);
+}
+
+static bool is_unsendable(const struct stamping *stamping)
+{
+	return stamping->stamper->config.is_hub && stamping->row->value.size > ROW_BYTES_MAX;
+}
+
+/* The row's meta has all values of the previous state, because clients no longer see them. */
+static enum err set_aside(struct stamping *stamping, struct bytes *ret_meta)
+{
+	const struct held_record held = {.cause = HELD_UNFIT, .why = UNSENDABLE_WHY};
+	enum err e = held_record_put(stamping->stamper, stamping->apply, stamping->row->key, &held);
+
+	stamping->new = stamping->old;
+	return e ? e : encode_row(stamping, ret_meta);
+}
+
 enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 			const struct stamp_row *row, const struct write_closes *closes,
 			struct bytes *ret_meta)
@@ -226,14 +274,21 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 	if (!e)
 		e = split_values(&stamping);
 	if (!e)
+		e = note_unacked(&stamping);
+	*ret_meta = bytes_of(NULL, 0);
+	if (!e && !is_unsendable(&stamping))
 		e = write_meta(&stamping, ret_meta);
 	if (e || ret_meta->size)
 		return e;
 	e = old_state(&stamping);
+	if (!e && is_unsendable(&stamping) && state_weight(&stamping.old) <= STATE_WEIGHT_MAX)
+		return set_aside(&stamping, ret_meta);
 	if (!e)
 		e = find_view(&stamping);
 	if (!e)
 		e = lift_overlay(&stamping);
+	if (!e)
+		e = keep_token(&stamping);
 	if (!e)
 		e = write_state(&stamping);
 	return e ? e : encode_row(&stamping, ret_meta);
@@ -245,10 +300,16 @@ enum err stamper_write(struct stamper *stamper, struct apply *store, const struc
 	struct space_apply apply = {&stamper->space, store};
 	struct stamp_row inside = *row;
 	uint8_t room[SPACE_NAME_BYTES];
+	enum err e;
 
 	inside.key = space_inside(&stamper->space, row->key, room);
-	return row->repeats ? stamper_repeat(stamper, &apply, &inside, ret_meta)
-			    : stamper_decide(stamper, &apply, &inside, NULL, ret_meta);
+	if (row->repeats)
+		return stamper_repeat(stamper, &apply, &inside, ret_meta);
+	e = stamper_decide(stamper, &apply, &inside, NULL, ret_meta);
+	/* No peer could receive the row, and all later writes would wait behind it.  */
+	if (!e && !stamper->config.is_hub && row->value.size + ret_meta->size > ROW_BYTES_MAX)
+		return ERR_REQUEST_TOO_LARGE;
+	return e;
 }
 
 static const void *in_scope(void *context, struct bytes key)

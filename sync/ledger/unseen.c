@@ -22,7 +22,7 @@ static void digest_value(const struct column_id *id, const struct sibling *sibli
 
 /* --- the sender ------------------------------------------------------------------------------- */
 
-struct loading {
+struct unseen_loader {
 	struct unseen_index *index;
 	bool is_out_of_memory;
 };
@@ -30,7 +30,7 @@ struct loading {
 /* A damaged journal entry must not stop sync; `kedge conflicts list` reports it. */
 static bool add_mark(void *context, struct bytes name, struct bytes value)
 {
-	struct loading *loading = context;
+	struct unseen_loader *loading = context;
 	struct unseen_index *index = loading->index;
 	struct journal_entry closed;
 	struct unseen_mark *mark;
@@ -57,7 +57,7 @@ static int compare_marks(const void *a, const void *b)
 enum err unseen_index_load(struct unseen_index *index, struct space_reader *reader, int64_t first,
 			   int64_t last)
 {
-	struct loading loading = {.index = index};
+	struct unseen_loader loading = {.index = index};
 	enum err e = space_state_scan(reader, record_journal(first, 0), record_journal(last + 1, 0),
 				      add_mark, &loading);
 
@@ -74,7 +74,7 @@ void unseen_index_fini(struct unseen_index *index)
 	*index = (struct unseen_index){0};
 }
 
-/* The first mark whose key is not below this one. */
+/* Returns the index of the first mark whose key is not less than `key`. */
 static size_t find_first(const struct unseen_index *index, const uint8_t key[UNSEEN_DIGEST_BYTES])
 {
 	size_t low = 0, high = index->count;

@@ -125,13 +125,13 @@ static void on_received(struct tag *tag, bool ok)
 	struct link *link = container_of(tag, struct link, caller.received);
 	bool has_come = link->caller.out.message != NULL;
 	grpc_slice slice = grpc_empty_slice();
-	bool is_readable = outcall_take(&link->caller.out, &slice);
+	bool is_readable = outgoing_call_take(&link->caller.out, &slice);
 
 	link->caller.is_reading = false;
 	if (ok && has_come && !is_readable)
 		stream_end(link, STATUS_INTERNAL, "gRPC could not decode a message");
 	else if (ok && has_come && !link->stream.is_ending)
-		stream_take(link, outcall_bytes(&slice));
+		stream_take(link, outgoing_call_bytes(&slice));
 	grpc_slice_unref(slice);
 	if (has_come && !link->stream.is_ending && link_may_read(link))
 		read_next(link);
@@ -252,7 +252,7 @@ static void begin(struct link *link)
 		{.op = GRPC_OP_SEND_INITIAL_METADATA},
 		{.op = GRPC_OP_RECV_INITIAL_METADATA},
 	};
-	grpc_op end = outcall_end_op(&caller->out);
+	grpc_op end = outgoing_call_status_op(&caller->out);
 
 	ops[0].data.send_initial_metadata.count = 1;
 	ops[0].data.send_initial_metadata.metadata = &metadata;
@@ -296,8 +296,8 @@ void caller_open(struct loop_task *task)
 	caller->finished.fn = on_finished;
 	caller->closed.fn = on_closed;
 	if (!link->stream.is_ending && !links->is_stopping && open_channel(link, &failure)) {
-		outcall_init(&caller->out, caller->channel, links->io.queue, LINK_PATH_EXCHANGE,
-			     gpr_inf_future(GPR_CLOCK_MONOTONIC));
+		outgoing_call_init(&caller->out, caller->channel, links->io.queue,
+				   LINK_PATH_EXCHANGE, gpr_inf_future(GPR_CLOCK_MONOTONIC));
 		begin(link);
 	} else {
 		caller->failed_step = failure.step;
@@ -308,7 +308,7 @@ void caller_open(struct loop_task *task)
 
 static void fini(struct link *link)
 {
-	outcall_fini(&link->caller.out);
+	outgoing_call_fini(&link->caller.out);
 	if (link->caller.route)
 		route_fini(link->caller.route);
 	if (link->caller.channel)

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/channel.h"
 
+#include "shim/base/base64.h"
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
-#include "sync/link/outcall.h"
+#include "sync/link/outgoing_call.h"
 
 #include <assert.h>
 #include <grpc/grpc_security.h>
 #include <grpc/support/log.h>
 #include <grpc/support/string_util.h>
-#include <openssl/evp.h>
+#include <openssl/crypto.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -30,7 +31,7 @@
 static atomic_bool is_log_quiet;
 
 /* Limits the rate of warnings and drops repeats, because every retry causes the same messages. */
-static bool is_news(const char *text)
+static bool should_log(const char *text)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	static int64_t minute, lines; /* under lock */
@@ -52,8 +53,8 @@ static bool is_news(const char *text)
 /* With GRPC_VERBOSITY set, gRPC prints channel arguments, which include the credentials. */
 static void on_line(gpr_log_func_args *line)
 {
-	bool is_error =
-		line->severity == GPR_LOG_SEVERITY_ERROR && !is_log_quiet && is_news(line->message);
+	bool is_error = line->severity == GPR_LOG_SEVERITY_ERROR && !is_log_quiet &&
+			should_log(line->message);
 	char text[LOG_LINE_BYTES], *secret;
 
 	snprintf(text, sizeof(text), "%s", line->message);
@@ -165,9 +166,8 @@ grpc_channel *channel_open(const struct channel_config *config)
 		args[all.num_args++] =
 			(grpc_arg)TEXT_ARG(ARG_CONNECT_SERVER, config->route->address);
 	if (proxy->credentials[0]) {
-		EVP_EncodeBlock((uint8_t *)header + strlen(AUTHORIZATION),
-				(const uint8_t *)proxy->credentials,
-				(int)strlen(proxy->credentials));
+		base64_encode(header + strlen(AUTHORIZATION), bytes_of_string(proxy->credentials),
+			      BASE64_STANDARD);
 		args[all.num_args++] = (grpc_arg)TEXT_ARG(ARG_CONNECT_HEADERS, header);
 	}
 	snprintf(target, sizeof(target), "dns:///%s",

@@ -76,14 +76,14 @@ void dial_start(struct links *links)
 		dial(links);
 }
 
-void dial_is_up(struct links *links)
+void dial_is_up(struct links *links, const struct link *link)
 {
 	struct dialer *dialer = &links->dialer;
 
 	dialer->failed_in_a_row = 0;
 	dialer->wait_ms = LINK_BACKOFF_MS_MIN;
 	dialer->tls_failure[0] = 0;
-	tell(links, dialer->link, ROUTE_NONE, LINK_LINKED);
+	tell(links, link, ROUTE_NONE, LINK_LINKED);
 }
 
 /* A hub that cannot be had: the next at once, and a wait when none can. */

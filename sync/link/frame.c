@@ -2,6 +2,7 @@
 #include "sync/link/frame.h"
 
 #include "api/reader.h"
+#include "api/writer.h"
 #include "shim/base/utf8.h"
 #include "sync/wire.h"
 
@@ -57,15 +58,6 @@ void frame_writer_fini(struct frame_writer *writer)
 	*writer = (struct frame_writer){.taken = 0};
 }
 
-static size_t number_bytes(uint64_t number)
-{
-	size_t size = 1;
-
-	while (number >>= 7)
-		size++;
-	return size;
-}
-
 /* Tag, length and what the caller appends next. */
 static bool put_head(struct buffer *out, int field, size_t size)
 {
@@ -74,7 +66,7 @@ static bool put_head(struct buffer *out, int field, size_t size)
 
 static size_t field_bytes(size_t size)
 {
-	return 1 + number_bytes(size) + size;
+	return 1 + pb_varint_size(size) + size;
 }
 
 /* False where it does not get shorter, or zstd has no memory: then it goes plain. */
@@ -89,7 +81,7 @@ static bool put_compressed(struct frame_codec *codec, struct bytes message, stru
 		return false;
 	size = ZSTD_compressCCtx(codec->compress, scratch, bound, message.data, message.size,
 				 COMPRESSION_LEVEL);
-	inner = 1 + number_bytes(message.size) + field_bytes(size);
+	inner = 1 + pb_varint_size(message.size) + field_bytes(size);
 	ok = !ZSTD_isError(size) && field_bytes(inner) < field_bytes(message.size) &&
 	     put_head(out, ZSTD, inner) && wire_put_number(out, TAG_NUMBER(COMPRESSED_SIZE)) &&
 	     wire_put_number(out, message.size) && put_head(out, COMPRESSED_DATA, size) &&

@@ -17,7 +17,7 @@
 #include "sync/link/frame.h"
 #include "sync/link/io.h"
 #include "sync/link/link.h"
-#include "sync/link/outcall.h"
+#include "sync/link/outgoing_call.h"
 #include "sync/link/peer.h"
 
 #include <stdatomic.h>
@@ -72,7 +72,7 @@ struct stream {
 /* The end that dials: gRPC's. */
 struct caller {
 	grpc_channel *channel;
-	struct outcall out;
+	struct outgoing_call out;
 	bool is_reading; /* a RECV_MESSAGE is under way */
 	bool is_closing; /* what tells the peer was started, or nothing can be said */
 	struct tag opened, received, sent, finished, closed;
@@ -206,7 +206,7 @@ struct dialer {
 };
 
 void dial_start(struct links *links);
-void dial_is_up(struct links *links);
+void dial_is_up(struct links *links, const struct link *link);
 void dial_is_down(struct links *links, struct link *link, const char *why);
 
 /* --- all of them ------------------------------------------------------------------------------ */

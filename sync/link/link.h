@@ -25,12 +25,13 @@
 
 #include "shim/base/bytes.h"
 #include "shim/base/err.h"
+#include "shim/base/problem.h"
 #include "shim/net/loop.h"
 #include "sync/limits.h"
 
 #define LINK_SERVER_NAME "kedge-hub" /* DNS name (SAN) in every certificate that listens */
 #define LINK_PROTOCOL 1 /* of frames; grows when an older site would misunderstand them */
-#define LINK_PROBLEM_BYTES 512
+#define LINK_PROBLEM_BYTES PROBLEM_BYTES
 #define LINK_LINKED "linked" /* the text of `state` when all is well */
 
 struct links;

@@ -195,7 +195,7 @@ void links_up(struct link *link)
 	link->is_up = true;
 	links->up_count++;
 	if (link->hub)
-		dial_is_up(links);
+		dial_is_up(links, link);
 	links->events.up(links->events.context, link);
 }
 

@@ -1,34 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/link/outcall.h"
+#include "sync/link/outgoing_call.h"
 
 #include <grpc/byte_buffer_reader.h>
 
-gpr_timespec outcall_deadline(int64_t in_ms)
+gpr_timespec outgoing_call_deadline(int64_t in_ms)
 {
 	return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
 			    gpr_time_from_millis(in_ms, GPR_TIMESPAN));
 }
 
-void outcall_init(struct outcall *outcall, grpc_channel *channel, grpc_completion_queue *queue,
-		  const char *method, gpr_timespec deadline)
+void outgoing_call_init(struct outgoing_call *out, grpc_channel *channel,
+			grpc_completion_queue *queue, const char *method, gpr_timespec deadline)
 {
-	*outcall = (struct outcall){.status = GRPC_STATUS_UNKNOWN, .details = grpc_empty_slice()};
-	grpc_metadata_array_init(&outcall->initial);
-	grpc_metadata_array_init(&outcall->trailing);
-	outcall->call = grpc_channel_create_call(channel, NULL, GRPC_PROPAGATE_DEFAULTS, queue,
-						 grpc_slice_from_static_string(method), NULL,
-						 deadline, NULL);
+	*out = (struct outgoing_call){.status = GRPC_STATUS_UNKNOWN, .details = grpc_empty_slice()};
+	grpc_metadata_array_init(&out->initial);
+	grpc_metadata_array_init(&out->trailing);
+	out->call = grpc_channel_create_call(channel, NULL, GRPC_PROPAGATE_DEFAULTS, queue,
+					     grpc_slice_from_static_string(method), NULL, deadline,
+					     NULL);
 }
 
-grpc_op outcall_end_op(struct outcall *outcall)
+grpc_op outgoing_call_status_op(struct outgoing_call *out)
 {
 	return (grpc_op){.op = GRPC_OP_RECV_STATUS_ON_CLIENT,
-			 .data.recv_status_on_client = {.trailing_metadata = &outcall->trailing,
-							.status = &outcall->status,
-							.status_details = &outcall->details}};
+			 .data.recv_status_on_client = {.trailing_metadata = &out->trailing,
+							.status = &out->status,
+							.status_details = &out->details}};
 }
 
-bool outcall_ask(struct outcall *outcall, grpc_metadata *metadata, grpc_byte_buffer *request)
+bool outgoing_call_start_unary(struct outgoing_call *out, grpc_metadata *metadata,
+			       grpc_byte_buffer *request)
 {
 	const grpc_op ops[] = {
 		{.op = GRPC_OP_SEND_INITIAL_METADATA,
@@ -36,36 +37,36 @@ bool outcall_ask(struct outcall *outcall, grpc_metadata *metadata, grpc_byte_buf
 		{.op = GRPC_OP_SEND_MESSAGE, .data.send_message.send_message = request},
 		{.op = GRPC_OP_SEND_CLOSE_FROM_CLIENT},
 		{.op = GRPC_OP_RECV_INITIAL_METADATA,
-		 .data.recv_initial_metadata.recv_initial_metadata = &outcall->initial},
-		{.op = GRPC_OP_RECV_MESSAGE, .data.recv_message.recv_message = &outcall->message},
-		outcall_end_op(outcall),
+		 .data.recv_initial_metadata.recv_initial_metadata = &out->initial},
+		{.op = GRPC_OP_RECV_MESSAGE, .data.recv_message.recv_message = &out->message},
+		outgoing_call_status_op(out),
 	};
 
-	return grpc_call_start_batch(outcall->call, ops, sizeof(ops) / sizeof(*ops), outcall,
-				     NULL) == GRPC_CALL_OK;
+	return grpc_call_start_batch(out->call, ops, sizeof(ops) / sizeof(*ops), out, NULL) ==
+	       GRPC_CALL_OK;
 }
 
-bool outcall_take(struct outcall *outcall, grpc_slice *ret_message)
+bool outgoing_call_take(struct outgoing_call *out, grpc_slice *ret_message)
 {
 	grpc_byte_buffer_reader reader;
-	bool is_there = outcall->message && grpc_byte_buffer_reader_init(&reader, outcall->message);
+	bool is_there = out->message && grpc_byte_buffer_reader_init(&reader, out->message);
 
 	if (is_there) {
 		*ret_message = grpc_byte_buffer_reader_readall(&reader);
 		grpc_byte_buffer_reader_destroy(&reader);
 	}
-	grpc_byte_buffer_destroy(outcall->message);
-	outcall->message = NULL;
+	grpc_byte_buffer_destroy(out->message);
+	out->message = NULL;
 	return is_there;
 }
 
-void outcall_fini(struct outcall *outcall)
+void outgoing_call_fini(struct outgoing_call *out)
 {
-	if (!outcall->call)
+	if (!out->call)
 		return;
-	grpc_call_unref(outcall->call);
-	grpc_metadata_array_destroy(&outcall->initial);
-	grpc_metadata_array_destroy(&outcall->trailing);
-	grpc_byte_buffer_destroy(outcall->message);
-	grpc_slice_unref(outcall->details);
+	grpc_call_unref(out->call);
+	grpc_metadata_array_destroy(&out->initial);
+	grpc_metadata_array_destroy(&out->trailing);
+	grpc_byte_buffer_destroy(out->message);
+	grpc_slice_unref(out->details);
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* outcall.h - a call that this side makes through gRPC: to a hub, or to an etcd.
+/* outgoing_call.h - an outgoing gRPC call, to a hub or to an etcd.
  *
- * Ownership: outcall_init() .. outcall_fini().  Threads: one at a time. */
-#ifndef SYNC_LINK_OUTCALL_H
-#define SYNC_LINK_OUTCALL_H
+ * Ownership: outgoing_call_init() .. outgoing_call_fini().  Threads: one at a time. */
+#ifndef SYNC_LINK_OUTGOING_CALL_H
+#define SYNC_LINK_OUTGOING_CALL_H
 
 #include "shim/base/bytes.h"
 
 #include <grpc/grpc.h>
 
-/* Settings of gRPC's channels, written as values. */
+/* Initializers for gRPC channel arguments. */
 #define INT_ARG(name, number)                                                                      \
 	{                                                                                          \
 		.type = GRPC_ARG_INTEGER, .key = (char *)(uintptr_t)(name),                        \
@@ -20,28 +20,30 @@
 		.type = GRPC_ARG_STRING, .key = (char *)(uintptr_t)(name),                         \
 		.value.string = (char *)(uintptr_t)(text)                                          \
 	}
-struct outcall {
+struct outgoing_call {
 	grpc_call *call;
 	grpc_metadata_array initial, trailing;
-	grpc_byte_buffer *message; /* that came; NULL: none */
+	grpc_byte_buffer *message; /* the received message, or NULL */
 	grpc_status_code status;
 	grpc_slice details;
 };
 
-gpr_timespec outcall_deadline(int64_t in_ms);
-/* The method's text stays. */
-void outcall_init(struct outcall *outcall, grpc_channel *channel, grpc_completion_queue *queue,
-		  const char *method, gpr_timespec deadline);
-/* One request and one answer; streams begin in ways of their own.
- * The queue gives the struct's address when all has come.  metadata: one entry, or NULL. */
-bool outcall_ask(struct outcall *outcall, grpc_metadata *metadata, grpc_byte_buffer *request);
-/* What asks for status and details. */
-grpc_op outcall_end_op(struct outcall *outcall);
-/* Takes the message that came, as one slice for the caller to release; false: there is none. */
-bool outcall_take(struct outcall *outcall, grpc_slice *ret_message);
-void outcall_fini(struct outcall *outcall);
+gpr_timespec outgoing_call_deadline(int64_t in_ms);
+/* The string `method` must outlive the call. */
+void outgoing_call_init(struct outgoing_call *out, grpc_channel *channel,
+			grpc_completion_queue *queue, const char *method, gpr_timespec deadline);
+/* Starts a unary call.  Streaming calls start their own batches.  The queue returns the address of
+ * the struct as the tag when the call is complete.  metadata: one entry, or NULL. */
+bool outgoing_call_start_unary(struct outgoing_call *out, grpc_metadata *metadata,
+			       grpc_byte_buffer *request);
+/* Returns the operation that receives the status and its details. */
+grpc_op outgoing_call_status_op(struct outgoing_call *out);
+/* Takes the received message as one slice, which the caller releases.  Returns false if there is
+ * none. */
+bool outgoing_call_take(struct outgoing_call *out, grpc_slice *ret_message);
+void outgoing_call_fini(struct outgoing_call *out);
 
-static inline struct bytes outcall_bytes(const grpc_slice *slice)
+static inline struct bytes outgoing_call_bytes(const grpc_slice *slice)
 {
 	return bytes_of(GRPC_SLICE_START_PTR(*slice), GRPC_SLICE_LENGTH(*slice));
 }

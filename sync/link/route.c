@@ -73,7 +73,7 @@ void route_use_legacy_name(struct route *route)
 /* --- failures --------------------------------------------------------------------------------- */
 
 /* gRPC reports every connection failure as UNAVAILABLE, so only its text identifies the step. */
-struct cause {
+struct failure_cause {
 	const char *mark;
 	enum route_step step;
 	const char *text;
@@ -98,7 +98,7 @@ struct cause {
 #define CHECK_STALLED "Check that the hub is running and that no firewall drops the traffic"
 
 /* The first match counts. */
-static const struct cause causes[] = {
+static const struct failure_cause causes[] = {
 	{"Domain name not found", ROUTE_DNS, "the host name does not exist",
 	 "Check the hub's address, and whether the site needs a proxy (sync-proxy)"},
 	{"DNS resolution failed", ROUTE_DNS, "no DNS server resolved the host name",
@@ -166,7 +166,7 @@ static void explain_connection(const struct route *route, const char *details,
 			       struct route_failure *failure)
 {
 	const char *status = strstr(details, PROXY_STATUS);
-	const struct cause *cause = causes;
+	const struct failure_cause *cause = causes;
 	bool has_proxy = route->proxy.address[0];
 
 	while (cause->mark && !strstr(details, cause->mark))

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/merge/apart.h"
+#include "sync/merge/three_way.h"
 
 #include "sync/merge/choice.h"
 
 enum { BEFORE, HERE, THERE, SIDES };
 
-struct merging {
+struct three_way_state {
 	struct arena *arena;
 	struct policy policy;
 	struct shown shown[SIDES];
 	struct object objects[SIDES];
 	struct state states[SIDES];
-	struct vector seen[SIDES]; /* by HERE and THERE */
+	struct vector seen[SIDES]; /* the writes that HERE and THERE have seen */
 };
 
-/* Who wrote what is told apart by these names alone. */
+/* These synthetic actors only serve to tell the writes of the sides apart. */
 static struct actor actor_of(int side)
 {
 	return (struct actor){.site.bytes = {(uint8_t)side}, .incarnation = 1};
@@ -35,9 +35,9 @@ static int rank_birth(const struct policy *policy, const struct birth *birth)
 	return birth->dot.actor.site.bytes[0] != THERE;
 }
 
-/* --- what each of them knows ------------------------------------------------------------------ */
+/* --- the state of each side ------------------------------------------------------------------- */
 
-static enum err write(struct merging *merging, int side)
+static enum err write(struct three_way_state *merging, int side)
 {
 	const struct shown *shown = &merging->shown[side], *before = &merging->shown[BEFORE];
 	const struct write write = {
@@ -58,7 +58,7 @@ static enum err write(struct merging *merging, int side)
 	return e;
 }
 
-static enum err learn(struct merging *merging)
+static enum err build_states(struct three_way_state *merging)
 {
 	const struct dot first = {actor_of(BEFORE), 1};
 	enum err e = ERR_OK;
@@ -75,7 +75,7 @@ static enum err learn(struct merging *merging)
 	return e ? e : write(merging, THERE);
 }
 
-static enum err merge(struct merging *merging, struct shown *ret_shown)
+static enum err merge(struct three_way_state *merging, struct shown *ret_shown)
 {
 	const struct context contexts[SIDES] = {
 		[HERE] = {&merging->seen[HERE], NULL}, [THERE] = {&merging->seen[THERE], NULL}};
@@ -91,10 +91,10 @@ static enum err merge(struct merging *merging, struct shown *ret_shown)
 	return e;
 }
 
-/* --- what is not shown ------------------------------------------------------------------------ */
+/* --- values that lose ------------------------------------------------------------------------- */
 
-static void note_lost(const struct merging *merging, int side, const struct object *shown,
-		      struct apart_merged *merged)
+static void note_lost(const struct three_way_state *merging, int side, const struct object *shown,
+		      struct three_way_merged *merged)
 {
 	const struct object *object = &merging->objects[side], *before = &merging->objects[BEFORE];
 	bool is_whole = !shown || !bytes_equal(shown->uid, object->uid);
@@ -108,11 +108,11 @@ static void note_lost(const struct merging *merging, int side, const struct obje
 				   object_has(before, &column->id, column->bytes))))
 			continue;
 		merged->lost[merged->lost_count++] =
-			(struct apart_lost){side == THERE, object->uid, *column};
+			(struct three_way_lost){side == THERE, object->uid, *column};
 	}
 }
 
-static enum err find_lost(struct merging *merging, struct apart_merged *merged)
+static enum err find_lost(struct three_way_state *merging, struct three_way_merged *merged)
 {
 	size_t count = merging->objects[HERE].count + merging->objects[THERE].count;
 	const struct object *shown = NULL;
@@ -133,11 +133,12 @@ static enum err find_lost(struct merging *merging, struct apart_merged *merged)
 	return ERR_OK;
 }
 
-enum err apart_replaced(struct bytes old, struct bytes next, struct arena *arena,
-			struct apart_merged *ret_merged)
+enum err three_way_replaced(struct bytes old, struct bytes next, struct arena *arena,
+			    struct three_way_merged *ret_merged)
 {
-	struct merging merging = {.arena = arena, .shown[HERE] = {.present = true, .value = old}};
-	struct apart_merged merged = {.shown = {.present = true, .value = next}};
+	struct three_way_state merging = {.arena = arena,
+					  .shown[HERE] = {.present = true, .value = old}};
+	struct three_way_merged merged = {.shown = {.present = true, .value = next}};
 	enum err e = object_split(old, arena, &merging.objects[HERE]);
 
 	if (!e)
@@ -147,33 +148,33 @@ enum err apart_replaced(struct bytes old, struct bytes next, struct arena *arena
 	return e;
 }
 
-/* --- all -------------------------------------------------------------------------------------- */
+/* --- the merge -------------------------------------------------------------------------------- */
 
-enum err apart_merge(const struct apart *apart, const struct policy *policy, struct arena *arena,
-		     struct apart_merged *ret_merged)
+enum err three_way_merge(const struct three_way *input, const struct policy *policy,
+			 struct arena *arena, struct three_way_merged *ret_merged)
 {
-	struct merging merging = {
+	struct three_way_state merging = {
 		.arena = arena,
-		.policy =
-			{.rank = rank,
-			 .rank_birth = rank_birth,
-			 /* Between two updates nothing is to be won, and columns would be lost. */
-			 .update_wins = policy->update_wins &&
-					!(apart->here.present && apart->there.present),
-			 .atomic = policy->atomic},
-		.shown = {apart->before, apart->here, apart->there},
+		.policy = {.rank = rank,
+			   .rank_birth = rank_birth,
+			   /* Between two updates this policy decides nothing, and it would lose
+			  * fields. */
+			   .update_wins = policy->update_wins &&
+					  !(input->here.present && input->there.present),
+			   .atomic = policy->atomic},
+		.shown = {input->before, input->here, input->there},
 	};
-	struct apart_merged merged = {.shown = apart->here};
+	struct three_way_merged merged = {.shown = input->here};
 	enum err e;
 
-	if (shown_equal(apart->here, apart->before))
-		merged.shown = apart->there;
-	if (shown_equal(apart->here, apart->before) || shown_equal(apart->there, apart->before) ||
-	    shown_equal(apart->here, apart->there)) {
+	if (shown_equal(input->here, input->before))
+		merged.shown = input->there;
+	if (shown_equal(input->here, input->before) || shown_equal(input->there, input->before) ||
+	    shown_equal(input->here, input->there)) {
 		*ret_merged = merged;
 		return ERR_OK;
 	}
-	e = learn(&merging);
+	e = build_states(&merging);
 	if (!e)
 		e = merge(&merging, &merged.shown);
 	if (!e)

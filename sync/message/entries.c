@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* entries.c - what an entry says by numbers: of an actor among those of its window, and of a claim
- * among those of its message. */
+/* entries.c - encodes and decodes entries.  An entry refers to an actor by its index in the
+ * window's actors, and to a claim by its index in the message's claims. */
 #include "sync/message/table.h"
 
 #include <assert.h>
@@ -31,20 +31,22 @@ bool take_vector(struct coding *coding, uint32_t number, const struct runs *runs
 
 /* --- actors ----------------------------------------------------------------------------------- */
 
-const struct part actor_parts[3] = {
+const struct message_field actor_parts[3] = {
 	[1] = PART_TO(ARRAY, actor, site, SITE_BYTES),
 	[2] = PART(U32, actor, incarnation),
 };
 
-static const struct part actor = TABLE(0, actor_parts);
-static const struct part actors = LIST(coding, actors, actor_count, VECTOR_ACTORS_MAX, actor);
+static const struct message_field actor = TABLE(0, actor_parts);
+static const struct message_field actors =
+	LIST(coding, actors, actor_count, VECTOR_ACTORS_MAX, actor);
 
 static int actor_order(const void *a, const void *b)
 {
 	return actor_compare(a, b);
 }
 
-/* All actors of the touches; neighbours with the same one, which is most of them, count once. */
+/* Collects the actors of all touches.  Consecutive touches usually have the same actor, which is
+ * collected once. */
 static size_t gather_actors(const struct window *window, struct actor *gathered)
 {
 	const struct actor *last = NULL;
@@ -90,7 +92,7 @@ bool take_actors(struct coding *coding, uint32_t number, const struct runs *runs
 
 /* --- touches and claims ----------------------------------------------------------------------- */
 
-static bool spend(struct coding *coding, size_t count)
+static bool use_budget(struct coding *coding, size_t count)
 {
 	if (count > coding->touches_left)
 		return false;
@@ -112,7 +114,7 @@ static bool put_touches(struct coding *coding, uint32_t number, const void *from
 {
 	const struct entry *entry = from;
 	int64_t last = entry->revision;
-	bool fits = spend(coding, entry->touch_count);
+	bool fits = use_budget(coding, entry->touch_count);
 	size_t start;
 
 	if (!entry->touch_count)
@@ -135,7 +137,7 @@ static bool put_claims(struct coding *coding, uint32_t number, const void *from,
 		       struct buffer *buffer)
 {
 	const struct entry *entry = from;
-	bool fits = spend(coding, entry->claim_count);
+	bool fits = use_budget(coding, entry->claim_count);
 	size_t start;
 
 	if (!entry->claim_count)
@@ -143,7 +145,7 @@ static bool put_claims(struct coding *coding, uint32_t number, const void *from,
 	if (!run_open(coding, number, buffer, &start))
 		return false;
 	for (size_t i = 0; fits && i < entry->claim_count; i++) {
-		size_t at = 0; /* a sound message has it */
+		size_t at = 0; /* a valid message contains the claim */
 
 		while (coding->claims[at].id != entry->claims[i])
 			at++;
@@ -162,12 +164,12 @@ static size_t count_varints(struct bytes run)
 	return count;
 }
 
-/* Room for that many dots or claims, where the message may have them. */
+/* Allocates `count` dots or claims, if the message's limit allows them. */
 static bool make_room(struct coding *coding, size_t count, size_t size, void *ret_array)
 {
 	void *array;
 
-	if (!spend(coding, count))
+	if (!use_budget(coding, count))
 		return coding_malformed(coding);
 	array = arena_calloc(coding->arena, count, size);
 	memcpy(ret_array, &array, sizeof(array));
@@ -233,17 +235,17 @@ static bool take_claims(struct coding *coding, uint32_t number, const struct run
 	return !wire_left(&wire) || coding_malformed(coding);
 }
 
-/* --- the value: live keys have one of two forms, others none ---------------------------------- */
+/* --- the value: a live key has either a whole value or a delta -------------------------------- */
 
 #define WHOLE_NUMBER 4
 #define DELTA_NUMBER 5
 
-static const struct part whole = PART(BYTES, entry, value);
-static const struct part delta_parts[] = {
+static const struct message_field whole = PART(BYTES, entry, value);
+static const struct message_field delta_parts[] = {
 	[1] = PART(FIXED64, entry, base_digest),
 	[2] = PART(BYTES, entry, value),
 };
-static const struct part delta = TABLE(0, delta_parts);
+static const struct message_field delta = TABLE(0, delta_parts);
 
 static bool put_value(struct coding *coding, uint32_t number, const void *from,
 		      struct buffer *buffer)
@@ -281,17 +283,17 @@ static bool take_value(struct coding *coding, uint32_t number, const struct runs
 	return true;
 }
 
-static const struct part entry_parts[] = {
+static const struct message_field entry_parts[] = {
 	[1] = PART(BYTES, entry, key),
 	[2] = PART(BOOL, entry, live),
 	[3] = PART(BYTES, entry, meta),
-	[WHOLE_NUMBER] = OWN(0, value),
+	[WHOLE_NUMBER] = CUSTOM(0, value),
 	[6] = PART(FIXED64, entry, value_digest),
 	[7] = PART(REVISION, entry, revision),
 	[8] = PART(BOOL, entry, wildcard),
-	[9] = OWN(0, touches),
-	[10] = OWN(0, claims),
+	[9] = CUSTOM(0, touches),
+	[10] = CUSTOM(0, claims),
 	[11] = PART(BOOL, entry, is_private),
 	[12] = PART(BYTES, entry, unseen),
 };
-const struct part entry_part = TABLE(0, entry_parts);
+const struct message_field entry_part = TABLE(0, entry_parts);

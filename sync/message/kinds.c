@@ -1,40 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kinds.c - each kind of message as a table of its fields, by their numbers in
+/* kinds.c - a table of fields for each kind of message, indexed by the field numbers in
  * api/proto/sync.proto. */
 #include "sync/message/table.h"
 
 #include <assert.h>
 
-static const struct part run = {.type = PART_BYTES},
-			 site = {.type = PART_ARRAY, .most = SITE_BYTES};
+static const struct message_field run = {.type = PART_BYTES},
+				  site = {.type = PART_ARRAY, .most = SITE_BYTES};
 
-static const struct part point_parts[] = {
+static const struct message_field point_parts[] = {
 	[1] = PART(REVISION, chain_point, revision),
 	[2] = PART(FIXED64, chain_point, hash),
 	[3] = PART(U32, chain_point, incarnation),
 };
-static const struct part point = TABLE(0, point_parts);
+static const struct message_field point = TABLE(0, point_parts);
 
 /* --- hello ------------------------------------------------------------------------------------ */
 
-static const struct part versions_parts[] = {
+static const struct message_field versions_parts[] = {
 	[1] = PART(BYTES, storage_versions, prefix),
 	[2] = LIST(storage_versions, api_versions, count, MESSAGE_API_VERSIONS_MAX, run),
 };
-static const struct part versions = TABLE(0, versions_parts);
+static const struct message_field versions = TABLE(0, versions_parts);
 
-struct group_state {
+struct hello_group {
 	enum group group;
 	int64_t cursor;
 	struct vector vector;
 };
 
-static const struct part group_parts[] = {
-	[1] = PART_TO(ENUM_OPEN, group_state, group, GROUPS),
-	[2] = OWN(AT(group_state, vector), vector),
-	[3] = PART(REVISION, group_state, cursor),
+static const struct message_field group_parts[] = {
+	[1] = PART_TO(ENUM_OPEN, hello_group, group, GROUPS),
+	[2] = CUSTOM(AT(hello_group, vector), vector),
+	[3] = PART(REVISION, hello_group, cursor),
 };
-static const struct part group_part = TABLE(0, group_parts);
+static const struct message_field group_part = TABLE(0, group_parts);
 
 static bool put_groups(struct coding *coding, uint32_t number, const void *from,
 		       struct buffer *buffer)
@@ -42,7 +42,7 @@ static bool put_groups(struct coding *coding, uint32_t number, const void *from,
 	const struct hello *hello = from;
 
 	for (size_t i = 0; i < GROUPS; i++) {
-		struct group_state state = {(enum group)i, hello->cursors[i], hello->vectors[i]};
+		struct hello_group state = {(enum group)i, hello->cursors[i], hello->vectors[i]};
 
 		if (!put_part(coding, number, &group_part, &state, buffer))
 			return false;
@@ -50,7 +50,8 @@ static bool put_groups(struct coding *coding, uint32_t number, const void *from,
 	return true;
 }
 
-/* Groups that only a newer site knows are skipped: it hears that this one has nothing of them. */
+/* Groups that only a newer release knows are skipped.  The peer learns that this server has nothing
+ * of them. */
 static bool take_groups(struct coding *coding, uint32_t number, const struct runs *runs, void *into)
 {
 	struct reader reader = reader_of(runs->whole);
@@ -59,7 +60,7 @@ static bool take_groups(struct coding *coding, uint32_t number, const struct run
 	struct bytes bytes;
 
 	while (next_run(&reader, number, &bytes)) {
-		struct group_state state = {.cursor = 0};
+		struct hello_group state = {.cursor = 0};
 		bool taken = take_parts(coding, group_parts,
 					sizeof(group_parts) / sizeof(*group_parts), bytes, &state);
 
@@ -76,7 +77,7 @@ static bool take_groups(struct coding *coding, uint32_t number, const struct run
 	return true;
 }
 
-static const struct part hello[] = {
+static const struct message_field hello[] = {
 	[1] = PART(U32, hello, protocol),
 	[2] = PART(U32, hello, layout),
 	[3] = PART_TO(ARRAY, hello, cluster, SITE_BYTES),
@@ -84,7 +85,7 @@ static const struct part hello[] = {
 	[5] = PART(FIXED64, hello, nonce),
 	[6] = PART(REVISION, hello, head),
 	[7] = PART(I64, hello, wall_ms),
-	[8] = OWN(0, groups),
+	[8] = CUSTOM(0, groups),
 	[9] = PART(U32, hello, cursor_incarnation),
 	[10] = LIST(hello, points, point_count, MESSAGE_POINTS_MAX, point),
 	[12] = PART_TO(ARRAY, hello, rules_hash, RULES_HASH_BYTES),
@@ -101,19 +102,20 @@ static const struct part hello[] = {
 	[24] = PART(FIXED64, hello, run_before),
 	[25] = PART(U64, hello, turn),
 	[26] = PART(BYTES, hello, revocations),
+	[27] = PART(BOOL, hello, checks_receipts),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */
 
-static const struct part claim_parts[] = {
+static const struct message_field claim_parts[] = {
 	[1] = PART(FIXED64, claim, id),
-	[2] = OWN(AT(claim, vector), vector),
+	[2] = CUSTOM(AT(claim, vector), vector),
 };
-static const struct part claim = TABLE(0, claim_parts);
+static const struct message_field claim = TABLE(0, claim_parts);
 
-/* The entries of a window or page, which name claims by their place in its table. */
+/* The entries of a window or page, which refer to claims by their index in its table. */
 #define ENTRIES_OF(holder)                                                                         \
-	static const struct part holder##_entries =                                                \
+	static const struct message_field holder##_entries =                                       \
 		LIST(holder, entries, entry_count, MESSAGE_ENTRIES_MAX, entry_part);               \
 	static bool put_##holder##_entries(struct coding *coding, uint32_t number,                 \
 					   const void *from, struct buffer *buffer)                \
@@ -132,17 +134,17 @@ static const struct part claim = TABLE(0, claim_parts);
 ENTRIES_OF(window)
 ENTRIES_OF(session_page)
 
-static const struct part window[] = {
+static const struct message_field window[] = {
 	[1] = PART_TO(ENUM, window, group, GROUPS - 1),
 	[2] = PART(U32, window, incarnation),
 	[3] = PART(REVISION, window, from),
 	[4] = PART(REVISION, window, to),
-	[5] = OWN(AT(window, delta), vector),
+	[5] = CUSTOM(AT(window, delta), vector),
 	[6] = PART(BOOL, window, delta_is_whole),
 	[7] = PART(FIXED64, window, chain),
 	[10] = PART(REVISION, window, barrier),
-	[11] = OWN(0, actors),
-	[12] = OWN(0, window_entries),
+	[11] = CUSTOM(0, actors),
+	[12] = CUSTOM(0, window_entries),
 	[13] = LIST(window, claims, claim_count, CLAIMS_MAX, claim),
 	[14] = PART(U32, window, chain_incarnation),
 	[15] = PART(U32, window, stream),
@@ -150,9 +152,9 @@ static const struct part window[] = {
 	[17] = PART(REVISION, window, chain_revision),
 };
 
-static const struct part session_page[] = {
+static const struct message_field session_page[] = {
 	[1] = PART(U64, session_page, session),
-	[2] = OWN(0, session_page_entries),
+	[2] = CUSTOM(0, session_page_entries),
 	[3] = LIST(session_page, claims, claim_count, CLAIMS_MAX, claim),
 	[4] = PART(BYTES, session_page, piece),
 	[5] = PART(U64, session_page, piece_from),
@@ -160,50 +162,50 @@ static const struct part session_page[] = {
 	[7] = PART(FIXED64, session_page, whole_digest),
 };
 
-/* --- the rest --------------------------------------------------------------------------------- */
+/* --- other messages --------------------------------------------------------------------------- */
 
-static const struct part ack[] = {
+static const struct message_field ack[] = {
 	[1] = PART_TO(ENUM, ack, group, GROUPS - 1),
 	[2] = PART(U32, ack, incarnation),
 	[3] = PART(REVISION, ack, cursor),
-	[4] = OWN(AT(ack, delta), vector),
+	[4] = CUSTOM(AT(ack, delta), vector),
 };
 
-static const struct part retry[] = {
+static const struct message_field retry[] = {
 	[1] = PART_TO(ENUM, retry, group, GROUPS - 1),
 	[2] = PART_TO(ENUM, retry, reason, RETRY_OUT_OF_ORDER),
 	[3] = PART(REVISION, retry, cursor),
 };
 
-static const struct part range_parts[] = {
+static const struct message_field range_parts[] = {
 	[1] = PART(BYTES, key_range, key),
 	[2] = PART(BYTES, key_range, end),
 };
 
-static const struct part session_open[] = {
+static const struct message_field session_open[] = {
 	[1] = PART(U64, session_open, session),
 	[2] = PART_TO(ENUM, session_open, group, GROUPS - 1),
 	[3] = PART(FIXED64, session_open, nonce),
 	[4] = TABLE(AT(session_open, range), range_parts),
 };
 
-static const struct part session_opened[] = {
+static const struct message_field session_opened[] = {
 	[1] = PART(U64, session_opened, session),
 	[2] = PART(U32, session_opened, incarnation),
 	[3] = PART(REVISION, session_opened, revision),
-	[4] = OWN(AT(session_opened, vector), vector),
+	[4] = CUSTOM(AT(session_opened, vector), vector),
 	[5] = TABLE(AT(session_opened, chain), point_parts),
 	[6] = PART(U64, session_opened, key_count),
 	[7] = PART_TO(ARRAY, session_opened, root, STATE_HASH_BYTES),
 	[8] = PART(FIXED64, session_opened, answer),
 };
 
-static const struct part session_compare[] = {
+static const struct message_field session_compare[] = {
 	[1] = PART(U64, session_compare, session),
 	[2] = PART(BYTES, session_compare, body),
 };
 
-static const struct part session_fetch[] = {
+static const struct message_field session_fetch[] = {
 	[1] = PART(U64, session_fetch, session),
 	[2] = LIST(session_fetch, keys, key_count, MESSAGE_KEYS_MAX, run),
 	[3] = PART(BOOL, session_fetch, takes_pieces),
@@ -211,23 +213,23 @@ static const struct part session_fetch[] = {
 	[5] = PART(BOOL, session_fetch, takes_private),
 };
 
-static const struct part session_close[] = {
+static const struct message_field session_close[] = {
 	[1] = PART(U64, session_close, session),
 };
 
-static const struct part refuse[] = {
+static const struct message_field refuse[] = {
 	[1] = PART_TO(ENUM_OPEN, refuse, why, REFUSED_OTHER),
 	[3] = TABLE(AT(refuse, common), point_parts),
 	[5] = PART(BYTES, refuse, text),
 };
 
-static const struct part health[] = {[1] = PART(BYTES, health, version),
+static const struct message_field health[] = {[1] = PART(BYTES, health, version),
 #define HEALTH_ROW(number, name, help) [number] = PART(I64, health, name),
-				     HEALTH_FIGURES(HEALTH_ROW)
+					      HEALTH_FIGURES(HEALTH_ROW)
 #undef HEALTH_ROW
 };
 
-static const struct part gated[] = {
+static const struct message_field gated[] = {
 	[1] = PART(BYTES, gated, key),
 	[2] = PART(BOOL, gated, is_answer),
 	[3] = PART(BYTES, gated, why),
@@ -235,7 +237,7 @@ static const struct part gated[] = {
 
 /* --- the envelope ----------------------------------------------------------------------------- */
 
-static const struct part kinds[MESSAGE_KINDS] = {
+static const struct message_field kinds[MESSAGE_KINDS] = {
 	[MESSAGE_HELLO] = TABLE(0, hello),
 	[MESSAGE_WINDOW] = TABLE(0, window),
 	[MESSAGE_ACK] = TABLE(0, ack),
@@ -297,7 +299,7 @@ enum err message_decode(struct bytes bytes, struct arena *arena, struct message 
 	struct coding coding = {.arena = arena, .touches_left = MESSAGE_TOUCHES_MAX};
 	struct message message;
 
-	/* Not by an initializer, which need not reach all of a union. */
+	/* An initializer need not clear all bytes of a union. */
 	memset(&message, 0, sizeof(message));
 	if (bytes.size > PAGE_BYTES_MAX)
 		return ERR_MALFORMED;

@@ -93,6 +93,7 @@ struct hello {
 	/* In an introduction: the hub's newest removals of sites, which a site keeps for the hub
 	 * and cannot read (sync/enrol/recovery.h). */
 	struct bytes revocations;
+	bool checks_receipts; /* Its hub need not do that for it (sync/fleet/held_check.h). */
 };
 
 /* A vector that counts for some keys alone: what a comparison of states that has not ended took

@@ -3,12 +3,12 @@
 
 #include <assert.h>
 
-#define NUMBER_BYTES_MAX 10 /* on the wire */
+#define NUMBER_BYTES_MAX 10 /* the longest varint */
 
 static_assert(sizeof(enum group) == sizeof(uint32_t), "enums are stored as 32 bits");
 
-/* How plain fields are on the wire, and how large in memory and value. */
-static const struct form {
+/* For each scalar type: its wire type, its size in memory, and its largest value. */
+static const struct scalar_form {
 	enum field_type type;
 	size_t size;
 	uint64_t most;
@@ -39,8 +39,8 @@ bool coding_malformed(struct coding *coding)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-/* Whatever was to be appended, of this size at most. */
-static bool is_in(struct coding *coding, const struct buffer *buffer, size_t size, bool fits)
+/* Records the error of a failed append of at most `size` bytes.  Returns `fits`. */
+static bool check_append(struct coding *coding, const struct buffer *buffer, size_t size, bool fits)
 {
 	if (fits)
 		return true;
@@ -51,12 +51,12 @@ static bool is_in(struct coding *coding, const struct buffer *buffer, size_t siz
 
 static bool put_bytes(struct coding *coding, struct bytes bytes, struct buffer *buffer)
 {
-	return is_in(coding, buffer, bytes.size, buffer_append(buffer, bytes));
+	return check_append(coding, buffer, bytes.size, buffer_append(buffer, bytes));
 }
 
 static bool put_varint(struct coding *coding, uint64_t value, struct buffer *buffer)
 {
-	return is_in(coding, buffer, NUMBER_BYTES_MAX, wire_put_number(buffer, value));
+	return check_append(coding, buffer, NUMBER_BYTES_MAX, wire_put_number(buffer, value));
 }
 
 bool run_open(struct coding *coding, uint32_t number, struct buffer *buffer, size_t *ret_start)
@@ -67,7 +67,7 @@ bool run_open(struct coding *coding, uint32_t number, struct buffer *buffer, siz
 	return put;
 }
 
-/* The length stands before what it counts, and is known after it. */
+/* The length precedes the contents but is known only afterwards, so the contents are moved. */
 bool run_close(struct coding *coding, struct buffer *buffer, size_t start, bool fits)
 {
 	size_t size = buffer->size - start, more;
@@ -85,7 +85,7 @@ bool run_close(struct coding *coding, struct buffer *buffer, size_t start, bool 
 	return true;
 }
 
-static uint64_t load_number(const struct part *part, const void *from)
+static uint64_t load_number(const struct message_field *part, const void *from)
 {
 	uint64_t value;
 	uint32_t small;
@@ -104,7 +104,7 @@ static uint64_t load_number(const struct part *part, const void *from)
 	return value;
 }
 
-static bool put_number(struct coding *coding, uint32_t number, const struct part *part,
+static bool put_number(struct coding *coding, uint32_t number, const struct message_field *part,
 		       const void *from, struct buffer *buffer)
 {
 	uint64_t value = load_number(part, from);
@@ -121,8 +121,8 @@ static bool put_number(struct coding *coding, uint32_t number, const struct part
 	return put_bytes(coding, bytes_of(fixed, sizeof(fixed)), buffer);
 }
 
-bool put_part(struct coding *coding, uint32_t number, const struct part *part, const void *from,
-	      struct buffer *buffer)
+bool put_part(struct coding *coding, uint32_t number, const struct message_field *part,
+	      const void *from, struct buffer *buffer)
 {
 	const uint8_t *at = (const uint8_t *)from + part->offset;
 	struct bytes run = bytes_of(at, part->most);
@@ -137,8 +137,8 @@ bool put_part(struct coding *coding, uint32_t number, const struct part *part, c
 	       run_close(coding, buffer, start, true);
 }
 
-bool put_list(struct coding *coding, uint32_t number, const struct part *list, const void *from,
-	      struct buffer *buffer)
+bool put_list(struct coding *coding, uint32_t number, const struct message_field *list,
+	      const void *from, struct buffer *buffer)
 {
 	const uint8_t *array;
 	size_t count;
@@ -153,13 +153,13 @@ bool put_list(struct coding *coding, uint32_t number, const struct part *list, c
 	return true;
 }
 
-static bool put_field(struct coding *coding, uint32_t number, const struct part *part,
+static bool put_field(struct coding *coding, uint32_t number, const struct message_field *part,
 		      const void *from, struct buffer *buffer)
 {
 	const uint8_t *at = (const uint8_t *)from + part->offset;
 	struct bytes run;
 
-	if (part->type == PART_OWN)
+	if (part->type == PART_CUSTOM)
 		return part->put(coding, number, at, buffer);
 	if (part->type == PART_LIST)
 		return put_list(coding, number, part, from, buffer);
@@ -172,8 +172,8 @@ static bool put_field(struct coding *coding, uint32_t number, const struct part 
 		       : put_number(coding, number, part, at, buffer);
 }
 
-bool put_parts(struct coding *coding, const struct part *parts, size_t count, const void *from,
-	       struct buffer *buffer)
+bool put_parts(struct coding *coding, const struct message_field *parts, size_t count,
+	       const void *from, struct buffer *buffer)
 {
 	for (uint32_t number = 1; number < count; number++)
 		if (parts[number].type != PART_NONE &&
@@ -197,7 +197,7 @@ bool next_run(struct reader *reader, uint32_t number, struct bytes *ret_run)
 	return false;
 }
 
-static bool store_number(const struct part *part, uint64_t value, void *to)
+static bool store_number(const struct message_field *part, uint64_t value, void *to)
 {
 	bool is_true = value;
 	uint32_t small;
@@ -216,19 +216,20 @@ static bool store_number(const struct part *part, uint64_t value, void *to)
 	return true;
 }
 
-static bool store_run(const struct part *part, struct bytes run, void *to)
+static bool store_run(const struct message_field *part, struct bytes run, void *to)
 {
 	if (part->type == PART_BYTES)
 		memcpy(to, &run, sizeof(run));
 	else if (run.size != part->most)
 		return false;
-	else
+	else if (run.size)
 		memcpy(to, run.data, run.size);
 	return true;
 }
 
-/* An element of a list, or a message within. */
-static bool take_part(struct coding *coding, const struct part *part, struct bytes run, void *into)
+/* Decodes an element of a list, or an embedded message. */
+static bool take_part(struct coding *coding, const struct message_field *part, struct bytes run,
+		      void *into)
 {
 	uint8_t *to = (uint8_t *)into + part->offset;
 
@@ -237,7 +238,7 @@ static bool take_part(struct coding *coding, const struct part *part, struct byt
 	return store_run(part, run, to) || coding_malformed(coding);
 }
 
-bool take_list(struct coding *coding, uint32_t number, const struct part *list,
+bool take_list(struct coding *coding, uint32_t number, const struct message_field *list,
 	       struct bytes message, void *into)
 {
 	struct reader reader = reader_of(message);
@@ -254,7 +255,8 @@ bool take_list(struct coding *coding, uint32_t number, const struct part *list,
 	array = arena_calloc(coding->arena, count, list->size);
 	if (!array)
 		return coding_failed(coding, fault(ERR_NOMEM, "%zu parts of a message", count));
-	/* Before they are read, for an error in the middle: some own memory. */
+	/* Store the list before decoding it, so that an error halfway can free what the elements
+	 * own. */
 	memcpy((uint8_t *)into + list->offset, &array, sizeof(array));
 	memcpy((uint8_t *)into + list->count, &count, sizeof(count));
 	for (reader = reader_of(message); next_run(&reader, number, &run); at++)
@@ -263,15 +265,16 @@ bool take_list(struct coding *coding, uint32_t number, const struct part *list,
 	return true;
 }
 
-/* Plain fields, and where the others are. */
-static bool take_plain(struct coding *coding, const struct part *parts, size_t count,
+/* Decodes the scalar fields, and records where the other fields are. */
+static bool take_plain(struct coding *coding, const struct message_field *parts, size_t count,
 		       struct runs *runs, void *into)
 {
 	struct reader reader = reader_of(runs->whole);
 	struct field field;
 
 	while (reader_next(&reader, &field)) {
-		const struct part *part = field.number < count ? &parts[field.number] : NULL;
+		const struct message_field *part =
+			field.number < count ? &parts[field.number] : NULL;
 		uint8_t *to = (uint8_t *)into + (part ? part->offset : 0);
 
 		if (!part || part->type == PART_NONE)
@@ -290,18 +293,18 @@ static bool take_plain(struct coding *coding, const struct part *parts, size_t c
 	return !reader.malformed || coding_malformed(coding);
 }
 
-static bool take_field(struct coding *coding, uint32_t number, const struct part *part,
+static bool take_field(struct coding *coding, uint32_t number, const struct message_field *part,
 		       const struct runs *runs, void *into)
 {
 	if (part->type == PART_LIST)
 		return take_list(coding, number, part, runs->whole, into);
-	if (part->type == PART_OWN)
+	if (part->type == PART_CUSTOM)
 		return part->take(coding, number, runs, (uint8_t *)into + part->offset);
 	return take_part(coding, part, runs->last[number], into);
 }
 
-bool take_parts(struct coding *coding, const struct part *parts, size_t count, struct bytes message,
-		void *into)
+bool take_parts(struct coding *coding, const struct message_field *parts, size_t count,
+		struct bytes message, void *into)
 {
 	struct runs runs = {.whole = message};
 
@@ -311,7 +314,7 @@ bool take_parts(struct coding *coding, const struct part *parts, size_t count, s
 	for (int own = 0; own < 2; own++)
 		for (uint32_t number = 1; number < count; number++)
 			if (parts[number].type > PART_ARRAY &&
-			    (parts[number].type == PART_OWN) == own &&
+			    (parts[number].type == PART_CUSTOM) == own &&
 			    !take_field(coding, number, &parts[number], &runs, into))
 				return false;
 	return true;

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* take.c - how a hub takes a site: it writes itself into the head, so that whatever others have
- * under way fails, and makes the site's store anew from what the etcd has at that moment.
+/* acquire.c - takes a site over.  The hub writes its name into the head, which makes pending
+ * commits of other hubs fail.  It then creates the site's store from the contents of etcd at that
+ * revision.
  *
- * The store has states and no log, as one that pruned it.  Where a value is another than the one
- * that the record of its key is about, an apiserver has written and nobody has taken it in: that
- * comes as an event, when the engine is there. */
-#include "sync/mirror/find.h"
+ * The new store has states but no log, like a store whose log was pruned.  If a value differs from
+ * the one that its key's record describes, an apiserver wrote it and no hub has imported it.  That
+ * write is queued, and is imported when the engine is ready. */
+#include "sync/mirror/audit.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
+#include "shim/store/scratch.h"
 #include "sync/mirror/fill.h"
 #include "sync/mirror/pieces.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -18,15 +21,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FIRST_REVISION 1000 /* of a new site's store */
+#define FIRST_REVISION 1000 /* of the store of a new site */
 
 /* --- the head --------------------------------------------------------------------------------- */
 
-/* Until nobody comes between. */
-static enum err take_head(struct mirror *mirror, struct etcd_client *client, int64_t *ret_revision,
-			  char *problem)
+/* Retries until no other hub changes the head in between. */
+static enum err acquire_head(struct mirror *mirror, struct etcd_client *client,
+			     int64_t *ret_revision, char *problem)
 {
-	char old[PLACE_HEAD_BYTES + 1] = "", next[PLACE_HEAD_BYTES + 1];
+	char old[LAYOUT_HEAD_BYTES + 1] = "", next[LAYOUT_HEAD_BYTES + 1];
 	struct etcd_condition condition = {.key = bytes_of_string(mirror->head_name)};
 	struct kv put = {.key = condition.key}, found;
 	const struct etcd_txn txn = {
@@ -35,19 +38,19 @@ static enum err take_head(struct mirror *mirror, struct etcd_client *client, int
 
 	mirror->head.number = 1;
 	while (!answer.is_done) {
-		commit_draw(mirror, mirror->head.number);
+		commit_choose_head(mirror, mirror->head.number);
 		snprintf(mirror->next.leader, sizeof(mirror->next.leader), "%s",
 			 mirror->config.leader);
 		put.value = head_encode(&mirror->next, next);
 		if (etcd_txn(client, &txn, &found, &answer, problem) != STATUS_OK)
 			return ERR_STOPPED;
 		if (answer.is_done || bytes_equal(found.value, put.value))
-			break; /* a try before had arrived */
+			break; /* an earlier attempt had succeeded */
 		if (!head_decode(found.value, &mirror->head))
-			return schema_problem(
+			return problem_say(
 				problem, ERR_MALFORMED,
 				"cannot decode the head record of site %s in etcd. Check that only "
-				"kedge hubs write below " PLACE_STATES,
+				"kedge hubs write below " LAYOUT_STATES,
 				mirror->config.site);
 		snprintf(old, sizeof(old), "%.*s", (int)found.value.size,
 			 (const char *)found.value.data);
@@ -66,7 +69,7 @@ static void on_commit(void *context, const struct store_commit *commit)
 	struct mirror *mirror = context;
 
 	store_commit_publish(commit);
-	if (mirror->is_taken)
+	if (mirror->is_acquired)
 		mirror->config.on_head(mirror->config.context);
 }
 
@@ -76,19 +79,19 @@ static enum err folder_make(const char *path, char *problem)
 	const struct dirent *entry;
 
 	if (mkdir(path, 0700) && errno != EEXIST)
-		return schema_problem(problem, ERR_STORAGE, "cannot create directory %s: %s", path,
-				      strerror(errno));
+		return problem_say(problem, ERR_STORAGE, "cannot create directory %s: %s", path,
+				   strerror(errno));
 	folder = opendir(path);
 	if (!folder)
-		return schema_problem(problem, ERR_STORAGE, "cannot read directory %s: %s", path,
-				      strerror(errno));
+		return problem_say(problem, ERR_STORAGE, "cannot read directory %s: %s", path,
+				   strerror(errno));
 	while ((entry = readdir(folder)))
 		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
 		    unlinkat(dirfd(folder), entry->d_name, 0))
 			break;
 	closedir(folder);
-	return entry ? schema_problem(problem, ERR_STORAGE, "cannot empty directory %s: %s", path,
-				      strerror(errno))
+	return entry ? problem_say(problem, ERR_STORAGE, "cannot empty directory %s: %s", path,
+				   strerror(errno))
 		     : ERR_OK;
 }
 
@@ -96,12 +99,12 @@ static enum err store_make(struct mirror *mirror, char *problem)
 {
 	struct store_config config = {
 		.quota_bytes = -1,
-		.no_fsync = true, /* the etcd has it */
+		.no_fsync = true, /* etcd provides durability */
 		.clock = &clock_system,
 		.listener = {.on_commit = on_commit, .context = mirror},
-		.stamp = outside_hook(mirror),
-		.consent = {.before_commit = commit_ask,
-			    .after_commit = commit_end,
+		.stamp = external_hook(mirror),
+		.consent = {.before_commit = commit_before,
+			    .after_commit = commit_after,
 			    .context = mirror},
 	};
 	enum err e;
@@ -111,18 +114,19 @@ static enum err store_make(struct mirror *mirror, char *problem)
 		return fault(ERR_NOMEM, "a path");
 	}
 	config.data_dir = mirror->folder;
-	(void)mkdir(mirror->config.folder, 0700); /* else the next one says why */
+	(void)mkdir(mirror->config.folder, 0700); /* folder_make() reports a failure */
 	e = folder_make(mirror->folder, problem);
 	if (!e)
-		e = store_open(&config, &mirror->store, problem);
+		e = store_open_scratch(&config, &mirror->store, problem);
 	return e ? e : store_reader_new(mirror->store, &mirror->reader);
 }
 
-/* --- what sync knows -------------------------------------------------------------------------- */
+/* --- the sync state --------------------------------------------------------------------------- */
 
-/* Revisions go on where the last hub stopped.  What is filled in takes some, too, and must not pass
- * for the site's log.  So those of a new site begin high enough: had they to go on behind what was
- * filled in, the site would count writes as taken in that its etcd has lost with a restore. */
+/* Revisions continue where the last hub stopped.  Loading also uses revisions, which must not be
+ * mistaken for the site's log.  A new site therefore starts high enough.  If its revisions had to
+ * continue after the loaded ones, the site would count writes as received that a restore of etcd
+ * has lost. */
 static enum err jump(struct mirror *mirror)
 {
 	int64_t filled = store_settled(mirror->store), number = mirror->head.number;
@@ -134,7 +138,7 @@ static enum err jump(struct mirror *mirror)
 }
 
 static enum err on_key(void *context, struct bytes key, int64_t version, bool is_live,
-		       enum place_part copy)
+		       enum layout_part copy)
 {
 	enum err e = known_set(context, key, is_live ? version : 0, version);
 
@@ -143,7 +147,7 @@ static enum err on_key(void *context, struct bytes key, int64_t version, bool is
 	return e;
 }
 
-/* Before on_key() of the same key. */
+/* Called before on_key() for the same key. */
 static enum err on_gap(void *context, struct bytes key)
 {
 	enum err e = known_set(context, key, 0, 0);
@@ -183,18 +187,20 @@ static enum err read_states(struct mirror *mirror, struct etcd_client *client, i
 	return e ? e : jump(mirror);
 }
 
-enum err mirror_take(struct mirror *mirror, struct etcd_client *client,
-		     char problem[STORE_PROBLEM_BYTES])
+enum err mirror_acquire(struct mirror *mirror, struct etcd_client *client,
+			char problem[STORE_PROBLEM_BYTES])
 {
 	int64_t revision = 0;
-	enum err e = take_head(mirror, client, &revision, problem);
+	enum err e;
 
+	assert(!mirror->store);
+	e = acquire_head(mirror, client, &revision, problem);
 	if (!e)
 		e = store_make(mirror, problem);
 	if (!e)
 		e = read_states(mirror, client, revision, problem);
 	if (!e)
-		e = find_missed(mirror, client, revision, problem);
-	mirror->is_taken = !e;
+		e = audit_find_missed(mirror, client, revision, problem);
+	mirror->is_acquired = !e;
 	return e;
 }

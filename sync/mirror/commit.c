@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* commit.c - one group of the store as a transaction of the etcd, or several (flight.c).
+/* commit.c - sends one group of the store to etcd, as one transaction or several (pipeline.c).
  *
- * An etcd takes each key once in a transaction, and TXN_OPS_MAX operations.  So of the rows of one
- * key the last one counts.  Three things go before or after it, in transactions of their own: the
- * delete of an object in whose place another one comes, which watchers must see; what is too long
- * (ahead.c); and deletes of records beyond that number, which harm nobody while they are there. */
+ * An etcd transaction may write each key once, and has at most TXN_OPS_MAX operations.  Only the
+ * last row of each key is therefore sent.  Three things get transactions of their own:
+ *
+ *   - before the commit, the delete of an object that is replaced, which watchers must see
+ *   - before the commit, data that is too long (overflow.c)
+ *   - after the commit, deletes of records beyond the limit, which are harmless while they exist */
 #include "sync/mirror/commit.h"
 
 #include "sync/etcd/refusal.h"
 #include "sync/mirror/pieces.h"
 
+#include <assert.h>
 #include <sys/random.h>
 
-static enum err add_watermark(struct commit *commit)
+static enum err add_watermark(struct mirror_commit *commit)
 {
 	struct mirror *mirror = commit->mirror;
 	struct kv *put = &commit->puts[commit->put_count];
@@ -22,7 +25,7 @@ static enum err add_watermark(struct commit *commit)
 	commit->watermark = mirror->watermark_number;
 	if (mirror->watermark_number != mirror->watermark_stored) {
 		fits = arena_copy(&commit->arena, buffer_bytes(&mirror->watermark), &put->value) &&
-		       place_name(mirror->config.site, PLACE_RECORDS, WATERMARK_RECORD,
+		       layout_key(mirror->config.site, LAYOUT_RECORDS, WATERMARK_RECORD,
 				  &commit->arena, &put->key);
 		commit->put_count += fits;
 	}
@@ -33,14 +36,14 @@ static enum err add_watermark(struct commit *commit)
 /* --- sending ---------------------------------------------------------------------------------- */
 
 struct etcd_condition commit_head_holds(const struct mirror *mirror,
-					char text[PLACE_HEAD_BYTES + 1])
+					char text[LAYOUT_HEAD_BYTES + 1])
 {
 	return (struct etcd_condition){.key = bytes_of_string(mirror->head_name),
 				       .has_value = true,
 				       .value = head_encode(&mirror->head, text)};
 }
 
-void commit_draw(struct mirror *mirror, int64_t number)
+void commit_choose_head(struct mirror *mirror, int64_t number)
 {
 	mirror->next = mirror->head;
 	mirror->next.number = number;
@@ -49,14 +52,14 @@ void commit_draw(struct mirror *mirror, int64_t number)
 		;
 }
 
-/* An etcd that has no room takes nothing from apiservers either, until somebody compacts it. */
+/* A full etcd also refuses the writes of apiservers, until an operator compacts it. */
 enum err commit_refused(struct mirror *mirror, enum status status)
 {
 	enum etcd_refusal refusal = etcd_refusal_of(status, mirror->problem);
 
 	if (refusal == ETCD_UNREACHABLE || refusal == ETCD_OVERLOADED)
 		return ERR_AGAIN;
-	mirror->is_asked = false;
+	mirror->is_in_doubt = false;
 	if (refusal == ETCD_FULL)
 		return ERR_NO_SPACE;
 	if (refusal ==
@@ -67,36 +70,37 @@ enum err commit_refused(struct mirror *mirror, enum status status)
 	return mirror_lose(mirror, mirror->problem);
 }
 
-/* Somebody else wrote a key of the group first: that is taken in before it is tried again. */
-static enum err overtaken(const struct commit *commit, const struct etcd_txn_answer *answer)
+/* An apiserver wrote a key of the group first.  That write is imported before the op is retried. */
+static enum err overtaken(const struct mirror_commit *commit, const struct etcd_txn_answer *answer)
 {
 	struct mirror *mirror = commit->mirror;
 
 	for (size_t i = 1; i < commit->condition_count; i++) {
 		const struct kv *found = &answer->found[i];
 		int64_t version = found->mod_revision;
-		struct outside *outside;
+		struct external_write *external;
 
 		if (version == commit->conditions[i].mod_revision)
 			continue;
-		outside = outside_new(commit->conditions[i].key, version ? &found->value : NULL,
-				      version ? version : answer->revision);
-		if (!outside)
+		external = external_write_new(commit->conditions[i].key,
+					      version ? &found->value : NULL,
+					      version ? version : answer->revision);
+		if (!external)
 			return fault(ERR_NOMEM, "a write of an apiserver");
-		outside_put_first(mirror, outside);
+		external_put_first(mirror, external);
 	}
 	return ERR_OVERTAKEN;
 }
 
-/* One transaction that replaces the head; ret_revision: the etcd's. */
-static enum err send(struct commit *commit, int64_t *ret_revision)
+/* Sends one transaction that replaces the head.  ret_revision: the etcd revision of the commit. */
+static enum err send(struct mirror_commit *commit, int64_t *ret_revision)
 {
 	struct mirror *mirror = commit->mirror;
 	const struct etcd_txn txn = {commit->conditions, commit->condition_count,
 				     commit->puts,	 commit->put_count,
 				     commit->deletes,	 commit->delete_count};
 	struct kv *found = arena_calloc(&commit->arena, commit->condition_count, sizeof(*found));
-	char head[PLACE_HEAD_BYTES + 1], next[PLACE_HEAD_BYTES + 1];
+	char head[LAYOUT_HEAD_BYTES + 1], next[LAYOUT_HEAD_BYTES + 1];
 	struct etcd_txn_answer answer;
 	enum status status;
 
@@ -105,17 +109,19 @@ static enum err send(struct commit *commit, int64_t *ret_revision)
 	commit->conditions[0] = commit_head_holds(mirror, head);
 	commit->puts[0] = (struct kv){.key = commit->conditions[0].key,
 				      .value = head_encode(&mirror->next, next)};
-	mirror->is_asked = true;
+	mirror->is_in_doubt = true;
+	commit_check(mirror, &txn);
 	status = etcd_txn(mirror->client, &txn, found, &answer, mirror->problem);
 	if (status != STATUS_OK)
 		return commit_refused(mirror, status);
-	mirror->is_asked = false;
+	mirror->is_in_doubt = false;
 	if (!answer.is_done && !bytes_equal(found[0].value, bytes_of_string(next)))
 		return bytes_equal(found[0].value, bytes_of_string(head))
 			       ? overtaken(commit, &answer)
 			       : mirror_lose(mirror, TAKEN_OVER);
 	*ret_revision = answer.is_done ? answer.revision : found[0].mod_revision;
-	if (answer.is_done) /* else what arrived was a try before, maybe with another one */
+	/* Otherwise an earlier attempt succeeded, possibly with another watermark. */
+	if (answer.is_done)
 		mirror->watermark_stored = commit->watermark;
 	mirror->head = mirror->next;
 	return ERR_OK;
@@ -123,8 +129,8 @@ static enum err send(struct commit *commit, int64_t *ret_revision)
 
 /* --- a commit --------------------------------------------------------------------------------- */
 
-/* The head comes first, among conditions and puts: send() fills it in. */
-static enum err begin(struct commit *commit)
+/* The head is the first condition and the first put.  send() fills in both. */
+static enum err begin(struct mirror_commit *commit)
 {
 	enum err e = content_begin(commit);
 
@@ -132,41 +138,44 @@ static enum err begin(struct commit *commit)
 	return e;
 }
 
-/* Watchers of the etcd must see the old object go; where apiservers did both, they have.  The rest
- * may never come, for this hub ends or an apiserver takes the name.  Then the key's next write is a
- * client's, this delete if there is no other.  So a gap is noted with it: that write has not seen
- * the object, which goes into the journal. */
-static enum err delete_first(struct commit *commit, const struct change *change)
+/* When an object is replaced, etcd's watchers must see the old object's delete.  If apiservers made
+ * both writes, watchers have already seen it.
+ *
+ * The successor may never be written, because this hub stops or an apiserver takes the name.  The
+ * key's next write then counts as a client write, and is this delete if there is no other.  A gap
+ * is therefore recorded with the delete.  It says that the next write has not seen the object, so
+ * the object goes into the journal. */
+static enum err delete_first(struct mirror_commit *commit, const struct key_change *change)
 {
 	struct mirror *mirror = commit->mirror;
-	int64_t version = known_version(mirror, change->key), revision;
+	int64_t version = known_version(mirror, change->key), revision = 0;
 	enum err e;
 
-	if (!change->goes_first || !version || outside_of(mirror, change->key))
+	if (!change->needs_delete || !version || external_write_of(mirror, change->key))
 		return ERR_OK;
 	commit->watermark = mirror->watermark_stored;
 	e = begin(commit);
 	if (!e)
-		e = content_name(commit, PLACE_GAPS, change->key,
+		e = content_name(commit, LAYOUT_GAPS, change->key,
 				 &commit->puts[commit->put_count++].key);
 	if (e)
 		return e;
-	if (!mirror->is_asked)
-		commit_draw(mirror, mirror->head.number);
+	if (!mirror->is_in_doubt)
+		commit_choose_head(mirror, mirror->head.number);
 	content_condition(commit, change->key, version);
 	commit->deletes[commit->delete_count++] = change->key;
 	e = send(commit, &revision);
 	if (e)
 		return e;
 	known_find(mirror, change->key)->is_gap = true;
-	/* The event of it is news until the group is there. */
+	/* The watch event of this delete counts as new until the group is committed. */
 	return known_set(mirror, change->key, 0, revision - 1);
 }
 
-/* Nobody misses them, so one try will do. */
-static void delete_late(struct commit *commit)
+/* Leftover records are harmless, so one attempt is enough. */
+static void delete_late(struct mirror_commit *commit)
 {
-	char head[PLACE_HEAD_BYTES + 1], problem[STORE_PROBLEM_BYTES];
+	char head[LAYOUT_HEAD_BYTES + 1], problem[STORE_PROBLEM_BYTES];
 	struct etcd_txn_answer answer;
 
 	commit->conditions[0] = commit_head_holds(commit->mirror, head);
@@ -178,20 +187,21 @@ static void delete_late(struct commit *commit)
 					     .delete_count =
 						     left < TXN_OPS_MAX ? left : TXN_OPS_MAX};
 
+		commit_check(commit->mirror, &txn);
 		(void)etcd_txn(commit->mirror->client, &txn, NULL, &answer, problem);
 	}
 }
 
-static enum err run(struct commit *commit)
+static enum err run(struct mirror_commit *commit)
 {
 	struct mirror *mirror = commit->mirror;
-	int64_t revision;
+	int64_t revision = 0;
 	enum err e = content_gather(commit);
 
 	for (size_t i = 0; !e && i < commit->change_count; i++)
 		e = delete_first(commit, &commit->changes[i]);
 	if (!e)
-		e = ahead_send(commit);
+		e = overflow_send(commit);
 	if (!e)
 		e = begin(commit);
 	if (!e)
@@ -202,8 +212,8 @@ static enum err run(struct commit *commit)
 		e = add_watermark(commit);
 	if (e)
 		return e;
-	if (!mirror->is_asked)
-		commit_draw(mirror, commit->group->head);
+	if (!mirror->is_in_doubt)
+		commit_choose_head(mirror, commit->group->head);
 	e = send(commit, &revision);
 	if (e)
 		return e;
@@ -215,7 +225,7 @@ static enum err run(struct commit *commit)
 }
 
 /* A commit of several objects is not split: its sender tries them one by one instead. */
-static bool may_split(const struct commit *commit)
+static bool may_split(const struct mirror_commit *commit)
 {
 	size_t shown = 0;
 
@@ -224,34 +234,34 @@ static bool may_split(const struct commit *commit)
 	return shown <= 1 && !commit->mirror->is_splitting;
 }
 
-/* The old object was deleted, and its successor will not follow.  The delete must be taken in
+/* The old object was deleted, and its successor will not follow.  The delete must be imported
  * before the engine sets the successor aside, or it would count as a delete of the successor. */
-static enum err close_gaps(const struct commit *commit)
+static enum err close_gaps(const struct mirror_commit *commit)
 {
 	for (size_t i = 0; i < commit->change_count; i++) {
-		const struct change *change = &commit->changes[i];
-		const struct known *known = known_find(commit->mirror, change->key);
-		struct outside *outside;
+		const struct key_change *change = &commit->changes[i];
+		const struct known_key *known = known_find(commit->mirror, change->key);
+		struct external_write *external;
 
-		if (!change->goes_first || !known || !known->is_gap || known->mod_revision ||
-		    outside_of(commit->mirror, change->key))
+		if (!change->needs_delete || !known || !known->is_gap || known->mod_revision ||
+		    external_write_of(commit->mirror, change->key))
 			continue;
-		outside = outside_new(change->key, NULL, known->as_of + 1);
-		if (!outside)
+		external = external_write_new(change->key, NULL, known->as_of + 1);
+		if (!external)
 			return fault(ERR_NOMEM, "a delete event");
-		outside_put_first(commit->mirror, outside);
+		external_put_first(commit->mirror, external);
 	}
 	return ERR_REQUEST_TOO_LARGE;
 }
 
 enum err commit_part(struct mirror *mirror, const struct store_group *group,
-		     const struct part *part)
+		     const struct group_part *part)
 {
 	bool tries_again;
 	enum err e;
 
 	do {
-		struct commit commit = {.mirror = mirror, .group = group, .part = *part};
+		struct mirror_commit commit = {.mirror = mirror, .group = group, .part = *part};
 
 		arena_init(&commit.arena, CALL_ARENA_BYTES_MAX);
 		e = run(&commit);
@@ -265,35 +275,37 @@ enum err commit_part(struct mirror *mirror, const struct store_group *group,
 	return e;
 }
 
-enum err commit_ask(void *context, const struct store_group *group)
+enum err commit_before(void *context, const struct store_group *group)
 {
 	struct mirror *mirror = context;
-	struct part *parts;
+	struct group_part *parts;
 	struct arena arena;
 	size_t count;
 	enum err e;
 
 	if (mirror->is_lost)
 		return ERR_BUSY;
-	if (!mirror->is_taken ||
+	if (!mirror->is_acquired ||
 	    (group->head == group->before && !group->state_count && !group->row_count))
 		return ERR_OK;
 	arena_init(&arena, CALL_ARENA_BYTES_MAX);
-	e = flight_cut(mirror, group, &arena, &parts, &count);
+	e = pipeline_split(mirror, group, &arena, &parts, &count);
 	if (!e)
-		e = count > 1 ? flight_run(mirror, group, parts, count)
+		e = count > 1 ? pipeline_run(mirror, group, parts, count)
 			      : commit_part(mirror, group, parts);
 	arena_fini(&arena);
+	/* The store commits a group only after etcd has confirmed a head that covers the group. */
+	assert(e || (!mirror->is_in_doubt && mirror->head.number >= group->head));
 	return e;
 }
 
-/* What the etcd has, and the store had no room for, would be named once more by the same revision:
- * the next group would have it. */
-enum err commit_end(void *context, enum err committed)
+/* If etcd has a commit that the local store could not write, the next group would reuse its
+ * revision.  The site is therefore reloaded. */
+enum err commit_after(void *context, enum err committed)
 {
 	struct mirror *mirror = context;
 
-	if (committed && mirror->is_taken)
+	if (committed && mirror->is_acquired)
 		mirror_lose(mirror,
 			    "cannot write to the hub's data directory after etcd accepted a "
 			    "commit. The hub reloads the site. Check the free space on its disk");

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fill.h - what sync knows of a site, from an etcd (place.h) into a store without a writer's
- * thread: its keys below /sites/NAME, its records below NAME/.
+/* fill.h - loads the sync state of a site from etcd (key_layout.h) into a store that has no writer
+ * thread.  Keys go below /sites/NAME, and records below NAME/.
  *
- * Threads: one.  Errors: in words. */
+ * Threads: one.  Errors: described in problem[]. */
 #ifndef SYNC_MIRROR_FILL_H
 #define SYNC_MIRROR_FILL_H
 
@@ -13,13 +13,14 @@
 struct fill_config {
 	struct store *store;
 	const char *site;
-	/* Each may be NULL.  version: of the value that is known of the key; copy: where that is
-	 * long (place.h). */
+	/* Each callback may be NULL.  version: the etcd revision of the value that the key's record
+	 * describes.  copy: the slot that holds the copy of a long value (key_layout.h). */
 	enum err (*on_key)(void *context, struct bytes key, int64_t version, bool is_live,
-			   enum place_part copy);
+			   enum layout_part copy);
 	enum err (*on_gap)(void *context, struct bytes key);
 	enum err (*on_watermark)(void *context, struct bytes watermark);
-	/* Pieces that exist.  record: the key that refers to them; empty: not known yet. */
+	/* Reports pieces that exist in etcd.  record: the key that refers to them, or empty if that
+	 * key is not known yet. */
 	enum err (*on_pieces)(void *context, const struct reference *reference,
 			      struct bytes record);
 	void *context;
@@ -28,7 +29,7 @@ struct fill_config {
 enum err fill_store(const struct fill_config *config, struct etcd_client *client, int64_t revision,
 		    char problem[STORE_PROBLEM_BYTES]);
 
-/* Has the store do it now. */
+/* Runs the op in the store on the calling thread, and returns its result. */
 enum err fill_run(struct store *store, struct op *op);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* internal.h - what the mirror's files share.
+/* internal.h - the state of a mirror, shared by the files of sync/mirror.
  *
- * take.c: how it begins; commit.h: a group of the store on its way to the etcd; outside.c: what
- * apiservers wrote; mirror.c: the rest. */
+ * acquire.c takes a site over, commit.h sends the store's groups to etcd, external_writes.c imports
+ * the writes of apiservers, and mirror.c schedules this work. */
 #ifndef SYNC_MIRROR_INTERNAL_H
 #define SYNC_MIRROR_INTERNAL_H
 
@@ -18,110 +18,118 @@
 #include <stdatomic.h>
 
 #define WATERMARK_RECORD BYTES_LITERAL("watermark")
-#define OUTSIDE_OPS_MAX 32 /* in one commit; and of their values: */
-#define OUTSIDE_BYTES_MAX (512 * 1024)
-#define HISTORY_REVISIONS 10000 /* kept for the site, which else compares states */
+#define EXTERNAL_OPS_MAX 32 /* external writes in one commit; the next limit is for their values */
+#define EXTERNAL_BYTES_MAX (512 * 1024)
+/* A site that is further behind than this history needs a full resync. */
+#define HISTORY_REVISIONS 10000
 
-/* A key's version in the etcd, as far as it was taken in. */
-struct known {
+/* The version of a key in etcd, as far as the store has imported it. */
+struct known_key {
 	struct table_node node;
-	int64_t mod_revision; /* 0: it is not there */
-	int64_t as_of;	      /* all that happened to it up to this revision was taken in */
-	bool is_there;	      /* take.c: at the moment at which the site was taken */
-	bool is_gap;	      /* the store shows an object that a hub has deleted (place.h) */
-	enum place_part copy; /* of its value, where that is long (place.h) */
+	int64_t mod_revision; /* 0: the key does not exist */
+	int64_t as_of;	      /* all writes to the key up to this revision were imported */
+	bool is_there;	      /* audit.c: the current scan has found the key in etcd */
+	/* The store still shows an object that a hub has deleted from etcd (key_layout.h). */
+	bool is_gap;
+	enum layout_part copy; /* the slot that holds the copy of a long value (key_layout.h) */
 	size_t size;
 	uint8_t key[];
 };
 
-/* What an apiserver wrote, on its way into the store. */
-struct outside {
+/* A write of an apiserver that is waiting to be imported into the store. */
+struct external_write {
 	struct list node;
 	struct op op;
 	bool is_delete;
 	int64_t mod_revision;
-	struct bytes key, value; /* behind the struct */
+	struct bytes key, value; /* stored after the struct */
 };
 
-/* Of a group in parts (flight.c), for the case that it is asked for again. */
-struct progress {
+/* How far a pipelined group has got (pipeline.c), so that a retry continues from there. */
+struct pipeline_progress {
 	bool is_reserved;
-	bool has_flown;
-	size_t passed; /* parts, in the chain */
+	bool are_parts_sent;
+	size_t passed; /* the parts before this index were committed in sequence */
 };
 
-/* The watch broke (mirror_doubt()). */
-enum doubt {
-	DOUBT_NONE,
-	DOUBT_CUT,	 /* and nothing waited that was heard before */
-	DOUBT_FORGOTTEN, /* and what waited is to be looked for */
+/* Whether the watch was interrupted (mirror_watch_broke()). */
+enum watch_break {
+	WATCH_INTACT,
+	WATCH_INTERRUPTED,    /* interrupted while no events were queued */
+	WATCH_EVENTS_DROPPED, /* queued events were dropped; an audit must find the writes */
 };
 
 struct mirror {
 	struct mirror_config config;
-	char space[sizeof(PLACE_VALUES) + ENROL_NAME_BYTES_MAX]; /* "/sites/berlin" */
-	char records[ENROL_NAME_BYTES_MAX + 2];			 /* "berlin/" */
-	char head_name[PLACE_HEAD_NAME_BYTES];
+	char space[sizeof(LAYOUT_VALUES) + ENROL_NAME_BYTES_MAX]; /* "/sites/berlin" */
+	char records[ENROL_NAME_BYTES_MAX + 2];			  /* "berlin/" */
+	char head_name[LAYOUT_HEAD_KEY_BYTES];
 	char *folder;
 	struct store *store;
 	struct store_reader *reader;
 	struct table known;
-	struct head head;
+	struct site_head head;
 	char problem[STORE_PROBLEM_BYTES];
 	bool is_lost;
-	/* Of the group that is on its way, by the thread that turns. */
+	/* The group in progress.  Only the worker that runs the mirror uses these fields. */
+	atomic_bool is_running; /* a thread is inside mirror_run() */
 	struct etcd_client *client;
-	bool is_taken; /* from here on groups go to the etcd */
-	bool is_asked; /* `next` was sent, and maybe heard */
-	struct head next;
-	struct progress progress;
-	bool is_splitting;     /* etcd refused the commit as too large (pieces.h) */
-	bool is_batch_refused; /* the same for several outside ops; the next batch has one */
-	struct list pieces;    /* pieces.c */
-	struct list under_way; /* outside ops in it; empty: it is the engine's */
-	struct op compaction;  /* of the store's own history, which nobody else reads */
+	bool is_acquired; /* the site is loaded, and groups now go to etcd */
+	bool is_in_doubt; /* a transaction for `next` was sent, and etcd may have applied it */
+	struct site_head next;
+	struct pipeline_progress progress;
+	bool is_splitting; /* etcd refused the commit as too large (pieces.h) */
+	/* etcd refused a batch of external writes as too large; the next batch has only one. */
+	bool is_batch_refused;
+	struct list pieces; /* pieces.c */
+	/* The external writes in the group; empty if the group is the engine's. */
+	struct list importing;
+	struct op compaction; /* compacts the store's local history, which nothing else reads */
 	bool is_compacting;
 	struct op disarming;
 	bool is_disarming;
-	atomic_bool has_gap; /* events were lost; from any thread */
+	atomic_bool has_lost_events; /* watch events were lost; set from any thread */
 
-	pthread_mutex_t lock; /* guards the rest */
+	pthread_mutex_t lock; /* guards the following fields */
 	bool is_begun;
-	bool has_ended; /* nobody would answer another op */
-	enum doubt doubt;
-	unsigned doubt_count;	  /* how often the watch broke */
-	unsigned doubts_at_audit; /* doubt_count when the last audit began */
-	struct list outside;
-	struct inbox_chain ops; /* the engine's, and others' */
+	bool has_ended; /* mirror_end() was called, so no further op would be completed */
+	enum watch_break watch_break;
+	unsigned break_count;	  /* how often the watch was interrupted */
+	unsigned breaks_at_audit; /* break_count when the last audit began */
+	struct list external;
+	struct inbox_chain ops; /* from the engine and other callers */
 	struct buffer watermark;
-	unsigned watermark_number; /* grows with each */
-	unsigned watermark_stored; /* by the thread that turns */
+	unsigned watermark_number; /* increases with each new watermark */
+	unsigned watermark_stored; /* used only by the worker that runs the mirror */
 };
 
-struct known *known_find(const struct mirror *mirror, struct bytes key);
+struct known_key *known_find(const struct mirror *mirror, struct bytes key);
 int64_t known_version(const struct mirror *mirror, struct bytes key);
 bool known_is_gap(const struct mirror *mirror, struct bytes key);
 enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of);
 
-/* commit.c: before_commit() of the store, and after_commit(). */
-enum err commit_ask(void *context, const struct store_group *group);
-enum err commit_end(void *context, enum err committed);
-/* Holds while the site has the head that the mirror knows, whose text it points to. */
+/* commit.c: the store's before_commit() and after_commit() hooks. */
+enum err commit_before(void *context, const struct store_group *group);
+enum err commit_after(void *context, enum err committed);
+/* Returns the condition that etcd still has the head that this mirror knows.  The condition points
+ * into `text`. */
 struct etcd_condition commit_head_holds(const struct mirror *mirror,
-					char text[PLACE_HEAD_BYTES + 1]);
+					char text[LAYOUT_HEAD_BYTES + 1]);
 
-/* outside.c */
-/* For free(); NULL: no memory. */
-struct outside *outside_new(struct bytes key, const struct bytes *value, int64_t mod_revision);
-/* It is taken in before all that waits. */
-void outside_put_first(struct mirror *mirror, struct outside *outside);
-void outside_drop(struct list *list);
-/* The store's hook: the config's, which is told what apiservers could not see. */
-struct store_stamp outside_hook(struct mirror *mirror);
-/* Gives those that are news to the store. */
-void outside_submit(struct mirror *mirror);
-/* Of the ops under way: the newest that wrote the key; NULL: none did. */
-const struct outside *outside_of(const struct mirror *mirror, struct bytes key);
+/* external_writes.c */
+/* The caller frees the result.  Returns NULL if memory runs out. */
+struct external_write *external_write_new(struct bytes key, const struct bytes *value,
+					  int64_t mod_revision);
+/* Queues the write before all others that are waiting. */
+void external_put_first(struct mirror *mirror, struct external_write *external);
+void external_drop(struct list *list);
+/* Returns the stamp hook for the store.  It wraps the hook of the configuration, and tells that
+ * hook which objects apiservers could not see. */
+struct store_stamp external_hook(struct mirror *mirror);
+/* Submits queued writes to the store, and drops those that it has already imported. */
+void external_submit(struct mirror *mirror);
+/* Returns the newest external write to the key in the current group, or NULL. */
+const struct external_write *external_write_of(const struct mirror *mirror, struct bytes key);
 
 enum err mirror_lose(struct mirror *mirror, const char *why);
 

@@ -1,35 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 
 #include "shim/base/buffer.h"
 #include "sync/limits.h"
 #include "sync/slice.h"
 #include "sync/wire.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <zstd.h>
 
 #define FORMAT 1 /* of a key's record */
-#define LEVEL 1	 /* of compression: a commit waits for it */
+#define LEVEL 1 /* the compression level; low, because a commit waits for it */
 #define COPY_BYTES_MAX PAGE_BYTES_MAX /* no larger value can come from a site */
 
 /* --- the head --------------------------------------------------------------------------------- */
 
-struct bytes head_encode(const struct head *head, char ret_text[PLACE_HEAD_BYTES + 1])
+struct bytes head_encode(const struct site_head *head, char ret_text[LAYOUT_HEAD_BYTES + 1])
 {
-	snprintf(ret_text, PLACE_HEAD_BYTES + 1, "%" PRId64 " %016" PRIx64 " %s", head->number,
+	snprintf(ret_text, LAYOUT_HEAD_BYTES + 1, "%" PRId64 " %016" PRIx64 " %s", head->number,
 		 head->chance, head->leader);
 	return bytes_of_string(ret_text);
 }
 
-bool head_decode(struct bytes text, struct head *ret_head)
+bool head_decode(struct bytes text, struct site_head *ret_head)
 {
-	char copy[PLACE_HEAD_BYTES + 1];
-	struct head head = {.number = 0};
+	char copy[LAYOUT_HEAD_BYTES + 1];
+	struct site_head head = {.number = 0};
 
-	if (text.size > PLACE_HEAD_BYTES)
+	if (text.size > LAYOUT_HEAD_BYTES)
 		return false;
 	memcpy(copy, text.data, text.size);
 	copy[text.size] = 0;
@@ -41,33 +42,33 @@ bool head_decode(struct bytes text, struct head *ret_head)
 	return true;
 }
 
-/* --- names ------------------------------------------------------------------------------------ */
+/* --- keys ------------------------------------------------------------------------------------- */
 
 static const char *const parts[] = {
-	[PLACE_HEAD] = "/head", [PLACE_KEYS] = "/k",	      [PLACE_RECORDS] = "/r/",
-	[PLACE_COPIES] = "/v1", [PLACE_OTHER_COPIES] = "/v2", [PLACE_GAPS] = "/g",
-	[PLACE_PIECES] = "/p/",
+	[LAYOUT_HEAD] = "/head", [LAYOUT_KEYS] = "/k",		[LAYOUT_RECORDS] = "/r/",
+	[LAYOUT_COPIES] = "/v1", [LAYOUT_OTHER_COPIES] = "/v2", [LAYOUT_GAPS] = "/g",
+	[LAYOUT_PIECES] = "/p/",
 };
 
-bool place_name(const char *site, enum place_part part, struct bytes tail, struct arena *arena,
+bool layout_key(const char *site, enum layout_part part, struct bytes tail, struct arena *arena,
 		struct bytes *ret_name)
 {
-	const struct bytes pieces[] = {BYTES_LITERAL(PLACE_STATES), bytes_of_string(site),
+	const struct bytes pieces[] = {BYTES_LITERAL(LAYOUT_STATES), bytes_of_string(site),
 				       bytes_of_string(parts[part]), tail};
 
 	return slice_join(arena, pieces, 4, ret_name);
 }
 
-struct bytes place_head(const char *site, char ret_name[PLACE_HEAD_NAME_BYTES])
+struct bytes layout_head_key(const char *site, char ret_name[LAYOUT_HEAD_KEY_BYTES])
 {
-	snprintf(ret_name, PLACE_HEAD_NAME_BYTES, PLACE_STATES "%s%s", site, parts[PLACE_HEAD]);
+	snprintf(ret_name, LAYOUT_HEAD_KEY_BYTES, LAYOUT_STATES "%s%s", site, parts[LAYOUT_HEAD]);
 	return bytes_of_string(ret_name);
 }
 
-bool place_part_of(const char *site, struct bytes name, enum place_part *ret_part,
-		   struct bytes *ret_tail)
+bool layout_part_of(const char *site, struct bytes name, enum layout_part *ret_part,
+		    struct bytes *ret_tail)
 {
-	if (!slice_skip(&name, PLACE_STATES) || !slice_skip(&name, site))
+	if (!slice_skip(&name, LAYOUT_STATES) || !slice_skip(&name, site))
 		return false;
 	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
 		struct bytes tail = name;
@@ -81,20 +82,21 @@ bool place_part_of(const char *site, struct bytes name, enum place_part *ret_par
 	return false;
 }
 
-/* --- what is known of a key ------------------------------------------------------------------- */
+/* --- the sync state of a key ------------------------------------------------------------------ */
 
-/* For 1, where the value is apart: its copy is nowhere, or at one of two places. */
-static const enum place_part copies[] = {PLACE_HEAD, PLACE_COPIES, PLACE_OTHER_COPIES};
-#define LIVE_APART 2
-#define LIVE_MAX (LIVE_APART + 2)
+/* The encoded field `live` is 0 or 1.  For a value that is not in the record, it is LIVE_SEPARATE
+ * plus an index into this table: no copy, or one of the two slots. */
+static const enum layout_part copies[] = {LAYOUT_HEAD, LAYOUT_COPIES, LAYOUT_OTHER_COPIES};
+#define LIVE_SEPARATE 2
+#define LIVE_MAX (LIVE_SEPARATE + 2)
 
-static uint64_t live_of(const struct key_record *record, bool is_apart)
+static uint64_t live_of(const struct key_record *record, bool is_separate)
 {
-	uint64_t live = LIVE_APART;
+	uint64_t live = LIVE_SEPARATE;
 
-	if (!is_apart)
+	if (!is_separate)
 		return record->live;
-	while (live < LIVE_MAX && copies[live - LIVE_APART] != record->copy)
+	while (live < LIVE_MAX && copies[live - LIVE_SEPARATE] != record->copy)
 		live++;
 	return live;
 }
@@ -116,13 +118,15 @@ enum err key_record_encode(const struct key_record *record, struct arena *arena,
 			   struct bytes *ret_bytes)
 {
 	struct buffer buffer = BUFFER_INIT(META_BYTES_MAX + VALUE_BYTES_MAX);
-	bool is_apart = record->live && record->value.size > PLACE_COPY_BYTES_MAX;
+	bool is_separate = record->live && record->value.size > LAYOUT_COPY_BYTES_MAX;
 	bool fits = wire_put_number(&buffer, FORMAT) &&
 		    wire_put_number(&buffer, (uint64_t)record->mod_revision) &&
-		    wire_put_number(&buffer, live_of(record, is_apart)) &&
+		    wire_put_number(&buffer, live_of(record, is_separate)) &&
 		    wire_put_bytes(&buffer, record->meta);
 
-	if (fits && record->live && !is_apart)
+	assert(!record->copy || record->copy == LAYOUT_COPIES ||
+	       record->copy == LAYOUT_OTHER_COPIES);
+	if (fits && record->live && !is_separate)
 		fits = put_value(&buffer, record->value);
 	fits = fits && arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
 	buffer_fini(&buffer);
@@ -157,8 +161,8 @@ enum err key_record_decode(struct bytes bytes, struct arena *arena, struct key_r
 		return fault(ERR_DAMAGED, "cannot decode the sync record of a key in etcd");
 	record.mod_revision = (int64_t)mod_revision;
 	record.live = live != 0;
-	record.is_apart = live >= LIVE_APART;
-	record.copy = record.is_apart ? copies[live - LIVE_APART] : 0;
+	record.is_separate = live >= LIVE_SEPARATE;
+	record.copy = record.is_separate ? copies[live - LIVE_SEPARATE] : 0;
 	*ret_record = record;
 	return ERR_OK;
 }
@@ -166,9 +170,11 @@ enum err key_record_decode(struct bytes bytes, struct arena *arena, struct key_r
 enum err key_copy_encode(struct bytes value, struct arena *arena, struct bytes *ret_bytes)
 {
 	struct buffer buffer = BUFFER_INIT(2 * COPY_BYTES_MAX);
-	bool fits =
-		put_value(&buffer, value) && arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
+	bool fits;
 
+	if (value.size > COPY_BYTES_MAX) /* No hub could decode the copy. */
+		return ERR_REQUEST_TOO_LARGE;
+	fits = put_value(&buffer, value) && arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
 	buffer_fini(&buffer);
 	return fits ? ERR_OK : fault(ERR_NOMEM, "the copy of a value");
 }

@@ -3,21 +3,23 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "shim/store/scratch.h"
 #include "sync/ledger/identity.h"
 #include "sync/mirror/pieces.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* --- what was taken in ------------------------------------------------------------------------ */
+/* --- the imported versions -------------------------------------------------------------------- */
 
-struct known *known_find(const struct mirror *mirror, struct bytes key)
+struct known_key *known_find(const struct mirror *mirror, struct bytes key)
 {
 	uint64_t hash = crc32c(0, key);
 
 	for (struct table_node *node = table_bucket(&mirror->known, hash); node;
 	     node = node->next) {
-		struct known *known = container_of(node, struct known, node);
+		struct known_key *known = container_of(node, struct known_key, node);
 
 		if (node->hash == hash && bytes_equal(key, bytes_of(known->key, known->size)))
 			return known;
@@ -27,21 +29,21 @@ struct known *known_find(const struct mirror *mirror, struct bytes key)
 
 int64_t known_version(const struct mirror *mirror, struct bytes key)
 {
-	const struct known *known = known_find(mirror, key);
+	const struct known_key *known = known_find(mirror, key);
 
 	return known ? known->mod_revision : 0;
 }
 
 bool known_is_gap(const struct mirror *mirror, struct bytes key)
 {
-	const struct known *known = known_find(mirror, key);
+	const struct known_key *known = known_find(mirror, key);
 
 	return known && known->is_gap;
 }
 
 enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of)
 {
-	struct known *known = known_find(mirror, key);
+	struct known_key *known = known_find(mirror, key);
 
 	if (!known) {
 		known = calloc(1, sizeof(*known) + key.size);
@@ -61,12 +63,12 @@ static void known_fini(struct mirror *mirror)
 	for (size_t i = 0; i < mirror->known.bucket_count; i++)
 		for (struct table_node *node = mirror->known.buckets[i], *next; node; node = next) {
 			next = node->next;
-			free(container_of(node, struct known, node));
+			free(container_of(node, struct known_key, node));
 		}
 	table_fini(&mirror->known);
 }
 
-/* --- what comes in ---------------------------------------------------------------------------- */
+/* --- incoming ops and events ------------------------------------------------------------------ */
 
 enum err mirror_submit(struct mirror *mirror, struct op *op)
 {
@@ -85,31 +87,31 @@ enum err mirror_submit(struct mirror *mirror, struct op *op)
 
 enum err mirror_event(struct mirror *mirror, const struct etcd_event *event)
 {
-	struct outside *outside = outside_new(
+	struct external_write *external = external_write_new(
 		event->kv.key, event->is_delete ? NULL : &event->kv.value, event->kv.mod_revision);
 
-	if (!outside)
+	if (!external)
 		return fault(ERR_NOMEM, "an event of an etcd");
 	pthread_mutex_lock(&mirror->lock);
-	list_append(&mirror->outside, &outside->node);
+	list_append(&mirror->external, &external->node);
 	pthread_mutex_unlock(&mirror->lock);
 	return ERR_OK;
 }
 
-void mirror_miss(struct mirror *mirror)
+void mirror_events_lost(struct mirror *mirror)
 {
-	mirror->has_gap = true;
+	mirror->has_lost_events = true;
 }
 
-void mirror_doubt(struct mirror *mirror)
+void mirror_watch_broke(struct mirror *mirror)
 {
 	pthread_mutex_lock(&mirror->lock);
-	if (!list_is_empty(&mirror->outside))
-		mirror->doubt = DOUBT_FORGOTTEN;
-	else if (!mirror->doubt)
-		mirror->doubt = DOUBT_CUT;
-	mirror->doubt_count++;
-	outside_drop(&mirror->outside);
+	if (!list_is_empty(&mirror->external))
+		mirror->watch_break = WATCH_EVENTS_DROPPED;
+	else if (!mirror->watch_break)
+		mirror->watch_break = WATCH_INTERRUPTED;
+	mirror->break_count++;
+	external_drop(&mirror->external);
 	pthread_mutex_unlock(&mirror->lock);
 }
 
@@ -143,14 +145,14 @@ enum err mirror_watermark(struct mirror *mirror, struct buffer *buffer)
 	return fits ? ERR_OK : fault(ERR_NOMEM, "the watermark");
 }
 
-/* --- what is done ----------------------------------------------------------------------------- */
+/* --- running ---------------------------------------------------------------------------------- */
 
 enum err mirror_lose(struct mirror *mirror, const char *why)
 {
 	if (!mirror->is_lost && why != mirror->problem)
 		snprintf(mirror->problem, sizeof(mirror->problem), "%s", why);
 	mirror->is_lost = true;
-	return ERR_BUSY; /* nothing of the group stays, and none comes after it */
+	return ERR_BUSY; /* the store rolls the group back, and no later group is committed */
 }
 
 const char *mirror_failure(const struct mirror *mirror)
@@ -170,35 +172,37 @@ static struct op *next_op(struct mirror *mirror)
 	return node ? container_of(node, struct op, node) : NULL;
 }
 
-/* Answered by the store, all of them alike.  What was taken back comes again, before the rest. */
-static enum err end_outside(struct mirror *mirror)
+/* The store has completed all external writes of the group with the same result.  Writes that were
+ * rolled back return to the front of the queue. */
+static enum err finish_external_writes(struct mirror *mirror)
 {
 	enum err e = ERR_OK;
 
-	while (!list_is_empty(&mirror->under_way)) {
-		struct list *node = mirror->under_way.prev;
-		struct outside *outside = container_of(node, struct outside, node);
+	while (!list_is_empty(&mirror->importing)) {
+		struct list *node = mirror->importing.prev;
+		struct external_write *external = container_of(node, struct external_write, node);
 
 		list_remove(node);
-		if (!outside->op.err) {
-			free(outside);
+		assert(mirror->importing.prev != node);
+		if (!external->op.err) {
+			free(external);
 			continue;
 		}
-		e = outside->op.err;
-		outside_put_first(mirror, outside);
+		e = external->op.err;
+		external_put_first(mirror, external);
 	}
 	mirror->is_batch_refused = e == ERR_REQUEST_TOO_LARGE;
 	return e;
 }
 
-static enum mirror_rest rest(struct mirror *mirror)
+static enum mirror_status current_status(struct mirror *mirror)
 {
 	bool rests;
 
 	pthread_mutex_lock(&mirror->lock);
-	rests = !mirror->ops.first && (!mirror->is_begun || list_is_empty(&mirror->outside));
+	rests = !mirror->ops.first && (!mirror->is_begun || list_is_empty(&mirror->external));
 	pthread_mutex_unlock(&mirror->lock);
-	return rests ? MIRROR_RESTS : MIRROR_WORKS;
+	return rests ? MIRROR_IDLE : MIRROR_BUSY;
 }
 
 static void on_compacted(struct op *op)
@@ -222,7 +226,7 @@ static void on_disarmed(struct op *op)
 	container_of(op, struct mirror, disarming)->is_disarming = false;
 }
 
-/* That the disk was full stays an alarm until somebody ends it, and here nobody can. */
+/* A NOSPACE alarm stays until it is disarmed, and no operator can reach this store to do that. */
 static void disarm(struct mirror *mirror)
 {
 	if (mirror->is_disarming || !(store_alarms(mirror->store) & 1u << ALARM_NOSPACE) ||
@@ -244,50 +248,50 @@ static void submit_next(struct mirror *mirror)
 	}
 }
 
-/* After the watch broke; false: the etcd has to answer first.  Which keys travel is known when the
- * engine is there: until then the question stays. */
-static bool settle_doubt(struct mirror *mirror, struct etcd_client *client)
+/* Recovers from an interrupted watch.  Returns false if etcd must answer first.  The audit is
+ * postponed until the engine is ready, because only the engine knows which keys are replicated. */
+static bool recover_watch(struct mirror *mirror, struct etcd_client *client)
 {
-	enum doubt doubt;
+	enum watch_break watch_break;
 	unsigned count;
 	bool is_begun, is_settled;
 
 	pthread_mutex_lock(&mirror->lock);
-	doubt = mirror->doubt;
-	count = mirror->doubt_count;
+	watch_break = mirror->watch_break;
+	count = mirror->break_count;
 	is_begun = mirror->is_begun;
 	pthread_mutex_unlock(&mirror->lock);
-	if (doubt && !list_is_empty(&mirror->under_way))
+	if (watch_break && !list_is_empty(&mirror->importing))
 		mirror_lose(mirror, "the etcd watch was interrupted while the hub was processing "
 				    "writes of apiservers. The hub reloads the site");
-	if (mirror->is_lost || mirror->is_asked || !is_begun)
+	if (mirror->is_lost || mirror->is_in_doubt || !is_begun)
 		return true;
-	if (doubt == DOUBT_FORGOTTEN && mirror_audit(mirror, client) && !mirror->is_lost)
+	if (watch_break == WATCH_EVENTS_DROPPED && mirror_audit(mirror, client) && !mirror->is_lost)
 		return false;
 	pthread_mutex_lock(&mirror->lock);
 	/* If the watch broke again meanwhile, more events were dropped: audit once more. */
-	is_settled = mirror->doubt_count == count;
+	is_settled = mirror->break_count == count;
 	if (is_settled)
-		mirror->doubt = DOUBT_NONE;
+		mirror->watch_break = WATCH_INTACT;
 	pthread_mutex_unlock(&mirror->lock);
 	return is_settled || mirror->is_lost;
 }
 
-enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
+static enum mirror_status run_once(struct mirror *mirror, struct etcd_client *client)
 {
 	enum err e;
 
 	mirror->client = client;
-	if (mirror->has_gap)
+	if (mirror->has_lost_events)
 		mirror_lose(mirror, "the hub missed watch events because etcd was compacted or "
 				    "restored from a snapshot. The hub reloads the site");
-	if (!settle_doubt(mirror, client))
-		return MIRROR_WAITS;
-	if (!mirror->is_asked && !mirror->is_lost) {
+	if (!recover_watch(mirror, client))
+		return MIRROR_RETRY;
+	if (!mirror->is_in_doubt && !mirror->is_lost) {
 		compact(mirror);
 		disarm(mirror);
-		outside_submit(mirror);
-		if (list_is_empty(&mirror->under_way))
+		external_submit(mirror);
+		if (list_is_empty(&mirror->importing))
 			submit_next(mirror);
 	}
 	e = store_turn(mirror->store);
@@ -297,9 +301,31 @@ enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client)
 		submit_next(mirror);
 		return MIRROR_LOST;
 	}
-	if (mirror->is_asked || end_outside(mirror))
-		return MIRROR_WAITS;
-	return rest(mirror);
+	if (mirror->is_in_doubt || finish_external_writes(mirror))
+		return MIRROR_RETRY;
+	return current_status(mirror);
+}
+
+enum mirror_status mirror_run(struct mirror *mirror, struct etcd_client *client)
+{
+	bool was_running = atomic_exchange(&mirror->is_running, true);
+	enum mirror_status status;
+
+	assert(!was_running);
+	status = run_once(mirror, client);
+	atomic_store(&mirror->is_running, false);
+	return status;
+}
+
+void mirror_suspend(struct mirror *mirror)
+{
+	if (!mirror->is_in_doubt && store_reader_suspend(mirror->reader))
+		store_suspend(mirror->store);
+}
+
+bool mirror_is_suspended(const struct mirror *mirror)
+{
+	return store_is_suspended(mirror->store) && store_reader_is_suspended(mirror->reader);
 }
 
 void mirror_end(struct mirror *mirror)
@@ -309,10 +335,10 @@ void mirror_end(struct mirror *mirror)
 	pthread_mutex_unlock(&mirror->lock);
 	mirror_lose(mirror, "this hub no longer serves the site");
 	if (mirror->store)
-		mirror_turn(mirror, NULL);
+		mirror_run(mirror, NULL);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 struct store *mirror_store(struct mirror *mirror)
 {
@@ -326,12 +352,12 @@ enum err mirror_new(const struct mirror_config *config, struct mirror **ret_mirr
 	if (!mirror)
 		return fault(ERR_NOMEM, "a mirror");
 	mirror->config = *config;
-	snprintf(mirror->space, sizeof(mirror->space), PLACE_VALUES "%s", config->site);
+	snprintf(mirror->space, sizeof(mirror->space), LAYOUT_VALUES "%s", config->site);
 	snprintf(mirror->records, sizeof(mirror->records), "%s/", config->site);
-	place_head(config->site, mirror->head_name);
+	layout_head_key(config->site, mirror->head_name);
 	mirror->watermark = BUFFER_INIT(WATERMARK_BYTES_MAX);
-	list_init(&mirror->under_way);
-	list_init(&mirror->outside);
+	list_init(&mirror->importing);
+	list_init(&mirror->external);
 	list_init(&mirror->pieces);
 	pthread_mutex_init(&mirror->lock, NULL);
 	if (!table_init(&mirror->known)) {
@@ -351,8 +377,8 @@ void mirror_close(struct mirror *mirror)
 		store_stop(mirror->store);
 		store_close(mirror->store);
 	}
-	outside_drop(&mirror->under_way);
-	outside_drop(&mirror->outside);
+	external_drop(&mirror->importing);
+	external_drop(&mirror->external);
 	known_fini(mirror);
 	pieces_fini(mirror);
 	buffer_fini(&mirror->watermark);

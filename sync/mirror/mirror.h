@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mirror.h - the store of one site at a hub that keeps nothing: what it commits is in an etcd
- * first.
+/* mirror.h - the store of one site at a stateless hub.  Every commit is written to etcd first.
  *
  *   engine --- ops ---> mirror ---> store ... COMMIT waits for ---> etcd <--- apiservers
  *                         ^                                           |
  *                         +----------------- events ------------------+
  *
- * Each commit is one transaction of the etcd, which compares the site's head and replaces it
- * (place.h).  So all that hubs do for a site is one chain, whoever does it: who was overtaken by
- * another hub fails its next commit, and is lost.  What apiservers write comes as events, and is
- * named here as a client's write; a value that the engine writes is compared with the version that
- * was known, and where an apiserver was faster its op ends with ERR_OVERTAKEN, and may be tried
- * again, for that write is taken in first.
+ * Each commit is one etcd transaction that compares the site's head and replaces it (key_layout.h).
+ * The commits of all hubs for a site therefore form one chain.  When another hub takes the site
+ * over, the next commit of this mirror fails, and the mirror is lost.
  *
- * The store's file is scratch: taking a site makes it anew.
+ * Writes of apiservers arrive as watch events, and are imported and stamped as client writes.  Each
+ * value that the engine writes is conditional on the version that the mirror knows.  If an
+ * apiserver wrote first, the op ends with ERR_OVERTAKEN.  The op may be retried, because the
+ * apiserver's write is imported first.  invariants.c checks every transaction against these rules.
  *
- * Ownership: mirror_new() .. mirror_close(), after the engine over it.
- * Threads: ops and events come from any; mirror_turn() does the work, on one thread at a time. */
+ * The store's file is temporary: acquiring a site creates it again.
+ *
+ * Ownership: mirror_new() .. mirror_close().  Close the site's engine first.
+ * Threads: ops and events may come from any thread.  mirror_run() does the work, on one thread at a
+ * time. */
 #ifndef SYNC_MIRROR_MIRROR_H
 #define SYNC_MIRROR_MIRROR_H
 
@@ -27,56 +29,67 @@
 struct mirror;
 
 struct mirror_config {
-	const char *site;   /* its name; like the next two borrowed until mirror_close() */
-	const char *leader; /* this hub's, a word */
-	const char *folder; /* for the scratch; what is there is removed */
+	/* The site's name; this string and the next two are borrowed until mirror_close(). */
+	const char *site;
+	const char *leader; /* the name of this hub, without spaces */
+	/* The directory for the temporary store; its previous contents are removed. */
+	const char *folder;
 	struct store_stamp stamp;
-	void (*on_head)(void *context); /* the store published; like the next from mirror_turn() */
-	void (*on_work)(void *context); /* there is something to do; from who gave it */
+	/* The store has published a commit; called from mirror_run(). */
+	void (*on_head)(void *context);
+	/* The mirror has work; called by the thread that queued the work. */
+	void (*on_work)(void *context);
 	void *context;
 };
 
-/* Events may come from then on. */
+/* The new mirror accepts events at once. */
 enum err mirror_new(const struct mirror_config *config, struct mirror **ret_mirror);
-/* Takes the site from whoever has it, and reads all that the etcd has of it.  Once. */
-enum err mirror_take(struct mirror *mirror, struct etcd_client *client,
-		     char problem[STORE_PROBLEM_BYTES]);
+/* Takes the site over from the hub that serves it, and loads the site from etcd.  Call it once. */
+enum err mirror_acquire(struct mirror *mirror, struct etcd_client *client,
+			char problem[STORE_PROBLEM_BYTES]);
 void mirror_close(struct mirror *mirror);
 
-struct store *mirror_store(struct mirror *mirror); /* when it is taken */
-/* The engine is there: from now on what apiservers write is named. */
+struct store *mirror_store(struct mirror *mirror); /* after mirror_acquire() */
+/* Call when the engine is ready.  From then on, writes of apiservers are imported and stamped. */
 void mirror_begin(struct mirror *mirror);
 
-/* In place of store_submit().  Each op is a commit of its own.  ERR_STOPPED after mirror_end(). */
+/* Replaces store_submit().  Each op gets its own commit.  Returns ERR_STOPPED after
+ * mirror_end(). */
 enum err mirror_submit(struct mirror *mirror, struct op *op);
-/* Of a key below PLACE_VALUES NAME; copied.  It is work, and on_work() is not called. */
+/* Queues a copy of an event for a key below /sites/NAME.  The caller must schedule the mirror,
+ * because on_work() is not called. */
 enum err mirror_event(struct mirror *mirror, const struct etcd_event *event);
-void mirror_miss(struct mirror *mirror); /* events are gone: it is lost with its next turn */
-/* The watch broke.  An etcd that ended may come back from a snapshot, without the writes that were
- * heard last: those that are not taken in yet are looked for anew. */
-void mirror_doubt(struct mirror *mirror);
+void mirror_events_lost(struct mirror *mirror); /* the mirror is lost in its next run */
+/* Call when the watch was interrupted.  etcd may come back from a snapshot that lacks the latest
+ * writes, so the mirror drops the events that it has not imported yet, and finds them by an
+ * audit. */
+void mirror_watch_broke(struct mirror *mirror);
 
-/* The engine's watermark, which is durable with the next commit, before anybody sees what it is
- * about.  Empty: there is none yet. */
+/* The engine's watermark becomes durable with the next commit, before anyone can see the writes
+ * that it covers.  An empty watermark means that there is none yet. */
 enum err mirror_set_watermark(struct mirror *mirror, struct bytes watermark);
 enum err mirror_watermark(struct mirror *mirror, struct buffer *buffer);
 
-enum mirror_rest {
-	MIRROR_RESTS, /* until on_work() */
-	MIRROR_WORKS, /* there is more to do */
-	MIRROR_WAITS, /* for the etcd, some 100 ms */
-	MIRROR_LOST,  /* for ever: mirror_failure() */
+enum mirror_status {
+	MIRROR_IDLE,  /* nothing to do until on_work() */
+	MIRROR_BUSY,  /* there is more to do */
+	MIRROR_RETRY, /* waiting for etcd; run again in about 100 ms */
+	MIRROR_LOST,  /* permanently; mirror_failure() gives the reason */
 };
 
-/* Does what waits. */
-enum mirror_rest mirror_turn(struct mirror *mirror, struct etcd_client *client);
-/* Between two turns: compares what was taken in with what the etcd has, whose watch may have left
- * something out, and finds out whether it was set back or another hub has the site.  Costs the
- * site's keys without values; all of it once more where there is a difference. */
+/* Runs queued ops and imports queued events. */
+enum mirror_status mirror_run(struct mirror *mirror, struct etcd_client *client);
+/* Call between two runs.  Compares the imported state with etcd, whose watch may have omitted
+ * events, and detects that etcd was restored or that another hub serves the site.  It reads the
+ * site's keys without values, and reads them again with values if there is a difference. */
 enum err mirror_audit(struct mirror *mirror, struct etcd_client *client);
-/* In place of further turns: all that waits is answered with ERR_STOPPED. */
+/* Call between two runs.  Closes the store's files until a run needs them (shim/store/scratch.h).
+ * They stay open if a commit is waiting for etcd or a reader is active. */
+void mirror_suspend(struct mirror *mirror);
+bool mirror_is_suspended(const struct mirror *mirror);
+/* Replaces any further run: completes all waiting ops with ERR_STOPPED. */
 void mirror_end(struct mirror *mirror);
-/* Why it cannot go on; NULL while it can. */
+/* Returns why the mirror is lost, or NULL while it works. */
 const char *mirror_failure(const struct mirror *mirror);
 
 #endif

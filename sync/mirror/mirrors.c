@@ -3,40 +3,45 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/condition.h"
+#include "shim/base/crc32c.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
-#include "sync/mirror/place.h"
+#include "shim/base/problem.h"
+#include "shim/base/table.h"
+#include "sync/mirror/key_layout.h"
+#include "sync/mirror/open_stores.h"
+#include "sync/mirror/run_queue.h"
 #include "sync/slice.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
-/* Each waits for one transaction at a time; a site has one under way. */
-#define TURNERS 16
+/* Each worker waits for one transaction at a time, and each site has at most one in progress. */
+#define WORKERS 16
 #define WAIT_MS 100
 #define AUDIT_MS 600000 /* between two audits of a site (mirror_audit()) */
-/* What a commit is asked with: a member that does not answer is left for the next one. */
-static const struct etcd_patience patience = {.call_ms = 3000, .again_ms = 1000};
+/* Timeouts for commits.  If an etcd member does not answer, the client tries the next one. */
+static const struct etcd_patience timeouts = {.call_ms = 3000, .again_ms = 1000};
 
-struct guest {
-	struct list node; /* of all */
+struct mirror_entry {
+	struct list node; /* in mirrors.entries */
+	struct table_node by_name;
+	/* Stopped when the site is leaving, or when acquiring failed and there is no store. */
+	struct run_ticket ticket;
+	struct open_store open;
 	struct mirrors *mirrors;
 	struct mirrors_site site;
 	struct mirror *mirror;
-	bool is_taken;	 /* or could not be */
-	bool is_running; /* a thread has it */
-	bool is_lost;	 /* and was told to be */
-	bool is_due;
-	bool is_resting; /* for ever: it goes, or could not be taken and has no store */
-	int64_t due_ns;
-	int64_t audit_ns;	/* when the next one is */
-	atomic_bool is_claimed; /* by another hub: the next audit is due at once */
+	bool is_acquired;	/* acquiring has finished, possibly with a failure */
+	bool is_lost;		/* on_lost() was called */
+	int64_t audit_ns;	/* when the next audit is due */
+	atomic_bool is_claimed; /* another hub claims the site, so the next audit is due at once */
 };
 
-struct turner {
+struct mirror_worker {
 	pthread_t thread;
 	struct mirrors *mirrors;
 	struct etcd_client *client;
@@ -45,147 +50,162 @@ struct turner {
 struct mirrors {
 	struct mirrors_config config;
 	struct etcd_watch *watch;
-	struct turner turners[TURNERS];
-	size_t turner_count;
-	pthread_mutex_t lock;	/* guards the rest */
-	pthread_cond_t due;	/* for the turners */
-	pthread_cond_t changed; /* for others */
-	struct list guests;
-	bool is_watching; /* what is read before that may be written to unseen */
+	struct mirror_worker workers[WORKERS];
+	size_t worker_count;
+	struct open_stores open;
+	pthread_mutex_t lock;	/* guards the following fields */
+	pthread_cond_t due;	/* wakes the workers */
+	pthread_cond_t changed; /* wakes other threads */
+	struct list entries;
+	struct table by_name;
+	struct run_queue queue;
+	bool is_watching; /* a site that was loaded before the watch began could miss writes */
 	bool is_closing;
-	bool is_held;
-	char trouble[STORE_PROBLEM_BYTES]; /* of the watch; "": none */
+	bool is_suspended;
+	char trouble[STORE_PROBLEM_BYTES]; /* the watch's last error; "": none */
 };
 
-/* --- who has work ----------------------------------------------------------------------------- */
+/* --- scheduling ------------------------------------------------------------------------------- */
 
-static void make_due_at(struct guest *guest, int64_t due_ns) /* under the lock */
+static void make_due_at(struct mirror_entry *entry, int64_t due_ns) /* call with the lock held */
 {
-	guest->is_due = true;
-	guest->due_ns = due_ns;
-	pthread_cond_signal(&guest->mirrors->due);
+	if (run_queue_request(&entry->mirrors->queue, &entry->ticket, due_ns))
+		pthread_cond_signal(&entry->mirrors->due);
 }
 
-static void make_due(struct guest *guest, int64_t in_ms)
+static void make_due(struct mirror_entry *entry, int64_t in_ms)
 {
-	make_due_at(guest, clock_now_ns(&clock_system) + in_ms * NS_PER_MS);
+	make_due_at(entry, clock_now_ns(&clock_system) + in_ms * NS_PER_MS);
 }
 
 static void on_work(void *context)
 {
-	struct guest *guest = context;
+	struct mirror_entry *entry = context;
 
-	pthread_mutex_lock(&guest->mirrors->lock);
-	if (guest->is_taken)
-		make_due(guest, 0);
-	pthread_mutex_unlock(&guest->mirrors->lock);
+	pthread_mutex_lock(&entry->mirrors->lock);
+	if (entry->is_acquired)
+		make_due(entry, 0);
+	pthread_mutex_unlock(&entry->mirrors->lock);
 }
 
-/* Under the lock: the one that has waited longest, or when there will be one. */
-static struct guest *find_due(const struct mirrors *mirrors, int64_t *ret_when)
+/* Call with the lock held.  Returns NULL if the site has no mirror. */
+static struct mirror_entry *find(const struct mirrors *mirrors, struct bytes site)
 {
-	struct guest *first = NULL;
+	for (struct table_node *node = table_bucket(&mirrors->by_name, crc32c(0, site)); node;
+	     node = node->next) {
+		struct mirror_entry *entry = container_of(node, struct mirror_entry, by_name);
 
-	*ret_when = INT64_MAX;
-	if (mirrors->is_held)
-		return NULL;
-	list_for_each (node, &mirrors->guests) {
-		struct guest *guest = container_of(node, struct guest, node);
-
-		if (guest->is_due && !guest->is_running && !guest->is_resting &&
-		    (guest->is_taken || mirrors->is_watching) &&
-		    (!first || guest->due_ns < first->due_ns))
-			first = guest;
+		if (bytes_equal(site, bytes_of_string(entry->site.site)))
+			return entry;
 	}
-	*ret_when = first ? first->due_ns : INT64_MAX;
-	return first && first->due_ns <= clock_now_ns(&clock_system) ? first : NULL;
+	return NULL;
 }
 
-static struct guest *next_guest(struct mirrors *mirrors)
+/* Waits until a mirror is due.  Returns NULL when the worker must end. */
+static struct mirror_entry *next_entry(struct mirrors *mirrors)
 {
-	struct guest *guest = NULL;
-	int64_t when;
+	struct run_ticket *ticket = NULL;
 
 	pthread_mutex_lock(&mirrors->lock);
-	while (!mirrors->is_closing && !(guest = find_due(mirrors, &when))) {
-		if (when == INT64_MAX)
+	while (!mirrors->is_closing && !ticket) {
+		int64_t when = run_queue_next_ns(&mirrors->queue);
+
+		if (when == INT64_MAX || mirrors->is_suspended || !mirrors->is_watching)
 			pthread_cond_wait(&mirrors->due, &mirrors->lock);
-		else
+		else if (when > clock_now_ns(&clock_system))
 			condition_wait_until(&mirrors->due, &mirrors->lock, when);
-	}
-	if (mirrors->is_closing)
-		guest = NULL;
-	if (guest) {
-		guest->is_running = true;
-		guest->is_due = false;
+		else
+			ticket = run_queue_take(&mirrors->queue);
 	}
 	pthread_mutex_unlock(&mirrors->lock);
-	return guest;
+	return ticket ? container_of(ticket, struct mirror_entry, ticket) : NULL;
 }
 
-/* --- the threads ------------------------------------------------------------------------------ */
+/* --- the workers ------------------------------------------------------------------------------ */
 
-static bool take(struct guest *guest, struct etcd_client *client)
+static bool acquire(struct mirror_entry *entry, struct etcd_client *client)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
-	enum err e = mirror_take(guest->mirror, client, problem);
+	enum err e = mirror_acquire(entry->mirror, client, problem);
 
 	if (e && !problem[0])
-		schema_problem(problem, e, "%s", err_text(e));
-	guest->site.on_taken(guest->site.context, e ? NULL : guest->mirror, problem);
+		problem_say(problem, e, "%s", err_text(e));
+	entry->site.on_acquired(entry->site.context, e ? NULL : entry->mirror, problem);
 	return !e;
 }
 
-/* The first one comes at any time of the interval, so that those of many sites do not meet. */
-static void audit(struct guest *guest, struct etcd_client *client)
+/* The first audit is at a random time in the interval, so that the audits of many sites are spread
+ * out. */
+static void audit(struct mirror_entry *entry, struct etcd_client *client)
 {
 	int64_t now_ns = clock_now_ns(&clock_system), wait_ns = AUDIT_MS * NS_PER_MS;
-	bool is_claimed = atomic_exchange(&guest->is_claimed, false);
+	bool is_claimed = atomic_exchange(&entry->is_claimed, false);
 	uint32_t chance = 0;
 
-	if (guest->audit_ns > now_ns && !is_claimed)
+	if (entry->audit_ns > now_ns && !is_claimed)
 		return;
-	if (guest->audit_ns || is_claimed)
-		(void)mirror_audit(guest->mirror, client);
+	if (entry->audit_ns || is_claimed)
+		(void)mirror_audit(entry->mirror, client);
 	else if (getrandom(&chance, sizeof(chance), 0) == sizeof(chance))
 		wait_ns = wait_ns * (chance % 1000) / 1000;
-	guest->audit_ns = now_ns + wait_ns;
+	entry->audit_ns = now_ns + wait_ns;
 }
 
-static void turn(struct guest *guest, struct etcd_client *client)
+static void limit_open_stores(struct mirror_entry *entry)
 {
-	enum mirror_rest rest = MIRROR_WORKS; /* what came while it was taken */
+	struct open_stores *stores = &entry->mirrors->open;
+	int64_t now_ns = clock_now_ns(&clock_system);
+
+	if (!mirror_is_suspended(entry->mirror) && open_stores_is_due(stores, &entry->open, now_ns))
+		mirror_suspend(entry->mirror);
+	open_stores_update(stores, &entry->open, !mirror_is_suspended(entry->mirror), now_ns);
+}
+
+static void run_entry(struct mirror_entry *entry, struct etcd_client *client)
+{
+	/* Events may have arrived while the site was acquired. */
+	enum mirror_status status = MIRROR_BUSY;
+	struct run_queue *queue = &entry->mirrors->queue;
 	bool has_failed = false;
 
-	if (guest->is_taken) {
-		audit(guest, client);
-		rest = mirror_turn(guest->mirror, client);
-	} else if (!take(guest, client)) {
-		rest = MIRROR_RESTS;
+	if (entry->is_acquired) {
+		audit(entry, client);
+		status = mirror_run(entry->mirror, client);
+	} else if (!acquire(entry, client)) {
+		status = MIRROR_IDLE;
 		has_failed = true;
 	}
-	if (rest == MIRROR_LOST && !guest->is_lost) /* it still turns, to answer what comes */
-		guest->site.on_lost(guest->site.context);
-	guest->is_lost |= rest == MIRROR_LOST;
-	pthread_mutex_lock(&guest->mirrors->lock);
-	guest->is_taken = true;
-	guest->is_resting |= has_failed;
-	guest->is_running = false;
-	if (rest == MIRROR_WORKS || rest == MIRROR_WAITS)
-		make_due(guest, rest == MIRROR_WAITS ? WAIT_MS : 0);
-	else if (guest->audit_ns && !guest->is_due)
-		make_due_at(guest, guest->audit_ns);
-	pthread_cond_broadcast(&guest->mirrors->changed);
-	pthread_mutex_unlock(&guest->mirrors->lock);
+	if (status == MIRROR_LOST &&
+	    !entry->is_lost) /* a lost mirror still runs, to fail new ops */
+		entry->site.on_lost(entry->site.context);
+	entry->is_lost |= status == MIRROR_LOST;
+	if (!has_failed)
+		limit_open_stores(entry);
+	pthread_mutex_lock(&entry->mirrors->lock);
+	entry->is_acquired = true;
+	if (has_failed)
+		run_queue_stop(queue, &entry->ticket);
+	if (status == MIRROR_BUSY || status == MIRROR_RETRY) {
+		run_queue_cancel(queue, &entry->ticket);
+		make_due(entry, status == MIRROR_RETRY ? WAIT_MS : 0);
+	} else if (entry->audit_ns) {
+		make_due_at(entry, entry->audit_ns);
+	}
+	if (status == MIRROR_IDLE && entry->open.idle_ns)
+		make_due_at(entry, entry->open.idle_ns);
+	run_queue_finish(queue, &entry->ticket);
+	pthread_cond_signal(&entry->mirrors->due); /* this worker may take another mirror next */
+	pthread_cond_broadcast(&entry->mirrors->changed);
+	pthread_mutex_unlock(&entry->mirrors->lock);
 }
 
-static void *turn_all(void *context)
+static void *run_worker(void *context)
 {
-	struct turner *turner = context;
-	struct guest *guest;
+	struct mirror_worker *worker = context;
+	struct mirror_entry *entry;
 
-	while ((guest = next_guest(turner->mirrors)))
-		turn(guest, turner->client);
+	while ((entry = next_entry(worker->mirrors)))
+		run_entry(entry, worker->client);
 	return NULL;
 }
 
@@ -193,65 +213,61 @@ static void *turn_all(void *context)
 
 static struct bytes site_of(struct bytes key)
 {
-	struct bytes site = slice_skip(&key, PLACE_VALUES) ? slice_until(key, '/') : key;
+	struct bytes site = slice_skip(&key, LAYOUT_VALUES) ? slice_until(key, '/') : key;
 
 	return site.size < key.size ? site : bytes_of(NULL, 0);
 }
 
-/* Under the lock, so that none of them goes meanwhile. */
+/* Call with the lock held, so that no mirror is released meanwhile. */
 static void route(struct mirrors *mirrors, const struct etcd_event *event)
 {
-	struct bytes site = site_of(event->kv.key);
+	struct mirror_entry *entry = find(mirrors, site_of(event->kv.key));
 
-	list_for_each (node, &mirrors->guests) {
-		struct guest *guest = container_of(node, struct guest, node);
-
-		if (!bytes_equal(site, bytes_of_string(guest->site.site)))
-			continue;
-		if (mirror_event(guest->mirror, event))
-			mirror_miss(guest->mirror);
-		if (guest->is_taken)
-			make_due(guest, 0);
-	}
+	if (!entry)
+		return;
+	if (mirror_event(entry->mirror, event))
+		mirror_events_lost(entry->mirror);
+	if (entry->is_acquired)
+		make_due(entry, 0);
 }
 
-static void on_events(void *context, const struct etcd_events *told)
+static void on_events(void *context, const struct etcd_events *batch)
 {
 	struct mirrors *mirrors = context;
 
-	if (told->is_set_back)
+	if (batch->is_set_back)
 		log_error("hub: etcd was restored from a snapshot. The hub reloads every site. "
 			  "Later writes that had not reached a site are lost",
-			  LOG_INT("revision", told->head), LOG_INT("was", told->revision));
+			  LOG_INT("revision", batch->head), LOG_INT("was", batch->revision));
 
 	pthread_mutex_lock(&mirrors->lock);
 	if (!mirrors->is_watching)
 		pthread_cond_broadcast(&mirrors->due);
 	mirrors->is_watching = true;
 	mirrors->trouble[0] = 0;
-	for (size_t i = 0; i < told->count; i++)
-		route(mirrors, &told->events[i]);
-	list_for_each (node, &mirrors->guests) {
-		struct guest *guest = container_of(node, struct guest, node);
+	for (size_t i = 0; i < batch->count; i++)
+		route(mirrors, &batch->events[i]);
+	list_for_each (node, &mirrors->entries) {
+		struct mirror_entry *entry = container_of(node, struct mirror_entry, node);
 
-		if (!told->compacted && !told->is_set_back)
+		if (!batch->compacted && !batch->is_set_back)
 			break;
-		mirror_miss(guest->mirror);
-		make_due(guest, 0);
+		mirror_events_lost(entry->mirror);
+		make_due(entry, 0);
 	}
 	pthread_cond_broadcast(&mirrors->changed);
 	pthread_mutex_unlock(&mirrors->lock);
 }
 
-/* Under the lock. */
-static void doubt_all(struct mirrors *mirrors)
+/* Call with the lock held. */
+static void report_watch_break(struct mirrors *mirrors)
 {
-	list_for_each (node, &mirrors->guests) {
-		struct guest *guest = container_of(node, struct guest, node);
+	list_for_each (node, &mirrors->entries) {
+		struct mirror_entry *entry = container_of(node, struct mirror_entry, node);
 
-		mirror_doubt(guest->mirror);
-		if (guest->is_taken)
-			make_due(guest, 0);
+		mirror_watch_broke(entry->mirror);
+		if (entry->is_acquired)
+			make_due(entry, 0);
 	}
 }
 
@@ -264,29 +280,29 @@ static void on_trouble(void *context, enum status status, const char *problem)
 	if (!mirrors->trouble[0] && mirrors->is_watching) {
 		log_warn("hub: the etcd watch was interrupted and is being restarted",
 			 LOG_STRING("why", problem));
-		doubt_all(mirrors);
+		report_watch_break(mirrors);
 	}
 	snprintf(mirrors->trouble, sizeof(mirrors->trouble), "%s", problem);
 	pthread_cond_broadcast(&mirrors->changed);
 	pthread_mutex_unlock(&mirrors->lock);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-static enum err turner_start(struct mirrors *mirrors, char *problem)
+static enum err worker_start(struct mirrors *mirrors, char *problem)
 {
-	struct turner *turner = &mirrors->turners[mirrors->turner_count];
-	enum err e = etcd_client_new(mirrors->config.access, &turner->client, problem);
+	struct mirror_worker *worker = &mirrors->workers[mirrors->worker_count];
+	enum err e = etcd_client_new(mirrors->config.access, &worker->client, problem);
 
 	if (e)
 		return e;
-	etcd_client_be_patient(turner->client, &patience);
-	turner->mirrors = mirrors;
-	if (pthread_create(&turner->thread, NULL, turn_all, turner)) {
-		etcd_client_free(turner->client);
-		return schema_problem(problem, ERR_STOPPED, "cannot create a thread");
+	etcd_client_be_patient(worker->client, &timeouts);
+	worker->mirrors = mirrors;
+	if (pthread_create(&worker->thread, NULL, run_worker, worker)) {
+		etcd_client_free(worker->client);
+		return problem_say(problem, ERR_STOPPED, "cannot create a thread");
 	}
-	mirrors->turner_count++;
+	mirrors->worker_count++;
 	return ERR_OK;
 }
 
@@ -295,23 +311,26 @@ enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_
 {
 	struct mirrors *mirrors = calloc(1, sizeof(*mirrors));
 	const struct etcd_watch_config watch = {.access = config->access,
-						.key = BYTES_LITERAL(PLACE_VALUES),
+						.key = BYTES_LITERAL(LAYOUT_VALUES),
 						.end = BYTES_LITERAL("/sites0"),
 						.on_events = on_events,
 						.on_trouble = on_trouble,
 						.context = mirrors};
 	enum err e;
 
-	if (!mirrors)
+	if (!mirrors || !table_init(&mirrors->by_name)) {
+		free(mirrors);
 		return fault(ERR_NOMEM, "the mirrors");
+	}
+	run_queue_init(&mirrors->queue);
 	mirrors->config = *config;
-	list_init(&mirrors->guests);
+	list_init(&mirrors->entries);
 	pthread_mutex_init(&mirrors->lock, NULL);
 	condition_init(&mirrors->due);
 	condition_init(&mirrors->changed);
 	e = etcd_watch_start(&watch, &mirrors->watch, problem);
-	for (size_t i = 0; !e && i < TURNERS; i++)
-		e = turner_start(mirrors, problem);
+	for (size_t i = 0; !e && i < WORKERS; i++)
+		e = worker_start(mirrors, problem);
 	if (e)
 		mirrors_close(mirrors);
 	else
@@ -328,10 +347,12 @@ void mirrors_close(struct mirrors *mirrors)
 	mirrors->is_closing = true;
 	pthread_cond_broadcast(&mirrors->due);
 	pthread_mutex_unlock(&mirrors->lock);
-	for (size_t i = 0; i < mirrors->turner_count; i++) {
-		pthread_join(mirrors->turners[i].thread, NULL);
-		etcd_client_free(mirrors->turners[i].client);
+	for (size_t i = 0; i < mirrors->worker_count; i++) {
+		pthread_join(mirrors->workers[i].thread, NULL);
+		etcd_client_free(mirrors->workers[i].client);
 	}
+	run_queue_fini(&mirrors->queue);
+	table_fini(&mirrors->by_name);
 	pthread_cond_destroy(&mirrors->due);
 	pthread_cond_destroy(&mirrors->changed);
 	pthread_mutex_destroy(&mirrors->lock);
@@ -347,115 +368,130 @@ const struct mirrors_config *mirrors_config(const struct mirrors *mirrors)
 
 static void on_head(void *context)
 {
-	const struct guest *guest = context;
+	const struct mirror_entry *entry = context;
 
-	guest->site.on_head(guest->site.context);
+	entry->site.on_head(entry->site.context);
 }
 
-enum err mirrors_take(struct mirrors *mirrors, const struct mirrors_site *site)
+/* Call with the lock held.  The mirrors of a small hub have no idle timers, and a run sets them. */
+static void start_idle_timers(struct mirrors *mirrors)
 {
-	struct guest *guest = calloc(1, sizeof(*guest));
+	list_for_each (node, &mirrors->entries) {
+		struct mirror_entry *entry = container_of(node, struct mirror_entry, node);
+
+		if (entry->is_acquired)
+			make_due(entry, 0);
+	}
+}
+
+static bool add_entry(struct mirrors *mirrors, struct mirror_entry *entry)
+{
+	struct bytes name = bytes_of_string(entry->site.site);
+	bool has_room;
+
+	pthread_mutex_lock(&mirrors->lock);
+	assert(!find(mirrors, name));
+	has_room = run_queue_add(&mirrors->queue);
+	if (has_room) {
+		list_append(&mirrors->entries, &entry->node);
+		table_add(&mirrors->by_name, &entry->by_name, crc32c(0, name));
+		open_stores_add(&mirrors->open);
+		if (mirrors->open.count == OPEN_STORES_MAX + 1)
+			start_idle_timers(mirrors);
+		make_due(entry, 0);
+	}
+	pthread_mutex_unlock(&mirrors->lock);
+	return has_room;
+}
+
+enum err mirrors_acquire(struct mirrors *mirrors, const struct mirrors_site *site)
+{
+	struct mirror_entry *entry = calloc(1, sizeof(*entry));
 	struct mirror_config config = {.site = site->site,
 				       .leader = mirrors->config.leader,
 				       .folder = mirrors->config.folder,
 				       .stamp = site->stamp,
 				       .on_head = on_head,
 				       .on_work = on_work,
-				       .context = guest};
+				       .context = entry};
 	enum err e;
 
-	if (!guest)
+	if (!entry)
 		return fault(ERR_NOMEM, "a site");
-	guest->mirrors = mirrors;
-	guest->site = *site;
-	e = mirror_new(&config, &guest->mirror);
+	entry->mirrors = mirrors;
+	entry->site = *site;
+	e = mirror_new(&config, &entry->mirror);
 	if (e) {
-		free(guest);
+		free(entry);
 		return e;
 	}
-	pthread_mutex_lock(&mirrors->lock);
-	list_append(&mirrors->guests, &guest->node);
-	make_due(guest, 0);
-	pthread_mutex_unlock(&mirrors->lock);
-	return ERR_OK;
-}
-
-/* Under the lock; NULL: there is none of the name. */
-static struct guest *find(const struct mirrors *mirrors, const char *site)
-{
-	list_for_each (node, &mirrors->guests) {
-		struct guest *guest = container_of(node, struct guest, node);
-
-		if (!strcmp(guest->site.site, site))
-			return guest;
-	}
-	return NULL;
+	if (add_entry(mirrors, entry))
+		return ERR_OK;
+	mirror_close(entry->mirror);
+	free(entry);
+	return fault(ERR_NOMEM, "a site");
 }
 
 void mirrors_claimed(struct mirrors *mirrors, const char *site)
 {
-	struct guest *guest;
+	struct mirror_entry *entry;
 
 	pthread_mutex_lock(&mirrors->lock);
-	guest = find(mirrors, site);
-	if (guest && guest->is_taken) {
-		atomic_store(&guest->is_claimed, true);
-		make_due(guest, 0);
+	entry = find(mirrors, bytes_of_string(site));
+	if (entry && entry->is_acquired) {
+		atomic_store(&entry->is_claimed, true);
+		make_due(entry, 0);
 	}
 	pthread_mutex_unlock(&mirrors->lock);
 }
 
-void mirrors_rest(struct mirrors *mirrors, const char *site)
+void mirrors_stop_site(struct mirrors *mirrors, const char *site)
 {
-	struct guest *guest;
+	struct mirror_entry *entry;
 
 	pthread_mutex_lock(&mirrors->lock);
-	guest = find(mirrors, site);
-	if (guest)
-		guest->is_resting = true;
-	while (guest && guest->is_running)
+	entry = find(mirrors, bytes_of_string(site));
+	if (entry)
+		run_queue_stop(&mirrors->queue, &entry->ticket);
+	while (entry && entry->ticket.is_running)
 		pthread_cond_wait(&mirrors->changed, &mirrors->lock);
 	pthread_mutex_unlock(&mirrors->lock);
-	if (guest)
-		mirror_end(guest->mirror);
+	if (entry)
+		mirror_end(entry->mirror);
 }
 
-void mirrors_leave(struct mirrors *mirrors, const char *site)
+void mirrors_release(struct mirrors *mirrors, const char *site)
 {
-	struct guest *guest;
+	struct mirror_entry *entry;
 
-	mirrors_rest(mirrors, site);
+	mirrors_stop_site(mirrors, site);
 	pthread_mutex_lock(&mirrors->lock);
-	guest = find(mirrors, site);
-	if (guest)
-		list_remove(&guest->node);
+	entry = find(mirrors, bytes_of_string(site));
+	if (entry) {
+		list_remove(&entry->node);
+		table_remove(&mirrors->by_name, &entry->by_name);
+		run_queue_remove(&mirrors->queue, &entry->ticket);
+		open_stores_remove(&mirrors->open, &entry->open);
+	}
 	pthread_mutex_unlock(&mirrors->lock);
-	if (guest)
-		mirror_close(guest->mirror);
-	free(guest);
+	if (entry)
+		mirror_close(entry->mirror);
+	free(entry);
 }
 
-static bool is_anyone_running(const struct mirrors *mirrors)
-{
-	list_for_each (node, &mirrors->guests)
-		if (container_of(node, struct guest, node)->is_running)
-			return true;
-	return false;
-}
-
-void mirrors_hold(struct mirrors *mirrors)
+void mirrors_suspend(struct mirrors *mirrors)
 {
 	pthread_mutex_lock(&mirrors->lock);
-	mirrors->is_held = true;
-	while (is_anyone_running(mirrors))
+	mirrors->is_suspended = true;
+	while (mirrors->queue.running_count)
 		pthread_cond_wait(&mirrors->changed, &mirrors->lock);
 	pthread_mutex_unlock(&mirrors->lock);
 }
 
-void mirrors_go_on(struct mirrors *mirrors)
+void mirrors_resume(struct mirrors *mirrors)
 {
 	pthread_mutex_lock(&mirrors->lock);
-	mirrors->is_held = false;
+	mirrors->is_suspended = false;
 	pthread_cond_broadcast(&mirrors->due);
 	pthread_mutex_unlock(&mirrors->lock);
 }

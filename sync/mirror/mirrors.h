@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mirrors.h - all mirrors of a hub: the threads that turn them, each with its own connection to the
- * etcd, and the one watch that tells them what apiservers write.
+/* mirrors.h - all mirrors of a hub, the worker threads that run them, and the single watch that
+ * passes them the writes of apiservers.  Each worker has its own connection to etcd.
  *
- * Ownership: mirrors_open() .. mirrors_close(), when every mirror was let go of.
- * Threads: the functions may be called from any; callbacks come from the hub's threads.  Never wait
- * inside one for another. */
+ * Ownership: mirrors_open() .. mirrors_close().  Release every mirror before closing.
+ * Threads: any thread may call the functions.  Callbacks run on the workers, and a callback must
+ * never wait for another callback. */
 #ifndef SYNC_MIRROR_MIRRORS_H
 #define SYNC_MIRROR_MIRRORS_H
 
@@ -13,12 +13,12 @@
 struct mirrors;
 
 struct mirrors_config {
-	const struct etcd_access *access; /* like the next two borrowed */
+	const struct etcd_access *access; /* this field and the next two are borrowed */
 	const char *leader;
 	const char *folder;
 };
 
-/* Waits for nobody: no site is taken before the etcd answers. */
+/* Does not wait for etcd.  No site is acquired until etcd answers. */
 enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_mirrors,
 		      char problem[STORE_PROBLEM_BYTES]);
 void mirrors_close(struct mirrors *mirrors);
@@ -26,25 +26,25 @@ void mirrors_close(struct mirrors *mirrors);
 const struct mirrors_config *mirrors_config(const struct mirrors *mirrors);
 
 struct mirrors_site {
-	const char *site; /* borrowed until it is let go of */
+	const char *site; /* borrowed until mirrors_release() */
 	struct store_stamp stamp;
-	void (*on_taken)(void *context, struct mirror *mirror, const char *problem);
+	void (*on_acquired)(void *context, struct mirror *mirror, const char *problem);
 	void (*on_head)(void *context);
-	void (*on_lost)(void *context); /* once; mirror_failure() says why */
+	void (*on_lost)(void *context); /* called once; mirror_failure() gives the reason */
 	void *context;
 };
 
-/* Takes a site; on_taken() gets its mirror, or NULL and why not. */
-enum err mirrors_take(struct mirrors *mirrors, const struct mirrors_site *site);
-/* Another hub says that it has the site.  The etcd is asked, and on_lost() tells if that is so:
- * else only the next write or audit would. */
+/* Starts to acquire a site.  on_acquired() receives the mirror, or NULL and the reason. */
+enum err mirrors_acquire(struct mirrors *mirrors, const struct mirrors_site *site);
+/* Call when another hub reports that it serves the site.  The mirror checks etcd, and on_lost() is
+ * called if the report is true.  Otherwise only the next write or audit would notice. */
 void mirrors_claimed(struct mirrors *mirrors, const char *site);
-/* It is turned no more, and what waits there is answered. */
-void mirrors_rest(struct mirrors *mirrors, const char *site);
-/* When nobody uses its store any more. */
-void mirrors_leave(struct mirrors *mirrors, const char *site);
-/* While rules change that turns read: waits for those under way. */
-void mirrors_hold(struct mirrors *mirrors);
-void mirrors_go_on(struct mirrors *mirrors);
+/* Stops running the site's mirror, and completes its waiting ops. */
+void mirrors_stop_site(struct mirrors *mirrors, const char *site);
+/* Frees the site's mirror.  Call when nothing uses its store any more. */
+void mirrors_release(struct mirrors *mirrors, const char *site);
+/* Waits for the runs in progress and starts no new ones, so that the rules can be replaced. */
+void mirrors_suspend(struct mirrors *mirrors);
+void mirrors_resume(struct mirrors *mirrors);
 
 #endif

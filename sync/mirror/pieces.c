@@ -4,17 +4,17 @@
 #include <stdlib.h>
 
 /* The pieces of one version of a record. */
-struct pieces {
+struct record_pieces {
 	struct list node;
 	struct reference reference;
 	uint8_t *record; /* the key that refers to them; NULL: they are unused */
 	size_t record_size;
 };
 
-static struct pieces *find_id(const struct mirror *mirror, const char *id)
+static struct record_pieces *find_id(const struct mirror *mirror, const char *id)
 {
 	list_for_each (node, &mirror->pieces) {
-		struct pieces *pieces = container_of(node, struct pieces, node);
+		struct record_pieces *pieces = container_of(node, struct record_pieces, node);
 
 		if (!strcmp(pieces->reference.id, id))
 			return pieces;
@@ -22,10 +22,10 @@ static struct pieces *find_id(const struct mirror *mirror, const char *id)
 	return NULL;
 }
 
-static struct pieces *find_record(const struct mirror *mirror, struct bytes record)
+static struct record_pieces *find_record(const struct mirror *mirror, struct bytes record)
 {
 	list_for_each (node, &mirror->pieces) {
-		struct pieces *pieces = container_of(node, struct pieces, node);
+		struct record_pieces *pieces = container_of(node, struct record_pieces, node);
 
 		if (pieces->record &&
 		    bytes_equal(record, bytes_of(pieces->record, pieces->record_size)))
@@ -36,7 +36,7 @@ static struct pieces *find_record(const struct mirror *mirror, struct bytes reco
 
 enum err pieces_add(struct mirror *mirror, const struct reference *reference, struct bytes record)
 {
-	struct pieces *pieces = find_id(mirror, reference->id);
+	struct record_pieces *pieces = find_id(mirror, reference->id);
 
 	if (!pieces) {
 		pieces = calloc(1, sizeof(*pieces));
@@ -61,7 +61,7 @@ bool pieces_has(const struct mirror *mirror, struct bytes record)
 	return find_record(mirror, record) != NULL;
 }
 
-static void pieces_free(struct pieces *pieces)
+static void pieces_free(struct record_pieces *pieces)
 {
 	list_remove(&pieces->node);
 	free(pieces->record);
@@ -71,21 +71,22 @@ static void pieces_free(struct pieces *pieces)
 void pieces_fini(struct mirror *mirror)
 {
 	list_for_each_safe (node, next, &mirror->pieces)
-		pieces_free(container_of(node, struct pieces, node));
+		pieces_free(container_of(node, struct record_pieces, node));
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
 /* Objects are not records: apiservers must be able to read them. */
-static bool is_record(const struct commit *commit, struct bytes key)
+static bool is_record(const struct mirror_commit *commit, struct bytes key)
 {
-	enum place_part part;
+	enum layout_part part;
 	struct bytes tail;
 
-	return place_part_of(commit->mirror->config.site, key, &part, &tail) && part != PLACE_HEAD;
+	return layout_part_of(commit->mirror->config.site, key, &part, &tail) &&
+	       part != LAYOUT_HEAD;
 }
 
-static enum err send_record(struct commit *commit, struct kv *put)
+static enum err send_record(struct mirror_commit *commit, struct kv *put)
 {
 	struct mirror *mirror = commit->mirror;
 	const struct reference reference = reference_of(&mirror->head, put);
@@ -100,14 +101,14 @@ static enum err send_record(struct commit *commit, struct kv *put)
 		if (!reference_piece_name(mirror->config.site, &reference, i, &commit->arena,
 					  &piece.key))
 			return fault(ERR_NOMEM, "the key of a piece");
-		e = ahead_put(commit, &piece, 1);
+		e = overflow_put(commit, &piece, 1);
 	}
 	if (!e && !reference_encode(&reference, &commit->arena, &put->value))
 		e = fault(ERR_NOMEM, "a reference to pieces");
 	return e;
 }
 
-enum err pieces_send(struct commit *commit)
+enum err pieces_send(struct mirror_commit *commit)
 {
 	enum err e = ERR_OK;
 
@@ -120,7 +121,7 @@ enum err pieces_send(struct commit *commit)
 
 static void release(const struct mirror *mirror, struct bytes record)
 {
-	struct pieces *pieces = find_record(mirror, record);
+	struct record_pieces *pieces = find_record(mirror, record);
 
 	if (!pieces)
 		return;
@@ -128,7 +129,7 @@ static void release(const struct mirror *mirror, struct bytes record)
 	pieces->record = NULL;
 }
 
-enum err pieces_note(struct commit *commit)
+enum err pieces_note(struct mirror_commit *commit)
 {
 	struct mirror *mirror = commit->mirror;
 	enum err e = ERR_OK;
@@ -152,7 +153,7 @@ enum err pieces_note(struct commit *commit)
 static bool delete_pieces(struct mirror *mirror, const struct reference *reference,
 			  struct arena *arena)
 {
-	char head[PLACE_HEAD_BYTES + 1], problem[STORE_PROBLEM_BYTES];
+	char head[LAYOUT_HEAD_BYTES + 1], problem[STORE_PROBLEM_BYTES];
 	const struct etcd_condition condition = commit_head_holds(mirror, head);
 	struct bytes names[TXN_OPS_MAX];
 	struct etcd_txn txn = {.conditions = &condition, .condition_count = 1, .deletes = names};
@@ -164,6 +165,7 @@ static bool delete_pieces(struct mirror *mirror, const struct reference *referen
 			return false;
 		if (txn.delete_count < TXN_OPS_MAX && i + 1 < reference->count)
 			continue;
+		commit_check(mirror, &txn);
 		if (etcd_txn(mirror->client, &txn, NULL, &answer, problem) != STATUS_OK)
 			return false;
 		txn.delete_count = 0;
@@ -180,7 +182,7 @@ void pieces_sweep(struct mirror *mirror)
 		return;
 	arena_init(&arena, CALL_ARENA_BYTES_MAX);
 	list_for_each_safe (node, next, &mirror->pieces) {
-		struct pieces *pieces = container_of(node, struct pieces, node);
+		struct record_pieces *pieces = container_of(node, struct record_pieces, node);
 
 		if (pieces->record)
 			continue;

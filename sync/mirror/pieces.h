@@ -10,7 +10,7 @@
  *
  * Pieces that no record refers to are deleted after the next commit, by whichever hub has the site.
  *
- * Threads: the one that turns. */
+ * Threads: the worker that runs the mirror. */
 #ifndef SYNC_MIRROR_PIECES_H
 #define SYNC_MIRROR_PIECES_H
 
@@ -24,9 +24,9 @@ bool pieces_has(const struct mirror *mirror, struct bytes record);
 void pieces_fini(struct mirror *mirror);
 
 /* Sends the pieces of the commit's long records, and puts references in place of the records. */
-enum err pieces_send(struct commit *commit);
+enum err pieces_send(struct mirror_commit *commit);
 /* etcd has the commit: updates which pieces are in use. */
-enum err pieces_note(struct commit *commit);
+enum err pieces_note(struct mirror_commit *commit);
 /* Deletes unused pieces.  Call only directly after the head was replaced. */
 void pieces_sweep(struct mirror *mirror);
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* flight.c - a group of many parts, each of which is true by itself (sync/engine/parts.h), is on
- * its way to the etcd all at once, where one after the other would take some milliseconds each.
+/* pipeline.c - sends the parts of a group to etcd concurrently, because each sequential transaction
+ * would take several milliseconds.  Each part is consistent by itself (sync/engine/parts.h).
  *
- * First the head is replaced by one with the number of the whole group, so that no revision is used
- * twice should this hub end in between.  Then the parts fly: each compares that head and leaves it;
- * each puts its step of the clock, which was not there, so that one that is sent again is known.
- * The rest of the group replaces the head once more.
+ * First the head is replaced by one with the number of the whole group, so that no revision is
+ * reused if this hub stops halfway.  Then the parts are sent.  Each part compares that head without
+ * changing it, and creates its own clock step, by which a resent part is recognized.  The remainder
+ * of the group replaces the head again.
  *
- * Nothing of it can be taken back.  Where an apiserver wrote a key first the others are there, and
- * the store cannot have them without it: then the site is read anew. */
+ * These writes cannot be rolled back.  If an apiserver wrote one of the keys first, etcd has the
+ * other parts, and the store cannot commit them without the failed part.  The hub then reloads the
+ * site. */
 #include "sync/mirror/commit.h"
 
 #include "shim/store/sync.h"
@@ -16,11 +17,11 @@
 
 #include <stdlib.h>
 
-#define FLIGHT_MAX 128 /* at a time; a window has no more */
+#define PIPELINE_MAX 128 /* concurrent transactions; a window has no more parts */
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
-/* Of a record: whether it is a step of the clock, and up to which revision. */
+/* Returns whether the record is a clock step, and up to which revision. */
 static bool is_step(const struct mirror *mirror, const struct group_state *state,
 		    int64_t *ret_revision)
 {
@@ -38,37 +39,40 @@ static bool is_step(const struct mirror *mirror, const struct group_state *state
 	return false;
 }
 
-struct owned {
+struct record_writer {
 	struct bytes name;
 	size_t part;
 };
 
 static int compare_owned(const void *a, const void *b)
 {
-	return bytes_compare(((const struct owned *)a)->name, ((const struct owned *)b)->name);
+	return bytes_compare(((const struct record_writer *)a)->name,
+			     ((const struct record_writer *)b)->name);
 }
 
-/* Of a record that several parts write the last one counts, so they must keep their order. */
-static enum err find_shared(const struct store_group *group, struct part *parts, size_t count,
+/* If several parts write one record, the last write must win, so those parts must keep their
+ * order. */
+static enum err find_shared(const struct store_group *group, struct group_part *parts, size_t count,
 			    struct arena *arena)
 {
-	struct owned *all = arena_calloc(arena, group->state_count + 1, sizeof(*all));
+	struct record_writer *all = arena_calloc(arena, group->state_count + 1, sizeof(*all));
 	size_t filled = 0;
 
 	if (!all)
 		return fault(ERR_NOMEM, "%zu records", group->state_count);
 	for (size_t i = 0; i < count; i++)
 		for (size_t j = parts[i].state; j < parts[i].state_end; j++)
-			all[filled++] = (struct owned){group->states[j].name, i};
+			all[filled++] = (struct record_writer){group->states[j].name, i};
 	qsort(all, filled, sizeof(*all), compare_owned);
 	for (size_t i = 1; i < filled; i++)
 		if (all[i].part != all[i - 1].part && bytes_equal(all[i].name, all[i - 1].name))
-			parts[all[i].part].is_alone = parts[all[i - 1].part].is_alone = true;
+			parts[all[i].part].is_sequential = parts[all[i - 1].part].is_sequential =
+				true;
 	return ERR_OK;
 }
 
-/* Watchers must see the old object of a name go, before another one comes in its place. */
-static bool has_successor(const struct store_group *group, const struct part *part)
+/* Whether the part replaces an object.  Watchers must see the old object's delete first. */
+static bool has_successor(const struct store_group *group, const struct group_part *part)
 {
 	struct log_row row, later;
 
@@ -83,12 +87,12 @@ static bool has_successor(const struct store_group *group, const struct part *pa
 	return false;
 }
 
-/* Which have their turn in the chain. */
-static enum err find_alone(const struct store_group *group, struct part *parts, size_t count,
-			   struct arena *arena)
+/* Marks the parts that must be committed in sequence. */
+static enum err find_sequential(const struct store_group *group, struct group_part *parts,
+				size_t count, struct arena *arena)
 {
 	for (size_t i = 0; i < count; i++)
-		parts[i].is_alone = i + 1 == count || has_successor(group, &parts[i]);
+		parts[i].is_sequential = i + 1 == count || has_successor(group, &parts[i]);
 	return find_shared(group, parts, count, arena);
 }
 
@@ -104,10 +108,10 @@ static size_t rows_until(const struct store_group *group, size_t from, int64_t r
 	return from;
 }
 
-enum err flight_cut(const struct mirror *mirror, const struct store_group *group,
-		    struct arena *arena, struct part **ret_parts, size_t *ret_count)
+enum err pipeline_split(const struct mirror *mirror, const struct store_group *group,
+			struct arena *arena, struct group_part **ret_parts, size_t *ret_count)
 {
-	struct part *parts = arena_calloc(arena, group->state_count + 1, sizeof(*parts));
+	struct group_part *parts = arena_calloc(arena, group->state_count + 1, sizeof(*parts));
 	int64_t reached = group->before, revision;
 	size_t count = 0;
 
@@ -116,7 +120,7 @@ enum err flight_cut(const struct mirror *mirror, const struct store_group *group
 	for (size_t i = 0; i < group->state_count; i++) {
 		if (!is_step(mirror, &group->states[i], &revision) || revision <= group->before)
 			continue;
-		/* One without rows of its own belongs to the one before it. */
+		/* A step without rows of its own belongs to the previous part. */
 		count += revision > reached;
 		reached = revision;
 		parts[count - 1].state_end = i + 1;
@@ -131,52 +135,52 @@ enum err flight_cut(const struct mirror *mirror, const struct store_group *group
 	}
 	*ret_parts = parts;
 	*ret_count = count;
-	return count > 1 ? find_alone(group, parts, count, arena) : ERR_OK;
+	return count > 1 ? find_sequential(group, parts, count, arena) : ERR_OK;
 }
 
-/* --- the flight ------------------------------------------------------------------------------- */
+/* --- concurrent transactions ------------------------------------------------------------------ */
 
-struct flight {
+struct txn_pipeline {
 	struct mirror *mirror;
-	struct commit commits[FLIGHT_MAX];
-	struct etcd_txn txns[FLIGHT_MAX];
+	struct mirror_commit commits[PIPELINE_MAX];
+	struct etcd_txn txns[PIPELINE_MAX];
 	size_t count;
-	char head[PLACE_HEAD_BYTES + 1];
-	enum err e; /* the worst of them */
+	char head[LAYOUT_HEAD_BYTES + 1];
+	enum err e; /* the worst result so far */
 };
 
 #define HEAD 0
 #define STEP 1
 
-static enum err add_conditions(struct flight *flight, struct commit *commit)
+static enum err add_conditions(struct txn_pipeline *pipeline, struct mirror_commit *commit)
 {
 	struct bytes step = commit->group->states[commit->part.state_end - 1].name;
 	enum err e = content_record_name(commit, step, &step);
 
 	commit->conditions[commit->condition_count++] =
-		commit_head_holds(flight->mirror, flight->head);
+		commit_head_holds(pipeline->mirror, pipeline->head);
 	content_condition(commit, step, 0);
 	return e;
 }
 
-static enum err board(struct flight *flight, const struct store_group *group,
-		      const struct part *part)
+static enum err add_part(struct txn_pipeline *pipeline, const struct store_group *group,
+			 const struct group_part *part)
 {
-	struct commit *commit = &flight->commits[flight->count];
+	struct mirror_commit *commit = &pipeline->commits[pipeline->count];
 	enum err e;
 
-	*commit = (struct commit){.mirror = flight->mirror, .group = group, .part = *part};
+	*commit = (struct mirror_commit){.mirror = pipeline->mirror, .group = group, .part = *part};
 	arena_init(&commit->arena, CALL_ARENA_BYTES_MAX);
 	e = content_gather(commit);
 	if (!e)
-		e = ahead_send(commit);
+		e = overflow_send(commit);
 	if (!e)
 		e = content_begin(commit);
 	if (!e)
-		e = add_conditions(flight, commit);
+		e = add_conditions(pipeline, commit);
 	if (!e)
 		e = content_add(commit);
-	flight->txns[flight->count++] = (struct etcd_txn){
+	pipeline->txns[pipeline->count++] = (struct etcd_txn){
 		commit->conditions, commit->condition_count, commit->puts,
 		commit->put_count,  commit->deletes,	     commit->delete_count};
 	return e;
@@ -193,56 +197,59 @@ static enum err refused(struct mirror *mirror, enum status status)
 static void on_answer(void *context, size_t index, enum status status,
 		      const struct etcd_txn_answer *answer)
 {
-	struct flight *flight = context;
-	struct mirror *mirror = flight->mirror;
+	struct txn_pipeline *pipeline = context;
+	struct mirror *mirror = pipeline->mirror;
 	enum err e = ERR_OK;
 
 	if (status != STATUS_OK)
 		e = refused(mirror, status);
 	else if (answer->is_done)
-		e = content_note(&flight->commits[index], answer->revision);
-	else if (answer->found[STEP].mod_revision) /* it had arrived */
-		e = content_note(&flight->commits[index], answer->found[STEP].mod_revision);
-	else if (!bytes_equal(answer->found[HEAD].value, bytes_of_string(flight->head)))
+		e = content_note(&pipeline->commits[index], answer->revision);
+	else if (answer->found[STEP].mod_revision) /* an earlier attempt had succeeded */
+		e = content_note(&pipeline->commits[index], answer->found[STEP].mod_revision);
+	else if (!bytes_equal(answer->found[HEAD].value, bytes_of_string(pipeline->head)))
 		e = mirror_lose(mirror, TAKEN_OVER);
 	else
 		e = ERR_OVERTAKEN;
-	if (e && (!flight->e || flight->e == ERR_AGAIN))
-		flight->e = e;
+	if (e && (!pipeline->e || pipeline->e == ERR_AGAIN))
+		pipeline->e = e;
 }
 
-static enum err fly(struct flight *flight, const struct store_group *group,
-		    const struct part *parts, size_t count)
+static enum err send_batch(struct txn_pipeline *pipeline, const struct store_group *group,
+			   const struct group_part *parts, size_t count)
 {
-	struct mirror *mirror = flight->mirror;
+	struct mirror *mirror = pipeline->mirror;
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < count; i++)
-		if (!parts[i].is_alone)
-			e = board(flight, group, &parts[i]);
+		if (!parts[i].is_sequential)
+			e = add_part(pipeline, group, &parts[i]);
+	for (size_t i = 0; !e && i < pipeline->count; i++)
+		commit_check(mirror, &pipeline->txns[i]);
 	if (!e)
-		etcd_txns(mirror->client, flight->txns, flight->count, on_answer, flight,
-			  mirror->problem);
-	for (size_t i = 0; i < flight->count; i++)
-		arena_fini(&flight->commits[i].arena);
-	return e ? e : flight->e;
+		etcd_txns(mirror->client, pipeline->txns, pipeline->count,
+			  (struct etcd_txns_handler){on_answer, pipeline}, mirror->problem);
+	for (size_t i = 0; i < pipeline->count; i++)
+		arena_fini(&pipeline->commits[i].arena);
+	return e ? e : pipeline->e;
 }
 
-static enum err fly_all(struct mirror *mirror, const struct store_group *group,
-			const struct part *parts, size_t count)
+static enum err send_parts(struct mirror *mirror, const struct store_group *group,
+			   const struct group_part *parts, size_t count)
 {
-	struct flight *flight = malloc(sizeof(*flight));
-	enum err e = flight ? ERR_OK : fault(ERR_NOMEM, "the parts of a group");
+	struct txn_pipeline *pipeline = malloc(sizeof(*pipeline));
+	enum err e = pipeline ? ERR_OK : fault(ERR_NOMEM, "the parts of a group");
 
-	for (size_t i = 0; !e && i < count; i += FLIGHT_MAX) {
+	for (size_t i = 0; !e && i < count; i += PIPELINE_MAX) {
 		size_t left = count - i;
 
-		flight->mirror = mirror;
-		flight->count = 0;
-		flight->e = ERR_OK;
-		e = fly(flight, group, parts + i, left < FLIGHT_MAX ? left : FLIGHT_MAX);
+		pipeline->mirror = mirror;
+		pipeline->count = 0;
+		pipeline->e = ERR_OK;
+		e = send_batch(pipeline, group, parts + i,
+			       left < PIPELINE_MAX ? left : PIPELINE_MAX);
 	}
-	free(flight);
+	free(pipeline);
 	return e;
 }
 
@@ -267,11 +274,11 @@ static enum err row_bytes(const struct mirror *mirror, const struct store_group 
 	return e;
 }
 
-/* A part that etcd refuses in mid-flight makes the hub reload the site, which then sends the same
+/* If etcd refuses a part of a pipelined group, the hub reloads the site, which then sends the same
  * window again.  So a group with a large part is refused before anything is written, and the engine
  * fetches its keys one by one. */
 static enum err check_size(const struct mirror *mirror, const struct store_group *group,
-			   const struct part *part)
+			   const struct group_part *part)
 {
 	size_t bytes = 0, ops = OWN_OPS + 2 * (part->row_end - part->row);
 
@@ -290,12 +297,12 @@ static enum err check_size(const struct mirror *mirror, const struct store_group
 	return bytes > PIECE_BYTES_MAX || ops > TXN_OPS_MAX ? ERR_REQUEST_TOO_LARGE : ERR_OK;
 }
 
-/* What is done already stays done when the question comes again. */
-static enum err go_on(struct mirror *mirror, const struct store_group *group,
-		      const struct part *parts, size_t count)
+/* A retry skips the steps that are already done. */
+static enum err continue_group(struct mirror *mirror, const struct store_group *group,
+			       const struct group_part *parts, size_t count)
 {
-	const struct part nothing = {.row = 0};
-	struct progress *progress = &mirror->progress;
+	const struct group_part nothing = {.row = 0};
+	struct pipeline_progress *progress = &mirror->progress;
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && !progress->is_reserved && i < count; i++)
@@ -305,14 +312,14 @@ static enum err go_on(struct mirror *mirror, const struct store_group *group,
 	if (e)
 		return e;
 	progress->is_reserved = true;
-	if (!progress->has_flown)
-		e = fly_all(mirror, group, parts, count);
+	if (!progress->are_parts_sent)
+		e = send_parts(mirror, group, parts, count);
 	if (e)
 		return e;
-	mirror->is_asked = progress->has_flown && mirror->is_asked;
-	progress->has_flown = true;
+	mirror->is_in_doubt = progress->are_parts_sent && mirror->is_in_doubt;
+	progress->are_parts_sent = true;
 	for (size_t i = 0; !e && i < count; i++) {
-		if (i < progress->passed || !parts[i].is_alone)
+		if (i < progress->passed || !parts[i].is_sequential)
 			continue;
 		e = commit_part(mirror, group, &parts[i]);
 		progress->passed = e ? progress->passed : i + 1;
@@ -320,17 +327,17 @@ static enum err go_on(struct mirror *mirror, const struct store_group *group,
 	return e;
 }
 
-enum err flight_run(struct mirror *mirror, const struct store_group *group,
-		    const struct part *parts, size_t count)
+enum err pipeline_run(struct mirror *mirror, const struct store_group *group,
+		      const struct group_part *parts, size_t count)
 {
-	enum err e = go_on(mirror, group, parts, count);
+	enum err e = continue_group(mirror, group, parts, count);
 	bool is_begun = mirror->progress.is_reserved;
 
 	if (e == ERR_AGAIN) {
-		mirror->is_asked = true;
+		mirror->is_in_doubt = true;
 		return e;
 	}
-	mirror->progress = (struct progress){.passed = 0};
+	mirror->progress = (struct pipeline_progress){.passed = 0};
 	if (!e || !is_begun || mirror->is_lost)
 		return e;
 	return mirror_lose(mirror,

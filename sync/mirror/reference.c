@@ -12,7 +12,7 @@
 #define TEXT_BYTES 96
 #define COUNT_MAX 65536 /* far more than the largest record needs */
 
-struct reference reference_of(const struct head *head, const struct kv *record)
+struct reference reference_of(const struct site_head *head, const struct kv *record)
 {
 	const uint64_t numbers[] = {head->chance, record->key.size};
 	const struct bytes parts[] = {bytes_of(numbers, sizeof(numbers)), record->key,
@@ -66,7 +66,7 @@ bool reference_piece_name(const char *site, const struct reference *reference, u
 	char tail[TEXT_BYTES];
 
 	snprintf(tail, sizeof(tail), "%s/%u", reference->id, index);
-	return place_name(site, PLACE_PIECES, bytes_of_string(tail), arena, ret_name);
+	return layout_key(site, LAYOUT_PIECES, bytes_of_string(tail), arena, ret_name);
 }
 
 bool reference_of_piece(struct bytes tail, struct reference *ret_reference)

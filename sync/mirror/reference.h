@@ -7,7 +7,7 @@
 #define SYNC_MIRROR_REFERENCE_H
 
 #include "shim/store/store.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 
 #ifndef PIECE_BYTES_MAX /* the simulator has smaller limits */
 #define PIECE_BYTES_MAX (256 * KIB) /* a sixth of etcd's default request limit */
@@ -23,7 +23,7 @@ struct reference {
 
 /* The ID depends on the head under which the pieces are written.  A retry therefore writes the same
  * pieces again, and a delayed delete of older pieces cannot remove them. */
-struct reference reference_of(const struct head *head, const struct kv *record);
+struct reference reference_of(const struct site_head *head, const struct kv *record);
 bool reference_encode(const struct reference *reference, struct arena *arena,
 		      struct bytes *ret_text);
 /* false: the value is an ordinary record. */
@@ -31,7 +31,8 @@ bool reference_decode(struct bytes value, struct reference *ret_reference);
 
 bool reference_piece_name(const char *site, const struct reference *reference, unsigned index,
 			  struct arena *arena, struct bytes *ret_name);
-/* From what follows "/p/" in the key of a piece: its ID, and a count that ends with that piece. */
+/* Parses what follows "/p/" in the key of a piece.  The result has the ID, and a count that ends
+ * with that piece. */
 bool reference_of_piece(struct bytes tail, struct reference *ret_reference);
 
 #endif

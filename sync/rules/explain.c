@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/internal.h"
 
+#include "sync/rules/site_secrets.h"
+
 #include <inttypes.h>
 
 static const char *const flow_texts[] = {
@@ -110,6 +112,10 @@ bool rules_explain(const struct rules *rules, struct bytes key, struct buffer *b
 		ok = ok && put_said(buffer, said);
 	ok = ok &&
 	     put_line(buffer, "flow", bytes_of_string(flow_texts[rules_flow(&subject, NULL)]));
+	if (rules_depend_on_credentials_default(rules, key))
+		ok = ok && put_line(buffer, "exception",
+				    BYTES_LITERAL("by default, this credential is not replicated, "
+						  "unless the site joined with 0.3.0 or earlier"));
 	if (!rules_keeps(rules, key, rule))
 		ok = ok && put_merging(buffer, rule);
 	return ok && put_line(buffer, "reason", rule->why);

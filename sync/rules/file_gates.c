@@ -156,6 +156,37 @@ static bool gates_secrets(struct reader *reader, yaml_node_t *node, void *target
 			 "use `secrets: hold` here");
 }
 
+/* The setting's two words mean off and on. */
+static bool set_site_setting(struct reader *reader, yaml_node_t *node, const struct gates *gates,
+			     enum site_setting *ret_setting)
+{
+	const struct words words = {reader->setting->name, reader->setting->words, 2};
+	int is_on;
+
+	if (gates != reader->rules->gates)
+		return file_fail(reader, node,
+				 "%s cannot be set under `sites:`; set it under `gates:` in the "
+				 "site's own rule file",
+				 words.name);
+	if (!file_word(reader, node, &words, &is_on))
+		return false;
+	*ret_setting = is_on ? SITE_SETTING_ON : SITE_SETTING_OFF;
+	return true;
+}
+
+static const char *const credentials_words[] = {"sync", "keep"};
+static const char *const bootstrap_words[] = {"keep", "backup"};
+
+static bool gates_credentials(struct reader *reader, yaml_node_t *node, void *target)
+{
+	return set_site_setting(reader, node, target, &reader->rules->keeps_credentials);
+}
+
+static bool gates_bootstrap(struct reader *reader, yaml_node_t *node, void *target)
+{
+	return set_site_setting(reader, node, target, &reader->rules->backs_up_bootstrap);
+}
+
 static bool gates_may_write(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct gates *gates = target;
@@ -195,6 +226,8 @@ static const struct setting gates_settings[] = {
 	{"on-reconnect", set_word, GATES(on_reconnect), gates_reconnect_words, RECONNECT_HOLD + 1},
 	{"hold-if", gates_hold_if, 0, NULL, 0},
 	{"secrets", gates_secrets, 0, gates_secrets_words, SECRETS_NEVER + 1},
+	{"credentials", gates_credentials, 0, credentials_words, 2},
+	{"k3s-bootstrap", gates_bootstrap, 0, bootstrap_words, 2},
 	{"others-may-write", gates_may_write, 0, NULL, 0},
 	{"breaker", gates_breaker, 0, NULL, 0},
 	{"others-may-not-write", set_keys, GATES(may_not_write), NULL, 0},

@@ -10,31 +10,31 @@
 /* Two values of that size fit even if each of their fields has only two bytes. */
 #define JUDGING_BYTES_MAX (512 * JUDGED_BYTES_MAX)
 
-static enum light_answer judge(struct bytes path, struct bytes value, const struct bytes *old,
-			       struct arena *arena)
+static enum deferred_answer judge(struct bytes path, struct bytes value, const struct bytes *old,
+				  struct arena *arena)
 {
 	if (slice_skip(&path, "events/"))
-		return classify_has_type(value, "v1", "Event", arena) ? LIGHT_YES : LIGHT_NO;
+		return classify_has_type(value, "v1", "Event", arena) ? DEFERRED_YES : DEFERRED_NO;
 	if (slice_skip(&path, "masterleases/"))
-		return classify_has_type(value, "v1", "Endpoints", arena) ? LIGHT_YES_WITH_LEASE
-									  : LIGHT_NO;
+		return classify_has_type(value, "v1", "Endpoints", arena) ? DEFERRED_YES_WITH_LEASE
+									  : DEFERRED_NO;
 	if (!slice_skip(&path, "leases/"))
-		return LIGHT_NO;
+		return DEFERRED_NO;
 	if (!old)
-		return LIGHT_ASKS_OLD;
+		return DEFERRED_ASKS_OLD;
 	if (old->size > JUDGED_BYTES_MAX)
-		return LIGHT_NO;
-	return classify_is_lease_renewal(*old, value, arena) ? LIGHT_YES : LIGHT_NO;
+		return DEFERRED_NO;
+	return classify_is_lease_renewal(*old, value, arena) ? DEFERRED_YES : DEFERRED_NO;
 }
 
-enum light_answer heartbeat_judge(struct bytes key, struct bytes value, const struct bytes *old)
+enum deferred_answer heartbeat_judge(struct bytes key, struct bytes value, const struct bytes *old)
 {
 	size_t prefix_bytes = rules_find_registry(key);
-	enum light_answer answer;
+	enum deferred_answer answer;
 	struct arena arena;
 
 	if (!prefix_bytes || value.size > JUDGED_BYTES_MAX)
-		return LIGHT_NO;
+		return DEFERRED_NO;
 	arena_init(&arena, JUDGING_BYTES_MAX);
 	answer = judge(bytes_of(key.data + prefix_bytes, key.size - prefix_bytes), value, old,
 		       &arena);

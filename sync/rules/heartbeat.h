@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* heartbeat.h - decides which puts `light-writes` may defer (see shim/store/light.h).
+/* heartbeat.h - decides which puts `light-writes` may defer (see shim/store/write/deferred.h).
  *
  * A put may be deferred only if both its key and the type in its value identify it as one of:
  *
@@ -13,8 +13,8 @@
 #ifndef SYNC_RULES_HEARTBEAT_H
 #define SYNC_RULES_HEARTBEAT_H
 
-#include "shim/store/light_rule.h"
+#include "shim/store/deferred_rule.h"
 
-light_judge_fn heartbeat_judge;
+deferred_judge_fn heartbeat_judge;
 
 #endif

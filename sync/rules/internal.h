@@ -6,6 +6,7 @@
 #include "shim/base/plain.h"
 #include "sync/limits.h"
 #include "sync/rules/rules.h"
+#include "sync/rules/site_secrets.h"
 #include "sync/slice.h"
 
 #define RULES_DOUBTS_MAX 32 /* what is more would not be read */
@@ -24,6 +25,8 @@ struct rules_namespace {
 
 struct gates;
 
+enum site_setting { SITE_SETTING_DEFAULT, SITE_SETTING_OFF, SITE_SETTING_ON };
+
 struct rules {
 	struct arena arena;
 	enum rules_profile profile;
@@ -37,6 +40,9 @@ struct rules {
 	size_t doubt_count;
 	struct gates *gates; /* for all, then for single sites; none: gates_default */
 	size_t gate_count;
+	enum rules_role role;
+	enum site_setting keeps_credentials;
+	enum site_setting backs_up_bootstrap;
 };
 
 extern const struct gates gates_default;
@@ -102,6 +108,14 @@ bool rule_matches(const struct rule *rule, const struct bytes *components, size_
 /* All keys of b are keys of a; some keys may be of both. */
 bool rule_covers(const struct rule *a, const struct rule *b);
 bool rule_overlaps(const struct rule *a, const struct rule *b);
+
+/* --- site_secrets.c --------------------------------------------------------------------------- */
+
+/* The rule for an object whose key has these components: `row`, unless it is a kept credential. */
+const struct rule *site_secrets_refine(const struct rules *rules, const struct rule *row,
+				       const struct bytes *components, size_t count);
+/* NULL unless the key is bootstrap data of k3s that replicates. */
+const struct rule *site_secrets_find_bootstrap(const struct rules *rules, struct bytes key);
 
 /* --- words.c: the words of a file and of an explanation --------------------------------------- */
 

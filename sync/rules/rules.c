@@ -67,8 +67,12 @@ static const struct rule *find_outside(const struct rules *rules, struct bytes k
 const struct rule *rules_find(const struct rules *rules, struct bytes key)
 {
 	struct bytes components[RULE_COMPONENTS_MAX];
-	const struct rule *row = find_row(rules, components, path_of(rules, key, components));
+	size_t count = path_of(rules, key, components);
+	const struct rule *row = find_row(rules, components, count);
 
+	if (row)
+		return site_secrets_refine(rules, row, components, count);
+	row = site_secrets_find_bootstrap(rules, key);
 	return row ? row : find_outside(rules, key);
 }
 

@@ -23,6 +23,7 @@
 #ifndef SYNC_RULES_RULES_H
 #define SYNC_RULES_RULES_H
 
+#include "shim/base/problem.h"
 #include "sync/group.h"
 #include "sync/merge/visible.h"
 
@@ -80,7 +81,7 @@ struct rule {
 
 struct rules;
 
-#define RULES_PROBLEM_BYTES 512
+#define RULES_PROBLEM_BYTES PROBLEM_BYTES
 
 enum err rules_builtin(enum rules_profile profile, struct rules **ret_rules);
 /* A file's contents. */

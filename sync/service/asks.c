@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/asks.h"
+#include "sync/service/asks.h"
 
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
-#include "sync/daemon/hosted.h"
-#include "sync/daemon/others.h"
-#include "sync/daemon/pause_table.h"
-#include "sync/daemon/pauses.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/text.h"
+#include "sync/hub/etcd/hub_peers.h"
+#include "sync/hub/etcd/pause_table.h"
+#include "sync/hub/etcd/pauses.h"
+#include "sync/hub/etcd/site_ownership.h"
+#include "sync/service/internal.h"
 #include "sync/slice.h"
 
 #include <stdio.h>
@@ -22,13 +23,13 @@
 static const char *only_name(struct sync_daemon *daemon)
 {
 	const struct daemon_site *site = daemon_only_site(daemon);
-	const char *first = hosted_next(daemon, NULL);
+	const char *first = ownership_next(etcd_of(daemon), NULL);
 
 	if (daemon->is_hub && !list_is_empty(&daemon->missing))
 		return NULL;
 	if (!first)
 		return site ? site->site->name : NULL;
-	if (hosted_next(daemon, first) || daemon_find_site(daemon, ""))
+	if (ownership_next(etcd_of(daemon), first) || daemon_find_site(daemon, ""))
 		return NULL;
 	return first;
 }
@@ -45,8 +46,8 @@ bool sync_daemon_explain_site(struct sync_daemon *daemon, const char *site,
 {
 	const char *name = site ? site : only_name(daemon);
 
-	if (name && hosted_has(daemon, name)) {
-		others_explain_site(daemon, name, problem);
+	if (name && ownership_has(etcd_of(daemon), name)) {
+		hub_peers_explain_site(etcd_of(daemon), name, problem);
 		return false;
 	}
 	if (name)
@@ -69,78 +70,11 @@ struct inspect *sync_daemon_inspect(struct sync_daemon *daemon, const char *name
 	if (!site)
 		return NULL;
 	inspect_set_warning(site->site->inspect,
-			    site->is_hosted ? others_etcd_warning(daemon) : NULL);
+			    site->is_hosted ? hub_peers_etcd_warning(etcd_of(daemon)) : NULL);
 	return site->site->inspect;
 }
 
 /* --- pause ------------------------------------------------------------------------------------ */
-
-#define PAUSE_FILE_BYTES (sizeof(PAUSE_FILE_PREFIX) + ENROL_NAME_BYTES_MAX)
-
-static const char *pause_file(const struct sync_daemon *daemon, const char *site,
-			      char name[PAUSE_FILE_BYTES])
-{
-	if (!daemon->is_hub)
-		return "paused";
-	snprintf(name, PAUSE_FILE_BYTES, PAUSE_FILE_PREFIX "%s", site);
-	return name;
-}
-
-bool pause_is_on(struct sync_daemon *daemon, const char *site)
-{
-	char folder[PATH_BYTES], name[PAUSE_FILE_BYTES];
-
-	if (daemon->pauses)
-		return pauses_has(daemon->pauses, site);
-	return file_exists(folder_of(daemon->data_dir, folder), pause_file(daemon, site, name));
-}
-
-void pause_log(const char *site, enum pause_action action)
-{
-	log_info(action == PAUSE_ON ? "sync: paused by an operator"
-				    : "sync: resumed by an operator",
-		 LOG_STRING("site", site));
-}
-
-static enum err record_pause(struct daemon_site *site, bool on, char problem[SYNC_PROBLEM_BYTES])
-{
-	char folder[PATH_BYTES], room[PAUSE_FILE_BYTES], cause[ENROL_PROBLEM_BYTES];
-	const char *name = pause_file(site->daemon, site->site->name, room);
-	enum err e = ERR_OK;
-
-	folder_of(site->daemon->data_dir, folder);
-	if (on)
-		e = file_replace(folder, name, BYTES_LITERAL(""), cause);
-	else if (file_exists(folder, name))
-		e = file_remove(folder, name, cause);
-	return e ? daemon_say(problem, "cannot %s sync: %s", on ? "pause" : "resume", cause) : e;
-}
-
-/* At a site, or at a hub with its own database. */
-static enum err pause_here(struct daemon_site *site, enum pause_action action,
-			   char problem[SYNC_PROBLEM_BYTES])
-{
-	struct sync_daemon *daemon = site->daemon;
-
-	if (action == PAUSE_OFF_HOLD) {
-		if (!pause_is_on(daemon, site->site->name))
-			return daemon_say(problem, "cannot resume sync: " PAUSE_NOT_ON);
-		sync_site_stir(site->site);
-		engine_hold_next(site->site->engine);
-	}
-	if (record_pause(site, action == PAUSE_ON, problem))
-		return ERR_STORAGE;
-	pause_log(site->site->name, action);
-	if (action == PAUSE_ON) {
-		sync_site_close_links(site->site,
-				      daemon->is_hub ? PAUSE_AT_HUB : "sync is paused at the site");
-	} else {
-		retry_now(site);
-		box_let_in(daemon->data_dir);
-		links_kick(daemon->links);
-	}
-	return ERR_OK;
-}
 
 void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request)
 {
@@ -150,10 +84,11 @@ void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *r
 
 	if (!named.site)
 		named.site = only_name(daemon);
-	if (daemon->pauses && (site || (named.site && hosted_has(daemon, named.site)))) {
+	if (etcd_of(daemon)->pauses &&
+	    (site || (named.site && ownership_has(etcd_of(daemon), named.site)))) {
 		if (site && request->action != PAUSE_ON)
 			retry_now(site);
-		pauses_decide(daemon->pauses, &named);
+		pauses_decide(etcd_of(daemon)->pauses, &named);
 	} else if (site) {
 		request->done(request->context,
 			      pause_here(site, request->action, problem) ? problem : NULL);
@@ -190,8 +125,8 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 	vector_fini(&vector);
 	buffer_fini(&encoded);
 	if (e)
-		schema_problem(problem, ERR_MALFORMED, "cannot read the sync position: %s",
-			       err_text(e));
+		problem_say(problem, ERR_MALFORMED, "cannot read the sync position: %s",
+			    err_text(e));
 	return e;
 }
 
@@ -211,9 +146,8 @@ static bool read_token(const char *text, struct vector *ret_vector)
 	return good;
 }
 
-enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const char *token,
-			  int64_t timeout_ms, void (*done)(void *context, enum err e),
-			  void *context, char problem[SYNC_PROBLEM_BYTES])
+enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name,
+			  const struct position_wait *wait, char problem[SYNC_PROBLEM_BYTES])
 {
 	int64_t now_ms = daemon_now_ms();
 	struct vector vector = {0};
@@ -225,18 +159,18 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *name, const ch
 		return ERR_MALFORMED;
 	}
 	sync_site_stir(site->site);
-	if (!read_token(token, &vector))
-		e = schema_problem(
+	if (!read_token(wait->position, &vector))
+		e = problem_say(
 			problem, ERR_MALFORMED,
 			"cannot wait: the argument is neither a key nor a sync position. Run "
 			"`kedge position` on the peer to get a sync position");
 	else
-		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + timeout_ms, done,
-				context);
+		e = engine_wait(site->site->engine, GROUP_CORE, &vector, now_ms + wait->timeout_ms,
+				wait->done, wait->context);
 	vector_fini(&vector);
 	if (e == ERR_BUSY)
-		schema_problem(problem, ERR_MALFORMED,
-			       "cannot wait: %d commands are already waiting. Try again later",
-			       WAITERS_MAX);
+		problem_say(problem, ERR_MALFORMED,
+			    "cannot wait: %d commands are already waiting. Try again later",
+			    WAITERS_MAX);
 	return e;
 }

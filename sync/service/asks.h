@@ -9,31 +9,15 @@
  *
  * site: the name; NULL: the only site.
  * Threads: the daemon's loop.  Errors: problem[] gives cause and remedy. */
-#ifndef SYNC_DAEMON_ASKS_H
-#define SYNC_DAEMON_ASKS_H
+#ifndef SYNC_SERVICE_ASKS_H
+#define SYNC_SERVICE_ASKS_H
 
 #include "shim/base/buffer.h"
-#include "sync/daemon/daemon.h"
+#include "sync/daemon/pause.h"
 #include "sync/inspect/out.h"
-
-#define PAUSE_NOT_ON "--hold only works while sync is paused. Run `kedge pause` first"
-
-enum pause_action {
-	PAUSE_ON,
-	PAUSE_OFF,
-	PAUSE_OFF_HOLD, /* what the peer wrote meanwhile waits for approval (engine_hold_next()) */
-};
-
-struct pause_request {
-	const char *site;
-	enum pause_action action;
-	/* Called once, possibly before the request returns.  problem: NULL on success. */
-	void (*done)(void *context, const char *problem);
-	void *context;
-};
+#include "sync/service/service.h"
 
 void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request);
-void pause_log(const char *site, enum pause_action action);
 
 /* Explains why sync_daemon_inspect() finds no site, and names the hub to ask instead.  Returns true
  * if the command line is at fault: the site is unknown, or --site is missing. */
@@ -42,11 +26,19 @@ bool sync_daemon_explain_site(struct sync_daemon *daemon, const char *site,
 
 enum err sync_daemon_token(struct sync_daemon *daemon, const char *site, struct buffer *token,
 			   char problem[SYNC_PROBLEM_BYTES]);
-/* done is called once, from within perhaps: OK, TIMEOUT, or STOPPED at the end of the daemon. An
- * error of the call itself: it is not called. */
-enum err sync_daemon_wait(struct sync_daemon *daemon, const char *site, const char *token,
-			  int64_t timeout_ms, void (*done)(void *context, enum err e),
-			  void *context, char problem[SYNC_PROBLEM_BYTES]);
+
+struct position_wait {
+	const char *position; /* as `kedge position` prints it */
+	int64_t timeout_ms;
+	/* Called once with OK, TIMEOUT, or STOPPED when the daemon stops.  The call may come before
+	 * sync_daemon_wait() returns. */
+	void (*done)(void *context, enum err e);
+	void *context;
+};
+
+/* Waits until this server has reached the position.  After an error, done() is not called. */
+enum err sync_daemon_wait(struct sync_daemon *daemon, const char *site,
+			  const struct position_wait *wait, char problem[SYNC_PROBLEM_BYTES]);
 
 /* Answers `conflicts` or `pending` without --site on a hub: it lists the entries of all sites, or
  * finds the one site that has a key.  On false, problem says why, and `out` may hold a part. */

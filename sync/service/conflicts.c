@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts.c - what waits for a person, of all engines together: for the status page explained and
  * without values, for who asks a hub and names no site as sync/inspect answers for each. */
-#include "sync/daemon/asks.h"
-#include "sync/daemon/internal.h"
-#include "sync/daemon/others.h"
-#include "sync/daemon/status.h"
+#include "sync/hub/etcd/hub_peers.h"
 #include "sync/inspect/question.h"
+#include "sync/service/asks.h"
+#include "sync/service/internal.h"
+#include "sync/service/status.h"
 
 #include <stdio.h>
 
@@ -71,7 +71,7 @@ static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 
 static void count_elsewhere(struct sync_daemon *daemon, int64_t *open, int64_t *held)
 {
-	json_t *rows = others_sites(daemon), *row;
+	json_t *rows = hub_peers_sites(etcd_of(daemon)), *row;
 	const char *name;
 
 	json_object_foreach(rows, name, row)
@@ -164,7 +164,7 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 			json_string(container_of(node, struct missing_site, node)->enrolled.name));
 	if (json_array_size(more))
 		out_json(out, "more", json_incref(more));
-	others_put_coverage(daemon, out);
+	hub_peers_put_coverage(etcd_of(daemon), out);
 	if (json_array_size(failed)) {
 		out_truth(out, "complete", false);
 		if (!json_object_get(out->open[0], "warning"))
@@ -198,7 +198,7 @@ static bool find_one(struct sync_daemon *daemon, const char *const *words, size_
 	if (found > 1)
 		snprintf(problem + used, SYNC_PROBLEM_BYTES - used,
 			 " each have this key. Choose one with --site NAME");
-	else if (!found && others_count(daemon))
+	else if (!found && hub_peers_count(etcd_of(daemon)))
 		daemon_say(problem,
 			   "cannot find the key at the sites that this hub serves, and other"
 			   " sites were not searched. Add --site NAME to learn which hub to"
@@ -209,7 +209,7 @@ static bool find_one(struct sync_daemon *daemon, const char *const *words, size_
 			   " resource/namespace/name, as `kedge %s list` does",
 			   words[0]);
 	else
-		others_put_coverage(daemon, out);
+		hub_peers_put_coverage(etcd_of(daemon), out);
 	return found == 1;
 }
 

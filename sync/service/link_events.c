@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* daemon_links.c - what links call: who may come, and to which site a message goes. */
+/* link_events.c - the callbacks of the links: admits peers, and routes each message to its site. */
 #include "shim/base/log.h"
-#include "sync/daemon/asked_witness.h"
 #include "sync/daemon/dates.h"
-#include "sync/daemon/hosted.h"
 #include "sync/daemon/refusal.h"
 #include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
+#include "sync/hub/etcd/site_ownership.h"
+#include "sync/hub/witness_requests.h"
+#include "sync/service/internal.h"
 
 #include <stdio.h>
 
@@ -18,7 +19,7 @@ static bool on_credentials(void *context, struct link_credentials *ret_credentia
 	bool found;
 
 	if (sync_daemon_is_elsewhere(daemon)) {
-		snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
+		snprintf(why, LINK_PROBLEM_BYTES, "%s", PAIR_DUTY_ELSEWHERE);
 		return false;
 	}
 	if (!daemon->hub && pause_is_on(daemon, "")) {
@@ -43,19 +44,19 @@ static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_
 	struct sync_daemon *daemon = context;
 
 	if (sync_daemon_is_elsewhere(daemon)) {
-		snprintf(why, LINK_PROBLEM_BYTES, "%s", LEADING_ELSEWHERE);
+		snprintf(why, LINK_PROBLEM_BYTES, "%s", PAIR_DUTY_ELSEWHERE);
 		return false;
 	}
-	if (!sites_admit(daemon, peer, why))
+	if (!sites_admit(&service_of(daemon)->hub, peer, why))
 		return false;
 	/* A hub on an etcd also admits sites that it does not serve yet. */
-	if (!daemon->pauses || !pause_is_on(daemon, peer->name))
+	if (!etcd_of(daemon)->pauses || !pause_is_on(daemon, peer->name))
 		return true;
 	snprintf(why, LINK_PROBLEM_BYTES, PAUSE_AT_HUB);
 	return false;
 }
 
-/* Of an edge; NULL while it has none, or another one is about to come. */
+/* Returns the engine of an edge site, or NULL if there is none or it is about to be replaced. */
 static struct daemon_site *own_site(struct sync_daemon *daemon)
 {
 	struct daemon_site *site = daemon_only_site(daemon);
@@ -67,13 +68,15 @@ static void on_up(void *context, struct link *link)
 {
 	struct sync_daemon *daemon = context;
 	struct daemon_site *site =
-		daemon->is_hub ? sites_of_peer(daemon, link_peer(link)) : own_site(daemon);
+		daemon->is_hub ? sites_of_peer(&service_of(daemon)->hub, link_peer(link))
+			       : own_site(daemon);
 
 	log_info("sync: connected", LOG_STRING("peer", link_peer(link)->name),
 		 LOG_STRING("address", link_peer(link)->address));
 	if (!daemon->hub)
 		turn_is_linked(daemon, link);
-	if ((!site || site->is_hosted) && daemon->options.mirrors && hosted_up(daemon, link))
+	if ((!site || site->is_hosted) && daemon->options.mirrors &&
+	    ownership_up(etcd_of(daemon), link))
 		return;
 	if (site && pause_is_on(daemon, site->site->name)) { /* paused since it was admitted */
 		link_close(link, daemon->hub ? PAUSE_AT_HUB : "sync is paused at the site");
@@ -86,7 +89,7 @@ static void on_up(void *context, struct link *link)
 
 static void on_message(void *context, struct link *link, struct bytes message)
 {
-	if (!hosted_message(context, link, message))
+	if (!ownership_message(etcd_of(context), link, message))
 		sync_site_message(link, message);
 }
 
@@ -94,7 +97,7 @@ static void on_down(void *context, struct link *link, const char *why)
 {
 	log_info("sync: disconnected", LOG_STRING("peer", link_peer(link)->name),
 		 LOG_STRING("why", why));
-	if (!hosted_down(context, link))
+	if (!ownership_down(etcd_of(context), link))
 		sync_site_down(link);
 }
 
@@ -116,12 +119,12 @@ static void on_state(void *context, const char *hub, const char *text)
 static void on_enrol(void *context, struct bytes request, struct link_reply *reply)
 {
 	if (sync_daemon_is_elsewhere(context))
-		link_reply_send(reply, false, BYTES_LITERAL(LEADING_ELSEWHERE));
-	else if (!asked_witness(context, request, reply))
-		joins_add(context, request, reply);
+		link_reply_send(reply, false, BYTES_LITERAL(PAIR_DUTY_ELSEWHERE));
+	else if (!witness_requests_handle(&service_of(context)->hub, request, reply))
+		joins_add(&service_of(context)->hub, request, reply);
 }
 
-enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
+enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
 {
 	const char *hubs[ENROL_ADDRESSES_MAX];
 	struct links_config config = {
@@ -144,18 +147,4 @@ enum err daemon_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM
 	for (size_t i = 0; i < config.hub_count; i++)
 		hubs[i] = daemon->identity.hubs[i];
 	return links_new(&config, &daemon->links, problem);
-}
-
-enum err daemon_start_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
-{
-	enum err e = links_start(daemon->links, problem);
-
-	daemon->has_links = !e;
-	return e;
-}
-
-void daemon_close_links(struct sync_daemon *daemon, const char *why)
-{
-	list_for_each (node, &daemon->sites)
-		sync_site_close_links(container_of(node, struct daemon_site, node)->site, why);
 }

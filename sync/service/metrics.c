@@ -2,9 +2,9 @@
 /* metrics.c - kedge_sync_* for the metrics page.  The text is made by the daemon's tick, once a
  * second, and copied by whoever serves the page on another thread. */
 #include "shim/base/plural.h"
-#include "sync/daemon/internal.h"
-#include "sync/daemon/others.h"
 #include "sync/daemon/site_metric.h"
+#include "sync/hub/etcd/hub_peers.h"
+#include "sync/service/internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -223,11 +223,12 @@ static void make_summary(struct sync_daemon *daemon, char summary[SUMMARY_BYTES_
 				behind_ms = conn->uneven_ms;
 		}
 	}
-	if (daemon->keeper) /* other hubs may serve the rest */
-		sites = daemon->fleet.count;
+	if (etcd_of(daemon)->membership) /* other hubs may serve the rest */
+		sites = service_of(daemon)->fleet.count;
 	used = daemon->is_hub
 		       ? snprintf(summary, SUMMARY_BYTES_MAX, ", %zu of %s connected%s", linked,
-				  COUNTED(sites, "site"), daemon->keeper ? " to this hub" : "")
+				  COUNTED(sites, "site"),
+				  etcd_of(daemon)->membership ? " to this hub" : "")
 		       : snprintf(summary, SUMMARY_BYTES_MAX, ", %s",
 				  linked ? "connected to the hub" : "disconnected from the hub");
 	if (behind_ms >= 1000)
@@ -242,33 +243,34 @@ void metrics_make(struct sync_daemon *daemon)
 	char summary[SUMMARY_BYTES_MAX];
 	bool fits;
 
-	if (daemon->fleet.ticks % (1 + daemon->fleet.count / METRICS_SITES_PER_TICK))
+	if (service_of(daemon)->fleet.ticks %
+	    (1 + service_of(daemon)->fleet.count / METRICS_SITES_PER_TICK))
 		return;
 	fits = write_links(daemon, &text);
 	for (size_t i = 0; fits && i < sizeof(metrics) / sizeof(*metrics); i++)
 		fits = write_metric(daemon, &metrics[i], &text);
 	if (fits && daemon->is_hub)
-		fits = fleet_write_metrics(&daemon->fleet, &text) &&
-		       others_write_metrics(daemon, &text);
+		fits = fleet_write_metrics(&service_of(daemon)->fleet, &text) &&
+		       hub_peers_write_metrics(etcd_of(daemon), &text);
 	if (!fits) {
 		buffer_fini(&text);
 		return;
 	}
 	make_summary(daemon, summary);
-	pthread_mutex_lock(&daemon->lock);
-	buffer_fini(&daemon->metrics);
-	daemon->metrics = text;
-	memcpy(daemon->summary, summary, sizeof(summary));
-	pthread_mutex_unlock(&daemon->lock);
+	pthread_mutex_lock(&service_of(daemon)->lock);
+	buffer_fini(&service_of(daemon)->metrics);
+	service_of(daemon)->metrics = text;
+	memcpy(service_of(daemon)->summary, summary, sizeof(summary));
+	pthread_mutex_unlock(&service_of(daemon)->lock);
 }
 
 bool sync_daemon_write_metrics(struct sync_daemon *daemon, struct buffer *out)
 {
 	bool fits;
 
-	pthread_mutex_lock(&daemon->lock);
-	fits = buffer_append(out, buffer_bytes(&daemon->metrics));
-	pthread_mutex_unlock(&daemon->lock);
+	pthread_mutex_lock(&service_of(daemon)->lock);
+	fits = buffer_append(out, buffer_bytes(&service_of(daemon)->metrics));
+	pthread_mutex_unlock(&service_of(daemon)->lock);
 	return fits;
 }
 
@@ -276,8 +278,8 @@ bool sync_daemon_summarize(struct sync_daemon *daemon, struct buffer *out)
 {
 	bool fits;
 
-	pthread_mutex_lock(&daemon->lock);
-	fits = buffer_append(out, bytes_of_string(daemon->summary));
-	pthread_mutex_unlock(&daemon->lock);
+	pthread_mutex_lock(&service_of(daemon)->lock);
+	fits = buffer_append(out, bytes_of_string(service_of(daemon)->summary));
+	pthread_mutex_unlock(&service_of(daemon)->lock);
 	return fits;
 }

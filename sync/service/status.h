@@ -2,20 +2,17 @@
 /* status.h - how it goes with sync, for `kedge status`, `kedge peers` and the metrics page.
  *
  * Threads: the daemon's loop. */
-#ifndef SYNC_DAEMON_STATUS_H
-#define SYNC_DAEMON_STATUS_H
+#ifndef SYNC_SERVICE_STATUS_H
+#define SYNC_SERVICE_STATUS_H
 
 #include "sync/daemon/daemon.h"
+#include "sync/daemon/site_status.h"
 #include "sync/inspect/out.h"
 
 /* Which part this side has in sync: hub or site, and how it goes with the hub. */
 void status_put_role(struct sync_daemon *daemon, struct out *out);
 /* The same, and one row per peer. */
 void status_put(struct sync_daemon *daemon, struct out *out);
-/* Adds "status" and "paused" to a row that another hub has reported, or that no hub has. */
-void status_complete_row(json_t *row, bool is_known, bool is_paused);
-/* Of a hub's sites that are in an etcd, for the other hubs. */
-void status_put_briefs(struct sync_daemon *daemon, struct out *out);
 /* All that is known of each peer. */
 void status_put_peers(struct sync_daemon *daemon, struct out *out);
 /* Conflicts and held keys, `max` of them with their explanation, and how many there are. */

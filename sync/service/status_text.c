@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status_text.c - the text form of `kedge status` and `kedge peers`. */
-#include "sync/daemon/status.h"
+#include "sync/service/status.h"
 
 #include "sync/inspect/text_view.h"
+#include "sync/kube/site_card.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* --- many sites ------------------------------------------------------------------------------- */
 
-static bool is_said(json_t *row, const char *name, const char *value)
+static bool has_value(json_t *row, const char *name, const char *value)
 {
-	const char *said = json_string_value(json_object_get(row, name));
+	const char *text = json_string_value(json_object_get(row, name));
 
-	return said && !strcmp(said, value);
+	return text && !strcmp(text, value);
 }
 
 static bool is_linked(json_t *row)
 {
-	return !is_said(row, "state", "not linked");
+	return !has_value(row, "state", "not linked");
 }
 
 /* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
@@ -51,14 +52,14 @@ static bool has_problem(json_t *row)
 
 static bool needs_attention(json_t *row)
 {
-	return !is_linked(row) || has_problem(row) || is_said(row, "roots", "DIFFERENT") ||
-	       is_said(row, "status", "unknown") ||
+	return !is_linked(row) || has_problem(row) || has_value(row, "roots", "DIFFERENT") ||
+	       has_value(row, "status", "unknown") ||
 	       json_integer_value(json_object_get(row, "conflicts")) ||
 	       json_integer_value(json_object_get(row, "held")) ||
 	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
 }
 
-/* The sums stand behind the table, where they are seen first. */
+/* The totals follow the table, because the end of the output is seen first. */
 void status_shorten(struct out *out)
 {
 	json_t *rows = out->err ? NULL : json_object_get(out->open[0], "sites");
@@ -107,7 +108,7 @@ static const struct text_value values[] = {
 	{0},
 };
 
-#define COLUMNS_MAX 9 /* with the end mark */
+#define COLUMNS_MAX 9 /* including the terminator */
 
 /* The columns depend on the server's role and on nothing else. */
 static void choose_columns(bool is_hub, bool has_etcd, struct text_column columns[COLUMNS_MAX])
@@ -133,20 +134,22 @@ static void add_lag(json_t *row)
 	const json_t *ms = json_object_get(row, "lag-ms");
 	const json_t *revisions = json_object_get(row, "lag-revisions");
 
-	if (ms && !is_said(row, "status", "unknown"))
+	if (ms && !has_value(row, "status", "unknown"))
 		json_object_set_new(row, "lag",
 				    json_sprintf("%llds (%lld rev)",
 						 (long long)json_integer_value(ms) / 1000,
 						 (long long)json_integer_value(revisions)));
 }
 
-/* Whatever else a row has is a problem.  It goes below the table, so that columns never change. */
+/* Any other member of a row is a problem.  It goes below the table, so that columns never
+ * change. */
 static void add_problems(json_t *row, json_t *problems)
 {
 	const char *site = json_string_value(json_object_get(row, "site")), *name;
 	json_t *value;
 
-	if (json_object_get(row, "paused") && is_linked(row) && !is_said(row, "status", "unknown"))
+	if (json_object_get(row, "paused") && is_linked(row) &&
+	    !has_value(row, "status", "unknown"))
 		json_array_append_new(
 			problems,
 			json_sprintf("%s: paused, but last reported as connected. If this lasts,"
@@ -169,11 +172,11 @@ static void add_problems(json_t *row, json_t *problems)
 void status_to_text(struct out *out)
 {
 	json_t *answer = out->open[0], *problems, *row;
-	bool is_hub = is_said(answer, "role", "hub");
+	bool is_hub = has_value(answer, "role", "hub");
 	const json_t *self = is_hub ? json_object_get(answer, "hub") : NULL;
 	const char *list = is_hub ? "sites" : "peers";
 	struct text_column columns[COLUMNS_MAX];
-	const struct text_table tables[] = {{list, columns}, {0}};
+	const struct text_view_table tables[] = {{list, columns}, {0}};
 	size_t i;
 
 	status_shorten(out);

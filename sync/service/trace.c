@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/trace.h"
+#include "sync/service/trace.h"
 
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
-#include "sync/daemon/internal.h"
-#include "sync/daemon/others.h"
+#include "sync/hub/etcd/hub_peers.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/merge/meta.h"
-#include "sync/message/tell.h"
+#include "sync/message/describe.h"
+#include "sync/service/internal.h"
 #include "sync/slice.h"
 
 #include <stdarg.h>
@@ -16,10 +16,10 @@
 #include <time.h>
 
 #define LINE_BYTES 2048
-#define LOOK_MS 100
-#define DOTS_MAX 16 /* told of a key */
+#define POLL_MS 100
+#define DOTS_MAX 16 /* versions printed for a key */
 #define ROWS_BYTES (4 * MIB)
-#define KEY_ARENA_BYTES (64 * MIB) /* a key's state, as everywhere where one is read */
+#define KEY_ARENA_BYTES (64 * MIB) /* the same limit as wherever a key's state is read */
 
 struct trace {
 	struct sync_daemon *daemon;
@@ -27,25 +27,25 @@ struct trace {
 	void *context;
 	struct store_reader *reader;
 	struct loop_timer timer;
-	int64_t told_to; /* rows up to this revision are */
+	int64_t printed_to; /* rows up to this revision were printed */
 };
 
-struct told_row {
-	struct log_row row; /* its key is in the arena, the rest of its bytes are not there */
+struct traced_row {
+	struct log_row row; /* only its key is copied, into the arena */
 	bool is_claimed;
 };
 
-struct rows {
+struct traced_rows {
 	struct arena arena;
-	struct told_row list[TRACE_ROWS_MAX];
+	struct traced_row list[TRACE_ROWS_MAX];
 	size_t count;
 	size_t left_out;
 };
 
 /* --- lines ------------------------------------------------------------------------------------ */
 
-__attribute__((format(printf, 2, 3))) static void tell(const struct trace *trace,
-						       const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void print_line(const struct trace *trace,
+							     const char *format, ...)
 {
 	int64_t wall_ms = daemon_wall_ms();
 	time_t wall_s = (time_t)(wall_ms / 1000);
@@ -70,7 +70,7 @@ static const char *own_name(const struct trace *trace)
 	return trace->daemon->is_hub ? "hub" : trace->daemon->identity.name;
 }
 
-/* Of a site by its number; one that is not linked now has only that. */
+/* Returns the name of a site, or its ID in hexadecimal if the site is not connected. */
 static const char *name_of(const struct trace *trace, const struct site *number, char room[16])
 {
 	list_for_each (node, &trace->daemon->sites) {
@@ -97,37 +97,38 @@ static void on_message(void *context, const struct link *link, bool is_sent, str
 {
 	const struct trace *trace = context;
 	const char *peer = link_peer(link)->name;
-	char text[TELL_BYTES] = "a malformed message";
+	char text[DESCRIPTION_BYTES] = "a malformed message";
 	struct message message;
 	struct arena arena;
 
 	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX);
 	if (!message_decode(bytes, &arena, &message)) {
-		tell_message(&message, bytes.size, text);
+		describe_message(&message, bytes.size, text);
 		message_fini(&message);
 	}
 	arena_fini(&arena);
 	if (is_sent)
-		tell(trace, "%s sent %s, to %s", own_name(trace), text, peer);
+		print_line(trace, "%s sent %s, to %s", own_name(trace), text, peer);
 	else
-		tell(trace, "%s sent %s", peer, text);
+		print_line(trace, "%s sent %s", peer, text);
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
 static enum err take_row(void *context, const struct log_row *row)
 {
-	struct rows *rows = context;
-	struct told_row *told = &rows->list[rows->count];
+	struct traced_rows *rows = context;
+	struct traced_row *traced_row = &rows->list[rows->count];
 	struct row_meta meta;
 
 	if (rows->count == TRACE_ROWS_MAX) { /* one revision may have more */
 		rows->left_out++;
 		return ERR_OK;
 	}
-	told->row = *row;
-	told->is_claimed = !row_meta_decode(row->meta, &rows->arena, &meta) && meta.claim_count > 0;
-	if (!arena_copy(&rows->arena, row->key, &told->row.key))
+	traced_row->row = *row;
+	traced_row->is_claimed =
+		!row_meta_decode(row->meta, &rows->arena, &meta) && meta.claim_count > 0;
+	if (!arena_copy(&rows->arena, row->key, &traced_row->row.key))
 		return ERR_NOMEM;
 	rows->count++;
 	return ERR_OK;
@@ -144,7 +145,7 @@ static void put_dot(const struct trace *trace, const struct dot *dot, char *text
 		memcpy(text + used, name, strlen(name) + 1);
 }
 
-/* Whose writes live in the key since that row: " hub:8 berlin:5". */
+/* Lists the writes whose values the key holds as of that row: " hub:8 berlin:5". */
 static void find_holders(const struct trace *trace, struct store_reader *reader,
 			 const struct log_row *row, char *text, size_t size)
 {
@@ -170,60 +171,60 @@ static void find_holders(const struct trace *trace, struct store_reader *reader,
 	arena_fini(&arena);
 }
 
-static void tell_rows(const struct trace *trace, struct store_reader *reader,
-		      const struct rows *rows)
+static void print_rows(const struct trace *trace, struct store_reader *reader,
+		       const struct traced_rows *rows)
 {
-	char how[TELL_BYTES], holders[DOTS_MAX * 48];
+	char how[DESCRIPTION_BYTES], holders[DOTS_MAX * 48];
 
 	for (size_t i = 0; i < rows->count; i++) {
 		const struct log_row *row = &rows->list[i].row;
 
-		tell_row(row, rows->list[i].is_claimed, how);
+		describe_row(row, rows->list[i].is_claimed, how);
 		find_holders(trace, reader, row, holders, sizeof(holders));
-		tell(trace, "%s:%lld %.*s %s, versions:%s", own_name(trace),
-		     (long long)row->revision, (int)row->key.size, (const char *)row->key.data, how,
-		     holders[0] ? holders : " none");
+		print_line(trace, "%s:%lld %.*s %s, versions:%s", own_name(trace),
+			   (long long)row->revision, (int)row->key.size,
+			   (const char *)row->key.data, how, holders[0] ? holders : " none");
 	}
 	if (rows->left_out)
-		tell(trace, "... and %s", COUNTED(rows->left_out, "more key"));
+		print_line(trace, "... and %s", COUNTED(rows->left_out, "more key"));
 }
 
-/* told_to: rows of the store up to it are. */
-static void look(const struct trace *trace, struct store *store, struct store_reader *reader,
-		 int64_t *told_to)
+/* Prints the store's rows after the revision *printed_to, and advances it. */
+static void print_new_rows(const struct trace *trace, struct store *store,
+			   struct store_reader *reader, int64_t *printed_to)
 {
-	struct log_op op = {.from = *told_to,
+	struct log_op op = {.from = *printed_to,
 			    .to = INT64_MAX,
 			    .rows_max = TRACE_ROWS_MAX,
 			    .bytes_max = ROWS_BYTES,
 			    .no_values = true};
-	struct rows *rows = calloc(1, sizeof(*rows));
+	struct traced_rows *rows = calloc(1, sizeof(*rows));
 
 	if (!rows)
 		return;
 	arena_init(&rows->arena, ROWS_BYTES * 4);
-	if (store_log(reader, &op, take_row, rows, told_to)) {
-		*told_to = store_settled(store);
-		tell(trace, "cannot read the changes up to revision %lld; skipping them",
-		     (long long)*told_to);
+	if (store_log(reader, &op, take_row, rows, printed_to)) {
+		*printed_to = store_settled(store);
+		print_line(trace, "cannot read the changes up to revision %lld; skipping them",
+			   (long long)*printed_to);
 	}
-	tell_rows(trace, reader, rows);
+	print_rows(trace, reader, rows);
 	arena_fini(&rows->arena);
 	free(rows);
 }
 
-/* A site with a store of its own may leave, so none of its readers stays. */
-static void look_at_site(const struct trace *trace, struct daemon_site *site)
+/* A site with its own store may move to another hub, so no reader of that store is kept. */
+static void print_site_rows(const struct trace *trace, struct daemon_site *site)
 {
 	struct store *store = site->site->store;
 	int64_t settled = store_settled(store);
 	struct store_reader *reader;
 
-	if (!site->traced) /* it came while somebody looks on */
+	if (!site->traced) /* the site is new to this trace */
 		site->traced = settled;
 	if (site->traced == settled || store_reader_new(store, &reader))
 		return;
-	look(trace, store, reader, &site->traced);
+	print_new_rows(trace, store, reader, &site->traced);
 	store_reader_free(reader);
 }
 
@@ -232,17 +233,17 @@ static void on_timer(struct loop_timer *timer)
 	struct trace *trace = container_of(timer, struct trace, timer);
 	struct store *store = trace->daemon->store;
 
-	if (store_settled(store) != trace->told_to)
-		look(trace, store, trace->reader, &trace->told_to);
+	if (store_settled(store) != trace->printed_to)
+		print_new_rows(trace, store, trace->reader, &trace->printed_to);
 	list_for_each (node, &trace->daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		if (site->is_hosted)
-			look_at_site(trace, site);
+			print_site_rows(trace, site);
 	}
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 enum err trace_start(struct sync_daemon *daemon, trace_line_fn *fn, void *context,
 		     struct trace **ret_trace, char problem[SYNC_PROBLEM_BYTES])
@@ -260,22 +261,23 @@ enum err trace_start(struct sync_daemon *daemon, trace_line_fn *fn, void *contex
 				.context = context,
 				.reader = trace->reader,
 				.timer = {.fn = on_timer},
-				.told_to = store_settled(daemon->store)};
+				.printed_to = store_settled(daemon->store)};
 	if (!links_watch(daemon->links, on_message, trace)) {
 		store_reader_free(trace->reader);
 		free(trace);
 		return daemon_say(problem, "cannot start the trace: another `kedge trace` is "
 					   "running. Stop that one first");
 	}
-	list_for_each (node, &daemon->sites) /* of who looked on before */
+	list_for_each (node, &daemon->sites) /* reset the positions of an earlier trace */
 		container_of(node, struct daemon_site, node)->traced = 0;
-	if (daemon->keeper)
-		tell(trace,
-		     "this trace covers only the sites that this hub serves, and now omits %zu."
-		     " `kedge status` names the hub of each site",
-		     others_count(daemon));
+	if (etcd_of(daemon)->membership)
+		print_line(
+			trace,
+			"this trace covers only the sites that this hub serves, and now omits %zu."
+			" `kedge status` names the hub of each site",
+			hub_peers_count(etcd_of(daemon)));
 	on_timer(&trace->timer);
-	loop_timer_start(daemon->loop, &trace->timer, LOOK_MS, LOOK_MS);
+	loop_timer_start(daemon->loop, &trace->timer, POLL_MS, POLL_MS);
 	*ret_trace = trace;
 	return ERR_OK;
 }

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* trace.h - `kedge trace`: what sync does here, told as it happens and in the simulator's words.
+/* trace.h - `kedge trace`: prints what sync does on this server, in the simulator's notation.
  *
- *   03:41:29.104 berlin says window (3, 5], group 0, 1 keys
- *   03:41:29.107 hub:9 /sites/berlin/registry/configmaps/shop/a merged, holds berlin:5
+ *   03:41:29.104 berlin sent window (3, 5], group 0, 1 keys
+ *   03:41:29.107 hub:9 /sites/berlin/registry/configmaps/shop/a merged, versions: berlin:5
  *
- * The first is a message; sent ones say to whom. The second is a row of the log, of the store that
- * has the site's keys: this one, or the site's own (hosted.h).  It tells the revision, the key,
- * whether a client wrote it or a merge, and whose writes live in the key now.
- * Values are never told.  While nobody looks on, it costs nothing.
+ * The first line is a message.  A message that this server sent also names its receiver.  The
+ * second line is a row in the log of the store that has the site's keys, which is the server's
+ * store or the site's mirror.  It gives the revision, the key, whether a client or a merge wrote
+ * it, and the writes whose values the key now holds.  Values are never printed.  Tracing costs
+ * nothing while it is off.
  *
- * Ownership: trace_start .. trace_stop, both before the daemon stops.  Threads: the daemon's loop.
- * Limits: one at a time; of more than TRACE_ROWS_MAX rows in a tenth of a second the rest is told
- * later. */
-#ifndef SYNC_DAEMON_TRACE_H
-#define SYNC_DAEMON_TRACE_H
+ * Ownership: trace_start() .. trace_stop(), both before the daemon stops.
+ * Threads: the daemon's loop.
+ * Limits: one trace at a time.  Rows beyond TRACE_ROWS_MAX in 100 ms are printed later. */
+#ifndef SYNC_SERVICE_TRACE_H
+#define SYNC_SERVICE_TRACE_H
 
 #include "shim/base/bytes.h"
 #include "sync/daemon/daemon.h"
@@ -22,7 +23,7 @@
 
 struct trace;
 
-/* A line with its end. */
+/* Receives one line, including its newline. */
 typedef void trace_line_fn(void *context, struct bytes line);
 
 enum err trace_start(struct sync_daemon *daemon, trace_line_fn *fn, void *context,

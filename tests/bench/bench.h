@@ -86,8 +86,8 @@ void bench_error(struct bench *bench, const char *problem);
 void bench_record(struct bench *bench, int64_t ns);
 
 /* --- slots.c --- */
-void slots_open(struct bench *bench);
-void slots_close(struct bench *bench);
+void slot_file_open(struct bench *bench);
+void slot_file_close(struct bench *bench);
 void slots_sweep(struct bench *bench, enum op op);
 void slots_start(struct bench *bench);			   /* all of them */
 void slots_start_due(struct bench *bench, int64_t due_ns); /* one idle one, for a paced run */

@@ -9,8 +9,10 @@
  *
  * Commands, a line each, and the answer to each is a line:
  *   state            "linked N even N"
- *   dial [N]         all that are not linked dial, now and again until they are; the first time N
- *                    at once (512)
+ *   dial [N]         all that are not linked dial, now and again until they are; at most N at
+ *                    once (512)
+ *   offline N        the last N sites never connect; give this before "dial"
+ *   controllers      from now on, Deployments and receipts get the status of a healthy site
  *   cut              all links go, and none is dialled
  *   put KEYS BYTES   each site writes so many keys
  *   delays           of values that came since the last question and begin with "at NANOSECONDS "
@@ -18,6 +20,7 @@
 #include "tests/bench/fleet.h"
 #include "shim/base/clock.h"
 #include "sync/daemon/site.h"
+#include "sync/fleet/stored.h"
 #include "sync/link/internal.h"
 #include "sync/message/delta.h"
 #include "sync/rules/gates.h"
@@ -31,7 +34,8 @@
 #define DELAYS_MAX 1000000
 #define PUTS_AT_ONCE 64
 #define DIALS_AT_ONCE 512 /* what this one process can greet in time: real sites have a core each */
-#define SPACE_BYTES (FLEET_NAME_BYTES + 8)
+#define TURN_WAIT_MS 500  /* at most, until a site looks again whether it may dial */
+#define SPACE_BYTES (FLEET_SITE_NAME_BYTES + 16)
 
 struct member {
 	struct sync_site *site;
@@ -47,6 +51,7 @@ struct member {
 
 static struct member *members;
 static size_t member_count;
+static size_t offline_count;
 static struct fleet_list list;
 static char **addresses;
 static size_t address_count;
@@ -59,7 +64,7 @@ static struct store_reader *reader;
 static struct delta_context *deltas[2];
 static bool may_dial;
 static size_t dials;			 /* under way, ... */
-static size_t dials_max = DIALS_AT_ONCE; /* ... of the first ones */
+static size_t dials_max = DIALS_AT_ONCE; /* ... and the most there may be */
 static size_t next_dialler;		 /* of those that wait for their turn: all behind it */
 
 _Noreturn void fleet_die(const char *why)
@@ -131,14 +136,18 @@ static void on_dial(struct loop_timer *timer)
 {
 	struct member *member = container_of(timer, struct member, timer);
 
-	if (may_dial && !member->link)
+	if (!may_dial || member->link)
+		return;
+	if (dials < dials_max)
 		dial(member);
+	else
+		loop_timer_start(loop, timer, 1 + (uint64_t)random() % TURN_WAIT_MS, 0);
 }
 
 /* The first time; who failed comes again by its own timer. */
 static void dial_more(void)
 {
-	while (may_dial && dials < dials_max && next_dialler < member_count) {
+	while (may_dial && dials < dials_max && next_dialler + offline_count < member_count) {
 		struct member *member = &members[next_dialler++];
 
 		if (!member->link)
@@ -230,6 +239,90 @@ static void open_links(void)
 		fleet_die("no links");
 }
 
+/* --- the controller managers ------------------------------------------------------------------ */
+
+static atomic_bool runs_controllers;
+
+struct status_write {
+	struct op op;
+	struct compare unchanged;
+	struct request put;
+	struct workspace work;
+};
+
+static void status_written(struct op *op)
+{
+	struct status_write *write = container_of(op, struct status_write, op);
+
+	if (op->err)
+		fleet_die(err_text(op->err));
+	workspace_fini(&write->work);
+	free(write);
+}
+
+/* Each Deployment has one replica, and a receipt has none. */
+static struct bytes with_healthy_status(struct workspace *work, struct bytes value, bool is_receipt)
+{
+	enum { STATUS = 3, RECEIPT_OBSERVED = 3 };
+	enum { OBSERVED = 1, REPLICAS = 2, UPDATED = 3, AVAILABLE = 4, READY = 7 };
+	struct stored_object object;
+	struct stored_edit edit;
+	struct bytes status;
+
+	if (!stored_open(work, value, &object))
+		return value;
+	status = workspace_number(work, is_receipt ? RECEIPT_OBSERVED : OBSERVED,
+				  stored_generation(&object));
+	if (!is_receipt)
+		status = WORKSPACE_JOIN(work, status, workspace_number(work, REPLICAS, 1),
+					workspace_number(work, UPDATED, 1),
+					workspace_number(work, AVAILABLE, 1),
+					workspace_number(work, READY, 1));
+	edit = stored_edit_copy(work, &object);
+	stored_edit_set(&edit, "status", NULL, workspace_field(work, STATUS, status));
+	return stored_edit_finish(&edit);
+}
+
+static bool has_part(struct bytes key, const char *part)
+{
+	return memmem(key.data, key.size, part, strlen(part)) != NULL;
+}
+
+/* If the object changes before the write, that change causes another one. */
+static void update_status(const struct kv *kv)
+{
+	bool is_receipt = has_part(kv->key, "/registry/" RECEIPT_KEYS);
+	struct status_write *write;
+	struct bytes key, value;
+
+	if (!is_receipt && !has_part(kv->key, "/registry/deployments/"))
+		return;
+	write = calloc(1, sizeof(*write));
+	if (!write)
+		fleet_die("out of memory");
+	workspace_init(&write->work);
+	key = WORKSPACE_JOIN(&write->work, kv->key);
+	value = with_healthy_status(&write->work, kv->value, is_receipt);
+	if (write->work.failed)
+		fleet_die("out of memory");
+	if (bytes_equal(value, kv->value)) {
+		status_written(&write->op);
+		return;
+	}
+	write->unchanged =
+		(struct compare){.target = COMPARE_MOD, .key = key, .number = kv->mod_revision};
+	write->put = (struct request){REQUEST_PUT, .as.put = {.key = key, .value = value}};
+	write->op.kind = OP_TXN;
+	write->op.arena = &write->work.arena;
+	write->op.in.txn = (struct txn_op){.compares = &write->unchanged,
+					   .compare_count = 1,
+					   .success = &write->put,
+					   .success_count = 1};
+	write->op.on_done = status_written;
+	if (store_submit(store, &write->op))
+		fleet_die("the store takes no write");
+}
+
 /* --- the store -------------------------------------------------------------------------------- */
 
 static pthread_mutex_t delays_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -260,8 +353,13 @@ static void on_commit(void *context, const struct store_commit *commit)
 	(void)context;
 	store_commit_publish(commit);
 	for (size_t i = 0; i < commit->batch_count; i++)
-		for (size_t at = 0; at < event_batch_count(commit->batches[i]); at++)
-			note_delay(event_batch_at(commit->batches[i], at), now_ns);
+		for (size_t at = 0; at < event_batch_count(commit->batches[i]); at++) {
+			const struct event *event = event_batch_at(commit->batches[i], at);
+
+			note_delay(event, now_ns);
+			if (event->type == EVENT_PUT && atomic_load(&runs_controllers))
+				update_status(&event->kv);
+		}
 	if (!atomic_exchange(&is_moved, true))
 		loop_post(loop, &moved);
 }
@@ -426,9 +524,10 @@ static void say_delays(void)
 	qsort(delays, count, sizeof(*delays), compare_delays);
 	if (!count)
 		delays[0] = 0;
-	printf("count %zu p50_ms %.1f p99_ms %.1f max_ms %.1f\n", count,
-	       (double)delays[count / 2] * ms, (double)delays[count * 99 / 100] * ms,
-	       (double)delays[count ? count - 1 : 0] * ms);
+	const size_t p50 = count / 2, p99 = count * 99 / 100;
+
+	printf("count %zu p50_ms %.1f p99_ms %.1f max_ms %.1f\n", count, (double)delays[p50] * ms,
+	       (double)delays[p99] * ms, (double)delays[count ? count - 1 : 0] * ms);
 	delay_count = 0;
 	pthread_mutex_unlock(&delays_lock);
 }
@@ -455,8 +554,7 @@ static void put(const struct member *member, unsigned number, unsigned bytes)
 
 	if (!put)
 		fleet_die("out of memory");
-	snprintf(put->key, sizeof(put->key), "%s/registry/configmaps/default/c%u", member->space,
-		 number);
+	snprintf(put->key, sizeof(put->key), "%s/configmaps/default/c%u", member->space, number);
 	for (unsigned i = 0; i < bytes; i++)
 		put->value[i] = (char)('a' + random() % 26);
 	put->op.kind = OP_PUT;
@@ -482,12 +580,28 @@ static void put_all(unsigned keys, unsigned bytes)
 	printf("put\n");
 }
 
+static void keep_offline(const char *count)
+{
+	offline_count = strtoul(count, NULL, 10);
+	printf("offline\n");
+}
+
+static void start_controllers(void)
+{
+	atomic_store(&runs_controllers, true);
+	printf("controllers\n");
+}
+
 static void run_command(struct loop_task *task)
 {
 	struct command *command = container_of(task, struct command, task);
 
 	if (!strncmp(command->line, "dial", 4))
 		dial_all(command->line + 4);
+	else if (!strncmp(command->line, "offline", 7))
+		keep_offline(command->line + 7);
+	else if (!strcmp(command->line, "controllers\n"))
+		start_controllers();
 	else if (!strcmp(command->line, "cut\n"))
 		cut_all();
 	else
@@ -538,7 +652,7 @@ int main(int argc, char **argv)
 	members = calloc(member_count + 1, sizeof(*members));
 	fleet_enter(argv[1], member_count, &list);
 	for (size_t i = 0; i < member_count; i++) {
-		snprintf(members[i].space, SPACE_BYTES, "/sites/%s", list.sites[i].name);
+		snprintf(members[i].space, SPACE_BYTES, "/sites/%s/registry", list.sites[i].name);
 		snprintf(members[i].records, SPACE_BYTES, "%s/", list.sites[i].name);
 		members[i].prefers = i % address_count;
 	}

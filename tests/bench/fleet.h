@@ -7,10 +7,10 @@
 
 #include <stddef.h>
 
-#define FLEET_NAME_BYTES 32
+#define FLEET_SITE_NAME_BYTES 32
 
 struct fleet_site {
-	char name[FLEET_NAME_BYTES];
+	char name[FLEET_SITE_NAME_BYTES];
 	struct site cluster;
 	char *certificate; /* PEM, as the next two */
 };

@@ -60,7 +60,7 @@ void fleet_enter(const char *hub_folder, size_t count, struct fleet_list *ret_li
 	    hub_change_begin(hub, &change, problem))
 		fleet_die(problem);
 	for (size_t i = 0; i < count; i++) {
-		snprintf(ret_list->sites[i].name, FLEET_NAME_BYTES, "s%05zu", i + 1);
+		snprintf(ret_list->sites[i].name, FLEET_SITE_NAME_BYTES, "s%05zu", i + 1);
 		enter(hub_issuer(hub), &change.draft, key, now_s, &ret_list->sites[i]);
 	}
 	if (hub_change_end(&change, ERR_OK, now_s, problem))

@@ -333,7 +333,7 @@ int main(int argc, char **argv)
 	bench->options = parse(argc, argv);
 	bench->random = UINT64_C(0x9e3779b97f4a7c15) * (uint64_t)(bench->options.seed + 1);
 	make_values(bench);
-	slots_open(bench);
+	slot_file_open(bench);
 	bench->links = links_open((uint16_t)bench->options.port, (unsigned)bench->options.conns);
 	run(bench);
 	if (bench->errors)
@@ -342,7 +342,7 @@ int main(int argc, char **argv)
 	if (bench->watchers)
 		watchers_close(bench);
 	links_close(bench->links);
-	slots_close(bench);
+	slot_file_close(bench);
 	status = bench->errors ? 1 : 0;
 	free(bench->values);
 	free(bench->object);

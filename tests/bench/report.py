@@ -2,7 +2,6 @@
 """The table of results, with the bars and whether they hold."""
 import json
 import os
-import shutil
 from statistics import median
 
 import card
@@ -158,46 +157,6 @@ def client_share(results):
     return "- the client itself was nearly busy in: " + ("; ".join(said) if said else "no row")
 
 
-class Page:
-    """What docs/reference/performance.md has of the results: medians, a line for each load."""
-
-    def __init__(self, results):
-        self.results = results
-
-    def of(self, row, metric, servers=("kedge", "etcd", "kine"), divided_by=1):
-        found = [self.results.median(row, server, metric) for server in servers]
-        return [number(value if value is None else value / divided_by) for value in found]
-
-    def loads(self):
-        lines = []
-        every = [(row.name, row.title, row.metric) for row in plan.ROWS]
-        for name, title, metric in every + [(row, title, "rate") for row, title in plan.KUBE]:
-            own, other = (self.results.median(name, server, metric) for server in ("kedge", "etcd"))
-            if own is None:
-                continue
-            lines.append([title, *self.of(name, metric),
-                          f"{own / other:.1f}" if other else "-",
-                          "; ".join(self.of(name, "p99_us", divided_by=1000))])
-        return markdown(["Requests per second", "kedge", "etcd", "kine", "kedge / etcd", "p99, ms (kedge; etcd; kine)"],
-                        lines)
-
-    def process(self):
-        written = [(name, f"{title}: {row.title}", metric, "B")
-                   for _, title, metric, names, _, _ in plan.SHARES if metric == "written_bytes"
-                   for name in names for row in plan.ROWS if row.name == name]
-        single = [figure[:4] for figure in plan.FIGURES if not figure[0].startswith(("sync", "sites"))]
-        return markdown(["Measurement", "kedge", "etcd", "kine"],
-                        [[f"{title}, {unit}", *self.of(row, metric)]
-                         for row, title, metric, unit in [*single, *written]
-                         if self.results.median(row, "kedge", metric) is not None])
-
-    def sites(self):
-        lines = [[f"{title}, {unit}", *self.of(row, metric, ("kedge",))]
-                 for row, title, metric, unit, *_ in plan.FIGURES
-                 if row.startswith(("sync", "sites")) and self.results.median(row, "kedge", metric) is not None]
-        return markdown(["Measurement", "Result"], lines)
-
-
 def write(out, results_file):
     """Writes build/bench/table.md and prints it; the titles of rows that miss a floor."""
     results = Results(results_file)
@@ -210,21 +169,3 @@ def write(out, results_file):
     if table.missed:
         print("below the floor: " + "; ".join(table.missed))
     return table.missed
-
-
-def publish(out, docs, results):
-    """Puts the tables between their marks in docs/reference/performance.md, and the pictures into docs/img."""
-    path = os.path.join(docs, "reference", "performance.md")
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
-    page = Page(results)
-    for name, table in (("loads", page.loads()), ("process", page.process()), ("sites", page.sites()),
-                        ("card", card.table(results, markdown, number))):
-        head, _, rest = text.partition(f"<!-- {name} -->\n")
-        _, mark, tail = rest.partition(f"<!-- end of {name} -->\n")
-        if not mark:
-            raise ValueError(f"{path} has no place for the table {name}")
-        text = f"{head}<!-- {name} -->\n{table}<!-- end of {name} -->\n{tail}"
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
-    shutil.copytree(os.path.join(out, "img"), os.path.join(docs, "img"), dirs_exist_ok=True)

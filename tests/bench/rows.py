@@ -13,8 +13,8 @@ bytes written, 1 client  a put of 1 KB changes 3.2 pages of 2 KiB: a new one, it
                          which has the file's size
 p99 of puts              the disk, while the log is folded into the database: a commit's sync waits behind that
 watch fan-out            sending: one connection's events leave in few writes, but each connection is woken
-peak memory              18 MiB for a thousand connections, 16 for the cache of values, 15 for two million old
-                         versions that were never compacted, 6 for SQLite's caches
+peak memory              18 MiB for a thousand connections, 8 for two million old versions that were never
+                         compacted, 6 for the program's code, 4.5 for the cache of values, 3 for SQLite's caches
 idle memory              the index, stacks, and pages of the program and its libraries
 """
 from dataclasses import dataclass, field

@@ -26,6 +26,7 @@ import time
 import card
 import extra
 import kube
+import page
 import plots
 import report
 import rows as plan
@@ -238,7 +239,7 @@ def main():
     missed = report.write(OUT, bench.results_file)
     plots.draw(report.Results(bench.results_file), os.path.join(OUT, "img"))
     if arguments.docs:
-        report.publish(OUT, os.path.join(ROOT, "docs"), report.Results(bench.results_file))
+        page.publish(OUT, os.path.join(ROOT, "docs"), report.Results(bench.results_file))
     if bench.failures:
         sys.exit(f"{bench.failures} runs on kedge failed")
     sys.exit(1 if missed else 0)

@@ -7,8 +7,12 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 import urllib.request
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
 
 QUOTA_BYTES = 16 << 30  # the same for all: no row may end at a quota
 START_TIMEOUT_S = 120
@@ -17,23 +21,6 @@ STOP_TIMEOUT_S = 60
 
 class ServerError(Exception):
     pass
-
-
-def free_port():
-    # Below the kernel's own range, as tests/lib.sh does: the load client opens a thousand connections.
-    for port in range(31000 + os.getpid() % 900, 32700):
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        if port not in free_port.given:
-            free_port.given.add(port)
-            return port
-    raise ServerError("no free port")
-
-
-free_port.given = set()
 
 
 class Server:

@@ -287,7 +287,7 @@ static void slot_init(struct bench *bench, struct slot *slot, unsigned number)
 	slot->number = number;
 }
 
-void slots_open(struct bench *bench)
+void slot_file_open(struct bench *bench)
 {
 	bench->slot_count = (unsigned)bench->options.slots;
 	bench->slots = calloc(bench->slot_count, sizeof *bench->slots);
@@ -299,7 +299,7 @@ void slots_open(struct bench *bench)
 		slot_init(bench, &bench->slots[i], i);
 }
 
-void slots_close(struct bench *bench)
+void slot_file_close(struct bench *bench)
 {
 	for (unsigned i = 0; i < bench->slot_count; i++)
 		call_fini(&bench->slots[i].call);

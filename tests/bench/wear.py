@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""wear.py [--nodes N] [--minutes M] [--speed X] [--program PATH] [-- FLAG...] : how many bytes a day a quiet cluster writes
-to the disk: what the server gives to the kernel, by /proc/PID/io, and for root also what reaches the disk, with all that
+"""wear.py [--nodes N] [--minutes M] [--speed X] [--program PATH] [--pair] [--mount OPTIONS] [-- FLAG...] : how many bytes
+a day a quiet cluster writes to the disk:
+what the server gives to the kernel, by /proc/PID/io, and for root also what reaches the disk, with all that
 ext4 adds, for which the data lies on a disk of its own, in a file. PATH is build/kedge, or an etcd to compare with.
+With --pair, the server is an HA pair, and each member has its own disk.
 
 A quiet cluster writes, all of it one client's transaction after the other's: leader leases of controller manager and
 scheduler each 2 s, the API server's own lease and its endpoint each 10 s, of each node its lease each 10 s and its status
 each 5 min, and a compaction each 5 min. Time goes X times as fast, for a quick look: ext4 writes its journal each 5 s, and
 etcd and kedge's --light-writes count seconds, too."""
 import argparse
+import contextlib
+import ctypes
 import heapq
 import json
 import os
@@ -16,10 +20,15 @@ import pathlib
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 FIRST_S = 3600  # of the cluster's time, before it is measured: files have grown to their sizes
+WRITE_BACK_S = 30  # the age at which Linux writes a dirty page by default
 KV, LEASE = "/etcdserverpb.KV/", "/etcdserverpb.Lease/"
 
 
@@ -83,11 +92,12 @@ class Client:
 
 
 class Cluster:
-	def __init__(self, client, nodes):
+	def __init__(self, client, nodes, write_back):
 		self.client, self.writes = client, 0
 		self.due = [(0, 2, self.object("leases/kube-system/kube-controller-manager", 450)),
 			(0.5, 2, self.object("leases/kube-system/kube-scheduler", 440)),
-			(1, 10, self.object("leases/kube-system/apiserver-x", 600)), (3, 10, self.endpoint), (299, 300, self.compact)]
+			(1, 10, self.object("leases/kube-system/apiserver-x", 600)), (3, 10, self.endpoint), (299, 300, self.compact),
+			(5.3, WRITE_BACK_S, write_back)]
 		for node in range(nodes):
 			self.due += [(node % 10, 10, self.object(f"leases/kube-node-lease/node-{node}", 480)),
 				(node % 300, 300, self.object(f"minions/node-{node}", 7000))]
@@ -144,16 +154,26 @@ def written(pid):
 	raise LookupError("write_bytes")
 
 
+def write_back(disks):
+	"""Writes dirty pages as Linux does by default, on a machine that is set to keep them longer."""
+	if int(pathlib.Path("/proc/sys/vm/dirty_expire_centisecs").read_text()) <= WRITE_BACK_S * 100:
+		return
+	for path in [path for disk in disks for path in pathlib.Path(disk.path).rglob("*") if path.is_file()]:
+		with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+			# Unlike fsync, this call does not commit the journal. 7: write, and wait before and after.
+			ctypes.CDLL(None).sync_file_range(file.fileno(), ctypes.c_int64(0), ctypes.c_int64(0), 7)
+
+
 class Disk:
 	"""An ext4 in a file, whose device counts what is written."""
 
-	def __init__(self, folder):
+	def __init__(self, folder, options):
 		self.path, image = f"{folder}/disk", f"{folder}/image"
 		os.mkdir(self.path)
 		with open(image, "wb") as file:
 			file.truncate(1 << 30)
 		subprocess.run(["mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image], check=True)
-		subprocess.run(["mount", "-o", "loop", image, self.path], check=True)
+		subprocess.run(["mount", "-o", f"loop,{options}", image, self.path], check=True)
 		device = os.stat(self.path).st_dev
 		self.stat = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
 
@@ -168,7 +188,7 @@ class Disk:
 class NoDisk:
 	"""For who may not mount one."""
 
-	def __init__(self, folder):
+	def __init__(self, folder, _options):
 		self.path = folder
 
 	def written(self):
@@ -178,38 +198,60 @@ class NoDisk:
 		pass
 
 
-def day(program, flags=(), nodes=1, minutes=15, speed=1):
-	"""Bytes a day that the server hands to the kernel, those that reach the disk (0: unknown), and writes a second."""
-	with socket.socket() as probe, socket.socket() as other:
-		probe.bind(("127.0.0.1", 0))
-		other.bind(("127.0.0.1", 0))
-		port, peer = probe.getsockname()[1], other.getsockname()[1]
+def start(program, disk, port, peer, flags):
 	is_kedge = "kedge" in pathlib.Path(program).name
-	with tempfile.TemporaryDirectory(prefix="kedge-wear.", dir=os.environ.get("WEAR_DIR")) as folder:
-		disk = (NoDisk if os.getuid() else Disk)(folder)
-		url = f"http://127.0.0.1:{port}"
-		command = [program, *(["serve"] if is_kedge else ["--listen-peer-urls", f"http://127.0.0.1:{peer}",
-			"--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", f"default=http://127.0.0.1:{peer}"]),
-			"--data-dir", f"{disk.path}/data", "--listen-client-urls", url, "--advertise-client-urls", url, *flags]
-		server = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-		try:
-			for _ in range(200):
-				try:
-					client = Client(port)
-					break
-				except ConnectionRefusedError:
-					time.sleep(0.1)
-			cluster = Cluster(client, nodes)
-			cluster.run(FIRST_S, FIRST_S)  # as fast as it can
-			cluster.due = [(at - FIRST_S, *rest) for at, *rest in cluster.due]
-			cluster.writes, before, disk_before = 0, written(server.pid), disk.written()
-			cluster.run(minutes * 60, speed)
-			handed, reached = written(server.pid) - before, disk.written() - disk_before
-		finally:
-			server.terminate()
-			server.wait()
-			disk.close()
-	return handed * 1440 / minutes, reached * 1440 / minutes, cluster.writes / minutes / 60
+	url = f"http://127.0.0.1:{port}"
+	command = [program, *(["serve"] if is_kedge else ["--listen-peer-urls", f"http://127.0.0.1:{peer}",
+		"--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", f"default=http://127.0.0.1:{peer}"]),
+		"--data-dir", f"{disk.path}/data", "--listen-client-urls", url, "--advertise-client-urls", url, *flags]
+	return subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+
+def pair_command(program, disk, *words):
+	return subprocess.run([program, "pair", *words, "--data-dir", f"{disk.path}/data"], capture_output=True, text=True).stdout
+
+
+def make_pair(program, disks, peers):
+	created = pair_command(program, disks[0], "create", "--address", f"127.0.0.1:{peers[0]}", "--output", "json")
+	pair_command(program, disks[1], "join", json.loads(created)["token"], "--address", f"127.0.0.1:{peers[1]}")
+
+
+def connect(program, disks, port):
+	"""Waits until the server listens, and until the second member of a pair follows."""
+	for _ in range(200):
+		with contextlib.suppress(ConnectionRefusedError):
+			if len(disks) == 1 or '"follows"' in pair_command(program, disks[1], "status", "--output", "json"):
+				return Client(port)
+		time.sleep(0.3)
+	raise TimeoutError("the server does not start")
+
+
+def days(program, flags=(), nodes=1, minutes=15, speed=1, members=1, mount="defaults"):
+	"""For each member: bytes a day that it hands to the kernel, those that reach the disk (0: unknown), and writes a second."""
+	ports = [free_port() for _ in range(2 * members)]
+	with contextlib.ExitStack() as stack:
+		disks, servers = [], []
+		for _ in range(members):
+			folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kedge-wear.", dir=os.environ.get("WEAR_DIR")))
+			disks.append((NoDisk if os.getuid() else Disk)(folder, mount))
+			stack.callback(disks[-1].close)
+		if members > 1:
+			make_pair(program, disks, ports[members:])
+		for disk, port, peer in zip(disks, ports, ports[members:]):
+			servers.append(stack.enter_context(start(program, disk, port, peer, flags)))
+			stack.callback(servers[-1].terminate)
+		cluster = Cluster(connect(program, disks, ports[0]), nodes, lambda: write_back(disks))
+		cluster.run(FIRST_S, FIRST_S)  # as fast as it can
+		cluster.due = [(at - FIRST_S, *rest) for at, *rest in cluster.due]
+		cluster.writes = 0
+		before = [(written(server.pid), disk.written()) for server, disk in zip(servers, disks)]
+		cluster.run(minutes * 60, speed)
+		return [((written(server.pid) - handed) * 1440 / minutes, (disk.written() - reached) * 1440 / minutes,
+			cluster.writes / minutes / 60) for server, disk, (handed, reached) in zip(servers, disks, before)]
+
+
+def day(program, flags=()):
+	return days(program, flags)[0]
 
 
 def main():
@@ -218,11 +260,14 @@ def main():
 	options.add_argument("--minutes", type=float, default=15, help="of the cluster's time")
 	options.add_argument("--speed", type=float, default=1)
 	options.add_argument("--program", default="build/kedge")
+	options.add_argument("--pair", action="store_true", help="measure both members of an HA pair")
+	options.add_argument("--mount", default="defaults", help="mount options of the disk, such as lazytime")
 	options.add_argument("flags", nargs="*", help="for the server")
 	options = options.parse_args()
-	handed, reached, writes = day(options.program, options.flags, options.nodes, options.minutes, options.speed)
-	print(f"{options.nodes} nodes, {writes:.2f} writes a second: {handed / 1e6:,.0f} MB a day, "
-		f"and {reached / 1e6:,.0f} MB on the disk")
+	for handed, reached, writes in days(options.program, options.flags, options.nodes, options.minutes, options.speed,
+			1 + options.pair, options.mount):
+		print(f"{options.nodes} nodes, {writes:.2f} writes a second: {handed / 1e6:,.0f} MB a day, "
+			f"and {reached / 1e6:,.0f} MB on the disk")
 
 
 if __name__ == "__main__":

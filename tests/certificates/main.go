@@ -15,6 +15,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"kedge/tests/harness/ports"
 )
 
 const patience = 30 * time.Second
@@ -60,15 +62,9 @@ func knock(address string, sends []certificate) bool {
 	return answer.StatusCode == http.StatusOK
 }
 
-func freePort() string {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	return listener.Addr().String()
-}
-
 // serve starts a server, etcd or kedge, and waits until it takes connections.
 func serve(program, folder string, flags ...string) (address string, stop func()) {
-	address, peer := freePort(), "http://"+freePort()
+	address, peer := ports.Address(), "http://"+ports.Address()
 	flags = append(flags, "--data-dir="+filepath.Join(folder, "data"), "--listen-client-urls=https://"+address,
 		"--advertise-client-urls=https://"+address)
 	if filepath.Base(program) == "etcd" {

@@ -18,6 +18,9 @@ import urllib.request
 
 import yaml
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 KEDGE = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCD_", "KEDGE_"))}
@@ -65,8 +68,7 @@ def eventually(condition):
 
 
 def free_address():
-    return "127.0.0.1:" + subprocess.check_output(["bash", "-c", f". {shlex.quote(TOP)}/tests/lib.sh; free_port"],
-                                                  text=True).strip()
+    return f"127.0.0.1:{free_port()}"
 
 
 class Server:
@@ -136,7 +138,8 @@ def walk_table(commands, recorder):
     for command in commands:
         for name in [command["name"]] + command["aliases"]:
             words = valid_words(command, name)
-            mistakes = [["--no-such-flag"], ["--no-such-flag=1"], ["-Z"], ["stray"]]
+            mistakes = [["--no-such-flag"], ["--no-such-flag=1"], ["-Z"]]
+            mistakes += [] if "..." in (command["argument"] or "") else [["stray"]]
             mistakes += [] if any(flag["name"] == "--dry-run" for flag in command["flags"]) else [["--dry-run"]]
             for flag in command["flags"] if name == command["name"] else []:
                 if not flag["value"]:
@@ -167,7 +170,7 @@ def check_examples(commands, recorder):
         names = [flag["name"] for flag in command["flags"]]
         ok(f"{command['name']} has an example", command["group"] or command["examples"])
         ok(f"{command['name']} has --output", "--output" in names or command["group"]
-           or command["name"] in ("serve", "witness", "completion"))
+           or command["name"] in ("serve", "witness", "completion", "twin", "fleet serve", "fleet init"))
         for line in command["examples"].splitlines() if "--control-socket" in names else []:
             ok(f"the example `{line}` is accepted",
                line[0] == "#" or recorder.sent(line.removeprefix("kedge ")) or recorder.last.returncode == 0)

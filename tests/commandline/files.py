@@ -26,9 +26,10 @@ import urllib.request
 import zipfile
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent.parent
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 KEDGE = os.path.realpath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")
-ENVIRONMENT = dict(os.environ)  # free_port keeps its shared counter in the original TMPDIR
 MINE = b"the only copy\n"
 
 
@@ -49,9 +50,7 @@ def wait_until(condition):
 
 
 def free_url():
-    port = subprocess.check_output(["bash", "-c", '. "$0" && free_port', TESTS / "lib.sh"], text=True,
-                                   env=ENVIRONMENT)
-    return f"http://127.0.0.1:{port.strip()}"
+    return f"http://127.0.0.1:{free_port()}"
 
 
 @contextlib.contextmanager

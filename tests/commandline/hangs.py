@@ -7,7 +7,6 @@ import os
 import pty
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,7 +16,8 @@ import urllib.error
 import urllib.request
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
-sys.path.append(os.path.join(ROOT, "tests/disk/slow"))
+sys.path += [os.path.join(ROOT, "tests/disk/slow"), os.path.join(ROOT, "tests/harness")]
+from ports import free_port  # noqa: E402
 from slowdisk import SlowDisk, is_possible  # noqa: E402
 
 KEDGE = os.path.realpath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")
@@ -33,12 +33,6 @@ def ok(name, condition):
     else:
         failed += 1
         print("FAILED:", name)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Server:
@@ -156,7 +150,7 @@ def test_key_with_password(work):
 class Etcd(Server):
     """The same, with etcd in kedge's place."""
 
-    def __init__(self, program, folder):
+    def __init__(self, program, folder, stderr):
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         peer = f"http://127.0.0.1:{free_port()}"
@@ -164,7 +158,7 @@ class Etcd(Server):
             [program, "--data-dir", folder, "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
              "--heartbeat-interval", "10", "--election-timeout", "100",  # it then waits 5.2 s instead of 7
              "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"],
-            stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={"PATH": os.environ["PATH"]})
+            stdin=subprocess.DEVNULL, stderr=stderr, env={"PATH": os.environ["PATH"]})
         self.pid = self.popen.pid
 
 
@@ -207,8 +201,9 @@ def test_disk_that_hangs(work):
     built = subprocess.run([os.path.join(ROOT, "tests/kube/build-etcd.sh")], stdout=subprocess.PIPE, text=True,
                            check=True)
     disks = [SlowDisk(tempfile.mkdtemp(dir=work)) for _ in range(2)]
-    servers = [Server(disks[0].path, stderr=subprocess.DEVNULL),
-               Etcd(built.stdout.split()[-1] + "/etcd", disks[1].path + "/data")]
+    with open(f"{work}/servers.log", "ab") as log:
+        servers = [Server(disks[0].path, stderr=log),
+                   Etcd(built.stdout.split()[-1] + "/etcd", disks[1].path + "/data", log)]
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             (served, ours), (etcd_served, theirs) = pool.map(answers_while_the_disk_hangs, servers, disks)
@@ -217,6 +212,10 @@ def test_disk_that_hangs(work):
             ok(f"while the disk hangs, {name}: {ours[name]}, etcd {answer}", ours[name] == answer)
         ok("a put times out", ours["put"] == ("14", "etcdserver: request timed out", False))
         ok("and is done in the end", ours["after"] is True)
+    except OSError:
+        with open(f"{work}/servers.log", encoding="utf-8", errors="replace") as log:
+            print("".join(log.readlines()[-40:]))
+        raise
     finally:
         for disk in disks:
             disk.tell("release")

@@ -17,6 +17,9 @@ import tempfile
 import time
 import urllib.request
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 KEDGE = os.path.realpath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")
 PATIENCE_S = 20
 passed = failed = 0
@@ -71,23 +74,6 @@ class Launch:
         except subprocess.TimeoutExpired:
             self.process.kill()
             return "killed"
-
-
-def free_port():
-    """Below the range of the kernel's own, and not twice."""
-    for port in range(free_port.next, 32000):
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        free_port.next = port + 1
-        return port
-    raise OSError("no free port")
-
-
-free_port.next = 30000 + os.getpid() % 1500
 
 
 def get(url, launch, client_certificate=True):

@@ -3,7 +3,8 @@
 """lineage.py KEDGE [--long | SCENARIO...] : a pair keeps its data when members are restored, copied or cloned.
 
 Each scenario has its own pair on the loopback interface, and several run at once. --long runs the slow scenarios
-instead of the quick ones. The scenario `upgrade` needs the path of kedge 0.3.0 in OLD_KEDGE.
+instead of the quick ones. The scenarios `upgrade` and `deferred_with_old_peer` need the path of kedge 0.3.0 in
+OLD_KEDGE.
 """
 import base64
 import concurrent.futures
@@ -12,6 +13,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -19,12 +21,17 @@ import tempfile
 import time
 import urllib.request
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 SCRIPT = os.path.abspath(__file__)
 KEDGE = os.path.abspath(sys.argv[1])
-LIB = os.path.join(os.path.dirname(SCRIPT), "..", "lib.sh")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PARALLEL = 8
 BULK_MB = 12
+WATCHDOG_SECONDS = 10  # WATCHDOG_PERIOD_MAX_MS
+EVENT = "/registry/events/shop/web.1"
+TWIN = "/sites/shop"  # the prefix of the site's keys at the hub
 INCIDENTS = {"diverged", "rolled-back", "writes-missing", "restored", "clone", "vote-used", "witness-restored"}
 
 
@@ -56,7 +63,7 @@ def soon(what, condition):
 
 
 def free_address():
-    return "127.0.0.1:" + subprocess.check_output(["bash", "-c", '. "$0"; free_port', LIB], text=True).strip()
+    return f"127.0.0.1:{free_port()}"
 
 
 def encode(text):
@@ -68,7 +75,7 @@ class Machine:
 
     def __init__(self, site, name):
         self.directory, self.program, self.process = site.directory / name, site.program, None
-        self.address = free_address()
+        self.address, self.flags = free_address(), site.flags.get(name, [])
         self.log = site.directory / (name + ".log")
         site.machines.append(self)
 
@@ -116,7 +123,7 @@ class Witness(Machine):
 class Member(Machine):
     def start(self):
         url = "http://" + self.address
-        self.spawn("serve", "--listen-client-urls", url, "--advertise-client-urls", url)
+        self.spawn("serve", "--listen-client-urls", url, "--advertise-client-urls", url, *self.flags)
 
     def command(self, *arguments):
         return subprocess.run([self.program, *arguments, "--data-dir", self.directory], capture_output=True, text=True,
@@ -162,9 +169,27 @@ class Member(Machine):
             self.call("kv/range", key="AA==", range_end="AA==", keys_only=True)) is None)
         return {base64.b64decode(pair["key"]).decode() for pair in found.get("kvs", [])}
 
+    def revision(self):
+        return int(self.call("kv/range", key="AA==")["header"]["revision"])
+
     def delete_database(self):
         for name in "kedge.db", "kedge.db-wal", "kedge.db-shm":
             (self.directory / name).unlink(missing_ok=True)
+
+
+class Hub(Member):
+    def __init__(self, site):
+        super().__init__(site, "hub")
+        self.sync_address = free_address()
+        self.flags = ["--sync-listen", self.sync_address]
+
+    def invite(self, member):
+        soon("the hub is ready", lambda: "ready to serve" in self.log.read_text())
+        added = self.must("site", "add", "shop", "--address", self.sync_address, "--output", "json")
+        member.must("join", json.loads(added)["token"])
+
+    def events(self):
+        return {key.removeprefix(TWIN) for key in self.keys() if key.startswith(TWIN + EVENT)}
 
 
 class Site:
@@ -172,11 +197,14 @@ class Site:
 
     def __init__(self, directory):
         self.directory, self.program, self.machines = directory, KEDGE, []
+        self.flags = {}  # of `kedge serve`, by the member's name
         directory.mkdir()
 
-    def create(self, witness=False, policy="safe"):
+    def create(self, witness=False, policy="safe", hub=None):
         """Returns both members in sync. They have the key "old", and a leads."""
         self.a, self.b = Member(self, "a"), Member(self, "b")
+        if hub:
+            hub.invite(self.a)
         flags = ["--address", free_address(), "--policy", policy, "--output", "json"]
         if witness:
             self.witness = Witness(self, "witness")
@@ -489,10 +517,249 @@ def many_restarts(site):
     site.reports_nothing()
 
 
-def upgrade(site, first):
+def core_object(kind):
+    return json.dumps({"kind": kind, "apiVersion": "v1", "metadata": {"name": "x"}}, separators=(",", ":"))
+
+
+def create_with_event(site, a_flag="--pair-light-writes", b_flag="--pair-light-writes", witness=False):
+    """The last write is an Event. Returns its revision."""
+    site.flags = {"a": [a_flag], "b": [b_flag]}
+    a, b = site.create(witness=witness)
+    b.put(EVENT, core_object("Event"))
+    site.serves("old", EVENT)
+    return a.revision()
+
+
+def deferred_and_both_crash(site, first):
+    seen = create_with_event(site)
+    site.crash()
+    start_in_order(site, first)
+    site.serves("old")
+    require("no revision is reused", min(site.a.revision(), site.b.revision()) > seen)
+    site.reports_nothing()
+
+
+def deferred_and_one_stops(site, how):
+    """Nothing is lost, and clients need not relist."""
+    seen = create_with_event(site, witness=True)
+    if how == "leader":
+        site.fail_over()
+    elif how == "follower":
+        site.b.kill()
+        site.b.start()
+    else:
+        site.stop()
+        site.start()
+    site.serves("old", EVENT)
+    site.in_sync()[0].must("pair", "switch")
+    site.serves("old", EVENT)
+    require("the revision continues", site.a.revision() == site.b.revision() == seen)
+    require("no database was saved", not site.a.kept_files() and not site.b.kept_files())
+    site.reports_nothing()
+
+
+def deferred_only_by_both(site, a_flag, b_flag):
+    create_with_event(site, "--" + a_flag, "--" + b_flag)
+    site.crash()
+    site.start()
+    site.serves("old", EVENT)
+    require("there is no incident", not site.a.incidents() and not site.b.incidents())
+
+
+def deferred_only_by_follower(site):
+    """The leader lacks the option, so the follower has nothing to lose, and clients need not relist."""
+    seen = create_with_event(site, a_flag="--light-writes", witness=True)
+    site.crash()
+    site.b.start()
+    site.b.becomes("leads alone")
+    require("the Event is served", site.b.keys() == {"old", EVENT})
+    require("the revision continues", site.b.revision() == seen)
+
+
+def deferred_expiry(site):
+    """A member catches up while the expiry of a lease is only in its memory."""
+    create_with_event(site)
+    a, b = site.a, site.b
+    key, value = encode("/registry/masterleases/10.0.0.1"), encode(core_object("Endpoints"))
+    a.call("lease/grant", ID=2, TTL=600)
+    a.call("lease/grant", ID=1, TTL=3)
+    for lease in 1, 2:
+        a.call("kv/put", key=key, value=value, lease=lease)
+    soon("the first lease expires", lambda: a.call("lease/leases")["leases"] == [{"ID": "2"}])
+    site.lead(b)
+    site.serves("old", EVENT, "/registry/masterleases/10.0.0.1")
+    require("the member does not restart", "restarting kedge" not in a.log.read_text())
+
+
+def deferred_and_live_image(site):
+    """The restored member jumps past its reservation, and restarts before its peer connects."""
+    seen = create_with_event(site)
+    a, b = site.a, site.b
+    image = a.image()
+    a.put("new")
+    site.stop()
+    a.restore(image)
+    a.start()
+    soon("the restored member jumps", lambda: a.revision() > seen + 1)
+    a.kill()
+    start_in_order(site, "a")
+    site.serves("old", EVENT, "new")
+    require("the peer gives up no data", not b.kept_files())
+
+
+def deferred_and_stop_while_waiting(site):
+    """The leader gets no vote, so the watchdog's probe blocks until the leader stops."""
+    seen = create_with_event(site, witness=True)
+    a, b = site.a, site.b
+    site.witness.kill()
+    b.kill()
+    a.becomes("waits")
+    time.sleep(WATCHDOG_SECONDS + 1)
+    a.stop()
+    site.witness.start()
+    a.start()
+    a.becomes("leads alone")
+    require("the deferred write is served", a.keys() == {"old", EVENT})
+    require("the revision continues", a.revision() == seen)
+    b.start()
+    site.serves("old", EVENT)
+    site.reports_nothing()
+
+
+def deferred_and_leader_returns_alone(site):
+    """The peer has the deferred write only in memory, so its kept file lacks it."""
+    seen = create_with_event(site)
+    a, b = site.a, site.b
+    b.process.send_signal(signal.SIGSTOP)
+    a.kill()
+    a.start()
+    soon("the leader jumps", lambda: a.revision() > seen)
+    b.process.send_signal(signal.SIGCONT)
+    site.serves("old")
+    require("the kept file has the committed writes", site.kept_keys(b) == {"old"})
+    require("the log reports the loss", "lacks the deferred writes" in b.log.read_text())
+    require("the status reports the loss", "only in memory are lost" in json.dumps(b.status()))
+
+
+def deferred_then_switched_off(site):
+    """The reservation ends although the member no longer has the option."""
+    seen = create_with_event(site)
+    a, b = site.a, site.b
+    b.kill()
+    a.becomes("leads alone")
+    b.flags = []
+    b.start()
+    site.lead(b)
+    a.stop()
+    b.becomes("leads alone")
+    b.stop()
+    b.start()
+    require("the deferred write is served", b.keys() == {"old", EVENT})
+    require("the revision continues", b.revision() == seen)
+
+
+def create_with_hub(site):
+    """Returns the hub, which has received a first Event."""
+    site.flags = {"a": ["--pair-light-writes"], "b": ["--pair-light-writes"]}
+    hub = Hub(site)
+    hub.start()
+    site.create(witness=True, hub=hub)
+    soon("the follower has the site's identity", (site.b.directory / "sync/site.pem").exists)
+    site.lead(site.a)
+    site.a.put(EVENT, core_object("Event"))
+    delivers_events(site, hub)
+    return hub
+
+
+def events_of(member):
+    return {key for key in member.keys() if key.startswith(EVENT)}
+
+
+def delivers_events(site, hub):
+    leader = site.in_sync()[0]
+    leader.put("old")  # commits the deferred writes
+    soon("the hub has the same Events as the pair", lambda: hub.events() == events_of(leader))
+
+
+def deferred_at_a_site(site):
+    """Both members crash, and the hub must not have a lost Event. Sync's own commits may save an Event, so the
+    scenario repeats until one is lost."""
+    hub = create_with_hub(site)
+    for attempt in range(10):
+        key, leader = f"{EVENT}.{attempt}", site.in_sync()[0]
+        leader.put(key, core_object("Event"))
+        seen = leader.revision()
+        happens(lambda: key in hub.events(), 1 if attempt < 2 else 0)  # gives sync the time to send it too early
+        site.crash()
+        replicated = hub.events()
+        hub.stop()  # so that it cannot return anything to the pair
+        site.start()
+        leader = site.in_sync()[0]
+        kept = events_of(leader)
+        require(f"the hub has only durable Events, but has {replicated - kept}", replicated <= kept)
+        leader.put(key + ".next", core_object("Event"))
+        require("no revision is reused", leader.revision() > seen)
+        hub.start()
+        delivers_events(site, hub)  # the hub would skip an Event with a reused dot
+        site.reports_nothing()
+        if key not in kept:
+            return
+    raise Failed("no Event was deferred")
+
+
+def deferred_at_a_site_and_failover(site):
+    """The new leader sends the Events that it had only in memory."""
+    hub = create_with_hub(site)
+    for number, change_leader in enumerate((site.fail_over, lambda: site.lead(site.in_sync()[1]))):
+        site.in_sync()[0].put(f"{EVENT}.{number}", core_object("Event"))
+        change_leader()
+        soon("the hub has the deferred Event", lambda: f"{EVENT}.{number}" in hub.events())
+    site.reports_nothing()
+
+
+def deferred_at_an_idle_site(site):
+    """No further write is needed to send a deferred Event."""
+    hub = create_with_hub(site)
+    time.sleep(WATCHDOG_SECONDS)  # lets sync finish its own commits
+    site.a.put(EVENT + ".last", core_object("Event"))
+    require("the hub gets the Event", happens(lambda: EVENT + ".last" in hub.events(), 120))
+
+
+def old_program():
     if not os.environ.get("OLD_KEDGE"):
         raise Skipped("OLD_KEDGE is not set")
-    site.program = os.path.abspath(os.environ["OLD_KEDGE"])
+    return os.path.abspath(os.environ["OLD_KEDGE"])
+
+
+def deferred_with_old_peer(site, leads):
+    """A member goes back to release 0.3.0 after the pair has deferred a write. From then on, nothing is deferred."""
+    old = old_program()
+    create_with_event(site, witness=True)
+    a, b = site.a, site.b
+    b.stop()
+    b.program, b.flags = old, []
+    b.start()
+    site.in_sync()
+    a.must("pair", "acknowledge")  # the downgrade looks like a restore
+    keys = ["old", EVENT]
+    for survivor in a, b:
+        site.lead(a if leads == "new" else b)
+        for member in a, b:
+            keys.append(f"{EVENT}.{len(keys)}")
+            member.put(keys[-1], core_object("Event"))
+        seen = site.in_sync()[0].revision()
+        site.crash()
+        survivor.start()
+        survivor.becomes("leads alone")
+        require(f"{survivor.directory.name} has every Event on its disk", survivor.keys() == set(keys))
+        require("the revision continues", survivor.revision() == seen)
+        (b if survivor is a else a).start()
+        site.serves(*keys)
+    require("there is no incident", not a.incidents())
+
+
+def upgrade(site, first):
+    site.program = old_program()
     a, b = site.create(witness=True)
     keys = ["old"]
     for member, peer in ((a, b), (b, a)) if first == "leader" else ((b, a), (a, b)):
@@ -511,8 +778,13 @@ def upgrade(site, first):
 QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale_member:safe stale_member:available
     deleted_database:a deleted_database:b old_image:a old_image:b old_image:a:copied old_image_accepts_writes
     old_image_meets_running_leader user_added_after_image both_copied:stopped both_copied:crashed
-    snapshot_restore:a snapshot_restore:b""".split()
-LONG = "many_restarts stale_member:available:75 upgrade:follower upgrade:leader".split()
+    snapshot_restore:a snapshot_restore:b deferred_and_both_crash:a deferred_and_both_crash:b deferred_expiry
+    deferred_and_one_stops:leader deferred_and_one_stops:follower deferred_and_one_stops:clean deferred_and_live_image
+    deferred_and_stop_while_waiting deferred_and_leader_returns_alone deferred_then_switched_off
+    deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
+    deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover""".split()
+LONG = """many_restarts stale_member:available:75 upgrade:follower upgrade:leader deferred_at_an_idle_site
+    deferred_with_old_peer:new deferred_with_old_peer:old""".split()
 
 
 def run(work, scenario):

@@ -52,6 +52,10 @@ ok "a rule file that is too large is refused" says 'is larger than 262144 bytes'
 ok "a key is explained by a file" says '^rule *configmaps/payments (line 6 of the rule file)' "$work/out"
 "$kedge" rules explain nodes/one >"$work/out"
 ok "and by the built-in table, by the name that people know" says '^rule *minions (built in, profile twin)' "$work/out"
+"$kedge" rules explain secrets/kube-system/k3s-serving >"$work/out"
+ok "a credential that new sites keep is explained as an exception" says '^exception .*not replicated' "$work/out"
+"$kedge" rules explain secrets/shop/k3s-serving >"$work/out"
+ok "another Secret is not" [ "$(grep -c '^exception' "$work/out")" = 0 ]
 "$kedge" rules show --profile shared --output json >"$work/out"
 ok "the table comes as JSON" [ "$(jq -r .profile "$work/out")" = shared ]
 ok "with all its rows" [ "$(jq '.rules | length' "$work/out")" -gt 50 ]
@@ -321,6 +325,7 @@ ok "the hub's certificate is by its CA" eval 'openssl x509 -in "$work/hub/sync/c
 ok "and valid where the clock says 1970" openssl verify -attime 3600 -CAfile "$work/hub-ca.crt" "$work/hub/sync/hub.pem" >/dev/null
 site add paris --profile shared --output json
 ok "the next token has the same addresses" [ $? = 0 ]
+ok "the profile shared gets a warning" says deprecated "$work/second"
 ok "and JSON is JSON" eval '[ "$(jq -r .name "$work/out")" = paris ] && [ "$(jq .validSeconds "$work/out")" = 86400 ]'
 site list
 ok "site list" says '^berlin  *invited  *twin  *20' "$work/out"

@@ -14,6 +14,9 @@ import tempfile
 import threading
 import time
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 KEDGE = os.path.realpath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")
 PATIENCE_S = 20
 passed = failed = 0
@@ -173,9 +176,7 @@ def test_restart(manager):
 def test_sync(manager):
     """A hub and its site, one after the other told of by STATUS=."""
     hub = manager.folder + "/hub"
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{probe.getsockname()[1]}"
+    address = f"127.0.0.1:{free_port()}"
     command = [KEDGE, "serve", "--listen-client-urls", f"unix://{manager.folder}/hub.sock",
                "--advertise-client-urls", "http://127.0.0.1:1"]
     environment = dict(os.environ, NOTIFY_SOCKET=manager.folder + "/notify")

@@ -10,11 +10,13 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 KEDGE = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "build/kedge").resolve()
@@ -26,12 +28,6 @@ def skip(why):
     print(why)
     print("0 passed, 0 failed, 1 skipped")
     sys.exit(77)
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 # --- what the unit allows -------------------------------------------------------------------------------------------
@@ -131,11 +127,12 @@ def story(traced):
 def judge(text):
     calls = set(re.findall(r"^\d+ +(?:<\.\.\. )?([a-z_0-9]+)(?:\(| resumed)", text, re.M))
     families = set(re.findall(r"socket\((AF_\w+)", text))
-    files = set(re.findall(r'open(?:at)?\((?:AT_FDCWD, )?"(/proc/(?!self|\d)[^"]*)"', text))
+    proc_files = set(re.findall(r'open(?:at)?\((?:AT_FDCWD, )?"(/proc/[^"]*)"', text))
+    files = {name for name in proc_files if not re.match(r"/proc/(self|\d)", name)}
     refused = {"system calls": calls - allowed_calls(),
                "families of sockets": families - set(" ".join(unit_values("RestrictAddressFamilies")).split()),
                "files": files if "pid" in unit_values("ProcSubset") else set()}
-    seen = {"system calls": calls, "families of sockets": families, "files": files}
+    seen = {"system calls": calls, "families of sockets": families, "files": proc_files}
     failed = 0
     for kind, names in refused.items():
         if names or not seen[kind]:

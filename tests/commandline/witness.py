@@ -21,8 +21,10 @@ import time
 import urllib.error
 import urllib.request
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+from ports import free_port  # noqa: E402
+
 KEDGE = os.path.abspath(sys.argv[1])
-LIB = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib.sh")
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 LOOK, ASK, TEACH = 0, 1, 2
 results = []
@@ -46,7 +48,7 @@ def until(condition, seconds=30):
 
 
 def free_address():
-    return "127.0.0.1:" + subprocess.check_output(["bash", "-c", '. "$0"; free_port', LIB], text=True).strip()
+    return f"127.0.0.1:{free_port()}"
 
 
 def connect(address):

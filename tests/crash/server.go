@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -20,6 +19,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 const (
@@ -42,33 +43,9 @@ type server struct {
 	usualStart                time.Duration // a running mean, for kills that aim at the start
 }
 
-var nextPort = 12000 + os.Getpid()%20000
-
-// freePort stays below the ports that the kernel hands to outgoing connections, so that a server that is
-// down finds its port free again.
-func freePort() (string, error) {
-	for range 200 {
-		if nextPort++; nextPort >= 32000 {
-			nextPort = 12000
-		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", nextPort))
-		if err != nil {
-			continue
-		}
-		return fmt.Sprintf("127.0.0.1:%d", nextPort), l.Close()
-	}
-	return "", errors.New("no free port between 12000 and 32000")
-}
-
 // fresh gives the server a new, empty folder and new ports.
 func (s *server) fresh(dir string) error {
-	var err error
-	if s.addr, err = freePort(); err != nil {
-		return err
-	}
-	if s.peer, err = freePort(); err != nil {
-		return err
-	}
+	s.addr, s.peer = ports.Address(), ports.Address()
 	s.dir = dir
 	s.memberID, s.clusterID, s.term = 0, 0, 0
 	return os.MkdirAll(dir, 0o700)

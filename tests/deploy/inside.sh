@@ -67,7 +67,9 @@ ok "and completions" bash -c '. /usr/share/bash-completion/completions/kedge; CO
 exposure() { systemd-analyze security "$@" 2>/dev/null | sed -nE 's/.*exposure level[^:]*: ([0-9.]+).*/\1/p'; }
 shipped=$(exposure kedge.service)
 ok "exposure as shipped is 1.5 at most: $shipped" awk "BEGIN { exit !(\"$shipped\" != \"\" && $shipped <= 1.5) }"
-verify=$(systemd-analyze verify kedge.service kedge.socket 2>&1)
+optional=(kedge-witness.service kedge-fleet.service kedge-twin@berlin.service)
+verify=$(systemd-analyze verify kedge.service kedge.socket kedge-failed.target kedge-snapshot.{service,timer} \
+	"${optional[@]}" 2>&1)
 [ "$(systemctl --version | awk '{ print $2; exit }')" -ge 254 ] || verify=$(grep -v "Unknown key.*RestartMode" <<<"$verify")
 ok "the units are well formed: $verify" [ -z "$verify" ]
 drop_in() { mkdir -p /etc/systemd/system/kedge.service.d && cp "$1" /etc/systemd/system/kedge.service.d/ && systemctl daemon-reload; }
@@ -106,7 +108,7 @@ ok "the configuration is right: $(cat /tmp/out)" grep -q '^/etc/kedge/kedge.yaml
 kedge doctor >/tmp/out
 code=$?
 ok "kedge doctor finds nothing wrong: $(grep -A1 ERROR /tmp/out)" [ $code = 0 ]
-ok "and the service" grep -q 'server: it answers' /tmp/out
+ok "and the service" grep -q 'server: responding at revision' /tmp/out
 ok "snapshots are off" [ "$(systemctl is-enabled kedge-snapshot.timer)" = disabled ]
 systemctl enable --now kedge-snapshot.timer 2>/dev/null
 ok "until they are enabled" is ActiveState active kedge-snapshot.timer
@@ -168,6 +170,25 @@ cp /tmp/kedge.yaml /etc/kedge/kedge.yaml
 systemctl restart kedge
 ok "without sync again it serves" eventually lives
 
+# --- the optional services ------------------------------------------------------------------------------
+# This machine has no kube-apiserver. The checks below only need to see which units the package restarts and stops.
+for unit in kedge-fleet kedge-twin@; do
+	mkdir -p /run/systemd/system/$unit.service.d
+	printf '[Service]\nType=exec\nExecStart=\nExecStart=sleep infinity\n' >/run/systemd/system/$unit.service.d/test.conf
+done
+systemctl daemon-reload
+for unit in "${optional[@]}"; do
+	ok "$unit is disabled by default" is UnitFileState disabled "$unit"
+	ok "$unit does not run by default" is ActiveState inactive "$unit"
+	ok "$unit starts" systemctl --quiet enable --now "$unit"
+done
+witness_is_healthy() { [ "$(curl -s -m 5 http://127.0.0.1:2394/health)" = '{"health":"true","reason":""}' ]; }
+ok "the witness is healthy" eventually witness_is_healthy
+ok "the witness has created a private token" [ "$(stat -c '%U %a' /var/lib/kedge-witness/token)" = "kedge 600" ]
+declare -A old_pid
+for unit in "${optional[@]}"; do old_pid[$unit]=$(property MainPID "$unit"); done
+has_new_process() { is ActiveState active "$1" && ! is MainPID "${old_pid[$1]}" "$1"; } # UNIT
+
 # --- upgrade, downgrade ---------------------------------------------------------------------------------
 puts
 had=$(revision)
@@ -179,6 +200,9 @@ clients_stop
 ok "no connection is refused over an upgrade: $(wc -l </tmp/answered) answered" none_refused
 ok "another process serves" [ "$(property MainPID)" != "$before" ]
 ok "it has the data" [ "$(revision)" -ge "$had" ]
+for unit in "${optional[@]}"; do
+	ok "the upgrade restarts $unit" has_new_process "$unit"
+done
 ok "a downgrade goes through" install /packages/old.deb
 ok "and serves" eventually lives
 ok "with the data" [ "$(revision)" -ge "$had" ]
@@ -241,6 +265,9 @@ had=$(revision)
 dpkg -r kedge >/tmp/dpkg.log 2>&1
 ok "it is removed" [ $? = 0 ]
 ok "nothing listens any more" eval '! lives'
+for unit in "${optional[@]}" kedge-snapshot.timer; do
+	ok "the removal stops $unit" is ActiveState inactive "$unit"
+done
 ok "the data stays" [ -s /var/lib/kedge/data/kedge.db ]
 ok "the configuration, too" grep -q '^# mine' /etc/kedge/kedge.yaml
 ok "it is installed again" install /packages/new.deb
@@ -255,7 +282,9 @@ eventually lives
 echo 'kedge kedge/purge-data boolean true' | debconf-set-selections
 dpkg -P kedge >/tmp/dpkg.log 2>&1
 ok "purged, the data goes" [ ! -e /var/lib/kedge ]
-ok "and nothing is left of the units" [ -z "$(find /etc/systemd /lib/systemd /usr/lib/sysusers.d /usr/lib/tmpfiles.d -name '*kedge*')" ]
+ok "the purge deletes the data of the witness" [ ! -e /var/lib/kedge-witness ]
+left=$(find /etc/systemd /lib/systemd /usr/lib/sysusers.d /usr/lib/tmpfiles.d -name '*kedge*')
+ok "and nothing is left of the units: $left" [ -z "$left" ]
 
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

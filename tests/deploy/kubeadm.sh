@@ -32,7 +32,7 @@ cat >"$root/stacked.yaml" <<TEXT
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 localAPIEndpoint: {advertiseAddress: $address}
-nodeRegistration: {name: node}
+nodeRegistration: {name: node, criSocket: "unix:///no-runtime.sock"}
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
@@ -67,8 +67,13 @@ ok "the readiness probe is answered" [ "$(probe readyz)" = 200 ]
 ok "it runs still" [ "$(docker inspect -f '{{.State.Running}}' "$container")" = true ]
 
 # --- preflight with external etcd -----------------------------------------------------------------------
+# By default, the preflight would find this machine's container runtime and make it pull the control plane's images.
 preflight() { # ENDPOINT [FILES]; prints what it says about etcd; all else is about this machine
 	cat >"$root/external.yaml" <<-TEXT
+		apiVersion: kubeadm.k8s.io/v1beta4
+		kind: InitConfiguration
+		nodeRegistration: {criSocket: "unix://$root/no-runtime.sock", imagePullPolicy: Never}
+		---
 		apiVersion: kubeadm.k8s.io/v1beta4
 		kind: ClusterConfiguration
 		kubernetesVersion: $VERSIONED

@@ -9,6 +9,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/tree"
 cp -r Makefile api deploy shim sync "$work/tree/"
+install -D -t "$work/tree/tests" tests/*.mk
 cd "$work/tree" || exit 1
 
 # run_make [VARIABLE=VALUE...] make ARGUMENT... : without the settings of the make that runs this test.
@@ -46,7 +47,7 @@ ok "without apt, the set-up passes when nothing is missing" run_make "PATH=$work
 # --- flags ----------------------------------------------------------------------------------------------
 flags=(CPPFLAGS=-DUSER_CPPFLAGS CFLAGS=-O1 'LDFLAGS=-Wl,-O1' LDLIBS=-luser)
 flags_are_appended() {
-	printed ' -I\. .*-std=c17 -O2 .* -DUSER_CPPFLAGS -O1 .*-c shim/main.c' && printed ' -pie .* -O1 -Wl,-O1 .* -lsqlite3 .* -luser$'
+	printed ' -I\. .*-std=c17 -O2 .* -DUSER_CPPFLAGS -O1 .*-c shim/app/main.c' && printed ' -pie .* -O1 -Wl,-O1 .* -lsqlite3 .* -luser$'
 }
 run_make make -n "${flags[@]}"
 ok "flags on the command line follow the project's flags" flags_are_appended

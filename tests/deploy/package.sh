@@ -14,6 +14,8 @@ deb_as "build/deb/kedge_${new}_$arch.deb" "$old" "build/deb/kedge_${old}_$arch.d
 pages=build/deb/kedge-$new/build/pages
 lint=$(lintian --allow-root --fail-on none "build/deb/kedge_${new}_$arch.changes" 2>&1)
 ok "lintian has nothing to say: $lint" [ -z "$lint" ]
+ok "the package names the sources that are linked statically" \
+	grep -q 'grpc (= ' <(dpkg-deb -f "build/deb/kedge_${new}_$arch.deb" Static-Built-Using)
 for page in "$pages"/man/*; do
 	problems=$(mandoc -T lint -W warning "$page" 2>&1 | grep -v 'missing date')
 	ok "$(basename "$page") is well formed: $problems" [ -z "$problems" ]

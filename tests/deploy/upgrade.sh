@@ -82,6 +82,13 @@ case $(release "$old") in
 *) check "... and the site goes on with it" soon is_even part-site ;;
 esac
 check "... and nothing is deleted at the site" is_value "$work/part-site" $key/other/a site
-check "a pair is upgraded one member at a time without an incident" \
-	env OLD_KEDGE="$old" tests/commandline/lineage.py "$new" upgrade:follower upgrade:leader
+# Release 0.2.0 has no HA pair.
+if [ "$(release "$old")" != 0.2.0 ]; then
+	check "a pair is upgraded one member at a time without an incident" \
+		env OLD_KEDGE="$old" tests/commandline/lineage.py "$new" upgrade:follower upgrade:leader \
+		deferred_with_old_peer:new deferred_with_old_peer:old
+fi
+if [ "$(release "$old")" = 0.3.0 ]; then
+	check "hubs, sites and pairs of both releases keep a site's keys and credentials" tests/hub/releases.sh "$old"
+fi
 checks_end

@@ -8,14 +8,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -31,6 +28,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 const (
@@ -96,39 +95,12 @@ type side struct {
 	memberID, clusterID, term uint64
 }
 
-// nextPort counts through the ports below those the kernel hands to outgoing connections. No port comes
-// twice in a row: of two servers that were given the same one, both sides would talk to the first.
-var (
-	nextPort   = 12000 + rand.Intn(20000)
-	portsMutex sync.Mutex
-)
-
-// freePort picks a port that stays ours while the server that has it is being restarted.
-func freePort() (int, error) {
-	portsMutex.Lock()
-	defer portsMutex.Unlock()
-	for range 100 {
-		if nextPort++; nextPort >= 32000 {
-			nextPort = 12000
-		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", nextPort))
-		if err != nil {
-			continue
-		}
-		return nextPort, l.Close()
-	}
-	return 0, errors.New("no free port between 12000 and 32000")
-}
-
 // fresh gives the server a new, empty data folder and new ports.
 func (s *side) fresh(dir string) error {
 	if s.command == "" {
 		return nil
 	}
-	port, err := freePort()
-	if err != nil {
-		return err
-	}
+	port := ports.Free()
 	s.dir = dir
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -181,10 +153,7 @@ func (s *side) useFlags(flags []string) {
 }
 
 func (s *side) spawn() error {
-	peer, err := freePort()
-	if err != nil {
-		return err
-	}
+	peer := ports.Free()
 	r := strings.NewReplacer("{dir}", filepath.Join(s.dir, "data"), "{url}", s.url,
 		"{peer}", fmt.Sprintf("http://127.0.0.1:%d", peer))
 	words := strings.Fields(s.command)

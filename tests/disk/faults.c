@@ -11,7 +11,7 @@
 #include "tests/disk/load.h"
 
 #include "shim/store/internal.h"
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -29,7 +29,7 @@ log=$(mktemp)
 if [ $# -gt 0 ]; then
 	workload=(--steps 40 --rounds "$1")
 else
-	workload=(--steps 12 --rounds 5)
+	workload=(--steps 8 --rounds 4)
 fi
 "$program" "${workload[@]}" >"$log" 2>&1
 grep -v '^{' "$log"

@@ -16,21 +16,23 @@ root=$(cd "$here/../.." && pwd)
 
 usage() {
 	cat <<USAGE
-usage: run.sh [--kedge PATH] [--etcd] [--perf] [--mode plain|tls|unix]... [CASE...]
+usage: run.sh [--kedge PATH] [--etcd] [--perf] [--short] [--mode plain|tls|unix]... [CASE...]
   --kedge PATH  the program under test (default build/kedge)
   --etcd        test etcd against itself instead: the control of the test
   --perf        also run "check perf" (a minute)
+  --short       run each case in one mode only, taking the modes in turn
   --mode MODE   how etcdctl reaches the servers (default: all three)
   CASE          run only these; see cases.sh
 USAGE
 }
 
-kedge=$root/build/kedge perf='' modes=() cases=()
+kedge=$root/build/kedge perf='' short='' modes=() cases=()
 while [ $# -gt 0 ]; do
 	case $1 in
 	--kedge) kedge=$2; shift ;;
 	--etcd) kedge='' ;;
 	--perf) perf=1 ;;
+	--short) short=1 ;;
 	--mode) modes+=("$2"); shift ;;
 	-h | --help) usage; exit 0 ;;
 	-*) usage >&2; exit 2 ;;
@@ -172,8 +174,9 @@ if [ ${#cases[@]} -eq 0 ]; then
 fi
 make_certificates
 for mode in "${modes[@]}"; do
-	for name in "${cases[@]}"; do
-		run_case "$name" "$mode"
+	for i in "${!cases[@]}"; do
+		[ -z "$short" ] || [ "$mode" = "${modes[i % ${#modes[@]}]}" ] || continue
+		run_case "${cases[i]}" "$mode"
 	done
 done
 

@@ -3,8 +3,8 @@
  *
  * What must hold: it is refused in words, or each key is given once, with numbers that a store may
  * have, and a second reading gives the same. */
-#include "shim/migrate/source.h"
-#include "shim/migrate/tally.h"
+#include "shim/app/migrate/source.h"
+#include "shim/app/migrate/tally.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/harness/bolt_file.h"
 

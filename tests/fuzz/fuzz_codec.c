@@ -28,14 +28,14 @@ static void write_number(struct buffer *out, unsigned field, int64_t value)
 	uint8_t room[SCALAR_BYTES_MAX];
 
 	fuzz_must(buffer_append(out,
-				bytes_of(room, (size_t)(wire_put_int(room, field, value) - room))));
+				bytes_of(room, (size_t)(pb_put_int(room, field, value) - room))));
 }
 
 /* With presence: also when empty. */
 static void write_message(struct buffer *out, unsigned field, struct bytes contents)
 {
 	uint8_t room[SCALAR_BYTES_MAX];
-	size_t size = (size_t)(wire_put_message(room, field, contents.size) - room);
+	size_t size = (size_t)(pb_put_message(room, field, contents.size) - room);
 
 	fuzz_must(buffer_append(out, bytes_of(room, size)));
 	fuzz_must(buffer_append(out, contents));

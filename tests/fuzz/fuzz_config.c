@@ -6,11 +6,11 @@
  * out; what is refused is refused in words. */
 #include "tests/fuzz/fuzz.h"
 
+#include "shim/app/config/config.h"
+#include "shim/app/config/url_list.h"
+#include "shim/app/program/compactor.h"
 #include "shim/base/log.h"
-#include "shim/config/config.h"
-#include "shim/config/url_list.h"
 #include "shim/net/url.h"
-#include "shim/program/compactor.h"
 
 #include <ctype.h>
 #include <stdio.h>

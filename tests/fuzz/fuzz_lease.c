@@ -7,7 +7,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/clock.h"
-#include "shim/store/lease_group.h"
+#include "shim/store/lease/lease_group.h"
 
 #include <stdlib.h>
 

@@ -14,15 +14,15 @@ bugs() {
 http1@shim/net/http1.c@s/session->url_size += size;/session->url_size = size;/@a URL that comes in pieces loses all but the last
 grpc@shim/net/grpc_reader.c@s/if (size > reader->bytes_max)/if (size > reader->bytes_max + 1)/@a message may be one byte too long
 codec@api/codec.c@s/op->min_mod_revision = (int64_t)value/op->min_mod_revision = (int32_t)value/@a revision is cut to 32 bits
-config@shim/config/config_values.c@s/{"m", UINT64_C(60000000000)}/{"m", UINT64_C(6000000000)}/@a minute has six seconds
+config@shim/app/config/config_values.c@s/{"m", UINT64_C(60000000000)}/{"m", UINT64_C(6000000000)}/@a minute has six seconds
 h2@shim/net/call_request.c@/call->is_opened = true;/d@calls end without being told
 index@shim/index/index.c@s/ || row_main(version.row) == revision//@a sweep takes the tombstone at its revision
 rules@sync/rules/hash.c@s/if (!rule_overlaps(behind, row))/if (!rule_covers(behind, row))/@a row between two is overlooked by the hash
-lease@shim/store/lease.c@s/lease->expiry_ns <= now_ns/lease->expiry_ns < now_ns/@what is due still renews
+lease@shim/store/lease/lease.c@s/lease->expiry_ns <= now_ns/lease->expiry_ns < now_ns/@what is due still renews
 match@shim/watch/match.c@s/node->right ? node->right->farthest : NULL/NULL/@the right half of the tree is forgotten
 hub@shim/watch/stream.c@s/next_revision = published + 1;/next_revision = published + 2;/@a new watcher misses a revision
-server@shim/store/txn.c@s/return order > 0;/return order >= 0;/@GREATER holds for what is equal
-open@shim/store/row.c@s/load_crc(stored.data + value_bytes) !=/0 * load_crc(stored.data + value_bytes) >/@values are given out unchecked
+server@shim/store/write/txn.c@s/return order > 0;/return order >= 0;/@GREATER holds for what is equal
+open@shim/store/db/row.c@s/load_crc(stored.data + value_bytes) !=/0 * load_crc(stored.data + value_bytes) >/@values are given out unchecked
 snapshot@shim/copy/restore.c@s/contents_hash(&snapshot->contents) == hash/hash >= 0/@the checksum over all contents is not compared
 object@sync/codec/splice.c@s/if (!whole \&\& !items.count)/if (!whole)/@an empty field hides its entries
 meta@sync/merge/meta.c@s/if (match \&\& match->shown == sibling)/if (false)/@what is shown is stored as well
@@ -33,6 +33,12 @@ enrol@sync/enrol/message.c@s/.expires_s = token->expires_s,/.expires_s = token->
 inspect@sync/inspect/decode.c@s/return decode_type(&said, full);/return json_stringn((const char *)said.kind.data, said.kind.size);/@a kind that is no text has no value
 bolt@shim/copy/bolt.c@s/if (place + key_bytes + value_bytes > level->page.size)/if (place + key_bytes > level->page.size)/@a value may reach beyond its page
 frame@sync/link/frame.c@s/&reader->pieces\[piece.is_bulk\]/\&reader->pieces[0]/@pieces of two messages are mixed
+pair_link@shim/pair/transport/transport.c@s/conn != transport->active || kind/kind/@a message is delivered outside a session
+pair_messages@shim/pair/replication/group_codec.c@s/ROW_META, row->meta/ROW_VALUE, row->meta/@a row's metadata replaces its value
+witness@shim/pair/witness/witness_votes.c@s/entry->member == request->member \&\& //@both members get the vote for one epoch
+gateway@api/json_write.c@s/ \&\& c != '"'//@a quotation mark in a string is not escaped
+jwt@shim/auth/jwt_key.c@s/(own, signature.data, size)/(own + 1, signature.data + 1, size - 1)/@the first byte of a signature is not compared
+query@sync/query/json_print.c@s/ text\[simple\] != '"' \&\&//@a quotation mark in a string is not escaped
 TABLE
 }
 

@@ -7,7 +7,7 @@
 #ifndef TESTS_HARNESS_BOLT_FILE_H
 #define TESTS_HARNESS_BOLT_FILE_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 #define BOLT_FILE_PAGE 1024
 #define BOLT_FILE_PAGES_MAX 64

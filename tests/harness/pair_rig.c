@@ -35,11 +35,12 @@ void pair_keys_make(struct pair_keys *keys)
 {
 	for (int i = 0; i < 2; i++) {
 		keys->key[i] = BUFFER_INIT(4096);
-		must(box_key_make(&keys->key[i]) &&
-			     box_key_fingerprint(buffer_bytes(&keys->key[i]), keys->fingerprint[i]),
+		must(member_key_make(&keys->key[i]) &&
+			     member_key_fingerprint(buffer_bytes(&keys->key[i]),
+						    keys->fingerprint[i]),
 		     "no key");
 	}
-	if (memcmp(keys->fingerprint[0], keys->fingerprint[1], BOX_FINGERPRINT_BYTES) > 0) {
+	if (memcmp(keys->fingerprint[0], keys->fingerprint[1], KEY_FINGERPRINT_BYTES) > 0) {
 		pair_keys_free(keys);
 		pair_keys_make(keys);
 	}
@@ -53,32 +54,32 @@ void pair_keys_free(struct pair_keys *keys)
 
 /* --- the loop's thread ------------------------------------------------------------------------ */
 
-struct errand {
+struct pending_call {
 	struct loop_task task;
 	void (*fn)(void *context);
 	void *context;
 	atomic_bool is_done;
 };
 
-static void run_errand(struct loop_task *task)
+static void run_call(struct loop_task *task)
 {
-	struct errand *errand = container_of(task, struct errand, task);
+	struct pending_call *pending_call = container_of(task, struct pending_call, task);
 
-	errand->fn(errand->context);
-	atomic_store(&errand->is_done, true);
+	pending_call->fn(pending_call->context);
+	atomic_store(&pending_call->is_done, true);
 }
 
-static bool errand_is_done(void *context)
+static bool call_is_done(void *context)
 {
-	return atomic_load(&((struct errand *)context)->is_done);
+	return atomic_load(&((struct pending_call *)context)->is_done);
 }
 
-void box_call(struct box *box, void (*fn)(void *context), void *context)
+void member_call(struct member *member, void (*fn)(void *context), void *context)
 {
-	struct errand errand = {.task.fn = run_errand, .fn = fn, .context = context};
+	struct pending_call pending_call = {.task.fn = run_call, .fn = fn, .context = context};
 
-	loop_post(box->loop, &errand.task);
-	rig_until(errand_is_done, &errand, "the loop of a box stands still");
+	loop_post(member->loop, &pending_call.task);
+	rig_until(call_is_done, &pending_call, "the loop of a box stands still");
 }
 
 static void on_keep(struct loop_timer *timer)
@@ -86,105 +87,106 @@ static void on_keep(struct loop_timer *timer)
 	(void)timer;
 }
 
-/* --- boxes ------------------------------------------------------------------------------------ */
+/* --- members ---------------------------------------------------------------------------------- */
 
-static void on_linked(void *context, uint64_t session)
+static void on_connected(void *context, uint64_t session)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	atomic_store(&box->session, session);
-	atomic_fetch_add(&box->links, 1);
-	if (box->on_linked)
-		box->on_linked(box->context, session);
+	atomic_store(&member->session, session);
+	atomic_fetch_add(&member->links, 1);
+	if (member->on_connected)
+		member->on_connected(member->context, session);
 }
 
-static void on_silent(void *context)
+static void on_disconnected(void *context)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	atomic_store(&box->session, 0);
-	atomic_fetch_add(&box->silences, 1);
-	if (box->on_silent)
-		box->on_silent(box->context);
+	atomic_store(&member->session, 0);
+	atomic_fetch_add(&member->silences, 1);
+	if (member->on_disconnected)
+		member->on_disconnected(member->context);
 }
 
-static void on_twin(void *context, bool is_here)
+static void on_clone(void *context, bool is_here)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	atomic_fetch_add(&box->twins[is_here], 1);
+	atomic_fetch_add(&member->twins[is_here], 1);
 }
 
 static void on_unknown(void *context)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	atomic_fetch_add(&box->unknowns, 1);
+	atomic_fetch_add(&member->unknowns, 1);
 }
 
 static int64_t stalled_ms(void *context)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	return box->stalled_ms ? box->stalled_ms(box->context) : 0;
+	return member->stalled_ms ? member->stalled_ms(member->context) : 0;
 }
 
-void box_start(struct box *box, const struct pair_keys *keys, int which, uint16_t listens,
-	       const uint16_t *calls, size_t call_count)
+void member_start(struct member *member, const struct pair_keys *keys, int which, uint16_t listens,
+		  const uint16_t *calls, size_t call_count)
 {
-	char texts[1 + LINE_ADDRESSES_MAX][32];
-	const char *listen[] = {texts[0], NULL}, *others[LINE_ADDRESSES_MAX + 1] = {NULL};
-	struct line_config config = {
+	char texts[1 + TRANSPORT_ADDRESSES_MAX][32];
+	const char *listen[] = {texts[0], NULL}, *others[TRANSPORT_ADDRESSES_MAX + 1] = {NULL};
+	struct transport_config config = {
 		.key = buffer_bytes(&keys->key[which]),
 		.listen = listens ? listen : listen + 1,
 		.others = others,
-		.beat_ms = box->beat_ms,
-		.version = box->version,
-		.on_linked = on_linked,
-		.on_silent = on_silent,
-		.on_twin = on_twin,
+		.beat_ms = member->beat_ms,
+		.version = member->version,
+		.on_connected = on_connected,
+		.on_disconnected = on_disconnected,
+		.on_clone = on_clone,
 		.on_unknown = on_unknown,
 		.stalled_ms = stalled_ms,
-		.context = box,
+		.context = member,
 	};
 
-	atomic_store(&box->session, 0);
-	atomic_store(&box->links, 0);
-	atomic_store(&box->silences, 0);
-	memcpy(config.other, keys->fingerprint[1 - which], BOX_FINGERPRINT_BYTES);
-	memcpy(config.receivers, box->receivers, sizeof(config.receivers));
-	snprintf(texts[0], sizeof(texts[0]), "%s:%u", box->host ? box->host : "127.0.0.1", listens);
+	atomic_store(&member->session, 0);
+	atomic_store(&member->links, 0);
+	atomic_store(&member->silences, 0);
+	memcpy(config.other, keys->fingerprint[1 - which], KEY_FINGERPRINT_BYTES);
+	memcpy(config.receivers, member->receivers, sizeof(config.receivers));
+	snprintf(texts[0], sizeof(texts[0]), "%s:%u", member->host ? member->host : "127.0.0.1",
+		 listens);
 	for (size_t i = 0; i < call_count; i++) {
 		snprintf(texts[i + 1], sizeof(texts[0]), "127.0.0.1:%u", calls[i]);
 		others[i] = texts[i + 1];
 	}
-	must(!loop_new(&box->loop), "no loop");
-	config.loop = box->loop;
-	box->problem[0] = 0;
-	if (line_new(&config, &box->line, box->problem))
-		box->line = NULL;
-	if (box->line && box->on_made)
-		box->on_made(box->context);
-	box->keep.fn = on_keep;
-	loop_timer_start(box->loop, &box->keep, 1000, 1000);
-	must(!loop_start(box->loop), "no thread");
+	must(!loop_new(&member->loop), "no loop");
+	config.loop = member->loop;
+	member->problem[0] = 0;
+	if (transport_new(&config, &member->transport, member->problem))
+		member->transport = NULL;
+	if (member->transport && member->on_made)
+		member->on_made(member->context);
+	member->keep.fn = on_keep;
+	loop_timer_start(member->loop, &member->keep, 1000, 1000);
+	must(!loop_start(member->loop), "no thread");
 }
 
 static void stop(void *context)
 {
-	struct box *box = context;
+	struct member *member = context;
 
-	line_free(box->line);
-	box->line = NULL;
-	loop_timer_stop(&box->keep);
+	transport_free(member->transport);
+	member->transport = NULL;
+	loop_timer_stop(&member->keep);
 }
 
-void box_stop(struct box *box)
+void member_stop(struct member *member)
 {
-	if (!box->loop)
+	if (!member->loop)
 		return;
-	box_call(box, stop, box);
-	loop_join(box->loop);
-	loop_free(box->loop);
-	box->loop = NULL;
+	member_call(member, stop, member);
+	loop_join(member->loop);
+	loop_free(member->loop);
+	member->loop = NULL;
 }

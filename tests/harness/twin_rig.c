@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/harness/twin_rig.h"
 
-#include "shim/pair/adopt_copy.h"
+#include "shim/pair/replication/snapshot_install.h"
 #include "tests/harness/shadow.h"
 
 #include <stdio.h>
@@ -15,19 +15,19 @@ static void must(bool holds, const char *what)
 	abort();
 }
 
-/* --- what the stream tells -------------------------------------------------------------------- */
+/* --- callbacks of replication ----------------------------------------------------------------- */
 
-static void on_rest(void *context, int64_t head)
+static void on_quiesced(void *context, int64_t head)
 {
 	struct twin *twin = context;
 
 	atomic_store(&twin->rest_head, head);
 	atomic_fetch_add(&twin->rests, 1);
-	if (!atomic_load(&twin->leads) && line_session(twin->box.line))
-		stream_set_role(twin->stream, PAIR_JOINS, atomic_load(&twin->turn));
+	if (!atomic_load(&twin->leads) && transport_session(twin->member.transport))
+		replication_set_role(twin->stream, PAIR_CATCHING_UP, atomic_load(&twin->epoch));
 }
 
-static void on_in_step(void *context)
+static void on_caught_up(void *context)
 {
 	atomic_fetch_add(&((struct twin *)context)->in_steps, 1);
 }
@@ -43,9 +43,9 @@ static void on_doubt(void *context, enum err e)
 	atomic_fetch_add(&((struct twin *)context)->doubts, 1);
 }
 
-/* --- what the line tells ---------------------------------------------------------------------- */
+/* --- callbacks of the transport --------------------------------------------------------------- */
 
-static void on_linked(void *context, uint64_t session)
+static void on_connected(void *context, uint64_t session)
 {
 	struct twin *twin = context;
 
@@ -53,91 +53,93 @@ static void on_linked(void *context, uint64_t session)
 	if (!atomic_load(&twin->is_up))
 		return;
 	if (atomic_load(&twin->leads)) {
-		stream_lost(twin->stream);
+		replication_session_ended(twin->stream);
 		return;
 	}
-	stream_set_role(twin->stream, PAIR_WAITS, atomic_load(&twin->turn));
+	replication_set_role(twin->stream, PAIR_WAITING, atomic_load(&twin->epoch));
 }
 
-static void on_silent(void *context)
+static void on_disconnected(void *context)
 {
 	struct twin *twin = context;
 
 	if (!atomic_load(&twin->is_up))
 		return;
 	if (atomic_load(&twin->leads))
-		stream_lost(twin->stream);
+		replication_session_ended(twin->stream);
 	else
-		stream_set_role(twin->stream, PAIR_WAITS, atomic_load(&twin->turn));
+		replication_set_role(twin->stream, PAIR_WAITING, atomic_load(&twin->epoch));
 }
 
-/* The line beats on while the box ends, when the stream is gone. */
+/* The transport still sends heartbeats after a stopping member has freed its stream. */
 static int64_t stalled_ms(void *context)
 {
 	const struct twin *twin = context;
 
-	return atomic_load(&twin->is_up) ? stream_stalled_ms(twin->stream) : 0;
+	return atomic_load(&twin->is_up) ? replication_stalled_ms(twin->stream) : 0;
 }
 
 static void on_made(void *context)
 {
 	struct twin *twin = context;
 
-	must(!stream_open(twin->stream, twin->rig.store, twin->box.line, twin->box.loop),
+	must(!replication_open(twin->stream, twin->rig.store, twin->member.transport,
+			       twin->member.loop),
 	     "no stream");
-	stream_has_strange(twin->stream, twin->strange);
+	replication_set_foreign_from(twin->stream, twin->foreign_from);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-struct wish {
+struct intent {
 	struct twin *twin;
 	enum pair_role role;
-	uint64_t turn;
+	uint64_t epoch;
 };
 
 static void set_role(void *context)
 {
-	const struct wish *wish = context;
+	const struct intent *intent = context;
 
-	atomic_store(&wish->twin->leads, wish->role == PAIR_ALONE || wish->role == PAIR_LEADS ||
-						 wish->role == PAIR_RESTS);
-	atomic_store(&wish->twin->turn, wish->turn);
-	stream_set_role(wish->twin->stream, wish->role, wish->turn);
+	atomic_store(&intent->twin->leads, intent->role == PAIR_DEGRADED ||
+						   intent->role == PAIR_LEADER ||
+						   intent->role == PAIR_HANDING_OVER);
+	atomic_store(&intent->twin->epoch, intent->epoch);
+	replication_set_role(intent->twin->stream, intent->role, intent->epoch);
 }
 
-void twin_set_role(struct twin *twin, enum pair_role role, uint64_t turn)
+void twin_set_role(struct twin *twin, enum pair_role role, uint64_t epoch)
 {
-	struct wish wish = {twin, role, turn};
+	struct intent intent = {twin, role, epoch};
 
-	box_call(&twin->box, set_role, &wish);
+	member_call(&twin->member, set_role, &intent);
 }
 
 void twin_start(struct twin *twin)
 {
-	const struct stream_config config = {twin->which, twin->rig.dir, on_rest, on_in_step,
-					     on_copied,	  on_doubt,	 twin};
+	const struct replication_config config = {
+		twin->which, twin->rig.dir, on_quiesced, on_caught_up, on_copied, on_doubt, twin};
 	struct twins *twins = twin->twins;
 	char problem[STORE_PROBLEM_BYTES] = "";
 
-	must(!adopt_copy(twin->rig.dir, problem), problem);
-	must(!stream_new(&config, &twin->stream), "no stream");
-	twin->rig.config.consent = stream_consent(twin->stream);
+	must(!snapshot_install(twin->rig.dir, problem), problem);
+	must(!replication_new(&config, &twin->stream), "no stream");
+	twin->rig.config.consent = replication_consent(twin->stream);
 	must(!store_open(&twin->rig.config, &twin->rig.store, problem), problem);
 	must(!store_reader_new(twin->rig.store, &twin->rig.reader), "no reader");
-	twin->box.receivers[LINE_STREAM] = stream_receiver(twin->stream);
-	twin->box.on_made = on_made;
-	twin->box.on_linked = on_linked;
-	twin->box.on_silent = on_silent;
-	twin->box.stalled_ms = stalled_ms;
-	twin->box.context = twin;
+	twin->member.receivers[TRANSPORT_STREAM] = replication_receiver(twin->stream);
+	twin->member.on_made = on_made;
+	twin->member.on_connected = on_connected;
+	twin->member.on_disconnected = on_disconnected;
+	twin->member.stalled_ms = stalled_ms;
+	twin->member.context = twin;
 	atomic_store(&twin->is_up, true);
-	box_start(&twin->box, &twins->keys, twin->which, twin->which ? twins->port : 0,
-		  &twins->calls, !twin->which);
-	must(twin->box.line, twin->box.problem);
+	member_start(&twin->member, &twins->keys, twin->which, twin->which ? twins->port : 0,
+		     &twins->calls, !twin->which);
+	must(twin->member.transport, twin->member.problem);
 	must(!store_start(twin->rig.store), "no writer");
 	if (atomic_load(&twin->leads))
-		twin_set_role(twin, PAIR_ALONE, atomic_load(&twin->turn));
+		twin_set_role(twin, PAIR_DEGRADED, atomic_load(&twin->epoch));
 }
 
 static void free_stream(void *context)
@@ -145,7 +147,7 @@ static void free_stream(void *context)
 	struct twin *twin = context;
 
 	atomic_store(&twin->is_up, false);
-	stream_free(twin->stream);
+	replication_free(twin->stream);
 }
 
 void twin_stop(struct twin *twin)
@@ -153,8 +155,8 @@ void twin_stop(struct twin *twin)
 	if (!twin->rig.store)
 		return;
 	store_stop(twin->rig.store);
-	box_call(&twin->box, free_stream, twin);
-	box_stop(&twin->box);
+	member_call(&twin->member, free_stream, twin);
+	member_stop(&twin->member);
 	store_reader_free(twin->rig.reader);
 	store_close(twin->rig.store);
 	twin->rig.store = NULL;
@@ -180,7 +182,7 @@ void twin_until_in_step(struct twin *leader, unsigned before)
 	rig_until(has_counted, &counted, "the boxes did not get in step");
 }
 
-/* A box that was given a copy begins anew, as its process would. */
+/* A member that has received a full copy restarts, as its process would. */
 static void begin(struct twins *twins)
 {
 	struct counted copied = {&twins->twin[1].copies, 0};
@@ -203,7 +205,7 @@ static void open_both(struct twins *twins, bool no_fsync)
 		rig_down(&twin->rig);
 		twin->rig.config.no_fsync = no_fsync;
 		atomic_store(&twin->leads, !which);
-		atomic_store(&twin->turn, 1);
+		atomic_store(&twin->epoch, 1);
 		twin_start(twin);
 	}
 	begin(twins);
@@ -235,7 +237,7 @@ void twins_close(struct twins *twins)
 	pair_keys_free(&twins->keys);
 }
 
-/* What the leader has shown, the follower shows a moment later. */
+/* The follower publishes each group shortly after the leader. */
 static bool show_the_same(void *context)
 {
 	struct twins *twins = context;

@@ -5,8 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"math/rand"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 const startTimeout = 60 * time.Second
@@ -29,20 +29,6 @@ type server struct {
 	conns []*grpc.ClientConn
 }
 
-var nextPort = 32000 - rand.Intn(18000)
-
-func freePort() int {
-	for {
-		if nextPort--; nextPort < 12000 {
-			nextPort = 32000
-		}
-		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", nextPort)); err == nil {
-			l.Close()
-			return nextPort
-		}
-	}
-}
-
 // startServer runs the command with {dir}, {url} and {peer} replaced, and opens connections to it.
 func startServer(command, dir string, connections int) (*server, error) {
 	if err := os.RemoveAll(dir); err != nil {
@@ -51,9 +37,9 @@ func startServer(command, dir string, connections int) (*server, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	addr := fmt.Sprintf("127.0.0.1:%d", freePort())
+	addr := ports.Address()
 	words := strings.Fields(strings.NewReplacer("{dir}", filepath.Join(dir, "data"), "{url}", "http://"+addr,
-		"{peer}", fmt.Sprintf("http://127.0.0.1:%d", freePort())).Replace(command))
+		"{peer}", "http://"+ports.Address()).Replace(command))
 	s := &server{cmd: exec.Command(words[0], words[1:]...), log: filepath.Join(dir, "log")}
 	out, err := os.Create(s.log)
 	if err != nil {

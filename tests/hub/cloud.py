@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""cloud.py PORT SITES RATE : writes one object into each site's part of an etcd, RATE a second, in random order. The
-value begins with the time, as tests/bench/fleet.c reads it. Prints how long the etcd took for a write."""
+"""cloud.py PORT SITES RATE MOST : writes one object each for at most MOST random sites into an etcd, RATE a second.
+The value begins with the time, as tests/bench/fleet.c reads it. Prints how long the etcd took for a write."""
 import base64
 import http.client
 import json
@@ -15,9 +15,9 @@ def text(value: str) -> str:
 
 
 def main() -> None:
-    port, sites, rate = (int(argument) for argument in sys.argv[1:4])
+    port, sites, rate, most = (int(argument) for argument in sys.argv[1:5])
     connection = http.client.HTTPConnection("127.0.0.1", port)
-    order = random.sample(range(1, sites + 1), sites)
+    order = random.sample(range(1, sites + 1), min(sites, most))
     took: list[float] = []
     begin = time.monotonic()
     for at, number in enumerate(order):
@@ -32,7 +32,7 @@ def main() -> None:
         answer.read()
         took.append(1000 * (time.monotonic() - asked))
     took.sort()
-    print(f"p50_ms {took[sites // 2]:.1f} p99_ms {took[sites * 99 // 100]:.1f} max_ms {took[-1]:.1f}")
+    print(f"p50_ms {took[len(took) // 2]:.1f} p99_ms {took[len(took) * 99 // 100]:.1f} max_ms {took[-1]:.1f}")
 
 
 main()

@@ -11,7 +11,7 @@
 #include "shim/base/clock.h"
 #include "sync/daemon/site.h"
 #include "sync/etcd/keys.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -68,7 +68,7 @@ static void open_site(struct loop_task *task)
 		die("the engine cannot start");
 }
 
-static void on_taken(void *context, struct mirror *mirror, const char *problem)
+static void on_acquired(void *context, struct mirror *mirror, const char *problem)
 {
 	(void)context;
 	if (!mirror)
@@ -114,7 +114,7 @@ static _Noreturn void serve(const struct etcd_access *access, const char *folder
 	char problem[STORE_PROBLEM_BYTES];
 	struct mirrors *mirrors;
 	struct mirrors_site wanted = {
-		.site = SITE, .on_taken = on_taken, .on_head = on_head, .on_lost = on_lost};
+		.site = SITE, .on_acquired = on_acquired, .on_head = on_head, .on_lost = on_lost};
 
 	on_loop.fn = open_site;
 	moved.fn = head_moved;
@@ -124,7 +124,7 @@ static _Noreturn void serve(const struct etcd_access *access, const char *folder
 	if (mirrors_open(&config, &mirrors, problem))
 		die(problem);
 	loop_timer_start(loop, &keep, 1000, 1000);
-	if (mirrors_take(mirrors, &wanted) || loop_start(loop))
+	if (mirrors_acquire(mirrors, &wanted) || loop_start(loop))
 		die("out of memory");
 	for (;;)
 		pause();
@@ -146,14 +146,14 @@ static size_t known_count, fitting, values;
 static enum err on_record(void *context, const struct kv *kv, char *problem)
 {
 	struct key_record record;
-	enum place_part part;
+	enum layout_part part;
 	struct arena arena;
 	struct bytes tail;
 	struct known *known;
 
 	(void)context;
 	(void)problem;
-	if (!place_part_of(SITE, kv->key, &part, &tail) || part != PLACE_KEYS)
+	if (!layout_part_of(SITE, kv->key, &part, &tail) || part != LAYOUT_KEYS)
 		return ERR_OK;
 	arena_init(&arena, 1 << 24);
 	if (key_record_decode(kv->value, &arena, &record))

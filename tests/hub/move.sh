@@ -45,10 +45,21 @@ site_add berlin
 site_start berlin
 for i in 1 2 3 4; do site put "/$key/c$i" "$(object "c$i" first)" >/dev/null; done
 check "the hub has what the site wrote" has hub "/sites/berlin/$key/c4" first
+# Two large objects of one name make a record that exceeds etcd's request limit together with the object.
+large_at() { python3 "$here/large.py" "$@"; }
+has_conflict() { "$kedge" conflicts list --data-dir "$work/hub0" --site berlin 2>&1 | grep large >/dev/null; }
+"$kedge" pause --site berlin --data-dir "$work/hub0" >/dev/null
+large_at "${client_ports[0]}" "/sites/berlin/$key/large" a=@1000000
+large_at "${site_ports[berlin]}" "/$key/large" a=@1000000
+resume >/dev/null
+check "two large objects of one name conflict" has_conflict
+is_refused_name() { ! "$kedge" site add "$1" --data-dir "$work/hub0" >"$work/name" 2>&1 && grep -q "invalid site name" "$work/name"; }
+check "a name that collides with the hub's records is refused" is_refused_name peer
 end_process "$work/berlin.pid" TERM
 hub put "/sites/berlin/$key/c1" "$(object c1 cloud)" >/dev/null
 hub put "/sites/berlin/$key/c2" "$(object c2 cloud)" >/dev/null
 hub del "/sites/berlin/$key/c3" >/dev/null
+hub put "/sites.fleet/$key/f" "$(object f desired)" >/dev/null
 "$kedge" pause --site berlin --data-dir "$work/hub0" >/dev/null
 end_process "$work/hub0.pid" TERM
 
@@ -75,8 +86,10 @@ check "the site can be resumed" resume
 serve berlin "${site_ports[berlin]}"
 is_up "${site_ports[berlin]}"
 cloud() { "${etcdctl[@]}" "$@"; }
+check "the keys of the fleet have moved" has cloud "/sites.fleet/$key/f" desired
 check "what the site had yet to hear comes" has site "/$key/c2" cloud
 check "a delete, too" has_no site "/$key/c3"
+check "the conflict of the large objects has moved" has_conflict
 site put "/$key/c4" "$(object c4 later)" >/dev/null
 check "and what it writes goes there" has cloud "/sites/berlin/$key/c4" later
 
@@ -106,6 +119,7 @@ once "they come back into a folder" import
 own_hub
 is_up "${client_ports[0]}"
 check "the pause has moved back" is_paused
+check "so have the keys of the fleet" has hub "/sites.fleet/$key/f" desired
 check "the site can be resumed" resume
 serve berlin "${site_ports[berlin]}"
 check "what the site had yet to hear comes" has site "/$key/c2" alone

@@ -45,12 +45,42 @@ large_conflict() {
 	continues "a large conflict at $hub"
 }
 
+put_huge() { head -c 26000000 /dev/zero | tr '\0' x | ctl "$cloud_port" --max-request-bytes 40000000 --command-timeout 60s \
+	put "/sites/$name$prefix/$1" >/dev/null; }
+not_sent() { # NAMES
+	ask "$hub" "(.sites[] | select(.site == \"$name\") | .\"too-large-for-sync\" // [] | map(sub(\".*/\"; \"\")) |
+		join(\" \")) == \"$1\"" status
+}
+
+huge_in_cloud() { # COMMAND that restarts the hub...
+	cloud grown a=small
+	check "$hub: a small version replicates" both_have grown a=small
+	put_huge grown
+	put_huge vast
+	continues "values that no message can carry at $hub"
+	check "$hub: the status names them" not_sent "grown vast"
+	check "$hub: they are pending" is_listed pending vast
+	check "$hub: the site keeps the older version" test "$(site grown)" = a=small
+	"$@"
+	site grown a=edited
+	continues "a restart of $hub with such values"
+	"$kedge" pending approve --all --site "$name" --data-dir "$work/$hub" >/dev/null
+	check "$hub: they stay set aside" not_sent "grown vast"
+	check "$hub: approving a key restores the site's version" \
+		"$kedge" pending approve "$prefix/grown" --site "$name" --data-dir "$work/$hub"
+	check "$hub: both have that version" both_have grown a=edited
+	ctl "$cloud_port" del "/sites/$name$prefix/vast" >/dev/null
+	check "$hub: deleting a value ends its report" not_sent ""
+}
+restart_own() { end_process "$work/own.pid" TERM && hub_start own --max-request-bytes 40000000; }
+
 single_begin
 hub=own name=oslo
-hub_start own
+hub_start own --max-request-bytes 40000000
 site_start oslo own
 cloud_port=${ports[own]}
 large_conflict
+huge_in_cloud restart_own
 
 hub=hub name=rome
 etcd_start etcd "$etcd_bin"
@@ -112,9 +142,10 @@ ctl "${ports[rome]}" del "$prefix/gated" >/dev/null
 check "until it is deleted" set_aside 1
 
 end_process "$work/etcd.pid" KILL
-etcd_start etcd "$etcd_bin" --max-request-bytes 3000000
+etcd_start etcd "$etcd_bin" --max-request-bytes 40000000
 check "after the limit is raised, the object can be approved" \
 	"$kedge" pending approve "$prefix/new" --site rome --data-dir "$work/hub"
 check "and replicates" is_identical new
 check "nothing is set aside any more" set_aside 0
+huge_in_cloud restart_hub
 single_end

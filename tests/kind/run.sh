@@ -242,6 +242,7 @@ objects() { # SIDE
 			"kube-apiserver-legacy-service-account-token-tracking") | not)
 		| select([.kind, .metadata.namespace, .metadata.name] |
 			. != ["Service", "default", "kubernetes"] and . != ["EndpointSlice", "default", "kubernetes"])
+		| select(.type != "bootstrap.kubernetes.io/token")
 		| del(.metadata.resourceVersion)] | sort_by(.kind, .metadata.namespace, .metadata.name)'
 }
 equal() {
@@ -252,6 +253,11 @@ equal() {
 }
 check "kubectl shows the same objects on both sides" within 60 equal
 echo "             $compared objects are compared"
+token_stays_at_edge() {
+	local tokens=(get secrets -n kube-system --field-selector type=bootstrap.kubernetes.io/token -o name)
+	edge "${tokens[@]}" | grep '^secret/bootstrap-token-' && is '' twin "${tokens[@]}"
+}
+check "kubeadm's bootstrap token exists only at the edge" token_stays_at_edge
 
 # --- the cut --------------------------------------------------------------------------------------------
 

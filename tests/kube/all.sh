@@ -37,6 +37,7 @@ case ${1:-} in
 	;;
 "")
 	one "a store that is set back" set_back.sh
+	one "kedge get equals kubectl" get.sh
 	one "plain" run.sh --mode plain
 	one "no watch cache" run.sh --mode nocache
 	one "TLS with client certificates" run.sh --mode tls

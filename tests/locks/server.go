@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -16,6 +15,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 // server is one that this program starts, and a connection to it.
@@ -28,24 +29,9 @@ type server struct {
 	lease pb.LeaseClient
 }
 
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer l.Close()
-	return l.Addr().String(), nil
-}
-
 func newServer(words []string, dir string) (*server, error) {
-	addr, err := freeAddress()
-	if err != nil {
-		return nil, err
-	}
-	peer, err := freeAddress()
-	if err != nil {
-		return nil, err
-	}
+	addr := ports.Address()
+	peer := ports.Address()
 	r := strings.NewReplacer("{dir}", dir, "{url}", "http://"+addr, "{peer}", "http://"+peer)
 	s := &server{addr: addr}
 	for _, w := range words {

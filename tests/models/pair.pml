@@ -14,7 +14,7 @@
  *   log    numbers of writes
  * On disk of the witness: w_turn, w_who, and whether it knows the pair.
  *
- * Checked, by the numbers of tests/sim/boxes/boxes.h:
+ * Checked, by the numbers of tests/sim/pair/boxes.h:
  *   P1, P2, P3 who is alone, or answers a read, has all that was ever acknowledged
  *   P4 what clients of a box saw never goes away beneath them
  *   P6 when faults stop, the boxes serve as a pair again, or the one that is left serves alone

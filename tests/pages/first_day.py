@@ -63,12 +63,12 @@ class Tree:
 
 
 def type_flag(tree: Tree, example: str) -> None:
-    options = "shim/config/options.h"
-    tree.change("shim/config/etcd_options.h", 'X("warning-unary-request-duration", false)', "/* removed */")
+    options = "shim/app/config/options.h"
+    tree.change("shim/app/config/etcd_options.h", 'X("warning-unary-request-duration", false)', "/* removed */")
     head = "#define SERVE_OPTIONS(X)"
     line = next(line for line in Path(options).read_text(encoding="utf-8").splitlines() if line.startswith(head))
     tree.change(options, line, line + "\n" + between(example, 'X("warning', "\n\n"))
-    hooks = "shim/serve/hooks.c"
+    hooks = "shim/app/serve/hooks.c"
     tree.change(hooks, '#include "', between(example, "#include", "\n") + '\n#include "')
     last = "	slowest_add(&program->slowest, &ended, clock_now_ns(&clock_system));\n"
     tree.change(hooks, last, last + between(example, "if (took_ns"))
@@ -94,9 +94,9 @@ def type_command(tree: Tree, example: str) -> None:
     for path, table, row in re.findall(r"/\* (\S+), in (\w+)\[\].*\n((?:.+\n)+)", example):
         tree.change(path, f" {table}[] = {{\n", f" {table}[] = {{\n{row}")
     function = between(example, "static void")
-    answers = Path(tree.folder, "shim/serve/answers.c").read_text(encoding="utf-8")
+    answers = Path(tree.folder, "shim/app/serve/answers.c").read_text(encoding="utf-8")
     above = re.findall(r"^static const struct \w* ?\{\n(?:(?!^\}).*\n)*\} verbs\[\]", answers, re.MULTILINE)[0]
-    tree.change("shim/serve/answers.c", above, function + "\n" + above)
+    tree.change("shim/app/serve/answers.c", above, function + "\n" + above)
 
 
 def ask(folder: str) -> tuple[str, str]:

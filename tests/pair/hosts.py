@@ -103,6 +103,7 @@ class Box(Host):
     def __init__(self, number, name, work, kedge):
         super().__init__(number, name, work)
         self.kedge = kedge
+        self.flags = []  # of `kedge serve`
         self.room = f"{self.work}/room"
         os.makedirs(self.room)
         self.mount_disk()
@@ -129,7 +130,7 @@ class Box(Host):
         """As a service: when it ends by itself, it is started again."""
         self.start("kedge", "sh", "-c", 'while :; do "$@"; sleep 1; done', "sh", self.kedge, "serve", "--data-dir",
                    self.data, "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", self.url,
-                   "--listen-metrics-urls", METRICS, "--control-socket", self.socket)
+                   "--listen-metrics-urls", METRICS, "--control-socket", self.socket, *self.flags)
 
     def control(self, *words):
         return run(self.kedge, "pair", *words, "--control-socket", self.socket, timeout=PATIENCE_S)
@@ -240,7 +241,7 @@ class Hub(Host):
 
 class Hosts:
     """Both boxes, the witness and the switch; `witness` is "witness", or "first" for the first box.  On the third
-    host there may be a hub."""
+    host there may be a hub.  With PAIR_LIGHT_WRITES=1 in the environment, both members have that option."""
 
     def __init__(self, work, kedge, witness, policy="safe", has_hub=False, both_listen=False):
         self.policy = policy
@@ -279,6 +280,8 @@ class Hosts:
         address = ["--address", f"{second.ip}:2392"] if both_listen else []
         second.verb("pair", "join", "-", "--data-dir", second.data, *address, input=token)
         for box in self.boxes:
+            if os.environ.get("PAIR_LIGHT_WRITES"):
+                box.flags.append("--pair-light-writes")
             box.start_kedge()
         self.settled()
 

@@ -14,13 +14,14 @@ root=$(cd "$here/../.." && pwd)
 usage() {
 	cat <<USAGE
 usage: matrix.sh [--faults N | --short] [--kube] [--policy POLICY] [--only ROWS] [--witness KIND] [--book FILE]
-                 [--restores [--jobs N]] [--seed N] [--kedge PATH]
+                 [--restores [--jobs N]] [--light] [--seed N] [--kedge PATH]
   --faults N      until the book has so many (default 40): what an earlier run did counts
   --short         6 faults and no book, in a minute
   --restores      mix in deleted databases, restored images, clones and moved directories (restores.py). This checks
                   data and incidents under a light load, and measures no times. 300 faults take about 20 minutes
   --jobs N        with --restores: how many pairs run at once (default 3)
   --kube          two control planes of Kubernetes instead of etcd's clients
+  --light         with --kube: both members have pair-light-writes
   --policy POLICY safe (default), or available: then both boxes may write apart, too
   --only ROWS     as "power of leader, cable of both"; without it every row of the matrix in turns
   --witness KIND  witness: on a third host; first: the first box has it itself; without it both in turns
@@ -40,6 +41,7 @@ while [ $# -gt 0 ]; do
 	--restores) restores=1 ;;
 	--jobs) jobs=$2; shift ;;
 	--kube) kube=--kube ;;
+	--light) export PAIR_LIGHT_WRITES=1 ;;
 	--story) story=1 kube=--kube ;;
 	--only) only=$2; shift ;;
 	--witness) witness=$2; shift ;;
@@ -55,7 +57,7 @@ while [ $# -gt 0 ]; do
 done
 case $policy in safe | available) ;; *) usage >&2; exit 2 ;; esac
 program=faults.py per_pair=20 name=faults tool=''
-[ -z "$kube" ] || name=kube
+[ -z "$kube" ] || name=kube${PAIR_LIGHT_WRITES:+-light}
 if [ -n "$restores" ]; then
 	[ -z "$kube" ] || { usage >&2; exit 2; }
 	program=restores.py name=restores jobs=${jobs:-3} per_pair=15

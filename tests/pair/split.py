@@ -178,4 +178,5 @@ def main():
     print(f"{rounds} passed, 0 failed")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -13,18 +13,20 @@ root=$(cd "$here/../.." && pwd)
 
 usage() {
 	cat <<USAGE
-usage: split.sh [--hub] [--rounds N] [--seed N] [--kedge PATH]
+usage: split.sh [--hub | --deferred] [--rounds N] [--seed N] [--kedge PATH]
   --hub          the pair is a site of a hub, which writes, too
+  --deferred     instead, a site with pair-light-writes is killed and loses power (deferred.py)
   --rounds N     so often they are parted (default 5), half a minute each
   --seed N       of what is written, and who is killed
   --kedge PATH   the program under test (default build/kedge)
 USAGE
 }
 
-hub='' rounds=5 seed=$RANDOM kedge=$root/build/kedge
+program=split.py hub='' rounds=5 seed=$RANDOM kedge=$root/build/kedge
 while [ $# -gt 0 ]; do
 	case $1 in
 	--hub) hub=--hub ;;
+	--deferred) program=deferred.py; export PAIR_LIGHT_WRITES=1 ;;
 	--rounds) rounds=$2; shift ;;
 	--seed) seed=$2; shift ;;
 	--kedge) kedge=$2; shift ;;
@@ -39,6 +41,6 @@ if [ "$(id -u)" != 0 ] || [ ! -w /dev/fuse ] || ! unshare --mount --pid --net --
 	finish "hosts and disks need root, namespaces and /dev/fuse"
 fi
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-split.XXXXXX")
-unshare --mount --pid --net --fork --kill-child --mount-proc python3 "$here/split.py" $hub "$kedge" "$work" "$rounds" \
+unshare --mount --pid --net --fork --kill-child --mount-proc python3 "$here/$program" $hub "$kedge" "$work" "$rounds" \
 	"$seed" || die "seed $seed; data and logs are in $work"
 rm -rf "$work"

@@ -289,6 +289,8 @@ rejoin() { # add|replace
 	"$kedge" site "$1" a --data-dir "$work/hub/data" --output json >"$work/a.invitation"
 	"$kedge" join "$(jq -r .token <"$work/a.invitation")" --data-dir "$work/a/data" >>"$work/rejoin.log" 2>&1
 	kedge_start "$work/a"
+	# Until the first full resync, the hub treats a delete in the twin as a clean-up and takes the object back.
+	[ "$1" = replace ] || within 60 is_even a
 	load back 2 "$(at a)" "$(at_hub a)"
 	end_even a
 }
@@ -300,10 +302,7 @@ lose() {
 	mv "$work/a/data" "$work/a/data.lost"
 }
 
-# When a removed name is added again, the hub takes back every object that only the site has, even one that was deleted
-# after the backup. So this scenario deletes nothing; the next one checks that `site replace` keeps such deletes.
 scenario_rejoined() {
-	local deletes=0
 	one_site a
 	load w 2 "$(at a)" "$(at_hub a)"
 	within 60 is_even a

@@ -167,12 +167,20 @@ control_plane_start() {
 	"$root/tests/kube/cluster.sh" start "$work/$1" "$(endpoint_of "$work/$1")" "${@:2}"
 }
 
-# The cloud's apiserver for the twin of NAME: no controllers, addresses apart from the site's.
+# The cloud's apiserver for the twin of NAME.
 cloud_start() {
-	"$root/tests/kube/cluster.sh" apiserver "$work/$1.cloud" "$(keys_endpoint "$work/hub")" \
-		--etcd-prefix="/sites/$1/registry" --service-cluster-ip-range=10.1.0.0/16 \
-		--disable-admission-plugins=ValidatingAdmissionWebhook,MutatingAdmissionWebhook,ServiceAccount \
-		"${@:2}"
+	local dir=$work/$1.cloud
+	mkdir -p "$dir"
+	KUBE_WATCHCACHE_CONSISTENCY_CHECKER=true \
+		"$kedge" twin "$1" --serve --dir "$dir/pki" --address "127.0.0.1:$(free_port)" \
+		--endpoints "$(keys_endpoint "$work/hub")" --kube-apiserver "$KUBE_BIN/kube-apiserver" \
+		--service-cluster-ip-range 10.0.0.0/25 "${@:2}" </dev/null >"$dir/apiserver.log" 2>&1 &
+	echo $! >"$dir/kedge.pid"
+	disown
+	until grep -qs 'the API server is ready' "$dir/apiserver.log"; do
+		alive_file "$dir/kedge.pid" || die "kedge twin has ended: $(tail -n 5 "$dir/apiserver.log")"
+		sleep 0.3
+	done
 }
 
 at_site() { # NAME kubectl arguments

@@ -187,11 +187,14 @@ at_site berlin apply -f "$work/objects.yaml" >/dev/null
 check "all pods run" within 180 is_ready site web $((pods * 2 / 3))
 within 120 is_ready site steady $((pods / 3 - 5))
 
-tell "The cloud starts an apiserver on the site's twin (its cloud replica), without controllers or nodes."
+tell "kedge twin starts an apiserver on the site's twin (its cloud replica), without controllers or nodes."
 within 120 is_even berlin
 cloud_start berlin
 check "the cloud sees the same pods" \
 	test "$(at_cloud berlin get pods -o name | wc -l)" -eq "$(at_site berlin get pods -o name | wc -l)"
+check "kedge get lists them without an apiserver" \
+	test "$("$kedge" get pods -n default -o json --endpoints "$(keys_endpoint "$work/hub")" | wc -l)" \
+	-eq "$(at_site berlin get pods -o name | wc -l)"
 check "the site and the cloud store identical objects" within 120 sides_are_equal berlin
 # shellcheck disable=SC2016 # for the other shell
 check "a write in the cloud reaches the site" bash -c '

@@ -17,3 +17,7 @@ require (
 	google.golang.org/genproto/googleapis/api v0.0.0-20260803160001-6ac0973c030d // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260803160001-6ac0973c030d // indirect
 )
+
+require kedge/tests/harness/ports v0.0.0
+
+replace kedge/tests/harness/ports => ../harness/ports

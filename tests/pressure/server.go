@@ -8,15 +8,12 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -24,6 +21,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 // server is one program under pressure: kedge, or etcd as the measure of what is sane.
@@ -37,32 +36,13 @@ type server struct {
 
 func (s *server) isKedge() bool { return s.name == "kedge" }
 
-var (
-	portLock sync.Mutex
-	nextPort = 12000 + rand.Intn(8000)
-)
-
-// freePort counts upwards, so that a port is not handed out again while its server is still starting.
-func freePort() int {
-	portLock.Lock()
-	defer portLock.Unlock()
-	for {
-		nextPort++
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", nextPort))
-		if err == nil {
-			l.Close()
-			return nextPort
-		}
-	}
-}
-
 // startServer runs the program on an empty folder; files limits its descriptors, 0 leaves them alone.
 func startServer(name, program, data string, flags []string, files int) (*server, error) {
 	dir, err := os.MkdirTemp(data, name+"-")
 	if err != nil {
 		return nil, err
 	}
-	s := &server{name: name, addr: fmt.Sprintf("127.0.0.1:%d", freePort()), dir: dir, done: make(chan error, 1)}
+	s := &server{name: name, addr: ports.Address(), dir: dir, done: make(chan error, 1)}
 	url := "http://" + s.addr
 	// With the default a put fails after 7 s, which says more of this machine than of the server.
 	args := []string{"--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", url,
@@ -70,7 +50,7 @@ func startServer(name, program, data string, flags []string, files int) (*server
 	if s.isKedge() {
 		args = append([]string{"serve"}, args...)
 	} else {
-		peer := fmt.Sprintf("http://127.0.0.1:%d", freePort())
+		peer := "http://" + ports.Address()
 		args = append(args, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--initial-cluster", "default="+peer)
 	}

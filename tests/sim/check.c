@@ -28,7 +28,7 @@
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"
 #include "sync/ledger/claims.h"
-#include "sync/message/tell.h"
+#include "sync/message/describe.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
 
@@ -676,9 +676,9 @@ static void check_entries(struct sim_site *site, const struct entry *entries, si
 
 static void tell_sent(const struct sim_site *site, const struct message *message, size_t size)
 {
-	char text[TELL_BYTES];
+	char text[DESCRIPTION_BYTES];
 
-	tell_message(message, size, text);
+	describe_message(message, size, text);
 	world_tell(site->world, "      %s says %s", site_name(site), text);
 }
 

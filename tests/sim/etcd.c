@@ -4,7 +4,7 @@
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 #include "sync/ledger/mistakes.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 #include "sync/mirror/reference.h"
 #include "tests/sim/clients.h"
 
@@ -186,8 +186,8 @@ static struct bytes head_of(const struct sim_etcd *etcd)
 	char name[64];
 	const struct content *head;
 
-	snprintf(name, sizeof name, PLACE_STATES "%s/head",
-		 etcd->world->sites[etcd->site]->space_names[0] + sizeof(PLACE_VALUES) - 1);
+	snprintf(name, sizeof name, LAYOUT_STATES "%s/head",
+		 etcd->world->sites[etcd->site]->space_names[0] + sizeof(LAYOUT_VALUES) - 1);
 	head = etcd_newest(etcd_find(etcd, bytes_of_string(name)));
 	return head ? head->value : bytes_of(NULL, 0);
 }
@@ -294,16 +294,16 @@ static bool is_forgotten(const struct hold *hold, struct bytes record, int64_t m
 {
 	const struct sim_etcd *etcd = hold->etcd;
 	const char *site =
-		etcd->world->sites[etcd->site]->space_names[0] + sizeof(PLACE_VALUES) - 1;
+		etcd->world->sites[etcd->site]->space_names[0] + sizeof(LAYOUT_VALUES) - 1;
 	const struct content *newest;
-	enum place_part part;
+	enum layout_part part;
 	struct bytes tail;
 	char name[256];
 
 	if (!hold->is_reading || !errs(etcd, MISTAKE_ANEW) ||
-	    !place_part_of(site, record, &part, &tail) || part != PLACE_KEYS)
+	    !layout_part_of(site, record, &part, &tail) || part != LAYOUT_KEYS)
 		return false;
-	snprintf(name, sizeof name, PLACE_VALUES "%s%.*s", site, (int)tail.size,
+	snprintf(name, sizeof name, LAYOUT_VALUES "%s%.*s", site, (int)tail.size,
 		 (const char *)tail.data);
 	newest = etcd_newest(etcd_find(etcd, bytes_of_string(name)));
 	return newest && newest->is_outside && newest->mod_revision > mod_revision;
@@ -342,7 +342,7 @@ enum status etcd_range(struct etcd_client *client, const struct range_op *op,
 
 static bool is_value(struct bytes name)
 {
-	return !memcmp(name.data, PLACE_VALUES, sizeof(PLACE_VALUES) - 1);
+	return !memcmp(name.data, LAYOUT_VALUES, sizeof(LAYOUT_VALUES) - 1);
 }
 
 /* Up to the first space. */
@@ -445,12 +445,12 @@ static void apply_values(struct hold *hold, const struct etcd_txn *txn)
 static bool is_too_large(const struct sim_etcd *etcd, const struct etcd_txn *txn)
 {
 	const char *site =
-		etcd->world->sites[etcd->site]->space_names[0] + sizeof(PLACE_VALUES) - 1;
+		etcd->world->sites[etcd->site]->space_names[0] + sizeof(LAYOUT_VALUES) - 1;
 	size_t bytes = 0, limit = REQUEST_BYTES;
 
 	for (size_t i = 0; i < txn->put_count; i++) {
 		const struct kv *put = &txn->puts[i];
-		enum place_part part;
+		enum layout_part part;
 		struct reference reference;
 		struct bytes tail;
 
@@ -458,8 +458,8 @@ static bool is_too_large(const struct sim_etcd *etcd, const struct etcd_txn *txn
 			continue;
 		bytes += put->value.size;
 		if (put->value.size + BESIDE_BYTES > limit &&
-		    (!place_part_of(site, put->key, &part, &tail) || part == PLACE_COPIES ||
-		     part == PLACE_OTHER_COPIES))
+		    (!layout_part_of(site, put->key, &part, &tail) || part == LAYOUT_COPIES ||
+		     part == LAYOUT_OTHER_COPIES))
 			limit = put->value.size + BESIDE_BYTES;
 	}
 	return etcd->has_limit && bytes > limit;
@@ -512,7 +512,7 @@ struct sent {
 };
 
 void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t count,
-	       etcd_txns_fn *on_answer, void *context, char problem[STORE_PROBLEM_BYTES])
+	       struct etcd_txns_handler handler, char problem[STORE_PROBLEM_BYTES])
 {
 	struct chance *chance = &((struct hold *)client)->etcd->chance;
 	struct sent *sent = calloc(count + 1, sizeof(*sent));
@@ -527,7 +527,7 @@ void etcd_txns(struct etcd_client *client, const struct etcd_txn *txns, size_t c
 			etcd_txn(client, &txns[at], sent[at].found, &sent[at].answer, problem);
 	}
 	for (size_t i = 0; i < count; i++) {
-		on_answer(context, i, sent[i].status, &sent[i].answer);
+		handler.on_answer(handler.context, i, sent[i].status, &sent[i].answer);
 		free(sent[i].found);
 	}
 	free(sent);

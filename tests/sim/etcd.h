@@ -60,10 +60,11 @@ struct hold {
 	struct store_consent consent; /* the mirror's own */
 	struct store_listener listener;
 	const struct store_group *group; /* that it is asked about */
-	enum mirror_rest rest;
+	enum mirror_status rest;
 	bool is_in_doubt; /* the etcd may have more than the mirror */
 	bool is_reading;  /* the site is being taken */
 	bool is_turning;
+	unsigned turns;
 	bool is_begun;
 	struct buffer watermark;
 };

@@ -17,7 +17,7 @@
 
 static const char *name_of(const struct sim_etcd *etcd)
 {
-	return etcd->world->sites[etcd->site]->space_names[0] + sizeof(PLACE_VALUES) - 1;
+	return etcd->world->sites[etcd->site]->space_names[0] + sizeof(LAYOUT_VALUES) - 1;
 }
 
 static bool begins_with(struct bytes name, const char *prefix)
@@ -99,7 +99,7 @@ static void check_loss(const struct sim_etcd *etcd, struct bytes name)
 	const struct stored *stored = etcd_find(etcd, name);
 	const struct content *known, *newest;
 
-	if (!stored || !begins_with(name, PLACE_VALUES))
+	if (!stored || !begins_with(name, LAYOUT_VALUES))
 		return;
 	known = taken_in(stored);
 	newest = &stored->versions[stored->count - 1];
@@ -193,10 +193,10 @@ static bool is_in_journal(const struct sim_etcd *etcd, struct bytes tail, int64_
 	for (size_t i = 0; i < etcd->key_count; i++) {
 		const struct content *record = etcd_newest(etcd->keys[i]);
 		struct journal_entry entry;
-		enum place_part part;
+		enum layout_part part;
 		struct bytes name;
 
-		if (record && place_part_of(name_of(etcd), etcd->keys[i]->name, &part, &name) &&
+		if (record && layout_part_of(name_of(etcd), etcd->keys[i]->name, &part, &name) &&
 		    begins_with(name, "journal/") &&
 		    journal_decode(whole_of(etcd, record->value), &entry) &&
 		    bytes_equal(entry.key, tail) && entry.by.revision == revision)
@@ -225,11 +225,11 @@ static void note_gap(const struct sim_etcd *etcd, const struct etcd_txn *txn, st
 {
 	struct stored *stored = etcd_find(etcd, name);
 	char record[256];
-	size_t prefix = sizeof(PLACE_VALUES) - 1 + strlen(name_of(etcd));
+	size_t prefix = sizeof(LAYOUT_VALUES) - 1 + strlen(name_of(etcd));
 
-	if (!stored || !stored->count || !begins_with(name, PLACE_VALUES))
+	if (!stored || !stored->count || !begins_with(name, LAYOUT_VALUES))
 		return;
-	snprintf(record, sizeof record, PLACE_STATES "%s/k%.*s", name_of(etcd),
+	snprintf(record, sizeof record, LAYOUT_STATES "%s/k%.*s", name_of(etcd),
 		 (int)(name.size - prefix), (const char *)name.data + prefix);
 	stored->versions[stored->count - 1].is_gap = !writes(txn, bytes_of_string(record));
 }
@@ -318,7 +318,7 @@ static void find_copy(const struct sim_etcd *etcd, struct bytes tail, struct are
 	const struct content *copy;
 	struct bytes name;
 
-	if (!place_name(name_of(etcd), record->copy, tail, arena, &name))
+	if (!layout_key(name_of(etcd), record->copy, tail, arena, &name))
 		abort();
 	copy = etcd_newest(etcd_find(etcd, name));
 	if (!copy || key_copy_decode(copy->value, arena, &record->value))
@@ -335,12 +335,12 @@ static void check_record(const struct sim_etcd *etcd, struct bytes tail, struct 
 	const struct content *version;
 	struct arena arena;
 
-	snprintf(name, sizeof name, PLACE_VALUES "%s%.*s", name_of(etcd), (int)tail.size,
+	snprintf(name, sizeof name, LAYOUT_VALUES "%s%.*s", name_of(etcd), (int)tail.size,
 		 (const char *)tail.data);
 	arena_init(&arena, CHECK_ARENA_BYTES);
 	if (key_record_decode(whole_of(etcd, value), &arena, &record))
 		world_fail(etcd->world, "B2", "the record of %s cannot be read", name);
-	if (record.is_apart)
+	if (record.is_separate)
 		find_copy(etcd, tail, &arena, &record);
 	stored = etcd_find(etcd, bytes_of_string(name));
 	version = find_version(stored, record.mod_revision ? record.mod_revision : etcd->revision);
@@ -378,15 +378,15 @@ static bool share_write(const struct oracle *oracle, unsigned a, unsigned b)
 static unsigned touched_key(const struct sim_etcd *etcd, struct bytes name, bool *ret_is_value)
 {
 	char value[256];
-	enum place_part part;
+	enum layout_part part;
 	struct bytes tail;
 
-	*ret_is_value = begins_with(name, PLACE_VALUES);
+	*ret_is_value = begins_with(name, LAYOUT_VALUES);
 	if (*ret_is_value)
 		return key_of(etcd, name);
-	if (!place_part_of(name_of(etcd), name, &part, &tail) || part != PLACE_KEYS)
+	if (!layout_part_of(name_of(etcd), name, &part, &tail) || part != LAYOUT_KEYS)
 		return KEYS_MAX;
-	snprintf(value, sizeof value, PLACE_VALUES "%s%.*s", name_of(etcd), (int)tail.size,
+	snprintf(value, sizeof value, LAYOUT_VALUES "%s%.*s", name_of(etcd), (int)tail.size,
 		 (const char *)tail.data);
 	return key_of(etcd, bytes_of_string(value));
 }
@@ -422,7 +422,7 @@ static void check_revision(const struct sim_etcd *etcd, const struct etcd_txn *t
 void etcd_check_applied(struct hold *hold, const struct etcd_txn *txn)
 {
 	struct sim_etcd *etcd = hold->etcd;
-	enum place_part part;
+	enum layout_part part;
 	struct bytes tail;
 
 	if (!hold->group)
@@ -432,15 +432,15 @@ void etcd_check_applied(struct hold *hold, const struct etcd_txn *txn)
 	drop_seen(etcd);
 	check_revision(etcd, txn);
 	for (size_t i = 0; i < txn->put_count; i++)
-		if (place_part_of(name_of(etcd), txn->puts[i].key, &part, &tail) &&
-		    part == PLACE_KEYS) {
+		if (layout_part_of(name_of(etcd), txn->puts[i].key, &part, &tail) &&
+		    part == LAYOUT_KEYS) {
 			bool names = note_rows(hold, txn, tail);
 
 			check_record(etcd, tail, txn->puts[i].value, names);
 		}
 	for (size_t i = 0; i < txn->delete_count; i++)
-		if (place_part_of(name_of(etcd), txn->deletes[i], &part, &tail) &&
-		    part == PLACE_KEYS)
+		if (layout_part_of(name_of(etcd), txn->deletes[i], &part, &tail) &&
+		    part == LAYOUT_KEYS)
 			note_rows(hold, txn, tail);
 		else
 			note_gap(etcd, txn, txn->deletes[i]);

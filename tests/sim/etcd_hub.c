@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcd_hub.c - hubs over an etcd: who takes the site, what the watch tells, and those that have
  * lost the site and have not heard of it. */
+#include "shim/store/scratch.h"
 #include "sync/ledger/mistakes.h"
 #include "sync/ledger/stamper.h"
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/etcd_instead.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
+#define SUSPEND_TURNS 7 /* the store is suspended after so many runs, as in a large hub */
 #define LAG_MS 50 /* of the watch, mostly */
 #define LAG_MS_MAX 4000
 #define AGAIN_MS 100 /* the mirror asks an etcd that did not answer */
@@ -64,7 +66,7 @@ enum err etcd_store_open(const struct store_config *config, struct store **ret_s
 	own.listener.on_commit = on_commit;
 	own.listener.context = opening;
 	own.clock = &opening->site->clock;
-	return store_open(&own, ret_store, problem);
+	return store_open_scratch(&own, ret_store, problem);
 }
 
 /* The scratch of a hub is a new disk. */
@@ -144,7 +146,7 @@ enum err etcd_take(struct sim_site *site, char problem[STORE_PROBLEM_BYTES])
 {
 	struct sim_etcd *etcd = site->etcd;
 	struct hold *hold = calloc(1, sizeof(*hold));
-	struct mirror_config config = {.site = site->space_names[0] + sizeof(PLACE_VALUES) - 1,
+	struct mirror_config config = {.site = site->space_names[0] + sizeof(LAYOUT_VALUES) - 1,
 				       .stamp = stampers_hook(site->stampers),
 				       .on_head = on_head,
 				       .on_work = on_work,
@@ -172,7 +174,7 @@ enum err etcd_take(struct sim_site *site, char problem[STORE_PROBLEM_BYTES])
 	opening = hold;
 	e = mirror_new(&config, &hold->mirror);
 	if (!e)
-		e = mirror_take(hold->mirror, (struct etcd_client *)hold, problem);
+		e = mirror_acquire(hold->mirror, (struct etcd_client *)hold, problem);
 	hold->is_reading = false;
 	etcd->read_then = hold->told;
 
@@ -208,12 +210,14 @@ enum err etcd_turn(struct sim_site *site)
 	struct hold *hold = site->hold;
 
 	hold->is_turning = true;
-	hold->rest = mirror_turn(hold->mirror, (struct etcd_client *)hold);
+	hold->rest = mirror_run(hold->mirror, (struct etcd_client *)hold);
 	hold->is_turning = false;
+	if (++hold->turns % SUSPEND_TURNS == 0)
+		mirror_suspend(hold->mirror);
 	if (site->is_shade)
 		etcd_tell_soon(hold->etcd);
-	else if (hold->rest == MIRROR_WAITS || hold->rest == MIRROR_WORKS)
-		site_plan_turn(site, hold->rest == MIRROR_WAITS ? AGAIN_MS : 0);
+	else if (hold->rest == MIRROR_RETRY || hold->rest == MIRROR_BUSY)
+		site_plan_turn(site, hold->rest == MIRROR_RETRY ? AGAIN_MS : 0);
 	return ERR_OK;
 }
 
@@ -316,7 +320,7 @@ static size_t gather(const struct hold *hold, struct etcd_event events[EVENTS_MA
 	for (size_t i = 0; i < etcd->key_count; i++) {
 		const struct stored *stored = etcd->keys[i];
 
-		if (memcmp(stored->name.data, PLACE_VALUES, sizeof(PLACE_VALUES) - 1) != 0)
+		if (memcmp(stored->name.data, LAYOUT_VALUES, sizeof(LAYOUT_VALUES) - 1) != 0)
 			continue;
 		for (size_t j = stored->count; j-- > 0;) {
 			const struct content *version = &stored->versions[j];
@@ -374,7 +378,7 @@ static void hear(struct hold *hold)
 		hold->told = etcd->revision;
 		if (etcd->world->plan->mistakes & MISTAKE_HOLE)
 			return;
-		mirror_miss(hold->mirror);
+		mirror_events_lost(hold->mirror);
 		on_work(hold);
 		return;
 	}
@@ -389,7 +393,7 @@ static void hear(struct hold *hold)
 
 static void doubt(struct hold *hold)
 {
-	mirror_doubt(hold->mirror);
+	mirror_watch_broke(hold->mirror);
 	on_work(hold);
 }
 

@@ -16,10 +16,10 @@ struct dirent *etcd_readdir(DIR *folder);
 int etcd_closedir(DIR *folder);
 
 #ifdef MIRROR_IS_SIMULATED
-#define PLACE_COPY_BYTES_MAX 300
+#define LAYOUT_COPY_BYTES_MAX 300
 #define PIECE_BYTES_MAX 900
 #define WHOLE_BYTES_MAX 100
-#define store_open etcd_store_open
+#define store_open_scratch etcd_store_open
 #define opendir etcd_opendir
 #define readdir etcd_readdir
 #define closedir etcd_closedir

@@ -7,8 +7,8 @@
  * them; --first stops at the first failure; --all-paths fails when a path that
  * must be reached was not. */
 #include "sync/ledger/mistakes.h"
-#include "tests/sim/boxes/boxes.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/pair/boxes.h"
 #include "tests/sim/runner.h"
 
 #include <inttypes.h>

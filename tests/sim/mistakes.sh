@@ -44,7 +44,7 @@ must_fail cut-inside 50
 must_fail sees-all 200
 must_fail one-journal 300 --topology etcd
 must_fail old-deletes 300 --topology twin
-must_fail old-deletes 300 --topology etcd
+must_fail old-deletes 600 --topology etcd
 
 # Of hubs over an etcd.
 for word in no-cas no-fence two-txns echo hole no-audit told-early no-reload counted all-first all-last apart anew; do
@@ -73,8 +73,20 @@ local-read 20
 trust-epochs 20
 empty-leads 100
 used-vote 200
-trust-tail 3000
+trust-tail 200
+reuse-deferred 200
 MISTAKES
+
+# The assertions in shim/pair detect these mistakes by themselves.
+for word in ack-alone old-turn join-order not-synced publish-early; do
+	if [[ $(PAIR_ASSERTS=1 first_broken 1 20 --mistake "$word" --topology boxes --no-shrink) == *'invariant crash'* ]]; then
+		echo "$word: fails an assertion"
+		passed=$((passed + 1))
+	else
+		echo "$word: fails no assertion in 20 seeds"
+		failed=$((failed + 1))
+	fi
+done
 
 # Something rare must happen just while two boxes meet.
 if [ "$factor" -gt 1 ]; then

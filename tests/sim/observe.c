@@ -3,7 +3,7 @@
  * of clients' writes, and checks what needs the row alone: the watch stream,
  * revisions, values, keys that stay. */
 #include "shim/base/crc32c.h"
-#include "sync/message/tell.h"
+#include "sync/message/describe.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/removal.h"
@@ -206,7 +206,7 @@ static void tell_seen(const struct sim_site *site, unsigned key, const struct lo
 {
 	const struct world *world = site->world;
 	struct thing thing = {.uid = 0};
-	char text[400] = "nothing", how[TELL_BYTES];
+	char text[400] = "nothing", how[DESCRIPTION_BYTES];
 	size_t size = 0;
 	unsigned last = WRITES_MAX;
 
@@ -223,7 +223,7 @@ static void tell_seen(const struct sim_site *site, unsigned key, const struct lo
 	}
 	if (shown)
 		thing_read(world->keys[key].kind, *shown, &thing);
-	tell_row(row, reading->claim_count > 0, how);
+	describe_row(row, reading->claim_count > 0, how);
 	world_tell(world, "      %s:%lld %s %s holds %s; shows uid %u, spec %u, status %u",
 		   site_name(site), (long long)row->revision, world->keys[key].text, how, text,
 		   thing.uid, thing.spec, thing.status);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* plan.c - what a seed stands for: how many sites, how they are linked, and
  * every step. */
-#include "tests/sim/boxes/boxes.h"
+#include "tests/sim/pair/boxes.h"
 
 #include <assert.h>
 

@@ -13,6 +13,7 @@
 
 #define CLEAN_UP_WRITES 12
 #define CLEAN_UP_PAUSE_MS 60
+#define RESTART_MS 3000 /* for a restored site to begin its incarnation */
 
 /* --- purges ----------------------------------------------------------------------------------- */
 
@@ -136,15 +137,15 @@ static bool is_settled(const struct sim_site *site)
 	return !site->host->full && !(site->etcd && site->etcd->is_set_back);
 }
 
-static void clean_up(struct sim_site *hub, struct chance *chance)
+static void write_and_delete(struct sim_site *site, struct chance *chance)
 {
-	struct plan *plan = hub->world->plan;
+	struct plan *plan = site->world->plan;
 	bool deletes = plan->deletes;
 
 	plan->deletes = true;
 	for (unsigned i = 0; i < CLEAN_UP_WRITES; i++) {
-		client_write(hub, chance_next(chance));
-		world_pass(hub->world, CLEAN_UP_PAUSE_MS);
+		client_write(site, chance_next(chance));
+		world_pass(site->world, CLEAN_UP_PAUSE_MS);
 	}
 	plan->deletes = deletes;
 }
@@ -157,6 +158,37 @@ static void drop_backup(struct sim_site *hub)
 	if (hub->host->backup)
 		sim_disk_free(hub->host->backup);
 	hub->host->backup = NULL;
+}
+
+static int64_t acked_of(const struct sim_site *hub)
+{
+	return hub->engine->record_count == 1 ? hub->engine->records[0].acked[GROUP_CORE] : 0;
+}
+
+/* Whether a client of the hub ended an object of the key after the revision.  `among` limits the
+ * writes that count; NULL: all. */
+static bool is_ended_after(const struct sim_site *hub, unsigned key, int64_t revision,
+			   const struct known *among)
+{
+	const struct oracle *oracle = &hub->world->oracle;
+
+	for (unsigned i = 0; i < oracle->count; i++) {
+		const struct sim_write *write = &oracle->writes[i];
+
+		if (write->key == key && write->site == hub->number && write->revision > revision &&
+		    (among ? write->deleted && known_has(among, i)
+			   : write->deleted || write->birth_count))
+			return true;
+	}
+	return false;
+}
+
+static bool must_stay(const struct sim_site *site, const struct sim_site *hub, unsigned key)
+{
+	if (!site->now.held[key].facts.count || hub->now.held[key].facts.count)
+		return false;
+	return !hub->is_readmitting || !site->was_restored || site->world->keys[key].is_event ||
+	       is_ended_after(hub, key, hub->acked_at_removal, &hub->now.known);
 }
 
 static void join_again(struct sim_site *site, struct sim_site *hub, bool purges)
@@ -173,24 +205,63 @@ static void join_again(struct sim_site *site, struct sim_site *hub, bool purges)
 	net_forget(world, site->number);
 	hub->cluster = ++site->cluster;
 	hub->is_readmitting = !purges;
+	hub->acked_at_join = 0;
 	for (unsigned key = 0; key < world->key_count; key++)
 		if (world->keys[key].circle == site->circle)
-			world->keys[key].must_stay =
-				site->now.held[key].facts.count && !hub->now.held[key].facts.count;
+			world->keys[key].must_stay = must_stay(site, hub, key);
+}
+
+static void note_restore(const struct sim_site *target)
+{
+	struct world *world = target->world;
+
+	for_each_guest (site, target->host) {
+		site->was_restored = true;
+		for (unsigned key = 0; key < world->key_count; key++)
+			world->keys[key].must_stay &= world->keys[key].circle != site->circle;
+	}
+}
+
+/* The site then has objects whose deletes it has forgotten, beside those of the clean-up. */
+static void restore_site(struct sim_site *site, struct chance *chance)
+{
+	const struct step step = {
+		.kind = STEP_RESTORE, .target = site->number, .chance = chance_next(chance)};
+
+	note_restore(site);
+	if (!etcd_step(site->world, &step))
+		step_do(site->world, &step);
+	if (!site->running)
+		site_start(site);
+	world_pass(site->world, RESTART_MS);
+}
+
+static void back_up_and_delete(struct sim_site *site, struct chance *chance)
+{
+	const struct step step = {
+		.kind = STEP_BACKUP, .target = site->number, .chance = chance_next(chance)};
+
+	step_do(site->world, &step);
+	write_and_delete(site, chance);
 }
 
 static void remove_site(struct world *world, unsigned circle, struct chance chance)
 {
 	struct sim_site *site = world->sites[circle], *hub = world->sites[world->circles + circle];
 	struct link *link = &world->links[circle];
-	bool purges = chance_one_in(&chance, 3);
+	bool purges = chance_one_in(&chance, 3), restores = chance_one_in(&chance, 2);
 
+	if (restores)
+		back_up_and_delete(site, &chance);
 	world_tell(world, "%3u remove %s", world->step, site_name(site));
 	link->cut = true;
 	net_break(world, circle);
-	clean_up(hub, &chance);
+	write_and_delete(hub, &chance);
+	if (restores)
+		restore_site(site, &chance);
 	sim_disk_kill_after(hub->host->disk, 0);
 	if (site_is_ready(site) && site_is_ready(hub)) {
+		hub->acked_at_removal = acked_of(hub);
 		site_stop(site);
 		site_stop(hub);
 		if (is_settled(site) && is_settled(hub))
@@ -212,12 +283,11 @@ bool removal_step(struct world *world, const struct step *step)
 		remove_site(world, target->circle, chance_of(step->chance, 0));
 		return true;
 	}
-	for_each_guest (site, target->host) {
+	if (step->kind == STEP_RESTORE)
+		note_restore(target);
+	for_each_guest (site, target->host)
 		if (step->kind == STEP_BACKUP && site->is_readmitting)
 			return true;
-		for (unsigned key = 0; step->kind == STEP_RESTORE && key < world->key_count; key++)
-			world->keys[key].must_stay &= world->keys[key].circle != site->circle;
-	}
 	return false;
 }
 
@@ -230,6 +300,8 @@ static void note_taken_back(struct sim_site *hub, unsigned key, const struct fac
 	const struct sim_site *site = hub->world->sites[hub->circle];
 	struct oracle *oracle = &hub->world->oracle;
 	struct known heard = {0}, missing = {0};
+	bool is_allowed = hub->world->keys[key].is_event ||
+			  is_ended_after(hub, key, hub->acked_at_join, NULL);
 
 	for (unsigned i = 0; i < oracle->count; i++) {
 		if (oracle->writes[i].key != key ||
@@ -239,9 +311,15 @@ static void note_taken_back(struct sim_site *hub, unsigned key, const struct fac
 		if (!known_has(&site->now.known, i))
 			known_add(&missing, i);
 	}
-	for (unsigned i = 0; i < oracle->count; i++)
-		if (known_has(&heard, i) && oracle_give_back(oracle, i, facts, &missing))
-			world_count(hub->world, SEEN_TAKEN_BACK);
+	for (unsigned i = 0; i < oracle->count; i++) {
+		if (!known_has(&heard, i) || !oracle_give_back(oracle, i, facts, &missing))
+			continue;
+		world_count(hub->world, SEEN_TAKEN_BACK);
+		if (!is_allowed && known_has(&hub->now.known, i)) /* else a purge has lost it */
+			world_fail(hub->world, "I23",
+				   "%s has taken back %s, which was really deleted", site_name(hub),
+				   hub->world->keys[key].text);
+	}
 }
 
 void removal_note_row(struct sim_site *site, unsigned key, const struct log_row *row,
@@ -265,4 +343,6 @@ void removal_look(struct sim_site *site)
 	for (int group = 0; group < GROUPS; group++)
 		is_pending |= site->engine->cover.is_readmitted[group];
 	site->is_readmitting &= is_pending;
+	if (site->engine->cover.is_readmitted[GROUP_CORE])
+		site->acked_at_join = acked_of(site);
 }

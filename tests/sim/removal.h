@@ -3,7 +3,9 @@
  *
  * Either the hub's clients delete objects of the twin, or the twin is purged.  Invariant I23: an
  * object that the site has and the hub lacks at that moment is not deleted at the site, unless a
- * client writes its key later or one of the two is restored.
+ * client writes its key later or one of the two is restored.  The exception is an object that the
+ * site has again only because it was restored.  Unless it is an Event, the hub takes an object back
+ * only if a client of the hub ended an object of that key after the site's last acknowledgment.
  *
  * Twins cannot be cloned, so a removal takes the place of that step. */
 #ifndef TESTS_SIM_REMOVAL_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/runner.h"
 
-#include "tests/sim/boxes/boxes.h"
+#include "tests/sim/pair/boxes.h"
 
 #include <assert.h>
 #include <errno.h>

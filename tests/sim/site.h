@@ -111,7 +111,10 @@ struct sim_site {
 	bool lets_in;		   /* a person does */
 	bool waits;		   /* by its gates, for a person: waits.h */
 	uint8_t cluster;	   /* counts how often a twin has joined again: removal.h */
-	bool is_readmitting;	   /* the hub has not compared with the site since */
+	int64_t acked_at_removal;  /* the site's acknowledgment in the hub's memory ... */
+	int64_t acked_at_join;	   /* ... and as the hub knows it when the site joins again */
+	bool was_restored;
+	bool is_readmitting; /* the hub has not compared with the site since */
 	bool clone;
 	bool twin; /* the same identity as the one it was copied from */
 	bool gone; /* a clone that was destroyed */

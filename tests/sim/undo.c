@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/undo.h"
 
-#include "shim/store/conn.h"
-#include "shim/store/sql.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/db/sql.h"
 #include "sync/engine/asking.h"
 
 void undo_mark(struct sim_site *host)

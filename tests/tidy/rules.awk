@@ -3,42 +3,27 @@
 
 function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what }
 
-# Which folders an include of ours may name, seen from a folder: the floors of docs/internals/architecture.md.
+# The include rule of docs/internals/architecture.md: a module may include itself and the modules before it.
+# A module contains its subdirectories, unless the list names them.
 BEGIN {
-	below["shim/base"] = "shim/base"
-	below["shim/index"] = "shim/(base|index)"
-	below["shim/store"] = "shim/(base|index|store)"
-	below["shim/copy"] = "(api|shim/(base|index|store|auth|copy))"
-	below["shim/watch"] = "shim/(base|store|watch)"
-	below["shim/net"] = "shim/(base|net)"
-	below["api"] = "(api(/proto)?|shim/base)"
-	below["shim/auth"] = "(api(/proto)?|shim/(base|store|auth))"
-	below["shim/rpc"] = "(api(/proto)?|shim/(base|store|auth|copy|watch|net|rpc))"
-	below["shim/pair"] = "(api(/proto)?|shim/(base|store|copy|net|watch|pair))"
-	below["shim/migrate"] = "(api|sync/etcd|shim/(base|index|store|auth|copy|migrate))"
-	below["shim/figures"] = "(api|shim/(base|store|net|watch|figures))"
-	below["shim/config"] = "(sync/[a-z]*|shim/(base|store|net|config))"
-	below["shim/program"] = "(sync/[a-z]*|shim/(base|store|net|watch|rpc|figures|config|program))"
-	below["shim/admin"] = "(sync/[a-z]*|shim/(base|store|net|watch|rpc|figures|config|program|admin))"
-	below["shim/doctor"] = "(api|sync/[a-z]*|shim/(base|store|copy|net|figures|config|program|admin|doctor))"
-	below["sync/link"] = "(sync(/[a-z]*)?|api(/proto)?|shim/(base|store|net))" # it serves a port
-	below["sync"] = "(sync(/[a-z]*)?|api(/proto)?|shim/(base|store))"
-	# Within sync each folder may include those before it: the ledger never the engine.
-	split("causal codec reconcile merge message rules ledger engine inspect kube link enrol etcd mirror daemon", sync)
-	for (i in sync)
-		floor["sync/" sync[i]] = i + 0
+	split("shim/base api shim/index shim/store shim/net shim/watch shim/auth shim/copy shim/rpc shim/figures" \
+	      " shim/pair sync sync/causal sync/codec sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
+	      " sync/engine sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/query sync/fleet" \
+	      " sync/daemon sync/hub/etcd sync/hub sync/service shim/app", modules)
+	for (i in modules)
+		rank[modules[i]] = i + 0
 }
 
-function may_include(from, header,    to) {
-	if (from == "api" && header == "shim/store/op.h" || from == "sync/daemon" && header == "shim/net/loop.h")
-		return 1
-	to = header
-	sub(/\/[^\/]*$/, "", to)
-	if (from in floor && to in floor && floor[to] > floor[from])
-		return 0
-	if (!(from in below) && from ~ /^sync\//)
-		from = "sync"
-	return !(from in below) || header !~ /\// || header ~ "^" below[from] "/[^/]*$"
+# The rank of the module that contains `path`, or 0.  A new directory in shim or sync must be added to the list.
+function rank_of(path) {
+	sub(/\/[^\/]*$/, "", path)
+	if (path in rank)
+		return rank[path]
+	return path ~ /^(shim|sync)\/[^\/]*$/ || path !~ /\// ? 0 : rank_of(path)
+}
+
+function may_include(file, header) {
+	return file ~ /^deploy\// || header !~ /\// || rank_of(header) && rank_of(header) <= rank_of(file)
 }
 
 FNR == 1 {
@@ -65,7 +50,7 @@ FNR == 1 {
 
 /^#include "/ {
 	split($0, quoted, "\"")
-	if (!test && !may_include(folder, quoted[2]))
+	if (!test && !may_include(FILENAME, quoted[2]))
 		report("arrow", folder " may not include " quoted[2])
 }
 

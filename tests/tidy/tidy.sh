@@ -19,8 +19,33 @@ for seed in $(cd tests/tidy/seeded && find . -path ./lint -prune -o -name '*.[ch
 	fi
 done
 
-found=$(git ls-files -co --exclude-standard '*.c' '*.h' | grep -v '^tests/tidy/' |
-	xargs awk -f $rules | grep -v -F -f <(grep -v '^#' $exceptions | cut -d'|' -f1 | sed 's/ *$//') )
+# without_exceptions FILE : drops the findings that FILE lists. An empty pattern would match every finding.
+without_exceptions() {
+	grep -v -F -f <(grep -v '^#' "$1" | cut -d'|' -f1 | sed 's/ *$//' | grep .)
+}
+if [ -n "$(without_exceptions <(printf '\n  \n| a reason\n') <<<'a finding')" ]; then
+	passed=$((passed + 1))
+else
+	echo "a blank line in $exceptions suppresses findings"
+	failed=$((failed + 1))
+fi
+
+seeded_findings=$(tests/tidy/newer_c.py tests/tidy/seeded/lint/newer.[ch])
+for rule in own_header parameters duplicate_tag; do
+	if [[ $seeded_findings == *" $rule:"* ]]; then
+		passed=$((passed + 1))
+	else
+		echo "tidy no longer reports $rule in tests/tidy/seeded/lint/newer.c"
+		failed=$((failed + 1))
+	fi
+done
+
+mapfile -t product < <(git ls-files -co --exclude-standard 'api/*.[ch]' 'shim/*.[ch]' 'sync/*.[ch]')
+found=$({
+	git ls-files -co --exclude-standard '*.c' '*.h' | grep -v '^tests/tidy/' | xargs awk -f $rules ||
+		echo "$rules could not run"
+	tests/tidy/newer_c.py "${product[@]}" || echo "tests/tidy/newer_c.py could not run"
+} | without_exceptions $exceptions)
 if [ -n "$found" ]; then
 	echo "$found"
 	failed=$((failed + $(wc -l <<<"$found")))
@@ -40,6 +65,13 @@ if [ "$(tests/tidy/links.py tests/tidy/seeded/links.md | wc -l)" = 2 ]; then
 	passed=$((passed + 1))
 else
 	echo "tidy no longer reports the dead links in tests/tidy/seeded/links.md"
+	failed=$((failed + 1))
+fi
+if [ "$(tests/tidy/source_tree.py tests/tidy/seeded/links.md | wc -l)" -gt 50 ] &&
+	tests/tidy/source_tree.py docs/internals/architecture.md; then
+	passed=$((passed + 1))
+else
+	echo "the check of the source tree in docs/internals/architecture.md failed"
 	failed=$((failed + 1))
 fi
 if tests/tidy/links.py README.md docs/*.md docs/*/*.md; then

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -23,6 +22,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/harness/ports"
 )
 
 const patience = 5 * time.Minute // then something hangs
@@ -48,13 +49,6 @@ func must(err error) {
 		fmt.Println("FAILED:", err)
 		os.Exit(1)
 	}
-}
-
-func freeAddress() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (t *story) start() {
@@ -129,8 +123,8 @@ func main() {
 	dir, err := os.MkdirTemp("", "kedge-users-")
 	must(err)
 	defer os.RemoveAll(dir)
-	t := &story{rng: rand.New(rand.NewSource(*seed)), addr: freeAddress()}
-	r := strings.NewReplacer("{dir}", dir+"/data", "{url}", "http://"+t.addr, "{peer}", "http://"+freeAddress())
+	t := &story{rng: rand.New(rand.NewSource(*seed)), addr: ports.Address()}
+	r := strings.NewReplacer("{dir}", dir+"/data", "{url}", "http://"+t.addr, "{peer}", "http://"+ports.Address())
 	for _, w := range flag.Args() {
 		t.words = append(t.words, r.Replace(w))
 	}

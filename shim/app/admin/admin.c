@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/admin/admin.h"
+#include "shim/app/admin/admin.h"
 
-#include "shim/admin/page.h"
-#include "shim/admin/status.h"
+#include "shim/app/admin/page.h"
+#include "shim/app/admin/status.h"
+#include "shim/base/base64.h"
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
@@ -148,7 +149,7 @@ static bool hash_of(struct bytes text, char hash[HASH_BYTES])
 	unsigned size;
 
 	return EVP_Digest(text.data, text.size, digest, &size, EVP_sha256(), NULL) == 1 &&
-	       EVP_EncodeBlock((uint8_t *)hash, digest, (int)size) > 0;
+	       base64_encode(hash, bytes_of(digest, size), BASE64_STANDARD) > 0;
 }
 
 /* Nothing but the page's own style and script counts, whatever a key's name may smuggle in. */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/admin/status.h"
+#include "shim/app/admin/status.h"
 
-#include "shim/admin/trouble.h"
+#include "shim/app/admin/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
-#include "sync/daemon/recovery.h"
-#include "sync/daemon/status.h"
+#include "sync/hub/recovery.h"
+#include "sync/service/status.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -244,7 +244,7 @@ void status_page_put(struct program *program, struct out *out)
 	trouble_put(out, &health, wall_ms() / 1000);
 	vitals_kube(&program->vitals, &kube);
 	trouble_put_kube(out, &kube, wall_ms() / 1000);
-	if (program->sync && recovery_restored_s(program->sync))
+	if (program->sync && recovery_restored_s(sync_daemon_hub(program->sync)))
 		trouble_put_restored(out);
 	out_end(out);
 	status_put_authentication(program, out);

@@ -6,10 +6,10 @@
  *
  * Threads: where people's questions are answered: sync's loop, or the net loop without sync.
  * Limits: STATUS_*; a list that is cut says how many there are. */
-#ifndef SHIM_ADMIN_STATUS_H
-#define SHIM_ADMIN_STATUS_H
+#ifndef SHIM_APP_ADMIN_STATUS_H
+#define SHIM_APP_ADMIN_STATUS_H
 
-#include "shim/program/program.h"
+#include "shim/app/program/program.h"
 #include "sync/inspect/out.h"
 
 #define STATUS_CONFLICTS_MAX 20 /* with explanations: some ms of sync's loop */

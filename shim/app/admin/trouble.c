@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/admin/trouble.h"
+#include "shim/app/admin/trouble.h"
 
 #include "shim/base/plural.h"
 

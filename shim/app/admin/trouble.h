@@ -3,13 +3,13 @@
  *
  * The same bounds as the alerts in deploy/prometheus; each trouble has the name of its alert, under
  * which docs/alerts.md tells more. */
-#ifndef SHIM_ADMIN_TROUBLE_H
-#define SHIM_ADMIN_TROUBLE_H
+#ifndef SHIM_APP_ADMIN_TROUBLE_H
+#define SHIM_APP_ADMIN_TROUBLE_H
 
+#include "shim/app/program/lockout.h"
 #include "shim/base/health.h"
 #include "shim/figures/kube_certificates.h"
-#include "shim/program/lockout.h"
-#include "sync/daemon/fleet.h"
+#include "sync/hub/fleet.h"
 #include "sync/inspect/out.h"
 
 #define DAY_S INT64_C(86400)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
+
+#include "sync/etcd/client.h"
 
 #include <string.h>
 
@@ -8,6 +10,7 @@ const struct command_area command_areas[] = {
 	{"Back up, repair and migrate data", data_commands},
 	{"Run a high-availability pair", pair_commands},
 	{"Connect sites to a hub", site_commands},
+	{"Query sites and deliver applications", twin_commands},
 	{"Review conflicts and pending changes", conflict_commands},
 	{"Other commands", other_commands},
 	{0},
@@ -29,6 +32,29 @@ static const struct {
 			   "The server's control socket, if it is not in the data directory."
 			   " Default: $KEDGE_CONTROL_SOCKET.",
 			   .kind = FLAG_PATH)},
+	{CONNECTS_TO_HUB, FLAG("--endpoints", "URLS",
+			       "The hub's client URLs, or those of its etcd if it uses "
+			       "--sync-etcd. Default: $ETCDCTL_ENDPOINTS, then the configuration "
+			       "of the installed service, then 127.0.0.1:2379.",
+			       .repeats_max = ETCD_ENDPOINTS_MAX)},
+	{CONNECTS_TO_HUB,
+	 FLAG("--cacert", "FILE",
+	      "Verify the endpoints with this CA bundle. Default: $ETCDCTL_CACERT.",
+	      .kind = FLAG_PATH)},
+	{CONNECTS_TO_HUB, FLAG("--cert", "FILE", "The client certificate. Default: $ETCDCTL_CERT.",
+			       .kind = FLAG_PATH)},
+	{CONNECTS_TO_HUB,
+	 FLAG("--key", "FILE", "The private key of the client certificate. Default: $ETCDCTL_KEY.",
+	      .kind = FLAG_PATH)},
+	{CONNECTS_TO_HUB, FLAG("--user", "NAME[:PASSWORD]",
+			       "Authenticate as this etcd user. Default: $ETCDCTL_USER.")},
+	{CONNECTS_TO_HUB,
+	 FLAG("--password", "PASSWORD",
+	      "The password, if --user does not include it. Default: $ETCDCTL_PASSWORD.")},
+	{CONNECTS_TO_HUB,
+	 FLAG("--config-file", "FILE",
+	      "Take the endpoints and certificates from this configuration file of the hub.",
+	      .kind = FLAG_PATH)},
 	{REPORTS, FLAG("--output", "text|json|yaml", "The output format. Default: text.",
 		       .kind = FLAG_CHOICE, .aliases = "-o|-w|--write-out",
 		       .old_values = "simple|table|fields")},

@@ -6,10 +6,10 @@
  * flag with invocation_text() or invocation_has().  ask_server() forwards it to the server; if an
  * older server would ignore the flag, the command needs a new `request`.
  * Threads: the main thread. */
-#ifndef SHIM_COMMAND_COMMAND_H
-#define SHIM_COMMAND_COMMAND_H
+#ifndef SHIM_APP_COMMAND_COMMAND_H
+#define SHIM_APP_COMMAND_COMMAND_H
 
-#include "shim/verb/invocation.h"
+#include "shim/app/verb/invocation.h"
 
 enum flag_kind {
 	FLAG_TEXT,     /* any text; without `value`, a boolean */
@@ -37,12 +37,15 @@ struct command_flag {
 
 /* Each trait brings its flags with it. */
 enum command_trait {
-	REPORTS = 1 << 0,	     /* --output */
-	USES_DATA_DIR = 1 << 1,	     /* --data-dir and --config-file; see shim/verb/location.h */
-	ASKS_SERVER = 1 << 2,	     /* the same two, and --control-socket */
-	TAKES_SERVE_FLAGS = 1 << 3,  /* other flags are collected for shim/config */
+	REPORTS = 1 << 0,	    /* --output */
+	USES_DATA_DIR = 1 << 1,	    /* --data-dir and --config-file; see shim/app/verb/location.h */
+	ASKS_SERVER = 1 << 2,	    /* the same two, and --control-socket */
+	TAKES_SERVE_FLAGS = 1 << 3, /* other flags are collected for shim/app/config */
 	CHECKS_SERVE_FLAGS = 1 << 4, /* ... and refused unless `kedge serve` knows them */
 	PARSES_ITSELF = 1 << 5,	     /* all words are passed to `run_words` */
+	CONNECTS_TO_HUB = 1 << 6,    /* etcdctl's flags; see shim/app/client/hub_client.h */
+	RUNS_PROGRAM = 1 << 7,	     /* the words after the argument and "--" are a command line */
+	LIKE_KUBECTL = 1 << 8,	     /* several arguments, -nVALUE, and an --output of its own */
 };
 
 struct command {
@@ -69,7 +72,7 @@ struct command {
 
 /* Each ends with an empty row. */
 extern const struct command server_commands[], data_commands[], pair_commands[], site_commands[],
-	conflict_commands[], other_commands[];
+	twin_commands[], conflict_commands[], other_commands[];
 
 /* A heading of the main help. */
 struct command_area {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/command/completion.h"
+#include "shim/app/command/completion.h"
 
+#include "shim/app/command/parse.h"
+#include "shim/app/config/options.h"
+#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
-#include "shim/command/parse.h"
-#include "shim/config/options.h"
-#include "shim/verb/verb.h"
 
 #include <stdio.h>
 #include <string.h>

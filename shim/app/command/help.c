@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/command/help.h"
+#include "shim/app/command/help.h"
 
+#include "shim/app/command/parse.h"
+#include "shim/app/config/config.h"
+#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
-#include "shim/command/parse.h"
-#include "shim/config/config.h"
-#include "shim/verb/verb.h"
 
 #include <string.h>
 

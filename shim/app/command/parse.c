@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/command/parse.h"
+#include "shim/app/command/parse.h"
 
+#include "shim/app/command/suggest.h"
+#include "shim/app/config/config_internal.h"
+#include "shim/app/verb/verb.h"
 #include "shim/base/lookalike.h"
 #include "shim/base/plain.h"
-#include "shim/command/suggest.h"
-#include "shim/config/config_internal.h"
-#include "shim/verb/verb.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -243,6 +243,12 @@ static bool take_flag(struct parser *parser)
 	const char *next = parser->at + 1 < parser->count ? parser->words[parser->at + 1] : NULL;
 	const char *equals = strchr(word, '=');
 
+	if (!flag && word[1] != '-' && (parser->command->traits & LIKE_KUBECTL)) {
+		flag = command_flag_find(parser->command, (char[]){'-', word[1], 0});
+		if (flag && flag->value)
+			return store(parser, flag, word + 2);
+		flag = NULL;
+	}
 	/* -ojson, as kubectl and etcdctl accept it. */
 	if (!flag && word[1] != '-' && !equals && !(parser->command->traits & TAKES_SERVE_FLAGS)) {
 		flag = command_flag_find(parser->command, (char[]){'-', word[1], 0});
@@ -274,6 +280,15 @@ static bool take_argument(struct parser *parser)
 	if (!strncmp(word, "\xe2\x80", 2) && lookalike_in(bytes_of(word, strnlen(word, 3))))
 		return REFUSE(parser, "\"%s\" begins with %s. Type the word again.", word,
 			      lookalike_in(bytes_of(word, strnlen(word, 3))));
+	if (call->argument && (parser->command->traits & RUNS_PROGRAM))
+		return REFUSE(parser, "unexpected argument \"%s\". Put -- before the command.",
+			      word);
+	if (call->argument && (parser->command->traits & LIKE_KUBECTL)) {
+		if (call->more_argument_count == INVOCATION_ARGUMENTS_MAX)
+			return REFUSE(parser, "there are too many arguments.");
+		call->more_arguments[call->more_argument_count++] = word;
+		return true;
+	}
 	if (!parser->command->argument || call->argument || call->serve_word_count)
 		return refuse_word(parser, "unexpected argument", word);
 	call->argument = word;
@@ -316,6 +331,10 @@ bool parse_words(const struct command *command, int word_count, char **words,
 	for (; parser.at < word_count; parser.at++) {
 		const char *word = words[parser.at];
 
+		if (!has_flags && call->argument && (command->traits & RUNS_PROGRAM)) {
+			call->program = words + parser.at;
+			break;
+		}
 		if (has_flags && !strcmp(word, "--"))
 			has_flags = false;
 		else if (!(has_flags && is_flag(word) ? take_flag : take_argument)(&parser))
@@ -323,6 +342,7 @@ bool parse_words(const struct command *command, int word_count, char **words,
 	}
 	if (!check_required(&parser))
 		return false;
-	take_format(call);
+	if (!(command->traits & LIKE_KUBECTL))
+		take_format(call);
 	return true;
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* run.c - the path of every command: find it, check its words, locate its data, call its handler.
  */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
 
+#include "shim/app/command/completion.h"
+#include "shim/app/command/help.h"
+#include "shim/app/command/parse.h"
+#include "shim/app/verb/location.h"
+#include "shim/app/verb/ownership.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/command/completion.h"
-#include "shim/command/help.h"
-#include "shim/command/parse.h"
-#include "shim/verb/location.h"
-#include "shim/verb/ownership.h"
 
 #include <errno.h>
 #include <string.h>
@@ -49,7 +49,8 @@ static int run(const struct command *command, int word_count, char **words)
 	return ownership_restore(&ownership) || status ? status : EXIT_FAILED;
 }
 
-/* A token that never reached its file must not look like a success. */
+/* A failed write to stdout fails the command, because the output may be a token that is now
+ * lost. */
 static int flush_output(int status)
 {
 	if ((!fflush(stdout) && !ferror(stdout)) || status)

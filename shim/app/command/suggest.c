@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/command/suggest.h"
+#include "shim/app/command/suggest.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #define WORD_BYTES_MAX 40 /* no name is longer */
 #define PREFIX_BYTES_MIN 3
 
-struct search {
+struct closest_match {
 	const char *typed;
 	const char *best;
 	size_t best_distance;
@@ -40,7 +40,7 @@ static size_t distance(const char *a, const char *b)
 	return cost[rows][columns];
 }
 
-static void consider(struct search *search, const char *word, const char *suggestion)
+static void consider(struct closest_match *search, const char *word, const char *suggestion)
 {
 	size_t size = strlen(search->typed), found = distance(search->typed, word);
 	size_t limit = size / 3 + (size == 2);
@@ -55,7 +55,7 @@ static void consider(struct search *search, const char *word, const char *sugges
 
 const char *suggest_command(const struct command *group, const char *word)
 {
-	struct search search = {.typed = word};
+	struct closest_match search = {.typed = word};
 	const struct command *command;
 
 	for (size_t i = 0; (command = command_at(i)); i++) {
@@ -74,7 +74,7 @@ const char *suggest_command(const struct command *group, const char *word)
 
 const char *suggest_flag(const struct command *command, const char *word)
 {
-	struct search search = {.typed = word + strspn(word, "-")};
+	struct closest_match search = {.typed = word + strspn(word, "-")};
 	const struct command_flag *flag;
 
 	for (size_t i = 0; (flag = command_flag_at(command, i)); i++)

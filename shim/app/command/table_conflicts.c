@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_conflicts.c - commands for conflicts, pending changes and sync rules. */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
 
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 #include "sync/limits.h"
 
 #define KEY_FORMS                                                                                  \

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_data.c - commands that back up, check, repair and migrate data. */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
 
-#include "shim/verb/snapshot_keep.h"
-#include "shim/verb/verb.h"
+#include "shim/app/verb/snapshot_keep.h"
+#include "shim/app/verb/verb.h"
 #include "sync/etcd/client.h"
 
 #define INPUT_FORMS                                                                                \

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_pair.c - commands for a high-availability pair and its witness. */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
 
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
 #define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 #define WITNESS_TOKEN_FILE \

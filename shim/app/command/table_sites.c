@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_sites.c - commands that connect sites to a hub and control their synchronization. */
-#include "shim/command/command.h"
+#include "shim/app/command/command.h"
 
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 #include "sync/limits.h"
 
 #define SITE FLAG("--site", "NAME", "On a hub with several sites, the site to act on.")
@@ -42,9 +42,8 @@ const struct command site_commands[] = {
 			TOKEN_FLAGS,
 			FLAG("--profile", "twin|shared",
 			     "With twin (the default), the site is a separate cluster that the hub"
-			     " replicates under /sites/NAME/. With shared (experimental), all "
-			     "shared"
-			     " sites form one cluster.",
+			     " replicates under /sites/NAME/. With shared (deprecated), all"
+			     " shared sites form one cluster.",
 			     .kind = FLAG_CHOICE),
 			FLAG("--namespaces", "LIST", NAMESPACES_HELP)),
 		.traits = USES_DATA_DIR | REPORTS,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 #include "shim/net/cert_dir.h"
 
 #include "shim/base/clock.h"

@@ -7,12 +7,12 @@
  * Ownership: config_init() .. config_fini(); strings belong to the config.
  * Errors: every mistake is a finding that names the option, its line, and what would be right; all
  * of them are told, not the first alone.  What is allowed and seldom meant is a warning. */
-#ifndef SHIM_CONFIG_CONFIG_H
-#define SHIM_CONFIG_CONFIG_H
+#ifndef SHIM_APP_CONFIG_CONFIG_H
+#define SHIM_APP_CONFIG_CONFIG_H
 
-#include "shim/config/config_values.h"
-#include "shim/config/findings.h"
-#include "shim/config/options.h"
+#include "shim/app/config/config_values.h"
+#include "shim/app/config/findings.h"
+#include "shim/app/config/options.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -4,7 +4,7 @@
  * Debian's unit runs `/usr/bin/etcd $DAEMON_ARGS` with the file as its environment, so the file
  * holds both flags and ETCD_* variables.  Every assignment either sets an option or gets a warning.
  * These warnings never repeat a value, because it may be a password. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,7 +145,7 @@ static void warn_if_unused(const struct assignments *all, const struct assignmen
 			    option->flag);
 }
 
-/* --- all of them ------------------------------------------------------------------------------ */
+/* --- the whole file --------------------------------------------------------------------------- */
 
 bool config_take_assignments(struct config *config, const struct assignment *list, size_t count,
 			     struct findings *findings)

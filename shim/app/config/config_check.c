@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_check.c - options that are right by themselves and do not go together. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
+#include "shim/app/config/feature_gates.h"
+#include "shim/app/config/retention.h"
+#include "shim/app/config/url_list.h"
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
-#include "shim/config/feature_gates.h"
-#include "shim/config/retention.h"
-#include "shim/config/url_list.h"
 #include "shim/net/subnet.h"
 #include "shim/net/url.h"
 #include "sync/link/proxy.h"

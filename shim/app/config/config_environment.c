@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_environment.c - the options as variables, and variables that only look like one. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 static const char *const prefixes[] = {"ETCD_", "KEDGE_"};
 
 /* Of other verbs, of etcd's images, and of those who start an etcd; and what is secret, which no
- * flag or file should show (shim/serve/hosting.c). */
+ * flag or file should show (shim/app/serve/hosting.c). */
 static const char *const known[] = {"ETCD_CONFIG_FILE",	     "ETCD_VERSION",
 				    "ETCD_UNSUPPORTED_ARCH", "KEDGE_CONTROL_SOCKET",
 				    "ETCD_SYNC_ETCD_USER",   "ETCD_SYNC_ETCD_PASSWORD"};

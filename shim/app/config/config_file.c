@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_file.c - the configuration file as bytes: YAML, or variables as systemd reads them. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include "shim/base/buffer.h"
 #include "shim/base/input.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_flags.c - options as flags, from the command line or from an environment file. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include "shim/base/lookalike.h"
 
@@ -11,7 +11,7 @@ struct flag_reader {
 	struct config *config;
 	struct findings *findings;
 	struct config_origin origin;
-	char *const *args; /* those that are left */
+	char *const *args; /* the remaining arguments */
 	int arg_count;
 };
 
@@ -21,9 +21,9 @@ static const char *next_arg(struct flag_reader *reader)
 	return *reader->args++;
 }
 
-static void complain_of_word(const struct flag_reader *reader, const char *arg)
+static void report_stray_word(const struct flag_reader *reader, const char *arg)
 {
-	/* A dash that a web page made of two. */
+	/* A web page may have turned "--" into a typographic dash. */
 	const char *mend = !strncmp(arg, "\xe2\x80", 2) ? LOOKALIKE_MEND
 							: "write flags in the form --data-dir=DIR";
 
@@ -35,7 +35,7 @@ static void complain_of_word(const struct flag_reader *reader, const char *arg)
 			     "\"%s\" is not a valid flag", arg);
 }
 
-/* --help and --version are no options, so a file cannot have them. */
+/* --- help and --version are not options, so they are accepted only on the command line. ------- */
 static bool take_request(const struct flag_reader *reader, const char *flag)
 {
 	if (reader->origin.from != CONFIG_FROM_FLAG)
@@ -58,7 +58,7 @@ static void take_flag(struct flag_reader *reader)
 	char flag[80];
 
 	if (arg[0] != '-' || !arg[1] || !strcmp(arg, "--")) {
-		complain_of_word(reader, arg);
+		report_stray_word(reader, arg);
 		return;
 	}
 	arg += arg[1] == '-' ? 2 : 1;
@@ -70,7 +70,7 @@ static void take_flag(struct flag_reader *reader)
 		return;
 	if (written.value)
 		written.value++;
-	else if (name && name->is_bool) /* one that is not known has a value, as most have */
+	else if (name && name->is_bool) /* an unknown flag is assumed to take a value */
 		written.value = "true";
 	else if (reader->arg_count)
 		written.value = next_arg(reader);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_internal.h - what the files of the configuration share. */
-#ifndef SHIM_CONFIG_CONFIG_INTERNAL_H
-#define SHIM_CONFIG_CONFIG_INTERNAL_H
+#ifndef SHIM_APP_CONFIG_CONFIG_INTERNAL_H
+#define SHIM_APP_CONFIG_CONFIG_INTERNAL_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 
 enum kind { STRING, BOOL, INT, UINT, DURATION };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_names.c - which options there are, and which one was meant. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include <ctype.h>
 #include <stdio.h>

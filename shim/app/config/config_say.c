@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_say.c - what a start says of its configuration. */
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 
 #include "shim/base/log.h"
 

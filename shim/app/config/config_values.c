@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/config_values.h"
+#include "shim/app/config/config_values.h"
 
 #include "shim/base/lookalike.h"
 

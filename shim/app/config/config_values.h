@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_values.h - texts as values, by the rules of Go's flags and of the YAML that etcd reads.
  * What either of them takes is taken wherever it stands. */
-#ifndef SHIM_CONFIG_CONFIG_VALUES_H
-#define SHIM_CONFIG_CONFIG_VALUES_H
+#ifndef SHIM_APP_CONFIG_CONFIG_VALUES_H
+#define SHIM_APP_CONFIG_CONFIG_VALUES_H
 
 #include <stdbool.h>
 #include <stdint.h>

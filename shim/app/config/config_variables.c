@@ -5,7 +5,7 @@
  * a value may be quoted, a backslash takes the next character as it is, the last of two lines
  * counts.  Debian's init script reads the same file with a shell, so this reader warns wherever a
  * shell would get another value.  config_assignments.c gives the assignments their meaning. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include "shim/base/buffer.h"
 #include "shim/base/yaml_text.h"

@@ -5,7 +5,7 @@
  * What YAML allows means what it means to etcd, whose reader takes pairs in the order of the file:
  * of two values for one option the later counts, a block that is merged (<<: *name) stands where
  * its line does, and null is no value.  Capitals in names do not count. */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 
 #include "shim/base/buffer.h"
 #include "shim/base/yaml_text.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* etcd_options.h - the flags of etcd that `kedge serve` accepts without having them as options: it
  * ignores them, or treats them as older names of its own options (options.h). */
-#ifndef SHIM_CONFIG_ETCD_OPTIONS_H
-#define SHIM_CONFIG_ETCD_OPTIONS_H
+#ifndef SHIM_APP_CONFIG_ETCD_OPTIONS_H
+#define SHIM_APP_CONFIG_ETCD_OPTIONS_H
 
 /* X(flag, is_bool) */
 #define IGNORED_OPTIONS(X)                                                                         \
@@ -121,8 +121,9 @@
 	X("v", true)                                                                               \
 	X("vv", true)
 
-/* X(flag, is_bool, successor, value): what older etcds called otherwise.  value is what "true"
- * means for the successor, NULL: it takes the same. */
+/* X(flag, is_bool, successor, value): flags of older etcd releases that now have another name.
+ * `value` is what the successor gets for "true"; if it is NULL, the successor gets the flag's own
+ * value. */
 #define RENAMED_OPTIONS(X)                                                                         \
 	X("experimental-watch-progress-notify-interval", false, "watch-progress-notify-interval",  \
 	  NULL)                                                                                    \

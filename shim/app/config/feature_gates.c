@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/feature_gates.h"
+#include "shim/app/config/feature_gates.h"
 
-#include "shim/config/config_values.h"
+#include "shim/app/config/config_values.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define WORD_BYTES 128 /* longer ones are unknown */
+#define WORD_BYTES 128 /* longer than any known name */
 
 static const char *const gates[] = {
 	"AllAlpha",
@@ -30,7 +30,7 @@ static bool is_gate(const char *name)
 	return false;
 }
 
-/* Without the white space around it. */
+/* Copies the word without the surrounding white space. */
 static void copy_word(const char *text, size_t size, char word[WORD_BYTES])
 {
 	while (size && strchr(" \t\r\n", *text)) {

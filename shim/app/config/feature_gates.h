@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* feature_gates.h - etcd's --feature-gates: "Name=true,Name=false".
+/* feature_gates.h - validates etcd's --feature-gates: "Name=true,Name=false".
  *
- * They switch parts that kedge does not have, so none of them changes anything; but a name or a
- * value that etcd refuses is a slip here, too.
+ * The gates control features that kedge does not have, so they have no effect.  A name or value
+ * that etcd rejects is still rejected, because it is a mistake.
+ *
  * Threads: any. */
-#ifndef SHIM_CONFIG_FEATURE_GATES_H
-#define SHIM_CONFIG_FEATURE_GATES_H
+#ifndef SHIM_APP_CONFIG_FEATURE_GATES_H
+#define SHIM_APP_CONFIG_FEATURE_GATES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* False: problem says what is wrong, in etcd's words. */
+/* On false, `problem` has etcd's error message. */
 bool feature_gates_check(const char *text, char *problem, size_t problem_bytes);
 
 #endif

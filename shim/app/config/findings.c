@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/findings.h"
+#include "shim/app/config/findings.h"
 
 #include "shim/base/plain.h"
 

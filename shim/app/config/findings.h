@@ -9,8 +9,8 @@
  * Ownership: zeroed memory is an empty list, findings_fini() frees; all texts are copied.
  * Threads: one.  Errors: without memory a finding loses its text and still counts.
  * Limits: FINDINGS_MAX are kept, the others count. */
-#ifndef SHIM_CONFIG_FINDINGS_H
-#define SHIM_CONFIG_FINDINGS_H
+#ifndef SHIM_APP_CONFIG_FINDINGS_H
+#define SHIM_APP_CONFIG_FINDINGS_H
 
 #include "sync/inspect/out.h"
 

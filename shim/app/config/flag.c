@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/flag.h"
+#include "shim/app/config/flag.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* flag.h - the flags of verbs: "--flag value" or "--flag=value". */
-#ifndef SHIM_CONFIG_FLAG_H
-#define SHIM_CONFIG_FLAG_H
+#ifndef SHIM_APP_CONFIG_FLAG_H
+#define SHIM_APP_CONFIG_FLAG_H
 
 #include <stdbool.h>
 #include <stdint.h>

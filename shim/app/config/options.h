@@ -3,10 +3,10 @@
  *
  * Names and meanings are etcd's 3.7 where kedge does the same.  IGNORED_OPTIONS are accepted so
  * that launchers written for etcd work; those that are set are named in one log line at start. */
-#ifndef SHIM_CONFIG_OPTIONS_H
-#define SHIM_CONFIG_OPTIONS_H
+#ifndef SHIM_APP_CONFIG_OPTIONS_H
+#define SHIM_APP_CONFIG_OPTIONS_H
 
-#include "shim/config/etcd_options.h"
+#include "shim/app/config/etcd_options.h"
 
 /* X(flag, field, kind, default, help) */
 #define SERVE_OPTIONS(X)                                                                           \
@@ -147,6 +147,9 @@
 	X("light-writes", light_writes, BOOL, "false",                                             \
 	  "Defer Kubernetes Events, Lease renewals and apiserver heartbeats for up to 30 s; a"     \
 	  " crash loses the deferred writes.")                                                     \
+	X("pair-light-writes", pair_light_writes, BOOL, "false",                                   \
+	  "In an HA pair, acknowledge the writes that light-writes defers from the memory of both" \
+	  " members. Set it on both members.")                                                     \
 	X("control-socket", control_socket, STRING, "",                                            \
 	  "Path to the Unix socket for commands such as `kedge status`. The default is"            \
 	  " kedge.sock in the data directory.")                                                    \

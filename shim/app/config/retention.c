@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/retention.h"
+#include "shim/app/config/retention.h"
 
+#include "shim/app/config/config.h"
 #include "shim/base/clock.h"
-#include "shim/config/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,7 @@ bool retention_is_off(const char *text)
 	return !text[0] || !strcmp(text, "0");
 }
 
-/* "30" is hours in periodic mode, as etcd reads it. */
+/* As in etcd, a number without a unit means hours in periodic mode. */
 bool retention_parse(const char *mode, const char *text, struct retention *ret_retention)
 {
 	struct retention retention = {.is_periodic = !strcmp(mode, "periodic")};
@@ -33,10 +33,11 @@ bool retention_parse(const char *mode, const char *text, struct retention *ret_r
 		retention_ns = number * HOUR_NS;
 	else if (!duration_parse(text, &retention_ns) || retention_ns <= 0)
 		return false;
-	/* As etcd: up to an hour is looked at ten times, a longer one ten times an hour. */
+	/* As in etcd, the head is sampled ten times per retention, but at least ten times per
+	 * hour. */
 	period_ns = (retention_ns > HOUR_NS ? HOUR_NS : retention_ns) / SAMPLES_PER_RETENTION;
 	retention.period_ms = (uint64_t)(period_ns / NS_PER_MS) + !(period_ns / NS_PER_MS);
-	/* One more, so that the oldest is a whole retention old. */
+	/* One extra sample makes the oldest one a full retention old. */
 	retention.samples = (size_t)(retention_ns / period_ns) + 1;
 	*ret_retention = retention;
 	return retention.samples <= RETENTION_SAMPLES_MAX;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/url_list.h"
+#include "shim/app/config/url_list.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 /* url_list.h - a comma list of URLs as a NULL-terminated array of trimmed strings.
  *
  * Ownership: url_list_init() .. url_list_fini(). */
-#ifndef SHIM_CONFIG_URL_LIST_H
-#define SHIM_CONFIG_URL_LIST_H
+#ifndef SHIM_APP_CONFIG_URL_LIST_H
+#define SHIM_APP_CONFIG_URL_LIST_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/doctor/bounded.h"
+#include "shim/app/doctor/bounded.h"
 
 #include "shim/base/clock.h"
 

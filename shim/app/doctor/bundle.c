@@ -3,12 +3,12 @@
  *
  * What goes in is named one by one: texts of this program and of the system that hold neither keys
  * nor values.  Files of the data folder are listed, never read. */
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
 
+#include "shim/app/config/url_list.h"
 #include "shim/base/limits.h"
 #include "shim/base/redact.h"
-#include "shim/config/url_list.h"
 #include "shim/net/url.h"
 
 #include <errno.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificates.c - whether the server can read its certificates, and clients will take them. */
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
 
+#include "shim/app/config/url_list.h"
 #include "shim/base/plain.h"
-#include "shim/config/url_list.h"
 #include "shim/net/url.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* disk.c - how long a sync takes, how much room there is, and whether the file system is fit. */
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/limits.h"

@@ -5,10 +5,10 @@
  * Nothing is changed; the disk gets a small file that is removed.  All of it ends within a minute,
  * whatever hangs.
  * Ownership: all is the caller's.  Threads: one. */
-#ifndef SHIM_DOCTOR_DOCTOR_H
-#define SHIM_DOCTOR_DOCTOR_H
+#ifndef SHIM_APP_DOCTOR_DOCTOR_H
+#define SHIM_APP_DOCTOR_DOCTOR_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 
 #include <sys/types.h>
 
@@ -33,6 +33,9 @@ void doctor_server(struct doctor *doctor);
 void doctor_certificates(struct doctor *doctor);
 /* kube.c: those of the Kubernetes control plane beside it */
 void doctor_kube(struct doctor *doctor);
+/* credentials.c */
+struct enrol_identity;
+void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity);
 /* sites.c */
 void doctor_sites(struct doctor *doctor);
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* folder.c - whether the data folder is there, whose it is, and what is in it. */
-#include "shim/doctor/doctor.h"
+#include "shim/app/doctor/doctor.h"
 
 #include "shim/base/small_file.h"
 #include "shim/copy/bolt_format.h"
+#include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
-#include "shim/store/schema.h"
-#include "shim/store/seal.h"
+#include "shim/store/vfs/seal.h"
 
 #include <errno.h>
 #include <pwd.h>

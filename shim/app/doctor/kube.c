@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kube.c - certificates of the Kubernetes control plane that end soon. */
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
 
 #include "shim/figures/kube_certificates.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the date, file descriptors, the SQLite library, and whether the server answers. */
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
+#include "shim/app/doctor/pair.h"
 #include "shim/base/plural.h"
 #include "shim/base/small_file.h"
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
-#include "shim/doctor/pair.h"
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
 
 #include <inttypes.h>
 #include <jansson.h>

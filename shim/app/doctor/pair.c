@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pair.c - the conditions that a running member of a pair reports. */
-#include "shim/doctor/pair.h"
+#include "shim/app/doctor/pair.h"
 
 #include <string.h>
 
@@ -12,7 +12,7 @@ static const char *text_of(const json_t *object, const char *name)
 }
 
 /* Release 0.3.0 reports only the role, in these words. */
-static void judge_old_server(struct doctor *doctor, const char *role)
+static void check_old_server(struct doctor *doctor, const char *role)
 {
 	if (!strcmp(role, "leads the pair") || !strcmp(role, "follows the other box"))
 		findings_say(doctor->findings, FINDING_OK, "pair", NULL, "the members are in sync");
@@ -29,7 +29,7 @@ void doctor_pair(struct doctor *doctor, const json_t *status)
 	size_t i;
 
 	if (!pair && json_object_get(status, "pair"))
-		judge_old_server(doctor, text_of(status, "pair"));
+		check_old_server(doctor, text_of(status, "pair"));
 	if (!strcmp(text_of(pair, "replication"), "in sync"))
 		findings_say(doctor->findings, FINDING_OK, "pair", NULL,
 			     "the members are in sync (role of this member: %s)",

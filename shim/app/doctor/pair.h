@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair.h - the findings of `kedge doctor` about a pair.  Internal to shim/doctor. */
-#ifndef SHIM_DOCTOR_PAIR_H
-#define SHIM_DOCTOR_PAIR_H
+/* pair.h - the findings of `kedge doctor` about a pair.  Internal to shim/app/doctor. */
+#ifndef SHIM_APP_DOCTOR_PAIR_H
+#define SHIM_APP_DOCTOR_PAIR_H
 
-#include "shim/doctor/doctor.h"
+#include "shim/app/doctor/doctor.h"
 
 #include <jansson.h>
 

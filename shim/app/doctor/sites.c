@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sites.c - checks the route from a site to each of its hubs, and a hub's own port for sites. */
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
-#include "shim/doctor/bounded.h"
-#include "shim/doctor/doctor.h"
 
 #include "shim/base/small_file.h"
 #include "sync/daemon/join_call.h"
@@ -170,6 +170,7 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 		look_at_admission(doctor);
 	look_at_certificate(doctor, &identity);
 	look_at_duplicate(doctor);
+	doctor_credentials(doctor, &identity);
 	enrol_credentials_fini(&pem);
 }
 

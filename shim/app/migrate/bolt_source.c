@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys out of an etcd's own database.  Its bucket "key" is a log like ours: each change of a key
  * under its revision.  So a first reading fills an index; the others give out what is newest. */
+#include "shim/app/migrate/source.h"
+#include "shim/app/migrate/wal_tail.h"
 #include "shim/copy/etcd_rows.h"
 #include "shim/copy/etcd_users.h"
-#include "shim/migrate/source.h"
-#include "shim/migrate/wal_tail.h"
 
 #include "api/reader.h"
 #include "shim/copy/bolt_format.h"
 #include "shim/copy/etcd_small.h"
 #include "shim/copy/records.h"
 #include "shim/index/index.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 #include <stdlib.h>
 
@@ -50,7 +50,7 @@ static enum err row_count(struct bolt_source *self, const struct row *row, char 
 		self->gap_end = revision;
 	self->source.revision = revision;
 	if (prefix_has(self->source.prefix, row->key) && index_add(self->index, row->key, &version))
-		return schema_problem(problem, ERR_NOMEM, "out of memory");
+		return problem_say(problem, ERR_NOMEM, "out of memory");
 	return ERR_OK;
 }
 
@@ -163,11 +163,11 @@ static enum err check_gap(struct bolt_source *self, char *problem)
 {
 	if (self->gap_end - 1 <= self->compacted)
 		return ERR_OK;
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot import %s: revision %lld is missing, so the file is corrupt "
-			      "or was copied while etcd was running. Use `etcdctl snapshot save`, "
-			      "or stop etcd before you copy the file",
-			      self->source.name, (long long)(self->gap_end - 1));
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot import %s: revision %lld is missing, so the file is corrupt "
+			   "or was copied while etcd was running. Use `etcdctl snapshot save`, "
+			   "or stop etcd before you copy the file",
+			   self->source.name, (long long)(self->gap_end - 1));
 }
 
 /* An etcd acknowledges what most members have: one of them may lack it. */
@@ -196,7 +196,7 @@ static enum err read_first(struct bolt_source *self, char *problem)
 	if (!e)
 		e = bolt_scan(self->bolt, "meta", on_meta, self, problem);
 	if (!e && !source->revision)
-		e = schema_problem(
+		e = problem_say(
 			problem, ERR_STORAGE,
 			"cannot import %s: it contains no keys, so it is not an etcd database or "
 			"was copied while etcd was running. Use `etcdctl snapshot save`",
@@ -219,7 +219,7 @@ enum err source_open_bolt(const char *path, const char *prefix, struct source **
 
 	if (!self || index_new(&self->index)) {
 		free(self);
-		return schema_problem(problem, ERR_NOMEM, "out of memory");
+		return problem_say(problem, ERR_NOMEM, "out of memory");
 	}
 	self->source = (struct source){
 		.read = read_all,

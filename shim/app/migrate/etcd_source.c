@@ -5,11 +5,11 @@
  * A kine, behind which is the MySQL or PostgreSQL of a k3s, speaks a part of it: it has no leases,
  * but gives the time to live of a key out as the id of one; and no versions.  It then becomes what
  * the SQLite file of a kine would (kine_source.c). */
+#include "shim/app/migrate/heartbeat.h"
+#include "shim/app/migrate/source.h"
+#include "shim/base/problem.h"
 #include "shim/copy/etcd_users.h"
 #include "shim/copy/spool.h"
-#include "shim/migrate/heartbeat.h"
-#include "shim/migrate/source.h"
-#include "shim/store/schema.h"
 #include "sync/etcd/backup.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
@@ -207,7 +207,7 @@ enum err source_open_etcd(const struct etcd_access *access, const char *prefix,
 	enum err e;
 
 	if (!self)
-		return schema_problem(problem, fault(ERR_NOMEM, "a source"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a source"), "out of memory");
 	self->source = (struct source){
 		.read = read_all,
 		.read_again = read_again,

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/export.h"
+#include "shim/app/migrate/export.h"
 
+#include "shim/app/migrate/heartbeat.h"
+#include "shim/app/migrate/leases.h"
+#include "shim/app/migrate/progress.h"
+#include "shim/app/migrate/source.h"
 #include "shim/base/arena.h"
 #include "shim/base/plural.h"
-#include "shim/migrate/heartbeat.h"
-#include "shim/migrate/leases.h"
-#include "shim/migrate/progress.h"
-#include "shim/migrate/source.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
@@ -57,11 +57,11 @@ static enum err grant_for_batch(struct export *export, char *problem)
 static enum err refused(const struct export *export, char *problem)
 {
 	if (strstr(problem, "unsupported operations in txn request"))
-		return schema_problem(problem, ERR_MALFORMED,
-				      "cannot export to %s: it is a kine server, which does not "
-				      "support the required transactions. Stop kine, and create "
-				      "its SQLite file with `kedge export FILE --data-dir %s`",
-				      etcd_client_name(export->client), export->order->data_dir);
+		return problem_say(problem, ERR_MALFORMED,
+				   "cannot export to %s: it is a kine server, which does not "
+				   "support the required transactions. Stop kine, and create "
+				   "its SQLite file with `kedge export FILE --data-dir %s`",
+				   etcd_client_name(export->client), export->order->data_dir);
 	return ERR_MALFORMED;
 }
 
@@ -115,7 +115,7 @@ static enum err on_key(void *context, const struct kv *kv, char *problem)
 	*copy = *kv;
 	if (!arena_copy(&export->arena, kv->key, &copy->key) ||
 	    !arena_copy(&export->arena, kv->value, &copy->value))
-		return schema_problem(problem, fault(ERR_NOMEM, "a batch"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a batch"), "out of memory");
 	export->count++;
 	export->bytes += bytes;
 	export->result.keys++;
@@ -146,7 +146,7 @@ static enum err write_all(struct export *export, char *problem)
 
 static enum err differs(const struct kv *kv, char *problem)
 {
-	return schema_problem(
+	return problem_say(
 		problem, ERR_DAMAGED,
 		"cannot verify the export: key %.*s in etcd differs from what was written. Stop "
 		"any API server that writes to that etcd, and export into an empty etcd",
@@ -191,12 +191,12 @@ static enum err compare(struct export *export, char *problem)
 	progress_end(&export->progress);
 	result->ended = export->leased - export->leased_equal;
 	if (!e && result->keys != export->equal + result->ended)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot verify the export: %lld of %lld keys are missing "
-				      "from etcd, so another client may be deleting keys. Export "
-				      "into an empty etcd that no other client uses",
-				      (long long)(result->keys - export->equal - result->ended),
-				      (long long)result->keys);
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot verify the export: %lld of %lld keys are missing "
+				   "from etcd, so another client may be deleting keys. Export "
+				   "into an empty etcd that no other client uses",
+				   (long long)(result->keys - export->equal - result->ended),
+				   (long long)result->keys);
 	return e;
 }
 
@@ -209,12 +209,12 @@ static enum err check_empty(struct export *export, char *problem)
 
 	if (e || !count || export->order->overwrite)
 		return e;
-	return schema_problem(problem, ERR_DUPLICATE_KEY,
-			      "cannot export to %s: it already contains %s%s%s, so nothing "
-			      "was written. Choose an empty etcd, or pass --overwrite to replace "
-			      "keys with the same name and keep the others",
-			      etcd_client_name(export->client), COUNTED(count, "key"),
-			      export->order->prefix[0] ? " under " : "", export->order->prefix);
+	return problem_say(problem, ERR_DUPLICATE_KEY,
+			   "cannot export to %s: it already contains %s%s%s, so nothing "
+			   "was written. Choose an empty etcd, or pass --overwrite to replace "
+			   "keys with the same name and keep the others",
+			   etcd_client_name(export->client), COUNTED(count, "key"),
+			   export->order->prefix[0] ? " under " : "", export->order->prefix);
 }
 
 static enum err run(struct export *export, char *problem)

@@ -5,8 +5,8 @@
  * them revisions of its own, in that order.  Leases keep their ids and times.  The apiserver's
  * note of its last compaction stays behind: it is about revisions.
  * Threads: one.  Memory: the index of the folder, and some MiB.  Errors: in words. */
-#ifndef SHIM_MIGRATE_EXPORT_H
-#define SHIM_MIGRATE_EXPORT_H
+#ifndef SHIM_APP_MIGRATE_EXPORT_H
+#define SHIM_APP_MIGRATE_EXPORT_H
 
 #include "sync/etcd/client.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/export_preview.h"
+#include "shim/app/migrate/export_preview.h"
 
+#include "shim/app/migrate/source.h"
 #include "shim/copy/live.h"
-#include "shim/migrate/source.h"
 #include "sync/etcd/keys.h"
 
 struct counting {

@@ -2,10 +2,10 @@
 /* export_preview.h - counts what export_run() would write and replace, and writes nothing.
  *
  * Threads: one.  Errors: described in `problem`. */
-#ifndef SHIM_MIGRATE_EXPORT_PREVIEW_H
-#define SHIM_MIGRATE_EXPORT_PREVIEW_H
+#ifndef SHIM_APP_MIGRATE_EXPORT_PREVIEW_H
+#define SHIM_APP_MIGRATE_EXPORT_PREVIEW_H
 
-#include "shim/migrate/export.h"
+#include "shim/app/migrate/export.h"
 
 struct export_preview {
 	int64_t keys;	  /* that would be written */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/heartbeat.h"
+#include "shim/app/migrate/heartbeat.h"
 
 #include "shim/base/clock.h"
 

@@ -4,8 +4,8 @@
  * One that works renews its leases each 2 s.  The copy of a small cluster is over sooner, and would
  * take an apiserver that was forgotten for one that is stopped: so it looks for that long.
  * Threads: one. */
-#ifndef SHIM_MIGRATE_HEARTBEAT_H
-#define SHIM_MIGRATE_HEARTBEAT_H
+#ifndef SHIM_APP_MIGRATE_HEARTBEAT_H
+#define SHIM_APP_MIGRATE_HEARTBEAT_H
 
 #include "shim/copy/live.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/import.h"
+#include "shim/app/migrate/import.h"
 
+#include "shim/app/migrate/progress.h"
 #include "shim/base/plain.h"
+#include "shim/base/problem.h"
 #include "shim/copy/intake.h"
-#include "shim/migrate/progress.h"
-#include "shim/store/schema.h"
 
 #include <stdio.h>
 
@@ -81,13 +81,13 @@ static enum err compare(struct import *import, char *problem)
 	progress_end(&import->progress);
 	if (e || tally_equal(&import->ours, &import->theirs))
 		return e;
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot verify the import: the written data differs from %s (%lld of "
-			      "%lld keys, %lld of %lld bytes). Check the memory and disks of both "
-			      "machines, and import again",
-			      source->name, (long long)import->ours.keys,
-			      (long long)import->theirs.keys, (long long)import->ours.bytes,
-			      (long long)import->theirs.bytes);
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot verify the import: the written data differs from %s (%lld of "
+			   "%lld keys, %lld of %lld bytes). Check the memory and disks of both "
+			   "machines, and import again",
+			   source->name, (long long)import->ours.keys,
+			   (long long)import->theirs.keys, (long long)import->ours.bytes,
+			   (long long)import->theirs.bytes);
 }
 
 enum err import_run(struct source *source, const char *data_dir, int64_t bump_revision,

@@ -3,11 +3,11 @@
  *
  * Threads: one.  Memory: what the source needs, and some 40 MiB.  Errors: in words; then there is
  * no database in the folder. */
-#ifndef SHIM_MIGRATE_IMPORT_H
-#define SHIM_MIGRATE_IMPORT_H
+#ifndef SHIM_APP_MIGRATE_IMPORT_H
+#define SHIM_APP_MIGRATE_IMPORT_H
 
-#include "shim/migrate/source.h"
-#include "shim/migrate/tally.h"
+#include "shim/app/migrate/source.h"
+#include "shim/app/migrate/tally.h"
 
 struct imported {
 	struct tally tally; /* equal for both */

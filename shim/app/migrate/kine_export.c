@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/kine_export.h"
+#include "shim/app/migrate/kine_export.h"
 
-#include "shim/migrate/heartbeat.h"
-#include "shim/migrate/kine_rows.h"
-#include "shim/migrate/leases.h"
-#include "shim/migrate/progress.h"
-#include "shim/migrate/source.h"
-#include "shim/store/new_data.h"
-#include "shim/store/schema.h"
+#include "shim/app/migrate/heartbeat.h"
+#include "shim/app/migrate/kine_rows.h"
+#include "shim/app/migrate/leases.h"
+#include "shim/app/migrate/progress.h"
+#include "shim/app/migrate/source.h"
+#include "shim/base/problem.h"
+#include "shim/store/files/new_data.h"
 
 struct kine_export {
 	const struct kine_order *order;
@@ -93,11 +93,11 @@ static enum err compare(struct kine_export *export, char *problem)
 	source->close(source);
 	if (e || tally_equal(&export->theirs, &export->result.tally))
 		return e;
-	return schema_problem(problem, ERR_DAMAGED,
-			      "cannot verify the export: %s differs from %s (%lld of %lld keys). "
-			      "Check this machine's memory and disk, and export again",
-			      export->order->path, export->order->data_dir,
-			      (long long)export->theirs.keys, (long long)export->result.tally.keys);
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot verify the export: %s differs from %s (%lld of %lld keys). "
+			   "Check this machine's memory and disk, and export again",
+			   export->order->path, export->order->data_dir,
+			   (long long)export->theirs.keys, (long long)export->result.tally.keys);
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */

@@ -11,10 +11,10 @@
  *
  * The file appears whole, compared with the folder, or not at all; nothing is ever overwritten.
  * Threads: one.  Memory: the index of the folder, and some MiB.  Errors: in words. */
-#ifndef SHIM_MIGRATE_KINE_EXPORT_H
-#define SHIM_MIGRATE_KINE_EXPORT_H
+#ifndef SHIM_APP_MIGRATE_KINE_EXPORT_H
+#define SHIM_APP_MIGRATE_KINE_EXPORT_H
 
-#include "shim/migrate/tally.h"
+#include "shim/app/migrate/tally.h"
 #include "shim/store/store.h"
 
 struct kine_order {

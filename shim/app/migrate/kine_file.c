@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/kine_file.h"
+#include "shim/app/migrate/kine_file.h"
 
 #include "shim/base/buffer.h"
 #include "shim/base/small_file.h"
-#include "shim/store/conn.h"
-#include "shim/store/schema.h"
-#include "shim/store/trailer.h"
-#include "shim/store/wal.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/trailer.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -72,18 +72,18 @@ enum err kine_file_failed(const struct kine_file *file, int code, char problem[S
 	int kind = code & 0xff;
 
 	if (code == SQLITE_READONLY_ROLLBACK)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot read %s: it has an interrupted transaction that must be rolled "
 			"back first. Copy the file and %s-journal into an empty directory, run "
 			"`sqlite3 COPY 'PRAGMA quick_check'`, and import the copy",
 			file->path, file->path);
 	if (kind == SQLITE_CORRUPT || kind == SQLITE_NOTADB)
-		return schema_problem(problem, ERR_DAMAGED,
-				      "cannot read %s: the file is corrupt (%s). Stop k3s or kine, "
-				      "and copy the file again together with its -wal file",
-				      file->path, sqlite3_errmsg(file->db));
-	return schema_problem(
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot read %s: the file is corrupt (%s). Stop k3s or kine, "
+				   "and copy the file again together with its -wal file",
+				   file->path, sqlite3_errmsg(file->db));
+	return problem_say(
 		problem, ERR_STORAGE,
 		"cannot read %s: %s. Check the owner and permissions of the file and its directory",
 		file->path, sqlite3_errmsg(file->db));
@@ -169,7 +169,7 @@ enum err kine_file_open(struct kine_file *file, const char *path, char problem[S
 	*file = (struct kine_file){.path = path};
 	if (asprintf(&file->wal_path, "%s-wal", path) < 0) {
 		file->wal_path = NULL;
-		return schema_problem(problem, fault(ERR_NOMEM, "a path"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a path"), "out of memory");
 	}
 	file->fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (file->fd >= 0 && !fstat(file->fd, &file->state)) {
@@ -177,8 +177,7 @@ enum err kine_file_open(struct kine_file *file, const char *path, char problem[S
 		look_for_user(file);
 		e = open_database(file, problem);
 	} else {
-		e = schema_problem(problem, ERR_STORAGE, "cannot read %s: %s", path,
-				   strerror(errno));
+		e = problem_say(problem, ERR_STORAGE, "cannot read %s: %s", path, strerror(errno));
 	}
 	if (e)
 		kine_file_close(file);
@@ -270,8 +269,8 @@ enum err kine_file_check(const struct kine_file *file, char problem[STORE_PROBLE
 	if (file->is_used ||
 	    (is_same(&file->state, file->path) && is_same(&file->wal_state, file->wal_path)))
 		return ERR_OK;
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot import %s: the file changed while it was being read. Stop "
-			      "k3s or any other process that has it open, and import again",
-			      file->path);
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot import %s: the file changed while it was being read. Stop "
+			   "k3s or any other process that has it open, and import again",
+			   file->path);
 }

@@ -7,10 +7,10 @@
  * processes, and kine_file_check() tells whether somebody wrote meanwhile.
  * Ownership: kine_file_open() .. kine_file_close(), which accepts zeroed memory.  Threads: one.
  * Errors: in words, with what mends them. */
-#ifndef SHIM_MIGRATE_KINE_FILE_H
-#define SHIM_MIGRATE_KINE_FILE_H
+#ifndef SHIM_APP_MIGRATE_KINE_FILE_H
+#define SHIM_APP_MIGRATE_KINE_FILE_H
 
-#include "shim/migrate/source.h"
+#include "shim/app/migrate/source.h"
 
 #include <sqlite3.h>
 #include <sys/stat.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/kine_rows.h"
+#include "shim/app/migrate/kine_rows.h"
 
+#include "shim/app/migrate/source.h"
 #include "shim/copy/records.h"
-#include "shim/migrate/source.h"
-#include "shim/store/backup.h"
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/files/backup.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -46,12 +46,12 @@ bool kine_rows_is_own(struct bytes key)
 static enum err failed(const struct kine_rows *rows, int code, char *problem)
 {
 	if ((code & 0xff) == SQLITE_FULL)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot write %s: the disk is full. Free some space, or "
-				      "choose a file on another disk",
-				      rows->path);
-	return schema_problem(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk",
-			      rows->path, sqlite3_errmsg(rows->db));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot write %s: the disk is full. Free some space, or "
+				   "choose a file on another disk",
+				   rows->path);
+	return problem_say(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk", rows->path,
+			   sqlite3_errmsg(rows->db));
 }
 
 /* --- the file --------------------------------------------------------------------------------- */
@@ -66,11 +66,11 @@ static enum err check_free(const char *path, char *problem)
 		bool is_there;
 
 		if (asprintf(&name, "%s%s", path, ends[i]) < 0)
-			return schema_problem(problem, fault(ERR_NOMEM, "a path"), "out of memory");
+			return problem_say(problem, fault(ERR_NOMEM, "a path"), "out of memory");
 		is_there = user_path_exists(name);
 		free(name);
 		if (is_there)
-			return schema_problem(
+			return problem_say(
 				problem, ERR_DUPLICATE_KEY,
 				"cannot export: %s%s already exists and was left unchanged. Choose "
 				"another file, or move all files that match %s* away",
@@ -93,10 +93,10 @@ static bool give(const struct kine_rows *rows)
 
 static enum err cannot_create(const char *path, int error, char *problem)
 {
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot create %s: %s. Create its directory, or check the "
-			      "directory's owner and permissions",
-			      path, strerror(error));
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot create %s: %s. Create its directory, or check the "
+			   "directory's owner and permissions",
+			   path, strerror(error));
 }
 
 static enum err create_part(struct kine_rows *rows, char *problem)
@@ -108,16 +108,16 @@ static enum err create_part(struct kine_rows *rows, char *problem)
 		return cannot_create(rows->path, errno, problem);
 	e = part_open(&rows->part, rows->path);
 	if (e == ERR_BUSY)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot write %s: another export is writing it. Wait for "
-				      "that export to finish",
-				      rows->path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot write %s: another export is writing it. Wait for "
+				   "that export to finish",
+				   rows->path);
 	if (e == ERR_NO_SPACE)
 		return failed(rows, SQLITE_FULL, problem);
 	if (e)
-		return schema_problem(
-			problem, e, "cannot create a temporary file for %s. See the messages above",
-			rows->path);
+		return problem_say(problem, e,
+				   "cannot create a temporary file for %s. See the messages above",
+				   rows->path);
 	return give(rows) ? ERR_OK : cannot_create(rows->path, errno, problem);
 }
 
@@ -218,7 +218,7 @@ enum err kine_rows_finish(struct kine_rows *rows, char problem[STORE_PROBLEM_BYT
 	if (e)
 		return e;
 	e = part_finish(rows->part.path, rows->path);
-	return e ? schema_problem(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk",
-				  rows->path, err_text(e))
+	return e ? problem_say(problem, ERR_STORAGE, "cannot write %s: %s. Check the disk",
+			       rows->path, err_text(e))
 		 : ERR_OK;
 }

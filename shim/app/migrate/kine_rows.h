@@ -4,18 +4,18 @@
  * It grows under a temporary name beside its own, which it gets in the end.
  * Ownership: kine_rows_open() .. kine_rows_close(), which accepts zeroed memory and leaves nothing
  * behind of a file that was not finished.  Threads: one.  Errors: in words. */
-#ifndef SHIM_MIGRATE_KINE_ROWS_H
-#define SHIM_MIGRATE_KINE_ROWS_H
+#ifndef SHIM_APP_MIGRATE_KINE_ROWS_H
+#define SHIM_APP_MIGRATE_KINE_ROWS_H
 
+#include "api/op.h"
 #include "shim/copy/part.h"
-#include "shim/store/op.h"
 #include "shim/store/store.h"
 
 #include <sqlite3.h>
 
 struct kine_rows {
 	char path[PATH_MAX]; /* after following symbolic links */
-	struct part part;
+	struct part_file part;
 	sqlite3 *db; /* in a transaction until kine_rows_end() */
 	sqlite3_stmt *insert;
 	int64_t revision; /* of the last row */

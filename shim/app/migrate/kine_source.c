@@ -2,10 +2,10 @@
 /* Keys out of the SQLite file of a kine, as k3s has one.  Its table is a log: each change is a row,
  * whose id is the revision.  kine counts no versions, and has no leases but a time to live at each
  * key, which its API gives out as the lease's id: so it stays one, with that time. */
+#include "shim/app/migrate/kine_file.h"
+#include "shim/app/migrate/source.h"
 #include "shim/copy/records.h"
-#include "shim/migrate/kine_file.h"
-#include "shim/migrate/source.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
 #include <stdlib.h>
 
@@ -139,7 +139,7 @@ static enum err check_sound(const struct kine_source *self, char *problem)
 
 	says = title ? title + 1 : says ? says : "out of memory";
 	if (!e && strcmp(says, "ok") != 0)
-		e = schema_problem(
+		e = problem_say(
 			problem, ERR_DAMAGED,
 			"cannot read %s: the file is corrupt (%s). Stop k3s or kine, and copy the "
 			"file again together with its -wal file. If `sqlite3 %s 'PRAGMA "
@@ -156,10 +156,10 @@ static enum err check_tables(const struct kine_source *self, char *problem)
 				&tables, problem);
 
 	if (!e && !tables)
-		e = schema_problem(problem, ERR_STORAGE,
-				   "cannot import %s: this SQLite database has no kine table. "
-				   "Specify the state.db of k3s or an etcd snapshot",
-				   self->source.name);
+		e = problem_say(problem, ERR_STORAGE,
+				"cannot import %s: this SQLite database has no kine table. "
+				"Specify the state.db of k3s or an etcd snapshot",
+				self->source.name);
 	return e;
 }
 
@@ -181,8 +181,8 @@ static enum err read_first(struct kine_source *self, char *problem)
 	if (!e)
 		e = one_number(self, "SELECT count(*)" LIVE, &source->keys, problem);
 	if (!e && !source->revision)
-		e = schema_problem(problem, ERR_STORAGE, "cannot import %s: it contains no keys",
-				   source->name);
+		e = problem_say(problem, ERR_STORAGE, "cannot import %s: it contains no keys",
+				source->name);
 	if (!e)
 		kine_file_remark(&self->file, source);
 	return e;
@@ -195,7 +195,7 @@ enum err source_open_kine(const char *path, const char *prefix, struct source **
 	enum err e;
 
 	if (!self)
-		return schema_problem(problem, fault(ERR_NOMEM, "a source"), "out of memory");
+		return problem_say(problem, fault(ERR_NOMEM, "a source"), "out of memory");
 	self->source = (struct source){
 		.read = read_all,
 		.read_again = read_again,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/leases.h"
+#include "shim/app/migrate/leases.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/limits.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/kv.h"
 
 #include <stdlib.h>
@@ -69,7 +70,7 @@ static enum err check_same(struct leases *leases, const struct lease *lease, cha
 		return ERR_MALFORMED;
 	if (seconds == lease->ttl_seconds)
 		return ERR_OK;
-	return schema_problem(
+	return problem_say(
 		problem, ERR_LEASE_EXISTS,
 		"cannot export to %s: it already has a different lease with the ID %llx. Revoke "
 		"that lease (`etcdctl lease revoke %llx`), or export into an empty etcd",

@@ -2,8 +2,8 @@
 /* leases.h - the leases of a data folder, granted to an etcd when a key needs them: so that a short
  * one does not end before its key is there.  Without an etcd (NULL) only their times are known.
  * Threads: one. */
-#ifndef SHIM_MIGRATE_LEASES_H
-#define SHIM_MIGRATE_LEASES_H
+#ifndef SHIM_APP_MIGRATE_LEASES_H
+#define SHIM_APP_MIGRATE_LEASES_H
 
 #include "shim/copy/live.h"
 #include "sync/etcd/client.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* progress.h - how far a long copy has come, for who waits: on a terminal one line that changes,
  * elsewhere a line each PROGRESS_LINE_S seconds.  On stderr.  Threads: one. */
-#ifndef SHIM_MIGRATE_PROGRESS_H
-#define SHIM_MIGRATE_PROGRESS_H
+#ifndef SHIM_APP_MIGRATE_PROGRESS_H
+#define SHIM_APP_MIGRATE_PROGRESS_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 #define PROGRESS_LINE_S 10
 

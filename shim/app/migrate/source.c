@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/source.h"
+#include "shim/app/migrate/source.h"
 
+#include "shim/base/problem.h"
 #include "shim/base/small_file.h"
 #include "shim/copy/bolt.h"
-#include "shim/store/schema.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -20,24 +20,24 @@ enum err source_open_file(const char *path, const char *prefix, struct source **
 	ssize_t size = small_file_read(path, beginning, sizeof(beginning));
 
 	if (size < 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot read %s: %s. Check its path, owner and permissions",
-				      path, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot read %s: %s. Check its path, owner and permissions",
+				   path, strerror(errno));
 	if (bolt_is_one(bytes_of(beginning, (size_t)size)))
 		return source_open_bolt(path, prefix, ret_source, problem);
 	if (memcmp(beginning, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot import %s: it is neither an etcd snapshot nor a kine SQLite "
 			"database. Specify a file from `etcdctl snapshot save`, the member/snap/db "
 			"of a stopped etcd, or the state.db of k3s",
 			path);
 	if (!memcmp(beginning + SQLITE_APPLICATION_AT, "kedg", 4))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot import %s: it is already in kedge's format. To "
-				      "create a data directory from a snapshot, run `kedge "
-				      "snapshot restore FILE --data-dir NEWDIR`",
-				      path);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot import %s: it is already in kedge's format. To "
+				   "create a data directory from a snapshot, run `kedge "
+				   "snapshot restore FILE --data-dir NEWDIR`",
+				   path);
 	return source_open_kine(path, prefix, ret_source, problem);
 }
 
@@ -65,8 +65,8 @@ char *path_beside(const char *path, const char *name)
 
 enum err prefix_unknown(const char *name, const char *prefix, char problem[STORE_PROBLEM_BYTES])
 {
-	return schema_problem(problem, ERR_KEY_NOT_FOUND,
-			      "no key in %s begins with %s. To see the existing prefixes, run "
-			      "`etcdctl get \"\" --prefix --keys-only --limit 10`",
-			      name, prefix);
+	return problem_say(problem, ERR_KEY_NOT_FOUND,
+			   "no key in %s begins with %s. To see the existing prefixes, run "
+			   "`etcdctl get \"\" --prefix --keys-only --limit 10`",
+			   name, prefix);
 }

@@ -4,8 +4,8 @@
  *
  * Ownership: source_open_*() .. close(); keys are valid during the call.
  * Threads: one.  Errors: in words. */
-#ifndef SHIM_MIGRATE_SOURCE_H
-#define SHIM_MIGRATE_SOURCE_H
+#ifndef SHIM_APP_MIGRATE_SOURCE_H
+#define SHIM_APP_MIGRATE_SOURCE_H
 
 #include "shim/base/buffer.h"
 #include "shim/store/store.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/tally.h"
+#include "shim/app/migrate/tally.h"
 
 #include <assert.h>
 

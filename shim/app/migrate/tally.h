@@ -4,10 +4,10 @@
  *
  * Each key's SHA-256 is added up, in four numbers of 64 bits: against accidents, not against
  * somebody who makes keys for it.  Threads: one. */
-#ifndef SHIM_MIGRATE_TALLY_H
-#define SHIM_MIGRATE_TALLY_H
+#ifndef SHIM_APP_MIGRATE_TALLY_H
+#define SHIM_APP_MIGRATE_TALLY_H
 
-#include "shim/store/op.h"
+#include "api/op.h"
 
 #include <openssl/evp.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/migrate/wal_tail.h"
+#include "shim/app/migrate/wal_tail.h"
 
 #include "api/reader.h"
 #include "shim/copy/bolt_format.h"
-#include "shim/store/trailer.h"
+#include "shim/store/files/trailer.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -4,10 +4,10 @@
  * An etcd answers when a write is in its write-ahead log, and puts it into its database up to
  * 100 ms later; one that was killed leaves the last ones in the log alone.  Only a start of that
  * etcd brings them over: here they are counted, so that nobody misses them unknowingly. */
-#ifndef SHIM_MIGRATE_WAL_TAIL_H
-#define SHIM_MIGRATE_WAL_TAIL_H
+#ifndef SHIM_APP_MIGRATE_WAL_TAIL_H
+#define SHIM_APP_MIGRATE_WAL_TAIL_H
 
-#include "shim/migrate/source.h"
+#include "shim/app/migrate/source.h"
 
 /* The source's name is .../member/snap/db; applied: raft's index of the newest entry in it.  Adds a
  * remark when something is missing, or may be. */

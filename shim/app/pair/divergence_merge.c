@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/reunited.h"
+#include "shim/app/pair/divergence_merge.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/input.h"
@@ -7,7 +7,7 @@
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
 #include "sync/inspect/inspect.h"
-#include "sync/ledger/reunion.h"
+#include "sync/ledger/divergence_write.h"
 #include "sync/ledger/stamper.h"
 #include "sync/limits.h"
 
@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct reunited {
-	struct reunion reunion;
-	struct rules *rules;		      /* the writer's */
+struct divergence_merge {
+	struct divergence_write writes;
+	struct rules *rules;		      /* used by the writer */
 	_Atomic(struct rules *) next_rules;   /* loaded, and not yet taken by the writer */
 	uint8_t rules_hash[RULES_HASH_BYTES]; /* of the rules that were loaded last */
 	struct store_reader *reader;
 
-	/* For who asks: it knows the journal, and is never started. */
+	/* For `kedge conflicts`: an engine that only reads the journal, and is never started. */
 	struct rules *shown_rules;
 	struct stamper *stamper;
 	struct engine *engine;
@@ -51,7 +51,8 @@ static enum err read_rules(const char *path, struct rules **ret_rules, char prob
 	return e;
 }
 
-static enum err load_rules(struct reunited *reunited, const char *path, char problem[PROBLEM_BYTES])
+static enum err load_rules(struct divergence_merge *merge, const char *path,
+			   char problem[PROBLEM_BYTES])
 {
 	uint8_t hash[RULES_HASH_BYTES];
 	struct rules *rules = NULL;
@@ -63,64 +64,64 @@ static enum err load_rules(struct reunited *reunited, const char *path, char pro
 		rules_free(rules);
 		return e;
 	}
-	memcpy(reunited->rules_hash, hash, sizeof(hash));
-	rules_free(atomic_exchange(&reunited->next_rules, rules));
+	memcpy(merge->rules_hash, hash, sizeof(hash));
+	rules_free(atomic_exchange(&merge->next_rules, rules));
 	return ERR_OK;
 }
 
-void reunited_reload(struct program *program)
+void divergence_merge_reload(struct program *program)
 {
 	char problem[PROBLEM_BYTES] = "out of memory";
 
-	if (load_rules(program->reunited, program->config.sync_rules, problem))
+	if (load_rules(program->merge, program->config.sync_rules, problem))
 		log_warn("pair: keeping the previous rules for merging after a split brain",
 			 LOG_STRING("error", problem));
 }
 
-struct bytes reunited_rules_hash(const struct reunited *reunited)
+struct bytes divergence_merge_rules_hash(const struct divergence_merge *merge)
 {
-	return bytes_of(reunited->rules_hash, sizeof(reunited->rules_hash));
+	return bytes_of(merge->rules_hash, sizeof(merge->rules_hash));
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-enum err reunited_new(const struct config *config, struct reunited **ret_reunited,
-		      char problem[PROBLEM_BYTES])
+enum err divergence_merge_new(const struct config *config, struct divergence_merge **ret_merge,
+			      char problem[PROBLEM_BYTES])
 {
-	struct reunited *reunited = calloc(1, sizeof(*reunited));
-	enum err e = reunited ? load_rules(reunited, config->sync_rules, problem)
-			      : fault(ERR_NOMEM, "the split-brain merge");
+	struct divergence_merge *merge = calloc(1, sizeof(*merge));
+	enum err e = merge ? load_rules(merge, config->sync_rules, problem)
+			   : fault(ERR_NOMEM, "the split-brain merge");
 
 	if (e)
-		free(reunited);
+		free(merge);
 	else
-		*ret_reunited = reunited;
+		*ret_merge = merge;
 	return e;
 }
 
-struct store_stamp reunited_stamp(struct program *program, struct store_stamp sync)
+struct store_stamp divergence_merge_stamp(struct program *program, struct store_stamp sync)
 {
 	if (!program->pair)
 		return sync;
-	program->reunited->reunion.stamp = sync;
+	program->merge->writes.stamp = sync;
 	return pair_stamp(program->pair, &sync);
 }
 
-void reunited_free(struct reunited *reunited)
+void divergence_merge_free(struct divergence_merge *merge)
 {
-	if (!reunited)
+	if (!merge)
 		return;
-	engine_close(reunited->engine);
-	inspect_free(reunited->inspect);
-	stamper_free(reunited->stamper);
-	rules_free(reunited->shown_rules);
-	rules_free(reunited->rules);
-	rules_free(atomic_load(&reunited->next_rules));
-	store_reader_free(reunited->reader);
-	free(reunited);
+	engine_close(merge->engine);
+	inspect_free(merge->inspect);
+	stamper_free(merge->stamper);
+	rules_free(merge->shown_rules);
+	rules_free(merge->rules);
+	rules_free(atomic_load(&merge->next_rules));
+	store_reader_free(merge->reader);
+	free(merge);
 }
 
-/* --- who asks --------------------------------------------------------------------------------- */
+/* --- kedge conflicts -------------------------------------------------------------------------- */
 
 static int64_t now_ms(void *context)
 {
@@ -128,21 +129,21 @@ static int64_t now_ms(void *context)
 	return clock_now_ns(&clock_system) / NS_PER_MS;
 }
 
-static uint64_t no_chance(void *context) /* it meets nobody */
+static uint64_t no_random(void *context) /* the engine has no peers */
 {
 	(void)context;
 	return 1;
 }
 
-static void heed_notice(void *context, const struct notice *notice)
+static void handle_notice(void *context, const struct notice *notice)
 {
 	(void)context;
 	(void)notice;
 }
 
-/* --- what they decide --- */
+/* --- conflict resolutions --------------------------------------------------------------------- */
 
-struct deciding {
+struct merge_decision {
 	struct op op;
 	struct loop_task decided;
 	struct program *program;
@@ -152,7 +153,7 @@ struct deciding {
 	void *context;
 };
 
-static void free_deciding(struct deciding *deciding)
+static void free_deciding(struct merge_decision *deciding)
 {
 	arena_fini(&deciding->arena);
 	free(deciding);
@@ -160,16 +161,17 @@ static void free_deciding(struct deciding *deciding)
 
 static enum err write_decision(struct apply *apply, void *context)
 {
-	const struct deciding *deciding = context;
+	const struct merge_decision *deciding = context;
 	const struct decision *decision = &deciding->decision;
-	struct reunion *reunion = &deciding->program->reunited->reunion;
+	struct divergence_write *writes = &deciding->program->merge->writes;
 
-	return reunion_decide(reunion, apply, decision->key, decision->seen, decision->value);
+	return divergence_write_decide(writes, apply, decision->key, decision->seen,
+				       decision->value);
 }
 
 static void answer_decision(struct loop_task *task)
 {
-	struct deciding *deciding = container_of(task, struct deciding, decided);
+	struct merge_decision *deciding = container_of(task, struct merge_decision, decided);
 
 	deciding->fn(deciding->context, deciding->op.err);
 	free_deciding(deciding);
@@ -177,17 +179,17 @@ static void answer_decision(struct loop_task *task)
 
 static void on_written(struct op *op)
 {
-	struct deciding *deciding = container_of(op, struct deciding, op);
+	struct merge_decision *deciding = container_of(op, struct merge_decision, op);
 
 	loop_post(deciding->program->loop, &deciding->decided);
 }
 
-/* Of a store without siblings, where nobody decides but of what the journal has. */
+/* A store without sync has no conflicting versions, so only journal entries can be resolved. */
 static enum err decide(void *context, const struct decision *decision, decided_fn *fn,
 		       void *fn_context)
 {
 	struct program *program = context;
-	struct deciding *deciding = calloc(1, sizeof(*deciding));
+	struct merge_decision *deciding = calloc(1, sizeof(*deciding));
 	enum err e;
 
 	if (!deciding)
@@ -212,68 +214,70 @@ static enum err decide(void *context, const struct decision *decision, decided_f
 
 static enum err open_journal(struct program *program)
 {
-	struct reunited *reunited = program->reunited;
+	struct divergence_merge *merge = program->merge;
 	struct engine_config config = {
-		.host = {.now_ms = now_ms, .random = no_chance, .notice = heed_notice}};
+		.host = {.now_ms = now_ms, .random = no_random, .notice = handle_notice}};
 	struct inspect_config inspect = {
 		.store = program->store, .context = program, .decide = decide};
-	enum err e = rules_builtin(PROFILE_TWIN, &reunited->shown_rules);
+	enum err e = rules_builtin(PROFILE_TWIN, &merge->shown_rules);
 
-	config.ledger.rules = reunited->shown_rules;
+	config.ledger.rules = merge->shown_rules;
 	if (!e)
-		e = stamper_new(&config.ledger, &reunited->stamper);
+		e = stamper_new(&config.ledger, &merge->stamper);
 	if (!e)
-		e = engine_open(&config, program->store, reunited->stamper, &reunited->engine);
-	inspect.engine = reunited->engine;
-	return e ? e : inspect_new(&inspect, &reunited->inspect);
+		e = engine_open(&config, program->store, merge->stamper, &merge->engine);
+	inspect.engine = merge->engine;
+	return e ? e : inspect_new(&inspect, &merge->inspect);
 }
 
-struct inspect *reunited_inspect(struct program *program)
+struct inspect *divergence_merge_inspect(struct program *program)
 {
-	struct reunited *reunited = program->reunited;
+	struct divergence_merge *merge = program->merge;
 
 	if (!program->pair || program->sync)
 		return NULL;
-	if (!reunited->shown_rules && open_journal(program))
+	if (!merge->shown_rules && open_journal(program))
 		return NULL;
-	return reunited->inspect;
+	return merge->inspect;
 }
 
-/* --- who leads on ----------------------------------------------------------------------------- */
+/* --- merging ---------------------------------------------------------------------------------- */
 
-static enum err get_ready(struct program *program)
+static enum err prepare_merging(struct program *program)
 {
-	struct reunited *reunited = program->reunited;
+	struct divergence_merge *merge = program->merge;
 
-	reunited->reunion.here = pair_box(program->pair);
-	reunited->reunion.journaled = JOURNAL_BYTES_MAX; /* what is there is not known */
-	return store_reader_new(program->store, &reunited->reader);
+	merge->writes.here = pair_member_index(program->pair);
+	merge->writes.journaled = JOURNAL_BYTES_MAX; /* the size is unknown, so trim first */
+	return store_reader_new(program->store, &merge->reader);
 }
 
-static void take_next_rules(struct reunited *reunited)
+static void take_next_rules(struct divergence_merge *merge)
 {
-	struct rules *next = atomic_exchange(&reunited->next_rules, NULL);
+	struct rules *next = atomic_exchange(&merge->next_rules, NULL);
 
 	if (!next)
 		return;
-	rules_free(reunited->rules);
-	reunited->reunion.rules = reunited->rules = next;
+	rules_free(merge->rules);
+	merge->writes.rules = merge->rules = next;
 }
 
-/* Also where an engine does so: it does not know of these entries before its next start. */
-static enum err trim_journal(struct reunited *reunited, struct apply *apply)
+/* Trims the journal even if a sync engine runs, because the engine does not know these entries
+ * until its next start. */
+static enum err trim_journal(struct divergence_merge *merge, struct apply *apply)
 {
-	if (reunited->reunion.journaled < JOURNAL_BYTES_MAX / 16)
+	if (merge->writes.journaled < JOURNAL_BYTES_MAX / 16)
 		return ERR_OK;
-	reunited->reunion.journaled = 0;
-	return reunion_trim(reunited->reader, apply);
+	merge->writes.journaled = 0;
+	return divergence_write_trim(merge->reader, apply);
 }
 
-enum err reunited_merge(void *context, struct apply *apply, const struct pair_change *change)
+enum err divergence_merge_merge(void *context, struct apply *apply,
+				const struct pair_change *change)
 {
 	struct program *program = context;
-	struct reunited *reunited = program->reunited;
-	const struct reunion_change taken = {
+	struct divergence_merge *merge = program->merge;
+	const struct divergence_write_change taken = {
 		.key = change->key,
 		.before = {.present = change->was, .value = change->before},
 		.before_meta = change->before_meta,
@@ -281,10 +285,10 @@ enum err reunited_merge(void *context, struct apply *apply, const struct pair_ch
 		.there_meta = change->after_meta,
 		.lease = change->lease,
 	};
-	enum err e = reunited->reader ? ERR_OK : get_ready(program);
+	enum err e = merge->reader ? ERR_OK : prepare_merging(program);
 
-	take_next_rules(reunited);
+	take_next_rules(merge);
 	if (!e)
-		e = trim_journal(reunited, apply);
-	return e ? e : reunion_take(&reunited->reunion, apply, &taken);
+		e = trim_journal(merge, apply);
+	return e ? e : divergence_write_merge(&merge->writes, apply, &taken);
 }

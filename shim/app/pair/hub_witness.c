@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/hub_witness.h"
+#include "shim/app/pair/hub_witness.h"
 
+#include "shim/app/pair/paired.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/paired.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 #include "sync/mirror/mirrors.h"
@@ -17,27 +17,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FOLDER "witness"
-#define SHELF "/sites.hub/witness"
+#define DIRECTORY "witness"
+#define ETCD_PREFIX "/sites.hub/witness"
 
-/* A box waits for WITNESS_WAIT_MS, and then asks again. */
+/* A member waits for WITNESS_WAIT_MS, and then repeats its request. */
 static const struct etcd_patience patience = {.call_ms = 700, .again_ms = 0};
 
 struct hub_witness {
 	const struct program *program;
-	char *folder;
+	char *directory;
 	bool is_in_pair;
 	pthread_mutex_t lock;
-	struct register_book *book; /* made for the first question, which may be never */
-	struct register_shelf shelf;
-	struct etcd_client
-		*client; /* of a hub that has its sites in an etcd; for who has the book */
+	struct votes *votes; /* created at the first request */
+	struct votes_backend backend;
+	struct etcd_client *client; /* for a hub on etcd; used under the lock of `votes` */
 };
 
-/* --- what hubs over one etcd remember --------------------------------------------------------- */
+/* --- entries in etcd -------------------------------------------------------------------------- */
 
-static enum err shelf_read(void *context, const char *path, struct buffer *contents,
-			   int64_t *ret_version, char problem[PAIR_PROBLEM_BYTES])
+static enum err backend_read(void *context, const char *path, struct buffer *contents,
+			     int64_t *ret_version, char problem[PAIR_PROBLEM_BYTES])
 {
 	const struct hub_witness *witness = context;
 	const struct range_op op = {.key = bytes_of_string(path)};
@@ -59,9 +58,9 @@ static enum err shelf_read(void *context, const char *path, struct buffer *conte
 	return e;
 }
 
-/* Sent twice, the second one finds what the first has written. */
-static enum err shelf_write(void *context, const char *path, struct bytes contents, int64_t version,
-			    char problem[PAIR_PROBLEM_BYTES])
+/* If the transaction is sent twice, the second one finds the value that the first has written. */
+static enum err backend_write(void *context, const char *path, struct bytes contents,
+			      int64_t version, char problem[PAIR_PROBLEM_BYTES])
 {
 	const struct hub_witness *witness = context;
 	const struct etcd_condition condition = {.key = bytes_of_string(path),
@@ -84,7 +83,7 @@ static enum err shelf_write(void *context, const char *path, struct bytes conten
 	return ERR_OVERTAKEN;
 }
 
-static bool share(struct hub_witness *witness)
+static bool use_etcd_backend(struct hub_witness *witness)
 {
 	const struct mirrors_config *mirrors = mirrors_config(witness->program->mirrors);
 	char problem[STORE_PROBLEM_BYTES];
@@ -92,67 +91,68 @@ static bool share(struct hub_witness *witness)
 	if (etcd_client_new(mirrors->access, &witness->client, problem))
 		return false;
 	etcd_client_be_patient(witness->client, &patience);
-	witness->shelf = (struct register_shelf){shelf_read, shelf_write, witness};
-	register_share(witness->book, &witness->shelf);
+	witness->backend = (struct votes_backend){backend_read, backend_write, witness};
+	votes_share(witness->votes, &witness->backend);
 	return true;
 }
 
 /* --- the hub ---------------------------------------------------------------------------------- */
 
-/* What the other box of this hub has said since is not known here. */
-static bool forget(const char *path)
+/* Removes all entries, because the other member of this hub may have voted since. */
+static bool remove_entries(const char *path)
 {
-	DIR *folder = opendir(path);
+	DIR *directory = opendir(path);
 	struct dirent *entry;
-	bool ok = folder;
+	bool ok = directory;
 
-	while (ok && (entry = readdir(folder)))
-		ok = entry->d_name[0] == '.' || !unlinkat(dirfd(folder), entry->d_name, 0);
-	ok = ok && !fsync(dirfd(folder));
-	if (folder)
-		closedir(folder);
+	while (ok && (entry = readdir(directory)))
+		ok = entry->d_name[0] == '.' || !unlinkat(dirfd(directory), entry->d_name, 0);
+	ok = ok && !fsync(dirfd(directory));
+	if (directory)
+		closedir(directory);
 	return ok;
 }
 
-static void make_book(struct hub_witness *witness)
+static void open_votes(struct hub_witness *witness)
 {
 	char problem[PAIR_PROBLEM_BYTES];
 
 	if (witness->program->mirrors) {
-		if (!register_new(SHELF, &witness->book, problem) && !share(witness)) {
-			register_free(witness->book);
-			witness->book = NULL;
+		if (!votes_new(ETCD_PREFIX, &witness->votes, problem) &&
+		    !use_etcd_backend(witness)) {
+			votes_free(witness->votes);
+			witness->votes = NULL;
 		}
 		return;
 	}
-	if ((!mkdir(witness->folder, 0700) || errno == EEXIST) &&
-	    (!witness->is_in_pair || forget(witness->folder)))
-		register_new(witness->folder, &witness->book, problem);
+	if ((!mkdir(witness->directory, 0700) || errno == EEXIST) &&
+	    (!witness->is_in_pair || remove_entries(witness->directory)))
+		votes_new(witness->directory, &witness->votes, problem);
 }
 
-static struct register_book *find_book(struct hub_witness *witness)
+static struct votes *find_votes(struct hub_witness *witness)
 {
 	pthread_mutex_lock(&witness->lock);
-	if (!witness->book)
-		make_book(witness);
+	if (!witness->votes)
+		open_votes(witness);
 	pthread_mutex_unlock(&witness->lock);
-	return witness->book;
+	return witness->votes;
 }
 
-/* Two boxes of a hub that went on apart would both say yes. */
+/* An unfenced hub does not reply, because in a split brain both of its members would vote. */
 static bool on_question(void *context, struct bytes bytes, bool is_ours, struct buffer *answer)
 {
 	struct hub_witness *witness = context;
-	struct register_book *book = paired_is_unsure(witness->program) ? NULL : find_book(witness);
-	struct question question;
-	enum answer_kind kind;
+	struct votes *votes = paired_is_unfenced(witness->program) ? NULL : find_votes(witness);
+	struct witness_request question;
+	enum witness_reply_kind kind;
 
-	if (!book || !witness_decode(bytes, &question))
+	if (!votes || !witness_decode(bytes, &question))
 		return false;
 	if (!is_ours)
 		question.registration_refusal =
 			"the hub registers a pair only while the pair is connected to it as a site";
-	return witness_answer(book, &question, answer, &kind);
+	return witness_answer(votes, &question, answer, &kind);
 }
 
 enum err hub_witness_new(struct program *program)
@@ -163,12 +163,12 @@ enum err hub_witness_new(struct program *program)
 	if (!config->sync_listen[0])
 		return ERR_OK;
 	witness = calloc(1, sizeof(*witness));
-	if (!witness || !(witness->folder = datadir_path(config->data_dir, FOLDER))) {
+	if (!witness || !(witness->directory = datadir_path(config->data_dir, DIRECTORY))) {
 		free(witness);
 		return fault(ERR_NOMEM, "a witness");
 	}
 	pthread_mutex_init(&witness->lock, NULL);
-	witness->is_in_pair = pair_is_here(config->data_dir);
+	witness->is_in_pair = pair_is_configured(config->data_dir);
 	witness->program = program;
 	program->witness = witness;
 	sync_daemon_witness(program->sync, on_question, witness);
@@ -179,14 +179,14 @@ void hub_witness_free(struct hub_witness *witness)
 {
 	if (!witness)
 		return;
-	register_free(witness->book);
+	votes_free(witness->votes);
 	etcd_client_free(witness->client);
 	pthread_mutex_destroy(&witness->lock);
-	free(witness->folder);
+	free(witness->directory);
 	free(witness);
 }
 
-/* --- a box ------------------------------------------------------------------------------------ */
+/* --- a member's route to its hub -------------------------------------------------------------- */
 
 bool hub_witness_ask(void *context, struct bytes question, struct buffer *answer, char *problem)
 {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/pair_set.h"
+#include "shim/app/pair/pair_set.h"
 
+#include "shim/app/config/flag.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
-#include "shim/config/flag.h"
-#include "shim/pair/membership.h"
+#include "shim/pair/membership/membership.h"
+#include "shim/pair/membership/reconfigure.h"
 #include "shim/pair/pair.h"
-#include "shim/pair/reconfigure.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,7 +89,7 @@ static bool sort_words(char **words, int word_count, struct set_words *sorted, c
 	return true;
 }
 
-/* NULL: the flags make sense together. */
+/* Returns what is wrong with this combination of flags, or NULL. */
 static const char *check_words(const struct set_words *sorted, bool replaces)
 {
 	const char *witness = sorted->witness;
@@ -151,5 +151,5 @@ void pair_set_answer(struct program *program, const struct answer_to *to, char *
 	call->answer.fn = answer;
 	call->loop = program_control_loop(program);
 	call->to = *to;
-	reconfigure_submit(program->pair, &call->request);
+	pair_reconfigure(program->pair, &call->request);
 }

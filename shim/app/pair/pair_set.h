@@ -5,13 +5,13 @@
  * "pair replace [--address LIST]", each with an optional --output. The client turns
  * --witness-token-file into --witness-token, because the server may be unable to read the file.
  * Threads: the control socket's loop. */
-#ifndef SHIM_SERVE_PAIR_SET_H
-#define SHIM_SERVE_PAIR_SET_H
+#ifndef SHIM_APP_PAIR_PAIR_SET_H
+#define SHIM_APP_PAIR_PAIR_SET_H
 
-#include "shim/program/answer.h"
-#include "shim/program/program.h"
+#include "shim/app/program/answer.h"
+#include "shim/app/program/program.h"
 
-/* program->pair is not NULL. */
+/* The server must be in a pair. */
 void pair_set_answer(struct program *program, const struct answer_to *to, char **words,
 		     int word_count);
 

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/paired.h"
+#include "shim/app/pair/paired.h"
 
+#include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/hub_witness.h"
+#include "shim/app/pair/identity_sync.h"
+#include "shim/app/pair/paired_report.h"
+#include "shim/app/pair/settings_load.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
+#include "shim/pair/forward/forward.h"
+#include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/forward.h"
-#include "shim/serve/hub_witness.h"
-#include "shim/serve/pair_member.h"
-#include "shim/serve/paired_report.h"
-#include "shim/serve/reunited.h"
-#include "shim/serve/shared.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,26 +26,26 @@
 #define ARGUMENTS_BYTES_MAX (2 * 1024 * 1024) /* Linux's own bound */
 #define SELF "/proc/self/exe"
 
-/* --- who answers clients ---------------------------------------------------------------------- */
+/* --- which member serves clients -------------------------------------------------------------- */
 
 static enum lead who(void *context)
 {
 	const struct program *program = context;
-	const struct pair *pair = program->pair;
+	const struct ha_pair *pair = program->pair;
 
-	switch (pair ? pair_role(pair) : PAIR_WAITS) {
-	case PAIR_ALONE:
+	switch (pair ? pair_role(pair) : PAIR_WAITING) {
+	case PAIR_DEGRADED:
 		return LEAD_ALONE;
-	case PAIR_LEADS:
+	case PAIR_LEADER:
 		return LEAD_HERE;
-	case PAIR_FOLLOWS:
+	case PAIR_FOLLOWER:
 		return LEAD_THERE;
-	case PAIR_WAITS:
-	case PAIR_RESTS:
-	case PAIR_JOINS:
+	case PAIR_WAITING:
+	case PAIR_HANDING_OVER:
+	case PAIR_CATCHING_UP:
 		break;
 	}
-	return pair && pair_is_sure(pair) ? LEAD_NOBODY : LEAD_UNSURE;
+	return pair && pair_is_readable(pair) ? LEAD_NOBODY : LEAD_UNSURE;
 }
 
 static void on_change(void *context)
@@ -52,7 +53,7 @@ static void on_change(void *context)
 	struct program *program = context;
 
 	pair_member_set_lead(program->member, who(program));
-	forward_look(program->forward);
+	forward_refresh(program->forward);
 }
 
 bool paired_leader(const struct program *program, struct leader_metrics *ret_leader)
@@ -66,8 +67,9 @@ void paired_reload(struct program *program)
 {
 	if (!program->pair)
 		return;
-	reunited_reload(program);
-	pair_settings_set_rules(&program->member->settings, reunited_rules_hash(program->reunited));
+	divergence_merge_reload(program);
+	pair_settings_set_rules(&program->member->settings,
+				divergence_merge_rules_hash(program->merge));
 }
 
 size_t paired_mismatches(const struct program *program,
@@ -89,21 +91,21 @@ bool paired_may_pause(void *context)
 	return !program->pair || pair_may_pause(program->pair);
 }
 
-bool paired_is_unsure(const struct program *program)
+bool paired_is_unfenced(const struct program *program)
 {
 	struct pair_status status = {0};
 
 	if (program->pair)
-		pair_peek(program->pair, &status);
-	return status.facts.unsure;
+		pair_get_status(program->pair, &status);
+	return status.facts.unfenced;
 }
 
-void paired_meet_clients(struct program *program)
+void paired_attach_port(struct program *program)
 {
-	const struct forward_place place = {
+	const struct forward_endpoints place = {
 		.loop = program->loop,
 		.store = program->store,
-		.line = program->pair ? pair_line(program->pair) : NULL,
+		.transport = program->pair ? pair_transport(program->pair) : NULL,
 		.server = &program->port,
 	};
 
@@ -111,21 +113,23 @@ void paired_meet_clients(struct program *program)
 		program->rpc.identity.term += pair_term_after_leaving(program->config.data_dir);
 		return;
 	}
-	pair_member_open(program->member, &program->config, pair_number(program->pair),
+	pair_settings_load(&program->member->settings, &program->config);
+	pair_member_open(program->member, program->config.data_dir, pair_number(program->pair),
 			 store_identity(program->store).term);
-	pair_settings_set_rules(&program->member->settings, reunited_rules_hash(program->reunited));
+	pair_settings_set_rules(&program->member->settings,
+				divergence_merge_rules_hash(program->merge));
 	forward_open(program->forward, &place);
-	shared_open(program->shared, place.line);
+	identity_sync_open(program->identity, place.transport);
 }
 
-/* --- when it ends ----------------------------------------------------------------------------- */
+/* --- stopping --------------------------------------------------------------------------------- */
 
-/* Once: a second signal would wait, and end the program that begins anew. */
-static void on_begin_anew(void *context, const char *why)
+/* Signals only once, because a second signal would stay pending and end the restarted program. */
+static void on_restart(void *context, const char *why)
 {
 	struct program *program = context;
 
-	if (atomic_exchange(&program->begins_anew, true))
+	if (atomic_exchange(&program->restarts, true))
 		return;
 	log_info("restarting kedge", LOG_STRING("why", why));
 	kill(getpid(), SIGTERM);
@@ -133,38 +137,39 @@ static void on_begin_anew(void *context, const char *why)
 
 /* --- sync ------------------------------------------------------------------------------------- */
 
-/* For a hub, which gives the link to the higher number of two boxes.  Where both lead that is the
- * one whose history goes on: who has a yes, else the first box.  One without a yes comes after who
- * led before it, and gets the link when the hub has given that one up. */
-static uint64_t hub_turn(const struct program *program, uint64_t turn, bool unsure)
+/* A hub gives the site's link to the member with the higher number.  If both members lead, that is
+ * the one whose history survives: the member with a vote, or else the first member.  A member
+ * without a vote ranks below the previous leader, and gets the link only after the hub has given up
+ * on that leader. */
+static uint64_t hub_epoch(const struct program *program, uint64_t epoch, bool unfenced)
 {
-	return 4 * (turn - unsure) + 2 * !unsure + !pair_box(program->pair);
+	return 4 * (epoch - unfenced) + 2 * !unfenced + !pair_member_index(program->pair);
 }
 
-static uint64_t turn_of(uint64_t hub_turn)
+static uint64_t epoch_of(uint64_t hub_epoch)
 {
-	return hub_turn / 4 + !(hub_turn & 2);
+	return hub_epoch / 4 + !(hub_epoch & 2);
 }
 
-static bool on_role(void *context, enum pair_role role, uint64_t turn, bool unsure)
+static bool on_role(void *context, enum pair_role role, uint64_t epoch, bool unfenced)
 {
 	static const enum sync_part parts[] = {
-		[PAIR_WAITS] = SYNC_WAITS,     [PAIR_ALONE] = SYNC_LEADS,
-		[PAIR_LEADS] = SYNC_LEADS,     [PAIR_RESTS] = SYNC_WAITS,
-		[PAIR_FOLLOWS] = SYNC_FOLLOWS, [PAIR_JOINS] = SYNC_FOLLOWS,
+		[PAIR_WAITING] = SYNC_WAITS,	[PAIR_DEGRADED] = SYNC_LEADS,
+		[PAIR_LEADER] = SYNC_LEADS,	[PAIR_HANDING_OVER] = SYNC_WAITS,
+		[PAIR_FOLLOWER] = SYNC_FOLLOWS, [PAIR_CATCHING_UP] = SYNC_FOLLOWS,
 	};
 	struct program *program = context;
 
-	pair_term_set_epoch(&program->member->term, turn);
-	shared_role(program->shared, role);
+	pair_term_set_epoch(&program->member->term, epoch);
+	identity_sync_role(program->identity, role);
 	if (!program->sync)
 		return false;
-	if (!sync_daemon_take_part(program->sync, parts[role], hub_turn(program, turn, unsure)))
-		on_begin_anew(program, "the other member has taken over as the hub");
+	if (!sync_daemon_take_part(program->sync, parts[role], hub_epoch(program, epoch, unfenced)))
+		on_restart(program, "the other member has taken over as the hub");
 	return parts[role] == SYNC_LEADS;
 }
 
-static void on_unsure(void *context)
+static void on_unfenced(void *context)
 {
 	struct program *program = context;
 
@@ -172,11 +177,11 @@ static void on_unsure(void *context)
 		sync_daemon_doubt(program->sync);
 }
 
-static void on_sync_ready(void *context, uint64_t turn)
+static void on_sync_ready(void *context, uint64_t epoch)
 {
 	struct program *program = context;
 
-	pair_ready(program->pair, turn_of(turn));
+	pair_ready(program->pair, epoch_of(epoch));
 }
 
 static void on_tick(void *context)
@@ -184,10 +189,10 @@ static void on_tick(void *context)
 	struct program *program = context;
 
 	pair_term_save(&program->member->term);
-	forward_look(program->forward);
-	if (!shared_tick(program->shared) || atomic_exchange(&program->hands_over, true))
+	forward_refresh(program->forward);
+	if (!identity_sync_tick(program->identity) || atomic_exchange(&program->hands_over, true))
 		return;
-	on_begin_anew(program, "the sync identity has changed");
+	on_restart(program, "the sync identity has changed");
 }
 
 static void on_fault(void *context, enum err e)
@@ -195,15 +200,15 @@ static void on_fault(void *context, enum err e)
 	struct program *program = context;
 
 	atomic_store(&program->fault, (int)e);
-	if (!atomic_load(&program->begins_anew))
+	if (!atomic_load(&program->restarts))
 		kill(getpid(), SIGTERM);
 }
 
-bool paired_takes(struct program *program, enum err e)
+bool paired_handle_fault(struct program *program, enum err e)
 {
 	if (!program->pair || e != ERR_STOPPED)
 		return false;
-	on_begin_anew(program, "the other member took over without this member's latest write");
+	on_restart(program, "the other member took over without this member's latest write");
 	return true;
 }
 
@@ -212,17 +217,17 @@ bool paired_open(struct program *program)
 	struct pair_hooks hooks = {
 		.on_change = on_change,
 		.on_role = on_role,
-		.on_unsure = on_unsure,
-		.on_begin_anew = on_begin_anew,
+		.on_unfenced = on_unfenced,
+		.on_restart = on_restart,
 		.on_fault = on_fault,
 		.on_tick = on_tick,
-		.merge = reunited_merge,
+		.merge = divergence_merge_merge,
 		.ask_hub = hub_witness_ask,
 		.context = program,
 	};
 	enum err e = hub_witness_new(program);
 
-	if (!e && !pair_is_here(program->config.data_dir))
+	if (!e && !pair_is_configured(program->config.data_dir))
 		return true;
 	if (!e)
 		e = pair_member_new(&program->member);
@@ -230,12 +235,12 @@ bool paired_open(struct program *program)
 		e = forward_new(&(struct forward_config){who, program, program->member},
 				&program->forward);
 	if (!e)
-		e = reunited_new(&program->config, &program->reunited, program->problem);
+		e = divergence_merge_new(&program->config, &program->merge, program->problem);
 	if (!e)
-		e = shared_new(program->config.data_dir, &program->shared);
+		e = identity_sync_new(program->config.data_dir, &program->identity);
 	if (!e) {
 		hooks.forward = forward_receiver(program->forward);
-		hooks.papers = shared_receiver(program->shared);
+		hooks.identity = identity_sync_receiver(program->identity);
 		e = pair_open(program->config.data_dir, &hooks, &program->pair, program->problem);
 	}
 	if (!e && program->pair)
@@ -250,14 +255,14 @@ bool paired_open(struct program *program)
 	return !e;
 }
 
-/* --- figures ---------------------------------------------------------------------------------- */
+/* --- status and metrics ----------------------------------------------------------------------- */
 
 static bool is_held(void *context)
 {
 	const struct program *program = context;
 	enum pair_role role = pair_role(program->pair);
 
-	return role == PAIR_WAITS || role == PAIR_RESTS;
+	return role == PAIR_WAITING || role == PAIR_HANDING_OVER;
 }
 
 /* For `systemctl status`. */
@@ -282,7 +287,7 @@ static bool put_gauge(struct buffer *out, const char *name, const char *help, do
 				    name, help, name, name, value);
 }
 
-static bool hears_witness(const struct pair_status *status)
+static bool is_witness_reachable(const struct pair_status *status)
 {
 	return !status->witness[0] || (status->witness_ms && !status->witness_problem[0]);
 }
@@ -293,27 +298,27 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 
 	if (!program->pair)
 		return true;
-	pair_peek(program->pair, &status);
+	pair_get_status(program->pair, &status);
 	return put_gauge(out, "leads", "Whether this member is the leader of its pair.",
-			 status.role == PAIR_LEADS || status.role == PAIR_ALONE) &&
+			 status.role == PAIR_LEADER || status.role == PAIR_DEGRADED) &&
 	       put_gauge(out, "level",
 			 "Whether this member is caught up with all acknowledged writes.",
-			 status.facts.level) &&
+			 status.facts.in_sync) &&
 	       put_gauge(out, "alone",
 			 "Whether this member acknowledges writes without a follower (degraded).",
-			 status.facts.alone) &&
+			 status.facts.degraded) &&
 	       put_gauge(out, "unsure",
 			 "Whether this member leads without quorum, so a split brain is possible.",
-			 status.facts.unsure) &&
+			 status.facts.unfenced) &&
 	       put_gauge(out, "waits",
 			 "Whether this member is not serving because it waits for a leader.",
-			 status.role == PAIR_WAITS) &&
+			 status.role == PAIR_WAITING) &&
 	       put_gauge(out, "witness_answers",
 			 "Whether the witness answered the last request; 1 without a witness.",
-			 hears_witness(&status)) &&
+			 is_witness_reachable(&status)) &&
 	       put_gauge(out, "turn",
 			 "The pair's epoch, which grows at each failover and switchover.",
-			 (double)status.facts.turn) &&
+			 (double)status.facts.epoch) &&
 	       buffer_append_format(
 		       out,
 		       "# HELP kedge_pair_settle_seconds Time that commits waited for the "
@@ -325,9 +330,9 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 	       pair_settings_write_metrics(&program->member->settings, out);
 }
 
-/* --- anew ------------------------------------------------------------------------------------- */
+/* --- restarting ------------------------------------------------------------------------------- */
 
-/* As the kernel has them: a NUL after each. */
+/* Reads a list of NUL-terminated strings from /proc. */
 static char **read_list(const char *path)
 {
 	struct buffer all = BUFFER_INIT(ARGUMENTS_BYTES_MAX + 1);
@@ -347,8 +352,8 @@ static char **read_list(const char *path)
 	return list;
 }
 
-/* A socket unit's sockets come from systemd alone, which starts the service again. */
-static bool has_sockets_of_others(char *const *variables)
+/* Only systemd can pass the sockets of a socket unit, so systemd must restart the service. */
+static bool is_socket_activated(char *const *variables)
 {
 	for (; *variables; variables++)
 		if (!strncmp(*variables, "LISTEN_FDS=", 11))
@@ -365,19 +370,20 @@ void paired_restore_name(void)
 		prctl(PR_SET_NAME, program_invocation_short_name);
 }
 
-int paired_begin_anew(const struct program *program, int status)
+int paired_restart(const struct program *program, int status)
 {
 	char **args, **variables;
 
-	if (!atomic_load(&program->begins_anew))
+	if (!atomic_load(&program->restarts))
 		return status;
 	args = read_list("/proc/self/cmdline");
-	variables = read_list("/proc/self/environ"); /* with what systemd_init() took out */
-	if (variables && has_sockets_of_others(variables))
+	variables = read_list("/proc/self/environ"); /* before systemd_init() changed it */
+	if (variables && is_socket_activated(variables))
 		return EXIT_FAULT;
 	if (args && variables)
 		execve(SELF, args, variables);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the exit frees the lists */
 	log_error("cannot restart kedge automatically. Start it again",
 		  LOG_STRING("error", strerror(errno)));
-	return EXIT_FAULT; /* its lists end with it */
+	return EXIT_FAULT;
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* paired_answers.c - the server side of `kedge pair`.  A request goes to the pair's thread, and its
  * result returns to the thread of the control socket. */
+#include "shim/app/pair/pair_set.h"
+#include "shim/app/pair/paired.h"
+#include "shim/app/pair/paired_conditions.h"
+#include "shim/app/pair/paired_report.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/pair_set.h"
-#include "shim/serve/paired.h"
-#include "shim/serve/paired_conditions.h"
-#include "shim/serve/paired_report.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 #define DRY_RUN "Dry run: nothing was changed. "
 
 struct pair_call {
-	struct pair_asked asked;
+	struct pair_request request;
 	struct loop_task answer;
 	struct program *program;
 	struct answer_to to;
@@ -27,26 +27,26 @@ struct pair_call {
 
 static void put_promotion(const struct pair_call *call, struct out *out)
 {
-	const struct pair_asked *asked = &call->asked;
+	const struct pair_request *request = &call->request;
 	char risk[CONDITION_TEXT_BYTES];
 
-	pair_promotion_risk(&asked->before, risk);
+	pair_promotion_risk(&request->before, risk);
 	out_format(out, "text", "%s\nWhat may be lost: %s",
-		   asked->is_dry_run ? DRY_RUN "This member would become the leader."
-				     : "This member was promoted and is now the leader.",
+		   request->is_dry_run ? DRY_RUN "This member would become the leader."
+				       : "This member was promoted and is now the leader.",
 		   risk);
 	if (call->to.form == OUT_TEXT)
 		return;
-	out_truth(out, "behind", asked->before.is_behind);
-	out_number(out, "revision", asked->before.stream.head);
+	out_truth(out, "behind", request->before.is_behind);
+	out_number(out, "revision", request->before.stream.head);
 	out_format(out, "may-lose", "%s", risk);
 }
 
 static void put_switchover(const struct pair_call *call, struct out *out)
 {
-	const char *leader = call->asked.before.role == PAIR_FOLLOWS ? "This" : "The other";
+	const char *leader = call->request.before.role == PAIR_FOLLOWER ? "This" : "The other";
 
-	if (call->asked.is_dry_run)
+	if (call->request.is_dry_run)
 		out_format(out, "text",
 			   DRY_RUN "%s member would become the leader. No write would be lost.",
 			   leader);
@@ -59,7 +59,7 @@ static void put_switchover(const struct pair_call *call, struct out *out)
 
 static void put_acknowledgement(const struct pair_call *call, struct out *out)
 {
-	const struct pair_status *before = &call->asked.before;
+	const struct pair_status *before = &call->request.before;
 	bool is_connected = before->other.number;
 	int count = __builtin_popcount(before->incidents) +
 		    (is_connected ? __builtin_popcount(before->peer_incidents) : 0);
@@ -80,7 +80,7 @@ static void refuse(const struct pair_call *call)
 		answer_error(&call->to, EXIT_FAILED, call->refusal);
 		return;
 	}
-	pair_promotion_risk(&call->asked.before, risk);
+	pair_promotion_risk(&call->request.before, risk);
 	snprintf(
 		text, sizeof(text),
 		"%s. %s Start the other member instead. To accept the loss, run `kedge pair promote"
@@ -92,20 +92,20 @@ static void refuse(const struct pair_call *call)
 static void send_result(const struct pair_call *call)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	const struct pair_asked *asked = &call->asked;
+	const struct pair_request *request = &call->request;
 	struct out out;
 
 	out_init(&out);
-	if (asked->wish == WISH_GO_ON)
+	if (request->intent == INTENT_PROMOTE)
 		put_promotion(call, &out);
-	else if (asked->wish == WISH_SWITCH)
+	else if (request->intent == INTENT_SWITCHOVER)
 		put_switchover(call, &out);
-	else if (asked->acknowledges)
+	else if (request->acknowledges)
 		put_acknowledgement(call, &out);
 	else
-		paired_report(call->program, &asked->status, call->to.form, &out);
-	if (asked->wish && call->to.form == OUT_JSON)
-		out_truth(&out, "dry-run", asked->is_dry_run);
+		paired_report(call->program, &request->status, call->to.form, &out);
+	if (request->intent && call->to.form == OUT_JSON)
+		out_truth(&out, "dry-run", request->is_dry_run);
 	if (out_print(&out, call->to.form, &text))
 		answer_error(&call->to, EXIT_FAILED, "out of memory");
 	else
@@ -125,9 +125,9 @@ static void answer(struct loop_task *task)
 	free(call);
 }
 
-static void on_done(struct pair_asked *asked, const char *refusal)
+static void on_done(struct pair_request *request, const char *refusal)
 {
-	struct pair_call *call = container_of(asked, struct pair_call, asked);
+	struct pair_call *call = container_of(request, struct pair_call, request);
 
 	call->refusal = refusal;
 	loop_post(program_control_loop(call->program), &call->answer);
@@ -137,16 +137,16 @@ static void on_done(struct pair_asked *asked, const char *refusal)
 
 static const struct pair_command {
 	const char *word;
-	enum pair_wish wish;
+	enum pair_intent intent;
 	bool needs_sync; /* unless --force is given */
 	bool acknowledges;
 	bool reconfigures;
 } commands[] = {
 	{.word = "status"},
-	{"switchover", .wish = WISH_SWITCH},
-	{"switch", .wish = WISH_SWITCH},
-	{"promote", .wish = WISH_GO_ON, .needs_sync = true},
-	{"go-on", .wish = WISH_GO_ON},
+	{"switchover", .intent = INTENT_SWITCHOVER},
+	{"switch", .intent = INTENT_SWITCHOVER},
+	{"promote", .intent = INTENT_PROMOTE, .needs_sync = true},
+	{"go-on", .intent = INTENT_PROMOTE},
 	{"acknowledge", .acknowledges = true},
 	{"replace", .reconfigures = true},
 	{"replace-preview", .reconfigures = true},
@@ -173,18 +173,18 @@ static const struct pair_command *find_command(char **words, int word_count)
 
 /* Returns the first word that the command does not take, or NULL. */
 static const char *read_flags(const struct pair_command *command, char **words, int word_count,
-			      struct pair_asked *asked)
+			      struct pair_request *request)
 {
 	int at = skip_output(words, word_count, 1);
 
-	asked->wish = command->wish;
-	asked->needs_sync = command->needs_sync;
-	asked->acknowledges = command->acknowledges;
+	request->intent = command->intent;
+	request->needs_sync = command->needs_sync;
+	request->acknowledges = command->acknowledges;
 	while ((at = skip_output(words, word_count, at + 1)) < word_count) {
-		if (command->wish && !strcmp(words[at], "--dry-run"))
-			asked->is_dry_run = true;
-		else if (command->wish == WISH_GO_ON && !strcmp(words[at], "--force"))
-			asked->needs_sync = false;
+		if (command->intent && !strcmp(words[at], "--dry-run"))
+			request->is_dry_run = true;
+		else if (command->intent == INTENT_PROMOTE && !strcmp(words[at], "--force"))
+			request->needs_sync = false;
 		else
 			return words[at];
 	}
@@ -192,7 +192,7 @@ static const char *read_flags(const struct pair_command *command, char **words, 
 }
 
 static void ask_pair(struct program *program, const struct answer_to *to,
-		     const struct pair_asked *asked)
+		     const struct pair_request *request)
 {
 	struct pair_call *call = calloc(1, sizeof(*call));
 
@@ -200,19 +200,19 @@ static void ask_pair(struct program *program, const struct answer_to *to,
 		answer_error(to, EXIT_FAILED, "out of memory");
 		return;
 	}
-	call->asked = *asked;
-	call->asked.done = on_done;
+	call->request = *request;
+	call->request.done = on_done;
 	call->answer.fn = answer;
 	call->program = program;
 	call->to = *to;
-	pair_ask(program->pair, &call->asked);
+	pair_submit(program->pair, &call->request);
 }
 
 void paired_answer(struct program *program, const struct answer_to *to, char **words,
 		   int word_count)
 {
 	const struct pair_command *command = find_command(words, word_count);
-	struct pair_asked asked = {0};
+	struct pair_request request = {0};
 	const char *unknown;
 	char text[200];
 
@@ -224,11 +224,11 @@ void paired_answer(struct program *program, const struct answer_to *to, char **w
 			     " `kedge pair join`, then restart the server");
 	} else if (command->reconfigures) {
 		pair_set_answer(program, to, words, word_count);
-	} else if ((unknown = read_flags(command, words, word_count, &asked))) {
+	} else if ((unknown = read_flags(command, words, word_count, &request))) {
 		snprintf(text, sizeof(text), "`kedge pair %s` does not take \"%.100s\"",
 			 command->word, unknown);
 		answer_error(to, EXIT_USAGE, text);
 	} else {
-		ask_pair(program, to, &asked);
+		ask_pair(program, to, &request);
 	}
 }

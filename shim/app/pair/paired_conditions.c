@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/paired_conditions.h"
+#include "shim/app/pair/paired_conditions.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -50,16 +50,17 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_UNCONFIRMED_FILE] = {"unconfirmed-file", "info", ""},
 };
 
-struct listing {
+struct condition_listing {
 	const struct pair_view *view;
 	const struct pair_status *status;
 	pair_condition_fn *fn;
 	void *context;
-	char link_error[LINE_PROBLEM_BYTES + 32]; /* a sentence to append, or "" */
+	char link_error[TRANSPORT_PROBLEM_BYTES + 32]; /* a sentence to append, or "" */
 };
 
-__attribute__((format(printf, 4, 5))) static void
-add(const struct listing *list, enum condition_id id, const char *remedy, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static void add(const struct condition_listing *list,
+						      enum condition_id id, const char *remedy,
+						      const char *format, ...)
 {
 	char cause[CONDITION_TEXT_BYTES];
 	va_list args;
@@ -70,21 +71,21 @@ add(const struct listing *list, enum condition_id id, const char *remedy, const 
 	list->fn(list->context, &(struct pair_condition){id, cause, remedy});
 }
 
-/* --- a member that waits ---------------------------------------------------------------------- */
+/* --- a member that is not serving ------------------------------------------------------------- */
 
 static bool witness_knows_it_is_behind(const struct pair_status *status)
 {
 	return status->is_behind &&
-	       (status->facts.refused || status->witness_epoch > status->facts.turn);
+	       (status->facts.refused || status->witness_epoch > status->facts.epoch);
 }
 
-static void add_waiting_connected(const struct listing *list)
+static void add_waiting_connected(const struct condition_listing *list)
 {
-	const struct pair_facts *facts = &list->status->facts;
-	const struct pair_word *peer = &list->status->other;
-	bool peer_cannot_lead = peer->role == PAIR_WAITS && (peer->stale || !peer->turn);
-	const struct kinship *kin = &list->status->kin;
-	bool nobody_leads = peer->role == PAIR_WAITS && !peer->level && !facts->level;
+	const struct election_facts *facts = &list->status->facts;
+	const struct peer_state *peer = &list->status->other;
+	bool peer_cannot_lead = peer->role == PAIR_WAITING && (peer->stale || !peer->epoch);
+	const struct lineage_comparison *comparison = &list->status->comparison;
+	bool nobody_leads = peer->role == PAIR_WAITING && !peer->in_sync && !facts->in_sync;
 
 	if (facts->stale && peer_cannot_lead)
 		add(list, CONDITION_STALE,
@@ -92,23 +93,23 @@ static void add_waiting_connected(const struct listing *list)
 		    " with the better data, run `kedge pair promote --force`.",
 		    NOT_SERVING "its database was lost or rolled back, and the other member does"
 				" not have the latest data either.");
-	else if (nobody_leads && facts->stale && kin->own == SURPLUS_DATA &&
-		 kin->other != SURPLUS_DATA)
+	else if (nobody_leads && facts->stale && comparison->own == SURPLUS_DATA &&
+		 comparison->other != SURPLUS_DATA)
 		add(list, CONDITION_STALE,
 		    "Unless you have a newer backup, run `kedge pair promote --force` on this "
 		    "member.",
 		    NOT_SERVING
 		    "its database was rolled back, but is newer than the other member's.");
-	else if (nobody_leads && peer->stale && kin->other == SURPLUS_DATA &&
-		 kin->own != SURPLUS_DATA)
+	else if (nobody_leads && peer->stale && comparison->other == SURPLUS_DATA &&
+		 comparison->own != SURPLUS_DATA)
 		add(list, CONDITION_BEHIND, "Run `kedge pair status` on the other member.",
 		    NOT_SERVING "it is behind. The other member has newer data, but was rolled back"
 				" and does not lead until it is promoted.");
-	else if (!facts->turn && peer_cannot_lead)
+	else if (!facts->epoch && peer_cannot_lead)
 		add(list, CONDITION_NO_DATA, "Run `kedge pair status` on the other member.",
 		    NOT_SERVING "it has never received the data of the pair, and the other member"
 				" cannot lead.");
-	else if (facts->apart)
+	else if (facts->diverged)
 		add(list, CONDITION_UNMERGED, IF_IT_LASTS,
 		    NOT_SERVING "it has writes that the leader lacks. They are being merged or"
 				" saved to a file before this member rejoins.");
@@ -117,7 +118,7 @@ static void add_waiting_connected(const struct listing *list)
 		    NOT_SERVING "the members are connected and are deciding which one leads.");
 }
 
-static void add_no_quorum(const struct listing *list)
+static void add_no_quorum(const struct condition_listing *list)
 {
 	const struct pair_status *status = list->status;
 
@@ -134,16 +135,16 @@ static void add_no_quorum(const struct listing *list)
 		    " promote`.",
 		    NOT_SERVING
 		    "the other member is disconnected, and the pair has no witness. %s%s",
-		    status->box ? "Only the first member takes over automatically."
-				: "This member waits briefly before it takes over.",
+		    status->member ? "Only the first member takes over automatically."
+				   : "This member waits briefly before it takes over.",
 		    list->link_error);
 }
 
-static void add_waiting_disconnected(const struct listing *list)
+static void add_waiting_disconnected(const struct condition_listing *list)
 {
 	const struct pair_status *status = list->status;
 
-	if (!status->facts.turn)
+	if (!status->facts.epoch)
 		add(list, CONDITION_NO_DATA,
 		    status->problem[0]
 			    ? status->problem
@@ -157,7 +158,7 @@ static void add_waiting_disconnected(const struct listing *list)
 		    NOT_SERVING "its database was lost or rolled back, and the other member is"
 				" disconnected.%s",
 		    list->link_error);
-	else if (status->facts.apart)
+	else if (status->facts.diverged)
 		add(list, CONDITION_UNMERGED, RECOVER_PEER,
 		    NOT_SERVING "the histories of the members have diverged, and the leader"
 				" disconnected before they were merged.%s",
@@ -176,12 +177,12 @@ static void add_waiting_disconnected(const struct listing *list)
 		add_no_quorum(list);
 }
 
-static void add_waiting(const struct listing *list)
+static void add_waiting(const struct condition_listing *list)
 {
 	const struct pair_status *status = list->status;
 	bool is_connected = status->other.number;
 
-	if (status->facts.alone)
+	if (status->facts.degraded)
 		add(list, CONDITION_STARTING, "No action is needed. The check takes a few seconds.",
 		    "This member has just started, and checks that no newer leader exists.");
 	else if (status->cannot_save)
@@ -189,7 +190,7 @@ static void add_waiting(const struct listing *list)
 		    "Free space in the data directory, or fix the error. The member retries every"
 		    " 10 s.",
 		    NOT_SERVING "%s.", status->problem);
-	else if (!list->view->has_space && (is_connected || !status->facts.level))
+	else if (!list->view->has_space && (is_connected || !status->facts.in_sync))
 		add(list, CONDITION_NO_SPACE,
 		    "Free space on the disk. The member then rejoins automatically.",
 		    NOT_SERVING "its disk is almost full.");
@@ -205,11 +206,11 @@ static void add_waiting(const struct listing *list)
 
 /* --- a leader without a follower -------------------------------------------------------------- */
 
-static void add_alone(const struct listing *list)
+static void add_alone(const struct condition_listing *list)
 {
-	const struct pair_word *peer = &list->status->other;
+	const struct peer_state *peer = &list->status->other;
 
-	if (peer->number && peer->alone && peer->role == PAIR_ALONE)
+	if (peer->number && peer->degraded && peer->role == PAIR_DEGRADED)
 		add(list, CONDITION_SPLIT_BRAIN,
 		    "The merge is automatic. If it does not end, read the logs of both members.",
 		    "Split brain: both members lead. They have reconnected and are merging.");
@@ -218,14 +219,14 @@ static void add_alone(const struct listing *list)
 		    "Start the other member, or repair the network between the members. If that"
 		    " member is lost for good, run `kedge pair replace`.",
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
-	else if (peer->role == PAIR_WAITS)
+	else if (peer->role == PAIR_WAITING)
 		add(list, CONDITION_DEGRADED,
 		    "Run `kedge pair status` on the other member to see why it waits.",
 		    DEGRADED "the other member is connected, but is not replicating.");
 	else
 		add(list, CONDITION_DEGRADED, IF_IT_LASTS,
 		    DEGRADED "the other member is catching up.");
-	if (list->status->facts.unsure && !peer->number)
+	if (list->status->facts.unfenced && !peer->number)
 		add(list, CONDITION_LEADING_WITHOUT_QUORUM,
 		    "Reconnect the members, so that their writes are merged. If the other member is"
 		    " lost for good, run `kedge pair replace`.",
@@ -233,32 +234,32 @@ static void add_alone(const struct listing *list)
 		    " pair has a split brain.");
 }
 
-static void add_role(const struct listing *list)
+static void add_role(const struct condition_listing *list)
 {
 	switch (list->status->role) {
-	case PAIR_WAITS:
+	case PAIR_WAITING:
 		add_waiting(list);
 		break;
-	case PAIR_ALONE:
+	case PAIR_DEGRADED:
 		add_alone(list);
 		break;
-	case PAIR_JOINS:
+	case PAIR_CATCHING_UP:
 		add(list, CONDITION_CATCHING_UP, IF_IT_LASTS,
 		    NOT_SERVING "it is catching up with the leader, and cannot take over yet.");
 		break;
-	case PAIR_RESTS:
+	case PAIR_HANDING_OVER:
 		add(list, CONDITION_SWITCHOVER, IF_IT_LASTS,
 		    "A switchover is in progress: this member is handing over the leadership.");
 		break;
-	case PAIR_LEADS:
-	case PAIR_FOLLOWS:
+	case PAIR_LEADER:
+	case PAIR_FOLLOWER:
 		break;
 	}
 }
 
 /* --- the witness and the settings ------------------------------------------------------------- */
 
-static void add_witness(const struct listing *list)
+static void add_witness(const struct condition_listing *list)
 {
 	const struct pair_status *status = list->status;
 
@@ -270,16 +271,16 @@ static void add_witness(const struct listing *list)
 		    " `kedge pair set --witness HOST:PORT`.",
 		    "The witness is unavailable, so automatic failover may be impossible: %s.",
 		    status->witness_problem);
-	else if (status->role == PAIR_LEADS && status->witness_epoch > status->facts.turn)
+	else if (status->role == PAIR_LEADER && status->witness_epoch > status->facts.epoch)
 		add(list, CONDITION_WITNESS_AHEAD,
 		    "Shut down any copy of a member. Upgrade both members to the same release, or"
 		    " run `kedge pair switchover` to start a new epoch.",
 		    "The witness would refuse a failover: it knows epoch %" PRIu64
 		    ", and the pair is at epoch %" PRIu64 ".",
-		    status->witness_epoch, status->facts.turn);
+		    status->witness_epoch, status->facts.epoch);
 }
 
-static void add_mismatches(const struct listing *list)
+static void add_mismatches(const struct condition_listing *list)
 {
 	for (size_t i = 0; i < list->view->mismatch_count; i++) {
 		const struct setting_mismatch *setting = &list->view->mismatches[i];
@@ -339,7 +340,7 @@ static const struct incident_text {
 	 "Check that both members are in sync." THEN_ACKNOWLEDGE},
 };
 
-static void add_incidents(const struct listing *list)
+static void add_incidents(const struct condition_listing *list)
 {
 	for (size_t i = 0; i < sizeof(incident_texts) / sizeof(*incident_texts); i++) {
 		const struct incident_text *text = &incident_texts[i];
@@ -363,7 +364,7 @@ static void name_files(const struct pair_view *view, enum kept_kind kind, char *
 			 view->kept[kind].last_path, count - 1);
 }
 
-static void add_kept_files(const struct listing *list)
+static void add_kept_files(const struct condition_listing *list)
 {
 	char files[KEPT_PATH_BYTES + 80];
 
@@ -383,19 +384,22 @@ static void add_kept_files(const struct listing *list)
 		add(list, CONDITION_UNCONFIRMED_FILE,
 		    "This is normal after both members lost power. Delete the file, unless a member"
 		    " was restored from an image.",
-		    "A last write that was probably never acknowledged is kept in %s.", files);
+		    "A last write that was %sprobably never acknowledged is kept in %s.%s",
+		    list->status->defers ? "deferred or " : "", files,
+		    list->status->defers ? " Deferred writes that were only in memory are lost."
+					 : "");
 }
 
-/* --- all -------------------------------------------------------------------------------------- */
+/* --- interface -------------------------------------------------------------------------------- */
 
 void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *context)
 {
 	const struct pair_status *status = &view->status;
-	struct listing list = {view, status, fn, context, ""};
+	struct condition_listing list = {view, status, fn, context, ""};
 
-	if (status->line.problem[0])
+	if (status->transport.problem[0])
 		snprintf(list.link_error, sizeof(list.link_error), " Last connection error: %s.",
-			 status->line.problem);
+			 status->transport.problem);
 	add_role(&list);
 	if (status->problem[0] && !status->cannot_save)
 		add(&list, CONDITION_FAULT,

@@ -5,12 +5,12 @@
  * kedge_pair_condition all show the result of pair_conditions(), so they cannot disagree.
  *
  * Pure functions: no file, clock or lock.  In texts, a command stands between backticks. */
-#ifndef SHIM_SERVE_PAIRED_CONDITIONS_H
-#define SHIM_SERVE_PAIRED_CONDITIONS_H
+#ifndef SHIM_APP_PAIR_PAIRED_CONDITIONS_H
+#define SHIM_APP_PAIR_PAIRED_CONDITIONS_H
 
-#include "shim/pair/kept_files.h"
+#include "shim/pair/divergence/kept_files.h"
+#include "shim/pair/forward/pair_settings.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/pair_settings.h"
 
 #define CONDITION_TEXT_BYTES (KEPT_PATH_BYTES + 1024)
 

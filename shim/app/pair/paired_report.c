@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/paired_report.h"
+#include "shim/app/pair/paired_report.h"
 
-#include "shim/admin/trouble.h"
+#include "shim/app/admin/trouble.h"
+#include "shim/app/pair/paired.h"
+#include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
-#include "shim/serve/paired.h"
-#include "shim/serve/paired_conditions.h"
-#include "shim/store/twin.h"
+#include "shim/store/replica.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,12 +15,12 @@ static const struct role_words {
 	const char *released;	      /* JSON `role` and `other` of `kedge pair status` */
 	const char *released_summary; /* JSON `pair` of `kedge status` */
 } roles[] = {
-	[PAIR_WAITS] = {"not serving", "waits", "waits for the other box"},
-	[PAIR_ALONE] = {"leader (degraded)", "leads alone", "leads the pair alone"},
-	[PAIR_LEADS] = {"leader", "leads", "leads the pair"},
-	[PAIR_RESTS] = {"handing over", "hands over", "hands over to the other box"},
-	[PAIR_FOLLOWS] = {"follower", "follows", "follows the other box"},
-	[PAIR_JOINS] = {"catching up", "catches up", "catches up with the other box"},
+	[PAIR_WAITING] = {"not serving", "waits", "waits for the other box"},
+	[PAIR_DEGRADED] = {"leader (degraded)", "leads alone", "leads the pair alone"},
+	[PAIR_LEADER] = {"leader", "leads", "leads the pair"},
+	[PAIR_HANDING_OVER] = {"handing over", "hands over", "hands over to the other box"},
+	[PAIR_FOLLOWER] = {"follower", "follows", "follows the other box"},
+	[PAIR_CATCHING_UP] = {"catching up", "catches up", "catches up with the other box"},
 };
 
 const char *paired_role_name(enum pair_role role)
@@ -30,7 +30,7 @@ const char *paired_role_name(enum pair_role role)
 
 static const char *member_name(const struct pair_status *status)
 {
-	return status->box ? "second" : "first";
+	return status->member ? "second" : "first";
 }
 
 static const char *peer_role_name(const struct pair_status *status)
@@ -40,13 +40,13 @@ static const char *peer_role_name(const struct pair_status *status)
 
 static bool serves(const struct pair_status *status)
 {
-	return status->role != PAIR_WAITS && status->role != PAIR_JOINS;
+	return status->role != PAIR_WAITING && status->role != PAIR_CATCHING_UP;
 }
 
 static bool is_in_sync(const struct pair_status *status)
 {
-	return status->role == PAIR_LEADS || status->role == PAIR_RESTS ||
-	       status->role == PAIR_FOLLOWS;
+	return status->role == PAIR_LEADER || status->role == PAIR_HANDING_OVER ||
+	       status->role == PAIR_FOLLOWER;
 }
 
 static const char *replication_state(const struct pair_status *status)
@@ -55,8 +55,9 @@ static const char *replication_state(const struct pair_status *status)
 		return "in sync";
 	if (!status->other.number)
 		return "disconnected";
-	return status->role == PAIR_JOINS || status->other.role == PAIR_JOINS ? "catching up"
-									      : "not in sync";
+	return status->role == PAIR_CATCHING_UP || status->other.role == PAIR_CATCHING_UP
+		       ? "catching up"
+		       : "not in sync";
 }
 
 static const char *witness_state(const struct pair_status *status)
@@ -84,7 +85,7 @@ static void view_init(struct pair_view *view, const struct program *program,
 	view->mismatch_count = paired_mismatches(program, view->mismatches);
 }
 
-struct reporting {
+struct pair_reporting {
 	struct pair_view view;
 	struct out *out;
 	bool needs_operator;
@@ -92,7 +93,7 @@ struct reporting {
 
 static void put_kept_file(void *context, const struct kept_file *file)
 {
-	struct reporting *report = context;
+	struct pair_reporting *report = context;
 
 	report->view.kept[file->kind].count++;
 	snprintf(report->view.kept[file->kind].last_path, KEPT_PATH_BYTES, "%s", file->path);
@@ -107,7 +108,7 @@ static void put_kept_file(void *context, const struct kept_file *file)
 static void put_condition(void *context, const struct pair_condition *condition)
 {
 	const struct condition_kind *kind = &condition_kinds[condition->id];
-	struct reporting *report = context;
+	struct pair_reporting *report = context;
 
 	report->needs_operator |= strcmp(kind->severity, "info") != 0;
 	out_begin(report->out, NULL);
@@ -150,7 +151,7 @@ static void conditions_to_text(struct out *out, json_t *answer)
 static void put_conditions(const struct program *program, const struct pair_status *status,
 			   enum out_form form, struct out *out)
 {
-	struct reporting report = {.out = out};
+	struct pair_reporting report = {.out = out};
 	json_t *answer = out->open[out->depth - 1];
 	const json_t *first;
 
@@ -164,7 +165,7 @@ static void put_conditions(const struct program *program, const struct pair_stat
 	if (out->err)
 		return;
 	first = json_array_get(json_object_get(answer, "conditions"), 0);
-	if (form == OUT_JSON && status->role == PAIR_WAITS)
+	if (form == OUT_JSON && status->role == PAIR_WAITING)
 		out_format(out, "because", "%s %s", text_of(first, "says"), text_of(first, "do"));
 	trouble_sort(json_object_get(answer, "conditions"));
 	if (form == OUT_TEXT)
@@ -194,17 +195,17 @@ static void put_released_fields(struct out *out, const struct pair_status *statu
 	out_format(out, "role", "%s", roles[status->role].released);
 	out_truth(out, "serves", serves(status));
 	out_format(out, "other", "%s",
-		   status->other.number	  ? roles[status->other.role].released
-		   : status->line.session ? "is here"
-					  : "silent");
-	if (status->line.session) {
-		out_bytes(out, "other-address", bytes_of_string(status->line.address));
-		out_number(out, "paths", status->line.connections);
-		out_number(out, "round-trip-us", status->line.round_trip_us);
-	} else if (status->line.problem[0]) {
-		out_bytes(out, "connection", bytes_of_string(status->line.problem));
+		   status->other.number	       ? roles[status->other.role].released
+		   : status->transport.session ? "is here"
+					       : "silent");
+	if (status->transport.session) {
+		out_bytes(out, "other-address", bytes_of_string(status->transport.address));
+		out_number(out, "paths", status->transport.connections);
+		out_number(out, "round-trip-us", status->transport.round_trip_us);
+	} else if (status->transport.problem[0]) {
+		out_bytes(out, "connection", bytes_of_string(status->transport.problem));
 	}
-	out_number(out, "turn", (int64_t)status->facts.turn);
+	out_number(out, "turn", (int64_t)status->facts.epoch);
 	put_released_witness(out, status);
 	if (status->problem[0])
 		out_bytes(out, "problem", bytes_of_string(status->problem));
@@ -212,7 +213,7 @@ static void put_released_fields(struct out *out, const struct pair_status *statu
 
 static void put_json_fields(struct out *out, const struct pair_status *status)
 {
-	const struct stream_state *stream = &status->stream;
+	const struct replication_status *stream = &status->stream;
 
 	put_released_fields(out, status);
 	out_format(out, "member", "%s", member_name(status));
@@ -224,7 +225,7 @@ static void put_json_fields(struct out *out, const struct pair_status *status)
 		out_bytes(out, "witness-address", bytes_of_string(status->witness));
 	if (status->witness_epoch)
 		out_number(out, "witness-epoch", (int64_t)status->witness_epoch);
-	if (status->role == PAIR_LEADS && stream->other >= 0)
+	if (status->role == PAIR_LEADER && stream->other >= 0)
 		out_number(out, "lag-revisions",
 			   stream->head > stream->other ? stream->head - stream->other : 0);
 }
@@ -234,10 +235,10 @@ static void put_text_fields(struct out *out, const struct pair_status *status)
 	out_format(out, "member", "%s", member_name(status));
 	out_format(out, "role", "%s", roles[status->role].name);
 	out_format(out, "other-member", "%s", peer_role_name(status));
-	if (status->line.session)
+	if (status->transport.session)
 		out_format(out, "link", "%s (connections: %u, round trip: %.1f ms)",
-			   status->line.address, status->line.connections,
-			   (double)status->line.round_trip_us / 1000);
+			   status->transport.address, status->transport.connections,
+			   (double)status->transport.round_trip_us / 1000);
 	if (!status->witness[0])
 		out_format(out, "witness", "none (only the first member takes over automatically)");
 	else if (status->witness_ms && !status->witness_problem[0])
@@ -258,7 +259,7 @@ void paired_report(const struct program *program, const struct pair_status *stat
 	out_number(out, "revision", status->stream.head);
 	if (status->stream.copied_rows)
 		out_number(out, "copied-rows", status->stream.copied_rows);
-	out_number(out, "epoch", (int64_t)status->facts.turn);
+	out_number(out, "epoch", (int64_t)status->facts.epoch);
 	out_format(out, "policy", "%s", status->is_available ? "available" : "safe");
 	if (status->event[0]) {
 		out_format(out, "last-event", "%s", status->event);
@@ -271,7 +272,7 @@ void paired_report_summary(const struct program *program, enum out_form form, st
 {
 	struct pair_status status;
 
-	pair_peek(program->pair, &status);
+	pair_get_status(program->pair, &status);
 	if (form == OUT_TEXT) {
 		out_format(out, "pair", "%s; other member: %s%s", roles[status.role].name,
 			   peer_role_name(&status), is_in_sync(&status) ? "; in sync" : "");

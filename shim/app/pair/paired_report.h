@@ -2,11 +2,11 @@
 /* paired_report.h - the state of a pair as text, JSON and metrics.
  *
  * Threads: any.  All but the metrics read the data directory.  The program must be in a pair. */
-#ifndef SHIM_SERVE_PAIRED_REPORT_H
-#define SHIM_SERVE_PAIRED_REPORT_H
+#ifndef SHIM_APP_PAIR_PAIRED_REPORT_H
+#define SHIM_APP_PAIR_PAIRED_REPORT_H
 
+#include "shim/app/program/program.h"
 #include "shim/pair/pair.h"
-#include "shim/program/program.h"
 #include "sync/inspect/out.h"
 
 /* "leader", "follower" and so on. */
@@ -16,7 +16,7 @@ void paired_report(const struct program *program, const struct pair_status *stat
 		   enum out_form form, struct out *out);
 /* See program.report_pair. */
 void paired_report_summary(const struct program *program, enum out_form form, struct out *out);
-/* kedge_pair_condition */
+/* Writes the metric kedge_pair_condition. */
 bool paired_report_metrics(const struct program *program, const struct pair_status *status,
 			   struct buffer *out);
 

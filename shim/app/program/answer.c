@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/answer.h"
+#include "shim/app/program/answer.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "sync/daemon/asks.h"
+#include "sync/service/asks.h"
 
 static void answer(const struct answer_to *to, int exit_status, const char *name, const char *text)
 {

@@ -5,10 +5,10 @@
  *   JSON    {"NAME": "the sentence"}
  *
  * Threads: the control socket's loop.  The call is answered by it. */
-#ifndef SHIM_PROGRAM_ANSWER_H
-#define SHIM_PROGRAM_ANSWER_H
+#ifndef SHIM_APP_PROGRAM_ANSWER_H
+#define SHIM_APP_PROGRAM_ANSWER_H
 
-#include "shim/program/control.h"
+#include "shim/app/program/control.h"
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/audit_trail.h"
+#include "shim/app/program/audit_trail.h"
 
 #include "shim/base/audit.h"
 #include "shim/base/exit.h"

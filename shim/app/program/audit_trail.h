@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* audit_trail.h - what this server tells the audit trail (shim/base/audit.h). */
-#ifndef SHIM_PROGRAM_AUDIT_TRAIL_H
-#define SHIM_PROGRAM_AUDIT_TRAIL_H
+#ifndef SHIM_APP_PROGRAM_AUDIT_TRAIL_H
+#define SHIM_APP_PROGRAM_AUDIT_TRAIL_H
 
+#include "api/op.h"
+#include "shim/app/config/config.h"
+#include "shim/app/program/control.h"
 #include "shim/base/audit_file.h"
-#include "shim/config/config.h"
 #include "shim/net/call.h"
-#include "shim/program/control.h"
-#include "shim/store/op.h"
 #include "sync/daemon/daemon.h"
 
 /* By --audit-log-path and its like; problem says why not.  Ends with audit_file_close(). */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/compactor.h"
+#include "shim/app/program/compactor.h"
 
+#include "shim/app/config/config.h"
+#include "shim/app/config/retention.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/config/config.h"
-#include "shim/config/retention.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  * revision: every five minutes all but the newest N revisions are compacted.
  * Ownership: started and stopped by serve.c.  Threads: the loop's; the op goes to the writer.
  * Limits: RETENTION_SAMPLES_MAX remembered heads. */
-#ifndef SHIM_PROGRAM_COMPACTOR_H
-#define SHIM_PROGRAM_COMPACTOR_H
+#ifndef SHIM_APP_PROGRAM_COMPACTOR_H
+#define SHIM_APP_PROGRAM_COMPACTOR_H
 
 #include "shim/net/loop.h"
 #include "shim/store/store.h"

@@ -11,10 +11,11 @@
  * is called too.
  * Limits: CONTROL_CALLS_MAX clients at once, CONTROL_REQUEST_BYTES_MAX each; more are hung up
  * on. */
-#ifndef SHIM_PROGRAM_CONTROL_H
-#define SHIM_PROGRAM_CONTROL_H
+#ifndef SHIM_APP_PROGRAM_CONTROL_H
+#define SHIM_APP_PROGRAM_CONTROL_H
 
 #include "shim/base/buffer.h"
+#include "shim/base/problem.h"
 #include "shim/net/loop.h"
 
 #define CONTROL_CALLS_MAX 64
@@ -22,7 +23,7 @@
 #define CONTROL_ANSWER_BYTES_MAX (32 * 1024 * 1024)
 #define CONTROL_SAID_BYTES_MAX (1024 * 1024) /* by control_say(), and not taken yet */
 #define CONTROL_WORDS_MAX 256
-#define CONTROL_PROBLEM_BYTES 512
+#define CONTROL_PROBLEM_BYTES PROBLEM_BYTES
 #define CONTROL_SOCKET_NAME "kedge.sock" /* in the data folder, unless another is said */
 
 struct control;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/join_proxy.h"
+#include "shim/app/program/join_proxy.h"
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 #include "sync/link/proxy.h"
 
 #include <limits.h>

@@ -3,8 +3,8 @@
  *
  * Each option comes from its flag, else from its ETCD_* variable, else from the configuration file
  * of the installed service.  Threads: call it once, before other threads start. */
-#ifndef SHIM_PROGRAM_JOIN_PROXY_H
-#define SHIM_PROGRAM_JOIN_PROXY_H
+#ifndef SHIM_APP_PROGRAM_JOIN_PROXY_H
+#define SHIM_APP_PROGRAM_JOIN_PROXY_H
 
 #include "sync/enrol/name.h"
 

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/lockout.h"
+#include "shim/app/program/lockout.h"
 
 #include "shim/base/log.h"
-#include "shim/rpc/asker.h"
+#include "shim/rpc/principal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define GENERATED_NAME "client" /* the common name of client.crt in --cert-dir */
-#define LOOK_MS 5000		/* for changes that arrive from the other member of a pair */
+#define REFRESH_MS 5000		/* for changes that arrive from the other member of a pair */
 #define SHELL_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:@-"
 
 /* --- the report ------------------------------------------------------------------------------- */
@@ -143,17 +143,17 @@ static bool has_certificate_user(const struct config *config, const struct users
 	return config->client_cert_auth && users->record->n_users > 1;
 }
 
-static void look_at_users(struct lockout *lockout)
+static void refresh_users(struct lockout *lockout)
 {
 	uint64_t version = store_guard_version(lockout->rpc->config.store);
 	struct lockout_state *state = &lockout->state;
 	bool was_enabled = state->is_enabled;
-	const struct may *may;
+	const struct permission *may;
 
 	if (version == lockout->version)
 		return;
 	lockout->version = version;
-	if (asker_users(lockout->rpc, &may))
+	if (principal_users(lockout->rpc, &may))
 		return;
 	pthread_mutex_lock(&lockout->lock);
 	if (may->users.record->enabled != was_enabled)
@@ -201,15 +201,15 @@ void lockout_call_ended(struct lockout *lockout, const struct call *call, enum s
 {
 	bool was_enabled = lockout->state.is_enabled;
 	const char *name = "";
-	const struct may *may;
+	const struct permission *may;
 	struct call_peer peer;
 
-	look_at_users(lockout);
+	refresh_users(lockout);
 	if (!was_enabled || !lockout->state.is_enabled ||
 	    (status == STATUS_OK ? lockout->state.has_admitted : !is_refusal(status)))
 		return;
 	/* A client that logs in has no token yet, and a wrong password has its own log line. */
-	if (!strcmp(call_method(call)->name, "Authenticate") || asker_users(lockout->rpc, &may))
+	if (!strcmp(call_method(call)->name, "Authenticate") || principal_users(lockout->rpc, &may))
 		return;
 	peer = call_peer(call);
 	if (!*peer.address) /* the connection is gone, and its credentials with it */
@@ -224,19 +224,19 @@ void lockout_call_ended(struct lockout *lockout, const struct call *call, enum s
 	}
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 static void on_timer(struct loop_timer *timer)
 {
-	look_at_users(container_of(timer, struct lockout, timer));
+	refresh_users(container_of(timer, struct lockout, timer));
 }
 
 static void on_start(struct loop_task *task)
 {
 	struct lockout *lockout = container_of(task, struct lockout, start);
 
-	look_at_users(lockout);
-	loop_timer_start(lockout->loop, &lockout->timer, LOOK_MS, LOOK_MS);
+	refresh_users(lockout);
+	loop_timer_start(lockout->loop, &lockout->timer, REFRESH_MS, REFRESH_MS);
 }
 
 void lockout_init(struct lockout *lockout, const struct config *config, struct rpc_server *rpc,

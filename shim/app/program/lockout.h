@@ -12,10 +12,10 @@
  * Ownership: lockout_init() .. lockout_fini(); the configuration and the server outlive it.
  * Threads: init, start and fini on the main thread; lockout_report() on any; the rest on the net
  * loop.  Errors: while the users cannot be read, the last known state is kept. */
-#ifndef SHIM_PROGRAM_LOCKOUT_H
-#define SHIM_PROGRAM_LOCKOUT_H
+#ifndef SHIM_APP_PROGRAM_LOCKOUT_H
+#define SHIM_APP_PROGRAM_LOCKOUT_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 #include "shim/rpc/rpc.h"
 
 #include <pthread.h>
@@ -23,7 +23,8 @@
 #define LOCKOUT_NAME_BYTES 257 /* a common name has at most 64 characters */
 #define LOCKOUT_TEXT_BYTES 768
 #define LOCKOUT_REMEMBERED_S 600 /* longer than the kubelet waits before it restarts a pod */
-/* So many refusals, the last of them so recent, come from a program and not from a typing error. */
+/* This many refusals, if the last one is this recent, come from a program and not from a typing
+ * error. */
 #define LOCKOUT_CRITICAL_REFUSALS 10
 #define LOCKOUT_CRITICAL_S 60
 
@@ -47,7 +48,7 @@ struct lockout {
 	struct loop *loop;
 	struct loop_task start;
 	struct loop_timer timer;
-	uint64_t version; /* store_guard_version() at the last look at the users */
+	uint64_t version; /* store_guard_version() when the users were last read */
 	pthread_mutex_t lock;
 	struct lockout_state state; /* changed on the net loop under `lock`, which is a leaf */
 };

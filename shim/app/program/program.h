@@ -1,38 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* program.h - the graph of `kedge serve`, as the files of shim/serve and the status page share it.
+/* program.h - the graph of `kedge serve`, as shim/app/serve and the status page share it.
  *
  * Ownership: serve_main()'s.  Threads: what is not atomic is set before the threads start. */
-#ifndef SHIM_PROGRAM_PROGRAM_H
-#define SHIM_PROGRAM_PROGRAM_H
+#ifndef SHIM_APP_PROGRAM_PROGRAM_H
+#define SHIM_APP_PROGRAM_PROGRAM_H
 
-#include "shim/config/config.h"
-#include "shim/config/url_list.h"
+#include "shim/app/config/config.h"
+#include "shim/app/config/url_list.h"
+#include "shim/app/program/audit_trail.h"
+#include "shim/app/program/compactor.h"
+#include "shim/app/program/control.h"
+#include "shim/app/program/lockout.h"
+#include "shim/app/program/systemd.h"
+#include "shim/app/program/watchdog.h"
+#include "shim/base/problem.h"
 #include "shim/figures/call_metrics.h"
 #include "shim/figures/metrics_page.h"
 #include "shim/figures/slowest.h"
 #include "shim/figures/vitals.h"
-#include "shim/program/audit_trail.h"
-#include "shim/program/compactor.h"
-#include "shim/program/control.h"
-#include "shim/program/lockout.h"
-#include "shim/program/systemd.h"
-#include "shim/program/watchdog.h"
 #include "shim/rpc/rpc.h"
 #include "shim/watch/hub.h"
-#include "sync/daemon/daemon.h"
 #include "sync/inspect/out.h"
+#include "sync/service/service.h"
 
 #include <stdatomic.h>
-
-#define PROBLEM_BYTES 512
 
 struct admin;
 struct forward;
 struct hub_witness;
-struct pair;
+struct ha_pair;
 struct pair_member;
-struct reunited;
-struct shared;
+struct divergence_merge;
+struct identity_sync;
 
 struct program {
 	struct config config;
@@ -51,14 +50,14 @@ struct program {
 	struct server *server;
 	struct call_metrics calls;
 	struct compactor *compactor;
-	struct mirrors *mirrors;     /* NULL: the store has a hub's sites */
-	struct sync_daemon *sync;    /* NULL: this folder takes no part */
-	struct pair *pair;	     /* NULL: this server is in none */
-	struct pair_member *member;  /* NULL, too */
-	struct forward *forward;     /* NULL, too */
-	struct shared *shared;	     /* NULL, too */
-	struct reunited *reunited;   /* NULL, too */
-	struct hub_witness *witness; /* NULL: this server is no hub */
+	struct mirrors *mirrors;	/* NULL: the store has a hub's sites */
+	struct sync_daemon *sync;	/* NULL: this folder takes no part */
+	struct ha_pair *pair;		/* NULL: this server is in none */
+	struct pair_member *member;	/* NULL, too */
+	struct forward *forward;	/* NULL, too */
+	struct identity_sync *identity; /* NULL, too */
+	struct divergence_merge *merge; /* NULL, too */
+	struct hub_witness *witness;	/* NULL: this server is no hub */
 	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
 	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
 	struct server_config port; /* of the clients */
@@ -76,10 +75,10 @@ struct program {
 	bool rpc_ready;
 	bool store_started;
 	bool loop_started;
-	enum err open_error;	 /* of the store */
-	atomic_bool begins_anew; /* when it has ended: the pair wants that */
-	atomic_bool hands_over;	 /* ... but before, the lead goes to the other box as ever */
-	atomic_int fault;	 /* enum err of the fault that stopped the store */
+	enum err open_error;	/* of the store */
+	atomic_bool restarts;	/* when it has ended: the pair wants that */
+	atomic_bool hands_over; /* ... but before, the lead goes to the other box as ever */
+	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
 };
 

@@ -11,8 +11,8 @@
  * Threads: systemd_notify() from any; the rest before there are others.  The main thread waits
  * until systemd has room for READY=1 and its like; others have clients to serve, and lose theirs.
  * Errors: a message that cannot be sent is logged once; nothing else depends on it. */
-#ifndef SHIM_PROGRAM_SYSTEMD_H
-#define SHIM_PROGRAM_SYSTEMD_H
+#ifndef SHIM_APP_PROGRAM_SYSTEMD_H
+#define SHIM_APP_PROGRAM_SYSTEMD_H
 
 #include "shim/net/inherit.h"
 

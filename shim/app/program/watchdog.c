@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/watchdog.h"
+#include "shim/app/program/watchdog.h"
 
 #include "shim/base/limits.h"
 #include "shim/base/log.h"

@@ -13,13 +13,13 @@
  *
  * Ownership: zeroed memory that lives until the loop was freed and the store was stopped.
  * Threads: start and stop on the loop (or before it runs). */
-#ifndef SHIM_PROGRAM_WATCHDOG_H
-#define SHIM_PROGRAM_WATCHDOG_H
+#ifndef SHIM_APP_PROGRAM_WATCHDOG_H
+#define SHIM_APP_PROGRAM_WATCHDOG_H
 
+#include "shim/app/program/systemd.h"
 #include "shim/base/buffer.h"
 #include "shim/base/list.h"
 #include "shim/net/loop.h"
-#include "shim/program/systemd.h"
 #include "shim/store/store.h"
 
 #define WATCHDOG_PERIOD_MAX_MS 10000 /* between probes, so that STATUS= is not old */

@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* answers.c - the server side of the commands that arrive on the control socket. */
-#include "shim/admin/status.h"
+#include "shim/app/admin/status.h"
+#include "shim/app/config/flag.h"
+#include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/paired.h"
+#include "shim/app/program/answer.h"
+#include "shim/app/program/audit_trail.h"
+#include "shim/app/serve/internal.h"
+#include "shim/app/serve/site_answer.h"
+#include "shim/app/serve/status_report.h"
+#include "shim/app/serve/waits.h"
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"
 #include "shim/base/version.h"
-#include "shim/config/flag.h"
-#include "shim/program/answer.h"
-#include "shim/program/audit_trail.h"
-#include "shim/serve/internal.h"
-#include "shim/serve/paired.h"
-#include "shim/serve/reunited.h"
-#include "shim/serve/site_answer.h"
-#include "shim/serve/status_report.h"
-#include "shim/serve/waits.h"
 #include "shim/store/obstacle.h"
-#include "sync/daemon/asks.h"
-#include "sync/daemon/status.h"
 #include "sync/enrol/join.h"
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
+#include "sync/service/asks.h"
+#include "sync/service/status.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -173,7 +173,7 @@ static void say_paused(struct asked *asked, bool on)
 		 on ? "Paused. The hub and the site keep serving clients. Run `kedge resume` to"
 		      " reconnect."
 		    : "Resumed.",
-		 paired_is_unsure(asked->program)
+		 paired_is_unfenced(asked->program)
 			 ? " This pair may be in a split brain. Run the command on the other member"
 			   " too, or the change may be lost."
 			 : "");
@@ -277,7 +277,7 @@ static void inspect_all(struct asked *asked)
 
 static void inspect(struct asked *asked)
 {
-	struct inspect *inspect = reunited_inspect(asked->program);
+	struct inspect *inspect = divergence_merge_inspect(asked->program);
 
 	if (!inspect && !has_sync(asked))
 		return;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/serve/internal.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/url.h"
-#include "shim/serve/internal.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hooks.c - what store and server call back; for HTTP's paths see http_hooks.c. */
+#include "shim/app/pair/paired.h"
+#include "shim/app/serve/http_hooks.h"
+#include "shim/app/serve/internal.h"
 #include "shim/base/list.h"
 #include "shim/rpc/gateway.h"
-#include "shim/serve/http_hooks.h"
-#include "shim/serve/internal.h"
-#include "shim/serve/paired.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -45,7 +45,7 @@ static void on_fault(void *context, enum err e)
 {
 	struct program *program = context;
 
-	if (paired_takes(program, e))
+	if (paired_handle_fault(program, e))
 		return;
 	atomic_store(&program->fault, (int)e);
 	kill(getpid(), SIGTERM);

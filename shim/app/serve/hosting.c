@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hosting.c - a hub that keeps its sites in an etcd. */
-#include "shim/serve/internal.h"
+/* hosting.c - sets up a hub that stores its sites in etcd (--sync-etcd). */
+#include "shim/app/serve/internal.h"
 
 #include "shim/base/log.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 #include "sync/enrol/hub.h"
 #include "sync/mirror/mirrors.h"
 
@@ -12,30 +12,31 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define SCRATCH "mirrors" /* in the data folder; made anew as sites come */
+#define SCRATCH "mirrors" /* In the data directory. Its contents are rebuilt as sites connect. */
 
 struct hosting {
 	struct etcd_access access;
-	char leader[64]; /* by which people know this hub: its machine's or pod's name */
+	char leader[64]; /* this hub's name for operators, from its host or pod name */
 	char *folder;
 };
 
-static struct hosting hosting; /* of the one program that runs */
+static struct hosting hosting; /* a process runs one server */
 
 static const char *or_null(const char *text)
 {
 	return text && text[0] ? text : NULL;
 }
 
-/* One that starts anew is another one: what the former had under way is nobody's. */
-static void find_leader(void)
+/* The name gets a random suffix, so that a restarted hub is a new owner and inherits nothing that
+ * its predecessor had in progress. */
+static void choose_hub_name(void)
 {
 	char machine[56] = "";
-	uint32_t chance = 0;
+	uint32_t suffix = 0;
 
 	gethostname(machine, sizeof(machine) - 1);
-	(void)!getrandom(&chance, sizeof(chance), 0);
-	snprintf(hosting.leader, sizeof(hosting.leader), "%s-%04x", machine, chance & 0xffff);
+	(void)!getrandom(&suffix, sizeof(suffix), 0);
+	snprintf(hosting.leader, sizeof(hosting.leader), "%s-%04x", machine, suffix & 0xffff);
 	for (char *at = hosting.leader; *at; at++)
 		if (*at <= ' ' || *at > '~')
 			*at = '-';
@@ -77,7 +78,7 @@ bool hosting_open(struct program *program)
 	hosting.access = access_of(config);
 	hosting.folder = datadir_path(config->data_dir, SCRATCH);
 	mirrors.folder = hosting.folder;
-	find_leader();
+	choose_hub_name();
 	if (!hosting.folder)
 		return false;
 	if (mirrors_open(&mirrors, &program->mirrors, program->problem))

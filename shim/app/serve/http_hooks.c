@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/http_hooks.h"
+#include "shim/app/serve/http_hooks.h"
 
+#include "shim/app/pair/paired.h"
+#include "shim/app/program/program.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/figures/vars_page.h"
 #include "shim/pair/pair.h"
-#include "shim/program/program.h"
 #include "shim/rpc/downgrade.h"
 #include "shim/rpc/http.h"
-#include "shim/serve/paired.h"
 #include "shim/store/obstacle.h"
 
 #include <stdlib.h>

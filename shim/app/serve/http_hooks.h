@@ -5,8 +5,8 @@
  * REQUEST_TIMEOUT_MS later: a disk that hangs looks as sick as it is, though reads go on.
  * A member of a pair that has no leader says so at once.
  * Threads: the net loop. */
-#ifndef SHIM_SERVE_HTTP_HOOKS_H
-#define SHIM_SERVE_HTTP_HOOKS_H
+#ifndef SHIM_APP_SERVE_HTTP_HOOKS_H
+#define SHIM_APP_SERVE_HTTP_HOOKS_H
 
 #include "shim/net/http.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/members.h"
+#include "shim/app/serve/members.h"
 
 #include "shim/base/log.h"
 

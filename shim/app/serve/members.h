@@ -6,10 +6,10 @@
  * So such a start makes no new store; one that has its data serves, for a flag may be left over
  * from an etcd.  The same holds for members that are to be found, and for a store that is said to
  * exist and is not there. */
-#ifndef SHIM_SERVE_MEMBERS_H
-#define SHIM_SERVE_MEMBERS_H
+#ifndef SHIM_APP_SERVE_MEMBERS_H
+#define SHIM_APP_SERVE_MEMBERS_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 
 /* Whether these options speak against a new store; then `why` says so, and what to do. */
 bool members_refuse(const struct config *config, char *why, size_t why_bytes);

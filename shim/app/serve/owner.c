@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/owner.h"
+#include "shim/app/serve/owner.h"
 
 #include "shim/base/log.h"
 

@@ -5,8 +5,8 @@
  * run as root where the folder would let another.
  * Threads: before there are others.  Errors: as root it goes on where it may not change, which the
  * log tells; the folder then says whether it can be read. */
-#ifndef SHIM_SERVE_OWNER_H
-#define SHIM_SERVE_OWNER_H
+#ifndef SHIM_APP_SERVE_OWNER_H
+#define SHIM_APP_SERVE_OWNER_H
 
 /* The owner of the folder, or of the next one above it that is there. */
 void owner_become(const char *data_dir);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/peer_urls.h"
+#include "shim/app/serve/peer_urls.h"
 
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -6,10 +6,10 @@
  * know theirs afterwards.  Where they are said again, they count.  A MemberUpdate is laid over
  * them by shim/rpc/cluster.c, for as long as they are the same.
  * Errors: a file that cannot be written or read is a line in the log and no more. */
-#ifndef SHIM_SERVE_PEER_URLS_H
-#define SHIM_SERVE_PEER_URLS_H
+#ifndef SHIM_APP_SERVE_PEER_URLS_H
+#define SHIM_APP_SERVE_PEER_URLS_H
 
-#include "shim/config/url_list.h"
+#include "shim/app/config/url_list.h"
 
 /* said is --initial-advertise-peer-urls, "" without.  An empty list: etcd's default.  False: out of
  * memory. */

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/preflight_internal.h"
+#include "shim/app/serve/preflight.h"
 
+#include "shim/app/pair/divergence_merge.h"
+#include "shim/app/serve/internal.h"
+#include "shim/app/serve/members.h"
+#include "shim/app/serve/owner.h"
+#include "shim/app/serve/preflight_internal.h"
+#include "shim/app/serve/token_config.h"
 #include "shim/auth/jwt.h"
 #include "shim/base/log.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/tls_check.h"
-#include "shim/serve/internal.h"
-#include "shim/serve/members.h"
-#include "shim/serve/owner.h"
-#include "shim/serve/reunited.h"
-#include "shim/serve/tokens_of.h"
 #include "sync/enrol/hub.h"
 
 #include <stdarg.h>
@@ -124,7 +125,7 @@ static void check_tokens(const struct preflight *preflight)
 	char problem[PROBLEM_BYTES] = "out of memory";
 	struct rpc_config rpc = {0};
 
-	if (tokens_of(preflight->config, &rpc, problem, sizeof(problem)))
+	if (tokens_configure(preflight->config, &rpc, problem, sizeof(problem)))
 		preflight_refuse(preflight, CONFIG_auth_token, "%s", problem);
 	jwt_free(rpc.jwt);
 }
@@ -140,13 +141,14 @@ static void check_sync(const struct preflight *preflight)
 	};
 	char problem[PROBLEM_BYTES] = "out of memory";
 	struct sync_daemon *daemon = NULL;
-	struct reunited *reunited = NULL;
+	struct divergence_merge *merge = NULL;
 
 	if (sync_daemon_new(&options, &daemon, problem))
 		refuse_named(preflight, CONFIG_data_dir, problem);
-	else if (pair_is_here(config->data_dir) && reunited_new(config, &reunited, problem))
+	else if (pair_is_configured(config->data_dir) &&
+		 divergence_merge_new(config, &merge, problem))
 		refuse_named(preflight, CONFIG_sync_rules, problem);
-	reunited_free(reunited);
+	divergence_merge_free(merge);
 	sync_daemon_free(daemon);
 	if (config->sync_ca[0] && enrol_hub_check_ca(config->data_dir, config->sync_ca, problem))
 		preflight_refuse(preflight, CONFIG_sync_ca, "%s", problem);

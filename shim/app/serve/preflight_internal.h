@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* preflight_internal.h - what the parts of the preflight check share. */
-#ifndef SHIM_SERVE_PREFLIGHT_INTERNAL_H
-#define SHIM_SERVE_PREFLIGHT_INTERNAL_H
+#ifndef SHIM_APP_SERVE_PREFLIGHT_INTERNAL_H
+#define SHIM_APP_SERVE_PREFLIGHT_INTERNAL_H
 
-#include "shim/serve/preflight.h"
+#include "shim/app/serve/preflight.h"
 
 #include <limits.h>
 

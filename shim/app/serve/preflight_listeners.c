@@ -3,13 +3,14 @@
  *
  * config_load() has compared the URLs as they are written.  Here they are resolved first, because
  * localhost and 127.0.0.1, or two spellings of a path, are the same address. */
-#include "shim/serve/preflight_internal.h"
+#include "shim/app/serve/preflight_internal.h"
 
+#include "shim/app/config/url_list.h"
+#include "shim/app/program/control.h"
 #include "shim/base/small_file.h"
-#include "shim/config/url_list.h"
 #include "shim/net/url.h"
-#include "shim/program/control.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -117,6 +118,7 @@ static bool resolve_host(const struct preflight *preflight, const char *host,
 			host, gai_strerror(error));
 		return false;
 	}
+	assert(all);
 	for (chosen = all; chosen && chosen->ai_family != AF_INET;)
 		chosen = chosen->ai_next;
 	chosen = chosen ? chosen : all;

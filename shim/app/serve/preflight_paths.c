@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* preflight_paths.c - predicts whether the server could create its directories and files. */
-#include "shim/serve/preflight_internal.h"
+#include "shim/app/serve/preflight_internal.h"
 
 #include <errno.h>
 #include <fcntl.h>

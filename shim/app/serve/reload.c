@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reload.c - what a server takes over of its configuration while it runs.  Certificates need none
  * of this: they are read whenever their files change. */
+#include "shim/app/pair/paired.h"
+#include "shim/app/serve/internal.h"
 #include "shim/base/log.h"
-#include "shim/serve/internal.h"
-#include "shim/serve/paired.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/serve.h"
+#include "shim/app/serve/serve.h"
 
-#include "shim/admin/admin.h"
+#include "shim/app/admin/admin.h"
+#include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/hub_witness.h"
+#include "shim/app/pair/identity_sync.h"
+#include "shim/app/pair/paired.h"
+#include "shim/app/program/program.h"
+#include "shim/app/serve/internal.h"
+#include "shim/app/serve/members.h"
+#include "shim/app/serve/owner.h"
 #include "shim/base/audit.h"
 #include "shim/base/audit_file.h"
 #include "shim/base/exit.h"
@@ -13,17 +21,10 @@
 #include "shim/base/startup.h"
 #include "shim/base/version.h"
 #include "shim/figures/version.h"
+#include "shim/net/loop_cache.h"
+#include "shim/pair/forward/forward.h"
 #include "shim/pair/pair.h"
-#include "shim/program/program.h"
-#include "shim/rpc/line_key.h"
-#include "shim/serve/forward.h"
-#include "shim/serve/hub_witness.h"
-#include "shim/serve/internal.h"
-#include "shim/serve/members.h"
-#include "shim/serve/owner.h"
-#include "shim/serve/paired.h"
-#include "shim/serve/reunited.h"
-#include "shim/serve/shared.h"
+#include "shim/rpc/wait_queue_key.h"
 #include "sync/link/proxy.h"
 
 #include <malloc.h>
@@ -61,9 +62,9 @@ static void stop_control(struct loop_task *task)
 /* A box of a pair that has handed over can answer nothing more, so nobody waits for it in vain. */
 static int64_t grace_ms(const struct program *program)
 {
-	bool has_left = program->pair && pair_role(program->pair) == PAIR_WAITS;
+	bool has_left = program->pair && pair_role(program->pair) == PAIR_WAITING;
 
-	return has_left || atomic_load(&program->begins_anew) ? STOP_LEFT_MS : STOP_GRACE_MS;
+	return has_left || atomic_load(&program->restarts) ? STOP_LEFT_MS : STOP_GRACE_MS;
 }
 
 /* A write may wait for the other box of a pair, which need not come back. */
@@ -111,8 +112,8 @@ static void stop_all(struct program *program)
 	pair_close(program->pair);
 	forward_free(program->forward);
 	pair_member_free(program->member);
-	shared_free(program->shared);
-	reunited_free(program->reunited);
+	identity_sync_free(program->identity);
+	divergence_merge_free(program->merge);
 	hub_witness_free(program->witness);
 	store_close(program->store);
 	systemd_fini(&program->systemd);
@@ -182,12 +183,13 @@ static int run(struct program *program, const sigset_t *signals)
 	slowest_init(&program->slowest);
 	vitals_init(&program->vitals);
 	lockout_init(&program->lockout, &program->config, &program->rpc, &clock_system);
-	if (!serve_up(program)) {
+	if (!serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));
 		systemd_notify(&program->systemd, "STATUS=%s", program->problem);
 		stop_all(program);
 		return program->open_error == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
+	loop_use_block_cache(program->loop);
 	lockout_start(&program->lockout, program->loop);
 	if (!program->sync) /* with sync, a timer collects the entries that commands have left */
 		audit_take(program->config.data_dir);
@@ -197,11 +199,12 @@ static int run(struct program *program, const sigset_t *signals)
 	startup_give_back();
 	while (!sigwait(signals, &number) && number == SIGHUP)
 		reload(program);
-	if (!atomic_load(&program->begins_anew)) /* the service goes on */
+	if (!atomic_load(&program->restarts)) /* the service goes on */
 		systemd_notify(&program->systemd, "STOPPING=1");
 	log_info("received signal; shutting down", LOG_STRING("signal", strsignal(number)));
-	line_keys_stop(program->rpc.line_keys, program->loop); /* while a pair can still commit */
-	if ((!atomic_load(&program->begins_anew) || atomic_load(&program->hands_over)) &&
+	wait_queue_keys_stop(program->rpc.wait_queue_keys,
+			     program->loop); /* while a pair can still commit */
+	if ((!atomic_load(&program->restarts) || atomic_load(&program->hands_over)) &&
 	    !atomic_load(&program->fault))
 		pair_leave(program->pair);
 	stop_all(program);
@@ -277,7 +280,7 @@ int serve_main(int arg_count, char **args)
 	}
 	findings_fini(&findings);
 	config_fini(&program->config);
-	status = paired_begin_anew(program, status);
+	status = paired_restart(program, status);
 	free(program);
 	return status;
 }

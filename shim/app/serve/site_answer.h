@@ -6,10 +6,10 @@
  *   site-confirm-restore
  *
  * Threads: the sync daemon's loop. */
-#ifndef SHIM_SERVE_SITE_ANSWER_H
-#define SHIM_SERVE_SITE_ANSWER_H
+#ifndef SHIM_APP_SERVE_SITE_ANSWER_H
+#define SHIM_APP_SERVE_SITE_ANSWER_H
 
-#include "shim/program/answer.h"
+#include "shim/app/program/answer.h"
 #include "sync/daemon/daemon.h"
 
 /* Answers the call, now or later. */

@@ -1,25 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* up.c - `kedge serve` comes up. */
-#include "shim/serve/internal.h"
+/* start.c - the startup of `kedge serve`. */
+#include "shim/app/serve/internal.h"
 
-#include "shim/admin/admin.h"
+#include "shim/app/admin/admin.h"
+#include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/paired.h"
+#include "shim/app/serve/members.h"
+#include "shim/app/serve/peer_urls.h"
+#include "shim/app/serve/token_config.h"
+#include "shim/base/container.h"
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
 #include "shim/pair/pair.h"
-#include "shim/serve/members.h"
-#include "shim/serve/paired.h"
-#include "shim/serve/peer_urls.h"
-#include "shim/serve/reunited.h"
-#include "shim/serve/tokens_of.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
+#include "sync/daemon/replacement.h"
 #include "sync/rules/heartbeat.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool say(struct program *program, const char *text)
+static const char *why_incomplete(void *context, struct bytes key)
+{
+	const struct program *program = context;
+
+	return program->sync ? replacement_why_incomplete(program->sync, key) : NULL;
+}
+
+static bool fail_with(struct program *program, const char *text)
 {
 	if (!program->problem[0])
 		snprintf(program->problem, sizeof program->problem, "%s", text);
@@ -35,10 +44,10 @@ static bool parse_urls(struct program *program)
 		  url_list_init(&program->advertise_urls, config->advertise_client_urls);
 
 	url_list_sort(&program->advertise_urls);
-	return ok || say(program, "too many listen URLs: each option accepts at most 64");
+	return ok || fail_with(program, "too many listen URLs: each option accepts at most 64");
 }
 
-static void tell_health(void *context, struct health *ret_health)
+static void get_health(void *context, struct health *ret_health)
 {
 	struct program *program = context;
 
@@ -59,14 +68,14 @@ static bool open_sync(struct program *program)
 		.bytes_per_second = config->sync_bandwidth_bytes,
 		.mirrors = program->mirrors,
 		.events = config->sync_events,
-		.health = tell_health,
+		.health = get_health,
 		.health_context = program,
 	};
 	enum err e = database ? sync_daemon_new(&options, &program->sync, program->problem)
 			      : fault(ERR_NOMEM, "the database's path");
 
 	free(database);
-	return e ? say(program, err_text(e)) : true;
+	return e ? fail_with(program, err_text(e)) : true;
 }
 
 static bool open_store(struct program *program)
@@ -74,24 +83,25 @@ static bool open_store(struct program *program)
 	struct store_config config = {
 		.data_dir = program->config.data_dir,
 		.quota_bytes = program->config.quota_backend_bytes,
+		.memory_bytes = usable_memory_bytes(""),
 		.no_fsync = program->config.unsafe_no_fsync,
 		.commit_delay_ns = program->config.commit_delay_ns,
 		.clock = &clock_system,
 		.listener = program_listener(program),
 		.consent = pair_consent(program->pair),
 	};
-	static char why[PROBLEM_BYTES]; /* as long as the store, which keeps its configuration */
+	static char why[PROBLEM_BYTES]; /* static, because the store keeps the pointer */
 	enum err e;
 
 	if (members_refuse(&program->config, why, sizeof(why)))
 		config.refuses_new = why;
-	if (program->config.light_writes && program->pair)
-		log_info("light-writes has no effect in an HA pair");
-	else if (program->config.light_writes)
+	if (program->pair ? program->config.pair_light_writes : program->config.light_writes)
 		config.light = heartbeat_judge;
+	else if (program->config.light_writes)
+		log_info("light-writes has no effect in an HA pair; see pair-light-writes");
 	if (program->sync)
 		config.stamp = sync_daemon_stamp(program->sync);
-	config.stamp = reunited_stamp(program, config.stamp);
+	config.stamp = divergence_merge_stamp(program, config.stamp);
 	e = store_open(&config, &program->store, program->problem);
 	if (!e)
 		e = hub_new(program->store, &program->hub);
@@ -100,16 +110,16 @@ static bool open_store(struct program *program)
 	if (!e)
 		e = pair_link(program->pair, program->store, program->problem);
 	program->open_error = e;
-	return e ? say(program, err_text(e)) : true;
+	return e ? fail_with(program, err_text(e)) : true;
 }
 
-/* As etcd computes it: who raises the one for a slow disk has more patience in all. */
+/* As in etcd, raising the election timeout for a slow disk also raises the request timeout. */
 static int64_t request_timeout_ms(const struct config *config)
 {
 	return REQUEST_TIMEOUT_BASE_MS + 2 * (int64_t)config->election_timeout_ms;
 }
 
-/* The thread begins with the turns of who starts it. */
+/* The writer's thread inherits the short time slices of the thread that starts it. */
 static enum err start_writer(struct store *store)
 {
 	enum err e;
@@ -138,26 +148,27 @@ static bool open_rpc(struct program *program)
 		.lead = paired_port(program),
 		.may_pause = paired_may_pause,
 		.pause_context = program,
+		.why_incomplete = why_incomplete,
 	};
 	enum err e;
 
 	if (!peer_urls_init(&program->peer_urls, config->data_dir,
 			    config->initial_advertise_peer_urls))
-		return say(program, "too many peer URLs: the limit is 64");
+		return fail_with(program, "too many peer URLs: the limit is 64");
 	if (program->peer_urls.count)
 		rpc.peer_urls = program->peer_urls.urls;
-	e = tokens_of(config, &rpc, program->problem, sizeof(program->problem));
+	e = tokens_configure(config, &rpc, program->problem, sizeof(program->problem));
 	if (!e)
 		e = rpc_server_init(&program->rpc, &rpc);
 	if (e)
-		return say(program, err_text(e));
+		return fail_with(program, err_text(e));
 	program->rpc_ready = true;
 	e = call_metrics_init(&program->calls, rpc_methods, rpc_method_count);
 	if (!e)
-		e = start_writer(program->store); /* it answers through rpc */
+		e = start_writer(program->store); /* after rpc, through which it answers */
 	program->open_error = e;
 	if (e)
-		return say(program, err_text(e));
+		return fail_with(program, err_text(e));
 	program->store_started = true;
 	return true;
 }
@@ -214,8 +225,8 @@ static bool open_port(struct program *program)
 	if (!e)
 		e = server_listen(program->server, program->problem);
 	if (!e)
-		paired_meet_clients(program);
-	return e ? say(program, err_text(e)) : true;
+		paired_attach_port(program);
+	return e ? fail_with(program, err_text(e)) : true;
 }
 
 static bool open_control(struct program *program)
@@ -233,7 +244,8 @@ static bool open_control(struct program *program)
 			  : fault(ERR_NOMEM, "the control socket's path");
 
 	free(path);
-	/* A cluster must not stand still because a folder for people has no room. */
+	/* A full disk must not stop the cluster just because the control socket cannot be
+	 * created. */
 	if (e == ERR_NO_SPACE) {
 		log_error("cannot create the control socket; commands such as `kedge status` will "
 			  "not work until a restart",
@@ -241,7 +253,7 @@ static bool open_control(struct program *program)
 		program->problem[0] = 0;
 		return true;
 	}
-	return e ? say(program, err_text(e)) : true;
+	return e ? fail_with(program, err_text(e)) : true;
 }
 
 static void start_vitals(struct program *program)
@@ -258,7 +270,7 @@ static void start_vitals(struct program *program)
 	vitals_start(&program->vitals, &sources, program->loop);
 }
 
-/* A cluster must not stand still because a port for people is taken. */
+/* A port conflict of the status page must not stop the cluster. */
 static void open_admin(struct program *program)
 {
 	const struct tls_config tls = serve_tls_config(&program->config);
@@ -277,7 +289,7 @@ static void describe_sync(void *context, struct buffer *out)
 	sync_daemon_summarize(program->sync, out);
 }
 
-/* The status page asks these, too, as soon as a loop runs. */
+/* The status page also uses these hooks, so they must be set before any loop runs. */
 static void hook_watchdog(struct program *program)
 {
 	program->watchdog.describe = program->sync ? describe_sync : NULL;
@@ -287,7 +299,7 @@ static void hook_watchdog(struct program *program)
 	program->watchdog.request_timeout_ms = request_timeout_ms(&program->config);
 }
 
-bool serve_up(struct program *program)
+bool serve_start(struct program *program)
 {
 	const struct config *config = &program->config;
 	enum err e;
@@ -307,16 +319,17 @@ bool serve_up(struct program *program)
 			  config->auto_compaction_retention, &program->compactor, program->problem,
 			  sizeof program->problem);
 	if (e)
-		return say(program, err_text(e));
+		return fail_with(program, err_text(e));
 	compactor_start(program->compactor, program->loop);
 	watchdog_start(&program->watchdog, program->loop, program->store, &program->systemd);
+	/* In a pair, this happens when the member becomes leader. */
 	if (!program->pair)
-		store_lead(program->store); /* else the one that leads the pair does */
+		store_lead(program->store);
 	foreground_begin();
 	e = loop_start(program->loop);
 	foreground_end();
 	program->loop_started = !e;
 	if (!e)
 		e = pair_start(program->pair);
-	return e ? say(program, err_text(e)) : true;
+	return e ? fail_with(program, err_text(e)) : true;
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/status_report.h"
+#include "shim/app/serve/status_report.h"
 
-#include "shim/admin/status.h"
-#include "shim/admin/trouble.h"
+#include "shim/app/admin/status.h"
+#include "shim/app/admin/trouble.h"
 #include "shim/base/clock.h"
-#include "sync/daemon/status.h"
+#include "sync/service/status.h"
 
 #include <string.h>
 
@@ -99,8 +99,8 @@ static void add_row_faults(struct out *page, json_t *problems, const json_t *row
 }
 
 /* The text form of `status` has lost rows and fields, so it needs a fresh list of sites. */
-static void add_of_rows(struct program *program, struct out *page, json_t *problems,
-			const json_t *status)
+static void add_row_problems(struct program *program, struct out *page, json_t *problems,
+			     const json_t *status)
 {
 	const json_t *rows, *row;
 	struct out fresh;
@@ -120,7 +120,8 @@ static void add_of_rows(struct program *program, struct out *page, json_t *probl
 }
 
 /* A notice such as a missing backup is reported by that site itself, not by its hub. */
-static void add_of_site(struct out *page, json_t *problems, const char *site, json_t *troubles)
+static void add_site_problems(struct out *page, json_t *problems, const char *site,
+			      json_t *troubles)
 {
 	json_t *trouble;
 	size_t i;
@@ -153,8 +154,8 @@ static void add_unlisted(struct out *page, json_t *problems, const struct fleet 
 			trouble_put(&out, &site->health, now_s);
 		out_end(&out);
 		page->err = out.err;
-		add_of_site(page, problems, site->enrolled.name,
-			    json_object_get(out.open[0], "troubles"));
+		add_site_problems(page, problems, site->enrolled.name,
+				  json_object_get(out.open[0], "troubles"));
 		out_fini(&out);
 	}
 }
@@ -170,8 +171,8 @@ static json_t *gather(struct program *program, struct out *page)
 	json_array_foreach(json_object_get(page->open[0], "sites"), i, site)
 	{
 		json_object_set(listed, text_of(site, "site"), json_true());
-		add_of_site(page, problems, text_of(site, "site"),
-			    json_object_get(site, "troubles"));
+		add_site_problems(page, problems, text_of(site, "site"),
+				  json_object_get(site, "troubles"));
 	}
 	if (program->sync)
 		add_unlisted(page, problems, sync_daemon_fleet(program->sync), listed);
@@ -205,7 +206,7 @@ void status_report_problems(struct program *program, enum out_form form, struct 
 	problems = gather(program, &page);
 	add_alarms(program, &page, problems);
 	if (program->sync)
-		add_of_rows(program, &page, problems, form == OUT_JSON ? out->open[0] : NULL);
+		add_row_problems(program, &page, problems, form == OUT_JSON ? out->open[0] : NULL);
 	if (page.err && !out->err)
 		out->err = page.err;
 	/* The text form of the table of sites may have listed problems already. */

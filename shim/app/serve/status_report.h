@@ -2,10 +2,10 @@
 /* status_report.h - the list of problems in `kedge status`.
  *
  * Threads: the control socket's loop.  Errors: stay with the answer (sync/inspect/out.h). */
-#ifndef SHIM_SERVE_STATUS_REPORT_H
-#define SHIM_SERVE_STATUS_REPORT_H
+#ifndef SHIM_APP_SERVE_STATUS_REPORT_H
+#define SHIM_APP_SERVE_STATUS_REPORT_H
 
-#include "shim/program/program.h"
+#include "shim/app/program/program.h"
 #include "sync/inspect/out.h"
 
 /* Adds "problems", with the most severe first: those of the status page, and faults of sync

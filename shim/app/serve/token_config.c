@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/tokens_of.h"
+#include "shim/app/serve/token_config.h"
 
+#include "shim/app/config/config_values.h"
 #include "shim/auth/jwt_key.h"
 #include "shim/auth/password.h"
 #include "shim/base/log.h"
-#include "shim/config/config_values.h"
 
 #include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define TTL_DEFAULT_NS (300 * NS_PER_SECOND) /* etcd's, for both kinds */
+#define TTL_DEFAULT_NS (300 * NS_PER_SECOND) /* etcd's default for both kinds of tokens */
 
-/* One "name=value" behind "jwt". */
+/* Parses one "name=value" that follows "jwt". */
 static bool take_option(char *text, struct jwt_options *options)
 {
 	char *value = strchr(text, '=');
@@ -34,7 +34,8 @@ static bool take_option(char *text, struct jwt_options *options)
 	return true;
 }
 
-/* Changes the text. No key for simple tokens, whose options mean nothing to etcd either. */
+/* Parses --auth-token, modifying the text, and loads the JWT key.  Simple tokens have no key, and
+ * their options are ignored, as in etcd. */
 static enum err open_key(char *text, struct jwt **ret_jwt, char *problem, size_t problem_bytes)
 {
 	char why[JWT_PROBLEM_BYTES] = "";
@@ -65,7 +66,7 @@ static enum err open_key(char *text, struct jwt **ret_jwt, char *problem, size_t
 	return e;
 }
 
-/* As etcd, which goes on with its own. */
+/* As in etcd, an invalid cost is replaced by the default. */
 static int cost_of(const struct config *config)
 {
 	if (config->bcrypt_cost >= PASSWORD_COST_MIN && config->bcrypt_cost <= PASSWORD_COST_MAX)
@@ -123,8 +124,8 @@ bool tokens_summarize(const struct config *config, struct tokens_summary *ret_su
 	return ok;
 }
 
-enum err tokens_of(const struct config *config, struct rpc_config *rpc, char *problem,
-		   size_t problem_bytes)
+enum err tokens_configure(const struct config *config, struct rpc_config *rpc, char *problem,
+			  size_t problem_bytes)
 {
 	char *text;
 	enum err e;

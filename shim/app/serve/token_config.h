@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* tokens_of.h - what the configuration says of etcd's users: --auth-token and its like.
+/* token_config.h - interprets the options for authentication, such as --auth-token.
  *
- * Errors: in words in `problem`.  Threads: main. */
-#ifndef SHIM_SERVE_TOKENS_OF_H
-#define SHIM_SERVE_TOKENS_OF_H
+ * Errors: described in `problem`.  Threads: the main thread. */
+#ifndef SHIM_APP_SERVE_TOKEN_CONFIG_H
+#define SHIM_APP_SERVE_TOKEN_CONFIG_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 #include "shim/rpc/rpc.h"
 
 #include <openssl/sha.h>
 
-/* Fills what rpc_config has for users; the key is rpc's once it is given there. */
-enum err tokens_of(const struct config *config, struct rpc_config *rpc, char *problem,
-		   size_t problem_bytes);
+/* Sets the authentication fields of rpc_config.  The RPC server takes ownership of the JWT key. */
+enum err tokens_configure(const struct config *config, struct rpc_config *rpc, char *problem,
+			  size_t problem_bytes);
 
 /* What must be equal at two servers that accept each other's tokens. */
 struct tokens_summary {
@@ -22,7 +22,7 @@ struct tokens_summary {
 	uint8_t key_digest[SHA256_DIGEST_LENGTH]; /* of a JWT key; keep it out of logs */
 };
 
-/* False: the key cannot be read, or memory is out. */
+/* Returns false if the key cannot be read or there is not enough memory. */
 bool tokens_summarize(const struct config *config, struct tokens_summary *ret_summary);
 
 #endif

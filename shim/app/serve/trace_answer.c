@@ -1,58 +1,58 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* trace_answer.c - `kedge trace`, the server's side. */
-#include "shim/serve/internal.h"
+/* trace_answer.c - the server side of `kedge trace`. */
+#include "shim/app/serve/internal.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plural.h"
-#include "sync/daemon/trace.h"
+#include "sync/service/trace.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-struct tracing {
+struct trace_subscriber {
 	struct trace *trace;
 	struct control_call *call;
-	size_t left_out; /* lines that the client had no room for */
+	size_t left_out; /* lines that were dropped because the client was too slow */
 };
 
 static void on_line(void *context, struct bytes line)
 {
-	struct tracing *tracing = context;
+	struct trace_subscriber *subscriber = context;
 	char text[64];
 
-	if (tracing->left_out) {
+	if (subscriber->left_out) {
 		snprintf(text, sizeof(text), "... dropped %s\n",
-			 COUNTED(tracing->left_out, "line"));
-		if (!control_say(tracing->call, bytes_of_string(text))) {
-			tracing->left_out++;
+			 COUNTED(subscriber->left_out, "line"));
+		if (!control_say(subscriber->call, bytes_of_string(text))) {
+			subscriber->left_out++;
 			return;
 		}
-		tracing->left_out = 0;
+		subscriber->left_out = 0;
 	}
-	if (!control_say(tracing->call, line))
-		tracing->left_out++;
+	if (!control_say(subscriber->call, line))
+		subscriber->left_out++;
 }
 
 static void on_gone(void *context)
 {
-	struct tracing *tracing = context;
+	struct trace_subscriber *subscriber = context;
 
-	trace_stop(tracing->trace);
-	control_answer(tracing->call, EXIT_OK, bytes_of("", 0));
-	free(tracing);
+	trace_stop(subscriber->trace);
+	control_answer(subscriber->call, EXIT_OK, bytes_of("", 0));
+	free(subscriber);
 }
 
 void trace_answer(struct sync_daemon *sync, const struct answer_to *to)
 {
-	struct tracing *tracing = calloc(1, sizeof(*tracing));
+	struct trace_subscriber *subscriber = calloc(1, sizeof(*subscriber));
 	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
 
-	if (tracing)
-		tracing->call = to->call;
-	if (!tracing || trace_start(sync, on_line, tracing, &tracing->trace, problem)) {
+	if (subscriber)
+		subscriber->call = to->call;
+	if (!subscriber || trace_start(sync, on_line, subscriber, &subscriber->trace, problem)) {
 		answer_error(to, EXIT_FAILED, problem);
-		free(tracing);
+		free(subscriber);
 		return;
 	}
-	control_on_gone(to->call, on_gone, tracing);
+	control_on_gone(to->call, on_gone, subscriber);
 }

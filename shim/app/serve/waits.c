@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/waits.h"
+#include "shim/app/serve/waits.h"
 
+#include "shim/app/config/config.h"
+#include "shim/app/config/flag.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
-#include "shim/config/config.h"
-#include "shim/config/flag.h"
-#include "sync/daemon/asks.h"
 #include "sync/inspect/inspect.h"
+#include "sync/service/asks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +54,8 @@ static void wait_for_token(struct sync_daemon *sync, const struct answer_to *to,
 		return;
 	}
 	*kept = *to;
-	if (!sync_daemon_wait(sync, site, token, timeout_ms, on_known, kept, problem))
+	if (!sync_daemon_wait(sync, site,
+			      &(struct position_wait){token, timeout_ms, on_known, kept}, problem))
 		return;
 	answer_error(to, EXIT_FAILED, problem);
 	free(kept);

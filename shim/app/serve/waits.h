@@ -6,10 +6,10 @@
  * has not acknowledged.
  *
  * Threads: the control socket's loop, which is that of sync. */
-#ifndef SHIM_SERVE_WAITS_H
-#define SHIM_SERVE_WAITS_H
+#ifndef SHIM_APP_SERVE_WAITS_H
+#define SHIM_APP_SERVE_WAITS_H
 
-#include "shim/program/answer.h"
+#include "shim/app/program/answer.h"
 #include "sync/daemon/daemon.h"
 
 #define WAIT_LOOK_MS 200

@@ -4,12 +4,12 @@
  * The server may be older than this program, and release 0.3.0 ignores flags that it does not know.
  * So a request is sent in the oldest form with the same meaning, and a request that 0.3.0 cannot
  * honor is sent under a word that it refuses. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/program/control.h"
+#include "shim/app/verb/yaml_print.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/program/control.h"
-#include "shim/verb/yaml_print.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* auth_verb.c - `kedge auth reset-root-password`, for a server that is stopped. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
 #include "shim/auth/password.h"
 #include "shim/auth/root_reset.h"
@@ -82,7 +82,7 @@ static const char *read_hash(char hash[PASSWORD_HASH_BYTES])
 
 /* --- the data directory ----------------------------------------------------------------------- */
 
-static int look_at(const char *data_dir, const char *name, struct stat *ret_file)
+static int stat_in(const char *data_dir, const char *name, struct stat *ret_file)
 {
 	char path[PATH_MAX + NAME_MAX];
 
@@ -96,7 +96,7 @@ static bool act_as_owner(const char *data_dir)
 {
 	struct stat database;
 
-	if (look_at(data_dir, STORE_DB_NAME, &database)) {
+	if (stat_in(data_dir, STORE_DB_NAME, &database)) {
 		plain_line(stderr,
 			   "kedge: cannot access %s/" STORE_DB_NAME ": %s; check"
 			   " --data-dir, and run the command as root or as the owner of the data",
@@ -170,7 +170,7 @@ int auth_reset_run(const struct invocation *call)
 
 	if (!act_as_owner(data_dir))
 		return EXIT_FAILED;
-	if (!look_at(data_dir, PAIR_FOLDER "/state", &pair)) {
+	if (!stat_in(data_dir, PAIR_DIRECTORY "/state", &pair)) {
 		fputs(pair_steps, stderr);
 		return EXIT_FAILED;
 	}

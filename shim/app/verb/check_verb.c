@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* check_verb.c - `kedge check` and `kedge repair`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/verb/activity.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/copy/check.h"
 #include "shim/copy/input_file.h"
-#include "shim/verb/activity.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/config_verb.h"
+#include "shim/app/verb/config_verb.h"
 
+#include "shim/app/serve/preflight.h"
+#include "shim/app/verb/location.h"
+#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/yaml_text.h"
-#include "shim/serve/preflight.h"
-#include "shim/verb/location.h"
-#include "shim/verb/verb.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_verb.h - selects the configuration that `kedge config` and `kedge doctor` examine. */
-#ifndef SHIM_VERB_CONFIG_VERB_H
-#define SHIM_VERB_CONFIG_VERB_H
+#ifndef SHIM_APP_VERB_CONFIG_VERB_H
+#define SHIM_APP_VERB_CONFIG_VERB_H
 
-#include "shim/config/config.h"
-#include "shim/verb/invocation.h"
+#include "shim/app/config/config.h"
+#include "shim/app/verb/invocation.h"
 
 /* Loads FILE, or the flags of `kedge serve`, or else the service's file if it exists.  Errors in
  * the configuration become findings, and *ret_is_valid tells whether there are none.  Returns an

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doctor_verb.c - `kedge doctor`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/doctor/distribution.h"
+#include "shim/app/doctor/doctor.h"
+#include "shim/app/verb/config_verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/doctor/doctor.h"
-#include "shim/verb/config_verb.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -32,6 +33,7 @@ static void look(struct doctor *doctor)
 		doctor_space(doctor);
 		doctor_server(doctor);
 		doctor_sites(doctor);
+		doctor_distribution(doctor);
 	}
 	doctor_certificates(doctor);
 	doctor_kube(doctor);

@@ -2,10 +2,10 @@
 /* invocation.h - a command line after validation, as the handler of a command receives it.
  *
  * Flags appear under their declared names, whichever alias the user typed.  Values have been
- * checked against the declaration in shim/command.  A boolean flag that is false is absent.
+ * checked against the declaration in shim/app/command.  A boolean flag that is false is absent.
  * Ownership: the strings belong to the program's arguments or to the command table. */
-#ifndef SHIM_VERB_INVOCATION_H
-#define SHIM_VERB_INVOCATION_H
+#ifndef SHIM_APP_VERB_INVOCATION_H
+#define SHIM_APP_VERB_INVOCATION_H
 
 #include <limits.h>
 #include <stdbool.h>
@@ -14,6 +14,7 @@
 
 #define INVOCATION_FLAGS_MAX 64	       /* more than any command declares, with repetitions */
 #define INVOCATION_SERVE_WORDS_MAX 256 /* every flag of `kedge serve` once, with its value */
+#define INVOCATION_ARGUMENTS_MAX 128 /* after the first one */
 
 enum output_format { OUTPUT_TEXT, OUTPUT_JSON, OUTPUT_YAML };
 
@@ -34,10 +35,13 @@ struct invocation {
 	const char *command; /* "pair promote" */
 	const char *request; /* the words that name the command on the control socket */
 	char *argument;	     /* NULL: none was given */
+	const char *more_arguments[INVOCATION_ARGUMENTS_MAX]; /* with the trait LIKE_KUBECTL */
+	size_t more_argument_count;
 	struct given_flag flags[INVOCATION_FLAGS_MAX]; /* without those that the fields cover */
 	size_t flag_count;
 	char *serve_words[INVOCATION_SERVE_WORDS_MAX]; /* flags of `kedge serve`, unparsed */
 	int serve_word_count;
+	char **program; /* the command line after "--", which ends with NULL; NULL: none */
 	enum output_format format;
 	struct location location;
 };

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* join_verb.c - `kedge join`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/program/join_proxy.h"
+#include "shim/app/verb/location.h"
+#include "shim/app/verb/paste.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/program/join_proxy.h"
-#include "shim/verb/location.h"
-#include "shim/verb/paste.h"
 #include "sync/daemon/join_call.h"
 
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/location.h"
+#include "shim/app/verb/location.h"
 
+#include "shim/app/config/config.h"
+#include "shim/app/program/control.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/config.h"
-#include "shim/program/control.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -11,12 +11,12 @@
  * command that works on files refuses to guess.
  * The control socket is --control-socket; else $KEDGE_CONTROL_SOCKET, unless 1 applies; else the
  * one that the configuration names; else kedge.sock in the data directory. */
-#ifndef SHIM_VERB_LOCATION_H
-#define SHIM_VERB_LOCATION_H
+#ifndef SHIM_APP_VERB_LOCATION_H
+#define SHIM_APP_VERB_LOCATION_H
 
-#include "shim/verb/invocation.h"
+#include "shim/app/verb/invocation.h"
 
-#define DEFAULT_DATA_DIR "default.kedge" /* of `kedge serve` without --name and --data-dir */
+#define DEFAULT_DATA_DIR "default.kedge" /* if neither --name nor --data-dir is set */
 #define SERVICE_CONFIG_FILE "/etc/kedge/kedge.yaml"
 #define SERVICE_DATA_DIR "/var/lib/kedge/data"
 

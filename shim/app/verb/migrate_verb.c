@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* migrate_verb.c - `kedge import` and `kedge export`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/doctor/k3s.h"
+#include "shim/app/migrate/export_preview.h"
+#include "shim/app/migrate/import.h"
+#include "shim/app/migrate/kine_export.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/copy/input_file.h"
-#include "shim/migrate/export_preview.h"
-#include "shim/migrate/import.h"
-#include "shim/migrate/kine_export.h"
-#include "sync/daemon/move.h"
+#include "sync/hub/etcd/move.h"
 
 #include <stdio.h>
 
@@ -24,6 +25,7 @@ struct migration {
 	struct etcd_access access;
 	char endpoints[ENDPOINTS_BYTES];
 	char problem[STORE_PROBLEM_BYTES];
+	char k3s_note[PATH_MAX + 256];
 };
 
 /* As in etcdctl, a repeated --endpoints adds to the list. */
@@ -79,7 +81,7 @@ static int move_sites(struct migration *migration, bool is_import)
 					 .ca_file = invocation_text(call, "--sync-ca"),
 					 .overwrite = invocation_has(call, "--overwrite"),
 					 .is_dry_run = invocation_has(call, "--dry-run")};
-	struct moved moved;
+	struct move_counts moved;
 	enum err e = (is_import ? move_in : move_out)(&order, &moved, migration->problem);
 	struct out out;
 
@@ -115,6 +117,18 @@ static int move_sites(struct migration *migration, bool is_import)
 
 /* --- import ----------------------------------------------------------------------------------- */
 
+static void note_embedded_etcd(struct migration *migration)
+{
+	char dir[PATH_MAX];
+
+	if (k3s_embedded_etcd_of_import(migration->file, dir))
+		snprintf(migration->k3s_note, sizeof(migration->k3s_note),
+			 "k3s and RKE2 ignore datastore-endpoint and keep using their embedded etcd"
+			 " while %s exists. Stop the server and move that directory away before"
+			 " you switch to kedge.",
+			 dir);
+}
+
 static int put_import(const struct migration *migration, const struct source *source,
 		      const struct imported *imported)
 {
@@ -137,6 +151,8 @@ static int put_import(const struct migration *migration, const struct source *so
 		out_format(&out, NULL, "%s", source->remark);
 	if (source->users_remark[0])
 		out_format(&out, NULL, "%s", source->users_remark);
+	if (migration->k3s_note[0])
+		out_format(&out, NULL, "%s", migration->k3s_note);
 	out_end(&out);
 	return verb_print(migration->call, &out);
 }
@@ -165,6 +181,8 @@ static int print_import(const struct migration *migration, const struct source *
 		puts("Users and roles were imported too.");
 	if (source->users_remark[0])
 		print_note(source->users_remark);
+	if (migration->k3s_note[0])
+		print_note(migration->k3s_note);
 	verb_print_start(migration->data_dir);
 	return EXIT_OK;
 }
@@ -209,6 +227,7 @@ static int import_keys(struct migration *migration)
 			       problem);
 	if (!e) {
 		input_file_reword(&input, source->remark);
+		note_embedded_etcd(migration);
 		status = print_import(migration, source, &imported);
 	}
 	if (source)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pair_verb.c - `kedge pair create`, `join` and `leave`, which change the data directory. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/verb/paste.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/pair/membership.h"
-#include "shim/pair/witness_token.h"
+#include "shim/pair/membership/membership.h"
+#include "shim/pair/witness/witness_token.h"
 #include "shim/store/store.h"
-#include "shim/verb/paste.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -76,9 +76,9 @@ int pair_create_run(const struct invocation *call)
 static bool is_whole(struct bytes text)
 {
 	char problem[PAIR_PROBLEM_BYTES];
-	struct pair_box box;
+	struct member_record member;
 
-	return !invitation_parse(text, &box, problem);
+	return !invitation_parse(text, &member, problem);
 }
 
 static int preview_join(const struct invocation *call)
@@ -125,8 +125,8 @@ int pair_leave_run(const struct invocation *call)
 	char problem[PAIR_PROBLEM_BYTES] = "", kept[PAIR_PROBLEM_BYTES] = "";
 	bool is_dry_run = invocation_has(call, "--dry-run");
 
-	if ((is_dry_run ? pair_try_take_out : pair_take_out)(call->location.data_dir, kept,
-							     problem))
+	if ((is_dry_run ? pair_check_removal : pair_remove_member)(call->location.data_dir, kept,
+								   problem))
 		return verb_cannot(problem, "remove %s from its pair", call->location.data_dir);
 	if (is_dry_run)
 		return preview_leave(call, kept);

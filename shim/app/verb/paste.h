@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* paste.h - a token on standard input: whoever has it can join, and every user of a machine sees
- * the arguments of a process. */
-#ifndef SHIM_VERB_PASTE_H
-#define SHIM_VERB_PASTE_H
+/* paste.h - reads a join token from standard input.  A token is a secret, and every user of a
+ * machine can see the arguments of a process. */
+#ifndef SHIM_APP_VERB_PASTE_H
+#define SHIM_APP_VERB_PASTE_H
 
 #include "shim/base/bytes.h"
 
@@ -10,10 +10,9 @@
 
 #define PASTE_BYTES_MAX (64 * 1024)
 
-/* "-" reads standard input.  At a terminal it says what it waits for, and ends with the line
- * with which the token is whole, so that nobody has to end the input; else it takes all that comes.
- * Any other argument is the token, and is taken out of the arguments.  Valid until the next
- * call. */
+/* Returns the token, which is valid until the next call.  The argument "-" reads standard input: on
+ * a terminal, it prompts and stops at the line that completes the token; otherwise it reads to the
+ * end.  Any other argument is the token itself, and is erased from the process's arguments. */
 struct bytes paste_read(char *argument, const char *printer, bool (*is_whole)(struct bytes text));
 
 #endif

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_verb.c - `kedge site`: the hub's list of sites and its certificate authority. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/config/config_values.h"
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/program/control.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/config/config_values.h"
-#include "shim/doctor/bounded.h"
-#include "shim/program/control.h"
 #include "sync/enrol/hub.h"
+#include "sync/enrol/identity_bundle.h"
 #include "sync/enrol/list.h"
-#include "sync/enrol/papers.h"
 #include "sync/enrol/print.h"
 #include "sync/enrol/rotation.h"
 #include "sync/enrol/shared_list.h"
@@ -60,7 +60,7 @@ static enum err open_hub(struct site_task *task)
 			 "or"
 			 " create a hub with `kedge site add`",
 			 data_dir);
-	else if (papers_do_follow(data_dir))
+	else if (identity_bundle_is_following(data_dir))
 		snprintf(
 			task->problem, ENROL_PROBLEM_BYTES,
 			"this member is the follower of its pair. Run the command on the leader, or"
@@ -167,6 +167,12 @@ static void print_token(struct site_task *task, struct bytes token, const char *
 		"paste the token when it asks:\n\n    kedge join -\n\n"
 		"If the site does not use the installed service, add its --data-dir.\n",
 		valid);
+	if (!strcmp(task->call->command, "site replace"))
+		fputs("\nThe new machine also needs the cluster's keys: the token of k3s, or\n"
+		      "the CAs, service account key and encryption configuration of kubeadm\n"
+		      "or k0s. When the site is in sync, run `kedge doctor` there before you\n"
+		      "start Kubernetes.\n",
+		      stderr);
 }
 
 static enum err invite(struct site_task *task)
@@ -195,6 +201,9 @@ static enum err invite(struct site_task *task)
 	e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
 	if (!e)
 		print_token(task, buffer_bytes(&token), valid, invitation.valid_s);
+	if (!e && invitation.profile == PROFILE_SHARED)
+		plain_line(stderr, "kedge: warning: the profile shared is deprecated. To deliver "
+				   "the same objects to many sites, use twins and `kedge fleet`.");
 	if (token.data)
 		OPENSSL_cleanse(token.data, BUFFER_HEADROOM + token.capacity);
 	buffer_fini(&token);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/snapshot_keep.h"
+#include "shim/app/verb/snapshot_keep.h"
 
+#include "shim/app/verb/verb.h"
 #include "shim/copy/part.h"
-#include "shim/verb/verb.h"
 
 #include <dirent.h>
 #include <errno.h>

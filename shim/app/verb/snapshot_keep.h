@@ -3,8 +3,8 @@
  *
  * Only files that this module named are ever deleted, and only after a newer one was verified.
  * Errors: on stderr. */
-#ifndef SHIM_VERB_SNAPSHOT_KEEP_H
-#define SHIM_VERB_SNAPSHOT_KEEP_H
+#ifndef SHIM_APP_VERB_SNAPSHOT_KEEP_H
+#define SHIM_APP_VERB_SNAPSHOT_KEEP_H
 
 #include "sync/inspect/out.h"
 

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* snapshot_verb.c - `kedge snapshot save`, `restore` and `status`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/verb/activity.h"
+#include "shim/app/verb/ownership.h"
+#include "shim/app/verb/snapshot_keep.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/copy/input_file.h"
 #include "shim/copy/save.h"
-#include "shim/pair/in_sync.h"
-#include "shim/store/new_data.h"
-#include "shim/verb/activity.h"
-#include "shim/verb/ownership.h"
-#include "shim/verb/snapshot_keep.h"
+#include "shim/pair/replication/in_sync.h"
+#include "shim/store/files/new_data.h"
 
 #include <errno.h>
 #include <fcntl.h>

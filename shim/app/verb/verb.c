@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
+#include "shim/app/verb/location.h"
+#include "shim/app/verb/yaml_print.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/verb/location.h"
-#include "shim/verb/yaml_print.h"
 
 #include <stdlib.h>
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* verb.h - the handlers of the commands in shim/command, and the output functions that they share.
+/* verb.h - the handlers of the commands in shim/app/command, and their shared output functions.
  *
  * A handler receives a validated command line and returns an exit status.  Results go to stdout in
  * the requested format.  Errors go to stderr as "kedge: cannot OPERATION OBJECT: CAUSE. REMEDY". */
-#ifndef SHIM_VERB_VERB_H
-#define SHIM_VERB_VERB_H
+#ifndef SHIM_APP_VERB_VERB_H
+#define SHIM_APP_VERB_VERB_H
 
-#include "shim/verb/invocation.h"
+#include "shim/app/verb/invocation.h"
 #include "sync/inspect/out.h"
 
 /* --- commands that the running server answers ------------------------------------------------- */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* witness_verb.c - `kedge witness`. */
-#include "shim/verb/verb.h"
+#include "shim/app/verb/verb.h"
 
-#include "shim/pair/witness.h"
+#include "shim/pair/witness/witness.h"
 
 #include <signal.h>
 

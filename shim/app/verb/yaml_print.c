@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/verb/yaml_print.h"
+#include "shim/app/verb/yaml_print.h"
 
 #include "shim/base/plain.h"
 

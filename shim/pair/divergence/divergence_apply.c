@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* heeding.c - the box that leads on: takes in what the other one wrote apart, as writes of its own.
+/* divergence_apply.c - applies the changes that the peer made during a split brain as local writes.
  *
  * A batch of changes may arrive twice if its answer was lost, and with other keys if the sender has
  * written more since.  So the record pair/told keeps the changes that the sender has not yet marked
  * as merged.  For a key in that record, the recorded value is the base of the next merge. */
+#include "shim/pair/divergence/divergence_apply.h"
+
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/lease_merge.h"
+#include "shim/pair/divergence/lease_merge.h"
 #include "shim/pair/mistakes.h"
-#include "shim/pair/pair_internal.h"
-#include "shim/pair/telling.h"
-#include "shim/pair/terms.h"
+#include "shim/pair/replication/terms.h"
 
 #include <stdlib.h>
 
-#define JUMP_ROOM 10000 /* for what is written here before the head jumps */
+#define JUMP_ROOM 10000 /* revisions left for local writes before the head jumps */
 
-static void go_on(struct pair *pair);
+static void submit_next(struct divergence_apply *receiver);
 
 static struct bytes bytes_in(ProtobufCBinaryData data)
 {
@@ -24,35 +24,34 @@ static struct bytes bytes_in(ProtobufCBinaryData data)
 }
 
 /* The peer gives up its database only while this member's history contains the merge. */
-static void locate_merge(struct pair *pair, Kedge__Stream__PairApart *answer)
+static void locate_merge(struct divergence_apply *receiver, Kedge__Stream__PairMergeBatch *answer)
 {
 	struct lineage lineage;
 
-	ancestry_read(pair, &lineage);
+	ancestry_read(receiver->core, &lineage);
 	if (lineage.terms.count)
 		answer->merged_term = lineage.terms.list[lineage.terms.count - 1].mark;
 	answer->merged_head = lineage.head;
 }
 
-static void finish(struct pair *pair, enum err e)
+static void finish(struct divergence_apply *receiver, enum err e)
 {
-	struct heeding *heeding = &pair->heeding;
-	Kedge__Stream__PairApart answer = KEDGE__STREAM__PAIR_APART__INIT;
-	uint64_t session = heeding->next_session;
-	struct buffer next = heeding->next;
+	Kedge__Stream__PairMergeBatch answer = KEDGE__STREAM__PAIR_MERGE_BATCH__INIT;
+	uint64_t session = receiver->next_session;
+	struct buffer next = receiver->next;
 
-	answer.number = heeding->question->number;
+	answer.number = receiver->batch->number;
 	answer.is_answer = true;
 	answer.err = (uint32_t)e;
 	if (!e)
-		locate_merge(pair, &answer);
-	if (!pair->is_stopping)
-		telling_say(pair, heeding->session, &answer);
-	kedge__stream__pair_apart__free_unpacked(heeding->question, NULL);
-	buffer_fini(&heeding->bytes);
-	*heeding = (struct heeding){.next = BUFFER_INIT(0)};
-	if (session && !pair->is_stopping)
-		heeding_take(pair, session, &next);
+		locate_merge(receiver, &answer);
+	if (!receiver->core->is_stopping)
+		divergence_message_send(receiver->core, receiver->session, &answer);
+	kedge__stream__pair_merge_batch__free_unpacked(receiver->batch, NULL);
+	buffer_fini(&receiver->bytes);
+	*receiver = (struct divergence_apply){.core = receiver->core, .next = BUFFER_INIT(0)};
+	if (session && !receiver->core->is_stopping)
+		divergence_apply_receive(receiver, session, &next);
 	buffer_fini(&next);
 }
 
@@ -68,19 +67,20 @@ static const Kedge__Stream__PairChange *find_in(Kedge__Stream__PairChange *const
 	return NULL;
 }
 
-static const Kedge__Stream__PairChange *find(const Kedge__Stream__PairApart *told,
+static const Kedge__Stream__PairChange *find(const Kedge__Stream__PairMergeBatch *previous,
 					     const Kedge__Stream__PairChange *change)
 {
 	const Kedge__Stream__PairChange *found =
-		told ? find_in(told->changes, told->n_changes, change) : NULL;
+		previous ? find_in(previous->changes, previous->n_changes, change) : NULL;
 
-	return found || !told ? found : find_in(told->carried, told->n_carried, change);
+	return found || !previous ? found : find_in(previous->carried, previous->n_carried, change);
 }
 
-/* The newest revision that both boxes had; -1: the terms do not go back so far, or the other box
- * is of a release that tells none. */
-static enum err find_parting(struct apply *apply, const Kedge__Stream__PairApart *question,
-			     int64_t *ret_revision)
+/* Finds the newest revision that both members had.  It is -1 if the terms do not go back that far,
+ * or if the peer's release sends no terms. */
+static enum err find_common_revision(struct apply *apply,
+				     const Kedge__Stream__PairMergeBatch *batch,
+				     int64_t *ret_revision)
 {
 	struct terms own, other;
 	struct bytes record;
@@ -89,65 +89,67 @@ static enum err find_parting(struct apply *apply, const Kedge__Stream__PairApart
 
 	if (e)
 		return e;
-	found = found && terms_read(record, &own) && terms_read(bytes_in(question->terms), &other);
+	found = found && terms_read(record, &own) && terms_read(bytes_in(batch->terms), &other);
 	*ret_revision =
-		found ? terms_common(&own, apply_revision(apply) - 1, &other, question->fork) : -1;
+		found ? terms_common(&own, apply_revision(apply) - 1, &other, batch->fork) : -1;
 	return ERR_OK;
 }
 
-static bool is_it(const Kedge__Stream__PairLate *late, int64_t revision, bool is,
-		  struct bytes value)
+static bool matches(const Kedge__Stream__PairInFlight *late, int64_t revision, bool is,
+		    struct bytes value)
 {
 	return revision == late->revision && is == (bool)late->is &&
 	       (!is || bytes_equal(value, bytes_in(late->value)));
 }
 
-/* Whether the key has that write, or had it.  Where neither a record nor the log goes back so far
- * it counts as the other's alone. */
-static bool has_row(struct pair *pair, struct apply *apply, struct bytes key,
-		    const Kedge__Stream__PairLate *late, struct arena *arena)
+/* Whether this member has or had the in-flight write.  If neither the divergence log nor the
+ * store's log goes back that far, the write counts as the peer's only. */
+static bool has_row(struct divergence_apply *receiver, struct apply *apply, struct bytes key,
+		    const Kedge__Stream__PairInFlight *late, struct arena *arena)
 {
 	struct store_reader *reader = NULL;
-	struct fork_before before;
+	struct divergence_log_base before;
 	struct apply_row row = {0};
 	bool has;
 
 	if (!apply_get(apply, key, &row) &&
-	    is_it(late, row.visible_revision, row.live, row.kv.value))
+	    matches(late, row.visible_revision, row.live, row.kv.value))
 		return true;
-	if (!fork_before(&pair->fork, apply, key, arena, &before) &&
-	    is_it(late, before.revision, before.was, before.value))
+	if (!divergence_log_base(&receiver->core->divergence_log, apply, key, arena, &before) &&
+	    matches(late, before.revision, before.was, before.value))
 		return true;
-	if (store_reader_new(pair->store, &reader))
+	if (store_reader_new(receiver->core->store, &reader))
 		return false;
 	has = !store_key_at(reader, key, late->revision, arena, &row) &&
-	      is_it(late, row.visible_revision, row.live, row.kv.value);
+	      matches(late, row.visible_revision, row.live, row.kv.value);
 	store_reader_free(reader);
 	return has;
 }
 
-/* What was under way when the boxes parted may have come here: then both knew it, whatever became
- * of the key since. */
-static bool is_here(struct pair *pair, struct apply *apply, const Kedge__Stream__PairChange *change,
-		    int64_t parting, struct arena *arena)
+/* Whether a write that was in progress at the split reached this member.  If so, that write is the
+ * common base, whatever has happened to the key since. */
+static bool is_here(struct divergence_apply *receiver, struct apply *apply,
+		    const Kedge__Stream__PairChange *change, int64_t parting, struct arena *arena)
 {
 	if (!change->late)
 		return false;
 	if (parting >= 0)
 		return change->late->revision <= parting;
-	return has_row(pair, apply, bytes_in(change->key), change->late, arena);
+	return has_row(receiver, apply, bytes_in(change->key), change->late, arena);
 }
 
-/* This box had begun to take the other's log when it was left alone: what came from there is
- * common, also what the other wrote apart.  Such revisions lie between the two jumps. */
-static enum err find_common(struct pair *pair, struct apply *apply, struct arena *arena,
-			    struct pair_change *taken)
+/* This member may have been catching up when it lost its peer.  What it received from the peer is
+ * then common, including the peer's writes during the split.  Such revisions lie between the jumps
+ * of the two members. */
+static enum err find_common(struct divergence_apply *receiver, struct apply *apply,
+			    struct arena *arena, struct pair_change *taken)
 {
-	int64_t from = pair->heeding.question->fork;
-	int64_t until = pair->heeding.apart_from;
-	struct fork_before before;
-	enum err e =
-		until > from ? fork_before(&pair->fork, apply, taken->key, arena, &before) : ERR_OK;
+	int64_t from = receiver->batch->fork;
+	int64_t until = receiver->diverged_from;
+	struct divergence_log_base before;
+	enum err e = until > from ? divergence_log_base(&receiver->core->divergence_log, apply,
+							taken->key, arena, &before)
+				  : ERR_OK;
 
 	if (e || until <= from || before.revision <= from || before.revision > until)
 		return e;
@@ -157,15 +159,16 @@ static enum err find_common(struct pair *pair, struct apply *apply, struct arena
 	return ERR_OK;
 }
 
-static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream__PairApart *told)
+static enum err merge_changes(struct divergence_apply *receiver, struct apply *apply,
+			      const Kedge__Stream__PairMergeBatch *previous)
 {
-	const Kedge__Stream__PairApart *question = pair->heeding.question;
+	const Kedge__Stream__PairMergeBatch *batch = receiver->batch;
 	int64_t parting = -1;
-	enum err e = find_parting(apply, question, &parting);
+	enum err e = find_common_revision(apply, batch, &parting);
 
-	for (size_t i = 0; i < question->n_changes && !e; i++) {
-		const Kedge__Stream__PairChange *change = question->changes[i];
-		const Kedge__Stream__PairChange *known = find(told, change);
+	for (size_t i = 0; i < batch->n_changes && !e; i++) {
+		const Kedge__Stream__PairChange *change = batch->changes[i];
+		const Kedge__Stream__PairChange *known = find(previous, change);
 		struct pair_change taken = {
 			.key = bytes_in(change->key),
 			.was = change->was,
@@ -184,174 +187,188 @@ static enum err take(struct pair *pair, struct apply *apply, const Kedge__Stream
 			taken.was = known->is;
 			taken.before = bytes_in(known->after);
 			taken.before_meta = bytes_in(known->after_meta);
-		} else if (is_here(pair, apply, change, parting, &arena)) {
+		} else if (is_here(receiver, apply, change, parting, &arena)) {
 			taken.was = change->late->is;
 			taken.before = bytes_in(change->late->value);
 			taken.before_meta = bytes_in(change->late->meta);
 		} else {
-			e = find_common(pair, apply, &arena, &taken);
+			e = find_common(receiver, apply, &arena, &taken);
 		}
 		if (!e)
-			e = lease_merge_judge(apply, question, change, &taken, &is_ignored);
+			e = lease_merge_judge(apply, batch, change, &taken, &is_ignored);
 		if (!e && !is_ignored)
-			e = pair->hooks.merge(pair->hooks.context, apply, &taken);
+			e = receiver->core->hooks.merge(receiver->core->hooks.context, apply,
+							&taken);
 		arena_fini(&arena);
 	}
 	return e;
 }
 
-/* Of `count` changes those that the question does not tell anew. */
-static void carry(Kedge__Stream__PairApart *question, Kedge__Stream__PairChange **changes,
+/* Carries over the earlier changes whose keys are not in the new batch. */
+static void carry(Kedge__Stream__PairMergeBatch *batch, Kedge__Stream__PairChange **changes,
 		  size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		if (!find_in(question->changes, question->n_changes, changes[i]))
-			question->carried[question->n_carried++] = changes[i];
+		if (!find_in(batch->changes, batch->n_changes, changes[i]))
+			batch->carried[batch->n_carried++] = changes[i];
 }
 
-static enum err note(struct apply *apply, const struct heeding *heeding,
-		     const Kedge__Stream__PairApart *told)
+static enum err record_batch(struct apply *apply, const struct divergence_apply *receiver,
+			     const Kedge__Stream__PairMergeBatch *previous)
 {
-	Kedge__Stream__PairApart question = *heeding->question;
-	size_t count = told ? told->n_changes + told->n_carried : 0;
-	struct buffer record = BUFFER_INIT(LINE_MESSAGE_BYTES_MAX);
+	Kedge__Stream__PairMergeBatch batch = *receiver->batch;
+	size_t count = previous ? previous->n_changes + previous->n_carried : 0;
+	struct buffer record = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
 	enum err e = ERR_NOMEM;
 
 	if (!count)
-		return apply_set_state(apply, TOLD_NAME, buffer_bytes(&heeding->bytes));
-	question.n_carried = 0;
-	question.carried = calloc(count, sizeof(*question.carried));
-	if (question.carried) {
-		carry(&question, told->carried, told->n_carried);
-		if (told->number != question.settled)
-			carry(&question, told->changes, told->n_changes);
+		return apply_set_state(apply, LAST_BATCH_NAME, buffer_bytes(&receiver->bytes));
+	batch.n_carried = 0;
+	batch.carried = calloc(count, sizeof(*batch.carried));
+	if (batch.carried) {
+		carry(&batch, previous->carried, previous->n_carried);
+		if (previous->number != batch.settled)
+			carry(&batch, previous->changes, previous->n_changes);
 		if (buffer_reserve(&record,
-				   kedge__stream__pair_apart__get_packed_size(&question))) {
+				   kedge__stream__pair_merge_batch__get_packed_size(&batch))) {
 			record.size =
-				kedge__stream__pair_apart__pack(&question, buffer_end(&record));
-			e = apply_set_state(apply, TOLD_NAME, buffer_bytes(&record));
+				kedge__stream__pair_merge_batch__pack(&batch, buffer_end(&record));
+			e = apply_set_state(apply, LAST_BATCH_NAME, buffer_bytes(&record));
 		}
 	}
-	free(question.carried);
+	free(batch.carried);
 	buffer_fini(&record);
 	return e;
 }
 
-static enum err take_all(struct apply *apply, void *context)
+static enum err merge_batch(struct apply *apply, void *context)
 {
-	struct pair *pair = context;
-	struct heeding *heeding = &pair->heeding;
-	Kedge__Stream__PairApart *told = NULL;
+	struct divergence_apply *receiver = context;
+	Kedge__Stream__PairMergeBatch *previous = NULL;
 	struct ended_leases ended = {0};
 	struct bytes record;
 	bool found = false;
-	enum err e = apply_get_state(apply, TOLD_NAME, &found, &record);
+	enum err e = apply_get_state(apply, LAST_BATCH_NAME, &found, &record);
 
 	if (!e && found)
-		told = kedge__stream__pair_apart__unpack(NULL, record.size, record.data);
-	if (told && (told->fork != heeding->question->fork || errs(TOLD_TWICE))) {
-		kedge__stream__pair_apart__free_unpacked(told, NULL);
-		told = NULL;
+		previous = kedge__stream__pair_merge_batch__unpack(NULL, record.size, record.data);
+	if (previous && (previous->fork != receiver->batch->fork || has_mistake(TOLD_TWICE))) {
+		kedge__stream__pair_merge_batch__free_unpacked(previous, NULL);
+		previous = NULL;
 	}
 	if (!e)
-		e = lease_merge_begin(apply, heeding->question, &ended);
+		e = lease_merge_begin(apply, receiver->batch, &ended);
 	if (!e)
-		e = take(pair, apply, told);
+		e = merge_changes(receiver, apply, previous);
 	e = lease_merge_end(apply, &ended, e);
 	if (!e)
-		e = note(apply, heeding, told);
-	if (told)
-		kedge__stream__pair_apart__free_unpacked(told, NULL);
+		e = record_batch(apply, receiver, previous);
+	if (previous)
+		kedge__stream__pair_merge_batch__free_unpacked(previous, NULL);
 	return e;
 }
 
-/* --- one op after the other ------------------------------------------------------------------- */
+/* --- ops, one at a time ----------------------------------------------------------------------- */
 
 static void on_op_done(struct op *op)
 {
-	struct pair *pair = container_of(op, struct pair, heeding.op);
+	struct divergence_apply *receiver = container_of(op, struct divergence_apply, op);
 
-	loop_post(pair->loop, &pair->heeding.done);
+	loop_post(receiver->core->loop, &receiver->done);
 }
 
 static void after_op(struct loop_task *task)
 {
-	struct pair *pair = container_of(task, struct pair, heeding.done);
-	struct heeding *heeding = &pair->heeding;
-	enum err e = heeding->op.err;
+	struct divergence_apply *receiver = container_of(task, struct divergence_apply, done);
+	enum err e = receiver->op.err;
 
-	if (heeding->op.kind == OP_APPLY || pair->is_stopping) {
+	if (receiver->op.kind == OP_APPLY || receiver->core->is_stopping) {
 		if (e)
 			log_warn("pair: cannot merge the other member's split-brain writes; the"
 				 " merge will be retried",
 				 LOG_STRING("error", err_text(e)));
-		finish(pair, pair->is_stopping ? ERR_STOPPED : e);
+		finish(receiver, receiver->core->is_stopping ? ERR_STOPPED : e);
 		return;
 	}
 	if (e) {
-		finish(pair, e); /* which may begin with the next question */
+		finish(receiver, e); /* this may start the next batch */
 		return;
 	}
-	heeding->has_jumped = true;
-	go_on(pair);
+	receiver->has_jumped = true;
+	submit_next(receiver);
 }
 
-/* All that clients of either box know lies behind the jump, and counts as compacted. */
-static int64_t beyond_both(const struct pair *pair)
+/* A revision beyond all that clients of either member know.  The jump compacts everything
+ * before. */
+static int64_t jump_target(const struct divergence_apply *receiver)
 {
-	int64_t own = store_head(pair->store), other = pair->heeding.question->head;
+	int64_t own = store_head(receiver->core->store), other = receiver->batch->head;
 
 	return (own > other ? own : other) + JUMP_ROOM;
 }
 
-static void go_on(struct pair *pair)
+static void submit_next(struct divergence_apply *receiver)
 {
-	struct heeding *heeding = &pair->heeding;
-	const Kedge__Stream__PairApart *question = heeding->question;
-	struct op *op = &heeding->op;
+	const Kedge__Stream__PairMergeBatch *batch = receiver->batch;
+	struct op *op = &receiver->op;
 
 	*op = (struct op){.kind = OP_APPLY, .on_done = on_op_done};
-	if (question->head && !heeding->has_jumped && !errs(NO_RELIST)) {
+	if (batch->head && !receiver->has_jumped && !has_mistake(NO_RELIST)) {
 		op->kind = OP_JUMP;
-		op->in.jump.revision = beyond_both(pair);
+		op->in.jump.revision = jump_target(receiver);
 	} else {
-		heeding->apart_from = rules_apart_from(&pair->rules);
-		op->in.apply.fn = take_all;
-		op->in.apply.context = pair;
+		receiver->diverged_from = election_diverged_from(&receiver->core->election);
+		op->in.apply.fn = merge_batch;
+		op->in.apply.context = receiver;
 	}
-	heeding->done.fn = after_op;
-	if (store_submit(pair->store, op))
-		finish(pair, ERR_STOPPED);
+	receiver->done.fn = after_op;
+	if (store_submit(receiver->core->store, op))
+		finish(receiver, ERR_STOPPED);
 }
 
-void heeding_take(struct pair *pair, uint64_t session, struct buffer *message)
+void divergence_apply_receive(struct divergence_apply *receiver, uint64_t session,
+			      struct buffer *message)
 {
-	struct heeding *heeding = &pair->heeding;
 	struct buffer bytes = *message;
 
 	*message = BUFFER_INIT(0);
-	if (heeding->question) { /* of a session that is over */
-		buffer_fini(&heeding->next);
-		heeding->next = bytes;
-		heeding->next_session = session;
+	if (receiver->batch) { /* the current batch is from a session that has ended */
+		buffer_fini(&receiver->next);
+		receiver->next = bytes;
+		receiver->next_session = session;
 		return;
 	}
-	heeding->question = kedge__stream__pair_apart__unpack(NULL, buffer_bytes(&bytes).size,
-							      buffer_bytes(&bytes).data);
-	heeding->bytes = bytes;
-	heeding->session = session;
-	if (!heeding->question)
-		buffer_fini(&heeding->bytes);
-	else if (pair->rules.role != PAIR_ALONE || !pair->hooks.merge)
-		finish(pair, ERR_NOT_LEADER);
+	receiver->batch = kedge__stream__pair_merge_batch__unpack(NULL, buffer_bytes(&bytes).size,
+								  buffer_bytes(&bytes).data);
+	receiver->bytes = bytes;
+	receiver->session = session;
+	if (!receiver->batch)
+		buffer_fini(&receiver->bytes);
+	else if (receiver->core->election.role != PAIR_DEGRADED || !receiver->core->hooks.merge)
+		finish(receiver, ERR_NOT_LEADER);
 	else
-		go_on(pair);
+		submit_next(receiver);
 }
 
-void heeding_free(struct heeding *heeding)
+void divergence_apply_free(struct divergence_apply *receiver)
 {
-	if (heeding->question)
-		kedge__stream__pair_apart__free_unpacked(heeding->question, NULL);
-	buffer_fini(&heeding->bytes);
-	buffer_fini(&heeding->next);
+	if (receiver->batch)
+		kedge__stream__pair_merge_batch__free_unpacked(receiver->batch, NULL);
+	buffer_fini(&receiver->bytes);
+	buffer_fini(&receiver->next);
+}
+
+enum err divergence_message_send(struct pair_core *core, uint64_t session,
+				 const Kedge__Stream__PairMergeBatch *batch)
+{
+	struct buffer bytes = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
+	enum err e = ERR_NOMEM;
+
+	if (buffer_reserve(&bytes, kedge__stream__pair_merge_batch__get_packed_size(batch))) {
+		bytes.size = kedge__stream__pair_merge_batch__pack(batch, buffer_end(&bytes));
+		e = transport_send(core->transport, session, TRANSPORT_DIVERGENCE,
+				   buffer_bytes(&bytes));
+	}
+	buffer_fini(&bytes);
+	return e;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/fork.h"
+#include "shim/pair/divergence/divergence_log.h"
 
 #include "shim/base/limits.h"
 #include "shim/pair/mistakes.h"
@@ -9,20 +9,20 @@
 #include <stdlib.h>
 
 #define PREFIX "pair/fork/"
-#define NAMED_BYTES_MAX 1024 /* of a longer key the record has a digest in its name */
+#define NAMED_BYTES_MAX 1024 /* a longer key is replaced by its digest in the record's name */
 #define CLEAN_RECORDS 1000
 #define UNREADABLE "cannot decode the record of a key's value before the split"
 
-static const char own_rule; /* where sync has none */
+static const char own_rule; /* marks keys for which sync has no rule */
 
 /* --- names and values ------------------------------------------------------------------------- */
 
-struct name {
+struct base_name {
 	uint8_t data[sizeof(PREFIX) + NAMED_BYTES_MAX];
 	size_t size;
 };
 
-static struct bytes name_of(struct bytes key, struct name *name)
+static struct bytes name_of(struct bytes key, struct base_name *name)
 {
 	const size_t prefix = sizeof(PREFIX) - 1;
 
@@ -47,16 +47,16 @@ static struct bytes bytes_in(ProtobufCBinaryData data)
 	return bytes_of(data.data, data.len);
 }
 
-static struct fork_before found_in(const struct apply_row *row)
+static struct divergence_log_base found_in(const struct apply_row *row)
 {
-	return (struct fork_before){row->live, row->kv.value, row->meta, row->visible_revision,
-				    row->live ? row->kv.lease : 0};
+	return (struct divergence_log_base){row->live, row->kv.value, row->meta,
+					    row->visible_revision, row->live ? row->kv.lease : 0};
 }
 
-static Kedge__Stream__PairBefore record_of(int64_t since, struct bytes key,
-					   const struct fork_before *before)
+static Kedge__Stream__PairBase record_of(int64_t since, struct bytes key,
+					 const struct divergence_log_base *before)
 {
-	Kedge__Stream__PairBefore record = KEDGE__STREAM__PAIR_BEFORE__INIT;
+	Kedge__Stream__PairBase record = KEDGE__STREAM__PAIR_BASE__INIT;
 
 	record.fork = since;
 	record.key = data_of(key);
@@ -68,14 +68,14 @@ static Kedge__Stream__PairBefore record_of(int64_t since, struct bytes key,
 	return record;
 }
 
-static enum err put(struct apply *apply, const Kedge__Stream__PairBefore *before)
+static enum err put(struct apply *apply, const Kedge__Stream__PairBase *before)
 {
 	struct buffer record = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
-	struct name name;
+	struct base_name name;
 	enum err e = ERR_NOMEM;
 
-	if (buffer_reserve(&record, kedge__stream__pair_before__get_packed_size(before))) {
-		record.size = kedge__stream__pair_before__pack(before, buffer_end(&record));
+	if (buffer_reserve(&record, kedge__stream__pair_base__get_packed_size(before))) {
+		record.size = kedge__stream__pair_base__pack(before, buffer_end(&record));
 		e = apply_set_state(apply, name_of(bytes_in(before->key), &name),
 				    buffer_bytes(&record));
 	}
@@ -83,26 +83,26 @@ static enum err put(struct apply *apply, const Kedge__Stream__PairBefore *before
 	return e == ERR_NOMEM ? fault(e, "the value of a key before the split") : e;
 }
 
-/* The caller frees it; NULL: nothing is noted since then. */
+/* The caller frees the record.  It is NULL if the key has no record from the split `since`. */
 static enum err find(struct apply *apply, int64_t since, struct bytes key,
-		     Kedge__Stream__PairBefore **ret_before)
+		     Kedge__Stream__PairBase **ret_before)
 {
-	Kedge__Stream__PairBefore *before;
+	Kedge__Stream__PairBase *before;
 	struct bytes record;
-	struct name name;
+	struct base_name name;
 	bool found = false;
 	enum err e = apply_get_state(apply, name_of(key, &name), &found, &record);
 
 	*ret_before = NULL;
 	if (e || !found)
 		return e;
-	before = kedge__stream__pair_before__unpack(NULL, record.size, record.data);
+	before = kedge__stream__pair_base__unpack(NULL, record.size, record.data);
 	if (!before)
 		return fault(ERR_DAMAGED, UNREADABLE);
 	if (before->fork == since)
 		*ret_before = before;
 	else
-		kedge__stream__pair_before__free_unpacked(before, NULL);
+		kedge__stream__pair_base__free_unpacked(before, NULL);
 	return ERR_OK;
 }
 
@@ -110,14 +110,14 @@ static enum err find(struct apply *apply, int64_t since, struct bytes key,
 
 static const void *in_scope(void *context, struct bytes key)
 {
-	const struct fork_log *log = context;
+	const struct divergence_log *log = context;
 	const struct store_stamp *inner = &log->inner;
 	const void *rule = inner->stamp ? inner->in_scope(inner->context, key) : NULL;
 
 	return !rule && atomic_load_explicit(&log->since, memory_order_relaxed) ? &own_rule : rule;
 }
 
-static void note_deletion(const struct apply *apply, Kedge__Stream__PairBefore *record)
+static void note_deletion(const struct apply *apply, Kedge__Stream__PairBase *record)
 {
 	const struct lease_end end = apply_lease_end(apply);
 
@@ -131,12 +131,12 @@ static void note_deletion(const struct apply *apply, Kedge__Stream__PairBefore *
 }
 
 /* The first write of a key creates its record.  Every delete stores its cause there. */
-static enum err note_write(const struct fork_log *log, struct apply *apply, struct bytes key,
+static enum err note_write(const struct divergence_log *log, struct apply *apply, struct bytes key,
 			   bool is_delete)
 {
 	int64_t since = atomic_load(&log->since);
-	Kedge__Stream__PairBefore *noted = NULL, record;
-	struct fork_before before;
+	Kedge__Stream__PairBase *noted = NULL, record;
+	struct divergence_log_base before;
 	struct apply_row row;
 	enum err e = since ? find(apply, since, key, &noted) : ERR_OK;
 
@@ -147,7 +147,7 @@ static enum err note_write(const struct fork_log *log, struct apply *apply, stru
 			note_deletion(apply, noted);
 			e = put(apply, noted);
 		}
-		kedge__stream__pair_before__free_unpacked(noted, NULL);
+		kedge__stream__pair_base__free_unpacked(noted, NULL);
 		return e;
 	}
 	e = apply_get(apply, key, &row);
@@ -168,7 +168,7 @@ static enum err note(void *context, struct apply *apply, struct bytes key)
 static enum err stamp(void *context, struct apply *apply, const struct stamp_row *row,
 		      struct bytes *ret_meta)
 {
-	const struct fork_log *log = context;
+	const struct divergence_log *log = context;
 	enum err e = note_write(log, apply, row->key, row->tombstone);
 
 	if (e || row->rule == &own_rule)
@@ -176,28 +176,29 @@ static enum err stamp(void *context, struct apply *apply, const struct stamp_row
 	return log->inner.stamp(log->inner.context, apply, row, ret_meta);
 }
 
-/* What was under way is part of what this box went on with. */
-static struct fork_before noted_in(const Kedge__Stream__PairBefore *noted)
+/* An in-flight write is part of the state with which this member continued. */
+static struct divergence_log_base noted_in(const Kedge__Stream__PairBase *noted)
 {
-	const Kedge__Stream__PairLate *late = noted->late;
+	const Kedge__Stream__PairInFlight *late = noted->late;
 
 	if (late)
-		return (struct fork_before){late->is, bytes_in(late->value), bytes_in(late->meta),
-					    late->revision, 0};
-	return (struct fork_before){noted->was, bytes_in(noted->value), bytes_in(noted->meta),
-				    noted->revision, noted->lease};
+		return (struct divergence_log_base){late->is, bytes_in(late->value),
+						    bytes_in(late->meta), late->revision, 0};
+	return (struct divergence_log_base){noted->was, bytes_in(noted->value),
+					    bytes_in(noted->meta), noted->revision, noted->lease};
 }
 
-/* What is neither noted nor written since is as it was. */
-enum err fork_before(const struct fork_log *log, struct apply *apply, struct bytes key,
-		     struct arena *arena, struct fork_before *ret_before)
+/* A key without a record has not been written since the split. */
+enum err divergence_log_base(const struct divergence_log *log, struct apply *apply,
+			     struct bytes key, struct arena *arena,
+			     struct divergence_log_base *ret_before)
 {
 	int64_t since = atomic_load(&log->since);
-	Kedge__Stream__PairBefore *noted = NULL;
+	Kedge__Stream__PairBase *noted = NULL;
 	struct apply_row row;
 	enum err e = since ? find(apply, since, key, &noted) : ERR_OK;
 
-	*ret_before = (struct fork_before){0};
+	*ret_before = (struct divergence_log_base){0};
 	if (e || !since)
 		return e;
 	if (!noted) {
@@ -210,12 +211,12 @@ enum err fork_before(const struct fork_log *log, struct apply *apply, struct byt
 	if (!arena_copy(arena, ret_before->value, &ret_before->value) ||
 	    !arena_copy(arena, ret_before->meta, &ret_before->meta))
 		e = fault(ERR_NOMEM, "the value of a key before the split");
-	kedge__stream__pair_before__free_unpacked(noted, NULL);
+	kedge__stream__pair_base__free_unpacked(noted, NULL);
 	return e;
 }
 
-struct late {
-	const struct fork_log *log;
+struct in_flight_scan {
+	const struct divergence_log *log;
 	struct apply *apply;
 	struct store_reader *reader;
 	int64_t common;
@@ -223,10 +224,10 @@ struct late {
 
 static enum err note_row(void *context, const struct log_row *row)
 {
-	const struct late *late = context;
-	Kedge__Stream__PairLate written = KEDGE__STREAM__PAIR_LATE__INIT;
-	Kedge__Stream__PairBefore record;
-	struct fork_before before;
+	const struct in_flight_scan *late = context;
+	Kedge__Stream__PairInFlight written = KEDGE__STREAM__PAIR_IN_FLIGHT__INIT;
+	Kedge__Stream__PairBase record;
+	struct divergence_log_base before;
 	struct apply_row old = {0};
 	struct arena arena;
 	enum err e;
@@ -248,12 +249,12 @@ static enum err note_row(void *context, const struct log_row *row)
 	return e;
 }
 
-enum err fork_note_late(const struct fork_log *log, struct apply *apply, struct store *store,
-			int64_t common)
+enum err divergence_log_record_in_flight(const struct divergence_log *log, struct apply *apply,
+					 struct store *store, int64_t common)
 {
-	struct late late = {.log = log, .apply = apply, .common = common};
+	struct in_flight_scan late = {.log = log, .apply = apply, .common = common};
 	struct log_op op = {.from = common,
-			    .to = store_head(store),
+			    .to = store_settled(store), /* deferred writes are not merged */
 			    .rows_max = SIZE_MAX,
 			    .bytes_max = SIZE_MAX};
 	enum err e = atomic_load(&log->since) ? store_reader_new(store, &late.reader) : ERR_OK;
@@ -264,32 +265,32 @@ enum err fork_note_late(const struct fork_log *log, struct apply *apply, struct 
 	return e;
 }
 
-struct store_stamp fork_hook(struct fork_log *log, const struct store_stamp *inner)
+struct store_stamp divergence_log_hook(struct divergence_log *log, const struct store_stamp *inner)
 {
 	log->inner = *inner;
 	return (struct store_stamp){in_scope, stamp, note, log};
 }
 
-void fork_note_since(struct fork_log *log, int64_t since)
+void divergence_log_set_split(struct divergence_log *log, int64_t since)
 {
 	atomic_store(&log->since, since);
 }
 
-/* --- what differs ----------------------------------------------------------------------------- */
+/* --- reading the changes ---------------------------------------------------------------------- */
 
-struct reading {
+struct change_scan {
 	struct store_reader *reader;
 	int64_t since;
 	size_t bytes_max;
 	struct arena *arena;
-	struct fork_changes changes;
+	struct divergence_log_changes changes;
 	size_t room;
 	enum err e;
 };
 
-static bool make_room(struct reading *reading)
+static bool make_room(struct change_scan *reading)
 {
-	struct fork_changes *changes = &reading->changes;
+	struct divergence_log_changes *changes = &reading->changes;
 	Kedge__Stream__PairChange **list;
 
 	if (changes->count < reading->room)
@@ -304,7 +305,7 @@ static bool make_room(struct reading *reading)
 	return true;
 }
 
-static bool copy_late(struct reading *reading, const Kedge__Stream__PairLate *late,
+static bool copy_late(struct change_scan *reading, const Kedge__Stream__PairInFlight *late,
 		      Kedge__Stream__PairChange *change)
 {
 	struct bytes value, meta;
@@ -315,7 +316,7 @@ static bool copy_late(struct reading *reading, const Kedge__Stream__PairLate *la
 	if (!change->late || !arena_copy(reading->arena, bytes_in(late->value), &value) ||
 	    !arena_copy(reading->arena, bytes_in(late->meta), &meta))
 		return false;
-	kedge__stream__pair_late__init(change->late);
+	kedge__stream__pair_in_flight__init(change->late);
 	change->late->revision = late->revision;
 	change->late->is = late->is;
 	change->late->value = data_of(value);
@@ -323,7 +324,7 @@ static bool copy_late(struct reading *reading, const Kedge__Stream__PairLate *la
 	return true;
 }
 
-static enum err read_now(struct reading *reading, Kedge__Stream__PairChange *change)
+static enum err read_now(struct change_scan *reading, Kedge__Stream__PairChange *change)
 {
 	struct range_op op = {.key = bytes_in(change->key)};
 	struct range_result now = {0};
@@ -343,9 +344,9 @@ static enum err read_now(struct reading *reading, Kedge__Stream__PairChange *cha
 	return ERR_OK;
 }
 
-/* The record's memory goes with the visit, the change stays.  A key that is again what it was is
- * told, too: the other box may have taken in what it was between. */
-static enum err add(struct reading *reading, const Kedge__Stream__PairBefore *before)
+/* Copies the record, whose memory is valid only during the scan.  A key that has returned to its
+ * base state is sent too, because the peer may have merged an intermediate value. */
+static enum err add(struct change_scan *reading, const Kedge__Stream__PairBase *before)
 {
 	Kedge__Stream__PairChange *change = arena_alloc(reading->arena, sizeof(*change));
 	struct bytes key, value, meta;
@@ -377,9 +378,9 @@ static enum err add(struct reading *reading, const Kedge__Stream__PairBefore *be
 
 static bool visit(void *context, struct bytes name, struct bytes value)
 {
-	struct reading *reading = context;
-	Kedge__Stream__PairBefore *before =
-		kedge__stream__pair_before__unpack(NULL, value.size, value.data);
+	struct change_scan *reading = context;
+	Kedge__Stream__PairBase *before =
+		kedge__stream__pair_base__unpack(NULL, value.size, value.data);
 
 	(void)name;
 	if (!before)
@@ -387,19 +388,19 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	else if (before->fork == reading->since)
 		reading->e = add(reading, before);
 	if (before)
-		kedge__stream__pair_before__free_unpacked(before, NULL);
+		kedge__stream__pair_base__free_unpacked(before, NULL);
 	reading->changes.is_all = reading->changes.bytes < reading->bytes_max;
 	return !reading->e && reading->changes.is_all;
 }
 
-enum err fork_read(struct store_reader *reader, int64_t since, size_t bytes_max,
-		   struct arena *arena, struct fork_changes *ret_changes)
+enum err divergence_log_read(struct store_reader *reader, int64_t since, size_t bytes_max,
+			     struct arena *arena, struct divergence_log_changes *ret_changes)
 {
-	struct reading reading = {.reader = reader,
-				  .since = since,
-				  .bytes_max = bytes_max,
-				  .arena = arena,
-				  .changes.is_all = true};
+	struct change_scan reading = {.reader = reader,
+				      .since = since,
+				      .bytes_max = bytes_max,
+				      .arena = arena,
+				      .changes.is_all = true};
 	enum err e;
 
 	e = store_state_scan(reader, BYTES_LITERAL(PREFIX), BYTES_LITERAL("pair/fork0"), visit,
@@ -410,73 +411,74 @@ enum err fork_read(struct store_reader *reader, int64_t since, size_t bytes_max,
 	return e;
 }
 
-enum err fork_shares_lease(struct store_reader *reader, int64_t since, struct bytes key,
-			   int64_t lease, bool *ret_shares)
+enum err divergence_log_shares_lease(struct store_reader *reader, int64_t since, struct bytes key,
+				     int64_t lease, bool *ret_shares)
 {
-	Kedge__Stream__PairBefore *before = NULL;
+	Kedge__Stream__PairBase *before = NULL;
 	struct bytes record;
 	struct arena arena;
-	struct name name;
+	struct base_name name;
 	bool found = false;
 	enum err e;
 
 	arena_init(&arena, 2 * STATE_VALUE_BYTES_MAX);
 	e = store_state_get(reader, name_of(key, &name), &arena, &found, &record);
 	if (!e && found) {
-		before = kedge__stream__pair_before__unpack(NULL, record.size, record.data);
+		before = kedge__stream__pair_base__unpack(NULL, record.size, record.data);
 		e = before ? ERR_OK : fault(ERR_DAMAGED, UNREADABLE);
 	}
 	if (!e)
 		*ret_shares = !before || before->fork != since || before->lease == lease;
 	if (before)
-		kedge__stream__pair_before__free_unpacked(before, NULL);
+		kedge__stream__pair_base__free_unpacked(before, NULL);
 	arena_fini(&arena);
 	return e;
 }
 
-/* --- what is common again --------------------------------------------------------------------- */
+/* --- settling merged changes ------------------------------------------------------------------ */
 
-static bool is_told(const struct apply_row *row, const struct fork_before *told)
+static bool is_sent(const struct apply_row *row, const struct divergence_log_base *sent)
 {
-	return row->live == told->was && (!row->live || bytes_equal(row->kv.value, told->value)) &&
-	       (!told->meta.size || bytes_equal(row->meta, told->meta));
+	return row->live == sent->was && (!row->live || bytes_equal(row->kv.value, sent->value)) &&
+	       (!sent->meta.size || bytes_equal(row->meta, sent->meta));
 }
 
 static enum err settle(struct apply *apply, int64_t since, const Kedge__Stream__PairChange *change)
 {
 	struct bytes key = bytes_in(change->key);
-	const struct fork_before told = {.was = change->is,
-					 .value = bytes_in(change->after),
-					 .meta = bytes_in(change->after_meta),
-					 .lease = change->lease};
-	Kedge__Stream__PairBefore record = record_of(since, key, &told), *noted;
+	const struct divergence_log_base sent = {.was = change->is,
+						 .value = bytes_in(change->after),
+						 .meta = bytes_in(change->after_meta),
+						 .lease = change->lease};
+	Kedge__Stream__PairBase record = record_of(since, key, &sent), *noted;
 	struct apply_row row;
-	struct name name;
+	struct base_name name;
 	enum err e = apply_get(apply, key, &row);
 
 	if (e)
 		return e;
-	if (is_told(&row, &told) || errs(ALL_COMMON))
+	if (is_sent(&row, &sent) || has_mistake(ALL_COMMON))
 		return apply_delete_state(apply, name_of(key, &name));
 	e = find(apply, since, key, &noted);
 	if (noted) {
 		record.deletion = noted->deletion;
 		record.ended_lease = noted->ended_lease;
-		kedge__stream__pair_before__free_unpacked(noted, NULL);
+		kedge__stream__pair_base__free_unpacked(noted, NULL);
 	}
 	return e ? e : put(apply, &record);
 }
 
-enum err fork_settle(struct apply *apply, int64_t since, const Kedge__Stream__PairApart *told)
+enum err divergence_log_settle(struct apply *apply, int64_t since,
+			       const Kedge__Stream__PairMergeBatch *sent)
 {
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; i < told->n_changes && !e; i++)
-		e = settle(apply, since, told->changes[i]);
+	for (size_t i = 0; i < sent->n_changes && !e; i++)
+		e = settle(apply, since, sent->changes[i]);
 	return e;
 }
 
-enum err fork_clean(struct apply *apply, bool *ret_left)
+enum err divergence_log_clean(struct apply *apply, bool *ret_left)
 {
 	int64_t deleted = 0;
 	enum err e = apply_delete_states(apply, BYTES_LITERAL(PREFIX), BYTES_LITERAL("pair/fork0"),

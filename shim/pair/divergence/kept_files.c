@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/kept_files.h"
+#include "shim/pair/divergence/kept_files.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kept_files.h - the snapshots that a member saves in its data directory before the leader's data
- * replaces data that exists nowhere else.  kedge never deletes them.
+ * replaces data that exists nowhere else. kedge never deletes them.
  *
- * Threads: any.  Errors: a message for people in problem[]. */
-#ifndef SHIM_PAIR_KEPT_FILES_H
-#define SHIM_PAIR_KEPT_FILES_H
+ * Threads: any.  Errors: a message in problem[]. */
+#ifndef SHIM_PAIR_DIVERGENCE_KEPT_FILES_H
+#define SHIM_PAIR_DIVERGENCE_KEPT_FILES_H
 
 #include "shim/store/store.h"
 

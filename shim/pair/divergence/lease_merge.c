@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/lease_merge.h"
+#include "shim/pair/divergence/lease_merge.h"
 
 #include "shim/store/apply_lease.h"
 
@@ -9,7 +9,7 @@
 
 /* --- the sender ------------------------------------------------------------------------------- */
 
-static enum err is_common(struct store_reader *reader, const Kedge__Stream__PairApart *batch,
+static enum err is_common(struct store_reader *reader, const Kedge__Stream__PairMergeBatch *batch,
 			  const struct lease_info *info, bool *ret_is_common)
 {
 	bool is = false;
@@ -18,14 +18,15 @@ static enum err is_common(struct store_reader *reader, const Kedge__Stream__Pair
 	for (size_t i = 0; i < batch->n_changes && !is; i++)
 		is = batch->changes[i]->before_lease == info->id;
 	for (size_t i = 0; i < info->key_count && !is && !e; i++)
-		e = fork_shares_lease(reader, batch->fork, info->keys[i], info->id, &is);
+		e = divergence_log_shares_lease(reader, batch->fork, info->keys[i], info->id, &is);
 	*ret_is_common = is;
 	return e;
 }
 
 /* ttl_seconds stays 0 if the lease has ended meanwhile. */
 static enum err describe(struct store *store, struct store_reader *reader,
-			 const Kedge__Stream__PairApart *batch, Kedge__Stream__PairLease *lease)
+			 const Kedge__Stream__PairMergeBatch *batch,
+			 Kedge__Stream__PairLease *lease)
 {
 	struct lease_info info = {0};
 	struct arena keys;
@@ -44,7 +45,7 @@ static enum err describe(struct store *store, struct store_reader *reader,
 }
 
 enum err lease_merge_list(struct store *store, struct store_reader *reader, struct arena *arena,
-			  Kedge__Stream__PairApart *batch)
+			  Kedge__Stream__PairMergeBatch *batch)
 {
 	Kedge__Stream__PairLease *leases;
 	int64_t *ids;
@@ -69,7 +70,7 @@ enum err lease_merge_list(struct store *store, struct store_reader *reader, stru
 
 /* --- the receiver ----------------------------------------------------------------------------- */
 
-static bool is_used(const Kedge__Stream__PairApart *batch, int64_t lease)
+static bool is_used(const Kedge__Stream__PairMergeBatch *batch, int64_t lease)
 {
 	for (size_t i = 0; i < batch->n_changes; i++)
 		if (batch->changes[i]->is && batch->changes[i]->lease == lease)
@@ -77,7 +78,7 @@ static bool is_used(const Kedge__Stream__PairApart *batch, int64_t lease)
 	return false;
 }
 
-static bool is_alive_at_sender(const Kedge__Stream__PairApart *batch, int64_t lease)
+static bool is_alive_at_sender(const Kedge__Stream__PairMergeBatch *batch, int64_t lease)
 {
 	for (size_t i = 0; i < batch->n_leases; i++)
 		if (batch->leases[i]->id == lease)
@@ -87,7 +88,7 @@ static bool is_alive_at_sender(const Kedge__Stream__PairApart *batch, int64_t le
 
 /* Keys that the sender attached to an ended lease are written and then deleted with the lease.
  * Without the lease they would never expire. */
-enum err lease_merge_begin(struct apply *apply, const Kedge__Stream__PairApart *batch,
+enum err lease_merge_begin(struct apply *apply, const Kedge__Stream__PairMergeBatch *batch,
 			   struct ended_leases *ended)
 {
 	enum err e = ERR_OK;
@@ -117,13 +118,18 @@ enum err lease_merge_end(struct apply *apply, struct ended_leases *ended, enum e
 	return e;
 }
 
+struct deleted_key {
+	const struct kv *here;
+	bool is_unchanged; /* the value here is the one from before the members diverged */
+};
+
 /* The sender has deleted a key that exists here.  If the end of a lease caused that, the delete
  * applies only to a key that is unchanged here and that no living lease holds. */
-static enum err judge_delete(struct apply *apply, const Kedge__Stream__PairApart *batch,
-			     const Kedge__Stream__PairChange *change,
-			     const struct pair_change *taken, const struct kv *here,
+static enum err judge_delete(struct apply *apply, const Kedge__Stream__PairMergeBatch *batch,
+			     const Kedge__Stream__PairChange *change, const struct deleted_key *key,
 			     bool *ret_is_ignored)
 {
+	const struct kv *here = key->here;
 	bool is_held = apply_has_lease(apply, here->lease);
 
 	if (change->deletion == DELETION(CLIENT))
@@ -138,11 +144,11 @@ static enum err judge_delete(struct apply *apply, const Kedge__Stream__PairApart
 		*ret_is_ignored = !is_alive_at_sender(batch, here->lease);
 		return *ret_is_ignored ? apply_revoke(apply, here->lease) : ERR_OK;
 	}
-	*ret_is_ignored = is_held || !taken->was || !bytes_equal(here->value, taken->before);
+	*ret_is_ignored = is_held || !key->is_unchanged;
 	return ERR_OK;
 }
 
-enum err lease_merge_judge(struct apply *apply, const Kedge__Stream__PairApart *batch,
+enum err lease_merge_judge(struct apply *apply, const Kedge__Stream__PairMergeBatch *batch,
 			   const Kedge__Stream__PairChange *change, struct pair_change *taken,
 			   bool *ret_is_ignored)
 {
@@ -155,8 +161,12 @@ enum err lease_merge_judge(struct apply *apply, const Kedge__Stream__PairApart *
 	e = apply_get(apply, taken->key, &here);
 	if (e)
 		return e;
-	if (!taken->is && here.live)
-		return judge_delete(apply, batch, change, taken, &here.kv, ret_is_ignored);
+	if (!taken->is && here.live) {
+		const struct deleted_key key = {
+			&here.kv, taken->was && bytes_equal(here.kv.value, taken->before)};
+
+		return judge_delete(apply, batch, change, &key, ret_is_ignored);
+	}
 	/* The sender has moved the key off a lease that has ended here: the key counts as new. */
 	if (taken->is && !here.live && !apply_has_lease(apply, change->before_lease)) {
 		taken->was = false;

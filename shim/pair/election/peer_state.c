@@ -1,65 +1,68 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/word.h"
+#include "shim/pair/election/peer_state.h"
 
 #include "api/proto/pair.pb-c.h"
+#include "shim/base/limits.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum err word_encode(const struct word_message *message, struct buffer *to)
+enum err peer_state_encode(const struct peer_state_message *message, struct buffer *to)
 {
-	const struct pair_word *word = &message->word;
-	Kedge__Pair__PairWord out = KEDGE__PAIR__PAIR_WORD__INIT;
-	struct buffer lineage = BUFFER_INIT(WORD_BYTES_MAX);
+	const struct peer_state *peer_state = &message->peer_state;
+	Kedge__Pair__PairPeerState out = KEDGE__PAIR__PAIR_PEER_STATE__INIT;
+	struct buffer lineage = BUFFER_INIT(PEER_STATE_BYTES_MAX);
 	bool ok = !message->has_lineage || lineage_encode(&message->lineage, &lineage);
 
-	out.number = word->number;
-	out.heard = word->heard;
-	out.turn = word->turn;
-	out.head = word->head;
-	out.role = (uint32_t)word->role;
-	out.level = word->level;
-	out.alone = word->alone;
-	out.unsure = word->unsure;
-	out.led = word->led;
-	out.takes = word->takes;
-	out.merges = word->merges;
-	out.behind = word->behind;
+	out.number = peer_state->number;
+	out.heard = peer_state->heard;
+	out.epoch = peer_state->epoch;
+	out.head = peer_state->head;
+	out.role = (uint32_t)peer_state->role;
+	out.in_sync = peer_state->in_sync;
+	out.degraded = peer_state->degraded;
+	out.unfenced = peer_state->unfenced;
+	out.led = peer_state->led;
+	out.wants_lead = peer_state->wants_lead;
+	out.merges = peer_state->merges;
+	out.behind = peer_state->behind;
 	out.id = (ProtobufCBinaryData){PAIR_ID_BYTES, (uint8_t *)(uintptr_t)message->id};
 	out.refuses = (char *)(uintptr_t)message->refuses;
 	out.serial = message->serial;
 	out.lineage.data = (uint8_t *)(uintptr_t)buffer_bytes(&lineage).data;
 	out.lineage.len = lineage.size;
-	out.stale = word->stale;
-	out.peer_restored = word->peer_restored;
+	out.stale = peer_state->stale;
+	out.peer_restored = peer_state->peer_restored;
 	out.incidents = message->incidents;
 	out.acknowledges = message->acknowledges;
-	ok = ok && buffer_reserve(to, kedge__pair__pair_word__get_packed_size(&out));
+	ok = ok && buffer_reserve(to, kedge__pair__pair_peer_state__get_packed_size(&out));
 	if (ok)
-		to->size += kedge__pair__pair_word__pack(&out, buffer_end(to));
+		to->size += kedge__pair__pair_peer_state__pack(&out, buffer_end(to));
 	buffer_fini(&lineage);
 	return ok ? ERR_OK : fault(ERR_NOMEM, "a message to the peer");
 }
 
-enum err word_decode(struct bytes from, struct word_message *ret_message)
+enum err peer_state_decode(struct bytes from, struct peer_state_message *ret_message)
 {
-	Kedge__Pair__PairWord *in = kedge__pair__pair_word__unpack(NULL, from.size, from.data);
-	bool ok = in && in->role <= PAIR_JOINS && in->id.len == PAIR_ID_BYTES;
+	Kedge__Pair__PairPeerState *in =
+		kedge__pair__pair_peer_state__unpack(NULL, from.size, from.data);
+	bool ok = in && in->role <= PAIR_CATCHING_UP && in->id.len == PAIR_ID_BYTES &&
+		  in->head <= REV_MAIN_MAX;
 
 	if (ok) {
-		*ret_message = (struct word_message){
-			.word =
+		*ret_message = (struct peer_state_message){
+			.peer_state =
 				{
 					.number = in->number,
 					.heard = in->heard,
-					.turn = in->turn,
+					.epoch = in->epoch,
 					.head = in->head,
 					.role = (enum pair_role)in->role,
-					.level = in->level,
-					.alone = in->alone,
-					.unsure = in->unsure,
+					.in_sync = in->in_sync,
+					.degraded = in->degraded,
+					.unfenced = in->unfenced,
 					.led = in->led,
-					.takes = in->takes,
+					.wants_lead = in->wants_lead,
 					.merges = in->merges,
 					.behind = in->behind,
 					.has_lineage = in->serial != 0,
@@ -77,6 +80,6 @@ enum err word_decode(struct bytes from, struct word_message *ret_message)
 							&ret_message->lineage);
 	}
 	if (in)
-		kedge__pair__pair_word__free_unpacked(in, NULL);
+		kedge__pair__pair_peer_state__free_unpacked(in, NULL);
 	return ok ? ERR_OK : ERR_MALFORMED;
 }

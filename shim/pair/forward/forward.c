@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/forward.h"
+#include "shim/pair/forward/forward.h"
 
 #include "api/proto/forward.pb-c.h"
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/pair/forward/forward_answer.h"
+#include "shim/pair/forward/forward_request.h"
 #include "shim/rpc/rpc.h"
-#include "shim/serve/forward_answer.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -14,71 +15,68 @@
 
 #define SMALL_BYTES (1024 * 1024) /* a message up to this size is sent despite a backlog */
 
-typedef Kedge__Forward__Words forward_words;
+typedef Kedge__Forward__Words forward_envelope;
 
 struct forward {
 	struct forward_config config;
-	struct forward_place place;
-	pthread_mutex_t line_lock; /* place.line is used under it: the writer answers to the end */
-	struct loop_task look;
-	atomic_bool is_look_due;
+	struct forward_endpoints endpoints;
+	pthread_mutex_t transport_lock; /* guards endpoints.transport against the writer */
+	struct loop_task refresh;
+	atomic_bool is_refresh_due;
 
-	/* The clients' loop's. */
+	/* The remaining fields belong to the clients' loop. */
 	uint64_t last_id;
 	struct list sent; /* requests without an answer, the oldest first */
 	uint64_t question_id;
-	uint64_t question_session; /* 0: none is under way */
+	uint64_t question_session; /* 0: no role confirmation is in progress */
 	int64_t question_ns;
-	uint64_t told_session; /* the newest in which this member has described itself */
-	uint64_t told_version; /* ... and pair_member_version() at that time */
+	uint64_t described_session; /* the newest session in which this member described itself */
+	uint64_t described_version; /* pair_member_version() at that time */
 };
 
-/* --- saying ----------------------------------------------------------------------------------- */
+/* --- sending ---------------------------------------------------------------------------------- */
 
 static uint64_t session_of(struct forward *forward)
 {
 	uint64_t session;
 
-	pthread_mutex_lock(&forward->line_lock);
-	session = forward->place.line ? line_session(forward->place.line) : 0;
-	pthread_mutex_unlock(&forward->line_lock);
+	pthread_mutex_lock(&forward->transport_lock);
+	session =
+		forward->endpoints.transport ? transport_session(forward->endpoints.transport) : 0;
+	pthread_mutex_unlock(&forward->transport_lock);
 	return session;
 }
 
-/* `spent` is the memory that the words point to, or NULL.  It is freed before the line makes its
- * own copy, so that a large response is in memory at most twice. */
-static enum err say_and_free(struct forward *forward, uint64_t session, const forward_words *words,
-			     struct buffer *spent)
+/* `spent` is the memory that the envelope points to, or NULL. It is freed before the transport
+ * makes its own copy, so that a large response is in memory at most twice. */
+static enum err send_and_free(struct forward *forward, uint64_t session,
+			      const forward_envelope *envelope, struct buffer *spent)
 {
-	size_t size = kedge__forward__words__get_packed_size(words);
+	size_t size = kedge__forward__words__get_packed_size(envelope);
 	uint8_t *bytes = malloc(size + 1);
 	enum err e = ERR_STOPPED;
 
 	if (!bytes)
 		return fault(ERR_NOMEM, "%zu bytes for the other member", size);
-	kedge__forward__words__pack(words, bytes);
+	kedge__forward__words__pack(envelope, bytes);
 	if (spent)
 		buffer_fini(spent);
-	pthread_mutex_lock(&forward->line_lock);
-	if (forward->place.line && size > SMALL_BYTES &&
-	    line_unsent_bytes(forward->place.line) > FORWARD_BACKLOG_BYTES_MAX)
+	pthread_mutex_lock(&forward->transport_lock);
+	if (forward->endpoints.transport && size > SMALL_BYTES &&
+	    transport_unsent_bytes(forward->endpoints.transport) > FORWARD_BACKLOG_BYTES_MAX)
 		e = ERR_BUSY;
-	else if (forward->place.line)
-		e = line_send(forward->place.line, session, LINE_FORWARD, bytes_of(bytes, size));
-	pthread_mutex_unlock(&forward->line_lock);
+	else if (forward->endpoints.transport)
+		e = transport_send(forward->endpoints.transport, session, TRANSPORT_FORWARD,
+				   bytes_of(bytes, size));
+	pthread_mutex_unlock(&forward->transport_lock);
 	free(bytes);
 	return e;
 }
 
-static enum err say(struct forward *forward, uint64_t session, const forward_words *words)
+static enum err send_envelope(struct forward *forward, uint64_t session,
+			      const forward_envelope *envelope)
 {
-	return say_and_free(forward, session, words, NULL);
-}
-
-/* protobuf-c wants pointers to what it does not change. */
-static ProtobufCBinaryData binary(struct bytes bytes)
-{
-	return (ProtobufCBinaryData){bytes.size, (uint8_t *)(uintptr_t)bytes.data};
+	return send_and_free(forward, session, envelope, NULL);
 }
 
 static char *text(const char *of)
@@ -86,81 +84,73 @@ static char *text(const char *of)
 	return (char *)(uintptr_t)(of ? of : "");
 }
 
-/* --- requests of this box's clients ----------------------------------------------------------- */
+/* --- requests of this member's clients -------------------------------------------------------- */
 
-struct sent {
+struct forwarded_request {
 	struct list node;
 	uint64_t id;
 	uint64_t session;
 	int64_t sent_ns;
-	struct lead_errand *errand;
+	struct lead_request *pending_request;
 };
 
-static void sent_done(struct sent *sent, enum lead_outcome outcome)
+static void sent_done(struct forwarded_request *sent, enum lead_outcome outcome)
 {
-	struct lead_errand *errand = sent->errand;
+	struct lead_request *pending_request = sent->pending_request;
 
 	list_remove(&sent->node);
 	free(sent);
-	errand->done(errand, outcome);
+	pending_request->done(pending_request, outcome);
 }
 
-static enum err send_request(struct forward *forward, struct sent *sent)
+static enum err send_request(struct forward *forward, struct forwarded_request *sent)
 {
-	const struct lead_errand *errand = sent->errand;
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
-	Kedge__Forward__Request request = KEDGE__FORWARD__REQUEST__INIT;
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
+	Kedge__Forward__Request request = forward_request_encode(sent->pending_request);
 
 	if (!sent->session)
 		return ERR_STOPPED;
-	words.id = sent->id;
-	words.request = &request;
-	request.service = text(errand->method->service);
-	request.method = text(errand->method->name);
-	request.message = binary(errand->message);
-	request.address = text(errand->peer.address);
-	request.common_name = text(errand->peer.common_name);
-	request.token = text(errand->peer.token);
-	request.by_gateway = errand->peer.by_gateway;
-	request.has_certificate = errand->peer.common_name != NULL;
-	return say(forward, sent->session, &words);
+	envelope.id = sent->id;
+	envelope.request = &request;
+	return send_envelope(forward, sent->session, &envelope);
 }
 
-static void on_forward(void *context, struct lead_errand *errand)
+static void on_forward(void *context, struct lead_request *pending_request)
 {
 	struct forward *forward = context;
-	struct sent *sent = malloc(sizeof(*sent));
+	struct forwarded_request *sent = malloc(sizeof(*sent));
 
 	if (!sent) {
-		errand->done(errand, LEAD_UNSENT);
+		pending_request->done(pending_request, LEAD_UNSENT);
 		return;
 	}
-	*sent = (struct sent){.id = ++forward->last_id, .session = session_of(forward)};
-	sent->errand = errand;
+	*sent = (struct forwarded_request){.id = ++forward->last_id,
+					   .session = session_of(forward)};
+	sent->pending_request = pending_request;
 	sent->sent_ns = clock_now_ns(&clock_system);
 	list_append(&forward->sent, &sent->node);
 	if (send_request(forward, sent))
 		sent_done(sent, LEAD_UNSENT);
 }
 
-/* An answer to what was given up is dropped. */
+/* The response to a request that has timed out is dropped. */
 static void on_answer(struct forward *forward, uint64_t id, const Kedge__Forward__Answer *answer)
 {
 	list_for_each (node, &forward->sent) {
-		struct sent *sent = container_of(node, struct sent, node);
+		struct forwarded_request *sent = container_of(node, struct forwarded_request, node);
 
 		if (sent->id != id)
 			continue;
-		sent->errand->status = (enum status)answer->status;
-		sent->errand->text = answer->text;
-		sent->errand->answer = bytes_of(answer->message.data, answer->message.len);
-		sent->errand->revision = answer->revision;
+		sent->pending_request->status = (enum status)answer->status;
+		sent->pending_request->text = answer->text;
+		sent->pending_request->answer = bytes_of(answer->message.data, answer->message.len);
+		sent->pending_request->revision = answer->revision;
 		sent_done(sent, forward_answer_is_declined(answer) ? LEAD_UNSENT : LEAD_ANSWERED);
 		return;
 	}
 }
 
-/* --- is it still so? -------------------------------------------------------------------------- */
+/* --- role confirmations ----------------------------------------------------------------------- */
 
 static enum lead who(void *context)
 {
@@ -172,42 +162,45 @@ static enum lead who(void *context)
 static void confirmed(struct forward *forward, enum err e, int64_t revision)
 {
 	forward->question_session = 0;
-	rpc_lead_confirmed(forward->place.server->handler_context, e, revision);
+	rpc_lead_confirmed(forward->endpoints.server->handler_context, e, revision);
 }
 
 static void on_confirm(void *context)
 {
 	struct forward *forward = context;
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
 
-	forward->question_id = words.id = ++forward->last_id;
+	forward->question_id = envelope.id = ++forward->last_id;
 	forward->question_session = session_of(forward);
 	forward->question_ns = clock_now_ns(&clock_system);
-	words.question = who(forward) == LEAD_THERE ? KEDGE__FORWARD__QUESTION__QUESTION_YOU_LEAD
-						    : KEDGE__FORWARD__QUESTION__QUESTION_YOU_FOLLOW;
-	if (!forward->question_session || say(forward, forward->question_session, &words))
+	envelope.question = who(forward) == LEAD_THERE
+				    ? KEDGE__FORWARD__QUESTION__QUESTION_YOU_LEAD
+				    : KEDGE__FORWARD__QUESTION__QUESTION_YOU_FOLLOW;
+	if (!forward->question_session ||
+	    send_envelope(forward, forward->question_session, &envelope))
 		confirmed(forward, ERR_NO_LEADER, 0);
 }
 
-static void answer_question(struct forward *forward, uint64_t session, const forward_words *asked)
+static void answer_question(struct forward *forward, uint64_t session,
+			    const forward_envelope *relayed)
 {
-	bool wants_leader = asked->question == KEDGE__FORWARD__QUESTION__QUESTION_YOU_LEAD;
+	bool wants_leader = relayed->question == KEDGE__FORWARD__QUESTION__QUESTION_YOU_LEAD;
 	enum lead lead = who(forward);
 	bool is_so = wants_leader ? lead == LEAD_HERE || lead == LEAD_ALONE : lead == LEAD_THERE;
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
 	Kedge__Forward__Answer answer = KEDGE__FORWARD__ANSWER__INIT;
 
-	words.id = asked->id;
-	words.answer = &answer;
+	envelope.id = relayed->id;
+	envelope.answer = &answer;
 	answer.status = is_so ? STATUS_OK : err_status(ERR_NOT_LEADER);
-	/* A leader has all that it was told of; what follows may show less. */
-	answer.revision = wants_leader ? store_head(forward->place.store) : 0;
-	say(forward, session, &words);
+	/* Only the leader has published every acknowledged write; a follower may lag. */
+	answer.revision = wants_leader ? store_head(forward->endpoints.store) : 0;
+	send_envelope(forward, session, &envelope);
 }
 
-/* --- requests of the other box's clients ------------------------------------------------------ */
+/* --- requests of the peer's clients ----------------------------------------------------------- */
 
-struct asked {
+struct relayed_request {
 	struct call_relay relay;
 	struct forward *forward;
 	uint64_t session;
@@ -217,8 +210,8 @@ struct asked {
 static void on_relay_answer(struct call_relay *relay, enum status status, const char *why,
 			    struct buffer *message)
 {
-	struct asked *asked = container_of(relay, struct asked, relay);
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
+	struct relayed_request *relayed = container_of(relay, struct relayed_request, relay);
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
 	struct forward_answer answer;
 	enum err e;
 
@@ -226,76 +219,60 @@ static void on_relay_answer(struct call_relay *relay, enum status status, const 
 		forward_answer_declined(&answer);
 	else
 		forward_answer_final(&answer, status, why, buffer_bytes(message));
-	answer.wire.revision = store_head(asked->forward->place.store);
-	words.id = asked->id;
-	words.answer = &answer.wire;
-	e = say_and_free(asked->forward, asked->session, &words, message);
+	answer.wire.revision = store_head(relayed->forward->endpoints.store);
+	envelope.id = relayed->id;
+	envelope.answer = &answer.wire;
+	e = send_and_free(relayed->forward, relayed->session, &envelope, message);
 	/* The request may be committed, so the error must not look like a refusal. */
 	if (e && e != ERR_STOPPED) {
 		forward_answer_final(&answer, err_status(ERR_TIMEOUT), err_text(ERR_TIMEOUT),
 				     bytes_of(NULL, 0));
-		say(asked->forward, asked->session, &words);
+		send_envelope(relayed->forward, relayed->session, &envelope);
 	}
-	free(asked);
+	free(relayed);
 }
 
-/* Streams that begin with more than a message are each box's own. */
-static const struct method *find_method(const struct server_config *server,
-					const Kedge__Forward__Request *request)
+static void serve_request(struct forward *forward, uint64_t session,
+			  const forward_envelope *envelope)
 {
-	const struct method *method = server_method(server, request->service, request->method);
-
-	return method && !method->on_open && method->kind != METHOD_SERVER_STREAM ? method : NULL;
-}
-
-static void serve_request(struct forward *forward, uint64_t session, const forward_words *words)
-{
-	const struct server_config *server = forward->place.server;
-	const Kedge__Forward__Request *request = words->request;
+	const struct server_config *server = forward->endpoints.server;
 	struct buffer none = BUFFER_INIT(0);
-	struct asked *asked = malloc(sizeof(*asked));
+	struct relayed_request *relayed = malloc(sizeof(*relayed));
 
-	if (!asked)
-		return; /* the client is told after its time */
-	*asked = (struct asked){
-		.relay = {.method = find_method(server, request),
-			  .message = bytes_of(request->message.data, request->message.len),
-			  .peer = {.address = request->address,
-				   .common_name = *request->common_name || request->has_certificate
-							  ? request->common_name
-							  : NULL,
-				   .token = *request->token ? request->token : NULL,
-				   .by_gateway = request->by_gateway},
-			  .on_answer = on_relay_answer},
+	if (!relayed)
+		return; /* the client gets a timeout */
+	*relayed = (struct relayed_request){
+		.relay = forward_request_decode(server, envelope->request),
 		.forward = forward,
 		.session = session,
-		.id = words->id,
+		.id = envelope->id,
 	};
-	if (!asked->relay.method)
-		on_relay_answer(&asked->relay, STATUS_UNIMPLEMENTED,
+	relayed->relay.on_answer = on_relay_answer;
+	if (!relayed->relay.method)
+		on_relay_answer(&relayed->relay, STATUS_UNIMPLEMENTED,
 				"kedge: the leader does not support this method. Upgrade it",
 				&none);
-	else if (call_relay(forward->place.loop, server, &asked->relay))
-		on_relay_answer(&asked->relay, err_status(ERR_NOMEM), err_text(ERR_NOMEM), &none);
+	else if (call_relay(forward->endpoints.loop, server, &relayed->relay))
+		on_relay_answer(&relayed->relay, err_status(ERR_NOMEM), err_text(ERR_NOMEM), &none);
 }
 
 /* --- members ---------------------------------------------------------------------------------- */
 
-static void tell_member(struct forward *forward, uint64_t session)
+static void send_member(struct forward *forward, uint64_t session)
 {
-	const struct lead_member own = rpc_lead_self(forward->place.server->handler_context);
+	const struct lead_member own = rpc_lead_self(forward->endpoints.server->handler_context);
 	uint64_t version = pair_member_version(forward->config.member);
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
 	struct member_message message;
 
-	if (session == forward->told_session && version == forward->told_version)
+	if (session == forward->described_session && version == forward->described_version)
 		return;
 	pair_member_describe(forward->config.member, &own, &message);
-	words.member = &message.member;
-	if (say(forward, session, &words))
+	envelope.member = &message.member;
+	if (send_envelope(forward, session, &envelope))
 		return;
-	forward->told_session = session;
-	forward->told_version = version;
+	forward->described_session = session;
+	forward->described_version = version;
 }
 
 static const struct lead_member *on_other(void *context)
@@ -324,100 +301,101 @@ static uint64_t on_term(void *context)
 static void on_token(void *context, const struct simple_token *given)
 {
 	struct forward *forward = context;
-	forward_words words = KEDGE__FORWARD__WORDS__INIT;
+	forward_envelope envelope = KEDGE__FORWARD__WORDS__INIT;
 	Kedge__Forward__Token token = KEDGE__FORWARD__TOKEN__INIT;
 
-	words.token = &token;
+	envelope.token = &token;
 	token.token = text(given->token);
 	token.name = text(given->name);
 	token.hash = text(given->hash);
 	token.since = given->since;
-	say(forward, session_of(forward), &words);
+	send_envelope(forward, session_of(forward), &envelope);
 }
 
 static void take_token(struct forward *forward, const Kedge__Forward__Token *token)
 {
-	rpc_lead_token(forward->place.server->handler_context,
+	rpc_lead_token(forward->endpoints.server->handler_context,
 		       &(struct simple_token){.token = token->token,
 					      .name = token->name,
 					      .hash = token->hash,
 					      .since = token->since});
 }
 
-/* --- hearing ---------------------------------------------------------------------------------- */
+/* --- receiving -------------------------------------------------------------------------------- */
 
-struct heard {
+struct forward_message {
 	struct loop_task task;
 	struct forward *forward;
 	uint64_t session;
 	struct buffer message;
 };
 
-static void take(struct forward *forward, uint64_t session, const forward_words *words)
+static void dispatch(struct forward *forward, uint64_t session, const forward_envelope *envelope)
 {
-	if (words->request)
-		serve_request(forward, session, words);
-	else if (words->question)
-		answer_question(forward, session, words);
-	else if (words->member)
-		pair_member_hear(forward->config.member, words->member);
-	else if (words->token)
-		take_token(forward, words->token);
-	else if (!words->answer)
-		return; /* of a newer version */
-	else if (forward->question_session && words->id == forward->question_id)
-		confirmed(forward, words->answer->status ? ERR_NOT_LEADER : ERR_OK,
-			  words->answer->revision);
+	if (envelope->request)
+		serve_request(forward, session, envelope);
+	else if (envelope->question)
+		answer_question(forward, session, envelope);
+	else if (envelope->member)
+		pair_member_receive(forward->config.member, envelope->member);
+	else if (envelope->token)
+		take_token(forward, envelope->token);
+	else if (!envelope->answer)
+		return; /* a message of a newer release */
+	else if (forward->question_session && envelope->id == forward->question_id)
+		confirmed(forward, envelope->answer->status ? ERR_NOT_LEADER : ERR_OK,
+			  envelope->answer->revision);
 	else
-		on_answer(forward, words->id, words->answer);
+		on_answer(forward, envelope->id, envelope->answer);
 }
 
-static void on_heard(struct loop_task *task)
+static void on_received(struct loop_task *task)
 {
-	struct heard *heard = container_of(task, struct heard, task);
-	struct bytes message = buffer_bytes(&heard->message);
-	forward_words *words = kedge__forward__words__unpack(NULL, message.size, message.data);
+	struct forward_message *received = container_of(task, struct forward_message, task);
+	struct bytes message = buffer_bytes(&received->message);
+	forward_envelope *envelope =
+		kedge__forward__words__unpack(NULL, message.size, message.data);
 
-	buffer_fini(&heard->message);
-	if (!words)
+	buffer_fini(&received->message);
+	if (!envelope)
 		log_warn("pair: cannot decode a forwarded message from the other member",
 			 LOG_INT("bytes", (int64_t)message.size));
 	else
-		take(heard->forward, heard->session, words);
-	kedge__forward__words__free_unpacked(words, NULL);
-	free(heard);
+		dispatch(received->forward, received->session, envelope);
+	kedge__forward__words__free_unpacked(envelope, NULL);
+	free(received);
 }
 
 static void on_message(void *context, uint64_t session, struct buffer *message)
 {
 	struct forward *forward = context;
-	struct heard *heard = malloc(sizeof(*heard));
+	struct forward_message *received = malloc(sizeof(*received));
 
-	if (!heard)
-		return; /* as if it were lost */
-	*heard = (struct heard){{.fn = on_heard}, forward, session, *message};
+	if (!received)
+		return; /* as if the message were lost */
+	*received = (struct forward_message){{.fn = on_received}, forward, session, *message};
 	*message = BUFFER_INIT(0);
-	if (loop_is_current(forward->place.loop))
-		on_heard(&heard->task);
+	if (loop_is_current(forward->endpoints.loop))
+		on_received(&received->task);
 	else
-		loop_post(forward->place.loop, &heard->task);
+		loop_post(forward->endpoints.loop, &received->task);
 }
 
-/* --- changes ---------------------------------------------------------------------------------- */
+/* --- changes of the session or the leader ----------------------------------------------------- */
 
-static void on_look(struct loop_task *task)
+static void on_refresh(struct loop_task *task)
 {
-	struct forward *forward = container_of(task, struct forward, look);
-	struct rpc_server *rpc = forward->place.server->handler_context;
+	struct forward *forward = container_of(task, struct forward, refresh);
+	struct rpc_server *rpc = forward->endpoints.server->handler_context;
 	/* The client of an older request has got a timeout, and the answer may never come. */
 	int64_t oldest_ns =
 		clock_now_ns(&clock_system) - rpc->config.request_timeout_ms * NS_PER_MS;
 	uint64_t session;
 
-	atomic_store(&forward->is_look_due, false);
+	atomic_store(&forward->is_refresh_due, false);
 	session = session_of(forward);
 	list_for_each_safe (node, after, &forward->sent) {
-		struct sent *sent = container_of(node, struct sent, node);
+		struct forwarded_request *sent = container_of(node, struct forwarded_request, node);
 
 		if (sent->session != session || sent->sent_ns < oldest_ns)
 			sent_done(sent, LEAD_UNKNOWN);
@@ -426,17 +404,17 @@ static void on_look(struct loop_task *task)
 	    (forward->question_session != session || forward->question_ns < oldest_ns))
 		confirmed(forward, ERR_NO_LEADER, 0);
 	if (session)
-		tell_member(forward, session);
+		send_member(forward, session);
 	rpc_lead_changed(rpc);
 }
 
-void forward_look(struct forward *forward)
+void forward_refresh(struct forward *forward)
 {
-	if (!atomic_exchange(&forward->is_look_due, true))
-		loop_post(forward->place.loop, &forward->look);
+	if (!atomic_exchange(&forward->is_refresh_due, true))
+		loop_post(forward->endpoints.loop, &forward->refresh);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 enum err forward_new(const struct forward_config *config, struct forward **ret_forward)
 {
@@ -445,25 +423,25 @@ enum err forward_new(const struct forward_config *config, struct forward **ret_f
 	if (!forward)
 		return fault(ERR_NOMEM, "request forwarding");
 	forward->config = *config;
-	forward->look.fn = on_look;
-	pthread_mutex_init(&forward->line_lock, NULL);
+	forward->refresh.fn = on_refresh;
+	pthread_mutex_init(&forward->transport_lock, NULL);
 	list_init(&forward->sent);
 	*ret_forward = forward;
 	return ERR_OK;
 }
 
-void forward_open(struct forward *forward, const struct forward_place *place)
+void forward_open(struct forward *forward, const struct forward_endpoints *endpoints)
 {
-	forward->place = *place;
+	forward->endpoints = *endpoints;
 }
 
 void forward_close(struct forward *forward)
 {
 	if (!forward)
 		return;
-	pthread_mutex_lock(&forward->line_lock);
-	forward->place.line = NULL;
-	pthread_mutex_unlock(&forward->line_lock);
+	pthread_mutex_lock(&forward->transport_lock);
+	forward->endpoints.transport = NULL;
+	pthread_mutex_unlock(&forward->transport_lock);
 }
 
 void forward_free(struct forward *forward)
@@ -471,8 +449,10 @@ void forward_free(struct forward *forward)
 	if (!forward)
 		return;
 	while (!list_is_empty(&forward->sent))
-		sent_done(container_of(forward->sent.next, struct sent, node), LEAD_UNKNOWN);
-	pthread_mutex_destroy(&forward->line_lock);
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): sent_done() unlinks the request */
+		sent_done(container_of(forward->sent.next, struct forwarded_request, node),
+			  LEAD_UNKNOWN);
+	pthread_mutex_destroy(&forward->transport_lock);
 	free(forward);
 }
 
@@ -488,7 +468,7 @@ struct lead_port forward_port(struct forward *forward)
 				  .context = forward};
 }
 
-struct line_receiver forward_receiver(struct forward *forward)
+struct transport_receiver forward_receiver(struct forward *forward)
 {
-	return (struct line_receiver){.on_message = on_message, .context = forward};
+	return (struct transport_receiver){.on_message = on_message, .context = forward};
 }

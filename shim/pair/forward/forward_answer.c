@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/forward_answer.h"
+#include "shim/pair/forward/forward_answer.h"
 
 #include <stdio.h>
 #include <string.h>

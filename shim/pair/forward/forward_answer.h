@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* forward_answer.h - the leader's answer to a forwarded request (forward.h): its size limit, and
  * whether the follower may retry the request.  Pure; any thread. */
-#ifndef SHIM_SERVE_FORWARD_ANSWER_H
-#define SHIM_SERVE_FORWARD_ANSWER_H
+#ifndef SHIM_PAIR_FORWARD_FORWARD_ANSWER_H
+#define SHIM_PAIR_FORWARD_FORWARD_ANSWER_H
 
 #include "api/proto/forward.pb-c.h"
 #include "shim/base/bytes.h"

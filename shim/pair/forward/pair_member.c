@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/pair_member.h"
+#include "shim/pair/forward/pair_member.h"
 
-#include "shim/pair/in_sync.h"
+#include "shim/pair/replication/in_sync.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define OTHER_BYTES_MAX (4 * 1024 * 1024) /* name and URLs; more than a command line holds */
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 enum err pair_member_new(struct pair_member **ret_member)
 {
@@ -24,21 +24,20 @@ enum err pair_member_new(struct pair_member **ret_member)
 	return ERR_OK;
 }
 
-void pair_member_open(struct pair_member *member, const struct config *config, uint64_t pair,
+void pair_member_open(struct pair_member *member, const char *data_dir, uint64_t pair,
 		      uint64_t starts)
 {
 	char problem[PAIR_PROBLEM_BYTES];
 	struct pair_state state;
 
-	pair_term_open(&member->term, config->data_dir, pair, starts);
-	pair_settings_load(&member->settings, config);
-	member->in_sync_fd = in_sync_open(config->data_dir);
-	if (pair_state_open(config->data_dir, &state, problem))
+	pair_term_open(&member->term, data_dir, pair, starts);
+	member->in_sync_fd = in_sync_open(data_dir);
+	if (pair_state_open(data_dir, &state, problem))
 		return;
-	pair_term_set_epoch(&member->term, state.box.facts.turn);
-	for (size_t i = 0; i < LINE_ADDRESSES_MAX && state.box.listen[i][0]; i++) {
+	pair_term_set_epoch(&member->term, state.member.facts.epoch);
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && state.member.listen[i][0]; i++) {
 		snprintf(member->url_texts[i], sizeof(member->url_texts[i]), "https://%s",
-			 state.box.listen[i]);
+			 state.member.listen[i]);
 		member->urls[i] = member->url_texts[i];
 	}
 	pair_state_close(&state);
@@ -54,7 +53,7 @@ void pair_member_free(struct pair_member *member)
 	free(member);
 }
 
-/* --- who leads -------------------------------------------------------------------------------- */
+/* --- the leader ------------------------------------------------------------------------------- */
 
 static bool has_leader(enum lead lead)
 {
@@ -97,7 +96,7 @@ uint64_t pair_member_version(struct pair_member *member)
 	return pair_settings_version(&member->settings);
 }
 
-/* protobuf-c wants pointers to what it does not change. */
+/* protobuf-c takes non-const pointers to data that it does not change. */
 void pair_member_describe(struct pair_member *member, const struct lead_member *own,
 			  struct member_message *ret_message)
 {
@@ -132,7 +131,7 @@ const struct lead_member *pair_member_other(const struct pair_member *member)
 	return member->has_other ? &member->other : NULL;
 }
 
-/* protobuf-c has counts, rpc a NULL at the end. */
+/* Converts a counted list of protobuf-c to the NULL-terminated list that rpc expects. */
 static const char *const *copy_list(struct arena *arena, char *const *urls, size_t count)
 {
 	const char **list = arena_calloc(arena, count + 1, sizeof(*list));
@@ -145,7 +144,7 @@ static const char *const *copy_list(struct arena *arena, char *const *urls, size
 	return list;
 }
 
-static void hear_settings(struct pair_member *member, const Kedge__Forward__Member *other)
+static void receive_settings(struct pair_member *member, const Kedge__Forward__Member *other)
 {
 	struct pair_setting settings[PAIR_SETTINGS_MAX] = {0};
 	size_t count = 0;
@@ -155,10 +154,10 @@ static void hear_settings(struct pair_member *member, const Kedge__Forward__Memb
 		snprintf(settings[count].value, SETTING_VALUE_BYTES, "%s",
 			 other->settings[count]->value);
 	}
-	pair_settings_hear(&member->settings, settings, count);
+	pair_settings_receive(&member->settings, settings, count);
 }
 
-void pair_member_hear(struct pair_member *member, const Kedge__Forward__Member *other)
+void pair_member_receive(struct pair_member *member, const Kedge__Forward__Member *other)
 {
 	struct arena *arena = &member->other_memory;
 	struct lead_member *known = &member->other;
@@ -171,5 +170,5 @@ void pair_member_hear(struct pair_member *member, const Kedge__Forward__Member *
 	known->pair_urls = copy_list(arena, other->pair_urls, other->n_pair_urls);
 	member->has_other = known->name && known->client_urls && known->peer_urls;
 	pair_term_set_generation(&member->term, other->term_generation);
-	hear_settings(member, other);
+	receive_settings(member, other);
 }

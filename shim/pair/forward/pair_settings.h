@@ -7,14 +7,15 @@
  * 0.3.0 reports none.  The last result stays while the other member is disconnected.
  *
  * Threads: any, after pair_settings_init() and pair_settings_load(). */
-#ifndef SHIM_SERVE_PAIR_SETTINGS_H
-#define SHIM_SERVE_PAIR_SETTINGS_H
+#ifndef SHIM_PAIR_FORWARD_PAIR_SETTINGS_H
+#define SHIM_PAIR_FORWARD_PAIR_SETTINGS_H
 
 #include "shim/base/buffer.h"
-#include "shim/config/config.h"
 
 #include <pthread.h>
 
+#define SETTING_TOKEN_KEY "auth-token-key"
+#define SETTING_RULES "sync-rules"
 #define PAIR_SETTINGS_MAX 24
 #define SETTING_VALUE_BYTES 64 /* longer values are represented by a digest */
 
@@ -42,15 +43,16 @@ struct pair_settings {
 
 void pair_settings_init(struct pair_settings *settings);
 void pair_settings_fini(struct pair_settings *settings);
-void pair_settings_load(struct pair_settings *settings, const struct config *config);
+/* Formats the first bytes of a hash as the value of a setting. */
+void pair_settings_digest(struct bytes hash, char value[SETTING_VALUE_BYTES]);
 void pair_settings_set_rules(struct pair_settings *settings, struct bytes rules_hash);
 
 uint64_t pair_settings_version(struct pair_settings *settings);
 size_t pair_settings_own(struct pair_settings *settings,
 			 struct pair_setting ret_own[PAIR_SETTINGS_MAX]);
 /* Replaces all that is known of the other member.  The names need not be static. */
-void pair_settings_hear(struct pair_settings *settings, const struct pair_setting *other,
-			size_t count);
+void pair_settings_receive(struct pair_settings *settings, const struct pair_setting *other,
+			   size_t count);
 
 /* Values that derive from a secret are given as "(hidden)". */
 size_t pair_settings_mismatches(struct pair_settings *settings,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/pair_term.h"
+#include "shim/pair/forward/pair_term.h"
 
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/state.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,7 +21,7 @@ static uint64_t read_generation(const char *data_dir, uint64_t *ret_pair)
 	char path[PATH_MAX], text[TEXT_BYTES], *rest;
 	uint64_t generation;
 
-	snprintf(path, sizeof(path), "%s/" PAIR_FOLDER "/term", data_dir);
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/term", data_dir);
 	if (small_file_read(path, text, sizeof(text)) < 0)
 		text[0] = 0;
 	generation = strtoull(text, &rest, 10);
@@ -59,8 +59,8 @@ void pair_term_save(struct pair_term *term)
 
 	if (generation == term->saved)
 		return;
-	snprintf(directory, sizeof(directory), "%s/" PAIR_FOLDER, term->data_dir);
-	snprintf(path, sizeof(path), "%s/" PAIR_FOLDER "/term", term->data_dir);
+	snprintf(directory, sizeof(directory), "%s/" PAIR_DIRECTORY, term->data_dir);
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/term", term->data_dir);
 	snprintf(text, sizeof(text), "%" PRIu64 " %" PRIu64 "\n", generation, term->pair);
 	if (small_file_replace(path, bytes_of_string(text), 0600) &&
 	    !datadir_sync(directory, problem)) {

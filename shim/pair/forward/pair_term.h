@@ -13,8 +13,8 @@
  *
  * Threads: pair_term_open() before all else; pair_term_save() one at a time; the rest any.
  * Errors: if the file cannot be written, a warning is logged and the next save tries again. */
-#ifndef SHIM_SERVE_PAIR_TERM_H
-#define SHIM_SERVE_PAIR_TERM_H
+#ifndef SHIM_PAIR_FORWARD_PAIR_TERM_H
+#define SHIM_PAIR_FORWARD_PAIR_TERM_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -23,7 +23,7 @@
 #define PAIR_TERM_STEP 1000000
 
 struct pair_term {
-	const char *data_dir; /* the caller's */
+	const char *data_dir; /* owned by the caller */
 	uint64_t pair;
 	uint64_t saved; /* the generation in the file, if that is for this pair; else 0 */
 	bool has_warned;

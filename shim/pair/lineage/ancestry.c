@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ancestry.c - describes the database to the peer, and compares it with the peer's. */
-#include "shim/pair/ancestry.h"
+#include "shim/pair/lineage/ancestry.h"
 
 #include "api/reader.h"
 #include "shim/base/log.h"
-#include "shim/pair/pair_internal.h"
+#include "shim/pair/core.h"
 
 #define USERS_NAME BYTES_LITERAL("users") /* USERS_RECORD of shim/auth/users.h */
 #define USERS_REVISION_FIELD 2		  /* of api/proto/users.proto */
@@ -23,9 +23,9 @@ static uint64_t users_revision_in(struct bytes record)
 }
 
 /* Terms that cannot be read count as none.  All data is then surplus, and none is dropped. */
-static void read_records(struct pair *pair, struct lineage *lineage)
+static void read_records(struct pair_core *core, struct lineage *lineage)
 {
-	struct store_reader *reader = stream_reader(pair->stream);
+	struct store_reader *reader = replication_reader(core->stream);
 	struct bytes record;
 	struct arena arena;
 	bool found = false;
@@ -39,131 +39,136 @@ static void read_records(struct pair *pair, struct lineage *lineage)
 	arena_fini(&arena);
 }
 
-static int64_t settled_revision(const struct pair *pair, const struct stream_state *stream)
+static int64_t settled_revision(const struct pair_core *core,
+				const struct replication_status *stream)
 {
-	int64_t recorded = pair->state.box.history.settled;
+	int64_t recorded = core->state.member.history.settled;
 
-	return recorded > stream->common && recorded <= stream->head ? recorded : stream->common;
+	return recorded > stream->required && recorded <= stream->head ? recorded
+								       : stream->required;
 }
 
 /* The store moves the head of a rolled-back database forward, but that adds no data. */
-static int64_t head_of_data(const struct pair *pair, int64_t head)
+static int64_t head_of_data(const struct pair_core *core, int64_t head)
 {
-	int64_t restored = store_restored(pair->store);
+	int64_t restored = store_restored(core->store);
 
-	if (head != store_moved(pair->store))
+	if (head != store_moved(core->store))
 		return head;
 	return restored ? restored : 1;
 }
 
 /* The head is read before the terms, so that no revision is counted to an earlier term. */
-void ancestry_read(struct pair *pair, struct lineage *ret_lineage)
+void ancestry_read(struct pair_core *core, struct lineage *ret_lineage)
 {
-	const struct pair_history *history = &pair->state.box.history;
-	const struct pair_facts *facts = &pair->state.box.facts;
-	int64_t untermed_from = pair->ancestry.untermed_from;
-	struct stream_state stream;
+	const struct pair_history *history = &core->state.member.history;
+	const struct election_facts *facts = &core->state.member.facts;
+	int64_t untermed_from = core->ancestry.untermed_from;
+	struct replication_status stream;
 
-	stream_state(pair->stream, &stream);
+	replication_status(core->stream, &stream);
 	*ret_lineage = (struct lineage){
-		.cluster_id = store_identity(pair->store).cluster_id,
-		.head = head_of_data(pair, stream.head),
-		.settled = head_of_data(pair, settled_revision(pair, &stream)),
+		.cluster_id = store_identity(core->store).cluster_id,
+		.head = head_of_data(core, stream.head),
+		.settled = head_of_data(core, settled_revision(core, &stream)),
 		.noted_from = facts->fork ? history->noted_from : 0,
 		.release = history->release,
 		.is_leading = stream.writes_newest_term,
 		.has_restarted = !stream.is_continuous,
 		/* A restored peer proves nothing about which writes were acknowledged. */
-		.is_unreplicated =
-			facts->alone || facts->apart || facts->unreplicated || facts->peer_restored,
+		.is_unreplicated = facts->degraded || facts->diverged || facts->unreplicated ||
+				   facts->peer_restored,
 		.is_stale = facts->stale,
 		.is_chosen = facts->chosen,
-		.is_set_aside = facts->apart || facts->strange,
+		.is_set_aside = facts->diverged || facts->foreign_from,
 	};
-	read_records(pair, ret_lineage);
+	read_records(core, ret_lineage);
 	if (ret_lineage->users_revision != history->noted_users)
 		ret_lineage->noted_from = 0; /* users and roles are not merged */
 	if (terms_lack(&ret_lineage->terms, untermed_from))
-		terms_add(&ret_lineage->terms, &(struct term){.mark = pair->rules.number,
+		terms_add(&ret_lineage->terms, &(struct term){.mark = core->election.number,
 							      .began = untermed_from,
-							      .box = pair->state.box.box,
+							      .member = core->state.member.index,
 							      .is_after_restart = true});
 }
 
-/* The lineage changes only together with the word, so that both members compare the same two. */
-static bool update_own(struct pair *pair)
+/* The lineage changes only together with the announced state, so that both members compare the same
+ * two lineages. */
+static bool update_own(struct pair_core *core)
 {
-	const struct rules *rules = &pair->rules;
-	struct ancestry *ancestry = &pair->ancestry;
-	bool is_at_rest = rules->role == PAIR_WAITS && rules->head >= 0;
+	const struct election *election = &core->election;
+	struct ancestry *ancestry = &core->ancestry;
+	bool is_quiesced = election->role == PAIR_WAITING && election->head >= 0;
 
-	if (!rules->linked || (!is_at_rest && rules->role != PAIR_ALONE))
+	if (!election->connected || (!is_quiesced && election->role != PAIR_DEGRADED))
 		return false;
-	if (ancestry->own_number != rules->number)
-		ancestry_read(pair, &ancestry->own);
-	ancestry->own_number = rules->number;
+	if (ancestry->own_number != election->number)
+		ancestry_read(core, &ancestry->own);
+	ancestry->own_number = election->number;
 	return true;
 }
 
-void ancestry_describe(struct pair *pair, struct word_message *message)
+void ancestry_describe(struct pair_core *core, struct peer_state_message *message)
 {
-	message->serial = pair->state.box.history.serial + 1;
-	message->has_lineage = update_own(pair);
+	message->serial = core->state.member.history.serial + 1;
+	message->has_lineage = update_own(core);
 	if (message->has_lineage)
-		message->lineage = pair->ancestry.own;
+		message->lineage = core->ancestry.own;
 }
 
-void ancestry_note_peer(struct pair *pair)
+void ancestry_note_peer(struct pair_core *core)
 {
-	const struct pair_facts *facts = &pair->state.box.facts;
-	struct stream_state stream;
+	const struct election_facts *facts = &core->state.member.facts;
+	struct replication_status stream;
 
 	/* Such a member is in sync, or was in sync until it lost its peer or stopped. */
-	if (!facts->level || facts->alone || facts->strange || facts->peer_restored ||
-	    pair->rules.facts.peer_restored)
+	if (!facts->in_sync || facts->degraded || facts->foreign_from || facts->peer_restored ||
+	    core->election.facts.peer_restored)
 		return;
-	stream_state(pair->stream, &stream);
-	pair->state.box.history.peer_had = head_of_data(pair, stream.common);
+	replication_status(core->stream, &stream);
+	core->state.member.history.peer_had = head_of_data(core, stream.required);
 }
 
-bool ancestry_note_merge(struct pair *pair, uint64_t term_mark, int64_t revision)
+void ancestry_note_merge(struct pair_core *core, uint64_t term_mark, int64_t revision)
 {
-	struct pair_history *history = &pair->state.box.history;
+	struct pair_history *history = &core->state.member.history;
 
-	if (pair->rules.kin.own_needs_file) /* also if the new position is found later */
+	if (core->election.comparison.own_needs_file) /* also if the new position is found later */
 		history->noted_from = history->release.at = 0;
 	history->release.merged_term = term_mark;
 	history->release.merged_head = revision;
-	return pair_write_facts(pair);
 }
 
-void ancestry_record(struct pair *pair)
+void ancestry_record(struct pair_core *core)
 {
-	struct pair_history *history = &pair->state.box.history;
-	const struct pair_facts *facts = &pair->rules.facts, *before = &pair->state.box.facts;
-	struct stream_state stream;
+	struct pair_history *history = &core->state.member.history;
+	const struct election_facts *facts = &core->election.facts,
+				    *before = &core->state.member.facts;
+	struct replication_status stream;
 
-	stream_state(pair->stream, &stream);
-	history->settled = settled_revision(pair, &stream);
+	replication_status(core->stream, &stream);
+	history->settled = settled_revision(core, &stream);
 	if (facts->fork && facts->fork != before->fork) {
 		struct lineage now = {0};
 
-		read_records(pair, &now);
-		history->noted_from = head_of_data(pair, history->settled);
+		read_records(core, &now);
+		history->noted_from = head_of_data(core, history->settled);
 		history->noted_users = now.users_revision;
 	}
-	ancestry_note_peer(pair);
-	if (pair->rules.role == PAIR_LEADS || pair->rules.role == PAIR_FOLLOWS)
+	ancestry_note_peer(core);
+	if (core->election.role == PAIR_LEADER || core->election.role == PAIR_FOLLOWER) {
 		history->release = (struct lineage_release){0};
+		history->skip = (struct history_skip){0};
+	}
 }
 
 /* --- the peer --------------------------------------------------------------------------------- */
 
-/* A word without a serial comes from release 0.3.0: an image from before the upgrade. */
-static bool peer_went_back(struct pair *pair, const struct word_message *message)
+/* A state without a serial comes from release 0.3.0: an image from before the upgrade. */
+static bool peer_went_back(struct pair_core *core, const struct peer_state_message *message)
 {
-	const struct pair_history *history = &pair->state.box.history;
-	const struct pair_facts *facts = &pair->rules.facts;
+	const struct pair_history *history = &core->state.member.history;
+	const struct election_facts *facts = &core->election.facts;
 	const struct lineage *peer = &message->lineage;
 
 	if (message->serial < history->peer_serial)
@@ -172,50 +177,62 @@ static bool peer_went_back(struct pair *pair, const struct word_message *message
 		return false;
 	if (peer->head < history->peer_had)
 		return true;
-	return !facts->stale && !facts->chosen && update_own(pair) &&
-	       lineage_common(&pair->ancestry.own, peer) < history->peer_had;
+	return !facts->stale && !facts->chosen && update_own(core) &&
+	       lineage_common(&core->ancestry.own, peer) < history->peer_had;
 }
 
-void ancestry_hear(struct pair *pair, const struct word_message *message)
+void ancestry_receive(struct pair_core *core, const struct peer_state_message *message)
 {
-	struct pair_history *history = &pair->state.box.history;
-	struct ancestry *ancestry = &pair->ancestry;
+	struct pair_history *history = &core->state.member.history;
+	struct ancestry *ancestry = &core->ancestry;
 	bool went_back;
 
-	/* A leader alone decides about a peer that waits, and uses its current head for that. */
-	if (pair->rules.role == PAIR_ALONE && !message->word.alone)
+	/* A degraded leader uses its current head to decide about a peer that waits. */
+	if (core->election.role == PAIR_DEGRADED && !message->peer_state.degraded)
 		ancestry->own_number = 0;
-	ancestry->peer_number = message->has_lineage ? message->word.number : 0;
+	ancestry->peer_number = message->has_lineage ? message->peer_state.number : 0;
 	if (message->has_lineage)
 		ancestry->peer = message->lineage;
-	went_back = peer_went_back(pair, message);
+	went_back = peer_went_back(core, message);
 	history->peer_serial = message->serial;
 	if (!went_back)
 		return;
 	history->peer_had = 0;
-	rules_peer_restored(&pair->rules);
+	election_peer_restored(&core->election);
 }
 
 /* A peer of release 0.3.0 sends no lineage.  If it was restored, all data here may be surplus. */
-static struct kinship compare_with_old_release(struct pair *pair)
+static struct lineage_comparison compare_with_old_release(struct pair_core *core)
 {
-	const struct lineage *own = &pair->ancestry.own;
+	const struct lineage *own = &core->ancestry.own;
 
-	if (!pair->rules.facts.peer_restored || !update_own(pair) || own->release.at >= own->head)
-		return (struct kinship){0};
-	return (struct kinship){.own = SURPLUS_DATA};
+	if (!core->election.facts.peer_restored || !update_own(core) ||
+	    own->release.at >= own->head)
+		return (struct lineage_comparison){0};
+	return (struct lineage_comparison){.own = SURPLUS_DATA};
 }
 
-void ancestry_compare(struct pair *pair)
+/* A restored image jumps like a member that crashed, but the jump adds no data. */
+static int64_t head_without_skip(const struct pair_core *core)
 {
-	const struct ancestry *ancestry = &pair->ancestry;
-	const struct pair_word *other = &pair->rules.other;
-	struct kinship kin = {0};
+	const struct history_skip *skip = &core->state.member.history.skip;
+	int64_t head = core->ancestry.own.head;
+
+	return head >= skip->to ? head - (skip->to - skip->from) : head;
+}
+
+void ancestry_compare(struct pair_core *core)
+{
+	const struct ancestry *ancestry = &core->ancestry;
+	const struct peer_state *other = &core->election.other;
+	struct lineage_comparison comparison = {0};
 
 	if (other->number && !other->has_lineage)
-		kin = compare_with_old_release(pair);
-	else if (other->number && other->number == ancestry->peer_number && update_own(pair))
-		kin = lineage_compare(&ancestry->own, &ancestry->peer);
-	kin.own_must_jump = kin.is_known && ancestry->own.head < pair->rules.facts.floor;
-	rules_compared(&pair->rules, &kin);
+		comparison = compare_with_old_release(core);
+	else if (other->number && other->number == ancestry->peer_number && update_own(core))
+		comparison = lineage_compare(&ancestry->own, &ancestry->peer);
+	comparison.own_is_larger &= head_without_skip(core) > ancestry->peer.head;
+	comparison.own_must_jump =
+		comparison.is_known && ancestry->own.head < core->election.facts.floor;
+	election_compared(&core->election, &comparison);
 }

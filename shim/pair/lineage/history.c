@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/history.h"
+#include "shim/pair/lineage/history.h"
 
 #include "api/proto/pair_lineage.pb-c.h"
 
-bool history_encode(const struct pair_history *history, const struct pair_facts *facts,
+bool history_encode(const struct pair_history *history, const struct election_facts *facts,
 		    struct buffer *out)
 {
 	Kedge__Lineage__PairHistory record = KEDGE__LINEAGE__PAIR_HISTORY__INIT;
@@ -17,6 +17,8 @@ bool history_encode(const struct pair_history *history, const struct pair_facts 
 	record.released_at = history->release.at;
 	record.merged_term = history->release.merged_term;
 	record.merged_head = history->release.merged_head;
+	record.skip_from = history->skip.from;
+	record.skip_to = history->skip.to;
 	record.serial = history->serial;
 	record.peer_serial = history->peer_serial;
 	record.peer_had = history->peer_had;
@@ -35,7 +37,8 @@ bool history_encode(const struct pair_history *history, const struct pair_facts 
 	return true;
 }
 
-bool history_decode(struct bytes record, struct pair_history *ret_history, struct pair_facts *facts)
+bool history_decode(struct bytes record, struct pair_history *ret_history,
+		    struct election_facts *facts)
 {
 	Kedge__Lineage__PairHistory *in =
 		kedge__lineage__pair_history__unpack(NULL, record.size, record.data);
@@ -49,6 +52,7 @@ bool history_decode(struct bytes record, struct pair_history *ret_history, struc
 		.noted_from = in->noted_from,
 		.noted_users = in->noted_users,
 		.release = {in->released_at, in->merged_term, in->merged_head},
+		.skip = {in->skip_from, in->skip_to},
 		.serial = in->serial,
 		.peer_serial = in->peer_serial,
 		.peer_had = in->peer_had,

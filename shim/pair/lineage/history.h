@@ -3,10 +3,10 @@
  * peer, or of the witness.  It is stored as part of the member's state (state.h).
  *
  * Pure values, no ownership.  Errors: false means no memory, or a malformed record. */
-#ifndef SHIM_PAIR_HISTORY_H
-#define SHIM_PAIR_HISTORY_H
+#ifndef SHIM_PAIR_LINEAGE_HISTORY_H
+#define SHIM_PAIR_LINEAGE_HISTORY_H
 
-#include "shim/pair/lineage.h"
+#include "shim/pair/lineage/lineage.h"
 
 struct pair_history {
 	/* The database. */
@@ -16,8 +16,13 @@ struct pair_history {
 	int64_t noted_from;
 	uint64_t noted_users; /* the revision of the users when `noted_from` was recorded */
 	struct lineage_release release;
+	/* The jump past deferred writes that may have been lost, until the member is in sync again.
+	 * It is recorded before it is made, so the head may still be below `to`.  0: none. */
+	struct history_skip {
+		int64_t from, to;
+	} skip;
 
-	/* Counts changes of struct pair_facts.  A peer whose count goes down was restored. */
+	/* Counts changes of struct election_facts.  A peer whose count goes down was restored. */
 	uint64_t serial;
 	uint64_t peer_serial;
 	int64_t peer_had;	/* the newest revision that the peer is known to have stored */
@@ -26,10 +31,10 @@ struct pair_history {
 	unsigned incidents; /* enum pair_incident; they stay until an operator acknowledges them */
 };
 
-/* The record also holds the members of struct pair_facts that concern restores. */
-bool history_encode(const struct pair_history *history, const struct pair_facts *facts,
+/* The record also holds the members of struct election_facts that concern restores. */
+bool history_encode(const struct pair_history *history, const struct election_facts *facts,
 		    struct buffer *out);
 bool history_decode(struct bytes record, struct pair_history *ret_history,
-		    struct pair_facts *facts);
+		    struct election_facts *facts);
 
 #endif

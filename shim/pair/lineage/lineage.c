@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/lineage.h"
+#include "shim/pair/lineage/lineage.h"
 
 #include "api/proto/pair_lineage.pb-c.h"
 #include "shim/pair/mistakes.h"
@@ -18,7 +18,7 @@ static bool has_merge(const struct lineage *peer, const struct lineage_release *
 {
 	const struct terms *terms = &peer->terms;
 
-	if (!release->merged_term || errs(TRUST_MERGE))
+	if (!release->merged_term || has_mistake(TRUST_MERGE))
 		return true;
 	for (size_t i = 0; i < terms->count; i++) {
 		if (terms->list[i].mark != release->merged_term)
@@ -44,7 +44,8 @@ static enum surplus classify_tail(const struct lineage *peer, size_t shared)
 
 	if (shared + 1 < peer->terms.count)
 		has_restarted = peer->terms.list[shared + 1].is_after_restart;
-	return has_restarted && !errs(TRUST_TAIL) ? SURPLUS_UNCONFIRMED : SURPLUS_UNACKNOWLEDGED;
+	return has_restarted && !has_mistake(TRUST_TAIL) ? SURPLUS_UNCONFIRMED
+							 : SURPLUS_UNACKNOWLEDGED;
 }
 
 static enum surplus surplus_of(const struct lineage *own, const struct lineage *peer)
@@ -81,24 +82,36 @@ static bool needs_file(const struct lineage *own, const struct lineage *peer, en
 	       !is_released(own, peer, own->noted_from);
 }
 
-struct kinship lineage_compare(const struct lineage *own, const struct lineage *peer)
+/* A surplus may be dropped without a file only if no client can have seen it. */
+static void check_surplus(const struct lineage *own, const struct lineage *peer,
+			  enum surplus surplus)
 {
-	struct kinship kin = {.is_known = true};
+	if (surplus == SURPLUS_UNACKNOWLEDGED || surplus == SURPLUS_UNCONFIRMED)
+		pair_assert(!own->is_unreplicated && own->settled <= lineage_common(own, peer));
+}
+
+struct lineage_comparison lineage_compare(const struct lineage *own, const struct lineage *peer)
+{
+	struct lineage_comparison comparison = {.is_known = true};
 	bool is_other_cluster = own->cluster_id != peer->cluster_id;
 
-	if (errs(TRUST_EPOCHS) || errs(DISCARD))
-		return kin;
-	kin.own = surplus_of(own, peer);
-	kin.other = surplus_of(peer, own);
-	kin.own_needs_file = needs_file(own, peer, kin.own);
-	kin.other_needs_file = needs_file(peer, own, kin.other);
-	kin.own_claims = kin.own == SURPLUS_DATA && !own->is_stale && !own->is_set_aside;
-	kin.other_claims = kin.other == SURPLUS_DATA && !peer->is_stale && !peer->is_set_aside;
-	kin.own_is_larger = own->head > peer->head;
+	if (has_mistake(TRUST_EPOCHS) || has_mistake(DISCARD))
+		return comparison;
+	comparison.own = surplus_of(own, peer);
+	comparison.other = surplus_of(peer, own);
+	check_surplus(own, peer, comparison.own);
+	check_surplus(peer, own, comparison.other);
+	comparison.own_needs_file = needs_file(own, peer, comparison.own);
+	comparison.other_needs_file = needs_file(peer, own, comparison.other);
+	comparison.own_claims =
+		comparison.own == SURPLUS_DATA && !own->is_stale && !own->is_set_aside;
+	comparison.other_claims =
+		comparison.other == SURPLUS_DATA && !peer->is_stale && !peer->is_set_aside;
+	comparison.own_is_larger = own->head > peer->head;
 	/* Once the peer has taken the restored database, the restore is part of both histories. */
-	kin.own_is_chosen = own->is_chosen && is_other_cluster;
-	kin.other_is_chosen = peer->is_chosen && is_other_cluster;
-	return kin;
+	comparison.own_is_chosen = own->is_chosen && is_other_cluster;
+	comparison.other_is_chosen = peer->is_chosen && is_other_cluster;
+	return comparison;
 }
 
 /* --- the message ------------------------------------------------------------------------------ */

@@ -14,11 +14,11 @@
  * same two lineages, so both reach the same result.
  *
  * Pure values, no ownership.  Errors: false means no memory, or a malformed message. */
-#ifndef SHIM_PAIR_LINEAGE_H
-#define SHIM_PAIR_LINEAGE_H
+#ifndef SHIM_PAIR_LINEAGE_LINEAGE_H
+#define SHIM_PAIR_LINEAGE_LINEAGE_H
 
-#include "shim/pair/rules.h"
-#include "shim/pair/terms.h"
+#include "shim/pair/election/election.h"
+#include "shim/pair/replication/terms.h"
 
 /* Permission to replace a database although the replacement does not descend from it. */
 struct lineage_release {
@@ -32,22 +32,22 @@ struct lineage_release {
 struct lineage {
 	struct terms terms;
 	uint64_t cluster_id;
-	int64_t head;	    /* the newest revision on the disk */
-	int64_t settled;    /* clients may have been told about revisions up to this one */
-	int64_t noted_from; /* changes after this revision can be merged (fork.h); 0: none can */
+	int64_t head;		 /* the newest revision on the disk */
+	int64_t settled;	 /* clients may have been told about revisions up to this one */
+	int64_t noted_from;	 /* changes after this revision can be merged; 0: none can */
 	uint64_t users_revision; /* users and roles change without a revision of the store */
 	struct lineage_release release;
 	bool is_leading;      /* the running process writes the newest term, so `head` grows */
 	bool has_restarted;   /* the running process has neither begun a term nor been in sync */
 	bool is_unreplicated; /* the newest change may have been acknowledged without the peer */
-	bool is_stale;	      /* see struct pair_facts, like the next */
+	bool is_stale;	      /* see struct election_facts, like the next */
 	bool is_chosen;
 	bool is_set_aside; /* the member already knows that its surplus must be merged or kept */
 };
 
 /* The newest revision up to which both histories are equal; -1: they share no known term. */
 int64_t lineage_common(const struct lineage *a, const struct lineage *b);
-struct kinship lineage_compare(const struct lineage *own, const struct lineage *peer);
+struct lineage_comparison lineage_compare(const struct lineage *own, const struct lineage *peer);
 
 bool lineage_encode(const struct lineage *lineage, struct buffer *out);
 bool lineage_decode(struct bytes message, struct lineage *ret_lineage);

@@ -2,23 +2,24 @@
 /* start_check.c - a member's right to lead belongs to one database.  At every start, the member
  * checks that it still has that database, and gives up the right if it does not. */
 #include "shim/base/log.h"
-#include "shim/pair/adopt_copy.h"
+#include "shim/pair/core.h"
 #include "shim/pair/mistakes.h"
-#include "shim/pair/pair_internal.h"
+#include "shim/pair/replication/snapshot_install.h"
+#include "shim/store/replica.h"
 
 #include <string.h>
 
-enum err ancestry_before_adoption(struct pair *pair, char problem[PAIR_PROBLEM_BYTES])
+enum err ancestry_before_adoption(struct pair_core *core, char problem[PAIR_PROBLEM_BYTES])
 {
-	struct pair_history *history = &pair->state.box.history;
+	struct pair_history *history = &core->state.member.history;
 
-	if (history->is_adopting || !adopt_copy_is_due(pair->data_dir))
+	if (history->is_adopting || !snapshot_install_is_due(core->data_dir))
 		return ERR_OK;
 	history->is_adopting = true;
-	return pair_state_write(&pair->state, problem);
+	return pair_state_write(&core->state, problem);
 }
 
-/* --- which database it is --------------------------------------------------------------------- */
+/* --- identifying the database ----------------------------------------------------------------- */
 
 /* Whether a leader has begun a term since the given revision. */
 static bool was_led_after(const struct lineage *lineage, int64_t revision)
@@ -28,142 +29,147 @@ static bool was_led_after(const struct lineage *lineage, int64_t revision)
 	return terms->count && terms->list[terms->count - 1].began > revision;
 }
 
-static bool has_met_peer(const struct pair_box *box)
+static bool has_met_peer(const struct member_record *member)
 {
 	static const uint8_t nobody[PAIR_ID_BYTES];
 
-	return memcmp(box->other_id, nobody, sizeof(nobody)) != 0;
+	return memcmp(member->other_id, nobody, sizeof(nobody)) != 0;
 }
 
 /* `kedge snapshot restore` made the database, and no leader has used it yet. */
-static bool is_fresh_restore(const struct pair *pair, const struct lineage *lineage)
+static bool is_fresh_restore(const struct pair_core *core, const struct lineage *lineage)
 {
-	int64_t restored = store_restored(pair->store);
+	int64_t restored = store_restored(core->store);
 
-	return restored && !store_moved(pair->store) && !was_led_after(lineage, restored + 1);
+	return restored && !store_moved(core->store) && !was_led_after(lineage, restored + 1);
 }
 
 /* Release 0.3.0 recorded no cluster id, so the database itself must show that it was replaced. */
-static bool was_replaced(const struct pair *pair, const struct lineage *lineage, int64_t head)
+static bool was_replaced(const struct pair_core *core, const struct lineage *lineage, int64_t head)
 {
-	const struct pair_box *box = &pair->state.box;
-	int64_t moved = store_moved(pair->store);
+	const struct member_record *member = &core->state.member;
+	int64_t moved = store_moved(core->store);
 
-	if (!box->facts.turn || box->history.is_adopting)
+	if (!member->facts.epoch || member->history.is_adopting)
 		return false;
-	if (box->history.cluster_id)
-		return box->history.cluster_id != lineage->cluster_id ||
-		       head < box->history.settled;
-	return has_met_peer(box) &&
+	if (member->history.cluster_id)
+		return member->history.cluster_id != lineage->cluster_id ||
+		       head < member->history.settled;
+	return has_met_peer(member) &&
 	       (!lineage->terms.count || (moved && !was_led_after(lineage, moved)) ||
-		(is_fresh_restore(pair, lineage) && head > store_restored(pair->store)));
+		(is_fresh_restore(core, lineage) && head > store_restored(core->store)));
 }
 
-/* --- what follows from it --------------------------------------------------------------------- */
+/* --- correcting the facts --------------------------------------------------------------------- */
 
 /* The operator chose this data, so the member leads as it does after a forced promotion. */
-static void lead_with_restore(struct pair_box *box)
+static void lead_with_restore(struct member_record *member)
 {
 	log_warn("pair: the database was restored from a snapshot; this member leads, and its peer"
 		 " saves its own database to a file before it takes the restored one");
-	box->facts = (struct pair_facts){
-		.turn = box->facts.turn + 1,
-		.level = true,
-		.alone = true,
-		.unsure = true,
+	member->facts = (struct election_facts){
+		.epoch = member->facts.epoch + 1,
+		.in_sync = true,
+		.degraded = true,
+		.unfenced = true,
 		.behind = true,
 		.chosen = true,
 	};
 }
 
-static void give_up_lead(struct pair_box *box)
+static void give_up_lead(struct member_record *member)
 {
 	log_error("pair: the database of this member is missing, or older than the one it had; the"
 		  " member does not lead, and takes a copy from its peer");
-	box->facts = (struct pair_facts){
-		.turn = box->facts.turn,
-		.unreplicated = box->facts.unreplicated || box->facts.alone || box->facts.apart,
+	member->facts = (struct election_facts){
+		.epoch = member->facts.epoch,
+		.unreplicated = member->facts.unreplicated || member->facts.degraded ||
+				member->facts.diverged,
 		.stale = true,
 	};
-	box->history.incidents |= INCIDENT_ROLLED_BACK;
+	member->history.incidents |= INCIDENT_ROLLED_BACK;
 }
 
 /* A copied file may be an old one, so the member leads only after it has compared with its peer. */
-static void doubt_copied_file(struct pair_box *box)
+static void doubt_copied_file(struct member_record *member)
 {
-	if (!box->facts.level || box->facts.alone)
+	if (!member->facts.in_sync || member->facts.degraded)
 		return;
 	log_warn("pair: the database file was copied or moved; this member does not lead until it"
 		 " has compared its history with its peer's");
-	box->facts.level = false;
+	member->facts.in_sync = false;
 }
 
 /* A release that knows no pairs may have served clients from this directory in the meantime.  The
  * peer does not have those writes, so they are kept in a file before they are replaced. */
-static void note_foreign_writes(struct pair_box *box, int64_t head)
+static void note_foreign_writes(struct member_record *member, int64_t head)
 {
-	struct pair_facts *facts = &box->facts;
+	struct election_facts *facts = &member->facts;
 
-	if (!box->left_at || head <= box->left_at || !facts->turn)
+	if (!member->left_at || head <= member->left_at || !facts->epoch)
 		return;
 	log_warn("pair: another program has written to the database since this member stopped");
-	if (!facts->strange || facts->alone)
-		facts->strange = box->left_at + 1;
-	if (!facts->level && !facts->alone && !facts->apart) {
-		facts->apart = true;
+	if (!facts->foreign_from || facts->degraded)
+		facts->foreign_from = member->left_at + 1;
+	if (!facts->in_sync && !facts->degraded && !facts->diverged) {
+		facts->diverged = true;
 		facts->fork = 0;
 	}
 }
 
-static void check_facts(struct pair *pair, const struct lineage *lineage, int64_t head)
+static void check_facts(struct pair_core *core, const struct lineage *lineage, int64_t head)
 {
 	static const uint8_t no_disk[PAIR_DISK_BYTES];
-	struct pair_box *box = &pair->state.box;
-	struct pair_history *history = &box->history;
-	bool is_replaced = was_replaced(pair, lineage, head) && !errs(EMPTY_LEADS);
+	struct member_record *member = &core->state.member;
+	struct pair_history *history = &member->history;
+	bool is_replaced = was_replaced(core, lineage, head) && !has_mistake(EMPTY_LEADS);
 	uint8_t disk[PAIR_DISK_BYTES];
 
-	pair_state_disk(pair->data_dir, disk);
+	pair_state_disk(core->data_dir, disk);
 	if (is_replaced || history->is_adopting) {
 		history->release = (struct lineage_release){0};
+		history->skip = (struct history_skip){0};
 		history->settled = 0;
-		box->facts.strange = 0;
-		box->facts.peer_restored = false;
+		member->facts.foreign_from = 0;
+		member->facts.peer_restored = false;
 	}
-	if (is_replaced && is_fresh_restore(pair, lineage) && !box->is_refused)
-		lead_with_restore(box);
+	if (is_replaced && is_fresh_restore(core, lineage) && !member->is_refused)
+		lead_with_restore(member);
 	else if (is_replaced)
-		give_up_lead(box);
-	else if (memcmp(disk, box->disk, sizeof(disk)) != 0)
-		doubt_copied_file(box);
+		give_up_lead(member);
+	else if (memcmp(disk, member->disk, sizeof(disk)) != 0)
+		doubt_copied_file(member);
 	else
-		note_foreign_writes(box, head);
+		note_foreign_writes(member, head);
 	/* `kedge pair join` accepts existing data only if the operator gives it up. */
-	if (!box->facts.turn && !history->cluster_id &&
-	    !memcmp(box->disk, no_disk, sizeof(no_disk)))
+	if (!member->facts.epoch && !history->cluster_id &&
+	    !memcmp(member->disk, no_disk, sizeof(no_disk)))
 		history->release = (struct lineage_release){.at = head};
-	memcpy(box->disk, disk, sizeof(disk));
+	memcpy(member->disk, disk, sizeof(disk));
 }
 
-enum err ancestry_check_database(struct pair *pair, char problem[PAIR_PROBLEM_BYTES])
+enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBLEM_BYTES])
 {
-	struct pair_box *box = &pair->state.box;
-	int64_t restored = store_restored(pair->store);
-	struct stream_state stream;
+	struct member_record *member = &core->state.member;
+	int64_t restored = store_restored(core->store);
+	int64_t lost_until = store_lost_until(core->store);
+	struct replication_status stream;
 	struct lineage lineage;
 
-	stream_state(pair->stream, &stream);
-	ancestry_read(pair, &lineage);
-	check_facts(pair, &lineage, stream.head);
-	pair->ancestry.untermed_from = box->facts.strange;
+	replication_status(core->stream, &stream);
+	ancestry_read(core, &lineage);
+	check_facts(core, &lineage, stream.head);
+	if (lost_until > stream.head)
+		member->history.skip = (struct history_skip){stream.head, lost_until};
+	core->ancestry.untermed_from = member->facts.foreign_from;
 	/* A restore moved the head forward.  The skipped revisions belong to no term. */
 	if (restored && stream.head > restored && !was_led_after(&lineage, restored + 1))
-		pair->ancestry.untermed_from = restored + 1;
-	stream_has_strange(pair->stream, pair->ancestry.untermed_from);
-	ancestry_note_peer(pair);
-	box->history.cluster_id = lineage.cluster_id;
-	box->history.is_adopting = false;
-	box->left_at = 0;
-	pair->must_listen = box->facts.alone && has_met_peer(box);
-	return pair_state_write(&pair->state, problem);
+		core->ancestry.untermed_from = restored + 1;
+	replication_set_foreign_from(core->stream, core->ancestry.untermed_from);
+	ancestry_note_peer(core);
+	member->history.cluster_id = lineage.cluster_id;
+	member->history.is_adopting = false;
+	member->left_at = 0;
+	core->must_listen = member->facts.degraded && has_met_peer(member);
+	return pair_state_write(&core->state, problem);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/membership.h"
+#include "shim/pair/membership/membership.h"
 
-#include "shim/pair/addresses.h"
+#include "shim/pair/membership/unused_store.h"
 #include "shim/pair/pair.h"
-#include "shim/pair/unused_store.h"
-#include "shim/pair/witness_token.h"
-#include "shim/store/datadir.h"
+#include "shim/pair/transport/addresses.h"
+#include "shim/pair/witness/witness_token.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <openssl/rand.h>
@@ -25,17 +25,17 @@ static enum err refuse(char *problem, const char *why)
 	return ERR_MALFORMED;
 }
 
-static enum err take_addresses(const char *text, struct pair_box *box, char *problem)
+static enum err take_addresses(const char *text, struct member_record *member, char *problem)
 {
 	struct addresses addresses;
 
 	if (!addresses_parse(text, &addresses, problem))
 		return ERR_MALFORMED;
-	memcpy(box->listen, addresses.list, sizeof(box->listen));
+	memcpy(member->listen, addresses.list, sizeof(member->listen));
 	return ERR_OK;
 }
 
-/* --- what speaks against it ------------------------------------------------------------------- */
+/* --- preconditions ---------------------------------------------------------------------------- */
 
 static bool has(const char *data_dir, const char *name)
 {
@@ -45,7 +45,7 @@ static bool has(const char *data_dir, const char *name)
 	return !access(path, F_OK);
 }
 
-static enum err check_folder(const char *data_dir, char *problem)
+static enum err check_directory(const char *data_dir, char *problem)
 {
 	struct pair_state old;
 	char why[PAIR_PROBLEM_BYTES];
@@ -61,12 +61,13 @@ static enum err check_folder(const char *data_dir, char *problem)
 		      " pair leave` to remove this member");
 }
 
-/* --- the first box ---------------------------------------------------------------------------- */
+/* --- the first member ------------------------------------------------------------------------- */
 
-static bool make_key(char key[PAIR_KEY_BYTES], uint8_t ret_fingerprint[BOX_FINGERPRINT_BYTES])
+static bool make_key(char key[PAIR_KEY_BYTES], uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
 {
 	struct buffer pem = BUFFER_INIT(PAIR_KEY_BYTES - 1);
-	bool ok = box_key_make(&pem) && box_key_fingerprint(buffer_bytes(&pem), ret_fingerprint);
+	bool ok = member_key_make(&pem) &&
+		  member_key_fingerprint(buffer_bytes(&pem), ret_fingerprint);
 
 	if (ok)
 		memcpy(key, buffer_bytes(&pem).data, pem.size);
@@ -75,38 +76,41 @@ static bool make_key(char key[PAIR_KEY_BYTES], uint8_t ret_fingerprint[BOX_FINGE
 	return ok;
 }
 
-enum err pair_invite(struct pair_box *box, struct buffer *token, char problem[PAIR_PROBLEM_BYTES])
+enum err pair_invite(struct member_record *member, struct buffer *token,
+		     char problem[PAIR_PROBLEM_BYTES])
 {
-	struct pair_box other = {.box = !box->box};
+	struct member_record other = {.index = !member->index};
 	enum err e;
 
-	memcpy(other.pair, box->pair, sizeof(other.pair));
-	memcpy(other.others, box->listen, sizeof(other.others));
-	other.is_available = box->is_available;
-	memcpy(other.witness, box->witness, sizeof(other.witness));
-	memcpy(other.witness_key, box->witness_key, sizeof(other.witness_key));
-	memcpy(other.witness_credential, box->witness_credential, sizeof(other.witness_credential));
-	other.generation = box->generation;
-	if (!make_key(other.key, box->other_key) ||
-	    !box_key_fingerprint(bytes_of_string(box->key), other.other_key))
+	memcpy(other.pair, member->pair, sizeof(other.pair));
+	memcpy(other.others, member->listen, sizeof(other.others));
+	other.is_available = member->is_available;
+	memcpy(other.witness, member->witness, sizeof(other.witness));
+	memcpy(other.witness_key, member->witness_key, sizeof(other.witness_key));
+	memcpy(other.witness_credential, member->witness_credential,
+	       sizeof(other.witness_credential));
+	other.generation = member->generation;
+	if (!make_key(other.key, member->other_key) ||
+	    !member_key_fingerprint(bytes_of_string(member->key), other.other_key))
 		return refuse(problem, NO_KEY);
-	memset(box->other_id, 0, sizeof(box->other_id));
-	memset(box->others, 0, sizeof(box->others));
+	memset(member->other_id, 0, sizeof(member->other_id));
+	memset(member->others, 0, sizeof(member->others));
 	e = invitation_print(&other, token);
 	explicit_bzero(&other, sizeof(other));
 	return e;
 }
 
 /* Records the witness's key, and registers the pair. */
-static enum err register_pair(struct pair_box *box, const struct pair_plan *plan, char *problem)
+static enum err register_pair(struct member_record *member, const struct pair_plan *plan,
+			      char *problem)
 {
-	struct question question = {.kind = QUESTION_LOOK, .turn = box->facts.turn};
-	struct witness_at at = {0};
-	struct reply reply;
+	struct witness_request question = {.kind = WITNESS_POLL, .epoch = member->facts.epoch};
+	struct witness_endpoint at = {0};
+	struct witness_reply reply;
 
 	if (snprintf(at.address, sizeof(at.address), "%s", plan->witness) >= PAIR_ADDRESS_BYTES)
 		return refuse(problem, "cannot use --witness: the address is too long");
-	memcpy(question.pair, box->pair, sizeof(question.pair));
+	memcpy(question.pair, member->pair, sizeof(question.pair));
 	if (!witness_ask(&at, &question, &reply, problem)) {
 		size_t size = strlen(problem);
 
@@ -114,10 +118,10 @@ static enum err register_pair(struct pair_box *box, const struct pair_plan *plan
 			 ". Start `kedge witness` on that machine and open its port");
 		return ERR_STORAGE;
 	}
-	if (plan->witness_token &&
-	    !witness_token_credential(plan->witness_token, at.key, box->pair, question.credential))
+	if (plan->witness_token && !witness_token_credential(plan->witness_token, at.key,
+							     member->pair, question.credential))
 		return refuse(problem, "out of memory");
-	question.kind = QUESTION_TEACH;
+	question.kind = WITNESS_REGISTER;
 	for (int i = 0; i < REGISTER_ATTEMPTS && (!i || reply.kind == REPLY_UNKNOWN); i++) {
 		question.run = reply.run;
 		if (!witness_ask(&at, &question, &reply, problem))
@@ -129,18 +133,19 @@ static enum err register_pair(struct pair_box *box, const struct pair_plan *plan
 			 reply.text[0] ? reply.text : "the witness restarted. Try again");
 		return ERR_MALFORMED;
 	}
-	memcpy(box->witness, at.address, sizeof(box->witness));
-	memcpy(box->witness_key, at.key, sizeof(box->witness_key));
-	memcpy(box->witness_credential, question.credential, sizeof(box->witness_credential));
+	memcpy(member->witness, at.address, sizeof(member->witness));
+	memcpy(member->witness_key, at.key, sizeof(member->witness_key));
+	memcpy(member->witness_credential, question.credential, sizeof(member->witness_credential));
 	return ERR_OK;
 }
 
-static enum err choose_witness(struct pair_box *box, const struct pair_plan *plan, char *problem)
+static enum err choose_witness(struct member_record *member, const struct pair_plan *plan,
+			       char *problem)
 {
 	bool is_none = !plan->witness || !strcmp(plan->witness, PAIR_NO_WITNESS);
 
 	if (!is_none && strcmp(plan->witness, PAIR_HUB) != 0)
-		return register_pair(box, plan, problem);
+		return register_pair(member, plan, problem);
 	if (plan->witness_token)
 		return refuse(problem, PAIR_TOKEN_NEEDS_WITNESS);
 	if (is_none)
@@ -150,47 +155,47 @@ static enum err choose_witness(struct pair_box *box, const struct pair_plan *pla
 			      "cannot use the hub as the witness: this data directory has not"
 			      " joined a hub. Run `kedge join` first");
 	/* The running pair registers itself at the hub. */
-	snprintf(box->witness, sizeof(box->witness), PAIR_HUB);
+	snprintf(member->witness, sizeof(member->witness), PAIR_HUB);
 	return ERR_OK;
 }
 
 enum err pair_create(const struct pair_plan *plan, struct buffer *token,
 		     char problem[PAIR_PROBLEM_BYTES])
 {
-	struct pair_box box = {
-		.facts = {.turn = 1, .level = true, .alone = true},
+	struct member_record member = {
+		.facts = {.epoch = 1, .in_sync = true, .degraded = true},
 		.is_available = plan->policy && !strcmp(plan->policy, "available"),
 	};
 	struct pair_state state;
-	uint8_t unused[BOX_FINGERPRINT_BYTES];
-	enum err e = check_folder(plan->data_dir, problem);
+	uint8_t unused[KEY_FINGERPRINT_BYTES];
+	enum err e = check_directory(plan->data_dir, problem);
 
 	if (e)
 		return e;
-	if (plan->policy && strcmp(plan->policy, "safe") != 0 && !box.is_available)
+	if (plan->policy && strcmp(plan->policy, "safe") != 0 && !member.is_available)
 		return refuse(problem, "--policy must be safe or available");
 	if (!plan->addresses || !plan->addresses[0])
 		return refuse(problem,
 			      "--address is required: the address at which the other member"
 			      " reaches this one, such as 10.0.0.1:2392");
-	e = take_addresses(plan->addresses, &box, problem);
+	e = take_addresses(plan->addresses, &member, problem);
 	if (e)
 		return e;
-	if (!make_key(box.key, unused) || RAND_bytes(box.pair, sizeof(box.pair)) != 1 ||
-	    RAND_bytes(box.id, sizeof(box.id)) != 1)
+	if (!make_key(member.key, unused) || RAND_bytes(member.pair, sizeof(member.pair)) != 1 ||
+	    RAND_bytes(member.id, sizeof(member.id)) != 1)
 		return refuse(problem, NO_KEY);
-	e = choose_witness(&box, plan, problem);
+	e = choose_witness(&member, plan, problem);
 	if (!e)
-		e = pair_invite(&box, token, problem);
+		e = pair_invite(&member, token, problem);
 	if (!e)
-		e = pair_state_make(plan->data_dir, &box, &state, problem);
+		e = pair_state_make(plan->data_dir, &member, &state, problem);
 	if (!e)
 		pair_state_close(&state);
-	explicit_bzero(&box, sizeof(box));
+	explicit_bzero(&member, sizeof(member));
 	return e;
 }
 
-/* --- which site the folder was ---------------------------------------------------------------- */
+/* --- the sync identity ------------------------------------------------------------------------ */
 
 static enum err cannot_rename(const char *path, char *problem)
 {
@@ -198,8 +203,8 @@ static enum err cannot_rename(const char *path, char *problem)
 	return ERR_STORAGE;
 }
 
-/* The other box is a site, and this one is to be no copy of it. */
-static enum err set_sync_aside(const char *data_dir, char *problem)
+/* Renames the sync directory, so that this server does not become a clone of the peer's site. */
+static enum err rename_sync_directory(const char *data_dir, char *problem)
 {
 	char from[4096], to[4096], name[64];
 	int number = 1;
@@ -212,19 +217,19 @@ static enum err set_sync_aside(const char *data_dir, char *problem)
 	return rename(from, to) && errno != ENOENT ? cannot_rename(from, problem) : ERR_OK;
 }
 
-/* --- the second box --------------------------------------------------------------------------- */
+/* --- the second member ------------------------------------------------------------------------ */
 
 enum err pair_join(const struct pair_plan *plan, struct bytes token,
 		   char problem[PAIR_PROBLEM_BYTES])
 {
 	struct pair_state state;
-	struct pair_box box;
-	enum err e = invitation_parse(token, &box, problem);
+	struct member_record member;
+	enum err e = invitation_parse(token, &member, problem);
 
 	if (!e)
-		e = check_folder(plan->data_dir, problem);
+		e = check_directory(plan->data_dir, problem);
 	if (!e)
-		e = take_addresses(plan->addresses, &box, problem);
+		e = take_addresses(plan->addresses, &member, problem);
 	if (e)
 		return e;
 	if (!plan->overwrites && has(plan->data_dir, STORE_DB_NAME) &&
@@ -241,20 +246,21 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 			      " --data-dir, or pass --overwrite");
 	if (plan->is_dry_run)
 		return ERR_OK;
-	if (RAND_bytes(box.id, sizeof(box.id)) != 1)
+	if (RAND_bytes(member.id, sizeof(member.id)) != 1)
 		return refuse(problem, "cannot generate a random number");
-	e = set_sync_aside(plan->data_dir, problem);
+	e = rename_sync_directory(plan->data_dir, problem);
 	if (!e)
-		e = pair_state_make(plan->data_dir, &box, &state, problem);
+		e = pair_state_make(plan->data_dir, &member, &state, problem);
 	if (!e)
 		pair_state_close(&state);
-	explicit_bzero(&box, sizeof(box));
+	explicit_bzero(&member, sizeof(member));
 	return e;
 }
 
-/* --- out of it -------------------------------------------------------------------------------- */
+/* --- leaving ---------------------------------------------------------------------------------- */
 
-static enum err set_aside(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
+static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret_kept,
+				char *problem)
 {
 	static const char *const parts[] = {"", "-wal", "-shm"};
 	char from[4096], to[4096], name[64];
@@ -272,13 +278,13 @@ static enum err set_aside(const char *data_dir, bool is_dry_run, char *ret_kept,
 	}
 	snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.400s/" STORE_DB_NAME ".left-%d", data_dir,
 		 number);
-	return is_dry_run ? ERR_OK : set_sync_aside(data_dir, problem);
+	return is_dry_run ? ERR_OK : rename_sync_directory(data_dir, problem);
 }
 
-static enum err take_out(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
+static enum err remove_member(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
 	struct pair_state state;
-	struct pair_facts facts;
+	struct election_facts facts;
 	bool is_unknown;
 	enum err e = pair_state_open(data_dir, &state, problem);
 
@@ -286,46 +292,46 @@ static enum err take_out(const char *data_dir, bool is_dry_run, char *ret_kept, 
 		return refuse(problem, NOT_A_MEMBER);
 	if (e)
 		return e;
-	facts = state.box.facts;
-	is_unknown = state.box.is_unknown;
+	facts = state.member.facts;
+	is_unknown = state.member.is_unknown;
 	pair_state_close(&state);
-	if (facts.level && !facts.alone && !is_unknown)
+	if (facts.in_sync && !facts.degraded && !is_unknown)
 		return refuse(problem,
 			      "cannot leave the pair: it is unknown which member has the newest"
 			      " data. Start both members, then stop this one. If the other"
 			      " member is lost, run `kedge pair promote` here first");
-	if (!facts.alone && has(data_dir, STORE_DB_NAME))
-		e = set_aside(data_dir, is_dry_run, ret_kept, problem);
+	if (!facts.degraded && has(data_dir, STORE_DB_NAME))
+		e = rename_database(data_dir, is_dry_run, ret_kept, problem);
 	return e || is_dry_run ? e : pair_state_remove(data_dir, problem);
 }
 
-static enum err lock_and_take_out(const char *data_dir, bool is_dry_run, char *ret_kept,
-				  char *problem)
+static enum err lock_and_remove_member(const char *data_dir, bool is_dry_run, char *ret_kept,
+				       char *problem)
 {
 	char why[STORE_PROBLEM_BYTES] = "";
 	int lock = -1;
 	enum err e;
 
 	ret_kept[0] = 0;
-	if (!has(data_dir, PAIR_FOLDER "/state"))
+	if (!has(data_dir, PAIR_DIRECTORY "/state"))
 		return refuse(problem, NOT_A_MEMBER);
 	if (datadir_lock(data_dir, &lock, why))
 		return refuse(problem, "cannot leave the pair: a server is using the data "
 				       "directory. First stop the server;"
 				       " the other member then becomes the leader");
-	e = take_out(data_dir, is_dry_run, ret_kept, problem);
+	e = remove_member(data_dir, is_dry_run, ret_kept, problem);
 	datadir_unlock(lock);
 	return e;
 }
 
-enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
-		       char problem[PAIR_PROBLEM_BYTES])
+enum err pair_remove_member(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			    char problem[PAIR_PROBLEM_BYTES])
 {
-	return lock_and_take_out(data_dir, false, ret_kept, problem);
+	return lock_and_remove_member(data_dir, false, ret_kept, problem);
 }
 
-enum err pair_try_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
-			   char problem[PAIR_PROBLEM_BYTES])
+enum err pair_check_removal(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			    char problem[PAIR_PROBLEM_BYTES])
 {
-	return lock_and_take_out(data_dir, true, ret_kept, problem);
+	return lock_and_remove_member(data_dir, true, ret_kept, problem);
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* membership.h - who belongs to a pair: makes and removes DATA_DIR/pair/state.
+/* membership.h - creates, joins and leaves a pair, by creating and removing DATA_DIR/pair/state.
  *
- * The first box makes the keys of both: so each knows the other's from the beginning, and no port
- * has to take in strangers.  The second one's goes with the token.
- * Threads: any.  Errors: a word for people in problem[]. */
-#ifndef SHIM_PAIR_MEMBERSHIP_H
-#define SHIM_PAIR_MEMBERSHIP_H
+ * The first member generates the keys of both members, and the join token carries the second key.
+ * Each member thus knows its peer's key from the start, and never has to accept an unknown key.
+ *
+ * Threads: any.  Errors: a message in problem[]. */
+#ifndef SHIM_PAIR_MEMBERSHIP_MEMBERSHIP_H
+#define SHIM_PAIR_MEMBERSHIP_MEMBERSHIP_H
 
 #include "shim/pair/state.h"
 
@@ -14,28 +15,30 @@
 
 struct pair_plan {
 	const char *data_dir;
-	const char *addresses;	   /* of this box, with commas; NULL: none */
+	const char *addresses;	   /* of this member, comma-separated; NULL: none */
 	const char *witness;	   /* HOST:PORT, "hub", "none" or NULL */
 	const char *witness_token; /* see witness_token.h; NULL: none */
 	const char *policy;	   /* NULL: the default */
-	bool overwrites;	   /* the database that is there */
+	bool overwrites;	   /* an existing database may be replaced */
 	bool is_dry_run;	   /* pair_join() only checks */
 };
 
-/* Appends the token for the second box. */
+/* Appends the join token for the second member. */
 enum err pair_create(const struct pair_plan *plan, struct buffer *token,
 		     char problem[PAIR_PROBLEM_BYTES]);
 enum err pair_join(const struct pair_plan *plan, struct bytes token,
 		   char problem[PAIR_PROBLEM_BYTES]);
-/* No server may use the folder.  ret_kept: where the data went, "" where they stayed. */
-enum err pair_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
-		       char problem[PAIR_PROBLEM_BYTES]);
+/* No server may be using the directory. ret_kept: the new path of the database, or "" if the
+ * database stays in place. */
+enum err pair_remove_member(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			    char problem[PAIR_PROBLEM_BYTES]);
 /* The same checks and the same ret_kept, but nothing is changed. */
-enum err pair_try_take_out(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
-			   char problem[PAIR_PROBLEM_BYTES]);
+enum err pair_check_removal(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+			    char problem[PAIR_PROBLEM_BYTES]);
 
-/* A new second half for the box that is left: its own record gets the new key, and the token is
- * appended.  Nothing is written. */
-enum err pair_invite(struct pair_box *box, struct buffer *token, char problem[PAIR_PROBLEM_BYTES]);
+/* Prepares a new peer for the remaining member: puts the new key's fingerprint into that member's
+ * record, and appends the join token.  Nothing is written to the disk. */
+enum err pair_invite(struct member_record *member, struct buffer *token,
+		     char problem[PAIR_PROBLEM_BYTES]);
 
 #endif

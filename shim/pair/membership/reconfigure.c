@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reconfigure.c - the coordinator of `kedge pair set`. */
-#include "shim/pair/reconfigure.h"
+#include "shim/pair/membership/reconfigure.h"
 
 #include "shim/base/list.h"
-#include "shim/pair/membership.h"
-#include "shim/pair/reach.h"
-#include "shim/pair/reconfigure_internal.h"
-#include "shim/pair/replace.h"
+#include "shim/pair/membership/membership.h"
+#include "shim/pair/membership/reconfigure_internal.h"
+#include "shim/pair/membership/replace.h"
+#include "shim/pair/transport/dial.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
@@ -20,149 +20,147 @@
 	" member applies it when it reconnects, and cannot fail over until then. Check `kedge"     \
 	" pair status`"
 
-/* --- the end ---------------------------------------------------------------------------------- */
+/* --- finishing -------------------------------------------------------------------------------- */
 
-static void finish(struct pair *pair, const char *error)
+static void finish(struct reconfigure *change, const char *error)
 {
-	struct reconfigure *state = &pair->reconfigure;
-	struct reconfigure_request *request = state->request;
+	struct reconfigure_request *request = change->request;
 
-	loop_timer_stop(&state->timeout);
-	state->stage = RECONFIGURE_IDLE;
-	state->request = NULL;
-	state->own.id = 0;
+	loop_timer_stop(&change->timeout);
+	change->stage = RECONFIGURE_IDLE;
+	change->request = NULL;
+	change->own.id = 0;
 	request->done(request, error);
 }
 
-static void close_unused_listeners(struct pair *pair)
+static void close_unused_listeners(struct reconfigure *change)
 {
-	const char *list[LINE_ADDRESSES_MAX + 1];
-	char problem[LINE_PROBLEM_BYTES];
+	const char *list[TRANSPORT_ADDRESSES_MAX + 1];
+	char problem[TRANSPORT_PROBLEM_BYTES];
 
-	addresses_list(pair->state.box.listen, list);
-	reach_set_listen(pair->line, list, problem); /* they are all open, so it cannot fail */
+	addresses_list(change->core->state.member.listen, list);
+	dial_set_listen(change->core->transport, list,
+			problem); /* they are all open, so it cannot fail */
 }
 
-/* Before the commit: nothing changes. */
-static void give_up(struct pair *pair, const char *prefix, const char *cause)
+/* Aborts a change that is not committed yet. */
+static void give_up(struct reconfigure *change, const char *prefix, const char *cause)
 {
-	enum reconfigure_stage stage = pair->reconfigure.stage;
+	enum reconfigure_stage stage = change->stage;
 	char error[2 * PAIR_PROBLEM_BYTES];
 
 	snprintf(error, sizeof(error), "cannot change the pair: %s%s", prefix, cause);
-	close_unused_listeners(pair);
-	finish(pair, error);
+	close_unused_listeners(change);
+	finish(change, error);
 	if (stage >= RECONFIGURE_PROPOSED)
-		settings_send(pair, 0, "");
+		settings_send(change, 0, "");
 }
 
-static void interrupt(struct pair *pair, const char *cause)
+static void interrupt(struct reconfigure *change, const char *cause)
 {
-	enum reconfigure_stage stage = pair->reconfigure.stage;
+	enum reconfigure_stage stage = change->stage;
 
 	if (stage == RECONFIGURE_COMMITTED)
-		finish(pair, UNCONFIRMED);
+		finish(change, UNCONFIRMED);
 	else if (stage == RECONFIGURE_RELEASING)
-		finish(pair, NULL);
+		finish(change, NULL);
 	else if (stage != RECONFIGURE_IDLE)
-		give_up(pair, "", cause);
+		give_up(change, "", cause);
 }
 
 static void on_timeout(struct loop_timer *timer)
 {
-	struct pair *pair = container_of(timer, struct pair, reconfigure.timeout);
+	struct reconfigure *change = container_of(timer, struct reconfigure, timeout);
 
-	interrupt(pair,
-		  pair->reconfigure.stage == RECONFIGURE_PROPOSED
+	interrupt(change,
+		  change->stage == RECONFIGURE_PROPOSED
 			  ? "the other member did not answer. If it runs kedge 0.3.0, upgrade it"
 			    " first"
 			  : "the witness did not answer in time. Check its address");
 }
 
-static void enter(struct pair *pair, enum reconfigure_stage stage)
+static void enter(struct reconfigure *change, enum reconfigure_stage stage)
 {
-	pair->reconfigure.stage = stage;
-	pair->reconfigure.timeout.fn = on_timeout;
-	loop_timer_start(pair->loop, &pair->reconfigure.timeout, STAGE_MS, 0);
+	change->stage = stage;
+	change->timeout.fn = on_timeout;
+	loop_timer_start(change->core->loop, &change->timeout, STAGE_MS, 0);
 }
 
-static void ask(struct pair *pair, const struct witness_setting *witness, enum question_kind kind,
-		probe_done_fn *done)
+static void ask(struct reconfigure *change, const struct witness_setting *witness,
+		enum witness_request_kind kind, probe_done_fn *done)
 {
-	const struct reconfigure *state = &pair->reconfigure;
 	struct probe probe = {
-		.id = state->own.id,
-		.question = {.kind = kind, .turn = state->own.epoch, .run = state->witness_run},
+		.id = change->own.id,
+		.question = {.kind = kind, .epoch = change->own.epoch, .run = change->witness_run},
 		.done = done,
 	};
 
 	memcpy(probe.question.credential, witness->credential, PAIR_CREDENTIAL_BYTES);
-	pair_witness_locate(pair, witness, &probe.witness);
-	probe_start(pair, &probe);
+	pair_witness_locate(change->core, witness, &probe.witness);
+	probe_start(change, &probe);
 }
 
 /* --- phase two -------------------------------------------------------------------------------- */
 
-static void on_released(struct pair *pair, const struct probe *probe)
+static void on_released(struct reconfigure *change, const struct probe *probe)
 {
-	if (probe->id == pair->reconfigure.own.id)
-		finish(pair, NULL); /* the old witness may well be gone */
+	if (probe->id == change->own.id)
+		finish(change, NULL); /* the old witness may well be gone */
 }
 
-/* Then an old image of a member gets no vote from the old witness. */
-static void release_former_witness(struct pair *pair)
+/* Removes the pair from the old witness, so that an old image of a member gets no vote there. */
+static void release_former_witness(struct reconfigure *change)
 {
-	const struct reconfigure *state = &pair->reconfigure;
-	const struct witness_setting *former = &state->former, *now = &state->own.witness;
+	const struct witness_setting *former = &change->former, *now = &change->own.witness;
 
-	if (!state->own.changes_witness || !former->address[0] ||
+	if (!change->own.changes_witness || !former->address[0] ||
 	    !strcmp(former->address, now->address) ||
 	    (strcmp(former->address, PAIR_HUB) != 0 &&
 	     !memcmp(former->key, now->key, sizeof(now->key)))) {
-		finish(pair, NULL);
+		finish(change, NULL);
 		return;
 	}
-	enter(pair, RECONFIGURE_RELEASING);
-	ask(pair, former, QUESTION_FORGET, on_released);
+	enter(change, RECONFIGURE_RELEASING);
+	ask(change, former, WITNESS_FORGET, on_released);
 }
 
-static void commit(struct pair *pair)
+static void commit(struct reconfigure *change)
 {
-	struct reconfigure *state = &pair->reconfigure;
-	struct pair_box *box = &pair->state.box;
+	struct member_record *member = &change->core->state.member;
 
-	if (!reconfigure_is_in_sync(pair, state->own.epoch)) {
-		give_up(pair, "", NOT_IN_SYNC);
+	if (!reconfigure_is_in_sync(change, change->own.epoch)) {
+		give_up(change, "", NOT_IN_SYNC);
 		return;
 	}
-	state->former = witness_setting_of(box);
-	box->generation++;
-	if (state->own.addresses.list[0][0])
-		memcpy(box->listen, state->own.addresses.list, sizeof(box->listen));
-	if (!reconfigure_store(pair,
-			       state->own.changes_witness ? &state->own.witness : &state->former)) {
-		finish(pair, "cannot store the change, so this member stops. See the log, and check"
-			     " `kedge pair status` after the restart");
+	change->former = witness_setting_of(member);
+	member->generation++;
+	if (change->own.addresses.list[0][0])
+		memcpy(member->listen, change->own.addresses.list, sizeof(member->listen));
+	if (!reconfigure_store(change, change->own.changes_witness ? &change->own.witness
+								   : &change->former)) {
+		finish(change,
+		       "cannot store the change, so this member stops. See the log, and check"
+		       " `kedge pair status` after the restart");
 		return;
 	}
-	close_unused_listeners(pair);
-	enter(pair, RECONFIGURE_COMMITTED);
-	settings_send(pair, 0, "");
+	close_unused_listeners(change);
+	enter(change, RECONFIGURE_COMMITTED);
+	settings_send(change, 0, "");
 }
 
 /* --- phase one -------------------------------------------------------------------------------- */
 
 /* False: the probe is stale or has failed, and the caller does not continue. */
-static bool check_answer(struct pair *pair, const struct probe *probe)
+static bool check_answer(struct reconfigure *change, const struct probe *probe)
 {
-	const struct proposal *own = &pair->reconfigure.own;
+	const struct proposal *own = &change->own;
 
 	if (probe->id != own->id)
 		return false;
 	if (probe->error[0])
-		give_up(pair, "", probe->error);
-	else if (probe->reply.kind == REPLY_YES && probe->reply.turn > own->epoch)
-		give_up(pair, "",
+		give_up(change, "", probe->error);
+	else if (probe->reply.kind == REPLY_YES && probe->reply.epoch > own->epoch)
+		give_up(change, "",
 			"the witness has recorded a later epoch for this pair, and would refuse the"
 			" next failover. Run `kedge pair switch` to start a new epoch, and try "
 			"again");
@@ -171,103 +169,100 @@ static bool check_answer(struct pair *pair, const struct probe *probe)
 	return false;
 }
 
-static void on_registered(struct pair *pair, const struct probe *probe)
+static void on_registered(struct reconfigure *change, const struct probe *probe)
 {
-	if (!check_answer(pair, probe))
+	if (!check_answer(change, probe))
 		return;
 	if (probe->reply.kind == REPLY_YES)
-		commit(pair);
+		commit(change);
 	else
-		give_up(pair, "", "the witness restarted during the change. Try again");
+		give_up(change, "", "the witness restarted during the change. Try again");
 }
 
-void reconfigure_on_reply(struct pair *pair, const struct settings_message *message)
+static void on_reply(struct reconfigure *change, const struct settings_message *message)
 {
-	const struct reconfigure *state = &pair->reconfigure;
-
-	if (state->stage == RECONFIGURE_COMMITTED && !message->is_pending &&
-	    message->generation == pair->state.box.generation) {
-		release_former_witness(pair);
+	if (change->stage == RECONFIGURE_COMMITTED && !message->is_pending &&
+	    message->generation == change->core->state.member.generation) {
+		release_former_witness(change);
 		return;
 	}
-	if (state->stage != RECONFIGURE_PROPOSED || message->answers != state->own.id)
+	if (change->stage != RECONFIGURE_PROPOSED || message->answers != change->own.id)
 		return;
 	if (message->refusal[0] || !message->is_pending) {
-		give_up(pair, "the other member refused: ", message->refusal);
-	} else if (state->own.changes_witness && state->own.witness.address[0]) {
-		enter(pair, RECONFIGURE_REGISTERING);
-		ask(pair, &state->own.witness, QUESTION_TEACH, on_registered);
+		give_up(change, "the other member refused: ", message->refusal);
+	} else if (change->own.changes_witness && change->own.witness.address[0]) {
+		enter(change, RECONFIGURE_REGISTERING);
+		ask(change, &change->own.witness, WITNESS_REGISTER, on_registered);
 	} else {
-		commit(pair);
+		commit(change);
 	}
 }
 
-static void propose(struct pair *pair)
+static void propose(struct reconfigure *change)
 {
-	enter(pair, RECONFIGURE_PROPOSED);
-	settings_send(pair, 0, "");
+	enter(change, RECONFIGURE_PROPOSED);
+	settings_send(change, 0, "");
 }
 
-static void on_queried(struct pair *pair, const struct probe *probe)
+static void on_queried(struct reconfigure *change, const struct probe *probe)
 {
-	struct reconfigure *state = &pair->reconfigure;
-	const struct pair_box *box = &pair->state.box;
-	struct witness_setting *witness = &state->own.witness;
+	const struct member_record *member = &change->core->state.member;
+	struct witness_setting *witness = &change->own.witness;
 
-	if (!check_answer(pair, probe))
+	if (!check_answer(change, probe))
 		return;
-	state->witness_run = probe->reply.run;
+	change->witness_run = probe->reply.run;
 	memcpy(witness->key, probe->witness.key, sizeof(witness->key));
-	if (!memcmp(witness->key, box->witness_key, sizeof(witness->key)))
-		memcpy(witness->credential, box->witness_credential, sizeof(witness->credential));
-	if (state->request->witness_token[0] &&
-	    !witness_token_credential(state->request->witness_token, witness->key, box->pair,
+	if (!memcmp(witness->key, member->witness_key, sizeof(witness->key)))
+		memcpy(witness->credential, member->witness_credential,
+		       sizeof(witness->credential));
+	if (change->request->witness_token[0] &&
+	    !witness_token_credential(change->request->witness_token, witness->key, member->pair,
 				      witness->credential))
-		give_up(pair, "", "out of memory");
+		give_up(change, "", "out of memory");
 	else
-		propose(pair);
+		propose(change);
 }
 
-static bool listen_on_both(struct pair *pair, char problem[LINE_PROBLEM_BYTES])
+static bool listen_on_both(struct reconfigure *change, char problem[TRANSPORT_PROBLEM_BYTES])
 {
-	struct addresses both = pair->reconfigure.own.addresses;
-	const char *list[LINE_ADDRESSES_MAX + 1];
+	struct addresses both = change->own.addresses;
+	const char *list[TRANSPORT_ADDRESSES_MAX + 1];
 
-	if (!addresses_add_all(&both, pair->state.box.listen)) {
-		snprintf(problem, LINE_PROBLEM_BYTES,
+	if (!addresses_add_all(&both, change->core->state.member.listen)) {
+		snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 			 "the old and new addresses together are more than %d. Change them in two"
 			 " steps",
-			 LINE_ADDRESSES_MAX);
+			 TRANSPORT_ADDRESSES_MAX);
 		return false;
 	}
 	addresses_list(both.list, list);
-	return !reach_set_listen(pair->line, list, problem);
+	return !dial_set_listen(change->core->transport, list, problem);
 }
 
-static void begin(struct pair *pair, struct reconfigure_request *request)
+static void begin(struct reconfigure *change, struct reconfigure_request *request)
 {
-	struct reconfigure *state = &pair->reconfigure;
-	struct proposal *own = &state->own;
-	char problem[LINE_PROBLEM_BYTES];
+	struct proposal *own = &change->own;
+	char problem[TRANSPORT_PROBLEM_BYTES];
 
-	state->request = request;
-	*own = (struct proposal){.epoch = pair->rules.facts.turn,
+	change->request = request;
+	*own = (struct proposal){.epoch = change->core->election.facts.epoch,
 				 .changes_witness = request->witness[0] != 0,
 				 .addresses = request->addresses};
 	if (strcmp(request->witness, PAIR_NO_WITNESS) != 0)
 		snprintf(own->witness.address, sizeof(own->witness.address), "%s",
 			 request->witness);
-	enter(pair, RECONFIGURE_QUERYING);
+	enter(change, RECONFIGURE_QUERYING);
 	if (RAND_bytes((uint8_t *)&own->id, sizeof(own->id)) != 1 || !own->id)
-		give_up(pair, "", "no random number is available");
-	else if (!reconfigure_is_in_sync(pair, own->epoch))
-		give_up(pair, "", NOT_IN_SYNC);
-	else if (!listen_on_both(pair, problem))
-		give_up(pair, "", problem);
+		give_up(change, "", "no random number is available");
+	else if (!reconfigure_is_in_sync(change, own->epoch))
+		give_up(change, "", NOT_IN_SYNC);
+	else if (!listen_on_both(change, problem))
+		give_up(change, "", problem);
 	else if (own->witness.address[0])
-		ask(pair, &own->witness, QUESTION_LOOK, on_queried);
+		ask(change, &own->witness, WITNESS_POLL, on_queried);
 	else
-		propose(pair);
+		propose(change);
 }
 
 /* --- events ----------------------------------------------------------------------------------- */
@@ -275,44 +270,63 @@ static void begin(struct pair *pair, struct reconfigure_request *request)
 static void on_request(struct loop_task *task)
 {
 	struct reconfigure_request *request = container_of(task, struct reconfigure_request, task);
-	struct pair *pair = request->pair;
+	struct reconfigure *change = request->change;
 
-	if (pair->is_stopping || pair->is_fatal)
+	if (change->core->is_stopping || change->core->is_fatal)
 		request->done(request, "cannot change the pair: this member is stopping");
 	else if (request->is_dry_run)
-		request->done(request, replace_check(pair, &request->addresses));
+		request->done(request, replace_check(change, &request->addresses));
 	else if (request->invitation)
 		request->done(request,
-			      replace_member(pair, &request->addresses, request->invitation));
-	else if (pair->reconfigure.stage != RECONFIGURE_IDLE || pair->reconfigure.other.id)
+			      replace_member(change, &request->addresses, request->invitation));
+	else if (change->stage != RECONFIGURE_IDLE || change->other.id)
 		request->done(request,
 			      "cannot change the pair: another `kedge pair set` is running."
 			      " Try again");
-	else if (pair->state.box.is_change_pending)
+	else if (change->core->state.member.is_change_pending)
 		request->done(request, "cannot change the pair: " NOT_IN_SYNC);
 	else
-		begin(pair, request);
+		begin(change, request);
 }
 
-void reconfigure_submit(struct pair *pair, struct reconfigure_request *request)
+void reconfigure_submit(struct reconfigure *change, struct reconfigure_request *request)
 {
-	request->pair = pair;
+	request->change = change;
 	request->task.fn = on_request;
-	loop_post(pair->loop, &request->task);
+	loop_post(change->core->loop, &request->task);
 }
 
-void reconfigure_on_session(struct pair *pair)
+void reconfigure_on_session(struct reconfigure *change)
 {
-	const struct pair_box *box = &pair->state.box;
+	const struct member_record *member = &change->core->state.member;
 
-	pair->reconfigure.other.id = 0;
-	interrupt(pair, "the connection between the members was interrupted. Try again");
+	change->other.id = 0;
+	interrupt(change, "the connection between the members was interrupted. Try again");
 	/* A pair that was never changed sends nothing, so a member of 0.3.0 has nothing to skip. */
-	if (box->generation || box->is_change_pending)
-		settings_send(pair, 0, "");
+	if (member->generation || member->is_change_pending)
+		settings_send(change, 0, "");
 }
 
-void reconfigure_stop(struct pair *pair)
+void reconfigure_stop(struct reconfigure *change)
 {
-	interrupt(pair, "this member is stopping");
+	interrupt(change, "this member is stopping");
+}
+
+/* A clone or a replaced member has the other member's key, but must not change any setting. */
+static bool is_from_other(const struct reconfigure *change, const struct settings_message *message)
+{
+	return !change->replacing.loop &&
+	       !memcmp(message->member, change->core->state.member.other_id, PAIR_ID_BYTES);
+}
+
+bool reconfigure_receive(struct reconfigure *change, struct bytes bytes)
+{
+	struct settings_message message;
+
+	if (!settings_decode(bytes, &message))
+		return false;
+	if (!change->core->is_fatal && is_from_other(change, &message) &&
+	    reconfigure_participate(change, &message))
+		on_reply(change, &message);
+	return true;
 }

@@ -2,8 +2,8 @@
 /* reconfigure.h - `kedge pair set`: changes the witness, or one member's addresses, while the pair
  * runs.
  *
- * Two members that asked different witnesses for the same epoch could both get a vote. So a change
- * is a two-phase commit within one session and one epoch. The member that receives the command is
+ * Two members that asked different witnesses for the same epoch could both get a vote.  So a change
+ * is a two-phase commit within one session and one epoch.  The member that receives the command is
  * the coordinator, and the other one is the participant:
  *
  *     coordinator                                 participant
@@ -17,21 +17,22 @@
  *
  * - A pending member requests no vote, and does not act as its own witness, also after a restart.
  *   It connects to both the old and the new addresses.
- * - The coordinator's write is the commit. If the session ends before, the change is dropped.
- * - Every message carries the sender's committed settings, and the higher generation wins. So one
+ * - The coordinator's write is the commit.  If the session ends before, the change is dropped.
+ * - Every message carries the sender's committed settings, and the higher generation wins.  So one
  *   message from the other member tells a pending member the outcome, and also updates a member
- *   that was restored from an older image. It is sent before the first word of an election.
- * - The pair is registered only after the participant has accepted. That proves that the
- *   participant holds no vote which the witness has forgotten (see teach_the_witness()).
+ *   that was restored from an older image.  It is sent before the first state of an election.
+ * - The pair is registered only after the participant has accepted.  That proves that the
+ *   participant holds no vote which the witness has forgotten (see register_at_witness()).
  *
  * Threads: reconfigure_submit() from any; everything else on the pair's thread. */
-#ifndef SHIM_PAIR_RECONFIGURE_H
-#define SHIM_PAIR_RECONFIGURE_H
+#ifndef SHIM_PAIR_MEMBERSHIP_RECONFIGURE_H
+#define SHIM_PAIR_MEMBERSHIP_RECONFIGURE_H
 
-#include "shim/pair/addresses.h"
-#include "shim/pair/witness_token.h"
+#include "shim/pair/pair_witness.h"
+#include "shim/pair/transport/addresses.h"
+#include "shim/pair/witness/witness_token.h"
 
-struct pair;
+struct reconfigure;
 
 /* The caller's memory, until done() is called on the pair's thread. */
 struct reconfigure_request {
@@ -45,18 +46,12 @@ struct reconfigure_request {
 	bool is_dry_run; /* with an invitation: only replace_check() */
 
 	struct loop_task task;
-	struct pair *pair;
+	struct reconfigure *change;
 };
 
-void reconfigure_submit(struct pair *pair, struct reconfigure_request *request);
+void reconfigure_submit(struct reconfigure *change, struct reconfigure_request *request);
 
-/* --- for the conductor ------------------------------------------------------------------------ */
-
-struct witness_setting {
-	char address[PAIR_ADDRESS_BYTES]; /* "": no witness */
-	uint8_t key[BOX_FINGERPRINT_BYTES];
-	uint8_t credential[PAIR_CREDENTIAL_BYTES];
-};
+/* --- internal to shim/pair -------------------------------------------------------------------- */
 
 struct proposal {
 	uint64_t id; /* random; 0: there is none */
@@ -77,6 +72,10 @@ enum reconfigure_stage {
 
 /* Zeroed memory is idle. */
 struct reconfigure {
+	struct pair_core *core;
+	struct pair_witness *witness;
+	struct loop_timer replacing; /* runs between `kedge pair replace` and the restart */
+
 	/* As the coordinator. */
 	enum reconfigure_stage stage;
 	struct reconfigure_request *request;
@@ -89,10 +88,10 @@ struct reconfigure {
 	struct proposal other;
 };
 
-/* A session has begun or ended. Call it before the rules say anything in a new session. */
-void reconfigure_on_session(struct pair *pair);
-/* Takes a message of LINE_CONTROL. False: it is not about settings. */
-bool reconfigure_receive(struct pair *pair, struct bytes message);
-void reconfigure_stop(struct pair *pair);
+/* A session has begun or ended.  Call it before the election sends anything in a new session. */
+void reconfigure_on_session(struct reconfigure *change);
+/* Takes a message of TRANSPORT_CONTROL. False: it is not about settings. */
+bool reconfigure_receive(struct reconfigure *change, struct bytes message);
+void reconfigure_stop(struct reconfigure *change);
 
 #endif

@@ -3,10 +3,10 @@
  *
  * reconfigure.c is the coordinator, reconfigure_peer.c handles the other member's messages,
  * reconfigure_wire.c encodes them, and reconfigure_probe.c does what blocks. */
-#ifndef SHIM_PAIR_RECONFIGURE_INTERNAL_H
-#define SHIM_PAIR_RECONFIGURE_INTERNAL_H
+#ifndef SHIM_PAIR_MEMBERSHIP_RECONFIGURE_INTERNAL_H
+#define SHIM_PAIR_MEMBERSHIP_RECONFIGURE_INTERNAL_H
 
-#include "shim/pair/pair_internal.h"
+#include "shim/pair/membership/reconfigure.h"
 
 /* Settings of api/proto/pair_settings.proto. */
 struct settings_message {
@@ -22,50 +22,41 @@ struct settings_message {
 
 /* --- reconfigure_wire.c ----------------------------------------------------------------------- */
 
-struct witness_setting witness_setting_of(const struct pair_box *box);
 /* Sends this member's settings and its open proposal. answers: the id of the other member's
  * proposal, or 0. refusal: "" accepts it. */
-void settings_send(struct pair *pair, uint64_t answers, const char *refusal);
+void settings_send(struct reconfigure *change, uint64_t answers, const char *refusal);
 /* False: the bytes are another message, or invalid. */
 bool settings_decode(struct bytes bytes, struct settings_message *ret_message);
 
 /* --- reconfigure_probe.c ---------------------------------------------------------------------- */
 
 struct probe;
-typedef void probe_done_fn(struct pair *pair, const struct probe *probe);
+typedef void probe_done_fn(struct reconfigure *change, const struct probe *probe);
 
 /* Network requests that run on a pool thread. */
 struct probe {
-	uint64_t id;		    /* of the proposal */
-	struct witness_at witness;  /* address "": none is asked; a zeroed key is filled in */
-	struct question question;   /* its pair and member are filled in */
-	struct addresses addresses; /* each must accept a TCP connection */
-	probe_done_fn *done;	    /* not called once the pair is stopping */
-	struct reply reply;
+	uint64_t id;			 /* of the proposal */
+	struct witness_endpoint witness; /* address "": none is asked; a zeroed key is filled in */
+	struct witness_request question; /* its pair and member are filled in */
+	struct addresses addresses;	 /* each must accept a TCP connection */
+	probe_done_fn *done;		 /* not called once the pair is stopping */
+	struct witness_reply reply;
 	char error[PAIR_PROBLEM_BYTES]; /* "": all answered, and the witness did not refuse */
 
 	struct loop_job job;
-	struct pair *pair;
+	struct reconfigure *change;
 };
 
 /* Runs a copy of the probe. If that is impossible, calls done() with an error at once. */
-void probe_start(struct pair *pair, struct probe *probe);
+void probe_start(struct reconfigure *change, struct probe *probe);
 
 /* --- reconfigure_peer.c ----------------------------------------------------------------------- */
 
 /* Whether the pair is connected and in sync in this epoch. */
-bool reconfigure_is_in_sync(const struct pair *pair, uint64_t epoch);
+bool reconfigure_is_in_sync(const struct reconfigure *change, uint64_t epoch);
 /* Makes the state durable with this witness, and uses the witness. False: the process ends. */
-bool reconfigure_store(struct pair *pair, const struct witness_setting *witness);
-
-/* --- reconfigure.c ---------------------------------------------------------------------------- */
-
-void reconfigure_on_reply(struct pair *pair, const struct settings_message *message);
-
-/* --- pair_witness.c --------------------------------------------------------------------------- */
-
-void pair_witness_locate(const struct pair *pair, const struct witness_setting *setting,
-			 struct witness_at *ret_at);
-enum err pair_witness_restart(struct pair *pair); /* the state names another witness now */
+bool reconfigure_store(struct reconfigure *change, const struct witness_setting *witness);
+/* Adopts the settings in a message, and checks its proposal.  False: the process ends. */
+bool reconfigure_participate(struct reconfigure *change, const struct settings_message *message);
 
 #endif

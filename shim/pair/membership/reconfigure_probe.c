@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reconfigure_probe.c - the network requests of `kedge pair set`, off the pair's thread. */
 #include "shim/base/list.h"
-#include "shim/pair/exchange.h"
-#include "shim/pair/reconfigure_internal.h"
+#include "shim/pair/membership/reconfigure_internal.h"
+#include "shim/pair/witness/exchange.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +29,7 @@ static void work(struct loop_job *job)
 
 	if (probe->witness.address[0] && !ask_witness(probe))
 		return;
-	for (size_t i = 0; i < LINE_ADDRESSES_MAX && probe->addresses.list[i][0]; i++) {
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && probe->addresses.list[i][0]; i++) {
 		const char *address = probe->addresses.list[i], *why = "";
 		int fd = exchange_connect(address, &why);
 
@@ -47,25 +47,25 @@ static void on_done(struct loop_job *job)
 {
 	struct probe *probe = container_of(job, struct probe, job);
 
-	if (!probe->pair->is_stopping)
-		probe->done(probe->pair, probe);
+	if (!probe->change->core->is_stopping)
+		probe->done(probe->change, probe);
 	free(probe);
 }
 
-void probe_start(struct pair *pair, struct probe *probe)
+void probe_start(struct reconfigure *change, struct probe *probe)
 {
 	struct probe *copy = malloc(sizeof(*copy));
 
-	memcpy(probe->question.pair, pair->state.box.pair, PAIR_ID_BYTES);
-	probe->question.box = pair->state.box.box;
-	probe->pair = pair;
+	memcpy(probe->question.pair, change->core->state.member.pair, PAIR_ID_BYTES);
+	probe->question.member = change->core->state.member.index;
+	probe->change = change;
 	probe->job = (struct loop_job){.work = work, .done = on_done};
 	if (copy) {
 		*copy = *probe;
-		if (!loop_offload(pair->loop, &copy->job))
+		if (!loop_offload(change->core->loop, &copy->job))
 			return;
 	}
 	free(copy);
 	snprintf(probe->error, sizeof(probe->error), "out of memory");
-	probe->done(pair, probe);
+	probe->done(change, probe);
 }

@@ -1,22 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reconfigure_wire.c - the Settings message. */
 #include "api/proto/pair_settings.pb-c.h"
-#include "shim/pair/reconfigure_internal.h"
+#include "shim/pair/membership/reconfigure_internal.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define MESSAGE_BYTES_MAX 4096
-
-struct witness_setting witness_setting_of(const struct pair_box *box)
-{
-	struct witness_setting setting = {0};
-
-	snprintf(setting.address, sizeof(setting.address), "%s", box->witness);
-	memcpy(setting.key, box->witness_key, sizeof(setting.key));
-	memcpy(setting.credential, box->witness_credential, sizeof(setting.credential));
-	return setting;
-}
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
@@ -31,27 +21,29 @@ static Kedge__Settings__Witness encode_witness(struct witness_setting *setting)
 	return witness;
 }
 
-void settings_send(struct pair *pair, uint64_t answers, const char *refusal)
+void settings_send(struct reconfigure *change, uint64_t answers, const char *refusal)
 {
-	struct pair_box *box = &pair->state.box;
-	struct proposal *own = &pair->reconfigure.own;
-	enum reconfigure_stage stage = pair->reconfigure.stage;
-	struct witness_setting current = witness_setting_of(box);
+	struct member_record *member = &change->core->state.member;
+	struct proposal *own = &change->own;
+	enum reconfigure_stage stage = change->stage;
+	struct witness_setting current = witness_setting_of(member);
 	Kedge__Settings__Settings message = KEDGE__SETTINGS__SETTINGS__INIT;
 	Kedge__Settings__Proposal proposal = KEDGE__SETTINGS__PROPOSAL__INIT;
 	Kedge__Settings__Witness witness = encode_witness(&current);
 	Kedge__Settings__Witness new_witness = encode_witness(&own->witness);
-	const char *addresses[LINE_ADDRESSES_MAX + 1], *new_addresses[LINE_ADDRESSES_MAX + 1];
+	const char *addresses[TRANSPORT_ADDRESSES_MAX + 1],
+		*new_addresses[TRANSPORT_ADDRESSES_MAX + 1];
 	uint8_t packed[MESSAGE_BYTES_MAX];
 
-	if (pair->is_fatal) /* after a failed write, the disk may not have what the memory has */
+	/* After a failed write, the disk may not have the settings that are in memory. */
+	if (change->core->is_fatal)
 		return;
-	message.member = (ProtobufCBinaryData){PAIR_ID_BYTES, box->id};
-	message.generation = box->generation;
+	message.member = (ProtobufCBinaryData){PAIR_ID_BYTES, member->id};
+	message.generation = member->generation;
 	message.witness = &witness;
-	message.n_addresses = addresses_list(box->listen, addresses);
+	message.n_addresses = addresses_list(member->listen, addresses);
 	message.addresses = (char **)(uintptr_t)addresses;
-	message.pending = box->is_change_pending;
+	message.pending = member->is_change_pending;
 	message.answers = answers;
 	message.refusal = (char *)(uintptr_t)refusal;
 	if (stage == RECONFIGURE_PROPOSED || stage == RECONFIGURE_REGISTERING) {
@@ -63,9 +55,10 @@ void settings_send(struct pair *pair, uint64_t answers, const char *refusal)
 		message.proposal = &proposal;
 	}
 	/* If the message is lost, so is its session, and the next session begins with another. */
-	if (pair->line && kedge__settings__settings__get_packed_size(&message) <= sizeof(packed))
-		line_send(pair->line, 0, LINE_CONTROL,
-			  bytes_of(packed, kedge__settings__settings__pack(&message, packed)));
+	if (change->core->transport &&
+	    kedge__settings__settings__get_packed_size(&message) <= sizeof(packed))
+		transport_send(change->core->transport, 0, TRANSPORT_CONTROL,
+			       bytes_of(packed, kedge__settings__settings__pack(&message, packed)));
 }
 
 /* --- receiving -------------------------------------------------------------------------------- */

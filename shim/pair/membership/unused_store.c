@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/unused_store.h"
+#include "shim/pair/membership/unused_store.h"
 
-#include "shim/store/datadir.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/datadir.h"
 
 #include <stdlib.h>
 

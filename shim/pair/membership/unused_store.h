@@ -2,8 +2,8 @@
 /* unused_store.h - whether a data directory holds a database to which nothing was ever written.
  *
  * A server may be running on the directory.  Threads: any. */
-#ifndef SHIM_PAIR_UNUSED_STORE_H
-#define SHIM_PAIR_UNUSED_STORE_H
+#ifndef SHIM_PAIR_MEMBERSHIP_UNUSED_STORE_H
+#define SHIM_PAIR_MEMBERSHIP_UNUSED_STORE_H
 
 #include <stdbool.h>
 

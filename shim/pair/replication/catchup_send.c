@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/joining.h"
+#include "shim/pair/replication/catchup_send.h"
 
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
@@ -8,10 +8,10 @@
 
 #define TRY_AGAIN_NS (10 * NS_PER_SECOND)
 
-struct joining {
-	struct stream *stream;
+struct catchup {
+	struct replication *stream;
 	uint64_t session;
-	uint64_t cluster_id; /* of the other, like the next three */
+	uint64_t cluster_id; /* the peer's position, with the next three fields */
 	int64_t head;
 	int64_t compacted;
 	struct terms terms;
@@ -20,32 +20,32 @@ struct joining {
 	bool has_thread;
 	bool is_copy;
 	int64_t before; /* the newest common revision */
-	struct moment moment;
+	struct replica_state moment;
 	struct buffer part;
-	uint64_t number; /* of the part */
+	uint64_t number; /* of the current part */
 
 	/* Under the stream's lock. */
 	bool is_over;
 	bool wants_moment;
 	bool has_moment;
-	bool has_read; /* all that it needs */
+	bool has_read; /* the thread needs no more rows */
 	enum err failed;
 	uint64_t taken;
 };
 
-/* --- the moment ------------------------------------------------------------------------------- */
+/* --- the moment from which the data is read --------------------------------------------------- */
 
-void joining_offer(struct joining *joining)
+void catchup_offer(struct catchup *catchup)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 
-	if (!joining->wants_moment || stream->role != PAIR_ALONE)
+	if (!catchup->wants_moment || stream->role != PAIR_DEGRADED)
 		return;
-	joining->wants_moment = false;
-	joining->failed = moment_hold(joining->reader);
-	joining->has_moment = true;
-	if (!joining->failed && !joining->is_copy)
-		stream->session = joining->session;
+	catchup->wants_moment = false;
+	catchup->failed = replica_state_hold(catchup->reader);
+	catchup->has_moment = true;
+	if (!catchup->failed && !catchup->is_copy)
+		stream->session = catchup->session;
 	pthread_cond_broadcast(&stream->changed);
 }
 
@@ -61,7 +61,7 @@ static void free_op(struct op *op)
 	free(op);
 }
 
-/* A commit soon, where nobody writes. */
+/* Submits an empty write, so that there is a commit soon even if no client writes. */
 static enum err nudge(struct store *store)
 {
 	struct op *op = calloc(1, sizeof(*op));
@@ -78,39 +78,39 @@ static enum err nudge(struct store *store)
 	return e;
 }
 
-static enum err take_moment(struct joining *joining)
+static enum err take_moment(struct catchup *catchup)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 	enum err e;
 
 	pthread_mutex_lock(&stream->lock);
-	joining->wants_moment = true;
+	catchup->wants_moment = true;
 	pthread_mutex_unlock(&stream->lock);
 	e = nudge(stream->store);
 	pthread_mutex_lock(&stream->lock);
-	while (!e && !joining->has_moment && !joining->is_over)
+	while (!e && !catchup->has_moment && !catchup->is_over)
 		pthread_cond_wait(&stream->changed, &stream->lock);
-	joining->wants_moment = false;
+	catchup->wants_moment = false;
 	if (!e)
-		e = joining->is_over ? ERR_STOPPED : joining->failed;
+		e = catchup->is_over ? ERR_STOPPED : catchup->failed;
 	pthread_mutex_unlock(&stream->lock);
-	return e ? e : moment_read(joining->reader, &joining->moment);
+	return e ? e : replica_state_read(catchup->reader, &catchup->moment);
 }
 
-/* --- what the other lacks --------------------------------------------------------------------- */
+/* --- what the peer lacks ---------------------------------------------------------------------- */
 
 static enum err count_bytes(void *context, const struct log_row *row)
 {
 	int64_t *bytes = context;
 
 	*bytes += (int64_t)(row->key.size + row->value.size + row->meta.size);
-	return *bytes > STREAM_CATCH_UP_BYTES ? ERR_REQUEST_TOO_LARGE : ERR_OK;
+	return *bytes > REPLICATION_CATCH_UP_BYTES ? ERR_REQUEST_TOO_LARGE : ERR_OK;
 }
 
-/* Whether the rows after it are there, and not too many. */
-static bool can_catch_up(struct joining *joining, int64_t from)
+/* Whether the rows after `from` still exist and fit into REPLICATION_CATCH_UP_BYTES. */
+static bool can_catch_up(struct catchup *catchup, int64_t from)
 {
-	struct store *store = joining->stream->store;
+	struct store *store = catchup->stream->store;
 	struct log_op op = {.from = from,
 			    .to = INT64_MAX,
 			    .rows_max = 10000,
@@ -118,16 +118,16 @@ static bool can_catch_up(struct joining *joining, int64_t from)
 			    .no_values = true};
 	int64_t bytes = 0;
 
-	while (op.from < store_head(store))
-		if (store_log(joining->reader, &op, count_bytes, &bytes, &op.from))
+	while (op.from < store_settled(store))
+		if (store_log(catchup->reader, &op, count_bytes, &bytes, &op.from))
 			return false;
 	return true;
 }
 
-/* One history, of which the other has the beginning and nothing else. */
-static enum err compare(struct joining *joining)
+/* Chooses a full copy unless the peer's history is a prefix of this member's. */
+static enum err compare(struct catchup *catchup)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 	struct store *store = stream->store;
 	struct terms terms = {0};
 	struct arena arena;
@@ -137,38 +137,38 @@ static enum err compare(struct joining *joining)
 	enum err e;
 
 	arena_init(&arena, SIZE_MAX);
-	e = store_state_get(joining->reader, TERMS_NAME, &arena, &found, &record);
+	e = store_state_get(catchup->reader, TERMS_NAME, &arena, &found, &record);
 	if (!e && found && !terms_read(record, &terms))
 		e = fault(ERR_DAMAGED, "cannot decode the leadership history");
 	arena_fini(&arena);
 	if (e)
 		return e;
-	/* Who has just begun to lead has the newest group of the other, and may not show it yet. */
+	/* A new leader may have stored the former leader's last group without publishing it yet. */
 	pthread_mutex_lock(&stream->lock);
 	head = stream->disk_head;
 	pthread_mutex_unlock(&stream->lock);
-	joining->before = terms_common(&terms, head, &joining->terms, joining->head);
-	if (errs(COMPARE_HEADS) && joining->head <= head)
-		joining->before = joining->head;
-	joining->is_copy = joining->cluster_id != store_identity(store).cluster_id ||
-			   joining->before < joining->head ||
-			   joining->compacted > store_compacted(store) ||
-			   !can_catch_up(joining, joining->before);
+	catchup->before = terms_common(&terms, head, &catchup->terms, catchup->head);
+	if (has_mistake(COMPARE_HEADS) && catchup->head <= head)
+		catchup->before = catchup->head;
+	catchup->is_copy = catchup->cluster_id != store_identity(store).cluster_id ||
+			   catchup->before < catchup->head ||
+			   catchup->compacted > store_compacted(store) ||
+			   !can_catch_up(catchup, catchup->before);
 	return ERR_OK;
 }
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
-static enum err begin(struct joining *joining)
+static enum err begin(struct catchup *catchup)
 {
-	const struct schema_numbers *numbers = &joining->moment.numbers;
+	const struct schema_numbers *numbers = &catchup->moment.numbers;
 	Kedge__Stream__PairBegin begin = KEDGE__STREAM__PAIR_BEGIN__INIT;
-	struct buffer words = BUFFER_INIT(1024);
+	struct buffer encoded = BUFFER_INIT(1024);
 	uint8_t bytes[256];
 	enum err e = ERR_NOMEM;
 
-	begin.is_copy = joining->is_copy;
-	begin.before = joining->is_copy ? 0 : joining->before;
+	begin.is_copy = catchup->is_copy;
+	begin.before = catchup->is_copy ? 0 : catchup->before;
 	begin.head = numbers->head;
 	begin.compacted = numbers->compacted;
 	begin.alarms = numbers->alarms;
@@ -177,180 +177,186 @@ static enum err begin(struct joining *joining)
 	begin.restored = numbers->restored;
 	begin.rolls_back = numbers->rolls_back;
 	begin.moved = numbers->moved;
-	if (code_bytes(&words, SAYS_BEGIN,
-		       bytes_of(bytes, kedge__stream__pair_begin__pack(&begin, bytes))))
-		e = stream_send(joining->stream, joining->session, buffer_bytes(&words));
-	buffer_fini(&words);
+	if (encode_bytes_field(&encoded, STREAM_FIELD_BEGIN,
+			       bytes_of(bytes, kedge__stream__pair_begin__pack(&begin, bytes))))
+		e = replication_send(catchup->stream, catchup->session, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
 	return e;
 }
 
-/* Sends what has gathered, when the other has room for it. */
-static enum err send_part(struct joining *joining, bool is_last)
+/* Sends the collected part, after waiting until the peer has room for it. */
+static enum err send_part(struct catchup *catchup, bool is_last)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 	enum err e = ERR_OK;
 
-	if (is_last && !code_number(&joining->part, SAYS_LAST, 1))
+	if (is_last && !encode_number_field(&catchup->part, STREAM_FIELD_LAST, 1))
 		return fault(ERR_NOMEM, "data for the other member");
 	pthread_mutex_lock(&stream->lock);
-	while (!joining->is_over && joining->number > joining->taken + JOINING_PARTS_MAX)
+	while (!catchup->is_over && catchup->number > catchup->taken + CATCHUP_PARTS_MAX)
 		pthread_cond_wait(&stream->changed, &stream->lock);
-	if (joining->is_over)
+	if (catchup->is_over)
 		e = ERR_STOPPED;
 	pthread_mutex_unlock(&stream->lock);
 	if (!e)
-		e = stream_send(stream, joining->session, buffer_bytes(&joining->part));
-	joining->part.size = 0;
-	joining->number++;
-	if (!e && !is_last && !code_number(&joining->part, SAYS_PART, (int64_t)joining->number))
+		e = replication_send(stream, catchup->session, buffer_bytes(&catchup->part));
+	catchup->part.size = 0;
+	catchup->number++;
+	if (!e && !is_last &&
+	    !encode_number_field(&catchup->part, STREAM_FIELD_PART, (int64_t)catchup->number))
 		e = fault(ERR_NOMEM, "data for the other member");
 	return e;
 }
 
-static enum err send_full(struct joining *joining)
+static enum err send_full(struct catchup *catchup)
 {
-	return joining->part.size < JOINING_PART_BYTES ? ERR_OK : send_part(joining, false);
+	return catchup->part.size < CATCHUP_PART_BYTES ? ERR_OK : send_part(catchup, false);
 }
 
 static enum err add_row(void *context, const struct row *row)
 {
-	struct joining *joining = context;
+	struct catchup *catchup = context;
 
-	return code_row(&joining->part, row) ? ERR_OK
-					     : fault(ERR_NOMEM, "rows for the other member");
+	return group_encode_row(&catchup->part, row)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "rows for the other member");
 }
 
-static enum err send_small(struct joining *joining)
+static enum err send_small(struct catchup *catchup)
 {
-	const struct moment *moment = &joining->moment;
+	const struct replica_state *moment = &catchup->moment;
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < moment->lease_count && !e; i++)
-		e = code_lease(&joining->part, &moment->leases[i]) ? send_full(joining) : ERR_NOMEM;
+		e = group_encode_lease(&catchup->part, &moment->leases[i]) ? send_full(catchup)
+									   : ERR_NOMEM;
 	for (size_t i = 0; i < moment->state_count && !e; i++)
-		e = code_state(&joining->part, &moment->states[i]) ? send_full(joining) : ERR_NOMEM;
+		e = group_encode_state(&catchup->part, &moment->states[i]) ? send_full(catchup)
+									   : ERR_NOMEM;
 	return e;
 }
 
-/* A slice of rows is read into the part before it is sent: so nothing waits with the WAL held. */
-static enum err send_all(struct joining *joining)
+/* Rows are read into a part before it is sent, so that no read transaction pins the WAL while the
+ * thread waits. */
+static enum err send_all(struct catchup *catchup)
 {
-	int64_t next = joining->is_copy ? 0 : ROW_OF(joining->before + 1, 0);
-	enum err e = begin(joining);
+	int64_t next = catchup->is_copy ? 0 : ROW_OF(catchup->before + 1, 0);
+	enum err e = begin(catchup);
 
-	joining->number = 1;
-	if (!e && !code_number(&joining->part, SAYS_PART, 1))
+	catchup->number = 1;
+	if (!e && !encode_number_field(&catchup->part, STREAM_FIELD_PART, 1))
 		e = ERR_NOMEM;
 	if (!e)
-		e = send_small(joining);
+		e = send_small(catchup);
 	while (!e && next < INT64_MAX) {
-		e = twin_rows(joining->reader, &next, joining->moment.numbers.head, add_row,
-			      joining);
+		e = replica_rows(catchup->reader, &next, catchup->moment.numbers.head, add_row,
+				 catchup);
 		if (!e)
-			e = send_full(joining);
+			e = send_full(catchup);
 	}
-	return e ? e : send_part(joining, true);
+	return e ? e : send_part(catchup, true);
 }
 
-/* After a while the other says anew where it stands. */
-static void try_again(struct joining *joining)
+/* After a delay, asks the peer to send its position again. */
+static void try_again(struct catchup *catchup)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 	int64_t end_ns = clock_now_ns(&clock_system) + TRY_AGAIN_NS;
 	const struct timespec end = {end_ns / NS_PER_SECOND, end_ns % NS_PER_SECOND};
 	int late = 0;
 
 	pthread_mutex_lock(&stream->lock);
-	while (!joining->is_over && !late)
+	while (!catchup->is_over && !late)
 		late = pthread_cond_timedwait(&stream->changed, &stream->lock, &end);
-	if (!joining->is_over)
-		stream_say(stream, joining->session, SAYS_AGAIN, 1);
+	if (!catchup->is_over)
+		replication_send_number(stream, catchup->session, STREAM_FIELD_AGAIN, 1);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-static void *joining_main(void *context)
+static void *catchup_main(void *context)
 {
-	struct joining *joining = context;
-	struct stream *stream = joining->stream;
+	struct catchup *catchup = context;
+	struct replication *stream = catchup->stream;
 	enum err e;
 
 	pthread_setname_np(pthread_self(), "kedge-joining");
-	e = compare(joining);
+	e = compare(catchup);
 	if (!e)
-		e = take_moment(joining);
+		e = take_moment(catchup);
 	if (!e)
-		log_info(joining->is_copy ? "pair: sending a full copy to the other member"
+		log_info(catchup->is_copy ? "pair: sending a full copy to the other member"
 					  : "pair: the other member is catching up",
-			 LOG_INT("from", joining->is_copy ? 0 : joining->before),
-			 LOG_INT("to", joining->moment.numbers.head));
+			 LOG_INT("from", catchup->is_copy ? 0 : catchup->before),
+			 LOG_INT("to", catchup->moment.numbers.head));
 	if (!e)
-		e = send_all(joining);
+		e = send_all(catchup);
 	pthread_mutex_lock(&stream->lock);
-	joining->has_read = true;
-	if (!e && joining->is_copy)
-		stream->kept = joining->moment.numbers.head; /* it goes on from there */
+	catchup->has_read = true;
+	if (!e && catchup->is_copy)
+		stream->kept = catchup->moment.numbers.head; /* the peer continues from there */
 	pthread_mutex_unlock(&stream->lock);
 	if (e && e != ERR_STOPPED) {
 		log_warn("pair: cannot send the missing data to the other member, which will retry",
 			 LOG_STRING("error", err_text(e)));
-		try_again(joining);
+		try_again(catchup);
 	}
 	return NULL;
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-void joining_start(struct stream *stream, uint64_t session, const Kedge__Stream__PairPlace *place)
+void catchup_start(struct replication *stream, uint64_t session,
+		   const Kedge__Stream__PairPosition *position)
 {
-	struct joining *joining = calloc(1, sizeof(*joining));
+	struct catchup *catchup = calloc(1, sizeof(*catchup));
 
-	if (!joining || store_reader_new(stream->store, &joining->reader)) {
-		free(joining);
+	if (!catchup || store_reader_new(stream->store, &catchup->reader)) {
+		free(catchup);
 		return;
 	}
-	joining->stream = stream;
-	joining->session = session;
-	joining->cluster_id = place->cluster_id;
-	joining->head = place->head;
-	joining->compacted = place->compacted;
-	joining->part = BUFFER_INIT(LINE_MESSAGE_BYTES_MAX);
-	terms_take(place->terms, &joining->terms);
+	catchup->stream = stream;
+	catchup->session = session;
+	catchup->cluster_id = position->cluster_id;
+	catchup->head = position->head;
+	catchup->compacted = position->compacted;
+	catchup->part = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
+	terms_take(position->terms, &catchup->terms);
 	pthread_mutex_lock(&stream->lock);
-	stream->joining = joining;
+	stream->catchup = catchup;
 	if (stream->kept > store_swept(stream->store))
-		stream->kept = store_swept(stream->store); /* nothing goes while it is read */
+		stream->kept = store_swept(stream->store); /* keeps all rows during the read */
 	store_hold_move(stream->hold, stream->kept);
 	pthread_mutex_unlock(&stream->lock);
-	joining->has_thread = !pthread_create(&joining->thread, NULL, joining_main, joining);
+	catchup->has_thread = !pthread_create(&catchup->thread, NULL, catchup_main, catchup);
 }
 
-bool joining_reads(const struct joining *joining)
+bool catchup_reads(const struct catchup *catchup)
 {
-	return !joining->has_read;
+	return !catchup->has_read;
 }
 
-void joining_taken(struct joining *joining, uint64_t part)
+void catchup_taken(struct catchup *catchup, uint64_t part)
 {
-	struct stream *stream = joining->stream;
+	struct replication *stream = catchup->stream;
 
 	pthread_mutex_lock(&stream->lock);
-	joining->taken = part;
+	catchup->taken = part;
 	pthread_cond_broadcast(&stream->changed);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-void joining_stop(struct joining *joining)
+void catchup_stop(struct catchup *catchup)
 {
-	if (!joining)
+	if (!catchup)
 		return;
-	pthread_mutex_lock(&joining->stream->lock);
-	joining->is_over = true;
-	pthread_cond_broadcast(&joining->stream->changed);
-	pthread_mutex_unlock(&joining->stream->lock);
-	if (joining->has_thread)
-		pthread_join(joining->thread, NULL);
-	moment_fini(&joining->moment);
-	store_reader_free(joining->reader);
-	buffer_fini(&joining->part);
-	free(joining);
+	pthread_mutex_lock(&catchup->stream->lock);
+	catchup->is_over = true;
+	pthread_cond_broadcast(&catchup->stream->changed);
+	pthread_mutex_unlock(&catchup->stream->lock);
+	if (catchup->has_thread)
+		pthread_join(catchup->thread, NULL);
+	replica_state_fini(&catchup->moment);
+	store_reader_free(catchup->reader);
+	buffer_fini(&catchup->part);
+	free(catchup);
 }

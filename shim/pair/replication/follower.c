@@ -1,55 +1,60 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* follow.c - the other's history, as it comes: in order, one group at a time. */
-#include "shim/pair/copying.h"
+/* follower.c - applies the leader's groups in order, one at a time. */
+#include "shim/pair/replication/snapshot_receive.h"
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/pair/mistakes.h"
 
+#include <assert.h>
 #include <malloc.h>
 #include <stdlib.h>
 
 /* --- groups for the store --------------------------------------------------------------------- */
 
-static void free_arrival(struct arrival *arrival)
+static void free_arrival(struct incoming_group *arrival)
 {
 	if (!arrival)
 		return;
-	for (struct arrival *rest = arrival->rest, *next; rest; rest = next) {
+	for (struct incoming_group *rest = arrival->rest, *next; rest; rest = next) {
 		next = rest->next;
 		free_arrival(rest);
 	}
 	group_in_free(&arrival->in);
-	moment_fini(&arrival->own);
+	replica_state_fini(&arrival->own);
 	free(arrival);
 }
 
-/* Own writes may have got into the same group: then it is not what the other has. */
-bool follow_is_current(const struct stream *stream, const struct store_group *group)
+/* Whether the writer's group is exactly the leader's group.  The content cannot prove that, because
+ * an empty local group looks like a flush, or like a compaction that changes nothing here.  The
+ * replay op must have run, which sets its revision.  Only lease expiries can share its batch. */
+bool follower_is_current(const struct replication *stream, const struct store_group *group)
 {
-	const struct store_group *other = stream->current ? &stream->current->in.group : NULL;
+	const struct op *replay = stream->current ? &stream->current->op : NULL;
+	const struct store_group *other;
 
-	return other && group->before == other->before && group->head == other->head &&
+	if (!replay || !replay->revision || replay->err)
+		return false;
+	other = replay->in.replay;
+	return group->before == other->before && group->head == other->head &&
 	       group->row_count == other->row_count && group->lease_count == other->lease_count &&
-	       group->state_count == other->state_count &&
-	       (group->compacted == NEVER_COMPACTED || group->compacted <= other->compacted ||
-		group->compacted <= other->head) &&
-	       !(group->alarms_raised & ~other->alarms_raised) &&
-	       !(group->alarms_cleared & ~other->alarms_cleared);
+	       group->state_count == other->state_count;
 }
 
-void follow_say_have(struct stream *stream)
+void follower_send_have(struct replication *stream)
 {
 	uint8_t bytes[BUFFER_HEADROOM + 32];
-	struct buffer words = {.data = bytes, .capacity = 32, .bytes_max = 32};
+	struct buffer encoded = {.data = bytes, .capacity = 32, .bytes_max = 32};
 
-	code_number(&words, SAYS_HAVE, stream->disk_head);
+	pair_assert(stream->stage == STAGE_STORED); /* only durable groups are confirmed */
+	encode_number_field(&encoded, STREAM_FIELD_HAVE, stream->disk_head);
 	if (stream->doing)
-		code_number(&words, SAYS_NUMBER, (int64_t)stream->doing);
-	stream_send(stream, stream->session, buffer_bytes(&words));
+		encode_number_field(&encoded, STREAM_FIELD_NUMBER, (int64_t)stream->doing);
+	replication_send(stream, stream->session, buffer_bytes(&encoded));
 }
 
-/* Under the lock: no more comes of the group that was not finished. */
-static void end_open(struct stream *stream)
+/* Under the lock: abandons the group whose remaining rows have not arrived. */
+static void end_open(struct replication *stream)
 {
 	if (stream->open)
 		stream->open->is_void = true;
@@ -58,9 +63,9 @@ static void end_open(struct stream *stream)
 }
 
 /* Under the lock. */
-static void submit_next(struct stream *stream)
+static void submit_next(struct replication *stream)
 {
-	struct arrival *first;
+	struct incoming_group *first;
 
 	while ((first = stream->first) && first->is_void) {
 		stream->first = first->next;
@@ -71,6 +76,7 @@ static void submit_next(struct stream *stream)
 		return;
 	stream->current = first;
 	stream->first = first->next;
+	first->op.revision = 0; /* a retried op has run before; see follower_is_current() */
 	if (store_submit(stream->store, &stream->current->op)) {
 		end_open(stream);
 		free_arrival(stream->current);
@@ -79,11 +85,11 @@ static void submit_next(struct stream *stream)
 }
 
 /* Under the lock. */
-static void drop_waiting(struct stream *stream)
+static void drop_waiting(struct replication *stream)
 {
 	end_open(stream);
 	while (stream->first) {
-		struct arrival *arrival = stream->first;
+		struct incoming_group *arrival = stream->first;
 
 		stream->first = arrival->next;
 		free_arrival(arrival);
@@ -95,43 +101,43 @@ static void drop_waiting(struct stream *stream)
 /* On the writer. */
 static void on_done(struct op *op)
 {
-	struct arrival *arrival = container_of(op, struct arrival, op);
-	struct stream *stream = arrival->stream;
+	struct incoming_group *arrival = container_of(op, struct incoming_group, op);
+	struct replication *stream = arrival->stream;
 	bool was_large = false;
 
 	pthread_mutex_lock(&stream->lock);
 	stream->current = NULL;
 	if (arrival->is_void || atomic_load(&op->is_forsaken)) {
-		/* The leader has taken it back, or it is of a session that is over. */
-	} else if (op->err == ERR_NOT_LEADER && stream_follows(stream)) {
-		arrival->next = stream->first; /* it was not alone in its group */
+		/* The leader has withdrawn the group, or its session has ended. */
+	} else if (op->err == ERR_NOT_LEADER && replication_follows(stream)) {
+		arrival->next = stream->first; /* it was batched with other ops; retry it */
 		stream->first = arrival;
 		arrival = NULL;
-	} else if (op->err && stream_follows(stream) && op->err != ERR_STOPPED) {
+	} else if (op->err && replication_follows(stream) && op->err != ERR_STOPPED) {
 		drop_waiting(stream);
-		stream->must_place = true;
+		stream->must_send_position = true;
 		if (op->err != ERR_COMPACTED && op->err != ERR_FUTURE_REVISION)
-			stream->news.doubt = op->err;
+			stream->events.doubt = op->err;
 	}
 	if (arrival && arrival == stream->open)
 		stream->open = NULL;
 	submit_next(stream);
-	if (!stream->current && stream->must_place) {
-		stream->must_place = false;
-		stream->news.must_place = true;
-		stream_tell(stream);
+	if (!stream->current && stream->must_send_position) {
+		stream->must_send_position = false;
+		stream->events.must_send_position = true;
+		replication_notify(stream);
 	}
 	pthread_mutex_unlock(&stream->lock);
 	if (arrival && arrival->own.numbers.head)
 		was_large = true;
 	free_arrival(arrival);
 	if (was_large)
-		malloc_trim(0); /* a catching up may have been a hundred times a usual group */
+		malloc_trim(0); /* catching up may use a hundred times the memory of a group */
 }
 
-static struct arrival *new_arrival(struct stream *stream)
+static struct incoming_group *new_arrival(struct replication *stream)
 {
-	struct arrival *arrival = calloc(1, sizeof(*arrival));
+	struct incoming_group *arrival = calloc(1, sizeof(*arrival));
 
 	if (!arrival) {
 		fault(ERR_NOMEM, "writes from the leader");
@@ -147,11 +153,11 @@ static struct arrival *new_arrival(struct stream *stream)
 
 /* --- groups whose ops still run at the leader ------------------------------------------------- */
 
-/* Under the lock: what has come. */
-static enum err join_rest(struct arrival *arrival)
+/* Under the lock: appends the rows that have arrived since the last call. */
+static enum err join_rest(struct incoming_group *arrival)
 {
 	while (arrival->rest) {
-		struct arrival *rest = arrival->rest;
+		struct incoming_group *rest = arrival->rest;
 		bool ok = rest->in.behind == arrival->in.group.row_count &&
 			  group_in_join(&arrival->in, &rest->in);
 
@@ -165,13 +171,13 @@ static enum err join_rest(struct arrival *arrival)
 	return ERR_OK;
 }
 
-/* On the writer.  One that takes long is undone, and done when all of it is here: this store may
- * have other work. */
+/* On the writer: waits for more rows.  If they take too long, the group is rolled back and applied
+ * when it is complete, because the store may have other work. */
 static enum err go_on(const struct store_group *group)
 {
-	struct arrival *arrival = container_of(group->rows, struct arrival, in);
-	struct stream *stream = arrival->stream;
-	int64_t end_ns = clock_now_ns(&clock_system) + STREAM_WAIT_NS;
+	struct incoming_group *arrival = container_of(group->rows, struct incoming_group, in);
+	struct replication *stream = arrival->stream;
+	int64_t end_ns = clock_now_ns(&clock_system) + REPLICATION_WAIT_NS;
 	const struct timespec end = {end_ns / NS_PER_SECOND, end_ns % NS_PER_SECOND};
 	enum err e = ERR_NOT_LEADER;
 	int late = 0;
@@ -188,10 +194,11 @@ static enum err go_on(const struct store_group *group)
 	return e;
 }
 
-/* Under the lock.  Where its beginning was dropped this box says anew where it stands. */
-static void add_rest(struct stream *stream, struct arrival *rest, bool is_last)
+/* Under the lock.  If the start of the group was dropped, so is the rest, and this member sends its
+ * position again. */
+static void add_rest(struct replication *stream, struct incoming_group *rest, bool is_last)
 {
-	struct arrival *open = stream->open;
+	struct incoming_group *open = stream->open;
 
 	if (!open || open->in.number != rest->in.number) {
 		free_arrival(rest);
@@ -209,7 +216,7 @@ static void add_rest(struct stream *stream, struct arrival *rest, bool is_last)
 }
 
 /* Under the lock. */
-static void add_group(struct stream *stream, struct arrival *arrival, bool is_whole)
+static void add_group(struct replication *stream, struct incoming_group *arrival, bool is_whole)
 {
 	end_open(stream);
 	if (!is_whole) {
@@ -218,7 +225,8 @@ static void add_group(struct stream *stream, struct arrival *arrival, bool is_wh
 		stream->open = arrival;
 	}
 	if (arrival->in.group.before > stream->settled)
-		stream->settled = arrival->in.group.before; /* one at a time */
+		stream->settled =
+			arrival->in.group.before; /* the leader has finished the previous group */
 	if (stream->first)
 		stream->last->next = arrival;
 	else
@@ -226,10 +234,10 @@ static void add_group(struct stream *stream, struct arrival *arrival, bool is_wh
 	stream->last = arrival;
 }
 
-/* Whole or not: the rest comes next, or the leader takes it back. */
-static void take_group(struct stream *stream, struct buffer *message, bool is_whole)
+/* If the group is not whole, the leader either sends the rest next or withdraws the group. */
+static void take_group(struct replication *stream, struct buffer *message, bool is_whole)
 {
-	struct arrival *arrival = new_arrival(stream);
+	struct incoming_group *arrival = new_arrival(stream);
 
 	if (arrival && !group_in_add(&arrival->in, message)) {
 		log_error("pair: cannot decode the writes that the leader sent");
@@ -245,31 +253,31 @@ static void take_group(struct stream *stream, struct buffer *message, bool is_wh
 		add_group(stream, arrival, is_whole);
 	submit_next(stream);
 	pthread_mutex_unlock(&stream->lock);
-	pthread_cond_broadcast(&stream->changed); /* under the lock the writer would wait again */
+	pthread_cond_broadcast(&stream->changed); /* outside the lock, which the writer needs */
 }
 
 /* --- catching up ------------------------------------------------------------------------------ */
 
-/* This box cannot take what comes: it begins anew. */
-static void give_up(struct stream *stream, enum err e)
+/* This member cannot apply the leader's data, so it restarts. */
+static void give_up(struct replication *stream, enum err e)
 {
 	pthread_mutex_lock(&stream->lock);
-	stream->news.doubt = e;
-	stream_tell(stream);
+	stream->events.doubt = e;
+	replication_notify(stream);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-static void begin(struct stream *stream, struct bytes bytes)
+static void begin(struct replication *stream, struct bytes bytes)
 {
 	Kedge__Stream__PairBegin *begin =
 		kedge__stream__pair_begin__unpack(NULL, bytes.size, bytes.data);
-	struct arrival *arrival = begin && !begin->is_copy ? new_arrival(stream) : NULL;
+	struct incoming_group *arrival = begin && !begin->is_copy ? new_arrival(stream) : NULL;
 
 	if (begin && begin->is_copy) {
-		copying_stop(stream->copying);
-		stream->copying = copying_start(stream, begin);
+		snapshot_receive_stop(stream->snapshot);
+		stream->snapshot = snapshot_receive_start(stream, begin);
 	}
-	if (begin ? !arrival && !stream->copying : true)
+	if (begin ? !arrival && !stream->snapshot : true)
 		give_up(stream, ERR_NOMEM);
 	if (arrival) {
 		struct store_group *group = &arrival->in.group;
@@ -292,8 +300,8 @@ static void begin(struct stream *stream, struct bytes bytes)
 		kedge__stream__pair_begin__free_unpacked(begin, NULL);
 }
 
-/* The group has all leases and all records there are: what is left is what differs here. */
-static bool differ(struct group_in *in, const struct moment *own)
+/* The group has all of the leader's leases and records.  Reduces them to those that differ here. */
+static bool differ(struct group_in *in, const struct replica_state *own)
 {
 	size_t leases_max = 2 * in->group.lease_count + own->lease_count + 1;
 	size_t states_max = in->group.state_count + own->state_count + 1;
@@ -324,6 +332,7 @@ static bool differ(struct group_in *in, const struct moment *own)
 		const struct group_state *there = j < in->group.state_count ? &in->states[j] : NULL;
 		int order = !here ? 1 : !there ? -1 : bytes_compare(here->name, there->name);
 
+		assert(order < 0 || there);
 		if (order < 0)
 			states[state_count++] =
 				(struct group_state){.name = here->name, .is_deleted = true};
@@ -341,13 +350,13 @@ static bool differ(struct group_in *in, const struct moment *own)
 	return true;
 }
 
-static void take_part(struct stream *stream, uint64_t number, struct buffer *message)
+static void take_part(struct replication *stream, uint64_t number, struct buffer *message)
 {
-	struct arrival *arrival = stream->catching_up;
+	struct incoming_group *arrival = stream->catching_up;
 	enum err e;
 
-	if (stream->copying) {
-		copying_add(stream->copying, number, message);
+	if (stream->snapshot) {
+		snapshot_receive_add(stream->snapshot, number, message);
 		return;
 	}
 	if (!arrival)
@@ -356,10 +365,10 @@ static void take_part(struct stream *stream, uint64_t number, struct buffer *mes
 		give_up(stream, ERR_NOMEM);
 		return;
 	}
-	stream_say(stream, stream->session, SAYS_TAKEN, (int64_t)number);
+	replication_send_number(stream, stream->session, STREAM_FIELD_TAKEN, (int64_t)number);
 	if (!arrival->in.is_last)
 		return;
-	e = moment_read(stream->reader, &arrival->own);
+	e = replica_state_read(stream->reader, &arrival->own);
 	if (!e && !differ(&arrival->in, &arrival->own))
 		e = ERR_NOMEM;
 	if (e) {
@@ -376,9 +385,9 @@ static void take_part(struct stream *stream, uint64_t number, struct buffer *mes
 	pthread_mutex_unlock(&stream->lock);
 }
 
-/* --- words ------------------------------------------------------------------------------------ */
+/* --- messages --------------------------------------------------------------------------------- */
 
-static void settle(struct stream *stream, int64_t head)
+static void settle(struct replication *stream, int64_t head)
 {
 	pthread_mutex_lock(&stream->lock);
 	if (head > stream->settled)
@@ -387,94 +396,97 @@ static void settle(struct stream *stream, int64_t head)
 	pthread_mutex_unlock(&stream->lock);
 }
 
-/* When the store is done with what it has. */
-static void place_again(struct stream *stream)
+/* Sends the position again as soon as the store has finished its current group. */
+static void resend_position(struct replication *stream)
 {
 	bool is_idle;
 
 	pthread_mutex_lock(&stream->lock);
 	is_idle = !stream->current;
-	stream->must_place = !is_idle;
+	stream->must_send_position = !is_idle;
 	pthread_mutex_unlock(&stream->lock);
 	if (is_idle)
-		follow_place(stream);
+		follower_send_position(stream);
 }
 
-void follow_heed(struct stream *stream, uint64_t session, const struct field *field,
-		 struct buffer *message)
+void follower_handle(struct replication *stream, uint64_t session, const struct field *field,
+		     struct buffer *message)
 {
 	if (session != stream->session)
 		return;
 	switch (field->number) {
-	case SAYS_GROUP:
-	case SAYS_BEHIND:
-		take_group(stream, message, field->number == SAYS_GROUP);
+	case STREAM_FIELD_GROUP:
+	case STREAM_FIELD_ROWS_BEFORE:
+		take_group(stream, message, field->number == STREAM_FIELD_GROUP);
 		break;
-	case SAYS_SETTLED:
+	case STREAM_FIELD_SETTLED:
 		settle(stream, (int64_t)field->value);
 		break;
-	case SAYS_BEGIN:
+	case STREAM_FIELD_BEGIN:
 		begin(stream, field->bytes);
 		break;
-	case SAYS_PART:
+	case STREAM_FIELD_PART:
 		take_part(stream, field->value, message);
 		break;
-	case SAYS_AGAIN:
-		place_again(stream);
+	case STREAM_FIELD_AGAIN:
+		resend_position(stream);
+		break;
+	case STREAM_FIELD_DEFERS:
+		replication_handle_defers(stream, session);
 		break;
 	default:
 		break;
 	}
 }
 
-static enum err say_place(struct stream *stream, struct bytes terms)
+static enum err send_position(struct replication *stream, struct bytes terms)
 {
-	Kedge__Stream__PairPlace place = KEDGE__STREAM__PAIR_PLACE__INIT;
-	struct buffer words = BUFFER_INIT(64 * 1024), bytes = BUFFER_INIT(64 * 1024);
+	Kedge__Stream__PairPosition position = KEDGE__STREAM__PAIR_POSITION__INIT;
+	struct buffer encoded = BUFFER_INIT(64 * 1024), bytes = BUFFER_INIT(64 * 1024);
 	Kedge__Stream__PairTerms *list =
 		kedge__stream__pair_terms__unpack(NULL, terms.size, terms.data);
 	struct terms known;
 	enum err e = ERR_NOMEM;
 
 	terms_take(list, &known);
-	place.cluster_id = store_identity(stream->store).cluster_id;
-	place.head = stream->disk_head;
-	place.compacted = store_compacted(stream->store);
-	place.terms = terms_lack(&known, stream->strange) ? NULL : list;
-	place.begins_early = true;
-	if (buffer_reserve(&bytes, kedge__stream__pair_place__get_packed_size(&place))) {
-		bytes.size = kedge__stream__pair_place__pack(&place, buffer_end(&bytes));
-		if (code_bytes(&words, SAYS_PLACE, buffer_bytes(&bytes)))
-			e = stream_send(stream, stream->session, buffer_bytes(&words));
+	position.cluster_id = store_identity(stream->store).cluster_id;
+	position.head = stream->disk_head;
+	position.compacted = store_compacted(stream->store);
+	position.terms = terms_lack(&known, stream->foreign_from) ? NULL : list;
+	position.begins_early = true;
+	if (buffer_reserve(&bytes, kedge__stream__pair_position__get_packed_size(&position))) {
+		bytes.size = kedge__stream__pair_position__pack(&position, buffer_end(&bytes));
+		if (encode_bytes_field(&encoded, STREAM_FIELD_POSITION, buffer_bytes(&bytes)))
+			e = replication_send(stream, stream->session, buffer_bytes(&encoded));
 	}
 	if (list)
 		kedge__stream__pair_terms__free_unpacked(list, NULL);
 	buffer_fini(&bytes);
-	buffer_fini(&words);
+	buffer_fini(&encoded);
 	return e;
 }
 
-void follow_place(struct stream *stream)
+void follower_send_position(struct replication *stream)
 {
 	struct bytes record = {0};
 	struct arena arena;
 	bool found = false;
 
-	if (!stream_follows(stream) || !stream->line)
+	if (!replication_follows(stream) || !stream->transport)
 		return;
-	follow_stop(stream);
+	follower_stop(stream);
 	pthread_mutex_lock(&stream->lock);
-	stream->session = line_session(stream->line);
+	stream->session = transport_session(stream->transport);
 	stream->settled = 0;
 	stream->awaits_begin = true;
 	pthread_mutex_unlock(&stream->lock);
 	arena_init(&arena, SIZE_MAX);
 	if (!store_state_get(stream->reader, TERMS_NAME, &arena, &found, &record))
-		say_place(stream, record);
+		send_position(stream, record);
 	arena_fini(&arena);
 }
 
-void follow_stop(struct stream *stream)
+void follower_stop(struct replication *stream)
 {
 	pthread_mutex_lock(&stream->lock);
 	drop_waiting(stream);
@@ -483,6 +495,6 @@ void follow_stop(struct stream *stream)
 	stream->session = 0;
 	pthread_cond_broadcast(&stream->changed);
 	pthread_mutex_unlock(&stream->lock);
-	copying_stop(stream->copying);
-	stream->copying = NULL;
+	snapshot_receive_stop(stream->snapshot);
+	stream->snapshot = NULL;
 }

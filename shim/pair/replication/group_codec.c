@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/group_code.h"
+#include "shim/pair/replication/group_codec.h"
 
 #include "api/reader.h"
+#include "api/writer.h"
 
-#include <assert.h>
 #include <stdlib.h>
-
-#define VARINT_BYTES_MAX 10
 
 /* Numbers of PairStream's fields, and of those of its parts. */
 enum {
@@ -20,7 +18,8 @@ enum {
 	GROUP_ROWS,
 	GROUP_LAST = 15,
 	GROUP_NUMBER = 17,
-	GROUP_BEHIND = 18
+	GROUP_BEHIND = 18,
+	GROUP_IS_DEFERRED = 19
 };
 enum { LEASE_ID = 1, LEASE_TTL };
 enum { STATE_NAME = 1, STATE_VALUE, STATE_IS_DELETED };
@@ -36,175 +35,131 @@ enum {
 	ROW_VERSION
 };
 
-/* --- out -------------------------------------------------------------------------------------- */
+/* --- encoding --------------------------------------------------------------------------------- */
 
-static size_t put_varint(uint8_t *at, uint64_t number)
-{
-	size_t size = 0;
-
-	for (; number >= 0x80; number >>= 7)
-		at[size++] = (uint8_t)(number | 0x80);
-	at[size++] = (uint8_t)number;
-	return size;
-}
-
-static size_t varint_size(uint64_t number)
-{
-	size_t size = 1;
-
-	for (; number >= 0x80; number >>= 7)
-		size++;
-	return size;
-}
-
-/* Fields of a part: all have numbers below 16, so their tags have one byte; zeros are left out. */
-static size_t number_size(int64_t number)
-{
-	return number ? 1 + varint_size((uint64_t)number) : 0;
-}
-
-static size_t bytes_size(struct bytes bytes)
-{
-	return bytes.size ? 1 + varint_size(bytes.size) + bytes.size : 0;
-}
-
-static uint8_t *put_number(uint8_t *at, unsigned field, int64_t number)
-{
-	if (!number)
-		return at;
-	*at++ = (uint8_t)(field << 3 | FIELD_VARINT);
-	return at + put_varint(at, (uint64_t)number);
-}
-
-static uint8_t *put_bytes(uint8_t *at, unsigned field, struct bytes bytes)
-{
-	if (!bytes.size)
-		return at;
-	*at++ = (uint8_t)(field << 3 | FIELD_BYTES);
-	at += put_varint(at, bytes.size);
-	memcpy(at, bytes.data, bytes.size);
-	return at + bytes.size;
-}
-
-/* Room for a part of so many bytes, behind its tag; NULL: none. */
+/* Appends the tag and size of a nested message, and returns the space for it; NULL: no memory. */
 static uint8_t *begin_part(struct buffer *out, unsigned field, size_t size)
 {
 	uint8_t *at;
 
-	if (!buffer_reserve(out, 1 + VARINT_BYTES_MAX + size))
+	if (!buffer_reserve(out, 1 + PB_VARINT_BYTES_MAX + size))
 		return NULL;
-	at = buffer_end(out);
-	*at++ = (uint8_t)(field << 3 | FIELD_BYTES);
-	at += put_varint(at, size);
+	at = pb_put_message(buffer_end(out), field, size);
 	out->size += (size_t)(at - buffer_end(out)) + size;
 	return at;
 }
 
-bool code_number(struct buffer *out, uint32_t field, int64_t number)
+bool encode_number_field(struct buffer *out, uint32_t field, int64_t number)
 {
-	uint8_t bytes[2 * VARINT_BYTES_MAX];
-	size_t size = put_varint(bytes, field << 3 | FIELD_VARINT);
+	uint8_t bytes[2 * PB_VARINT_BYTES_MAX];
+	uint8_t *end =
+		pb_put_varint(pb_put_varint(bytes, pb_tag(field, FIELD_VARINT)), (uint64_t)number);
+	size_t size = (size_t)(end - bytes);
 
-	size += put_varint(bytes + size, (uint64_t)number);
 	return buffer_append(out, bytes_of(bytes, size));
 }
 
-bool code_bytes(struct buffer *out, uint32_t field, struct bytes bytes)
+bool encode_bytes_field(struct buffer *out, uint32_t field, struct bytes bytes)
 {
-	uint8_t head[2 * VARINT_BYTES_MAX];
-	size_t size = put_varint(head, field << 3 | FIELD_BYTES);
+	uint8_t head[2 * PB_VARINT_BYTES_MAX];
+	size_t size = (size_t)(pb_put_message(head, field, bytes.size) - head);
 
-	size += put_varint(head + size, bytes.size);
 	return buffer_append(out, bytes_of(head, size)) && buffer_append(out, bytes);
 }
 
-bool code_lease(struct buffer *out, const struct group_lease *lease)
+bool group_encode_lease(struct buffer *out, const struct group_lease *lease)
 {
 	uint8_t *at = begin_part(out, GROUP_LEASES,
-				 number_size(lease->id) + number_size(lease->ttl_seconds));
+				 pb_int_size(LEASE_ID, lease->id) +
+					 pb_int_size(LEASE_TTL, lease->ttl_seconds));
 
 	if (at)
-		put_number(put_number(at, LEASE_ID, lease->id), LEASE_TTL, lease->ttl_seconds);
+		pb_put_int(pb_put_int(at, LEASE_ID, lease->id), LEASE_TTL, lease->ttl_seconds);
 	return at;
 }
 
-bool code_state(struct buffer *out, const struct group_state *state)
+bool group_encode_state(struct buffer *out, const struct group_state *state)
 {
 	uint8_t *at = begin_part(out, GROUP_STATES,
-				 bytes_size(state->name) + bytes_size(state->value) +
-					 number_size(state->is_deleted));
+				 pb_bytes_size(STATE_NAME, state->name) +
+					 pb_bytes_size(STATE_VALUE, state->value) +
+					 pb_int_size(STATE_IS_DELETED, state->is_deleted));
 
 	if (!at)
 		return false;
-	at = put_bytes(put_bytes(at, STATE_NAME, state->name), STATE_VALUE, state->value);
-	put_number(at, STATE_IS_DELETED, state->is_deleted);
+	at = pb_put_bytes(pb_put_bytes(at, STATE_NAME, state->name), STATE_VALUE, state->value);
+	pb_put_int(at, STATE_IS_DELETED, state->is_deleted);
 	return true;
 }
 
-/* create_revision and version are left out where the other store finds them itself. */
-bool code_row(struct buffer *out, const struct row *row)
+/* create_revision and version are zero, and thus omitted, if the follower derives them itself. */
+bool group_encode_row(struct buffer *out, const struct row *row)
 {
 	int64_t revision = row->rev >> REV_SUB_BITS, sub = row->rev & REV_SUB_MAX;
-	size_t size = number_size(revision) + bytes_size(row->key) + bytes_size(row->value) +
-		      bytes_size(row->meta) + number_size(row->lease) + number_size(row->flags) +
-		      number_size(sub) + number_size(row->create_revision) +
-		      number_size(row->version);
+	size_t size = pb_int_size(ROW_REVISION, revision) + pb_bytes_size(ROW_KEY, row->key) +
+		      pb_bytes_size(ROW_VALUE, row->value) + pb_bytes_size(ROW_META, row->meta) +
+		      pb_int_size(ROW_LEASE, row->lease) + pb_int_size(ROW_FLAGS, row->flags) +
+		      pb_int_size(ROW_SUB, sub) + pb_int_size(ROW_CREATED, row->create_revision) +
+		      pb_int_size(ROW_VERSION, row->version);
 	uint8_t *at = begin_part(out, GROUP_ROWS, size);
 
 	if (!at)
 		return false;
-	at = put_number(at, ROW_REVISION, revision);
-	at = put_bytes(at, ROW_KEY, row->key);
-	at = put_bytes(at, ROW_VALUE, row->value);
-	at = put_bytes(at, ROW_META, row->meta);
-	at = put_number(at, ROW_LEASE, row->lease);
-	at = put_number(at, ROW_FLAGS, row->flags);
-	at = put_number(at, ROW_SUB, sub);
-	at = put_number(at, ROW_CREATED, row->create_revision);
-	put_number(at, ROW_VERSION, row->version);
+	at = pb_put_int(at, ROW_REVISION, revision);
+	at = pb_put_bytes(at, ROW_KEY, row->key);
+	at = pb_put_bytes(at, ROW_VALUE, row->value);
+	at = pb_put_bytes(at, ROW_META, row->meta);
+	at = pb_put_int(at, ROW_LEASE, row->lease);
+	at = pb_put_int(at, ROW_FLAGS, row->flags);
+	at = pb_put_int(at, ROW_SUB, sub);
+	at = pb_put_int(at, ROW_CREATED, row->create_revision);
+	pb_put_int(at, ROW_VERSION, row->version);
 	return true;
 }
 
-bool code_group_rows(struct buffer *out, const struct store_group *group, size_t from)
+bool group_encode_rows(struct buffer *out, const struct store_group *group, size_t from)
 {
 	struct log_row row;
 
 	for (size_t i = from; i < group->row_count; i++) {
 		group->row(group, i, &row);
-		if (!code_row(out, &(struct row){.rev = ROW_OF(row.revision, 0),
-						 .key = row.key,
-						 .lease = row.lease,
-						 .flags = (row.tombstone ? ROW_TOMBSTONE : 0) |
-							  (row.invisible ? ROW_INVISIBLE : 0) |
-							  (row.merged ? ROW_MERGED : 0),
-						 .meta = row.meta,
-						 .value = row.value}))
+		if (!group_encode_row(out,
+				      &(struct row){.rev = ROW_OF(row.revision, 0),
+						    .key = row.key,
+						    .lease = row.lease,
+						    .flags = (row.tombstone ? ROW_TOMBSTONE : 0) |
+							     (row.invisible ? ROW_INVISIBLE : 0) |
+							     (row.merged ? ROW_MERGED : 0),
+						    .meta = row.meta,
+						    .value = row.value}))
 			return false;
 	}
 	return true;
 }
 
-bool code_group(struct buffer *out, const struct store_group *group, size_t from)
+bool group_encode(struct buffer *out, const struct store_group *group, size_t from)
 {
-	bool ok = code_number(out, GROUP_BEFORE, group->before) &&
-		  code_number(out, GROUP_HEAD, group->head);
+	bool ok = encode_number_field(out, GROUP_BEFORE, group->before) &&
+		  encode_number_field(out, GROUP_HEAD, group->head);
 
 	if (ok && group->compacted != NEVER_COMPACTED)
-		ok = code_number(out, GROUP_COMPACTED, group->compacted);
+		ok = encode_number_field(out, GROUP_COMPACTED, group->compacted);
+	if (ok && group->is_deferred)
+		ok = encode_number_field(out, GROUP_IS_DEFERRED, 1);
 	if (ok && group->alarms_raised)
-		ok = code_number(out, GROUP_RAISED, group->alarms_raised);
+		ok = encode_number_field(out, GROUP_RAISED, group->alarms_raised);
 	if (ok && group->alarms_cleared)
-		ok = code_number(out, GROUP_CLEARED, group->alarms_cleared);
+		ok = encode_number_field(out, GROUP_CLEARED, group->alarms_cleared);
 	for (size_t i = 0; i < group->lease_count && ok; i++)
-		ok = code_lease(out, &group->leases[i]);
+		ok = group_encode_lease(out, &group->leases[i]);
 	for (size_t i = 0; i < group->state_count && ok; i++)
-		ok = code_state(out, &group->states[i]);
-	return ok && code_group_rows(out, group, from);
+		ok = group_encode_state(out, &group->states[i]);
+	return ok && group_encode_rows(out, group, from);
 }
 
-/* --- in --------------------------------------------------------------------------------------- */
+/* --- decoding --------------------------------------------------------------------------------- */
 
-/* The next row of a message, and what is behind it; false at the end. */
+/* Finds the next row, and advances `rest` past it.  False: there is none. */
 static bool next_row(struct bytes *rest, struct bytes *ret_part)
 {
 	struct reader reader = reader_of(*rest);
@@ -260,13 +215,15 @@ static bool read_row(struct bytes part, struct row *ret_row)
 			break;
 		}
 	}
+	if (reader.malformed || !row.key.size || revision <= 0 || revision > REV_MAIN_MAX ||
+	    sub < 0 || sub > REV_SUB_MAX)
+		return false;
 	row.rev = ROW_OF(revision, sub);
 	*ret_row = row;
-	return !reader.malformed && row.key.size && revision > 0 && revision <= REV_MAIN_MAX &&
-	       sub >= 0 && sub <= REV_SUB_MAX;
+	return true;
 }
 
-enum err code_rows(struct bytes message, code_row_fn *fn, void *context)
+enum err group_decode_rows(struct bytes message, group_row_fn *fn, void *context)
 {
 	struct bytes part;
 	struct row row;
@@ -277,7 +234,7 @@ enum err code_rows(struct bytes message, code_row_fn *fn, void *context)
 	return e;
 }
 
-/* All parts were read once when they came, so nothing can be wrong with them. */
+/* group_in_add() has validated every row, so decoding cannot fail here. */
 static void row_at(const struct store_group *group, size_t index, struct log_row *ret_row)
 {
 	struct group_in *in = (struct group_in *)(uintptr_t)group->rows;
@@ -322,7 +279,7 @@ void group_in_free(struct group_in *in)
 	free(in->states);
 }
 
-/* Room for one more; lists double from 8 on. */
+/* Makes room for one more element.  The capacity starts at 8 and doubles. */
 static void *more(void *list, size_t count, size_t size)
 {
 	if (count && (count < 8 || count & (count - 1)))
@@ -380,7 +337,7 @@ static bool add_row(struct group_in *in, struct bytes part)
 	return read_row(part, &row);
 }
 
-static bool heed(struct group_in *in, const struct field *field)
+static bool handle(struct group_in *in, const struct field *field)
 {
 	switch (field->number) {
 	case GROUP_BEFORE:
@@ -397,6 +354,9 @@ static bool heed(struct group_in *in, const struct field *field)
 		return true;
 	case GROUP_CLEARED:
 		in->group.alarms_cleared = (unsigned)field->value;
+		return true;
+	case GROUP_IS_DEFERRED:
+		in->group.is_deferred = field->value;
 		return true;
 	case GROUP_LEASES:
 		return add_lease(in, field->bytes);
@@ -433,16 +393,19 @@ bool group_in_add(struct group_in *in, struct buffer *message)
 	list[in->message_count++] = *message;
 	*message = BUFFER_INIT(0);
 	while (ok && reader_next(&reader, &field))
-		ok = heed(in, &field);
+		ok = handle(in, &field);
 	return ok && !reader.malformed;
 }
 
-/* The first has rows alone, before the numbers, leases and records of the whole. */
+/* The earlier messages may have only rows.  The last one has the group's numbers, leases and
+ * records. */
 bool group_in_join(struct group_in *in, struct group_in *next)
 {
 	struct store_group *group = &in->group;
 	size_t rows = group->row_count + next->group.row_count;
 
+	if (in->leases || in->states)
+		return false;
 	for (size_t i = 0; i < next->message_count; i++) {
 		struct buffer *list = more(in->messages, in->message_count, sizeof(*list));
 
@@ -452,7 +415,6 @@ bool group_in_join(struct group_in *in, struct group_in *next)
 		list[in->message_count++] = next->messages[i];
 		next->messages[i] = BUFFER_INIT(0);
 	}
-	assert(!in->leases && !in->states);
 	next->group.rows = group->rows;
 	next->group.go_on = group->go_on;
 	*group = next->group;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/in_sync.h"
+#include "shim/pair/replication/in_sync.h"
 
 #include "shim/pair/state.h"
 
@@ -14,7 +14,7 @@ int in_sync_open(const char *data_dir)
 {
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/" PAIR_FOLDER, data_dir);
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY, data_dir);
 	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
@@ -46,22 +46,22 @@ const char *in_sync_backup_warning(const char *data_dir)
 {
 	char problem[PAIR_PROBLEM_BYTES];
 	struct pair_state state;
-	struct pair_facts facts = {.level = true};
+	struct election_facts facts = {.in_sync = true};
 	enum err e = pair_state_open(data_dir, &state, problem);
 
 	if (e == ERR_KEY_NOT_FOUND)
 		return NULL;
 	if (!e) {
-		facts = state.box.facts;
+		facts = state.member.facts;
 		pair_state_close(&state);
 	}
-	if (facts.unsure)
+	if (facts.unfenced)
 		return "this member leads without quorum, so the snapshot may lack writes that the"
 		       " other member has acknowledged. Take another backup after both members have"
 		       " reconnected";
-	if (facts.alone || is_locked(data_dir))
+	if (facts.degraded || is_locked(data_dir))
 		return NULL;
-	if (!facts.level || facts.refused)
+	if (!facts.in_sync || facts.refused)
 		return "this member is behind the other member of its pair, so the snapshot may "
 		       "lack"
 		       " acknowledged writes." REMEDY;

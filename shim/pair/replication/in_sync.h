@@ -6,12 +6,12 @@
  * The lock costs no write and ends with the process.  Without the lock, the state file decides.
  *
  * Threads: any.  Errors: without the lock a database counts as possibly behind. */
-#ifndef SHIM_PAIR_IN_SYNC_H
-#define SHIM_PAIR_IN_SYNC_H
+#ifndef SHIM_PAIR_REPLICATION_IN_SYNC_H
+#define SHIM_PAIR_REPLICATION_IN_SYNC_H
 
 #include <stdbool.h>
 
-/* For the server.  The other two accept the -1 of a failed in_sync_open(). */
+/* For the server.  The next two functions accept the -1 of a failed in_sync_open(). */
 int in_sync_open(const char *data_dir);
 void in_sync_set(int fd, bool is_in_sync);
 void in_sync_close(int fd);

@@ -1,85 +1,79 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stream.c - what the store may do in each role: the two questions of its writer. */
-#include "shim/pair/stream_internal.h"
+/* replication.c - decides, by role, whether the store's writer may commit and publish a group. */
+#include "shim/pair/replication/replication.h"
 
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
+#include "shim/pair/replication/replication_internal.h"
 
-#include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
-#define ALLOWED_BYTES_MS (16 * 1024) /* a long COMMIT of many bytes is no disk that hangs */
-/* The other begins with so many rows of a group whose ops still run.  Each message wakes two
- * threads there, which costs more than a few dozen rows do. */
+#define ALLOWED_BYTES_MS (16 * 1024) /* extra time for a large COMMIT, which is not a stall */
+/* The leader sends early rows in batches of this size.  Each message wakes two threads at the
+ * follower, which costs more than a few dozen rows do. */
 #define ROWS_MIN 256
 
-/* --- news for the conductor ------------------------------------------------------------------- */
+/* --- events for the driver -------------------------------------------------------------------- */
 
-void stream_tell(struct stream *stream)
+static void on_notify(struct loop_task *task)
 {
-	if (stream->is_telling)
-		return;
-	stream->is_telling = true;
-	loop_post(stream->loop, &stream->tell);
-}
-
-static void on_tell(struct loop_task *task)
-{
-	struct stream *stream = container_of(task, struct stream, tell);
-	const struct stream_config *config = &stream->config;
-	struct news news;
+	struct replication *stream = container_of(task, struct replication, notify);
+	const struct replication_config *config = &stream->config;
+	struct replication_events events;
 	bool is_over;
 	int64_t head;
 
 	pthread_mutex_lock(&stream->lock);
 	is_over = stream->is_over;
-	news = stream->news;
+	events = stream->events;
 	head = stream->disk_head;
-	stream->news = (struct news){0};
-	stream->is_telling = false;
+	stream->events = (struct replication_events){0};
+	stream->is_notifying = false;
 	pthread_mutex_unlock(&stream->lock);
 	if (is_over) {
-		stream_free(stream);
+		replication_free(stream);
 		return;
 	}
-	if (news.must_place)
-		follow_place(stream);
-	if (news.is_at_rest)
-		config->on_rest(config->context, head);
-	if (news.is_in_step)
-		config->on_in_step(config->context);
-	if (news.is_copied)
+	if (events.must_send_position)
+		follower_send_position(stream);
+	if (events.is_quiesced)
+		config->on_quiesced(config->context, head);
+	if (events.is_caught_up)
+		config->on_caught_up(config->context);
+	if (events.is_copied)
 		config->on_copied(config->context);
-	if (news.doubt)
-		config->on_doubt(config->context, news.doubt);
+	if (events.doubt)
+		config->on_doubt(config->context, events.doubt);
 }
 
-/* Nothing goes to the disk any more; for who hands over, the other has everything, too. */
-static void note_rest(struct stream *stream)
+/* Reports when no write is in progress any more.  During a handover, the follower must also have
+ * the last group. */
+static void note_quiesced(struct replication *stream)
 {
 	bool rests = stream->stage == STAGE_NONE || stream->stage == STAGE_ASKS ||
-		     (stream->stage == STAGE_STORED && stream->role == PAIR_WAITS);
+		     (stream->stage == STAGE_STORED && stream->role == PAIR_WAITING);
 
-	if (!stream->owes_rest || !rests)
+	if (!stream->owes_quiesced || !rests)
 		return;
-	stream->owes_rest = false;
-	stream->news.is_at_rest = true;
-	stream_tell(stream);
+	stream->owes_quiesced = false;
+	stream->events.is_quiesced = true;
+	replication_notify(stream);
 }
 
-/* --- the writer's questions ------------------------------------------------------------------- */
+/* --- callbacks of the writer ------------------------------------------------------------------ */
 
-/* Until something changes; the store asks again. */
-static enum err wait_a_while(struct stream *stream)
+/* Waits for a change or a short timeout.  The store then repeats its call. */
+static enum err wait_for_change(struct replication *stream)
 {
-	int64_t end_ns = clock_now_ns(&clock_system) + STREAM_WAIT_NS;
+	int64_t end_ns = clock_now_ns(&clock_system) + REPLICATION_WAIT_NS;
 	const struct timespec end = {end_ns / NS_PER_SECOND, end_ns % NS_PER_SECOND};
 
 	pthread_cond_timedwait(&stream->changed, &stream->lock, &end);
 	return ERR_AGAIN;
 }
 
-/* Its ops were refused, or only read. */
+/* Whether all ops of the group were refused or were reads. */
 static bool is_empty(const struct store_group *group)
 {
 	return group->before == group->head && !group->row_count && !group->lease_count &&
@@ -87,54 +81,56 @@ static bool is_empty(const struct store_group *group)
 	       !group->alarms_raised && !group->alarms_cleared;
 }
 
-static enum err may_commit(struct stream *stream, const struct store_group *group)
+static enum err may_commit(struct replication *stream, const struct store_group *group)
 {
 	switch (stream->role) {
-	case PAIR_WAITS:
-	case PAIR_RESTS:
+	case PAIR_WAITING:
+	case PAIR_HANDING_OVER:
 		return ERR_AGAIN;
-	case PAIR_JOINS:
-	case PAIR_FOLLOWS:
-		stream->is_taking = follow_is_current(stream, group) &&
+	case PAIR_CATCHING_UP:
+	case PAIR_FOLLOWER:
+		stream->is_taking = follower_is_current(stream, group) &&
 				    !atomic_load(&stream->current->op.is_forsaken);
 		if (stream->is_taking)
 			stream->doing = stream->current->in.number;
-		else if (!is_empty(group) || group->is_asked) /* this box may be behind */
+		else if (!is_empty(group) || group->is_asked) /* this member may be behind */
 			return ERR_NOT_LEADER;
-		if (errs(NOT_SYNCED)) {
+		if (has_mistake(NOT_SYNCED)) {
 			stream->disk_head = group->head;
-			follow_say_have(stream);
+			follower_send_have(stream);
 		}
 		return ERR_OK;
-	case PAIR_ALONE:
-	case PAIR_LEADS:
+	case PAIR_DEGRADED:
+	case PAIR_LEADER:
 		break;
 	}
 	if (stream->has_doubt)
 		return ERR_AGAIN;
-	/* Of one that leads no more; and what ran before the term could begin. */
-	if (follow_is_current(stream, group))
+	/* Refuses a group of the former leader, and ops that ran before the term could begin. */
+	if (follower_is_current(stream, group))
 		return ERR_NOT_LEADER;
-	if (stream->owes_term && !lead_has_term(stream, group)) {
-		lead_begin_term(stream);
+	if (stream->owes_term && !leader_has_term(stream, group)) {
+		leader_begin_term(stream);
 		return ERR_NOT_LEADER;
 	}
-	return lead_ship(stream, group);
+	return leader_ship(stream, group);
 }
 
 /* Under the lock. */
-static void say_settled(struct stream *stream)
+static void send_settled(struct replication *stream)
 {
 	stream->owes_settled = false;
 	if (stream->session)
-		stream_say(stream, stream->session, SAYS_SETTLED, stream->answered);
-	else if (stream->must_say_again && !stream_say(stream, 0, SAYS_AGAIN, 1))
-		stream->must_say_again = false;
+		replication_send_number(stream, stream->session, STREAM_FIELD_SETTLED,
+					stream->answered);
+	else if (stream->must_request_position &&
+		 !replication_send_number(stream, 0, STREAM_FIELD_AGAIN, 1))
+		stream->must_request_position = false;
 }
 
 static enum err before_commit(void *context, const struct store_group *group)
 {
-	struct stream *stream = context;
+	struct replication *stream = context;
 	enum err e;
 
 	pthread_mutex_lock(&stream->lock);
@@ -142,14 +138,15 @@ static enum err before_commit(void *context, const struct store_group *group)
 	stream->is_shipped = false;
 	stream->doing = 0;
 	stream->is_taking = false;
-	stream->is_led = stream_leads(stream);
+	stream->is_led = replication_leads(stream);
 	stream->has_revisions = group->head > group->before;
-	note_rest(stream);
+	stream->is_deferred = group->is_deferred;
+	note_quiesced(stream);
 	e = may_commit(stream, group);
 	if (stream->owes_settled && !stream->is_shipped)
-		say_settled(stream);
+		send_settled(stream);
 	if (e == ERR_AGAIN) {
-		wait_a_while(stream);
+		wait_for_change(stream);
 	} else if (e) {
 		stream->stage = STAGE_NONE;
 	} else {
@@ -163,63 +160,74 @@ static enum err before_commit(void *context, const struct store_group *group)
 	return e;
 }
 
-/* A group that changes no revision is seen by its number alone. */
-static bool other_has_it(const struct stream *stream)
+/* A group that changes no revision is confirmed by its number. */
+static bool follower_has_group(const struct replication *stream)
 {
 	return stream->other_has >= stream->disk_head &&
 	       (!stream->is_shipped || stream->shipped_in != stream->session ||
-		stream->other_done >= stream->shipped || errs(BY_REVISION));
+		stream->other_done >= stream->shipped || has_mistake(BY_REVISION));
 }
 
-/* A group of one that led, and follows now, is in the other's history if its revisions are.  Where
- * it has none nobody knows, and a start finds out. */
-static enum err may_publish(const struct stream *stream)
+/* If a former leader now follows, the new leader has its last group if it has that group's
+ * revisions.  For a group without revisions the outcome is unknown, so the member restarts to find
+ * out. */
+static enum err may_publish(const struct replication *stream)
 {
 	bool may = true;
 
 	switch (stream->role) {
-	case PAIR_WAITS:
+	case PAIR_WAITING:
 		return ERR_AGAIN;
-	case PAIR_JOINS:
-	case PAIR_FOLLOWS:
+	case PAIR_CATCHING_UP:
+	case PAIR_FOLLOWER:
 		if (stream->is_led && !stream->has_revisions)
 			return ERR_STOPPED;
-		may = stream->settled >= stream->disk_head || errs(PUBLISH_EARLY);
+		may = stream->settled >= stream->disk_head || has_mistake(PUBLISH_EARLY);
 		break;
-	case PAIR_ALONE:
-		may = !stream->waits || other_has_it(stream);
+	case PAIR_DEGRADED:
+		may = !stream->waits || follower_has_group(stream);
 		break;
-	case PAIR_LEADS:
-	case PAIR_RESTS:
-		may = other_has_it(stream);
+	case PAIR_LEADER:
+	case PAIR_HANDING_OVER:
+		may = follower_has_group(stream);
 		break;
 	}
 	return may ? ERR_OK : ERR_AGAIN;
 }
 
-/* The first time that the writer asks after its COMMIT. */
-static void end_commit(struct stream *stream, enum err committed)
+/* Runs at the writer's first call after its COMMIT. */
+static void end_commit(struct replication *stream, enum err committed)
 {
 	atomic_store(&stream->commit_from_ns, 0);
 	stream->stage = committed ? STAGE_NONE : STAGE_STORED;
 	if (!committed) {
 		stream->disk_head = stream->group_head;
 		stream->is_continuous |= stream->is_led && stream->owes_term;
-		if (!stream_follows(stream))
+		if (!replication_follows(stream))
 			stream->owes_term = false;
-		else if (stream->is_taking) /* from this word on the leader waits for this box */
-			follow_say_have(stream);
-	} else if (stream->is_shipped || stream_follows(stream)) {
+		else if (stream->is_taking) /* from now on, the leader waits for this member */
+			follower_send_have(stream);
+	} else if (stream->is_shipped || replication_follows(stream)) {
 		stream->has_doubt = stream->is_shipped;
-		stream->news.doubt = committed;
-		stream_tell(stream);
+		stream->events.doubt = committed;
+		replication_notify(stream);
 	}
-	note_rest(stream);
+	note_quiesced(stream);
+}
+
+/* A group becomes visible only when both members have it, unless the leader is degraded. */
+static void check_publishing(const struct replication *stream)
+{
+	pair_assert(stream->stage == STAGE_STORED && stream->role != PAIR_WAITING);
+	if (replication_follows(stream))
+		pair_assert(stream->settled >= stream->disk_head);
+	else if (stream->role != PAIR_DEGRADED || stream->is_caught_up)
+		pair_assert(stream->other_has >= stream->disk_head);
 }
 
 static enum err after_commit(void *context, enum err committed)
 {
-	struct stream *stream = context;
+	struct replication *stream = context;
 	enum err e = committed;
 	bool is_first;
 
@@ -232,76 +240,64 @@ static enum err after_commit(void *context, enum err committed)
 
 		e = may_publish(stream);
 		if (e == ERR_AGAIN && !is_first) {
-			wait_a_while(stream);
+			wait_for_change(stream);
 			e = may_publish(stream);
 		}
 		if (stream->is_shipped)
 			stream->settle_ns += clock_now_ns(&clock_system) - from_ns;
 	} else if (stream->is_shipped) {
-		e = ERR_TIMEOUT; /* it may be done all the same: the other has it */
+		e = ERR_TIMEOUT; /* the write may still take effect, because the peer has it */
 	}
 	if (!e) {
+		check_publishing(stream);
 		stream->stage = STAGE_NONE;
 		stream->answered = stream->common = stream->disk_head;
-		if (stream_leads(stream))
-			lead_stored(stream);
+		if (replication_leads(stream))
+			leader_stored(stream);
 		else
-			lead_keep_rows(stream);
-		note_rest(stream);
+			leader_keep_rows(stream);
+		note_quiesced(stream);
 	}
 	pthread_mutex_unlock(&stream->lock);
 	return e;
 }
 
-/* Only now: nobody shall see at the other what a read here would not.  The next group says it, too
+/* The follower may publish only after the leader has, so that no client sees a write at the
+ * follower that a read at the leader would miss.  The next group implies this message
  * (PairStream.before). */
 static void after_publish(void *context, bool more_follows)
 {
-	struct stream *stream = context;
+	struct replication *stream = context;
 
 	pthread_mutex_lock(&stream->lock);
 	stream->shown = stream->answered;
 	pthread_cond_broadcast(&stream->changed);
-	stream->owes_settled = stream_leads(stream);
+	stream->owes_settled = replication_leads(stream);
 	if (stream->owes_settled && !more_follows)
-		say_settled(stream);
+		send_settled(stream);
 	pthread_mutex_unlock(&stream->lock);
 }
 
 static void on_rows(void *context, const struct store_group *group)
 {
-	struct stream *stream = context;
+	struct replication *stream = context;
 
 	pthread_mutex_lock(&stream->lock);
-	lead_ship_rows(stream, group);
+	leader_ship_rows(stream, group);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-struct store_consent stream_consent(struct stream *stream)
+struct store_consent replication_consent(struct replication *stream)
 {
-	return (struct store_consent){before_commit, after_commit, after_publish,
-				      stream,	     on_rows,	   ROWS_MIN};
+	return (struct store_consent){before_commit, after_commit, after_publish,   stream,
+				      on_rows,	     ROWS_MIN,	   leader_may_defer};
 }
 
-/* --- words ------------------------------------------------------------------------------------ */
-
-enum err stream_say(struct stream *stream, uint64_t session, uint32_t field, int64_t number)
-{
-	uint8_t bytes[BUFFER_HEADROOM + 32];
-	struct buffer words = {.data = bytes, .capacity = 32, .bytes_max = 32};
-
-	code_number(&words, field, number);
-	return stream_send(stream, session, buffer_bytes(&words));
-}
-
-enum err stream_send(struct stream *stream, uint64_t session, struct bytes message)
-{
-	return stream->line ? line_send(stream->line, session, LINE_STREAM, message) : ERR_STOPPED;
-}
+/* --- messages --------------------------------------------------------------------------------- */
 
 static void on_message(void *context, uint64_t session, struct buffer *message)
 {
-	struct stream *stream = context;
+	struct replication *stream = context;
 	struct reader reader = reader_of(buffer_bytes(message));
 	struct field field;
 	enum pair_role role;
@@ -311,99 +307,103 @@ static void on_message(void *context, uint64_t session, struct buffer *message)
 	pthread_mutex_unlock(&stream->lock);
 	if (!reader_next(&reader, &field))
 		return;
-	if (role == PAIR_JOINS || role == PAIR_FOLLOWS)
-		follow_heed(stream, session, &field, message);
-	else if (role == PAIR_ALONE || role == PAIR_LEADS || role == PAIR_RESTS)
-		lead_heed(stream, session, &field, &reader);
+	if (role == PAIR_CATCHING_UP || role == PAIR_FOLLOWER)
+		follower_handle(stream, session, &field, message);
+	else if (role == PAIR_DEGRADED || role == PAIR_LEADER || role == PAIR_HANDING_OVER)
+		leader_handle(stream, session, &field, &reader);
 }
 
-struct line_receiver stream_receiver(struct stream *stream)
+struct transport_receiver replication_receiver(struct replication *stream)
 {
-	return (struct line_receiver){on_message, stream};
+	return (struct transport_receiver){on_message, stream};
 }
 
 /* --- roles ------------------------------------------------------------------------------------ */
 
 /* Under the lock. */
-static void change_role(struct stream *stream, enum pair_role role, uint64_t turn)
+static void change_role(struct replication *stream, enum pair_role role, uint64_t epoch)
 {
-	bool is_new_term = role == PAIR_ALONE && (stream->role != role || stream->turn != turn);
+	bool is_new_term =
+		role == PAIR_DEGRADED && (stream->role != role || stream->epoch != epoch);
 
 	stream->role = role;
-	stream->turn = turn;
-	stream->is_continuous |= role == PAIR_FOLLOWS;
-	stream->owes_rest = role == PAIR_WAITS || role == PAIR_RESTS;
-	stream->owes_term = is_new_term || (stream->owes_term && stream_leads(stream));
-	if (role == PAIR_WAITS || stream_follows(stream))
+	stream->epoch = epoch;
+	stream->is_continuous |= role == PAIR_FOLLOWER;
+	stream->owes_quiesced = role == PAIR_WAITING || role == PAIR_HANDING_OVER;
+	stream->owes_term = is_new_term || (stream->owes_term && replication_leads(stream));
+	if (role == PAIR_WAITING || replication_follows(stream))
 		stream->has_doubt = false;
-	note_rest(stream);
+	note_quiesced(stream);
 	pthread_cond_broadcast(&stream->changed);
 }
 
-/* The other may have answered what is on this disk and was not shown yet: whoever reads here from
- * now on finds it.  The writer needs no disk for that. */
-static void show_all(struct stream *stream)
+/* The former leader may have acknowledged a group that is stored here but not published.  Waits
+ * until it is published, so that every later read finds it.  The writer needs no disk access for
+ * that. */
+static void wait_until_published(struct replication *stream)
 {
 	pthread_mutex_lock(&stream->lock);
 	while ((stream->stage == STAGE_STORED || stream->shown < stream->answered) &&
-	       !errs(TOLD_EARLY))
+	       !has_mistake(TOLD_EARLY))
 		pthread_cond_wait(&stream->changed, &stream->lock);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-void stream_set_role(struct stream *stream, enum pair_role role, uint64_t turn)
+void replication_set_role(struct replication *stream, enum pair_role role, uint64_t epoch)
 {
-	bool led = stream_leads(stream), followed = stream_follows(stream);
+	bool led = replication_leads(stream), followed = replication_follows(stream);
 
 	pthread_mutex_lock(&stream->lock);
-	change_role(stream, role, turn);
+	change_role(stream, role, epoch);
 	pthread_mutex_unlock(&stream->lock);
-	if (led && !stream_leads(stream)) {
-		lead_stop(stream);
+	if (led && !replication_leads(stream)) {
+		leader_stop(stream);
 		store_follow(stream->store);
 	}
-	if (followed && !stream_follows(stream))
-		follow_stop(stream);
-	if (!led && stream_leads(stream)) {
-		show_all(stream);
+	if (followed && !replication_follows(stream))
+		follower_stop(stream);
+	if (!led && replication_leads(stream)) {
+		wait_until_published(stream);
 		store_lead(stream->store);
 	}
 	pthread_mutex_lock(&stream->lock);
-	lead_begin_term(stream);
+	leader_begin_term(stream);
+	if (!followed && replication_follows(stream) && store_defers(stream->store))
+		replication_send_number(stream, 0, STREAM_FIELD_DEFERS, 1);
 	pthread_mutex_unlock(&stream->lock);
-	if (!followed && stream_follows(stream))
-		follow_place(stream);
+	if (!followed && replication_follows(stream))
+		follower_send_position(stream);
 }
 
-void stream_lost(struct stream *stream)
+void replication_session_ended(struct replication *stream)
 {
-	if (stream_leads(stream))
-		lead_stop(stream);
+	if (replication_leads(stream))
+		leader_stop(stream);
 }
 
-void stream_end_line(struct stream *stream)
+void replication_detach(struct replication *stream)
 {
-	lead_stop(stream);
-	follow_stop(stream);
+	leader_stop(stream);
+	follower_stop(stream);
 	pthread_mutex_lock(&stream->lock);
-	stream->line = NULL;
+	stream->transport = NULL;
 	pthread_mutex_unlock(&stream->lock);
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-enum err stream_new(const struct stream_config *config, struct stream **ret_stream)
+enum err replication_new(const struct replication_config *config, struct replication **ret_stream)
 {
-	struct stream *stream = calloc(1, sizeof(*stream));
+	struct replication *stream = calloc(1, sizeof(*stream));
 	pthread_condattr_t attributes;
 
 	if (!stream)
 		return fault(ERR_NOMEM, "the replication stream");
 	stream->config = *config;
-	stream->tell.fn = on_tell;
-	stream->out = BUFFER_INIT(LINE_MESSAGE_BYTES_MAX);
+	stream->notify.fn = on_notify;
+	stream->out = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
 	stream->other_has = -1;
-	stream->role = PAIR_WAITS;
+	stream->role = PAIR_WAITING;
 	pthread_mutex_init(&stream->lock, NULL);
 	pthread_condattr_init(&attributes);
 	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -413,19 +413,19 @@ enum err stream_new(const struct stream_config *config, struct stream **ret_stre
 	return ERR_OK;
 }
 
-enum err stream_open(struct stream *stream, struct store *store, struct line *line,
-		     struct loop *loop)
+enum err replication_open(struct replication *stream, struct store *store,
+			  struct transport *transport, struct loop *loop)
 {
 	enum err e = store_reader_new(store, &stream->reader);
 
 	if (!e)
 		e = store_hold_open(store, &stream->hold);
 	if (!e)
-		e = twin_before_newest(stream->reader, &stream->common);
+		e = replica_before_newest(stream->reader, &stream->common);
 	if (e)
 		return e;
 	stream->store = store;
-	stream->line = line;
+	stream->transport = transport;
 	stream->loop = loop;
 	stream->disk_head = stream->answered = stream->shown = store_head(store);
 	stream->kept = stream->common;
@@ -434,18 +434,18 @@ enum err stream_open(struct stream *stream, struct store *store, struct line *li
 	return ERR_OK;
 }
 
-void stream_has_strange(struct stream *stream, int64_t from)
+void replication_set_foreign_from(struct replication *stream, int64_t from)
 {
-	stream->strange = from;
+	stream->foreign_from = from;
 }
 
-void stream_free(struct stream *stream)
+void replication_free(struct replication *stream)
 {
 	if (!stream)
 		return;
 	if (stream->store) {
-		lead_stop(stream);
-		follow_stop(stream);
+		leader_stop(stream);
+		follower_stop(stream);
 	}
 	store_hold_close(stream->hold);
 	store_reader_free(stream->reader);
@@ -453,15 +453,15 @@ void stream_free(struct stream *stream)
 	stream->hold = NULL;
 	stream->reader = NULL;
 	stream->is_over = true;
-	if (stream->is_telling)
-		return; /* the loop has it still, and frees it */
+	if (stream->is_notifying)
+		return; /* the pending task frees the stream */
 	buffer_fini(&stream->out);
 	pthread_cond_destroy(&stream->changed);
 	pthread_mutex_destroy(&stream->lock);
 	free(stream);
 }
 
-int64_t stream_stalled_ms(const struct stream *stream)
+int64_t replication_stalled_ms(const struct replication *stream)
 {
 	int64_t from_ns = atomic_load(&stream->commit_from_ns);
 	int64_t now_ns = clock_now_ns(&clock_system);
@@ -469,24 +469,32 @@ int64_t stream_stalled_ms(const struct stream *stream)
 	return from_ns && now_ns > from_ns ? (now_ns - from_ns) / NS_PER_MS : 0;
 }
 
-struct store_reader *stream_reader(struct stream *stream)
+struct store_reader *replication_reader(struct replication *stream)
 {
 	return stream->reader;
 }
 
-void stream_state(struct stream *stream, struct stream_state *ret_state)
+static int64_t required_revision(const struct replication *stream)
+{
+	bool defers = stream->store && store_defers(stream->store);
+
+	return defers ? MIN(stream->common, store_required(stream->store)) : stream->common;
+}
+
+void replication_status(struct replication *stream, struct replication_status *ret_state)
 {
 	pthread_mutex_lock(&stream->lock);
-	*ret_state = (struct stream_state){
+	*ret_state = (struct replication_status){
 		.head = stream->disk_head,
 		.common = stream->common,
-		.other = stream->is_in_step ? stream->other_has : -1,
+		.required = required_revision(stream),
+		.other = stream->is_caught_up ? stream->other_has : -1,
 		.copied_rows = stream->copied_rows,
 		.copied_bytes = stream->copied_bytes,
 		.settle_seconds = (double)stream->settle_ns / NS_PER_SECOND,
 		.settled = stream->settled_groups,
 		.is_continuous = stream->is_continuous,
-		.writes_newest_term = stream_leads(stream) && !stream->owes_term,
+		.writes_newest_term = replication_leads(stream) && !stream->owes_term,
 	};
 	pthread_mutex_unlock(&stream->lock);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/adopt_copy.h"
+#include "shim/pair/replication/snapshot_install.h"
 
 #include "shim/base/log.h"
-#include "shim/store/backup.h"
-#include "shim/store/datadir.h"
-#include "shim/store/schema.h"
-#include "shim/store/seen.h"
+#include "shim/base/problem.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/seen.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -13,14 +13,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* What belongs to the old database, and what was seen of it. */
+/* The files that belong to the old database, including its highest published revision. */
 static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm", SEEN_NAME};
 
 static enum err cannot(const char *path, char *problem)
 {
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot install the copy of the leader's database: %s: %s", path,
-			      strerror(errno));
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot install the copy of the leader's database: %s: %s", path,
+			   strerror(errno));
 }
 
 static enum err remove_former(const char *data_dir, char *problem)
@@ -37,7 +37,7 @@ static enum err remove_former(const char *data_dir, char *problem)
 	return datadir_sync(data_dir, problem);
 }
 
-/* The copy keeps its name until all else is gone: whenever this is cut off, it begins again. */
+/* The copy is renamed last, so an interrupted installation is repeated from the start. */
 static enum err replace(const char *data_dir, const char *copy, char *problem)
 {
 	char *db = datadir_path(data_dir, STORE_DB_NAME);
@@ -53,7 +53,7 @@ static enum err replace(const char *data_dir, const char *copy, char *problem)
 	return e;
 }
 
-bool adopt_copy_is_due(const char *data_dir)
+bool snapshot_install_is_due(const char *data_dir)
 {
 	char path[PATH_MAX];
 
@@ -61,7 +61,7 @@ bool adopt_copy_is_due(const char *data_dir)
 	return !access(path, F_OK);
 }
 
-enum err adopt_copy(const char *data_dir, char problem[STORE_PROBLEM_BYTES])
+enum err snapshot_install(const char *data_dir, char problem[STORE_PROBLEM_BYTES])
 {
 	char *copy = datadir_path(data_dir, COPY_NAME);
 	int lock_fd = -1;

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/copying.h"
+#include "shim/pair/replication/snapshot_receive.h"
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/pair/adopt_copy.h"
-#include "shim/store/backup.h"
+#include "shim/pair/replication/snapshot_install.h"
+#include "shim/store/files/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-struct part {
+struct snapshot_part {
 	struct inbox_node node;
 	uint64_t number;
 	struct buffer message;
 };
 
-struct copying {
-	struct stream *stream;
+struct snapshot_receiver {
+	struct replication *stream;
 	uint64_t session;
 	struct schema_numbers numbers;
 	struct fresh_file file;
@@ -26,15 +26,15 @@ struct copying {
 	bool has_thread;
 };
 
-#define PARTS_MAX 1024 /* the leader sends a few ahead */
+#define PARTS_MAX 1024 /* the leader sends only a few parts ahead */
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
 static enum err write_row(void *context, const struct row *row)
 {
-	struct copying *copying = context;
+	struct snapshot_receiver *snapshot = context;
 
-	return conn_row_insert(&copying->file.conn, row);
+	return conn_row_insert(&snapshot->file.conn, row);
 }
 
 static enum err write_lease(struct conn *conn, const struct group_lease *lease)
@@ -61,9 +61,10 @@ static enum err write_state(struct conn *conn, const struct group_state *state)
 	return conn_run(conn, stmt);
 }
 
-static enum err write_part(struct copying *copying, struct buffer *message, bool *ret_is_last)
+static enum err write_part(struct snapshot_receiver *snapshot, struct buffer *message,
+			   bool *ret_is_last)
 {
-	struct conn *conn = &copying->file.conn;
+	struct conn *conn = &snapshot->file.conn;
 	struct group_in in;
 	enum err e = ERR_OK;
 
@@ -75,20 +76,20 @@ static enum err write_part(struct copying *copying, struct buffer *message, bool
 	for (size_t i = 0; i < in.group.state_count && !e; i++)
 		e = write_state(conn, &in.group.states[i]);
 	if (!e)
-		e = code_rows(buffer_bytes(&in.messages[0]), write_row, copying);
+		e = group_decode_rows(buffer_bytes(&in.messages[0]), write_row, snapshot);
 	*ret_is_last = in.is_last;
-	pthread_mutex_lock(&copying->stream->lock);
-	copying->stream->copied_rows += (int64_t)in.group.row_count;
-	copying->stream->copied_bytes += in.message_count ? (int64_t)in.messages[0].size : 0;
-	pthread_mutex_unlock(&copying->stream->lock);
+	pthread_mutex_lock(&snapshot->stream->lock);
+	snapshot->stream->copied_rows += (int64_t)in.group.row_count;
+	snapshot->stream->copied_bytes += in.message_count ? (int64_t)in.messages[0].size : 0;
+	pthread_mutex_unlock(&snapshot->stream->lock);
 	group_in_free(&in);
 	return e;
 }
 
-static enum err finish(struct copying *copying)
+static enum err finish(struct snapshot_receiver *snapshot)
 {
-	const struct schema_numbers *numbers = &copying->numbers;
-	struct conn *conn = &copying->file.conn;
+	const struct schema_numbers *numbers = &snapshot->numbers;
+	struct conn *conn = &snapshot->file.conn;
 	enum err e = conn_setting_set(conn, SETTING_HEAD, numbers->head);
 
 	if (!e && numbers->compacted != NEVER_COMPACTED)
@@ -103,68 +104,71 @@ static enum err finish(struct copying *copying)
 		e = conn_setting_set(conn, SETTING_MOVED, numbers->moved);
 	if (!e)
 		e = backup_alarms(conn, numbers->alarms);
-	return e ? e : fresh_finish(&copying->file);
+	return e ? e : fresh_finish(&snapshot->file);
 }
 
-static void tell(struct copying *copying, enum err e)
+static void notify(struct snapshot_receiver *snapshot, enum err e)
 {
-	struct stream *stream = copying->stream;
+	struct replication *stream = snapshot->stream;
 
 	pthread_mutex_lock(&stream->lock);
-	stream->news.is_copied = !e;
-	stream->news.doubt = e;
-	stream_tell(stream);
+	stream->events.is_copied = !e;
+	stream->events.doubt = e;
+	replication_notify(stream);
 	pthread_mutex_unlock(&stream->lock);
 }
 
-static void *copying_main(void *context)
+static void *snapshot_main(void *context)
 {
-	struct copying *copying = context;
+	struct snapshot_receiver *snapshot = context;
 	bool is_closed = false, is_last = false;
-	enum err e = fresh_open(&copying->file, copying->path, &copying->numbers.identity);
+	enum err e = fresh_open(&snapshot->file, snapshot->path, &snapshot->numbers.identity);
 
 	pthread_setname_np(pthread_self(), "kedge-copying");
 	if (e)
-		tell(copying, e);
+		notify(snapshot, e);
 	while (!is_closed) {
-		struct inbox_node *node = inbox_wait(&copying->parts, -1, &is_closed);
+		struct inbox_node *node = inbox_wait(&snapshot->parts, -1, &is_closed);
 
 		while (node) {
-			struct part *part = container_of(node, struct part, node);
+			struct snapshot_part *part = container_of(node, struct snapshot_part, node);
 
 			node = node->next;
 			if (!e && !is_last) {
-				e = write_part(copying, &part->message, &is_last);
+				e = write_part(snapshot, &part->message, &is_last);
 				if (!e && is_last)
-					e = finish(copying);
+					e = finish(snapshot);
 				if (!e)
-					stream_say(copying->stream, copying->session, SAYS_TAKEN,
-						   (int64_t)part->number);
+					replication_send_number(snapshot->stream, snapshot->session,
+								STREAM_FIELD_TAKEN,
+								(int64_t)part->number);
 				if (e || is_last)
-					tell(copying, e);
+					notify(snapshot, e);
 			}
 			buffer_fini(&part->message);
 			free(part);
 		}
 	}
-	fresh_fini(&copying->file);
+	fresh_fini(&snapshot->file);
 	return NULL;
 }
 
 /* --- the loop --------------------------------------------------------------------------------- */
 
-struct copying *copying_start(struct stream *stream, const Kedge__Stream__PairBegin *begin)
+struct snapshot_receiver *snapshot_receive_start(struct replication *stream,
+						 const Kedge__Stream__PairBegin *begin)
 {
-	struct copying *copying = calloc(1, sizeof(*copying));
+	struct snapshot_receiver *snapshot = calloc(1, sizeof(*snapshot));
 
-	if (!copying || asprintf(&copying->path, "%s/%s", stream->config.data_dir, COPY_NAME) < 0) {
-		free(copying);
+	if (!snapshot ||
+	    asprintf(&snapshot->path, "%s/%s", stream->config.data_dir, COPY_NAME) < 0) {
+		free(snapshot);
 		fault(ERR_NOMEM, "a copy of the leader's database");
 		return NULL;
 	}
-	copying->stream = stream;
-	copying->session = stream->session;
-	copying->numbers = (struct schema_numbers){
+	snapshot->stream = stream;
+	snapshot->session = stream->session;
+	snapshot->numbers = (struct schema_numbers){
 		.identity = store_identity(stream->store),
 		.head = begin->head,
 		.compacted = begin->compacted,
@@ -174,17 +178,18 @@ struct copying *copying_start(struct stream *stream, const Kedge__Stream__PairBe
 		.sweeping = begin->swept,
 		.alarms = begin->alarms,
 	};
-	copying->numbers.identity.cluster_id = begin->cluster_id;
-	inbox_init(&copying->parts, PARTS_MAX);
+	snapshot->numbers.identity.cluster_id = begin->cluster_id;
+	inbox_init(&snapshot->parts, PARTS_MAX);
 	log_info("pair: receiving a full copy of the leader's database",
 		 LOG_INT("revision", begin->head));
-	copying->has_thread = !pthread_create(&copying->thread, NULL, copying_main, copying);
-	return copying;
+	snapshot->has_thread = !pthread_create(&snapshot->thread, NULL, snapshot_main, snapshot);
+	return snapshot;
 }
 
-void copying_add(struct copying *copying, uint64_t number, struct buffer *message)
+void snapshot_receive_add(struct snapshot_receiver *snapshot, uint64_t number,
+			  struct buffer *message)
 {
-	struct part *part = calloc(1, sizeof(*part));
+	struct snapshot_part *part = calloc(1, sizeof(*part));
 
 	if (!part) {
 		fault(ERR_NOMEM, "a part of the copy");
@@ -193,30 +198,30 @@ void copying_add(struct copying *copying, uint64_t number, struct buffer *messag
 	part->number = number;
 	part->message = *message;
 	*message = BUFFER_INIT(0);
-	if (inbox_put(&copying->parts, &part->node, NULL)) {
+	if (inbox_put(&snapshot->parts, &part->node, NULL)) {
 		buffer_fini(&part->message);
 		free(part);
 	}
 }
 
-void copying_stop(struct copying *copying)
+void snapshot_receive_stop(struct snapshot_receiver *snapshot)
 {
 	struct inbox_node *node;
 
-	if (!copying)
+	if (!snapshot)
 		return;
-	inbox_close(&copying->parts);
-	if (copying->has_thread)
-		pthread_join(copying->thread, NULL);
-	node = inbox_take(&copying->parts);
+	inbox_close(&snapshot->parts);
+	if (snapshot->has_thread)
+		pthread_join(snapshot->thread, NULL);
+	node = inbox_take(&snapshot->parts);
 	while (node) {
-		struct part *part = container_of(node, struct part, node);
+		struct snapshot_part *part = container_of(node, struct snapshot_part, node);
 
 		node = node->next;
 		buffer_fini(&part->message);
 		free(part);
 	}
-	inbox_fini(&copying->parts);
-	free(copying->path);
-	free(copying);
+	inbox_fini(&snapshot->parts);
+	free(snapshot->path);
+	free(snapshot);
 }

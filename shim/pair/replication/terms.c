@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/terms.h"
+#include "shim/pair/replication/terms.h"
+
+#include "shim/pair/mistakes.h"
 
 void terms_take(const Kedge__Stream__PairTerms *message, struct terms *ret_terms)
 {
@@ -9,9 +11,10 @@ void terms_take(const Kedge__Stream__PairTerms *message, struct terms *ret_terms
 	ret_terms->count = count - first;
 	for (size_t i = first; i < count; i++) {
 		const Kedge__Stream__PairTerm *term = message->terms[i];
+		int64_t began = term->began > 0 ? term->began : 0; /* terms_end() subtracts 1 */
 
-		ret_terms->list[i - first] = (struct term){term->turn, term->mark, term->began,
-							   term->box, term->is_after_restart};
+		ret_terms->list[i - first] = (struct term){term->epoch, term->mark, began,
+							   term->member, term->is_after_restart};
 	}
 }
 
@@ -34,10 +37,10 @@ bool terms_write(const struct terms *terms, struct buffer *out)
 
 	for (size_t i = 0; i < terms->count; i++) {
 		term[i] = (Kedge__Stream__PairTerm)KEDGE__STREAM__PAIR_TERM__INIT;
-		term[i].turn = terms->list[i].turn;
+		term[i].epoch = terms->list[i].epoch;
 		term[i].mark = terms->list[i].mark;
 		term[i].began = terms->list[i].began;
-		term[i].box = terms->list[i].box;
+		term[i].member = terms->list[i].member;
 		term[i].is_after_restart = terms->list[i].is_after_restart;
 		list[i] = &term[i];
 	}
@@ -51,7 +54,7 @@ bool terms_write(const struct terms *terms, struct buffer *out)
 
 static bool is_same_leader(const struct term *a, const struct term *b)
 {
-	return a->turn == b->turn && a->box == b->box;
+	return a->epoch == b->epoch && a->member == b->member;
 }
 
 /* A leader that restarts often while its peer is away must not forget the last term that the peer
@@ -75,24 +78,28 @@ static void make_room(struct terms *terms)
 
 void terms_add(struct terms *terms, const struct term *term)
 {
+	pair_assert(terms->count <= TERMS_MAX);
 	if (terms->count == TERMS_MAX)
 		make_room(terms);
 	terms->list[terms->count++] = *term;
 }
 
-/* Who leads here afterwards begins a term behind those rows. */
-bool terms_lack(const struct terms *terms, int64_t strange)
+/* A member that has led since those rows were written has begun a term after them. */
+bool terms_lack(const struct terms *terms, int64_t foreign_from)
 {
-	return strange && (!terms->count || terms->list[terms->count - 1].began <= strange);
+	return foreign_from &&
+	       (!terms->count || terms->list[terms->count - 1].began <= foreign_from);
 }
 
 static bool is_same(const struct term *a, const struct term *b)
 {
-	return a->turn == b->turn && a->mark == b->mark && a->began == b->began && a->box == b->box;
+	return a->epoch == b->epoch && a->mark == b->mark && a->began == b->began &&
+	       a->member == b->member;
 }
 
 int64_t terms_end(const struct terms *terms, size_t index, int64_t head)
 {
+	pair_assert(index < terms->count);
 	return index + 1 < terms->count ? terms->list[index + 1].began - 1 : head;
 }
 

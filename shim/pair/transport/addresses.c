@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/addresses.h"
+#include "shim/pair/transport/addresses.h"
 
 #include <netdb.h>
 #include <stdio.h>
@@ -38,7 +38,7 @@ bool addresses_add(struct addresses *addresses, const char *address)
 {
 	if (!is_address(address))
 		return false;
-	for (size_t i = 0; i < LINE_ADDRESSES_MAX; i++) {
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX; i++) {
 		if (!addresses->list[i][0])
 			snprintf(addresses->list[i], PAIR_ADDRESS_BYTES, "%s", address);
 		if (!strcmp(addresses->list[i], address))
@@ -49,7 +49,7 @@ bool addresses_add(struct addresses *addresses, const char *address)
 
 bool addresses_add_all(struct addresses *addresses, const char more[][PAIR_ADDRESS_BYTES])
 {
-	for (size_t i = 0; i < LINE_ADDRESSES_MAX && more[i][0]; i++)
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && more[i][0]; i++)
 		if (!addresses_add(addresses, more[i]))
 			return false;
 	return true;
@@ -76,7 +76,7 @@ bool addresses_parse(const char *text, struct addresses *ret_addresses,
 		if (!addresses_add(&addresses, one)) {
 			snprintf(problem, PAIR_PROBLEM_BYTES,
 				 "cannot use --address: a member has at most %d addresses",
-				 LINE_ADDRESSES_MAX);
+				 TRANSPORT_ADDRESSES_MAX);
 			return false;
 		}
 		text += size + (text[size] == ',');
@@ -86,11 +86,11 @@ bool addresses_parse(const char *text, struct addresses *ret_addresses,
 }
 
 size_t addresses_list(const char addresses[][PAIR_ADDRESS_BYTES],
-		      const char *ret_list[LINE_ADDRESSES_MAX + 1])
+		      const char *ret_list[TRANSPORT_ADDRESSES_MAX + 1])
 {
 	size_t count = 0;
 
-	for (; count < LINE_ADDRESSES_MAX && addresses[count][0]; count++)
+	for (; count < TRANSPORT_ADDRESSES_MAX && addresses[count][0]; count++)
 		ret_list[count] = addresses[count];
 	ret_list[count] = NULL;
 	return count;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* addresses.h - the IP:PORT addresses of one member, as struct pair_box stores them: up to
- * LINE_ADDRESSES_MAX strings, followed by empty ones.
+/* addresses.h - the IP:PORT addresses of one member, as struct member_record stores them: up to
+ * TRANSPORT_ADDRESSES_MAX strings, followed by empty ones.
  *
  * Pure values.  Errors: a message in problem[]. */
-#ifndef SHIM_PAIR_ADDRESSES_H
-#define SHIM_PAIR_ADDRESSES_H
+#ifndef SHIM_PAIR_TRANSPORT_ADDRESSES_H
+#define SHIM_PAIR_TRANSPORT_ADDRESSES_H
 
 #include "shim/pair/state.h"
 
 struct addresses {
-	char list[LINE_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
+	char list[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
 };
 
 /* Parses the value of --address. NULL and "" are an empty list. */
@@ -20,6 +20,6 @@ bool addresses_add(struct addresses *addresses, const char *address);
 bool addresses_add_all(struct addresses *addresses, const char more[][PAIR_ADDRESS_BYTES]);
 /* Fills a NULL-terminated list of pointers into `addresses`, and returns their number. */
 size_t addresses_list(const char addresses[][PAIR_ADDRESS_BYTES],
-		      const char *ret_list[LINE_ADDRESSES_MAX + 1]);
+		      const char *ret_list[TRANSPORT_ADDRESSES_MAX + 1]);
 
 #endif

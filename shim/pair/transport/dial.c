@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* reach.c - how two boxes reach and know each other: keys, where one listens, whom it calls. */
-#include "shim/pair/reach.h"
+/* dial.c - the keys, listening sockets and outgoing connections of the transport. */
+#include "shim/pair/transport/dial.h"
 
-#include "shim/pair/line_internal.h"
+#include "shim/pair/transport/transport_internal.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -13,46 +13,48 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define EAGER_FAILURES 20 /* so many are followed by the next try at once, */
-#define CALM_BEATS 8	  /* then this many beats lie between */
-#define LONELY_BEATS 4	  /* the one that is called calls back when nobody has come for so long */
+#define EAGER_FAILURES 20 /* this many failures are retried at the next heartbeat */
+#define CALM_BEATS 8	  /* heartbeats between later retries */
+#define CALL_BACK_BEATS 4	  /* without a connection; then the non-choosing member dials too */
 #define BACKLOG 16
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
 static SSL_CTX *next_ssl(void *context)
 {
-	struct line *line = context;
+	struct transport *transport = context;
 
-	SSL_CTX_up_ref(line->ssl);
-	return line->ssl;
+	SSL_CTX_up_ref(transport->ssl);
+	return transport->ssl;
 }
 
-enum err reach_keys(struct line *line, const struct line_config *config, char *problem)
+enum err dial_keys(struct transport *transport, const struct transport_config *config,
+		   char *problem)
 {
-	const struct tls_config tls = {.next_ssl = next_ssl, .next_ssl_context = line};
-	uint8_t own[BOX_FINGERPRINT_BYTES];
+	const struct tls_config tls = {.next_ssl = next_ssl, .next_ssl_context = transport};
+	uint8_t own[KEY_FINGERPRINT_BYTES];
 	int order;
 
-	snprintf(problem, LINE_PROBLEM_BYTES, "cannot use the key of this member. See the log");
-	if (!box_key_fingerprint(config->key, own))
+	snprintf(problem, TRANSPORT_PROBLEM_BYTES,
+		 "cannot use the key of this member. See the log");
+	if (!member_key_fingerprint(config->key, own))
 		return ERR_STORAGE;
 	order = memcmp(own, config->other, sizeof(own));
 	if (!order) {
-		snprintf(problem, LINE_PROBLEM_BYTES,
+		snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 			 "cannot start the pair: both members have the same key. A member cannot "
 			 "pair"
 			 " with itself or with a copy of its data directory");
 		return ERR_BAD_MEMBER_URLS;
 	}
-	line->is_chooser = order < 0;
-	line->ssl = box_key_context(config->key, line->config.other);
-	return line->ssl ? tls_context_new(&tls, NULL, &line->tls, problem) : ERR_STORAGE;
+	transport->is_chooser = order < 0;
+	transport->ssl = member_key_context(config->key, transport->config.other);
+	return transport->ssl ? tls_context_new(&tls, NULL, &transport->tls, problem) : ERR_STORAGE;
 }
 
 /* --- addresses -------------------------------------------------------------------------------- */
 
-static enum err parse(const char *text, struct address *ret_address, char *problem)
+static enum err parse(const char *text, struct dial_address *ret_address, char *problem)
 {
 	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
 				       .ai_socktype = SOCK_STREAM};
@@ -72,14 +74,14 @@ static enum err parse(const char *text, struct address *ret_address, char *probl
 			return ERR_OK;
 		}
 	}
-	snprintf(problem, LINE_PROBLEM_BYTES,
+	snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 		 "cannot use %.80s as a member address: write IP:PORT, such as 10.0.0.1:2392 or"
 		 " [fd00::1]:2392",
 		 text);
 	return ERR_BAD_MEMBER_URLS;
 }
 
-/* A caller's port is another one each time, and tells nobody anything. */
+/* The port of an incoming connection is random, so it is left out. */
 static void print(const struct sockaddr_storage *place, bool with_port, char *text,
 		  size_t text_bytes)
 {
@@ -103,7 +105,7 @@ static void print(const struct sockaddr_storage *place, bool with_port, char *te
 		snprintf(text, text_bytes, "%s", host);
 }
 
-/* --- who calls us ----------------------------------------------------------------------------- */
+/* --- incoming connections --------------------------------------------------------------------- */
 
 static void set_prompt(int fd)
 {
@@ -114,11 +116,11 @@ static void set_prompt(int fd)
 
 static void on_caller(uv_poll_t *poll, int status, int events)
 {
-	struct door *door = container_of(poll, struct door, poll);
+	struct transport_listener *listener = container_of(poll, struct transport_listener, poll);
 	struct sockaddr_storage place = {0};
 	socklen_t place_bytes = sizeof(place);
 	char address[64];
-	int fd = accept4(door->fd, (struct sockaddr *)&place, &place_bytes,
+	int fd = accept4(listener->fd, (struct sockaddr *)&place, &place_bytes,
 			 SOCK_NONBLOCK | SOCK_CLOEXEC);
 
 	(void)status;
@@ -127,12 +129,13 @@ static void on_caller(uv_poll_t *poll, int status, int events)
 		return;
 	set_prompt(fd);
 	print(&place, false, address, sizeof(address));
-	line_add(door->line, fd, -1, address);
+	transport_add(listener->transport, fd, -1, address);
 }
 
-/* An address that this machine does not have is no reason to serve nobody: the other box is
- * answered there as soon as it has it. */
-static int bind_to(struct line *line, int fd, const struct address *address, const char *text)
+/* An address that this machine does not have must not prevent the start.  The socket is bound
+ * anyway, and accepts connections as soon as the address is assigned. */
+static int bind_to(struct transport *transport, int fd, const struct dial_address *address,
+		   const char *text)
 {
 	const struct sockaddr *place = (const struct sockaddr *)&address->place;
 	bool is_six = address->place.ss_family == AF_INET6;
@@ -145,11 +148,12 @@ static int bind_to(struct line *line, int fd, const struct address *address, con
 		       &yes, sizeof(yes)) ||
 	    bind(fd, place, address->place_bytes))
 		return -1;
-	line_problem(line, text,
-		     "this machine does not have the address, so the other member cannot connect to"
-		     " it. Assign the address to the machine again. To change addresses, run `kedge"
-		     " pair set --address` while the members are connected, or `kedge pair replace"
-		     " --address` at the leader");
+	transport_problem(
+		transport, text,
+		"this machine does not have the address, so the other member cannot connect to"
+		" it. Assign the address to the machine again. To change addresses, run `kedge"
+		" pair set --address` while the members are connected, or `kedge pair replace"
+		" --address` at the leader");
 	return 0;
 }
 
@@ -162,10 +166,11 @@ static const char *remedy_for(int error)
 	return "";
 }
 
-static enum err listen_at(struct line *line, const char *text, bool must_have, char *problem)
+static enum err listen_at(struct transport *transport, const char *text, bool must_have,
+			  char *problem)
 {
-	struct address address = {0};
-	struct door *door;
+	struct dial_address address = {0};
+	struct transport_listener *listener;
 	const int yes = 1;
 	int fd;
 	enum err e = parse(text, &address, problem);
@@ -175,105 +180,107 @@ static enum err listen_at(struct line *line, const char *text, bool must_have, c
 	fd = socket(address.place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) ||
 	    (must_have ? bind(fd, (const struct sockaddr *)&address.place, address.place_bytes)
-		       : bind_to(line, fd, &address, text)) ||
+		       : bind_to(transport, fd, &address, text)) ||
 	    listen(fd, BACKLOG)) {
-		snprintf(problem, LINE_PROBLEM_BYTES,
+		snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 			 "cannot listen on %.80s for the other member: %s%s", text, strerror(errno),
 			 remedy_for(errno));
 		if (fd >= 0)
 			close(fd);
 		return ERR_BAD_MEMBER_URLS;
 	}
-	door = calloc(1, sizeof(*door));
-	if (!door || uv_poll_init(loop_uv(line->config.loop), &door->poll, fd)) {
-		free(door);
+	listener = calloc(1, sizeof(*listener));
+	if (!listener || uv_poll_init(loop_uv(transport->config.loop), &listener->poll, fd)) {
+		free(listener);
 		close(fd);
 		return fault(ERR_NOMEM, "a port for the other member");
 	}
-	door->line = line;
-	door->fd = fd;
-	line->doors[line->door_count++] = door;
-	uv_poll_start(&door->poll, UV_READABLE, on_caller);
+	listener->transport = transport;
+	listener->fd = fd;
+	transport->listeners[transport->listener_count++] = listener;
+	uv_poll_start(&listener->poll, UV_READABLE, on_caller);
 	return ERR_OK;
 }
 
-static void free_door(uv_handle_t *handle)
+static void free_listener(uv_handle_t *handle)
 {
-	struct door *door = container_of((uv_poll_t *)handle, struct door, poll);
+	struct transport_listener *listener =
+		container_of((uv_poll_t *)handle, struct transport_listener, poll);
 
-	close(door->fd);
-	free(door);
+	close(listener->fd);
+	free(listener);
 }
 
-static void close_door(struct line *line, size_t index)
+static void close_listener(struct transport *transport, size_t index)
 {
-	struct door *door = line->doors[index];
+	struct transport_listener *listener = transport->listeners[index];
 
-	line->doors[index] = line->doors[--line->door_count];
-	uv_poll_stop(&door->poll);
-	uv_close((uv_handle_t *)&door->poll, free_door);
+	transport->listeners[index] = transport->listeners[--transport->listener_count];
+	uv_poll_stop(&listener->poll);
+	uv_close((uv_handle_t *)&listener->poll, free_listener);
 }
 
-void reach_close(struct line *line)
+void dial_close(struct transport *transport)
 {
-	while (line->door_count)
-		close_door(line, 0);
+	while (transport->listener_count)
+		close_listener(transport, 0);
 }
 
-enum err reach_open(struct line *line, const struct line_config *config, char *problem)
+enum err dial_open(struct transport *transport, const struct transport_config *config,
+		   char *problem)
 {
 	enum err e = ERR_OK;
 
 	for (const char *const *other = config->others; *other && !e; other++) {
-		if (line->other_count == LINE_ADDRESSES_MAX) {
-			snprintf(problem, LINE_PROBLEM_BYTES, "a member has at most %d addresses",
-				 LINE_ADDRESSES_MAX);
+		if (transport->other_count == TRANSPORT_ADDRESSES_MAX) {
+			snprintf(problem, TRANSPORT_PROBLEM_BYTES,
+				 "a member has at most %d addresses", TRANSPORT_ADDRESSES_MAX);
 			return ERR_BAD_MEMBER_URLS;
 		}
-		e = parse(*other, &line->others[line->other_count], problem);
-		line->other_count += !e;
+		e = parse(*other, &transport->others[transport->other_count], problem);
+		transport->other_count += !e;
 	}
 	for (const char *const *listen = config->listen; *listen && !e; listen++) {
-		if (line->door_count == LINE_ADDRESSES_MAX) {
-			snprintf(problem, LINE_PROBLEM_BYTES, "a member has at most %d addresses",
-				 LINE_ADDRESSES_MAX);
+		if (transport->listener_count == TRANSPORT_ADDRESSES_MAX) {
+			snprintf(problem, TRANSPORT_PROBLEM_BYTES,
+				 "a member has at most %d addresses", TRANSPORT_ADDRESSES_MAX);
 			return ERR_BAD_MEMBER_URLS;
 		}
-		e = listen_at(line, *listen, false, problem);
+		e = listen_at(transport, *listen, false, problem);
 	}
 	return e;
 }
 
-/* --- whom we call ----------------------------------------------------------------------------- */
+/* --- outgoing connections --------------------------------------------------------------------- */
 
-static void dial(struct line *line, size_t index)
+static void dial(struct transport *transport, size_t index)
 {
-	struct address *address = &line->others[index];
+	struct dial_address *address = &transport->others[index];
 	int fd = socket(address->place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	char text[64];
 
 	print(&address->place, true, text, sizeof(text));
 	if (fd < 0) {
-		line_problem(line, text, strerror(errno));
+		transport_problem(transport, text, strerror(errno));
 		return;
 	}
 	set_prompt(fd);
 	if (connect(fd, (const struct sockaddr *)&address->place, address->place_bytes) &&
 	    errno != EINPROGRESS) {
-		line_problem(line, text, strerror(errno));
+		transport_problem(transport, text, strerror(errno));
 		close(fd);
 		address->failures++;
 		return;
 	}
-	line_add(line, fd, (int)index, text);
+	transport_add(transport, fd, (int)index, text);
 }
 
-void reach_dial(struct line *line)
+void dial_missing(struct transport *transport)
 {
-	if (!line->is_chooser && line->lonely_beats < LONELY_BEATS)
+	if (!transport->is_chooser && transport->unconnected_beats < CALL_BACK_BEATS)
 		return;
-	for (size_t i = 0; i < line->other_count; i++) {
-		struct address *address = &line->others[i];
+	for (size_t i = 0; i < transport->other_count; i++) {
+		struct dial_address *address = &transport->others[i];
 
 		if (address->is_dialled)
 			continue;
@@ -282,51 +289,52 @@ void reach_dial(struct line *line)
 			continue;
 		}
 		address->rest_beats = address->failures < EAGER_FAILURES ? 0 : CALM_BEATS;
-		dial(line, i);
+		dial(transport, i);
 	}
 }
 
 /* --- changes at run time ---------------------------------------------------------------------- */
 
-static bool is_same(const struct address *a, const struct address *b)
+static bool is_same(const struct dial_address *a, const struct dial_address *b)
 {
 	return a->place_bytes == b->place_bytes && !memcmp(&a->place, &b->place, a->place_bytes);
 }
 
-static bool is_bound_to(const struct door *door, const char *text)
+static bool is_bound_to(const struct transport_listener *listener, const char *text)
 {
-	struct address bound = {.place_bytes = sizeof(bound.place)}, wanted = {0};
-	char problem[LINE_PROBLEM_BYTES];
+	struct dial_address bound = {.place_bytes = sizeof(bound.place)}, wanted = {0};
+	char problem[TRANSPORT_PROBLEM_BYTES];
 
 	return !parse(text, &wanted, problem) &&
-	       !getsockname(door->fd, (struct sockaddr *)&bound.place, &bound.place_bytes) &&
+	       !getsockname(listener->fd, (struct sockaddr *)&bound.place, &bound.place_bytes) &&
 	       is_same(&bound, &wanted);
 }
 
-enum err reach_set_listen(struct line *line, const char *const *addresses,
-			  char problem[LINE_PROBLEM_BYTES])
+enum err dial_set_listen(struct transport *transport, const char *const *addresses,
+			 char problem[TRANSPORT_PROBLEM_BYTES])
 {
-	bool is_open[LINE_ADDRESSES_MAX] = {false};
+	bool is_open[TRANSPORT_ADDRESSES_MAX] = {false};
 	enum err e = ERR_OK;
 
-	for (size_t door = line->door_count; door-- > 0;) {
+	for (size_t listener = transport->listener_count; listener-- > 0;) {
 		size_t i = 0;
 
-		while (addresses[i] && !is_bound_to(line->doors[door], addresses[i]))
+		while (addresses[i] && !is_bound_to(transport->listeners[listener], addresses[i]))
 			i++;
 		if (addresses[i])
 			is_open[i] = true;
 		else
-			close_door(line, door);
+			close_listener(transport, listener);
 	}
 	for (size_t i = 0; addresses[i] && !e; i++)
 		if (!is_open[i])
-			e = listen_at(line, addresses[i], true, problem);
+			e = listen_at(transport, addresses[i], true, problem);
 	return e;
 }
 
-/* -1: the list does not have it. */
-static int index_of(const struct address *list, size_t count, const struct address *address)
+/* Returns -1 if the address is not in the list. */
+static int index_of(const struct dial_address *list, size_t count,
+		    const struct dial_address *address)
 {
 	for (size_t i = 0; i < count; i++)
 		if (is_same(&list[i], address))
@@ -334,26 +342,26 @@ static int index_of(const struct address *list, size_t count, const struct addre
 	return -1;
 }
 
-void reach_set_others(struct line *line, const char *const *addresses)
+void dial_set_others(struct transport *transport, const char *const *addresses)
 {
-	struct address others[LINE_ADDRESSES_MAX] = {0};
-	char problem[LINE_PROBLEM_BYTES];
+	struct dial_address others[TRANSPORT_ADDRESSES_MAX] = {0};
+	char problem[TRANSPORT_PROBLEM_BYTES];
 	size_t count = 0;
 
 	for (; *addresses; addresses++)
 		count += !parse(*addresses, &others[count], problem);
-	list_for_each (node, &line->talks) {
-		struct talk *talk = container_of(node, struct talk, node);
+	list_for_each (node, &transport->conns) {
+		struct transport_conn *conn = container_of(node, struct transport_conn, node);
 
-		if (talk->dialled >= 0)
-			talk->dialled = index_of(others, count, &line->others[talk->dialled]);
-		if (talk->dialled >= 0)
-			others[talk->dialled].is_dialled = true;
+		if (conn->dialled >= 0)
+			conn->dialled = index_of(others, count, &transport->others[conn->dialled]);
+		if (conn->dialled >= 0)
+			others[conn->dialled].is_dialled = true;
 	}
-	memcpy(line->others, others, sizeof(others));
-	line->other_count = count;
+	memcpy(transport->others, others, sizeof(others));
+	transport->other_count = count;
 	/* At once, so that the session has a connection to move to when an old address goes. */
 	for (size_t i = 0; i < count; i++)
-		if (!line->others[i].is_dialled)
-			dial(line, i);
+		if (!transport->others[i].is_dialled)
+			dial(transport, i);
 }

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/box_key.h"
+#include "shim/pair/transport/member_key.h"
 
 #include "shim/base/err.h"
+#include "shim/base/x509_build.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-/* In Go's order, as between members of etcd: every value goes through it, at both boxes. */
+/* Go's order, as between etcd members.  Speed matters, because both members encrypt or decrypt
+ * every value. */
 #define CIPHERS "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 
-#define CERTIFICATE_NAME "kedge pair" /* nobody looks at it, but a certificate needs one */
+#define CERTIFICATE_NAME "kedge pair" /* never checked, but a certificate needs a name */
 
 static bool failed(const char *doing)
 {
@@ -24,7 +26,7 @@ static bool failed(const char *doing)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-bool box_key_make(struct buffer *pem)
+bool member_key_make(struct buffer *pem)
 {
 	EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 	BIO *bio = BIO_new(BIO_s_mem());
@@ -51,7 +53,7 @@ static EVP_PKEY *key_read(struct bytes pem)
 	return key;
 }
 
-static bool fingerprint(X509_PUBKEY *public_key, uint8_t ret_fingerprint[BOX_FINGERPRINT_BYTES])
+static bool fingerprint(X509_PUBKEY *public_key, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
 {
 	uint8_t *der = NULL;
 	int size = i2d_X509_PUBKEY(public_key, &der);
@@ -62,7 +64,7 @@ static bool fingerprint(X509_PUBKEY *public_key, uint8_t ret_fingerprint[BOX_FIN
 	return ok;
 }
 
-bool box_key_fingerprint(struct bytes pem, uint8_t ret_fingerprint[BOX_FINGERPRINT_BYTES])
+bool member_key_fingerprint(struct bytes pem, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
 {
 	EVP_PKEY *key = key_read(pem);
 	X509_PUBKEY *public_key = NULL;
@@ -76,11 +78,11 @@ bool box_key_fingerprint(struct bytes pem, uint8_t ret_fingerprint[BOX_FINGERPRI
 
 /* --- TLS -------------------------------------------------------------------------------------- */
 
-/* The key is all that counts: that the other has it, TLS proves. */
+/* Checks only the public key.  TLS proves that the peer has the private key. */
 static int verify(X509_STORE_CTX *asked, void *other)
 {
 	X509 *certificate = X509_STORE_CTX_get0_cert(asked);
-	uint8_t shown[BOX_FINGERPRINT_BYTES];
+	uint8_t shown[KEY_FINGERPRINT_BYTES];
 	bool is_other = certificate && fingerprint(X509_get_X509_PUBKEY(certificate), shown) &&
 			CRYPTO_memcmp(shown, other, sizeof(shown)) == 0;
 
@@ -90,23 +92,15 @@ static int verify(X509_STORE_CTX *asked, void *other)
 
 static X509 *certificate_of(EVP_PKEY *key)
 {
-	X509 *certificate = X509_new();
-	X509_NAME *name = certificate ? X509_get_subject_name(certificate) : NULL;
-
-	if (name && X509_set_version(certificate, X509_VERSION_3) &&
-	    ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
-	    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const uint8_t *)CERTIFICATE_NAME,
-				       -1, -1, 0) &&
-	    X509_set_issuer_name(certificate, name) &&
-	    ASN1_TIME_set(X509_getm_notBefore(certificate), 0) &&
-	    ASN1_TIME_set_string(X509_getm_notAfter(certificate), "99991231235959Z") &&
-	    X509_set_pubkey(certificate, key) && X509_sign(certificate, key, NULL))
-		return certificate;
-	X509_free(certificate);
-	return NULL;
+	return x509_build(&(struct x509_template){
+		.key = key,
+		.serial = BYTES_LITERAL("\1"),
+		.common_name = CERTIFICATE_NAME,
+		.until_s = X509_NO_EXPIRY_S,
+	});
 }
 
-SSL_CTX *box_key_context(struct bytes pem, const uint8_t *other)
+SSL_CTX *member_key_context(struct bytes pem, const uint8_t *other)
 {
 	EVP_PKEY *key = key_read(pem);
 	X509 *certificate = key ? certificate_of(key) : NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/exchange.h"
+#include "shim/pair/witness/exchange.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -112,7 +112,7 @@ bool exchange_receive(SSL *ssl, struct buffer *message)
 	       buffer_append(message, bytes_of(body, size));
 }
 
-bool exchange_fingerprint(const SSL *ssl, uint8_t ret_fingerprint[BOX_FINGERPRINT_BYTES])
+bool exchange_fingerprint(const SSL *ssl, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
 {
 	X509 *certificate = SSL_get1_peer_certificate(ssl);
 	uint8_t *der = NULL;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* exchange.h - one small message over a blocking TLS connection, with a time limit: the
  * member's end of the witness protocol. */
-#ifndef SHIM_PAIR_EXCHANGE_H
-#define SHIM_PAIR_EXCHANGE_H
+#ifndef SHIM_PAIR_WITNESS_EXCHANGE_H
+#define SHIM_PAIR_WITNESS_EXCHANGE_H
 
-#include "shim/pair/witness.h"
+#include "shim/pair/witness/witness.h"
 
 #include <openssl/ssl.h>
 
@@ -12,9 +12,9 @@
  * out after WITNESS_WAIT_MS. */
 int exchange_connect(const char *address, const char **ret_why);
 bool exchange_send(SSL *ssl, struct bytes message);
-/* Appends what came. */
+/* Appends the received message. */
 bool exchange_receive(SSL *ssl, struct buffer *message);
 /* SHA-256 over the public key that the other end has shown. */
-bool exchange_fingerprint(const SSL *ssl, uint8_t ret_fingerprint[BOX_FINGERPRINT_BYTES]);
+bool exchange_fingerprint(const SSL *ssl, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES]);
 
 #endif

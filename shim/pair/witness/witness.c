@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* witness.c - a box asks its witness. */
-#include "shim/pair/witness.h"
+/* witness.c - the member's side of the witness protocol. */
+#include "shim/pair/witness/witness.h"
 
 #include "api/proto/pair.pb-c.h"
-#include "shim/pair/exchange.h"
+#include "shim/pair/witness/exchange.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -17,36 +17,37 @@ static bool refuse(char *problem, const char *address, const char *why)
 	return false;
 }
 
-/* --- one question ----------------------------------------------------------------------------- */
+/* --- one request ------------------------------------------------------------------------------ */
 
-static struct bytes pack(const struct question *question, uint8_t packed[WITNESS_MESSAGE_BYTES_MAX])
+static struct bytes pack(const struct witness_request *request,
+			 uint8_t packed[WITNESS_MESSAGE_BYTES_MAX])
 {
 	static const uint8_t none[PAIR_CREDENTIAL_BYTES];
 	Kedge__Pair__WitnessQuestion message = KEDGE__PAIR__WITNESS_QUESTION__INIT;
 
-	if (question->kind == QUESTION_TEACH &&
-	    memcmp(question->credential, none, sizeof(none)) != 0)
+	if (request->kind == WITNESS_REGISTER &&
+	    memcmp(request->credential, none, sizeof(none)) != 0)
 		message.credential = (ProtobufCBinaryData){
-			PAIR_CREDENTIAL_BYTES, (uint8_t *)(uintptr_t)question->credential};
-	message.kind = (Kedge__Pair__WitnessQuestion__Kind)question->kind;
-	message.pair = (ProtobufCBinaryData){PAIR_ID_BYTES, (uint8_t *)(uintptr_t)question->pair};
-	message.box = question->box;
-	message.turn = question->turn;
-	message.run = question->run;
-	message.asker = question->asker;
+			PAIR_CREDENTIAL_BYTES, (uint8_t *)(uintptr_t)request->credential};
+	message.kind = (Kedge__Pair__WitnessQuestion__Kind)request->kind;
+	message.pair = (ProtobufCBinaryData){PAIR_ID_BYTES, (uint8_t *)(uintptr_t)request->pair};
+	message.member = request->member;
+	message.epoch = request->epoch;
+	message.run = request->run;
+	message.nonce = request->nonce;
 	return bytes_of(packed, kedge__pair__witness_question__pack(&message, packed));
 }
 
-static bool unpack(struct bytes bytes, struct reply *reply)
+static bool unpack(struct bytes bytes, struct witness_reply *reply)
 {
 	Kedge__Pair__WitnessAnswer *message =
 		kedge__pair__witness_answer__unpack(NULL, bytes.size, bytes.data);
 
 	if (!message)
 		return false;
-	*reply = (struct reply){
-		.kind = message->kind > 3 ? REPLY_REFUSED : (enum answer_kind)message->kind,
-		.turn = message->turn,
+	*reply = (struct witness_reply){
+		.kind = message->kind > 3 ? REPLY_REFUSED : (enum witness_reply_kind)message->kind,
+		.epoch = message->epoch,
 		.run = message->run,
 	};
 	snprintf(reply->text, sizeof(reply->text), "%s", message->text);
@@ -54,23 +55,24 @@ static bool unpack(struct bytes bytes, struct reply *reply)
 	return true;
 }
 
-static bool exchange(SSL *ssl, const struct question *question, struct reply *reply)
+static bool exchange(SSL *ssl, const struct witness_request *request, struct witness_reply *reply)
 {
 	struct buffer bytes = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX);
 	uint8_t packed[WITNESS_MESSAGE_BYTES_MAX];
-	bool ok = exchange_send(ssl, pack(question, packed)) && exchange_receive(ssl, &bytes) &&
+	bool ok = exchange_send(ssl, pack(request, packed)) && exchange_receive(ssl, &bytes) &&
 		  unpack(buffer_bytes(&bytes), reply);
 
 	buffer_fini(&bytes);
 	return ok;
 }
 
-static bool ask_by_way(const struct witness_at *witness, const struct question *question,
-		       struct reply *reply, char *problem)
+static bool ask_by_route(const struct witness_endpoint *witness,
+			 const struct witness_request *request, struct witness_reply *reply,
+			 char *problem)
 {
 	struct buffer answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX);
 	uint8_t packed[WITNESS_MESSAGE_BYTES_MAX];
-	bool ok = witness->way(witness->way_context, pack(question, packed), &answer, problem);
+	bool ok = witness->route(witness->route_context, pack(request, packed), &answer, problem);
 
 	if (ok && !unpack(buffer_bytes(&answer), reply))
 		ok = refuse(problem, witness->address, "the response is malformed");
@@ -78,11 +80,11 @@ static bool ask_by_way(const struct witness_at *witness, const struct question *
 	return ok;
 }
 
-/* The first time the key is taken down, later it must be the same. */
-static bool is_known(SSL *ssl, struct witness_at *witness)
+/* Records the key at the first contact.  Later, the key must be the same. */
+static bool is_known(SSL *ssl, struct witness_endpoint *witness)
 {
-	static const uint8_t none[BOX_FINGERPRINT_BYTES];
-	uint8_t shown[BOX_FINGERPRINT_BYTES];
+	static const uint8_t none[KEY_FINGERPRINT_BYTES];
+	uint8_t shown[KEY_FINGERPRINT_BYTES];
 
 	if (!exchange_fingerprint(ssl, shown))
 		return false;
@@ -91,8 +93,8 @@ static bool is_known(SSL *ssl, struct witness_at *witness)
 	return !memcmp(witness->key, shown, sizeof(shown));
 }
 
-static bool talk(SSL *ssl, struct witness_at *witness, const struct question *question,
-		 struct reply *reply, char *problem)
+static bool talk(SSL *ssl, struct witness_endpoint *witness, const struct witness_request *request,
+		 struct witness_reply *reply, char *problem)
 {
 	if (SSL_connect(ssl) != 1)
 		return refuse(problem, witness->address, "the TLS handshake failed or timed out");
@@ -101,14 +103,14 @@ static bool talk(SSL *ssl, struct witness_at *witness, const struct question *qu
 			problem, witness->address,
 			"its key has changed. If the witness was reinstalled, restore its data"
 			" directory or run `kedge pair set --witness HOST:PORT`");
-	if (!exchange(ssl, question, reply))
+	if (!exchange(ssl, request, reply))
 		return refuse(problem, witness->address, "the connection was closed or timed out");
 	SSL_shutdown(ssl);
 	return true;
 }
 
-bool witness_ask(struct witness_at *witness, const struct question *question,
-		 struct reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
+bool witness_ask(struct witness_endpoint *witness, const struct witness_request *request,
+		 struct witness_reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
 {
 	const char *why = "out of memory";
 	SSL_CTX *context;
@@ -116,13 +118,13 @@ bool witness_ask(struct witness_at *witness, const struct question *question,
 	bool ok = false;
 	int fd;
 
-	if (witness->way)
-		return ask_by_way(witness, question, ret_reply, problem);
+	if (witness->route)
+		return ask_by_route(witness, request, ret_reply, problem);
 	fd = exchange_connect(witness->address, &why);
 	context = fd >= 0 ? SSL_CTX_new(TLS_client_method()) : NULL;
 	ssl = context ? SSL_new(context) : NULL;
 	if (ssl && SSL_set_min_proto_version(ssl, TLS1_3_VERSION) && SSL_set_fd(ssl, fd))
-		ok = talk(ssl, witness, question, ret_reply, problem);
+		ok = talk(ssl, witness, request, ret_reply, problem);
 	else
 		refuse(problem, witness->address, why);
 	SSL_free(ssl);
@@ -132,115 +134,115 @@ bool witness_ask(struct witness_at *witness, const struct question *question,
 	return ok;
 }
 
-/* --- without waiting -------------------------------------------------------------------------- */
+/* --- asynchronous requests -------------------------------------------------------------------- */
 
-/* Names may take longer than anything else here, so nobody waits for the thread: who is last frees
- * the memory. */
-struct witness_caller {
+/* Name resolution can block for a long time, so the thread is detached.  Whichever of the owner and
+ * the thread finishes last frees the memory. */
+struct witness_client {
 	struct loop *loop;
-	struct witness_at witness;
+	struct witness_endpoint witness;
 	witness_answered_fn *on_answer;
 	void *context;
 	struct loop_task task;
 	pthread_mutex_t lock; /* guards all below */
-	bool busy;	      /* a thread asks, or its answer is on its way to the loop */
-	bool asking;	      /* ... the former */
+	bool busy;	      /* the thread is running, or its result is posted to the loop */
+	bool asking;	      /* the thread is running */
 	bool is_gone;
-	struct question question;
-	struct reply reply;
+	struct witness_request request;
+	struct witness_reply reply;
 	bool answered;
 	char problem[PAIR_PROBLEM_BYTES];
 };
 
-static void tell(struct loop_task *task)
+static void deliver(struct loop_task *task)
 {
-	struct witness_caller *caller =
-		(struct witness_caller *)((char *)task - offsetof(struct witness_caller, task));
-	struct question question = caller->question;
-	struct reply reply = caller->reply;
+	struct witness_client *client =
+		(struct witness_client *)((char *)task - offsetof(struct witness_client, task));
+	struct witness_request request = client->request;
+	struct witness_reply reply = client->reply;
 	bool is_gone;
 
-	pthread_mutex_lock(&caller->lock);
-	caller->busy = false;
-	is_gone = caller->is_gone;
-	pthread_mutex_unlock(&caller->lock);
+	pthread_mutex_lock(&client->lock);
+	client->busy = false;
+	is_gone = client->is_gone;
+	pthread_mutex_unlock(&client->lock);
 	if (is_gone)
-		free(caller);
+		free(client);
 	else
-		caller->on_answer(caller->context, &question, caller->answered ? &reply : NULL,
-				  caller->problem);
+		client->on_answer(client->context, &request, client->answered ? &reply : NULL,
+				  client->problem);
 }
 
 static void *ask(void *context)
 {
-	struct witness_caller *caller = context;
-	struct witness_at witness = caller->witness;
+	struct witness_client *client = context;
+	struct witness_endpoint witness = client->witness;
 	char problem[PAIR_PROBLEM_BYTES] = "";
-	struct reply reply = {0};
-	bool answered = witness_ask(&witness, &caller->question, &reply, problem), is_gone;
+	struct witness_reply reply = {0};
+	bool answered = witness_ask(&witness, &client->request, &reply, problem), is_gone;
 
-	pthread_mutex_lock(&caller->lock);
-	caller->asking = false;
-	caller->answered = answered;
-	caller->reply = reply;
-	memcpy(caller->problem, problem, sizeof(problem));
-	is_gone = caller->is_gone;
+	pthread_mutex_lock(&client->lock);
+	client->asking = false;
+	client->answered = answered;
+	client->reply = reply;
+	memcpy(client->problem, problem, sizeof(problem));
+	is_gone = client->is_gone;
 	if (!is_gone)
-		loop_post(caller->loop, &caller->task);
-	pthread_mutex_unlock(&caller->lock);
+		loop_post(client->loop, &client->task);
+	pthread_mutex_unlock(&client->lock);
 	if (is_gone)
-		free(caller);
+		free(client);
 	return NULL;
 }
 
-enum err witness_caller_new(struct loop *loop, const struct witness_at *witness,
+enum err witness_client_new(struct loop *loop, const struct witness_endpoint *witness,
 			    witness_answered_fn *on_answer, void *context,
-			    struct witness_caller **ret_caller)
+			    struct witness_client **ret_client)
 {
-	struct witness_caller *caller = calloc(1, sizeof(*caller));
+	struct witness_client *client = calloc(1, sizeof(*client));
 
-	if (!caller)
+	if (!client)
 		return fault(ERR_NOMEM, "the witness client");
-	caller->loop = loop;
-	caller->witness = *witness;
-	caller->on_answer = on_answer;
-	caller->context = context;
-	caller->task.fn = tell;
-	pthread_mutex_init(&caller->lock, NULL);
-	*ret_caller = caller;
+	client->loop = loop;
+	client->witness = *witness;
+	client->on_answer = on_answer;
+	client->context = context;
+	client->task.fn = deliver;
+	pthread_mutex_init(&client->lock, NULL);
+	*ret_client = client;
 	return ERR_OK;
 }
 
-bool witness_caller_ask(struct witness_caller *caller, const struct question *question)
+bool witness_client_ask(struct witness_client *client, const struct witness_request *request)
 {
 	pthread_attr_t detached;
 	pthread_t thread;
 	bool is_free;
 
-	pthread_mutex_lock(&caller->lock);
-	is_free = !caller->busy;
+	pthread_mutex_lock(&client->lock);
+	is_free = !client->busy;
 	if (is_free) {
-		caller->question = *question;
+		client->request = *request;
 		pthread_attr_init(&detached);
 		pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
-		is_free = !pthread_create(&thread, &detached, ask, caller);
+		is_free = !pthread_create(&thread, &detached, ask, client);
 		pthread_attr_destroy(&detached);
-		caller->busy = caller->asking = is_free;
+		client->busy = client->asking = is_free;
 	}
-	pthread_mutex_unlock(&caller->lock);
+	pthread_mutex_unlock(&client->lock);
 	return is_free;
 }
 
-void witness_caller_free(struct witness_caller *caller)
+void witness_client_free(struct witness_client *client)
 {
 	bool is_last;
 
-	if (!caller)
+	if (!client)
 		return;
-	pthread_mutex_lock(&caller->lock);
-	caller->is_gone = true;
-	is_last = !caller->busy;
-	pthread_mutex_unlock(&caller->lock);
+	pthread_mutex_lock(&client->lock);
+	client->is_gone = true;
+	is_last = !client->busy;
+	pthread_mutex_unlock(&client->lock);
 	if (is_last)
-		free(caller);
+		free(client);
 }

@@ -1,62 +1,63 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* witness.h - a box and its witness: one question, one answer, over TLS.
+/* witness.h - the witness protocol: one request and one reply on each TLS connection.
  *
  *     size, 2 bytes | WitnessQuestion          ->
- *                                           <- size, 2 bytes | WitnessAnswer, then the end
+ *                                           <- size, 2 bytes | WitnessAnswer, then close
  *
- * The box knows the witness by the fingerprint of its key, which `kedge pair create` took down.
- * A pair is identified by 16 random bytes that only its members know. A witness may require a token
- * to register a new pair (witness_token.h).
+ * A member identifies the witness by the fingerprint of its key, which `kedge pair create`
+ * recorded.  A pair is identified by 16 random bytes that only its members know.  A witness may
+ * require a token to register a new pair (witness_token.h).
  *
- * Threads: witness_ask() from any, and it waits; a caller has a thread for that. */
-#ifndef SHIM_PAIR_WITNESS_H
-#define SHIM_PAIR_WITNESS_H
+ * Threads: witness_ask() blocks, and may be called from any thread.  A witness_client runs it on a
+ * separate thread. */
+#ifndef SHIM_PAIR_WITNESS_WITNESS_H
+#define SHIM_PAIR_WITNESS_WITNESS_H
 
 #include "shim/net/loop.h"
-#include "shim/pair/register.h"
+#include "shim/pair/witness/witness_votes.h"
 
 #define WITNESS_WAIT_MS 1000
 #define WITNESS_MESSAGE_BYTES_MAX 1024
 
-/* Another way there than TLS to the address: takes a WitnessQuestion, and appends the WitnessAnswer
- * that came within WITNESS_WAIT_MS or so.  Any thread. */
-typedef bool witness_way_fn(void *context, struct bytes question, struct buffer *answer,
-			    char problem[PAIR_PROBLEM_BYTES]);
+/* An alternative to a direct TLS connection.  Sends a WitnessQuestion, and appends the
+ * WitnessAnswer if it arrives within about WITNESS_WAIT_MS. Any thread. */
+typedef bool witness_route_fn(void *context, struct bytes request, struct buffer *answer,
+			      char problem[PAIR_PROBLEM_BYTES]);
 
-struct witness_at {
+struct witness_endpoint {
 	char address[PAIR_ADDRESS_BYTES];   /* host:port */
-	uint8_t key[BOX_FINGERPRINT_BYTES]; /* zeroed: whoever answers, whose key is written here */
-	witness_way_fn *way;		    /* NULL: by the two above */
-	void *way_context;
+	uint8_t key[KEY_FINGERPRINT_BYTES]; /* zeroed: accept any key, and store it here */
+	witness_route_fn *route;	    /* NULL: connect to `address` */
+	void *route_context;
 };
 
-/* False: nobody answers there who is the witness, with a word on why. */
-bool witness_ask(struct witness_at *witness, const struct question *question,
-		 struct reply *ret_reply, char problem[PAIR_PROBLEM_BYTES]);
+/* False: the witness did not reply or has another key, and problem[] says why. */
+bool witness_ask(struct witness_endpoint *witness, const struct witness_request *request,
+		 struct witness_reply *ret_reply, char problem[PAIR_PROBLEM_BYTES]);
 
-/* --- the same without waiting ----------------------------------------------------------------- */
+/* --- asynchronous requests -------------------------------------------------------------------- */
 
-struct witness_caller;
+struct witness_client;
 
-/* Called on the loop.  reply NULL: nobody answered, and problem says why. */
-typedef void witness_answered_fn(void *context, const struct question *question,
-				 const struct reply *reply, const char *problem);
+/* Called on the loop.  If reply is NULL, the request failed, and `problem` says why. */
+typedef void witness_answered_fn(void *context, const struct witness_request *request,
+				 const struct witness_reply *reply, const char *problem);
 
-enum err witness_caller_new(struct loop *loop, const struct witness_at *witness,
+enum err witness_client_new(struct loop *loop, const struct witness_endpoint *witness,
 			    witness_answered_fn *on_answer, void *context,
-			    struct witness_caller **ret_caller);
-/* One question at a time: false while another is under way. */
-bool witness_caller_ask(struct witness_caller *caller, const struct question *question);
-/* On the loop, which runs what was posted before it is freed; no answer comes any more. */
-void witness_caller_free(struct witness_caller *caller);
+			    struct witness_client **ret_client);
+/* Returns false while another request is in progress. */
+bool witness_client_ask(struct witness_client *client, const struct witness_request *request);
+/* No callback follows.  Call it on the loop, which must run its posted tasks before it is freed. */
+void witness_client_free(struct witness_client *client);
 
-/* --- the other end ---------------------------------------------------------------------------- */
+/* --- the witness's side ----------------------------------------------------------------------- */
 
 /* False: the bytes are not a WitnessQuestion. */
-bool witness_decode(struct bytes bytes, struct question *ret_question);
+bool witness_decode(struct bytes bytes, struct witness_request *ret_request);
 /* Appends the WitnessAnswer, and logs votes and registrations. Waits for the disk. */
-bool witness_answer(struct register_book *book, const struct question *question,
-		    struct buffer *answer, enum answer_kind *ret_kind);
+bool witness_answer(struct votes *votes, const struct witness_request *request,
+		    struct buffer *answer, enum witness_reply_kind *ret_kind);
 
 struct witness_config {
 	const char *listen; /* HOST:PORT */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* witness_http.c - /health and /metrics of `kedge witness`. Neither waits for the disk. */
-#include "shim/pair/witness_service.h"
+#include "shim/pair/witness/witness_service.h"
 
 #include <string.h>
 
 #define BODY_BYTES_MAX (16 * 1024)
 
-struct metric {
+struct witness_metric {
 	const char *name; /* a counter if it ends in _total, else a gauge */
 	const char *help;
 	uint64_t value;
@@ -19,7 +19,7 @@ static const char *find_problem(const struct witness_service *service)
 
 	if (service->queued && waited_ns >= WITNESS_STALLED_MS * NS_PER_MS)
 		return "the disk does not respond. Check the disk of the data directory";
-	if (register_stats(service->book).last_write_failed)
+	if (votes_stats(service->votes).last_write_failed)
 		return "the last write to the data directory failed. See the log, repair the cause"
 		       " and restart the witness";
 	return NULL;
@@ -28,16 +28,16 @@ static const char *find_problem(const struct witness_service *service)
 static bool write_metrics(const struct witness_service *service, const struct server_stats *port,
 			  struct buffer *out)
 {
-	const struct register_stats book = register_stats(service->book);
-	const struct metric metrics[] = {
+	const struct votes_stats votes = votes_stats(service->votes);
+	const struct witness_metric metrics[] = {
 		{"healthy", "Whether the witness can record votes.", !find_problem(service)},
 		{"token_required", "Whether registering a pair requires the token.",
 		 service->token[0] != 0},
-		{"pairs", "Registered pairs.", book.pairs},
-		{"pairs_limit", "Maximum number of registered pairs.", book.pairs_max},
+		{"pairs", "Registered pairs.", votes.pairs},
+		{"pairs_limit", "Maximum number of registered pairs.", votes.pairs_max},
 		{"evictions_total", "Unused entries evicted to register a new pair.",
-		 book.evictions},
-		{"write_errors_total", "Failed writes to the data directory.", book.write_errors},
+		 votes.evictions},
+		{"write_errors_total", "Failed writes to the data directory.", votes.write_errors},
 		{"requests_total", "Requests received.", service->requests},
 		{"requests_malformed_total", "Requests that could not be decoded.",
 		 service->malformed},
@@ -54,7 +54,7 @@ static bool write_metrics(const struct witness_service *service, const struct se
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < sizeof(metrics) / sizeof(*metrics); i++) {
-		const struct metric *metric = &metrics[i];
+		const struct witness_metric *metric = &metrics[i];
 
 		ok = buffer_append_format(out,
 					  "# HELP kedge_witness_%s %s\n# TYPE kedge_witness_%s %s\n"

@@ -4,7 +4,7 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/net/oneshot.h"
-#include "shim/pair/witness_service.h"
+#include "shim/pair/witness/witness_service.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,25 +29,25 @@
 	"the witness token is wrong or has changed. Pass the current token to `kedge pair create`" \
 	" or `kedge pair set` with --witness-token-file"
 
-struct request {
+struct witness_job {
 	struct loop_job job;
 	struct witness_service *service;
 	struct oneshot *oneshot;
-	struct question question;
+	struct witness_request question;
 	struct buffer answer;
-	enum answer_kind kind;
+	enum witness_reply_kind kind;
 	bool ok;
 };
 
-/* --- one question ----------------------------------------------------------------------------- */
+/* --- one request ------------------------------------------------------------------------------ */
 
 static const char *check_credential(const struct witness_service *service,
-				    const struct question *question)
+				    const struct witness_request *question)
 {
 	static const uint8_t none[PAIR_CREDENTIAL_BYTES];
 	uint8_t expected[PAIR_CREDENTIAL_BYTES];
 
-	if (!service->token[0] || question->kind != QUESTION_TEACH)
+	if (!service->token[0] || question->kind != WITNESS_REGISTER)
 		return NULL;
 	if (!memcmp(question->credential, none, sizeof(none)))
 		return TOKEN_MISSING;
@@ -60,27 +60,27 @@ static const char *check_credential(const struct witness_service *service,
 
 static void answer(struct loop_job *job)
 {
-	struct request *request = container_of(job, struct request, job);
+	struct witness_job *request = container_of(job, struct witness_job, job);
 
 	request->question.registration_refusal =
 		check_credential(request->service, &request->question);
-	request->ok = witness_answer(request->service->book, &request->question, &request->answer,
+	request->ok = witness_answer(request->service->votes, &request->question, &request->answer,
 				     &request->kind);
 }
 
 static void on_answered(struct loop_job *job)
 {
-	struct request *request = container_of(job, struct request, job);
+	struct witness_job *request = container_of(job, struct witness_job, job);
 	struct witness_service *service = request->service;
 	struct bytes response = buffer_bytes(&request->answer);
 
 	service->queued--;
 	service->progress_ns = clock_now_ns(&clock_system);
-	if (request->question.kind == QUESTION_ASK && request->kind == REPLY_YES)
+	if (request->question.kind == WITNESS_VOTE && request->kind == REPLY_YES)
 		service->votes_granted++;
-	else if (request->question.kind == QUESTION_ASK)
+	else if (request->question.kind == WITNESS_VOTE)
 		service->votes_denied++;
-	else if (request->question.kind == QUESTION_TEACH && request->kind == REPLY_REFUSED)
+	else if (request->question.kind == WITNESS_REGISTER && request->kind == REPLY_REFUSED)
 		service->registrations_refused++;
 	oneshot_respond(request->oneshot, request->ok ? &response : NULL);
 	buffer_fini(&request->answer);
@@ -88,18 +88,18 @@ static void on_answered(struct loop_job *job)
 }
 
 static bool enqueue(struct witness_service *service, struct oneshot *oneshot,
-		    const struct question *question)
+		    const struct witness_request *question)
 {
-	struct request *request =
+	struct witness_job *request =
 		service->queued < WITNESS_QUEUE_MAX ? malloc(sizeof(*request)) : NULL;
 
 	if (!request)
 		return false;
-	*request = (struct request){.job = {.work = answer, .done = on_answered},
-				    .service = service,
-				    .oneshot = oneshot,
-				    .question = *question,
-				    .answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX)};
+	*request = (struct witness_job){.job = {.work = answer, .done = on_answered},
+					.service = service,
+					.oneshot = oneshot,
+					.question = *question,
+					.answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX)};
 	if (loop_offload(service->loop, &request->job)) {
 		free(request);
 		return false;
@@ -112,7 +112,7 @@ static bool enqueue(struct witness_service *service, struct oneshot *oneshot,
 static void on_request(void *context, struct oneshot *oneshot, struct bytes bytes)
 {
 	struct witness_service *service = context;
-	struct question question;
+	struct witness_request question;
 
 	service->requests++;
 	if (!witness_decode(bytes, &question))
@@ -149,34 +149,34 @@ static bool lock_directory(struct witness_service *service, const char *data_dir
 /* The key is created at the first start. Members identify the witness by it. */
 static bool read_key(const char *data_dir, struct buffer *pem, char *problem)
 {
-	struct slots slots;
+	struct slot_file slots;
 	char path[4096];
 	enum err e;
 
 	snprintf(path, sizeof(path), "%s/key", data_dir);
-	e = slots_open(path, true, &slots, pem, problem);
+	e = slot_file_open(path, true, &slots, pem, problem);
 	if (e)
 		return false;
 	if (!pem->size) {
 		snprintf(problem, PAIR_PROBLEM_BYTES, "cannot generate a key. See the log");
-		e = box_key_make(pem) ? slots_write(&slots, buffer_bytes(pem), problem)
-				      : ERR_STORAGE;
+		e = member_key_make(pem) ? slot_file_write(&slots, buffer_bytes(pem), problem)
+					 : ERR_STORAGE;
 	}
-	slots_close(&slots);
+	slot_file_close(&slots);
 	return !e;
 }
 
 static bool load_key(struct witness_service *service, const char *data_dir, char *problem)
 {
-	static const uint8_t nobody[BOX_FINGERPRINT_BYTES];
+	static const uint8_t nobody[KEY_FINGERPRINT_BYTES];
 	struct buffer pem = BUFFER_INIT(PAIR_KEY_BYTES);
 
 	if (read_key(data_dir, &pem, problem)) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
 			 "cannot use the key in %.300s. Restore the directory from a backup",
 			 data_dir);
-		if (box_key_fingerprint(buffer_bytes(&pem), service->fingerprint))
-			service->ssl = box_key_context(buffer_bytes(&pem), nobody);
+		if (member_key_fingerprint(buffer_bytes(&pem), service->fingerprint))
+			service->ssl = member_key_context(buffer_bytes(&pem), nobody);
 	}
 	if (service->ssl)
 		SSL_CTX_set_verify(service->ssl, SSL_VERIFY_NONE, NULL);
@@ -189,16 +189,15 @@ static bool open_data(struct witness_service *service, const struct witness_conf
 {
 	const char *token_file = config->token_file;
 
-	if (register_new(config->data_dir, &service->book, problem) ||
+	if (votes_new(config->data_dir, &service->votes, problem) ||
 	    !lock_directory(service, config->data_dir, problem))
 		return false;
 	if (token_file && (!witness_token_create(token_file, problem) ||
 			   !witness_token_read(token_file, service->token, problem)))
 		return false;
 	return load_key(service, config->data_dir, problem) &&
-	       !register_manage(service->book,
-				token_file ? REGISTER_PAIRS_MAX : REGISTER_OPEN_PAIRS_MAX,
-				&clock_system, problem);
+	       !votes_manage(service->votes, token_file ? VOTES_PAIRS_MAX : VOTES_OPEN_PAIRS_MAX,
+			     &clock_system, problem);
 }
 
 /* --- the ports -------------------------------------------------------------------------------- */
@@ -310,7 +309,7 @@ void witness_serve(const struct witness_config *config, char problem[PAIR_PROBLE
 	server_free(service.metrics_port);
 	server_free(service.port);
 	loop_free(service.loop);
-	register_free(service.book);
+	votes_free(service.votes);
 	SSL_CTX_free(service.ssl);
 	if (service.lock_fd >= 0)
 		close(service.lock_fd);

@@ -2,13 +2,13 @@
 /* witness_service.h - the state of `kedge witness`, shared by witness_serve.c (the port) and
  * witness_http.c (health and metrics).
  *
- * Threads: the loop's. Pool threads use only the register, the token and the fingerprint. */
-#ifndef SHIM_PAIR_WITNESS_SERVICE_H
-#define SHIM_PAIR_WITNESS_SERVICE_H
+ * Threads: the loop's.  Pool threads use only the votes, the token and the fingerprint. */
+#ifndef SHIM_PAIR_WITNESS_WITNESS_SERVICE_H
+#define SHIM_PAIR_WITNESS_WITNESS_SERVICE_H
 
 #include "shim/net/server.h"
-#include "shim/pair/witness.h"
-#include "shim/pair/witness_token.h"
+#include "shim/pair/witness/witness.h"
+#include "shim/pair/witness/witness_token.h"
 
 #define WITNESS_QUEUE_MAX 1024 /* requests that wait for the disk; more are dropped */
 #define WITNESS_STALLED_MS 3000 /* without progress on the queue, the witness is unhealthy */
@@ -16,9 +16,9 @@
 struct witness_service {
 	int lock_fd; /* of the data directory */
 	struct ssl_ctx_st *ssl;
-	uint8_t fingerprint[BOX_FINGERPRINT_BYTES];
+	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
 	char token[WITNESS_TOKEN_BYTES]; /* "": any client may register a pair */
-	struct register_book *book;
+	struct votes *votes;
 	struct loop *loop;
 	struct server *port;
 	struct server *metrics_port;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/pair/witness_token.h"
+#include "shim/pair/witness/witness_token.h"
 
 #include "shim/base/small_file.h"
 
@@ -77,15 +77,15 @@ bool witness_token_create(const char *path, char problem[PAIR_PROBLEM_BYTES])
 	return false;
 }
 
-bool witness_token_credential(const char *token, const uint8_t witness_key[BOX_FINGERPRINT_BYTES],
+bool witness_token_credential(const char *token, const uint8_t witness_key[KEY_FINGERPRINT_BYTES],
 			      const uint8_t pair[PAIR_ID_BYTES],
 			      uint8_t ret_credential[PAIR_CREDENTIAL_BYTES])
 {
-	uint8_t text[sizeof(PURPOSE) + BOX_FINGERPRINT_BYTES + PAIR_ID_BYTES];
+	uint8_t text[sizeof(PURPOSE) + KEY_FINGERPRINT_BYTES + PAIR_ID_BYTES];
 
 	memcpy(text, PURPOSE, sizeof(PURPOSE));
-	memcpy(text + sizeof(PURPOSE), witness_key, BOX_FINGERPRINT_BYTES);
-	memcpy(text + sizeof(PURPOSE) + BOX_FINGERPRINT_BYTES, pair, PAIR_ID_BYTES);
+	memcpy(text + sizeof(PURPOSE), witness_key, KEY_FINGERPRINT_BYTES);
+	memcpy(text + sizeof(PURPOSE) + KEY_FINGERPRINT_BYTES, pair, PAIR_ID_BYTES);
 	return HMAC(EVP_sha256(), token, (int)strlen(token), text, sizeof(text), ret_credential,
 		    NULL) != NULL;
 }

@@ -5,8 +5,8 @@
  * credential: HMAC-SHA-256, keyed with the token, over the witness's key fingerprint and the pair's
  * id. So a credential registers one pair at one witness, and is useless to an impostor.
  * Threads: any.  Errors: a message in problem[]. */
-#ifndef SHIM_PAIR_WITNESS_TOKEN_H
-#define SHIM_PAIR_WITNESS_TOKEN_H
+#ifndef SHIM_PAIR_WITNESS_WITNESS_TOKEN_H
+#define SHIM_PAIR_WITNESS_WITNESS_TOKEN_H
 
 #include "shim/pair/state.h"
 
@@ -18,7 +18,7 @@ bool witness_token_read(const char *path, char ret_token[WITNESS_TOKEN_BYTES],
 			char problem[PAIR_PROBLEM_BYTES]);
 /* Creates the file with a random token and mode 0600, unless the file exists. */
 bool witness_token_create(const char *path, char problem[PAIR_PROBLEM_BYTES]);
-bool witness_token_credential(const char *token, const uint8_t witness_key[BOX_FINGERPRINT_BYTES],
+bool witness_token_credential(const char *token, const uint8_t witness_key[KEY_FINGERPRINT_BYTES],
 			      const uint8_t pair[PAIR_ID_BYTES],
 			      uint8_t ret_credential[PAIR_CREDENTIAL_BYTES]);
 

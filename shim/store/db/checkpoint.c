@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/checkpoint.h"
+#include "shim/store/db/checkpoint.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
@@ -33,27 +33,29 @@ static void note_failure(struct checkpoint *checkpoint, enum err e)
 		give_up(checkpoint);
 }
 
-/* Mode: PASSIVE waits for nobody; RESTART for readers, so that the next commit begins anew. */
-static void fold(struct checkpoint *checkpoint, int mode)
+/* Mode: PASSIVE waits for nobody; RESTART and TRUNCATE for readers, so that the next commit begins
+ * anew.  Returns whether it will. */
+static bool fold(struct checkpoint *checkpoint, int mode)
 {
 	struct conn *conn = checkpoint->conn;
 	int in_wal = 0, folded = 0, code;
 
-	if (checkpoint->has_given_up)
-		return;
+	if (checkpoint->has_given_up || !conn->db)
+		return false;
 	code = sqlite3_wal_checkpoint_v2(conn->db, NULL, mode, &in_wal, &folded);
 	checkpoint->folds++;
 	if (code == SQLITE_BUSY || code == SQLITE_LOCKED)
-		return;
+		return false;
 	if (code != SQLITE_OK) {
 		note_failure(checkpoint, conn_error(conn, code, "checkpointing the WAL"));
-		return;
+		return false;
 	}
 	checkpoint->folded = folded;
-	if (mode == SQLITE_CHECKPOINT_RESTART && in_wal == folded) {
-		begin_anew(checkpoint);
-		checkpoint->pages_max = WAL_PAGES_MAX;
-	}
+	if (mode == SQLITE_CHECKPOINT_PASSIVE || in_wal != folded)
+		return false;
+	begin_anew(checkpoint);
+	checkpoint->pages_max = WAL_PAGES_MAX;
+	return true;
 }
 
 static int on_commit(void *context, sqlite3 *db, const char *name, int pages)
@@ -78,6 +80,16 @@ void checkpoint_init(struct checkpoint *checkpoint, struct conn *conn)
 	};
 	sqlite3_wal_hook(conn->db, on_commit, checkpoint);
 	sqlite3_busy_timeout(conn->db, WRITER_PATIENCE_MS);
+}
+
+bool checkpoint_empty_wal(struct checkpoint *checkpoint)
+{
+	bool is_empty;
+
+	sqlite3_busy_timeout(checkpoint->conn->db, 0);
+	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
+	sqlite3_busy_timeout(checkpoint->conn->db, WRITER_PATIENCE_MS);
+	return is_empty;
 }
 
 enum err checkpoint_start(struct checkpoint *checkpoint, const char *db_path, bool no_fsync)

@@ -19,10 +19,10 @@
  * grow until the disk is full.  And a WAL cannot begin anew while anybody reads from it: a process
  * that hangs in the middle of a read (`kedge snapshot save`, an sqlite3 shell) has the same effect.
  * Threads: the writer's. */
-#ifndef SHIM_STORE_CHECKPOINT_H
-#define SHIM_STORE_CHECKPOINT_H
+#ifndef SHIM_STORE_DB_CHECKPOINT_H
+#define SHIM_STORE_DB_CHECKPOINT_H
 
-#include "shim/store/fold.h"
+#include "shim/store/db/fold.h"
 
 struct checkpoint {
 	struct conn *conn;
@@ -55,6 +55,9 @@ enum err checkpoint_turn(struct checkpoint *checkpoint);
 void checkpoint_hurry(struct checkpoint *checkpoint, bool hurry);
 /* Whether the WAL has no room for a commit; tries to fold it, not more often than once a second. */
 bool checkpoint_is_full(struct checkpoint *checkpoint);
+/* Checkpoints the whole WAL and truncates it, without waiting for readers.  Returns whether that
+ * succeeded.  Only for a writer without a checkpoint thread. */
+bool checkpoint_empty_wal(struct checkpoint *checkpoint);
 /* Whether a commit has written anything since this was asked. */
 bool checkpoint_has_grown(struct checkpoint *checkpoint);
 /* Writes all pages anew, by way of the WAL, and gives free ones back to the file system. */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
 
 #include "shim/base/crc32c.h"
 #include "shim/base/exit.h"
-#include "shim/store/pages.h"
-#include "shim/store/row_crc.h"
-#include "shim/store/self_test.h"
+#include "shim/store/db/row_crc.h"
+#include "shim/store/db/self_test.h"
+#include "shim/store/vfs/pages.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -18,12 +18,7 @@
  * is enough, for SQLite empties it at every commit of the writer. */
 #define READER_CACHE_KIB 2000
 #define HOLD_PAUSE_MS 10
-
-static const char *const stmt_sql[STMT_COUNT] = {
-#define STMT_TEXT(name, sql) [STMT_##name] = sql,
-	STORE_SQL(STMT_TEXT)
-#undef STMT_TEXT
-};
+#define QUEUED_VALUE_BYTES_MAX 4096 /* a larger one costs more than its statement */
 
 /* Of a write that failed in a COMMIT SQLite tells no more than that; its files know why. */
 static int write_errno(sqlite3 *db)
@@ -122,10 +117,19 @@ void conn_configure_library(void)
 	_exit(EXIT_FAILED); /* exit() would run destructors under other threads */
 }
 
+static enum err conn_use(struct conn *conn)
+{
+	return conn->before_use ? conn->before_use(conn) : ERR_OK;
+}
+
 enum err conn_exec(struct conn *conn, const char *sql)
 {
-	int code = sqlite3_exec(conn->db, sql, NULL, NULL, NULL);
+	enum err e = conn_use(conn);
+	int code;
 
+	if (e)
+		return e;
+	code = sqlite3_exec(conn->db, sql, NULL, NULL, NULL);
 	return code == SQLITE_OK ? ERR_OK : conn_error(conn, code, sql);
 }
 
@@ -206,6 +210,17 @@ enum err conn_open(struct conn *conn, const char *path, enum conn_mode mode, boo
 	return e;
 }
 
+enum err conn_reopen(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync)
+{
+	struct conn opened;
+	enum err e = conn_open(&opened, path, mode, no_fsync);
+
+	assert(!conn->db);
+	conn->db = opened.db;
+	conn->is_over_quota = opened.is_over_quota;
+	return e;
+}
+
 void conn_close(struct conn *conn)
 {
 	for (size_t i = 0; i < STMT_COUNT; i++) {
@@ -225,17 +240,14 @@ void conn_close(struct conn *conn)
 	conn->queued = NULL;
 }
 
-const char *conn_sql(enum stmt id)
-{
-	return stmt_sql[id];
-}
-
 sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id)
 {
 	sqlite3_stmt *stmt;
 	int code;
 
-	conn->unprepared = conn_rows_flush(conn);
+	conn->unprepared = conn_use(conn);
+	if (!conn->unprepared)
+		conn->unprepared = conn_rows_flush(conn);
 	if (conn->unprepared)
 		return NULL;
 	stmt = conn->stmt[id];
@@ -308,7 +320,7 @@ enum err conn_number(struct conn *conn, sqlite3_stmt *stmt, int64_t missing, int
 
 bool conn_in_transaction(const struct conn *conn)
 {
-	return !sqlite3_get_autocommit(conn->db);
+	return conn->db && !sqlite3_get_autocommit(conn->db);
 }
 
 enum err conn_setting_get(struct conn *conn, const char *name, int64_t missing, int64_t *ret_value)
@@ -330,4 +342,83 @@ enum err conn_setting_set(struct conn *conn, const char *name, int64_t value)
 	sqlite3_bind_text(stmt, 1, name, -1, SQLITE_STATIC);
 	sqlite3_bind_int64(stmt, 2, value);
 	return conn_run(conn, stmt);
+}
+
+enum err conn_lease_write(struct conn *conn, int64_t id, int64_t ttl_seconds)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, ttl_seconds ? STMT_LEASE_SET : STMT_LEASE_DELETE);
+
+	if (stmt)
+		sqlite3_bind_int64(stmt, 1, id);
+	if (stmt && ttl_seconds)
+		sqlite3_bind_int64(stmt, 2, ttl_seconds);
+	return conn_run(conn, stmt);
+}
+
+/* --- writing rows ---------------------------------------------------------------------------- */
+
+bool conn_scratch_reserve(struct conn *conn, size_t bytes)
+{
+	uint8_t *grown;
+
+	if (bytes <= conn->scratch_bytes)
+		return true;
+	bytes = bytes < 4096 ? 4096 : bytes;
+	grown = realloc(conn->scratch, bytes);
+	if (!grown)
+		return false;
+	conn->scratch = grown;
+	conn->scratch_bytes = bytes;
+	return true;
+}
+
+/* count: 1 or ROWS_AT_ONCE. */
+static enum err insert(struct conn *conn, const struct row *rows, int count)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, count == 1 ? STMT_ROW_INSERT : STMT_ROWS_INSERT);
+	size_t stored_bytes = 0;
+	uint8_t *room;
+
+	if (!stmt)
+		return conn->unprepared;
+	for (int i = 0; i < count; i++)
+		stored_bytes += rows[i].value.size + ROW_VALUE_CRC_BYTES;
+	if (!conn_scratch_reserve(conn, stored_bytes))
+		return fault(ERR_NOMEM, "a value of %zu bytes", stored_bytes);
+	room = conn->scratch;
+	for (int i = 0; i < count; i++)
+		room = row_bind(stmt, i * ROW_COLUMNS, &rows[i], room);
+	return conn_run(conn, stmt);
+}
+
+enum err conn_row_insert(struct conn *conn, const struct row *row)
+{
+	return insert(conn, row, 1);
+}
+
+enum err conn_row_queue(struct conn *conn, const struct row *row)
+{
+	if (!conn->queued)
+		conn->queued = calloc(ROWS_AT_ONCE, sizeof(*conn->queued));
+	if (!conn->queued || row->value.size > QUEUED_VALUE_BYTES_MAX)
+		return insert(conn, row, 1);
+	conn->queued[conn->queued_count++] = *row;
+	return conn->queued_count < ROWS_AT_ONCE ? conn->unqueued : conn_rows_flush(conn);
+}
+
+enum err conn_rows_flush(struct conn *conn)
+{
+	size_t count = conn->queued_count;
+	int step = count == ROWS_AT_ONCE ? ROWS_AT_ONCE : 1;
+
+	conn->queued_count = 0;
+	for (size_t i = 0; i < count && !conn->unqueued; i += (size_t)step)
+		conn->unqueued = insert(conn, &conn->queued[i], step);
+	return conn->unqueued;
+}
+
+void conn_rows_forget(struct conn *conn)
+{
+	conn->queued_count = 0;
+	conn->unqueued = ERR_OK;
 }

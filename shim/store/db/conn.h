@@ -4,62 +4,43 @@
  * Ownership: conn_open() .. conn_close(); close accepts zeroed memory.
  * Threads: a connection belongs to one thread at a time (it is opened without SQLite's mutexes).
  * Errors: every failure of SQLite becomes one of ours in conn_error(), which asks the system why.
- * NO_SPACE, LOCKED and READ_ONLY are answers, all others are faults and are logged there.
- *
- * The row.  `rev` is main revision << REV_SUB_BITS | sub-revision.  `crc` is the CRC-32C of all
- * fields but the bytes of the value (its size is in), so that a start reads no value at all.  The
- * column `value` of a row that is no tombstone is the value followed by 4 bytes, the CRC-32C
- * (little endian) of the row number and the value: every read of a value checks it, with one blob
- * access and no other column.  Both cover the row number, so a page in a wrong place is noticed. */
-#ifndef SHIM_STORE_CONN_H
-#define SHIM_STORE_CONN_H
+ * NO_SPACE, LOCKED and READ_ONLY are answers, all others are faults and are logged there. */
+#ifndef SHIM_STORE_DB_CONN_H
+#define SHIM_STORE_DB_CONN_H
 
 #include "shim/base/arena.h"
 #include "shim/base/bytes.h"
 #include "shim/base/err.h"
 #include "shim/base/limits.h"
-#include "shim/store/sql.h"
-#include "shim/store/value_cache.h"
+#include "shim/store/db/row_format.h"
+#include "shim/store/db/sql.h"
+#include "shim/store/read/value_cache.h"
 
 #include <sqlite3.h>
 
-#define ROW_TOMBSTONE 1u /* flags */
-#define ROW_INVISIBLE 2u
-#define ROW_MERGED 4u /* written by sync, not by a client of this store */
-/* Above them, in the first row of a revision: the last sub of the revision before it, so that a row
- * which is gone from its end is noticed; 0: one row, or not known. */
-#define ROW_BEFORE_SHIFT 8
-
-#define ROW_VALUE_CRC_BYTES 4
-
-#define ROW_OF(main_revision, sub) (((int64_t)(main_revision) << REV_SUB_BITS) | (int64_t)(sub))
-
-struct row {
-	int64_t rev;
-	struct bytes key;
-	int64_t create_revision; /* 0 in a tombstone */
-	int64_t version;	 /* 0 in a tombstone */
-	int64_t lease;
-	unsigned flags;
-	struct bytes meta;
-	struct bytes value; /* data is NULL where only headers were asked for */
+/* Rows that clients can already see, but that are not in the database yet. */
+struct uncommitted_rows {
+	/* Copies the row's value to `room`, or returns false if the row is not among them. */
+	bool (*read)(void *context, int64_t row, size_t value_bytes, uint8_t *room);
+	void *context;
+	const _Atomic int64_t *settled; /* the newest revision in the database */
 };
-
-struct light;
 
 struct conn {
 	sqlite3 *db;
 	sqlite3_stmt *stmt[STMT_COUNT]; /* NULL until first used */
 	uint8_t *scratch;		/* a value with its checksum on the way in or out */
 	size_t scratch_bytes;
-	struct value_cache *values; /* looked at first; NULL: none */
-	bool keeps_values;	    /* what it reads is committed, and worth keeping */
-	struct light *light;	    /* ... then here; NULL: what is asked for is on the disk */
-	bool is_over_quota;	    /* the latest NO_SPACE: of the user, not the disk */
-	enum err unprepared;	    /* why conn_stmt() gave none */
-	struct row *queued;	    /* see conn_row_queue(); NULL until first used */
+	struct value_cache *values;	     /* looked at first; NULL: none */
+	bool keeps_values;		     /* what it reads is committed, and worth keeping */
+	struct uncommitted_rows uncommitted; /* looked at next; zeroed: there are none */
+	bool is_over_quota;		     /* the latest NO_SPACE: of the user, not the disk */
+	enum err unprepared;		     /* why conn_stmt() gave none */
+	struct row *queued;		     /* see conn_row_queue(); NULL until first used */
 	size_t queued_count;
 	enum err unqueued; /* why some of them are not in the log */
+	/* Called before each use, to reopen a suspended connection (scratch.h); may be NULL. */
+	enum err (*before_use)(struct conn *conn);
 };
 
 #define BUSY_TIMEOUT_MS 10000	/* only a WAL recovery or a foreign sqlite3 shell makes us wait */
@@ -76,9 +57,10 @@ const char *conn_library_problem(void);
 
 /* Opens an existing file; a writer also sets how the file is made and written. */
 enum err conn_open(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync);
+/* Closes the database.  The fields that the owner has set stay, for conn_reopen(). */
 void conn_close(struct conn *conn);
+enum err conn_reopen(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync);
 
-const char *conn_sql(enum stmt id);
 /* The prepared statement, reset and without bindings; NULL after a fault, which is logged. */
 sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id);
 /* Steps a statement that gives no rows and resets it. */
@@ -98,6 +80,12 @@ bool conn_in_transaction(const struct conn *conn);
 
 enum err conn_setting_get(struct conn *conn, const char *name, int64_t missing, int64_t *ret_value);
 enum err conn_setting_set(struct conn *conn, const char *name, int64_t value);
+
+/* Stores a lease, or deletes it if ttl_seconds is 0. */
+enum err conn_lease_write(struct conn *conn, int64_t id, int64_t ttl_seconds);
+
+/* Grows conn->scratch to at least `bytes`.  Returns false if there is not enough memory. */
+bool conn_scratch_reserve(struct conn *conn, size_t bytes);
 
 /* What SQLite's result code is in our table; logs it when it is a fault. */
 enum err conn_error(struct conn *conn, int code, const char *doing);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/examine.h"
+#include "shim/store/db/examine.h"
 
 #include "shim/base/plain.h"
+#include "shim/store/db/small_tables.h"
 #include "shim/store/load.h"
-#include "shim/store/row_crc.h"
 
 #include <stdarg.h>
 
@@ -146,6 +146,6 @@ void check_small(struct examined *examined, struct schema_numbers *ret_numbers)
 {
 	check_numbers(examined, ret_numbers);
 	check_leases(examined);
-	if (row_crc_check(&examined->conn, found_small, examined->report))
+	if (small_tables_check(&examined->conn, found_small, examined->report))
 		check_found(examined->report, "settings, leases, alarms or state: cannot be read");
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* examine.h - looking for damage: a connection that reads damaged pages, too, and notes them. */
-#ifndef SHIM_STORE_EXAMINE_H
-#define SHIM_STORE_EXAMINE_H
+#ifndef SHIM_STORE_DB_EXAMINE_H
+#define SHIM_STORE_DB_EXAMINE_H
 
-#include "shim/store/conn.h"
-#include "shim/store/pages.h"
-#include "shim/store/schema.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/vfs/pages.h"
 
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/fold.h"
+#include "shim/store/db/fold.h"
 
 #include "shim/base/foreground.h"
-#include "shim/store/pages.h"
+#include "shim/store/vfs/pages.h"
 
 static void fold_once(struct fold *fold)
 {

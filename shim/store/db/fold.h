@@ -5,10 +5,10 @@
  * Ownership: fold_start() .. fold_stop(); stop accepts zeroed memory.
  * Threads: all calls from the writer's.
  * Errors: those of a fold are kept until they are taken; each is logged where it is a fault. */
-#ifndef SHIM_STORE_FOLD_H
-#define SHIM_STORE_FOLD_H
+#ifndef SHIM_STORE_DB_FOLD_H
+#define SHIM_STORE_DB_FOLD_H
 
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
 
 #include <pthread.h>
 

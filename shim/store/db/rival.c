@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/rival.h"
+#include "shim/store/db/rival.h"
 
 #include <stdint.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  * to close it would let go of every lock that this process has on it.
  * Threads: any.  Errors: where the kernel does not tell, or the process is not one that can be seen
  * from this container, there is none. */
-#ifndef SHIM_STORE_RIVAL_H
-#define SHIM_STORE_RIVAL_H
+#ifndef SHIM_STORE_DB_RIVAL_H
+#define SHIM_STORE_DB_RIVAL_H
 
 #include <stdbool.h>
 #include <stddef.h>

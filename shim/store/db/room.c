@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/room.h"
+#include "shim/store/db/room.h"
 
 #include <stdio.h>
 #include <sys/statvfs.h>

@@ -8,8 +8,8 @@
  * the store says so, and goes on when they have made room.
  *
  * Threads: any.  A file system that does not tell its size has room without end. */
-#ifndef SHIM_STORE_ROOM_H
-#define SHIM_STORE_ROOM_H
+#ifndef SHIM_STORE_DB_ROOM_H
+#define SHIM_STORE_DB_ROOM_H
 
 #include "shim/store/internal.h"
 

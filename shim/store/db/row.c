@@ -1,16 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* row.c - the rows of the log: checksums in and out (see conn.h). */
-#include "shim/store/conn.h"
-
-#include "shim/base/crc32c.h"
-#include "shim/store/light.h"
+/* row.c - reads rows and values of the log, and verifies their checksums (row_format.h). */
+#include "shim/store/db/conn.h"
 
 #include <assert.h>
 #include <limits.h>
-#include <stdlib.h>
-
-#define ROW_COLUMNS 9
-#define QUEUED_VALUE_BYTES_MAX 4096 /* a larger one costs more than its statement */
+#include <stdatomic.h>
 
 /* The columns of the scans in sql.h. */
 enum {
@@ -26,144 +20,11 @@ enum {
 	COLUMN_VALUE,
 };
 
-static uint8_t *put_number(uint8_t *to, uint64_t number, size_t bytes)
-{
-	for (size_t i = 0; i < bytes; i++)
-		*to++ = (uint8_t)(number >> (8 * i));
-	return to;
-}
-
-static uint32_t header_crc(const struct row *row)
-{
-	uint8_t fixed[5 * 8 + 3 * 4];
-	uint8_t *to = fixed;
-	uint32_t crc;
-
-	to = put_number(to, (uint64_t)row->rev, 8);
-	to = put_number(to, (uint64_t)row->create_revision, 8);
-	to = put_number(to, (uint64_t)row->version, 8);
-	to = put_number(to, (uint64_t)row->lease, 8);
-	to = put_number(to, row->value.size, 8);
-	to = put_number(to, row->flags, 4);
-	to = put_number(to, row->key.size, 4);
-	to = put_number(to, row->meta.size, 4);
-	assert(to == fixed + sizeof(fixed));
-	crc = crc32c(0, bytes_of(fixed, sizeof(fixed)));
-	crc = crc32c(crc, row->key);
-	return crc32c(crc, row->meta);
-}
-
-static uint32_t value_crc(int64_t rev, struct bytes value)
-{
-	uint8_t number[8];
-
-	put_number(number, (uint64_t)rev, 8);
-	return crc32c(crc32c(0, bytes_of(number, 8)), value);
-}
-
 static uint32_t load_crc(const uint8_t *from)
 {
 	assert(from);
 	return (uint32_t)from[0] | (uint32_t)from[1] << 8 | (uint32_t)from[2] << 16 |
 	       (uint32_t)from[3] << 24;
-}
-
-static bool scratch_reserve(struct conn *conn, size_t bytes)
-{
-	uint8_t *grown;
-
-	if (bytes <= conn->scratch_bytes)
-		return true;
-	bytes = bytes < 4096 ? 4096 : bytes;
-	grown = realloc(conn->scratch, bytes);
-	if (!grown)
-		return false;
-	conn->scratch = grown;
-	conn->scratch_bytes = bytes;
-	return true;
-}
-
-static void bind_bytes(sqlite3_stmt *stmt, int index, struct bytes bytes)
-{
-	/* A NULL pointer would bind NULL, which is not the empty blob. */
-	sqlite3_bind_blob64(stmt, index, bytes.size ? (const void *)bytes.data : "", bytes.size,
-			    SQLITE_STATIC);
-}
-
-/* To the parameters behind `before`.  Value and checksum go to `room`; gives what is left. */
-static uint8_t *bind_row(sqlite3_stmt *stmt, int before, const struct row *row, uint8_t *room)
-{
-	sqlite3_bind_int64(stmt, before + 1, row->rev);
-	bind_bytes(stmt, before + 2, row->key);
-	sqlite3_bind_int64(stmt, before + 3, row->create_revision);
-	sqlite3_bind_int64(stmt, before + 4, row->version);
-	sqlite3_bind_int64(stmt, before + 5, row->lease);
-	sqlite3_bind_int64(stmt, before + 6, row->flags);
-	sqlite3_bind_int64(stmt, before + 7, (int32_t)header_crc(row));
-	if (row->meta.size)
-		bind_bytes(stmt, before + 8, row->meta);
-	else
-		sqlite3_bind_null(stmt, before + 8);
-	if (row->flags & ROW_TOMBSTONE) {
-		sqlite3_bind_null(stmt, before + 9);
-		return room;
-	}
-	if (row->value.size)
-		memcpy(room, row->value.data, row->value.size);
-	bind_bytes(stmt, before + 9, bytes_of(room, row->value.size + ROW_VALUE_CRC_BYTES));
-	return put_number(room + row->value.size, value_crc(row->rev, row->value),
-			  ROW_VALUE_CRC_BYTES);
-}
-
-/* count: 1 or ROWS_AT_ONCE. */
-static enum err insert(struct conn *conn, const struct row *rows, int count)
-{
-	sqlite3_stmt *stmt = conn_stmt(conn, count == 1 ? STMT_ROW_INSERT : STMT_ROWS_INSERT);
-	size_t stored_bytes = 0;
-	uint8_t *room;
-
-	if (!stmt)
-		return conn->unprepared;
-	for (int i = 0; i < count; i++)
-		stored_bytes += rows[i].value.size + ROW_VALUE_CRC_BYTES;
-	if (!scratch_reserve(conn, stored_bytes))
-		return fault(ERR_NOMEM, "a value of %zu bytes", stored_bytes);
-	room = conn->scratch;
-	for (int i = 0; i < count; i++)
-		room = bind_row(stmt, i * ROW_COLUMNS, &rows[i], room);
-	return conn_run(conn, stmt);
-}
-
-enum err conn_row_insert(struct conn *conn, const struct row *row)
-{
-	return insert(conn, row, 1);
-}
-
-enum err conn_row_queue(struct conn *conn, const struct row *row)
-{
-	if (!conn->queued)
-		conn->queued = calloc(ROWS_AT_ONCE, sizeof(*conn->queued));
-	if (!conn->queued || row->value.size > QUEUED_VALUE_BYTES_MAX)
-		return insert(conn, row, 1);
-	conn->queued[conn->queued_count++] = *row;
-	return conn->queued_count < ROWS_AT_ONCE ? conn->unqueued : conn_rows_flush(conn);
-}
-
-enum err conn_rows_flush(struct conn *conn)
-{
-	size_t count = conn->queued_count;
-	int step = count == ROWS_AT_ONCE ? ROWS_AT_ONCE : 1;
-
-	conn->queued_count = 0;
-	for (size_t i = 0; i < count && !conn->unqueued; i += (size_t)step)
-		conn->unqueued = insert(conn, &conn->queued[i], step);
-	return conn->unqueued;
-}
-
-void conn_rows_forget(struct conn *conn)
-{
-	conn->queued_count = 0;
-	conn->unqueued = ERR_OK;
 }
 
 static enum err damaged(int64_t rev)
@@ -200,12 +61,12 @@ enum err conn_row_read(struct conn *conn, sqlite3_stmt *stmt, bool with_value, s
 			return damaged(row.rev);
 		row.value.size = (size_t)stored_bytes - ROW_VALUE_CRC_BYTES;
 	}
-	if ((int32_t)header_crc(&row) != sqlite3_column_int64(stmt, COLUMN_CRC))
+	if ((int32_t)row_header_crc(&row) != sqlite3_column_int64(stmt, COLUMN_CRC))
 		return damaged(row.rev);
 	if (with_value && !(row.flags & ROW_TOMBSTONE)) {
 		row.value.data = sqlite3_column_blob(stmt, COLUMN_VALUE);
 		if (!row.value.data ||
-		    load_crc(row.value.data + row.value.size) != value_crc(row.rev, row.value))
+		    load_crc(row.value.data + row.value.size) != row_value_crc(row.rev, row.value))
 			return damaged(row.rev);
 	}
 	*ret_row = row;
@@ -229,7 +90,7 @@ enum err conn_row_at(struct conn *conn, int64_t number, bool with_value, struct 
 	enum err e;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, number);
 	e = conn_step(conn, stmt, &found);
 	if (!e && !found)
@@ -248,7 +109,8 @@ static bool cached(struct conn *conn, int64_t row, size_t value_bytes, uint8_t *
 {
 	if (conn->values && value_bytes && value_cache_get(conn->values, row, value_bytes, room))
 		return true;
-	return conn->light && light_value(conn->light, row, value_bytes, room);
+	return conn->uncommitted.read &&
+	       conn->uncommitted.read(conn->uncommitted.context, row, value_bytes, room);
 }
 
 static void keep(struct conn *conn, int64_t row, size_t value_bytes, const uint8_t *value)
@@ -265,14 +127,14 @@ static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes,
 	enum err e;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, row);
 	e = conn_step(conn, stmt, &found);
 	if (!e) {
 		stored = found ? column_bytes(stmt, 0) : bytes_of(NULL, 0);
 		if (stored.size != value_bytes + ROW_VALUE_CRC_BYTES ||
 		    load_crc(stored.data + value_bytes) !=
-			    value_crc(row, bytes_of(stored.data, value_bytes)))
+			    row_value_crc(row, bytes_of(stored.data, value_bytes)))
 			e = damaged(row);
 		else if (value_bytes)
 			memcpy(room, stored.data, value_bytes);
@@ -302,6 +164,7 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 	enum err e = conn_rows_flush(conn);
 	int code;
 
+	assert(conn_in_transaction(conn)); /* so the connection is not suspended */
 	if (e)
 		return e;
 	code = *blob ? sqlite3_blob_reopen(*blob, wish->row)
@@ -312,13 +175,13 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 		return conn_error(conn, code, "reading a value");
 	if (stored_bytes > INT_MAX || sqlite3_blob_bytes(*blob) != (int)stored_bytes)
 		return damaged(wish->row);
-	if (!scratch_reserve(conn, stored_bytes))
+	if (!conn_scratch_reserve(conn, stored_bytes))
 		return fault(ERR_NOMEM, "a value of %zu bytes", wish->value_bytes);
 	code = sqlite3_blob_read(*blob, conn->scratch, (int)stored_bytes, 0);
 	if (code != SQLITE_OK)
 		return conn_error(conn, code, "reading a value");
 	if (load_crc(conn->scratch + wish->value_bytes) !=
-	    value_crc(wish->row, bytes_of(conn->scratch, wish->value_bytes)))
+	    row_value_crc(wish->row, bytes_of(conn->scratch, wish->value_bytes)))
 		return damaged(wish->row);
 	if (wish->value_bytes)
 		memcpy(room, conn->scratch, wish->value_bytes);
@@ -346,16 +209,16 @@ static enum err reading_end(struct reading *reading)
 
 static enum err reading_reach(struct reading *reading, int64_t row)
 {
-	struct light *light = reading->conn->light;
+	const _Atomic int64_t *settled = reading->conn->uncommitted.settled;
 	enum err e = ERR_OK;
 
-	if (reading->is_open && light && row >> REV_SUB_BITS > reading->settled)
+	if (reading->is_open && settled && row >> REV_SUB_BITS > reading->settled)
 		e = reading_end(reading);
 	if (e || reading->is_open || conn_in_transaction(reading->conn))
 		return e;
 	reading->is_open = true;
-	if (light)
-		reading->settled = atomic_load_explicit(&light->settled, memory_order_acquire);
+	if (settled)
+		reading->settled = atomic_load_explicit(settled, memory_order_acquire);
 	return conn_do(reading->conn, STMT_READ_BEGIN);
 }
 

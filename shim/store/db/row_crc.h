@@ -5,22 +5,12 @@
  * whose pages have none (adopt.h).  It is the CRC-32C over the table's name and the row's columns,
  * made by a function in SQL, row_crc(table, column, ...), which every connection of this process
  * has.  A row without one was written by a kedge that knew none, or by hand.  The rows of the log
- * have more (conn.h).
+ * have more (row_format.h).
  *
  * Threads: registered once, by conn_configure_library(). */
-#ifndef SHIM_STORE_ROW_CRC_H
-#define SHIM_STORE_ROW_CRC_H
-
-#include "shim/store/conn.h"
+#ifndef SHIM_STORE_DB_ROW_CRC_H
+#define SHIM_STORE_DB_ROW_CRC_H
 
 void row_crc_register(void);
-
-/* Adds the column to tables that an older kedge made, and fills it; but for state, of which there
- * may be much: its rows have it from their next change on. */
-enum err row_crc_upgrade(struct conn *conn);
-
-/* Calls fn for each row whose checksum is wrong. */
-typedef void row_crc_fn(void *context, const char *table, const char *row);
-enum err row_crc_check(struct conn *conn, row_crc_fn *fn, void *context);
 
 #endif

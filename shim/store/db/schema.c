@@ -1,51 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/schema.h"
+#include "shim/store/db/schema.h"
 
-#include "shim/store/pages.h"
-#include "shim/store/pin.h"
-#include "shim/store/row_crc.h"
+#include "shim/store/db/small_tables.h"
+#include "shim/store/read/pin.h"
+#include "shim/store/vfs/pages.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <sys/stat.h>
-
-#define TEXT_OF(number) #number
-#define TEXT(number) TEXT_OF(number)
-
-/* log: a row is one version of a key, rev its revision << 23 | sub.
- *	flags	1 tombstone, 2 invisible, 4 merged; from 256 on: the last sub of the revision before
- *	crc	CRC-32C over all but the bytes of the value
- *	meta	what sync must know of this version; empty while sync is off
- *	value	the value and 4 bytes CRC-32C over row number and value; last, so that a start skips
- *		its overflow pages
- * settings: identity, term, head, compaction and sweep (sql.h).  leases: granted TTL.  state: small
- * durable records of sync (cursors, clocks, superseded siblings), which are in snapshots, too.  The
- * crc of these four is over the row. */
-const char schema_sql[] =
-	"CREATE TABLE log(rev INTEGER PRIMARY KEY, key BLOB NOT NULL, create_rev INTEGER NOT NULL,"
-	" version INTEGER NOT NULL, lease INTEGER NOT NULL, flags INTEGER NOT NULL,"
-	" crc INTEGER NOT NULL, meta BLOB, value BLOB);"
-	"CREATE TABLE settings(name TEXT PRIMARY KEY, value INTEGER NOT NULL, crc INTEGER)"
-	" WITHOUT ROWID;"
-	"CREATE TABLE leases(id INTEGER PRIMARY KEY, ttl INTEGER NOT NULL, crc INTEGER);"
-	"CREATE TABLE alarms(alarm INTEGER PRIMARY KEY, crc INTEGER);"
-	"CREATE TABLE state(name BLOB PRIMARY KEY, value BLOB NOT NULL, crc INTEGER)"
-	" WITHOUT ROWID;"
-	"PRAGMA application_id=" TEXT(SCHEMA_APPLICATION_ID) ";"
-							     "PRAGMA user_version=" TEXT(
-								     SCHEMA_VERSION) ";";
-
-enum err schema_problem(char problem[STORE_PROBLEM_BYTES], enum err e, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(problem, STORE_PROBLEM_BYTES, format, arguments);
-	va_end(arguments);
-	return e;
-}
 
 /* --- before anything is changed -------------------------------------------------------------- */
 
@@ -67,23 +30,23 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 	int code = sqlite3_errcode(db) & 0xff;
 
 	if (code == SQLITE_NOTADB)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot open %s: it is not a kedge database, or its first page is corrupt. "
 			"Choose another --data-dir, or restore a snapshot into a new one",
 			path);
 	if (code == SQLITE_CANTOPEN || code == SQLITE_PERM || code == SQLITE_READONLY)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot open %s for reading and writing: %s. Check the owner "
-				      "and permissions of the file and its directory",
-				      path, sqlite3_errmsg(db));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s for reading and writing: %s. Check the owner "
+				   "and permissions of the file and its directory",
+				   path, sqlite3_errmsg(db));
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot open %s: the database is corrupt (%s). Run `kedge check` for "
 			"details, or restore a snapshot into a new --data-dir",
 			path, sqlite3_errmsg(db));
-	return schema_problem(
+	return problem_say(
 		problem, ERR_STORAGE,
 		"cannot read %s: %s. Check the disk, and the owner and permissions of the file",
 		path, sqlite3_errmsg(db));
@@ -100,13 +63,13 @@ static enum err probe_open(sqlite3 *db, const char *path, bool *ret_fresh, char 
 	    probe_number(db, "SELECT count(*) FROM sqlite_master WHERE name='kine'", &kine))
 		return probe_failed(db, path, problem);
 	if (application == SCHEMA_APPLICATION_ID && version > SCHEMA_VERSION)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot open %s: it was written by a newer kedge (schema "
-				      "%lld; this version supports %d). Run the newer version, or "
-				      "restore a snapshot that this version created",
-				      path, (long long)version, SCHEMA_VERSION);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s: it was written by a newer kedge (schema "
+				   "%lld; this version supports %d). Run the newer version, or "
+				   "restore a snapshot that this version created",
+				   path, (long long)version, SCHEMA_VERSION);
 	if (application != SCHEMA_APPLICATION_ID && tables)
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot open %s: it is %s, not a kedge database. Choose another --data-dir",
 			path, kine ? "a kine database" : "another program's database");
@@ -123,15 +86,14 @@ enum err schema_probe(const char *path, bool *ret_fresh, char problem[STORE_PROB
 	conn_configure_library();
 	if (stat(path, &stat_buffer)) {
 		if (errno != ENOENT)
-			return schema_problem(
-				problem, ERR_STORAGE,
-				"cannot access %s: %s. Check its owner and permissions", path,
-				strerror(errno));
+			return problem_say(problem, ERR_STORAGE,
+					   "cannot access %s: %s. Check its owner and permissions",
+					   path, strerror(errno));
 		*ret_fresh = true;
 		return ERR_OK;
 	}
 	if (!S_ISREG(stat_buffer.st_mode))
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot open %s: it is not a regular file. Choose another --data-dir",
 			path);
@@ -263,7 +225,7 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers)
 	if (flaw)
 		return fault(ERR_DAMAGED,
 			     "the database settings are corrupt: %s. Restore a snapshot", flaw);
-	e = row_crc_upgrade(conn);
+	e = small_tables_upgrade(conn);
 	if (e)
 		return e;
 	numbers.identity.term++;

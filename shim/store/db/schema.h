@@ -2,14 +2,12 @@
 /* schema.h - the tables, who may open them, and the few numbers beside the log.
  *
  * Errors: what keeps a server from starting is put into words in `problem`, with what mends it. */
-#ifndef SHIM_STORE_SCHEMA_H
-#define SHIM_STORE_SCHEMA_H
+#ifndef SHIM_STORE_DB_SCHEMA_H
+#define SHIM_STORE_DB_SCHEMA_H
 
-#include "shim/store/conn.h"
+#include "shim/base/problem.h"
+#include "shim/store/db/conn.h"
 #include "shim/store/store.h"
-
-#define SCHEMA_APPLICATION_ID 0x6b656467 /* "kedg", PRAGMA application_id */
-#define SCHEMA_VERSION 1		 /* PRAGMA user_version */
 
 #define SWEEPING_UNKNOWN (-2) /* before schema_start() has put that right */
 
@@ -20,14 +18,11 @@ struct schema_numbers {
 	int64_t restored;   /* 0: never was */
 	int64_t rolls_back; /* 1: to undo what came after */
 	int64_t moved;	    /* 0: never was (set_back.h) */
-	int64_t light;	    /* clients may have seen revisions up to here (light.h); 0: none */
+	int64_t light;	    /* clients may have seen revisions up to here (deferred.h); 0: none */
 	int64_t swept;	    /* the same; below compacted: the sweep goes on */
 	int64_t sweeping;   /* the same: rows above it are all there */
 	unsigned alarms;    /* bits 1 << enum alarm */
 };
-
-/* The statements that create the tables. */
-extern const char schema_sql[];
 
 /* Looks at a file before anything is changed in it.  ret_fresh: missing or empty. */
 enum err schema_probe(const char *path, bool *ret_fresh, char problem[STORE_PROBLEM_BYTES]);
@@ -45,9 +40,5 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers);
 enum err schema_numbers_read(struct conn *conn, struct schema_numbers *ret_numbers);
 /* What cannot be true of them, in words; NULL: nothing. */
 const char *schema_numbers_flaw(const struct schema_numbers *numbers);
-
-/* Writes a problem and returns e. */
-enum err schema_problem(char problem[STORE_PROBLEM_BYTES], enum err e, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/self_test.h"
+#include "shim/store/db/self_test.h"
 
-#include "shim/store/memory_vfs.h"
-#include "shim/store/pages.h"
-#include "shim/store/schema.h"
-#include "shim/store/wal_format.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/vfs/memory_vfs.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -148,7 +148,7 @@ static bool prepare_statements(struct self_test *test)
 		sqlite3_stmt *stmt = NULL;
 
 		is_good =
-			succeeds(test, sqlite3_prepare_v3(test->db, conn_sql(id), -1,
+			succeeds(test, sqlite3_prepare_v3(test->db, stmt_sql[id], -1,
 							  SQLITE_PREPARE_PERSISTENT, &stmt, NULL));
 		sqlite3_finalize(stmt);
 	}

@@ -7,8 +7,8 @@
  *
  * Threads: conn.c runs it once, before the process opens any database.
  * Errors: nothing is logged. */
-#ifndef SHIM_STORE_SELF_TEST_H
-#define SHIM_STORE_SELF_TEST_H
+#ifndef SHIM_STORE_DB_SELF_TEST_H
+#define SHIM_STORE_DB_SELF_TEST_H
 
 #include <stddef.h>
 

@@ -3,8 +3,8 @@
  *
  * A statement is prepared by conn_stmt() when it is first needed and reset on every way out,
  * because an open one pins the WAL. */
-#ifndef SHIM_STORE_SQL_H
-#define SHIM_STORE_SQL_H
+#ifndef SHIM_STORE_DB_SQL_H
+#define SHIM_STORE_DB_SQL_H
 
 /* With an end and without are two statements: at an end that only may be one SQLite does not stop,
  * it reads all the rest of the table. */
@@ -79,6 +79,14 @@ enum stmt {
 		STMT_COUNT
 };
 
+extern const char *const stmt_sql[STMT_COUNT];
+
+#define SCHEMA_APPLICATION_ID 0x6b656467 /* "kedg", PRAGMA application_id */
+#define SCHEMA_VERSION 1		 /* PRAGMA user_version */
+
+/* The statements that create the tables. */
+extern const char schema_sql[];
+
 /* What settings hold, by name. */
 #define SETTING_CLUSTER_ID "cluster_id"
 #define SETTING_MEMBER_ID "member_id"
@@ -91,7 +99,7 @@ enum stmt {
 #define SETTING_MOVED "moved_revision"	     /* to which a start moved the head (set_back.h) */
 #define SETTING_LIGHT "light_revision"	     /* up to here clients may have seen what is gone */
 #define SETTING_SWEEPING "sweep_revision"    /* ... may be gone; rows above it are there */
-/* Of a pair: the head without and with the newest group that had several revisions (twin.h). */
+/* Of a pair: the head without and with the newest group that had several revisions (replica.h). */
 #define SETTING_GROUP_BEFORE "group_before"
 #define SETTING_GROUP_HEAD "group_head"
 

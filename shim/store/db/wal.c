@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/wal.h"
+#include "shim/store/db/wal.h"
 
 #include "shim/base/limits.h"
-#include "shim/store/schema.h"
-#include "shim/store/wal_format.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -77,14 +77,14 @@ static struct sum frame_sum(const struct walk *walk, struct sum before, const ui
 
 static enum err is_damaged(const struct walk *walk, char *problem)
 {
-	return schema_problem(problem,
-			      fault(ERR_DAMAGED,
-				    "frame %lld of %s is corrupt, and committed frames follow it",
-				    (long long)walk->damaged_frame, walk->path),
-			      "cannot recover %s: frame %lld is corrupt, so later commits are "
-			      "lost. `kedge snapshot save` can still read the earlier commits. "
-			      "Restore that snapshot, or a newer one, into a new --data-dir",
-			      walk->path, (long long)walk->damaged_frame);
+	return problem_say(problem,
+			   fault(ERR_DAMAGED,
+				 "frame %lld of %s is corrupt, and committed frames follow it",
+				 (long long)walk->damaged_frame, walk->path),
+			   "cannot recover %s: frame %lld is corrupt, so later commits are "
+			   "lost. `kedge snapshot save` can still read the earlier commits. "
+			   "Restore that snapshot, or a newer one, into a new --data-dir",
+			   walk->path, (long long)walk->damaged_frame);
 }
 
 static off_t frame_offset(const struct walk *walk, int64_t number)
@@ -138,7 +138,7 @@ static enum err check_size(const struct walk *walk, const char *db_path, char *p
 	pages = status.st_size / DB_PAGE_BYTES + walk->commit_frame + 1;
 	if (walk->commit_pages <= pages)
 		return ERR_OK;
-	return schema_problem(
+	return problem_say(
 		problem,
 		fault(ERR_DAMAGED,
 		      "frame %lld of %s expects %u database pages, but only %lld exist",
@@ -266,10 +266,10 @@ enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 	if (fd >= 0)
 		close(fd);
 	if (failed && failed != ENOENT)
-		schema_problem(problem, fault(ERR_STORAGE, "%s: %s", path, strerror(failed)),
-			       "cannot open %s for reading and writing: %s. Check the disk, and "
-			       "the owner and permissions of the file",
-			       path, strerror(failed));
+		problem_say(problem, fault(ERR_STORAGE, "%s: %s", path, strerror(failed)),
+			    "cannot open %s for reading and writing: %s. Check the disk, and "
+			    "the owner and permissions of the file",
+			    path, strerror(failed));
 	free(path);
 	return failed && failed != ENOENT ? ERR_STORAGE : ERR_OK;
 }

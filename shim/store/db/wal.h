@@ -5,8 +5,8 @@
  * cut that is the end of what was synced.  Where a commit and its successor follow such a frame it
  * is not: every commit was synced before the next one began, so something acknowledged is damaged.
  * Threads: before there are any others. */
-#ifndef SHIM_STORE_WAL_H
-#define SHIM_STORE_WAL_H
+#ifndef SHIM_STORE_DB_WAL_H
+#define SHIM_STORE_DB_WAL_H
 
 #include "shim/store/store.h"
 

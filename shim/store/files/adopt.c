@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/adopt.h"
+#include "shim/store/files/adopt.h"
 
 #include "shim/base/log.h"
-#include "shim/store/backup.h"
-#include "shim/store/examine.h"
-#include "shim/store/schema.h"
-#include "shim/store/seal.h"
+#include "shim/store/db/examine.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/vfs/seal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,19 +92,19 @@ static enum err failed(struct adoption *adoption, int code, const char *doing)
 	const char *path = adoption->db_path;
 
 	if (code == SQLITE_BUSY || code == SQLITE_LOCKED)
-		return schema_problem(
+		return problem_say(
 			adoption->problem, ERR_STORAGE,
 			"cannot open %s: another program modified it, and a process still has it "
 			"open. Stop that process (for example an sqlite3 shell or a backup)",
 			path);
 	if (code == SQLITE_FULL)
-		return schema_problem(
+		return problem_say(
 			adoption->problem, ERR_STORAGE,
 			"cannot convert %s back to kedge's page layout after another program "
 			"changed it: the disk is full. Free as much space as the file occupies",
 			path);
-	return schema_problem(adoption->problem, conn_error(conn, code, doing),
-			      "cannot write %s: %s. Check the disk", path, sqlite3_errstr(code));
+	return problem_say(adoption->problem, conn_error(conn, code, doing),
+			   "cannot write %s: %s. Check the disk", path, sqlite3_errstr(code));
 }
 
 static int run(struct adoption *adoption, const char *sql)
@@ -240,8 +240,8 @@ enum err adopt(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 		return ERR_OK;
 	e = look(adoption);
 	if (e)
-		schema_problem(problem, e, "%s",
-			       adoption->problem[0] ? adoption->problem : "see the log");
+		problem_say(problem, e, "%s",
+			    adoption->problem[0] ? adoption->problem : "see the log");
 	adoption_free(adoption);
 	return e;
 }

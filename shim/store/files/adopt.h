@@ -16,8 +16,8 @@
  *
  * Threads: before there are any others; the caller has the lock of the folder.
  * Errors: in words, in `problem`; damage is none here. */
-#ifndef SHIM_STORE_ADOPT_H
-#define SHIM_STORE_ADOPT_H
+#ifndef SHIM_STORE_FILES_ADOPT_H
+#define SHIM_STORE_FILES_ADOPT_H
 
 #include "shim/store/store.h"
 

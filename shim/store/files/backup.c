@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/backup.h"
+#include "shim/store/files/backup.h"
 
 #include "shim/store/internal.h"
-#include "shim/store/pages.h"
-#include "shim/store/walk.h"
+#include "shim/store/read/walk.h"
+#include "shim/store/vfs/pages.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,12 +6,12 @@
  * needed to read at its head (so its compaction revision is its head), and two settings tell how
  * many rows there must be and what checksum all contents have together.
  * Threads: one at a time.  Errors: faults, logged; the caller adds words for people. */
-#ifndef SHIM_STORE_BACKUP_H
-#define SHIM_STORE_BACKUP_H
+#ifndef SHIM_STORE_FILES_BACKUP_H
+#define SHIM_STORE_FILES_BACKUP_H
 
 #include "shim/index/index.h"
-#include "shim/store/schema.h"
-#include "shim/store/trailer.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/trailer.h"
 
 #define SETTING_SNAPSHOT_ROWS "snapshot_rows"
 #define SETTING_SNAPSHOT_HASH "snapshot_hash"

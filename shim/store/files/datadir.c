@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
+#include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
-#include "shim/store/schema.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,23 +42,23 @@ static enum err make_directory(const char *data_dir, char *problem)
 		return fault(ERR_NOMEM, "a path");
 	failed = make_parents(path) ? errno : 0;
 	if (failed)
-		schema_problem(problem, ERR_STORAGE,
-			       "cannot create --data-dir %s: %s: %s. Create it manually, or choose "
-			       "another directory",
-			       data_dir, path, strerror(failed));
+		problem_say(problem, ERR_STORAGE,
+			    "cannot create --data-dir %s: %s: %s. Create it manually, or choose "
+			    "another directory",
+			    data_dir, path, strerror(failed));
 	free(path);
 	if (failed)
 		return ERR_STORAGE;
 	if (stat(data_dir, &stat_buffer))
-		return schema_problem(
+		return problem_say(
 			problem, ERR_STORAGE,
 			"cannot access --data-dir %s: %s. Check its owner and permissions",
 			data_dir, strerror(errno));
 	if (!S_ISDIR(stat_buffer.st_mode))
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot use --data-dir %s: it is not a directory. Specify a "
-				      "directory, or a path that does not exist yet",
-				      data_dir);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot use --data-dir %s: it is not a directory. Specify a "
+				   "directory, or a path that does not exist yet",
+				   data_dir);
 	return ERR_OK;
 }
 
@@ -73,7 +73,7 @@ static enum err sync_one(const char *path, char *problem)
 		return ERR_OK;
 	failed = fsync(fd) && errno != EINVAL && errno != ENOTSUP ? errno : 0;
 	close(fd);
-	return failed ? schema_problem(
+	return failed ? problem_say(
 				problem,
 				fault(ERR_STORAGE, "cannot fsync %s: %s", path, strerror(failed)),
 				"cannot fsync %s: %s. Check the disk", path, strerror(failed))
@@ -113,10 +113,10 @@ static enum err refuse_etcd(const char *data_dir, char *problem)
 		return fault(ERR_NOMEM, "a path");
 	is_etcd = access(member, F_OK) == 0;
 	free(member);
-	return is_etcd ? schema_problem(problem, ERR_STORAGE,
-					"cannot use --data-dir %s: it contains etcd data. Choose "
-					"another directory, and copy the data with `kedge import`",
-					data_dir)
+	return is_etcd ? problem_say(problem, ERR_STORAGE,
+				     "cannot use --data-dir %s: it contains etcd data. Choose "
+				     "another directory, and copy the data with `kedge import`",
+				     data_dir)
 		       : ERR_OK;
 }
 
@@ -152,10 +152,10 @@ static enum err locked_by_other(const char *data_dir, int fd, char *problem)
 
 	pid[bytes > 0 ? bytes : 0] = 0;
 	pid[strcspn(pid, "\n")] = 0;
-	return schema_problem(problem, ERR_STORAGE,
-			      "cannot use --data-dir %s: it is in use by another server (pid %s). "
-			      "Stop that server, or choose another directory",
-			      data_dir, *pid ? pid : "unknown");
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot use --data-dir %s: it is in use by another server (pid %s). "
+			   "Stop that server, or choose another directory",
+			   data_dir, *pid ? pid : "unknown");
 }
 
 /* Linux makes a file system read-only after errors of the disk below it. */
@@ -181,16 +181,14 @@ enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE
 		return fault(ERR_NOMEM, "a path");
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		e = schema_problem(problem, ERR_STORAGE, "cannot open %s: %s. %s", path,
-				   strerror(errno), open_mend(errno));
+		e = problem_say(problem, ERR_STORAGE, "cannot open %s: %s. %s", path,
+				strerror(errno), open_mend(errno));
 	else if (flock(fd, LOCK_EX | LOCK_NB))
-		e = errno == EWOULDBLOCK
-			    ? locked_by_other(data_dir, fd, problem)
-			    : schema_problem(problem, ERR_STORAGE, "cannot lock %s: %s", path,
-					     strerror(errno));
+		e = errno == EWOULDBLOCK ? locked_by_other(data_dir, fd, problem)
+					 : problem_say(problem, ERR_STORAGE, "cannot lock %s: %s",
+						       path, strerror(errno));
 	else if (ftruncate(fd, 0) || dprintf(fd, "%ld\n", (long)getpid()) < 0)
-		e = schema_problem(problem, ERR_STORAGE, "cannot write %s: %s", path,
-				   strerror(errno));
+		e = problem_say(problem, ERR_STORAGE, "cannot write %s: %s", path, strerror(errno));
 	free(path);
 	if (e && fd >= 0)
 		close(fd);

@@ -2,8 +2,8 @@
 /* datadir.h - the data directory: made when missing, and owned by one server at a time.
  *
  * Errors: in words, in `problem`. */
-#ifndef SHIM_STORE_DATADIR_H
-#define SHIM_STORE_DATADIR_H
+#ifndef SHIM_STORE_FILES_DATADIR_H
+#define SHIM_STORE_FILES_DATADIR_H
 
 #include "shim/store/store.h"
 

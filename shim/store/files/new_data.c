@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/new_data.h"
+#include "shim/store/files/new_data.h"
 
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
 
 #include <dirent.h>
@@ -44,19 +44,19 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 	enum err e = ERR_OK;
 
 	if (!folder)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot use %s as a data directory: %s. Specify a directory "
-				      "that is empty or does not exist",
-				      data->data_dir, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot use %s as a data directory: %s. Specify a directory "
+				   "that is empty or does not exist",
+				   data->data_dir, strerror(errno));
 	while (!e && (entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
 		else if (!may_remain(entry->d_name, !faccessat(dirfd(folder), "pair", F_OK, 0)))
-			e = schema_problem(problem, ERR_STORAGE,
-					   "cannot use %s: the directory is not empty (it contains "
-					   "%s), so nothing was written. Specify a directory that "
-					   "is empty or does not exist, or move the old data away",
-					   data->data_dir, entry->d_name);
+			e = problem_say(problem, ERR_STORAGE,
+					"cannot use %s: the directory is not empty (it contains "
+					"%s), so nothing was written. Specify a directory that "
+					"is empty or does not exist, or move the old data away",
+					data->data_dir, entry->d_name);
 	}
 	closedir(folder);
 	return e;
@@ -69,10 +69,10 @@ static enum err folder_prepare(struct new_data *data, char *problem)
 		return ERR_OK;
 	}
 	if (errno != EEXIST)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot create %s: %s. Create the parent directory, or check "
-				      "its owner and permissions",
-				      data->data_dir, strerror(errno));
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot create %s: %s. Create the parent directory, or check "
+				   "its owner and permissions",
+				   data->data_dir, strerror(errno));
 	return folder_check_empty(data, problem);
 }
 
@@ -180,16 +180,16 @@ enum err new_data_head(int64_t source_revision, int64_t bump, int64_t *ret_head,
 {
 	bump = bump ? bump : BUMP_DEFAULT;
 	if (bump < 0)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot bump the revision by %lld: revisions must never be "
-				      "reused. Specify a positive number",
-				      (long long)bump);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot bump the revision by %lld: revisions must never be "
+				   "reused. Specify a positive number",
+				   (long long)bump);
 	if (bump > REV_MAIN_MAX || source_revision > REV_MAIN_MAX - bump)
-		return schema_problem(problem, ERR_STORAGE,
-				      "cannot bump revision %lld by %lld: the result would exceed "
-				      "the maximum of %lld. Specify a smaller number",
-				      (long long)source_revision, (long long)bump,
-				      (long long)REV_MAIN_MAX);
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot bump revision %lld by %lld: the result would exceed "
+				   "the maximum of %lld. Specify a smaller number",
+				   (long long)source_revision, (long long)bump,
+				   (long long)REV_MAIN_MAX);
 	*ret_head = source_revision + bump;
 	return ERR_OK;
 }

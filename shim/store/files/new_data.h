@@ -10,10 +10,10 @@
  * Ownership: new_data_open() .. new_data_fini(), which leaves nothing behind of a folder that was
  * not finished.  Threads: one.  Errors: in words in `problem` where the folder is wrong; faults of
  * the disk are the caller's to explain. */
-#ifndef SHIM_STORE_NEW_DATA_H
-#define SHIM_STORE_NEW_DATA_H
+#ifndef SHIM_STORE_FILES_NEW_DATA_H
+#define SHIM_STORE_FILES_NEW_DATA_H
 
-#include "shim/store/backup.h"
+#include "shim/store/files/backup.h"
 
 #include <sys/types.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/place.h"
+#include "shim/store/files/place.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/log.h"

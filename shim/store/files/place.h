@@ -6,8 +6,8 @@
  * such a one, and nobody was told.
  *
  * Threads: place_check() from any, place_watch() from the writer's. */
-#ifndef SHIM_STORE_PLACE_H
-#define SHIM_STORE_PLACE_H
+#ifndef SHIM_STORE_FILES_PLACE_H
+#define SHIM_STORE_FILES_PLACE_H
 
 #include "shim/base/err.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/seen.h"
+#include "shim/store/files/seen.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <fcntl.h>

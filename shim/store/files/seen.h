@@ -14,8 +14,8 @@
  * Ownership: seen_open() .. seen_close(); close accepts one whose fd is -1.
  * Threads: the writer's once it runs, before and after that the owner's.
  * Errors: none but a line in the log.  Without the file nothing is remembered. */
-#ifndef SHIM_STORE_SEEN_H
-#define SHIM_STORE_SEEN_H
+#ifndef SHIM_STORE_FILES_SEEN_H
+#define SHIM_STORE_FILES_SEEN_H
 
 #include <stdint.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/set_back.h"
+#include "shim/store/files/set_back.h"
 
 #include "shim/base/log.h"
-#include "shim/store/new_data.h"
-#include "shim/store/pin.h"
+#include "shim/store/files/new_data.h"
+#include "shim/store/read/pin.h"
 
 /* Another cluster's database may stand here when its history begins where nobody has been: that is
  * how one is restored.  Who has seen an empty store only has nothing to forget. */
@@ -118,7 +118,7 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 			return e;
 		e = move_on(conn, newest, to, numbers);
 		if (e)
-			return schema_problem(
+			return problem_say(
 				problem, e,
 				"cannot advance the revision of a database that is older than what "
 				"clients have seen: %s. See the log for details",
@@ -130,7 +130,7 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 		to = numbers->light;
 		e = pass_light(conn, newest, numbers);
 		if (e)
-			return schema_problem(
+			return problem_say(
 				problem, e,
 				"cannot advance the revision: %s. See the log for details",
 				err_text(e));

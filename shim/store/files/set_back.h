@@ -5,11 +5,11 @@
  * newer revision would wait for that one and take what it remembers for the present.  So the store
  * goes on like a restored one: a new cluster and member, a revision that nobody has seen, and all
  * before it compacted, so that clients list anew. */
-#ifndef SHIM_STORE_SET_BACK_H
-#define SHIM_STORE_SET_BACK_H
+#ifndef SHIM_STORE_FILES_SET_BACK_H
+#define SHIM_STORE_FILES_SET_BACK_H
 
-#include "shim/store/schema.h"
-#include "shim/store/seen.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/seen.h"
 
 /* Compares the database with what is remembered, and moves it and the numbers on where it must be.
  * What is remembered fits the database afterwards.  After the log was loaded, whose newest row is

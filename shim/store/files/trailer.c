@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/trailer.h"
+#include "shim/store/files/trailer.h"
 
 #include <errno.h>
 #include <openssl/evp.h>

@@ -2,8 +2,8 @@
 /* trailer.h - the checksum that `etcdctl snapshot save` appends to a snapshot, whoever made it.
  *
  * Errors: false when the file cannot be read so far. */
-#ifndef SHIM_STORE_TRAILER_H
-#define SHIM_STORE_TRAILER_H
+#ifndef SHIM_STORE_FILES_TRAILER_H
+#define SHIM_STORE_FILES_TRAILER_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/lease_internal.h"
+#include "shim/store/lease/lease_internal.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"

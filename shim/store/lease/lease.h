@@ -11,8 +11,8 @@
  * expiry is never early; a renewal sets the remaining time to the full TTL; after a restart every
  * lease has its full TTL again, from when clients can come; a lease whose time is over lives until
  * it is revoked with its keys, and no longer renews. */
-#ifndef SHIM_STORE_LEASE_H
-#define SHIM_STORE_LEASE_H
+#ifndef SHIM_STORE_LEASE_LEASE_H
+#define SHIM_STORE_LEASE_LEASE_H
 
 #include "shim/base/bytes.h"
 #include "shim/base/err.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/lease_group.h"
+#include "shim/store/lease/lease_group.h"
 
-#include "shim/store/lease_internal.h"
+#include "shim/store/lease/lease_internal.h"
 
 #include <assert.h>
 #include <stdlib.h>

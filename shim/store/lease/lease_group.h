@@ -9,12 +9,12 @@
  * of the lessor.
  * Errors: LEASE_EXISTS, LEASE_NOT_FOUND, NOMEM; with an error nothing has changed.  Publishing
  * cannot fail: all memory is there before. */
-#ifndef SHIM_STORE_LEASE_GROUP_H
-#define SHIM_STORE_LEASE_GROUP_H
+#ifndef SHIM_STORE_LEASE_LEASE_GROUP_H
+#define SHIM_STORE_LEASE_LEASE_GROUP_H
 
 #include "shim/base/arena.h"
 #include "shim/store/group.h"
-#include "shim/store/lease.h"
+#include "shim/store/lease/lease.h"
 
 #include <pthread.h>
 

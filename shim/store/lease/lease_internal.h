@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lease_internal.h - what lease.c and lease_group.c share about leases and the keys on them. */
-#ifndef SHIM_STORE_LEASE_INTERNAL_H
-#define SHIM_STORE_LEASE_INTERNAL_H
+#ifndef SHIM_STORE_LEASE_LEASE_INTERNAL_H
+#define SHIM_STORE_LEASE_LEASE_INTERNAL_H
 
 #include "shim/base/heap.h"
 #include "shim/base/list.h"
 #include "shim/base/table.h"
-#include "shim/store/lease.h"
+#include "shim/store/lease/lease.h"
 
 struct lessor {
 	struct table leases; /* by id */

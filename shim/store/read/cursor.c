@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cursor.c - reads of clients: small answers whole, big ones in slices. */
-#include "shim/store/read.h"
+#include "shim/store/read/read.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/etcd_row.h"
+#include "shim/store/read/etcd_row.h"
 
+#include "api/writer.h"
 #include "shim/index/index.h"
 
 size_t etcd_row_key(uint8_t to[ETCD_ROW_KEY_BYTES + 1], int64_t rev, bool is_tombstone)
@@ -17,32 +18,21 @@ size_t etcd_row_key(uint8_t to[ETCD_ROW_KEY_BYTES + 1], int64_t rev, bool is_tom
 	return ETCD_ROW_KEY_BYTES + (is_tombstone ? 1 : 0);
 }
 
-uint8_t *etcd_put_field(uint8_t *to, uint8_t tag, uint64_t number)
-{
-	if (!number)
-		return to;
-	for (*to++ = tag; number >= 0x80; number >>= 7)
-		*to++ = (uint8_t)(number | 0x80);
-	*to++ = (uint8_t)number;
-	return to;
-}
-
-/* A tombstone has the key only. */
+/* A tombstone has only a key. */
 void etcd_row_of(struct etcd_row *etcd, const struct row *row)
 {
 	bool is_tombstone = row->flags & ROW_TOMBSTONE;
-	uint8_t *numbers = etcd_put_field(etcd->text, ETCD_TAG_BYTES(1), row->key.size);
+	uint8_t *numbers = pb_put_bytes_head(etcd->text, 1, row->key.size);
 	uint8_t *lease = numbers, *end;
 
 	etcd->key_bytes = etcd_row_key(etcd->key, row->rev, is_tombstone);
 	if (!is_tombstone) {
-		lease = etcd_put_field(lease, ETCD_TAG_NUMBER(2), (uint64_t)row->create_revision);
-		lease = etcd_put_field(lease, ETCD_TAG_NUMBER(3), (uint64_t)row_main(row->rev));
-		lease = etcd_put_field(lease, ETCD_TAG_NUMBER(4), (uint64_t)row->version);
-		lease = etcd_put_field(lease, ETCD_TAG_BYTES(5), row->value.size);
+		lease = pb_put_uint(lease, 2, (uint64_t)row->create_revision);
+		lease = pb_put_uint(lease, 3, (uint64_t)row_main(row->rev));
+		lease = pb_put_uint(lease, 4, (uint64_t)row->version);
+		lease = pb_put_bytes_head(lease, 5, row->value.size);
 	}
-	end = is_tombstone ? lease
-			   : etcd_put_field(lease, ETCD_TAG_NUMBER(6), (uint64_t)row->lease);
+	end = is_tombstone ? lease : pb_put_uint(lease, 6, (uint64_t)row->lease);
 	etcd->pieces[0] = bytes_of(etcd->text, (size_t)(numbers - etcd->text));
 	etcd->pieces[1] = row->key;
 	etcd->pieces[2] = bytes_of(numbers, (size_t)(lease - numbers));

@@ -6,9 +6,9 @@
  * that are gone.  We compute every answer from the rows that are there, as etcd does after a
  * restart. */
 #include "shim/base/crc32c.h"
-#include "shim/store/etcd_row.h"
 #include "shim/store/internal.h"
-#include "shim/store/walk.h"
+#include "shim/store/read/etcd_row.h"
+#include "shim/store/read/walk.h"
 
 /* Rows that are hashed must not go meanwhile.  Holding the compaction revision itself keeps all
  * rows above it, superseded ones too, and those at or below it that are needed at it. */

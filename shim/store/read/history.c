@@ -176,12 +176,13 @@ static enum err pick(struct history *history, const struct event_batch *batch)
 }
 
 /* Where the next revision is on the light side.  ERR_AGAIN: it is not any more. */
-static enum err gather_light(struct history *history, struct light *light, int64_t *ret_next)
+static enum err gather_light(struct history *history, struct deferred *light, int64_t *ret_next)
 {
 	const struct history_op *op = history->op;
-	struct event_batch *batches[LIGHT_ROWS_MAX];
-	size_t max = history->batches_max < LIGHT_ROWS_MAX ? history->batches_max : LIGHT_ROWS_MAX;
-	size_t count = light_events(light, op->from, op->to, batches, max);
+	struct event_batch *batches[DEFERRED_ROWS_MAX];
+	size_t max =
+		history->batches_max < DEFERRED_ROWS_MAX ? history->batches_max : DEFERRED_ROWS_MAX;
+	size_t count = deferred_events(light, op->from, op->to, batches, max);
 	enum err e = count && event_batch_revision(batches[0]) == op->from ? ERR_OK : ERR_AGAIN;
 
 	if (!e)

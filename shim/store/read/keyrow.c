@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/keyrow.h"
+#include "shim/store/read/keyrow.h"
 
 static enum err read_value(struct conn *conn, const struct version *version, struct arena *arena,
 			   struct bytes *ret_value)

@@ -3,8 +3,8 @@
  *
  * Ownership: everything is copied into the arena.  Threads: the connection's.
  * The caller sees to it that the rows stay: it is the writer, or holds a pin. */
-#ifndef SHIM_STORE_KEYROW_H
-#define SHIM_STORE_KEYROW_H
+#ifndef SHIM_STORE_READ_KEYROW_H
+#define SHIM_STORE_READ_KEYROW_H
 
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"

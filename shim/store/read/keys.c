@@ -5,8 +5,8 @@
  * count; the rows are then read without it, in one short transaction a slice.  The pin keeps the
  * rows, and with them the index's bytes of their keys. */
 #include "shim/base/background.h"
-#include "shim/store/keyrow.h"
-#include "shim/store/read.h"
+#include "shim/store/read/keyrow.h"
+#include "shim/store/read/read.h"
 
 #include <stdlib.h>
 

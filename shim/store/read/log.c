@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* log.c - the log as sync reads it: by revision, down to where the sweep has been. */
 #include "shim/base/background.h"
-#include "shim/store/keyrow.h"
+#include "shim/store/read/keyrow.h"
 
 #include <stdlib.h>
 
@@ -120,7 +120,7 @@ static enum err read_one(struct reading *reading, struct conn *conn, int64_t rev
 	enum err e;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, rev);
 	e = conn_step(conn, stmt, &found);
 	if (!e && !found)
@@ -174,7 +174,7 @@ static enum err read_range(struct reading *reading, struct conn *conn, int64_t f
 	enum err e;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, ROW_OF(from + 1, 0));
 	sqlite3_bind_int64(stmt, 2, ROW_OF(*ret_to, REV_SUB_MAX));
 	e = of_keys ? read_keys(reading, conn, stmt, ret_to)

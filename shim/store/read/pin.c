@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/pin.h"
+#include "shim/store/read/pin.h"
 
 #include "shim/store/group.h"
 

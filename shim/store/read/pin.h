@@ -8,8 +8,8 @@
  * never goes above the lowest pin nor above the compaction revision.  The same holds for who reads
  * the log itself, which begins where the sweep has been: the sweep claims its target under the lock
  * before it takes the first row. */
-#ifndef SHIM_STORE_PIN_H
-#define SHIM_STORE_PIN_H
+#ifndef SHIM_STORE_READ_PIN_H
+#define SHIM_STORE_READ_PIN_H
 
 #include "shim/base/err.h"
 #include "shim/base/list.h"

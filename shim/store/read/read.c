@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/read.h"
+#include "shim/store/read/read.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * Ownership: a set owns its items, not the key bytes, which are the index's: the caller holds a pin
  * (or is the writer).  Threads: whoever owns the set.
  * Source: etcd's server/etcdserver/txn/range.go and server/storage/mvcc/kvstore_txn.go. */
-#ifndef SHIM_STORE_READ_H
-#define SHIM_STORE_READ_H
+#ifndef SHIM_STORE_READ_READ_H
+#define SHIM_STORE_READ_READ_H
 
 #include "shim/store/internal.h"
 

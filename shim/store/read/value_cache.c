@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/value_cache.h"
+#include "shim/store/read/value_cache.h"
 
+#include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/base/prefetch.h"
 
@@ -11,6 +12,9 @@
 
 #define PARTS 8
 #define REPLACED_SHARE 4     /* one in so many bytes of a part is for what was replaced */
+#define REPLACED_MIN 8 /* replaced values of a part that may exceed that share if there is room */
+#define REPLACED_MAX (WRITER_BATCH_OPS_MAX / PARTS) /* of a part: those of the largest commit */
+#define SURPLUS_AT_ONCE 2 /* replaced values that one new value evicts while there is room */
 #define BYTES_PER_BUCKET 256 /* of what a part may hold: a step along a chain is a cache miss */
 #define ALLOCATOR_BYTES 16   /* what malloc adds to an entry */
 #define UNASKED_MAX 4096     /* so many rows a follower keeps that nobody asks for */
@@ -37,6 +41,7 @@ struct part {
 	struct entry **buckets;
 	size_t bytes;
 	size_t replaced_bytes;
+	size_t replaced_count;
 	uint64_t hits;
 	uint64_t misses;
 };
@@ -170,8 +175,10 @@ static void remove_entry(struct part *part, struct entry *entry)
 		entry->next->link = entry->link;
 	list_remove(&entry->node);
 	part->bytes -= cost(entry->room);
-	if (entry->is_replaced)
+	if (entry->is_replaced) {
 		part->replaced_bytes -= cost(entry->room);
+		part->replaced_count--;
+	}
 }
 
 /* Most values are as long as what they replace: what goes makes the place of what comes, which
@@ -181,21 +188,34 @@ static bool fits(const struct entry *entry, size_t bytes)
 	return entry->room >= bytes && entry->room - bytes <= bytes / 8;
 }
 
+static bool exceeds_share(const struct value_cache *cache, const struct part *part)
+{
+	return part->replaced_count > REPLACED_MAX ||
+	       part->replaced_bytes > cache->part_bytes_max / REPLACED_SHARE;
+}
+
+/* Whether the oldest replaced value should be evicted even if the part has room. */
+static bool has_surplus(const struct value_cache *cache, const struct part *part)
+{
+	return part->replaced_count > REPLACED_MIN && exceeds_share(cache, part);
+}
+
 static struct list *next_to_go(const struct value_cache *cache, const struct part *part)
 {
-	bool has_too_many_replaced = part->replaced_bytes > cache->part_bytes_max / REPLACED_SHARE;
-
-	return has_too_many_replaced || list_is_empty(&part->entries) ? part->replaced.next
-								      : part->entries.next;
+	return exceeds_share(cache, part) || list_is_empty(&part->entries) ? part->replaced.next
+									   : part->entries.next;
 }
 
 /* Ends, because each entry is spared once at the most.  Of what had to go one entry that fits, or
- * NULL. */
+ * NULL.  A surplus shrinks gradually, so that watchers find the values of a large deletion. */
 static struct entry *make_room(struct value_cache *cache, struct part *part, size_t bytes)
 {
 	struct entry *kept = NULL;
 
-	while (part->bytes + cost(kept ? kept->room : bytes) > cache->part_bytes_max) {
+	for (size_t step = 0;
+	     part->bytes + cost(kept ? kept->room : bytes) > cache->part_bytes_max ||
+	     (step < SURPLUS_AT_ONCE && has_surplus(cache, part));
+	     step++) {
 		struct entry *oldest = container_of(next_to_go(cache, part), struct entry, node);
 
 		if (!oldest->is_used || oldest->is_replaced) {
@@ -309,6 +329,7 @@ static void replace_share(struct value_cache *cache, struct part *part,
 			continue;
 		entry->is_replaced = true;
 		part->replaced_bytes += cost(entry->room);
+		part->replaced_count++;
 		list_remove(&entry->node);
 		list_append(&part->replaced, &entry->node);
 	}

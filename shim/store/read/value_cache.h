@@ -10,11 +10,12 @@
  * Threads: all functions from any thread; each part of the cache has a lock of its own, a leaf.
  * Errors: none; without memory a value is just not kept.
  * Limits: bytes_max over all parts, with what the entries themselves take; a value larger than one
- * part is not kept.  Eviction is second chance: the oldest that nobody asked for since goes.  What
- * was replaced by a newer value of its key has a quarter of the room and no second chance: watchers
- * ask for it at once or hardly ever. */
-#ifndef SHIM_STORE_VALUE_CACHE_H
-#define SHIM_STORE_VALUE_CACHE_H
+ * part is not kept.  Eviction is second chance: the oldest that nobody asked for since goes.  A
+ * value that a newer one of its key has replaced gets no second chance, because watchers ask for it
+ * at once or hardly ever.  New values evict replaced ones beyond a quarter of the room or beyond
+ * WRITER_BATCH_OPS_MAX values even if the cache is not full, so a small store has a small cache. */
+#ifndef SHIM_STORE_READ_VALUE_CACHE_H
+#define SHIM_STORE_READ_VALUE_CACHE_H
 
 #include "shim/base/arena.h"
 #include "shim/base/err.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/walk.h"
+#include "shim/store/read/walk.h"
 
 #include "shim/base/crc32c.h"
 
@@ -12,7 +12,7 @@ enum err walk_slice(struct conn *conn, int64_t *row_next, int64_t row_last, walk
 	enum err e = ERR_OK;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, *row_next);
 	sqlite3_bind_int64(stmt, 2, row_last);
 	for (int i = 0; i < WALK_SLICE_ROWS && bytes < WALK_SLICE_BYTES && found && !e; i++) {

@@ -4,10 +4,10 @@
  * Between slices no statement is open, so even the longest walk never keeps SQLite from reusing its
  * WAL.  Rows are immutable; the caller holds a pin where the sweep must not take any away.
  * Threads: the connection's.  Errors: of conn.h; what fn returns ends the walk and is returned. */
-#ifndef SHIM_STORE_WALK_H
-#define SHIM_STORE_WALK_H
+#ifndef SHIM_STORE_READ_WALK_H
+#define SHIM_STORE_READ_WALK_H
 
-#include "shim/store/conn.h"
+#include "shim/store/db/conn.h"
 
 #define WALK_SLICE_ROWS 512	   /* rows read before SQLite's read lock is let go */
 #define WALK_SLICE_BYTES (1 * MIB) /* ... and bytes of values passed */

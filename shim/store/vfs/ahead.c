@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/ahead.h"
+#include "shim/store/vfs/ahead.h"
 
 #include "shim/base/limits.h"
 

@@ -15,8 +15,8 @@
  * Ownership: the window is made at the first run of pages.  Threads: the connection's.
  * Errors: none; what cannot be read in a window is left to the caller.
  * Limits: AHEAD_PAGES_MAX pages of memory for each connection. */
-#ifndef SHIM_STORE_AHEAD_H
-#define SHIM_STORE_AHEAD_H
+#ifndef SHIM_STORE_VFS_AHEAD_H
+#define SHIM_STORE_VFS_AHEAD_H
 
 #include <sqlite3.h>
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/fold_run.h"
+#include "shim/store/vfs/checkpoint_io.h"
 
-#include "shim/store/page_sum.h"
-#include "shim/store/wal_format.h"
+#include "shim/store/vfs/page_sum.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +10,13 @@
 
 #define FRAME_BYTES (FRAME_HEADER_BYTES + DB_PAGE_BYTES)
 
-static uint8_t *page_at(const struct fold_run *run, int64_t index)
+static uint8_t *page_at(const struct checkpoint_io *run, int64_t index)
 {
 	return run->pages + index * DB_PAGE_BYTES;
 }
 
-/* Of the frames that were read, the pages of the run move together. */
-static void keep_pages(struct fold_run *run)
+/* Packs the pages of the run to the start of the buffer, which holds the frames that were read. */
+static void keep_pages(struct checkpoint_io *run)
 {
 	bool commits = false;
 
@@ -31,19 +31,21 @@ static void keep_pages(struct fold_run *run)
 	}
 }
 
-/* Twice what SQLite took of the last run; after a short one among long ones, not much less. */
-static int next_reach(const struct fold_run *run)
+/* Returns how many frames to read: twice as many as SQLite used of the last run, but at least half
+ * as many as last time. */
+static int next_reach(const struct checkpoint_io *run)
 {
 	int reach = MAX(2 * run->asked, run->reach / 2);
 
-	return MAX(1, MIN(reach, FOLD_RUN_PAGES_MAX));
+	return MAX(1, MIN(reach, CHECKPOINT_IO_PAGES_MAX));
 }
 
-static bool begin_run(struct fold_run *run, sqlite3_file *wal, int64_t frame)
+static bool begin_run(struct checkpoint_io *run, sqlite3_file *wal, int64_t frame)
 {
 	if (!run->pages)
-		run->pages = malloc((size_t)FOLD_RUN_PAGES_MAX * FRAME_BYTES);
-	*run = (struct fold_run){.pages = run->pages, .frame = frame, .reach = next_reach(run)};
+		run->pages = malloc((size_t)CHECKPOINT_IO_PAGES_MAX * FRAME_BYTES);
+	*run = (struct checkpoint_io){
+		.pages = run->pages, .frame = frame, .reach = next_reach(run)};
 	if (!run->pages ||
 	    wal->pMethods->xRead(wal, run->pages, run->reach * FRAME_BYTES,
 				 WAL_HEADER_BYTES + frame * FRAME_BYTES) != SQLITE_OK)
@@ -52,7 +54,8 @@ static bool begin_run(struct fold_run *run, sqlite3_file *wal, int64_t frame)
 	return true;
 }
 
-bool fold_run_read(struct fold_run *run, sqlite3_file *wal, void *to, int size, int64_t offset)
+bool checkpoint_io_read(struct checkpoint_io *run, sqlite3_file *wal, void *to, int size,
+			int64_t offset)
 {
 	int64_t behind_first = offset - WAL_HEADER_BYTES - FRAME_HEADER_BYTES;
 	int64_t frame = behind_first / FRAME_BYTES;
@@ -66,13 +69,13 @@ bool fold_run_read(struct fold_run *run, sqlite3_file *wal, void *to, int size, 
 	return true;
 }
 
-bool fold_run_has(const struct fold_run *run, const void *page, int64_t number)
+bool checkpoint_io_has(const struct checkpoint_io *run, const void *page, int64_t number)
 {
 	return number >= run->page && number < run->page + run->count &&
 	       !memcmp(page, page_at(run, number - run->page), PAGE_SUMMED_BYTES);
 }
 
-int fold_run_write(struct fold_run *run, sqlite3_file *database, int *ret_pages)
+int checkpoint_io_write(struct checkpoint_io *run, sqlite3_file *database, int *ret_pages)
 {
 	int code;
 
@@ -87,8 +90,8 @@ int fold_run_write(struct fold_run *run, sqlite3_file *database, int *ret_pages)
 	return code;
 }
 
-void fold_run_end(struct fold_run *run)
+void checkpoint_io_end(struct checkpoint_io *run)
 {
 	free(run->pages);
-	*run = (struct fold_run){0};
+	*run = (struct checkpoint_io){0};
 }

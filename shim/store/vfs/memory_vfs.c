@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/memory_vfs.h"
+#include "shim/store/vfs/memory_vfs.h"
 
 #include <stdio.h>
 #include <string.h>

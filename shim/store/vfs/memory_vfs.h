@@ -6,8 +6,8 @@
  * Ownership: the caller's; the contents outlive the connections.  Threads: one.
  * Errors: SQLite's codes.
  * Limits: one connection at a time, because there are no locks; MEMORY_FILE_BYTES for each file. */
-#ifndef SHIM_STORE_MEMORY_VFS_H
-#define SHIM_STORE_MEMORY_VFS_H
+#ifndef SHIM_STORE_VFS_MEMORY_VFS_H
+#define SHIM_STORE_VFS_MEMORY_VFS_H
 
 #include <sqlite3.h>
 #include <stdbool.h>

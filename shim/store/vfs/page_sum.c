@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/page_sum.h"
+#include "shim/store/vfs/page_sum.h"
 
 #include "shim/base/crc32c.h"
 

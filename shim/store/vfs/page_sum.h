@@ -8,8 +8,8 @@
  * that came from the WAL, else the sum of the page as it had read it.  A disk or a memory that
  * flips a bit leaves a page that fits again when the bit is flipped back; of the pages that others
  * wrote that is so by chance for one in 260,000, and never where there are zeros. */
-#ifndef SHIM_STORE_PAGE_SUM_H
-#define SHIM_STORE_PAGE_SUM_H
+#ifndef SHIM_STORE_VFS_PAGE_SUM_H
+#define SHIM_STORE_VFS_PAGE_SUM_H
 
 #include "shim/base/limits.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/pages.h"
+#include "shim/store/vfs/pages.h"
 
-#include "shim/store/pages_file.h"
-#include "shim/store/schema.h"
-#include "shim/store/seal.h"
-#include "shim/store/wal_format.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/vfs/pages_file.h"
+#include "shim/store/vfs/seal.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -68,8 +68,8 @@ static int pages_write(sqlite3_file *file, const void *from, int size, sqlite3_i
 	ahead_forget(&own->ahead);
 	if (!own->ours || !is_page(size, offset))
 		return own->real->pMethods->xWrite(own->real, from, size, offset);
-	if (fold_run_has(&own->run, from, number)) {
-		code = fold_run_write(&own->run, own->real, &pages);
+	if (checkpoint_io_has(&own->run, from, number)) {
+		code = checkpoint_io_write(&own->run, own->real, &pages);
 	} else {
 		/* The caller's stays as it is: it may be in the WAL. */
 		memcpy(page, from, PAGE_SUMMED_BYTES);
@@ -249,7 +249,7 @@ static int pages_shm_lock(sqlite3_file *file, int offset, int count, int flags)
 	if (own->wal)
 		own->wal->run = own->ours && own->lock.is_folding ? &own->run : NULL;
 	if (!own->lock.is_folding)
-		fold_run_end(&own->run);
+		checkpoint_io_end(&own->run);
 	return code;
 }
 
@@ -324,10 +324,14 @@ static int pages_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, in
 	sqlite3_int64 mapped_bytes = 0;
 	int code;
 
-	if (flags & SQLITE_OPEN_WAL)
-		return wal_gather_open(system_vfs, name, (struct wal_gather *)(void *)file, flags,
-				       ret_flags,
-				       &file_of(sqlite3_database_file_object(name))->wal);
+	if (flags & SQLITE_OPEN_WAL) {
+		struct wal_gather *wal = (struct wal_gather *)(void *)file;
+
+		code = wal_gather_open(system_vfs, name, wal, flags, ret_flags);
+		if (code == SQLITE_OK)
+			wal_gather_link(wal, &file_of(sqlite3_database_file_object(name))->wal);
+		return code;
+	}
 	if (!(flags & SQLITE_OPEN_MAIN_DB))
 		return system_vfs->xOpen(system_vfs, name, file, flags, ret_flags);
 	*own = (struct pages_file){

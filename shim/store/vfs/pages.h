@@ -9,10 +9,10 @@
  *
  * Files of other programs are passed through, so that they can be told apart.
  * Threads: a file belongs to its connection.  Registered once, by conn_configure_library(). */
-#ifndef SHIM_STORE_PAGES_H
-#define SHIM_STORE_PAGES_H
+#ifndef SHIM_STORE_VFS_PAGES_H
+#define SHIM_STORE_VFS_PAGES_H
 
-#include "shim/store/page_sum.h"
+#include "shim/store/vfs/page_sum.h"
 
 #include <sqlite3.h>
 #include <stddef.h>

@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pages_file.h - an open database file of the checksum VFS, shared by pages.c and pages_read.c. */
-#ifndef SHIM_STORE_PAGES_FILE_H
-#define SHIM_STORE_PAGES_FILE_H
+#ifndef SHIM_STORE_VFS_PAGES_FILE_H
+#define SHIM_STORE_VFS_PAGES_FILE_H
 
-#include "shim/store/ahead.h"
-#include "shim/store/pages.h"
-#include "shim/store/wal_gather.h"
-#include "shim/store/wal_lock.h"
+#include "shim/store/vfs/ahead.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/vfs/wal_gather.h"
+#include "shim/store/vfs/wal_lock.h"
 
 struct pages_file {
 	sqlite3_file base;
-	sqlite3_file *real; /* follows this struct */
+	sqlite3_file *real; /* the system's file, allocated after this struct */
 	const char *path;
-	bool ours; /* has checksums */
+	bool ours; /* the database has page checksums */
 	bool is_scratch;
 	struct pages_noted *noted;
-	int portion; /* pages that are written before they are synced; 0: as SQLite has it */
+	int portion; /* sync after this many pages; 0: only when SQLite does */
 	int unsynced;
 	struct ahead ahead;
-	struct fold_run run;
+	struct checkpoint_io run;
 	struct wal_lock lock;
 	struct wal_gather *wal; /* NULL: not open */
 };

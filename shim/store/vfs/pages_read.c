@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pages_read.c - serves SQLite's reads of the database file from pages with verified checksums. */
-#include "shim/store/pages_file.h"
+#include "shim/store/vfs/pages_file.h"
 
 #include "shim/base/err.h"
-#include "shim/store/seal.h"
+#include "shim/store/vfs/seal.h"
 
 #include <string.h>
 #include <sys/param.h>
 
 #define HEADER_BYTES 100 /* https://www.sqlite.org/fileformat2.html, section 1.3 */
 
-/* --- pages that fail -------------------------------------------------------------------------- */
+/* --- corrupt pages ---------------------------------------------------------------------------- */
 
 static void note(struct pages_noted *noted, int64_t number, const uint8_t *page)
 {
@@ -31,7 +31,7 @@ static bool is_empty(sqlite3_file *real)
 	return real->pMethods->xFileSize(real, &bytes) == SQLITE_OK && !bytes;
 }
 
-/* page: NULL where there is none of our size. */
+/* page: NULL if the file ends before the page does. */
 static int damaged(struct pages_file *file, int64_t number, const uint8_t *page)
 {
 	if (file->noted) {
@@ -103,8 +103,8 @@ int pages_read(sqlite3_file *file, void *to, int size, sqlite3_int64 offset)
 	if (!is_page(size, offset))
 		return read_range(own, to, size, offset);
 	code = read_page(own, offset / DB_PAGE_BYTES + 1, to);
-	/* What SQLite changes and writes to the WAL has no sum, rather than that of the page
-	 * before: another program may bring it from there into the database. */
+	/* Clear the checksum, so that a page that SQLite modifies and writes to the WAL does not
+	 * carry a stale one.  Another program may checkpoint that page into the database. */
 	memset((uint8_t *)to + PAGE_SUMMED_BYTES, 0, PAGE_SUM_BYTES);
 	return code;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/seal.h"
+#include "shim/store/vfs/seal.h"
 
 #include <fcntl.h>
 #include <stdatomic.h>

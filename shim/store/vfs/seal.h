@@ -7,8 +7,8 @@
  * is all.
  *
  * Threads: any.  Errors: none; a file that cannot be sealed is not. */
-#ifndef SHIM_STORE_SEAL_H
-#define SHIM_STORE_SEAL_H
+#ifndef SHIM_STORE_VFS_SEAL_H
+#define SHIM_STORE_VFS_SEAL_H
 
 #include <stdbool.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/wal_gather.h"
+#include "shim/store/vfs/wal_gather.h"
 
-#include "shim/store/wal_format.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@ static struct wal_gather *gather_of(sqlite3_file *file)
 
 /* --- the buffer ------------------------------------------------------------------------------- */
 
-/* What fails is not tried again: SQLite takes the transaction back. */
+/* A failed write is not retried, because SQLite rolls back the transaction. */
 static int flush(struct wal_gather *own)
 {
 	int count = own->count;
@@ -50,7 +50,7 @@ static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_
 	own->commits = pages;
 	if (!is_last)
 		return SQLITE_OK;
-	own->gathers = false; /* what may follow mends checksums, or fills a sector */
+	own->gathers = false; /* later writes only fix checksums or pad a sector */
 	return flush(own);
 }
 
@@ -71,14 +71,15 @@ void wal_gather_end(struct wal_gather *own)
 		own->stride.length = 0;
 }
 
-/* --- whatever else looks at the file has all of it -------------------------------------------- */
+/* --- calls that flush the buffer first -------------------------------------------------------- */
 
 static int gather_read(sqlite3_file *file, void *to, int size, sqlite3_int64 offset)
 {
 	struct wal_gather *own = gather_of(file);
 	int code = flush(own);
 
-	if (code != SQLITE_OK || (own->run && fold_run_read(own->run, own->real, to, size, offset)))
+	if (code != SQLITE_OK ||
+	    (own->run && checkpoint_io_read(own->run, own->real, to, size, offset)))
 		return code;
 	return own->real->pMethods->xRead(own->real, to, size, offset);
 }
@@ -108,7 +109,7 @@ static int gather_size(sqlite3_file *file, sqlite3_int64 *ret_size)
 	return code == SQLITE_OK ? own->real->pMethods->xFileSize(own->real, ret_size) : code;
 }
 
-/* --- the rest is the system's ----------------------------------------------------------------- */
+/* --- calls that pass through to the system's file --------------------------------------------- */
 
 static int gather_close(sqlite3_file *file)
 {
@@ -140,7 +141,8 @@ static int gather_characteristics(sqlite3_file *file)
 	return real->pMethods->xDeviceCharacteristics(real);
 }
 
-/* SQLite has the locks and the shared memory of a WAL at its database. */
+/* A WAL file needs no methods for locks or shared memory: SQLite calls those of the database
+ * file. */
 static const sqlite3_io_methods methods = {
 	.iVersion = 1,
 	.xClose = gather_close,
@@ -155,15 +157,20 @@ static const sqlite3_io_methods methods = {
 };
 
 int wal_gather_open(sqlite3_vfs *system, const char *name, struct wal_gather *own, int flags,
-		    int *ret_flags, struct wal_gather **place)
+		    int *ret_flags)
 {
 	int code;
 
-	*own = (struct wal_gather){.real = (sqlite3_file *)(void *)(own + 1), .place = place};
+	*own = (struct wal_gather){.real = (sqlite3_file *)(void *)(own + 1)};
 	code = system->xOpen(system, name, own->real, flags, ret_flags);
 	if (code != SQLITE_OK)
 		return code;
-	own->base.pMethods = &methods; /* from now on SQLite closes it */
-	*place = own;
+	own->base.pMethods = &methods; /* SQLite now calls xClose */
 	return SQLITE_OK;
+}
+
+void wal_gather_link(struct wal_gather *own, struct wal_gather **place)
+{
+	own->place = place;
+	*place = own;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/wal_lock.h"
+#include "shim/store/vfs/wal_lock.h"
 
 #include <errno.h>
 #include <pthread.h>

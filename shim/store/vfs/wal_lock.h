@@ -16,8 +16,8 @@
  *
  * Threads: one of these belongs to a file, and that to its connection; what they share has a lock.
  * Errors: SQLite's codes. */
-#ifndef SHIM_STORE_WAL_LOCK_H
-#define SHIM_STORE_WAL_LOCK_H
+#ifndef SHIM_STORE_VFS_WAL_LOCK_H
+#define SHIM_STORE_VFS_WAL_LOCK_H
 
 #include <sqlite3.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/wal_undo.h"
+#include "shim/store/vfs/wal_undo.h"
 
 #include <string.h>
 

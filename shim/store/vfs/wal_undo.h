@@ -12,10 +12,10 @@
  *
  * Ownership: part of a WAL file.  Threads: the connection's.
  * Errors: none are returned; `may_persist` stays true when the frame could not be removed. */
-#ifndef SHIM_STORE_WAL_UNDO_H
-#define SHIM_STORE_WAL_UNDO_H
+#ifndef SHIM_STORE_VFS_WAL_UNDO_H
+#define SHIM_STORE_VFS_WAL_UNDO_H
 
-#include "shim/store/wal_format.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <sqlite3.h>
 #include <stdbool.h>

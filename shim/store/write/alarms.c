@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* alarms.c - alarms inside a batch: raised, cleared, and which ops they refuse. */
-#include "shim/store/batch.h"
+/* alarms.c - raises and clears alarms in a batch, and decides which ops an alarm refuses. */
+#include "shim/store/write/batch.h"
 
 enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise)
 {
@@ -28,7 +28,7 @@ enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, b
 	return batch_set_alarm(batch, alarm, raise);
 }
 
-/* etcd's applierV3Corrupt and applierV3Capped. */
+/* Follows etcd's applierV3Corrupt and applierV3Capped. */
 enum err batch_alarm_refuses(const struct batch *batch, const struct op *op)
 {
 	unsigned alarms = batch_alarms(batch);
@@ -51,13 +51,13 @@ enum err batch_alarm_refuses(const struct batch *batch, const struct op *op)
 	case OP_LEASE_EXPIRE:
 	case OP_JUMP:
 		return corrupt ? ERR_CORRUPT : ERR_OK;
-	case OP_APPLY: /* a client's changes users or members, which no alarm stops */
+	case OP_APPLY: /* a client's change of users or members is always allowed */
 		return corrupt && !op->asker ? ERR_CORRUPT : ERR_OK;
 	case OP_ALARM_SET:
 	case OP_ALARM_CLEAR:
 	case OP_DEFRAGMENT:
 	case OP_SETTLE:
-	case OP_REPLAY: /* it may be what clears it */
+	case OP_REPLAY: /* the replayed group may clear the alarm */
 		return ERR_OK;
 	}
 	return ERR_OK;

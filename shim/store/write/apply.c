@@ -1,23 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* apply.c - what a function of sync may do on the writer; state.c has the state records. */
-#include "shim/store/batch.h"
-
-#include "shim/store/keyrow.h"
+#include "shim/store/write/batch.h"
 
 #include <assert.h>
 
 enum err apply_get(struct apply *apply, struct bytes key, struct apply_row *ret_row)
 {
-	struct batch *batch = apply->batch;
-	struct index_pair pair = index_key_pair(batch_find(batch, key), INT64_MAX);
-	struct apply_row row;
-	enum err e = keyrow_read(batch->conn, &pair, true, &batch->reads, &row);
-
-	if (!e && row.live && !arena_copy(&batch->reads, key, &row.kv.key))
-		e = fault(ERR_NOMEM, "a key of %zu bytes", key.size);
-	if (!e)
-		*ret_row = row;
-	return e;
+	return batch_get(apply->batch, key, ret_row);
 }
 
 static enum err apply_write(struct apply *apply, struct row_write write)

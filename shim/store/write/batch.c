@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/batch.h"
+#include "shim/store/write/batch.h"
+
+#include "shim/store/read/keyrow.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -99,7 +101,7 @@ enum err batch_begin(struct batch *batch)
 	assert(!batch->change_count && !batch->leases.count && !batch->event_count);
 	assert(batch->head == atomic_load(&batch->store->head));
 	if (!batch_broken(batch, begin(batch)) && batch->store->light)
-		batch_broken(batch, light_insert(batch->store->light, batch->conn));
+		batch_broken(batch, deferred_insert(batch->store->light, batch->conn));
 	return batch->failed;
 }
 
@@ -113,7 +115,7 @@ void batch_clear(struct batch *batch)
 	for (size_t i = 0; i < batch->event_count; i++)
 		event_batch_unref(batch->events[i]);
 	batch->event_count = 0;
-	batch->is_unwatched = false;
+	batch->is_unwatched = batch->replays_deferred = false;
 	batch->change_count = 0;
 	batch->told = 0;
 	batch->state_count = 0;
@@ -256,6 +258,19 @@ struct index_key *batch_find(struct batch *batch, struct bytes key)
 	return batch->at_hand;
 }
 
+enum err batch_get(struct batch *batch, struct bytes key, struct apply_row *ret_row)
+{
+	struct index_pair pair = index_key_pair(batch_find(batch, key), INT64_MAX);
+	struct apply_row row;
+	enum err e = keyrow_read(batch->conn, &pair, true, &batch->reads, &row);
+
+	if (!e && row.live && !arena_copy(&batch->reads, key, &row.kv.key))
+		e = fault(ERR_NOMEM, "a key of %zu bytes", key.size);
+	if (!e)
+		*ret_row = row;
+	return e;
+}
+
 /* Asks the hook what sync must know of the new row.  After an invisible merge the newest row has
  * the meta, the visible one the value. */
 static enum err stamp(struct batch *batch, const struct row_write *write, struct row *row)
@@ -275,7 +290,7 @@ static enum err stamp(struct batch *batch, const struct row_write *write, struct
 
 	if (!rule)
 		return ERR_OK;
-	e = apply_get(&apply, write->key, &old);
+	e = batch_get(batch, write->key, &old);
 	if (!e) {
 		now.old_meta = old.meta;
 		now.old_present = old.live;
@@ -424,6 +439,17 @@ static enum err close_revision(struct batch *batch, int64_t revision)
 enum err batch_end_revision(struct batch *batch)
 {
 	return batch_dirty(batch) ? close_revision(batch, batch->head + 1) : ERR_OK;
+}
+
+enum err batch_set_compacted(struct batch *batch, int64_t revision)
+{
+	enum err e = conn_setting_set(batch->conn, SETTING_COMPACTED, revision);
+
+	if (!e) /* the rows that tell the head may be swept one day */
+		e = conn_setting_set(batch->conn, SETTING_HEAD, batch->head);
+	if (!e)
+		batch->compacted = revision;
+	return batch_broken(batch, e);
 }
 
 enum err batch_jump(struct batch *batch, int64_t revision)

@@ -10,12 +10,12 @@
  * op without any has none.
  * Errors: `failed` is set when a write to SQLite failed; then only batch_abort() or the end of the
  * server is left.  Every other error belongs to the op in which it arose. */
-#ifndef SHIM_STORE_BATCH_H
-#define SHIM_STORE_BATCH_H
+#ifndef SHIM_STORE_WRITE_BATCH_H
+#define SHIM_STORE_WRITE_BATCH_H
 
 #include "shim/store/event_make.h"
 #include "shim/store/internal.h"
-#include "shim/store/lease_group.h"
+#include "shim/store/lease/lease_group.h"
 #include "shim/store/sync.h"
 
 /* Where the op in progress began: what an undo goes back to. */
@@ -75,6 +75,7 @@ struct batch {
 	bool has_savepoint;	/* a state record may have been written */
 	bool settles;		/* somebody waits for the disk */
 	bool is_asked;		/* see struct store_group */
+	bool replays_deferred;	/* the store that made this group has deferred it */
 	bool has_guarded;	/* the guard's record was written */
 	int64_t compacted;	/* NEVER_COMPACTED: no compaction in this batch */
 	unsigned alarms_raised; /* bits to set and to clear after the commit */
@@ -96,7 +97,7 @@ void batch_fini(struct batch *batch);
 enum err batch_begin(struct batch *batch);
 /* The group as others are told of it; dies with the batch. */
 enum err batch_describe(struct batch *batch, struct store_group *ret_group);
-/* After its last op: so that a start knows where it began (twin_before_newest()). */
+/* After its last op: so that a start knows where it began (replica_before_newest()). */
 enum err batch_mark_group(struct batch *batch);
 /* Before the next op runs: others may take what those before it did. */
 void batch_tell_rows(struct batch *batch);
@@ -128,6 +129,8 @@ struct row_write {
 
 /* As index_find(); a compare, sync's hook and the write of one key share one search. */
 struct index_key *batch_find(struct batch *batch, struct bytes key);
+/* Reads the newest row of the key into batch->reads, as apply_get() describes. */
+enum err batch_get(struct batch *batch, struct bytes key, struct apply_row *ret_row);
 enum err batch_write(struct batch *batch, const struct row_write *write);
 /* Closes the revision in progress, if a row was written: one event batch, head + 1. */
 enum err batch_end_revision(struct batch *batch);
@@ -169,6 +172,11 @@ enum err batch_delete(struct batch *batch, const struct delete_op *op, struct ar
 		      struct delete_result *ret_result);
 enum err batch_txn(struct batch *batch, const struct txn_op *txn, struct arena *arena,
 		   struct txn_result *ret_result);
+/* Grants a lease as a client asks for it: an ID of 0 selects a random one. */
+enum err batch_grant(struct batch *batch, int64_t asked_id, int64_t ttl_seconds, int64_t *ret_id,
+		     int64_t *ret_ttl_seconds);
+enum err batch_revoke(struct batch *batch, int64_t id, bool is_expiring);
+enum err batch_expire_if_due(struct batch *batch, int64_t id);
 /* Whether who asks for it may do it. */
 enum err batch_guard(struct batch *batch, const struct op *op);
 enum err batch_apply(struct batch *batch, apply_fn *fn, void *context);
@@ -177,16 +185,12 @@ enum err batch_replay(struct batch *batch, const struct store_group *group);
 enum err batch_lease_grant(struct batch *batch, int64_t id, int64_t ttl_seconds);
 /* Its keys are to be deleted in this group. */
 enum err batch_lease_end(struct batch *batch, int64_t id);
-/* ... and what either of them writes; of a lease that ended the TTL is 0. */
-enum err batch_lease_write(struct conn *conn, const struct group_lease *lease);
 enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise);
 /* As a client does it: nothing is written where there is none to clear. */
 enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed);
 enum err batch_alarm_refuses(const struct batch *batch, const struct op *op);
 /* Before the guard's record is written, or a write of it is taken back. */
 void batch_guarded(struct batch *batch);
-/* What was done to a record of sync, for batch_describe(). */
-enum err batch_note_state(struct batch *batch, struct bytes name, const struct bytes *value);
 /* All below `revision` is compacted from here on. */
 enum err batch_set_compacted(struct batch *batch, int64_t revision);
 

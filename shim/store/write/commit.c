@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/commit.h"
+#include "shim/store/write/commit.h"
 
-#include "shim/store/cut.h"
-#include "shim/store/foresight.h"
-#include "shim/store/room.h"
-#include "shim/store/writer.h"
+#include "shim/store/db/room.h"
+#include "shim/store/write/cut.h"
+#include "shim/store/write/op_prefetch.h"
+#include "shim/store/write/writer.h"
 
 #include <assert.h>
 
@@ -16,15 +16,16 @@ static void end(struct writer *writer, enum err e)
 {
 	struct inbox_node *ops = writer->commit.ops;
 
+	deferred_drop_staged(writer->store->light);
 	writer->commit = (struct commit){.stage = COMMIT_NONE};
-	writer_answer_all(writer, ops, e);
+	answers_all(&writer->answers, ops, e);
 }
 
 /* Nobody can say what is where: a restart finds out. */
 static void end_broken(struct writer *writer, const char *message, enum err e)
 {
 	conn_rows_forget(&writer->conn); /* their bytes go with the ops */
-	writer_fail(writer, message, e);
+	obstacle_stop(writer->store, message, e);
 	end(writer, ERR_STOPPED);
 }
 
@@ -34,7 +35,7 @@ static void end_taken_back(struct writer *writer, enum err e)
 	enum err undo = batch_abort(&writer->batch);
 
 	count_up(&writer->store->counters.commits_failed, 1);
-	light_postpone(writer->store->light, clock_now_ns(writer->store->config.clock));
+	deferred_postpone(writer->store->light, clock_now_ns(writer->store->config.clock));
 	if (undo)
 		end_broken(writer, FAILED_WRITE, undo);
 	else
@@ -49,39 +50,78 @@ static void keep_values(struct writer *writer)
 	writer->commit.has_kept = true;
 }
 
-static void end_published(struct writer *writer)
+/* The last commit writes only deferred rows, to which the others have agreed before. */
+static const struct store_consent *consent_of(const struct writer *writer)
 {
-	keep_values(writer);
-	writer_publish(writer);
-	writer->has_published = writer->store->config.consent.after_publish;
-	end(writer, ERR_OK);
+	static const struct store_consent nobody;
+	const struct store *store = writer->store;
+
+	return store->light && store->light->is_ending ? &nobody : &store->config.consent;
 }
 
-/* What it wrote stays with the light side, and readers see it. */
-static void end_light(struct writer *writer)
+static void settle(struct writer *writer)
 {
-	enum err e = conn_do(&writer->conn, STMT_ROLLBACK);
+	struct deferred *light = writer->store->light;
+	const struct batch *batch = &writer->batch;
 
-	if (e)
-		end_broken(writer, FAILED_WRITE, e);
-	else
-		end_published(writer);
+	if (!light || writer->commit.group.is_deferred)
+		return;
+	deferred_settle(light, batch->head);
+	/* A follower publishes a group without revisions before the leader has committed it. */
+	if (batch->head > store_head(writer->store) && !batch->replays_deferred)
+		atomic_store(&light->required, batch->head);
+}
+
+static void end_published(struct writer *writer)
+{
+	settle(writer);
+	keep_values(writer);
+	writer_publish(writer);
+	writer->has_published = consent_of(writer)->after_publish;
+	end(writer, ERR_OK);
 }
 
 /* --- the two questions ----------------------------------------------------------------------- */
 
+/* Commits the buffer and ends the reservation, while a group is still open.  The others have not
+ * agreed to a group before its COMMIT, so that one is taken back.  After it, they may have
+ * acknowledged the group, so it is kept, but not published. */
+static enum err flush_at_stop(struct writer *writer)
+{
+	struct deferred *light = writer->store->light;
+	struct batch *batch = &writer->batch;
+	bool is_stored = writer->commit.stage == COMMIT_ASKS_AFTER && !writer->commit.outcome;
+	bool has_committed_buffer = is_stored && !writer->commit.group.is_deferred;
+	enum err e = is_stored ? ERR_OK : batch_abort(batch);
+
+	if (!e)
+		e = conn_do(&writer->conn, STMT_BEGIN);
+	if (!e && !has_committed_buffer)
+		e = deferred_insert(light, &writer->conn);
+	if (!e && !has_committed_buffer)
+		e = batch_mark_group(batch);
+	if (!e)
+		e = deferred_reserve(light, batch, false);
+	return e ? e : conn_commit(&writer->conn);
+}
+
 /* A store that stops waits for nobody. */
 static enum err patient(struct writer *writer, enum err answer)
 {
+	enum err e;
+
 	if (answer != ERR_AGAIN || !inbox_is_closed(&writer->store->inbox))
 		return answer;
+	e = writer->store->light ? flush_at_stop(writer) : ERR_OK;
+	if (e)
+		obstacle_stop(writer->store, FAILED_WRITE, e);
 	atomic_store(&writer->store->stopped, true);
 	return ERR_STOPPED;
 }
 
 static enum err ask_before(struct writer *writer)
 {
-	const struct store_consent *consent = &writer->store->config.consent;
+	const struct store_consent *consent = consent_of(writer);
 
 	if (!consent->before_commit)
 		return ERR_OK;
@@ -90,7 +130,7 @@ static enum err ask_before(struct writer *writer)
 
 static enum err ask_after(struct writer *writer)
 {
-	const struct store_consent *consent = &writer->store->config.consent;
+	const struct store_consent *consent = consent_of(writer);
 	enum err outcome = writer->commit.outcome;
 
 	if (!consent->after_commit)
@@ -111,7 +151,7 @@ static enum err timed_commit(struct writer *writer)
 	if (e)
 		return e;
 	if (writer->batch.change_count) /* else it may not have synced */
-		crowd_note(&writer->crowd, atomic_load(&counters->pending_ops), took_ns);
+		batch_size_note(&writer->sizing, atomic_load(&counters->pending_ops), took_ns);
 	count_up(&counters->commits, 1);
 	count_up(&counters->commit_ns, (uint64_t)took_ns);
 	count_up(&counters->slow_commits, took_ns > SLOW_COMMIT_NS);
@@ -122,6 +162,20 @@ static enum err timed_commit(struct writer *writer)
 		}
 	}
 	return ERR_OK;
+}
+
+/* The group stays in memory, where readers will find it. */
+static void defer(struct writer *writer)
+{
+	enum err e = conn_do(&writer->conn, STMT_ROLLBACK);
+
+	if (e) {
+		end_broken(writer, FAILED_WRITE, e);
+		return;
+	}
+	deferred_add_staged(writer->store->light, writer->batch.events, writer->batch.event_count,
+			    clock_now_ns(writer->store->config.clock));
+	writer->commit.stage = COMMIT_ASKS_AFTER;
 }
 
 static void commit(struct writer *writer)
@@ -138,6 +192,10 @@ static void commit(struct writer *writer)
 		end_taken_back(writer, e);
 		return;
 	}
+	if (writer->commit.group.is_deferred) {
+		defer(writer);
+		return;
+	}
 	e = timed_commit(writer);
 	if (e && !err_is_passing(e)) {
 		end_broken(writer, FAILED_WRITE, e);
@@ -145,11 +203,11 @@ static void commit(struct writer *writer)
 	}
 	if (e) {
 		obstacle_note(writer->store, e, writer->conn.is_over_quota);
-		writer_look_at_room(writer);
+		usage_check_disk(&writer->usage);
 	} else {
 		if (writer->store->light)
-			light_settle(writer->store->light, writer->batch.head);
-		writer_note_size(writer);
+			deferred_note_commit(writer->store->light);
+		usage_after_commit(&writer->usage);
 	}
 	writer->commit.outcome = e;
 	writer->commit.stage = COMMIT_ASKS_AFTER;
@@ -166,7 +224,7 @@ static void publish(struct writer *writer)
 	}
 	/* What is not on the disk is never answered as done. */
 	assert(e || !writer->commit.outcome);
-	if (!e && checkpoint_has_grown(&writer->checkpoint))
+	if (!e && !writer->commit.group.is_deferred && checkpoint_has_grown(&writer->checkpoint))
 		obstacle_end(writer->store);
 	if (!e)
 		end_published(writer);
@@ -197,14 +255,14 @@ static bool is_full(const struct writer *writer, const struct op *op)
 static void run_waiting(struct writer *writer, struct cut *cut, struct inbox_node **waiting)
 {
 	struct batch *batch = &writer->batch;
-	struct foresight sight;
+	struct op_prefetch prefetch;
 	struct op *op;
 
-	foresight_init(&sight, writer->store, *waiting);
+	op_prefetch_init(&prefetch, writer->store, *waiting);
 	while ((op = cut_next(cut, waiting))) {
 		if (batch->failed)
 			continue;
-		batch->at_hand = foresight_next(&sight);
+		batch->at_hand = op_prefetch_next(&prefetch);
 		batch_run(batch, op);
 		cut->is_full |= is_full(writer, op);
 	}
@@ -215,7 +273,7 @@ static size_t share(const struct writer *writer)
 {
 	if (!writer->started || writer->store->config.commit_delay_ns > 0)
 		return 0;
-	return crowd_share(&writer->crowd);
+	return batch_size_share(&writer->sizing);
 }
 
 static void run_ops(struct writer *writer, struct inbox_node **waiting)
@@ -240,43 +298,50 @@ static enum err run(struct writer *writer, struct inbox_node **waiting, size_t d
 	if (!batch->failed && writer->store->config.consent.before_commit)
 		batch_broken(batch, batch_mark_group(batch));
 	if (!batch->failed)
-		batch_broken(batch, writer_count_free(writer));
+		batch_broken(batch, usage_count_free_pages(&writer->usage));
 	if (!batch->failed && writer->store->config.consent.before_commit)
 		batch_broken(batch, batch_describe(batch, &writer->commit.group));
 	return batch->failed;
 }
 
-/* Whether it ends without a commit of its own. */
-static bool is_light(struct writer *writer)
+static bool may_defer(const struct store *store)
 {
-	struct light *light = writer->store->light;
+	const struct store_consent *consent = &store->config.consent;
+
+	if (!store->config.light || store->light->is_ending)
+		return false;
+	return !consent->before_commit ||
+	       (consent->may_defer && consent->may_defer(consent->context));
+}
+
+/* Decides whether the group ends without a commit of its own. */
+static enum err choose_durability(struct writer *writer)
+{
+	struct deferred *light = writer->store->light;
+	bool may;
 
 	if (!light)
-		return false;
-	if (light_keeps(light, &writer->batch))
-		return true;
-	batch_broken(&writer->batch, light_reserve(light, &writer->batch));
-	return false;
+		return ERR_OK;
+	may = may_defer(writer->store);
+	writer->commit.group.is_deferred = deferred_takes(light, &writer->batch, may);
+	if (!writer->commit.group.is_deferred)
+		batch_broken(&writer->batch, deferred_reserve(light, &writer->batch, may));
+	return writer->batch.failed;
 }
 
 void commit_begin(struct writer *writer, struct inbox_node **waiting, size_t due_count)
 {
-	bool keeps = false;
 	enum err e;
 
 	writer->commit = (struct commit){.stage = COMMIT_ASKS_BEFORE};
 	e = run(writer, waiting, due_count);
-	if (!e) {
-		keeps = is_light(writer);
-		e = writer->batch.failed;
-	}
+	if (!e)
+		e = choose_durability(writer);
 	if (e && err_is_passing(e)) {
 		obstacle_note(writer->store, e, writer->conn.is_over_quota);
 		end_taken_back(writer, e);
 	} else if (e) {
 		end_broken(writer, FAILED_WRITE, e);
-	} else if (keeps) {
-		end_light(writer);
 	} else {
 		commit_go_on(writer);
 	}

@@ -8,11 +8,11 @@
  * committed is not published: nothing else may be written.
  * Threads: the writer's.  Errors: answered to the ops; what only a restart can tell stops the
  * store. */
-#ifndef SHIM_STORE_COMMIT_H
-#define SHIM_STORE_COMMIT_H
+#ifndef SHIM_STORE_WRITE_COMMIT_H
+#define SHIM_STORE_WRITE_COMMIT_H
 
 #include "shim/base/inbox.h"
-#include "shim/store/batch.h"
+#include "shim/store/write/batch.h"
 
 struct writer;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/compact.h"
+#include "shim/store/write/compact.h"
 
 #include <stdlib.h>
 

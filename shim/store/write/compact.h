@@ -15,8 +15,8 @@
  * SWEEP_SLICE_ROWS deletes, so neither a write nor the WAL ever waits for more.
  * Restart: a pass that did not end starts over; it finds the rows that are left.  Its target is in
  * the database from its first deletion on, so that store_swept() never promises rows that went. */
-#ifndef SHIM_STORE_COMPACT_H
-#define SHIM_STORE_COMPACT_H
+#ifndef SHIM_STORE_WRITE_COMPACT_H
+#define SHIM_STORE_WRITE_COMPACT_H
 
 #include "shim/store/internal.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/cut.h"
+#include "shim/store/write/cut.h"
 
+#include "api/op.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
-#include "shim/store/op.h"
 
 static size_t requests_bytes(const struct request *requests, size_t count)
 {

@@ -7,8 +7,8 @@
  * Ownership: lists of ops change hands.  Threads: the writer's.
  * Limits: WRITER_BATCH_OPS_MAX and WRITER_BATCH_BYTES_MAX; a defragmentation goes alone,
  * and so does a group of another store. */
-#ifndef SHIM_STORE_CUT_H
-#define SHIM_STORE_CUT_H
+#ifndef SHIM_STORE_WRITE_CUT_H
+#define SHIM_STORE_WRITE_CUT_H
 
 #include "shim/base/inbox.h"
 
@@ -18,7 +18,7 @@ struct op;
 struct cut {
 	struct inbox_chain ops;
 	size_t bytes;
-	size_t share; /* ops that it should have (crowd.h); 0: those that wait */
+	size_t share; /* ops that it should have (batch_size.h); 0: those that wait */
 	bool is_full; /* whoever runs the ops may say so, too */
 };
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/foresight.h"
+#include "shim/store/write/op_prefetch.h"
 
+#include "api/op.h"
 #include "shim/base/list.h"
 #include "shim/base/prefetch.h"
 #include "shim/store/internal.h"
-#include "shim/store/op.h"
 
 static struct bytes first_key(const struct op *op)
 {
@@ -15,54 +15,56 @@ static struct bytes first_key(const struct op *op)
 	return bytes_of(NULL, 0);
 }
 
-static void look_at_one(struct foresight *sight)
+static void prefetch_op(struct op_prefetch *prefetch)
 {
-	const struct op *op = container_of(sight->unseen, struct op, node);
+	const struct op *op = container_of(prefetch->unseen, struct op, node);
 	struct bytes key = first_key(op);
 
-	sight->unseen = op->node.next;
-	if (sight->unseen)
-		prefetch_bytes(container_of(sight->unseen, struct op, node), sizeof(*op));
-	sight->keys[sight->key_count++] = key;
+	prefetch->unseen = op->node.next;
+	if (prefetch->unseen)
+		prefetch_bytes(container_of(prefetch->unseen, struct op, node), sizeof(*op));
+	prefetch->keys[prefetch->key_count++] = key;
 	prefetch_bytes(key.data, key.size);
 	if (op->kind == OP_PUT)
 		prefetch_bytes(op->in.put.value.data, op->in.put.value.size);
 }
 
-void foresight_init(struct foresight *sight, struct store *store, const struct inbox_node *ops)
+void op_prefetch_init(struct op_prefetch *prefetch, struct store *store,
+		      const struct inbox_node *ops)
 {
-	*sight = (struct foresight){.store = store, .unseen = ops};
-	while (sight->unseen && sight->key_count < INDEX_FIND_MAX)
-		look_at_one(sight);
+	*prefetch = (struct op_prefetch){.store = store, .unseen = ops};
+	while (prefetch->unseen && prefetch->key_count < INDEX_FIND_MAX)
+		prefetch_op(prefetch);
 }
 
-/* Sync's hook reads the row that had the key's meta until now. */
-static void expect_metas(const struct foresight *sight)
+/* Prefetches each key's newest metadata, which sync's stamping hook will read. */
+static void prefetch_metas(const struct op_prefetch *prefetch)
 {
 	int64_t rows[INDEX_FIND_MAX];
 	size_t count = 0;
 
-	for (size_t i = 0; i < sight->key_count; i++) {
-		struct version newest = index_key_pair(sight->found[i], INT64_MAX).newest;
+	for (size_t i = 0; i < prefetch->key_count; i++) {
+		struct version newest = index_key_pair(prefetch->found[i], INT64_MAX).newest;
 
 		if (newest.has_meta)
 			rows[count++] = newest.row;
 	}
-	value_cache_expect(sight->store->values, rows, count);
+	value_cache_expect(prefetch->store->values, rows, count);
 }
 
-struct index_key *foresight_next(struct foresight *sight)
+struct index_key *op_prefetch_next(struct op_prefetch *prefetch)
 {
-	size_t place = sight->place;
+	size_t place = prefetch->place;
 
 	if (!place) {
-		index_find_many(sight->store->index, sight->keys, sight->key_count, sight->found);
-		if (sight->store->config.stamp.stamp)
-			expect_metas(sight);
-		sight->key_count = 0;
+		index_find_many(prefetch->store->index, prefetch->keys, prefetch->key_count,
+				prefetch->found);
+		if (prefetch->store->config.stamp.stamp)
+			prefetch_metas(prefetch);
+		prefetch->key_count = 0;
 	}
-	if (sight->unseen)
-		look_at_one(sight);
-	sight->place = (place + 1) % INDEX_FIND_MAX;
-	return sight->found[place];
+	if (prefetch->unseen)
+		prefetch_op(prefetch);
+	prefetch->place = (place + 1) % INDEX_FIND_MAX;
+	return prefetch->found[place];
 }

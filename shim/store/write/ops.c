@@ -4,7 +4,7 @@
  *
  * Rule: an op is checked before its first write, so that an answer leaves nothing to undo.
  * Source: etcd's server/etcdserver/txn/put.go, delete.go, apply/ and server/lease/lessor.go. */
-#include "shim/store/batch.h"
+#include "shim/store/write/batch.h"
 
 #include "shim/store/apply_lease.h"
 
@@ -210,36 +210,22 @@ static enum err new_lease_id(const struct batch *batch, int64_t *ret_id)
 	return ERR_OK;
 }
 
-enum err batch_lease_write(struct conn *conn, const struct group_lease *lease)
-{
-	sqlite3_stmt *stmt =
-		conn_stmt(conn, lease->ttl_seconds ? STMT_LEASE_SET : STMT_LEASE_DELETE);
-
-	if (stmt)
-		sqlite3_bind_int64(stmt, 1, lease->id);
-	if (stmt && lease->ttl_seconds)
-		sqlite3_bind_int64(stmt, 2, lease->ttl_seconds);
-	return conn_run(conn, stmt);
-}
-
 enum err batch_lease_grant(struct batch *batch, int64_t id, int64_t ttl_seconds)
 {
-	const struct group_lease lease = {.id = id, .ttl_seconds = ttl_seconds};
 	enum err e = lease_group_grant(&batch->leases, id, ttl_seconds);
 
-	return e ? e : batch_broken(batch, batch_lease_write(batch->conn, &lease));
+	return e ? e : batch_broken(batch, conn_lease_write(batch->conn, id, ttl_seconds));
 }
 
 enum err batch_lease_end(struct batch *batch, int64_t id)
 {
-	const struct group_lease lease = {.id = id};
 	enum err e = lease_group_end(&batch->leases, id);
 
-	return e ? e : batch_broken(batch, batch_lease_write(batch->conn, &lease));
+	return e ? e : batch_broken(batch, conn_lease_write(batch->conn, id, 0));
 }
 
-static enum err grant(struct batch *batch, int64_t asked_id, int64_t ttl_seconds, int64_t *ret_id,
-		      int64_t *ret_ttl_seconds)
+enum err batch_grant(struct batch *batch, int64_t asked_id, int64_t ttl_seconds, int64_t *ret_id,
+		     int64_t *ret_ttl_seconds)
 {
 	int64_t id = asked_id;
 	enum err e = ERR_OK;
@@ -268,7 +254,7 @@ enum err apply_lease(struct apply *apply, int64_t id, int64_t ttl_seconds)
 	if (!id || lease_group_has(&apply->batch->leases, id))
 		return ERR_OK;
 	e = batch_savepoint(apply->batch); /* the function may fail later */
-	return e ? e : grant(apply->batch, id, ttl_seconds, &id, &ttl_seconds);
+	return e ? e : batch_grant(apply->batch, id, ttl_seconds, &id, &ttl_seconds);
 }
 
 static bool collect_lease_key(void *context, struct bytes key)
@@ -290,7 +276,7 @@ static int key_order(const void *a, const void *b)
 }
 
 /* All keys of the lease go in one revision, sorted; without keys there is no revision. */
-static enum err revoke(struct batch *batch, int64_t id, bool is_expiring)
+enum err batch_revoke(struct batch *batch, int64_t id, bool is_expiring)
 {
 	struct key_list list = {.arena = &batch->scratch};
 	const struct version *version;
@@ -330,7 +316,7 @@ enum err apply_revoke(struct apply *apply, int64_t id)
 	if (!apply_has_lease(apply, id))
 		return ERR_OK;
 	e = batch_savepoint(apply->batch); /* the function may fail later */
-	return e ? e : revoke(apply->batch, id, false);
+	return e ? e : batch_revoke(apply->batch, id, false);
 }
 
 struct lease_end apply_lease_end(const struct apply *apply)
@@ -338,7 +324,7 @@ struct lease_end apply_lease_end(const struct apply *apply)
 	return (struct lease_end){apply->batch->ending_lease, apply->batch->is_expiring};
 }
 
-static enum err expire(struct batch *batch, int64_t id)
+enum err batch_expire_if_due(struct batch *batch, int64_t id)
 {
 	struct store *store = batch->store;
 	bool is_due;
@@ -350,118 +336,7 @@ static enum err expire(struct batch *batch, int64_t id)
 	/* An op of this batch may have revoked it. */
 	if (!is_due || !lease_group_has(&batch->leases, id))
 		return ERR_OK;
-	e = revoke(batch, id, true);
+	e = batch_revoke(batch, id, true);
 	batch->expired += !e;
 	return e;
-}
-
-enum err batch_expire(struct batch *batch, int64_t lease)
-{
-	batch_begin_op(batch);
-	return batch_end_op(batch, expire(batch, lease));
-}
-
-/* --- compaction ------------------------------------------------------------------------------ */
-
-enum err batch_set_compacted(struct batch *batch, int64_t revision)
-{
-	enum err e = conn_setting_set(batch->conn, SETTING_COMPACTED, revision);
-
-	if (!e) /* the rows that tell the head may be swept one day */
-		e = conn_setting_set(batch->conn, SETTING_HEAD, batch->head);
-	if (!e)
-		batch->compacted = revision;
-	return batch_broken(batch, e);
-}
-
-static enum err compact(struct batch *batch, int64_t revision)
-{
-	if (revision <= batch_compacted(batch))
-		return ERR_COMPACTED;
-	if (revision > batch->head)
-		return ERR_FUTURE_REVISION;
-	return batch_set_compacted(batch, revision);
-}
-
-/* --- one op ---------------------------------------------------------------------------------- */
-
-static enum err run(struct batch *batch, struct op *op)
-{
-	switch (op->kind) {
-	case OP_PUT: {
-		enum err e = batch_put_check(batch, &op->in.put);
-
-		return e ? e : batch_put(batch, &op->in.put, op->arena, &op->out.put);
-	}
-	case OP_DELETE:
-		return batch_delete(batch, &op->in.delete_range, op->arena, &op->out.delete_range);
-	case OP_TXN:
-		return batch_txn(batch, &op->in.txn, op->arena, &op->out.txn);
-	case OP_COMPACT:
-		return compact(batch, op->in.compact.revision);
-	case OP_LEASE_GRANT:
-		return grant(batch, op->in.lease_grant.id, op->in.lease_grant.ttl_seconds,
-			     &op->out.lease.id, &op->out.lease.ttl_seconds);
-	case OP_LEASE_REVOKE: {
-		enum err e = revoke(batch, op->in.lease_revoke.id, false);
-
-		batch->revoked += !e;
-		return e;
-	}
-	case OP_LEASE_EXPIRE:
-		return expire(batch, op->in.lease_revoke.id);
-	case OP_ALARM_SET:
-		return batch_change_alarm(batch, op->in.alarm, true, &op->out.alarm_changed);
-	case OP_ALARM_CLEAR:
-		return batch_change_alarm(batch, op->in.alarm, false, &op->out.alarm_changed);
-	case OP_APPLY: {
-		size_t changes = batch->change_count;
-		enum err e = batch_apply(batch, op->in.apply.fn, op->in.apply.context);
-
-		/* Other sites are told of it when it is done. */
-		batch->settles |= batch->change_count > changes;
-		return e;
-	}
-	case OP_JUMP:
-		return batch_jump(batch, op->in.jump.revision);
-	case OP_SETTLE:
-		batch->settles = true;
-		return ERR_OK;
-	case OP_REPLAY:
-		return batch_replay(batch, op->in.replay);
-	case OP_DEFRAGMENT:
-		break;
-	}
-	assert(!"an op that cannot run inside a batch");
-	return ERR_STORAGE;
-}
-
-/* Nobody learns anything from its answer but that it is done. */
-static bool is_upkeep(const struct op *op)
-{
-	return !op->asker && (op->kind == OP_APPLY || op->kind == OP_SETTLE ||
-			      op->kind == OP_REPLAY || op->kind == OP_LEASE_EXPIRE);
-}
-
-void batch_run(struct batch *batch, struct op *op)
-{
-	enum err e = atomic_load_explicit(&op->is_forsaken, memory_order_relaxed)
-			     ? ERR_TIMEOUT
-			     : batch_alarm_refuses(batch, op);
-
-	batch->is_asked |= !is_upkeep(op);
-	batch_tell_rows(batch);
-	batch_begin_op(batch);
-	if (!e)
-		e = batch_guard(batch, op);
-	if (!e)
-		e = run(batch, op);
-	if (!e)
-		e = batch_end_revision(batch);
-	e = batch_end_op(batch, e);
-	/* SQLite ends a transaction by itself after some I/O errors. */
-	if (e && !batch->failed && !conn_in_transaction(batch->conn))
-		batch_broken(batch, ERR_STORAGE);
-	op->err = e;
-	op->revision = batch->head;
 }

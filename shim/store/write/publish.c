@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* publish.c - what follows a commit: the head moves, watchers and figures hear of it. */
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 
 #include <assert.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* state.c - sync's small durable records: written on the writer, read from anywhere. */
-#include "shim/store/batch.h"
+#include "shim/store/write/batch.h"
 
 #include <stdlib.h>
 
@@ -56,6 +56,29 @@ static void look_whether_guarded(struct batch *batch, struct bytes name)
 		batch_guarded(batch);
 }
 
+/* Records a change to a state record for batch_describe().  value: NULL for a delete. */
+static enum err note_state(struct batch *batch, struct bytes name, const struct bytes *value)
+{
+	struct group_state state = {.is_deleted = !value};
+	struct group_state *list = batch->states;
+	size_t capacity = batch->state_capacity ? 2 * batch->state_capacity : 64;
+
+	if (!batch->store->config.consent.before_commit)
+		return ERR_OK;
+	if (batch->state_count == batch->state_capacity) {
+		list = reallocarray(list, capacity, sizeof(*list));
+		if (!list)
+			return fault(ERR_NOMEM, "a list of %zu records", capacity);
+		batch->states = list;
+		batch->state_capacity = capacity;
+	}
+	if (!arena_copy(&batch->scratch, name, &state.name) ||
+	    (value && !arena_copy(&batch->scratch, *value, &state.value)))
+		return fault(ERR_NOMEM, "a record of %zu bytes", value ? value->size : 0);
+	list[batch->state_count++] = state;
+	return ERR_OK;
+}
+
 enum err apply_set_state(struct apply *apply, struct bytes name, struct bytes value)
 {
 	struct batch *batch = apply->batch;
@@ -74,7 +97,7 @@ enum err apply_set_state(struct apply *apply, struct bytes name, struct bytes va
 		bind_blob(stmt, 2, value);
 	}
 	e = batch_broken(batch, conn_run(batch->conn, stmt));
-	return e ? e : batch_note_state(batch, name, &value);
+	return e ? e : note_state(batch, name, &value);
 }
 
 enum err apply_delete_state(struct apply *apply, struct bytes name)
@@ -90,7 +113,7 @@ enum err apply_delete_state(struct apply *apply, struct bytes name)
 	if (stmt)
 		bind_blob(stmt, 1, name);
 	e = batch_broken(batch, conn_run(batch->conn, stmt));
-	return e ? e : batch_note_state(batch, name, NULL);
+	return e ? e : note_state(batch, name, NULL);
 }
 
 /* Which records go, where somebody is to be told. */
@@ -105,10 +128,10 @@ static enum err note_deletes(struct batch *batch, struct bytes from, struct byte
 		return ERR_OK;
 	stmt = conn_stmt(batch->conn, end.size ? STMT_STATE_SLICE : STMT_STATE_TAIL);
 	if (!stmt)
-		return ERR_STORAGE;
+		return batch->conn->unprepared;
 	bind_range(stmt, from, end, limit);
 	while (!e && !(e = conn_step(batch->conn, stmt, &found)) && found)
-		e = batch_note_state(batch, column(stmt, 0), NULL);
+		e = note_state(batch, column(stmt, 0), NULL);
 	sqlite3_reset(stmt);
 	return e;
 }
@@ -145,7 +168,7 @@ static enum err get_state(struct conn *conn, struct bytes name, struct arena *ar
 	enum err e;
 
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	bind_blob(stmt, 1, name);
 	e = conn_step(conn, stmt, &found);
 	if (!e && found && !arena_copy(arena, column(stmt, 0), &value))
@@ -190,7 +213,7 @@ static enum err read_slice(struct conn *conn, struct bytes from, struct bytes en
 
 	slice->count = 0;
 	if (!stmt)
-		return ERR_STORAGE;
+		return conn->unprepared;
 	bind_range(stmt, from, end, INT64_MAX);
 	while (slice->count < STATE_SLICE_ROWS && slice->arena.used_bytes < STATE_SLICE_BYTES) {
 		e = conn_step(conn, stmt, &found);

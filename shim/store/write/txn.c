@@ -8,9 +8,9 @@
  * 3. Ops run in order; each sees the writes of those before it: batch_sees().
  * 4. All writes share one revision; an op reports it from the first write on, before that the
  *    revision in front of it. */
-#include "shim/store/batch.h"
+#include "shim/store/write/batch.h"
 
-#include "shim/store/read.h"
+#include "shim/store/read/read.h"
 
 #include <assert.h>
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* writer.c - order of one turn: ops that wait, leases that are due, COMMIT, publish (head, then
  * alarms and compaction), answers, one slice of the sweep, what is due of folding the WAL. */
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 
 #include "shim/base/log.h"
-#include "shim/store/cut.h"
-#include "shim/store/pages.h"
-#include "shim/store/room.h"
+#include "shim/store/db/room.h"
+#include "shim/store/write/cut.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -15,11 +14,6 @@
 #define SWEEP_BUSY_PAUSE_NS (10 * NS_PER_MS)  /* between slices while writes wait, as etcd */
 #define SWEEP_HELD_PAUSE_NS (100 * NS_PER_MS) /* until pins are looked at again */
 #define SWEEP_FULL_PAUSE_NS NS_PER_SECOND     /* ... and a full disk */
-
-/* With less room than that the disk is looked at after each commit, else at times: others take room
- * from it, too. */
-#define ROOM_NEAR_BYTES (8 * FOLD_AT_ONCE_BYTES)
-#define ROOM_LOOK_NS (10 * NS_PER_MS)
 
 static int64_t now_ns(const struct writer *writer)
 {
@@ -31,13 +25,6 @@ static int64_t now_ns(const struct writer *writer)
 static struct op *op_of(struct inbox_node *node)
 {
 	return container_of(node, struct op, node);
-}
-
-static void answer(struct writer *writer, struct op *op)
-{
-	atomic_fetch_sub_explicit(&writer->store->counters.pending_ops, 1, memory_order_relaxed);
-	writer->has_answered = true;
-	op->on_done(op);
 }
 
 static void tell_published(struct writer *writer)
@@ -52,114 +39,12 @@ static void tell_published(struct writer *writer)
 
 static void tell_answered(struct writer *writer)
 {
-	const struct store_listener *listener = &writer->store->config.listener;
-
-	if (writer->has_answered && listener->on_answered)
-		listener->on_answered(listener->context);
-	writer->has_answered = false;
+	answers_report(&writer->answers);
 	if (writer->has_published)
 		tell_published(writer);
 }
 
-void writer_answer_all(struct writer *writer, struct inbox_node *ops, enum err e)
-{
-	while (ops) {
-		struct op *op = op_of(ops);
-
-		ops = ops->next; /* the op is its owner's again after the call */
-		if (e) {
-			op->err = e;
-			op->revision = store_head(writer->store);
-		}
-		if (!op->err && op->kind == OP_COMPACT && op->in.compact.physical) {
-			op->node.next = writer->physical;
-			writer->physical = &op->node;
-			continue;
-		}
-		answer(writer, op);
-	}
-}
-
-static void answer_physical(struct writer *writer, enum err e)
-{
-	struct inbox_node *node = writer->physical;
-
-	writer->physical = NULL;
-	while (node) {
-		struct op *op = op_of(node);
-
-		node = node->next;
-		op->err = e;
-		answer(writer, op);
-	}
-}
-
-void writer_fail(struct writer *writer, const char *message, enum err e)
-{
-	struct store *store = writer->store;
-
-	if (atomic_exchange(&store->stopped, true))
-		return;
-	log_error(message, LOG_STRING("error", err_text(e)));
-	if (store->config.listener.on_fault)
-		store->config.listener.on_fault(store->config.listener.context, e);
-}
-
 /* --- the file -------------------------------------------------------------------------------- */
-
-static void look_at_room(struct writer *writer)
-{
-	int64_t now = now_ns(writer), room;
-
-	if (now < writer->room_from_ns)
-		return;
-	room = room_bytes(writer->store, ROOM_FOR_CLIENTS);
-	writer->room_from_ns = room < ROOM_NEAR_BYTES ? 0 : now + ROOM_LOOK_NS;
-	atomic_store(&writer->store->room_bytes, room);
-	checkpoint_hurry(&writer->checkpoint, room < FOLD_AT_ONCE_BYTES);
-}
-
-static void note_size(struct writer *writer, int64_t pages)
-{
-	atomic_store(&writer->store->file_bytes, pages * DB_PAGE_BYTES);
-	atomic_store(&writer->store->in_use_bytes, (pages - writer->free_pages) * DB_PAGE_BYTES);
-	look_at_room(writer);
-}
-
-void writer_look_at_room(struct writer *writer)
-{
-	writer->room_from_ns = 0;
-	look_at_room(writer);
-}
-
-enum err writer_count_free(struct writer *writer)
-{
-	struct conn *conn = &writer->conn;
-
-	return conn_number(conn, conn_stmt(conn, STMT_FREE_COUNT), 0, &writer->free_pages);
-}
-
-void writer_note_size(struct writer *writer)
-{
-	int64_t pages = pages_committed(writer->conn.db);
-
-	if (pages)
-		note_size(writer, pages);
-}
-
-enum err writer_measure(struct writer *writer)
-{
-	struct conn *conn = &writer->conn;
-	int64_t pages = 0;
-	enum err e = conn_number(conn, conn_stmt(conn, STMT_PAGE_COUNT), 0, &pages);
-
-	if (!e)
-		e = writer_count_free(writer);
-	writer->room_from_ns = 0;
-	if (!e)
-		note_size(writer, pages);
-	return e;
-}
 
 /* What was committed is durable in the WAL, whatever becomes of this. */
 static void fold_wal(struct writer *writer)
@@ -171,7 +56,7 @@ static void fold_wal(struct writer *writer)
 			      writer->conn.is_over_quota ||
 				      writer->checkpoint.beside.conn.is_over_quota);
 	else if (e)
-		writer_fail(writer, FAILED_WRITE, e);
+		obstacle_stop(writer->store, FAILED_WRITE, e);
 }
 
 /* --- defragmentation ------------------------------------------------------------------------- */
@@ -183,11 +68,11 @@ static void do_defragment(struct writer *writer, struct op *op)
 	if (!op->err)
 		op->err = checkpoint_vacuum(&writer->checkpoint, writer->store->data_dir);
 	if (!op->err)
-		op->err = writer_measure(writer);
+		op->err = usage_measure(&writer->usage);
 	atomic_store(&writer->store->defragment_from_ns, 0);
 	op->revision = store_head(writer->store);
 	op->node.next = NULL;
-	answer(writer, op);
+	answers_one(&writer->answers, op);
 }
 
 /* --- the loop -------------------------------------------------------------------------------- */
@@ -239,7 +124,7 @@ static void give_up_physical(struct writer *writer, enum err e)
 	log_warn(
 		"the compaction is committed, but its rows cannot be removed yet; kedge will retry",
 		LOG_STRING("error", err_text(e)));
-	answer_physical(writer, ERR_TIMEOUT);
+	answers_physical(&writer->answers, ERR_TIMEOUT);
 }
 
 static void do_sweep(struct writer *writer)
@@ -252,20 +137,20 @@ static void do_sweep(struct writer *writer)
 		return;
 	e = is_held(writer) ? ERR_HELD : sweeper_step(&writer->sweeper, &worked);
 	if (e && !err_is_passing(e)) {
-		writer_fail(writer, FAILED_WRITE, e);
+		obstacle_stop(writer->store, FAILED_WRITE, e);
 		return;
 	}
 	writer->sweep_from_ns = now_ns(writer) + sweep_pause_ns(writer, e, worked);
-	if (writer->physical && e)
+	if (writer->answers.physical && e)
 		give_up_physical(writer, e);
-	else if (writer->physical && sweeper_settled(&writer->sweeper))
-		answer_physical(writer, ERR_OK);
+	else if (writer->answers.physical && sweeper_settled(&writer->sweeper))
+		answers_physical(&writer->answers, ERR_OK);
 }
 
 /* When what clients see has to come to the disk. */
 static int64_t light_due(const struct writer *writer)
 {
-	return writer->store->light ? light_due_ns(writer->store->light) : INT64_MAX;
+	return writer->store->light ? deferred_due_ns(writer->store->light) : INT64_MAX;
 }
 
 /* How long to wait for ops; negative: for ever. */
@@ -296,7 +181,7 @@ static int64_t wait_ns(struct writer *writer)
 /* When nothing will wake the writer again. */
 static void leave(struct writer *writer)
 {
-	answer_physical(writer, ERR_STOPPED);
+	answers_physical(&writer->answers, ERR_STOPPED);
 	tell_answered(writer);
 }
 
@@ -307,7 +192,7 @@ static void begin_group(struct writer *writer)
 	size_t due_count = leases_due(writer);
 
 	if (atomic_load(&writer->store->stopped)) {
-		writer_answer_all(writer, cut_take(ops), ERR_STOPPED);
+		answers_all(&writer->answers, cut_take(ops), ERR_STOPPED);
 		return;
 	}
 	if (*ops && op_of(*ops)->kind == OP_DEFRAGMENT) {
@@ -318,8 +203,8 @@ static void begin_group(struct writer *writer)
 		return;
 	if (is_held(writer)) {
 		count_up(&writer->store->counters.commits_failed, 1);
-		writer_answer_all(writer, cut_take(ops), ERR_HELD);
-		light_postpone(writer->store->light, now_ns(writer));
+		answers_all(&writer->answers, cut_take(ops), ERR_HELD);
+		deferred_postpone(writer->store->light, now_ns(writer));
 	} else {
 		commit_begin(writer, ops, due_count);
 	}
@@ -328,7 +213,7 @@ static void begin_group(struct writer *writer)
 /* What clients see is on the disk when the store is closed. */
 static void end_light_side(struct writer *writer)
 {
-	struct light *light = writer->store->light;
+	struct deferred *light = writer->store->light;
 	struct inbox_node *none = NULL;
 
 	if (!light || atomic_load(&writer->store->stopped))
@@ -417,6 +302,9 @@ enum err writer_new(struct store *store, struct conn *conn, int64_t swept,
 	writer->conn = *conn;
 	*conn = (struct conn){0};
 	checkpoint_init(&writer->checkpoint, &writer->conn);
+	writer->answers = (struct op_answers){.store = store};
+	writer->usage = (struct disk_usage){
+		.store = store, .conn = &writer->conn, .checkpoint = &writer->checkpoint};
 	batch_init(&writer->batch, store, &writer->conn);
 	sweeper_init(&writer->sweeper, store, &writer->conn, swept);
 	*ret_writer = writer;
@@ -427,7 +315,7 @@ void writer_free(struct writer *writer)
 {
 	if (!writer)
 		return;
-	assert(!writer->started && !writer->waiting && !writer->physical);
+	assert(!writer->started && !writer->waiting && !writer->answers.physical);
 	assert(!commit_is_open(&writer->commit));
 	checkpoint_stop(&writer->checkpoint);
 	batch_fini(&writer->batch);

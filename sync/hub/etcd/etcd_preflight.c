@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/fitness.h"
+#include "sync/hub/etcd/etcd_preflight.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/certificate.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/txn.h"
@@ -18,28 +18,28 @@ static enum status check_version(const struct etcd_client *client, const struct 
 		return STATUS_OK;
 	if (health->major > MAJOR_MIN || (health->major == MAJOR_MIN && health->minor >= MINOR_MIN))
 		return STATUS_OK;
-	schema_problem(problem, ERR_MALFORMED,
-		       "cannot use etcd at %s: its version is %s. A hub needs %d.%d or newer",
-		       etcd_client_name(client), health->version, MAJOR_MIN, MINOR_MIN);
+	problem_say(problem, ERR_MALFORMED,
+		    "cannot use etcd at %s: its version is %s. A hub needs %d.%d or newer",
+		    etcd_client_name(client), health->version, MAJOR_MIN, MINOR_MIN);
 	return STATUS_FAILED_PRECONDITION;
 }
 
-/* It answers this and nothing else, until the call's time is over. */
+/* An etcd without a leader answers Status, but every other call would wait for its timeout. */
 static enum status check_leader(const struct etcd_client *client, const struct etcd_health *health,
 				char *problem)
 {
 	if (health->has_leader)
 		return STATUS_OK;
-	schema_problem(problem, ERR_AGAIN,
-		       "cannot use etcd at %s: it has no leader. A majority of the etcd members "
-		       "must be running and able to reach each other",
-		       etcd_client_name(client));
+	problem_say(problem, ERR_AGAIN,
+		    "cannot use etcd at %s: it has no leader. A majority of the etcd members "
+		    "must be running and able to reach each other",
+		    etcd_client_name(client));
 	return STATUS_UNAVAILABLE;
 }
 
-/* --- whose it is ------------------------------------------------------------------------------ */
+/* --- the CA ----------------------------------------------------------------------------------- */
 
-/* Where it begins; SIZE_MAX: it is not there. */
+/* Returns the offset of the line in the text, or SIZE_MAX. */
 static size_t find_line(struct bytes text, const char *line)
 {
 	size_t size = strlen(line);
@@ -51,8 +51,9 @@ static size_t find_line(struct bytes text, const char *line)
 	return SIZE_MAX;
 }
 
-/* The etcd lists CAs, the oldest first.  We have two while one follows the other.  Those before
- * ours have ended and go, and ours that are newer than all come; ret_is_ours: one was there. */
+/* Computes the new list of CAs.  etcd lists them oldest first, and this hub has two during a CA
+ * rotation.  CAs before this hub's first one are retired and are dropped.  This hub's CAs that are
+ * not listed are appended.  ret_is_ours: the list contained one of this hub's CAs. */
 static bool list_ours(struct enrol_hub *hub, struct bytes found, struct buffer *all,
 		      bool *ret_is_ours)
 {
@@ -91,7 +92,8 @@ static enum status put_ca(struct etcd_client *client, int64_t mod_revision, stru
 		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
 	struct etcd_txn_answer answer;
 
-	return etcd_txn(client, &txn, NULL, &answer, problem); /* else the next look does it */
+	/* On a conflict, the next poll writes it. */
+	return etcd_txn(client, &txn, NULL, &answer, problem);
 }
 
 static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
@@ -103,15 +105,15 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, b
 	bool is_ours = false;
 
 	if (status == STATUS_OK && !list_ours(hub, found.value, &all, &is_ours)) {
-		schema_problem(problem, ERR_NOMEM,
-			       "cannot compare the hub's CA with the CAs recorded in etcd: the CA "
-			       "is unreadable or memory is exhausted");
+		problem_say(problem, ERR_NOMEM,
+			    "cannot compare the hub's CA with the CAs recorded in etcd: the CA "
+			    "is unreadable or memory is exhausted");
 		status = STATUS_RESOURCE_EXHAUSTED;
 	} else if (status == STATUS_OK && found.mod_revision && !is_ours) {
-		schema_problem(problem, ERR_MALFORMED,
-			       "cannot use etcd at %s: it holds the sites of hubs with another CA. "
-			       "Pass their CA with --sync-ca, or use a separate etcd",
-			       etcd_client_name(client));
+		problem_say(problem, ERR_MALFORMED,
+			    "cannot use etcd at %s: it holds the sites of hubs with another CA. "
+			    "Pass their CA with --sync-ca, or use a separate etcd",
+			    etcd_client_name(client));
 		status = STATUS_FAILED_PRECONDITION;
 	} else if (status == STATUS_OK && records_ca &&
 		   !bytes_equal(buffer_bytes(&all), found.value)) {
@@ -121,8 +123,8 @@ static enum status check_ca(struct etcd_client *client, struct enrol_hub *hub, b
 	return status;
 }
 
-enum status fitness_check(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
-			  struct etcd_health *ret_health, char problem[STORE_PROBLEM_BYTES])
+enum status etcd_preflight_check(struct etcd_client *client, struct enrol_hub *hub, bool records_ca,
+				 struct etcd_health *ret_health, char problem[STORE_PROBLEM_BYTES])
 {
 	enum status status = etcd_health(client, ret_health, problem);
 

@@ -1,43 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/others.h"
+#include "sync/hub/etcd/hub_peers.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/plural.h"
-#include "sync/daemon/hosted.h"
-#include "sync/daemon/keeper.h"
 #include "sync/daemon/site_metric.h"
-#include "sync/daemon/status.h"
+#include "sync/daemon/site_status.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/site_ownership.h"
+#include "sync/mirror/key_layout.h"
 #include "sync/mirror/mirrors.h"
-#include "sync/mirror/place.h"
 #include "sync/wire.h"
 
 #include <stdlib.h>
 
-#define TELL_TICKS 5
-#define SITES_PER_TICK 50 /* of a big hub the others hear less often */
-
 /* --- sites ------------------------------------------------------------------------------------ */
 
-/* What each of the others tells, under its name; NULL: no memory. */
-static json_t *read_all(struct sync_daemon *daemon)
+/* Returns the reports of the other hubs by hub name, or NULL if memory runs out. */
+static json_t *read_all(struct hub_etcd *etcd)
 {
-	struct buffer told = BUFFER_INIT(OTHERS_ALL_BYTES_MAX);
+	struct buffer reports = BUFFER_INIT(HUB_PEERS_ALL_BYTES_MAX);
 	json_t *all = json_object();
 	struct bytes hub, text;
 	struct wire wire;
 
-	keeper_others(daemon->keeper, &told);
-	wire = wire_of(buffer_bytes(&told));
-	while (wire_take_bytes(&wire, PLACE_LEADER_BYTES, &hub) &&
-	       wire_take_bytes(&wire, OTHERS_BYTES_MAX, &text)) {
-		char name[PLACE_LEADER_BYTES + 1] = "";
+	hub_membership_reports(etcd->membership, &reports);
+	wire = wire_of(buffer_bytes(&reports));
+	while (wire_take_bytes(&wire, LAYOUT_LEADER_BYTES, &hub) &&
+	       wire_take_bytes(&wire, HUB_PEERS_BYTES_MAX, &text)) {
+		char name[LAYOUT_LEADER_BYTES + 1] = "";
 
 		memcpy(name, hub.data, hub.size);
 		json_object_set_new(all, name,
 				    json_loadb((const char *)text.data, text.size, 0, NULL));
 	}
-	buffer_fini(&told);
+	buffer_fini(&reports);
 	return all;
 }
 
@@ -61,7 +58,7 @@ static bool is_linked(const json_t *row)
 }
 
 /* Two hubs report a site that has just moved.  The hub that it is connected to is right. */
-static void add_rows(struct sync_daemon *daemon, const char *hub, json_t *sites, json_t *rows)
+static void add_rows(struct hub_etcd *etcd, const char *hub, json_t *sites, json_t *rows)
 {
 	size_t i;
 	json_t *site;
@@ -71,40 +68,40 @@ static void add_rows(struct sync_daemon *daemon, const char *hub, json_t *sites,
 		const char *name = name_of(site);
 		const json_t *known = json_object_get(rows, name);
 
-		if (!name[0] || daemon_find_site(daemon, name) || (known && !is_linked(site)))
+		if (!name[0] || daemon_find_site(etcd->daemon, name) || (known && !is_linked(site)))
 			continue;
 		json_object_set_new(site, "hub", json_string(hub));
 		json_object_set(rows, name, site);
 	}
 }
 
-json_t *others_sites(struct sync_daemon *daemon)
+json_t *hub_peers_sites(struct hub_etcd *etcd)
 {
 	json_t *all, *rows, *report;
 	const char *hub;
 
-	if (!daemon->keeper)
+	if (!etcd->membership)
 		return NULL;
-	all = read_all(daemon);
+	all = read_all(etcd);
 	rows = json_object();
 	json_object_foreach(all, hub, report)
 	{
-		add_rows(daemon, hub, json_object_get(report, "sites"), rows);
+		add_rows(etcd, hub, json_object_get(report, "sites"), rows);
 	}
 	json_decref(all);
 	return rows;
 }
 
-static bool is_etcd_usable(struct sync_daemon *daemon)
+static bool is_etcd_usable(struct hub_etcd *etcd)
 {
-	const struct keeper_view view = keeper_look(daemon->keeper);
+	const struct membership_status view = hub_membership_status(etcd->membership);
 
-	return view.has_begun && !view.is_cut && !view.problem[0];
+	return view.is_verified && !view.is_unavailable && !view.problem[0];
 }
 
-bool others_are_reports_whole(struct sync_daemon *daemon)
+bool hub_peers_are_reports_whole(struct hub_etcd *etcd)
 {
-	json_t *all = read_all(daemon), *report;
+	json_t *all = read_all(etcd), *report;
 	bool is_whole = all;
 	const char *hub;
 
@@ -116,13 +113,13 @@ bool others_are_reports_whole(struct sync_daemon *daemon)
 	return is_whole;
 }
 
-void others_explain_site(struct sync_daemon *daemon, const char *name,
-			 char problem[SYNC_PROBLEM_BYTES])
+void hub_peers_explain_site(struct hub_etcd *etcd, const char *name,
+			    char problem[SYNC_PROBLEM_BYTES])
 {
-	json_t *rows = others_sites(daemon);
+	json_t *rows = hub_peers_sites(etcd);
 	const char *hub = text_of(json_object_get(rows, name), "hub");
 
-	if (!is_etcd_usable(daemon))
+	if (!is_etcd_usable(etcd))
 		daemon_say(
 			problem,
 			"cannot answer for site %s: this hub cannot use its etcd. Run the command"
@@ -142,36 +139,37 @@ void others_explain_site(struct sync_daemon *daemon, const char *name,
 	json_decref(rows);
 }
 
-void others_put(struct sync_daemon *daemon, struct out *out)
+void hub_peers_put(struct hub_etcd *etcd, struct out *out)
 {
-	json_t *rows = others_sites(daemon);
-	bool is_fresh = rows && is_etcd_usable(daemon);
-	bool is_whole = is_fresh && others_are_reports_whole(daemon);
+	json_t *rows = hub_peers_sites(etcd);
+	bool is_fresh = rows && is_etcd_usable(etcd);
+	bool is_whole = is_fresh && hub_peers_are_reports_whole(etcd);
 
-	for (const char *name = hosted_next(daemon, NULL); name; name = hosted_next(daemon, name)) {
+	for (const char *name = ownership_next(etcd, NULL); name;
+	     name = ownership_next(etcd, name)) {
 		json_t *row = json_incref(json_object_get(rows, name));
 		bool is_known = row ? is_fresh : is_whole;
 
-		if (daemon_find_site(daemon, name))
+		if (daemon_find_site(etcd->daemon, name))
 			continue; /* it has no row */
 		if (!row)
 			row = json_pack("{ssss}", "site", name, "state", "not linked");
-		status_complete_row(row, is_known, pause_is_on(daemon, name));
+		status_complete_row(row, is_known, pause_is_on(etcd->daemon, name));
 		out_json(out, NULL, row);
 	}
 	json_decref(rows);
 }
 
-void others_put_freshness(struct sync_daemon *daemon, struct out *out)
+void hub_peers_put_freshness(struct hub_etcd *etcd, struct out *out)
 {
 	const char *warning = NULL;
 
-	if (!daemon->keeper)
+	if (!etcd->membership)
 		return;
-	if (!is_etcd_usable(daemon))
+	if (!is_etcd_usable(etcd))
 		warning = "this hub cannot use its etcd, so it does not know the state of the sites"
 			  " that other hubs serve";
-	else if (!others_are_reports_whole(daemon))
+	else if (!hub_peers_are_reports_whole(etcd))
 		warning = "another hub serves more sites than it can report. Run `kedge status` on"
 			  " that hub too";
 	out_truth(out, "complete", !warning);
@@ -181,10 +179,10 @@ void others_put_freshness(struct sync_daemon *daemon, struct out *out)
 
 /* --- answers that cover only this hub --------------------------------------------------------- */
 
-size_t others_count(struct sync_daemon *daemon)
+size_t hub_peers_count(struct hub_etcd *etcd)
 {
-	json_t *rows = others_sites(daemon);
-	size_t count = hosted_count_absent(daemon, rows);
+	json_t *rows = hub_peers_sites(etcd);
+	size_t count = ownership_count_absent(etcd, rows);
 
 	json_decref(rows);
 	return count;
@@ -196,9 +194,9 @@ static void add_to(json_t *sum, const char *name, json_int_t number)
 	json_object_set_new(sum, name, json_integer(number));
 }
 
-static void put_other_hubs(struct sync_daemon *daemon, struct out *out)
+static void put_other_hubs(struct hub_etcd *etcd, struct out *out)
 {
-	json_t *rows = others_sites(daemon), *sums = json_object(), *row, *sum;
+	json_t *rows = hub_peers_sites(etcd), *sums = json_object(), *row, *sum;
 	const char *name;
 
 	json_object_foreach(rows, name, row)
@@ -222,23 +220,23 @@ static void put_other_hubs(struct sync_daemon *daemon, struct out *out)
 	json_decref(rows);
 }
 
-const char *others_etcd_warning(struct sync_daemon *daemon)
+const char *hub_peers_etcd_warning(struct hub_etcd *etcd)
 {
-	if (is_etcd_usable(daemon))
+	if (is_etcd_usable(etcd))
 		return NULL;
 	return "this answer may be incomplete or out of date: this hub cannot use its etcd. Run "
 	       "the command on another hub";
 }
 
-void others_put_coverage(struct sync_daemon *daemon, struct out *out)
+void hub_peers_put_coverage(struct hub_etcd *etcd, struct out *out)
 {
 	const char *warning;
 	size_t count;
 
-	if (!daemon->keeper)
+	if (!etcd->membership)
 		return;
-	count = others_count(daemon);
-	warning = others_etcd_warning(daemon);
+	count = hub_peers_count(etcd);
+	warning = hub_peers_etcd_warning(etcd);
 	out_truth(out, "complete", !warning && !count);
 	if (warning)
 		out_format(out, "warning", "%s", warning);
@@ -248,33 +246,33 @@ void others_put_coverage(struct sync_daemon *daemon, struct out *out)
 			   " Run the command on the other hubs too",
 			   COUNTED(count, "site"));
 	if (count)
-		put_other_hubs(daemon, out);
+		put_other_hubs(etcd, out);
 }
 
 /* --- this hub's report ------------------------------------------------------------------------ */
 
-/* Who took a site from here has not said so to this hub, which may have nothing to write for it,
- * even if it has linked here again. */
-static void heed_claims(struct sync_daemon *daemon)
+/* A hub that takes a site over does not notify this hub.  This hub may have nothing to write for
+ * the site, and so would not notice, even if the site has connected here again. */
+static void check_claims(struct hub_etcd *etcd)
 {
-	json_t *all = read_all(daemon), *told, *site;
+	json_t *all = read_all(etcd), *reports, *site;
 	const char *hub;
 	size_t i;
 
-	json_object_foreach(all, hub, told)
+	json_object_foreach(all, hub, reports)
 	{
-		json_array_foreach(json_object_get(told, "sites"), i, site)
+		json_array_foreach(json_object_get(reports, "sites"), i, site)
 		{
-			if (daemon_find_site(daemon, name_of(site)))
-				mirrors_claimed(daemon->options.mirrors, name_of(site));
+			if (daemon_find_site(etcd->daemon, name_of(site)))
+				mirrors_claimed(etcd->daemon->options.mirrors, name_of(site));
 		}
 	}
 	json_decref(all);
 }
 
-static json_int_t rules_checksum(const struct sync_daemon *daemon)
+static json_int_t rules_checksum(const struct hub_etcd *etcd)
 {
-	return crc32c(0, buffer_bytes(&daemon->rules_text));
+	return crc32c(0, buffer_bytes(&etcd->daemon->rules_text));
 }
 
 /* Drops rows until the report fits.  NULL: out of memory. */
@@ -283,7 +281,7 @@ static char *encode(json_t *report)
 	json_t *sites = json_object_get(report, "sites");
 	char *text;
 
-	while ((text = json_dumps(report, JSON_COMPACT)) && strlen(text) > OTHERS_BYTES_MAX) {
+	while ((text = json_dumps(report, JSON_COMPACT)) && strlen(text) > HUB_PEERS_BYTES_MAX) {
 		size_t count = json_array_size(sites) / 8 + 1;
 
 		free(text);
@@ -294,45 +292,34 @@ static char *encode(json_t *report)
 	return text;
 }
 
-void others_tell(struct sync_daemon *daemon)
+void hub_peers_publish(struct hub_etcd *etcd)
 {
 	struct out out;
 	char *text;
 
-	if (daemon->fleet.ticks % (TELL_TICKS + daemon->fleet.count / SITES_PER_TICK))
-		return;
-	heed_claims(daemon);
+	check_claims(etcd);
 	out_init(&out);
 	out_truth(&out, "shares-pauses", true);
-	out_number(&out, "rules", rules_checksum(daemon));
-	status_put_briefs(daemon, &out);
+	out_number(&out, "rules", rules_checksum(etcd));
+	status_put_briefs(etcd->daemon, &out);
 	text = out.err ? NULL : encode(out.open[0]);
 	if (text)
-		keeper_say(daemon->keeper, bytes_of_string(text));
+		hub_membership_publish(etcd->membership, bytes_of_string(text));
 	free(text);
 	out_fini(&out);
 }
 
-bool others_shares_pauses(struct bytes report)
-{
-	json_t *parsed = json_loadb((const char *)report.data, report.size, 0, NULL);
-	bool shares = json_is_true(json_object_get(parsed, "shares-pauses"));
-
-	json_decref(parsed);
-	return shares;
-}
-
 /* Rules and gates are configuration of each hub, and a site may connect to any hub. */
-static void put_rules_differ(struct sync_daemon *daemon, struct out *out)
+static void put_rules_differ(struct hub_etcd *etcd, struct out *out)
 {
-	json_t *all = read_all(daemon), *report;
+	json_t *all = read_all(etcd), *report;
 	const char *hub;
 
 	json_object_foreach(all, hub, report)
 	{
 		const json_t *rules = json_object_get(report, "rules");
 
-		if (!rules || json_integer_value(rules) == rules_checksum(daemon))
+		if (!rules || json_integer_value(rules) == rules_checksum(etcd))
 			continue;
 		out_format(
 			out, "rules-differ",
@@ -346,26 +333,26 @@ static void put_rules_differ(struct sync_daemon *daemon, struct out *out)
 
 /* --- the etcd --------------------------------------------------------------------------------- */
 
-/* Below a site that is here, a rule file may say that its objects begin elsewhere. */
-static bool is_stray(struct sync_daemon *daemon, const char *key)
+/* For a site that this hub serves, the rule file may set another prefix than /registry/. */
+static bool is_orphan_key(struct hub_etcd *etcd, const char *key)
 {
-	const char *begin = key + sizeof(PLACE_VALUES) - 1;
+	const char *begin = key + sizeof(LAYOUT_VALUES) - 1;
 	char name[ENROL_NAME_BYTES_MAX + 1];
 	const struct daemon_site *site;
 
 	if (!key[0])
 		return false;
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(begin, "/"), begin);
-	site = daemon_find_site(daemon, name);
-	return !site || bytes_equal(rules_registry(rules_of_site(daemon, site)),
+	site = daemon_find_site(etcd->daemon, name);
+	return !site || bytes_equal(rules_registry(rules_of_site(etcd->daemon, site)),
 				    BYTES_LITERAL("/registry/"));
 }
 
-void others_put_etcd(struct sync_daemon *daemon, struct out *out)
+void hub_peers_put_etcd(struct hub_etcd *etcd, struct out *out)
 {
-	const struct keeper_view view = keeper_look(daemon->keeper);
+	const struct membership_status view = hub_membership_status(etcd->membership);
 
-	out_format(out, "hub", "%s", mirrors_config(daemon->options.mirrors)->leader);
+	out_format(out, "hub", "%s", mirrors_config(etcd->daemon->options.mirrors)->leader);
 	out_format(out, "etcd", "%s",
 		   view.problem[0] ? view.problem
 		   : view.health.is_full
@@ -378,20 +365,20 @@ void others_put_etcd(struct sync_daemon *daemon, struct out *out)
 			   "sites that were removed after the snapshot may be admitted again. Check"
 			   " `kedge site list`, repeat those removals, then run `kedge site"
 			   " confirm-restore`");
-	if (is_stray(daemon, view.stray))
+	if (is_orphan_key(etcd, view.orphan_key))
 		out_format(
 			out, "stray-key",
 			"%s belongs to no site, and there may be more such keys. Check that the "
 			"site is in"
-			" `kedge site list` and that its apiserver has --etcd-prefix=" PLACE_VALUES
+			" `kedge site list` and that its apiserver has --etcd-prefix=" LAYOUT_VALUES
 			"NAME/registry",
-			view.stray);
-	put_rules_differ(daemon, out);
+			view.orphan_key);
+	put_rules_differ(etcd, out);
 }
 
-bool others_write_metrics(struct sync_daemon *daemon, struct buffer *out)
+bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)
 {
-	const struct keeper_view view = keeper_look(daemon->keeper);
+	const struct membership_status view = hub_membership_status(etcd->membership);
 	const struct metric_row rows[] = {
 		{"silent_seconds",
 		 "Seconds since this hub last used its etcd successfully; 0 on a hub without an "

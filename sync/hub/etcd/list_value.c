@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/list_value.h"
+#include "sync/hub/etcd/list_value.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/txn.h"
 
@@ -48,7 +48,7 @@ bool list_value_read(struct bytes value, struct buffer *text)
 	return true;
 }
 
-/* --- the place -------------------------------------------------------------------------------- */
+/* --- reading and writing the key -------------------------------------------------------------- */
 
 static enum err read_list(void *client, struct buffer *text, int64_t *ret_revision,
 			  char problem[ENROL_PROBLEM_BYTES])
@@ -58,7 +58,7 @@ static enum err read_list(void *client, struct buffer *text, int64_t *ret_revisi
 	if (keys_get(client, BYTES_LITERAL(LIST_KEY), 0, &found, problem) != STATUS_OK)
 		return ERR_TIMEOUT;
 	if (!list_value_read(found.value, text))
-		return schema_problem(problem, ERR_DAMAGED, LIST_KEY " cannot be read");
+		return problem_say(problem, ERR_DAMAGED, LIST_KEY " cannot be read");
 	*ret_revision = found.mod_revision;
 	return ERR_OK;
 }
@@ -76,7 +76,7 @@ static enum err write_list(void *client, struct bytes text, int64_t *revision,
 	enum err e = ERR_OK;
 
 	if (!list_value_make(text, &value))
-		e = schema_problem(problem, fault(ERR_NOMEM, "a list of sites"), "out of memory");
+		e = problem_say(problem, fault(ERR_NOMEM, "a list of sites"), "out of memory");
 	put.value = buffer_bytes(&value);
 	if (!e && etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
 		e = ERR_TIMEOUT;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/pause_table.h"
+#include "sync/hub/etcd/pause_table.h"
 
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/enrol/file.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/txn.h"
@@ -17,7 +17,7 @@
 
 static enum err no_memory(char *problem)
 {
-	return schema_problem(problem, fault(ERR_NOMEM, "the table of pauses"), "out of memory");
+	return problem_say(problem, fault(ERR_NOMEM, "the table of pauses"), "out of memory");
 }
 
 /* --- the table -------------------------------------------------------------------------------- */
@@ -93,8 +93,8 @@ json_t *pause_table_load(const char *data_dir, char problem[STORE_PROBLEM_BYTES]
 	bool ok;
 
 	if (!directory) {
-		schema_problem(problem, ERR_STORAGE, "cannot read the directory %s: %s", folder,
-			       strerror(errno));
+		problem_say(problem, ERR_STORAGE, "cannot read the directory %s: %s", folder,
+			    strerror(errno));
 		return NULL;
 	}
 	table = json_object();
@@ -143,13 +143,13 @@ enum err pause_table_save(const json_t *table, const char *data_dir,
 
 /* --- the etcd --------------------------------------------------------------------------------- */
 
-struct stored {
+struct stored_pauses {
 	int64_t mod_revision;
 	bool is_current; /* the etcd has every decision of the merged table */
 };
 
 /* A value that is not a table counts as an empty one, and the next push replaces it. */
-static enum err pull(json_t *table, struct etcd_client *client, struct stored *ret_stored,
+static enum err pull(json_t *table, struct etcd_client *client, struct stored_pauses *ret_stored,
 		     char *problem)
 {
 	json_t *theirs = NULL, *version;
@@ -174,7 +174,7 @@ static enum err pull(json_t *table, struct etcd_client *client, struct stored *r
 enum err pause_table_pull(json_t *table, struct etcd_client *client,
 			  char problem[STORE_PROBLEM_BYTES])
 {
-	struct stored stored;
+	struct stored_pauses stored;
 
 	return pull(table, client, &stored, problem);
 }
@@ -196,14 +196,14 @@ static enum err put(const json_t *table, struct etcd_client *client, int64_t mod
 		return no_memory(problem);
 	kv.value = bytes_of_string(text);
 	if (kv.value.size > PAUSE_TABLE_BYTES_MAX)
-		e = schema_problem(problem, ERR_REQUEST_TOO_LARGE,
-				   "the etcd key " PAUSE_TABLE_KEY " would exceed %d bytes",
-				   PAUSE_TABLE_BYTES_MAX);
+		e = problem_say(problem, ERR_REQUEST_TOO_LARGE,
+				"the etcd key " PAUSE_TABLE_KEY " would exceed %d bytes",
+				PAUSE_TABLE_BYTES_MAX);
 	else if (etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
 		e = ERR_TIMEOUT;
 	else if (!answer.is_done)
-		e = schema_problem(problem, ERR_AGAIN,
-				   "other hubs keep changing the etcd key " PAUSE_TABLE_KEY);
+		e = problem_say(problem, ERR_AGAIN,
+				"other hubs keep changing the etcd key " PAUSE_TABLE_KEY);
 	free(text);
 	return e;
 }
@@ -214,7 +214,7 @@ enum err pause_table_push(json_t *table, struct etcd_client *client,
 	enum err e = ERR_AGAIN;
 
 	for (int i = 0; e == ERR_AGAIN && i < PUSH_TRIES; i++) {
-		struct stored stored = {.is_current = false};
+		struct stored_pauses stored = {.is_current = false};
 
 		e = pull(table, client, &stored, problem);
 		if (!e && !stored.is_current)

@@ -11,16 +11,16 @@
  *
  * Ownership: tables belong to the caller (json_decref).  Threads: one at a time for each table.
  * Errors: described in problem[].  Limits: PAUSE_TABLE_BYTES_MAX. */
-#ifndef SYNC_DAEMON_PAUSE_TABLE_H
-#define SYNC_DAEMON_PAUSE_TABLE_H
+#ifndef SYNC_HUB_ETCD_PAUSE_TABLE_H
+#define SYNC_HUB_ETCD_PAUSE_TABLE_H
 
+#include "sync/daemon/pause.h"
 #include "sync/etcd/client.h"
 
 #include <jansson.h>
 
 #define PAUSE_TABLE_KEY "/sites.hub/pauses"
 #define PAUSE_TABLE_BYTES_MAX (1024 * 1024) /* fits 10,000 long names and one etcd request */
-#define PAUSE_FILE_PREFIX "paused."
 
 bool pause_table_has(const json_t *table, const char *site);
 /* Records a decision that supersedes the table's.  Returns false if memory runs out. */

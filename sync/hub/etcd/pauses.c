@@ -1,38 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/pauses.h"
+#include "sync/hub/etcd/pauses.h"
 
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
-#include "sync/daemon/hosted.h"
-#include "sync/daemon/keeper.h"
-#include "sync/daemon/pause_table.h"
+#include "shim/base/problem.h"
 #include "sync/engine/after_cut.h"
 #include "sync/engine/key_report.h"
 #include "sync/etcd/keys.h"
-#include "sync/mirror/place.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/pause_table.h"
+#include "sync/hub/etcd/state.h"
+#include "sync/mirror/key_layout.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define STEP_MS 100 /* between rounds while a command is in progress */
 
-static const struct etcd_patience patience = {.call_ms = 3000, .again_ms = 1000};
+static const struct etcd_patience timeouts = {.call_ms = 3000, .again_ms = 1000};
 
 /* pause: STORE, TAKE.  resume: STORE.  resume --hold: HOLD, STORE. */
-enum step { STEP_STORE, STEP_TAKE, STEP_HOLD };
+enum pause_step { STEP_STORE, STEP_TAKE, STEP_HOLD };
 
-struct command {
+struct pause_command {
 	struct list node;
 	struct pause_request request;
 	char site[ENROL_NAME_BYTES_MAX + 1];
-	enum step step;
+	enum pause_step step;
 	int64_t deadline_ms;
 };
 
-/* One visit to the etcd.  The pool's thread owns it between loop_offload() and on_done(). */
-struct round {
+/* One exchange with etcd.  A pool thread owns it between loop_offload() and on_done(). */
+struct pause_round {
 	struct loop_job job;
-	struct command *command; /* NULL: the round only reads the table */
+	struct pause_command *command; /* NULL: the round only reads the table */
 	json_t *table;
 	bool is_read;
 	bool is_write_tried;
@@ -45,12 +46,13 @@ struct round {
 };
 
 struct pauses {
-	struct sync_daemon *daemon;
+	struct hub_etcd *etcd;
+	struct pauses_hooks hooks;
 	struct etcd_client *client;
 	json_t *table;
 	struct list commands;
 	struct loop_timer timer;
-	struct round round;
+	struct pause_round round;
 	bool is_busy;
 	bool is_failing;
 	uint64_t rounds_begun;
@@ -60,34 +62,44 @@ struct pauses {
 
 /* --- in the pool ------------------------------------------------------------------------------ */
 
+/* report: the report of a hub (hub_peers.h). */
+static bool shares_pauses(struct bytes report)
+{
+	json_t *parsed = json_loadb((const char *)report.data, report.size, 0, NULL);
+	bool shares = json_is_true(json_object_get(parsed, "shares-pauses"));
+
+	json_decref(parsed);
+	return shares;
+}
+
 static enum err check_hub(void *context, const struct kv *kv, char *problem)
 {
-	const size_t prefix = sizeof(KEEPER_LIVE) - 1;
+	const size_t prefix = sizeof(HUB_MEMBERSHIP_LIVE) - 1;
 
 	(void)context;
 	if (!kv->value.size)
-		return schema_problem(problem, ERR_AGAIN, "another hub is still starting");
-	if (others_shares_pauses(kv->value))
+		return problem_say(problem, ERR_AGAIN, "another hub is still starting");
+	if (shares_pauses(kv->value))
 		return ERR_OK;
-	return schema_problem(problem, ERR_MALFORMED,
-			      "hub %.*s runs an older release, which would keep syncing with the"
-			      " site. Upgrade that hub, or run `kedge pause` at the site",
-			      (int)(kv->key.size - prefix), (const char *)kv->key.data + prefix);
+	return problem_say(problem, ERR_MALFORMED,
+			   "hub %.*s runs an older release, which would keep syncing with the"
+			   " site. Upgrade that hub, or run `kedge pause` at the site",
+			   (int)(kv->key.size - prefix), (const char *)kv->key.data + prefix);
 }
 
 static enum err check_hubs(struct etcd_client *client, char *problem)
 {
 	const struct keys_taker taker = {.key = check_hub};
 	int64_t revision, count;
-	enum err e = keys_count(client, KEEPER_LIVE, &revision, &count, problem);
+	enum err e = keys_count(client, HUB_MEMBERSHIP_LIVE, &revision, &count, problem);
 
-	return e ? e : keys_read(client, KEEPER_LIVE, revision, &taker, problem);
+	return e ? e : keys_read(client, HUB_MEMBERSHIP_LIVE, revision, &taker, problem);
 }
 
 /* The decision goes into a copy: a command that has failed must not take effect later. */
-static enum err store(struct round *round, struct etcd_client *client)
+static enum err store(struct pause_round *round, struct etcd_client *client)
 {
-	const struct command *command = round->command;
+	const struct pause_command *command = round->command;
 	bool on = command->request.action == PAUSE_ON;
 	enum err e = on ? check_hubs(client, round->problem) : ERR_OK;
 	json_t *changed;
@@ -98,27 +110,27 @@ static enum err store(struct round *round, struct etcd_client *client)
 	if (!changed || (pause_table_has(changed, command->site) != on &&
 			 !pause_table_set(changed, command->site, on, daemon_wall_ms()))) {
 		json_decref(changed);
-		return schema_problem(round->problem, ERR_NOMEM, "out of memory");
+		return problem_say(round->problem, ERR_NOMEM, "out of memory");
 	}
 	round->is_write_tried = true;
 	e = pause_table_push(changed, client, round->problem);
 	if (!e && pause_table_has(changed, command->site) != on)
-		e = schema_problem(round->problem, ERR_MALFORMED,
-				   "another hub stored the opposite decision at the same time");
+		e = problem_say(round->problem, ERR_MALFORMED,
+				"another hub stored the opposite decision at the same time");
 	json_decref(e ? changed : round->table);
 	if (!e)
 		round->table = changed;
 	return e;
 }
 
-static enum err read_head(struct pauses *pauses, struct round *round)
+static enum err read_head(struct pauses *pauses, struct pause_round *round)
 {
-	const char *self = mirrors_config(pauses->daemon->options.mirrors)->leader;
-	char name[PLACE_HEAD_NAME_BYTES];
-	struct head head;
+	const char *self = mirrors_config(pauses->etcd->daemon->options.mirrors)->leader;
+	char name[LAYOUT_HEAD_KEY_BYTES];
+	struct site_head head;
 	struct kv kv;
 
-	if (keys_get(pauses->client, place_head(round->command->site, name), 0, &kv,
+	if (keys_get(pauses->client, layout_head_key(round->command->site, name), 0, &kv,
 		     round->problem) != STATUS_OK)
 		return ERR_AGAIN;
 	round->has_head = kv.mod_revision != 0;
@@ -128,13 +140,13 @@ static enum err read_head(struct pauses *pauses, struct round *round)
 }
 
 /* The table in memory is in force, so a failure here is only logged. */
-static void save(struct pauses *pauses, struct round *round)
+static void save(struct pauses *pauses, struct pause_round *round)
 {
 	char problem[STORE_PROBLEM_BYTES];
 
 	if (json_equal(round->table, round->saved))
 		return;
-	if (pause_table_save(round->table, pauses->daemon->data_dir, problem)) {
+	if (pause_table_save(round->table, pauses->etcd->daemon->data_dir, problem)) {
 		if (!round->is_save_failing)
 			log_warn("hub: cannot record the paused sites in the data directory",
 				 LOG_STRING("why", problem));
@@ -149,7 +161,7 @@ static void save(struct pauses *pauses, struct round *round)
 static void on_work(struct loop_job *job)
 {
 	struct pauses *pauses = container_of(job, struct pauses, round.job);
-	struct round *round = &pauses->round;
+	struct pause_round *round = &pauses->round;
 
 	round->e = pause_table_push(round->table, pauses->client, round->problem);
 	/* An etcd that is full refuses writes, and can still be read. */
@@ -166,7 +178,7 @@ static void on_work(struct loop_job *job)
 /* --- commands --------------------------------------------------------------------------------- */
 
 /* cause: NULL on success. */
-static void finish(struct command *command, const char *cause, const char *remedy)
+static void finish(struct pause_command *command, const char *cause, const char *remedy)
 {
 	char problem[2 * SYNC_PROBLEM_BYTES];
 
@@ -182,7 +194,7 @@ static void finish(struct command *command, const char *cause, const char *remed
 	free(command);
 }
 
-static void give_up(struct command *command, const char *cause)
+static void fail_command(struct pause_command *command, const char *cause)
 {
 	finish(command, cause,
 	       command->step == STEP_TAKE
@@ -210,17 +222,17 @@ static bool is_hold_durable(const struct daemon_site *site)
 /* Returns the site once this hub serves it. */
 static struct daemon_site *take_over(struct pauses *pauses, const char *name)
 {
-	struct sync_daemon *daemon = pauses->daemon;
-	struct daemon_site *site = daemon_find_site(daemon, name);
+	struct hub_etcd *etcd = pauses->etcd;
+	struct daemon_site *site = daemon_find_site(etcd->daemon, name);
 
 	if (name[0] && (!site || !pauses->round.is_ours)) {
-		hosted_take_over(daemon, name);
+		pauses->hooks.take_over(etcd, name);
 		return NULL;
 	}
 	return site && !site->is_replaced && engine_is_ready(site->site->engine) ? site : NULL;
 }
 
-static void hold(struct pauses *pauses, struct command *command)
+static void hold(struct pauses *pauses, struct pause_command *command)
 {
 	struct daemon_site *site;
 
@@ -238,16 +250,16 @@ static void hold(struct pauses *pauses, struct command *command)
 }
 
 /* Sites of profile shared are in each hub's own database, so there is nothing to take over. */
-static void advance(struct pauses *pauses, struct command *command)
+static void advance(struct pauses *pauses, struct pause_command *command)
 {
-	const struct round *round = &pauses->round;
+	const struct pause_round *round = &pauses->round;
 
 	if (round->e == ERR_AGAIN)
 		return;
 	if (round->e == ERR_MALFORMED && !round->is_write_tried)
 		finish(command, round->problem, NULL);
 	else if (round->e)
-		give_up(command, round->problem);
+		fail_command(command, round->problem);
 	else if (command->step == STEP_HOLD)
 		hold(pauses, command);
 	else if (command->step == STEP_STORE && command->request.action == PAUSE_ON &&
@@ -261,10 +273,11 @@ static void advance(struct pauses *pauses, struct command *command)
 static void expire(struct pauses *pauses, const char *etcd_problem)
 {
 	list_for_each_safe (node, next, &pauses->commands) {
-		struct command *command = container_of(node, struct command, node);
+		struct pause_command *command = container_of(node, struct pause_command, node);
 
 		if (daemon_now_ms() >= command->deadline_ms)
-			give_up(command, etcd_problem[0] ? etcd_problem : "the command timed out");
+			fail_command(command,
+				     etcd_problem[0] ? etcd_problem : "the command timed out");
 	}
 }
 
@@ -279,7 +292,7 @@ static void close_paused_links(struct pauses *pauses)
 
 	json_object_foreach(pauses->table, name, version)
 	{
-		struct daemon_site *site = daemon_find_site(pauses->daemon, name);
+		struct daemon_site *site = daemon_find_site(pauses->etcd->daemon, name);
 
 		if (site && pauses_has(pauses, name))
 			sync_site_close_links(site->site, PAUSE_AT_HUB);
@@ -289,12 +302,12 @@ static void close_paused_links(struct pauses *pauses)
 static void on_done(struct loop_job *job)
 {
 	struct pauses *pauses = container_of(job, struct pauses, round.job);
-	struct round *round = &pauses->round;
+	struct pause_round *round = &pauses->round;
 
 	pauses->is_busy = false;
 	json_decref(pauses->table);
 	pauses->table = round->table;
-	if (pauses->daemon->is_stopping) {
+	if (pauses->etcd->daemon->is_stopping) {
 		pauses_stop(pauses);
 		return;
 	}
@@ -305,46 +318,48 @@ static void on_done(struct loop_job *job)
 	if (round->is_read) {
 		pauses->round_read = pauses->rounds_begun;
 		close_paused_links(pauses);
-		hosted_admit_checked(pauses->daemon);
+		pauses->hooks.on_read(pauses->etcd);
 	}
 	if (round->command)
 		advance(pauses, round->command);
 	if (pauses->round_wanted > pauses->rounds_begun)
 		begin_round(pauses);
 	else if (!list_is_empty(&pauses->commands))
-		loop_timer_start(pauses->daemon->loop, &pauses->timer, STEP_MS, 0);
+		loop_timer_start(pauses->etcd->daemon->loop, &pauses->timer, STEP_MS, 0);
 }
 
 /* Commands take turns, so that a site that is slow to take over delays no other site. */
-static struct command *next_command(struct pauses *pauses)
+static struct pause_command *next_command(struct pauses *pauses)
 {
 	struct list *node = pauses->commands.next;
 
 	if (list_is_empty(&pauses->commands))
 		return NULL;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): finish() unlinks what it frees */
+	assert(node->next->prev == node);
 	list_remove(node);
 	list_append(&pauses->commands, node);
-	return container_of(node, struct command, node);
+	return container_of(node, struct pause_command, node);
 }
 
 static void begin_round(struct pauses *pauses)
 {
-	struct round *round = &pauses->round;
-	struct keeper_view view;
+	struct pause_round *round = &pauses->round;
+	struct membership_status view;
 
-	if (pauses->is_busy || pauses->daemon->is_stopping)
+	if (pauses->is_busy || pauses->etcd->daemon->is_stopping)
 		return;
-	view = keeper_look(pauses->daemon->keeper);
+	view = hub_membership_status(pauses->etcd->membership);
 	expire(pauses, view.problem);
-	/* Until the keeper has begun, the etcd may belong to hubs with another CA. */
-	if (!view.has_begun || view.is_cut)
+	/* Until the preflight check has passed, the etcd may belong to hubs with another CA. */
+	if (!view.is_verified || view.is_unavailable)
 		return;
 	round->table = json_deep_copy(pauses->table);
 	if (!round->table)
 		return;
 	round->command = next_command(pauses);
 	round->is_write_tried = false;
-	pauses->is_busy = !loop_offload(pauses->daemon->loop, &round->job);
+	pauses->is_busy = !loop_offload(pauses->etcd->daemon->loop, &round->job);
 	if (pauses->is_busy)
 		pauses->rounds_begun++;
 	else
@@ -382,8 +397,8 @@ bool pauses_is_read(const struct pauses *pauses, uint64_t ticket)
 
 void pauses_decide(struct pauses *pauses, const struct pause_request *request)
 {
-	const struct keeper_view view = keeper_look(pauses->daemon->keeper);
-	struct command *command = calloc(1, sizeof(*command));
+	const struct membership_status view = hub_membership_status(pauses->etcd->membership);
+	struct pause_command *command = calloc(1, sizeof(*command));
 
 	if (!command) {
 		request->done(request->context, "out of memory");
@@ -394,36 +409,37 @@ void pauses_decide(struct pauses *pauses, const struct pause_request *request)
 	command->step = request->action == PAUSE_OFF_HOLD ? STEP_HOLD : STEP_STORE;
 	command->deadline_ms = daemon_now_ms() + PAUSES_COMMAND_MS;
 	list_append(&pauses->commands, &command->node);
-	if (view.is_cut)
+	if (view.is_unavailable)
 		finish(command, "this hub cannot use its etcd",
 		       "`kedge status` shows why. Run the command on another hub");
-	else if (pauses->daemon->is_stopping)
-		give_up(command, "the hub is stopping");
+	else if (pauses->etcd->daemon->is_stopping)
+		fail_command(command, "the hub is stopping");
 	else
 		begin_round(pauses);
 }
 
-enum err pauses_open(struct sync_daemon *daemon, struct pauses **ret_pauses,
-		     char problem[SYNC_PROBLEM_BYTES])
+enum err pauses_open(struct hub_etcd *etcd, const struct pauses_hooks *hooks,
+		     struct pauses **ret_pauses, char problem[SYNC_PROBLEM_BYTES])
 {
 	struct pauses *pauses = calloc(1, sizeof(*pauses));
 	enum err e = ERR_STORAGE;
 
 	if (!pauses)
 		return fault(ERR_NOMEM, "the paused sites");
-	pauses->daemon = daemon;
+	pauses->etcd = etcd;
+	pauses->hooks = *hooks;
 	pauses->timer.fn = on_timer;
 	pauses->round.job = (struct loop_job){.work = on_work, .done = on_done};
 	list_init(&pauses->commands);
-	pauses->table = pause_table_load(daemon->data_dir, problem);
+	pauses->table = pause_table_load(etcd->daemon->data_dir, problem);
 	if (pauses->table)
-		e = etcd_client_new(mirrors_config(daemon->options.mirrors)->access,
+		e = etcd_client_new(mirrors_config(etcd->daemon->options.mirrors)->access,
 				    &pauses->client, problem);
 	if (e) {
 		pauses_free(pauses);
 		return e;
 	}
-	etcd_client_be_patient(pauses->client, &patience);
+	etcd_client_be_patient(pauses->client, &timeouts);
 	*ret_pauses = pauses;
 	return ERR_OK;
 }
@@ -437,7 +453,7 @@ void pauses_stop(struct pauses *pauses)
 	if (pauses->is_busy)
 		return;
 	list_for_each_safe (node, next, &pauses->commands)
-		give_up(container_of(node, struct command, node), "the hub is stopping");
+		fail_command(container_of(node, struct pause_command, node), "the hub is stopping");
 }
 
 void pauses_free(struct pauses *pauses)

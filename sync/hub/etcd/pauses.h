@@ -13,17 +13,26 @@
  * Ownership: pauses_open() .. pauses_free(), which comes after the loop has ended.
  * Threads: the daemon's loop.  Calls to the etcd run in the loop's pool, one job at a time.
  * Limits: a command fails after PAUSES_COMMAND_MS. */
-#ifndef SYNC_DAEMON_PAUSES_H
-#define SYNC_DAEMON_PAUSES_H
+#ifndef SYNC_HUB_ETCD_PAUSES_H
+#define SYNC_HUB_ETCD_PAUSES_H
 
-#include "sync/daemon/asks.h"
+#include "sync/daemon/pause.h"
 
 #define PAUSES_COMMAND_MS 30000
 
+struct hub_etcd;
 struct pauses;
 
-enum err pauses_open(struct sync_daemon *daemon, struct pauses **ret_pauses,
-		     char problem[SYNC_PROBLEM_BYTES]);
+/* The calls to site ownership (site_ownership.h), which depends on the pauses. */
+struct pauses_hooks {
+	/* Starts to take a site over.  It is called repeatedly until this hub serves the site. */
+	void (*take_over)(struct hub_etcd *etcd, const char *site);
+	/* Called after each successful read of the table. */
+	void (*on_read)(struct hub_etcd *etcd);
+};
+
+enum err pauses_open(struct hub_etcd *etcd, const struct pauses_hooks *hooks,
+		     struct pauses **ret_pauses, char problem[SYNC_PROBLEM_BYTES]);
 /* Call once a second. */
 void pauses_tick(struct pauses *pauses);
 /* Fails the commands that are in progress.  This function and the next accept NULL. */
@@ -32,7 +41,7 @@ void pauses_free(struct pauses *pauses);
 
 bool pauses_has(const struct pauses *pauses, const char *site);
 /* Starts a new read of the table.  pauses_is_read() is true for the returned ticket once that read
- * has succeeded, and hosted_admit_checked() is called then. */
+ * has succeeded, and the hook on_read() is called then. */
 uint64_t pauses_read(struct pauses *pauses);
 bool pauses_is_read(const struct pauses *pauses, uint64_t ticket);
 

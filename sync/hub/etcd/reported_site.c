@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/reported_card.h"
+#include "sync/hub/etcd/reported_site.h"
 
+#include "shim/base/crc32c.h"
 #include "sync/daemon/dates.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -52,9 +54,14 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 			const json_t *row, bool is_known, bool is_paused)
 {
 	struct site_card *card = &reported->card;
+	const char *namespaces = json_string_value(json_object_get(row, "namespaces"));
 
 	reported->is_valid = true;
 	*card = (struct site_card){.profile = "twin", .state = CARD_UNKNOWN};
+	/* Without a report of the list that is in effect, the configured one is the best guess. */
+	snprintf(reported->namespaces, sizeof(reported->namespaces), "%s",
+		 namespaces ? namespaces : enrolled->namespaces);
+	card->namespaces_sum = crc32c(0, bytes_of_string(reported->namespaces));
 	if (!is_known)
 		return;
 	card->state = state_of(enrolled, row, is_paused);
@@ -65,4 +72,5 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->lag_revisions = number_of(row, "lag-revisions");
 	card->conflicts = number_of(row, "conflicts");
 	card->held = number_of(row, "held");
+	card->held_at_site = number_of(row, "held-at-site");
 }

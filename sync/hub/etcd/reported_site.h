@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* reported_card.h - the Site object of a site that this hub does not serve, made from the report of
- * the hub that does (others.h).  Threads: the daemon's loop. */
-#ifndef SYNC_DAEMON_REPORTED_CARD_H
-#define SYNC_DAEMON_REPORTED_CARD_H
+/* reported_site.h - the Site object of a site that this hub does not serve, made from the report of
+ * the hub that does (hub_peers.h).  Threads: the daemon's loop. */
+#ifndef SYNC_HUB_ETCD_REPORTED_SITE_H
+#define SYNC_HUB_ETCD_REPORTED_SITE_H
 
-#include "sync/daemon/cards.h"
 #include "sync/enrol/hub.h"
+#include "sync/kube/site_card.h"
 
 #include <jansson.h>
 
 struct reported_card {
 	bool is_valid;
-	struct site_card card; /* without its name */
+	struct site_card card; /* without its name and its namespaces */
+	char namespaces[COVER_BYTES_MAX + 1];
 	struct card_record record;
 };
 

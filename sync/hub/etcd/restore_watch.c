@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/daemon/restore_watch.h"
+#include "sync/hub/etcd/restore_watch.h"
 
 #include "shim/base/log.h"
-#include "shim/store/schema.h"
+#include "shim/base/problem.h"
 #include "sync/daemon/dates.h"
-#include "sync/daemon/list_value.h"
 #include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
+#include "sync/hub/etcd/list_value.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,8 +18,8 @@
 #define REFRESH_REVISIONS 100000
 #define TRIES_MAX 4 /* while other hubs write the key */
 
-/* The key, and the etcd at the moment when it was read. */
-struct marker {
+/* The contents of the key, and the state of etcd when the key was read. */
+struct epoch_marker {
 	int64_t epoch; /* 0: there is no key, or it cannot be read */
 	uint64_t cluster;
 	struct restore_state state;
@@ -31,7 +31,7 @@ struct marker {
 /* --- the key ---------------------------------------------------------------------------------- */
 
 /* Lines "name: number"; a later release may add others. */
-static void parse_marker(struct bytes text, struct marker *marker)
+static void parse_marker(struct bytes text, struct epoch_marker *marker)
 {
 	struct bytes line, name, value;
 	char number[24];
@@ -50,14 +50,15 @@ static void parse_marker(struct bytes text, struct marker *marker)
 	}
 }
 
-static enum err read_marker(struct etcd_client *client, struct marker *ret_marker, char *problem)
+static enum err read_marker(struct etcd_client *client, struct epoch_marker *ret_marker,
+			    char *problem)
 {
 	const struct range_op op = {.key = BYTES_LITERAL(RESTORE_KEY), .limit = 1};
 	struct etcd_page page = {.capacity = 0};
 	enum status status = etcd_range(client, &op, &page, problem);
 
-	*ret_marker = (struct marker){.etcd_revision = page.result.revision,
-				      .etcd_cluster = page.cluster};
+	*ret_marker = (struct epoch_marker){.etcd_revision = page.result.revision,
+					    .etcd_cluster = page.cluster};
 	if (status == STATUS_OK && page.result.kv_count) {
 		ret_marker->mod_revision = page.result.kvs[0].mod_revision;
 		parse_marker(page.result.kvs[0].value, ret_marker);
@@ -67,7 +68,8 @@ static enum err read_marker(struct etcd_client *client, struct marker *ret_marke
 }
 
 /* AGAIN: another hub has written the key since it was read. */
-static enum err write_marker(struct etcd_client *client, const struct marker *marker, char *problem)
+static enum err write_marker(struct etcd_client *client, const struct epoch_marker *marker,
+			     char *problem)
 {
 	const struct etcd_condition condition = {.key = BYTES_LITERAL(RESTORE_KEY),
 						 .mod_revision = marker->mod_revision};
@@ -86,16 +88,17 @@ static enum err write_marker(struct etcd_client *client, const struct marker *ma
 	if (etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
 		return ERR_TIMEOUT;
 	return answer.is_done ? ERR_OK
-			      : schema_problem(problem, ERR_AGAIN,
-					       "cannot write " RESTORE_KEY
-					       ": another hub has changed it. Try again");
+			      : problem_say(problem, ERR_AGAIN,
+					    "cannot write " RESTORE_KEY
+					    ": another hub has changed it. Try again");
 }
 
-/* --- noticing --------------------------------------------------------------------------------- */
+/* --- detection -------------------------------------------------------------------------------- */
 
-/* The sign of a restore; NULL: there is none, or another hub has noticed it already. */
-static const char *find_restore(const struct marker *marker, const struct enrol_memory *memory,
-				int64_t list_revision)
+/* Returns the evidence of a restore, or NULL if there is none or another hub has already noticed
+ * it. */
+static const char *find_restore(const struct epoch_marker *marker,
+				const struct enrol_memory *memory, int64_t list_revision)
 {
 	bool is_noticed = memory->epoch && marker->epoch > memory->epoch;
 
@@ -109,7 +112,7 @@ static const char *find_restore(const struct marker *marker, const struct enrol_
 }
 
 /* Above every epoch that a hub may remember, also one that the snapshot lacks. */
-static void begin_epoch(struct marker *marker, const struct enrol_memory *memory)
+static void begin_epoch(struct epoch_marker *marker, const struct enrol_memory *memory)
 {
 	int64_t last = marker->epoch > memory->epoch ? marker->epoch : memory->epoch;
 	int64_t now_ms = daemon_wall_ms();
@@ -117,7 +120,7 @@ static void begin_epoch(struct marker *marker, const struct enrol_memory *memory
 	marker->epoch = now_ms > last ? now_ms : last + 1;
 }
 
-static enum err note_restore(struct restore_watch *watch, struct marker *marker,
+static enum err note_restore(struct restore_watch *watch, struct epoch_marker *marker,
 			     const struct enrol_memory *memory, const char *sign, char *problem)
 {
 	int64_t now_s = daemon_wall_s();
@@ -136,11 +139,11 @@ static enum err note_restore(struct restore_watch *watch, struct marker *marker,
 }
 
 /* A full etcd refuses the write, and its list can be used all the same. */
-static void refresh_marker(struct restore_watch *watch, struct marker *marker,
+static void refresh_marker(struct restore_watch *watch, struct epoch_marker *marker,
 			   const struct enrol_memory *memory)
 {
 	char problem[STORE_PROBLEM_BYTES];
-	struct marker next = *marker;
+	struct epoch_marker next = *marker;
 
 	if (marker->epoch && marker->etcd_revision - marker->mod_revision < REFRESH_REVISIONS)
 		return;
@@ -153,7 +156,7 @@ static void refresh_marker(struct restore_watch *watch, struct marker *marker,
 static enum err check(struct restore_watch *watch, const struct enrol_memory *memory,
 		      int64_t list_revision, char *problem)
 {
-	struct marker marker;
+	struct epoch_marker marker;
 	const char *sign;
 	enum err e = read_marker(watch->client, &marker, problem);
 
@@ -172,10 +175,11 @@ static enum err check(struct restore_watch *watch, const struct enrol_memory *me
 	return e;
 }
 
-/* --- the place -------------------------------------------------------------------------------- */
+/* --- reading and writing the list ------------------------------------------------------------- */
 
-/* The memory is read first, so that a newer list that a join has written is no sign.  The key is
- * read last, because a hub begins an epoch before it changes a restored list. */
+/* The remembered revision is read first, so that a newer list that a join has written is not taken
+ * as evidence.  The key is read last, because a hub begins an epoch before it changes a restored
+ * list. */
 static enum err read_list(void *context, struct buffer *text, int64_t *ret_revision,
 			  char problem[ENROL_PROBLEM_BYTES])
 {
@@ -211,7 +215,7 @@ struct enrol_place restore_watch_place(struct restore_watch *watch)
 enum err restore_watch_confirm(struct restore_watch *watch, bool *ret_was_open,
 			       char problem[STORE_PROBLEM_BYTES])
 {
-	struct marker marker;
+	struct epoch_marker marker;
 	enum err e = read_marker(watch->client, &marker, problem);
 
 	*ret_was_open = !e && marker.state.noticed_s;

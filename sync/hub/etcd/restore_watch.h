@@ -13,15 +13,15 @@
  * The hub that notices begins a new epoch, by which the others learn of the restore.
  *
  * Ownership: zeroed but for the first two members, which are borrowed.  Threads: the client's. */
-#ifndef SYNC_DAEMON_RESTORE_WATCH_H
-#define SYNC_DAEMON_RESTORE_WATCH_H
+#ifndef SYNC_HUB_ETCD_RESTORE_WATCH_H
+#define SYNC_HUB_ETCD_RESTORE_WATCH_H
 
 #include "sync/enrol/hub.h"
 #include "sync/etcd/client.h"
 
 #define RESTORE_KEY "/sites.hub/epoch"
-/* If the hub that notices remembers no list, sites may connect for so long but do not sync.  They
- * dial at least every 10 s, and each brings the removals that it has stored. */
+/* If the hub that notices a restore remembers no list, sites may connect for this time but do not
+ * sync.  Sites reconnect at least every 10 s, and each brings the removals that it has stored. */
 #define RESTORE_QUARANTINE_S 15
 
 struct restore_state {
@@ -35,7 +35,7 @@ struct restore_watch {
 	struct restore_state state; /* as of the last read of the list */
 };
 
-/* The list in the etcd, with the check after each read. */
+/* Returns the callbacks that read and write the list in etcd.  Each read checks for a restore. */
 struct enrol_place restore_watch_place(struct restore_watch *watch);
 /* An operator has checked the list of sites.  ret_was_open: there was a restore to confirm. */
 enum err restore_watch_confirm(struct restore_watch *watch, bool *ret_was_open,

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* waiting_links.h - the links of a site that the hub is still loading from its etcd (hosted.h).
- * Their messages are queued until the site's engine can take them.
+/* waiting_links.h - the links of a site that the hub is still loading from its etcd
+ * (site_ownership.h).  Their messages are queued until the site's engine can take them.
  *
  * Ownership: a link stays in its list until it is down or admitted.  Threads: the daemon's loop.
  * Limits: a link that sends more than WAITING_BYTES_MAX meanwhile is closed. */
-#ifndef SYNC_DAEMON_WAITING_LINKS_H
-#define SYNC_DAEMON_WAITING_LINKS_H
+#ifndef SYNC_HUB_ETCD_WAITING_LINKS_H
+#define SYNC_HUB_ETCD_WAITING_LINKS_H
 
 #include "sync/daemon/site.h"
 

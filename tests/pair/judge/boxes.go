@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"kedge/tests/harness/ports"
 )
 
 const patience = 60 * time.Second // of a busy machine
@@ -35,13 +36,6 @@ type box struct {
 // pair is two of them. The first is its own witness, so it can take over and the second cannot.
 type pair struct {
 	boxes [2]*box
-}
-
-func freePort() int {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func (b *box) url() string { return fmt.Sprintf("http://127.0.0.1:%d", b.port) }
@@ -86,7 +80,7 @@ func (b *box) revision() int64 {
 func newPair(kedge, data string) *pair {
 	p := &pair{}
 	for i, name := range []string{"first", "second"} {
-		p.boxes[i] = &box{name: name, kedge: kedge, dir: filepath.Join(data, name), port: freePort(), line: freePort()}
+		p.boxes[i] = &box{name: name, kedge: kedge, dir: filepath.Join(data, name), port: ports.Free(), line: ports.Free()}
 	}
 	a, b := p.boxes[0], p.boxes[1]
 	out, err := a.verb("pair", "create", "--address", fmt.Sprintf("127.0.0.1:%d", a.line))

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* boxes.c - a run: time, the two boxes at its beginning, and its steps. */
-#include "tests/sim/boxes/boxes.h"
+/* boxes.c - one run: simulated time, the initial pair, and the steps of the plan. */
+#include "tests/sim/pair/boxes.h"
 
-#include "shim/pair/membership.h"
+#include "shim/pair/membership/membership.h"
 #include "shim/pair/pair_internal.h"
-#include "tests/sim/boxes/restores.h"
+#include "tests/sim/pair/restores.h"
 #include "tests/sim/quiet.h"
 
 #include <stdarg.h>
@@ -31,11 +31,12 @@ void boxes_fail(struct boxes *world, const char *invariant, const char *format, 
 
 /* --- time ------------------------------------------------------------------------------------- */
 
-void boxes_later(struct boxes *world, enum due due, int64_t wait_ms, unsigned box, uint64_t number)
+void boxes_later(struct boxes *world, enum due due, int64_t wait_ms, unsigned member,
+		 uint64_t number)
 {
 	queue_put(&world->queue, (struct sim_event){.at_ms = world->now_ms + wait_ms,
 						    .kind = (enum event_kind)due,
-						    .target = box,
+						    .target = member,
 						    .data = (void *)(uintptr_t)number});
 }
 
@@ -44,27 +45,27 @@ void boxes_later_with(struct boxes *world, enum due due, int64_t wait_ms, void *
 	boxes_later(world, due, wait_ms, 0, (uint64_t)(uintptr_t)data);
 }
 
-/* What belongs to a process ends with it; a paused one finds it later. */
+/* The events of a process end with that process.  A paused process gets its events later. */
 static void happen(struct boxes *world, struct sim_event *event)
 {
 	enum due due = (enum due)event->kind;
-	struct box *box = world->boxes[event->target];
+	struct member *member = world->members[event->target];
 	bool is_of_process = due < DUE_PARCEL;
 
 	if (due == DUE_QUESTION) {
-		witness_heed(world, event->data);
+		witness_handle_request(world, event->data);
 	} else if (due == DUE_START) {
-		if (event->life == box->life)
-			box_start(box);
-	} else if (!box->is_running || (is_of_process && event->life != box->life)) {
+		if (event->life == member->life)
+			member_start(member);
+	} else if (!member->is_running || (is_of_process && event->life != member->life)) {
 		if (due == DUE_PARCEL)
-			line_heed_parcel(box);
-	} else if (box_is_paused(box)) {
-		event->at_ms = box->paused_until_ms;
+			link_deliver(member);
+	} else if (member_is_paused(member)) {
+		event->at_ms = member->paused_until_ms;
 		queue_put(&world->queue, *event);
 	} else {
 		boxes_count(world, BOXES_EVENTS);
-		box_happen(box, due, (uint64_t)(uintptr_t)event->data);
+		member_happen(member, due, (uint64_t)(uintptr_t)event->data);
 	}
 }
 
@@ -83,7 +84,7 @@ void boxes_pass(struct boxes *world, int64_t ms)
 	world->now_ms = until_ms;
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- setup ------------------------------------------------------------------------------------ */
 
 static void must(struct boxes *world, enum err e, const char *problem)
 {
@@ -97,16 +98,16 @@ static void make_pair(struct boxes *world)
 	struct buffer token = BUFFER_INIT(INVITATION_BYTES_MAX);
 	char problem[PAIR_PROBLEM_BYTES] = "";
 	struct pair_plan plan = {
-		.data_dir = sim_disk_path(world->boxes[0]->disk),
+		.data_dir = sim_disk_path(world->members[0]->disk),
 		.addresses = "10.0.0.1:2392",
 		.witness = world->has_witness ? "10.0.0.9:2393" : NULL,
 		.policy = world->is_available ? "available" : NULL,
 	};
 
-	boxes_current = world->boxes[0];
+	boxes_current = world->members[0];
 	must(world, pair_create(&plan, &token, problem), problem);
-	boxes_current = world->boxes[1];
-	plan = (struct pair_plan){.data_dir = sim_disk_path(world->boxes[1]->disk),
+	boxes_current = world->members[1];
+	plan = (struct pair_plan){.data_dir = sim_disk_path(world->members[1]->disk),
 				  .addresses = "10.0.0.2:2392"};
 	must(world, pair_join(&plan, buffer_bytes(&token), problem), problem);
 	buffer_fini(&token);
@@ -127,6 +128,7 @@ static struct boxes *world_new(struct plan *plan, struct result *result, FILE *t
 	quiet_trace = trace;
 	world->has_witness = plan->sites == 3 || plan->sites == 5;
 	world->is_available = plan->sites > 3;
+	world->defers = plan->seed % 10 == 0;
 	world->has_restores = boxes_has_restores(plan);
 	for (unsigned i = 0; i < PAIR_MISTAKES; i++)
 		if (plan->mistakes & 1u << i)
@@ -140,10 +142,10 @@ static void open_world(struct boxes *world)
 	world->witness_disk = sim_disk_new(world->plan->seed);
 	witness_start(world, false);
 	for (uint8_t i = 0; i < 2; i++)
-		world->boxes[i] = box_new(world, i);
+		world->members[i] = member_new(world, i);
 	make_pair(world);
-	box_start(world->boxes[0]);
-	box_start(world->boxes[1]);
+	member_start(world->members[0]);
+	member_start(world->members[1]);
 	if (!boxes_until_pair(world))
 		boxes_fail(world, "P6", "the boxes do not become a pair");
 	if (world->has_restores)
@@ -153,7 +155,7 @@ static void open_world(struct boxes *world)
 static void close_world(struct boxes *world)
 {
 	for (int i = 0; i < 2; i++)
-		box_free(world->boxes[i]);
+		member_free(world->members[i]);
 	while (world->queue.count) {
 		struct sim_event event = queue_take(&world->queue);
 
@@ -162,14 +164,14 @@ static void close_world(struct boxes *world)
 	}
 	queue_fini(&world->queue);
 	for (int i = 0; i < 2; i++)
-		for (int kind = 0; kind <= LINE_CHANNELS; kind++)
+		for (int kind = 0; kind <= TRANSPORT_CHANNELS; kind++)
 			for (struct letter *letter = world->pipes[i][kind].first, *next; letter;
 			     letter = next) {
 				next = letter->next;
 				free(letter);
 			}
 	restores_end(world);
-	register_free(world->book);
+	votes_free(world->votes);
 	sim_disk_free(world->witness_disk);
 	free(world->rows);
 	free(world->acked);
@@ -177,14 +179,14 @@ static void close_world(struct boxes *world)
 	free(world);
 }
 
-/* --- all ----------------------------------------------------------------------------------- */
+/* --- a run ------------------------------------------------------------------------------------ */
 
 bool boxes_run(struct plan *plan, struct result *result, FILE *trace)
 {
 	struct boxes *world = world_new(plan, result, trace);
 
 	if (setjmp(world->failed))
-		return false; /* what it held goes with the process */
+		return false; /* the exit of the process frees the run */
 	open_world(world);
 	for (world->step = 0; world->step < plan->count; world->step++) {
 		const struct step *step = &plan->steps[world->step];

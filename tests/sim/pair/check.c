@@ -1,29 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check.c - what must hold of two boxes: boxes.h has the list.
+/* check.c - checks the invariants that boxes.h lists.
  *
- * The truth is made of what the boxes show: each row that one of them publishes is noted, and must
- * be the same wherever and whenever it is seen again. */
-#include "tests/sim/boxes/boxes.h"
+ * The reference history is built from what the members publish.  Each published row is recorded,
+ * and must be the same wherever and whenever it is seen again. */
+#include "tests/sim/pair/boxes.h"
 
 #include "shim/pair/pair_internal.h"
 #include "shim/store/sync.h"
 #include "sync/ledger/journal.h"
-#include "tests/sim/boxes/restores.h"
+#include "tests/sim/pair/restores.h"
 
 #include <stdlib.h>
 
 struct observing {
-	struct box *box;
+	struct member *member;
 	size_t found; /* rows that were known */
 	int64_t from;
 };
 
-static const char *name_of(const struct box *box)
+static void *resize(void *array, size_t count, size_t size)
 {
-	return box->number ? "B" : "A";
+	void *resized = reallocarray(array, count, size);
+
+	assert(resized);
+	return resized;
 }
 
-uint32_t box_number_of(struct bytes value)
+static const char *name_of(const struct member *member)
+{
+	return member->number ? "B" : "A";
+}
+
+uint32_t write_number_of(struct bytes value)
 {
 	uint32_t number = 0;
 
@@ -32,9 +40,9 @@ uint32_t box_number_of(struct bytes value)
 	return number;
 }
 
-/* --- the truth -------------------------------------------------------------------------------- */
+/* --- the reference history -------------------------------------------------------------------- */
 
-/* The first row that is not before it. */
+/* Returns the index of the first row at or after the position. */
 static size_t place_of(const struct boxes *world, int64_t revision, int64_t sub)
 {
 	size_t low = 0, high = world->row_count;
@@ -55,8 +63,7 @@ static void add(struct boxes *world, size_t at, const struct seen_row *row)
 {
 	if (world->row_count == world->row_room) {
 		world->row_room = world->row_room ? 2 * world->row_room : 1024;
-		world->rows = realloc(world->rows, world->row_room * sizeof(*world->rows));
-		assert(world->rows);
+		world->rows = resize(world->rows, world->row_room, sizeof(*world->rows));
 	}
 	memmove(world->rows + at + 1, world->rows + at, (world->row_count - at) * sizeof(*row));
 	world->rows[at] = *row;
@@ -65,23 +72,23 @@ static void add(struct boxes *world, size_t at, const struct seen_row *row)
 
 static struct seen_row seen_of(const struct log_row *row)
 {
-	struct seen_row seen = {row->revision, row->sub, box_key_of(row->key), 0};
+	struct seen_row seen = {row->revision, row->sub, key_index_of(row->key), 0};
 
 	if (!row->tombstone)
-		seen.number = box_number_of(row->value);
+		seen.number = write_number_of(row->value);
 	return seen;
 }
 
 static enum err see(void *context, const struct log_row *row)
 {
 	struct observing *observing = context;
-	struct boxes *world = observing->box->world;
+	struct boxes *world = observing->member->world;
 	struct seen_row seen = seen_of(row);
 	size_t at = place_of(world, seen.revision, seen.sub);
 	const struct seen_row *known = &world->rows[at];
 
 	boxes_count(world, BOXES_ROWS);
-	observing->box->has[seen.number] = true;
+	observing->member->has[seen.number] = true;
 	if (at == world->row_count || known->revision != seen.revision || known->sub != seen.sub) {
 		add(world, at, &seen);
 		observing->found++;
@@ -92,13 +99,13 @@ static enum err see(void *context, const struct log_row *row)
 	    seen.revision > world->forked)
 		boxes_fail(world, "P4",
 			   "%s shows %u in %s as revision %lld, under which a client saw %u in %s",
-			   name_of(observing->box), seen.number, box_keys[seen.key],
-			   (long long)seen.revision, known->number, box_keys[known->key]);
+			   name_of(observing->member), seen.number, test_keys[seen.key],
+			   (long long)seen.revision, known->number, test_keys[known->key]);
 	return ERR_OK;
 }
 
-/* Rows that were compacted before anybody looked. */
-static void see_live(struct box *box, int64_t revision)
+/* Records the live values, for rows that were compacted before they were observed. */
+static void see_live(struct member *member, int64_t revision)
 {
 	const struct range_op op = {
 		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .revision = revision};
@@ -106,95 +113,128 @@ static void see_live(struct box *box, int64_t revision)
 	struct arena arena;
 
 	arena_init(&arena, MIB);
-	if (!store_range(box->reader, &op, &arena, &result))
+	if (!store_range(member->reader, &op, &arena, &result))
 		for (size_t i = 0; i < result.kv_count; i++)
-			box->has[box_number_of(result.kvs[i].value)] = true;
+			member->has[write_number_of(result.kvs[i].value)] = true;
 	arena_fini(&arena);
 }
 
 static enum err have(void *context, const struct log_row *row)
 {
-	struct box *box = context;
+	struct member *member = context;
 
 	if (!row->tombstone)
-		box->has[box_number_of(row->value)] = true;
+		member->has[write_number_of(row->value)] = true;
 	return ERR_OK;
 }
 
-void check_start(struct box *box)
+void check_start(struct member *member)
 {
 	struct log_op op = {
-		.from = store_swept(box->store), .rows_max = 10000, .bytes_max = SIZE_MAX};
+		.from = store_swept(member->store), .rows_max = 10000, .bytes_max = SIZE_MAX};
 
-	op.to = store_head(box->store);
-	while (op.from < op.to && !store_log(box->reader, &op, have, box, &op.from))
+	op.to = store_head(member->store);
+	while (op.from < op.to && !store_log(member->reader, &op, have, member, &op.from))
 		;
-	if (box->world->has_restores && store_compacted(box->store) > 0)
-		see_live(box, store_compacted(box->store));
+	if (member->world->has_restores && store_compacted(member->store) > 0)
+		see_live(member, store_compacted(member->store));
 }
 
-/* Everything that clients can see at the box since the last look. */
-static void observe(struct box *box)
+/* The log ends before the deferred revisions.  Each of them is a single put. */
+static enum err see_deferred(struct observing *observing, int64_t revision)
 {
-	struct boxes *world = box->world;
-	int64_t head = store_head(box->store);
-	struct observing observing = {.box = box, .from = box->observed};
+	const struct range_op op = {
+		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .revision = revision};
+	struct member *member = observing->member;
+	struct range_result result = {0};
+	struct arena arena;
+	enum err e;
 
-	while (box->observed < head) {
-		const struct log_op op = {.from = box->observed,
+	arena_init(&arena, MIB);
+	e = store_range(member->reader, &op, &arena, &result);
+	for (size_t i = 0; !e && i < result.kv_count; i++) {
+		const struct kv *kv = &result.kvs[i];
+		const struct log_row row = {
+			.revision = revision, .key = kv->key, .value = kv->value};
+
+		if (kv->mod_revision == revision)
+			see(observing, &row);
+	}
+	arena_fini(&arena);
+	boxes_count(member->world, BOXES_DEFERRED);
+	if (!e)
+		member->observed = revision;
+	return e;
+}
+
+/* Checks everything that the member has published since the last call. */
+static void observe(struct member *member)
+{
+	struct boxes *world = member->world;
+	int64_t head = store_head(member->store);
+	struct observing observing = {.member = member, .from = member->observed};
+
+	while (member->observed < head) {
+		const struct log_op op = {.from = member->observed,
 					  .to = head,
 					  .rows_max = 10000,
 					  .bytes_max = SIZE_MAX};
-		enum err e = store_log(box->reader, &op, see, &observing, &box->observed);
+		enum err e =
+			member->observed < store_settled(member->store)
+				? store_log(member->reader, &op, see, &observing, &member->observed)
+				: see_deferred(&observing, member->observed + 1);
 
 		if (e == ERR_COMPACTED) {
-			box->observed = store_compacted(box->store);
-			observing = (struct observing){.box = box, .from = box->observed};
-			see_live(box, 0);
+			member->observed = store_compacted(member->store);
+			observing = (struct observing){.member = member, .from = member->observed};
+			see_live(member, 0);
 			if (world->has_restores)
-				see_live(box, box->observed);
+				see_live(member, member->observed);
 		} else if (e) {
-			return; /* of a disk that died */
+			return; /* the disk has failed */
 		}
 	}
-	if (observing.from < store_compacted(box->store) || world->forked)
+	if (observing.from < store_compacted(member->store) || world->forked)
 		return;
 	if (observing.found !=
 	    place_of(world, head + 1, 0) - place_of(world, observing.from + 1, 0))
 		boxes_fail(world, "P4", "%s has lost rows in (%lld, %lld] that clients saw",
-			   name_of(box), (long long)observing.from, (long long)head);
+			   name_of(member), (long long)observing.from, (long long)head);
 }
 
 /* --- after each event ------------------------------------------------------------------------- */
 
-static bool goes_alone(const struct box *box)
+static bool leads_with_vote(const struct member *member)
 {
-	return box->is_running && box->role == PAIR_ALONE && !box->pair->rules.facts.unsure;
+	return member->is_running && member->role == PAIR_DEGRADED &&
+	       !member->pair->core.election.facts.unfenced;
 }
 
-/* Its clients list anew: what they know lies behind the compaction of the history that it has. */
-static void check_relist(struct box *box)
+/* After a merge, the clients of the member that gave way must relist.  Every revision that they
+ * know must therefore be compacted. */
+static void check_relist(struct member *member)
 {
-	if (box->role == PAIR_FOLLOWS && !box->world->was_restored &&
-	    store_compacted(box->store) < box->apart)
-		boxes_fail(box->world, "P4",
+	if (member->role == PAIR_FOLLOWER && !member->world->was_restored &&
+	    store_compacted(member->store) < member->diverged)
+		boxes_fail(member->world, "P4",
 			   "%s had revision %lld apart, and follows a history that is compacted at"
 			   " %lld: its clients would read on",
-			   name_of(box), (long long)box->apart,
-			   (long long)store_compacted(box->store));
-	if (box->role == PAIR_FOLLOWS || box->role == PAIR_ALONE)
-		box->apart = 0; /* or it went on with what it had */
+			   name_of(member), (long long)member->diverged,
+			   (long long)store_compacted(member->store));
+	if (member->role == PAIR_FOLLOWER || member->role == PAIR_DEGRADED)
+		member->diverged = 0; /* or it continued with its own history */
 }
 
-/* The other may give out those before, too. */
-static void check_jump(const struct box *box)
+/* A member without a vote must jump, because its peer may assign the revisions before the jump. */
+static void check_jump(const struct member *member)
 {
-	const struct pair_facts *facts = &box->pair->state.box.facts;
+	const struct election_facts *facts = &member->pair->core.state.member.facts;
 
-	if (box->role == PAIR_ALONE && facts->unsure && store_head(box->store) < facts->fork)
-		boxes_fail(box->world, "P4",
+	if (member->role == PAIR_DEGRADED && facts->unfenced &&
+	    store_head(member->store) < facts->fork)
+		boxes_fail(member->world, "P4",
 			   "%s went on without a yes, and counts on from revision %lld",
-			   name_of(box), (long long)store_head(box->store));
+			   name_of(member), (long long)store_head(member->store));
 }
 
 /* A witness that lost its disk may vote twice, and a member without a vote may lack data. */
@@ -209,53 +249,58 @@ static unsigned allowed_incidents(const struct boxes *world)
 	return 0;
 }
 
-static void check_incidents(struct box *box)
+static void check_incidents(struct member *member)
 {
-	struct boxes *world = box->world;
-	unsigned incidents = box->pair->state.box.history.incidents;
+	struct boxes *world = member->world;
+	unsigned incidents = member->pair->core.state.member.history.incidents;
 
 	if (world->result->seen[BOXES_TWINS])
 		incidents &= ~(unsigned)INCIDENT_CLONE;
 	if (incidents & ~allowed_incidents(world))
 		boxes_fail(world, "P8", "%s reports the incidents 0x%x, and nothing was restored",
-			   name_of(box), incidents);
-	if (box->owes_incident && box->role == PAIR_JOINS && !(incidents & INCIDENT_DATA_KEPT))
+			   name_of(member), incidents);
+	if (member->owes_incident && member->role == PAIR_CATCHING_UP &&
+	    !(incidents & INCIDENT_DATA_KEPT))
 		boxes_fail(world, "P8", "%s saved data to a file, and does not report it",
-			   name_of(box));
-	if (box->must_not_lead && (box->role == PAIR_ALONE || box->role == PAIR_LEADS))
-		boxes_fail(world, "P9", "%s lost its database, and leads", name_of(box));
-	if (box->pair->state.box.facts.level && !box->pair->state.box.facts.alone &&
-	    box->pair->rules.other.role == PAIR_LEADS)
-		box->must_not_lead = false;
+			   name_of(member));
+	if (member->must_not_lead && (member->role == PAIR_DEGRADED || member->role == PAIR_LEADER))
+		boxes_fail(world, "P9", "%s lost its database, and leads", name_of(member));
+	if (member->pair->core.state.member.facts.in_sync &&
+	    !member->pair->core.state.member.facts.degraded &&
+	    member->pair->core.election.other.role == PAIR_LEADER)
+		member->must_not_lead = false;
 }
 
-void check_box(struct box *box)
+void check_member(struct member *member)
 {
-	struct boxes *world = box->world;
+	struct boxes *world = member->world;
 
-	if (!box->store)
+	if (!member->store)
 		return;
-	if (box->pair->state.box.facts.apart && !box->apart) {
-		box->apart = store_head(box->store);
-		check_overwritten(box);
+	if (member->pair->core.state.member.facts.diverged && !member->diverged) {
+		member->diverged = store_head(member->store);
+		check_overwritten(member);
 	}
-	if (box->apart)
-		check_relist(box);
-	check_jump(box);
-	check_incidents(box);
-	box->is_alone = box->pair->state.box.facts.alone;
-	box->is_level = box->pair->state.box.facts.level;
-	if (pair_is_sure(box->pair) && store_head(box->store) > box->observed)
-		observe(box);
-	if (pair_is_sure(box->pair) && store_head(box->store) > world->known)
-		world->known = store_head(box->store);
-	if (!world->forked && goes_alone(world->boxes[0]) && goes_alone(world->boxes[1]))
+	if (member->diverged)
+		check_relist(member);
+	check_jump(member);
+	check_incidents(member);
+	member->is_degraded = member->pair->core.state.member.facts.degraded;
+	member->is_in_sync = member->pair->core.state.member.facts.in_sync;
+	/* The jump after a loss of deferred writes compacts rows that no member has published. */
+	if ((pair_is_readable(member->pair) || (world->defers && member->pair->core.is_jumping)) &&
+	    store_head(member->store) > member->observed)
+		observe(member);
+	if (pair_is_readable(member->pair) && store_head(member->store) > world->known)
+		world->known = store_head(member->store);
+	if (!world->forked && leads_with_vote(world->members[0]) &&
+	    leads_with_vote(world->members[1]))
 		boxes_fail(world, "P2", "both boxes went on alone");
 }
 
-/* --- what clients are told -------------------------------------------------------------------- */
+/* --- responses to clients --------------------------------------------------------------------- */
 
-void check_answered(struct box *port, int64_t revision, int64_t least)
+void check_answered(struct member *port, int64_t revision, int64_t least)
 {
 	if (revision < least && !port->world->forked)
 		boxes_fail(port->world, "P3",
@@ -263,7 +308,12 @@ void check_answered(struct box *port, int64_t revision, int64_t least)
 			   name_of(port), (long long)revision, (long long)least);
 }
 
-void check_read(struct box *port, int64_t revision, unsigned key, uint32_t number)
+static bool has_restarted(const struct boxes *world)
+{
+	return world->members[0]->life || world->members[1]->life;
+}
+
+void check_read(struct member *port, int64_t revision, unsigned key, uint32_t number)
 {
 	const struct boxes *world = port->world;
 	uint32_t wanted = 0;
@@ -273,22 +323,24 @@ void check_read(struct box *port, int64_t revision, unsigned key, uint32_t numbe
 			wanted = world->rows[i].number;
 			break;
 		}
+	if (world->defers && key < DEFERRED_KEYS && has_restarted(world))
+		return;
 	if (number != wanted && !world->forked)
 		boxes_fail(port->world, "P3", "%s reads %u in %s at revision %lld, where %u is",
-			   name_of(port), number, box_keys[key], (long long)revision, wanted);
+			   name_of(port), number, test_keys[key], (long long)revision, wanted);
 }
 
-static bool has_alone(const struct box *box, int64_t revision)
+static bool has_as_degraded(const struct member *member, int64_t revision)
 {
-	return box->is_alone && box->stored >= revision;
+	return member->is_degraded && member->stored >= revision;
 }
 
-void check_acked(struct box *port, uint32_t number, int64_t revision)
+void check_acked(struct member *port, uint32_t number, int64_t revision)
 {
 	struct boxes *world = port->world;
-	const struct box *a = world->boxes[0], *b = world->boxes[1];
+	const struct member *a = world->members[0], *b = world->members[1];
 
-	if (!world->forked && !has_alone(a, revision) && !has_alone(b, revision) &&
+	if (!world->forked && !has_as_degraded(a, revision) && !has_as_degraded(b, revision) &&
 	    (a->stored < revision || b->stored < revision))
 		boxes_fail(
 			world, "P1",
@@ -297,69 +349,68 @@ void check_acked(struct box *port, uint32_t number, int64_t revision)
 			name_of(port), number, (long long)revision, (long long)a->stored,
 			(long long)b->stored);
 	port->has[number] = true;
-	box_tell(port, "answers write %u: revision %lld", number, (long long)revision);
-	world->acked = realloc(world->acked, (world->acked_count + 1) * sizeof(*world->acked));
-	assert(world->acked);
+	member_trace(port, "answers write %u: revision %lld", number, (long long)revision);
+	world->acked = resize(world->acked, world->acked_count + 1, sizeof(*world->acked));
 	world->acked[world->acked_count++] = (struct acked){number, revision};
 }
 
-void check_granted(struct box *port, uint32_t lease)
+void check_granted(struct member *port, uint32_t lease)
 {
 	struct boxes *world = port->world;
 
 	boxes_count(world, BOXES_GRANTED);
-	box_tell(port, "grants lease %u", lease);
-	world->leases = realloc(world->leases, (world->lease_count + 1) * sizeof(*world->leases));
-	assert(world->leases);
+	member_trace(port, "grants lease %u", lease);
+	world->leases = resize(world->leases, world->lease_count + 1, sizeof(*world->leases));
 	world->leases[world->lease_count++] = lease;
 }
 
-void check_level(struct box *box)
+void check_in_sync(struct member *member)
 {
-	if (!box->world->has_restores)
-		memcpy(box->has, box->world->boxes[!box->number]->has, sizeof(box->has));
+	if (!member->world->has_restores)
+		memcpy(member->has, member->world->members[!member->number]->has,
+		       sizeof(member->has));
 }
 
-/* --- in the end ------------------------------------------------------------------------------- */
+/* --- at the end of a run ---------------------------------------------------------------------- */
 
-void check_kept_apart(struct box *box)
+void check_kept_diverged(struct member *member)
 {
-	if (box->world->has_restores)
-		restores_read_disk(box->world, box->disk, box->world->kept);
-	for (uint32_t i = 0; i <= box->world->last_write; i++)
-		box->world->kept[i] |= box->has[i];
+	if (member->world->has_restores)
+		restores_read_disk(member->world, member->disk, member->world->kept);
+	for (uint32_t i = 0; i <= member->world->last_write; i++)
+		member->world->kept[i] |= member->has[i];
 }
 
-static void note_overwritten(struct box *box, bool is_apart)
+static void note_overwritten(struct member *member, bool is_diverged)
 {
 	const struct range_op op = {.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0")};
-	struct boxes *world = box->world;
+	struct boxes *world = member->world;
 	struct range_result result = {0};
 	bool is_shown[BOXES_WRITES_MAX] = {false};
 	struct arena arena;
 
 	arena_init(&arena, MIB);
-	if (!store_range(box->reader, &op, &arena, &result))
+	if (!store_range(member->reader, &op, &arena, &result))
 		for (size_t i = 0; i < result.kv_count; i++)
-			is_shown[box_number_of(result.kvs[i].value)] = true;
+			is_shown[write_number_of(result.kvs[i].value)] = true;
 	arena_fini(&arena);
 	for (uint32_t i = 0; i <= world->last_write; i++) {
-		world->kept[i] |= box->has[i] && !is_shown[i];
-		world->shown_apart[i] |= is_apart && box->has[i] && is_shown[i];
+		world->kept[i] |= member->has[i] && !is_shown[i];
+		world->shown_diverged[i] |= is_diverged && member->has[i] && is_shown[i];
 	}
 }
 
-void check_overwritten(struct box *box)
+void check_overwritten(struct member *member)
 {
-	note_overwritten(box, true);
+	note_overwritten(member, true);
 }
 
-void check_superseded(struct box *box)
+void check_superseded(struct member *member)
 {
-	note_overwritten(box, false);
+	note_overwritten(member, false);
 }
 
-/* What either wrote apart and is not shown. */
+/* The journal has the split-brain writes that lost a conflict. */
 static bool see_journal(void *context, struct bytes name, struct bytes value)
 {
 	struct boxes *world = context;
@@ -369,82 +420,83 @@ static bool see_journal(void *context, struct bytes name, struct bytes value)
 	if (!journal_decode(value, &entry))
 		boxes_fail(world, "P7", "the journal cannot be read");
 	boxes_count(world, BOXES_JOURNAL);
-	if (entry.id.part != PART_TYPE) /* else it says of what kind the value is */
-		world->kept[box_number_of(entry.sibling.value)] = true;
+	if (entry.id.part != PART_TYPE) /* that part names only the value's type */
+		world->kept[write_number_of(entry.sibling.value)] = true;
 	return true;
 }
 
 struct counting {
-	struct box *box;
+	struct member *member;
 	unsigned char rows[BOXES_WRITES_MAX];
 };
 
 static enum err count_row(void *context, const struct log_row *row)
 {
 	struct counting *counting = context;
-	uint32_t number = row->tombstone ? 0 : box_number_of(row->value);
+	uint32_t number = row->tombstone ? 0 : write_number_of(row->value);
 
 	if (number && counting->rows[number]++)
-		boxes_fail(counting->box->world, "P7",
+		boxes_fail(counting->member->world, "P7",
 			   "write %u is in the log of %s twice: it came back", number,
-			   name_of(counting->box));
+			   name_of(counting->member));
 	return ERR_OK;
 }
 
-/* Nobody writes a number again: what was told twice must not be taken in twice. */
-static void check_once(struct box *box)
+/* Each write has a unique number, so a change that was sent twice must appear only once. */
+static void check_once(struct member *member)
 {
-	struct counting counting = {.box = box};
+	struct counting counting = {.member = member};
 	struct log_op op = {
-		.from = store_swept(box->store), .rows_max = 10000, .bytes_max = SIZE_MAX};
+		.from = store_swept(member->store), .rows_max = 10000, .bytes_max = SIZE_MAX};
 
-	op.to = store_head(box->store);
-	while (op.from < op.to && !store_log(box->reader, &op, count_row, &counting, &op.from))
+	op.to = store_settled(member->store);
+	while (op.from < op.to && !store_log(member->reader, &op, count_row, &counting, &op.from))
 		;
 }
 
-static void check_leases(const struct box *box)
+static void check_leases(const struct member *member)
 {
-	const struct boxes *world = box->world;
+	const struct boxes *world = member->world;
 	struct lease_info info;
 	struct arena arena;
 
 	arena_init(&arena, MIB);
 	for (size_t i = 0; i < world->lease_count && !world->forked; i++)
-		if (store_lease_info(box->store, world->leases[i], false, &arena, &info) ||
+		if (store_lease_info(member->store, world->leases[i], false, &arena, &info) ||
 		    info.remaining_seconds < 0)
-			boxes_fail(box->world, "P1", "lease %u was granted, and %s has not got it",
-				   world->leases[i], name_of(box));
+			boxes_fail(member->world, "P1",
+				   "lease %u was granted, and %s has not got it", world->leases[i],
+				   name_of(member));
 	arena_fini(&arena);
 }
 
 void check_pair(struct boxes *world)
 {
 	for (int i = 0; i < 2; i++) {
-		struct box *box = world->boxes[i];
+		struct member *member = world->members[i];
 
-		boxes_current = box;
-		box->observed = 0;
-		check_box(box);
-		check_kept_apart(box);
-		if (store_state_scan(box->reader, BYTES_LITERAL("journal/"),
+		boxes_current = member;
+		member->observed = 0;
+		check_member(member);
+		check_kept_diverged(member);
+		if (store_state_scan(member->reader, BYTES_LITERAL("journal/"),
 				     BYTES_LITERAL("journal0"), see_journal, world))
 			boxes_fail(world, "P7", "the journal cannot be read");
 		if (!world->was_restored)
-			check_once(box);
-		check_leases(box);
+			check_once(member);
+		check_leases(member);
 	}
-	if (store_head(world->boxes[0]->store) != store_head(world->boxes[1]->store))
+	if (store_head(world->members[0]->store) != store_head(world->members[1]->store))
 		boxes_fail(world, "P6", "A has revision %lld, B %lld",
-			   (long long)store_head(world->boxes[0]->store),
-			   (long long)store_head(world->boxes[1]->store));
+			   (long long)store_head(world->members[0]->store),
+			   (long long)store_head(world->members[1]->store));
 	for (size_t i = 0; i < world->acked_count && !world->has_lost; i++)
 		if (!world->kept[world->acked[i].number])
 			boxes_fail(world, world->forked ? "P7" : "P1",
 				   "write %u, answered as revision %lld, is nowhere",
 				   world->acked[i].number, (long long)world->acked[i].revision);
 	for (uint32_t i = 1; i <= world->last_write && !world->has_lost; i++)
-		if (world->shown_apart[i] && !world->kept[i])
+		if (world->shown_diverged[i] && !world->kept[i])
 			boxes_fail(world, "P7", "write %u, shown while both were alone, is nowhere",
 				   i);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* clients.c - what clients ask at either box, and who answers: the rules of shim/rpc/route.c and
- * shim/serve/forward.c, without their messages. */
-#include "tests/sim/boxes/boxes.h"
+/* clients.c - client requests at either member.  It models the routing of shim/rpc/route.c and
+ * shim/pair/forward/forward.c, without their message formats. */
+#include "tests/sim/pair/boxes.h"
 
 #include "shim/base/list.h"
 
@@ -11,28 +11,28 @@
 #define LEASE_SECONDS 1000000
 
 enum place {
-	HELD,	/* nobody leads */
-	AWAY,	/* with who leads */
-	ASKED,	/* is it still so? */
-	WRITES, /* the store has it */
-	EARLY,	/* until its revision is shown here */
-	GONE,	/* its client was told that nobody knows; the store has it still */
+	HELD,	/* there is no leader */
+	AWAY,	/* forwarded to the leader */
+	ASKED,	/* waits for a role confirmation */
+	WRITES, /* submitted to the store */
+	EARLY,	/* waits until its revision is published here */
+	GONE,	/* timed out at the client, but still in the store */
 };
 
 struct request_of {
 	struct request_of *next;
-	struct box *port;
+	struct member *port;
 	enum asked what;
 	enum place place;
 	unsigned key;
 	uint32_t number;  /* of the write */
-	int64_t compared; /* of a CAS, or what is to be compacted */
+	int64_t compared; /* the revision of a CAS or of a compaction */
 	int64_t since_ms;
-	int64_t least;	  /* what clients knew before */
+	int64_t least;	  /* the newest revision that clients knew at its start */
 	int64_t revision; /* of the answer */
 	uint64_t id;
 	uint64_t session;
-	bool is_relayed; /* the other box's client's */
+	bool is_relayed; /* forwarded by the peer */
 	bool is_done;
 	bool has_changed;
 	struct op op;
@@ -42,7 +42,7 @@ struct request_of {
 	char value[16];
 };
 
-struct words {
+struct envelope {
 	enum { REQUEST, DO_YOU_LEAD, DO_YOU_FOLLOW, ANSWER } kind;
 	enum asked what;
 	uint64_t id;
@@ -54,13 +54,13 @@ struct words {
 	int64_t revision;
 };
 
-const char *const box_keys[BOX_KEYS] = {"a", "b", "c", "d", "e", "f"};
+const char *const test_keys[TEST_KEYS] = {"a", "b", "c", "d", "e", "f"};
 
-unsigned box_key_of(struct bytes key)
+unsigned key_index_of(struct bytes key)
 {
-	return key.size == 1 && key.data[0] >= 'a' && key.data[0] < 'a' + BOX_KEYS
+	return key.size == 1 && key.data[0] >= 'a' && key.data[0] < 'a' + TEST_KEYS
 		       ? (unsigned)(key.data[0] - 'a')
-		       : BOX_KEYS;
+		       : TEST_KEYS;
 }
 
 static bool writes(const struct request_of *request)
@@ -79,7 +79,7 @@ static void free_request(struct request_of *request)
 	free(request);
 }
 
-static struct request_of *new_request(struct box *port, enum asked what)
+static struct request_of *new_request(struct member *port, enum asked what)
 {
 	struct request_of *request = calloc(1, sizeof(*request));
 
@@ -105,7 +105,7 @@ static void on_done(struct op *op)
 
 static void make_op(struct request_of *request)
 {
-	struct bytes key = bytes_of_string(box_keys[request->key]);
+	struct bytes key = bytes_of_string(test_keys[request->key]);
 	struct op *op = &request->op;
 	struct put_op put = {.key = key};
 
@@ -177,7 +177,7 @@ static void take_result(struct request_of *request)
 
 /* --- answers ---------------------------------------------------------------------------------- */
 
-/* The client is told that it may have been done. */
+/* The client is told that the outcome is unknown. */
 static void is_unknown(struct request_of *request)
 {
 	if (writes(request) && !request->is_relayed && request->place != GONE)
@@ -186,25 +186,25 @@ static void is_unknown(struct request_of *request)
 
 static void read_there(struct request_of *request)
 {
-	struct box *port = request->port;
-	struct range_op op = {.key = bytes_of_string(box_keys[request->key])};
+	struct member *port = request->port;
+	struct range_op op = {.key = bytes_of_string(test_keys[request->key])};
 	struct range_result result;
 	uint32_t number = 0;
 
 	assert(!store_range(port->reader, &op, &request->arena, &result));
 	if (result.kv_count)
-		number = box_number_of(result.kvs[0].value);
+		number = write_number_of(result.kvs[0].value);
 	boxes_count(port->world, BOXES_READS);
-	box_tell(port, "reads %u in %s at revision %lld (asked at %lld, session %llu)", number,
-		 box_keys[request->key], (long long)result.revision, (long long)request->since_ms,
-		 (unsigned long long)request->session);
+	member_trace(port, "reads %u in %s at revision %lld (asked at %lld, session %llu)", number,
+		     test_keys[request->key], (long long)result.revision,
+		     (long long)request->since_ms, (unsigned long long)request->session);
 	check_answered(port, result.revision, request->least);
 	check_read(port, result.revision, request->key, number);
 }
 
 static void answer(struct request_of *request)
 {
-	struct box *port = request->port;
+	struct member *port = request->port;
 
 	if (!writes(request)) {
 		read_there(request);
@@ -228,126 +228,127 @@ static void answer_when_shown(struct request_of *request)
 		answer(request);
 }
 
-/* --- the other box ---------------------------------------------------------------------------- */
+/* --- the peer --------------------------------------------------------------------------------- */
 
-static enum err say(struct box *box, uint64_t session, const struct words *words)
+static enum err say(struct member *member, uint64_t session, const struct envelope *envelope)
 {
-	return line_send(box->line, session, LINE_FORWARD, bytes_of(words, sizeof(*words)));
+	return transport_send(member->transport, session, TRANSPORT_FORWARD,
+			      bytes_of(envelope, sizeof(*envelope)));
 }
 
-static void send_away(struct request_of *request, struct words words, enum place place)
+static void send_away(struct request_of *request, struct envelope envelope, enum place place)
 {
-	request->session = line_session(request->port->line);
-	words.id = request->id = ++request->port->world->last_request;
+	request->session = transport_session(request->port->transport);
+	envelope.id = request->id = ++request->port->world->last_request;
 	request->place = place;
-	if (!request->session || say(request->port, request->session, &words))
+	if (!request->session || say(request->port, request->session, &envelope))
 		request->place = HELD;
 }
 
-static void hear_request(struct box *box, uint64_t session, const struct words *words)
+static void hear_request(struct member *member, uint64_t session, const struct envelope *envelope)
 {
-	bool leads = box->role == PAIR_ALONE || box->role == PAIR_LEADS;
-	struct words no = {.kind = ANSWER, .id = words->id, .err = ERR_NOT_LEADER};
+	bool leads = member->role == PAIR_DEGRADED || member->role == PAIR_LEADER;
+	struct envelope no = {.kind = ANSWER, .id = envelope->id, .err = ERR_NOT_LEADER};
 	struct request_of *request;
 
 	if (!leads) {
-		say(box, session, &no);
+		say(member, session, &no);
 		return;
 	}
-	request = new_request(box, words->what);
+	request = new_request(member, envelope->what);
 	request->is_relayed = true;
 	request->session = session;
-	request->id = words->id;
-	request->key = words->key;
-	request->number = words->number;
-	request->compared = words->compared;
+	request->id = envelope->id;
+	request->key = envelope->key;
+	request->number = envelope->number;
+	request->compared = envelope->compared;
 	submit(request);
 }
 
-static void hear_question(struct box *box, uint64_t session, const struct words *words)
+static void hear_question(struct member *member, uint64_t session, const struct envelope *envelope)
 {
-	bool leads = box->role == PAIR_ALONE || box->role == PAIR_LEADS;
-	bool is_so = words->kind == DO_YOU_LEAD ? leads : box->role == PAIR_FOLLOWS;
-	struct words answer_words = {.kind = ANSWER,
-				     .id = words->id,
-				     .err = is_so ? ERR_OK : ERR_NOT_LEADER,
-				     .revision = leads ? store_head(box->store) : 0};
+	bool leads = member->role == PAIR_DEGRADED || member->role == PAIR_LEADER;
+	bool is_so = envelope->kind == DO_YOU_LEAD ? leads : member->role == PAIR_FOLLOWER;
+	struct envelope answer_words = {.kind = ANSWER,
+					.id = envelope->id,
+					.err = is_so ? ERR_OK : ERR_NOT_LEADER,
+					.revision = leads ? store_head(member->store) : 0};
 
-	say(box, session, &answer_words);
+	say(member, session, &answer_words);
 }
 
-static void hear_answer(struct box *box, const struct words *words)
+static void hear_answer(struct member *member, const struct envelope *envelope)
 {
-	struct request_of *request = box->requests;
+	struct request_of *request = member->requests;
 
-	while (request && (request->id != words->id || request->is_relayed ||
+	while (request && (request->id != envelope->id || request->is_relayed ||
 			   (request->place != AWAY && request->place != ASKED)))
 		request = request->next;
 	if (!request)
 		return;
-	if (words->err == ERR_NOT_LEADER) {
+	if (envelope->err == ERR_NOT_LEADER) {
 		request->place = HELD;
-	} else if (words->err) {
+	} else if (envelope->err) {
 		free_request(request);
 	} else {
-		request->revision = words->revision;
-		request->has_changed = words->has_changed;
+		request->revision = envelope->revision;
+		request->has_changed = envelope->has_changed;
 		answer_when_shown(request);
 	}
 }
 
 void clients_hear(void *context, uint64_t session, struct buffer *message)
 {
-	struct words words;
+	struct envelope envelope;
 
-	assert(message->size == sizeof(words));
-	memcpy(&words, buffer_bytes(message).data, sizeof(words));
-	if (words.kind == REQUEST)
-		hear_request(context, session, &words);
-	else if (words.kind == ANSWER)
-		hear_answer(context, &words);
+	assert(message->size == sizeof(envelope));
+	memcpy(&envelope, buffer_bytes(message).data, sizeof(envelope));
+	if (envelope.kind == REQUEST)
+		hear_request(context, session, &envelope);
+	else if (envelope.kind == ANSWER)
+		hear_answer(context, &envelope);
 	else
-		hear_question(context, session, &words);
+		hear_question(context, session, &envelope);
 }
 
-/* --- who answers ------------------------------------------------------------------------------ */
+/* --- routing ---------------------------------------------------------------------------------- */
 
 static void decide(struct request_of *request)
 {
-	const struct words words = {.kind = REQUEST,
-				    .what = request->what,
-				    .key = request->key,
-				    .number = request->number,
-				    .compared = request->compared};
+	const struct envelope envelope = {.kind = REQUEST,
+					  .what = request->what,
+					  .key = request->key,
+					  .number = request->number,
+					  .compared = request->compared};
 	enum pair_role role = request->port->role;
 
-	if (role != PAIR_ALONE && role != PAIR_LEADS && role != PAIR_FOLLOWS)
+	if (role != PAIR_DEGRADED && role != PAIR_LEADER && role != PAIR_FOLLOWER)
 		return;
-	if (writes(request) && role == PAIR_FOLLOWS)
-		send_away(request, words, AWAY);
+	if (writes(request) && role == PAIR_FOLLOWER)
+		send_away(request, envelope, AWAY);
 	else if (writes(request))
 		submit(request);
-	else if (role == PAIR_ALONE || boxes_errs(LOCAL_READ))
+	else if (role == PAIR_DEGRADED || boxes_errs(LOCAL_READ))
 		answer_when_shown(request);
 	else
-		send_away(
-			request,
-			(struct words){.kind = role == PAIR_FOLLOWS ? DO_YOU_LEAD : DO_YOU_FOLLOW},
-			ASKED);
+		send_away(request,
+			  (struct envelope){.kind = role == PAIR_FOLLOWER ? DO_YOU_LEAD
+									  : DO_YOU_FOLLOW},
+			  ASKED);
 }
 
 static void finish_write(struct request_of *request)
 {
 	enum err e = request->op.err;
-	struct words words = {.kind = ANSWER, .id = request->id, .err = e};
+	struct envelope envelope = {.kind = ANSWER, .id = request->id, .err = e};
 
 	take_result(request);
 	if (request->place == GONE) {
 		free_request(request);
 	} else if (request->is_relayed) {
-		words.revision = request->revision;
-		words.has_changed = request->has_changed;
-		say(request->port, request->session, &words);
+		envelope.revision = request->revision;
+		envelope.has_changed = request->has_changed;
+		say(request->port, request->session, &envelope);
 		free_request(request);
 	} else if (e == ERR_NOT_LEADER) {
 		request->place = HELD;
@@ -374,7 +375,7 @@ static void give_up(struct request_of *request)
 
 static void look_at(struct request_of *request)
 {
-	struct box *port = request->port;
+	struct member *port = request->port;
 	bool has_place = request->place == AWAY || request->place == ASKED;
 
 	if ((request->place == WRITES || request->place == GONE) && request->is_done)
@@ -382,10 +383,10 @@ static void look_at(struct request_of *request)
 	else if (request->place != GONE && !request->is_relayed &&
 		 port->world->now_ms > request->since_ms + TIMEOUT_MS)
 		give_up(request);
-	else if (has_place && request->session != line_session(port->line) &&
+	else if (has_place && request->session != transport_session(port->transport) &&
 		 request->place == AWAY)
 		give_up(request);
-	else if (has_place && request->session != line_session(port->line))
+	else if (has_place && request->session != transport_session(port->transport))
 		request->place = HELD;
 	else if (request->place == EARLY && request->revision <= store_head(port->store))
 		answer(request);
@@ -393,9 +394,9 @@ static void look_at(struct request_of *request)
 		decide(request);
 }
 
-void clients_go_on(struct box *port)
+void clients_go_on(struct member *port)
 {
-	if (!port->line) /* it ends */
+	if (!port->transport) /* the process is ending */
 		return;
 	for (struct request_of *request = port->requests, *next; request; request = next) {
 		next = request->next;
@@ -403,7 +404,7 @@ void clients_go_on(struct box *port)
 	}
 }
 
-void clients_forget(struct box *port)
+void clients_forget(struct member *port)
 {
 	while (port->requests) {
 		is_unknown(port->requests);
@@ -411,41 +412,45 @@ void clients_forget(struct box *port)
 	}
 }
 
-bool clients_wait(const struct box *port)
+bool clients_wait(const struct member *port)
 {
 	return port->requests;
 }
 
-/* --- asking ----------------------------------------------------------------------------------- */
+/* --- new requests ----------------------------------------------------------------------------- */
 
 static int64_t seen_revision(struct request_of *request)
 {
-	struct range_op op = {.key = bytes_of_string(box_keys[request->key]), .keys_only = true};
+	struct range_op op = {.key = bytes_of_string(test_keys[request->key]), .keys_only = true};
 	struct range_result result;
 
 	assert(!store_range(request->port->reader, &op, &request->arena, &result));
 	return result.kv_count ? result.kvs[0].mod_revision : 0;
 }
 
-void client_ask(struct box *port, enum asked what, struct chance *chance)
+void client_ask(struct member *port, enum asked what, struct chance *chance)
 {
 	struct boxes *world = port->world;
 	struct request_of *request;
 
-	if (!port->is_running || port->must_end || box_is_paused(port))
+	if (!port->is_running || port->must_end || member_is_paused(port))
 		return;
 	boxes_current = port;
 	request = new_request(port, what);
-	request->key = chance_below(chance, BOX_KEYS);
+	request->key = chance_below(chance, TEST_KEYS);
+	if (world->defers && writes(request) && world->step == world->plan->count)
+		request->key = DEFERRED_KEYS; /* the final checks need durable writes */
 	request->least = world->known;
 	if (what == ASK_PUT || what == ASK_CAS || what == ASK_GRANT)
 		request->number = ++world->last_write;
 	assert(world->last_write < BOXES_WRITES_MAX);
+	if (world->defers && request->key < DEFERRED_KEYS && request->number)
+		world->kept[request->number] = true; /* it may be lost */
 	if (what == ASK_CAS)
 		request->compared = seen_revision(request);
 	else if (what == ASK_COMPACT)
 		request->compared = world->known - chance_below(chance, 30);
 	if (what == ASK_COMPACT && request->compared < 1)
 		request->compared = 1;
-	box_later(port, DUE_LOOK, 0);
+	member_later(port, DUE_LOOK, 0);
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* faults.c - the steps of a run: what clients ask, what breaks, what people do. */
-#include "tests/sim/boxes/boxes.h"
+/* faults.c - the steps of a run: client requests, faults and operator actions. */
+#include "tests/sim/pair/boxes.h"
 
 #include "shim/pair/pair_internal.h"
-#include "tests/sim/boxes/restores.h"
+#include "tests/sim/pair/restores.h"
 
 #include <stdlib.h>
 
-/* Their numbers stand in struct step, whose names are those of syncing sites. */
+/* These values are stored in struct step, whose own enum names the steps of the sync topologies. */
 enum fault {
 	F_WRITE,
 	F_READ,
@@ -27,7 +27,7 @@ enum fault {
 	F_HANG,
 	F_SLOW_DISK,
 	F_FULL,
-	F_WITNESS_AWAY, /* for one of the boxes */
+	F_WITNESS_AWAY, /* unreachable for one member */
 	F_WITNESS_DOWN,
 	F_WITNESS_FORGETS,
 	F_GO_ON,
@@ -128,23 +128,23 @@ void boxes_plan(struct plan *plan, uint64_t seed)
 
 /* --- clients ---------------------------------------------------------------------------------- */
 
-static void ask_write(struct boxes *world, struct box *box)
+static void ask_write(struct boxes *world, struct member *member)
 {
 	static const enum asked kinds[] = {ASK_PUT, ASK_PUT,	ASK_PUT,  ASK_CAS,
 					   ASK_CAS, ASK_DELETE, ASK_GRANT};
 
-	client_ask(box, kinds[chance_below(&world->chance, 7)], &world->chance);
+	client_ask(member, kinds[chance_below(&world->chance, 7)], &world->chance);
 }
 
 static void burst(struct boxes *world)
 {
 	for (unsigned i = 3 + chance_below(&world->chance, 20); i; i--) {
-		struct box *box = world->boxes[chance_below(&world->chance, 2)];
+		struct member *member = world->members[chance_below(&world->chance, 2)];
 
 		if (chance_one_in(&world->chance, 3))
-			client_ask(box, ASK_READ, &world->chance);
+			client_ask(member, ASK_READ, &world->chance);
 		else
-			ask_write(world, box);
+			ask_write(world, member);
 	}
 }
 
@@ -156,25 +156,26 @@ static void pass(struct boxes *world, bool first, bool second)
 	world->passes[1] = second;
 }
 
-static void pause_box(struct boxes *world, struct box *box)
+static void pause_member(struct boxes *world, struct member *member)
 {
-	if (!box->is_running)
+	if (!member->is_running)
 		return;
-	box->paused_until_ms = world->now_ms + chance_between(&world->chance, 10, 8000);
+	member->paused_until_ms = world->now_ms + chance_between(&world->chance, 10, 8000);
 	boxes_count(world, BOXES_PAUSES);
 }
 
-static void hang(struct boxes *world, struct box *box)
+static void hang(struct boxes *world, struct member *member)
 {
-	box->hangs_from_ms = world->now_ms;
-	box->hangs_until_ms = world->now_ms + chance_between(&world->chance, 50, 10000);
+	member->hangs_from_ms = world->now_ms;
+	member->hangs_until_ms = world->now_ms + chance_between(&world->chance, 50, 10000);
 	boxes_count(world, BOXES_HANGS);
 }
 
-static void fill(struct boxes *world, struct box *box)
+static void fill(struct boxes *world, struct member *member)
 {
-	box->is_full = !box->is_full;
-	sim_disk_full(box->disk, box->is_full ? chance_between(&world->chance, 0, 100000) : -1);
+	member->is_full = !member->is_full;
+	sim_disk_full(member->disk,
+		      member->is_full ? chance_between(&world->chance, 0, 100000) : -1);
 	boxes_count(world, BOXES_FULL);
 }
 
@@ -182,7 +183,7 @@ static void lose_power(struct boxes *world)
 {
 	boxes_count(world, BOXES_POWER);
 	for (int i = 0; i < 2; i++)
-		box_crash(world->boxes[i], true);
+		member_crash(world->members[i], true);
 }
 
 static void stop_witness(struct boxes *world, bool forgets)
@@ -199,7 +200,7 @@ static void stop_witness(struct boxes *world, bool forgets)
 	witness_start(world, true);
 }
 
-static void do_fault(struct boxes *world, enum fault fault, struct box *box)
+static void do_fault(struct boxes *world, enum fault fault, struct member *member)
 {
 	switch (fault) {
 	case F_CUT:
@@ -208,7 +209,7 @@ static void do_fault(struct boxes *world, enum fault fault, struct box *box)
 		break;
 	case F_ONE_WAY:
 		boxes_count(world, BOXES_ONE_WAY);
-		pass(world, box->number, !box->number);
+		pass(world, member->number, !member->number);
 		break;
 	case F_MEND:
 		pass(world, true, true);
@@ -217,28 +218,28 @@ static void do_fault(struct boxes *world, enum fault fault, struct box *box)
 		world->slow_ms = world->slow_ms > 2 ? 2 : chance_between(&world->chance, 3, 400);
 		break;
 	case F_KILL:
-		box_crash(box, chance_one_in(&world->chance, 2));
+		member_crash(member, chance_one_in(&world->chance, 2));
 		break;
 	case F_KILL_AT_WORK:
-		sim_disk_kill_after(box->disk, (uint64_t)chance_between(&world->chance, 1, 60));
+		sim_disk_kill_after(member->disk, (uint64_t)chance_between(&world->chance, 1, 60));
 		break;
 	case F_POWER:
 		lose_power(world);
 		break;
 	case F_PAUSE:
-		pause_box(world, box);
+		pause_member(world, member);
 		break;
 	case F_HANG:
-		hang(world, box);
+		hang(world, member);
 		break;
 	case F_SLOW_DISK:
-		box->slow_ms = box->slow_ms ? 0 : chance_between(&world->chance, 1, 200);
+		member->slow_ms = member->slow_ms ? 0 : chance_between(&world->chance, 1, 200);
 		break;
 	case F_FULL:
-		fill(world, box);
+		fill(world, member);
 		break;
 	case F_WITNESS_AWAY:
-		box->hears_witness = !box->hears_witness;
+		member->hears_witness = !member->hears_witness;
 		break;
 	case F_WITNESS_DOWN:
 	case F_WITNESS_FORGETS:
@@ -257,29 +258,29 @@ static void do_fault(struct boxes *world, enum fault fault, struct box *box)
 	}
 }
 
-static void do_restore_fault(struct boxes *world, enum restore_fault fault, struct box *box)
+static void do_restore_fault(struct boxes *world, enum restore_fault fault, struct member *member)
 {
 	switch (fault) {
 	case R_IMAGE:
-		restores_take_image(world, box->number);
+		restores_take_image(world, member->number);
 		break;
 	case R_IMAGE_WITNESS:
 		restores_take_image(world, 2);
 		break;
 	case R_RESTORE:
-		restores_restore_member(box);
+		restores_restore_member(member);
 		break;
 	case R_RESTORE_WITNESS:
 		restores_restore_witness(world);
 		break;
 	case R_DELETE:
-		restores_delete_database(box);
+		restores_delete_database(member);
 		break;
 	case R_MOVE:
 		restores_move_both(world);
 		break;
 	case R_CLONE:
-		restores_boot_clone(box);
+		restores_boot_clone(member);
 		break;
 	}
 }
@@ -287,36 +288,36 @@ static void do_restore_fault(struct boxes *world, enum restore_fault fault, stru
 void boxes_step(struct boxes *world, const struct step *step)
 {
 	enum fault fault = (enum fault)step->kind;
-	struct box *box = world->boxes[step->target % 2];
+	struct member *member = world->members[step->target % 2];
 
 	if (fault >= FAULTS) {
-		do_restore_fault(world, (enum restore_fault)step->kind, box);
+		do_restore_fault(world, (enum restore_fault)step->kind, member);
 		return;
 	}
 	switch (fault) {
 	case F_WRITE:
-		ask_write(world, box);
+		ask_write(world, member);
 		break;
 	case F_READ:
-		client_ask(box, ASK_READ, &world->chance);
+		client_ask(member, ASK_READ, &world->chance);
 		break;
 	case F_BURST:
 		burst(world);
 		break;
 	case F_COMPACT:
-		client_ask(box, ASK_COMPACT, &world->chance);
+		client_ask(member, ASK_COMPACT, &world->chance);
 		break;
 	case F_START:
-		box_start(box);
+		member_start(member);
 		break;
 	case F_STOP:
-		box_leave(box);
+		member_leave(member);
 		break;
 	case F_SWITCH:
-		box_wish(box, WISH_SWITCH);
+		member_wish(member, INTENT_SWITCHOVER);
 		break;
 	case F_GO_ON:
-		box_wish(box, WISH_GO_ON);
+		member_wish(member, INTENT_PROMOTE);
 		break;
 	case F_CUT:
 	case F_ONE_WAY:
@@ -333,7 +334,7 @@ void boxes_step(struct boxes *world, const struct step *step)
 	case F_WITNESS_DOWN:
 	case F_WITNESS_FORGETS:
 	case FAULTS:
-		do_fault(world, fault, box);
+		do_fault(world, fault, member);
 		break;
 	}
 }

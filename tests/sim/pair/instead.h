@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* instead.h - what the files of shim/pair get in place of threads, clocks and chance of the system,
- * where the simulator is built: the compiler includes it before each of them (see the Makefile).
+/* instead.h - replaces threads, clocks and random numbers for the files of shim/pair in the
+ * simulator.  The build includes it before each of those files.
  *
- * Threads are coroutines that go on one after the other; who waits goes on after each event of its
- * box, and looks again. */
-#ifndef TESTS_SIM_BOXES_INSTEAD_H
-#define TESTS_SIM_BOXES_INSTEAD_H
+ * Threads are coroutines that run one at a time.  A waiting thread resumes after each event of its
+ * member, and checks its condition again. */
+#ifndef TESTS_SIM_PAIR_INSTEAD_H
+#define TESTS_SIM_PAIR_INSTEAD_H
 
 #include "shim/base/clock.h"
 #include "shim/base/inbox.h"
@@ -15,7 +15,7 @@
 #include <pthread.h>
 #include <time.h>
 
-extern const struct clock boxes_clock; /* of the box whose event it is */
+extern const struct clock boxes_clock; /* of the current member */
 
 int boxes_thread_create(pthread_t *ret_thread, const pthread_attr_t *attributes,
 			void *(*main)(void *), void *context);
@@ -27,12 +27,12 @@ int boxes_clock_gettime(clockid_t clock, struct timespec *ret_now);
 int boxes_random_bytes(unsigned char *to, int size);
 enum err boxes_snapshot_save(const char *data_dir, const char *path,
 			     char problem[STORE_PROBLEM_BYTES]);
-/* Fails at times while it is noted what was under way when the boxes parted. */
+/* Sometimes fails while the writes that were in progress at a split are being recorded. */
 enum err boxes_store_log(struct store_reader *reader, const struct log_op *op, log_visit_fn *fn,
 			 void *context, int64_t *ret_to);
 
 #ifdef PAIR_HAS_MISTAKES
-#define TELLING_BYTES 8 /* of changes that are some bytes long */
+#define DIVERGENCE_BATCH_BYTES 8 /* the simulated changes are a few bytes long */
 #define clock_system boxes_clock
 #define pthread_create boxes_thread_create
 #define pthread_join boxes_thread_join

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* loop.c - shim/net/loop.h on simulated time, for one box.  Nothing of the real one is linked. */
+/* loop.c - shim/net/loop.h on simulated time, for one member.  The real loop is not linked. */
 #include "shim/net/loop.h"
 
 #include "shim/base/list.h"
-#include "tests/sim/boxes/boxes.h"
+#include "tests/sim/pair/boxes.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #define JOBS_MAX 4
 
 struct loop {
-	struct box *box;
+	struct member *member;
 	struct inbox_chain tasks;
 	struct loop_timer *timers;
 	struct loop_job *jobs[JOBS_MAX]; /* one after the other */
@@ -25,8 +25,8 @@ enum err loop_new(struct loop **ret_loop)
 	struct loop *loop = calloc(1, sizeof(*loop));
 
 	assert(loop && boxes_current);
-	loop->box = boxes_current;
-	loop->box->loop = loop;
+	loop->member = boxes_current;
+	loop->member->loop = loop;
 	*ret_loop = loop;
 	return ERR_OK;
 }
@@ -48,7 +48,8 @@ bool loop_is_current(const struct loop *loop)
 void loop_post(struct loop *loop, struct loop_task *task)
 {
 	if (!loop->tasks.count)
-		box_later(loop->box, DUE_TASKS, chance_between(&loop->box->chance, 0, TASK_MS_MAX));
+		member_later(loop->member, DUE_TASKS,
+			     chance_between(&loop->member->chance, 0, TASK_MS_MAX));
 	inbox_chain_add(&loop->tasks, &task->node);
 }
 
@@ -69,7 +70,7 @@ enum err loop_offload(struct loop *loop, struct loop_job *job)
 {
 	assert(loop->job_count < JOBS_MAX);
 	loop->jobs[loop->job_count++] = job;
-	box_later(loop->box, DUE_JOB, chance_between(&loop->box->chance, 1, JOB_MS_MAX));
+	member_later(loop->member, DUE_JOB, chance_between(&loop->member->chance, 1, JOB_MS_MAX));
 	return ERR_OK;
 }
 
@@ -98,7 +99,7 @@ void loop_free(struct loop *loop)
 		return;
 	loop_join(loop);
 	assert(!loop->timers);
-	loop->box->loop = NULL;
+	loop->member->loop = NULL;
 	free(loop);
 }
 
@@ -110,12 +111,12 @@ static void put(struct loop *loop, struct loop_timer *timer, uint64_t wait_ms)
 
 	wait_ms = wait_ms ? wait_ms : 1;
 	timer->loop = loop;
-	timer->due_ms = (uint64_t)loop->box->world->now_ms + box_lasts(loop->box, wait_ms);
+	timer->due_ms = (uint64_t)loop->member->world->now_ms + member_lasts(loop->member, wait_ms);
 	while (*at && (*at)->due_ms <= timer->due_ms)
 		at = &(*at)->next;
 	timer->next = *at;
 	*at = timer;
-	box_later(loop->box, DUE_TIMER, (int64_t)box_lasts(loop->box, wait_ms));
+	member_later(loop->member, DUE_TIMER, (int64_t)member_lasts(loop->member, wait_ms));
 }
 
 void loop_timer_stop(struct loop_timer *timer)
@@ -138,17 +139,17 @@ void loop_timer_start(struct loop *loop, struct loop_timer *timer, uint64_t firs
 	put(loop, timer, first_ms);
 }
 
-/* The first that is due; what was paused finds repeated ones due once. */
+/* Fires the first due timer.  After a pause, a repeating timer fires only once. */
 void loop_do_timer(struct loop *loop)
 {
 	struct loop_timer *timer = loop->timers;
 
-	if (!timer || timer->due_ms > (uint64_t)loop->box->world->now_ms)
+	if (!timer || timer->due_ms > (uint64_t)loop->member->world->now_ms)
 		return;
 	loop_timer_stop(timer);
 	if (timer->repeat_ms)
 		put(loop, timer, timer->repeat_ms);
 	timer->fn(timer);
-	if (loop->timers && loop->timers->due_ms <= (uint64_t)loop->box->world->now_ms)
-		box_later(loop->box, DUE_TIMER, 0);
+	if (loop->timers && loop->timers->due_ms <= (uint64_t)loop->member->world->now_ms)
+		member_later(loop->member, DUE_TIMER, 0);
 }

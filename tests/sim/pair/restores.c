@@ -4,13 +4,13 @@
  *
  * A fault may destroy the only copy of a write.  To tell that from a loss by the protocol, the
  * simulator opens copies of the disks at each such fault and reads which writes they hold. */
-#include "tests/sim/boxes/restores.h"
+#include "tests/sim/pair/restores.h"
 
-#include "shim/pair/adopt_copy.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/pair/replication/snapshot_install.h"
 #include "sync/ledger/journal.h"
 
-#define SEEN_NAME "kedge.seen" /* of shim/store/seen.h, whose struct clashes with the simulator */
+#define SEEN_NAME "kedge.seen" /* from seen.h, which clashes with the simulator */
 #define WITNESS 2	     /* index of the witness's images */
 #define NOTICE_MS 120000     /* several questions to the witness, by a slow clock */
 #define BOOT_GAP_MS_MAX 20000 /* shorter than the policy `available` waits */
@@ -22,7 +22,7 @@ static enum err hold_row(void *context, const struct log_row *row)
 	bool *holds = context;
 
 	if (!row->tombstone)
-		holds[box_number_of(row->value)] = true;
+		holds[write_number_of(row->value)] = true;
 	return ERR_OK;
 }
 
@@ -33,7 +33,7 @@ static bool hold_entry(void *context, struct bytes name, struct bytes value)
 
 	(void)name;
 	if (journal_decode(value, &entry) && entry.id.part != PART_TYPE)
-		holds[box_number_of(entry.sibling.value)] = true;
+		holds[write_number_of(entry.sibling.value)] = true;
 	return true;
 }
 
@@ -47,7 +47,7 @@ static void hold_values(struct store_reader *reader, int64_t revision, bool hold
 	arena_init(&arena, MIB);
 	assert(!store_range(reader, &all, &arena, &result));
 	for (size_t i = 0; i < result.kv_count; i++)
-		holds[box_number_of(result.kvs[i].value)] = true;
+		holds[write_number_of(result.kvs[i].value)] = true;
 	arena_fini(&arena);
 }
 
@@ -86,14 +86,14 @@ void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[B
 	const struct store_config config = {
 		.data_dir = sim_disk_path(copy),
 		.quota_bytes = -1,
-		.clock = &world->boxes[0]->clock,
+		.clock = &world->members[0]->clock,
 		.listener = {.on_commit = on_commit, .on_fault = on_fault, .context = world},
 	};
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct store *store = NULL;
 
 	sim_disk_remove_file(copy, SEEN_NAME);
-	if (adopt_copy(config.data_dir, problem) || store_open(&config, &store, problem))
+	if (snapshot_install(config.data_dir, problem) || store_open(&config, &store, problem))
 		boxes_fail(world, "host", "the copy of a disk does not open: %s", problem);
 	read_store(store, holds);
 	store_stop(store);
@@ -103,7 +103,7 @@ void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[B
 
 /* --- faults ----------------------------------------------------------------------------------- */
 
-/* From here on, both members may lead, and a revision may mean two things. */
+/* From now on, both members may lead, and may assign the same revision to different writes. */
 static void expect_divergence(struct boxes *world)
 {
 	world->forked = INT64_MAX / 2;
@@ -111,22 +111,22 @@ static void expect_divergence(struct boxes *world)
 }
 
 /* The member stops.  The writes that neither its peer nor the replacement holds are destroyed. */
-static void destroy(struct box *box, struct sim_disk *replacement)
+static void destroy(struct member *member, struct sim_disk *replacement)
 {
-	struct boxes *world = box->world;
+	struct boxes *world = member->world;
 	bool before[BOXES_WRITES_MAX] = {false}, after[BOXES_WRITES_MAX] = {false};
 
 	expect_divergence(world);
-	box_crash(box, true);
-	sim_disk_crash_as(box->disk, SIM_CRASH_LOSES);
-	restores_read_disk(world, box->disk, before);
-	restores_read_disk(world, world->boxes[!box->number]->disk, after);
+	member_crash(member, true);
+	sim_disk_crash_as(member->disk, SIM_CRASH_LOSES);
+	restores_read_disk(world, member->disk, before);
+	restores_read_disk(world, world->members[!member->number]->disk, after);
 	if (replacement)
 		restores_read_disk(world, replacement, after);
 	for (uint32_t i = 0; i <= world->last_write; i++)
 		world->kept[i] |= before[i] && !after[i];
-	box->apart = 0;
-	box->must_not_lead = false;
+	member->diverged = 0;
+	member->must_not_lead = false;
 }
 
 static struct sim_disk **some_image(struct boxes *world, unsigned whose)
@@ -139,17 +139,17 @@ void restores_take_image(struct boxes *world, unsigned whose)
 	struct sim_disk **image = some_image(world, whose);
 
 	sim_disk_free(*image);
-	*image = sim_disk_copy(whose == WITNESS ? world->witness_disk : world->boxes[whose]->disk,
+	*image = sim_disk_copy(whose == WITNESS ? world->witness_disk : world->members[whose]->disk,
 			       1);
 	if (whose != WITNESS)
-		box_tell(world->boxes[whose], "is imaged");
+		member_trace(world->members[whose], "is imaged");
 }
 
 void restores_begin(struct boxes *world)
 {
 	for (int i = 0; i < BOXES_IMAGES; i++) {
-		world->images[0][i] = sim_disk_copy(world->boxes[0]->disk, 1);
-		world->images[1][i] = sim_disk_copy(world->boxes[1]->disk, 1);
+		world->images[0][i] = sim_disk_copy(world->members[0]->disk, 1);
+		world->images[1][i] = sim_disk_copy(world->members[1]->disk, 1);
 		world->images[WITNESS][i] = sim_disk_copy(world->witness_disk, 1);
 	}
 }
@@ -161,19 +161,19 @@ void restores_end(struct boxes *world)
 			sim_disk_free(world->images[whose][i]);
 }
 
-static void put_back(struct box *box, struct sim_disk *image, bool is_new_disk)
+static void put_back(struct member *member, struct sim_disk *image, bool is_new_disk)
 {
-	destroy(box, image);
-	box_tell(box, "is restored from an image%s", is_new_disk ? ", on a new disk" : "");
-	boxes_count(box->world, BOXES_RESTORED);
-	sim_disk_restore(box->disk, image, is_new_disk);
+	destroy(member, image);
+	member_trace(member, "is restored from an image%s", is_new_disk ? ", on a new disk" : "");
+	boxes_count(member->world, BOXES_RESTORED);
+	sim_disk_restore(member->disk, image, is_new_disk);
 }
 
-void restores_restore_member(struct box *box)
+void restores_restore_member(struct member *member)
 {
-	struct sim_disk *image = *some_image(box->world, box->number);
+	struct sim_disk *image = *some_image(member->world, member->number);
 
-	put_back(box, image, chance_one_in(&box->world->chance, 3));
+	put_back(member, image, chance_one_in(&member->world->chance, 3));
 }
 
 void restores_restore_witness(struct boxes *world)
@@ -181,25 +181,25 @@ void restores_restore_witness(struct boxes *world)
 	if (!world->has_witness)
 		return;
 	expect_divergence(world);
-	box_tell(world->boxes[0], "(the witness is restored from an image)");
+	member_trace(world->members[0], "(the witness is restored from an image)");
 	boxes_count(world, BOXES_WITNESS_RESTORED);
 	witness_stop(world);
 	sim_disk_restore(world->witness_disk, *some_image(world, WITNESS), false);
 	witness_start(world, false);
 }
 
-void restores_delete_database(struct box *box)
+void restores_delete_database(struct member *member)
 {
-	destroy(box, NULL);
-	box_tell(box, "loses its database");
-	boxes_count(box->world, BOXES_DELETED);
-	sim_disk_remove_file(box->disk, STORE_DB_NAME);
-	sim_disk_remove_file(box->disk, STORE_DB_NAME "-wal");
-	sim_disk_remove_file(box->disk, STORE_DB_NAME "-shm");
-	sim_disk_remove_file(box->disk, COPY_NAME);
-	if (chance_one_in(&box->world->chance, 2))
-		sim_disk_remove_file(box->disk, SEEN_NAME);
-	box->must_not_lead = true;
+	destroy(member, NULL);
+	member_trace(member, "loses its database");
+	boxes_count(member->world, BOXES_DELETED);
+	sim_disk_remove_file(member->disk, STORE_DB_NAME);
+	sim_disk_remove_file(member->disk, STORE_DB_NAME "-wal");
+	sim_disk_remove_file(member->disk, STORE_DB_NAME "-shm");
+	sim_disk_remove_file(member->disk, COPY_NAME);
+	if (chance_one_in(&member->world->chance, 2))
+		sim_disk_remove_file(member->disk, SEEN_NAME);
+	member->must_not_lead = true;
 }
 
 void restores_move_both(struct boxes *world)
@@ -207,37 +207,38 @@ void restores_move_both(struct boxes *world)
 	expect_divergence(world);
 	boxes_count(world, BOXES_MOVED);
 	for (int i = 0; i < 2; i++) {
-		struct box *box = world->boxes[i];
+		struct member *member = world->members[i];
 		struct sim_disk *copy;
 
-		box_crash(box, true);
-		box_tell(box, "is copied to a new disk");
-		copy = sim_disk_copy(box->disk, 1);
-		sim_disk_restore(box->disk, copy, true);
+		member_crash(member, true);
+		member_trace(member, "is copied to a new disk");
+		copy = sim_disk_copy(member->disk, 1);
+		sim_disk_restore(member->disk, copy, true);
 		sim_disk_free(copy);
 	}
 }
 
 /* A clone that cannot reach the peer asks the witness, and is then shut down.  A clone that does
  * take the member's place is a restore on a new disk. */
-void restores_boot_clone(struct box *box)
+void restores_boot_clone(struct member *member)
 {
-	struct boxes *world = box->world;
-	struct question question = {.kind = QUESTION_ASK, .box = box->number};
+	struct boxes *world = member->world;
+	struct witness_request question = {.kind = WITNESS_VOTE, .member = member->number};
 	struct sim_disk *clone;
 	char problem[PAIR_PROBLEM_BYTES];
 	struct pair_state state;
 
 	if (!world->has_witness)
 		return;
-	clone = sim_disk_copy(box->disk, 1);
+	clone = sim_disk_copy(member->disk, 1);
 	assert(!pair_state_open(sim_disk_path(clone), &state, problem));
-	memcpy(question.pair, state.box.pair, sizeof(question.pair));
-	question.turn = state.box.facts.turn;
-	question.asker = chance_next(&world->chance) | 1;
-	if (state.box.facts.level && !state.box.facts.alone && witness_votes(world, &question)) {
-		box_tell(box, "has a clone, which wins the vote for turn %d",
-			 (int)question.turn + 1);
+	memcpy(question.pair, state.member.pair, sizeof(question.pair));
+	question.epoch = state.member.facts.epoch;
+	question.nonce = chance_next(&world->chance) | 1;
+	if (state.member.facts.in_sync && !state.member.facts.degraded &&
+	    witness_votes(world, &question)) {
+		member_trace(member, "has a clone, which wins the vote for turn %d",
+			     (int)question.epoch + 1);
 		boxes_count(world, BOXES_CLONED);
 		expect_divergence(world);
 		world->vote_was_used = true;
@@ -251,13 +252,13 @@ void restores_boot_clone(struct box *box)
 /* If the newest copy is at a member that was rolled back, only an operator can let it lead. */
 void restores_call_operator(struct boxes *world)
 {
-	struct box *box = world->boxes[chance_below(&world->chance, 2)];
-	const struct rules *rules = box->is_running ? &box->pair->rules : NULL;
+	struct member *member = world->members[chance_below(&world->chance, 2)];
+	const struct election *election = member->is_running ? &member->pair->core.election : NULL;
 
-	if (rules && rules->facts.stale && rules->kin.is_known &&
-	    (rules->other.stale ||
-	     (rules->kin.own == SURPLUS_DATA && rules->kin.other != SURPLUS_DATA)))
-		box_wish(box, WISH_GO_ON);
+	if (election && election->facts.stale && election->comparison.is_known &&
+	    (election->other.stale || (election->comparison.own == SURPLUS_DATA &&
+				       election->comparison.other != SURPLUS_DATA)))
+		member_wish(member, INTENT_PROMOTE);
 }
 
 static void must_pair(struct boxes *world)
@@ -268,68 +269,90 @@ static void must_pair(struct boxes *world)
 
 void restores_check_failover(struct boxes *world)
 {
-	struct box *leader, *follower;
+	struct member *leader, *follower;
 
 	if (!world->vote_was_used)
 		return;
 	boxes_pass(world, NOTICE_MS);
-	leader = world->boxes[world->boxes[1]->role == PAIR_LEADS];
-	follower = world->boxes[!leader->number];
+	leader = world->members[world->members[1]->role == PAIR_LEADER];
+	follower = world->members[!leader->number];
 	leader->stays_down = true;
-	box_crash(leader, true);
+	member_crash(leader, true);
 	boxes_pass(world, NOTICE_MS);
-	if (follower->role != PAIR_ALONE)
+	if (follower->role != PAIR_DEGRADED)
 		boxes_fail(world, "P11", "a clone has disabled failover");
 	leader->stays_down = false;
-	box_start(leader);
+	member_start(leader);
 	must_pair(world);
 }
 
 /* In one run of two, the member leads alone when the image is taken. */
-static struct sim_disk *image_of(struct box *box)
+static struct sim_disk *image_of(struct member *member)
 {
-	struct boxes *world = box->world;
-	struct box *peer = world->boxes[!box->number];
+	struct boxes *world = member->world;
+	struct member *peer = world->members[!member->number];
 	struct sim_disk *image;
 
 	if (chance_one_in(&world->chance, 2)) {
 		peer->stays_down = true;
-		box_leave(peer);
+		member_leave(peer);
 		boxes_pass(world, 10000);
 		peer->stays_down = false;
 	}
-	image = sim_disk_copy(box->disk, 1);
-	box_start(peer);
+	image = sim_disk_copy(member->disk, 1);
+	member_start(peer);
 	must_pair(world);
 	return image;
 }
 
-/* Nobody writes after the restore, so the peer's history descends from the restored one. */
+/* No client writes after the restore, so the peer's history descends from the restored one. */
 void restores_check_descendant(struct boxes *world)
 {
-	struct box *box = world->boxes[chance_below(&world->chance, 2)];
-	struct box *peer = world->boxes[!box->number];
-	struct box *first = world->boxes[chance_below(&world->chance, 2)];
-	struct sim_disk *image = image_of(box);
+	struct member *member = world->members[chance_below(&world->chance, 2)];
+	struct member *peer = world->members[!member->number];
+	struct member *first = world->members[chance_below(&world->chance, 2)];
+	struct sim_disk *image = image_of(member);
 	bool holds[BOXES_WRITES_MAX] = {false};
 	uint32_t newest;
 
 	boxes_serve_once(world);
 	newest = world->acked[world->acked_count - 1].number;
-	box->stays_down = peer->stays_down = true;
-	box_crash(peer, true);
-	put_back(box, image, false);
+	member->stays_down = peer->stays_down = true;
+	member_crash(peer, true);
+	put_back(member, image, false);
 	sim_disk_free(image);
 	first->stays_down = false;
-	box_start(first);
+	member_start(first);
 	boxes_pass(world, chance_between(&world->chance, 0, BOOT_GAP_MS_MAX));
-	box->stays_down = peer->stays_down = false;
-	box_start(world->boxes[!first->number]);
+	member->stays_down = peer->stays_down = false;
+	member_start(world->members[!first->number]);
 	must_pair(world);
-	restores_read_disk(world, box->disk, holds);
+	restores_read_disk(world, member->disk, holds);
 	if (!holds[newest])
 		boxes_fail(world, "P10", "the pair went back to the image, and lacks write %u",
 			   newest);
-	if (!(box->pair->state.box.history.incidents | peer->pair->state.box.history.incidents))
+	if (!(member->pair->core.state.member.history.incidents |
+	      peer->pair->core.state.member.history.incidents))
 		boxes_fail(world, "P8", "a member was restored, and neither member reports it");
+}
+
+/* The image lacks exactly one commit, so at the peer that commit looks like one that was never
+ * acknowledged.  The checks at the end of the run require that it still exists somewhere. */
+void restores_check_last_commit(struct boxes *world)
+{
+	struct member *member = world->members[chance_below(&world->chance, 2)];
+	struct member *peer = world->members[!member->number];
+	struct sim_disk *image = sim_disk_copy(member->disk, 1);
+
+	boxes_write_once(member);
+	member->stays_down = peer->stays_down = true;
+	member_crash(peer, true);
+	put_back(member, image, false);
+	sim_disk_free(image);
+	member->stays_down = false;
+	member_start(member);
+	boxes_pass(world, chance_between(&world->chance, 0, BOOT_GAP_MS_MAX));
+	peer->stays_down = false;
+	member_start(peer);
+	must_pair(world);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* threads.c - the threads of a box as coroutines: see instead.h. */
-#include "tests/sim/boxes/boxes.h"
-#include "tests/sim/boxes/instead.h"
+/* threads.c - the threads of a member as coroutines: see instead.h. */
+#include "tests/sim/pair/boxes.h"
+#include "tests/sim/pair/instead.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -9,22 +9,22 @@
 #include <ucontext.h>
 
 #define STACK_BYTES (512 * 1024)
-#define TURNS_MAX 100000 /* of one that is waited for */
+#define TURNS_MAX 100000 /* resumptions of a thread that is being joined */
 
 struct thread {
 	struct thread *next;
-	struct box *box;
+	struct member *member;
 	void *(*main)(void *);
 	void *context;
 	ucontext_t own, back;
 	void *stack;
 	bool is_done;
-	bool is_joined; /* nobody will ask for it */
+	bool is_joined; /* detached */
 };
 
 static struct thread *running; /* NULL: the simulator itself */
 
-/* --- life ------------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 static void begin(unsigned high, unsigned low)
 {
@@ -61,7 +61,7 @@ int boxes_thread_create(pthread_t *ret_thread, const pthread_attr_t *attributes,
 
 	(void)attributes;
 	assert(thread && boxes_current);
-	thread->box = boxes_current;
+	thread->member = boxes_current;
 	thread->main = main;
 	thread->context = context;
 	thread->stack = mmap(NULL, STACK_BYTES, PROT_READ | PROT_WRITE,
@@ -72,15 +72,15 @@ int boxes_thread_create(pthread_t *ret_thread, const pthread_attr_t *attributes,
 	thread->own.uc_stack.ss_size = STACK_BYTES;
 	makecontext(&thread->own, (void (*)(void))begin, 2, (unsigned)(number >> 32),
 		    (unsigned)number);
-	thread->next = thread->box->threads;
-	thread->box->threads = thread;
+	thread->next = thread->member->threads;
+	thread->member->threads = thread;
 	*ret_thread = (pthread_t)number;
 	return 0;
 }
 
 static void forget(struct thread *thread)
 {
-	struct thread **at = &thread->box->threads;
+	struct thread **at = &thread->member->threads;
 
 	while (*at != thread)
 		at = &(*at)->next;
@@ -102,9 +102,9 @@ int boxes_thread_join(pthread_t number, void **ret_result)
 	return 0;
 }
 
-void threads_go_on(struct box *box)
+void threads_go_on(struct member *member)
 {
-	for (struct thread *thread = box->threads, *next; thread; thread = next) {
+	for (struct thread *thread = member->threads, *next; thread; thread = next) {
 		next = thread->next;
 		go_on(thread);
 	}
@@ -112,7 +112,7 @@ void threads_go_on(struct box *box)
 
 /* --- waiting ---------------------------------------------------------------------------------- */
 
-/* Without a thread it is the conductor, who waits for the writer. */
+/* Outside a coroutine, the caller is the driver, which waits for the writer. */
 int boxes_cond_wait(pthread_cond_t *cond, pthread_mutex_t *lock)
 {
 	(void)cond;
@@ -125,7 +125,7 @@ int boxes_cond_wait(pthread_cond_t *cond, pthread_mutex_t *lock)
 	return 0;
 }
 
-/* The writer does not wait: its store is asked again (box.c). */
+/* The writer does not wait here.  Its store is run again later (member.c). */
 int boxes_cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *lock, const struct timespec *until)
 {
 	int64_t until_ns = until->tv_sec * NS_PER_SECOND + until->tv_nsec;
@@ -146,7 +146,7 @@ struct inbox_node *boxes_inbox_wait(struct inbox *inbox, int64_t timeout_ns, boo
 	return node;
 }
 
-/* --- clock and chance ------------------------------------------------------------------------- */
+/* --- the clock and random numbers ------------------------------------------------------------- */
 
 static int64_t now_ns(void *context)
 {

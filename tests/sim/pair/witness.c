@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* witness.c - shim/pair/witness.h in the simulator: the real register on a disk of its own.
+/* witness.c - shim/pair/witness/witness.h in the simulator: the real votes on a simulated disk.
  *
- * A question may get there long after its box has given up, and an answer may be lost. */
-#include "shim/pair/witness.h"
+ * A request may arrive long after its member has timed out, and a reply may be lost. */
+#include "shim/pair/witness/witness.h"
 
 #include "shim/pair/pair_internal.h"
-#include "tests/sim/boxes/boxes.h"
+#include "tests/sim/pair/boxes.h"
 
 #include <stdlib.h>
 
 #define WAY_MS_MAX 20
 #define LATE_MS_MAX 30000
 
-struct witness_caller {
-	struct box *box;
+struct witness_client {
+	struct member *member;
 	witness_answered_fn *on_answer;
 	void *context;
-	struct question question;
-	struct reply reply;
+	struct witness_request question;
+	struct witness_reply reply;
 	bool is_busy, is_answered;
-	uint64_t number; /* of the question */
+	uint64_t number; /* of the request */
 };
 
 struct question_under_way {
 	uint64_t number;
-	unsigned box;
-	struct question question;
+	unsigned member;
+	struct witness_request question;
 	bool is_late;
 };
 
@@ -35,14 +35,14 @@ static void wake(struct boxes *world)
 {
 	char problem[PAIR_PROBLEM_BYTES];
 
-	if (!world->book && world->witness_is_up)
-		assert(!register_new(sim_disk_path(world->witness_disk), &world->book, problem));
+	if (!world->votes && world->witness_is_up)
+		assert(!votes_new(sim_disk_path(world->witness_disk), &world->votes, problem));
 }
 
 void witness_stop(struct boxes *world)
 {
-	register_free(world->book);
-	world->book = NULL;
+	votes_free(world->votes);
+	world->votes = NULL;
 	world->witness_is_up = false;
 	sim_disk_crash(world->witness_disk);
 }
@@ -57,12 +57,13 @@ void witness_start(struct boxes *world, bool forgets)
 	wake(world);
 }
 
-static bool ask(struct boxes *world, const struct question *question, struct reply *ret_reply)
+static bool ask(struct boxes *world, const struct witness_request *question,
+		struct witness_reply *ret_reply)
 {
 	wake(world);
-	if (!world->book)
+	if (!world->votes)
 		return false;
-	register_answer(world->book, question, ret_reply);
+	votes_answer(world->votes, question, ret_reply);
 	if (!sim_disk_is_dead(world->witness_disk))
 		return true;
 	witness_stop(world);
@@ -70,72 +71,72 @@ static bool ask(struct boxes *world, const struct question *question, struct rep
 	return false;
 }
 
-bool witness_knows(const struct box *box)
+bool witness_knows(const struct member *member)
 {
-	struct question question = {.kind = QUESTION_LOOK};
-	struct reply reply;
+	struct witness_request question = {.kind = WITNESS_POLL};
+	struct witness_reply reply;
 
-	memcpy(question.pair, box->pair->state.box.pair, sizeof(question.pair));
-	return ask(box->world, &question, &reply) && reply.kind != REPLY_UNKNOWN;
+	memcpy(question.pair, member->pair->core.state.member.pair, sizeof(question.pair));
+	return ask(member->world, &question, &reply) && reply.kind != REPLY_UNKNOWN;
 }
 
-bool witness_votes(struct boxes *world, const struct question *question)
+bool witness_votes(struct boxes *world, const struct witness_request *question)
 {
-	struct reply reply;
+	struct witness_reply reply;
 
 	return ask(world, question, &reply) && reply.kind == REPLY_YES;
 }
 
 /* `kedge pair create`. */
-bool witness_ask(struct witness_at *witness, const struct question *question,
-		 struct reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
+bool witness_ask(struct witness_endpoint *witness, const struct witness_request *question,
+		 struct witness_reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
 {
 	(void)problem;
 	memset(witness->key, 1, sizeof(witness->key));
 	return ask(boxes_current->world, question, ret_reply);
 }
 
-/* --- a box that asks -------------------------------------------------------------------------- */
+/* --- the member's side ------------------------------------------------------------------------ */
 
-enum err witness_caller_new(struct loop *loop, const struct witness_at *witness,
+enum err witness_client_new(struct loop *loop, const struct witness_endpoint *witness,
 			    witness_answered_fn *on_answer, void *context,
-			    struct witness_caller **ret_caller)
+			    struct witness_client **ret_caller)
 {
-	struct witness_caller *caller = calloc(1, sizeof(*caller));
+	struct witness_client *caller = calloc(1, sizeof(*caller));
 
 	(void)loop;
 	(void)witness;
 	assert(caller);
-	caller->box = boxes_current;
+	caller->member = boxes_current;
 	caller->on_answer = on_answer;
 	caller->context = context;
-	caller->box->caller = caller;
+	caller->member->caller = caller;
 	*ret_caller = caller;
 	return ERR_OK;
 }
 
-bool witness_caller_ask(struct witness_caller *caller, const struct question *question)
+bool witness_client_ask(struct witness_client *caller, const struct witness_request *question)
 {
-	struct boxes *world = caller->box->world;
-	struct chance *chance = &caller->box->chance;
+	struct boxes *world = caller->member->world;
+	struct chance *chance = &caller->member->chance;
 	struct question_under_way *way;
 
 	if (caller->is_busy)
 		return false;
 	caller->is_busy = true;
-	caller->box->wants |= question->kind == QUESTION_ASK;
+	caller->member->wants |= question->kind == WITNESS_VOTE;
 	caller->is_answered = false;
 	caller->question = *question;
 	caller->number = ++world->last_question;
-	box_later_for(caller->box, DUE_WITNESS, (int64_t)box_lasts(caller->box, WITNESS_WAIT_MS),
-		      caller->number);
+	member_later_for(caller->member, DUE_WITNESS,
+			 (int64_t)member_lasts(caller->member, WITNESS_WAIT_MS), caller->number);
 	way = malloc(sizeof(*way));
 	assert(way);
 	*way = (struct question_under_way){
 		.number = caller->number,
-		.box = caller->box->number,
+		.member = caller->member->number,
 		.question = *question,
-		.is_late = !caller->box->hears_witness || chance_one_in(chance, 20),
+		.is_late = !caller->member->hears_witness || chance_one_in(chance, 20),
 	};
 	if (way->is_late && chance_one_in(chance, 2)) {
 		free(way);
@@ -147,12 +148,12 @@ bool witness_caller_ask(struct witness_caller *caller, const struct question *qu
 }
 
 /* At the witness. */
-void witness_heed(struct boxes *world, void *data)
+void witness_handle_request(struct boxes *world, void *data)
 {
 	struct question_under_way *way = data;
-	struct box *box = world->boxes[way->box];
-	struct witness_caller *caller = box->caller;
-	struct reply reply;
+	struct member *member = world->members[way->member];
+	struct witness_client *caller = member->caller;
+	struct witness_reply reply;
 	bool answers = ask(world, &way->question, &reply);
 
 	if (answers && way->is_late)
@@ -161,39 +162,39 @@ void witness_heed(struct boxes *world, void *data)
 	    caller->number == way->number && !chance_one_in(&world->chance, 50)) {
 		caller->reply = reply;
 		caller->is_answered = true;
-		box_later_for(box, DUE_WITNESS, chance_between(&world->chance, 0, WAY_MS_MAX),
-			      way->number);
+		member_later_for(member, DUE_WITNESS, chance_between(&world->chance, 0, WAY_MS_MAX),
+				 way->number);
 	}
 	free(way);
 }
 
-/* At the box: an answer, or the end of its patience; whichever comes first. */
-void witness_heed_answer(struct witness_caller *caller, uint64_t number)
+/* At the member: the reply or the timeout, whichever comes first. */
+void witness_handle_answer(struct witness_client *caller, uint64_t number)
 {
-	struct question question;
-	struct reply reply;
+	struct witness_request question;
+	struct witness_reply reply;
 
 	if (!caller || !caller->is_busy || caller->number != number)
 		return;
 	question = caller->question;
 	reply = caller->reply;
 	caller->is_busy = false;
-	boxes_count(caller->box->world, caller->is_answered ? BOXES_ANSWERS : BOXES_NO_ANSWER);
-	box_tell(caller->box, "asked the witness (%d, turn %d): %s", (int)question.kind,
-		 (int)question.turn,
-		 !caller->is_answered	       ? "silence"
-		 : reply.kind == REPLY_YES     ? "yes"
-		 : reply.kind == REPLY_NO      ? "no"
-		 : reply.kind == REPLY_UNKNOWN ? "who are you?"
-					       : "refused");
+	boxes_count(caller->member->world, caller->is_answered ? BOXES_ANSWERS : BOXES_NO_ANSWER);
+	member_trace(caller->member, "asked the witness (%d, turn %d): %s", (int)question.kind,
+		     (int)question.epoch,
+		     !caller->is_answered	   ? "silence"
+		     : reply.kind == REPLY_YES	   ? "yes"
+		     : reply.kind == REPLY_NO	   ? "no"
+		     : reply.kind == REPLY_UNKNOWN ? "who are you?"
+						   : "refused");
 	caller->on_answer(caller->context, &question, caller->is_answered ? &reply : NULL,
 			  caller->is_answered ? "" : "silence");
 }
 
-void witness_caller_free(struct witness_caller *caller)
+void witness_client_free(struct witness_client *caller)
 {
 	if (!caller)
 		return;
-	caller->box->caller = NULL;
+	caller->member->caller = NULL;
 	free(caller);
 }

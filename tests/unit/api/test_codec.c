@@ -376,11 +376,11 @@ static struct bytes nest(struct fixture *f, size_t depth)
 	size_t size = 0;
 
 	for (size_t i = 1; i < depth; i++) {
-		size_t member = wire_message_size(4, size);
-		size_t head = wire_message_size(2, member) - size;
+		size_t member = pb_message_size(4, size);
+		size_t head = pb_message_size(2, member) - size;
 
 		at -= head;
-		wire_put_message(wire_put_message(at, 2, member), 4, size);
+		pb_put_message(pb_put_message(at, 2, member), 4, size);
 		size += head;
 	}
 	return bytes_of(at, size);

@@ -89,7 +89,7 @@ static const char *write_key(const char *text)
 	static char path[] = "/tmp/kedge-key-XXXXXX";
 	int fd;
 
-	memcpy(path + sizeof(path) - 7, "XXXXXX", 6);
+	memset(path + sizeof(path) - 7, 'X', 6);
 	fd = mkstemp(path);
 	assert_true(fd >= 0);
 	assert_int_equal(write(fd, text, strlen(text)), strlen(text));

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "shim/auth/may.h"
+#include "shim/auth/permission.h"
 #include "shim/base/limits.h"
 #include "tests/harness/store_rig.h"
 
@@ -52,7 +52,8 @@ static struct bytes random_end(struct rig_random *random)
 
 /* --- the model -------------------------------------------------------------------------------- */
 
-static bool model_key(const struct grant *grants, size_t count, enum may_do what, struct bytes key)
+static bool model_key(const struct grant *grants, size_t count, enum permission_kind what,
+		      struct bytes key)
 {
 	for (size_t i = 0; i < count; i++)
 		if ((grants[i].type == AUTHPB__PERMISSION__TYPE__READWRITE ||
@@ -62,7 +63,7 @@ static bool model_key(const struct grant *grants, size_t count, enum may_do what
 	return false;
 }
 
-static bool model_range(const struct grant *grants, size_t count, enum may_do what,
+static bool model_range(const struct grant *grants, size_t count, enum permission_kind what,
 			struct bytes key, struct bytes end)
 {
 	for (size_t i = 0; i < KEYS; i++)
@@ -126,20 +127,21 @@ static void test_ranges_are_merged_as_in_the_model(void **state)
 		struct grant grants[GRANTS_MAX];
 		struct users users;
 		struct arena arena;
-		struct may may;
+		struct permission may;
 		size_t count;
 
 		new_users(&users, &arena);
 		count = grant_some(&random, &users, grants);
-		assert_int_equal(may_init(&may, &users), ERR_OK);
+		assert_int_equal(permission_init(&may, &users), ERR_OK);
 		for (size_t i = 0; i < QUESTIONS; i++) {
 			struct asker amy = {"amy", users.record->revision};
 			struct bytes key = random_key(&random);
 			struct bytes end = random_end(&random);
-			enum may_do what = (enum may_do)rig_random(&random, MAY_KINDS);
+			enum permission_kind what =
+				(enum permission_kind)rig_random(&random, MAY_KINDS);
 			bool is_allowed = model_range(grants, count, what, key, end);
 
-			assert_int_equal(may_touch(&may, &amy, what, key, end),
+			assert_int_equal(permission_check_range(&may, &amy, what, key, end),
 					 is_allowed ? ERR_OK : ERR_AUTH_DENIED);
 			allowed += is_allowed;
 		}
@@ -153,27 +155,27 @@ static void test_who_asks_is_looked_at_first(void **state)
 	struct bytes key = BYTES_LITERAL("k"), alone = {NULL, 0};
 	struct users users;
 	struct arena arena;
-	struct may may;
+	struct permission may;
 	uint64_t now;
 
 	(void)state;
 	new_users(&users, &arena);
 	now = users.record->revision;
-	assert_int_equal(may_init(&may, &users), ERR_OK);
+	assert_int_equal(permission_init(&may, &users), ERR_OK);
 #define TOUCH(name, revision)                                                                      \
-	may_touch(&may, &(struct asker){name, revision}, MAY_WRITE, key, alone)
+	permission_check_range(&may, &(struct asker){name, revision}, MAY_WRITE, key, alone)
 	assert_int_equal(TOUCH("", 0), ERR_AUTH_USER_EMPTY);
 	assert_int_equal(TOUCH("root", now - 1), ERR_AUTH_OLD_REVISION);
 	assert_int_equal(TOUCH("root", now), ERR_OK);
 	assert_int_equal(TOUCH("amy", now), ERR_AUTH_DENIED);
 	assert_int_equal(TOUCH("nobody", now), ERR_AUTH_DENIED);
-#define MANAGE(name) may_manage(&may, &(struct asker){name, 0})
+#define MANAGE(name) permission_check_root(&may, &(struct asker){name, 0})
 	assert_int_equal(MANAGE(""), ERR_AUTH_USER_EMPTY);
 	assert_int_equal(MANAGE("nobody"), ERR_AUTH_NO_USER);
 	assert_int_equal(MANAGE("amy"), ERR_AUTH_DENIED);
 	assert_int_equal(MANAGE("root"), ERR_OK);
 	assert_int_equal(users_disable(&users), ERR_OK);
-	assert_int_equal(may_init(&may, &users), ERR_OK);
+	assert_int_equal(permission_init(&may, &users), ERR_OK);
 	assert_int_equal(TOUCH("", 0), ERR_OK);
 	assert_int_equal(MANAGE(""), ERR_OK);
 	arena_fini(&arena);

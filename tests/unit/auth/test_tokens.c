@@ -39,7 +39,8 @@ static const char *give(struct place *place, const char *name)
 {
 	const char *token = NULL;
 
-	assert_int_equal(tokens_give(place->tokens, &place->users, name, 12, &place->arena, &token),
+	assert_int_equal(tokens_issue(place->tokens, &place->users,
+				      &(struct token_request){name, 12}, &place->arena, &token),
 			 ERR_OK);
 	return token;
 }
@@ -140,11 +141,11 @@ static void test_another_box_knows_a_token_that_it_was_told(void **state)
 	begin(&there, 0);
 	token = give(&here, "amy");
 	assert_int_equal(find(&there, token, &asker), ERR_AUTH_BAD_TOKEN);
-	assert_true(tokens_tell(here.tokens, token, &told));
-	assert_int_equal(tokens_learn(there.tokens, &told), ERR_OK);
+	assert_true(tokens_export(here.tokens, token, &told));
+	assert_int_equal(tokens_import(there.tokens, &told), ERR_OK);
 	assert_int_equal(find(&there, token, &asker), ERR_OK);
 	assert_string_equal(asker.name, "amy");
-	assert_false(tokens_tell(here.tokens, "x", &told));
+	assert_false(tokens_export(here.tokens, "x", &told));
 	end(&here);
 	end(&there);
 }

@@ -21,7 +21,7 @@
 
 struct fixture {
 	struct users_cache cache;
-	struct may may;
+	struct permission may;
 	struct arena arena; /* of the draft */
 	struct users draft;
 	struct buffer stored;
@@ -134,15 +134,15 @@ static void assert_same_permissions(struct fixture *f, struct rig_random *random
 	struct asker asker = {name_of(f, rig_random(random, NAMES)), UINT64_MAX};
 	struct bytes none = {0};
 	struct users users;
-	struct may may;
+	struct permission may;
 
 	assert_int_equal(users_read(&users, &f->arena, buffer_bytes(&f->stored)), ERR_OK);
-	assert_int_equal(may_init(&may, &users), ERR_OK);
+	assert_int_equal(permission_init(&may, &users), ERR_OK);
 	for (size_t i = 0; i < NAMES; i++) {
 		struct bytes key = bytes_of_string(name_of(f, i));
 
-		assert_int_equal(may_touch(&f->may, &asker, MAY_WRITE, key, none),
-				 may_touch(&may, &asker, MAY_WRITE, key, none));
+		assert_int_equal(permission_check_range(&f->may, &asker, MAY_WRITE, key, none),
+				 permission_check_range(&may, &asker, MAY_WRITE, key, none));
 	}
 }
 

@@ -91,6 +91,16 @@ static void test_lines_that_are_none_are_passed_over(void **state)
 	assert_true(container_memory_bytes(root) == UINT64_MAX);
 }
 
+static void test_usable_memory_is_the_lower_of_container_and_machine(void **state)
+{
+	(void)state;
+	is_there("/proc/self/cgroup", "0::/\n");
+	is_there("/sys/fs/cgroup/memory.max", "1048576\n");
+	assert_int_equal(usable_memory_bytes(root), 1048576);
+	is_there("/sys/fs/cgroup/memory.max", "1152921504606846976\n");
+	assert_in_range(usable_memory_bytes(root), UINT64_C(1) << 24, UINT64_C(1) << 50);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -102,6 +112,9 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_lines_that_are_none_are_passed_over, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(
+			test_usable_memory_is_the_lower_of_container_and_machine, set_up,
+			tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_CONFIG_CONFIG_RIG_H
 #define TESTS_UNIT_CONFIG_CONFIG_RIG_H
 
-#include "shim/config/config.h"
+#include "shim/app/config/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/config_internal.h"
+#include "shim/app/config/config_internal.h"
 #include "tests/unit/config/config_rig.h"
 #include "tests/unit/config/etcd_flags.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/config/feature_gates.h"
+#include "shim/app/config/feature_gates.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,9 +6,9 @@
 #include "shim/copy/bolt.h"
 #include "shim/copy/bolt_format.h"
 #include "shim/copy/bolt_tree.h"
-#include "shim/store/etcd_row.h"
+#include "shim/store/files/trailer.h"
+#include "shim/store/read/etcd_row.h"
 #include "shim/store/sync.h"
-#include "shim/store/trailer.h"
 #include "tests/harness/store_rig.h"
 
 #include <openssl/sha.h>
@@ -67,8 +67,7 @@ static enum err merge(struct apply *apply, void *context)
 		struct kv kv = {.value = BYTES_LITERAL("merged")};
 		bool visible = rig_random(random, 2);
 
-		snprintf(key, sizeof(key), "s%llu",
-			 (unsigned long long)(i * 10 + rig_random(random, 9)));
+		snprintf(key, sizeof(key), "s%u", (unsigned)(i * 10 + rig_random(random, 9)));
 		kv.key = bytes_of_string(key);
 		if (rig_random(random, 4))
 			assert_int_equal(apply_put(apply, &kv, BYTES_LITERAL("meta"), visible),

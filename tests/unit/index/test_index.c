@@ -119,6 +119,7 @@ static void versions_same(const struct version *a, const struct version *b)
 	assert_int_equal(a->value_bytes, b->value_bytes);
 	assert_int_equal(a->tombstone, b->tombstone);
 	assert_int_equal(a->invisible, b->invisible);
+	assert_int_equal(a->merged, b->merged);
 	assert_int_equal(a->has_meta, b->has_meta);
 }
 
@@ -617,7 +618,7 @@ static void a_tombstone_at_the_compaction_stays(void **state)
 	index_free(index);
 }
 
-/* A key that is often written, as a lease of a leader: 8 bytes for each version. */
+/* A key that is often written, as a lease of a leader: 3 bytes for each version. */
 static void versions_of_a_key_take_little(void **state)
 {
 	struct version version = {.create_revision = 2, .lease = 7, .value_bytes = 300};
@@ -633,7 +634,8 @@ static void versions_of_a_key_take_little(void **state)
 		version.version = i;
 		assert_int_equal(index_add(index, BYTES_LITERAL("a"), &version), ERR_OK);
 	}
-	assert_in_range(index_bytes(index) - before, 100000 * 8, 100000 * 10 + POOL_CHUNK_BYTES);
+	assert_in_range(index_bytes(index) - before, 100000 * 3,
+			100000 * 15 / 4 + POOL_CHUNK_BYTES);
 	assert_int_equal(index_get(index, BYTES_LITERAL("a"), 50001, &room)->version, 50000);
 	index_undo(index, BYTES_LITERAL("a"), 3 << 23);
 	assert_in_range(index_bytes(index) - before, 1, 1000 + POOL_CHUNK_BYTES);
@@ -675,6 +677,40 @@ static void odd_versions_are_exact(void **state)
 	index_free(index);
 }
 
+/* Each version needs one more bit for its distance, its size or both, so the key's packed versions
+ * pass through every width.  The last ones exceed the widest cell. */
+static void check_widening(unsigned distance_step, unsigned size_step)
+{
+	struct version versions[36];
+	struct version room;
+	struct index *index;
+
+	assert_int_equal(index_new(&index), ERR_OK);
+	for (unsigned i = 0; i < 36; i++) {
+		versions[i] = (struct version){
+			.row = ((INT64_C(1) << i * distance_step) + i) << 23,
+			.create_revision = 1,
+			.version = i + 1,
+			.value_bytes = (uint32_t)(UINT64_C(1) << i * size_step) - 1,
+			.merged = size_step && i % 3 == 2,
+		};
+		assert_int_equal(index_add(index, BYTES_LITERAL("a"), &versions[i]), ERR_OK);
+		for (unsigned at = 0; at <= i; at++)
+			versions_same(index_get(index, BYTES_LITERAL("a"),
+						row_main(versions[at].row), &room),
+				      &versions[at]);
+	}
+	index_free(index);
+}
+
+static void versions_stay_exact_when_their_cells_widen(void **state)
+{
+	(void)state;
+	check_widening(1, 0);
+	check_widening(0, 1);
+	check_widening(1, 1);
+}
+
 static void the_pool_reuses_pieces(void **state)
 {
 	struct pool pool;
@@ -714,6 +750,7 @@ int main(void)
 		cmocka_unit_test(a_tombstone_at_the_compaction_stays),
 		cmocka_unit_test(versions_of_a_key_take_little),
 		cmocka_unit_test(odd_versions_are_exact),
+		cmocka_unit_test(versions_stay_exact_when_their_cells_widen),
 		cmocka_unit_test(the_pool_reuses_pieces),
 	};
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Imports from files: what an etcd's database and a kine's file become, and how damage is told. */
-#include "shim/migrate/import.h"
-#include "shim/store/trailer.h"
+#include "shim/app/migrate/import.h"
+#include "shim/store/files/trailer.h"
 #include "tests/harness/bolt_file.h"
 #include "tests/harness/store_rig.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A data folder as the file of a kine: what its rows say, and what comes back from it. */
-#include "shim/migrate/import.h"
-#include "shim/migrate/kine_export.h"
+#include "shim/app/migrate/import.h"
+#include "shim/app/migrate/kine_export.h"
 #include "tests/harness/store_rig.h"
 
 #include <pthread.h>

@@ -199,19 +199,23 @@ static void test_reader_limits(void **unused)
 	assert_true(grpc_reader_is_partial(&s.reader));
 	assert_int_equal(feed(&s, "0123456789x", 11, &left), GRPC_READ_MESSAGE);
 	assert_int_equal(left, 1);
-	grpc_reader_reset(&s.reader);
+	grpc_reader_fini(&s.reader);
+	grpc_reader_init(&s.reader, 10);
 	assert_int_equal(feed(&s, "\0\0\0\0\13", 5, &left), GRPC_READ_FAILED);
 	assert_int_equal(s.problem.status, STATUS_RESOURCE_EXHAUSTED);
 	assert_string_equal(s.problem.text, "grpc: received message larger than max (11 vs. 10)");
-	grpc_reader_reset(&s.reader);
+	grpc_reader_fini(&s.reader);
+	grpc_reader_init(&s.reader, 10);
 	assert_int_equal(feed(&s, "\0\377\377\377\377", 5, &left), GRPC_READ_FAILED);
 	assert_string_equal(s.problem.text,
 			    "grpc: received message larger than max (4294967295 vs. 10)");
-	grpc_reader_reset(&s.reader);
+	grpc_reader_fini(&s.reader);
+	grpc_reader_init(&s.reader, 10);
 	assert_int_equal(feed(&s, "\2\0\0\0\0", 5, &left), GRPC_READ_FAILED);
 	assert_int_equal(s.problem.status, STATUS_INTERNAL);
 	assert_string_equal(s.problem.text, "grpc: received unexpected payload format 2");
-	grpc_reader_reset(&s.reader);
+	grpc_reader_fini(&s.reader);
+	grpc_reader_init(&s.reader, 10);
 	assert_int_equal(feed(&s, "\1\0\0\0\1x", 6, &left), GRPC_READ_FAILED);
 	assert_int_equal(s.problem.status, STATUS_INTERNAL);
 	assert_string_equal(s.problem.text,

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/loop.h"
 
+#include "shim/base/block_cache.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
+#include "shim/net/loop_cache.h"
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -389,6 +391,62 @@ static void test_job_runs_elsewhere_and_comes_back(void **state)
 	loop_free(loop);
 }
 
+/* --- the block cache -------------------------------------------------------------------------- */
+
+#define BURST_BLOCKS 2000
+#define CACHE_POLLS_MAX 3000 /* a minute, so that a cache that is never emptied fails the test */
+
+struct burst {
+	struct loop_task begin;
+	struct loop_timer poll;
+	int polls; /* 0 before the burst */
+	size_t bytes_after_burst;
+	size_t bytes_at_end;
+};
+
+static void on_burst(struct loop_task *task)
+{
+	struct burst *burst = container_of(task, struct burst, begin);
+	static void *blocks[BURST_BLOCKS];
+
+	for (int i = 0; i < BURST_BLOCKS; i++)
+		blocks[i] = block_cache_alloc(1000);
+	for (int i = 0; i < BURST_BLOCKS; i++)
+		block_cache_free(blocks[i]);
+	burst->bytes_after_burst = block_cache_bytes();
+	burst->polls = 1;
+}
+
+static void on_burst_poll(struct loop_timer *timer)
+{
+	struct burst *burst = container_of(timer, struct burst, poll);
+
+	if (!burst->polls)
+		return;
+	burst->bytes_at_end = block_cache_bytes();
+	if (!burst->bytes_at_end || ++burst->polls == CACHE_POLLS_MAX)
+		loop_timer_stop(timer);
+}
+
+static void test_the_block_cache_is_emptied_after_a_burst(void **state)
+{
+	struct burst burst = {.begin.fn = on_burst, .poll.fn = on_burst_poll};
+	struct loop *loop;
+
+	(void)state;
+	assert_int_equal(loop_new(&loop), ERR_OK);
+	loop_timer_start(loop, &burst.poll, 20, 20);
+	assert_int_equal(loop_start(loop), ERR_OK);
+	loop_use_block_cache(loop);
+	loop_post(loop, &burst.begin);
+	loop_join(loop);
+	loop_free(loop);
+#ifndef __SANITIZE_ADDRESS__
+	assert_true(burst.bytes_after_burst > MIB);
+#endif
+	assert_int_equal(burst.bytes_at_end, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -401,6 +459,7 @@ int main(void)
 		cmocka_unit_test(test_a_stopped_timer_may_be_freed_at_once),
 		cmocka_unit_test(test_repeating_timer_runs_until_stopped),
 		cmocka_unit_test(test_job_runs_elsewhere_and_comes_back),
+		cmocka_unit_test(test_the_block_cache_is_emptied_after_a_burst),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_rules.c - two boxes with the real rules, a witness and a cable, through every order of
- * crashes, cuts and late messages that small numbers allow, and through long random lives; then the
- * same with each mistake of shim/pair/mistakes.h, which must be found.
+/* test_election.c - runs the real election for two members, a witness and a link.  It searches
+ * every order of crashes, partitions and late messages within small limits, and takes long random
+ * walks.  It then repeats that with each mistake of shim/pair/mistakes.h, which must be found.
  *
- * Between a write of the facts and what follows it the store works on, and anything may end.
- * Checked in each state, by the numbers of the design's model:
- *   P1, P3  who answers has all that was ever acknowledged
- *   P2      never two who acknowledge alone
- *   P4      what was seen under a revision stays, at either box
- *   P6      when faults end, both serve as a pair; or the one that is left alone, if it may
- * PAIR_RUNS=n multiplies the random lives. */
+ * Between a write of the facts and the rest of its action, the store keeps running and anything may
+ * crash.  These invariants are checked in each state, numbered as in the formal model:
+ *
+ *     P1, P3  a member that serves has every write that was ever acknowledged
+ *     P2      at most one member acknowledges writes by itself
+ *     P4      what clients saw at a revision never changes, at either member
+ *     P6      when faults end, both serve as a pair, or the survivor serves if it may
+ *
+ * PAIR_RUNS=n multiplies the number of random walks. */
 #define PAIR_HAS_MISTAKES
-#include "shim/pair/meeting_steps.c"
-#include "shim/pair/restore_steps.c"
-#include "shim/pair/rules.c"
-#include "shim/pair/steps.c"
-#include "tests/unit/pair/two_boxes.h"
+#include "shim/pair/election/connect_steps.c" /* NOLINT(bugprone-suspicious-include) */
+#include "shim/pair/election/election.c"      /* NOLINT(bugprone-suspicious-include) */
+#include "shim/pair/election/election_step.c" /* NOLINT(bugprone-suspicious-include) */
+#include "shim/pair/election/restore_steps.c" /* NOLINT(bugprone-suspicious-include) */
+#include "tests/unit/pair/two_members.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -27,24 +29,24 @@
 
 enum pair_mistake pair_mistake = PAIR_MISTAKES; /* none */
 
-/* --- states, by what matters of them ---------------------------------------------------------- */
+/* --- canonical states ------------------------------------------------------------------------- */
 
-/* Numbers of words are only compared, so they may be counted anew. */
-static void count_anew(struct world *world, int i)
+/* State numbers are only compared, so they can be renumbered. */
+static void renumber(struct world *world, int i)
 {
-	struct node *box = &world->box[i], *other = &world->box[1 - i];
+	struct node *member = &world->member[i], *other = &world->member[1 - i];
 	uint64_t *numbers[2 * WORDS_MAX + 4];
 	size_t count = 0;
 	uint64_t least = 0, next = 0;
 
-	numbers[count++] = &box->last_number;
-	numbers[count++] = &box->rules.number;
-	numbers[count++] = &box->rules.other.heard;
-	numbers[count++] = &other->rules.other.number;
+	numbers[count++] = &member->last_number;
+	numbers[count++] = &member->election.number;
+	numbers[count++] = &member->election.other.heard;
+	numbers[count++] = &other->election.other.number;
 	for (int k = 0; k < other->word_count; k++)
 		numbers[count++] = &other->words[k].number;
-	for (int k = 0; k < box->word_count; k++)
-		numbers[count++] = &box->words[k].heard;
+	for (int k = 0; k < member->word_count; k++)
+		numbers[count++] = &member->words[k].heard;
 	for (;;) {
 		uint64_t smallest = UINT64_MAX;
 
@@ -71,73 +73,75 @@ static void add(struct hasher *hasher, uint64_t value)
 	hasher->a ^= hasher->a >> 29;
 }
 
-static void add_word(struct hasher *hasher, const struct pair_word *word)
+static void add_word(struct hasher *hasher, const struct peer_state *peer_state)
 {
-	add(hasher, word->number | word->heard << 8 | word->turn << 16 |
-			    (uint64_t)(uint8_t)word->head << 24 | (uint64_t)word->role << 32 |
-			    (uint64_t)word->level << 36 | (uint64_t)word->alone << 37 |
-			    (uint64_t)word->led << 38 | (uint64_t)word->takes << 39 |
-			    (uint64_t)word->unsure << 40 | (uint64_t)word->behind << 41);
+	add(hasher,
+	    peer_state->number | peer_state->heard << 8 | peer_state->epoch << 16 |
+		    (uint64_t)(uint8_t)peer_state->head << 24 | (uint64_t)peer_state->role << 32 |
+		    (uint64_t)peer_state->in_sync << 36 | (uint64_t)peer_state->degraded << 37 |
+		    (uint64_t)peer_state->led << 38 | (uint64_t)peer_state->wants_lead << 39 |
+		    (uint64_t)peer_state->unfenced << 40 | (uint64_t)peer_state->behind << 41);
 }
 
-static void add_facts(struct hasher *hasher, const struct pair_facts *facts)
+static void add_facts(struct hasher *hasher, const struct election_facts *facts)
 {
-	add(hasher, facts->turn | (uint64_t)facts->level << 8 | (uint64_t)facts->alone << 9 |
-			    (uint64_t)facts->unsure << 11 | (uint64_t)facts->apart << 10 |
+	add(hasher, facts->epoch | (uint64_t)facts->in_sync << 8 | (uint64_t)facts->degraded << 9 |
+			    (uint64_t)facts->unfenced << 11 | (uint64_t)facts->diverged << 10 |
 			    (uint64_t)facts->refused << 12 | (uint64_t)facts->behind << 14 |
 			    (uint64_t)(facts->fork != 0) << 13);
 }
 
-static void add_box(struct hasher *hasher, const struct node *box)
+static void add_member(struct hasher *hasher, const struct node *member)
 {
-	const struct rules *rules = &box->rules;
+	const struct election *election = &member->election;
 	uint64_t bits = 0;
 	const bool flags[] = {
-		box->busy,
-		box->up,
-		box->dead,
-		box->needs_other,
-		box->stored,
-		box->newly,
-		box->wants,
-		rules->linked,
-		rules->lost,
-		rules->in_step,
-		rules->led,
-		rules->may_ask,
-		rules->is_patient,
-		rules->refused,
-		rules->must_teach,
-		rules->is_aside,
-		rules->must_say,
-		box->order.say,
-		box->order.ask,
-		box->order.teach,
-		rules->is_told,
-		rules->has_met,
-		rules->is_unanswered,
-		rules->silent_ms > 0,
+		member->busy,
+		member->up,
+		member->dead,
+		member->needs_other,
+		member->stored,
+		member->newly,
+		member->wants,
+		election->connected,
+		election->lost,
+		election->peer_caught_up,
+		election->led,
+		election->may_request_vote,
+		election->is_timer_set,
+		election->refused,
+		election->must_register,
+		election->is_secured,
+		election->must_announce,
+		member->action.send_state,
+		member->action.request_vote,
+		member->action.register_pair,
+		election->is_sent,
+		election->has_connected,
+		election->is_unanswered,
+		election->disconnected_ms > 0,
 	};
 
 	for (size_t i = 0; i < sizeof(flags); i++)
 		bits |= (uint64_t)flags[i] << i;
-	add(hasher, bits | (uint64_t)box->mode << 32 | (uint64_t)rules->role << 36 |
-			    (uint64_t)rules->wish << 40 | (uint64_t)box->word_count << 44 |
-			    (uint64_t)box->rows << 48 | (uint64_t)box->shown << 52 |
-			    (uint64_t)box->pending << 56);
-	add(hasher, box->row | (uint64_t)box->ack << 8 | (uint64_t)box->question << 16 |
-			    (uint64_t)box->late_question << 24 | (uint64_t)box->answer << 32 |
-			    (uint64_t)box->answer_turn << 40 | (uint64_t)box->look << 48 |
-			    (uint64_t)box->lesson << 56);
-	add(hasher, box->lesson_run | (uint64_t)rules->granted << 8 | rules->number << 16 |
-			    box->last_number << 24 | (uint64_t)(uint8_t)rules->head << 32);
-	for (int i = 0; i < box->rows; i++)
-		add(hasher, box->log[i]);
-	add_facts(hasher, &rules->facts);
-	add_facts(hasher, &box->disk);
-	add_word(hasher, &rules->other);
-	for (int i = 0; i < box->word_count; i++)
-		add_word(hasher, &box->words[i]);
+	add(hasher, bits | (uint64_t)member->mode << 32 | (uint64_t)election->role << 36 |
+			    (uint64_t)election->intent << 40 | (uint64_t)member->word_count << 44 |
+			    (uint64_t)member->rows << 48 | (uint64_t)member->shown << 52 |
+			    (uint64_t)member->pending << 56);
+	add(hasher, member->row | (uint64_t)member->ack << 8 | (uint64_t)member->question << 16 |
+			    (uint64_t)member->late_question << 24 | (uint64_t)member->answer << 32 |
+			    (uint64_t)member->answer_epoch << 40 | (uint64_t)member->poll << 48 |
+			    (uint64_t)member->registration << 56);
+	add(hasher, member->registration_run | (uint64_t)election->granted << 8 |
+			    election->number << 16 | member->last_number << 24 |
+			    (uint64_t)(uint8_t)election->head << 32);
+	for (int i = 0; i < member->rows; i++)
+		add(hasher, member->log[i]);
+	add_facts(hasher, &election->facts);
+	add_facts(hasher, &member->disk);
+	add_word(hasher, &election->other);
+	for (int i = 0; i < member->word_count; i++)
+		add_word(hasher, &member->words[i]);
 }
 
 static uint64_t name_of(struct world *world)
@@ -145,16 +149,16 @@ static uint64_t name_of(struct world *world)
 	struct hasher hasher = {.a = 88172645463325252ULL};
 	uint64_t left = 0;
 
-	count_anew(world, 0);
-	count_anew(world, 1);
-	add_box(&hasher, &world->box[0]);
-	add_box(&hasher, &world->box[1]);
+	renumber(world, 0);
+	renumber(world, 1);
+	add_member(&hasher, &world->member[0]);
+	add_member(&hasher, &world->member[1]);
 	for (size_t i = 0; i < sizeof(world->left); i++)
 		left = left << 4 | ((const uint8_t *)&world->left)[i];
 	add(&hasher, left);
 	add(&hasher,
 	    world->link | (uint64_t)world->session << 1 | (uint64_t)world->forked << 3 |
-		    (uint64_t)world->witness.knows << 2 | (uint64_t)world->witness.turn << 8 |
+		    (uint64_t)world->witness.knows << 2 | (uint64_t)world->witness.epoch << 8 |
 		    (uint64_t)world->witness.who << 16 | (uint64_t)world->witness.run << 24 |
 		    (uint64_t)world->acked << 32 | (uint64_t)world->written << 40);
 	return hasher.a ? hasher.a : 1;
@@ -171,7 +175,7 @@ static void set_init(struct set *set, size_t room)
 	assert_non_null(set->names);
 }
 
-/* False: it is there already. */
+/* False: the set already has the element. */
 static bool set_add(struct set *set, uint64_t name)
 {
 	size_t at = name & (set->room - 1);
@@ -199,11 +203,11 @@ static bool set_has(const struct set *set, uint64_t name)
 
 struct step {
 	uint32_t from;
-	uint8_t box, action;
+	uint8_t member, action;
 };
 
 struct search {
-	struct set seen, good; /* good: from there it comes to serve */
+	struct set seen, good; /* good: states that lead to service */
 	struct step *steps;    /* how each state was reached first */
 	struct world *queue;   /* a ring */
 	size_t room, steps_room, first, count, total;
@@ -213,7 +217,7 @@ struct search {
 #define STATES_MAX 400000
 #define CALM_STEPS_MAX 400
 
-/* P6: no more faults, and everything under way goes on. */
+/* P6: without further faults, everything in progress must end with a serving pair. */
 static bool calms_down(struct search *search, const struct world *from)
 {
 	uint64_t path[CALM_STEPS_MAX];
@@ -268,17 +272,19 @@ static void print_step(const struct world *world, int who, enum action action)
 
 	printf("  %d %-28s", who, action_names[action]);
 	for (int i = 0; i < 2; i++) {
-		const struct node *box = &world->box[i];
+		const struct node *member = &world->member[i];
 
-		printf(" | %-7s turn %d%s%s%s%s rows %d%s%s", roles[box->mode], (int)box->disk.turn,
-		       box->disk.level ? " level" : "", box->disk.alone ? " alone" : "",
-		       box->disk.unsure ? " unsure" : "", box->disk.apart ? " apart" : "",
-		       box->rows, box->busy ? " *" : "", box->up ? "" : " down");
+		printf(" | %-7s turn %d%s%s%s%s rows %d%s%s", roles[member->mode],
+		       (int)member->disk.epoch, member->disk.in_sync ? " level" : "",
+		       member->disk.degraded ? " alone" : "",
+		       member->disk.unfenced ? " unsure" : "",
+		       member->disk.diverged ? " apart" : "", member->rows,
+		       member->busy ? " *" : "", member->up ? "" : " down");
 	}
-	printf(" | witness %d %d\n", world->witness.turn, world->witness.who - 1);
+	printf(" | witness %d %d\n", world->witness.epoch, world->witness.who - 1);
 }
 
-/* One way to what went wrong, as short as any. */
+/* Prints a shortest path to the violation. */
 static void print_way(const struct search *search, const struct limits *limits, size_t last)
 {
 	struct world world;
@@ -290,12 +296,12 @@ static void print_way(const struct search *search, const struct limits *limits, 
 	while (count--) {
 		const struct step *step = &search->steps[way[count]];
 
-		act(&world, step->box, (enum action)step->action);
-		print_step(&world, step->box, (enum action)step->action);
+		act(&world, step->member, (enum action)step->action);
+		print_step(&world, step->member, (enum action)step->action);
 	}
 }
 
-/* Every state that can be reached; NULL: nothing is wrong. */
+/* Searches every reachable state.  Returns the violation, or NULL. */
 static const char *find(const struct limits *limits, size_t *ret_total)
 {
 	struct search search;
@@ -362,139 +368,143 @@ static void nothing_is_wrong_in_any_order(void **state)
 	}
 }
 
-static void a_switch_waits_for_a_word_on_its_way(void **state)
+static void a_switchover_waits_for_a_state_in_transit(void **state)
 {
-	struct rules rules = {
-		.role = PAIR_LEADS,
-		.linked = true,
+	struct election election = {
+		.role = PAIR_LEADER,
+		.connected = true,
 		.number = 2,
-		.other = {.number = 1, .heard = 1, .role = PAIR_FOLLOWS},
+		.other = {.number = 1, .heard = 1, .role = PAIR_FOLLOWER},
 	};
 
 	(void)state;
-	assert_null(rules_wish(&rules, WISH_SWITCH));
-	rules.other.role = PAIR_JOINS;
-	assert_non_null(rules_wish(&rules, WISH_SWITCH));
-	rules_silent(&rules);
-	assert_non_null(rules_wish(&rules, WISH_SWITCH));
+	assert_null(election_set_intent(&election, INTENT_SWITCHOVER));
+	election.other.role = PAIR_CATCHING_UP;
+	assert_non_null(election_set_intent(&election, INTENT_SWITCHOVER));
+	election_disconnected(&election);
+	assert_non_null(election_set_intent(&election, INTENT_SWITCHOVER));
 }
 
-/* Each second it looks for the witness. */
-static struct rules rules_left_with(struct pair_facts facts, int seconds, bool witness_is_there)
+/* The member polls the witness every second. */
+static struct election election_left_with(struct election_facts facts, int seconds,
+					  bool witness_is_there)
 {
-	struct rules_order order;
-	struct rules rules;
+	struct election_action action;
+	struct election election;
 
-	rules_init(&rules, 0, &facts, 10);
-	rules_be_available(&rules);
-	rules_linked(&rules, 1);
-	rules_silent(&rules);
+	election_init(&election, 0, &facts, 10);
+	election_set_available(&election);
+	election_connected(&election, 1);
+	election_disconnected(&election);
 	for (int i = 0; i < seconds; i++) {
-		while (rules_step(&rules, &order))
-			if (order.look)
-				rules_looked(&rules, witness_is_there);
-		rules_woke(&rules);
+		while (election_step(&election, &action))
+			if (action.poll)
+				election_polled(&election, witness_is_there);
+		election_timer_fired(&election);
 	}
-	while (rules_step(&rules, &order))
+	while (election_step(&election, &action))
 		;
-	return rules;
+	return election;
 }
 
-/* Cut off while it took the other's data. */
-static struct rules rules_left_behind(int seconds, bool witness_is_there)
+/* The member was disconnected while it was catching up. */
+static struct election election_left_behind(int seconds, bool witness_is_there)
 {
-	return rules_left_with((struct pair_facts){.turn = 3}, seconds, witness_is_there);
+	return election_left_with((struct election_facts){.epoch = 3}, seconds, witness_is_there);
 }
 
-static void who_is_left_behind_goes_on_when_nobody_answers(void **state)
+static void a_member_that_is_behind_leads_if_peer_and_witness_are_unreachable(void **state)
 {
-	struct rules rules = rules_left_behind(50, false);
+	struct election election = election_left_behind(50, false);
 
 	(void)state;
-	assert_int_equal(rules.role, PAIR_WAITS);
-	rules = rules_left_behind(1000, true);
-	assert_int_equal(rules.role, PAIR_WAITS);
-	rules = rules_left_behind(70, false);
-	assert_int_equal(rules.role, PAIR_ALONE);
-	assert_true(rules.facts.behind && rules.facts.unsure && rules.facts.fork);
+	assert_int_equal(election.role, PAIR_WAITING);
+	election = election_left_behind(1000, true);
+	assert_int_equal(election.role, PAIR_WAITING);
+	election = election_left_behind(70, false);
+	assert_int_equal(election.role, PAIR_DEGRADED);
+	assert_true(election.facts.behind && election.facts.unfenced && election.facts.fork);
 }
 
-/* An older release wrote here, and the other box died before it led this one back. */
-static void so_does_who_has_something_to_keep(void **state)
+/* An older release wrote to this database, and the peer failed before this member rejoined. */
+static void so_does_a_member_with_data_to_save(void **state)
 {
-	const struct pair_facts facts = {.turn = 3, .apart = true};
-	struct pair_word word = {.number = 1, .heard = 2, .role = PAIR_ALONE, .alone = true};
-	struct rules_order order;
-	struct rules rules = rules_left_with(facts, 50, false);
+	const struct election_facts facts = {.epoch = 3, .diverged = true};
+	struct peer_state peer_state = {
+		.number = 1, .heard = 2, .role = PAIR_DEGRADED, .degraded = true};
+	struct election_action action;
+	struct election election = election_left_with(facts, 50, false);
 
 	(void)state;
-	assert_int_equal(rules.role, PAIR_WAITS);
-	rules = rules_left_with(facts, 70, false);
-	assert_int_equal(rules.role, PAIR_ALONE);
-	assert_true(rules.facts.behind && rules.facts.unsure && !rules.facts.fork);
-	rules_linked(&rules, 2);
-	rules_heard(&rules, &word);
-	while (rules_step(&rules, &order))
+	assert_int_equal(election.role, PAIR_WAITING);
+	election = election_left_with(facts, 70, false);
+	assert_int_equal(election.role, PAIR_DEGRADED);
+	assert_true(election.facts.behind && election.facts.unfenced && !election.facts.fork);
+	election_connected(&election, 2);
+	election_received(&election, &peer_state);
+	while (election_step(&election, &action))
 		;
-	assert_int_equal(rules.role, PAIR_WAITS);
-	assert_true(rules.facts.apart && !rules.facts.fork); /* all of it is kept */
+	assert_int_equal(election.role, PAIR_WAITING);
+	/* The whole database is saved. */
+	assert_true(election.facts.diverged && !election.facts.fork);
 }
 
-/* An older release wrote into a level box, and the other one leads. */
-static struct rules rules_with_strange_rows(enum pair_role role, int64_t head)
+/* An older release wrote to the database of an in-sync member, and the peer leads. */
+static struct election election_with_foreign_rows(enum pair_role role, int64_t head)
 {
-	const struct pair_facts facts = {.turn = 3, .level = true, .strange = 9};
-	const struct pair_word word = {.number = 1,
-				       .heard = 1,
-				       .turn = 3,
-				       .head = head,
-				       .role = role,
-				       .level = true,
-				       .alone = role == PAIR_ALONE};
-	struct rules_order order;
-	struct rules rules;
+	const struct election_facts facts = {.epoch = 3, .in_sync = true, .foreign_from = 9};
+	const struct peer_state peer_state = {.number = 1,
+					      .heard = 1,
+					      .epoch = 3,
+					      .head = head,
+					      .role = role,
+					      .in_sync = true,
+					      .degraded = role == PAIR_DEGRADED};
+	struct election_action action;
+	struct election election;
 
-	rules_init(&rules, 0, &facts, 10);
-	rules_linked(&rules, 1);
-	rules_heard(&rules, &word);
-	while (rules_step(&rules, &order))
+	election_init(&election, 0, &facts, 10);
+	election_connected(&election, 1);
+	election_received(&election, &peer_state);
+	while (election_step(&election, &action))
 		;
-	return rules;
+	return election;
 }
 
-static void what_a_stranger_wrote_is_kept(void **state)
+static void foreign_writes_are_saved(void **state)
 {
-	struct rules rules = rules_with_strange_rows(PAIR_ALONE, -1);
-	struct rules_order order;
+	struct election election = election_with_foreign_rows(PAIR_DEGRADED, -1);
+	struct election_action action;
 
 	(void)state;
-	assert_int_equal(rules.role, PAIR_WAITS);
-	assert_true(rules.facts.apart && !rules.facts.fork && !rules.facts.level);
-	rules_set_aside(&rules);
-	rules.other.heard = rules.number;
-	while (rules_step(&rules, &order))
-		rules.other.heard = rules.number;
-	assert_int_equal(rules.role, PAIR_JOINS);
-	assert_int_equal(rules.facts.strange, 9); /* until the other's data are here */
-	rules = rules_with_strange_rows(PAIR_WAITS, 11);
-	assert_true(rules.facts.apart && !rules.facts.level);
-	rules = rules_with_strange_rows(PAIR_WAITS, 9);
-	assert_true(!rules.facts.apart && rules.facts.level); /* it is to lead */
+	assert_int_equal(election.role, PAIR_WAITING);
+	assert_true(election.facts.diverged && !election.facts.fork && !election.facts.in_sync);
+	election_surplus_secured(&election);
+	election.other.heard = election.number;
+	while (election_step(&election, &action))
+		election.other.heard = election.number;
+	assert_int_equal(election.role, PAIR_CATCHING_UP);
+	assert_int_equal(election.facts.foreign_from, 9); /* until it has the peer's data */
+	election = election_with_foreign_rows(PAIR_WAITING, 11);
+	assert_true(election.facts.diverged && !election.facts.in_sync);
+	election = election_with_foreign_rows(PAIR_WAITING, 9);
+	/* This member is to lead. */
+	assert_true(!election.facts.diverged && election.facts.in_sync);
 }
 
-static void who_is_behind_makes_way(void **state)
+static void the_member_that_is_behind_yields(void **state)
 {
-	struct rules rules = rules_left_behind(70, false);
-	struct pair_word word = {
-		.number = 1, .heard = 2, .role = PAIR_ALONE, .alone = true, .unsure = true};
+	struct election election = election_left_behind(70, false);
+	struct peer_state peer_state = {
+		.number = 1, .heard = 2, .role = PAIR_DEGRADED, .degraded = true, .unfenced = true};
 
 	(void)state;
-	rules_linked(&rules, 2);
-	rules_heard(&rules, &word);
-	assert_true(rules_yields(&rules)); /* the first box, too */
-	word.behind = true;
-	rules_heard(&rules, &word);
-	assert_false(rules_yields(&rules));
+	election_connected(&election, 2);
+	election_received(&election, &peer_state);
+	assert_true(election_yields(&election)); /* even as the first member */
+	peer_state.behind = true;
+	election_received(&election, &peer_state);
+	assert_false(election_yields(&election));
 }
 
 /* --- random walks ----------------------------------------------------------------------------- */
@@ -511,7 +521,7 @@ static uint64_t next_random(uint64_t *seed)
 	return *seed * 0x2545F4914F6CDD1DULL >> 33;
 }
 
-/* Something that can happen, and a fault now and then. */
+/* Takes a random possible action, which is sometimes a fault. */
 static void stumble(struct world *world, uint64_t *seed)
 {
 	const unsigned count = 2 * ACTIONS;
@@ -528,7 +538,7 @@ static void stumble(struct world *world, uint64_t *seed)
 	check(world);
 }
 
-/* One life with more faults than a search could order; NULL: nothing is wrong. */
+/* One walk with more faults than the search can cover.  Returns the violation, or NULL. */
 static const char *walk(const struct limits *limits, uint64_t seed)
 {
 	struct search search = {0};
@@ -562,7 +572,7 @@ static const struct limits available = {.writes = 4,
 					.is_available = 1};
 
 static const char *const mistakes[] = {
-#define MISTAKE_WORD(name, word, text) [PAIR_MISTAKE_##name] = word,
+#define MISTAKE_WORD(name, peer_state, text) [PAIR_MISTAKE_##name] = peer_state,
 	PAIR_RULE_MISTAKE_TABLE(MISTAKE_WORD)
 #undef MISTAKE_WORD
 };
@@ -611,11 +621,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(nothing_is_wrong_in_any_order),
-		cmocka_unit_test(a_switch_waits_for_a_word_on_its_way),
-		cmocka_unit_test(who_is_left_behind_goes_on_when_nobody_answers),
-		cmocka_unit_test(so_does_who_has_something_to_keep),
-		cmocka_unit_test(what_a_stranger_wrote_is_kept),
-		cmocka_unit_test(who_is_behind_makes_way),
+		cmocka_unit_test(a_switchover_waits_for_a_state_in_transit),
+		cmocka_unit_test(a_member_that_is_behind_leads_if_peer_and_witness_are_unreachable),
+		cmocka_unit_test(so_does_a_member_with_data_to_save),
+		cmocka_unit_test(foreign_writes_are_saved),
+		cmocka_unit_test(the_member_that_is_behind_yields),
 		cmocka_unit_test(nothing_is_wrong_on_long_walks),
 		cmocka_unit_test(each_mistake_is_found),
 	};

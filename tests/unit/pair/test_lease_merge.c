@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_lease_merge.c - leases in the merge after a split brain, between two real stores. */
-#include "shim/pair/lease_merge.h"
-#include "sync/ledger/reunion.h"
+#include "shim/pair/divergence/lease_merge.h"
+#include "sync/ledger/divergence_write.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>
@@ -17,9 +17,9 @@
 
 static struct world {
 	struct rig sender, receiver;
-	struct fork_log log;
+	struct divergence_log log;
 	struct rules *rules;
-	Kedge__Stream__PairApart batch;
+	Kedge__Stream__PairMergeBatch batch;
 } world;
 
 static void put(struct rig *rig, const char *key, const char *value, int64_t lease)
@@ -63,14 +63,14 @@ static int setup(void **state)
 	rig_open(&world.receiver);
 	rig_open(&world.sender);
 	rig_down(&world.sender);
-	world.sender.config.stamp = fork_hook(&world.log, &none);
+	world.sender.config.stamp = divergence_log_hook(&world.log, &none);
 	assert_int_equal(rig_up(&world.sender, problem), ERR_OK);
 	for (size_t i = 0; i < 2; i++) {
 		assert_int_equal(rig_grant(both[i], LEASE, TTL), ERR_OK);
 		put(both[i], "lock", "1", LEASE);
 		put(both[i], "info", "1", LEASE);
 	}
-	fork_note_since(&world.log, SINCE);
+	divergence_log_set_split(&world.log, SINCE);
 	return 0;
 }
 
@@ -86,10 +86,11 @@ static int teardown(void **state)
 static void read_batch(void)
 {
 	struct rig *rig = &world.sender;
-	struct fork_changes changes;
+	struct divergence_log_changes changes;
 
-	assert_int_equal(fork_read(rig->reader, SINCE, SIZE_MAX, &rig->arena, &changes), ERR_OK);
-	kedge__stream__pair_apart__init(&world.batch);
+	assert_int_equal(divergence_log_read(rig->reader, SINCE, SIZE_MAX, &rig->arena, &changes),
+			 ERR_OK);
+	kedge__stream__pair_merge_batch__init(&world.batch);
 	world.batch.fork = SINCE;
 	world.batch.changes = changes.list;
 	world.batch.n_changes = changes.count;
@@ -99,7 +100,7 @@ static void read_batch(void)
 
 static enum err take(struct apply *apply, const Kedge__Stream__PairChange *change)
 {
-	struct reunion reunion = {.rules = world.rules};
+	struct divergence_write reunion = {.rules = world.rules};
 	struct pair_change taken = {
 		.key = bytes_of(change->key.data, change->key.len),
 		.was = change->was,
@@ -110,14 +111,14 @@ static enum err take(struct apply *apply, const Kedge__Stream__PairChange *chang
 	};
 	bool is_ignored;
 	enum err e = lease_merge_judge(apply, &world.batch, change, &taken, &is_ignored);
-	const struct reunion_change merged = {
+	const struct divergence_write_change merged = {
 		.key = taken.key,
 		.before = {.present = taken.was, .value = taken.before},
 		.there = {.present = taken.is, .value = taken.after},
 		.lease = taken.lease,
 	};
 
-	return e || is_ignored ? e : reunion_take(&reunion, apply, &merged);
+	return e || is_ignored ? e : divergence_write_merge(&reunion, apply, &merged);
 }
 
 static enum err take_all(struct apply *apply, void *context)
@@ -245,7 +246,7 @@ static void test_an_expiry_is_inferred_if_the_sender_reports_no_cause(void **sta
 
 static enum err settle(struct apply *apply, void *context)
 {
-	return fork_settle(apply, SINCE, context);
+	return divergence_log_settle(apply, SINCE, context);
 }
 
 static void test_the_cause_survives_the_answer_to_an_earlier_batch(void **state)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_lineage.c - how two histories compare, how a full list of terms makes room, and how lineage
  * and history are encoded. */
-#include "shim/pair/lineage.h"
+#include "shim/pair/lineage/lineage.h"
 #include "shim/pair/record.h"
 
 #include <setjmp.h>
@@ -20,14 +20,14 @@ static struct lineage in_first_term(int64_t head)
 {
 	struct lineage lineage = {.cluster_id = 7, .head = head, .settled = head};
 
-	terms_add(&lineage.terms, &(struct term){.turn = 1, .mark = FIRST_MARK, .began = 2});
+	terms_add(&lineage.terms, &(struct term){.epoch = 1, .mark = FIRST_MARK, .began = 2});
 	return lineage;
 }
 
 /* The member leads alone from its head on, and writes up to `head`. */
 static struct lineage led_on(struct lineage lineage, uint64_t mark, int64_t head)
 {
-	terms_add(&lineage.terms, &(struct term){.turn = 2,
+	terms_add(&lineage.terms, &(struct term){.epoch = 2,
 						 .mark = mark,
 						 .began = lineage.head + 1,
 						 .is_after_restart = lineage.has_restarted});
@@ -38,17 +38,18 @@ static struct lineage led_on(struct lineage lineage, uint64_t mark, int64_t head
 }
 
 /* Also checks that the peer reaches the same result. */
-static struct kinship compare(const struct lineage *own, const struct lineage *peer)
+static struct lineage_comparison compare(const struct lineage *own, const struct lineage *peer)
 {
-	struct kinship kin = lineage_compare(own, peer), mirror = lineage_compare(peer, own);
+	struct lineage_comparison comparison = lineage_compare(own, peer),
+				  mirror = lineage_compare(peer, own);
 
-	assert_true(kin.is_known);
-	assert_int_equal(kin.own, mirror.other);
-	assert_int_equal(kin.other, mirror.own);
-	assert_int_equal(kin.own_needs_file, mirror.other_needs_file);
-	assert_int_equal(kin.own_claims, mirror.other_claims);
-	assert_int_equal(kin.own_is_chosen, mirror.other_is_chosen);
-	return kin;
+	assert_true(comparison.is_known);
+	assert_int_equal(comparison.own, mirror.other);
+	assert_int_equal(comparison.other, mirror.own);
+	assert_int_equal(comparison.own_needs_file, mirror.other_needs_file);
+	assert_int_equal(comparison.own_claims, mirror.other_claims);
+	assert_int_equal(comparison.own_is_chosen, mirror.other_is_chosen);
+	return comparison;
 }
 
 /* --- comparing -------------------------------------------------------------------------------- */
@@ -56,14 +57,15 @@ static struct kinship compare(const struct lineage *own, const struct lineage *p
 static void an_ancestor_has_no_surplus(void **state)
 {
 	struct lineage old = in_first_term(10), new = led_on(old, SECOND_MARK, 20);
-	struct kinship kin = compare(&old, &new);
+	struct lineage_comparison comparison = compare(&old, &new);
 
 	(void)state;
 	assert_int_equal(lineage_common(&old, &new), 10);
-	assert_int_equal(kin.own, SURPLUS_NONE);
-	assert_int_equal(kin.other, SURPLUS_DATA);
-	assert_true(kin.other_claims && kin.other_needs_file);
-	assert_false(kin.own_claims || kin.own_needs_file || kin.own_is_larger);
+	assert_int_equal(comparison.own, SURPLUS_NONE);
+	assert_int_equal(comparison.other, SURPLUS_DATA);
+	assert_true(comparison.other_claims && comparison.other_needs_file);
+	assert_false(comparison.own_claims || comparison.own_needs_file ||
+		     comparison.own_is_larger);
 	assert_int_equal(compare(&new, &new).own, SURPLUS_NONE);
 }
 
@@ -71,12 +73,12 @@ static void equal_epochs_and_revisions_prove_nothing(void **state)
 {
 	struct lineage one = led_on(in_first_term(10), SECOND_MARK, 20);
 	struct lineage two = led_on(in_first_term(10), THIRD_MARK, 20);
-	struct kinship kin = compare(&one, &two);
+	struct lineage_comparison comparison = compare(&one, &two);
 
 	(void)state;
 	assert_int_equal(lineage_common(&one, &two), 10);
-	assert_int_equal(kin.own, SURPLUS_DATA);
-	assert_int_equal(kin.other, SURPLUS_DATA);
+	assert_int_equal(comparison.own, SURPLUS_DATA);
+	assert_int_equal(comparison.other, SURPLUS_DATA);
 }
 
 static void only_an_empty_database_may_be_replaced_by_an_unrelated_one(void **state)
@@ -212,9 +214,9 @@ static void a_restore_is_chosen_until_the_peer_has_taken_it(void **state)
 /* --- a full list of terms --------------------------------------------------------------------- */
 
 /* Every term has ten revisions. */
-static void add_term(struct lineage *lineage, uint64_t turn)
+static void add_term(struct lineage *lineage, uint64_t epoch)
 {
-	terms_add(&lineage->terms, &(struct term){.turn = turn,
+	terms_add(&lineage->terms, &(struct term){.epoch = epoch,
 						  .mark = (uint64_t)lineage->head * 7919,
 						  .began = lineage->head + 1});
 	lineage->settled = lineage->head += 10;
@@ -224,8 +226,8 @@ static struct lineage with_full_list(void)
 {
 	struct lineage lineage = {.head = 1};
 
-	for (uint64_t turn = 1; turn <= TERMS_MAX; turn++)
-		add_term(&lineage, turn);
+	for (uint64_t epoch = 1; epoch <= TERMS_MAX; epoch++)
+		add_term(&lineage, epoch);
 	return lineage;
 }
 
@@ -234,10 +236,10 @@ static void a_full_list_of_epochs_drops_the_oldest(void **state)
 	struct lineage away = with_full_list(), leader = away;
 
 	(void)state;
-	for (uint64_t turn = TERMS_MAX + 1; turn < 2 * TERMS_MAX; turn++)
-		add_term(&leader, turn);
+	for (uint64_t epoch = TERMS_MAX + 1; epoch < 2 * TERMS_MAX; epoch++)
+		add_term(&leader, epoch);
 	assert_int_equal(leader.terms.count, TERMS_MAX);
-	assert_int_equal(leader.terms.list[0].turn, TERMS_MAX);
+	assert_int_equal(leader.terms.list[0].epoch, TERMS_MAX);
 	assert_int_equal(compare(&away, &leader).own, SURPLUS_NONE);
 	add_term(&leader, 2 * TERMS_MAX);
 	assert_int_equal(compare(&away, &leader).own, SURPLUS_DATA);
@@ -286,8 +288,8 @@ static void assert_survives_encoding(const struct lineage *sent)
 	for (size_t i = 0; i < got.terms.count; i++) {
 		const struct term *a = &got.terms.list[i], *b = &sent->terms.list[i];
 
-		assert_true(a->turn == b->turn && a->mark == b->mark && a->began == b->began);
-		assert_true(a->box == b->box && a->is_after_restart == b->is_after_restart);
+		assert_true(a->epoch == b->epoch && a->mark == b->mark && a->began == b->began);
+		assert_true(a->member == b->member && a->is_after_restart == b->is_after_restart);
 	}
 	assert_true(got.cluster_id == sent->cluster_id && got.head == sent->head);
 	assert_true(got.settled == sent->settled && got.noted_from == sent->noted_from);
@@ -320,15 +322,15 @@ static void every_field_of_a_lineage_is_sent(void **state)
 	}
 }
 
-static void assert_survives_storing(const struct pair_box *box)
+static void assert_survives_storing(const struct member_record *member)
 {
 	struct buffer record = BUFFER_INIT(SLOT_BYTES);
-	const struct pair_history *stored = &box->history, *got;
-	struct pair_box read;
+	const struct pair_history *stored = &member->history, *got;
+	struct member_record read;
 	uint32_t version;
 
-	assert_int_equal(pair_box_encode(box, &record), ERR_OK);
-	assert_int_equal(pair_box_decode(buffer_bytes(&record), &read, &version), ERR_OK);
+	assert_int_equal(member_record_encode(member, &record), ERR_OK);
+	assert_int_equal(member_record_decode(buffer_bytes(&record), &read, &version), ERR_OK);
 	assert_int_equal(version, 1); /* the newest that release 0.3.0 opens */
 	got = &read.history;
 	assert_true(got->cluster_id == stored->cluster_id && got->settled == stored->settled);
@@ -339,53 +341,61 @@ static void assert_survives_storing(const struct pair_box *box)
 	assert_int_equal(got->incidents, stored->incidents);
 	assert_int_equal(got->is_adopting, stored->is_adopting);
 	assert_memory_equal(&got->release, &stored->release, sizeof(got->release));
-	assert_true(read.facts.stale == box->facts.stale && read.facts.chosen == box->facts.chosen);
-	assert_int_equal(read.facts.unreplicated, box->facts.unreplicated);
-	assert_int_equal(read.facts.peer_restored, box->facts.peer_restored);
+	assert_memory_equal(&got->skip, &stored->skip, sizeof(got->skip));
+	assert_true(read.facts.stale == member->facts.stale &&
+		    read.facts.chosen == member->facts.chosen);
+	assert_int_equal(read.facts.unreplicated, member->facts.unreplicated);
+	assert_int_equal(read.facts.peer_restored, member->facts.peer_restored);
 	buffer_fini(&record);
 }
 
 static void every_field_of_a_history_is_stored(void **state)
 {
-	struct pair_box box = {.history = {.cluster_id = UINT64_MAX,
-					   .settled = 2,
-					   .noted_from = 3,
-					   .noted_users = 11,
-					   .release = {4, UINT64_MAX - 1, 6},
-					   .serial = 7,
-					   .peer_serial = 8,
-					   .peer_had = 9,
-					   .witness_epoch = 10,
-					   .incidents = INCIDENT_DATA_KEPT | INCIDENT_CLONE}};
-	bool *const flags[] = {&box.history.is_adopting, &box.facts.stale, &box.facts.chosen,
-			       &box.facts.unreplicated, &box.facts.peer_restored};
+	struct member_record member = {
+		.history = {.cluster_id = UINT64_MAX,
+			    .settled = 2,
+			    .noted_from = 3,
+			    .noted_users = 11,
+			    .release = {4, UINT64_MAX - 1, 6},
+			    .skip = {12, 13},
+			    .serial = 7,
+			    .peer_serial = 8,
+			    .peer_had = 9,
+			    .witness_epoch = 10,
+			    .incidents = INCIDENT_DATA_KEPT | INCIDENT_CLONE}};
+	bool *const flags[] = {&member.history.is_adopting, &member.facts.stale,
+			       &member.facts.chosen, &member.facts.unreplicated,
+			       &member.facts.peer_restored};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
 		*flags[i] = true;
-		assert_survives_storing(&box);
+		assert_survives_storing(&member);
 		*flags[i] = false;
 	}
-	assert_false(history_decode(BYTES_LITERAL("\x08"), &box.history, &box.facts));
+	assert_false(history_decode(BYTES_LITERAL("\x08"), &member.history, &member.facts));
 }
 
-/* Encoded with the PairBox of release 0.3.0: a second member that leads alone in epoch 7. */
+/* Encoded with the PairMember of release 0.3.0: a second member that leads alone in epoch 7. */
 static void a_state_of_release_0_3_0_keeps_its_rights_and_has_no_history(void **state)
 {
 	struct bytes record =
 		BYTES_LITERAL("\010\001\022\0200123456789abcdef\030\001\042\020"
 			      "ABCDEFGHIJKLMNOP2\005a key\240\001\007\260\001\001\270\001\001");
-	struct pair_box box;
+	struct member_record member;
 	uint32_t version;
 
 	(void)state;
-	memset(&box, 1, sizeof(box));
-	assert_int_equal(pair_box_decode(record, &box, &version), ERR_OK);
-	assert_true(box.box == 1 && box.facts.turn == 7 && box.facts.level && box.facts.alone);
-	assert_false(box.facts.stale || box.facts.chosen || box.facts.peer_restored);
-	assert_false(box.history.cluster_id || box.history.settled || box.history.is_adopting);
-	assert_false(box.history.release.at || box.history.peer_serial || box.history.peer_had);
-	assert_false(box.history.witness_epoch || box.history.incidents);
+	memset(&member, 1, sizeof(member));
+	assert_int_equal(member_record_decode(record, &member, &version), ERR_OK);
+	assert_true(member.index == 1 && member.facts.epoch == 7 && member.facts.in_sync &&
+		    member.facts.degraded);
+	assert_false(member.facts.stale || member.facts.chosen || member.facts.peer_restored);
+	assert_false(member.history.cluster_id || member.history.settled ||
+		     member.history.is_adopting);
+	assert_false(member.history.release.at || member.history.peer_serial ||
+		     member.history.peer_had);
+	assert_false(member.history.witness_epoch || member.history.incidents);
 }
 
 int main(void)

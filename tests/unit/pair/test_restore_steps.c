@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_restore_steps.c - two members decide on the same pair of words, for every combination of
- * the facts and comparisons that the steps of restore_steps.c read.  They must never both take or
- * keep the lead, and never both give it up. */
-#include "shim/pair/steps.h"
+/* test_restore_steps.c - two members decide on the same two states, for every combination of the
+ * facts and comparisons that the steps of restore_steps.c read.  They must never both take or keep
+ * the lead, and never both give it up. */
+#include "shim/pair/election/election_step.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 
 /* One member, and its side of the comparison. */
 struct member {
-	struct pair_facts facts;
+	struct election_facts facts;
 	enum pair_role role;
 	enum surplus surplus;
 	bool needs_file;
@@ -34,13 +34,13 @@ static unsigned take_digit(unsigned *number, unsigned base)
 
 static bool is_possible(const struct member *member)
 {
-	const struct pair_facts *facts = &member->facts;
+	const struct election_facts *facts = &member->facts;
 
-	return (facts->alone ? facts->level && facts->turn : !facts->unsure) &&
-	       (facts->unsure || (!facts->behind && !facts->chosen)) &&
-	       !(facts->level && (facts->stale || !facts->turn)) &&
+	return (facts->degraded ? facts->in_sync && facts->epoch : !facts->unfenced) &&
+	       (facts->unfenced || (!facts->behind && !facts->chosen)) &&
+	       !(facts->in_sync && (facts->stale || !facts->epoch)) &&
 	       (member->surplus == SURPLUS_DATA || !member->needs_file) &&
-	       (member->role == PAIR_WAITS || facts->alone);
+	       (member->role == PAIR_WAITING || facts->degraded);
 }
 
 static int list_members(void **state)
@@ -50,15 +50,15 @@ static int list_members(void **state)
 		struct member member = {0};
 		unsigned rest = i;
 
-		member.facts.turn = take_digit(&rest, 3);
-		member.facts.level = take_digit(&rest, 2);
-		member.facts.alone = take_digit(&rest, 2);
-		member.facts.unsure = take_digit(&rest, 2);
+		member.facts.epoch = take_digit(&rest, 3);
+		member.facts.in_sync = take_digit(&rest, 2);
+		member.facts.degraded = take_digit(&rest, 2);
+		member.facts.unfenced = take_digit(&rest, 2);
 		member.facts.behind = take_digit(&rest, 2);
 		member.facts.stale = take_digit(&rest, 2);
 		member.facts.chosen = take_digit(&rest, 2);
 		member.facts.peer_restored = take_digit(&rest, 2);
-		member.role = take_digit(&rest, 2) ? PAIR_ALONE : PAIR_WAITS;
+		member.role = take_digit(&rest, 2) ? PAIR_DEGRADED : PAIR_WAITING;
 		member.surplus = (enum surplus)take_digit(&rest, SURPLUS_DATA + 1);
 		member.needs_file = take_digit(&rest, 2);
 		member.head = 10 + take_digit(&rest, 2);
@@ -74,13 +74,13 @@ static bool claims(const struct member *member)
 	return member->surplus == SURPLUS_DATA && !member->facts.stale;
 }
 
-static void start(struct rules *rules, uint8_t box, const struct member *own,
+static void start(struct election *election, uint8_t member, const struct member *own,
 		  const struct member *peer)
 {
-	rules_init(rules, box, &own->facts, own->head);
-	rules_linked(rules, 100 + box);
-	rules->role = own->role;
-	rules->kin = (struct kinship){
+	election_init(election, member, &own->facts, own->head);
+	election_connected(election, 100 + member);
+	election->role = own->role;
+	election->comparison = (struct lineage_comparison){
 		.is_known = true,
 		.own = own->surplus,
 		.other = peer->surplus,
@@ -94,54 +94,56 @@ static void start(struct rules *rules, uint8_t box, const struct member *own,
 	};
 }
 
-/* Each member has a fresh word of the other. */
-static void meet(struct rules rules[2], const struct member *first, const struct member *second)
+/* Each member has a fresh state of the other. */
+static void meet(struct election election[2], const struct member *first,
+		 const struct member *second)
 {
-	start(&rules[0], 0, first, second);
-	start(&rules[1], 1, second, first);
+	start(&election[0], 0, first, second);
+	start(&election[1], 1, second, first);
 	for (int i = 0; i < 3; i++) {
-		struct pair_word word;
+		struct peer_state peer_state;
 
-		rules_word(&rules[i % 2], &word);
-		word.has_lineage = true;
-		rules_heard(&rules[!(i % 2)], &word);
+		election_own_state(&election[i % 2], &peer_state);
+		peer_state.has_lineage = true;
+		election_received(&election[!(i % 2)], &peer_state);
 	}
 }
 
-static bool is_due(step_fn *step, const struct rules *rules)
+static bool is_due(step_fn *step, const struct election *election)
 {
-	struct rules trial = *rules;
-	struct rules_order order = {0};
+	struct election trial = *election;
+	struct election_action action = {0};
 
-	return step(&trial, &order);
+	return step(&trial, &action);
 }
 
 /* `check` returns whether the case was one that it is about. */
-static void for_all_meetings(bool (*check)(const struct rules rules[2]))
+static void for_all_meetings(bool (*check)(const struct election election[2]))
 {
 	size_t checked = 0;
 
 	for (size_t i = 0; i < member_count * member_count; i++) {
-		struct rules rules[2];
+		struct election election[2];
 
-		meet(rules, &members[i / member_count], &members[i % member_count]);
-		checked += check(rules);
+		meet(election, &members[i / member_count], &members[i % member_count]);
+		checked += check(election);
 	}
 	assert_true(checked > 0);
 }
 
-static bool takes_lead(const struct rules *rules)
+static bool takes_lead(const struct election *election)
 {
-	return is_due(step_lead_with_best_copy, rules) || is_due(step_lead_who_is_behind, rules);
+	return is_due(step_lead_with_best_copy, election) ||
+	       is_due(step_take_over_from_peer, election);
 }
 
-static bool check_taking(const struct rules rules[2])
+static bool check_taking(const struct election election[2])
 {
 	for (int i = 0; i < 2; i++) {
-		if (!takes_lead(&rules[i]))
+		if (!takes_lead(&election[i]))
 			continue;
-		assert_false(takes_lead(&rules[!i]) || rules[!i].facts.level);
-		assert_false(rules[i].facts.stale || !rules[i].facts.turn);
+		assert_false(takes_lead(&election[!i]) || election[!i].facts.in_sync);
+		assert_false(election[i].facts.stale || !election[i].facts.epoch);
 		return true;
 	}
 	return false;
@@ -153,13 +155,15 @@ static void at_most_one_member_takes_the_lead_and_never_a_stale_one(void **state
 	for_all_meetings(check_taking);
 }
 
-static bool check_best_copy(const struct rules rules[2])
+static bool check_best_copy(const struct election election[2])
 {
 	for (int i = 0; i < 2; i++)
-		if (rules[i].facts.level || rules[i].facts.stale || !rules[i].facts.turn)
+		if (election[i].facts.in_sync || election[i].facts.stale ||
+		    !election[i].facts.epoch)
 			return false;
-	assert_true(takes_lead(&rules[0]) || takes_lead(&rules[1]));
-	assert_true(rules[takes_lead(&rules[1])].kin.own >= rules[takes_lead(&rules[1])].kin.other);
+	assert_true(takes_lead(&election[0]) || takes_lead(&election[1]));
+	assert_true(election[takes_lead(&election[1])].comparison.own >=
+		    election[takes_lead(&election[1])].comparison.other);
 	return true;
 }
 
@@ -169,15 +173,15 @@ static void of_two_copies_the_one_with_more_surplus_leads(void **state)
 	for_all_meetings(check_best_copy);
 }
 
-static bool check_ancestor(const struct rules rules[2])
+static bool check_ancestor(const struct election election[2])
 {
 	bool is_ancestor = false;
 
 	for (int i = 0; i < 2; i++) {
-		if (rules[i].kin.own != SURPLUS_NONE || rules[i].kin.other != SURPLUS_DATA ||
-		    !rules[!i].facts.turn)
+		if (election[i].comparison.own != SURPLUS_NONE ||
+		    election[i].comparison.other != SURPLUS_DATA || !election[!i].facts.epoch)
 			continue;
-		assert_false(is_due(step_lead_with_best_copy, &rules[i]));
+		assert_false(is_due(step_lead_with_best_copy, &election[i]));
 		is_ancestor = true;
 	}
 	return is_ancestor;
@@ -189,16 +193,16 @@ static void an_ancestor_is_never_the_best_copy(void **state)
 	for_all_meetings(check_ancestor);
 }
 
-static bool check_two_leaders(const struct rules rules[2])
+static bool check_two_leaders(const struct election election[2])
 {
-	if (rules[0].role != PAIR_ALONE || rules[1].role != PAIR_ALONE)
+	if (election[0].role != PAIR_DEGRADED || election[1].role != PAIR_DEGRADED)
 		return false;
-	assert_int_not_equal(rules_yields(&rules[0]), rules_yields(&rules[1]));
+	assert_int_not_equal(election_yields(&election[0]), election_yields(&election[1]));
 	for (int i = 0; i < 2; i++) {
-		if (rules[i].facts.chosen && !rules[!i].facts.chosen)
-			assert_false(rules_yields(&rules[i]));
-		if (is_due(step_yield_to_descendant, &rules[i]))
-			assert_false(rules_yields(&rules[!i]));
+		if (election[i].facts.chosen && !election[!i].facts.chosen)
+			assert_false(election_yields(&election[i]));
+		if (is_due(step_yield_to_descendant, &election[i]))
+			assert_false(election_yields(&election[!i]));
 	}
 	return true;
 }
@@ -209,14 +213,15 @@ static void exactly_one_of_two_leaders_yields(void **state)
 	for_all_meetings(check_two_leaders);
 }
 
-static bool check_stale(const struct rules rules[2])
+static bool check_stale(const struct election election[2])
 {
 	for (int i = 0; i < 2; i++) {
-		if (!is_due(step_yield_to_descendant, &rules[i]))
+		if (!is_due(step_yield_to_descendant, &election[i]))
 			continue;
-		assert_false(is_due(step_yield_to_descendant, &rules[!i]));
-		assert_true(rules[i].facts.alone || !rules[!i].facts.alone); /* else a failover */
-		assert_false(rules[i].facts.chosen);
+		assert_false(is_due(step_yield_to_descendant, &election[!i]));
+		assert_true(election[i].facts.degraded ||
+			    !election[!i].facts.degraded); /* else a failover */
+		assert_false(election[i].facts.chosen);
 		return true;
 	}
 	return false;
@@ -228,16 +233,17 @@ static void at_most_one_member_becomes_stale_and_none_by_a_failover(void **state
 	for_all_meetings(check_stale);
 }
 
-static bool check_joining(const struct rules rules[2])
+static bool check_joining(const struct election election[2])
 {
-	const struct rules *own = &rules[0];
+	const struct election *own = &election[0];
 
-	if (own->role != PAIR_WAITS || own->facts.alone || rules[1].role != PAIR_ALONE)
+	if (own->role != PAIR_WAITING || own->facts.degraded || election[1].role != PAIR_DEGRADED)
 		return false;
-	assert_int_equal(is_due(step_keep_surplus, own), own->kin.own == SURPLUS_DATA);
-	assert_int_equal(rules_must_keep_tail(own), own->kin.own == SURPLUS_UNCONFIRMED);
-	assert_int_equal(is_due(step_join, own), own->kin.own <= SURPLUS_UNACKNOWLEDGED &&
-							 own->facts.turn <= own->other.turn);
+	assert_int_equal(is_due(step_keep_surplus, own), own->comparison.own == SURPLUS_DATA);
+	assert_int_equal(election_must_keep_tail(own), own->comparison.own == SURPLUS_UNCONFIRMED);
+	assert_int_equal(is_due(step_start_catching_up, own),
+			 own->comparison.own <= SURPLUS_UNACKNOWLEDGED &&
+				 own->facts.epoch <= own->other.epoch);
 	return true;
 }
 
@@ -249,70 +255,75 @@ static void a_member_with_surplus_saves_it_before_it_joins(void **state)
 
 static void a_later_epoch_at_the_witness_stops_a_leader_that_is_alone(void **state)
 {
-	struct rules_order order = {0};
-	struct rules rules;
+	struct election_action action = {0};
+	struct election election;
 
 	(void)state;
-	rules_init(&rules, 0, &(struct pair_facts){.turn = 2, .level = true, .alone = true}, 10);
-	rules.role = PAIR_ALONE;
-	rules_witness_knows(&rules, 2);
-	assert_false(step_yield_to_later_epoch(&rules, &order));
-	rules_witness_knows(&rules, 3);
-	assert_true(step_yield_to_later_epoch(&rules, &order));
-	assert_true(rules.role == PAIR_WAITS && rules.facts.stale && !rules.facts.level);
-	assert_true(order.write && order.incident == INCIDENT_ROLLED_BACK);
+	election_init(&election, 0,
+		      &(struct election_facts){.epoch = 2, .in_sync = true, .degraded = true}, 10);
+	election.role = PAIR_DEGRADED;
+	election_witness_knows(&election, 2);
+	assert_false(step_yield_to_later_epoch(&election, &action));
+	election_witness_knows(&election, 3);
+	assert_true(step_yield_to_later_epoch(&election, &action));
+	assert_true(election.role == PAIR_WAITING && election.facts.stale &&
+		    !election.facts.in_sync);
+	assert_true(action.write && action.incident == INCIDENT_ROLLED_BACK);
 }
 
 static void a_stale_peer_with_a_later_epoch_stops_a_leader_that_is_alone(void **state)
 {
-	struct member own = {.facts = {.turn = 2, .level = true, .alone = true}};
-	struct member peer = {.facts = {.turn = 2, .stale = true}};
-	struct rules rules[2];
+	struct member own = {.facts = {.epoch = 2, .in_sync = true, .degraded = true}};
+	struct member peer = {.facts = {.epoch = 2, .stale = true}};
+	struct election election[2];
 
 	(void)state;
-	meet(rules, &own, &peer);
-	assert_false(is_due(step_yield_to_later_epoch, &rules[0]));
-	peer.facts.turn = 3;
-	meet(rules, &own, &peer);
-	assert_true(is_due(step_yield_to_later_epoch, &rules[0]));
+	meet(election, &own, &peer);
+	assert_false(is_due(step_yield_to_later_epoch, &election[0]));
+	peer.facts.epoch = 3;
+	meet(election, &own, &peer);
+	assert_true(is_due(step_yield_to_later_epoch, &election[0]));
 }
 
 static void a_promotion_stands_but_an_image_of_it_yields(void **state)
 {
-	struct member own = {.facts = {.turn = 2, .level = true, .alone = true, .unsure = true}};
-	struct member peer = {
-		.facts = {.turn = 2, .level = true}, .surplus = SURPLUS_DATA, .needs_file = true};
-	struct rules rules[2];
+	struct member own = {
+		.facts = {.epoch = 2, .in_sync = true, .degraded = true, .unfenced = true}};
+	struct member peer = {.facts = {.epoch = 2, .in_sync = true},
+			      .surplus = SURPLUS_DATA,
+			      .needs_file = true};
+	struct election election[2];
 
 	(void)state;
-	meet(rules, &own, &peer);
-	assert_true(is_due(step_yield_to_descendant, &rules[0]));
-	rules[0].kin.own_must_jump = true;
-	assert_false(is_due(step_yield_to_descendant, &rules[0]));
+	meet(election, &own, &peer);
+	assert_true(is_due(step_yield_to_descendant, &election[0]));
+	election[0].comparison.own_must_jump = true;
+	assert_false(is_due(step_yield_to_descendant, &election[0]));
 	own.surplus = SURPLUS_DATA; /* after the jump */
-	meet(rules, &own, &peer);
-	assert_false(is_due(step_yield_to_descendant, &rules[0]));
+	meet(election, &own, &peer);
+	assert_false(is_due(step_yield_to_descendant, &election[0]));
 }
 
 /* Without the confirmation, the follower itself might hold the vote. */
 static void a_used_epoch_is_passed_only_after_the_follower_confirms(void **state)
 {
-	struct pair_word word = {.number = 1, .role = PAIR_FOLLOWS, .has_lineage = true};
-	struct rules_order order = {0};
-	struct rules rules;
+	struct peer_state peer_state = {.number = 1, .role = PAIR_FOLLOWER, .has_lineage = true};
+	struct election_action action = {0};
+	struct election election;
 
 	(void)state;
-	rules_init(&rules, 0, &(struct pair_facts){.turn = 2, .level = true}, 10);
-	rules_linked(&rules, 100);
-	rules.role = PAIR_LEADS;
-	word.heard = rules.number;
-	rules_heard(&rules, &word);
-	rules_witness_knows(&rules, 3);
-	assert_false(step_pass_used_epoch(&rules, &order));
-	word.heard = rules.number;
-	rules_heard(&rules, &word);
-	assert_true(step_pass_used_epoch(&rules, &order));
-	assert_true(rules.facts.turn > 3 && order.write && order.incident == INCIDENT_VOTE_USED);
+	election_init(&election, 0, &(struct election_facts){.epoch = 2, .in_sync = true}, 10);
+	election_connected(&election, 100);
+	election.role = PAIR_LEADER;
+	peer_state.heard = election.number;
+	election_received(&election, &peer_state);
+	election_witness_knows(&election, 3);
+	assert_false(step_pass_used_epoch(&election, &action));
+	peer_state.heard = election.number;
+	election_received(&election, &peer_state);
+	assert_true(step_pass_used_epoch(&election, &action));
+	assert_true(election.facts.epoch > 3 && action.write &&
+		    action.incident == INCIDENT_VOTE_USED);
 }
 
 int main(void)

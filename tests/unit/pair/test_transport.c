@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_line.c - two boxes find each other, talk, and notice when that is over. */
-#include "shim/pair/line.h"
+/* test_transport.c - two members connect, exchange messages, and detect a lost peer. */
+#include "shim/pair/transport/transport.h"
 
 #include "tests/harness/pair_rig.h"
 
@@ -12,17 +12,17 @@
 
 #include <cmocka.h>
 
-/* What came, as its sizes and sums. */
+/* The sizes and checksums of the received messages. */
 struct heard {
 	pthread_mutex_t lock;
-	size_t count;
+	atomic_size_t count; /* tests poll it without the lock */
 	size_t size[64];
 	uint32_t sum[64];
 };
 
 struct scene {
 	struct pair_keys keys;
-	struct box boxes[2];
+	struct member members[2];
 	struct cable cables[2];
 	size_t cable_count;
 	uint16_t port;
@@ -56,12 +56,12 @@ static void start(struct scene *scene, int which)
 {
 	uint16_t calls[2] = {scene->cables[0].port, scene->cables[1].port};
 
-	box_start(&scene->boxes[which], &scene->keys, which, which ? scene->port : 0, calls,
-		  which ? 0 : scene->cable_count);
-	assert_non_null(scene->boxes[which].line);
+	member_start(&scene->members[which], &scene->keys, which, which ? scene->port : 0, calls,
+		     which ? 0 : scene->cable_count);
+	assert_non_null(scene->members[which].transport);
 }
 
-#define SOON_MS 60 /* beats of tests that wait for a silence */
+#define SOON_MS 60 /* the heartbeat of tests that wait for a disconnection */
 
 static void open_scene(void **state, size_t cable_count, unsigned beat_ms)
 {
@@ -75,10 +75,10 @@ static void open_scene(void **state, size_t cable_count, unsigned beat_ms)
 		cable_open(&scene->cables[i], scene->port);
 	for (int i = 0; i < 2; i++) {
 		pthread_mutex_init(&scene->heard[i].lock, NULL);
-		scene->boxes[i].beat_ms = beat_ms;
-		for (int channel = 0; channel < LINE_CHANNELS; channel++)
-			scene->boxes[i].receivers[channel] =
-				(struct line_receiver){on_message, &scene->heard[i]};
+		scene->members[i].beat_ms = beat_ms;
+		for (int channel = 0; channel < TRANSPORT_CHANNELS; channel++)
+			scene->members[i].receivers[channel] =
+				(struct transport_receiver){on_message, &scene->heard[i]};
 	}
 	start(scene, 1);
 	start(scene, 0);
@@ -107,8 +107,8 @@ static int tear_down(void **state)
 {
 	struct scene *scene = *state;
 
-	box_stop(&scene->boxes[0]);
-	box_stop(&scene->boxes[1]);
+	member_stop(&scene->members[0]);
+	member_stop(&scene->members[1]);
 	for (size_t i = 0; i < scene->cable_count; i++)
 		cable_close(&scene->cables[i]);
 	pair_keys_free(&scene->keys);
@@ -119,17 +119,18 @@ static int tear_down(void **state)
 static bool are_linked(void *context)
 {
 	struct scene *scene = context;
-	uint64_t session = atomic_load(&scene->boxes[0].session);
+	uint64_t session = atomic_load(&scene->members[0].session);
 
-	return session && session == atomic_load(&scene->boxes[1].session);
+	return session && session == atomic_load(&scene->members[1].session);
 }
 
 static bool are_silent(void *context)
 {
 	struct scene *scene = context;
 
-	return !atomic_load(&scene->boxes[0].session) && !atomic_load(&scene->boxes[1].session) &&
-	       atomic_load(&scene->boxes[0].silences) && atomic_load(&scene->boxes[1].silences);
+	return !atomic_load(&scene->members[0].session) &&
+	       !atomic_load(&scene->members[1].session) &&
+	       atomic_load(&scene->members[0].silences) && atomic_load(&scene->members[1].silences);
 }
 
 static bool has_all(void *context)
@@ -155,18 +156,20 @@ static void test_messages_come_whole_and_in_order(void **state)
 	for (size_t i = 0; i < sizes[4]; i++)
 		bytes[i] = (uint8_t)(i * 7 + i / 251);
 	rig_until(are_linked, scene, "no session");
-	for (int box = 0; box < 2; box++)
+	for (int member = 0; member < 2; member++)
 		for (size_t i = 0; i < 7; i++)
-			assert_int_equal(line_send(scene->boxes[box].line, 0, LINE_STREAM,
-						   bytes_of(bytes + i, sizes[i] - (i == 4) * 4)),
-					 ERR_OK);
-	for (int box = 0; box < 2; box++) {
-		rig_until(has_all, &scene->heard[box], "messages are missing");
+			assert_int_equal(
+				transport_send(scene->members[member].transport, 0,
+					       TRANSPORT_STREAM,
+					       bytes_of(bytes + i, sizes[i] - (i == 4) * 4)),
+				ERR_OK);
+	for (int member = 0; member < 2; member++) {
+		rig_until(has_all, &scene->heard[member], "messages are missing");
 		for (size_t i = 0; i < 7; i++) {
 			struct bytes sent = bytes_of(bytes + i, sizes[i] - (i == 4) * 4);
 
-			assert_int_equal(scene->heard[box].size[i], sent.size);
-			assert_int_equal(scene->heard[box].sum[i], sum_of(sent));
+			assert_int_equal(scene->heard[member].size[i], sent.size);
+			assert_int_equal(scene->heard[member].sum[i], sum_of(sent));
 		}
 	}
 	free(bytes);
@@ -178,22 +181,23 @@ static void test_a_session_that_is_over_takes_nothing(void **state)
 	uint64_t session;
 
 	rig_until(are_linked, scene, "no session");
-	session = atomic_load(&scene->boxes[0].session);
-	assert_int_equal(line_send(scene->boxes[0].line, session, LINE_CONTROL, BYTES_LITERAL("a")),
+	session = atomic_load(&scene->members[0].session);
+	assert_int_equal(transport_send(scene->members[0].transport, session, TRANSPORT_CONTROL,
+					BYTES_LITERAL("a")),
 			 ERR_OK);
-	assert_int_equal(
-		line_send(scene->boxes[0].line, session + 1, LINE_CONTROL, BYTES_LITERAL("b")),
-		ERR_STOPPED);
+	assert_int_equal(transport_send(scene->members[0].transport, session + 1, TRANSPORT_CONTROL,
+					BYTES_LITERAL("b")),
+			 ERR_STOPPED);
 }
 
-/* --- silence ---------------------------------------------------------------------------------- */
+/* --- an unreachable peer ---------------------------------------------------------------------- */
 
 static bool has_linked_again(void *context)
 {
 	struct scene *scene = context;
 
-	return are_linked(scene) && atomic_load(&scene->boxes[0].links) > 1 &&
-	       atomic_load(&scene->boxes[1].links) > 1;
+	return are_linked(scene) && atomic_load(&scene->members[0].links) > 1 &&
+	       atomic_load(&scene->members[1].links) > 1;
 }
 
 static void test_a_broken_connection_is_no_silence(void **state)
@@ -203,8 +207,8 @@ static void test_a_broken_connection_is_no_silence(void **state)
 	rig_until(are_linked, scene, "no session");
 	cable_break(&scene->cables[0]);
 	rig_until(has_linked_again, scene, "no second session");
-	assert_int_equal(atomic_load(&scene->boxes[0].silences), 0);
-	assert_int_equal(atomic_load(&scene->boxes[1].silences), 0);
+	assert_int_equal(atomic_load(&scene->members[0].silences), 0);
+	assert_int_equal(atomic_load(&scene->members[1].silences), 0);
 }
 
 static void test_a_cut_is_silence_until_it_is_mended(void **state)
@@ -243,19 +247,19 @@ static void get_state(void *context)
 {
 	void **both = context;
 
-	line_state(both[0], both[1]);
+	transport_state(both[0], both[1]);
 }
 
 /* Which cable carries the session. */
 static int path_in_use(struct scene *scene)
 {
-	struct line_state line_is;
-	void *both[] = {scene->boxes[0].line, &line_is};
+	struct transport_state transport_is;
+	void *both[] = {scene->members[0].transport, &transport_is};
 	char second[32];
 
-	box_call(&scene->boxes[0], get_state, both);
+	member_call(&scene->members[0], get_state, both);
 	snprintf(second, sizeof(second), "127.0.0.1:%u", scene->cables[1].port);
-	return !strcmp(line_is.address, second);
+	return !strcmp(transport_is.address, second);
 }
 
 static void test_a_second_path_takes_over_without_silence(void **state)
@@ -269,12 +273,13 @@ static void test_a_second_path_takes_over_without_silence(void **state)
 	cable_cut(&scene->cables[used], true);
 	rig_until(has_linked_again, scene, "no session on the second path");
 	assert_int_equal(path_in_use(scene), 1 - used);
-	assert_int_equal(atomic_load(&scene->boxes[0].silences), 0);
-	assert_int_equal(atomic_load(&scene->boxes[1].silences), 0);
+	assert_int_equal(atomic_load(&scene->members[0].silences), 0);
+	assert_int_equal(atomic_load(&scene->members[1].silences), 0);
 }
 
-/* For longer than a silence takes: the beats go between its frames. */
-static void test_a_long_message_on_a_slow_line_is_no_silence(void **state)
+/* The message takes longer than the heartbeat timeout, so heartbeats must pass between its
+ * frames. */
+static void test_a_long_message_on_a_slow_transport_is_no_silence(void **state)
 {
 	struct scene *scene = *state;
 	uint8_t *bytes = calloc(1, 600000);
@@ -282,10 +287,11 @@ static void test_a_long_message_on_a_slow_line_is_no_silence(void **state)
 	assert_non_null(bytes);
 	rig_until(are_linked, scene, "no session");
 	atomic_store(&scene->cables[0].bytes_a_second, 200000);
-	assert_int_equal(line_send(scene->boxes[0].line, 0, LINE_STREAM, bytes_of(bytes, 600000)),
+	assert_int_equal(transport_send(scene->members[0].transport, 0, TRANSPORT_STREAM,
+					bytes_of(bytes, 600000)),
 			 ERR_OK);
-	while (!scene->heard[1].count && !atomic_load(&scene->boxes[0].silences) &&
-	       !atomic_load(&scene->boxes[1].silences))
+	while (!scene->heard[1].count && !atomic_load(&scene->members[0].silences) &&
+	       !atomic_load(&scene->members[1].silences))
 		nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
 	assert_int_equal(scene->heard[1].count, 1);
 	atomic_store(&scene->cables[0].bytes_a_second, 0);
@@ -294,7 +300,7 @@ static void test_a_long_message_on_a_slow_line_is_no_silence(void **state)
 
 static int64_t for_long(void *context)
 {
-	return atomic_load((atomic_bool *)context) ? LINE_STALLED_MS : 0;
+	return atomic_load((atomic_bool *)context) ? TRANSPORT_STALLED_MS : 0;
 }
 
 static void test_a_disk_that_hangs_is_silence_at_both(void **state)
@@ -303,160 +309,160 @@ static void test_a_disk_that_hangs_is_silence_at_both(void **state)
 	atomic_bool hangs = false;
 
 	rig_until(are_linked, scene, "no session");
-	box_stop(&scene->boxes[1]);
-	scene->boxes[1].stalled_ms = for_long;
-	scene->boxes[1].context = &hangs;
+	member_stop(&scene->members[1]);
+	scene->members[1].stalled_ms = for_long;
+	scene->members[1].context = &hangs;
 	start(scene, 1);
 	rig_until(are_linked, scene, "no session");
 	atomic_store(&hangs, true);
 	rig_until(are_silent, scene, "a disk that hangs was not noticed");
 	atomic_store(&hangs, false);
 	rig_until(are_linked, scene, "no session afterwards");
-	box_stop(&scene->boxes[1]);
+	member_stop(&scene->members[1]);
 }
 
-/* --- strangers -------------------------------------------------------------------------------- */
+/* --- unknown peers ---------------------------------------------------------------------------- */
 
 static bool is_unknown(void *context)
 {
-	return atomic_load(&((struct box *)context)->unknowns);
+	return atomic_load(&((struct member *)context)->unknowns);
 }
 
 static void test_a_wrong_key_is_refused_in_words(void **state)
 {
 	struct scene *scene = *state;
 	struct pair_keys others;
-	struct line_state line_is;
+	struct transport_state transport_is;
 	void *both[2];
 
 	rig_until(are_linked, scene, "no session");
-	box_stop(&scene->boxes[0]);
+	member_stop(&scene->members[0]);
 	pair_keys_make(&others);
-	memcpy(others.fingerprint[1], scene->keys.fingerprint[1], BOX_FINGERPRINT_BYTES);
-	box_start(&scene->boxes[0], &others, 0, 0, &scene->cables[0].port, 1);
+	memcpy(others.fingerprint[1], scene->keys.fingerprint[1], KEY_FINGERPRINT_BYTES);
+	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
 	rig_until(are_silent, scene, "the box that left was not noticed");
-	both[0] = scene->boxes[1].line;
-	both[1] = &line_is;
-	box_call(&scene->boxes[1], get_state, both);
-	assert_int_equal(line_is.session, 0);
-	assert_non_null(strstr(line_is.problem, "certificate"));
-	assert_int_equal(atomic_load(&scene->boxes[0].links), 0);
-	rig_until(is_unknown, &scene->boxes[0], "who is refused does not hear of it");
-	assert_int_equal(atomic_load(&scene->boxes[1].unknowns), 0);
+	both[0] = scene->members[1].transport;
+	both[1] = &transport_is;
+	member_call(&scene->members[1], get_state, both);
+	assert_int_equal(transport_is.session, 0);
+	assert_non_null(strstr(transport_is.problem, "certificate"));
+	assert_int_equal(atomic_load(&scene->members[0].links), 0);
+	rig_until(is_unknown, &scene->members[0], "who is refused does not hear of it");
+	assert_int_equal(atomic_load(&scene->members[1].unknowns), 0);
 	pair_keys_free(&others);
 }
 
 static bool is_called(void *context)
 {
-	struct line_state line_is;
-	void *both[] = {((struct box *)context)->line, &line_is};
+	struct transport_state transport_is;
+	void *both[] = {((struct member *)context)->transport, &transport_is};
 
-	box_call(context, get_state, both);
-	return strstr(line_is.problem, "rejected this member's certificate");
+	member_call(context, get_state, both);
+	return strstr(transport_is.problem, "rejected this member's certificate");
 }
 
-/* A box of another pair, or a probe: it refuses this box before it has shown who it is. */
-static void test_who_calls_the_wrong_box_says_nothing_of_the_other(void **state)
+/* A probe or a member of another pair rejects this member before it has proved its own key. */
+static void test_a_misdirected_caller_is_not_taken_for_the_peer(void **state)
 {
 	struct scene *scene = *state;
 	struct pair_keys others;
 
 	rig_until(are_linked, scene, "no session");
-	box_stop(&scene->boxes[0]);
+	member_stop(&scene->members[0]);
 	pair_keys_make(&others);
-	box_start(&scene->boxes[0], &others, 0, 0, &scene->cables[0].port, 1);
-	rig_until(is_called, &scene->boxes[1], "nobody has called");
-	assert_int_equal(atomic_load(&scene->boxes[1].unknowns), 0);
+	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
+	rig_until(is_called, &scene->members[1], "nobody has called");
+	assert_int_equal(atomic_load(&scene->members[1].unknowns), 0);
 	pair_keys_free(&others);
 }
 
 static void test_another_version_is_refused_in_words(void **state)
 {
 	struct scene *scene = *state;
-	struct line_state line_is;
+	struct transport_state transport_is;
 	void *both[2];
 
 	rig_until(are_linked, scene, "no session");
-	box_stop(&scene->boxes[0]);
-	scene->boxes[0].version = 99;
+	member_stop(&scene->members[0]);
+	scene->members[0].version = 99;
 	start(scene, 0);
 	rig_until(are_silent, scene, "the box that left was not noticed");
-	both[0] = scene->boxes[1].line;
-	both[1] = &line_is;
-	box_call(&scene->boxes[1], get_state, both);
-	assert_int_equal(line_is.session, 0);
-	assert_non_null(strstr(line_is.problem, "too new"));
-	assert_int_equal(atomic_load(&scene->boxes[0].links), 0);
+	both[0] = scene->members[1].transport;
+	both[1] = &transport_is;
+	member_call(&scene->members[1], get_state, both);
+	assert_int_equal(transport_is.session, 0);
+	assert_non_null(strstr(transport_is.problem, "too new"));
+	assert_int_equal(atomic_load(&scene->members[0].links), 0);
 }
 
 static bool is_refused(void *context)
 {
-	const struct box *twin = context;
+	const struct member *twin = context;
 
 	return atomic_load(&twin->twins[1]);
 }
 
 /* A disk was copied as an image, and both machines run. */
-static void test_of_two_that_are_one_box_the_first_stays(void **state)
+static void test_a_clone_does_not_displace_the_original(void **state)
 {
 	struct scene *scene = *state;
-	struct box twin = {.beat_ms = SOON_MS};
+	struct member twin = {.beat_ms = SOON_MS};
 	unsigned links;
 
 	rig_until(are_linked, scene, "no session");
-	links = atomic_load(&scene->boxes[1].links);
-	box_start(&twin, &scene->keys, 0, 0, &scene->port, 1);
+	links = atomic_load(&scene->members[1].links);
+	member_start(&twin, &scene->keys, 0, 0, &scene->port, 1);
 	rig_until(is_refused, &twin, "two machines are one box");
 	assert_int_equal(atomic_load(&twin.links), 0);
-	assert_int_equal(atomic_load(&scene->boxes[1].links), links);
-	assert_true(atomic_load(&scene->boxes[1].twins[0]) > 0);
-	assert_int_equal(atomic_load(&scene->boxes[0].twins[1]), 0);
-	box_stop(&scene->boxes[0]);
-	box_stop(&twin);
-	start(scene, 0); /* another life of the right one */
+	assert_int_equal(atomic_load(&scene->members[1].links), links);
+	assert_true(atomic_load(&scene->members[1].twins[0]) > 0);
+	assert_int_equal(atomic_load(&scene->members[0].twins[1]), 0);
+	member_stop(&scene->members[0]);
+	member_stop(&twin);
+	start(scene, 0); /* a new process of the real peer */
 	rig_until(are_linked, scene, "no session afterwards");
 }
 
 static void test_a_port_that_is_taken_is_named(void **state)
 {
 	struct scene *scene = *state;
-	struct box box = {0};
+	struct member member = {0};
 
-	box_start(&box, &scene->keys, 1, scene->port, NULL, 0);
-	assert_null(box.line);
-	assert_non_null(strstr(box.problem, "end the other program"));
-	box_stop(&box);
+	member_start(&member, &scene->keys, 1, scene->port, NULL, 0);
+	assert_null(member.transport);
+	assert_non_null(strstr(member.problem, "end the other program"));
+	member_stop(&member);
 }
 
-/* It was given another one: then it may still serve alone. */
+/* The machine has another address now.  The member must still be able to serve. */
 static void test_an_address_that_is_gone_is_named(void **state)
 {
 	struct scene *scene = *state;
-	struct box box = {.host = "192.0.2.1"}; /* nobody has it */
-	struct line_state line_is;
-	void *both[2] = {NULL, &line_is};
+	struct member member = {.host = "192.0.2.1"}; /* not assigned to any machine */
+	struct transport_state transport_is;
+	void *both[2] = {NULL, &transport_is};
 
-	box_start(&box, &scene->keys, 1, scene->port, NULL, 0);
-	assert_non_null(box.line);
-	both[0] = box.line;
-	box_call(&box, get_state, both);
-	assert_non_null(strstr(line_is.problem, "192.0.2.1"));
-	assert_non_null(strstr(line_is.problem, "does not have the address"));
-	box_stop(&box);
+	member_start(&member, &scene->keys, 1, scene->port, NULL, 0);
+	assert_non_null(member.transport);
+	both[0] = member.transport;
+	member_call(&member, get_state, both);
+	assert_non_null(strstr(transport_is.problem, "192.0.2.1"));
+	assert_non_null(strstr(transport_is.problem, "does not have the address"));
+	member_stop(&member);
 }
 
-static void test_a_box_is_no_pair_with_itself(void **state)
+static void test_a_member_is_no_pair_with_itself(void **state)
 {
 	struct pair_keys keys;
-	struct box box = {0};
+	struct member member = {0};
 
 	(void)state;
 	pair_keys_make(&keys);
-	memcpy(keys.fingerprint[1], keys.fingerprint[0], BOX_FINGERPRINT_BYTES);
-	box_start(&box, &keys, 0, 0, NULL, 0);
-	assert_null(box.line);
-	assert_non_null(strstr(box.problem, "itself"));
-	box_stop(&box);
+	memcpy(keys.fingerprint[1], keys.fingerprint[0], KEY_FINGERPRINT_BYTES);
+	member_start(&member, &keys, 0, 0, NULL, 0);
+	assert_null(member.transport);
+	assert_non_null(strstr(member.problem, "itself"));
+	member_stop(&member);
 	pair_keys_free(&keys);
 }
 
@@ -473,15 +479,15 @@ int main(void)
 		QUICKLY(test_and_so_it_is_the_other_way),
 		cmocka_unit_test_setup_teardown(test_a_second_path_takes_over_without_silence,
 						set_up_two, tear_down),
-		IN_SCENE(test_a_long_message_on_a_slow_line_is_no_silence),
+		IN_SCENE(test_a_long_message_on_a_slow_transport_is_no_silence),
 		IN_SCENE(test_a_disk_that_hangs_is_silence_at_both),
 		QUICKLY(test_a_wrong_key_is_refused_in_words),
-		QUICKLY(test_who_calls_the_wrong_box_says_nothing_of_the_other),
+		QUICKLY(test_a_misdirected_caller_is_not_taken_for_the_peer),
 		QUICKLY(test_another_version_is_refused_in_words),
-		QUICKLY(test_of_two_that_are_one_box_the_first_stays),
+		QUICKLY(test_a_clone_does_not_displace_the_original),
 		IN_SCENE(test_a_port_that_is_taken_is_named),
 		IN_SCENE(test_an_address_that_is_gone_is_named),
-		cmocka_unit_test(test_a_box_is_no_pair_with_itself),
+		cmocka_unit_test(test_a_member_is_no_pair_with_itself),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

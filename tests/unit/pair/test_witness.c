@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_witness.c - a witness gives each turn once, also over restarts, and says nothing about pairs
- * that it does not know. */
+/* test_witness.c - a witness grants the vote for each epoch once, also across restarts, and grants
+ * none to a pair that it does not know. */
 #include "shim/base/log.h"
-#include "shim/pair/witness.h"
+#include "shim/pair/witness/witness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,21 +14,21 @@
 
 #include <cmocka.h>
 
-static char folder[64];
+static char directory[64];
 static char problem[PAIR_PROBLEM_BYTES];
-static struct register_book *book;
+static struct votes *votes;
 
 static void restart(void)
 {
-	register_free(book);
-	assert_int_equal(register_new(folder, &book, problem), ERR_OK);
+	votes_free(votes);
+	assert_int_equal(votes_new(directory, &votes, problem), ERR_OK);
 }
 
 static int set_up(void **state)
 {
 	(void)state;
-	snprintf(folder, sizeof(folder), "/tmp/kedge-witness-XXXXXX");
-	assert_non_null(mkdtemp(folder));
+	snprintf(directory, sizeof(directory), "/tmp/kedge-witness-XXXXXX");
+	assert_non_null(mkdtemp(directory));
 	restart();
 	return 0;
 }
@@ -38,35 +38,36 @@ static int tear_down(void **state)
 	char command[128];
 
 	(void)state;
-	register_free(book);
-	book = NULL;
-	snprintf(command, sizeof(command), "rm -rf %s", folder);
+	votes_free(votes);
+	votes = NULL;
+	snprintf(command, sizeof(command), "rm -rf %s", directory);
 	return system(command);
 }
 
-static struct reply say(enum question_kind kind, uint8_t box, uint64_t turn, uint64_t run)
+static struct witness_reply say(enum witness_request_kind kind, uint8_t member, uint64_t epoch,
+				uint64_t run)
 {
-	struct question question = {
-		.kind = kind, .pair = {7}, .box = box, .turn = turn, .run = run};
-	struct reply reply;
+	struct witness_request question = {
+		.kind = kind, .pair = {7}, .member = member, .epoch = epoch, .run = run};
+	struct witness_reply reply;
 
-	register_answer(book, &question, &reply);
+	votes_answer(votes, &question, &reply);
 	return reply;
 }
 
-static enum answer_kind ask(uint8_t box, uint64_t turn)
+static enum witness_reply_kind ask(uint8_t member, uint64_t epoch)
 {
-	return say(QUESTION_ASK, box, turn, 0).kind;
+	return say(WITNESS_VOTE, member, epoch, 0).kind;
 }
 
-static void learn(uint64_t turn)
+static void learn(uint64_t epoch)
 {
-	uint64_t run = say(QUESTION_LOOK, 0, 0, 0).run;
+	uint64_t run = say(WITNESS_POLL, 0, 0, 0).run;
 
-	assert_int_equal(say(QUESTION_TEACH, 0, turn, run).kind, REPLY_YES);
+	assert_int_equal(say(WITNESS_REGISTER, 0, epoch, run).kind, REPLY_YES);
 }
 
-static void a_turn_is_given_once(void **state)
+static void each_epoch_is_granted_once(void **state)
 {
 	(void)state;
 	learn(3);
@@ -76,24 +77,27 @@ static void a_turn_is_given_once(void **state)
 	restart();
 	assert_int_equal(ask(0, 3), REPLY_NO);
 	assert_int_equal(ask(1, 3), REPLY_YES);
-	/* They met: both have turn 4 or more. */
+	/* The members have reconnected, and both have epoch 4 or later. */
 	assert_int_equal(ask(0, 4), REPLY_YES);
 	assert_int_equal(ask(1, 4), REPLY_NO);
 	assert_int_equal(ask(1, 2), REPLY_NO);
 }
 
-static enum answer_kind ask_as(uint8_t box, uint64_t asker, uint64_t turn)
+static enum witness_reply_kind ask_as(uint8_t member, uint64_t nonce, uint64_t epoch)
 {
-	struct question question = {
-		.kind = QUESTION_ASK, .pair = {7}, .box = box, .turn = turn, .asker = asker};
-	struct reply reply;
+	struct witness_request question = {.kind = WITNESS_VOTE,
+					   .pair = {7},
+					   .member = member,
+					   .epoch = epoch,
+					   .nonce = nonce};
+	struct witness_reply reply;
 
-	register_answer(book, &question, &reply);
+	votes_answer(votes, &question, &reply);
 	return reply.kind;
 }
 
-/* A disk was copied as an image, and both machines think that they are the second box. */
-static void of_two_that_are_one_box_one_gets_a_yes(void **state)
+/* A disk was cloned, and both machines act as the second member. */
+static void a_clone_does_not_get_the_same_vote(void **state)
 {
 	(void)state;
 	learn(3);
@@ -106,8 +110,8 @@ static void of_two_that_are_one_box_one_gets_a_yes(void **state)
 	assert_int_equal(ask_as(1, 12, 4), REPLY_YES);
 }
 
-/* The first box led in turn 3 when its disk was copied, and leads alone in 4 since then. */
-static void nobody_gets_a_turn_that_was_taught(void **state)
+/* The first member led in epoch 3 when its disk was copied, and has led in epoch 4 since then. */
+static void a_registered_epoch_is_not_granted(void **state)
 {
 	(void)state;
 	learn(4);
@@ -118,26 +122,26 @@ static void nobody_gets_a_turn_that_was_taught(void **state)
 	assert_int_equal(ask_as(0, 13, 4), REPLY_YES);
 }
 
-static void who_does_not_know_a_pair_says_no_yes(void **state)
+static void an_unknown_pair_gets_no_vote(void **state)
 {
 	uint64_t run;
 
 	(void)state;
 	assert_int_equal(ask(0, 3), REPLY_UNKNOWN);
-	run = say(QUESTION_LOOK, 0, 0, 0).run;
-	restart(); /* it may have known, said yes, and forgotten */
-	assert_int_equal(say(QUESTION_TEACH, 0, 3, run).kind, REPLY_UNKNOWN);
+	run = say(WITNESS_POLL, 0, 0, 0).run;
+	restart(); /* the witness may have voted and then lost its data */
+	assert_int_equal(say(WITNESS_REGISTER, 0, 3, run).kind, REPLY_UNKNOWN);
 	assert_int_equal(ask(0, 3), REPLY_UNKNOWN);
 	learn(3);
 	assert_int_equal(ask(0, 3), REPLY_YES);
-	/* Who knows the pair learns higher turns alone. */
+	/* For a known pair, a registration can only raise the epoch. */
 	learn(2);
-	assert_int_equal(say(QUESTION_LOOK, 0, 0, 0).turn, 4);
+	assert_int_equal(say(WITNESS_POLL, 0, 0, 0).epoch, 4);
 	learn(9);
 	assert_int_equal(ask(1, 8), REPLY_NO);
 }
 
-/* What is put back beneath a running witness changes nothing, as long as that runs. */
+/* A change to the files has no effect on a witness while it runs. */
 static void a_file_that_is_gone_is_not_forgotten(void **state)
 {
 	char command[128];
@@ -145,14 +149,14 @@ static void a_file_that_is_gone_is_not_forgotten(void **state)
 	(void)state;
 	learn(3);
 	assert_int_equal(ask(1, 3), REPLY_YES);
-	snprintf(command, sizeof(command), "rm -f %s/*", folder);
+	snprintf(command, sizeof(command), "rm -f %s/*", directory);
 	assert_int_equal(system(command), 0);
 	assert_int_equal(ask(0, 3), REPLY_NO);
 	restart();
 	assert_int_equal(ask(0, 3), REPLY_UNKNOWN);
 }
 
-/* --- a full register -------------------------------------------------------------------------- */
+/* --- a full witness --------------------------------------------------------------------------- */
 
 static int64_t now_ns;
 
@@ -167,27 +171,27 @@ static void restart_with_limit(size_t pairs_max)
 	static const struct clock clock = {.monotonic_ns = read_clock};
 
 	restart();
-	assert_int_equal(register_manage(book, pairs_max, &clock, problem), ERR_OK);
+	assert_int_equal(votes_manage(votes, pairs_max, &clock, problem), ERR_OK);
 }
 
-static struct reply send_for(uint8_t pair, enum question_kind kind, uint64_t run)
+static struct witness_reply send_for(uint8_t pair, enum witness_request_kind kind, uint64_t run)
 {
-	struct question question = {.kind = kind, .pair = {pair}, .turn = 1, .run = run};
-	struct reply reply;
+	struct witness_request question = {.kind = kind, .pair = {pair}, .epoch = 1, .run = run};
+	struct witness_reply reply;
 
 	now_ns++;
-	register_answer(book, &question, &reply);
+	votes_answer(votes, &question, &reply);
 	return reply;
 }
 
-static enum answer_kind register_pair(uint8_t pair)
+static enum witness_reply_kind register_pair(uint8_t pair)
 {
-	return send_for(pair, QUESTION_TEACH, send_for(pair, QUESTION_LOOK, 0).run).kind;
+	return send_for(pair, WITNESS_REGISTER, send_for(pair, WITNESS_POLL, 0).run).kind;
 }
 
 static bool is_registered(uint8_t pair)
 {
-	return send_for(pair, QUESTION_LOOK, 0).kind == REPLY_YES;
+	return send_for(pair, WITNESS_POLL, 0).kind == REPLY_YES;
 }
 
 static void unused_entries_make_room_and_used_ones_stay(void **state)
@@ -197,11 +201,11 @@ static void unused_entries_make_room_and_used_ones_stay(void **state)
 	assert_int_equal(register_pair(1), REPLY_YES);
 	assert_true(is_registered(1)); /* a member polls */
 	assert_int_equal(register_pair(2), REPLY_YES);
-	assert_int_equal(send_for(2, QUESTION_ASK, 0).kind, REPLY_YES);
+	assert_int_equal(send_for(2, WITNESS_VOTE, 0).kind, REPLY_YES);
 	for (uint8_t pair = 10; pair < 20; pair++) {
 		restart_with_limit(3);
 		assert_int_equal(register_pair(pair), REPLY_YES);
-		assert_int_equal(register_stats(book).pairs, 3);
+		assert_int_equal(votes_stats(votes).pairs, 3);
 	}
 	assert_false(is_registered(18));
 	assert_true(is_registered(1) && is_registered(2) && is_registered(19));
@@ -213,10 +217,10 @@ static void an_idle_entry_is_evicted_unless_it_holds_a_vote(void **state)
 	(void)state;
 	restart_with_limit(2);
 	assert_int_equal(register_pair(1), REPLY_YES);
-	assert_int_equal(send_for(1, QUESTION_ASK, 0).kind, REPLY_YES);
+	assert_int_equal(send_for(1, WITNESS_VOTE, 0).kind, REPLY_YES);
 	assert_int_equal(register_pair(2), REPLY_YES);
 	assert_true(is_registered(2));
-	now_ns += 1000 * REGISTER_IDLE_MS * NS_PER_MS;
+	now_ns += 1000 * VOTES_IDLE_MS * NS_PER_MS;
 	assert_int_equal(register_pair(3), REPLY_YES);
 	assert_true(is_registered(3));
 	assert_int_equal(register_pair(4), REPLY_REFUSED);
@@ -230,11 +234,11 @@ static void a_delayed_registration_does_not_revive_an_evicted_entry(void **state
 
 	(void)state;
 	restart_with_limit(1);
-	run = send_for(1, QUESTION_LOOK, 0).run;
+	run = send_for(1, WITNESS_POLL, 0).run;
 	assert_int_equal(register_pair(1), REPLY_YES);
 	assert_int_equal(register_pair(2), REPLY_YES);
-	assert_int_equal(send_for(1, QUESTION_TEACH, run).kind, REPLY_UNKNOWN);
-	assert_int_equal(send_for(1, QUESTION_ASK, 0).kind, REPLY_UNKNOWN);
+	assert_int_equal(send_for(1, WITNESS_REGISTER, run).kind, REPLY_UNKNOWN);
+	assert_int_equal(send_for(1, WITNESS_VOTE, 0).kind, REPLY_UNKNOWN);
 }
 
 static void a_pair_is_forgotten_unless_it_has_a_later_vote(void **state)
@@ -242,31 +246,31 @@ static void a_pair_is_forgotten_unless_it_has_a_later_vote(void **state)
 	(void)state;
 	learn(3);
 	assert_int_equal(ask(1, 3), REPLY_YES);
-	assert_int_equal(say(QUESTION_FORGET, 0, 3, 0).kind, REPLY_NO);
+	assert_int_equal(say(WITNESS_FORGET, 0, 3, 0).kind, REPLY_NO);
 	assert_int_equal(ask(0, 3), REPLY_NO);
-	assert_int_equal(say(QUESTION_FORGET, 0, 4, 0).kind, REPLY_YES);
+	assert_int_equal(say(WITNESS_FORGET, 0, 4, 0).kind, REPLY_YES);
 	restart();
 	assert_int_equal(ask(0, 4), REPLY_UNKNOWN);
 }
 
 static void a_directory_name_that_leaves_no_room_is_refused(void **state)
 {
-	struct register_book *other = NULL;
+	struct votes *other = NULL;
 	char name[4096] = "";
 
 	(void)state;
 	memset(name, 'a', sizeof(name) - 1);
-	assert_int_equal(register_new(name, &other, problem), ERR_MALFORMED);
+	assert_int_equal(votes_new(name, &other, problem), ERR_MALFORMED);
 }
 
-/* --- on a shelf ------------------------------------------------------------------------------- */
+/* --- a shared backend ------------------------------------------------------------------------- */
 
 static struct {
 	uint8_t contents[64];
 	size_t size;
 	int64_t version;
 	bool is_away;
-} shelf, saved;
+} backend, saved;
 
 static enum err shelf_read(void *context, const char *path, struct buffer *contents,
 			   int64_t *ret_version, char why[PAIR_PROBLEM_BYTES])
@@ -274,12 +278,13 @@ static enum err shelf_read(void *context, const char *path, struct buffer *conte
 	(void)context;
 	(void)path;
 	snprintf(why, PAIR_PROBLEM_BYTES, "away");
-	*ret_version = shelf.version;
-	if (shelf.is_away)
+	*ret_version = backend.version;
+	if (backend.is_away)
 		return ERR_AGAIN;
-	if (!shelf.version)
+	if (!backend.version)
 		return ERR_KEY_NOT_FOUND;
-	return buffer_append(contents, bytes_of(shelf.contents, shelf.size)) ? ERR_OK : ERR_NOMEM;
+	return buffer_append(contents, bytes_of(backend.contents, backend.size)) ? ERR_OK
+										 : ERR_NOMEM;
 }
 
 static enum err shelf_write(void *context, const char *path, struct bytes contents, int64_t version,
@@ -288,57 +293,57 @@ static enum err shelf_write(void *context, const char *path, struct bytes conten
 	(void)context;
 	(void)path;
 	snprintf(why, PAIR_PROBLEM_BYTES, "overtaken");
-	if (version != shelf.version)
+	if (version != backend.version)
 		return ERR_OVERTAKEN;
 	if (contents.size)
-		memcpy(shelf.contents, contents.data, contents.size);
-	shelf.size = contents.size;
-	shelf.version++;
+		memcpy(backend.contents, contents.data, contents.size);
+	backend.size = contents.size;
+	backend.version++;
 	return ERR_OK;
 }
 
 static void use_shelf(void)
 {
-	static const struct register_shelf functions = {shelf_read, shelf_write, NULL};
+	static const struct votes_backend functions = {shelf_read, shelf_write, NULL};
 
 	restart();
-	register_share(book, &functions);
+	votes_share(votes, &functions);
 }
 
-/* Hubs over one etcd: a box asks whichever answers. */
-static void two_witnesses_with_one_shelf_are_one(void **state)
+/* Hubs on one etcd cluster: a member may reach any of them. */
+static void two_witnesses_with_one_backend_act_as_one(void **state)
 {
-	struct register_book *first, *second;
+	struct votes *first, *second;
 	uint64_t run;
 
 	(void)state;
 	use_shelf();
-	first = book;
-	book = NULL;
+	first = votes;
+	votes = NULL;
 	use_shelf();
-	second = book;
-	run = say(QUESTION_LOOK, 0, 0, 0).run;
-	book = first; /* a balancer lies before them */
-	assert_int_equal(say(QUESTION_TEACH, 0, 3, 0).kind, REPLY_UNKNOWN);
-	assert_int_equal(say(QUESTION_TEACH, 0, 3, run).kind, REPLY_YES);
-	book = second;
+	second = votes;
+	run = say(WITNESS_POLL, 0, 0, 0).run;
+	votes = first; /* they are behind a load balancer */
+	assert_int_equal(say(WITNESS_REGISTER, 0, 3, 0).kind, REPLY_UNKNOWN);
+	assert_int_equal(say(WITNESS_REGISTER, 0, 3, run).kind, REPLY_YES);
+	votes = second;
 	assert_int_equal(ask(1, 3), REPLY_YES);
-	book = first;
+	votes = first;
 	assert_int_equal(ask(0, 3), REPLY_NO);
 	assert_int_equal(ask(1, 3), REPLY_YES);
-	saved = shelf;
+	saved = backend;
 	assert_int_equal(ask(0, 4), REPLY_YES);
-	shelf.is_away = true;
+	backend.is_away = true;
 	assert_int_equal(ask(0, 4), REPLY_REFUSED);
-	assert_int_equal(say(QUESTION_TEACH, 0, 9, 0).kind, REPLY_REFUSED);
-	shelf = saved; /* it was set back: who knows what it said since */
+	assert_int_equal(say(WITNESS_REGISTER, 0, 9, 0).kind, REPLY_REFUSED);
+	backend = saved; /* the backend was rolled back, so later votes are unknown */
 	assert_int_equal(ask(1, 4), REPLY_UNKNOWN);
 	assert_int_equal(ask(1, 4), REPLY_UNKNOWN);
 	learn(5);
 	assert_int_equal(ask(1, 5), REPLY_YES);
-	book = second;
+	votes = second;
 	assert_int_equal(ask(0, 5), REPLY_NO);
-	register_free(first);
+	votes_free(first);
 }
 
 /* --- over the network ------------------------------------------------------------------------- */
@@ -350,17 +355,17 @@ static void *serve(void *context)
 	char why[PAIR_PROBLEM_BYTES] = "";
 
 	(void)context;
-	witness_serve(&(struct witness_config){.listen = "127.0.0.1:" PORT, .data_dir = folder},
+	witness_serve(&(struct witness_config){.listen = "127.0.0.1:" PORT, .data_dir = directory},
 		      why);
 	fprintf(stderr, "%s\n", why);
 	return NULL;
 }
 
-static void a_box_knows_its_witness_by_the_key(void **state)
+static void a_member_knows_its_witness_by_the_key(void **state)
 {
-	struct witness_at at = {.address = "127.0.0.1:" PORT}, other = at;
-	struct question question = {.kind = QUESTION_ASK, .pair = {9}, .turn = 1};
-	struct reply reply;
+	struct witness_endpoint at = {.address = "127.0.0.1:" PORT}, other = at;
+	struct witness_request question = {.kind = WITNESS_VOTE, .pair = {9}, .epoch = 1};
+	struct witness_reply reply;
 	pthread_t thread;
 	bool answered = false;
 
@@ -374,14 +379,14 @@ static void a_box_knows_its_witness_by_the_key(void **state)
 	}
 	assert_true(answered);
 	assert_int_equal(reply.kind, REPLY_UNKNOWN);
-	question.kind = QUESTION_TEACH;
+	question.kind = WITNESS_REGISTER;
 	question.run = reply.run;
 	assert_true(witness_ask(&at, &question, &reply, problem));
 	assert_int_equal(reply.kind, REPLY_YES);
-	question.kind = QUESTION_ASK;
+	question.kind = WITNESS_VOTE;
 	assert_true(witness_ask(&at, &question, &reply, problem));
 	assert_int_equal(reply.kind, REPLY_YES);
-	question.box = 1;
+	question.member = 1;
 	assert_true(witness_ask(&at, &question, &reply, problem));
 	assert_int_equal(reply.kind, REPLY_NO);
 	other.key[0] = 1;
@@ -392,14 +397,13 @@ static void a_box_knows_its_witness_by_the_key(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(a_turn_is_given_once, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(of_two_that_are_one_box_one_gets_a_yes, set_up,
+		cmocka_unit_test_setup_teardown(each_epoch_is_granted_once, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_clone_does_not_get_the_same_vote, set_up,
 						tear_down),
-		cmocka_unit_test_setup_teardown(nobody_gets_a_turn_that_was_taught, set_up,
+		cmocka_unit_test_setup_teardown(a_registered_epoch_is_not_granted, set_up,
 						tear_down),
-		cmocka_unit_test_setup_teardown(who_does_not_know_a_pair_says_no_yes, set_up,
-						tear_down),
-		cmocka_unit_test_setup_teardown(two_witnesses_with_one_shelf_are_one, set_up,
+		cmocka_unit_test_setup_teardown(an_unknown_pair_gets_no_vote, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(two_witnesses_with_one_backend_act_as_one, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_file_that_is_gone_is_not_forgotten, set_up,
 						tear_down),
@@ -413,7 +417,7 @@ int main(void)
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_directory_name_that_leaves_no_room_is_refused,
 						set_up, tear_down),
-		cmocka_unit_test_setup_teardown(a_box_knows_its_witness_by_the_key, set_up,
+		cmocka_unit_test_setup_teardown(a_member_knows_its_witness_by_the_key, set_up,
 						tear_down),
 	};
 

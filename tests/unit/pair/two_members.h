@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* two_boxes.h - a world of two boxes with the real rules, their stores, a witness and a cable, in
- * which one thing happens at a time: act().  Included by test_rules.c alone, after the rules. */
-#ifndef TESTS_UNIT_PAIR_TWO_BOXES_H
-#define TESTS_UNIT_PAIR_TWO_BOXES_H
+/* two_members.h - a model of two members with the real election, their stores, a witness and a
+ * link. act() performs one event at a time.  Only test_election.c includes it, after the election's
+ * sources. */
+#ifndef TESTS_UNIT_PAIR_TWO_MEMBERS_H
+#define TESTS_UNIT_PAIR_TWO_MEMBERS_H
 
-#include "shim/pair/rules.h"
+#include "shim/pair/election/election.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,44 +19,46 @@
 /* What may happen, and how often. */
 struct limits {
 	uint8_t writes, crashes, cuts, stops, switches, deaths, late, restores, go_ons;
-	uint8_t is_available; /* the policy; stays */
+	uint8_t is_available; /* the policy; constant */
 };
 
 struct node {
-	struct rules rules;
-	struct pair_facts disk;
-	struct rules_order order; /* facts are written; the rest of it is still to be done */
-	bool busy;		  /* ... for that */
+	struct election election;
+	struct election_facts disk;
+	/* The facts are written, but the rest of the action is pending. */
+	struct election_action action;
+	bool busy; /* `action` is pending */
 	bool up, dead;
 	uint64_t last_number;
 
-	/* The store: does what `mode` says, until the conductor tells it otherwise. */
+	/* The store, which acts in the role `mode` until the driver changes it. */
 	enum pair_role mode;
-	bool needs_other; /* alone, and the other follows in step */
+	bool needs_other; /* degraded, and the peer has caught up */
 	uint8_t log[WRITES_MAX], rows, shown;
-	uint8_t pending; /* the write under way */
+	uint8_t pending; /* the write in progress */
 	bool stored;
-	bool mute; /* it had the pending write when the other was lost: no word will come */
+	bool mute; /* the pending write was in progress when the peer was lost */
 
-	/* Under way to this box. */
+	/* In transit to this member. */
 	bool newly; /* a session has begun */
-	struct pair_word words[WORDS_MAX];
+	struct peer_state words[WORDS_MAX];
 	uint8_t word_count, row, ack;
-	uint8_t question, late_question;  /* from here to the witness: the turn that is wanted */
-	uint8_t answer, answer_turn;	  /* 0: none, else 1 + enum witness_answer */
-	uint8_t look, lesson, lesson_run; /* look: 1 + the run that did not know the pair */
-	bool wants;			  /* asked, and has not met the other since */
+	uint8_t question, late_question; /* in transit to the witness: the requested epoch */
+	uint8_t answer, answer_epoch;	 /* 0: none, else 1 + enum witness_answer */
+	uint8_t poll, registration,
+		registration_run; /* poll: 1 + the run that did not know the pair */
+	bool wants;		  /* requested a vote, and has not reconnected since */
 };
 
 struct world {
-	struct node box[2];
+	struct node member[2];
 	bool link, session;
 	struct {
 		bool knows;
-		uint8_t turn, who, run;
+		uint8_t epoch, who, run;
 	} witness;
 	uint8_t written, acked;
-	bool forked;		  /* a person let a box go on that may be behind */
+	bool forked;		  /* an operator promoted a member that may be behind */
 	uint8_t seen[WRITES_MAX]; /* which write clients saw under a revision */
 	struct limits left;
 	const char *wrong;
@@ -65,20 +68,20 @@ static void decide(struct world *world, int i);
 
 static void begin(struct world *world, const struct limits *limits)
 {
-	static const struct pair_facts level = {.turn = 1, .level = true};
+	static const struct election_facts in_sync = {.epoch = 1, .in_sync = true};
 
 	memset(world, 0, sizeof(*world));
 	world->link = true;
 	world->witness.knows = true;
-	world->witness.turn = 1;
+	world->witness.epoch = 1;
 	world->left = *limits;
 	for (int i = 0; i < 2; i++) {
-		struct node *box = &world->box[i];
+		struct node *member = &world->member[i];
 
-		box->up = true;
-		box->disk = level;
-		rules_init(&box->rules, (uint8_t)i, &level, 0);
-		box->rules.is_available = limits->is_available;
+		member->up = true;
+		member->disk = in_sync;
+		election_init(&member->election, (uint8_t)i, &in_sync, 0);
+		member->election.is_available = limits->is_available;
 		decide(world, i);
 	}
 }
@@ -89,99 +92,99 @@ static void expect(struct world *world, bool is_right, const char *wrong)
 		world->wrong = wrong;
 }
 
-static unsigned all_of(const struct node *box)
+static unsigned all_of(const struct node *member)
 {
 	unsigned writes = 0;
 
-	for (int i = 0; i < box->rows; i++)
-		writes |= BIT(box->log[i]);
+	for (int i = 0; i < member->rows; i++)
+		writes |= BIT(member->log[i]);
 	return writes;
 }
 
-static void show(struct world *world, struct node *box, uint8_t rows)
+static void show(struct world *world, struct node *member, uint8_t rows)
 {
-	for (; box->shown < rows; box->shown++) {
-		uint8_t *seen = &world->seen[box->shown];
+	for (; member->shown < rows; member->shown++) {
+		uint8_t *seen = &world->seen[member->shown];
 
-		expect(world, !*seen || *seen == box->log[box->shown],
+		expect(world, !*seen || *seen == member->log[member->shown],
 		       "P4: one revision has two contents");
-		*seen = box->log[box->shown];
+		*seen = member->log[member->shown];
 	}
 }
 
 static bool share_session(const struct world *world)
 {
-	return world->session && !world->box[0].newly && !world->box[1].newly &&
-	       world->box[0].rules.linked && world->box[1].rules.linked;
+	return world->session && !world->member[0].newly && !world->member[1].newly &&
+	       world->member[0].election.connected && world->member[1].election.connected;
 }
 
-/* --- the conductor, as the rules want it ------------------------------------------------------ */
+/* --- a model of the driver -------------------------------------------------------------------- */
 
-static void take_mode(struct world *world, struct node *box)
+static void take_mode(struct world *world, struct node *member)
 {
-	if (box->mode == box->rules.role)
+	if (member->mode == member->election.role)
 		return;
-	box->mode = box->rules.role;
-	if (box->mode == PAIR_WAITS)
-		box->row = 0;
-	if (box->mode == PAIR_JOINS) {
-		box->pending = 0; /* the process begins anew, or the copy takes its place */
-		world->box[0].wants = world->box[1].wants = false;
+	member->mode = member->election.role;
+	if (member->mode == PAIR_WAITING)
+		member->row = 0;
+	if (member->mode == PAIR_CATCHING_UP) {
+		member->pending = 0; /* the process restarts, or a full copy is installed */
+		world->member[0].wants = world->member[1].wants = false;
 	}
-	if (box->mode == PAIR_ALONE) {
-		box->needs_other = false;
-		show(world, box, (uint8_t)(box->rows - (box->pending && box->stored)));
+	if (member->mode == PAIR_DEGRADED) {
+		member->needs_other = false;
+		show(world, member, (uint8_t)(member->rows - (member->pending && member->stored)));
 	}
 }
 
-static void carry_out(struct world *world, int i)
+static void execute(struct world *world, int i)
 {
-	struct node *box = &world->box[i], *other = &world->box[1 - i];
+	struct node *member = &world->member[i], *other = &world->member[1 - i];
 
-	box->busy = false;
-	take_mode(world, box);
-	if (box->order.say && world->session && !box->newly) {
+	member->busy = false;
+	take_mode(world, member);
+	if (member->action.send_state && world->session && !member->newly) {
 		if (other->word_count == WORDS_MAX)
 			memmove(other->words, other->words + 1,
 				sizeof(*other->words) * --other->word_count);
-		rules_word(&box->rules, &other->words[other->word_count++]);
+		election_own_state(&member->election, &other->words[other->word_count++]);
 	}
-	if (box->order.ask) {
-		box->question = (uint8_t)(box->rules.facts.turn + 1);
-		box->wants = true;
+	if (member->action.request_vote) {
+		member->question = (uint8_t)(member->election.facts.epoch + 1);
+		member->wants = true;
 	}
-	if (box->order.look)
-		rules_looked(&box->rules, world->witness.knows);
-	if (box->order.teach) {
-		box->lesson = (uint8_t)box->rules.facts.turn;
-		box->lesson_run = (uint8_t)(box->look - 1);
-		box->look = 0;
+	if (member->action.poll)
+		election_polled(&member->election, world->witness.knows);
+	if (member->action.register_pair) {
+		member->registration = (uint8_t)member->election.facts.epoch;
+		member->registration_run = (uint8_t)(member->poll - 1);
+		member->poll = 0;
 	}
 }
 
 static void decide(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	while (!box->busy && rules_step(&box->rules, &box->order)) {
-		if (box->order.write) {
-			box->disk = box->rules.facts;
-			box->busy = true;
+	while (!member->busy && election_step(&member->election, &member->action)) {
+		if (member->action.write) {
+			member->disk = member->election.facts;
+			member->busy = true;
 		} else {
-			carry_out(world, i);
+			execute(world, i);
 		}
 	}
-	if (!box->busy && !box->rules.in_step)
-		box->needs_other = false;
-	world->forked |= box->rules.facts.unsure;
-	if (box->last_number < box->rules.number)
-		box->last_number = box->rules.number;
+	if (!member->busy && !member->election.peer_caught_up)
+		member->needs_other = false;
+	world->forked |= member->election.facts.unfenced;
+	if (member->last_number < member->election.number)
+		member->last_number = member->election.number;
 }
 
-/* --- what may happen -------------------------------------------------------------------------- */
+/* --- events ----------------------------------------------------------------------------------- */
 
 enum action {
-	/* In the order in which it goes on when no more faults come. */
+	/* In the order in which they run after the faults have ended. */
 	MEND,
 	RESTART,
 	CONNECT,
@@ -253,182 +256,184 @@ static const char *const action_names[] = {
 
 static void fall(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	box->up = false;
-	box->busy = false;
-	box->mode = PAIR_WAITS;
-	box->needs_other = false;
-	box->pending = 0;
-	box->row = box->ack = box->word_count = 0;
-	box->newly = false;
-	box->answer = 0;
-	box->look = 0;
+	member->up = false;
+	member->busy = false;
+	member->mode = PAIR_WAITING;
+	member->needs_other = false;
+	member->pending = 0;
+	member->row = member->ack = member->word_count = 0;
+	member->newly = false;
+	member->answer = 0;
+	member->poll = 0;
 	world->session = false;
-	memset(&box->rules, 0, sizeof(box->rules));
+	memset(&member->election, 0, sizeof(member->election));
 }
 
 static bool settle(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
-	bool by_other = box->ack == box->pending;
-	bool by_itself = box->mode == PAIR_ALONE && !box->needs_other;
+	struct node *member = &world->member[i];
+	bool by_other = member->ack == member->pending;
+	bool by_itself = member->mode == PAIR_DEGRADED && !member->needs_other;
 
-	if (!box->pending || !box->stored || (!by_other && !by_itself) || box->mode == PAIR_WAITS)
+	if (!member->pending || !member->stored || (!by_other && !by_itself) ||
+	    member->mode == PAIR_WAITING)
 		return false;
-	expect(world, by_itself || all_of(&world->box[1 - i]) & BIT(box->pending),
+	expect(world, by_itself || all_of(&world->member[1 - i]) & BIT(member->pending),
 	       "P1: acknowledged, and the other has not got it");
-	world->acked |= (uint8_t)BIT(box->pending);
-	box->pending = box->ack = 0;
-	show(world, box, box->rows);
+	world->acked |= (uint8_t)BIT(member->pending);
+	member->pending = member->ack = 0;
+	show(world, member, member->rows);
 	return true;
 }
 
 static bool copy(struct world *world, int i)
 {
-	struct node *from = &world->box[i], *to = &world->box[1 - i];
+	struct node *from = &world->member[i], *to = &world->member[1 - i];
 
-	if (from->mode != PAIR_ALONE || to->mode != PAIR_JOINS || !share_session(world) ||
-	    from->rules.other.role != PAIR_JOINS || from->needs_other || from->pending ||
+	if (from->mode != PAIR_DEGRADED || to->mode != PAIR_CATCHING_UP || !share_session(world) ||
+	    from->election.other.role != PAIR_CATCHING_UP || from->needs_other || from->pending ||
 	    (from->rows == to->rows && !memcmp(from->log, to->log, from->rows)))
 		return false;
 	expect(world, to->shown <= from->rows && !memcmp(from->log, to->log, to->shown),
 	       "P4: what clients saw is gone");
 	memcpy(to->log, from->log, sizeof(to->log));
 	to->rows = from->rows;
-	if (to->shown > to->rows) /* after a fork: its clients list again */
+	if (to->shown > to->rows) /* after a split brain, its clients relist */
 		to->shown = to->rows;
 	return true;
 }
 
 static bool be_in_step(struct world *world, int i)
 {
-	struct node *from = &world->box[i], *to = &world->box[1 - i];
+	struct node *from = &world->member[i], *to = &world->member[1 - i];
 
-	if (from->mode != PAIR_ALONE || to->mode != PAIR_JOINS || !share_session(world) ||
-	    from->rules.other.role != PAIR_JOINS || from->needs_other || from->pending ||
-	    from->busy || from->rows != to->rows || memcmp(from->log, to->log, from->rows))
+	if (from->mode != PAIR_DEGRADED || to->mode != PAIR_CATCHING_UP || !share_session(world) ||
+	    from->election.other.role != PAIR_CATCHING_UP || from->needs_other || from->pending ||
+	    from->busy || from->rows != to->rows || memcmp(from->log, to->log, from->rows) != 0)
 		return false;
 	from->needs_other = true;
-	rules_in_step(&from->rules, true);
+	election_peer_caught_up(&from->election, true);
 	return true;
 }
 
 static bool write(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	if ((box->mode != PAIR_ALONE && box->mode != PAIR_LEADS) || box->pending ||
+	if ((member->mode != PAIR_DEGRADED && member->mode != PAIR_LEADER) || member->pending ||
 	    !world->left.writes)
 		return false;
 	world->left.writes--;
-	box->pending = ++world->written;
-	box->stored = false;
-	box->ack = 0;
-	if ((box->mode == PAIR_LEADS || box->needs_other) && share_session(world))
-		world->box[1 - i].row = box->pending;
+	member->pending = ++world->written;
+	member->stored = false;
+	member->ack = 0;
+	if ((member->mode == PAIR_LEADER || member->needs_other) && share_session(world))
+		world->member[1 - i].row = member->pending;
 	return true;
 }
 
 static bool replay(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	if (!box->row || (box->mode != PAIR_FOLLOWS && box->mode != PAIR_JOINS) || box->newly)
+	if (!member->row || (member->mode != PAIR_FOLLOWER && member->mode != PAIR_CATCHING_UP) ||
+	    member->newly)
 		return false;
-	box->log[box->rows++] = box->row;
+	member->log[member->rows++] = member->row;
 	if (share_session(world))
-		world->box[1 - i].ack = box->row;
-	box->row = 0;
+		world->member[1 - i].ack = member->row;
+	member->row = 0;
 	return true;
 }
 
-static bool at_rest(struct node *box)
+static bool at_rest(struct node *member)
 {
-	if (box->busy || box->rules.head >= 0 || box->rules.role != box->mode)
+	if (member->busy || member->election.head >= 0 || member->election.role != member->mode)
 		return false;
-	if (box->mode == PAIR_WAITS ? box->pending && !box->stored
-				    : box->mode != PAIR_RESTS || box->pending)
+	if (member->mode == PAIR_WAITING ? member->pending && !member->stored
+					 : member->mode != PAIR_HANDING_OVER || member->pending)
 		return false;
-	rules_at_rest(&box->rules, box->rows);
+	election_quiesced(&member->election, member->rows);
 	return true;
 }
 
-/* --- ... to the witness */
+/* --- events at the witness -------------------------------------------------------------------- */
 
-static enum witness_answer ask(struct world *world, int i, uint8_t wanted)
+static enum vote_result ask(struct world *world, int i, uint8_t wanted)
 {
 	if (!world->witness.knows)
-		return WITNESS_SILENT;
-	if (world->witness.turn >= wanted &&
-	    (world->witness.turn != wanted || world->witness.who != i + 1))
-		return WITNESS_NO;
-	world->witness.turn = wanted;
+		return VOTE_UNANSWERED;
+	if (world->witness.epoch >= wanted &&
+	    (world->witness.epoch != wanted || world->witness.who != i + 1))
+		return VOTE_DENIED;
+	world->witness.epoch = wanted;
 	world->witness.who = (uint8_t)(i + 1);
-	return WITNESS_YES;
+	return VOTE_GRANTED;
 }
 
-static bool teach(struct world *world, int i)
+static bool register_pair(struct world *world, int i)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	if (!box->lesson)
+	if (!member->registration)
 		return false;
-	if (!world->witness.knows && world->witness.run == box->lesson_run) {
+	if (!world->witness.knows && world->witness.run == member->registration_run) {
 		world->witness.knows = true;
-		world->witness.turn = box->lesson;
+		world->witness.epoch = member->registration;
 		world->witness.who = (uint8_t)(i + 1);
 	}
-	box->lesson = 0;
+	member->registration = 0;
 	return true;
 }
 
-static bool look(struct world *world, struct node *box)
+static bool poll(struct world *world, struct node *member)
 {
-	if (box->busy || world->witness.knows || box->look || box->lesson ||
-	    (box->rules.role != PAIR_ALONE && box->rules.role != PAIR_LEADS))
+	if (member->busy || world->witness.knows || member->poll || member->registration ||
+	    (member->election.role != PAIR_DEGRADED && member->election.role != PAIR_LEADER))
 		return false;
-	box->look = (uint8_t)(1 + world->witness.run);
-	rules_witness_is_new(&box->rules);
+	member->poll = (uint8_t)(1 + world->witness.run);
+	election_witness_is_new(&member->election);
 	return true;
 }
 
 static bool witness_acts(struct world *world, int i, enum action action)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
 	switch ((int)action) {
 	case ANSWER:
-		if (!box->question)
+		if (!member->question)
 			return false;
-		box->answer = (uint8_t)(1 + ask(world, i, box->question));
-		box->answer_turn = box->question;
-		box->question = 0;
+		member->answer = (uint8_t)(1 + ask(world, i, member->question));
+		member->answer_epoch = member->question;
+		member->question = 0;
 		return true;
 	case HEAR_WITNESS:
-		if (!box->answer || box->busy || !box->up)
+		if (!member->answer || member->busy || !member->up)
 			return false;
-		rules_witness(&box->rules, (enum witness_answer)(box->answer - 1),
-			      box->answer_turn);
-		box->answer = 0;
+		election_vote_result(&member->election, (enum vote_result)(member->answer - 1),
+				     member->answer_epoch);
+		member->answer = 0;
 		return true;
 	case LATE:
-		if (!world->left.late || !box->question || box->late_question)
+		if (!world->left.late || !member->question || member->late_question)
 			return false;
 		world->left.late--;
-		box->late_question = box->question;
-		box->question = 0;
+		member->late_question = member->question;
+		member->question = 0;
 		return true;
 	default:
-		if (!box->late_question)
+		if (!member->late_question)
 			return false;
-		ask(world, i, box->late_question);
-		box->late_question = 0;
+		ask(world, i, member->late_question);
+		member->late_question = 0;
 		return true;
 	}
 }
 
-/* --- ... to all */
+/* --- events of the whole model ---------------------------------------------------------------- */
 
 static bool take(uint8_t *left)
 {
@@ -440,7 +445,7 @@ static bool take(uint8_t *left)
 
 static bool world_acts(struct world *world, enum action action)
 {
-	struct node *box = world->box;
+	struct node *member = world->member;
 
 	switch ((int)action) {
 	case MEND:
@@ -457,16 +462,16 @@ static bool world_acts(struct world *world, enum action action)
 		if (!world->witness.knows || !take(&world->left.restores))
 			return false;
 		world->witness.knows = false;
-		world->witness.turn = world->witness.who = 0;
+		world->witness.epoch = world->witness.who = 0;
 		world->witness.run++;
 		return true;
 	default: /* CONNECT */
-		if (!world->link || world->session || !box[0].up || !box[1].up)
+		if (!world->link || world->session || !member[0].up || !member[1].up)
 			return false;
 		world->session = true;
 		for (int i = 0; i < 2; i++) {
-			box[i].newly = true;
-			box[i].word_count = box[i].row = box[i].ack = 0;
+			member[i].newly = true;
+			member[i].word_count = member[i].row = member[i].ack = 0;
 		}
 		return true;
 	}
@@ -474,83 +479,86 @@ static bool world_acts(struct world *world, enum action action)
 
 static bool conductor_acts(struct world *world, int i, enum action action)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
-	if (box->busy)
+	if (member->busy)
 		return false;
 	switch ((int)action) {
 	case NOTICE_LINK:
-		if (!box->newly)
+		if (!member->newly)
 			return false;
-		box->newly = false;
-		rules_linked(&box->rules, ++box->last_number);
+		member->newly = false;
+		election_connected(&member->election, ++member->last_number);
 		return true;
 	case NOTICE_SILENCE:
-		if (!box->rules.linked || world->session)
+		if (!member->election.connected || world->session)
 			return false;
-		box->word_count = box->row = box->ack = 0;
-		rules_silent(&box->rules);
+		member->word_count = member->row = member->ack = 0;
+		election_disconnected(&member->election);
 		return true;
 	case HEAR:
-		if (!box->word_count || box->newly)
+		if (!member->word_count || member->newly)
 			return false;
-		rules_heard(&box->rules, &box->words[0]);
-		memmove(box->words, box->words + 1, sizeof(*box->words) * --box->word_count);
+		election_received(&member->election, &member->words[0]);
+		memmove(member->words, member->words + 1,
+			sizeof(*member->words) * --member->word_count);
 		return true;
 	case WAKE:
-		if (!box->rules.is_patient)
+		if (!member->election.is_timer_set)
 			return false;
-		rules_woke(&box->rules);
+		election_timer_fired(&member->election);
 		if (world->left.is_available) /* time may pass */
-			box->rules.silent_ms = PATIENCE_MAX_MS;
+			member->election.disconnected_ms = DISCONNECTED_MS_MAX;
 		return true;
 	case TELL:
-		if (!rules_yields(&box->rules) || !box->rules.facts.fork || box->rules.is_told)
+		if (!election_yields(&member->election) || !member->election.facts.fork ||
+		    member->election.is_sent)
 			return false;
-		rules_told(&box->rules);
+		election_changes_sent(&member->election);
 		return true;
 	case SET_ASIDE:
-		if (!box->rules.facts.apart || box->rules.is_aside)
+		if (!member->election.facts.diverged || member->election.is_secured)
 			return false;
-		rules_set_aside(&box->rules);
+		election_surplus_secured(&member->election);
 		return true;
 	case GO_ON:
-		if (!world->left.go_ons || rules_wish(&box->rules, WISH_GO_ON))
+		if (!world->left.go_ons || election_set_intent(&member->election, INTENT_PROMOTE))
 			return false;
 		world->left.go_ons--;
 		world->forked = true;
 		return true;
 	case STOP:
-		if (box->rules.wish || !take(&world->left.stops))
+		if (member->election.intent || !take(&world->left.stops))
 			return false;
-		rules_wish(&box->rules, WISH_STOP);
+		election_set_intent(&member->election, INTENT_STOP);
 		return true;
 	default: /* SWITCH */
-		return world->left.switches && !box->rules.wish &&
-		       !rules_wish(&box->rules, WISH_SWITCH) && take(&world->left.switches);
+		return world->left.switches && !member->election.intent &&
+		       !election_set_intent(&member->election, INTENT_SWITCHOVER) &&
+		       take(&world->left.switches);
 	}
 }
 
 static bool store_acts(struct world *world, int i, enum action action)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
 	switch ((int)action) {
 	case STORE:
-		if (!box->pending || box->stored)
+		if (!member->pending || member->stored)
 			return false;
-		box->log[box->rows++] = box->pending;
-		box->stored = true;
+		member->log[member->rows++] = member->pending;
+		member->stored = true;
 		return true;
 	case SETTLE:
 		return settle(world, i);
 	case REPLAY:
 		return replay(world, i);
 	case SHOW:
-		if (box->mode != PAIR_FOLLOWS || box->shown == box->rows ||
-		    !(world->acked & BIT(box->log[box->shown])))
+		if (member->mode != PAIR_FOLLOWER || member->shown == member->rows ||
+		    !(world->acked & BIT(member->log[member->shown])))
 			return false;
-		show(world, box, (uint8_t)(box->shown + 1));
+		show(world, member, (uint8_t)(member->shown + 1));
 		return true;
 	case COPY:
 		return copy(world, i);
@@ -563,38 +571,38 @@ static bool store_acts(struct world *world, int i, enum action action)
 
 static bool fate(struct world *world, int i, enum action action)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 
 	switch ((int)action) {
 	case RESTART:
-		if (box->up || box->dead)
+		if (member->up || member->dead)
 			return false;
-		box->up = true;
-		rules_init(&box->rules, (uint8_t)i, &box->disk, box->rows);
-		box->rules.is_available = world->left.is_available;
+		member->up = true;
+		election_init(&member->election, (uint8_t)i, &member->disk, member->rows);
+		member->election.is_available = world->left.is_available;
 		return true;
 	case END:
-		if (!box->up || box->rules.wish != WISH_STOP || box->busy)
+		if (!member->up || member->election.intent != INTENT_STOP || member->busy)
 			return false;
 		break;
 	case CRASH:
-		if (!box->up || !take(&world->left.crashes))
+		if (!member->up || !take(&world->left.crashes))
 			return false;
 		break;
 	default: /* DIE */
-		if (!box->up || !take(&world->left.deaths))
+		if (!member->up || !take(&world->left.deaths))
 			return false;
-		box->dead = true;
+		member->dead = true;
 		break;
 	}
 	fall(world, i);
 	return true;
 }
 
-/* False: that cannot happen now. */
+/* False: the action is not possible in this state. */
 static bool act(struct world *world, int i, enum action action)
 {
-	struct node *box = &world->box[i];
+	struct node *member = &world->member[i];
 	bool done = false;
 
 	if (action == MEND || action == CUT || action == FORGET || action == CONNECT)
@@ -605,63 +613,64 @@ static bool act(struct world *world, int i, enum action action)
 		 action == ARRIVE_LATE)
 		done = witness_acts(world, i, action);
 	else if (action == TEACH)
-		done = teach(world, i);
-	else if (!box->up)
+		done = register_pair(world, i);
+	else if (!member->up)
 		return false;
-	else if (action == FINISH && box->busy)
-		carry_out(world, i), done = true;
+	else if (action == FINISH && member->busy)
+		execute(world, i), done = true;
 	else if (action == LOOK)
-		done = look(world, box);
+		done = poll(world, member);
 	else if (action >= STORE && action <= BE_IN_STEP)
 		done = store_acts(world, i, action);
 	else if (action == WRITE)
 		done = write(world, i);
 	else if (action != FINISH)
 		done = conductor_acts(world, i, action);
-	if (!done || !box->up)
+	if (!done || !member->up)
 		return done;
 	decide(world, i);
-	while (at_rest(box)) /* what can wait for nothing else */
+	while (at_rest(member)) /* the actions that follow the event at once */
 		decide(world, i);
 	return true;
 }
 
-/* --- what must hold --------------------------------------------------------------------------- */
+/* --- invariants ------------------------------------------------------------------------------- */
 
 static void check(struct world *world)
 {
 	for (int i = 0; i < 2; i++) {
-		const struct node *box = &world->box[i], *other = &world->box[1 - i];
-		bool answers = box->mode == PAIR_ALONE ||
-			       (box->mode == PAIR_LEADS && share_session(world) &&
-				(other->mode == PAIR_FOLLOWS || other->mode == PAIR_JOINS));
+		const struct node *member = &world->member[i], *other = &world->member[1 - i];
+		bool answers = member->mode == PAIR_DEGRADED ||
+			       (member->mode == PAIR_LEADER && share_session(world) &&
+				(other->mode == PAIR_FOLLOWER || other->mode == PAIR_CATCHING_UP));
 
-		expect(world, !answers || !(world->acked & ~all_of(box)),
+		expect(world, !answers || !(world->acked & ~all_of(member)),
 		       "P1, P3: who answers has not got all that was acknowledged");
 	}
-	expect(world, world->box[0].mode != PAIR_ALONE || world->box[1].mode != PAIR_ALONE,
+	expect(world,
+	       world->member[0].mode != PAIR_DEGRADED || world->member[1].mode != PAIR_DEGRADED,
 	       "P2: both acknowledge alone");
 }
 
-/* What the dead box took along: the right to go on, or the only copy. */
+/* Whether the right to lead, or the only copy of some data, was lost with the dead member. */
 static bool is_grave(const struct node *dead, const struct node *left)
 {
-	return dead->wants || dead->disk.alone || !left->disk.level;
+	return dead->wants || dead->disk.degraded || !left->disk.in_sync;
 }
 
 static bool serves(const struct world *world)
 {
-	const struct node *box = world->box;
+	const struct node *member = world->member;
 
 	for (int i = 0; i < 2; i++)
-		if (box[i].dead)
-			return box[1 - i].dead || box[1 - i].mode == PAIR_ALONE ||
-			       is_grave(&box[i], &box[1 - i]);
-	if (box[0].busy || box[1].busy)
+		if (member[i].dead)
+			return member[1 - i].dead || member[1 - i].mode == PAIR_DEGRADED ||
+			       is_grave(&member[i], &member[1 - i]);
+	if (member[0].busy || member[1].busy)
 		return false;
-	return ((box[0].mode == PAIR_LEADS && box[1].mode == PAIR_FOLLOWS) ||
-		(box[1].mode == PAIR_LEADS && box[0].mode == PAIR_FOLLOWS)) &&
-	       (world->forked || !(world->acked & ~(all_of(&box[0]) & all_of(&box[1]))));
+	return ((member[0].mode == PAIR_LEADER && member[1].mode == PAIR_FOLLOWER) ||
+		(member[1].mode == PAIR_LEADER && member[0].mode == PAIR_FOLLOWER)) &&
+	       (world->forked || !(world->acked & ~(all_of(&member[0]) & all_of(&member[1]))));
 }
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/control.h"
+#include "shim/app/program/control.h"
 
 #include "shim/base/limits.h"
 #include "shim/base/list.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "shim/program/lockout.h"
+#include "shim/app/program/lockout.h"
 
 #include <string.h>
 

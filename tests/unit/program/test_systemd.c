@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/program/systemd.h"
+#include "shim/app/program/systemd.h"
 
 #include "shim/base/log.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A real store and loop; systemd is a socket pair. */
-#include "shim/program/watchdog.h"
+#include "shim/app/program/watchdog.h"
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"

@@ -397,7 +397,7 @@ static void test_a_watch_is_refused_with_its_reason(void **state)
 static void sign(struct fixture *f, struct arena *arena, const char **ret_token)
 {
 	char problem[JWT_PROBLEM_BYTES], path[] = "/tmp/kedge-key-XXXXXX";
-	struct asker amy = {"amy", f->rig->rpc.users.may.users.record->revision + 1};
+	struct asker amy = {"amy", f->rig->rpc.users.permissions.users.record->revision + 1};
 	struct jwt *jwt;
 	int fd = mkstemp(path);
 

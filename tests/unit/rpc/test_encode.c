@@ -280,11 +280,10 @@ static void test_varint_sizes(void **unused)
 	for (unsigned bit = 0; bit < 64; bit++) {
 		uint64_t value = UINT64_C(1) << bit;
 
-		assert_int_equal(wire_put_varint(room, value) - room, wire_varint_size(value));
-		assert_int_equal(wire_put_varint(room, value - 1) - room,
-				 wire_varint_size(value - 1));
+		assert_int_equal(pb_put_varint(room, value) - room, pb_varint_size(value));
+		assert_int_equal(pb_put_varint(room, value - 1) - room, pb_varint_size(value - 1));
 	}
-	assert_int_equal(wire_varint_size(UINT64_MAX), 10);
+	assert_int_equal(pb_varint_size(UINT64_MAX), 10);
 }
 
 int main(void)

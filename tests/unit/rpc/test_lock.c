@@ -483,7 +483,7 @@ static void test_a_timeout_of_the_holder_does_not_release_its_lock(void **state)
 
 static struct {
 	enum lead who;
-	struct lead_errand *errand;
+	struct lead_request *forwarded;
 } other;
 
 static enum lead who(void *context)
@@ -492,10 +492,10 @@ static enum lead who(void *context)
 	return other.who;
 }
 
-static void forward(void *context, struct lead_errand *errand)
+static void forward(void *context, struct lead_request *forwarded)
 {
 	(void)context;
-	other.errand = errand;
+	other.forwarded = forwarded;
 }
 
 static void confirm(void *context)
@@ -509,11 +509,11 @@ static int32_t start_forwarded_lock(struct rpc_rig *rig)
 	int32_t id;
 
 	other.who = LEAD_THERE;
-	other.errand = NULL;
+	other.forwarded = NULL;
 	rig->rpc.config.lead = (struct lead_port){
 		.who = who, .confirm = confirm, .forward = forward, .context = &rig->rpc};
 	id = start_lock(rig, "a", 1);
-	while (!other.errand) {
+	while (!other.forwarded) {
 		assert_waits(rig, id);
 		rpc_rig_turn(rig);
 	}
@@ -528,7 +528,7 @@ static void test_a_key_of_a_write_that_a_failover_interrupts_is_removed(void **s
 
 	rig_put(&rig->store, "a/1", "");
 	other.who = LEAD_ALONE;
-	other.errand->done(other.errand, LEAD_UNKNOWN);
+	other.forwarded->done(other.forwarded, LEAD_UNKNOWN);
 	assert_refused(rig, id, err_text(ERR_TIMEOUT));
 	assert_null(rig_get(&rig->store, "a/1", 0));
 }
@@ -540,7 +540,7 @@ static void test_a_key_that_the_other_member_may_have_created_stays(void **state
 	int32_t id = start_forwarded_lock(rig);
 
 	other.who = LEAD_NOBODY;
-	other.errand->done(other.errand, LEAD_UNKNOWN);
+	other.forwarded->done(other.forwarded, LEAD_UNKNOWN);
 	go_away(rig, id);
 	for (int i = 0; i < 5; i++)
 		rpc_rig_turn(rig);
@@ -555,12 +555,12 @@ static void test_the_box_that_leads_is_asked_for_the_key(void **state)
 {
 	struct rpc_rig *rig = *state;
 	int32_t id = start_forwarded_lock(rig);
-	struct lead_errand *errand = other.errand;
+	struct lead_request *forwarded = other.forwarded;
 
-	assert_string_equal(errand->method->name, "Txn");
-	assert_string_equal(errand->peer.address, "192.0.2.1:999");
+	assert_string_equal(forwarded->method->name, "Txn");
+	assert_string_equal(forwarded->peer.address, "192.0.2.1:999");
 	other.who = LEAD_ALONE;
-	errand->done(errand, LEAD_UNSENT);
+	forwarded->done(forwarded, LEAD_UNSENT);
 	assert_locked(rig, id, "a/1", 2);
 }
 

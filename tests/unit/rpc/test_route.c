@@ -10,7 +10,7 @@
 static struct other {
 	enum lead who;
 	unsigned questions;
-	struct lead_errand *errand; /* not answered yet */
+	struct lead_request *forwarded; /* not answered yet */
 	struct call_relay relay;
 	bool is_answered;
 	enum status status;
@@ -30,11 +30,11 @@ static void confirm(void *context)
 	other.questions++;
 }
 
-static void forward(void *context, struct lead_errand *errand)
+static void forward(void *context, struct lead_request *forwarded)
 {
 	(void)context;
-	assert_null(other.errand);
-	other.errand = errand;
+	assert_null(other.forwarded);
+	other.forwarded = forwarded;
 }
 
 static int setup(void **state)
@@ -114,15 +114,15 @@ static void on_answer(struct call_relay *relay, enum status status, const char *
 	*message = BUFFER_INIT(0);
 }
 
-/* As the server that has the errand: it is `lead` there. */
+/* Executes the forwarded request as the other member would, whose role is `lead`. */
 static void serve(struct rpc_rig *rig, enum lead lead)
 {
 	other.who = lead;
 	other.is_answered = false;
 	other.relay = (struct call_relay){
-		.method = other.errand->method,
-		.message = other.errand->message,
-		.peer = other.errand->peer,
+		.method = other.forwarded->method,
+		.message = other.forwarded->message,
+		.peer = other.forwarded->peer,
 		.on_answer = on_answer,
 	};
 	assert_int_equal(call_relay(rig->loop, &rig->server, &other.relay), ERR_OK);
@@ -135,14 +135,14 @@ static void serve(struct rpc_rig *rig, enum lead lead)
 
 static void answer(enum lead_outcome outcome, int64_t revision)
 {
-	struct lead_errand *errand = other.errand;
+	struct lead_request *forwarded = other.forwarded;
 
-	other.errand = NULL;
-	errand->status = other.status;
-	errand->text = other.text;
-	errand->answer = buffer_bytes(&other.answer);
-	errand->revision = revision;
-	errand->done(errand, outcome);
+	other.forwarded = NULL;
+	forwarded->status = other.status;
+	forwarded->text = other.text;
+	forwarded->answer = buffer_bytes(&other.answer);
+	forwarded->revision = revision;
+	forwarded->done(forwarded, outcome);
 	buffer_fini(&other.answer);
 }
 
@@ -209,10 +209,10 @@ static void test_a_certificate_without_a_name_is_passed_on(void **state)
 			other.relay.method = &rpc_methods[i];
 	assert_int_equal(call_relay(rig->loop, &rig->server, &other.relay), ERR_OK);
 	turns(rig);
-	assert_non_null(other.errand);
-	assert_null(other.errand->peer.certificate);
-	assert_non_null(other.errand->peer.common_name);
-	assert_string_equal(other.errand->peer.common_name, "");
+	assert_non_null(other.forwarded);
+	assert_null(other.forwarded->peer.certificate);
+	assert_non_null(other.forwarded->peer.common_name);
+	assert_string_equal(other.forwarded->peer.common_name, "");
 	answer(LEAD_UNSENT, 0);
 	other.who = LEAD_ALONE;
 	rpc_lead_changed(&rig->rpc);
@@ -334,7 +334,7 @@ static void test_a_write_is_answered_as_at_the_leader_and_when_it_is_here(void *
 	other.who = LEAD_THERE;
 	put = start_put(rig, "k");
 	turns(rig);
-	assert_string_equal(other.errand->peer.address, "192.0.2.1:999");
+	assert_string_equal(other.forwarded->peer.address, "192.0.2.1:999");
 	serve(rig, LEAD_HERE);
 	assert_int_equal(other.status, STATUS_OK);
 	assert_int_equal(store_head(rig->store.store), 2);

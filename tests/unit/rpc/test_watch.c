@@ -139,7 +139,7 @@ void call_post(struct call *call, void (*fn)(struct call *call))
 }
 
 /* There are no users here. */
-enum err asker_may_watch(struct call *call, struct bytes key, struct bytes end)
+enum err principal_may_watch(struct call *call, struct bytes key, struct bytes end)
 {
 	(void)call;
 	(void)key;

@@ -2,8 +2,8 @@
 /* What clients write is told to the audit trail, key by key. */
 #include "tests/unit/rpc/rpc_rig.h"
 
+#include "shim/app/program/audit_trail.h"
 #include "shim/base/audit_file.h"
-#include "shim/program/audit_trail.h"
 
 #include <stdatomic.h>
 #include <unistd.h>

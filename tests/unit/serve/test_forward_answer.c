@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_forward_answer.c - which forwarded requests are retried, and the limit of a response. */
-#include "shim/serve/forward_answer.h"
+#include "shim/pair/forward/forward_answer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

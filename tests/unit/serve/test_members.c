@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_members.c - which of etcd's starts would make several stores out of one. */
-#include "shim/serve/members.h"
+#include "shim/app/serve/members.h"
 
 #include "tests/unit/config/config_rig.h"
 

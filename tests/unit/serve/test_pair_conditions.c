@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pair_conditions.c - which conditions follow from the state of a pair. */
-#include "shim/serve/paired_conditions.h"
+#include "shim/app/pair/paired_conditions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,9 +48,9 @@ static int be_healthy_leader(void **state)
 	(void)state;
 	view = (struct pair_view){.has_space = true};
 	*status = (struct pair_status){.witness = "10.0.0.9:2393",
-				       .role = PAIR_LEADS,
-				       .facts = {.turn = 3, .level = true},
-				       .other = {.number = 1, .turn = 3, .role = PAIR_FOLLOWS},
+				       .role = PAIR_LEADER,
+				       .facts = {.epoch = 3, .in_sync = true},
+				       .other = {.number = 1, .epoch = 3, .role = PAIR_FOLLOWER},
 				       .witness_ms = 1,
 				       .witness_epoch = 3};
 	return 0;
@@ -59,16 +59,16 @@ static int be_healthy_leader(void **state)
 static void disconnect(enum pair_role role)
 {
 	status->role = role;
-	status->facts.alone = role == PAIR_ALONE;
-	status->other = (struct pair_word){0};
+	status->facts.degraded = role == PAIR_DEGRADED;
+	status->other = (struct peer_state){0};
 }
 
 static void test_a_healthy_pair_has_no_condition(void **state)
 {
 	(void)state;
 	EXPECT("");
-	status->role = PAIR_FOLLOWS;
-	status->other.role = PAIR_LEADS;
+	status->role = PAIR_FOLLOWER;
+	status->other.role = PAIR_LEADER;
 	EXPECT("");
 	status->witness[0] = 0;
 	EXPECT("");
@@ -77,16 +77,16 @@ static void test_a_healthy_pair_has_no_condition(void **state)
 static void test_a_leader_without_a_follower_is_degraded(void **state)
 {
 	(void)state;
-	disconnect(PAIR_ALONE);
-	SET(status->line.problem, "LINK-ERROR");
+	disconnect(PAIR_DEGRADED);
+	SET(status->transport.problem, "LINK-ERROR");
 	EXPECT("degraded");
 	EXPECT_TEXT("LINK-ERROR");
 	EXPECT_TEXT("`kedge pair replace`");
-	status->facts.unsure = true;
+	status->facts.unfenced = true;
 	EXPECT("degraded leading-without-quorum");
-	status->other = (struct pair_word){.number = 1, .role = PAIR_ALONE, .alone = true};
+	status->other = (struct peer_state){.number = 1, .role = PAIR_DEGRADED, .degraded = true};
 	EXPECT("split-brain");
-	status->other = (struct pair_word){.number = 1, .role = PAIR_JOINS};
+	status->other = (struct peer_state){.number = 1, .role = PAIR_CATCHING_UP};
 	EXPECT("degraded");
 	assert_null(strstr(found.texts, "`kedge pair replace`"));
 }
@@ -94,8 +94,8 @@ static void test_a_leader_without_a_follower_is_degraded(void **state)
 static void test_the_check_after_a_start_needs_no_operator(void **state)
 {
 	(void)state;
-	disconnect(PAIR_WAITS);
-	status->facts.alone = true;
+	disconnect(PAIR_WAITING);
+	status->facts.degraded = true;
 	EXPECT("starting");
 	assert_false(found.needs_operator);
 }
@@ -103,7 +103,7 @@ static void test_the_check_after_a_start_needs_no_operator(void **state)
 static void test_only_a_member_that_is_not_behind_is_advised_a_plain_promotion(void **state)
 {
 	(void)state;
-	disconnect(PAIR_WAITS);
+	disconnect(PAIR_WAITING);
 	EXPECT("no-quorum");
 	EXPECT_TEXT("`kedge pair promote`");
 	status->is_behind = true;
@@ -115,11 +115,11 @@ static void test_only_a_member_that_is_not_behind_is_advised_a_plain_promotion(v
 	status->witness_epoch = 3;
 	EXPECT("behind");
 	assert_null(strstr(found.texts, "witness"));
-	status->facts.apart = true;
+	status->facts.diverged = true;
 	EXPECT("unmerged");
 	status->facts.stale = true;
 	EXPECT("stale");
-	status->facts.turn = 0;
+	status->facts.epoch = 0;
 	EXPECT("no-data");
 	assert_null(strstr(found.texts, "promote"));
 }
@@ -128,33 +128,33 @@ static void test_a_full_disk_is_the_cause_only_if_the_member_stands_back(void **
 {
 	(void)state;
 	view.has_space = false;
-	status->role = PAIR_WAITS;
+	status->role = PAIR_WAITING;
 	EXPECT("no-space");
 	status->cannot_save = true;
 	SET(status->problem, "SAVE-ERROR");
 	EXPECT("cannot-save");
 	EXPECT_TEXT("SAVE-ERROR");
 	status->cannot_save = false;
-	disconnect(PAIR_WAITS);
+	disconnect(PAIR_WAITING);
 	EXPECT("no-quorum fault");
 }
 
 static void test_connected_members_that_both_wait(void **state)
 {
 	(void)state;
-	status->role = status->other.role = PAIR_WAITS;
-	status->facts.level = false;
+	status->role = status->other.role = PAIR_WAITING;
+	status->facts.in_sync = false;
 	EXPECT("electing");
 	status->facts.stale = status->other.stale = true;
 	EXPECT("stale");
 	EXPECT_TEXT("`kedge pair promote --force`");
 	status->other.stale = false;
 	EXPECT("electing");
-	status->kin.own = SURPLUS_DATA;
+	status->comparison.own = SURPLUS_DATA;
 	EXPECT("stale");
 	status->facts.stale = false;
 	status->other.stale = true;
-	status->kin = (struct kinship){.other = SURPLUS_DATA};
+	status->comparison = (struct lineage_comparison){.other = SURPLUS_DATA};
 	EXPECT("behind");
 }
 
@@ -196,6 +196,10 @@ static void test_a_kept_file_without_an_incident_is_a_notice(void **state)
 	SET(view.kept[KEPT_UNCONFIRMED].last_path, "/d/kedge.db.unconfirmed-1");
 	EXPECT("diverged-file unconfirmed-file");
 	EXPECT_TEXT("/d/kedge.db.unconfirmed-1");
+	EXPECT_TEXT("that was probably never acknowledged");
+	status->defers = true;
+	EXPECT("diverged-file unconfirmed-file");
+	EXPECT_TEXT("Deferred writes that were only in memory are lost.");
 	assert_false(found.needs_operator);
 	status->incidents = INCIDENT_DATA_KEPT;
 	EXPECT("diverged unconfirmed-file");
@@ -204,23 +208,24 @@ static void test_a_kept_file_without_an_incident_is_a_notice(void **state)
 
 static void test_no_state_without_a_follower_goes_unexplained(void **state)
 {
-	static const enum pair_role roles[] = {PAIR_WAITS, PAIR_ALONE, PAIR_RESTS, PAIR_JOINS};
+	static const enum pair_role roles[] = {PAIR_WAITING, PAIR_DEGRADED, PAIR_HANDING_OVER,
+					       PAIR_CATCHING_UP};
 
 	(void)state;
 	for (unsigned bits = 0; bits < 4u << 9; bits++) {
 		status->role = roles[bits >> 9];
-		status->facts = (struct pair_facts){.turn = bits & 1,
-						    .level = bits & 2,
-						    .alone = bits & 4,
-						    .unsure = bits & 8,
-						    .apart = bits & 16,
-						    .stale = bits & 32};
+		status->facts = (struct election_facts){.epoch = bits & 1,
+							.in_sync = bits & 2,
+							.degraded = bits & 4,
+							.unfenced = bits & 8,
+							.diverged = bits & 16,
+							.stale = bits & 32};
 		status->is_behind = bits & 64;
 		status->other.number = bits & 128;
 		view.has_space = bits & 256;
 		assert_true(conditions()[0]);
-		if (status->role != PAIR_RESTS &&
-		    !(status->role == PAIR_WAITS && status->facts.alone))
+		if (status->role != PAIR_HANDING_OVER &&
+		    !(status->role == PAIR_WAITING && status->facts.degraded))
 			assert_true(found.needs_operator);
 	}
 }

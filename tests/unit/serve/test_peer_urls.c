@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/peer_urls.h"
+#include "shim/app/serve/peer_urls.h"
 
-#include "shim/store/datadir.h"
+#include "shim/store/files/datadir.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

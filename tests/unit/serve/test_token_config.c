@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/serve/tokens_of.h"
+#include "shim/app/serve/token_config.h"
 
 #include "shim/auth/password.h"
 
@@ -16,7 +16,7 @@ static enum err read_token(const char *text)
 				.bcrypt_cost = PASSWORD_COST_MIN};
 	struct rpc_config rpc = {0};
 	char problem[512] = "";
-	enum err e = tokens_of(&config, &rpc, problem, sizeof(problem));
+	enum err e = tokens_configure(&config, &rpc, problem, sizeof(problem));
 
 	assert_null(rpc.jwt);
 	assert_true(!e == !*problem);

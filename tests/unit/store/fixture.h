@@ -4,8 +4,8 @@
 #ifndef TESTS_UNIT_STORE_FIXTURE_H
 #define TESTS_UNIT_STORE_FIXTURE_H
 
+#include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
-#include "shim/store/schema.h"
 
 #include <dirent.h>
 #include <setjmp.h>

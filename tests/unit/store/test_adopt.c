@@ -3,8 +3,8 @@
  * that was in it; and what is damage stays damage. */
 #include "shim/copy/check.h"
 #include "shim/store/internal.h"
-#include "shim/store/page_sum.h"
-#include "shim/store/seal.h"
+#include "shim/store/vfs/page_sum.h"
+#include "shim/store/vfs/seal.h"
 #include "tests/harness/store_rig.h"
 
 #include <sqlite3.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The file is of this test's own: each page says its number and how often the file was written. */
-#include "shim/store/ahead.h"
+#include "shim/store/vfs/ahead.h"
 
 #include "shim/base/limits.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Snapshots: what is in one, that damage is noticed, and what a restore makes of it. */
-#include "shim/store/pages.h"
+#include "shim/store/vfs/pages.h"
 #include "tests/unit/store/fixture.h"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_crowd.c - many clients are served in two halves. */
-#include "shim/store/crowd.h"
+/* test_batch_size.c - many concurrent clients are committed in two groups of equal size. */
+#include "shim/store/write/batch_size.h"
 
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>
@@ -12,51 +12,51 @@
 
 #include <cmocka.h>
 
-#define QUICK CROWD_COMMIT_NS_MAX
-#define SLOW (CROWD_COMMIT_NS_MAX + 1)
+#define QUICK BATCH_SIZE_COMMIT_NS_MAX
+#define SLOW (BATCH_SIZE_COMMIT_NS_MAX + 1)
 
-static void note_times(struct crowd *crowd, int groups, size_t ops, int64_t commit_ns)
+static void note_times(struct batch_size *sizing, int groups, size_t ops, int64_t commit_ns)
 {
 	while (groups--)
-		crowd_note(crowd, ops, commit_ns);
+		batch_size_note(sizing, ops, commit_ns);
 }
 
 static void test_a_few_are_not_parted(void **state)
 {
-	struct crowd crowd = {0};
+	struct batch_size sizing = {0};
 
 	(void)state;
-	assert_int_equal(crowd_share(&crowd), 0);
-	crowd_note(&crowd, CROWD_OPS_MIN - 1, QUICK);
-	assert_int_equal(crowd_share(&crowd), 0);
-	crowd_note(&crowd, CROWD_OPS_MIN + 1, QUICK);
-	assert_int_equal(crowd_share(&crowd), CROWD_OPS_MIN / 2 + 1);
+	assert_int_equal(batch_size_share(&sizing), 0);
+	batch_size_note(&sizing, BATCH_SIZE_OPS_MIN - 1, QUICK);
+	assert_int_equal(batch_size_share(&sizing), 0);
+	batch_size_note(&sizing, BATCH_SIZE_OPS_MIN + 1, QUICK);
+	assert_int_equal(batch_size_share(&sizing), BATCH_SIZE_OPS_MIN / 2 + 1);
 }
 
 static void test_a_crowd_is_remembered_for_a_while(void **state)
 {
-	struct crowd crowd = {0};
+	struct batch_size sizing = {0};
 
 	(void)state;
-	crowd_note(&crowd, 1000, QUICK);
-	note_times(&crowd, 2 * CROWD_SPAN_GROUPS - 1, 600, QUICK);
-	assert_int_equal(crowd_share(&crowd), 500);
-	crowd_note(&crowd, 600, QUICK);
-	assert_int_equal(crowd_share(&crowd), 300);
+	batch_size_note(&sizing, 1000, QUICK);
+	note_times(&sizing, 2 * BATCH_SIZE_SPAN_GROUPS - 1, 600, QUICK);
+	assert_int_equal(batch_size_share(&sizing), 500);
+	batch_size_note(&sizing, 600, QUICK);
+	assert_int_equal(batch_size_share(&sizing), 300);
 }
 
 static void test_a_slow_disk_gets_no_commit_more(void **state)
 {
-	struct crowd crowd = {0};
+	struct batch_size sizing = {0};
 
 	(void)state;
-	note_times(&crowd, 3, 1000, SLOW);
-	assert_int_equal(crowd_share(&crowd), 0);
-	crowd_note(&crowd, 1000, QUICK);
-	note_times(&crowd, CROWD_SPAN_GROUPS, 1000, SLOW);
-	assert_int_equal(crowd_share(&crowd), 500);
-	note_times(&crowd, CROWD_SPAN_GROUPS, 1000, SLOW);
-	assert_int_equal(crowd_share(&crowd), 0);
+	note_times(&sizing, 3, 1000, SLOW);
+	assert_int_equal(batch_size_share(&sizing), 0);
+	batch_size_note(&sizing, 1000, QUICK);
+	note_times(&sizing, BATCH_SIZE_SPAN_GROUPS, 1000, SLOW);
+	assert_int_equal(batch_size_share(&sizing), 500);
+	note_times(&sizing, BATCH_SIZE_SPAN_GROUPS, 1000, SLOW);
+	assert_int_equal(batch_size_share(&sizing), 0);
 }
 
 /* --- in a store ------------------------------------------------------------------------------- */
@@ -92,7 +92,7 @@ static struct scene *scene_new(int64_t commit_delay_ns)
 	scene->rig.config.consent =
 		(struct store_consent){.before_commit = note_rows, .context = scene};
 	assert_int_equal(store_open(&scene->rig.config, &scene->rig.store, problem), ERR_OK);
-	crowd_note(&scene->rig.store->writer->crowd, 400, QUICK);
+	batch_size_note(&scene->rig.store->writer->sizing, 400, QUICK);
 	return scene;
 }
 
@@ -161,13 +161,13 @@ static void test_who_delays_commits_gets_all_in_one(void **state)
 static void test_the_writer_counts_who_waits(void **state)
 {
 	struct scene *scene = scene_new(0);
-	struct crowd *crowd = &scene->rig.store->writer->crowd;
+	struct batch_size *sizing = &scene->rig.store->writer->sizing;
 
 	(void)state;
-	*crowd = (struct crowd){0};
+	*sizing = (struct batch_size){0};
 	assert_int_equal(submit_all(NULL, scene), ERR_OK);
 	assert_int_equal(store_turn(scene->rig.store), ERR_OK);
-	assert_int_equal(crowd->now.ops_most, CLIENTS);
+	assert_int_equal(sizing->now.ops_max, CLIENTS);
 	wait_for_all(scene);
 	free(scene);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_checkpoint.c - the files of the store have bounds, whoever reads and whatever is written. */
 #include "shim/store/internal.h"
-#include "shim/store/pages.h"
-#include "shim/store/writer.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>

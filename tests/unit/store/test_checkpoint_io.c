@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_fold_run.c - what a fold writes to the database, in how many calls, and what readers see. */
-#include "shim/store/conn.h"
-#include "shim/store/pages.h"
+/* test_checkpoint_io.c - what a checkpoint writes, in how many calls, and what readers see. */
+#include "shim/store/db/conn.h"
+#include "shim/store/vfs/pages.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_consent.c - others who must agree to each group: every answer, on either side of COMMIT. */
+#include "shim/store/replica.h"
 #include "tests/harness/shadow.h"
 
 #include <setjmp.h>
@@ -229,6 +230,70 @@ static void test_a_stop_after_the_commit(void **state)
 	stop_while_asking(*state, ERR_OK, true);
 }
 
+static bool may_defer(void *context)
+{
+	(void)context;
+	return true;
+}
+
+static enum deferred_answer defer_all_but_a(struct bytes key, struct bytes value,
+					    const struct bytes *old)
+{
+	(void)value;
+	(void)old;
+	return bytes_equal(key, BYTES_LITERAL("a")) ? DEFERRED_NO : DEFERRED_YES;
+}
+
+/* The store stops while a put of `key` has no answer, and an earlier put is only in memory. */
+static void stop_with_deferred_write(struct scene *scene, enum err before, const char *key)
+{
+	struct rig *rig = &scene->rig;
+	char problem[STORE_PROBLEM_BYTES];
+	struct op op;
+	int64_t seen;
+
+	rig_down(rig);
+	rig->config.light = defer_all_but_a;
+	rig->config.consent.may_defer = may_defer;
+	assert_int_equal(rig_up(rig, problem), ERR_OK);
+	rig_put(rig, "first", "reserves revisions");
+	seen = rig_put(rig, "deferred", "v");
+	assert_int_equal(store_settled(rig->store), seen - 1);
+	scene->others.before = before;
+	scene->others.after = ERR_AGAIN;
+	submit(scene, &op, key);
+	rig_down(rig);
+	assert_int_equal(op.err, ERR_STOPPED);
+	assert_int_equal(scene->faults, 0);
+	scene->others.before = scene->others.after = ERR_OK;
+	assert_int_equal(rig_up(rig, problem), ERR_OK);
+	assert_non_null(rig_get(rig, "deferred", 0));
+	/* Once the others have agreed to a group, they may have acknowledged it. */
+	assert_true((rig_get(rig, key, 0) != NULL) == (before == ERR_OK));
+	assert_int_equal(store_head(rig->store), seen + (before == ERR_OK));
+	assert_int_equal(store_lost_until(rig->store), 0);
+}
+
+static void test_a_stop_before_a_commit_keeps_deferred_writes(void **state)
+{
+	stop_with_deferred_write(*state, ERR_AGAIN, "a");
+}
+
+static void test_a_stop_before_a_deferral_keeps_deferred_writes(void **state)
+{
+	stop_with_deferred_write(*state, ERR_AGAIN, "b");
+}
+
+static void test_a_stop_after_a_commit_ends_the_reservation(void **state)
+{
+	stop_with_deferred_write(*state, ERR_OK, "a");
+}
+
+static void test_a_stop_after_a_deferral_keeps_deferred_writes(void **state)
+{
+	stop_with_deferred_write(*state, ERR_OK, "b");
+}
+
 /* --- the same history elsewhere --------------------------------------------------------------- */
 
 static void test_a_group_that_does_not_follow_is_refused(void **state)
@@ -367,6 +432,14 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_a_stop_before_the_commit, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_a_stop_after_the_commit, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_a_stop_before_a_commit_keeps_deferred_writes,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_a_stop_before_a_deferral_keeps_deferred_writes,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_a_stop_after_a_commit_ends_the_reservation,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_a_stop_after_a_deferral_keeps_deferred_writes,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_a_group_that_does_not_follow_is_refused,
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_a_group_whose_rest_does_not_come_is_taken_back,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/cut.h"
+#include "shim/store/write/cut.h"
 
+#include "api/op.h"
 #include "shim/base/list.h"
-#include "shim/store/op.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

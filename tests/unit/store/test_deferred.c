@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_light.c - heartbeats that clients see before the disk has them: what a crash takes, and that
- * nothing else notices. */
+/* test_deferred.c - heartbeats that clients see before the disk has them: what a crash takes,
+ * and that nothing else notices. */
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"
 #include "tests/harness/store_rig.h"
@@ -15,17 +15,18 @@
 
 /* "beat/": always; "lease/": as long as the first letter, its holder, stays.  "endpoint" is the
  * endpoint heartbeat of an apiserver. */
-static enum light_answer judge(struct bytes key, struct bytes value, const struct bytes *old)
+static enum deferred_answer judge(struct bytes key, struct bytes value, const struct bytes *old)
 {
 	if (key.size > 5 && !memcmp(key.data, "beat/", 5))
-		return LIGHT_YES;
+		return DEFERRED_YES;
 	if (bytes_equal(key, BYTES_LITERAL("endpoint")))
-		return LIGHT_YES_WITH_LEASE;
-	if (key.size < 6 || memcmp(key.data, "lease/", 6))
-		return LIGHT_NO;
+		return DEFERRED_YES_WITH_LEASE;
+	if (key.size < 6 || memcmp(key.data, "lease/", 6) != 0)
+		return DEFERRED_NO;
 	if (!old)
-		return LIGHT_ASKS_OLD;
-	return old->size && value.size && old->data[0] == value.data[0] ? LIGHT_YES : LIGHT_NO;
+		return DEFERRED_ASKS_OLD;
+	return old->size && value.size && old->data[0] == value.data[0] ? DEFERRED_YES
+									: DEFERRED_NO;
 }
 
 static int setup(void **state)
@@ -141,7 +142,7 @@ static void test_after_some_seconds_they_come_alone(void **state)
 	struct rig *rig = *state;
 
 	rig_put(rig, "beat/a", "new");
-	rig_advance(rig, LIGHT_HOLD_NS - NS_PER_SECOND);
+	rig_advance(rig, DEFERRED_HOLD_NS - NS_PER_SECOND);
 	assert_int_equal(unsettled(rig), 1);
 	rig_advance(rig, NS_PER_SECOND);
 	assert_int_equal(unsettled(rig), 0);
@@ -153,7 +154,7 @@ static void test_no_more_than_a_bound_are_held_back(void **state)
 {
 	struct rig *rig = *state;
 
-	for (int i = 0; i < LIGHT_ROWS_MAX + 10; i++)
+	for (int i = 0; i < DEFERRED_ROWS_MAX + 10; i++)
 		rig_put(rig, "beat/a", "new");
 	assert_int_equal(unsettled(rig), 9);
 }
@@ -282,8 +283,10 @@ static void test_a_delete_a_revocation_and_a_mixed_transaction_are_no_heartbeats
 {
 	struct rig *rig = *state;
 	struct request puts[] = {
-		{.kind = REQUEST_PUT, .as.put = {BYTES_LITERAL("beat/a"), BYTES_LITERAL("1")}},
-		{.kind = REQUEST_PUT, .as.put = {BYTES_LITERAL("pod"), BYTES_LITERAL("1")}},
+		{.kind = REQUEST_PUT,
+		 .as.put = {.key = BYTES_LITERAL("beat/a"), .value = BYTES_LITERAL("1")}},
+		{.kind = REQUEST_PUT,
+		 .as.put = {.key = BYTES_LITERAL("pod"), .value = BYTES_LITERAL("1")}},
 	};
 	struct op txn = {.kind = OP_TXN, .arena = &rig->arena, .in.txn = {.success = puts}};
 	struct op revoke = {.kind = OP_LEASE_REVOKE, .in.lease_revoke.id = 7};

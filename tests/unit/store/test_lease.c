@@ -3,7 +3,7 @@
  * which.  Changes come in groups that are published or taken back; until then the writer sees them
  * and nobody else does. */
 #include "shim/base/clock.h"
-#include "shim/store/lease_group.h"
+#include "shim/store/lease/lease_group.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

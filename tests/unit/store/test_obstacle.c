@@ -4,7 +4,7 @@
  * The other process is made before this one opens anything: what SQLite knows of open files must
  * not be shared. */
 #include "shim/store/internal.h"
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>

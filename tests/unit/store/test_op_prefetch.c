@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/store/foresight.h"
+#include "shim/store/write/op_prefetch.h"
 
-#include "shim/store/cut.h"
+#include "api/op.h"
 #include "shim/store/internal.h"
-#include "shim/store/op.h"
+#include "shim/store/write/cut.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,7 +26,7 @@ static void check_ops(struct store *store, size_t count)
 {
 	struct compare compares[OPS];
 	struct inbox_chain chain = {0};
-	struct foresight sight;
+	struct op_prefetch sight;
 	struct cut cut = {0};
 	struct op ops[OPS] = {0};
 
@@ -40,10 +40,10 @@ static void check_ops(struct store *store, size_t count)
 				(struct txn_op){.compares = &compares[i], .compare_count = 1};
 		inbox_chain_add(&chain, &ops[i].node);
 	}
-	foresight_init(&sight, store, chain.first);
+	op_prefetch_init(&sight, store, chain.first);
 	for (size_t i = 0; i < count; i++) {
 		assert_ptr_equal(cut_next(&cut, &chain.first), &ops[i]);
-		assert_ptr_equal(foresight_next(&sight),
+		assert_ptr_equal(op_prefetch_next(&sight),
 				 i % 3 == 2 ? NULL : index_find(store->index, name_of(i)));
 	}
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pages.c - the checksum VFS serves and verifies reads of any size and offset. */
-#include "shim/store/pages.h"
+#include "shim/store/vfs/pages.h"
 #include "tests/unit/store/fixture.h"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_expect.c - values that watchers will ask for come into the cache while the writer syncs. */
+/* test_prev_kv_preload.c - previous values enter the cache while the writer syncs. */
 #include "tests/harness/store_rig.h"
 
-#include "shim/store/expect.h"
+#include "shim/store/write/prev_kv_preload.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -62,14 +62,14 @@ static void write(struct rig *rig, struct op *op)
 {
 	struct rig_op given = {.op = *op};
 
-	store_expect(rig->reader, &given.op);
+	store_preload_note(rig->reader, &given.op);
 	assert_int_equal(rig_submit(rig, &given), ERR_OK);
-	store_read_expected(rig->reader);
+	store_preload(rig->reader);
 	assert_int_equal(rig_wait(&given), ERR_OK);
 }
 
 /* What a watcher is told of the newest event; returns how many values had to be read for that. */
-static uint64_t misses_of_prev(struct rig *rig, const char *expected)
+static uint64_t misses_of_prev(struct rig *rig, const char *preload)
 {
 	struct store_stats before, after;
 	struct kv prev;
@@ -79,7 +79,7 @@ static uint64_t misses_of_prev(struct rig *rig, const char *expected)
 	assert_int_equal(event_prev(newest, 0, rig->reader, &prev, &found), ERR_OK);
 	store_stats(rig->store, &after);
 	assert_true(found);
-	assert_true(bytes_equal(prev.value, bytes_of_string(expected)));
+	assert_true(bytes_equal(prev.value, bytes_of_string(preload)));
 	return after.value_cache_misses - before.value_cache_misses;
 }
 
@@ -100,14 +100,14 @@ static void test_one_value_that_was_missing_brings_the_next_ones(void **state)
 
 	put(rig, 0);
 	assert_true(misses_of_prev(rig, "k000") > 0);
-	for (int i = 1; i <= EXPECT_WRITES; i++) {
+	for (int i = 1; i <= PRELOAD_WRITES; i++) {
 		put(rig, i);
 		name(key, i);
 		assert_int_equal(misses_of_prev(rig, key), 0);
 	}
 	/* Nobody may have asked since. */
-	put(rig, EXPECT_WRITES + 1);
-	name(key, EXPECT_WRITES + 1);
+	put(rig, PRELOAD_WRITES + 1);
+	name(key, PRELOAD_WRITES + 1);
 	assert_true(misses_of_prev(rig, key) > 0);
 }
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_schema.c - who may open which data directory, and what it is told otherwise. */
-#include "shim/store/datadir.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
-#include "shim/store/pages.h"
-#include "shim/store/schema.h"
+#include "shim/store/vfs/pages.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>

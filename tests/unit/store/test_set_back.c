@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_set_back.c - a database that is older than what clients have seen is noticed, and one that
  * lost nothing never is. */
+#include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
-#include "shim/store/pages.h"
-#include "shim/store/schema.h"
-#include "shim/store/writer.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <fcntl.h>

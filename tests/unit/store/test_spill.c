@@ -5,7 +5,7 @@
  * again, as a start after a kill does, takes them for its end. */
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <fcntl.h>

@@ -2,8 +2,8 @@
 /* test_store_apply.c - what sync has of the store: the batch that runs on the writer, invisible
  * rows, and the hook that stamps local writes. */
 #include "shim/base/limits.h"
-#include "shim/store/batch.h"
 #include "shim/store/sync.h"
+#include "shim/store/write/batch.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>

@@ -2,8 +2,8 @@
 /* test_store_faults.c - full disks, failing commits, damaged rows, and processes that are killed.
  */
 #include "shim/store/internal.h"
-#include "shim/store/pages.h"
-#include "shim/store/writer.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <setjmp.h>

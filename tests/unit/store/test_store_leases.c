@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_store_leases.c - when a lease is said to begin and to end, and what has happened by then. */
 #include "shim/store/internal.h"
-#include "shim/store/writer.h"
+#include "shim/store/write/writer.h"
 #include "tests/harness/store_rig.h"
 
 #include <semaphore.h>

@@ -2,9 +2,9 @@
 /* test_store_log.c - the log by revision, scans of all keys, jumps, and what is known of the sweep;
  * test_store_sync.c has the random programs. */
 #include "shim/copy/check.h"
-#include "shim/store/compact.h"
-#include "shim/store/pages.h"
 #include "shim/store/sync.h"
+#include "shim/store/vfs/pages.h"
+#include "shim/store/write/compact.h"
 #include "tests/harness/store_rig.h"
 #include "tests/unit/store/fixture.h"
 

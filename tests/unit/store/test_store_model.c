@@ -402,15 +402,17 @@ static void step(struct world *world)
 }
 
 /* Keys with an `a` may wait for the disk; with a `b`, where the value stays as long as it was. */
-static enum light_answer judge(struct bytes key, struct bytes value, const struct bytes *old)
+static enum deferred_answer judge(struct bytes key, struct bytes value, const struct bytes *old)
 {
 	switch (key.data[0]) {
 	case 'a':
-		return LIGHT_YES;
+		return DEFERRED_YES;
 	case 'b':
-		return !old ? LIGHT_ASKS_OLD : old->size == value.size ? LIGHT_YES : LIGHT_NO;
+		return !old			 ? DEFERRED_ASKS_OLD
+		       : old->size == value.size ? DEFERRED_YES
+						 : DEFERRED_NO;
 	default:
-		return LIGHT_NO;
+		return DEFERRED_NO;
 	}
 }
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "shim/base/limits.h"
-#include "shim/store/value_cache.h"
+#include "shim/store/read/value_cache.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -181,6 +181,77 @@ static void test_rows_that_come_together_are_kept_and_replace(void **state)
 	value_cache_free(cache);
 }
 
+/* Writes rows 1 to `writes` to `keys` keys in turn. */
+static void update_keys(struct value_cache *cache, int64_t keys, int64_t writes, struct bytes value)
+{
+	for (int64_t row = 1; row <= writes; row++) {
+		struct value_row written = {
+			.row = row, .value = value, .replaces = row > keys ? row - keys : 0};
+
+		value_cache_put_rows(cache, &written, 1);
+	}
+}
+
+static int64_t count_cached(struct value_cache *cache, int64_t from, int64_t to, size_t value_bytes)
+{
+	uint8_t *room = malloc(value_bytes);
+	int64_t count = 0;
+
+	assert_non_null(room);
+	for (int64_t row = from; row <= to; row++)
+		count += value_cache_get(cache, row, value_bytes, room);
+	free(room);
+	return count;
+}
+
+static void test_small_replaced_values_are_limited_by_count(void **state)
+{
+	struct value_cache *cache = new_cache((size_t)16 * MIB);
+
+	(void)state;
+	update_keys(cache, 1000, 50000, BYTES_LITERAL("small"));
+	assert_int_equal(count_cached(cache, 46001, 50000, 5), 4000); /* 3,000 are replaced */
+	assert_in_range(count_cached(cache, 1, 49000, 5), 3000, WRITER_BATCH_OPS_MAX + 100);
+	value_cache_free(cache);
+}
+
+static void test_large_replaced_values_are_limited_by_bytes(void **state)
+{
+	static const uint8_t value[5000];
+	struct value_cache *cache = new_cache((size_t)16 * MIB);
+
+	(void)state;
+	update_keys(cache, 100, 10000, bytes_of(value, sizeof(value)));
+	assert_int_equal(count_cached(cache, 9401, 10000, sizeof(value)), 600);
+	assert_true(value_cache_stats(cache).bytes < (size_t)5 * MIB);
+	value_cache_free(cache);
+}
+
+/* Each of these values exceeds the share that replaced values have in a part. */
+static void test_a_few_huge_replaced_values_stay_while_there_is_room(void **state)
+{
+	static const uint8_t value[CACHE_BYTES / 8 / 4];
+	struct value_cache *cache = new_cache(CACHE_BYTES);
+
+	(void)state;
+	update_keys(cache, 1, 16, bytes_of(value, sizeof(value)));
+	assert_int_equal(count_cached(cache, 1, 16, sizeof(value)), 16);
+	value_cache_free(cache);
+}
+
+static void test_the_values_of_a_large_deletion_outlive_the_next_writes(void **state)
+{
+	struct value_cache *cache = new_cache((size_t)16 * MIB);
+
+	(void)state;
+	update_keys(cache, 20000, 20000, BYTES_LITERAL("small"));
+	for (int64_t row = 1; row <= 20000; row++)
+		replace(cache, row);
+	put_row(cache, 20001, BYTES_LITERAL("small"), bytes_of(NULL, 0));
+	assert_in_range(count_cached(cache, 1, 20000, 5), 19990, 20000);
+	value_cache_free(cache);
+}
+
 static void put_rows(struct value_cache *cache, int64_t from, int64_t to)
 {
 	uint8_t room[1024];
@@ -270,6 +341,10 @@ int main(void)
 		cmocka_unit_test(test_a_value_that_is_asked_for_outlives_others),
 		cmocka_unit_test(test_what_was_replaced_goes_first),
 		cmocka_unit_test(test_rows_that_come_together_are_kept_and_replace),
+		cmocka_unit_test(test_small_replaced_values_are_limited_by_count),
+		cmocka_unit_test(test_large_replaced_values_are_limited_by_bytes),
+		cmocka_unit_test(test_a_few_huge_replaced_values_stay_while_there_is_room),
+		cmocka_unit_test(test_the_values_of_a_large_deletion_outlive_the_next_writes),
 		cmocka_unit_test(test_a_follower_keeps_what_is_written_while_somebody_asks),
 		cmocka_unit_test(test_a_value_larger_than_a_part_is_not_kept),
 		cmocka_unit_test(test_threads_share_it),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_wal.c - which write-ahead logs have lost a commit, and which only what no commit ended.  The
  * logs are made here, frame by frame, as https://www.sqlite.org/fileformat2.html has them. */
-#include "shim/store/wal.h"
+#include "shim/store/db/wal.h"
 
 #include "shim/base/limits.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_wal_gather.c - what reaches the WAL, when, and in how many calls. */
-#include "shim/store/conn.h"
-#include "shim/store/pages.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/vfs/pages.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,8 +3,8 @@
  *
  * For that bug a commit has to come between two instructions of a fold.  Here it comes when SQLite
  * has read one of the two copies of the index' header, and the other one is shown as it was. */
-#include "shim/store/conn.h"
-#include "shim/store/pages.h"
+#include "shim/store/db/conn.h"
+#include "shim/store/vfs/pages.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

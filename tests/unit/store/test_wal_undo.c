@@ -2,7 +2,7 @@
 /* test_wal_undo.c - a write that fails after its commit frame has reached the WAL is either absent
  * after a crash, or answered with an error that leaves its outcome open. */
 #include "shim/store/internal.h"
-#include "shim/store/wal_format.h"
+#include "shim/store/vfs/wal_format.h"
 #include "tests/harness/store_rig.h"
 
 #include <errno.h>

@@ -172,7 +172,7 @@ static void open_store(struct rig_site *site)
 	char problem[STORE_PROBLEM_BYTES];
 
 	config.stamp = stamper_hook(site->stamper);
-	config.stamp = fork_hook(&site->fork, &config.stamp);
+	config.stamp = divergence_log_hook(&site->fork, &config.stamp);
 	if (store_open(&config, &site->store, problem))
 		fail_msg("%s", problem);
 	assert_int_equal(store_reader_new(site->store, &site->reader), ERR_OK);

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_SYNC_ENGINE_RIG_H
 #define TESTS_UNIT_SYNC_ENGINE_RIG_H
 
-#include "shim/pair/fork.h"
+#include "shim/pair/divergence/divergence_log.h"
 #include "sync/engine/engine.h"
 #include "sync/ledger/stampers.h"
 
@@ -35,7 +35,8 @@ struct rig_site {
 	struct store *store;
 	struct store_reader *reader;
 	struct stamper *stamper;
-	struct fork_log fork; /* as if it were a box of a pair; notes nothing, unless told to */
+	struct divergence_log
+		fork; /* as if it were a box of a pair; notes nothing, unless told to */
 	struct engine *engine;
 	struct op *op; /* of the engine, in the store */
 	bool is_op_done;

@@ -138,6 +138,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->is_answer = random_below(2);
 	hello->takes_health = random_below(2);
 	hello->tells_gated = random_below(2);
+	hello->checks_receipts = random_below(2);
 	hello->run = random_number(64);
 	hello->run_before = random_number(64);
 	hello->cloud_count = random_below(3);
@@ -411,8 +412,8 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       !memcmp(a->rules_hash, b->rules_hash, RULES_HASH_BYTES) &&
 	       same_runs(a->key_ids, b->key_ids, a->key_id_count) && a->is_hub == b->is_hub &&
 	       a->is_answer == b->is_answer && a->takes_health == b->takes_health &&
-	       a->tells_gated == b->tells_gated && a->run == b->run &&
-	       a->run_before == b->run_before;
+	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
+	       a->run == b->run && a->run_before == b->run_before;
 }
 
 static inline bool same_claims(const struct claim *a, const struct claim *b, size_t count)

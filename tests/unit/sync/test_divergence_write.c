@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_reunion.c - what a box of a pair keeps of what it does not show, and what a person puts
- * back. */
+/* test_divergence_write.c - what a box of a pair keeps of what it does not show, and what a
+ * person puts back. */
+#include "sync/ledger/divergence_write.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/records.h"
-#include "sync/ledger/reunion.h"
 #include "sync/limits.h"
 #include "tests/harness/store_rig.h"
 
@@ -16,7 +16,7 @@
 
 #define KEY "/registry/widgets/w"
 
-static struct reunion reunion;
+static struct divergence_write reunion;
 
 static int setup(void **state)
 {
@@ -24,7 +24,7 @@ static int setup(void **state)
 	struct rules *rules;
 
 	assert_int_equal(rules_builtin(PROFILE_TWIN, &rules), ERR_OK);
-	reunion = (struct reunion){.rules = rules};
+	reunion = (struct divergence_write){.rules = rules};
 	rig_open(rig);
 	*state = rig;
 	return 0;
@@ -48,13 +48,13 @@ static enum err apply(struct rig *rig, apply_fn *fn, void *context)
 static enum err take(struct apply *apply, void *context)
 {
 	const struct bytes *there = context;
-	const struct reunion_change change = {
+	const struct divergence_write_change change = {
 		.key = BYTES_LITERAL(KEY),
 		.before = {.present = true, .value = BYTES_LITERAL("before")},
 		.there = {.present = true, .value = *there},
 	};
 
-	return reunion_take(&reunion, apply, &change);
+	return divergence_write_merge(&reunion, apply, &change);
 }
 
 struct journal {
@@ -99,7 +99,7 @@ static enum err trim(struct apply *apply, void *context)
 	enum err e = store_reader_new(rig->store, &reader);
 
 	if (!e)
-		e = reunion_trim(reader, apply);
+		e = divergence_write_trim(reader, apply);
 	store_reader_free(reader);
 	return e;
 }
@@ -140,7 +140,8 @@ static enum err decide(struct apply *apply, void *context)
 {
 	const int64_t *seen = context;
 
-	return reunion_decide(&reunion, apply, BYTES_LITERAL(KEY), *seen, BYTES_LITERAL("there"));
+	return divergence_write_decide(&reunion, apply, BYTES_LITERAL(KEY), *seen,
+				       BYTES_LITERAL("there"));
 }
 
 static void test_what_a_decision_replaces_is_in_the_journal(void **state)

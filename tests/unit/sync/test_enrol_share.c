@@ -90,7 +90,7 @@ static struct token token_for(int hub, const char *name, int64_t now_s, bool rep
 						    .valid_s = DAY,
 						    .now_s = now_s};
 	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
-	struct token token;
+	struct token token = {0};
 
 	if (enrol_hub_add(hubs[hub].hub, &invitation, &text, hubs[hub].problem) ||
 	    token_parse(buffer_bytes(&text), &token, hubs[hub].problem))

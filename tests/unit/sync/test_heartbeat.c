@@ -16,14 +16,14 @@
 #define EVENT TYPED("v1", "Event")
 #define ENCRYPTED "k8s:enc:aescbc:v1:key1:0123456789"
 
-static enum light_answer judge(const char *key, const char *value)
+static enum deferred_answer judge(const char *key, const char *value)
 {
 	return heartbeat_judge(bytes_of_string(key), bytes_of_string(value), NULL);
 }
 
-static enum light_answer judge_lease(const char *key, struct bytes old, struct bytes value)
+static enum deferred_answer judge_lease(const char *key, struct bytes old, struct bytes value)
 {
-	assert_int_equal(heartbeat_judge(bytes_of_string(key), value, NULL), LIGHT_ASKS_OLD);
+	assert_int_equal(heartbeat_judge(bytes_of_string(key), value, NULL), DEFERRED_ASKS_OLD);
 	return heartbeat_judge(bytes_of_string(key), value, &old);
 }
 
@@ -34,39 +34,39 @@ static void test_events_and_endpoint_heartbeats_are_deferred(void **state)
 					   "Event\x12\x02\x0a\x00");
 
 	(void)state;
-	assert_int_equal(judge("/registry/events/shop/web.17f", EVENT), LIGHT_YES);
+	assert_int_equal(judge("/registry/events/shop/web.17f", EVENT), DEFERRED_YES);
 	assert_int_equal(heartbeat_judge(BYTES_LITERAL("/k0s/events/shop/web.17f"), event, NULL),
-			 LIGHT_YES);
+			 DEFERRED_YES);
 	/* That sample has the same type as an endpoint heartbeat. */
 	assert_int_equal(heartbeat_judge(BYTES_LITERAL("/registry/masterleases/fd00::1"),
 					 stored_find(&stored, "peerserverleases"), NULL),
-			 LIGHT_YES_WITH_LEASE);
+			 DEFERRED_YES_WITH_LEASE);
 }
 
 static void test_the_key_alone_is_not_enough(void **state)
 {
 	(void)state;
-	assert_int_equal(judge("/shop/events/monday/order-1", "paid"), LIGHT_NO);
-	assert_int_equal(judge("/registry/events/shop/web", ""), LIGHT_NO);
-	assert_int_equal(judge("/registry/events/shop/web", ENCRYPTED), LIGHT_NO);
+	assert_int_equal(judge("/shop/events/monday/order-1", "paid"), DEFERRED_NO);
+	assert_int_equal(judge("/registry/events/shop/web", ""), DEFERRED_NO);
+	assert_int_equal(judge("/registry/events/shop/web", ENCRYPTED), DEFERRED_NO);
 	assert_int_equal(judge("/example.com/events/shop/web", TYPED("example.com/v1", "Event")),
-			 LIGHT_NO);
-	assert_int_equal(judge("/registry/events/shop/web", TYPED("v1", "ConfigMap")), LIGHT_NO);
-	assert_int_equal(judge("/registry/masterleases/10.0.0.1", "anything"), LIGHT_NO);
-	assert_int_equal(judge("/registry/masterleases/10.0.0.1", EVENT), LIGHT_NO);
+			 DEFERRED_NO);
+	assert_int_equal(judge("/registry/events/shop/web", TYPED("v1", "ConfigMap")), DEFERRED_NO);
+	assert_int_equal(judge("/registry/masterleases/10.0.0.1", "anything"), DEFERRED_NO);
+	assert_int_equal(judge("/registry/masterleases/10.0.0.1", EVENT), DEFERRED_NO);
 }
 
 static void test_the_type_alone_is_not_enough(void **state)
 {
 	(void)state;
-	assert_int_equal(judge("/registry/configmaps/events/web", EVENT), LIGHT_NO);
-	assert_int_equal(judge("/registry/example.com/events/shop/web", EVENT), LIGHT_NO);
+	assert_int_equal(judge("/registry/configmaps/events/web", EVENT), DEFERRED_NO);
+	assert_int_equal(judge("/registry/example.com/events/shop/web", EVENT), DEFERRED_NO);
 	assert_int_equal(judge("/registry/services/endpoints/shop/web", TYPED("v1", "Endpoints")),
-			 LIGHT_NO);
-	assert_int_equal(judge("events/shop/web", EVENT), LIGHT_NO);
-	assert_int_equal(judge("/registry/events/shop/", EVENT), LIGHT_NO);
-	assert_int_equal(judge("", EVENT), LIGHT_NO);
-	assert_int_equal(judge("\xff", EVENT), LIGHT_NO);
+			 DEFERRED_NO);
+	assert_int_equal(judge("events/shop/web", EVENT), DEFERRED_NO);
+	assert_int_equal(judge("/registry/events/shop/", EVENT), DEFERRED_NO);
+	assert_int_equal(judge("", EVENT), DEFERRED_NO);
+	assert_int_equal(judge("\xff", EVENT), DEFERRED_NO);
 }
 
 /* Returns the offset of the seconds in the last time that is encoded behind this tag. */
@@ -92,18 +92,18 @@ static void test_only_the_times_of_a_protobuf_lease_may_change(void **state)
 	(void)state;
 	assert_true(old.size <= sizeof(memory));
 	memcpy(memory, old.data, old.size);
-	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), LIGHT_NO);
+	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), DEFERRED_NO);
 	memory[renew] ^= 1;
-	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), LIGHT_YES);
+	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), DEFERRED_YES);
 	memory[managed] ^= 1;
-	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), LIGHT_YES);
-	assert_int_equal(judge_lease(NODE_LEASE, BYTES_LITERAL(""), renewed), LIGHT_NO);
+	assert_int_equal(judge_lease(NODE_LEASE, old, renewed), DEFERRED_YES);
+	assert_int_equal(judge_lease(NODE_LEASE, BYTES_LITERAL(""), renewed), DEFERRED_NO);
 	for (size_t at = 0; at < old.size; at++) {
 		if ((at + 1 >= renew && at + 1 < renew + memory[renew - 2]) ||
 		    (at + 1 >= managed && at + 1 < managed + memory[managed - 2]))
 			continue;
 		memory[at] ^= 1;
-		if (judge_lease(NODE_LEASE, old, renewed) != LIGHT_NO)
+		if (judge_lease(NODE_LEASE, old, renewed) != DEFERRED_NO)
 			fail_msg("a change of byte %zu counts as a renewal", at);
 		memory[at] ^= 1;
 	}
@@ -136,16 +136,16 @@ static void test_only_the_times_of_a_json_lease_may_change(void **state)
 	(void)state;
 	assert_int_equal(
 		judge_lease(LEADER_LEASE, old, LEASE(MANAGED("1", "b", "2"), HELD("x", "2"))),
-		LIGHT_YES);
+		DEFERRED_YES);
 	assert_int_equal(
 		judge_lease(LEADER_LEASE, LEASE("", HELD("x", "1")), LEASE("", HELD("x", "2"))),
-		LIGHT_YES);
+		DEFERRED_YES);
 	assert_int_equal(
 		judge_lease(LEADER_LEASE, LEASE("", HELD("", "1")), LEASE("", HELD("", "2"))),
-		LIGHT_NO);
+		DEFERRED_NO);
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-		assert_int_equal(judge_lease(LEADER_LEASE, old, others[i]), LIGHT_NO);
-		assert_int_equal(judge_lease(NODE_LEASE, old, others[i]), LIGHT_NO);
+		assert_int_equal(judge_lease(LEADER_LEASE, old, others[i]), DEFERRED_NO);
+		assert_int_equal(judge_lease(NODE_LEASE, old, others[i]), DEFERRED_NO);
 	}
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_apart.c - berlin is a pair whose boxes write apart, and neither reaches the hub:
  * what a person decides at the box that makes way is decided at the one that leads on. */
-#include "sync/ledger/reunion.h"
+#include "sync/ledger/divergence_write.h"
 #include "sync/ledger/stamper.h"
 #include "tests/unit/sync/inspect_rig.h"
 
@@ -19,10 +19,10 @@ static struct {
 	char saved[sizeof(rig.sites[0].dir) + 8];
 	uint8_t watermark[sizeof(rig.sites[0].watermark)];
 	size_t watermark_bytes;
-	struct reunion reunion;
+	struct divergence_write reunion;
 	struct rules *rules;
 	struct arena arena;
-	struct fork_changes changes;
+	struct divergence_log_changes changes;
 } boxes;
 
 static void copy(const char *from, const char *to)
@@ -48,7 +48,7 @@ static void part_boxes(void)
 	memcpy(boxes.watermark, site->watermark, sizeof(boxes.watermark));
 	copy(site->dir, boxes.saved);
 	go_on();
-	fork_note_since(&site->fork, FORK);
+	divergence_log_set_split(&site->fork, FORK);
 }
 
 /* ... and from here on the one that leads on. */
@@ -57,9 +57,10 @@ static void be_the_other_box(void)
 	struct rig_site *site = &rig.sites[BERLIN];
 
 	arena_init(&boxes.arena, MIB);
-	assert_int_equal(fork_read(site->reader, FORK, SIZE_MAX, &boxes.arena, &boxes.changes),
-			 ERR_OK);
-	fork_note_since(&site->fork, 0);
+	assert_int_equal(
+		divergence_log_read(site->reader, FORK, SIZE_MAX, &boxes.arena, &boxes.changes),
+		ERR_OK);
+	divergence_log_set_split(&site->fork, 0);
 	copy(boxes.saved, site->dir);
 	rig_remove_folder(boxes.saved);
 	site->watermark_bytes = boxes.watermark_bytes;
@@ -79,7 +80,7 @@ static enum err take_all(struct apply *apply, void *context)
 	(void)context;
 	for (size_t i = 0; i < boxes.changes.count && !e; i++) {
 		const Kedge__Stream__PairChange *told = boxes.changes.list[i];
-		const struct reunion_change change = {
+		const struct divergence_write_change change = {
 			.key = bytes_in(told->key),
 			.before = {.present = told->was, .value = bytes_in(told->before)},
 			.before_meta = bytes_in(told->before_meta),
@@ -87,7 +88,7 @@ static enum err take_all(struct apply *apply, void *context)
 			.there_meta = bytes_in(told->after_meta),
 		};
 
-		e = reunion_take(&boxes.reunion, apply, &change);
+		e = divergence_write_merge(&boxes.reunion, apply, &change);
 	}
 	return e;
 }
@@ -97,8 +98,8 @@ static void take(void)
 	struct op op = {.kind = OP_APPLY, .in.apply.fn = take_all};
 
 	assert_int_equal(rules_builtin(PROFILE_TWIN, &boxes.rules), ERR_OK);
-	boxes.reunion = (struct reunion){.stamp = stamper_hook(rig.sites[BERLIN].stamper),
-					 .rules = boxes.rules};
+	boxes.reunion = (struct divergence_write){.stamp = stamper_hook(rig.sites[BERLIN].stamper),
+						  .rules = boxes.rules};
 	rig_do(&rig.sites[BERLIN], &op);
 	assert_int_equal(op.err, ERR_OK);
 	rules_free(boxes.rules);

@@ -57,24 +57,25 @@ static void test_taking_the_hidden_value_shows_it_everywhere(void **state)
 static void test_a_decision_is_noted_for_the_other_box(void **state)
 {
 	struct rig_site *berlin = &rig.sites[BERLIN];
-	struct fork_changes changes;
+	struct divergence_log_changes changes;
 	struct arena arena;
 
 	(void)state;
 	begin();
 	two_images();
-	fork_note_since(&berlin->fork, 7);
+	divergence_log_set_split(&berlin->fork, 7);
 	ask(BERLIN, "conflicts resolve deployments/shop/web --take berlin");
 	assert_int_equal(status, ANSWER_OK);
 	arena_init(&arena, MIB);
-	assert_int_equal(fork_read(berlin->reader, 7, SIZE_MAX, &arena, &changes), ERR_OK);
+	assert_int_equal(divergence_log_read(berlin->reader, 7, SIZE_MAX, &arena, &changes),
+			 ERR_OK);
 	assert_int_equal(changes.count, 1);
 	assert_non_null(
 		memmem(changes.list[0]->before.data, changes.list[0]->before.len, "app:hub", 7));
 	assert_non_null(
 		memmem(changes.list[0]->after.data, changes.list[0]->after.len, "app:berlin", 10));
 	arena_fini(&arena);
-	fork_note_since(&berlin->fork, 0);
+	divergence_log_set_split(&berlin->fork, 0);
 	end();
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What stands in an etcd of a site: texts and records are read as they were written, and nothing
  * else is taken for one. */
-#include "sync/mirror/place.h"
+#include "sync/mirror/key_layout.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -27,8 +27,8 @@ static int teardown(void **state)
 
 static void a_head_is_read_as_it_was_written(void **state)
 {
-	struct head head = {.number = 1234567, .chance = UINT64_C(0xfedcba9876543210)}, back;
-	char text[PLACE_HEAD_BYTES + 1];
+	struct site_head head = {.number = 1234567, .chance = UINT64_C(0xfedcba9876543210)}, back;
+	char text[LAYOUT_HEAD_BYTES + 1];
 
 	(void)state;
 	snprintf(head.leader, sizeof(head.leader), "hub-7f-0a1b");
@@ -42,7 +42,7 @@ static void a_head_is_read_as_it_was_written(void **state)
 
 static void a_long_value_is_not_there_twice(void **state)
 {
-	static uint8_t value[PLACE_COPY_BYTES_MAX + 1];
+	static uint8_t value[LAYOUT_COPY_BYTES_MAX + 1];
 	struct key_record record = {.live = true,
 				    .meta = BYTES_LITERAL("meta"),
 				    .value = bytes_of(value, sizeof(value))};
@@ -53,27 +53,27 @@ static void a_long_value_is_not_there_twice(void **state)
 	assert_int_equal(key_record_encode(&record, &arena, &bytes), ERR_OK);
 	assert_true(bytes.size < 100);
 	assert_int_equal(key_record_decode(bytes, &arena, &back), ERR_OK);
-	assert_true(back.live && back.is_apart && bytes_equal(back.meta, record.meta));
-	assert_int_equal(back.copy, PLACE_HEAD); /* nowhere */
-	for (record.copy = PLACE_COPIES; record.copy <= PLACE_OTHER_COPIES; record.copy++) {
+	assert_true(back.live && back.is_separate && bytes_equal(back.meta, record.meta));
+	assert_int_equal(back.copy, LAYOUT_HEAD); /* nowhere */
+	for (record.copy = LAYOUT_COPIES; record.copy <= LAYOUT_OTHER_COPIES; record.copy++) {
 		assert_int_equal(key_record_encode(&record, &arena, &bytes), ERR_OK);
 		assert_int_equal(key_record_decode(bytes, &arena, &back), ERR_OK);
-		assert_true(back.is_apart && back.copy == record.copy);
+		assert_true(back.is_separate && back.copy == record.copy);
 	}
 	assert_int_equal(key_copy_encode(record.value, &arena, &bytes), ERR_OK);
 	assert_int_equal(key_copy_decode(bytes, &arena, &back.value), ERR_OK);
 	assert_true(bytes_equal(back.value, record.value));
-	record.copy = PLACE_HEAD;
+	record.copy = LAYOUT_HEAD;
 	record.value.size--;
 	assert_int_equal(key_record_encode(&record, &arena, &bytes), ERR_OK);
 	assert_int_equal(key_record_decode(bytes, &arena, &back), ERR_OK);
-	assert_true(back.live && !back.is_apart && bytes_equal(back.value, record.value));
+	assert_true(back.live && !back.is_separate && bytes_equal(back.value, record.value));
 }
 
 static void other_texts_are_no_heads(void **state)
 {
 	static const char *const texts[] = {"", "1", "1 2", "-1 00 hub", "x 00 hub"};
-	struct head head;
+	struct site_head head;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
@@ -82,16 +82,16 @@ static void other_texts_are_no_heads(void **state)
 
 static void names_tell_their_part(void **state)
 {
-	enum place_part part;
+	enum layout_part part;
 	struct bytes name, tail;
 
 	(void)state;
-	assert_true(place_name("berlin", PLACE_KEYS, BYTES_LITERAL("/registry/a"), &arena, &name));
+	assert_true(layout_key("berlin", LAYOUT_KEYS, BYTES_LITERAL("/registry/a"), &arena, &name));
 	assert_true(bytes_equal(name, BYTES_LITERAL("/sites.sync/berlin/k/registry/a")));
-	assert_true(place_part_of("berlin", name, &part, &tail));
-	assert_int_equal(part, PLACE_KEYS);
+	assert_true(layout_part_of("berlin", name, &part, &tail));
+	assert_int_equal(part, LAYOUT_KEYS);
 	assert_true(bytes_equal(tail, BYTES_LITERAL("/registry/a")));
-	assert_false(place_part_of("berlin-2", name, &part, &tail));
+	assert_false(layout_part_of("berlin-2", name, &part, &tail));
 }
 
 static void what_is_known_of_a_key_comes_back(void **state)

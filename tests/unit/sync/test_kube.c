@@ -61,6 +61,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 	assert_int_equal(second.size, 0); /* nothing new */
 
 	away.state = CARD_AWAY;
+	away.namespaces = "shop,team-*";
 	kube_uid((const uint8_t *)"another one, now", birth.uid);
 	birth.now_ms += MINUTE_MS;
 	assert_int_equal(site_card_write(&away, &birth, buffer_bytes(&first), &second), ERR_OK);
@@ -69,6 +70,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 			    "30313233-3435-4637-b839-616263646566");
 	assert_string_equal(text_at(json_object_get(tree, "metadata"), "labels", "region"), "eu");
 	assert_string_equal(text_at(tree, "status", "state"), "Away");
+	assert_string_equal(text_at(tree, "status", "namespaces"), "shop,team-*");
 	json_decref(tree);
 
 	away.state = CARD_PAUSED;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The list of sites in an etcd: a short one is the text that it always was, a long one fits. */
-#include "sync/daemon/list_value.h"
+#include "sync/hub/etcd/list_value.h"
 #include "sync/limits.h"
 
 #include <setjmp.h>

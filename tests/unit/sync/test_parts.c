@@ -39,14 +39,13 @@ static void touched(size_t entry, const int64_t *revisions)
 
 static void check(size_t count, const size_t *wanted, size_t wanted_count)
 {
-	size_t *ends, found;
-	bool fits;
+	struct window_parts parts;
 
-	assert_int_equal(parts_cut(entries, count, &arena, &ends, &found, &fits), ERR_OK);
-	assert_true(fits);
-	assert_int_equal(found, wanted_count);
-	for (size_t i = 0; i < found; i++)
-		assert_int_equal(ends[i], wanted[i]);
+	assert_int_equal(parts_split(entries, count, &arena, &parts), ERR_OK);
+	assert_true(parts.fits);
+	assert_int_equal(parts.count, wanted_count);
+	for (size_t i = 0; i < parts.count; i++)
+		assert_int_equal(parts.ends[i], wanted[i]);
 }
 
 static void writes_of_one_key_each_are_parts_of_their_own(void **state)
@@ -81,14 +80,13 @@ static void chains_of_writes_are_one_part(void **state)
 
 static void a_row_that_stands_for_more_cannot_be_parted(void **state)
 {
-	size_t *ends, count;
-	bool fits;
+	struct window_parts parts;
 
 	(void)state;
 	touched(0, (const int64_t[]){5, 0});
 	entries[1].wildcard = true;
-	assert_int_equal(parts_cut(entries, 2, &arena, &ends, &count, &fits), ERR_OK);
-	assert_false(fits);
+	assert_int_equal(parts_split(entries, 2, &arena, &parts), ERR_OK);
+	assert_false(parts.fits);
 }
 
 static void a_part_names_its_own_dots(void **state)

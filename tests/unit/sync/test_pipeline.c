@@ -18,7 +18,7 @@ static struct mirror mirror = {.records = "berlin/"};
 static struct log_row rows[ROWS_MAX];
 static struct group_state states[STATES_MAX];
 static struct store_group group;
-static struct part *parts;
+static struct group_part *parts;
 static size_t part_count;
 
 static void row_of(const struct store_group *of, size_t index, struct log_row *ret_row)
@@ -51,10 +51,10 @@ static void add_row(int64_t revision, const char *key, bool tombstone)
 
 static void add_state(struct bytes name)
 {
-	uint8_t *whole = arena_alloc(&arena, name.size + 7);
+	uint8_t *whole = arena_alloc(&arena, name.size + 8);
 
 	assert_non_null(whole);
-	memcpy(whole, "berlin/", 7);
+	memcpy(whole, "berlin/", 8);
 	memcpy(whole + 7, name.data, name.size);
 	states[group.state_count++] = (struct group_state){.name = bytes_of(whole, name.size + 7)};
 }
@@ -68,7 +68,7 @@ static void add_step(int64_t revision)
 
 static void cut(void)
 {
-	assert_int_equal(flight_cut(&mirror, &group, &arena, &parts, &part_count), ERR_OK);
+	assert_int_equal(pipeline_split(&mirror, &group, &arena, &parts, &part_count), ERR_OK);
 }
 
 static void a_group_with_one_step_is_whole(void **state)
@@ -107,9 +107,9 @@ static void each_step_ends_a_part_and_the_last_has_the_rest(void **state)
 	assert_int_equal(parts[2].row, 3);
 	assert_int_equal(parts[2].row_end, 4);
 	assert_int_equal(parts[2].state_end, 5);
-	assert_false(parts[0].is_alone);
-	assert_false(parts[1].is_alone);
-	assert_true(parts[2].is_alone);
+	assert_false(parts[0].is_sequential);
+	assert_false(parts[1].is_sequential);
+	assert_true(parts[2].is_sequential);
 }
 
 /* It is noted at the revision that was there. */
@@ -146,11 +146,12 @@ static void what_has_an_order_keeps_it(void **state)
 	add_step(16);
 	cut();
 	assert_int_equal(part_count, 5);
-	assert_true(parts[0].is_alone); /* one object goes, and another one comes in its place */
-	assert_true(parts[1].is_alone);
-	assert_false(parts[2].is_alone);
-	assert_true(parts[3].is_alone);
-	assert_true(parts[4].is_alone);
+	assert_true(
+		parts[0].is_sequential); /* one object goes, and another one comes in its place */
+	assert_true(parts[1].is_sequential);
+	assert_false(parts[2].is_sequential);
+	assert_true(parts[3].is_sequential);
+	assert_true(parts[4].is_sequential);
 }
 
 int main(void)

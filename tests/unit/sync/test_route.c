@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/route.h"
 
+#include "shim/app/program/join_proxy.h"
 #include "shim/base/redact.h"
-#include "shim/program/join_proxy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -448,6 +448,10 @@ static void test_encrypted_values_name_their_key(void **state)
 	assert_text(kind.key_id, "id7");
 	assert_true(kind.binds_key);
 	/* Cut short: encrypted all the same. */
+	kind = kind_of(scene, BYTES_LITERAL("k8s:enc:aescbc:v1:k-2026-12-27T01:12:34Z:12:34"));
+	assert_text(kind.key_name, "aescbc:v1:k-2026-12-27T01:12:34Z");
+	kind = kind_of(scene, BYTES_LITERAL("k8s:enc:aescbc:v1:k-2026-12-27T01:12:34"));
+	assert_text(kind.key, "k-2026-12-27T01");
 	kind = kind_of(scene, BYTES_LITERAL("k8s:enc:aescbc:v1"));
 	assert_int_equal(kind.form, VALUE_ENCRYPTED);
 	assert_int_equal(kind.key_name.size, 0);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_apart.c - what becomes of a key that two servers with one past wrote apart, by example, and
- * of random objects: nothing that either wrote is lost without a word. */
-#include "sync/merge/apart.h"
+/* test_three_way.c - merges a key that two servers changed concurrently from a common ancestor.
+ * Examples and random objects show that no write is lost without a report. */
 #include "sync/merge/choice.h"
+#include "sync/merge/three_way.h"
 #include "tests/unit/sync/fake_object.h"
 
 #include <setjmp.h>
@@ -20,21 +20,21 @@ static struct shown shown_of(const char *text)
 	return (struct shown){.present = text, .value = bytes_of_string(text ? text : "")};
 }
 
-static struct apart_merged merge(const char *before, const char *here, const char *there,
-				 bool update_wins)
+static struct three_way_merged merge(const char *before, const char *here, const char *there,
+				     bool update_wins)
 {
 	static struct arena arena;
 	const struct policy policy = {.update_wins = update_wins};
-	const struct apart apart = {shown_of(before), shown_of(here), shown_of(there)};
-	struct apart_merged merged;
+	const struct three_way apart = {shown_of(before), shown_of(here), shown_of(there)};
+	struct three_way_merged merged;
 
 	arena_fini(&arena);
 	arena_init(&arena, MIB);
-	assert_int_equal(apart_merge(&apart, &policy, &arena, &merged), ERR_OK);
+	assert_int_equal(three_way_merge(&apart, &policy, &arena, &merged), ERR_OK);
 	return merged;
 }
 
-static void assert_shown(const struct apart_merged *merged, const char *text)
+static void assert_shown(const struct three_way_merged *merged, const char *text)
 {
 	assert_int_equal(merged->shown.present, text != NULL);
 	if (text) {
@@ -45,7 +45,7 @@ static void assert_shown(const struct apart_merged *merged, const char *text)
 
 static void test_what_one_changed_is_taken_over(void **state)
 {
-	struct apart_merged merged = merge("a", "a", "b", false);
+	struct three_way_merged merged = merge("a", "a", "b", false);
 
 	(void)state;
 	assert_shown(&merged, "b");
@@ -62,7 +62,7 @@ static void test_what_one_changed_is_taken_over(void **state)
 
 static void test_changes_of_different_fields_meet(void **state)
 {
-	struct apart_merged merged =
+	struct three_way_merged merged =
 		merge(WIDGET("1", "\"a\":\"1\",\"b\":\"1\"", ",\"spec\":1,\"status\":1"),
 		      WIDGET("1", "\"a\":\"2\",\"b\":\"1\"", ",\"spec\":1,\"status\":2"),
 		      WIDGET("1", "\"a\":\"1\",\"b\":\"3\"", ",\"spec\":3,\"status\":1"), false);
@@ -76,7 +76,7 @@ static void test_of_one_field_the_own_value_is_shown_and_the_other_is_told(void 
 {
 	(void)state;
 	for (int update_wins = 0; update_wins < 2; update_wins++) {
-		struct apart_merged merged =
+		struct three_way_merged merged =
 			merge(WIDGET("1", "\"a\":\"1\"", ",\"spec\":1"),
 			      WIDGET("1", "\"a\":\"1\"", ",\"spec\":2"),
 			      WIDGET("1", "\"a\":\"3\"", ",\"spec\":3"), update_wins);
@@ -91,7 +91,7 @@ static void test_of_one_field_the_own_value_is_shown_and_the_other_is_told(void 
 static void test_a_delete_against_a_change_is_for_the_rules(void **state)
 {
 	const char *before = WIDGET("1", "", ",\"spec\":1"), *changed = WIDGET("1", "", "");
-	struct apart_merged merged = merge(before, NULL, changed, false);
+	struct three_way_merged merged = merge(before, NULL, changed, false);
 
 	(void)state;
 	assert_shown(&merged, NULL);
@@ -107,7 +107,7 @@ static void test_a_delete_against_a_change_is_for_the_rules(void **state)
 
 static void test_of_two_new_objects_the_own_one_is_shown_and_the_other_told_whole(void **state)
 {
-	struct apart_merged merged =
+	struct three_way_merged merged =
 		merge(NULL, WIDGET("1", "", ",\"spec\":1"), WIDGET("2", "", ",\"spec\":1"), false);
 
 	(void)state;
@@ -120,7 +120,7 @@ static void test_of_two_new_objects_the_own_one_is_shown_and_the_other_told_whol
 
 static void test_values_that_are_no_objects_are_one_field(void **state)
 {
-	struct apart_merged merged = merge("a", "b", "c", false);
+	struct three_way_merged merged = merge("a", "b", "c", false);
 
 	(void)state;
 	assert_shown(&merged, "b");
@@ -138,7 +138,8 @@ static bool has_column(const struct object *object, const struct column *column)
 	return false;
 }
 
-static bool is_told(const struct apart_merged *merged, bool is_there, const struct column *column)
+static bool is_told(const struct three_way_merged *merged, bool is_there,
+		    const struct column *column)
 {
 	for (size_t i = 0; i < merged->lost_count; i++)
 		if (merged->lost[i].is_there == is_there &&
@@ -148,8 +149,8 @@ static bool is_told(const struct apart_merged *merged, bool is_there, const stru
 }
 
 /* Each column that it wrote is shown, or told. */
-static void check_side(const struct apart *apart, const struct shown *side, bool is_there,
-		       const struct apart_merged *merged, struct arena *arena)
+static void check_side(const struct three_way *apart, const struct shown *side, bool is_there,
+		       const struct three_way_merged *merged, struct arena *arena)
 {
 	struct object before = {0}, object, shown = {0};
 
@@ -185,15 +186,15 @@ static void test_nothing_is_lost_without_a_word(void **state)
 		const char *kind = fake_kinds[random_below(FAKE_KINDS)];
 		const struct policy policy = {.update_wins = random_below(2)};
 		struct buffer buffers[3] = {BUFFER_INIT(MIB), BUFFER_INIT(MIB), BUFFER_INIT(MIB)};
-		struct apart_merged merged;
-		struct apart apart;
+		struct three_way_merged merged;
+		struct three_way apart;
 		struct arena arena;
 
 		arena_init(&arena, 64 * MIB);
 		random_value(&buffers[0], kind, &apart.before);
 		random_value(&buffers[1], kind, &apart.here);
 		random_value(&buffers[2], kind, &apart.there);
-		assert_int_equal(apart_merge(&apart, &policy, &arena, &merged), ERR_OK);
+		assert_int_equal(three_way_merge(&apart, &policy, &arena, &merged), ERR_OK);
 		check_side(&apart, &apart.here, false, &merged, &arena);
 		check_side(&apart, &apart.there, true, &merged, &arena);
 		arena_fini(&arena);
@@ -206,13 +207,13 @@ static void test_what_a_decision_replaces_is_told(void **state)
 {
 	static const char old[] = WIDGET("1", "\"a\":\"1\",\"b\":\"1\"", ",\"spec\":1");
 	static const char next[] = WIDGET("1", "\"a\":\"1\",\"b\":\"1\"", ",\"spec\":2");
-	struct apart_merged merged;
+	struct three_way_merged merged;
 	struct arena arena;
 
 	(void)state;
 	arena_init(&arena, MIB);
 	assert_int_equal(
-		apart_replaced(bytes_of_string(old), bytes_of_string(next), &arena, &merged),
+		three_way_replaced(bytes_of_string(old), bytes_of_string(next), &arena, &merged),
 		ERR_OK);
 	assert_int_equal(merged.lost_count, 1);
 	assert_false(merged.lost[0].is_there);

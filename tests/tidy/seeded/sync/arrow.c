@@ -1,2 +1,2 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/rpc/rpc.h"
+#include "shim/app/serve/serve.h"

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+# Builds the program and libkedge.a.  Included by the Makefile; new source files are found automatically.
+
+VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+
+PROTO := $(wildcard api/proto/*.proto)
+GEN_C := $(PROTO:%.proto=$(GEN)/%.pb-c.c)
+# $(call product,c) lists the product's files with that ending.
+product = $(sort $(shell find api shim sync -name '*.$(1)'))
+SRC := $(filter-out shim/app/main.c,$(call product,c))
+OBJ := $(SRC:%.c=$(OUT)/%.o) $(GEN_C:$(GEN)/%.c=$(OUT)/%.o)
+
+build/kedge: build/release/kedge
+	@ln -f $< $@ 2>/dev/null || cp -f $< $@
+
+$(OUT)/kedge: $(OUT)/shim/app/main.o $(OUT)/libkedge.a
+	@echo "  LINK  $@"
+	@$(LINK) -Wl,-Map=$@.map -o $@ $^ $(LIBS)
+
+$(OUT)/libkedge.a: $(OBJ)
+	@rm -f $@
+	@$(AR) rcs $@ $^
+
+# The first build shows its progress: "  CC    17/447  shim/base/log.c".
+OF_ALL := $(if $(wildcard $(OUT)/libkedge.a),,/$(words $(SRC))  )
+counted = $(if $(and $(OF_ALL),$(filter $(SRC),$<)),$(eval DONE += x)$(words $(DONE))$(OF_ALL))
+$(OUT)/%.o: %.c | $(GEN_C)
+	@mkdir -p $(@D)
+	@echo "  CC    $(counted)$<"
+	@$(COMPILE) -MMD -MP -c $< -o $@
+
+# Generated code is compiled without warnings.  Its headers include each other, so all are generated first.
+$(OUT)/api/proto/%.pb-c.o: $(GEN)/api/proto/%.pb-c.c | $(GEN_C)
+	@mkdir -p $(@D)
+	@$(COMPILE_QUIETLY) -MMD -MP -c $< -o $@
+
+$(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: %.proto
+	@mkdir -p $(GEN)
+	@protoc --c_out=$(GEN) $<
+$(GEN_C): | have-dependencies
+
+# Rewritten only when it changed, so that a new commit rebuilds one file.
+$(GEN)/build_id.h: FORCE
+	@mkdir -p $(@D)
+	@echo '#define KEDGE_BUILD "$(VERSION)"' | cmp -s - $@ || echo '#define KEDGE_BUILD "$(VERSION)"' > $@
+$(OUT)/shim/figures/version.o: $(GEN)/build_id.h
+
+# Text files that are embedded in the program.
+TEXTS := $(GEN)/sync/inspect/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/placement.inc
+$(GEN)/sync/fleet/placement.inc: sync/fleet/placement.json
+$(GEN)/sync/inspect/fields.inc: sync/inspect/fields.txt
+$(GEN)/sync/kube/site.inc: sync/kube/site.json
+$(TEXTS): | have-dependencies
+	@mkdir -p $(@D)
+	@xxd -i < $< > $@
+$(OUT)/sync/inspect/fields.o: $(GEN)/sync/inspect/fields.inc
+$(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
+$(OUT)/sync/fleet/placement_definition.o: $(GEN)/sync/fleet/placement.inc
+
+# Style and script of the status page.
+PAGE_INC := $(GEN)/shim/app/admin/page_css.inc $(GEN)/shim/app/admin/page_js.inc
+$(GEN)/shim/app/admin/page_%.inc: shim/app/admin/page.% | have-dependencies
+	@mkdir -p $(@D)
+	@xxd -i < $< > $@
+$(OUT)/shim/app/admin/page.o: $(PAGE_INC)
+
+.PHONY: FORCE
+FORCE:
+
+.SECONDARY:
+-include $(shell find build '(' -path build/deb -o -path 'build/sysroot-*' ')' -prune -o -name '*.d' -type f -print 2>/dev/null)

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/cluster_facts.h"
+
+#include "shim/app/doctor/bounded.h"
+#include "shim/copy/live.h"
+#include "sync/codec/value.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define READ_TIMEOUT_S 15
+#define BOOTSTRAP_PREFIX "/bootstrap/"
+
+static bool begins_with(struct bytes bytes, const char *prefix)
+{
+	return bytes.size >= strlen(prefix) && !memcmp(bytes.data, prefix, strlen(prefix));
+}
+
+/* Returns "pods/shop/web" for "/registry/pods/shop/web" and for "/k0s/pods/shop/web". */
+static struct bytes without_prefix(struct bytes key)
+{
+	const uint8_t *slash = key.size > 1 ? memchr(key.data + 1, '/', key.size - 1) : NULL;
+
+	return slash ? bytes_of(slash + 1, key.size - (size_t)(slash + 1 - key.data)) : key;
+}
+
+static void count_encrypted(struct cluster_facts *facts, struct bytes value)
+{
+	struct cluster_key key = {.objects = 1};
+	struct value_kind kind;
+	size_t header_size;
+
+	/* value_kind() needs no memory for an encrypted value. */
+	if (value_kind(value, NULL, &kind) || !kind.key.size)
+		return;
+	header_size = (size_t)(kind.key.data - value.data) + kind.key.size + 1;
+	if (value.size < header_size + sizeof(key.sample))
+		return;
+	snprintf(key.provider, sizeof(key.provider), "%.*s", (int)kind.provider.size,
+		 (const char *)kind.provider.data);
+	snprintf(key.name, sizeof(key.name), "%.*s", (int)kind.key.size,
+		 (const char *)kind.key.data);
+	for (size_t i = 0; i < facts->key_count; i++)
+		if (!strcmp(facts->keys[i].provider, key.provider) &&
+		    !strcmp(facts->keys[i].name, key.name)) {
+			facts->keys[i].objects++;
+			return;
+		}
+	memcpy(key.sample, value.data + header_size, sizeof(key.sample));
+	if (facts->key_count < CLUSTER_KEYS_MAX)
+		facts->keys[facts->key_count++] = key;
+}
+
+/* An API server writes these objects for itself, and they do not replicate from a hub. */
+static bool is_of_api_server(struct bytes object)
+{
+	return begins_with(object, "flowschemas/") || begins_with(object, "ranges/") ||
+	       begins_with(object, "masterleases/") || begins_with(object, "leases/kube-system/");
+}
+
+static enum err examine_key(void *context, const struct kv *kv, char *problem)
+{
+	struct bytes object = without_prefix(kv->key);
+	struct cluster_facts *facts = context;
+
+	(void)problem;
+	if (begins_with(kv->key, "/sites/"))
+		return ERR_OK;
+	/* An empty value is the lock of a k3s server that has not stored its keys yet. */
+	if (begins_with(kv->key, BOOTSTRAP_PREFIX) && object.size == K3S_TOKEN_HASH_DIGITS &&
+	    kv->value.size)
+		memcpy(facts->k3s_token_hash, object.data, object.size);
+	facts->has_nodes |= begins_with(object, "minions/");
+	facts->has_api_server |= is_of_api_server(object) && kv->mod_revision > facts->restored;
+	if (begins_with(kv->value, "k8s:enc:"))
+		count_encrypted(facts, kv->value);
+	return ERR_OK;
+}
+
+static int examine_store(void *context, int out_fd)
+{
+	const char *const *data_dir = context;
+	char problem[STORE_PROBLEM_BYTES] = "";
+	struct cluster_facts facts;
+	struct live *live = NULL;
+	enum err e;
+
+	memset(&facts, 0, sizeof(facts));
+	e = live_open(*data_dir, &live, problem);
+	if (!e) {
+		facts.restored = live_restored(live);
+		e = live_keys(live, examine_key, &facts, problem);
+	}
+	live_close(live);
+	return e || write(out_fd, &facts, sizeof(facts)) != (ssize_t)sizeof(facts);
+}
+
+bool cluster_facts_read(const char *data_dir, struct cluster_facts *ret_facts)
+{
+	struct buffer bytes = BUFFER_INIT(sizeof(*ret_facts));
+	bool ok = !bounded_run(READ_TIMEOUT_S, examine_store, &data_dir, &bytes) &&
+		  bytes.size == sizeof(*ret_facts);
+
+	if (ok)
+		memcpy(ret_facts, buffer_bytes(&bytes).data, sizeof(*ret_facts));
+	buffer_fini(&bytes);
+	return ok;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* credentials.c - checks whether a site sends its credentials, and a backup of its k3s keys. */
+#include "shim/app/doctor/doctor.h"
+
+#include "shim/base/small_file.h"
+#include "sync/enrol/join.h"
+#include "sync/enrol/markers.h"
+
+#include <fcntl.h>
+
+#define IN_RULE_FILE "under `gates:` in this site's rule file (sync-rules), and restart kedge"
+
+/* Returns NULL if the file cannot be loaded, which the check of the configuration reports. */
+static struct rules *load_rules(const struct config *config, enum rules_profile profile)
+{
+	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	char problem[RULES_PROBLEM_BYTES];
+	struct rules *rules = NULL;
+	bool has_failed =
+		config->sync_rules[0] &&
+		(small_file_take(open(config->sync_rules, O_RDONLY | O_CLOEXEC | O_NONBLOCK),
+				 &text) ||
+		 rules_parse(buffer_bytes(&text), &rules, problem));
+
+	buffer_fini(&text);
+	if (has_failed || (rules && rules_profile_of(rules) == profile))
+		return rules;
+	rules_free(rules);
+	return rules_builtin(profile, &rules) ? NULL : rules;
+}
+
+/* A setting in the rule file is the operator's decision, and gets no warning. */
+static void check_settings(struct doctor *doctor, struct rules *rules)
+{
+	bool would_keep, would_back_up;
+
+	rules_set_role(rules, RULES_ROLE_SITE);
+	would_keep = rules_keep_credentials(rules);
+	would_back_up = rules_replicate_bootstrap(rules);
+	rules_set_role(rules, markers_site_role(doctor->config->data_dir));
+	if (would_keep && !rules_keep_credentials(rules) && rules_replicate_secrets(rules))
+		findings_say(doctor->findings, FINDING_WARNING, "credentials",
+			     "Set `credentials: keep` " IN_RULE_FILE,
+			     "this site sends credentials that only it needs to the hub, such as "
+			     "service account tokens and bootstrap tokens");
+	if (would_back_up && !rules_replicate_bootstrap(rules))
+		findings_say(doctor->findings, FINDING_WARNING, "k3s-bootstrap",
+			     "Set `k3s-bootstrap: backup` " IN_RULE_FILE,
+			     "if this site runs k3s, the hub has no backup of its keys, so `kedge "
+			     "site replace` cannot restore the cluster");
+}
+
+void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity)
+{
+	struct rules *rules = load_rules(doctor->config, identity->profile);
+
+	if (rules)
+		check_settings(doctor, rules);
+	rules_free(rules);
+	if (markers_is_replacing(doctor->config->data_dir))
+		findings_say(doctor->findings, FINDING_WARNING, "replacement",
+			     "Wait until `kedge status` shows that the site is in sync, and check "
+			     "`kedge pending list`",
+			     "this machine has not received the data of the site that it replaces, "
+			     "so k3s cannot start yet");
+}

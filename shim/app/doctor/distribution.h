@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* distribution.h - checks that the Kubernetes distribution on this machine can use the stored data,
+ * above all after a migration and on a machine that replaces another.
+ *
+ * Threads: the caller must be the only one. */
+#ifndef SHIM_APP_DOCTOR_DISTRIBUTION_H
+#define SHIM_APP_DOCTOR_DISTRIBUTION_H
+
+#include "shim/app/doctor/doctor.h"
+
+void doctor_distribution(struct doctor *doctor);
+
+#endif

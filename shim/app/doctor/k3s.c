@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/k3s.h"
+
+#include <ctype.h>
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ETCD_DIR "/server/db/etcd"
+#define ETCD_DATABASE "/member/snap/db"
+
+/* A flag in the unit overrides a variable, which overrides the configuration files. */
+static bool find_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES])
+{
+	char units[256], files[256], variable[64];
+
+	snprintf(units, sizeof(units),
+		 "/etc/{default/%s{,-server},systemd/system/%s{,-server}.service{,.env,.d/*.conf}}",
+		 program, program);
+	snprintf(files, sizeof(files), "/etc/rancher/%s/config.yaml{,.d/*.{yaml,yml}}", program);
+	snprintf(variable, sizeof(variable), "%s_%s", program, name);
+	for (char *at = variable; *at; at++)
+		*at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
+	return host_setting_find(units, name, ret_value) ||
+	       host_setting_find(units, variable, ret_value) ||
+	       host_setting_find(files, name, ret_value);
+}
+
+static bool exists(const char *dir, const char *name)
+{
+	char path[PATH_MAX + 16];
+
+	snprintf(path, sizeof(path), "%s%s", dir, name);
+	return !access(path, F_OK);
+}
+
+bool k3s_has_endpoint(const struct k3s_server *server)
+{
+	char endpoint[HOST_VALUE_BYTES];
+
+	return find_setting(server->program, "datastore-endpoint", endpoint);
+}
+
+bool k3s_find(struct k3s_server *ret_server)
+{
+	static const char *const programs[] = {"k3s", "rke2"};
+
+	for (size_t i = 0; i < sizeof(programs) / sizeof(*programs); i++) {
+		struct k3s_server server = {.program = programs[i]};
+
+		if (!find_setting(server.program, "data-dir", server.data_dir))
+			snprintf(server.data_dir, sizeof(server.data_dir), "/var/lib/rancher/%s",
+				 server.program);
+		if (exists(server.data_dir, "/server") || k3s_has_endpoint(&server)) {
+			*ret_server = server;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* k3s decides by this directory: see IsInitialized() in its pkg/etcd/etcd.go. */
+static bool is_initialized(const char *etcd_dir)
+{
+	return exists(etcd_dir, "/member/wal");
+}
+
+bool k3s_embedded_etcd(const struct k3s_server *server, char ret_dir[PATH_MAX])
+{
+	snprintf(ret_dir, PATH_MAX, "%s" ETCD_DIR, server->data_dir);
+	return is_initialized(ret_dir);
+}
+
+bool k3s_embedded_etcd_of_import(const char *file, char ret_dir[PATH_MAX])
+{
+	char *end =
+		file && realpath(file, ret_dir) ? strstr(ret_dir, ETCD_DIR ETCD_DATABASE) : NULL;
+	struct k3s_server server;
+
+	if (!end)
+		return k3s_find(&server) && k3s_embedded_etcd(&server, ret_dir);
+	end[strlen(ETCD_DIR)] = 0;
+	return is_initialized(ret_dir);
+}
+
+static bool read_token(const struct k3s_server *server, char ret_token[HOST_VALUE_BYTES])
+{
+	char path[K3S_PATH_BYTES], text[HOST_FILE_BYTES];
+	bool has_file = find_setting(server->program, "token-file", path), ok;
+
+	if (!has_file && find_setting(server->program, "token", ret_token))
+		return true;
+	if (!has_file)
+		snprintf(path, sizeof(path), "%s/server/token", server->data_dir);
+	ok = host_file_read(path, text) && sscanf(text, "%1023s", ret_token) == 1;
+	OPENSSL_cleanse(text, sizeof(text));
+	return ok;
+}
+
+/* A token is PASSWORD or K10CA-HASH::USER:PASSWORD. */
+static const char *password_of(const char *token)
+{
+	const char *user = strncmp(token, "K10", 3) ? NULL : strstr(token, "::");
+	const char *colon = user ? strchr(user + 2, ':') : NULL;
+
+	return colon ? colon + 1 : token;
+}
+
+enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash)
+{
+	char token[HOST_VALUE_BYTES], digits[2 * SHA256_DIGEST_LENGTH + 1];
+	uint8_t digest[SHA256_DIGEST_LENGTH];
+	const char *password;
+
+	if (!read_token(server, token))
+		return K3S_TOKEN_UNSET;
+	password = password_of(token);
+	SHA256((const uint8_t *)password, strlen(password), digest);
+	OPENSSL_cleanse(token, sizeof(token));
+	for (size_t i = 0; i < sizeof(digest); i++)
+		snprintf(digits + 2 * i, 3, "%02x", digest[i]);
+	return strncmp(digits, hash, strlen(hash)) ? K3S_TOKEN_DIFFERENT : K3S_TOKEN_MATCHES;
+}

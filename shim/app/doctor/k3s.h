@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* k3s.h - the k3s or RKE2 server on this machine.  RKE2 uses the datastore code of k3s.
+ *
+ * Ownership: results are values.  Threads: any. */
+#ifndef SHIM_APP_DOCTOR_K3S_H
+#define SHIM_APP_DOCTOR_K3S_H
+
+#include "shim/app/doctor/host_settings.h"
+
+#include <limits.h>
+
+#define K3S_PATH_BYTES (HOST_VALUE_BYTES + 64)
+
+struct k3s_server {
+	const char *program; /* "k3s" or "rke2" */
+	char data_dir[HOST_VALUE_BYTES];
+};
+
+/* Returns false if neither program has a configuration or a server directory here. */
+bool k3s_find(struct k3s_server *ret_server);
+
+/* Whether the configuration file or the systemd unit sets datastore-endpoint. */
+bool k3s_has_endpoint(const struct k3s_server *server);
+
+/* Whether the directory of an embedded etcd exists.  If so, the server ignores its endpoint. */
+bool k3s_embedded_etcd(const struct k3s_server *server, char ret_dir[PATH_MAX]);
+/* The same for an import: the directory that has `file` (may be NULL), or that of k3s_find(). */
+bool k3s_embedded_etcd_of_import(const char *file, char ret_dir[PATH_MAX]);
+
+enum k3s_token { K3S_TOKEN_UNSET, K3S_TOKEN_DIFFERENT, K3S_TOKEN_MATCHES };
+
+/* Compares the server's token with the hash in the name of the key /bootstrap/HASH. */
+enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash);
+
+#endif

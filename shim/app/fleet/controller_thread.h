@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* controller_thread.h - runs the fleet controller (sync/fleet) within `kedge fleet serve`.
+ *
+ * Threads: the controller has one, and each of its two watches has one.  The watches pass keys to
+ * the controller through a bounded queue, whose lock is never held during another call. */
+#ifndef SHIM_APP_FLEET_CONTROLLER_THREAD_H
+#define SHIM_APP_FLEET_CONTROLLER_THREAD_H
+
+#include "shim/app/client/hub_client.h"
+
+struct controller_thread;
+
+/* Installs the definition of Placement, and reads --sync-rules and --quiet-period.  The hub client
+ * must outlive the thread.  Returns an exit status; messages go to stderr. */
+int controller_thread_start(const struct invocation *call, struct hub_client *hub,
+			    int kubernetes_minor, struct controller_thread **ret_thread);
+void controller_thread_stop(struct controller_thread *thread);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* fleet_commands.h - `kedge fleet status`, `approve`, `reset` and `remove`. */
+#ifndef SHIM_APP_FLEET_FLEET_COMMANDS_H
+#define SHIM_APP_FLEET_FLEET_COMMANDS_H
+
+#include "shim/app/verb/invocation.h"
+
+int fleet_status_run(const struct invocation *call);
+int fleet_approve_run(const struct invocation *call);
+int fleet_reset_run(const struct invocation *call);
+int fleet_remove_run(const struct invocation *call);
+
+#endif

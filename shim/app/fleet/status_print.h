@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* status_print.h - prints the reports of sync/fleet/commands.h as text. */
+#ifndef SHIM_APP_FLEET_STATUS_PRINT_H
+#define SHIM_APP_FLEET_STATUS_PRINT_H
+
+#include <jansson.h>
+
+/* The report of one site or one Placement, or an object with the list `placements`. */
+void status_print(const json_t *report);
+/* The report's message, unless it is out of date. */
+const char *status_message_of(const json_t *report);
+
+#endif

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stored_rules.h - the sync rules and the Kubernetes version of the fleet controller.
+ *
+ * The rules decide which objects belong to a revision, and the version which sites are blocked.  So
+ * `kedge fleet serve` stores both in the hub, where the other commands find them.
+ * Errors: an exit status; messages go to stderr.  The caller frees the rules. */
+#ifndef SHIM_APP_FLEET_STORED_RULES_H
+#define SHIM_APP_FLEET_STORED_RULES_H
+
+#include "sync/etcd/client.h"
+#include "sync/rules/rules.h"
+
+/* Reads the file, and stores it.  NULL stands for the built-in rules. */
+int stored_rules_publish(struct etcd_client *etcd, const char *path, struct rules **ret_rules);
+int stored_rules_fetch(struct etcd_client *etcd, struct rules **ret_rules);
+
+int stored_version_publish(struct etcd_client *etcd, int minor);
+/* The minor version is 0 if none is stored. */
+int stored_version_fetch(struct etcd_client *etcd, int *ret_minor);
+
+#endif

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* identity_sync.h - keeps the sync identity equal at both members: keys, certificates and the list
+ * of sites (sync/enrol/identity_bundle.h).
+ *
+ *     follower   request ------------>   leader
+ *                <------------ bundle    and again within a second of each change
+ *                bundle ------------->   if an operator ran `kedge join` at the follower
+ *
+ * A change at the leader is sent before a switchover completes.  If the identities differ when the
+ * members connect, the leader's wins, unless the leader has none.
+ *
+ * Threads: the pair's.
+ * Errors: are logged.  The follower repeats its request the next time that it catches up. */
+#ifndef SHIM_APP_PAIR_IDENTITY_SYNC_H
+#define SHIM_APP_PAIR_IDENTITY_SYNC_H
+
+#include "shim/base/buffer.h"
+#include "shim/pair/election/election.h"
+#include "shim/pair/transport/transport.h"
+
+struct identity_sync;
+
+enum err identity_sync_new(const char *data_dir,
+			   struct identity_sync **ret_sync); /* keeps the path */
+void identity_sync_open(struct identity_sync *sync,
+			struct transport *transport); /* before the pair starts */
+void identity_sync_free(struct identity_sync *sync);  /* after the pair has stopped */
+
+void identity_sync_role(struct identity_sync *sync, enum pair_role role);
+/* Call it every second.  True: the process must hand over its role and restart. */
+bool identity_sync_tick(struct identity_sync *sync);
+/* For TRANSPORT_IDENTITY. */
+struct transport_receiver identity_sync_receiver(struct identity_sync *sync);
+
+#endif

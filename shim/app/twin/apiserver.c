@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/twin/apiserver.h"
+
+#include "shim/app/verb/verb.h"
+#include "shim/base/exit.h"
+#include "shim/base/log.h"
+#include "shim/base/plain.h"
+#include "shim/net/cert_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define WORDS_MAX (APISERVER_ARGS_MAX + 40)
+#define LOG_NAME "kube-apiserver.log"
+#define LOG_TAIL_BYTES 1500
+/* An object that the API server cannot decrypt keeps the informer of its kind from syncing. */
+#define READY_TARGET "/readyz?exclude=informer-sync"
+#define READY_WAIT_MS 180000
+#define PROBE_INTERVAL_MS 100
+#define STOP_GRACE_MS 15000
+
+/* --- the command line ------------------------------------------------------------------------- */
+
+struct apiserver_words {
+	char *list[WORDS_MAX + 1];
+	size_t count;
+	bool is_incomplete;
+};
+
+static void add(struct apiserver_words *words, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+static void add(struct apiserver_words *words, const char *format, ...)
+{
+	va_list args;
+	char *word;
+
+	va_start(args, format);
+	if (words->count < WORDS_MAX && vasprintf(&word, format, args) >= 0)
+		words->list[words->count++] = word;
+	else
+		words->is_incomplete = true;
+	va_end(args);
+}
+
+static void add_given(struct apiserver_words *words, const char *flag, const char *value)
+{
+	if (value)
+		add(words, "%s=%s", flag, value);
+}
+
+static void add_storage(struct apiserver_words *words, const struct apiserver *server,
+			const struct apiserver_settings *settings)
+{
+	const struct etcd_access *access = &server->hub.access;
+	char endpoints[HUB_ENDPOINTS_BYTES];
+	size_t size = 0;
+
+	for (const char *at = access->endpoints; *at; at++)
+		if (!strchr(" \t\n", *at))
+			endpoints[size++] = *at;
+	add(words, "--etcd-servers=%.*s", (int)size, endpoints);
+	add(words, "--etcd-prefix=%s", settings->registry);
+	add_given(words, "--etcd-cafile", access->ca_file);
+	add_given(words, "--etcd-certfile", access->certificate_file);
+	add_given(words, "--etcd-keyfile", access->key_file);
+	add_given(words, "--encryption-provider-config",
+		  invocation_text(server->call, "--encryption-provider-config"));
+	if (!server->is_service)
+		add(words, "--etcd-compaction-interval=0");
+}
+
+static void add_security(struct apiserver_words *words, const struct apiserver *server)
+{
+	const char *dir = server->files.dir;
+
+	add(words, "--bind-address=%s", server->port.bind_address);
+	add(words, "--secure-port=%u", server->port.number);
+	add(words, "--tls-cert-file=%s/" CERT_DIR_CERT, dir);
+	add(words, "--tls-private-key-file=%s/" CERT_DIR_KEY, dir);
+	add(words, "--client-ca-file=%s/" CERT_DIR_CA, dir);
+	add(words, "--anonymous-auth=false");
+	add(words, "--authorization-mode=RBAC");
+	add(words, "--service-account-issuer=https://kubernetes.default.svc");
+	add(words, "--service-account-key-file=%s/" APISERVER_SIGNER ".crt", dir);
+	add(words, "--service-account-signing-key-file=%s/" APISERVER_SIGNER ".key", dir);
+}
+
+static void add_all(struct apiserver_words *words, const struct apiserver *server,
+		    const struct apiserver_settings *settings)
+{
+	const char *node_ports = invocation_text(server->call, "--service-node-port-range");
+	const char *extra[APISERVER_ARGS_MAX];
+	size_t count =
+		invocation_list(server->call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
+
+	add(words, "%s", settings->binary.path);
+	add_storage(words, server, settings);
+	add_security(words, server);
+	if (settings->emulated_minor && settings->emulated_minor != settings->binary.minor)
+		add(words, "--emulated-version=1.%d", settings->emulated_minor);
+	add(words, "--service-cluster-ip-range=%s", settings->service_range.text);
+	add(words, "--service-node-port-range=%s", node_ports ? node_ports : settings->node_ports);
+	add(words, "--disable-admission-plugins=%s", settings->disabled_admission_plugins);
+	add(words, "--allow-privileged=true");
+	/* No Pod connects to this API server.  Without an address, it needs a default route. */
+	add(words, "--endpoint-reconciler-type=none");
+	add(words, "--advertise-address=127.0.0.1");
+	/* Otherwise open watches delay the shutdown by a minute. */
+	add(words, "--shutdown-send-retry-after=true");
+	for (size_t i = 0; i < count; i++)
+		add(words, "--%s", extra[i] + strspn(extra[i], "-"));
+}
+
+/* kedge must know the values of these flags. */
+static int check_extra_flags(const struct invocation *call)
+{
+	static const char *const own[][2] = {
+		{"etcd-prefix", NULL},
+		{"etcd-servers", "--endpoints"},
+		{"secure-port", "--address"},
+		{"bind-address", "--bind-address"},
+		{"emulated-version", "--emulated-version"},
+		{"service-cluster-ip-range", "--service-cluster-ip-range"},
+		{"encryption-provider-config", "--encryption-provider-config"},
+	};
+	const char *extra[APISERVER_ARGS_MAX];
+	size_t count = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
+
+	for (size_t i = 0; i < count; i++) {
+		const char *name = extra[i] + strspn(extra[i], "-");
+
+		for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
+			if (bytes_equal(bytes_of(name, strcspn(name, "=")),
+					bytes_of_string(own[k][0])))
+				return verb_usage_error(
+					call, "--kube-apiserver-arg cannot set %s.%s%s%s",
+					own[k][0], own[k][1] ? " Use kedge's flag " : "",
+					own[k][1] ? own[k][1] : "", own[k][1] ? "." : "");
+	}
+	return EXIT_OK;
+}
+
+/* --- the process ------------------------------------------------------------------------------ */
+
+static void print_log_tail(const struct apiserver *server)
+{
+	char path[APISERVER_PATH_BYTES], text[LOG_TAIL_BYTES + 1] = "", *rest = text;
+	int fd = server->is_service ? -1
+				    : open(apiserver_files_path(&server->files, LOG_NAME, path),
+					   O_RDONLY | O_CLOEXEC);
+	bool is_cut = fd >= 0 && lseek(fd, -LOG_TAIL_BYTES, SEEK_END) > 0;
+
+	if (fd < 0)
+		return;
+	if (read(fd, text, LOG_TAIL_BYTES) > 0)
+		plain_line(stderr, "The end of its log:");
+	close(fd);
+	if (is_cut && strcspn(text, "\n") + 1 < strlen(text))
+		strsep(&rest, "\n");
+	for (const char *line; (line = strsep(&rest, "\n"));)
+		if (line[0])
+			plain_line(stderr, "    %s", line);
+}
+
+int apiserver_report_exit(const struct apiserver *server)
+{
+	plain_line(stderr, "kedge: kube-apiserver has exited with status %d.",
+		   server->child.status);
+	print_log_tail(server);
+	return EXIT_FAILED;
+}
+
+static int launch(struct apiserver *server, const struct apiserver_settings *settings)
+{
+	struct apiserver_words words = {0};
+	struct child_order order = {.path = settings->binary.path,
+				    .words = words.list,
+				    .output_fd = -1,
+				    .is_background = true};
+	char path[APISERVER_PATH_BYTES];
+	int status = EXIT_OK;
+
+	add_all(&words, server, settings);
+	if (!server->is_service)
+		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
+				       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (!server->is_service && order.output_fd < 0)
+		status = verb_cannot(strerror(errno), "create %s", path);
+	else if (words.is_incomplete || !child_start(&server->child, &order))
+		status = verb_cannot(strerror(errno), "run %s", order.path);
+	if (order.output_fd >= 0)
+		close(order.output_fd);
+	while (words.count)
+		free(words.list[--words.count]);
+	return status;
+}
+
+static int await_ready(struct apiserver *server)
+{
+	int64_t until_ms = child_now_ms() + READY_WAIT_MS;
+
+	while (child_now_ms() < until_ms) {
+		struct child_signal signal = child_wait(PROBE_INTERVAL_MS);
+
+		if (signal.number)
+			return CHILD_SIGNAL_STATUS + signal.number;
+		if (!child_is_running(&server->child))
+			return apiserver_report_exit(server);
+		if (apiserver_port_answers(&server->port, &server->files, READY_TARGET))
+			return EXIT_OK;
+	}
+	plain_line(stderr, "kedge: kube-apiserver is not ready after %d seconds.",
+		   READY_WAIT_MS / 1000);
+	print_log_tail(server);
+	return EXIT_FAILED;
+}
+
+int apiserver_start(struct apiserver *server, const struct apiserver_settings *settings)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	int status = EXIT_OK;
+
+	if (!server->files.dir[0])
+		status = apiserver_files_open(&server->files,
+					      invocation_text(server->call, "--dir"));
+	if (!status)
+		status = apiserver_files_write(&server->files, settings->name, server->port.host,
+					       server->port.url);
+	if (!status && service_range_store(server->hub.etcd, settings->registry,
+					   &settings->service_range, problem))
+		status = verb_cannot(problem, "store the range of cluster IPs");
+	if (!status)
+		status = launch(server, settings);
+	if (!status)
+		status = await_ready(server);
+	if (!status && server->is_service) {
+		plain_line(stderr,
+			   "kedge: the API server is ready at %s. Its kubeconfig is "
+			   "%s/" APISERVER_KUBECONFIG ".",
+			   server->port.url, server->files.dir);
+		systemd_notify(&server->systemd, "READY=1");
+	}
+	return status;
+}
+
+bool apiserver_keep_running(struct apiserver *server, int64_t duration_ms, int *ret_status)
+{
+	int64_t until_ms = child_now_ms() + duration_ms, left_ms = duration_ms;
+
+	do {
+		if (child_wait((int)left_ms).number) {
+			*ret_status = EXIT_OK;
+			return false;
+		}
+		if (!child_is_running(&server->child)) {
+			*ret_status = apiserver_report_exit(server);
+			return false;
+		}
+	} while ((left_ms = until_ms - child_now_ms()) > 0);
+	return true;
+}
+
+/* An API server has no state to lose, so only the clients of a service get time to finish. */
+void apiserver_stop(struct apiserver *server)
+{
+	child_stop(&server->child, server->is_service ? STOP_GRACE_MS : 0);
+}
+
+int apiserver_open(struct apiserver *server, const struct invocation *call, bool is_service)
+{
+	const char *encryption = invocation_text(call, "--encryption-provider-config");
+	int status = check_extra_flags(call);
+
+	*server = (struct apiserver){.call = call, .is_service = is_service};
+	log_configure(is_service ? LOG_INFO : LOG_WARN, true);
+	if (is_service)
+		systemd_init(&server->systemd);
+	if (!status && encryption && access(encryption, R_OK))
+		status = verb_cannot(strerror(errno), "read %s", encryption);
+	if (!status)
+		status = apiserver_port_open(&server->port, call);
+	if (!status)
+		status = hub_client_open(&server->hub, call);
+	if (!status && server->hub.access.user)
+		status = verb_usage_error(call,
+					  "kube-apiserver cannot log in to etcd with a password."
+					  " Use a client certificate instead of --user.");
+	if (status)
+		return status;
+	/* A signal is handled only between calls, so each of them must end soon. */
+	etcd_client_be_patient(server->hub.etcd,
+			       &(struct etcd_patience){.call_ms = 20000, .again_ms = 5000});
+	return child_catch_signals() ? EXIT_OK : verb_cannot(strerror(errno), "catch signals");
+}
+
+void apiserver_close(struct apiserver *server)
+{
+	if (!server)
+		return;
+	apiserver_stop(server);
+	apiserver_files_close(&server->files);
+	apiserver_port_close(&server->port);
+	hub_client_close(&server->hub);
+	if (server->is_service)
+		systemd_fini(&server->systemd);
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/twin/apiserver_port.h"
+
+#include "shim/app/verb/verb.h"
+#include "shim/base/exit.h"
+#include "shim/net/cert_dir.h"
+#include "sync/enrol/name.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <unistd.h>
+
+#define ANSWER_WAIT_S 5
+
+static struct addrinfo *resolve(const char *address, uint16_t port)
+{
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+				       .ai_socktype = SOCK_STREAM};
+	struct addrinfo *found = NULL;
+	char service[8];
+
+	snprintf(service, sizeof(service), "%u", port);
+	return getaddrinfo(address, service, &hints, &found) ? NULL : found;
+}
+
+/* --- the reservation -------------------------------------------------------------------------- */
+
+static void set_url(struct apiserver_port *port)
+{
+	snprintf(port->url, sizeof(port->url),
+		 strchr(port->host, ':') ? "https://[%s]:%u" : "https://%s:%u", port->host,
+		 port->number);
+}
+
+int apiserver_port_parse(struct apiserver_port *port, const struct invocation *call)
+{
+	const char *address = invocation_text(call, "--address");
+	char text[2 * URL_HOST_BYTES], problem[ENROL_PROBLEM_BYTES];
+	struct listen_url url = {.host = "127.0.0.1"};
+
+	snprintf(text, sizeof(text), "https://%s", address ? address : "");
+	if (address && (!hub_address_is_valid(bytes_of_string(address), problem) ||
+			url_parse(text, &url, problem, sizeof(problem)) ||
+			!strcmp(url.host, "0.0.0.0") || !strcmp(url.host, "::")))
+		return verb_usage_error(call,
+					"--address must be the HOST:PORT that clients connect to,"
+					" such as hub.example.com:6443, not \"%s\".",
+					address);
+	*port = (struct apiserver_port){.number = url.port};
+	memcpy(port->host, url.host, sizeof(port->host));
+	set_url(port);
+	return EXIT_OK;
+}
+
+static const char *default_bind_address(const char *host)
+{
+	struct addrinfo *found = resolve(host, 0);
+	bool is_loopback = found && (!strncmp(host, "127.", 4) || !strcmp(host, "::1"));
+
+	if (found)
+		freeaddrinfo(found);
+	if (is_loopback)
+		return host;
+	return !strcmp(host, "localhost") ? "127.0.0.1" : "0.0.0.0"; /* Go adds IPv6 to this */
+}
+
+/* Go also sets SO_REUSEADDR, so the API server can bind the port while this socket holds it. */
+static bool reserve(struct apiserver_port *port, const struct addrinfo *address)
+{
+	struct sockaddr_in6 bound = {0}; /* its port is at the same offset as in sockaddr_in */
+	socklen_t size = sizeof(bound);
+
+	port->fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (port->fd < 0 ||
+	    setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) ||
+	    bind(port->fd, address->ai_addr, address->ai_addrlen) ||
+	    getsockname(port->fd, (struct sockaddr *)&bound, &size))
+		return false;
+	port->number = ntohs(bound.sin6_port);
+	return true;
+}
+
+int apiserver_port_open(struct apiserver_port *port, const struct invocation *call)
+{
+	const char *bind_address = invocation_text(call, "--bind-address");
+	struct addrinfo *address;
+	int status = apiserver_port_parse(port, call);
+
+	if (status)
+		return status;
+	if (bind_address && !invocation_has(call, "--address"))
+		return verb_usage_error(call, "--bind-address needs --address.");
+	if (!bind_address)
+		bind_address = default_bind_address(port->host);
+	address = resolve(bind_address, port->number);
+	if (!address)
+		return verb_usage_error(call, "--bind-address must be an IP address, not \"%s\".",
+					bind_address);
+	snprintf(port->bind_address, sizeof(port->bind_address), "%.45s", bind_address);
+	if (!reserve(port, address))
+		status = verb_cannot(strerror(errno), "listen on port %u of %s", port->number,
+				     bind_address);
+	freeaddrinfo(address);
+	set_url(port);
+	return status;
+}
+
+void apiserver_port_close(struct apiserver_port *port)
+{
+	if (!port)
+		return;
+	if (port->fd > 0)
+		close(port->fd);
+	port->fd = 0;
+}
+
+/* --- the probe -------------------------------------------------------------------------------- */
+
+/* On Linux, a connection to the wildcard address goes to the loopback interface. */
+static int dial(const struct apiserver_port *port)
+{
+	const struct timeval wait = {.tv_sec = ANSWER_WAIT_S};
+	struct addrinfo *address = resolve(port->bind_address, port->number);
+	int fd = address ? socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+
+	if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) ||
+			setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
+			connect(fd, address->ai_addr, address->ai_addrlen))) {
+		close(fd);
+		fd = -1;
+	}
+	if (address)
+		freeaddrinfo(address);
+	return fd;
+}
+
+static bool load_admin(SSL_CTX *context, const struct apiserver_files *files)
+{
+	char path[APISERVER_PATH_BYTES];
+
+	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+	return SSL_CTX_load_verify_file(context, apiserver_files_path(files, CERT_DIR_CA, path)) ==
+		       1 &&
+	       SSL_CTX_use_certificate_chain_file(
+		       context, apiserver_files_path(files, APISERVER_ADMIN ".crt", path)) == 1 &&
+	       SSL_CTX_use_PrivateKey_file(
+		       context, apiserver_files_path(files, APISERVER_ADMIN ".key", path),
+		       SSL_FILETYPE_PEM) == 1;
+}
+
+static bool get(SSL *tls, const char *target)
+{
+	char request[256], answer[sizeof("HTTP/1.1 200")] = "";
+	int size =
+		snprintf(request, sizeof(request),
+			 "GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n", target);
+
+	return SSL_connect(tls) == 1 && SSL_write(tls, request, size) == size &&
+	       SSL_read(tls, answer, sizeof(answer) - 1) > 0 && !strcmp(answer, "HTTP/1.1 200");
+}
+
+bool apiserver_port_answers(const struct apiserver_port *port, const struct apiserver_files *files,
+			    const char *target)
+{
+	int fd = dial(port);
+	SSL_CTX *context = fd < 0 ? NULL : SSL_CTX_new(TLS_client_method());
+	SSL *tls = context && load_admin(context, files) ? SSL_new(context) : NULL;
+	bool ok = tls && SSL_set_fd(tls, fd) == 1 && get(tls, target);
+
+	SSL_free(tls);
+	SSL_CTX_free(context);
+	ERR_clear_error();
+	if (fd >= 0)
+		close(fd);
+	return ok;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/base/replace_file.h"
+
+#include "shim/base/user_path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static bool write_all(int fd, struct bytes contents)
+{
+	while (contents.size) {
+		ssize_t size = write(fd, contents.data, contents.size);
+
+		if (size < 0 && errno != EINTR)
+			return false;
+		if (size > 0)
+			contents = bytes_of(contents.data + size, contents.size - (size_t)size);
+	}
+	return true;
+}
+
+/* Closes the file, and keeps the errno of an earlier failure. */
+static bool close_after(int fd, bool ok)
+{
+	int number = errno;
+
+	if (close(fd) && ok)
+		return false;
+	errno = number;
+	return ok;
+}
+
+bool file_set_owner(int fd, const struct stat *owner)
+{
+	return geteuid() || !owner->st_uid || !fchown(fd, owner->st_uid, owner->st_gid);
+}
+
+static bool replace_through(const char *temporary, const struct file_replacement *file,
+			    struct bytes contents)
+{
+	int number, fd;
+	bool ok;
+
+	(void)user_path_remove(temporary, S_IFREG); /* open() reports what is still in the way */
+	fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file->mode);
+	if (fd < 0)
+		return false;
+	ok = (!file->owner || file_set_owner(fd, file->owner)) && write_all(fd, contents) &&
+	     (file->skips_sync || !fsync(fd));
+	if (close_after(fd, ok) && !rename(temporary, file->path))
+		return true;
+	number = errno;
+	unlink(temporary);
+	errno = number;
+	return false;
+}
+
+bool replace_file(const struct file_replacement *file, struct bytes contents)
+{
+	char *temporary;
+	bool ok;
+
+	if (asprintf(&temporary, "%s%s", file->path, file->suffix) < 0)
+		return false;
+	ok = replace_through(temporary, file, contents);
+	free(temporary);
+	return ok;
+}
+
+bool directory_sync(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	return fd >= 0 && close_after(fd, !fsync(fd));
+}

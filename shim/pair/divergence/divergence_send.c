@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* divergence_send.c - the member that gives way after a split brain. */
+#include "shim/pair/divergence/divergence_send.h"
+
+#include "shim/base/list.h"
+#include "shim/base/log.h"
+#include "shim/pair/divergence/lease_merge.h"
+#include "shim/pair/mistakes.h"
+#include "shim/pair/replication/terms.h"
+
+#include <openssl/rand.h>
+#include <stdlib.h>
+
+#ifndef DIVERGENCE_BATCH_BYTES
+#define DIVERGENCE_BATCH_BYTES (256 * 1024)
+#endif
+#define LAST_BYTES (DIVERGENCE_BATCH_BYTES / 4) /* may remain when serving stops */
+#define ROUNDS_MAX 100000	       /* in case clients write faster than the merge proceeds */
+#define AGAIN_MS 1000
+
+/* --- whether a batch is due ------------------------------------------------------------------- */
+
+/* The member has stopped serving, and no write to its disk is in progress. */
+static bool is_demoted(const struct election *election)
+{
+	return election->facts.diverged && !election->is_secured &&
+	       election->role == PAIR_WAITING && election->head >= 0;
+}
+
+/* Nothing is sent until the in-flight writes have been recorded. */
+static bool must_send(const struct divergence_send *sender)
+{
+	const struct election *election = &sender->core->election;
+
+	if (!election->connected || !election->other.merges ||
+	    election->other.role != PAIR_DEGRADED || sender->core->is_jumping)
+		return false;
+	return is_demoted(election)
+		       ? !sender->is_sent
+		       : election_yields(election) && election->facts.fork && !election->is_sent;
+}
+
+static void end_batch(struct divergence_send *sender)
+{
+	arena_fini(&sender->arena);
+	sender->changes = (struct divergence_log_changes){0};
+	sender->terms = bytes_of(NULL, 0);
+	sender->stage = SEND_IDLE;
+}
+
+static void on_again(struct loop_timer *timer)
+{
+	divergence_send_continue(container_of(timer, struct divergence_send, again));
+}
+
+static void try_again(struct divergence_send *sender)
+{
+	end_batch(sender);
+	sender->again.fn = on_again;
+	if (!sender->core->is_stopping)
+		loop_timer_start(sender->core->loop, &sender->again, AGAIN_MS, 0);
+}
+
+/* --- sending a batch -------------------------------------------------------------------------- */
+
+static void read_changes(struct loop_job *job)
+{
+	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
+	Kedge__Stream__PairMergeBatch *batch = &sender->batch;
+	bool found;
+
+	sender->e =
+		sender->reader ? ERR_OK : store_reader_new(sender->core->store, &sender->reader);
+	if (!sender->e)
+		sender->e = store_state_get(sender->reader, TERMS_NAME, &sender->arena, &found,
+					    &sender->terms);
+	if (!sender->e && sender->fork && !(sender->is_last && has_mistake(HALF_TOLD)))
+		sender->e = divergence_log_read(sender->reader, sender->fork,
+						sender->is_last ? SIZE_MAX : DIVERGENCE_BATCH_BYTES,
+						&sender->arena, &sender->changes);
+	kedge__stream__pair_merge_batch__init(batch);
+	batch->fork = sender->fork;
+	batch->changes = sender->changes.list;
+	batch->n_changes = sender->changes.count;
+	if (!sender->e)
+		sender->e = lease_merge_list(sender->core->store, sender->reader, &sender->arena,
+					     batch);
+}
+
+static void send_batch(struct divergence_send *sender)
+{
+	Kedge__Stream__PairMergeBatch *batch = &sender->batch;
+
+	if (!sender->number)
+		RAND_bytes((uint8_t *)&sender->number, sizeof(sender->number) / 2);
+	batch->number = ++sender->number;
+	batch->settled = sender->noted;
+	batch->head = sender->is_last ? sender->core->election.head : 0;
+	batch->terms.data = (uint8_t *)(uintptr_t)sender->terms.data;
+	batch->terms.len = sender->terms.size;
+	pair_assert(sender->stage == SEND_READING); /* one batch at a time */
+	sender->session = transport_session(sender->core->transport);
+	sender->stage = SEND_WAITING;
+	if (divergence_message_send(sender->core, sender->session, batch))
+		try_again(sender);
+}
+
+static void on_read(struct loop_job *job)
+{
+	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
+	bool is_late = !must_send(sender) || sender->is_last != is_demoted(&sender->core->election);
+
+	if (sender->core->is_stopping || sender->e || is_late) {
+		try_again(sender);
+		return;
+	}
+	if (!sender->is_last && ((sender->changes.is_all && sender->changes.bytes <= LAST_BYTES) ||
+				 sender->rounds >= ROUNDS_MAX)) {
+		end_batch(sender);
+		election_changes_sent(&sender->core->election);
+		core_decide(sender->core);
+		return;
+	}
+	send_batch(sender);
+}
+
+/* --- the answer ------------------------------------------------------------------------------- */
+
+static enum err settle(struct apply *apply, void *context)
+{
+	const struct divergence_send *sender = context;
+
+	return divergence_log_settle(apply, sender->fork, &sender->batch);
+}
+
+static void on_settled(struct op *op)
+{
+	struct divergence_send *sender = container_of(op, struct divergence_send, op);
+
+	loop_post(sender->core->loop, &sender->settled);
+}
+
+static void after_settling(struct loop_task *task)
+{
+	struct divergence_send *sender = container_of(task, struct divergence_send, settled);
+
+	sender->rounds++;
+	if (sender->op.err) {
+		try_again(sender);
+		return;
+	}
+	sender->noted = sender->number;
+	end_batch(sender);
+	divergence_send_continue(sender);
+}
+
+static void handle_answer(struct divergence_send *sender, uint64_t session,
+			  const Kedge__Stream__PairMergeBatch *answer)
+{
+	if (sender->stage != SEND_WAITING || session != sender->session ||
+	    answer->number != sender->number)
+		return;
+	if (!answer->err) {
+		ancestry_note_merge(sender->core, answer->merged_term, answer->merged_head);
+		if (!core_write_facts(sender->core))
+			return;
+	}
+	if (answer->err) {
+		try_again(sender);
+	} else if (sender->is_last) {
+		log_info("pair: the other member has merged this member's split-brain writes",
+			 LOG_INT("keys", (int64_t)sender->changes.count));
+		end_batch(sender);
+		sender->is_sent = true;
+		core_decide(sender->core);
+	} else {
+		sender->settled.fn = after_settling;
+		sender->op = (struct op){.kind = OP_APPLY, .on_done = on_settled};
+		sender->op.in.apply.fn = settle;
+		sender->op.in.apply.context = sender;
+		sender->stage = SEND_SETTLING;
+		if (store_submit(sender->core->store, &sender->op))
+			try_again(sender);
+	}
+}
+
+/* --- cleaning up after the merge -------------------------------------------------------------- */
+
+/* Another split may have begun since this op was submitted. */
+static enum err clean(struct apply *apply, void *context)
+{
+	struct divergence_send *sender = context;
+	enum err e;
+
+	if (atomic_load(&sender->core->divergence_log.since))
+		return ERR_OK;
+	e = apply_delete_state(apply, LAST_BATCH_NAME);
+	return e ? e : divergence_log_clean(apply, &sender->must_clean);
+}
+
+static void after_cleaning(struct loop_task *task)
+{
+	struct divergence_send *sender = container_of(task, struct divergence_send, settled);
+
+	sender->stage = SEND_IDLE;
+	divergence_send_continue(sender);
+}
+
+static void clean_up(struct divergence_send *sender)
+{
+	sender->must_clean = false;
+	sender->settled.fn = after_cleaning;
+	sender->op = (struct op){.kind = OP_APPLY, .on_done = on_settled};
+	sender->op.in.apply.fn = clean;
+	sender->op.in.apply.context = sender;
+	if (!store_submit(sender->core->store, &sender->op))
+		sender->stage = SEND_CLEANING;
+}
+
+/* --- interface -------------------------------------------------------------------------------- */
+
+void divergence_send_continue(struct divergence_send *sender)
+{
+	if (sender->stage == SEND_WAITING &&
+	    sender->session != transport_session(sender->core->transport))
+		end_batch(sender); /* its session has ended, so no answer will come */
+	if (sender->stage != SEND_IDLE || sender->again.loop || sender->core->is_stopping ||
+	    sender->core->is_fatal)
+		return;
+	sender->must_clean |= sender->core->election.facts.unfenced || sender->receiver->batch;
+	if (!must_send(sender)) {
+		sender->rounds = 0;
+		sender->is_sent &= sender->core->election.facts.diverged;
+		if (sender->must_clean && sender->core->election.role == PAIR_LEADER)
+			clean_up(sender);
+		return;
+	}
+	sender->is_last = is_demoted(&sender->core->election);
+	sender->fork = sender->core->election.facts.fork;
+	sender->stage = SEND_READING;
+	arena_init(&sender->arena, SIZE_MAX);
+	sender->reading.work = read_changes;
+	sender->reading.done = on_read;
+	if (loop_offload(sender->core->loop, &sender->reading))
+		try_again(sender);
+}
+
+void divergence_send_stop(struct divergence_send *sender)
+{
+	loop_timer_stop(&sender->again);
+	if (sender->stage == SEND_WAITING)
+		end_batch(sender);
+}
+
+void divergence_send_free(struct divergence_send *sender)
+{
+	arena_fini(&sender->arena);
+	store_reader_free(sender->reader);
+}
+
+void divergence_send_receive(void *context, uint64_t session, struct buffer *message)
+{
+	struct divergence_send *sender = context;
+	struct bytes bytes = buffer_bytes(message);
+	Kedge__Stream__PairMergeBatch *batch =
+		kedge__stream__pair_merge_batch__unpack(NULL, bytes.size, bytes.data);
+
+	if (!batch)
+		log_warn("pair: cannot decode the writes that the other member sent after a split"
+			 " brain. Run the same kedge version on both members");
+	else if (batch->is_answer)
+		handle_answer(sender, session, batch);
+	else
+		divergence_apply_receive(sender->receiver, session, message);
+	if (batch)
+		kedge__stream__pair_merge_batch__free_unpacked(batch, NULL);
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* divergence_send.h - the merge after a split brain.  The member that gives way (the sender)
+ * transfers its writes to the member that remains the leader (the receiver).
+ *
+ *     sender (divergence_send.c)                 receiver (divergence_apply.c)
+ *       serves clients                             serves clients
+ *       a batch of changes ----------------------> merges each one (pair_hooks.merge)
+ *       marks the keys as common <---------------- answers when they are durable
+ *       ... until almost nothing is left
+ *       stops serving
+ *       the rest, and its head ------------------> jumps beyond both heads, so that all
+ *       starts to catch up <---------------------- clients relist; merges the rest
+ *
+ * A change has a key, its state at the split, and its current state (divergence_log.h).  An
+ * interrupted merge continues where it stopped.  Only the outcome of the newest batch can be
+ * unknown, so the receiver stores that batch and recognizes changes that arrive again.
+ *
+ * A sender without a divergence log saves its database to a file instead (demote.h).  That happens
+ * if it led with a vote, or if either member ran an older release.
+ *
+ * Threads: the pair's loop; the changes are read in a job.  Internal to shim/pair. */
+#ifndef SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H
+#define SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H
+
+#include "shim/pair/divergence/divergence_apply.h"
+
+struct divergence_send {
+	struct pair_core *core;
+	struct divergence_apply *receiver;
+	enum { SEND_IDLE, SEND_READING, SEND_WAITING, SEND_SETTLING, SEND_CLEANING } stage;
+	bool must_clean; /* records of a finished split may remain */
+	bool is_last; /* this member has stopped serving, and the batch has all remaining changes */
+	bool is_sent; /* the receiver has merged the last batch */
+	unsigned rounds;  /* batches since the merge began */
+	uint64_t session; /* in which the batch was sent */
+	uint64_t number;  /* of the batch; never reused */
+	uint64_t noted;	  /* the number of the newest batch that was settled locally */
+	int64_t fork;
+	struct store_reader *reader;
+	struct loop_job reading;
+	struct arena arena; /* holds the batch */
+	Kedge__Stream__PairMergeBatch batch;
+	struct divergence_log_changes changes;
+	struct bytes terms; /* this member's record of terms (terms.h) */
+	enum err e;
+	struct op op;
+	struct loop_task settled;
+	struct loop_timer again;
+};
+
+/* Call it after each decision.  Starts the next step of the merge if one is due. */
+void divergence_send_continue(struct divergence_send *sender);
+void divergence_send_stop(struct divergence_send *sender);
+void divergence_send_free(struct divergence_send *sender); /* after the loop has ended */
+/* The receiver for TRANSPORT_DIVERGENCE, with the sender as context.  Passes batches to
+ * `receiver`. */
+void divergence_send_receive(void *context, uint64_t session, struct buffer *message);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* review.h - periodic checks of a twin's objects, at the site and at the hub.
+ *
+ * At a site, the review applies the changes that survey.h held once the objection has gone.  It
+ * also reports a node port or cluster IP that the site's apiserver allocated to a second Service.
+ * That happens if the apiserver has not yet noticed a Service from the cloud.
+ *
+ * At a hub, it deletes the Events and heartbeats of a machine that was replaced.  A site's Events
+ * expire with their leases at the site, so nothing else would delete them.
+ *
+ * At the start of an engine, it releases or ignores the keys that an earlier release held for an
+ * operator and that this release would not hold.
+ *
+ * Threads: the engine's. */
+#ifndef SYNC_ENGINE_REVIEW_H
+#define SYNC_ENGINE_REVIEW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The default of kube-apiserver's --event-ttl. */
+#define REVIEW_ORPHAN_AGE_MS (INT64_C(3600) * 1000)
+
+struct engine;
+
+struct review_state {
+	int64_t due_ms;
+	int64_t held_revision;	   /* Held keys were reviewed against the store at this revision. */
+	int64_t services_revision; /* Duplicates up to this revision have been reported. */
+	bool has_checked_upgrade;
+};
+
+void review_tick(struct engine *engine);
+/* review_expiry.c: the hub's part. */
+void review_expire_orphans(struct engine *engine);
+/* review_upgrade.c: the keys that an earlier release held. */
+void review_upgrade(struct engine *engine);
+
+#endif

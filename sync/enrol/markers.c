@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/enrol/markers.h"
+
+#include "sync/enrol/file.h"
+#include "sync/enrol/identity.h"
+
+#define DEFAULTS_TEXT                                                                              \
+	"While this file exists, the defaults are `credentials: keep` and `k3s-bootstrap: "        \
+	"backup`.\n"
+#define REPLACING_TEXT                                                                             \
+	"k3s cannot start until this machine has received the site's data from the hub.\n"         \
+	"If you delete this file, k3s starts with new keys.\n"
+
+enum err markers_write(const char *sync_dir, const struct token *token,
+		       char problem[ENROL_PROBLEM_BYTES])
+{
+	enum err e = ERR_OK;
+
+	if (!file_exists(sync_dir, IDENTITY_FILE))
+		e = file_replace(sync_dir, MARKER_DEFAULTS, BYTES_LITERAL(DEFAULTS_TEXT), problem);
+	if (e)
+		return e;
+	if (!token->is_replacement)
+		return file_remove(sync_dir, MARKER_REPLACING, problem);
+	return file_replace(sync_dir, MARKER_REPLACING, BYTES_LITERAL(REPLACING_TEXT), problem);
+}
+
+enum rules_role markers_site_role(const char *data_dir)
+{
+	char sync_dir[PATH_BYTES];
+
+	return file_exists(folder_of(data_dir, sync_dir), MARKER_DEFAULTS) ? RULES_ROLE_SITE
+									   : RULES_ROLE_EARLY_SITE;
+}
+
+bool markers_is_replacing(const char *data_dir)
+{
+	char sync_dir[PATH_BYTES];
+
+	return file_exists(folder_of(data_dir, sync_dir), MARKER_REPLACING);
+}
+
+enum err markers_end_replacing(const char *data_dir, char problem[ENROL_PROBLEM_BYTES])
+{
+	char sync_dir[PATH_BYTES];
+
+	return file_remove(folder_of(data_dir, sync_dir), MARKER_REPLACING, problem);
+}

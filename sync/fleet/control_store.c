@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* control_store.c - the controller's reads and writes. */
+#include "sync/fleet/control.h"
+
+#include "shim/base/log.h"
+
+struct range_op control_prefix(struct workspace *work, struct bytes prefix)
+{
+	/* Every prefix ends with a slash, and '0' is the next character. */
+	struct bytes stem = bytes_of(prefix.data, prefix.size ? prefix.size - 1 : 0);
+
+	return (struct range_op){.key = prefix,
+				 .end = WORKSPACE_JOIN(work, stem, BYTES_LITERAL("0"))};
+}
+
+struct range_result *control_read(struct fleet_controller *controller, struct workspace *work,
+				  const struct range_op *ranges, size_t count)
+{
+	const struct fleet_store *store = controller->config.store;
+	struct range_result *results = workspace_array(work, count, sizeof(*results));
+
+	controller->has_failed |= work->failed;
+	for (size_t at = 0; at < count && !controller->has_failed; at += FLEET_READ_RANGES_MAX) {
+		size_t part =
+			count - at < FLEET_READ_RANGES_MAX ? count - at : FLEET_READ_RANGES_MAX;
+
+		controller->has_failed =
+			!store->read(store->context, ranges + at, part, &work->arena, results + at);
+		controller->was_too_large = controller->has_failed && store->was_too_large &&
+					    store->was_too_large(store->context);
+	}
+	return controller->has_failed ? NULL : results;
+}
+
+bool control_excuse_size(struct fleet_controller *controller)
+{
+	if (!controller->was_too_large)
+		return false;
+	controller->has_failed = controller->was_too_large = false;
+	return true;
+}
+
+struct kv *control_get(struct fleet_controller *controller, struct workspace *work,
+		       const struct bytes *keys, size_t count, int64_t revision)
+{
+	struct range_op *ranges = workspace_array(work, count, sizeof(*ranges));
+	struct kv *kvs = workspace_array(work, count, sizeof(*kvs));
+	const struct range_result *results;
+
+	for (size_t i = 0; ranges && i < count; i++)
+		ranges[i] = (struct range_op){.key = keys[i], .revision = revision};
+	results = control_read(controller, work, ranges, count);
+	if (!results)
+		return NULL;
+	for (size_t i = 0; i < count; i++)
+		kvs[i] = results[i].kv_count ? results[i].kvs[0] : (struct kv){.key = keys[i]};
+	return kvs;
+}
+
+void control_commit(struct fleet_controller *controller, const struct workspace *work,
+		    struct fleet_commit *commits, size_t count)
+{
+	const struct fleet_store *store = controller->config.store;
+
+	if (!count || controller->has_failed)
+		return;
+	if (work->failed) {
+		log_error("fleet: cannot plan a write: out of memory, or an object is malformed");
+		return;
+	}
+	store->commit(store->context, commits, count);
+	for (size_t i = 0; i < count; i++)
+		controller->is_busy |= commits[i].result == FLEET_COMMITTED;
+}
+
+int64_t control_commit_one(struct fleet_controller *controller, const struct txn_draft *draft)
+{
+	struct fleet_commit commit = txn_draft_finish(draft);
+
+	control_commit(controller, draft->work, &commit, 1);
+	return commit.result == FLEET_COMMITTED ? commit.revision : 0;
+}
+
+struct bytes control_object_key(struct workspace *work, struct bytes key)
+{
+	return WORKSPACE_JOIN(work, BYTES_LITERAL(FLEET_OBJECTS), key);
+}
+
+struct bytes control_placement_key(struct workspace *work,
+				   const struct tracked_placement *placement)
+{
+	return workspace_format(work, FLEET_OBJECTS PLACEMENT_KEYS "%s", placement->name);
+}
+
+struct bytes control_rollout_key(struct workspace *work, const struct tracked_placement *placement)
+{
+	return workspace_format(work, FLEET_ROLLOUTS "%s", placement->name);
+}
+
+void control_fence(struct txn_draft *draft, const struct tracked_placement *placement)
+{
+	txn_draft_require(draft, control_placement_key(draft->work, placement),
+			  placement->spec_revision);
+	txn_draft_require(draft, control_rollout_key(draft->work, placement),
+			  placement->rollout_revision);
+}
+
+void control_doubt(struct fleet_controller *controller, const struct tracked_placement *placement)
+{
+	struct workspace work;
+
+	workspace_init(&work);
+	fleet_controller_notify(controller, control_placement_key(&work, placement));
+	fleet_controller_notify(controller, control_rollout_key(&work, placement));
+	workspace_fini(&work);
+}
+
+bool control_save_rollout(struct fleet_controller *controller, struct tracked_placement *placement,
+			  const struct rollout *rollout, struct txn_draft *draft)
+{
+	struct workspace *work = draft->work;
+	struct fleet_commit commit;
+
+	control_fence(draft, placement);
+	txn_draft_put(draft, control_rollout_key(work, placement), rollout_write(work, rollout));
+	commit = txn_draft_finish(draft);
+	control_commit(controller, work, &commit, 1);
+	if (commit.result == FLEET_CONFLICT)
+		control_doubt(controller, placement);
+	if (commit.result != FLEET_COMMITTED)
+		return false;
+	if (strcmp(placement->rollout.current, rollout->current) != 0)
+		control_queue_sites_of(controller, placement, false);
+	placement->rollout = *rollout;
+	placement->rollout_revision = commit.revision;
+	return true;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* held_check.h - records in a receipt whether its site holds changes after the delivery.
+ *
+ * A gate can hold delivered objects and let the receipt pass, so the controller manager's answer
+ * does not prove that the site's clients see the objects.  The site's kedge therefore looks for
+ * held changes after that answer, and writes the result into the receipt.  For a site of release
+ * 0.3.0 or earlier, its hub writes the result, which it takes from the site's health reports.
+ *
+ * This is the only part of sync/fleet that runs in `kedge serve`.
+ * Ownership: the caller's, zeroed; it must outlive the engine.  Threads: the engine's.
+ * Errors: none are reported.  The next call repeats what has failed. */
+#ifndef SYNC_FLEET_HELD_CHECK_H
+#define SYNC_FLEET_HELD_CHECK_H
+
+#include "sync/engine/engine.h"
+
+struct held_check {
+	size_t writes; /* that the engine has not finished */
+};
+
+/* At a site, once a second, for the link to its hub. */
+void held_check_at_site(struct held_check *check, struct engine *engine,
+			const struct engine_peer *hub);
+
+/* What a hub remembers of the health reports on one link; zeroed when the link comes up. */
+struct held_reports {
+	int64_t revision; /* of the hub's store, when the last report arrived */
+};
+
+/* At a hub, for each health report of a site that does not check its own receipts. */
+void held_check_at_hub(struct held_check *check, struct engine *engine,
+		       struct held_reports *reports, bool reports_held);
+
+#endif

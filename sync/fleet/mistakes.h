@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mistakes.h - switches that remove one guard of the controller's invariants, so that tests can be
+ * seen to fail without it.  docs/internals/fleet.md lists the invariants by number.
+ *
+ * The product has none of them: fleet_mistake() is false unless FLEET_MISTAKES is defined. */
+#ifndef SYNC_FLEET_MISTAKES_H
+#define SYNC_FLEET_MISTAKES_H
+
+#define FLEET_MISTAKE_TABLE(X) \
+	X(TWO_OWNERS, 1, "two-owners", "an object of another Placement is delivered too") \
+	X(NO_CAS, 2, "no-cas", "an object is written without comparing its revision") \
+	X(OLD_ANSWER, 2, "old-answer", "a delivery begins after an answer of any age") \
+	X(NO_ANSWER, 2, "no-answer", "a delivery begins before the site has answered") \
+	X(ANY_STAGE, 3, "any-stage", "every site gets the current revision") \
+	X(NO_FENCE, 3, "no-fence", "a delivery does not compare the rollout and the Placement") \
+	X(EARLY_RECEIPT, 4, "early-receipt", "the first transaction already names the revision") \
+	X(NO_RECEIPT_CAS, 5, "no-receipt-cas", "a receipt is written without comparing it") \
+	X(OVERWRITE, 6, "overwrite", "fields that the revision does not change are written") \
+	X(PRUNE_UNSELECTED, 7, "prune-unselected", "a site that is not selected is uninstalled") \
+	X(PRUNE_UNAPPROVED, 7, "prune-unapproved", "removals need no approval") \
+	X(STEP_BACK, 7, "step-back", "a site that changes its stage gets an older revision") \
+	X(REMEMBERED, 8, "remembered", "a stage that passed once counts as complete") \
+	X(NO_CHECK, 8, "no-check", "a site is ready before it has looked for held changes") \
+	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check")
+
+enum fleet_mistake_number {
+#define FLEET_MISTAKE_NUMBER(name, invariant, word, text) FLEET_MISTAKE_##name,
+	FLEET_MISTAKE_TABLE(FLEET_MISTAKE_NUMBER)
+#undef FLEET_MISTAKE_NUMBER
+		FLEET_MISTAKE_COUNT
+};
+
+#ifdef FLEET_MISTAKES
+extern unsigned fleet_mistakes; /* one bit for each number; the test program defines it */
+#define fleet_mistake(name) ((fleet_mistakes >> FLEET_MISTAKE_##name & 1U) != 0)
+#else
+#define fleet_mistake(name) 0
+#endif
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* object_kind.h - how delivery treats each resource, by object key.  Pure. */
+#ifndef SYNC_FLEET_OBJECT_KIND_H
+#define SYNC_FLEET_OBJECT_KIND_H
+
+#include "sync/fleet/workspace.h"
+
+enum object_trait {
+	KIND_NEVER_DELETED = 1 << 0, /* deleting it would delete data or other objects */
+	KIND_NEVER_UPDATED = 1 << 1, /* the site writes a binding into its spec */
+	KIND_WORKLOAD = 1 << 2,	     /* removing it needs approval */
+	KIND_RUNS_ONCE = 1 << 3,     /* creating it again has an effect, even with the same spec */
+	KIND_SITE_EDITS_SPEC = 1 << 4, /* a new spec needs a new object */
+	KIND_OWN_STATUS = 1 << 5,      /* the fleet apiserver maintains the status itself */
+	KIND_NO_STATUS = 1 << 6,       /* set for common kinds, to save reading and decoding them */
+};
+
+struct object_kind {
+	const char *prefix;
+	int order; /* lower numbers are written first, and deleted last */
+	unsigned traits;
+	const char *immutable; /* a path that differs if the site created the object again */
+};
+
+/* Never NULL. */
+const struct object_kind *object_kind_of(struct bytes key);
+/* Whether the resource has one of the traits. */
+bool object_kind_has(struct bytes key, unsigned traits);
+/* Empty for a cluster-scoped object.  A Namespace counts as being in itself. */
+struct bytes object_key_namespace(struct bytes key);
+
+#endif

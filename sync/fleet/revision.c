@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/fleet/revision.h"
+
+#include "api/reader.h"
+#include "sync/fleet/object_kind.h"
+#include "sync/fleet/object_rules.h"
+#include "sync/merge/choice.h"
+#include "sync/query/object_json.h"
+#include "sync/reconcile/digest.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NAME_MASK UINT64_C(0xffffffffff)
+#define NAMED_REMOVALS_MAX 4
+#define CLUSTER_IP "spec.clusterIP"
+#define POD_QOS_CLASS 9 /* in PodStatus */
+
+enum { ENTRY_KEY = 1, ENTRY_HASH = 2, ENTRY_VALUE = 3 };
+
+const struct fleet_revision revision_empty = {.name = ""};
+
+/* --- one object ------------------------------------------------------------------------------- */
+
+static bool counts_for_name(const struct column_id *id)
+{
+	if (stored_column_in(id, "metadata", "uid"))
+		return true;
+	return !column_is_account(id) && !stored_column_in(id, "status", NULL) &&
+	       !text_equals(id->entry, TEMPLATE_GENERATION);
+}
+
+static uint64_t hash_object(struct workspace *work, struct bytes key,
+			    const struct stored_object *object)
+{
+	struct bytes *parts = workspace_array(work, 2 * object->object.count + 1, sizeof(*parts));
+	uint8_t digest[sizeof(uint64_t)];
+	uint64_t hash = 0;
+	size_t count = 0;
+
+	if (!parts)
+		return 0;
+	parts[count++] = key;
+	for (size_t i = 0; i < object->object.count; i++) {
+		const struct column *column = &object->object.columns[i];
+
+		if (!counts_for_name(&column->id))
+			continue;
+		/* In JSON, a label and an annotation can have the same bytes. */
+		parts[count++] =
+			workspace_format(work, "\n%.*s.%.*s %zu:", BYTES_ARGS(column->id.field),
+					 BYTES_ARGS(column->id.sub), column->bytes.size);
+		parts[count++] = column->bytes;
+	}
+	digest_of(parts, count, sizeof(digest), digest);
+	for (size_t i = 0; i < sizeof(digest); i++)
+		hash = hash << 8 | digest[i];
+	return hash;
+}
+
+static bool has_finalizer(const struct stored_object *object, const char *name)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		const struct column_id *id = &object->object.columns[i].id;
+
+		if (stored_column_in(id, "metadata", "finalizers") && text_equals(id->entry, name))
+			return true;
+	}
+	return false;
+}
+
+static bool is_never_delivered(struct workspace *work, struct bytes key,
+			       const struct stored_object *object)
+{
+	if (key_starts_with(key, "kedge.dev/") || key_starts_with(key, "events/") ||
+	    text_equals(key, PLACEMENT_DEFINITION))
+		return true;
+	/* Flux marks the objects that it reconciles here.  Its other objects are for the sites. */
+	if (has_finalizer(object, "finalizers.fluxcd.io"))
+		return true;
+	/* Helm keeps its releases in Secrets, or optionally in ConfigMaps. */
+	return (key_starts_with(key, "secrets/") || key_starts_with(key, "configmaps/")) &&
+	       text_equals(stored_entry(work, object, "labels", "owner"), "helm");
+}
+
+static struct bytes find_placement(struct workspace *work, struct bytes key,
+				   const struct stored_object *object)
+{
+	struct bytes name = stored_entry(work, object, "labels", PLACEMENT_LABEL);
+
+	if (!name.size)
+		name = object_key_namespace(key);
+	if (!name.size)
+		name = stored_entry(work, object, "annotations", "meta.helm.sh/release-namespace");
+	return text_equals(name, "none") ? BYTES_LITERAL("") : name;
+}
+
+static const char *find_refusal(struct workspace *work, struct bytes key,
+				const struct stored_object *object)
+{
+	struct bytes namespace = object_key_namespace(key);
+
+	if (!object->object.count)
+		return "is encrypted, or is stored in an encoding other than protobuf and JSON";
+	if (stored_column(object, "metadata", "ownerReferences"))
+		return "has ownerReferences, so the sites' garbage collectors would delete it";
+	if (text_equals(namespace, RECEIPT_NAMESPACE))
+		return "is in the namespace " RECEIPT_NAMESPACE ", which is reserved for receipts";
+	if (bytes_equal(key, workspace_format(work, "configmaps/%.*s/site", BYTES_ARGS(namespace))))
+		return "has the name of the ConfigMap that holds each site's values";
+	return NULL;
+}
+
+static bool has_custom_finalizer(const struct stored_object *object)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		const struct column_id *id = &object->object.columns[i].id;
+
+		if (id->part == PART_ENTRY && stored_column_in(id, "metadata", "finalizers") &&
+		    !key_starts_with(id->entry, "kubernetes.io/") &&
+		    !text_equals(id->entry, "orphan") &&
+		    !text_equals(id->entry, "foregroundDeletion"))
+			return true;
+	}
+	return false;
+}
+
+static bool is_in_excluded_namespace(struct workspace *work, const struct rules *rules,
+				     struct bytes key)
+{
+	struct bytes name = object_key_namespace(key);
+	const struct stored_object none = {0};
+	const struct object_question question = {
+		rules, "", workspace_format(work, "namespaces/%.*s", BYTES_ARGS(name)), &none};
+
+	return name.size && !object_rules_send_down(work, &question);
+}
+
+void revision_classify(struct workspace *work, const struct rules *rules, struct bytes key,
+		       struct bytes value, struct fleet_member *ret_member)
+{
+	struct stored_object object;
+	const struct object_question question = {rules, "", key, &object};
+	bool is_sent, is_member;
+
+	stored_open(work, value, &object);
+	*ret_member = (struct fleet_member){
+		.generation = stored_generation(&object),
+		.is_terminating = stored_is_terminating(&object),
+		.has_custom_finalizer = has_custom_finalizer(&object),
+	};
+	if (is_never_delivered(work, key, &object))
+		return;
+	is_sent = object_rules_send_down(work, &question);
+	/* A missing namespace is more than a warning: the member prevents the release. */
+	is_member = is_sent || is_in_excluded_namespace(work, rules, key);
+	snprintf(is_member ? ret_member->placement : ret_member->excluded_from, FLEET_NAME_BYTES,
+		 "%s", (const char *)WORKSPACE_JOIN(work, find_placement(work, key, &object)).data);
+	if (!is_member)
+		return;
+	ret_member->hash = hash_object(work, key, &object);
+	ret_member->refusal =
+		is_sent ? find_refusal(work, key, &object)
+			: "is in a namespace that the sync rules do not send to sites";
+}
+
+void revision_name(uint64_t sum, char ret_name[REVISION_NAME_BYTES])
+{
+	snprintf(ret_name, REVISION_NAME_BYTES, "%010llx", (unsigned long long)(sum & NAME_MASK));
+}
+
+/* --- the stored form -------------------------------------------------------------------------- */
+
+static bool is_delivered(const struct column_id *id)
+{
+	if (stored_column_in(id, "status", NULL))
+		return id->part == PART_ENTRY && text_equals(id->sub, "storedVersions");
+	return !stored_is_status_manager(id);
+}
+
+/* An apiserver sets a Pod's QoS class at creation, and refuses a status that changes it. */
+static void add_pod_status(struct stored_edit *edit, const struct stored_object *pod)
+{
+	const struct column *rest = stored_column(pod, "status", "");
+	struct workspace *work = edit->work;
+	struct bytes status;
+
+	if (!rest || pod->type.format != OBJECT_PROTO)
+		return;
+	status = WORKSPACE_JOIN(work, workspace_field(work, 1, BYTES_LITERAL("Pending")),
+				workspace_field(work, POD_QOS_CLASS,
+						stored_proto_field(rest->bytes, POD_QOS_CLASS)));
+	stored_edit_add(edit, &(struct column){rest->id, status});
+}
+
+struct bytes revision_encode_object(struct workspace *work, struct bytes key, struct bytes value)
+{
+	struct stored_object object;
+	struct stored_edit edit;
+	struct bytes hash;
+
+	stored_open(work, value, &object);
+	edit = stored_edit_empty(work, &object);
+	for (size_t i = 0; i < object.object.count; i++)
+		if (is_delivered(&object.object.columns[i].id))
+			stored_edit_add(&edit, &object.object.columns[i]);
+	if (key_starts_with(key, "pods/"))
+		add_pod_status(&edit, &object);
+	value = stored_edit_finish(&edit);
+	hash = workspace_number(work, ENTRY_HASH, (int64_t)hash_object(work, key, &object));
+	return WORKSPACE_JOIN(work, workspace_field(work, ENTRY_KEY, key), hash,
+			      workspace_field(work, ENTRY_VALUE, value));
+}
+
+static int by_key(const void *a, const void *b)
+{
+	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+static bool read_object(struct reader *reader, struct revision_object *ret_object)
+{
+	struct field key, hash, value;
+
+	if (!reader_next(reader, &key))
+		return false;
+	if (!reader_next(reader, &hash) || !reader_next(reader, &value) ||
+	    key.type != FIELD_BYTES || hash.type != FIELD_VARINT || value.type != FIELD_BYTES) {
+		reader->malformed = true;
+		return false;
+	}
+	*ret_object = (struct revision_object){key.bytes, value.bytes, hash.value};
+	return true;
+}
+
+struct fleet_revision *revision_decode(struct bytes encoded)
+{
+	struct reader reader = reader_of(encoded);
+	struct fleet_revision *revision;
+	struct revision_object object;
+	uint64_t sum = 0;
+	size_t count = 0;
+	void *copy;
+
+	for (; read_object(&reader, &object); count++)
+		sum += object.hash;
+	if (reader.malformed)
+		return NULL;
+	revision = calloc(1, sizeof(*revision) + count * sizeof(object) + encoded.size);
+	if (!revision)
+		return NULL;
+	revision->objects = (struct revision_object *)(revision + 1);
+	copy = revision->objects + count;
+	if (encoded.size)
+		memcpy(copy, encoded.data, encoded.size);
+	reader = reader_of(bytes_of(copy, encoded.size));
+	while (read_object(&reader, &object))
+		revision->objects[revision->count++] = object;
+	qsort(revision->objects, count, sizeof(object), by_key);
+	revision_name(sum, revision->name);
+	return revision;
+}
+
+const struct revision_object *revision_find(const struct fleet_revision *revision, struct bytes key)
+{
+	if (!revision->count)
+		return NULL;
+	return bsearch(&key, revision->objects, revision->count, sizeof(*revision->objects),
+		       by_key);
+}
+
+/* --- removals --------------------------------------------------------------------------------- */
+
+/* A Service that was created again at the fleet apiserver usually has a new cluster IP.  The sites
+ * must then delete their Service, which breaks its connections. */
+static bool changes_cluster_ip(const struct revision_object *old, const struct revision_object *new)
+{
+	json_t *a, *b;
+	bool changes;
+
+	if (old->hash == new->hash || !key_starts_with(old->key, "services/specs/"))
+		return false;
+	a = stored_json(old->value);
+	b = stored_json(new->value);
+	changes = object_json_text(a, CLUSTER_IP)[0] && object_json_text(b, CLUSTER_IP)[0] &&
+		  !object_json_is(b, CLUSTER_IP, object_json_text(a, CLUSTER_IP));
+	json_decref(a);
+	json_decref(b);
+	return changes;
+}
+
+bool revision_needs_approval(const struct fleet_revision *previous,
+			     const struct fleet_revision *next,
+			     char ret_message[FLEET_MESSAGE_BYTES])
+{
+	char names[FLEET_MESSAGE_BYTES] = "", longer[FLEET_MESSAGE_BYTES];
+	size_t deletable = 0, removed = 0;
+	bool is_disruptive = false;
+
+	for (size_t i = 0; i < previous->count; i++) {
+		struct bytes key = previous->objects[i].key;
+		const struct revision_object *successor = revision_find(next, key);
+
+		if (object_kind_has(key, KIND_NEVER_DELETED))
+			continue;
+		deletable++;
+		if (successor && !changes_cluster_ip(&previous->objects[i], successor))
+			continue;
+		is_disruptive |= successor || object_kind_has(key, KIND_WORKLOAD);
+		if (++removed > NAMED_REMOVALS_MAX)
+			continue;
+		message_set(longer, "%s%s%.*s%s", names, names[0] ? ", " : "", BYTES_ARGS(key),
+			    successor ? " to give it a new cluster IP" : "");
+		TEXT_SET(names, longer);
+	}
+	if (!is_disruptive && removed * 4 <= deletable)
+		return false;
+	message_set(ret_message, "removes %zu of %zu objects (%s%s)", removed, deletable, names,
+		    removed > NAMED_REMOVALS_MAX ? ", ..." : "");
+	return true;
+}

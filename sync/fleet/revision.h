@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* revision.h - a revision: the objects of one Placement at one moment, named by their content.
+ *
+ * The name ignores status, generation and managedFields, so applying old manifests gives the old
+ * name.  It includes UIDs, so an object that is deleted and created again gives a new name.
+ * Ownership: a decoded revision owns its memory.  Pure. */
+#ifndef SYNC_FLEET_REVISION_H
+#define SYNC_FLEET_REVISION_H
+
+#include "sync/fleet/stored.h"
+#include "sync/rules/rules.h"
+
+/* What the controller remembers about one object of the fleet apiserver. */
+struct fleet_member {
+	char placement[FLEET_NAME_BYTES];     /* "": the object is not delivered */
+	char excluded_from[FLEET_NAME_BYTES]; /* the Placement, if the sync rules exclude it */
+	uint64_t hash; /* of the key and of what the revision's name covers */
+	int64_t generation;
+	bool is_terminating;
+	bool has_custom_finalizer; /* one that is not Kubernetes' own */
+	const char *refusal;	   /* why no revision may contain it, or NULL; a static text */
+};
+
+void revision_classify(struct workspace *work, const struct rules *rules, struct bytes key,
+		       struct bytes value, struct fleet_member *ret_member);
+/* The argument is the sum of the hashes of all members. */
+void revision_name(uint64_t sum, char ret_name[REVISION_NAME_BYTES]);
+
+struct revision_object {
+	struct bytes key;
+	struct bytes value; /* without the status */
+	uint64_t hash;
+};
+
+struct fleet_revision {
+	char name[REVISION_NAME_BYTES];
+	struct revision_object *objects; /* in the order of their keys */
+	size_t count;
+};
+
+extern const struct fleet_revision revision_empty;
+
+/* One object of the fleet apiserver as it is stored in a revision.  The stored form of a revision
+ * is these entries, one after the other in any order. */
+struct bytes revision_encode_object(struct workspace *work, struct bytes key, struct bytes value);
+/* One allocation, which free() releases.  NULL: the bytes are damaged, or memory ran out. */
+struct fleet_revision *revision_decode(struct bytes encoded);
+
+const struct revision_object *revision_find(const struct fleet_revision *revision,
+					    struct bytes key);
+
+/* Whether `next` removes a workload or more than a quarter of the objects, or changes a Service's
+ * cluster IP.  If it does, the message names the objects. */
+bool revision_needs_approval(const struct fleet_revision *previous,
+			     const struct fleet_revision *next,
+			     char ret_message[FLEET_MESSAGE_BYTES]);
+
+#endif

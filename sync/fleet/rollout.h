@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rollout.h - the stored record of a Placement's rollout, and the decision for each stage.
+ *
+ * The record outlives the Placement.  It holds only what cannot be computed from the sites:
+ * which revision is current, the approvals, and what each stage last passed.  Pure. */
+#ifndef SYNC_FLEET_ROLLOUT_H
+#define SYNC_FLEET_ROLLOUT_H
+
+#include "sync/fleet/placement.h"
+#include "sync/fleet/receipt.h"
+
+struct rollout_stage {
+	char name[FLEET_NAME_BYTES];
+	bool is_open;	  /* its sites may get the current revision */
+	bool is_approved; /* for the current release */
+	int64_t soak_since_ms;
+	char passed[REVISION_NAME_BYTES];
+	int64_t passed_sequence;
+};
+
+struct rollout {
+	char current[REVISION_NAME_BYTES]; /* "": no revision has been released */
+	int64_t sequence;		   /* counts releases; a rollback is one, too */
+	char pending[REVISION_NAME_BYTES]; /* a revision whose removals need approval */
+	bool is_pending_approved;
+	char history[REVISION_HISTORY][REVISION_NAME_BYTES]; /* the newest first */
+	struct rollout_stage stages[PLACEMENT_STAGES_MAX];
+	size_t stage_count;
+};
+
+/* An empty or damaged value gives an empty record. */
+void rollout_read(struct bytes value, struct rollout *ret_rollout);
+struct bytes rollout_write(struct workspace *work, const struct rollout *rollout);
+
+/* Makes a revision the current one.  All stages close until the next decision. */
+void rollout_release(struct rollout *rollout, const char *revision);
+bool rollout_refers_to(const struct rollout *rollout, const char *revision);
+
+/* --- the decision ----------------------------------------------------------------------------- */
+
+struct stage_counts {
+	int64_t selected;
+	int64_t states[DELIVERY_STATES];
+	int64_t ready; /* Ready, and Modified unless a local value won against the revision */
+	int64_t ready_disconnected; /* those of them whose status may be out of date */
+};
+
+enum stage_phase {
+	STAGE_PENDING,
+	STAGE_NEEDS_APPROVAL,
+	STAGE_PROGRESSING,
+	STAGE_NEEDS_SITES,
+	STAGE_SOAKING,
+	STAGE_PASSED,
+	STAGE_HALTED,
+	STAGE_PHASES
+};
+
+extern const char *const stage_phase_names[STAGE_PHASES];
+
+struct rollout_situation {
+	struct stage_counts counts[PLACEMENT_STAGES_MAX];
+	bool is_withdrawn; /* the fleet's objects are no longer those of the current revision */
+	int64_t now_ms;
+};
+
+struct rollout_verdict {
+	enum stage_phase phases[PLACEMENT_STAGES_MAX];
+	size_t stage; /* the first halted stage, or the first unfinished one, or the last */
+	bool is_complete;
+};
+
+/* Updates the record, whose stages are afterwards those of the valid Placement. */
+void rollout_decide(const struct placement *placement, const struct rollout_situation *situation,
+		    struct rollout *rollout, struct rollout_verdict *ret_verdict);
+int64_t rollout_sites_needed(const struct placement_stage *stage,
+			     const struct stage_counts *counts);
+int64_t rollout_failures_allowed(const struct placement_stage *stage,
+				 const struct stage_counts *counts);
+
+struct rollout_target {
+	const char *revision; /* "": the site gets nothing */
+	int64_t sequence;
+};
+
+/* The revision that a site in this stage should have now. */
+struct rollout_target rollout_target_of(const struct rollout *rollout, size_t stage,
+					const struct receipt *receipt);
+
+#endif

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* object_formats.h - the decoders behind object_json.h.  Internal to sync/query.
+ *
+ * A function that returns JSON returns NULL for malformed input, and the caller owns the result. */
+#ifndef SYNC_QUERY_OBJECT_FORMATS_H
+#define SYNC_QUERY_OBJECT_FORMATS_H
+
+#include "sync/query/object_json.h"
+
+/* The state of one call of object_json_decode(). */
+struct object_decoder {
+	bool skip_managed_fields;
+	bool has_unknown_fields;
+	bool is_unknown_kind;
+	size_t values_left;
+	unsigned depth;
+};
+
+/* `envelope` is a runtime.Unknown, without the magic number before it. */
+json_t *object_from_proto(struct object_decoder *decoder, struct bytes envelope);
+json_t *object_from_cbor(struct object_decoder *decoder, struct bytes cbor);
+/* JSON, or CBOR that starts with its magic number. */
+json_t *object_from_document(struct object_decoder *decoder, struct bytes document);
+
+/* As in Go, each byte that is not UTF-8 becomes U+FFFD. */
+json_t *object_string(struct bytes text);
+json_t *object_base64(struct bytes bytes);
+
+#endif

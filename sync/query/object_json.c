@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/query/object_json.h"
+
+#include "shim/base/base64.h"
+#include "shim/base/buffer.h"
+#include "shim/base/utf8.h"
+#include "sync/query/object_formats.h"
+#include "sync/slice.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+
+#define PROTO_MAGIC "k8s" /* and a NUL */
+#define CBOR_MAGIC "\xd9\xd9\xf7"
+#define ENCRYPTED_PREFIX "k8s:enc:"
+
+json_t *object_string(struct bytes text)
+{
+	struct buffer valid = BUFFER_INIT(3 * text.size);
+	json_t *string = NULL;
+	bool ok = true;
+
+	if (utf8_is_valid(text))
+		return json_stringn_nocheck(text.size ? (const char *)text.data : "", text.size);
+	while (ok && text.size) {
+		size_t size = utf8_size(text);
+
+		ok = buffer_append(&valid, size ? bytes_of(text.data, size)
+						: BYTES_LITERAL("\xef\xbf\xbd"));
+		size += !size;
+		text = bytes_of(text.data + size, text.size - size);
+	}
+	if (ok)
+		string = json_stringn_nocheck((const char *)buffer_bytes(&valid).data, valid.size);
+	buffer_fini(&valid);
+	return string;
+}
+
+json_t *object_base64(struct bytes bytes)
+{
+	char *text = malloc(BASE64_BYTES(bytes.size));
+	json_t *string;
+
+	if (!text)
+		return NULL;
+	string = json_stringn_nocheck(text, base64_encode(text, bytes, BASE64_STANDARD));
+	free(text);
+	return string;
+}
+
+json_t *object_from_document(struct object_decoder *decoder, struct bytes document)
+{
+	const size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
+	json_error_t error;
+	json_t *json;
+
+	if (slice_skip(&document, CBOR_MAGIC))
+		return object_from_cbor(decoder, document);
+	if (!document.size)
+		return NULL;
+	json = json_loadb((const char *)document.data, document.size, flags, &error);
+	/* Go writes floats below 1e21 without an exponent, so they look like huge integers. */
+	if (!json && json_error_code(&error) == json_error_numeric_overflow)
+		json = json_loadb((const char *)document.data, document.size,
+				  flags | JSON_DECODE_INT_AS_REAL, NULL);
+	return json;
+}
+
+static bool finish_metadata(json_t *object, const struct object_json_options *options)
+{
+	json_t *metadata = json_object_get(object, "metadata");
+
+	if (!json_is_object(metadata))
+		return !metadata;
+	if (options->skip_managed_fields)
+		json_object_del(metadata, "managedFields");
+	return !options->revision ||
+	       !json_object_set_new_nocheck(metadata, "resourceVersion",
+					    json_sprintf("%" PRId64, options->revision));
+}
+
+enum object_json_result object_json_decode(struct bytes value,
+					   const struct object_json_options *options,
+					   struct object_json *ret_object)
+{
+	static const struct object_json_options defaults;
+	const size_t magic = sizeof(PROTO_MAGIC);
+	struct object_decoder decoder = {.values_left = OBJECT_JSON_VALUES_MAX};
+	json_t *json;
+
+	if (!options)
+		options = &defaults;
+	decoder.skip_managed_fields = options->skip_managed_fields;
+	if (slice_skip(&value, ENCRYPTED_PREFIX))
+		return OBJECT_JSON_ENCRYPTED;
+	if (value.size >= magic && !memcmp(value.data, PROTO_MAGIC, magic))
+		json = object_from_proto(&decoder,
+					 bytes_of(value.data + magic, value.size - magic));
+	else
+		json = object_from_document(&decoder, value);
+	if (!*object_json_text(json, "apiVersion") || !*object_json_text(json, "kind") ||
+	    !finish_metadata(json, options)) {
+		json_decref(json);
+		return decoder.is_unknown_kind ? OBJECT_JSON_UNKNOWN_KIND : OBJECT_JSON_MALFORMED;
+	}
+	*ret_object = (struct object_json){json, decoder.has_unknown_fields};
+	return OBJECT_JSON_OK;
+}
+
+const char *object_json_problem(enum object_json_result result)
+{
+	switch (result) {
+	case OBJECT_JSON_OK:
+		return "the value is valid";
+	case OBJECT_JSON_ENCRYPTED:
+		return "the value is encrypted";
+	case OBJECT_JSON_UNKNOWN_KIND:
+		return "this release of kedge does not know the object's kind or API version";
+	case OBJECT_JSON_MALFORMED:
+		break;
+	}
+	return "the value is not a valid Kubernetes object, or is too large to decode";
+}
+
+json_t *object_json_at(const json_t *json, const char *path)
+{
+	for (;;) {
+		size_t size = strcspn(path, ".");
+		json_t *member = json_object_getn(json, path, size);
+
+		if (!member || !path[size])
+			return member;
+		json = member;
+		path += size + 1;
+	}
+}
+
+const char *object_json_text(const json_t *json, const char *path)
+{
+	const char *text = json_string_value(object_json_at(json, path));
+
+	return text ? text : "";
+}
+
+int64_t object_json_integer(const json_t *json, const char *path)
+{
+	return json_integer_value(object_json_at(json, path));
+}
+
+bool object_json_is(const json_t *json, const char *path, const char *text)
+{
+	return !strcmp(object_json_text(json, path), text);
+}
+
+json_t *object_json_condition(const json_t *object, const char *type)
+{
+	const json_t *conditions = object_json_at(object, "status.conditions");
+
+	for (size_t i = 0; i < json_array_size(conditions); i++)
+		if (object_json_is(json_array_get(conditions, i), "type", type))
+			return json_array_get(conditions, i);
+	return NULL;
+}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes the results of a run into the marked tables of docs/reference/performance.md."""
+import os
+import shutil
+
+import card
+import extra
+import rows as plan
+from report import markdown, number
+
+SERVERS = ("kedge", "etcd", "kine")
+MIB = 1024 * 1024
+
+
+class Page:
+    """Each table has the medians of the rounds."""
+
+    def __init__(self, results):
+        self.results = results
+
+    def of(self, row, metric, servers=SERVERS, divided_by=1):
+        found = [self.results.median(row, server, metric) for server in servers]
+        return [number(value if value is None else value / divided_by) for value in found]
+
+    def loads(self):
+        lines = []
+        every = [(row.name, row.title, row.metric) for row in plan.ROWS]
+        for name, title, metric in every + [(row, title, "rate") for row, title in plan.KUBE]:
+            own, other = (self.results.median(name, server, metric) for server in ("kedge", "etcd"))
+            if own is None:
+                continue
+            lines.append([title, *self.of(name, metric),
+                          f"{own / other:.1f}" if other else "-",
+                          "; ".join(self.of(name, "p99_us", divided_by=1000))])
+        return markdown(["Requests per second", "kedge", "etcd", "kine", "kedge / etcd", "p99, ms (kedge; etcd; kine)"],
+                        lines)
+
+    def process(self):
+        written = [(name, f"{title}: {row.title}", metric, "B")
+                   for _, title, metric, names, _, _ in plan.SHARES if metric == "written_bytes"
+                   for name in names for row in plan.ROWS if row.name == name]
+        single = [figure[:4] for figure in plan.FIGURES if not figure[0].startswith(("sync", "sites", "pair"))]
+        return markdown(["Measurement", "kedge", "etcd", "kine"],
+                        [[f"{title}, {unit}", *self.of(row, metric)]
+                         for row, title, metric, unit in [*single, *written]
+                         if self.results.median(row, "kedge", metric) is not None])
+
+    def sites(self):
+        lines = [[f"{title}, {unit}", *self.of(row, metric, ("kedge",))]
+                 for row, title, metric, unit, *_ in plan.FIGURES
+                 if row.startswith(("sync", "sites")) and self.results.median(row, "kedge", metric) is not None]
+        return markdown(["Measurement", "Result"], lines)
+
+    def growth(self):
+        sizes = extra.GROWTH_KEYS[1:]
+        lines = [[f"{title}, {server}", *(self.of(f"{row}:{keys}", "cpu_us", (server,))[0] for keys in sizes)]
+                 for row, title in (("grow_keys_get", "One get"), ("grow_keys_list", "List of 500"))
+                 for server in ("kedge", "etcd")]
+        return markdown(["Server CPU time, us", *(f"{keys:,} keys" for keys in sizes)], lines)
+
+    def last_sample(self, server, metric, divided_by):
+        values = [line[metric] for line in self.results.lines if line["row"] == "steady" and line["server"] == server]
+        return number(values[-1] / divided_by if values else None)
+
+    def steady(self):
+        whole = (("Median latency, ms", "p50_us", 1000), ("p99, ms", "p99_us", 1000), ("p99.9, ms", "p999_us", 1000),
+                 ("Server CPU per update, us", "cpu_us", 1), ("Disk writes per update, kB", "written_bytes", 1000))
+        last = (("Memory at the end, MiB", "rss_kib", 1024), ("Files at the end, MiB", "data_bytes", MIB))
+        lines = [[title, *self.of("steady_whole", metric, divided_by=unit)] for title, metric, unit in whole]
+        lines += [[title, *(self.last_sample(server, metric, unit) for server in SERVERS)]
+                  for title, metric, unit in last]
+        return markdown(["Measurement", *SERVERS], lines)
+
+    def pair(self):
+        lines = []
+        for prefix, title in (("pair", "All processes share two cores"),
+                              ("pair_apart", "One core for each server, client at the follower")):
+            for shape, load in (("1x1", "1 client"), ("10x100", "10 x 100")):
+                times = self.results.median(f"{prefix}_{shape}_share", "kedge", "times")
+                lines.append([title, load, *self.of(f"{prefix}_{shape}", "rate", ("kedge", "pair", "members")),
+                              number(times and 1 / times)])
+        return markdown(["Puts per second", "Load", "Single server", "Pair", "etcd, 3 members", "Pair / single"], lines)
+
+
+def publish(out, docs, results):
+    """Puts the tables between their marks in docs/reference/performance.md, and the pictures into docs/img."""
+    path = os.path.join(docs, "reference", "performance.md")
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    page = Page(results)
+    for name, table in (("loads", page.loads()), ("process", page.process()), ("sites", page.sites()),
+                        ("growth", page.growth()), ("steady", page.steady()), ("pair", page.pair()),
+                        ("card", card.table(results, markdown, number))):
+        head, _, rest = text.partition(f"<!-- {name} -->\n")
+        _, mark, tail = rest.partition(f"<!-- end of {name} -->\n")
+        if not mark:
+            raise ValueError(f"{path} has no place for the table {name}")
+        text = f"{head}<!-- {name} -->\n{table}<!-- end of {name} -->\n{tail}"
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+    shutil.copytree(os.path.join(out, "img"), os.path.join(docs, "img"), dirs_exist_ok=True)

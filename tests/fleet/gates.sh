@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# gates.sh [COMMIT...] : a stage must not pass while its site holds a delivered object for approval. Each COMMIT adds a
+# site of that release, which tests/deploy/upgrade.sh COMMIT has built. Stubs replace the API server and the controller
+# managers. They use etcd's JSON API, which release 0.2.0 lacks.
+# HUB=sqlite (the default) or HUB=etcd. Ends with "N passed, N failed".
+set -u
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=tests/lib.sh
+. "$root/tests/lib.sh"
+need_tool jq jq
+need_tool curl curl
+kedge=${KEDGE:-$root/build/kedge}
+declare -A programs=([current]=$kedge)
+for commit in "$@"; do
+	programs[r$commit]=$(cache_root)/releases/$(git -C "$root" rev-parse "$commit")/kedge
+	[ -x "${programs[r$commit]}" ] || skip "the release is not built; run tests/deploy/upgrade.sh $commit"
+done
+work=$(mktemp -d)
+# shellcheck source=tests/partition/sites.sh
+. "$root/tests/partition/sites.sh"
+# shellcheck source=tests/twin/checks.sh
+. "$root/tests/twin/checks.sh"
+trap 'sites_stop; if [ -n "${KEEP:-}" ]; then say "kept $work"; else rm -rf "$work"; fi' EXIT
+trap 'exit 130' INT TERM HUP
+
+b64() { printf %s "$1" | base64 -w0; }
+
+# Each site has a Placement and a namespace of its own name.
+put_object() { # KEY JSON
+	curl -fs "$ETCDCTL_ENDPOINTS/v3/kv/put" >/dev/null \
+		-d "{\"key\": \"$(b64 "/sites.fleet/registry/$1")\", \"value\": \"$(b64 "$(jq -c . <<<"$2")")\"}"
+}
+
+put_secret() { # SITE VALUE
+	put_object "secrets/$1/pin" "{\"kind\": \"Secret\", \"apiVersion\": \"v1\", \"metadata\": {\"name\": \"pin\",
+		\"namespace\": \"$1\", \"uid\": \"00000000-0000-4000-8000-000000000001\"}, \"data\": {\"pin\": \"$(b64 "$2")\"}}"
+}
+
+start_site() { # SITE
+	site_invite "$1"
+	kedge=${programs[$1]} site_start "$1" --sync-rules "$work/rules.yaml"
+	background "$1-manager" python3 "$root/tests/fleet/answer_receipts.py" "$(endpoint_of "$work/$1")"
+	put_object "kedge.dev/sites/$1" "{\"metadata\": {\"name\": \"$1\", \"uid\": \"$1\", \"labels\": {\"name\": \"$1\"}}}"
+	put_object "kedge.dev/placements/$1" "{\"metadata\": {\"name\": \"$1\", \"generation\": 1},
+		\"spec\": {\"siteSelector\": {\"matchLabels\": {\"name\": \"$1\"}}}}"
+}
+
+status() { "$kedge" fleet status "$1" --output json | jq -r "select(.upToDate) | $2"; } # SITE FILTER
+has_passed() { status "$1" '.stages[0].passedRevision == .revision'; }
+conflicts() { status_of "$work/$1" | jq '[.. | .conflicts? | numbers] | add'; }
+
+hub_start
+ETCDCTL_ENDPOINTS=$(keys_endpoint "$work/hub")
+export ETCDCTL_ENDPOINTS STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/twin/stub_apiserver.py
+echo 'gates: {secrets: hold}' >"$work/rules.yaml"
+for site in "${!programs[@]}"; do start_site "$site"; done
+background fleet "$kedge" fleet serve --dir "$work/fleet/pki" --address "127.0.0.1:$(free_port)" \
+	--service-cluster-ip-range 10.0.0.128/25 --quiet-period 1s
+
+for pin in 1234 5678; do
+	for site in "${!programs[@]}"; do put_secret "$site" $pin; done
+	for site in "${!programs[@]}"; do
+		check "$site holds the Secret $pin" eventually prints 'NeedsSites 1' status "$site" '"\(.phase) \(.sites.held)"'
+		check "the stage of $site has not passed" prints false has_passed "$site"
+		check "$site approves" "${programs[$site]}" pending approve --all --data-dir "$work/$site/data"
+	done
+	for site in "${!programs[@]}"; do
+		check "the rollout to $site completes" eventually prints Complete status "$site" .phase
+	done
+done
+for server in hub "${!programs[@]}"; do check "$server has no conflicts" prints 0 conflicts "$server"; done
+finish

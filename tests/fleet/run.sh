@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# run.sh : all tests of the fleet with real control planes. `make test-fleet` runs it; TEST_PARTS="NAME..." selects
+# parts. The demo and the gates run on both kinds of hub, and the other parts on the one that HUB names.
+# Ends with "N passed, N failed[, N skipped]".
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+. tests/parts.sh
+
+part fleet_delivery tests/fleet/delivery.sh
+part fleet_gates env HUB=sqlite tests/fleet/gates.sh
+part fleet_gates_etcd env HUB=etcd tests/fleet/gates.sh
+part fleet_kinds tests/fleet/kinds.sh
+part fleet_clients tests/fleet/clients.sh
+part fleet_demo env HUB=sqlite tests/fleet/demo.sh
+part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
+
+parts_end

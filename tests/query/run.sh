@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# run.sh : `kedge get` without Kubernetes. It runs queries.py on kedge and on etcd, and then reads a real site through
+# both kinds of hub. Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
+set -u
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../hub
+# shellcheck source=tests/lib.sh
+. "$here/../lib.sh"
+# shellcheck source=tests/hub/single.sh
+. "$here/single.sh"
+
+queries() { # SERVER
+	local good bad
+	"$here/../query/queries.py" "$kedge" "${ports[$1]}" >"$work/queries" 2>&1
+	read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$work/queries")
+	[ "${bad:-1}" = 0 ] || { say "on $1:" && cat "$work/queries" >&2; }
+	passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-1}))
+	end_process "$work/$1.pid" KILL
+}
+shows() { # STORE FILTER
+	"${bare[@]}" "$kedge" get configmaps -n shop --endpoints "127.0.0.1:${ports[$1]}" -o json | holds "$2"
+}
+
+single_begin
+serve plain --max-txn-ops 20
+queries plain
+etcd_start stock "$etcd_bin"
+queries stock
+
+etcd_start etcd "$etcd_bin"
+hub_start own
+hub_start hosted --sync-etcd "127.0.0.1:${ports[etcd]}"
+site_start oslo own
+site_start rome hosted
+for name in oslo rome; do
+	ctl "${ports[$name]}" put $prefix/a '{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"a","uid":"1"}}' >/dev/null
+done
+check "a hub shows its site's object" shows own '.site == "oslo" and .link == "InSync" and .object.metadata.name == "a"'
+check "so does a hub's etcd" shows etcd '.site == "rome" and .link == "InSync" and .object.metadata.name == "a"'
+for name in oslo rome; do end_process "$work/$name.pid" KILL; done
+for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
+single_end

@@ -1,0 +1,33 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# run.sh RUNS [FIRST_SEED] : runs the fleet simulator (docs/internals/simulator.md). It also checks that a run can be
+# repeated, and that the simulator finds every deliberate mistake.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+program=${FLEET_SIM:-build/release/tests/sim/fleet/sim}
+runs=$1 first=${2:-1}
+passed=0 failed=0
+
+simulate() {
+	local output
+	output=$("$program" "$@" 2>&1)
+	echo "$output"
+	if [[ $output =~ ([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
+		passed=$((passed + BASH_REMATCH[1])) failed=$((failed + BASH_REMATCH[2]))
+	else
+		failed=$((failed + 1))
+	fi
+}
+
+flags=(--seed "$first" --runs "$runs" --shrink)
+[ "$runs" -lt 200 ] || flags+=(--all-paths)
+simulate "${flags[@]}"
+simulate --find-mistakes --runs 100
+if cmp <("$program" --seed "$first" --trace) <("$program" --seed "$first" --trace); then
+	passed=$((passed + 1))
+else
+	echo "two runs of seed $first differ"
+	failed=$((failed + 1))
+fi
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]

@@ -1,0 +1,444 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/steps.h"
+
+#include "tests/sim/fleet/controllers.h"
+#include "tests/sim/fleet/invariants.h"
+#include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/servers.h"
+#include "tests/sim/fleet/sites.h"
+
+static struct sim_site *some_site(void)
+{
+	return &world.sites[below(world.site_count)];
+}
+
+/* The first Placement has more objects, and gets more of the changes. */
+static int some_placement(void)
+{
+	return one_in(4);
+}
+
+/* --- the operator ----------------------------------------------------------------------------- */
+
+static void change_object(void)
+{
+	int index = below(OBJECTS);
+	struct sim_object object = fleet_object(index);
+
+	if (!object.exists || catalog[index].kind == SIM_NAMESPACE)
+		return;
+	object.fields[below(FIELDS)] = 1 + below(GOOD_VALUES);
+	operator_write_object(index, object);
+}
+
+static void set_bad_image(void)
+{
+	int index = object_index(bytes_of_string(some_placement() ? "deployments/till/app"
+								  : "deployments/shop/web"));
+	struct sim_object object = fleet_object(index);
+
+	object.fields[0] = IMAGE_FAILS + below(3);
+	if (object.exists)
+		operator_write_object(index, object);
+}
+
+static void apply_manifests(void)
+{
+	operator_apply_manifests(some_placement());
+}
+
+/* Half of the time, the object is created again at once, with a new UID. */
+static void delete_object(void)
+{
+	int index = below(OBJECTS);
+	struct sim_object object = fleet_object(index);
+
+	if (!object.exists || catalog[index].kind == SIM_NAMESPACE)
+		return;
+	operator_write_object(index, (struct sim_object){0});
+	object.fields[0] = 1 + below(GOOD_VALUES);
+	if (one_in(2))
+		operator_write_object(index, object);
+}
+
+/* Deletes the namespace, or everything in it, as an empty directory in Git does. */
+static void delete_everything(void)
+{
+	bool deletes_namespace = one_in(2);
+	int placement = some_placement();
+
+	for (int i = 0; i < OBJECTS; i++) {
+		struct sim_object object = fleet_object(i);
+
+		if (!object.exists || catalog[i].placement != placement ||
+		    (catalog[i].kind == SIM_NAMESPACE) != deletes_namespace)
+			continue;
+		object.exists = object.is_terminating = deletes_namespace;
+		operator_write_object(i, object);
+	}
+}
+
+static void move_object(void)
+{
+	for (int i = 0; i < OBJECTS; i++) {
+		struct sim_object object = fleet_object(i);
+
+		object.is_moved = !object.is_moved;
+		if (object.exists && catalog[i].is_movable)
+			operator_write_object(i, object);
+	}
+}
+
+static struct placement_model some_spec(void)
+{
+	struct placement_model model = {.exists = true};
+
+	model.has_stages = !one_in(4);
+	model.soaks = one_in(3);
+	model.is_manual = one_in(3);
+	model.replaces_existing = one_in(3);
+	model.selector = one_in(2) ? SELECT_ALL : SELECT_SHOPS;
+	model.max_concurrent = one_in(3);
+	model.max_failed = one_in(4);
+	model.min_ready_percent = one_in(4) ? 100 : 50;
+	return model;
+}
+
+static void change_spec(void)
+{
+	int placement = some_placement();
+
+	operator_write_placement(placement, some_spec());
+}
+
+static void break_placement(int placement)
+{
+	struct placement_model model = world.model.placements[placement];
+	int how = below(4);
+
+	model.exists &= how != 0;
+	model.is_invalid |= how == 1;
+	model.is_paused |= how == 2;
+	model.selector = how == 3 ? SELECT_NOTHING : model.selector;
+	operator_write_placement(placement, model);
+}
+
+static void break_some_placement(void)
+{
+	break_placement(some_placement());
+}
+
+static void repair_placements(void)
+{
+	for (int i = 0; i < PLACEMENTS; i++) {
+		struct placement_model model = world.model.placements[i];
+
+		if (model.exists && !model.is_invalid && !model.is_paused &&
+		    model.selector != SELECT_NOTHING)
+			continue;
+		model.exists = true;
+		model.is_invalid = model.is_paused = false;
+		model.selector = SELECT_SHOPS;
+		operator_write_placement(i, model);
+	}
+}
+
+/* The first site remains a canary, so that most rollouts can proceed. */
+static void relabel(const struct sim_site *site)
+{
+	struct site_model model = world.model.sites[site->index];
+
+	if (!site->index || one_in(5))
+		model.city = 1 + below(GOOD_VALUES);
+	else if (!model.is_shop || one_in(3))
+		model.is_shop = !model.is_shop;
+	else
+		model.is_canary = !model.is_canary;
+	operator_write_site(site, model);
+}
+
+static void relabel_some_site(void)
+{
+	relabel(some_site());
+}
+
+static void approve(void)
+{
+	for (int i = 0; i < PLACEMENTS; i++)
+		operator_approve(i);
+}
+
+static void reset_site(void)
+{
+	int placement = some_placement();
+
+	operator_request(placement, some_site(), REQUEST_RESET);
+}
+
+/* The command is refused for sites that are selected. */
+static void remove_from_sites(void)
+{
+	int placement = some_placement();
+
+	EACH_SITE (site)
+		if (!one_in(3))
+			operator_request(placement, site, REQUEST_REMOVE);
+}
+
+/* The steps of an uninstallation rarely come together by chance. */
+static void unselect_and_remove(void)
+{
+	struct sim_site *site = &world.sites[1 + below(world.site_count - 1)];
+	struct site_model model = world.model.sites[site->index];
+
+	model.is_shop = false;
+	operator_write_site(site, model);
+	site->is_cut |= one_in(2);
+	operator_request(some_placement(), site, REQUEST_REMOVE);
+	if (one_in(2))
+		return;
+	/* The operator has a change of mind. */
+	model.is_shop = true;
+	operator_write_site(site, model);
+}
+
+/* --- people at the sites ---------------------------------------------------------------------- */
+
+static void edit_locally(void)
+{
+	struct sim_site *site = some_site();
+
+	site_edit(site, below(OBJECTS), false);
+}
+
+static void take_over_locally(void)
+{
+	struct sim_site *site = some_site();
+	int index = below(OBJECTS);
+
+	if (one_in(3)) {
+		site_delete(site, index);
+		return;
+	}
+	site_claim_ownership(site, index);
+	site_edit(site, index, true);
+}
+
+static void delete_receipt(void)
+{
+	struct sim_site *site = some_site();
+
+	site_delete_receipt(site, some_placement());
+}
+
+static void change_version(void)
+{
+	struct sim_site *site = some_site();
+
+	site_set_version(site, FLEET_MINOR - one_in(3));
+}
+
+/* --- faults ----------------------------------------------------------------------------------- */
+
+static void break_site(void)
+{
+	struct sim_site *site = some_site();
+	int how = below(5);
+
+	site->is_cut |= how < 2;
+	site->is_stalled |= how == 2 || how == 3;
+	site->is_manager_down |= how == 4;
+	world_trace("  %s %s", site->name,
+		    how < 2   ? "is disconnected"
+		    : how < 4 ? "has a stalled link"
+			      : "loses its controller manager");
+}
+
+static void repair_site(void)
+{
+	struct sim_site *site = some_site();
+
+	world_trace("  %s is repaired", site->name);
+	site->is_cut = site->is_stalled = site->is_manager_down = false;
+	site_approve_held_changes(site);
+	invariants_note_approval(site);
+}
+
+static void fill_hub(void)
+{
+	world_trace("  the hub is full");
+	world.is_hub_full = true;
+}
+
+static void disturb_controller(void)
+{
+	int index = below(CONTROLLERS);
+	struct sim_controller *controller = &world.controllers[index];
+
+	if (!controller->controller) {
+		world_trace("  controller %d starts", index + 1);
+		controller_start(index);
+	} else if (one_in(2)) {
+		world_trace("  controller %d stops", index + 1);
+		controller_stop(index);
+	} else {
+		world_trace("  the watch of controller %d lags", index + 1);
+		controller->is_lagging = true;
+	}
+}
+
+static void repair_hub(void)
+{
+	world_trace("  the hub has room, and the watches catch up");
+	world.is_hub_full = false;
+	for (int i = 0; i < CONTROLLERS; i++)
+		world.controllers[i].is_lagging = false;
+	if (!world.controllers[0].controller)
+		controller_start(0);
+}
+
+static void restart_server(void)
+{
+	struct sim_site *site = one_in(2) ? some_site() : NULL;
+
+	world_trace("  %s restarts", site ? site->name : "the hub");
+	server_restart(site ? &site->server : &world.hub);
+}
+
+static void back_up_or_restore_hub(void)
+{
+	if (!world.hub.backup || one_in(3)) {
+		world_trace("  the hub is backed up");
+		server_back_up(&world.hub);
+		world.backup_model = world.model;
+		return;
+	}
+	world_trace("  the hub is restored");
+	count_path(PATH_HUB_RESTORE);
+	server_restore(&world.hub, false);
+	world.model = world.backup_model;
+	invariants_note_restore(NULL);
+	for (int i = 0; i < CONTROLLERS; i++)
+		world.controllers[i].has_gap = true;
+}
+
+static void back_up_or_restore_site(void)
+{
+	struct sim_site *site = &world.sites[below(2)];
+	bool rolls_back = one_in(2);
+
+	if (!site->server.backup || one_in(3)) {
+		world_trace("  %s is backed up", site->name);
+		server_back_up(&site->server);
+		return;
+	}
+	world_trace("  %s is restored%s", site->name,
+		    rolls_back ? " with the policy rollback" : "");
+	count_path(PATH_SITE_RESTORE);
+	server_restore(&site->server, rolls_back);
+	site->reconciled = 0;
+	/* A rollback leaves out the objects whose changes were held at the time of the backup. */
+	if (rolls_back && site_held_changes(site))
+		invariants_note_takeover(site, object_index(BYTES_LITERAL("secrets/shop/pins")));
+	invariants_note_restore(site);
+}
+
+/* --- choosing steps --------------------------------------------------------------------------- */
+
+/* A run leaves out each optional kind half of the time, so that the others reach deeper states. */
+static const struct {
+	void (*take)(void);
+	int weight;
+	bool is_optional;
+} kinds[] = {
+	{change_object, 14, false},
+	{apply_manifests, 4, false},
+	{approve, 6, false},
+	{repair_placements, 4, false},
+	{repair_site, 10, false},
+	{repair_hub, 5, false},
+	{edit_locally, 6, false},
+	{relabel_some_site, 6, false},
+	{break_site, 5, false},
+	{set_bad_image, 3, true},
+	{delete_object, 4, true},
+	{delete_everything, 1, true},
+	{move_object, 4, true},
+	{change_spec, 2, true},
+	{break_some_placement, 2, true},
+	{reset_site, 2, true},
+	{remove_from_sites, 4, true},
+	{unselect_and_remove, 2, true},
+	{take_over_locally, 3, true},
+	{delete_receipt, 1, true},
+	{change_version, 2, true},
+	{fill_hub, 1, true},
+	{disturb_controller, 4, true},
+	{restart_server, 1, true},
+	{back_up_or_restore_hub, 3, true},
+	{back_up_or_restore_site, 4, true},
+};
+
+#define KINDS (sizeof(kinds) / sizeof(*kinds))
+
+static int weights[KINDS], total_weight;
+
+void steps_begin(void)
+{
+	for (size_t i = 0; i < KINDS; i++) {
+		weights[i] = kinds[i].is_optional && one_in(2) ? 0 : kinds[i].weight;
+		weights[i] *= kinds[i].is_optional && one_in(6) ? 4 : 1;
+		total_weight += weights[i];
+	}
+	EACH_SITE (site) {
+		site_set_version(site, FLEET_MINOR);
+		operator_write_site(site,
+				    (struct site_model){.is_shop = true,
+							.is_canary = !site->index || one_in(3),
+							.city = 1});
+	}
+	for (int i = 0; i < PLACEMENTS; i++) {
+		operator_apply_manifests(i);
+		operator_write_placement(i, some_spec());
+	}
+	controller_start(0);
+	if (one_in(2))
+		controller_start(1);
+}
+
+void steps_take_one(void)
+{
+	size_t kind = 0;
+
+	for (int at = below(total_weight); at >= weights[kind]; kind++)
+		at -= weights[kind];
+	kinds[kind].take();
+}
+
+void steps_interfere(const struct etcd_txn *txn)
+{
+	struct sim_site *site = some_site();
+	int index = below(OBJECTS), how = below(8);
+
+	for (size_t i = 0; txn && i < txn->put_count; i++)
+		EACH_SITE (target) {
+			struct bytes key = txn->puts[i].key;
+
+			if (!key_skip(&key, target->twin.prefix))
+				continue;
+			site = target;
+			index = object_index(key) < 0 ? index : object_index(key);
+		}
+	world_trace("    between two requests:");
+	if (how < 3)
+		site_edit(site, index, false);
+	else if (how == 3)
+		relabel(site);
+	else if (how == 4)
+		change_object();
+	/* Otherwise an edit crosses the transaction on the link. */
+	if (how)
+		servers_sync();
+	for (int i = 0; i < CONTROLLERS && how > 3; i++)
+		controller_turn(&world.controllers[i]);
+}

@@ -1,0 +1,2 @@
+// This file is invalid on purpose, so that go vet cannot run.
+modul broken

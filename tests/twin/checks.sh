@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # work and kedge are the caller's
+#
+# Helpers for the tests of `kedge twin` and `kedge fleet serve`. Sourced after tests/partition/sites.sh.
+passed=0 failed=0
+
+check() { # NAME COMMAND...
+	if "${@:2}" >"$work/check.out" 2>&1; then
+		passed=$((passed + 1))
+	else
+		failed=$((failed + 1))
+		say "FAILED: $1: $(tail -n 8 "$work/check.out")"
+	fi
+}
+
+eventually() { until_true 90 "$@" || "$@"; }
+
+prints() { # TEXT COMMAND...
+	local found
+	found=$("${@:2}") || return
+	echo "found: $found"
+	[ "$found" = "$1" ]
+}
+
+ends_with() { # STATUS PATTERN COMMAND...: the pattern must be in the output
+	local status=0 output
+	output=$("${@:3}" 2>&1) || status=$?
+	echo "status $status: $output"
+	[ "$status" = "$1" ] && [[ $output == *"$2"* ]]
+}
+
+background() { # NAME COMMAND...: the output goes to $work/NAME/log
+	mkdir -p "$work/$1"
+	"${@:2}" </dev/null >"$work/$1/log" 2>&1 &
+	echo $! >"$work/$1/kedge.pid" # so that sites_stop ends it
+}
+
+exits_with() { # STATUS NAME: of a background command
+	local pid status=0
+	pid=$(cat "$work/$2/kedge.pid")
+	until_true 60 is_gone "$pid" || return
+	wait "$pid" || status=$?
+	echo "status $status: $(tail -n 5 "$work/$2/log")"
+	[ "$status" = "$1" ]
+}
+
+is_gone() { ! alive "$1"; }
+
+is_ready() { # NAME: of a background service
+	until_true 240 grep -s 'the API server is ready\|^kedge: cannot\|has exited' "$work/$1/log"
+	grep 'the API server is ready' "$work/$1/log" || { tail -n 8 "$work/$1/log" && false; }
+}
+
+finish() {
+	echo "$passed passed, $failed failed"
+	[ "$failed" = 0 ]
+}
