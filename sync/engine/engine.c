@@ -21,7 +21,7 @@ static void engine_pump(struct engine *engine)
 
 		hello_pump(peer);
 		answer_pump(peer);
-		for (int group = 0; peer->is_ready && group < GROUPS; group++)
+		for (int group = 0; peer->is_ready && peer->is_answered && group < GROUPS; group++)
 			push_pump(peer, group);
 	}
 	ask_pump(engine);

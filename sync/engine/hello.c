@@ -85,6 +85,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	else if (engine->config.host.say_revocations)
 		engine->config.host.say_revocations(engine->config.host.context, &revocations);
 	hello->revocations = buffer_bytes(&revocations);
+	peer->is_answered |= is_answer;
 	e = say_vectors(engine, peer, hello);
 	if (e)
 		engine_die(engine, e);
@@ -418,7 +419,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	}
 	if (is_new) {
 		compare_rules(peer, hello);
-		peer->is_ready = false;
+		peer->is_ready = peer->is_answered = false;
 		start_pulls(peer, record);
 	}
 	if (hello->is_answer)

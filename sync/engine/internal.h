@@ -141,6 +141,7 @@ struct engine_peer {
 	char namespaces[COVER_BYTES_MAX + 1]; /* that it takes */
 	bool owes_introduction;
 	bool owes_answer; /* to its hello */
+	bool is_answered; /* since its introduction; until then, the peer drops our windows */
 	bool is_doubted;  /* another link has its identity; is_known only when that is gone */
 	bool is_copy;	  /* ... and shows that it is alive: owes an answer and a refusal */
 	bool has_copy;	  /* somebody came with its identity, and is another site now */
