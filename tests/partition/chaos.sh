@@ -75,6 +75,17 @@ set -E
 trap 'say "error: this failed: $BASH_COMMAND"' ERR
 trap 'exit 130' INT TERM HUP
 
+# Prints the sync status and the end of the log of each server, because CI does not keep the files.
+describe_servers() {
+	local dir
+	for dir in "$work"/*/; do
+		[ -f "$dir/serve.env" ] || continue
+		echo "-- $(basename "$dir")"
+		status_of "$dir" 2>&1 | jq -c '(.peers // .sites // [])[]' 2>&1 | head -n 3
+		find "$dir" -maxdepth 1 -name 'kedge.*.log' | sort -V | tail -n 1 | xargs -r grep -v -e conflict -e concurrently | tail -n 6
+	done | head -n 40
+}
+
 passed=0 failed=0
 check() { # SENTENCE COMMAND...
 	local sentence=$1 log=$base/check.log
@@ -85,7 +96,7 @@ check() { # SENTENCE COMMAND...
 	else
 		failed=$((failed + 1))
 		printf '  FAIL  %s\n' "$sentence"
-		tail -n 20 "$log" | cut -c 1-1500 | sed 's/^/        /'
+		{ tail -n 20 "$log"; describe_servers || true; } | cut -c 1-1500 | sed 's/^/        /'
 	fi
 }
 within() { # SECONDS COMMAND...
