@@ -22,11 +22,7 @@ for page in "$pages"/man/*; do
 done
 
 ok "the completion of bash is well formed" bash -n "$pages/bash/kedge"
-if command -v zsh >/dev/null; then
-	ok "the completion of zsh is well formed" zsh -n "$pages/zsh/_kedge"
-else
-	skipping "completion of zsh" "zsh is not installed"
-fi
+ok "the completion of zsh is well formed" zsh -n "$pages/zsh/_kedge"
 
 node=kedge-test-package-$$
 trap 'docker rm -f "$node" >/dev/null 2>&1' EXIT
