@@ -13,8 +13,8 @@
 
 enum { HUB, AWAY, OTHER, SITES };
 
-/* The backlog has more windows than the hub sends ahead, and the rig's clock stands still.  So if the
- * site drops those windows, neither a later window nor a timeout makes it ask again. */
+/* The backlog has more windows than the hub sends ahead, and the rig's clock stands still.  If the
+ * site drops those windows, neither a later window nor a timeout makes the site ask again. */
 static void test_a_busy_hub_delivers_its_backlog_without_a_timeout(void **state)
 {
 	struct engine_rig rig;
