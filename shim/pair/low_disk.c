@@ -29,7 +29,7 @@ static void clear_alarm(struct low_disk *disk)
 
 	if (clear_state == CLEAR_SUBMITTED || disk->cleared_epoch == election->facts.epoch)
 		return;
-	if (clear_state == CLEAR_DONE || !(store_alarms(disk->core->store) & 1u << ALARM_NOSPACE)) {
+	if (clear_state == CLEAR_DONE || !(store_stored_alarms(disk->core->store) & 1u << ALARM_NOSPACE)) {
 		disk->cleared_epoch = election->facts.epoch;
 		atomic_store(&disk->clear_state, CLEAR_IDLE);
 		return;

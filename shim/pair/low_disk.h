@@ -2,9 +2,9 @@
 /* low_disk.h - a member whose disk is almost full withdraws as if it were shutting down, and
  * rejoins when the disk has free space.  A member that defragments does the same until it is done.
  *
- * The NOSPACE alarm concerns one disk, but is replicated to both members.  A member that takes over
- * therefore clears the alarm if its own disk has free space.  If the quota caused the alarm, the
- * next write raises it again.
+ * A leader of release 0.4.0 or earlier replicates the NOSPACE alarm of its own full disk.  A member
+ * that takes over therefore clears a stored alarm if its own disk has free space.  If the quota
+ * caused the alarm, the next write raises it again.
  *
  * Threads: low_disk_may_pause() any; the rest the pair's loop.  Internal to shim/pair. */
 #ifndef SHIM_PAIR_LOW_DISK_H

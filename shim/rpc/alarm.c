@@ -185,7 +185,7 @@ static void change_flag(struct call *call)
 	struct rpc_server *server = rpc_of(call);
 	struct alarm_call *state = call_state(call);
 	bool activate = state->action == ALARM_ACTIVATE;
-	bool is_flag_up = store_alarms(server->config.store) & 1u << state->alarm;
+	bool is_flag_up = store_stored_alarms(server->config.store) & 1u << state->alarm;
 	bool is_last =
 		!server->alarms.is_own[state->alarm] && !has_foreign(&server->alarms, state->alarm);
 

@@ -107,9 +107,16 @@ struct store_identity store_identity(const struct store *store)
 	return store->identity;
 }
 
-unsigned store_alarms(const struct store *store)
+unsigned store_stored_alarms(const struct store *store)
 {
 	return atomic_load_explicit(&store->alarms, memory_order_acquire);
+}
+
+unsigned store_alarms(const struct store *store)
+{
+	unsigned is_disk_full = atomic_load(&store->obstacle.is_disk_full);
+
+	return store_stored_alarms(store) | is_disk_full << ALARM_NOSPACE;
 }
 
 static uint64_t counted(const _Atomic uint64_t *counter)

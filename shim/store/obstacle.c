@@ -10,6 +10,8 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#define SPACE_CHECK_NS NS_PER_SECOND
+
 __attribute__((format(printf, 4, 5))) static void
 say(struct store_obstacle *obstacle, const char *cause, const char *mend, const char *format, ...)
 {
@@ -65,17 +67,18 @@ static bool has_reached_quota(const struct store *store)
 
 static void say_no_space(const struct store *store, struct store_obstacle *obstacle)
 {
-	if (atomic_load(&store->obstacle.is_over_quota))
+	bool is_disk_full = atomic_load(&store->obstacle.is_disk_full);
+
+	if (is_disk_full && atomic_load(&store->obstacle.is_over_quota))
 		say(obstacle, "user-quota",
-		    "raise the quota (setquota, xfs_quota) or delete files of that user, then run "
-		    "etcdctl alarm disarm",
+		    "raise the quota (setquota, xfs_quota) or delete files of that user; writes "
+		    "resume automatically",
 		    "the file system quota of the server's user is used up; the disk has %lld MiB "
 		    "free",
 		    free_mib(store));
-	else if (room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
+	else if (is_disk_full || room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
 		say(obstacle, "disk-full",
-		    "free some disk space, or delete keys and compact; then run etcdctl alarm "
-		    "disarm",
+		    "free some disk space, or delete keys and compact; writes resume automatically",
 		    "the disk is almost full: the remaining %lld MiB are reserved for deletes and "
 		    "compaction",
 		    free_mib(store));
@@ -94,7 +97,7 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 
 static enum err reason(const struct store *store)
 {
-	unsigned alarms = atomic_load(&store->alarms);
+	unsigned alarms = store_alarms(store);
 	enum err e = (enum err)atomic_load(&store->obstacle.err);
 
 	if (e && e != ERR_NO_SPACE) /* which may be over: its alarm counts */
@@ -143,13 +146,41 @@ void obstacle_note(struct store *store, enum err e, bool is_over_quota)
 		return;
 	is_known = atomic_exchange(&store->obstacle.err, (int)e) == (int)e;
 	if (e == ERR_NO_SPACE) {
-		const unsigned bit = 1u << ALARM_NOSPACE;
-
 		atomic_store(&store->obstacle.is_over_quota, is_over_quota);
-		is_known = atomic_fetch_or(&store->alarms, bit) & bit;
+		is_known = atomic_exchange(&store->obstacle.is_disk_full, true);
 	}
 	if (!is_known)
 		obstacle_tell(store);
+}
+
+bool obstacle_note_full_disk(struct store *store)
+{
+	if (atomic_exchange(&store->obstacle.is_disk_full, true))
+		return false;
+	obstacle_tell(store);
+	return true;
+}
+
+void obstacle_check_space(struct store *store)
+{
+	struct obstacle *obstacle = &store->obstacle;
+	bool is_first = !obstacle->space_check_ns;
+	int64_t now_ns;
+
+	if (!atomic_load(&obstacle->is_disk_full)) {
+		obstacle->space_check_ns = 0;
+		return;
+	}
+	now_ns = clock_now_ns(store->config.clock);
+	if (!is_first && now_ns < obstacle->space_check_ns)
+		return;
+	obstacle->space_check_ns = now_ns + SPACE_CHECK_NS;
+	/* The alarm lasts for at least one interval, so a disk that keeps failing floods no log. */
+	if (is_first || !room_has_returned(store, atomic_load(&obstacle->err) == ERR_NO_SPACE))
+		return;
+	atomic_store(&obstacle->is_disk_full, false);
+	obstacle->space_check_ns = 0;
+	log_info("the disk has free space again, so the alarm that it caused is cleared");
 }
 
 void obstacle_end(struct store *store)

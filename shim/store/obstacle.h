@@ -14,6 +14,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct store;
 
@@ -34,11 +35,20 @@ bool store_refuses(const struct store *store, struct store_obstacle *ret_obstacl
 struct obstacle {
 	_Atomic int err; /* enum err that the latest write met; OK: none */
 	atomic_bool is_over_quota;
+	/* The NOSPACE alarm of a full disk.  It concerns this machine and ends by itself, so it is
+	 * neither stored nor replicated. */
+	atomic_bool is_disk_full;
+	int64_t space_check_ns; /* the writer's: when it next checks a full disk; 0: not planned */
 };
 
 /* A group of writes was not taken for a reason that may pass. */
 void obstacle_note(struct store *store, enum err e, bool is_over_quota);
-/* One was. */
+/* Raises the alarm of a full disk before a write was attempted, and returns whether the alarm is
+ * new.  Any thread may call it. */
+bool obstacle_note_full_disk(struct store *store);
+/* Clears the alarm of a full disk if a check is due and finds that space has returned. */
+void obstacle_check_space(struct store *store);
+/* A group of writes was taken. */
 void obstacle_end(struct store *store);
 /* Says in the log why writes are refused. */
 void obstacle_tell(const struct store *store);

@@ -248,6 +248,8 @@ struct store_identity store_identity(const struct store *store);
 void store_stats(const struct store *store, struct store_stats *ret_stats);
 /* Bit 1 << ALARM_NOSPACE etc. for each raised alarm. */
 unsigned store_alarms(const struct store *store);
+/* The same without the alarm of a full disk, which is kept in memory and clears itself. */
+unsigned store_stored_alarms(const struct store *store);
 
 /* --- offline, on files ------------------------------------------------------------------------ */
 

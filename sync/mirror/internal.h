@@ -86,8 +86,6 @@ struct mirror {
 	struct list importing;
 	struct op compaction; /* compacts the store's local history, which nothing else reads */
 	bool is_compacting;
-	struct op disarming;
-	bool is_disarming;
 	atomic_bool has_lost_events; /* watch events were lost; set from any thread */
 
 	pthread_mutex_t lock; /* guards the following fields */

@@ -221,22 +221,6 @@ static void compact(struct mirror *mirror)
 	mirror->is_compacting = !store_submit(mirror->store, &mirror->compaction);
 }
 
-static void on_disarmed(struct op *op)
-{
-	container_of(op, struct mirror, disarming)->is_disarming = false;
-}
-
-/* A NOSPACE alarm stays until it is disarmed, and no operator can reach this store to do that. */
-static void disarm(struct mirror *mirror)
-{
-	if (mirror->is_disarming || !(store_alarms(mirror->store) & 1u << ALARM_NOSPACE) ||
-	    !store_has_room(mirror->store))
-		return;
-	mirror->disarming = (struct op){
-		.kind = OP_ALARM_CLEAR, .in.alarm = ALARM_NOSPACE, .on_done = on_disarmed};
-	mirror->is_disarming = !store_submit(mirror->store, &mirror->disarming);
-}
-
 static void submit_next(struct mirror *mirror)
 {
 	struct op *op = next_op(mirror);
@@ -289,7 +273,6 @@ static enum mirror_status run_once(struct mirror *mirror, struct etcd_client *cl
 		return MIRROR_RETRY;
 	if (!mirror->is_in_doubt && !mirror->is_lost) {
 		compact(mirror);
-		disarm(mirror);
 		external_submit(mirror);
 		if (list_is_empty(&mirror->importing))
 			submit_next(mirror);

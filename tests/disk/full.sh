@@ -58,7 +58,7 @@ fill() { # PREFIX: 1 MB at a time until there is no room; sets filled
 	grep -q 'database space exceeded' "$work/why"
 }
 make_room() { # PREFIX: as docs/alerts.md says
-	ctl del --prefix "$1" && ctl compact --physical "$(ctl get x -w json | jq .header.revision)" && ctl alarm disarm
+	ctl del --prefix "$1" && ctl compact --physical "$(ctl get x -w json | jq .header.revision)"
 }
 all_there() { [ "$(count "$1")" -eq "$2" ]; }
 
@@ -71,8 +71,8 @@ for round in 1 2; do
 	check "starts on a full disk ($round)" start
 	check "has all that was acknowledged ($round)" all_there "k$round/" "$filled"
 	check "refuses writes still ($round)" refused ctl put x x
-	check "deletes, compacts and disarms ($round)" make_room "k$round/"
-	check "takes writes again ($round)" ctl put x "$round"
+	check "deletes and compacts ($round)" make_room "k$round/"
+	check "takes writes again by itself ($round)" until_true 60 ctl put x "$round"
 done
 check "gives the room back" ctl defrag
 
@@ -86,8 +86,16 @@ stop KILL
 rm "$disk/others"
 check "starts when they have gone" start
 check "has all that was acknowledged" all_there small/ "$kept"
-ctl alarm disarm >/dev/null
 check "and takes writes again" ctl put small/6 6
+
+# An idle server clears the alarm too.
+alarms() { ctl alarm list | grep -c NOSPACE; }
+has_no_alarm() { [ "$(alarms)" = 0 ]; }
+cat /dev/zero >"$disk/others" 2>/dev/null
+check "a full disk refuses a large write" refused ctl put large <"$work/value"
+check "and raises the alarm" [ "$(alarms)" = 1 ]
+rm "$disk/others"
+check "the alarm clears itself without any write" until_true 60 has_no_alarm
 
 stop TERM
 mkdir "$work/few"
@@ -124,7 +132,6 @@ for n in 1 2 3; do
 done
 check "it says that the hub has no room" until_true 60 site_says '"waits-for"'
 rm "$disk/filler"
-ctl alarm disarm >/dev/null
 check "and is even when there is some" until_true 60 site_says '"state": "even"'
 end_process "$work/site.pid" TERM
 finish

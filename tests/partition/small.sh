@@ -44,7 +44,6 @@ check "some of the disk is left" has_room
 check "status says what is wrong" says NOSPACE "$kedge" status --data-dir "$work/berlin/data"
 check "the site can delete half of them" ctl "$work/berlin" del $key/100 $key/140
 check "and compact" ctl "$work/berlin" compact --physical "$(revision "$work/berlin")"
-ctl "$work/berlin" alarm disarm >/dev/null
 check "then it takes in the rest" soon is_even berlin
 check "the site has the 40 that are left" [ "$(count "$work/berlin" $key/)" -eq 40 ]
 check "and so has the hub" [ "$(count "$work/hub" $twin/)" -eq 40 ]

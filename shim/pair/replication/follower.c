@@ -285,8 +285,8 @@ static void begin(struct replication *stream, struct bytes bytes)
 		group->before = begin->before;
 		group->head = begin->head;
 		group->compacted = begin->compacted;
-		group->alarms_raised = begin->alarms & ~store_alarms(stream->store);
-		group->alarms_cleared = store_alarms(stream->store) & ~begin->alarms;
+		group->alarms_raised = begin->alarms & ~store_stored_alarms(stream->store);
+		group->alarms_cleared = store_stored_alarms(stream->store) & ~begin->alarms;
 		pthread_mutex_lock(&stream->lock);
 		if (begin->head > stream->settled)
 			stream->settled = begin->head;

@@ -16,6 +16,9 @@
 enum room_for { ROOM_FOR_CLIENTS = 1, ROOM_FOR_SITES = 2 }; /* what the reserve is divided by */
 
 int64_t room_bytes(const struct store *store, enum room_for whom);
+/* Whether clients have room again after a full disk, with a margin.  If the file system itself has
+ * refused a write, the function also allocates a little space as a test. */
+bool room_has_returned(const struct store *store, bool has_write_failed);
 /* What the disk of `path` has left, for people: bytes, or that no file can be made any more. */
 void room_words(const char *path, char *text, size_t text_bytes);
 /* For so many copies of what is in use, in files of their own; COPY_SPACE where they do not fit. */

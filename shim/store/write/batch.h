@@ -205,7 +205,7 @@ static inline int64_t batch_compacted(const struct batch *batch)
 /* The alarms as this batch leaves them. */
 static inline unsigned batch_alarms(const struct batch *batch)
 {
-	return (atomic_load(&batch->store->alarms) | batch->alarms_raised) & ~batch->alarms_cleared;
+	return (store_alarms(batch->store) | batch->alarms_raised) & ~batch->alarms_cleared;
 }
 
 bool txn_is_readonly(const struct txn_op *txn);

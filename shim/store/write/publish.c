@@ -60,6 +60,8 @@ void writer_publish(struct writer *writer)
 	assert(store_head(store) == batch->head);
 	atomic_fetch_or(&store->alarms, batch->alarms_raised);
 	atomic_fetch_and(&store->alarms, ~batch->alarms_cleared);
+	if (batch->alarms_cleared & 1u << ALARM_NOSPACE)
+		atomic_store(&store->obstacle.is_disk_full, false);
 	if (batch->change_count)
 		store->newest_row = batch->changes[batch->change_count - 1].row;
 	if (batch->compacted != NEVER_COMPACTED) {

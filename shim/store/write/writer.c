@@ -172,6 +172,8 @@ static int64_t wait_ns(struct writer *writer)
 		next = writer->sweep_from_ns;
 	if (light_due(writer) < next)
 		next = light_due(writer);
+	if (atomic_load(&store->obstacle.is_disk_full) && store->obstacle.space_check_ns < next)
+		next = store->obstacle.space_check_ns;
 	if (next == INT64_MAX)
 		return -1;
 	wait = next - now_ns(writer);
@@ -224,6 +226,7 @@ static void end_light_side(struct writer *writer)
 
 static void turn(struct writer *writer)
 {
+	obstacle_check_space(writer->store);
 	if (commit_is_open(&writer->commit))
 		commit_go_on(writer);
 	else
