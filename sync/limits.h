@@ -126,6 +126,7 @@
 #define LINK_BACKOFF_MS_MIN 1000	/* between dials, with jitter, doubling ... */
 #define LINK_BACKOFF_MS_MAX 10000	/* ... up to this: people wait for a link that is back */
 #define LINK_DIAL_MS 20000	      /* from a dial to the link being up; TLS over a slow uplink */
+#define LINK_DIAL_ADDRESSES_MAX 8 /* of one name that each get that much time */
 #define LINK_CLOSE_MS 1000	      /* for the reason to get through to the peer */
 #define LINK_STREAMS_PER_CONNECTION 2 /* a link or an Enrol, and one whose end is on its way */
 #define LINK_STRANGERS_MAX 1024	      /* connections that are no site's yet; a hub's sites may */

@@ -178,10 +178,22 @@ static void refuse_hub(struct link *link, enum status status, const char *why)
 	stream_end(link, status, failure.text);
 }
 
+/* gRPC tries the addresses of a name in turn, and gives up on each shortly before the deadline.  A
+ * channel that is still connecting has therefore moved on to another address. */
+static bool tries_next_address(struct caller *caller)
+{
+	return caller->channel && ++caller->addresses_tried < LINK_DIAL_ADDRESSES_MAX &&
+	       grpc_channel_check_connectivity_state(caller->channel, 0) == GRPC_CHANNEL_CONNECTING;
+}
+
 void caller_time_out(struct link *link)
 {
 	struct route_failure failure;
 
+	if (tries_next_address(&link->caller)) {
+		loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
+		return;
+	}
 	route_explain_timeout(link->caller.route, link->caller.channel, &failure);
 	link->caller.failed_step = failure.step;
 	stream_end(link, STATUS_DEADLINE_EXCEEDED, failure.text);

@@ -77,6 +77,7 @@ struct caller {
 	bool is_closing; /* what tells the peer was started, or nothing can be said */
 	struct tag opened, received, sent, finished, closed;
 	grpc_byte_buffer *outgoing;
+	unsigned addresses_tried; /* addresses of the hub's name that did not respond */
 	/* The loop sets the first before `open`, and reads the others after io reports the link. */
 	bool uses_legacy_name; /* see route.h */
 	struct route *route;   /* NULL if no connection was attempted */

@@ -133,6 +133,7 @@ static const struct failure_cause causes[] = {
 
 #define PROXY_STATUS "HTTP proxy returned response code "
 #define CONNECT_FAILED "failed to connect to all addresses"
+#define ALL_FAILING "connections to all backends failing" /* the same, with round_robin */
 
 static void fail_at_proxy(const struct route *route, const char *cause, const char *remedy,
 			  struct route_failure *failure)
@@ -190,7 +191,8 @@ static void explain_connection(const struct route *route, const char *details,
 void route_explain(const struct route *route, grpc_status_code status, const char *details,
 		   struct route_failure *ret_failure)
 {
-	bool is_connection = strstr(details, CONNECT_FAILED) || strstr(details, "DNS resolution");
+	bool is_connection = strstr(details, CONNECT_FAILED) || strstr(details, ALL_FAILING) ||
+			     strstr(details, "DNS resolution");
 	bool is_closed = strstr(details, "Socket closed") || strstr(details, "Connection reset");
 
 	if (status == GRPC_STATUS_UNAVAILABLE && is_connection)

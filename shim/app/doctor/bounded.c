@@ -2,9 +2,9 @@
 #include "shim/app/doctor/bounded.h"
 
 #include "shim/base/clock.h"
+#include "shim/net/connect.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -116,22 +116,21 @@ static int connect_one(int family, const void *address, socklen_t size)
 
 int bounded_connect(const char *host, const char *port)
 {
-	const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 	struct sockaddr_un path = {.sun_family = AF_UNIX};
-	struct addrinfo *all = NULL;
-	int fd = -1;
+	struct connect_targets targets;
+	int fd, error;
 
 	if (!host) {
 		snprintf(path.sun_path, sizeof(path.sun_path), "%s", port);
 		return connect_one(AF_UNIX, &path, sizeof(path));
 	}
-	errno = 0;
-	if (getaddrinfo(host, port, &hints, &all)) {
+	if (connect_resolve(host, port, &targets)) {
 		errno = 0;
 		return -1;
 	}
-	for (const struct addrinfo *one = all; one && fd < 0; one = one->ai_next)
-		fd = connect_one(one->ai_family, one->ai_addr, one->ai_addrlen);
-	freeaddrinfo(all);
+	fd = connect_next(&targets, -1); /* the parent process limits the time */
+	error = errno;
+	connect_fini(&targets);
+	errno = error;
 	return fd;
 }

@@ -31,8 +31,12 @@ static void work(struct loop_job *job)
 		return;
 	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && probe->addresses.list[i][0]; i++) {
 		const char *address = probe->addresses.list[i], *why = "";
-		int fd = exchange_connect(address, &why);
+		struct connect_targets targets = {0};
+		int fd = exchange_resolve(address, &targets, &why)
+				 ? exchange_connect(&targets, &why)
+				 : -1;
 
+		connect_fini(&targets);
 		if (fd < 0) {
 			snprintf(probe->error, sizeof(probe->error),
 				 "cannot connect to %.130s: %s. Check the route and the firewall",

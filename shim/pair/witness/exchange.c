@@ -2,15 +2,11 @@
 #include "shim/pair/witness/exchange.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <netdb.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
-#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <unistd.h>
 
 static void exchange_limit(int fd, int wait_ms)
 {
@@ -20,59 +16,34 @@ static void exchange_limit(int fd, int wait_ms)
 	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
 }
 
-static bool wait_for(int fd)
+bool exchange_resolve(const char *address, struct connect_targets *ret_targets,
+		      const char **ret_why)
 {
-	struct pollfd poll_fd = {.fd = fd, .events = POLLOUT};
-	int error = ETIMEDOUT;
-	socklen_t size = sizeof(error);
-
-	if (poll(&poll_fd, 1, WITNESS_WAIT_MS) == 1)
-		getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-	errno = error;
-	return !error;
-}
-
-static int connect_to(const struct addrinfo *at)
-{
-	int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), reason;
-
-	if (fd < 0)
-		return -1;
-	if ((!connect(fd, at->ai_addr, at->ai_addrlen) || errno == EINPROGRESS) && wait_for(fd) &&
-	    !fcntl(fd, F_SETFL, 0)) {
-		exchange_limit(fd, WITNESS_WAIT_MS);
-		return fd;
-	}
-	reason = errno;
-	close(fd);
-	errno = reason;
-	return -1;
-}
-
-int exchange_connect(const char *address, const char **ret_why)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	const char *colon = strrchr(address, ':');
-	struct addrinfo *found = NULL;
 	char host[PAIR_ADDRESS_BYTES];
 	bool is_quoted = address[0] == '[';
-	int fd, e;
+	int error;
 
 	if (!colon || colon == address) {
 		*ret_why = "the address is not in the form HOST:PORT";
-		return -1;
+		return false;
 	}
 	snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * is_quoted,
 		 address + is_quoted);
-	e = getaddrinfo(host, colon + 1, &hints, &found);
-	if (e) {
-		*ret_why = gai_strerror(e);
-		return -1;
-	}
-	fd = connect_to(found);
+	error = connect_resolve(host, colon + 1, ret_targets);
+	if (error)
+		*ret_why = gai_strerror(error);
+	return !error;
+}
+
+int exchange_connect(struct connect_targets *targets, const char **ret_why)
+{
+	int fd = connect_next(targets, WITNESS_WAIT_MS);
+
 	if (fd < 0)
 		*ret_why = strerror(errno);
-	freeaddrinfo(found);
+	else
+		exchange_limit(fd, WITNESS_WAIT_MS);
 	return fd;
 }
 

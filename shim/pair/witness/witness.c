@@ -109,28 +109,44 @@ static bool talk(SSL *ssl, struct witness_endpoint *witness, const struct witnes
 	return true;
 }
 
+/* Closes the socket. */
+static bool ask_on(int fd, struct witness_endpoint *witness, const struct witness_request *request,
+		   struct witness_reply *reply, char *problem)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+	SSL *ssl = context ? SSL_new(context) : NULL;
+	bool ok = ssl && SSL_set_min_proto_version(ssl, TLS1_3_VERSION) && SSL_set_fd(ssl, fd)
+			  ? talk(ssl, witness, request, reply, problem)
+			  : refuse(problem, witness->address, "out of memory");
+
+	SSL_free(ssl);
+	SSL_CTX_free(context);
+	close(fd);
+	return ok;
+}
+
+/* Another service may listen at one of the addresses, so a failure there is not final.  Every
+ * request may safely be repeated. */
 bool witness_ask(struct witness_endpoint *witness, const struct witness_request *request,
 		 struct witness_reply *ret_reply, char problem[PAIR_PROBLEM_BYTES])
 {
-	const char *why = "out of memory";
-	SSL_CTX *context;
-	SSL *ssl;
+	struct connect_targets targets;
+	const char *why = "";
 	bool ok = false;
 	int fd;
 
 	if (witness->route)
 		return ask_by_route(witness, request, ret_reply, problem);
-	fd = exchange_connect(witness->address, &why);
-	context = fd >= 0 ? SSL_CTX_new(TLS_client_method()) : NULL;
-	ssl = context ? SSL_new(context) : NULL;
-	if (ssl && SSL_set_min_proto_version(ssl, TLS1_3_VERSION) && SSL_set_fd(ssl, fd))
-		ok = talk(ssl, witness, request, ret_reply, problem);
-	else
+	if (!exchange_resolve(witness->address, &targets, &why))
+		return refuse(problem, witness->address, why);
+	fd = exchange_connect(&targets, &why);
+	if (fd < 0)
 		refuse(problem, witness->address, why);
-	SSL_free(ssl);
-	SSL_CTX_free(context);
-	if (fd >= 0)
-		close(fd);
+	while (fd >= 0 && !(ok = ask_on(fd, witness, request, ret_reply, problem)))
+		fd = exchange_connect(&targets, &why);
+	connect_fini(&targets);
+	if (ok)
+		problem[0] = 0;
 	return ok;
 }
 
