@@ -95,6 +95,14 @@ static enum err folder_make(const char *path, char *problem)
 		     : ERR_OK;
 }
 
+void acquire_remove_folder(const char *path)
+{
+	char problem[STORE_PROBLEM_BYTES];
+
+	if (!folder_make(path, problem))
+		rmdir(path);
+}
+
 static enum err store_make(struct mirror *mirror, char *problem)
 {
 	struct store_config config = {

@@ -185,6 +185,7 @@ enum err mirror_audit(struct mirror *mirror, struct etcd_client *client)
 
 	if (mirror->is_lost || mirror->is_in_doubt)
 		return ERR_AGAIN;
+	known_forget_deleted(mirror);
 	pthread_mutex_lock(&mirror->lock);
 	mirror->breaks_at_audit = mirror->break_count;
 	pthread_mutex_unlock(&mirror->lock);

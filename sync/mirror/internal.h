@@ -95,7 +95,9 @@ struct mirror {
 	unsigned break_count;	  /* how often the watch was interrupted */
 	unsigned breaks_at_audit; /* break_count when the last audit began */
 	struct list external;
-	struct inbox_chain ops; /* from the engine and other callers */
+	int64_t watched_revision; /* of the latest watch event */
+	int64_t forgotten_until;  /* events up to here were handled, and are now ignored */
+	struct inbox_chain ops;	  /* from the engine and other callers */
 	struct buffer watermark;
 	unsigned watermark_number; /* increases with each new watermark */
 	unsigned watermark_stored; /* used only by the worker that runs the mirror */
@@ -105,6 +107,11 @@ struct known_key *known_find(const struct mirror *mirror, struct bytes key);
 int64_t known_version(const struct mirror *mirror, struct bytes key);
 bool known_is_gap(const struct mirror *mirror, struct bytes key);
 enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of);
+/* Frees the entries of deleted keys for which no older event can be imported any more. */
+void known_forget_deleted(struct mirror *mirror);
+
+/* acquire.c: removes the local copy of a site, which the next acquisition would not use. */
+void acquire_remove_folder(const char *path);
 
 /* commit.c: the store's before_commit() and after_commit() hooks. */
 enum err commit_before(void *context, const struct store_group *group);

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* --- the imported versions -------------------------------------------------------------------- */
 
@@ -58,6 +59,43 @@ enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision
 	return ERR_OK;
 }
 
+/* The revision below which no write is waiting to be imported, or can still arrive. */
+static int64_t imported_below(struct mirror *mirror)
+{
+	const struct list *lists[] = {&mirror->importing, &mirror->external};
+	int64_t below;
+
+	pthread_mutex_lock(&mirror->lock);
+	below = mirror->watched_revision;
+	for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++)
+		list_for_each (node, lists[i])
+			below = MIN(below,
+				    container_of(node, struct external_write, node)->mod_revision);
+	pthread_mutex_unlock(&mirror->lock);
+	return below;
+}
+
+void known_forget_deleted(struct mirror *mirror)
+{
+	int64_t below = imported_below(mirror), newest = 0;
+
+	for (size_t i = 0; i < mirror->known.bucket_count; i++)
+		for (struct table_node *node = mirror->known.buckets[i], *next; node; node = next) {
+			struct known_key *known = container_of(node, struct known_key, node);
+
+			next = node->next;
+			if (known->mod_revision || known->is_gap || known->copy ||
+			    known->as_of >= below)
+				continue;
+			newest = MAX(newest, known->as_of);
+			table_remove(&mirror->known, node);
+			free(known);
+		}
+	pthread_mutex_lock(&mirror->lock);
+	mirror->forgotten_until = MAX(mirror->forgotten_until, newest);
+	pthread_mutex_unlock(&mirror->lock);
+}
+
 static void known_fini(struct mirror *mirror)
 {
 	for (size_t i = 0; i < mirror->known.bucket_count; i++)
@@ -93,7 +131,11 @@ enum err mirror_event(struct mirror *mirror, const struct etcd_event *event)
 	if (!external)
 		return fault(ERR_NOMEM, "an event of an etcd");
 	pthread_mutex_lock(&mirror->lock);
-	list_append(&mirror->external, &external->node);
+	mirror->watched_revision = event->kv.mod_revision;
+	if (event->kv.mod_revision <= mirror->forgotten_until)
+		free(external); /* the watch repeats itself */
+	else
+		list_append(&mirror->external, &external->node);
 	pthread_mutex_unlock(&mirror->lock);
 	return ERR_OK;
 }
@@ -366,6 +408,8 @@ void mirror_close(struct mirror *mirror)
 	pieces_fini(mirror);
 	buffer_fini(&mirror->watermark);
 	pthread_mutex_destroy(&mirror->lock);
+	if (mirror->folder)
+		acquire_remove_folder(mirror->folder);
 	free(mirror->folder);
 	free(mirror);
 }
