@@ -177,6 +177,11 @@ struct sweep_plan {
 	uint32_t newest;  /* the newest of any kind, or upto when it goes too */
 };
 
+static bool must_keep_meta(struct version version)
+{
+	return version.has_meta && !version.is_meta_spent;
+}
+
 static struct sweep_plan sweep_plan(const struct index_key *key, int64_t revision)
 {
 	uint32_t upto = key_upto(key, row_limit(revision));
@@ -189,7 +194,7 @@ static struct sweep_plan sweep_plan(const struct index_key *key, int64_t revisio
 		if (!version.tombstone || row_main(version.row) == revision)
 			plan.visible = behind - 1;
 	}
-	if (upto && (plan.visible < upto || key_version(key, upto - 1).has_meta))
+	if (upto && (plan.visible < upto || must_keep_meta(key_version(key, upto - 1))))
 		plan.newest = upto - 1;
 	return plan;
 }

@@ -27,9 +27,11 @@ struct version {
 	int64_t lease;
 	uint32_t value_bytes;
 	bool tombstone;
-	bool invisible; /* a merge that clients do not see; skipped by every read of theirs */
-	bool merged;	/* written by sync */
-	bool has_meta;	/* sync knows something of the key that must not be swept while newest */
+	bool invisible;	   /* a merge that clients do not see; skipped by every read of theirs */
+	bool merged;	   /* written by sync */
+	bool has_meta : 1; /* sync knows something of the key that must not be swept while newest */
+	/* The meta is needed only until a compaction.  The index keeps this for a newest version. */
+	bool is_meta_spent : 1;
 };
 
 static inline int64_t row_main(int64_t row)

@@ -112,6 +112,17 @@ static inline struct version row_version(const struct row *row)
 	};
 }
 
+/* The same for a row that is added to the index of a running store. */
+static inline struct version store_row_version(const struct store *store, const struct row *row)
+{
+	struct version version = row_version(row);
+
+	version.is_meta_spent = version.tombstone && version.has_meta &&
+				store->config.stamp.is_spent &&
+				store->config.stamp.is_spent(row->meta);
+	return version;
+}
+
 static inline void count_up(_Atomic uint64_t *counter, uint64_t by)
 {
 	atomic_fetch_add_explicit(counter, by, memory_order_relaxed);

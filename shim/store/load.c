@@ -10,7 +10,7 @@
 
 static enum err load_row(struct store *store, const struct row *row)
 {
-	struct version version = row_version(row);
+	struct version version = store_row_version(store, row);
 	enum err e = index_add(store->index, row->key, &version);
 
 	if (e || version.invisible || !lessor_count(store->lessor))

@@ -33,7 +33,9 @@ struct store_reader;
  * rows, and read and write state records, through `apply` (sync.h); it writes no rows.  Its error
  * fails the op and undoes all of it, state records too.
  * note() hears of each key that a function of sync is about to write as a client would
- * (apply_note()), and may do the same; NULL: nobody asks. */
+ * (apply_note()), and may do the same; NULL: nobody asks.
+ * is_spent() says whether a compaction may remove a deleted key whose newest row has this meta.  It
+ * is also called during store_open().  NULL: every such row stays. */
 struct stamp_row;
 
 struct store_stamp {
@@ -42,6 +44,7 @@ struct store_stamp {
 			  struct bytes *ret_meta);
 	enum err (*note)(void *context, struct apply *apply, struct bytes key);
 	void *context;
+	bool (*is_spent)(struct bytes meta);
 };
 
 struct store_config {

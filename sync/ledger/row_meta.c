@@ -157,6 +157,35 @@ enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_met
 	return ERR_OK;
 }
 
+/* Reads the touches of a row without storing them. */
+static bool skip_touches(struct wire *wire)
+{
+	uint64_t left, run, step;
+	struct actor actor;
+
+	if (!wire_take_number(wire, wire_left(wire), &left))
+		return false;
+	while (left) {
+		if (!actor_take(wire, &actor) || !wire_take_number(wire, left, &run) || !run)
+			return false;
+		for (left -= run; run; run--)
+			if (!wire_take_number(wire, REV_MAIN_MAX, &step))
+				return false;
+	}
+	return true;
+}
+
+bool row_meta_is_spent(struct bytes bytes)
+{
+	struct wire wire = wire_of(bytes);
+	struct bytes flags, tag;
+
+	if (!wire_take_fixed(&wire, 1, &flags) || !wire_take_fixed(&wire, TAG_BYTES, &tag) ||
+	    flags.data[0] & ~(FLAG_MERGED | FLAG_WILDCARD | FLAG_TOUCHES))
+		return false;
+	return (!(flags.data[0] & FLAG_TOUCHES) || skip_touches(&wire)) && !wire_left(&wire);
+}
+
 /* splitmix64's mixer. */
 static uint64_t mix(uint64_t x)
 {

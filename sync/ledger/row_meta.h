@@ -35,6 +35,10 @@ enum err row_meta_encode(const struct row_meta *row, struct arena *arena, struct
 /* DAMAGED (a fault) for what no encode gave; no bytes are a row with nothing in it. */
 enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_meta *ret_row);
 
+/* Whether the meta has neither a state nor a claim.  For a deleted key, the site's vector then says
+ * all that the row says, so the row is needed only as part of the log. */
+bool row_meta_is_spent(struct bytes bytes);
+
 bool row_meta_has_claim(const struct row_meta *row, uint64_t id);
 /* Adds a claim, unless the row has it or CLAIMS_MAX others; there is room for so many. */
 void row_meta_claim(struct row_meta *row, uint64_t id);

@@ -2,6 +2,7 @@
 #include "sync/ledger/stampers.h"
 
 #include "sync/grow.h"
+#include "sync/ledger/row_meta.h"
 #include "sync/ledger/stamper.h"
 
 #include <assert.h>
@@ -75,7 +76,10 @@ static enum err stamp(void *context, struct apply *apply, const struct stamp_row
 
 struct store_stamp stampers_hook(struct stampers *stampers)
 {
-	return (struct store_stamp){.in_scope = in_scope, .stamp = stamp, .context = stampers};
+	return (struct store_stamp){.in_scope = in_scope,
+				    .stamp = stamp,
+				    .context = stampers,
+				    .is_spent = row_meta_is_spent};
 }
 
 /* --- coming and going ------------------------------------------------------------------------- */

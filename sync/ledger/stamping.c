@@ -4,6 +4,7 @@
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/mistakes.h"
+#include "sync/ledger/row_meta.h"
 #include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
 #include "sync/ledger/unacked.h"
@@ -325,5 +326,8 @@ static enum err stamp(void *context, struct apply *apply, const struct stamp_row
 
 struct store_stamp stamper_hook(struct stamper *stamper)
 {
-	return (struct store_stamp){.in_scope = in_scope, .stamp = stamp, .context = stamper};
+	return (struct store_stamp){.in_scope = in_scope,
+				    .stamp = stamp,
+				    .context = stamper,
+				    .is_spent = row_meta_is_spent};
 }

@@ -5,6 +5,7 @@
 #include "sync/mirror/audit.h"
 
 #include "shim/store/sync.h"
+#include "sync/ledger/row_meta.h"
 
 #include <stdlib.h>
 
@@ -147,7 +148,10 @@ static enum err stamp(void *context, struct apply *apply, const struct stamp_row
 
 struct store_stamp external_hook(struct mirror *mirror)
 {
-	return (struct store_stamp){.in_scope = in_scope, .stamp = stamp, .context = mirror};
+	return (struct store_stamp){.in_scope = in_scope,
+				    .stamp = stamp,
+				    .context = mirror,
+				    .is_spent = row_meta_is_spent};
 }
 
 /* The batch must fit into one transaction.  A write that closes a gap ends the batch, because the

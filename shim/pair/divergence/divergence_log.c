@@ -268,7 +268,7 @@ enum err divergence_log_record_in_flight(const struct divergence_log *log, struc
 struct store_stamp divergence_log_hook(struct divergence_log *log, const struct store_stamp *inner)
 {
 	log->inner = *inner;
-	return (struct store_stamp){in_scope, stamp, note, log};
+	return (struct store_stamp){in_scope, stamp, note, log, inner->is_spent};
 }
 
 void divergence_log_set_split(struct divergence_log *log, int64_t since)

@@ -326,7 +326,7 @@ static void fill_change(struct change *change, const struct row *row,
 /* key: NULL where it is not in the index yet. */
 static enum err add_to_index(struct batch *batch, struct index_key *key, const struct row *row)
 {
-	struct version version = row_version(row);
+	struct version version = store_row_version(batch->store, row);
 	struct store *store = batch->store;
 	enum err e;
 
