@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* snapshot_keep.h - a directory of snapshots that are named by their time; the newest are kept.
  *
+ * The clock may be wrong, so a hidden file in the directory records the order of the saves.
  * Only files that this module named are ever deleted, and only after a newer one was verified.
  * Errors: on stderr. */
 #ifndef SHIM_APP_VERB_SNAPSHOT_KEEP_H
@@ -24,7 +25,7 @@ struct snapshot_rotation {
 bool snapshot_name(struct snapshot_rotation *rotation);
 
 /* Deletes the oldest snapshots until `keep` are left, and adds their names to the open list.  The
- * one at `path` always stays, because the clock may be behind. */
+ * one at `path` counts as the newest. */
 bool snapshot_remove_old(const struct snapshot_rotation *rotation, struct out *deleted);
 
 #endif
