@@ -10,6 +10,7 @@
 #include "shim/store/files/adopt.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 #include "shim/store/internal.h"
 
 #include <errno.h>
@@ -235,8 +236,22 @@ static enum err copy_all(struct repair *repair)
 		(long long)report->rows_damaged);
 }
 
+/* An earlier repair may have kept a database under the same name. */
+static enum err free_name(struct repair *repair, const char *data_dir, const char *kept)
+{
+	char older[PATH_MAX];
+	enum err e;
+
+	if (access(kept, F_OK))
+		return ERR_OK;
+	e = set_aside_path(data_dir, "damaged", older, repair->problem);
+	if (!e && rename(kept, older))
+		e = fault(ERR_STORAGE, "cannot rename %s: %s", kept, strerror(errno));
+	return e;
+}
+
 /* The old file keeps a name, and the new one takes its place in one step. */
-static enum err change_places(struct repair *repair)
+static enum err change_places(struct repair *repair, const char *data_dir)
 {
 	char *kept = NULL;
 	enum err e = ERR_OK;
@@ -245,7 +260,8 @@ static enum err change_places(struct repair *repair)
 	conn_close(&repair->sound);
 	if (asprintf(&kept, "%s.damaged", repair->db_path) < 0)
 		return fault(ERR_NOMEM, "a path");
-	if ((unlink(kept) && errno != ENOENT) || link(repair->db_path, kept))
+	e = free_name(repair, data_dir, kept);
+	if (!e && link(repair->db_path, kept))
 		e = fault(ERR_STORAGE, "cannot create %s: %s", kept, strerror(errno));
 	free(kept);
 	return e ? e : fresh_finish(&repair->target);
@@ -268,7 +284,7 @@ static enum err repair_all(struct repair *repair, const char *data_dir, const ch
 		e = open_sound(repair);
 	if (!e)
 		e = copy_all(repair);
-	return e || repair->is_dry_run ? e : change_places(repair);
+	return e || repair->is_dry_run ? e : change_places(repair, data_dir);
 }
 
 static enum err run(const char *data_dir, const char *snapshot, bool is_dry_run,

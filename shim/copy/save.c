@@ -11,6 +11,7 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -59,6 +60,16 @@ static bool is_server_file(const char *data_dir, const char *path)
 	return false;
 }
 
+/* A kept database, and one that was restored but never served, have the format of a snapshot. */
+static bool is_stored_database(const char *path)
+{
+	const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+	char room[PATH_MAX], lock[PATH_MAX + sizeof(STORE_LOCK_NAME)];
+
+	snprintf(lock, sizeof(lock), "%s/" STORE_LOCK_NAME, user_path_directory(path, room));
+	return (set_aside_is_name(name) || !strcmp(name, STORE_DB_NAME)) && !access(lock, F_OK);
+}
+
 /* A file in etcd's format without the trailing checksum may be the database of an etcd. */
 static enum err check_replaceable(const char *path, char *problem)
 {
@@ -72,6 +83,12 @@ static enum err check_replaceable(const char *path, char *problem)
 				   "cannot check whether the existing file %s is a snapshot: "
 				   "%s. Remove it or choose another name",
 				   path, strerror(errno));
+	if (size && is_stored_database(path))
+		return problem_say(
+			problem, ERR_STORAGE,
+			"cannot save to %s: it is a database of that data directory, so it "
+			"was left unchanged. Choose another name",
+			path);
 	format = file_format_of(bytes_of(head, (size_t)size));
 	if (!size || format == FILE_KEDGE_SNAPSHOT ||
 	    (format == FILE_BOLT && trailer_is_there(status.st_size)))

@@ -5,6 +5,7 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/pair/membership/replace.h"
+#include "shim/pair/membership/unused_store.h"
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/replication/snapshot_install.h"
 
@@ -124,6 +125,16 @@ static void init_parts(struct ha_pair *pair)
 	pair->reconfigure.witness = &pair->witness;
 }
 
+/* Whether a full copy is about to replace data that the operator gave up with `kedge pair join`. */
+static bool has_data_from_before_join(const struct pair_core *core)
+{
+	const struct member_record *member = &core->state.member;
+
+	return !member->facts.epoch && member->history.release.at &&
+	       snapshot_install_is_due(core->data_dir) &&
+	       unused_store_may_have_data(core->data_dir);
+}
+
 enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct ha_pair **ret_pair,
 		   char problem[PAIR_PROBLEM_BYTES])
 {
@@ -155,7 +166,7 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 	e = pair->core.data_dir ? ancestry_before_adoption(&pair->core, problem)
 				: fault(ERR_NOMEM, "the pair");
 	if (!e)
-		e = snapshot_install(data_dir, problem);
+		e = snapshot_install(data_dir, has_data_from_before_join(&pair->core), problem);
 	if (!e)
 		e = replication_new(&stream, &pair->core.stream);
 	if (!e)

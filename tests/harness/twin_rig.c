@@ -122,7 +122,7 @@ void twin_start(struct twin *twin)
 	struct twins *twins = twin->twins;
 	char problem[STORE_PROBLEM_BYTES] = "";
 
-	must(!snapshot_install(twin->rig.dir, problem), problem);
+	must(!snapshot_install(twin->rig.dir, false, problem), problem);
 	must(!replication_new(&config, &twin->stream), "no stream");
 	twin->rig.config.consent = replication_consent(twin->stream);
 	must(!store_open(&twin->rig.config, &twin->rig.store, problem), problem);

@@ -53,12 +53,14 @@ const struct command pair_commands[] = {
 			" - to read the token from standard input, because other users of the"
 			" machine can see arguments.",
 		.examples = "kedge pair join - --address 10.0.0.2:2392",
-		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
-				    "Where the other member reaches this one."),
-			       SWITCH("--overwrite",
-				      "Join even though the data directory has data. The"
-				      " first member's data replaces it."),
-			       DRY_RUN),
+		.flags = FLAGS(
+			FLAG("--address", "IP:PORT[,IP:PORT]",
+			     "Where the other member reaches this one."),
+			SWITCH("--overwrite",
+			       "Join even though the data directory has data. The"
+			       " first member's data replaces it, and the old database is kept as"
+			       " kedge.db.left-N."),
+			DRY_RUN),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = pair_join_run,
 	},

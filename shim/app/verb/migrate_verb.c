@@ -3,6 +3,7 @@
 #include "shim/app/verb/verb.h"
 
 #include "shim/app/doctor/k3s.h"
+#include "shim/app/migrate/export_backup.h"
 #include "shim/app/migrate/export_preview.h"
 #include "shim/app/migrate/import.h"
 #include "shim/app/migrate/kine_export.h"
@@ -376,6 +377,26 @@ static int export_to_kine(struct migration *migration)
 	return EXIT_OK;
 }
 
+static bool save_target(struct migration *migration, bool moves_sites)
+{
+	const struct export_order order = {
+		.data_dir = migration->data_dir,
+		.prefix = moves_sites ? "/sites" : migration->prefix,
+		.access = migration->access,
+	};
+	char path[PATH_MAX];
+
+	if (!invocation_has(migration->call, "--overwrite") ||
+	    invocation_has(migration->call, "--dry-run"))
+		return true;
+	if (export_backup(&order, path, migration->problem))
+		return false;
+	if (path[0])
+		plain_line(stderr, "Saved the present keys of the etcd as the data directory %s.",
+			   path);
+	return true;
+}
+
 int export_command_run(const struct invocation *call)
 {
 	bool moves_sites = invocation_has(call, "--sites");
@@ -396,6 +417,8 @@ int export_command_run(const struct invocation *call)
 					      " revisions.");
 	if (migration.file && invocation_has(call, "--dry-run"))
 		return verb_usage_error(call, "--dry-run cannot be combined with FILE.");
+	if (!save_target(&migration, moves_sites))
+		return verb_cannot(migration.problem, "export the data");
 	if (moves_sites)
 		return move_sites(&migration, false);
 	return migration.file ? export_to_kine(&migration) : export_to_etcd(&migration);

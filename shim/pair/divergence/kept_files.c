@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "shim/store/files/set_aside.h"
+
 static const char *const prefixes[KEPT_KINDS] = {
 	[KEPT_DIVERGED] = STORE_DB_NAME ".apart-",
 	[KEPT_UNCONFIRMED] = STORE_DB_NAME ".unconfirmed-",
@@ -16,11 +18,10 @@ static const char *const prefixes[KEPT_KINDS] = {
 enum err kept_file_name(const char *data_dir, enum kept_kind kind, char ret_path[KEPT_PATH_BYTES],
 			char problem[STORE_PROBLEM_BYTES])
 {
-	for (int number = 1; number <= KEPT_FILES_MAX; number++) {
-		snprintf(ret_path, KEPT_PATH_BYTES, "%s/%s%d", data_dir, prefixes[kind], number);
-		if (access(ret_path, F_OK))
-			return ERR_OK;
-	}
+	const char *name = kind == KEPT_DIVERGED ? "apart" : "unconfirmed";
+
+	if (set_aside_usage(data_dir, name).count < KEPT_FILES_MAX)
+		return set_aside_path(data_dir, name, ret_path, problem);
 	snprintf(problem, STORE_PROBLEM_BYTES,
 		 "the data directory already has %d files named %sN. Move them elsewhere",
 		 KEPT_FILES_MAX, prefixes[kind]);

@@ -17,7 +17,7 @@ enum kept_kind {
 	KEPT_KINDS
 };
 
-/* A path that no file has yet. */
+/* A path that no file has yet, and that sorts after the existing ones. */
 enum err kept_file_name(const char *data_dir, enum kept_kind kind, char ret_path[KEPT_PATH_BYTES],
 			char problem[STORE_PROBLEM_BYTES]);
 

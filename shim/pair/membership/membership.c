@@ -6,6 +6,7 @@
 #include "shim/pair/transport/addresses.h"
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 
 #include <errno.h>
 #include <openssl/rand.h>
@@ -237,7 +238,8 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 		return refuse(problem,
 			      "cannot join the pair: the data directory has data, which the"
 			      " other member's data would replace. Choose another --data-dir,"
-			      " or pass --overwrite");
+			      " or pass --overwrite, which keeps the present database as"
+			      " kedge.db.left-N");
 	if (!plan->overwrites &&
 	    (has(plan->data_dir, "sync/site.pem") || has(plan->data_dir, "sync/sites.txt")))
 		return refuse(problem,
@@ -262,23 +264,14 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret_kept,
 				char *problem)
 {
-	static const char *const parts[] = {"", "-wal", "-shm"};
-	char from[4096], to[4096], name[64];
-	int number = 1;
+	char path[PATH_MAX];
+	enum err e = set_aside_path(data_dir, "left", path, problem);
 
-	do
-		snprintf(name, sizeof(name), STORE_DB_NAME ".left-%d", number);
-	while (has(data_dir, name) && ++number < 1000);
-	for (size_t i = 0; !is_dry_run && i < sizeof(parts) / sizeof(*parts); i++) {
-		snprintf(from, sizeof(from), "%s/" STORE_DB_NAME "%s", data_dir, parts[i]);
-		snprintf(to, sizeof(to), "%s/" STORE_DB_NAME ".left-%d%s", data_dir, number,
-			 parts[i]);
-		if (rename(from, to) && errno != ENOENT)
-			return cannot_rename(from, problem);
-	}
-	snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.400s/" STORE_DB_NAME ".left-%d", data_dir,
-		 number);
-	return is_dry_run ? ERR_OK : rename_sync_directory(data_dir, problem);
+	if (!e && !is_dry_run)
+		e = set_aside_database(data_dir, path, problem);
+	if (!e)
+		snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.500s", path);
+	return e || is_dry_run ? e : rename_sync_directory(data_dir, problem);
 }
 
 static enum err remove_member(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)

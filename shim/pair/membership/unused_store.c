@@ -4,7 +4,10 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/files/datadir.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static bool has_no_rows(struct conn *conn)
 {
@@ -18,7 +21,7 @@ static bool has_no_rows(struct conn *conn)
 	return is_empty;
 }
 
-bool unused_store_is_in(const char *data_dir)
+static bool is_empty_up_to(const char *data_dir, int64_t head_max)
 {
 	char *path = datadir_path(data_dir, STORE_DB_NAME);
 	char problem[STORE_PROBLEM_BYTES];
@@ -28,10 +31,23 @@ bool unused_store_is_in(const char *data_dir)
 	/* A file without tables may be the truncated rest of a database, so it counts as data. */
 	bool is_unused = path && !schema_probe(path, &has_no_tables, problem) && !has_no_tables &&
 			 !conn_open(&conn, path, CONN_READ, false) &&
-			 !schema_numbers_read(&conn, &numbers) && numbers.head == 1 &&
+			 !schema_numbers_read(&conn, &numbers) && numbers.head <= head_max &&
 			 has_no_rows(&conn);
 
 	conn_close(&conn);
 	free(path);
 	return is_unused;
+}
+
+bool unused_store_is_in(const char *data_dir)
+{
+	return is_empty_up_to(data_dir, 1);
+}
+
+bool unused_store_may_have_data(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
+	return !access(path, F_OK) && !is_empty_up_to(data_dir, INT64_MAX);
 }

@@ -6,6 +6,7 @@
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
+#include "shim/store/files/set_aside.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -53,6 +54,19 @@ static enum err replace(const char *data_dir, const char *copy, char *problem)
 	return e;
 }
 
+static enum err keep_former(const char *data_dir, char *problem)
+{
+	char path[PATH_MAX];
+	enum err e = set_aside_path(data_dir, "left", path, problem);
+
+	if (!e)
+		e = set_aside_database(data_dir, path, problem);
+	if (!e)
+		log_info("pair: kept the database from before this member joined",
+			 LOG_STRING("file", path));
+	return e;
+}
+
 bool snapshot_install_is_due(const char *data_dir)
 {
 	char path[PATH_MAX];
@@ -61,7 +75,8 @@ bool snapshot_install_is_due(const char *data_dir)
 	return !access(path, F_OK);
 }
 
-enum err snapshot_install(const char *data_dir, char problem[STORE_PROBLEM_BYTES])
+enum err snapshot_install(const char *data_dir, bool keeps_former,
+			  char problem[STORE_PROBLEM_BYTES])
 {
 	char *copy = datadir_path(data_dir, COPY_NAME);
 	int lock_fd = -1;
@@ -74,6 +89,8 @@ enum err snapshot_install(const char *data_dir, char problem[STORE_PROBLEM_BYTES
 		return ERR_OK;
 	}
 	e = datadir_lock(data_dir, &lock_fd, problem);
+	if (!e && keeps_former)
+		e = keep_former(data_dir, problem);
 	if (!e)
 		e = replace(data_dir, copy, problem);
 	datadir_unlock(lock_fd);

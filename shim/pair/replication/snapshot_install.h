@@ -12,7 +12,9 @@
 
 bool snapshot_install_is_due(const char *data_dir); /* a complete copy is waiting */
 /* Call it before store_open(), while no server uses the directory.  It does nothing if there is no
- * copy.  After a crash, the next start completes the installation. */
-enum err snapshot_install(const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
+ * copy.  After a crash, the next start completes the installation.  With keeps_former, the old
+ * database is renamed to kedge.db.left-N instead of being deleted. */
+enum err snapshot_install(const char *data_dir, bool keeps_former,
+			  char problem[STORE_PROBLEM_BYTES]);
 
 #endif

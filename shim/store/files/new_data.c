@@ -2,6 +2,7 @@
 #include "shim/store/files/new_data.h"
 
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 #include "shim/store/internal.h"
 
 #include <dirent.h>
@@ -19,7 +20,7 @@
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-/* None of these holds data.  A member of a pair keeps its identity in "pair" and "sync", so that a
+/* The new store uses none of these.  A member of a pair keeps its identity in "pair" and "sync", so that a
  * snapshot can be restored for the whole pair. */
 static bool may_remain(const char *name, bool is_member)
 {
@@ -29,7 +30,7 @@ static bool may_remain(const char *name, bool is_member)
 		"pair",
 	};
 
-	if (is_member && !strcmp(name, "sync"))
+	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))
 		return true;
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
 		if (!strcmp(name, names[i]))

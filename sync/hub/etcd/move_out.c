@@ -193,7 +193,10 @@ static enum err check_unused(struct twin_export *job, const char *prefix, int64_
 		       ? e
 		       : problem_say(job->problem, ERR_DUPLICATE_KEY,
 				     "cannot export: etcd already has %s under %s. "
-				     "If an earlier attempt left them, add --overwrite",
+				     "kedge cannot tell whether they are newer than this hub's. If "
+				     "no hub has "
+				     "served the site from this etcd, add --overwrite, which saves "
+				     "them first",
 				     COUNTED(*ret_count, "key"), prefix);
 }
 

@@ -93,7 +93,8 @@ void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[B
 	struct store *store = NULL;
 
 	sim_disk_remove_file(copy, SEEN_NAME);
-	if (snapshot_install(config.data_dir, problem) || store_open(&config, &store, problem))
+	if (snapshot_install(config.data_dir, false, problem) ||
+	    store_open(&config, &store, problem))
 		boxes_fail(world, "host", "the copy of a disk does not open: %s", problem);
 	read_store(store, holds);
 	store_stop(store);

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/store/files/set_aside.h"
+
+#include "shim/store/files/datadir.h"
+#include "shim/store/store.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PREFIX STORE_DB_NAME "."
+#define DIGITS_MAX 9
+#define PATH_BYTES_MAX (PATH_MAX - 32) /* leaves room for a suffix or a file name */
+
+struct aside_name {
+	struct bytes kind;
+	int number;
+	bool is_companion; /* the WAL of a database, or its index */
+};
+
+static bool parse_name(const char *name, struct aside_name *ret_name)
+{
+	const char *kind = name + strlen(PREFIX), *digits, *rest;
+
+	if (strncmp(name, PREFIX, strlen(PREFIX)) != 0)
+		return false;
+	digits = kind + strspn(kind, "abcdefghijklmnopqrstuvwxyz");
+	if (*digits++ != '-')
+		return false;
+	rest = digits + strspn(digits, "0123456789");
+	if (rest == digits || rest - digits > DIGITS_MAX ||
+	    (*rest && strcmp(rest, "-wal") != 0 && strcmp(rest, "-shm") != 0))
+		return false;
+	*ret_name = (struct aside_name){bytes_of(kind, (size_t)(digits - 1 - kind)),
+					(int)strtol(digits, NULL, 10), *rest != 0};
+	return true;
+}
+
+bool set_aside_is_name(const char *name)
+{
+	struct aside_name parsed;
+
+	return parse_name(name, &parsed);
+}
+
+/* The size of a file, or of the database in a directory. */
+static int64_t bytes_at(int directory, const char *name)
+{
+	char inside[NAME_MAX + sizeof("/" STORE_DB_NAME)];
+	struct stat status;
+
+	snprintf(inside, sizeof(inside), "%s/" STORE_DB_NAME, name);
+	if (!fstatat(directory, inside, &status, 0) || !fstatat(directory, name, &status, 0))
+		return status.st_size;
+	return 0;
+}
+
+struct set_aside_usage set_aside_usage(const char *data_dir, const char *kind)
+{
+	struct set_aside_usage usage = {0};
+	DIR *directory = opendir(data_dir);
+	const struct dirent *entry;
+
+	if (!directory)
+		return usage;
+	while ((entry = readdir(directory))) {
+		struct aside_name name;
+
+		if (!parse_name(entry->d_name, &name) ||
+		    (kind && !bytes_equal(name.kind, bytes_of_string(kind))))
+			continue;
+		usage.count += !name.is_companion;
+		usage.newest = MAX(usage.newest, name.number);
+		usage.bytes += bytes_at(dirfd(directory), entry->d_name);
+	}
+	closedir(directory);
+	return usage;
+}
+
+enum err set_aside_path(const char *data_dir, const char *kind, char ret_path[PATH_MAX],
+			char problem[PROBLEM_BYTES])
+{
+	int number = set_aside_usage(data_dir, kind).newest, size;
+
+	do
+		size = snprintf(ret_path, PATH_MAX, "%s/" PREFIX "%s-%d", data_dir, kind, ++number);
+	while (size < PATH_BYTES_MAX && !access(ret_path, F_OK));
+	if (size >= PATH_BYTES_MAX)
+		return problem_say(problem, ERR_MALFORMED,
+				   "the path of the data directory is too long");
+	return ERR_OK;
+}
+
+static enum err move(const char *data_dir, const char *path, const char *suffix, char *problem)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+
+	snprintf(from, sizeof(from), "%s/" STORE_DB_NAME "%s", data_dir, suffix);
+	snprintf(to, sizeof(to), "%s%s", path, suffix);
+	if (rename(from, to) && errno != ENOENT)
+		return problem_say(problem, ERR_STORAGE, "cannot rename %s: %s", from,
+				   strerror(errno));
+	return ERR_OK;
+}
+
+/* The WAL moves first, because SQLite deletes a WAL whose database is missing. */
+enum err set_aside_database(const char *data_dir, const char *path, char problem[PROBLEM_BYTES])
+{
+	enum err e = move(data_dir, path, "-wal", problem);
+
+	if (!e)
+		e = move(data_dir, path, "-shm", problem);
+	if (!e)
+		e = move(data_dir, path, "", problem);
+	return e ? e : datadir_sync(data_dir, problem);
+}
