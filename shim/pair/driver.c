@@ -310,6 +310,11 @@ void pair_decide(struct ha_pair *pair)
 
 void pair_acknowledge(struct ha_pair *pair)
 {
+	const char *problem = pair->core.status.problem; /* no lock: only this thread writes it */
+
+	/* A clone that is still running raises its problem again at its next connection. */
+	if (!strcmp(problem, PAIR_REFUSES) || !strcmp(problem, PAIR_COPIED))
+		core_set_problem(&pair->core, "");
 	core_set_incidents(&pair->core, 0);
 	if (pair->core.election.connected && !pair->core.is_fatal)
 		send_state(pair, "", pair->core.peer_incidents);

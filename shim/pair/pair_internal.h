@@ -16,7 +16,7 @@
 	" the other one, join it with a new token from `kedge pair replace`"
 #define PAIR_REFUSES \
 	"a second machine connected as the peer, with a used token or a copy of the peer's disk," \
-	" and was refused. Shut it down. To add a new member, run `kedge pair replace`"
+	" and was refused. Shut it down, then run `kedge pair acknowledge`"
 #define PAIR_COPIED \
 	"split brain: another machine runs with a copy of this member's disk, and the peer" \
 	" follows that machine. Shut down the copy before you restart this member. The copy keeps" \
