@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 static const char magic[8] = "kedgslot"; /* without its NUL */
@@ -190,6 +191,30 @@ enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 	}
 	slots->number = number;
 	return ERR_OK;
+}
+
+/* An existing file is overwritten in place, except on file systems that copy on write. */
+bool slot_file_can_write(const char *path, char problem[SLOT_FILE_PROBLEM_BYTES])
+{
+	const char *slash = strrchr(path, '/');
+	int fd = open(path, O_RDWR | O_CLOEXEC);
+	bool is_missing = fd < 0 && errno == ENOENT;
+	char directory[4096];
+	struct statvfs disk;
+
+	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
+		 slash ? path : ".");
+	if (fd >= 0)
+		close(fd);
+	else if (!is_missing || faccessat(AT_FDCWD, directory, W_OK, AT_EACCESS))
+		return !failed(problem, "write to", directory);
+	if (statvfs(directory, &disk) || !disk.f_blocks)
+		return true;
+	errno = ENOSPC;
+	if (disk.f_bavail * disk.f_frsize < 2 * (uint64_t)SLOT_BYTES ||
+	    (is_missing && disk.f_files && !disk.f_favail))
+		return !failed(problem, "write to", directory);
+	return true;
 }
 
 void slot_file_close(struct slot_file *slots)

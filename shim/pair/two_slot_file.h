@@ -34,6 +34,8 @@ enum err slot_file_open(const char *path, bool make, struct slot_file *ret_slots
 /* The contents are durable when the function returns. */
 enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 			 char problem[SLOT_FILE_PROBLEM_BYTES]);
+/* Whether the file could be written, or created if it is missing.  Nothing is written. */
+bool slot_file_can_write(const char *path, char problem[SLOT_FILE_PROBLEM_BYTES]);
 void slot_file_close(struct slot_file *slots);
 
 #endif

@@ -6,6 +6,9 @@
 #include "shim/store/files/datadir.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/state.h"
+#include "sync/hub/hub.h"
 #include "sync/mirror/mirrors.h"
 
 #include <dirent.h>
@@ -83,6 +86,15 @@ static enum err backend_write(void *context, const char *path, struct bytes cont
 	return ERR_OVERTAKEN;
 }
 
+static bool backend_check(void *context, char problem[PAIR_PROBLEM_BYTES])
+{
+	const struct hub_witness *witness = context;
+	const struct hub_etcd *etcd = sync_daemon_hub(witness->program->sync)->etcd;
+
+	snprintf(problem, PAIR_PROBLEM_BYTES, "the hub's etcd is full");
+	return !hub_membership_status(etcd->membership).health.is_full;
+}
+
 static bool use_etcd_backend(struct hub_witness *witness)
 {
 	const struct mirrors_config *mirrors = mirrors_config(witness->program->mirrors);
@@ -91,7 +103,8 @@ static bool use_etcd_backend(struct hub_witness *witness)
 	if (etcd_client_new(mirrors->access, &witness->client, problem))
 		return false;
 	etcd_client_be_patient(witness->client, &patience);
-	witness->backend = (struct votes_backend){backend_read, backend_write, witness};
+	witness->backend =
+		(struct votes_backend){backend_read, backend_write, witness, backend_check};
 	votes_share(witness->votes, &witness->backend);
 	return true;
 }

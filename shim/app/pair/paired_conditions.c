@@ -267,7 +267,8 @@ static void add_witness(const struct condition_listing *list)
 		return;
 	if (status->witness_problem[0])
 		add(list, CONDITION_WITNESS_UNAVAILABLE,
-		    "Start the witness, or repair the network to it. To use another witness, run"
+		    "Start the witness, or repair its disk or the network to it. To use another "
+		    "witness, run"
 		    " `kedge pair set --witness HOST:PORT`.",
 		    "The witness is unavailable, so automatic failover may be impossible: %s.",
 		    status->witness_problem);

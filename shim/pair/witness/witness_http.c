@@ -19,9 +19,8 @@ static const char *find_problem(const struct witness_service *service)
 
 	if (service->queued && waited_ns >= WITNESS_STALLED_MS * NS_PER_MS)
 		return "the disk does not respond. Check the disk of the data directory";
-	if (votes_stats(service->votes).last_write_failed)
-		return "the last write to the data directory failed. See the log, repair the cause"
-		       " and restart the witness";
+	if (votes_stats(service->votes).cannot_store)
+		return "the data directory cannot be written. Check its disk and its permissions";
 	return NULL;
 }
 

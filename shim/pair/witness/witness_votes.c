@@ -47,6 +47,7 @@ struct votes {
 	uint32_t removed[256];
 	_Atomic uint64_t count, evictions, write_errors;
 	atomic_bool last_write_failed;
+	atomic_bool cannot_store; /* by the latest check_storage() */
 };
 
 enum err votes_new(const char *directory, struct votes **ret_votes,
@@ -406,6 +407,27 @@ static void register_pair(struct votes *votes, const struct witness_request *req
 	votes->count++;
 }
 
+/* Tells a polling member if a vote could not be stored.  It writes only after a write has failed,
+ * to find out whether the cause is gone. */
+static void check_storage(struct votes *votes, struct vote_entry *entry,
+			  struct witness_reply *reply)
+{
+	char problem[PAIR_PROBLEM_BYTES], path[PATH_BYTES];
+	bool can_store;
+
+	path_of(votes, entry->pair, path);
+	if (votes->backend)
+		can_store = !votes->backend->check ||
+			    votes->backend->check(votes->backend->context, problem);
+	else
+		can_store = slot_file_can_write(path, problem) &&
+			    (!votes->last_write_failed || save_entry(votes, entry, problem));
+	votes->cannot_store = !can_store;
+	if (!can_store)
+		snprintf(reply->text, sizeof(reply->text), "it cannot store a vote: %.170s",
+			 problem);
+}
+
 static bool is_same(const struct vote_entry *entry, const struct witness_request *request)
 {
 	return entry->member == request->member && entry->nonce != REGISTERED &&
@@ -434,6 +456,8 @@ static void answer(struct votes *votes, const struct witness_request *request,
 	}
 	mark_used(votes, entry);
 	reply->kind = REPLY_YES;
+	if (request->kind == WITNESS_POLL)
+		check_storage(votes, entry, reply);
 	if (request->kind == WITNESS_REGISTER && request->epoch > entry->epoch) {
 		store_entry(votes, entry, request->epoch, request, reply);
 	} else if (request->kind == WITNESS_VOTE) {
@@ -494,5 +518,6 @@ enum err votes_manage(struct votes *votes, size_t pairs_max, const struct clock 
 struct votes_stats votes_stats(const struct votes *votes)
 {
 	return (struct votes_stats){votes->count, votes->count_max, votes->evictions,
-				    votes->write_errors, votes->last_write_failed};
+				    votes->write_errors,
+				    votes->last_write_failed || votes->cannot_store};
 }

@@ -12,7 +12,8 @@
  *
  * Ownership: votes_new(), then votes_free().
  * Threads: any.
- * Errors: a request whose result cannot be stored is refused, with the reason.
+ * Errors: a request whose result cannot be stored is refused, with the reason.  The reply to a
+ * poll has a text if a vote could not be stored.
  * Limits: VOTES_PAIRS_MAX entries, or the number given to votes_manage(). */
 #ifndef SHIM_PAIR_WITNESS_WITNESS_VOTES_H
 #define SHIM_PAIR_WITNESS_WITNESS_VOTES_H
@@ -76,6 +77,8 @@ struct votes_backend {
 	enum err (*write)(void *context, const char *path, struct bytes contents, int64_t version,
 			  char problem[PAIR_PROBLEM_BYTES]);
 	void *context;
+	/* Whether a write would be accepted, without trying one.  NULL: that is assumed. */
+	bool (*check)(void *context, char problem[PAIR_PROBLEM_BYTES]);
 };
 
 /* Call it before the first request.  The backend must outlive the votes. */
@@ -91,7 +94,7 @@ struct votes_stats {
 	uint64_t pairs_max;
 	uint64_t evictions;
 	uint64_t write_errors;
-	bool last_write_failed;
+	bool cannot_store; /* the last write failed, or the next one would */
 };
 
 /* Does not wait for a request that is in progress. */
