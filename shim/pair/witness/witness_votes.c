@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
+#include "shim/pair/witness/vote_entry.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -15,20 +16,6 @@
 #include <string.h>
 #include <unistd.h>
 
-struct vote_entry {
-	struct vote_entry *next;
-	uint8_t pair[PAIR_ID_BYTES];
-	uint64_t epoch;
-	uint8_t member; /* of the latest vote or registration */
-	uint64_t nonce; /* of the latest vote; 0: unknown; or REGISTERED */
-	int64_t version;
-	bool is_unused;	  /* registered, and not asked about since */
-	int64_t asked_ns; /* time of the latest request, or of the start; only with a clock */
-};
-
-#define PATH_BYTES 4096
-#define NAME_LETTERS (2 * PAIR_ID_BYTES)
-
 /* In place of a nonce: a leader took the epoch without a vote, and registered it.  No member gets
  * the vote for this epoch, and its leader only asks for later ones.  Real nonces are odd. */
 #define REGISTERED 2
@@ -36,8 +23,7 @@ struct vote_entry {
 /* An entry stays in memory once it has been read or written, so restoring a file under a running
  * witness has no effect.  A shared backend also has other writers: see reload(). */
 struct votes {
-	char *directory;
-	const struct votes_backend *backend; /* NULL: entries are files */
+	struct vote_storage storage;
 	pthread_mutex_t lock;
 	uint64_t run;
 	struct vote_entry *entries;
@@ -55,7 +41,7 @@ enum err votes_new(const char *directory, struct votes **ret_votes,
 {
 	struct votes *votes;
 
-	if (strlen(directory) + 1 + NAME_LETTERS >= PATH_BYTES) {
+	if (strlen(directory) + 1 + VOTE_NAME_LETTERS >= VOTE_PATH_BYTES) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
 			 "cannot use the directory %.100s...: its path is too long. Choose a"
 			 " shorter one",
@@ -63,7 +49,7 @@ enum err votes_new(const char *directory, struct votes **ret_votes,
 		return ERR_MALFORMED;
 	}
 	votes = calloc(1, sizeof(*votes));
-	if (!votes || !(votes->directory = strdup(directory)) ||
+	if (!votes || !(votes->storage.directory = strdup(directory)) ||
 	    RAND_bytes((uint8_t *)&votes->run, sizeof(votes->run)) != 1) {
 		snprintf(problem, PAIR_PROBLEM_BYTES, "out of memory");
 		votes_free(votes);
@@ -92,98 +78,19 @@ void votes_free(struct votes *votes)
 		return;
 	while (votes->entries)
 		forget(votes, votes->entries);
-	free(votes->directory);
+	free(votes->storage.directory);
 	free(votes);
 }
 
 void votes_share(struct votes *votes, const struct votes_backend *backend)
 {
-	votes->backend = backend;
-}
-
-/* --- the files -------------------------------------------------------------------------------- */
-
-#define ENTRY_BYTES_OLD 9 /* the epoch and the member */
-#define ENTRY_BYTES 17	 /* the epoch, the member and the nonce */
-/* A bit in `member`.  It is set only in a registration, whose member release 0.3.0 ignores. */
-#define MEMBER_UNUSED 0x80
-
-/* votes_new() has checked that the path fits. */
-static void path_of(const struct votes *votes, const uint8_t pair[PAIR_ID_BYTES],
-		    char path[PATH_BYTES])
-{
-	char name[NAME_LETTERS + 1];
-
-	for (size_t i = 0; i < PAIR_ID_BYTES; i++)
-		snprintf(name + 2 * i, 3, "%02x", pair[i]);
-	snprintf(path, PATH_BYTES, "%s/%s", votes->directory, name);
-}
-
-static enum err read_entry(const struct votes *votes, struct vote_entry *entry,
-			   char problem[PAIR_PROBLEM_BYTES])
-{
-	struct buffer contents = BUFFER_INIT(SLOT_BYTES);
-	struct slot_file slots;
-	struct bytes stored;
-	char path[PATH_BYTES];
-	enum err e;
-
-	path_of(votes, entry->pair, path);
-	if (votes->backend)
-		e = votes->backend->read(votes->backend->context, path, &contents, &entry->version,
-					 problem);
-	else if (!(e = slot_file_open(path, false, &slots, &contents, problem)))
-		slot_file_close(&slots);
-	stored = buffer_bytes(&contents);
-	if (e) {
-		buffer_fini(&contents);
-		return e;
-	}
-	if (stored.size == ENTRY_BYTES || stored.size == ENTRY_BYTES_OLD) {
-		memcpy(&entry->epoch, stored.data, 8);
-		entry->member = stored.data[8] & ~MEMBER_UNUSED;
-		entry->is_unused = stored.data[8] & MEMBER_UNUSED;
-		if (stored.size == ENTRY_BYTES)
-			memcpy(&entry->nonce, stored.data + 9, 8);
-	} else {
-		e = ERR_KEY_NOT_FOUND; /* created, but never written */
-	}
-	buffer_fini(&contents);
-	return e;
-}
-
-static enum err write_entry(const struct votes *votes, const struct vote_entry *entry,
-			    char problem[PAIR_PROBLEM_BYTES])
-{
-	struct buffer old = BUFFER_INIT(SLOT_BYTES);
-	uint8_t contents[ENTRY_BYTES];
-	struct slot_file slots;
-	char path[PATH_BYTES];
-	enum err e;
-
-	path_of(votes, entry->pair, path);
-	memcpy(contents, &entry->epoch, 8);
-	contents[8] = entry->member | (entry->is_unused ? MEMBER_UNUSED : 0);
-	memcpy(contents + 9, &entry->nonce, 8);
-	if (votes->backend)
-		return votes->backend->write(votes->backend->context, path,
-					     bytes_of(contents, ENTRY_BYTES), entry->version,
-					     problem);
-	e = slot_file_open(path, true, &slots, &old, problem);
-	if (e == ERR_DAMAGED && !unlink(path)) /* a corrupt entry counted as unknown */
-		e = slot_file_open(path, true, &slots, &old, problem);
-	buffer_fini(&old);
-	if (e)
-		return e;
-	e = slot_file_write(&slots, bytes_of(contents, ENTRY_BYTES), problem);
-	slot_file_close(&slots);
-	return e;
+	votes->storage.backend = backend;
 }
 
 static bool save_entry(struct votes *votes, const struct vote_entry *entry,
 		       char problem[PAIR_PROBLEM_BYTES])
 {
-	bool failed = write_entry(votes, entry, problem) != ERR_OK;
+	bool failed = vote_entry_write(&votes->storage, entry, problem) != ERR_OK;
 
 	votes->last_write_failed = failed;
 	votes->write_errors += failed;
@@ -215,18 +122,18 @@ static void refuse(struct witness_reply *reply, const char *why)
 static struct vote_entry *reload(struct votes *votes, struct vote_entry *entry,
 				 struct witness_reply *reply)
 {
-	char problem[PAIR_PROBLEM_BYTES], path[PATH_BYTES];
+	char problem[PAIR_PROBLEM_BYTES], path[VOTE_PATH_BYTES];
 	struct vote_entry there = *entry;
-	enum err e = read_entry(votes, &there, problem);
+	enum err e = vote_entry_read(&votes->storage, &there, problem);
 
 	if (!e && there.epoch >= entry->epoch) {
 		*entry = there;
 		return entry;
 	}
-	path_of(votes, entry->pair, path);
+	vote_entry_path(&votes->storage, entry->pair, path);
 	if (!e)
-		e = votes->backend->write(votes->backend->context, path, bytes_of(NULL, 0),
-					  there.version, problem);
+		e = votes->storage.backend->write(votes->storage.backend->context, path,
+						  bytes_of(NULL, 0), there.version, problem);
 	if (e && e != ERR_KEY_NOT_FOUND)
 		refuse(reply, problem);
 	else
@@ -239,7 +146,7 @@ static struct vote_entry *reload(struct votes *votes, struct vote_entry *entry,
  * for only 1/256 of the pairs, so a flood of registrations rarely makes another pair retry. */
 static uint64_t run_of(const struct votes *votes, const struct vote_entry *entry)
 {
-	if (votes->backend)
+	if (votes->storage.backend)
 		return (uint64_t)entry->version + 1;
 	return votes->run + votes->removed[entry->pair[0]];
 }
@@ -252,7 +159,7 @@ static struct vote_entry *find(struct votes *votes, const uint8_t pair[PAIR_ID_B
 	struct vote_entry *entry = remembered(votes, pair);
 	enum err e;
 
-	if (entry && votes->backend)
+	if (entry && votes->storage.backend)
 		entry = reload(votes, entry, reply);
 	if (entry || reply->kind == REPLY_REFUSED)
 		return entry;
@@ -260,7 +167,7 @@ static struct vote_entry *find(struct votes *votes, const uint8_t pair[PAIR_ID_B
 	if (!entry)
 		return NULL;
 	memcpy(entry->pair, pair, PAIR_ID_BYTES);
-	e = read_entry(votes, entry, problem);
+	e = vote_entry_read(&votes->storage, entry, problem);
 	reply->run = run_of(votes, entry);
 	if (!e) {
 		entry->next = votes->entries;
@@ -268,7 +175,7 @@ static struct vote_entry *find(struct votes *votes, const uint8_t pair[PAIR_ID_B
 		votes->count++;
 		return entry;
 	}
-	if (e != ERR_KEY_NOT_FOUND && votes->backend) {
+	if (e != ERR_KEY_NOT_FOUND && votes->storage.backend) {
 		refuse(reply, problem); /* the entry may exist; the member retries */
 	} else if (e != ERR_KEY_NOT_FOUND) {
 		log_error("cannot read the entry of a pair; the pair will register again",
@@ -304,12 +211,13 @@ static void store_entry(struct votes *votes, struct vote_entry *entry, uint64_t 
 /* Afterwards the pair is unknown, and an unknown pair gets no vote. */
 static bool remove_entry(struct votes *votes, struct vote_entry *entry)
 {
-	char problem[PAIR_PROBLEM_BYTES], path[PATH_BYTES];
+	char problem[PAIR_PROBLEM_BYTES], path[VOTE_PATH_BYTES];
 
-	path_of(votes, entry->pair, path);
-	if (votes->backend ? votes->backend->write(votes->backend->context, path, bytes_of(NULL, 0),
-						   entry->version, problem) != ERR_OK
-			   : unlink(path) && errno != ENOENT)
+	vote_entry_path(&votes->storage, entry->pair, path);
+	if (votes->storage.backend ? votes->storage.backend->write(
+					     votes->storage.backend->context, path,
+					     bytes_of(NULL, 0), entry->version, problem) != ERR_OK
+				   : unlink(path) && errno != ENOENT)
 		return false;
 	votes->removed[entry->pair[0]]++;
 	forget(votes, entry);
@@ -394,7 +302,8 @@ static void register_pair(struct votes *votes, const struct witness_request *req
 		entry->is_unused = true;
 		entry->asked_ns = clock_now_ns(votes->clock);
 	}
-	if (votes->backend && read_entry(votes, entry, problem) != ERR_KEY_NOT_FOUND)
+	if (votes->storage.backend &&
+	    vote_entry_read(&votes->storage, entry, problem) != ERR_KEY_NOT_FOUND)
 		refuse(reply, "another hub registered the pair at the same time. Try again");
 	else
 		store_entry(votes, entry, request->epoch, request, reply);
@@ -412,13 +321,13 @@ static void register_pair(struct votes *votes, const struct witness_request *req
 static void check_storage(struct votes *votes, struct vote_entry *entry,
 			  struct witness_reply *reply)
 {
-	char problem[PAIR_PROBLEM_BYTES], path[PATH_BYTES];
+	char problem[PAIR_PROBLEM_BYTES], path[VOTE_PATH_BYTES];
 	bool can_store;
 
-	path_of(votes, entry->pair, path);
-	if (votes->backend)
-		can_store = !votes->backend->check ||
-			    votes->backend->check(votes->backend->context, problem);
+	vote_entry_path(&votes->storage, entry->pair, path);
+	if (votes->storage.backend)
+		can_store = !votes->storage.backend->check ||
+			    votes->storage.backend->check(votes->storage.backend->context, problem);
 	else
 		can_store = slot_file_can_write(path, problem) &&
 			    (!votes->last_write_failed || save_entry(votes, entry, problem));
@@ -487,7 +396,8 @@ static void load(struct votes *votes, const char *name)
 	uint8_t pair[PAIR_ID_BYTES];
 	struct vote_entry *entry;
 
-	if (strlen(name) != NAME_LETTERS || strspn(name, "0123456789abcdef") != NAME_LETTERS ||
+	if (strlen(name) != VOTE_NAME_LETTERS ||
+	    strspn(name, "0123456789abcdef") != VOTE_NAME_LETTERS ||
 	    !OPENSSL_hexstr2buf_ex(pair, sizeof(pair), NULL, name, 0))
 		return;
 	entry = find(votes, pair, &reply);
@@ -498,13 +408,13 @@ static void load(struct votes *votes, const char *name)
 enum err votes_manage(struct votes *votes, size_t pairs_max, const struct clock *clock,
 		      char problem[PAIR_PROBLEM_BYTES])
 {
-	DIR *directory = opendir(votes->directory);
+	DIR *directory = opendir(votes->storage.directory);
 	const struct dirent *entry;
 
 	if (!directory) {
 		snprintf(problem, PAIR_PROBLEM_BYTES,
 			 "cannot read the directory %.300s: %s. Check its owner and mode",
-			 votes->directory, strerror(errno));
+			 votes->storage.directory, strerror(errno));
 		return ERR_STORAGE;
 	}
 	votes->count_max = pairs_max;
