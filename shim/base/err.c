@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 enum err_kind { ANSWER, FAULT };
@@ -46,6 +47,14 @@ bool err_is_fault(enum err e)
 
 static _Thread_local char reason[512];
 
+static _Atomic unsigned fault_counts[ERR_COUNT];
+
+unsigned fault_count(enum err e)
+{
+	assert(e < ERR_COUNT);
+	return atomic_load(&fault_counts[e]);
+}
+
 const char *fault_last(void)
 {
 	return reason;
@@ -56,6 +65,7 @@ void fault_at(enum err e, const char *file, int line, const char *format, ...)
 	va_list args;
 
 	assert(err_is_fault(e));
+	atomic_fetch_add(&fault_counts[e], 1);
 	va_start(args, format);
 	vsnprintf(reason, sizeof reason, format, args);
 	va_end(args);

@@ -180,6 +180,8 @@ static inline enum err fault_same(enum err e)
 
 /* What the newest fault of this thread said; "" before the first. */
 const char *fault_last(void);
+/* How often this fault has occurred in the process. */
+unsigned fault_count(enum err e);
 
 void fault_at(enum err e, const char *file, int line, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));

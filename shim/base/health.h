@@ -31,7 +31,7 @@
 	  " up.")                                                                                  \
 	X(13, nospace_alarm,                                                                       \
 	  "1 if the site's NOSPACE alarm is raised, so the site refuses writes.")                  \
-	X(14, corrupt_alarm, "1 if the site's CORRUPT alarm is raised.")                           \
+	X(14, corrupt_alarm, "1 if the site has found corruption in its database, or its CORRUPT alarm is raised.")                           \
 	X(15, certificate_expiry_timestamp_seconds,                                                \
 	  "Unix time at which the site's client port certificate expires; 0 if it has none.")      \
 	X(16, backup_timestamp_seconds,                                                            \
@@ -44,7 +44,10 @@
 	  "Seconds for which the site has had changes that this hub has not received.")            \
 	X(20, control_plane_certificate_expiry_timestamp_seconds,                                  \
 	  "Unix time at which the site's first Kubernetes control plane certificate expires; 0"    \
-	  " if unknown.")
+	  " if unknown.") \
+	X(21, verified_timestamp_seconds, \
+	  "Unix time at which the site last read its whole database without finding corruption; 0" \
+	  " if not since it started.")
 
 struct health {
 	struct bytes version; /* of kedge, for people */

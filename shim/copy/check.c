@@ -89,7 +89,8 @@ static enum err examine(const char *db_path, struct check_report *report, char *
 	if (e)
 		return e;
 	examined->report = report;
-	e = wal_check(db_path, problem);
+	/* A server checks itself while it rewrites its WAL, and reads the rows through the WAL. */
+	e = report->should_stop ? ERR_OK : wal_check(db_path, problem);
 	if (e == ERR_DAMAGED) {
 		check_found(report, "%s", problem);
 		problem[0] = 0;

@@ -341,8 +341,13 @@ static bool write_vitals(struct vitals *vitals, struct buffer *out)
 		 "1 if the NOSPACE alarm is raised, so writes are refused.",
 		 (double)health.nospace_alarm},
 		{"kedge_corrupt_alarm", GAUGE,
-		 "1 if the CORRUPT alarm is raised because data corruption was detected.",
+		 "1 if kedge has found corruption in its database, or the CORRUPT alarm is raised.",
 		 (double)health.corrupt_alarm},
+		{"kedge_verified_timestamp_seconds", GAUGE,
+		 "Unix time at which kedge last read its whole database without finding "
+		 "corruption; 0 if "
+		 "not since it started.",
+		 (double)health.verified_timestamp_seconds},
 	};
 
 	return WRITE(rows, out) && write_expiry(vitals, out) && write_kube_expiry(vitals, out);

@@ -100,7 +100,6 @@ static void make_health(struct vitals *vitals, const struct vitals_sample *sampl
 {
 	const struct vitals_sources *sources = &vitals->sources;
 	const struct store_stats *store = &vitals->before;
-	unsigned alarms = store_alarms(sources->store);
 	const struct disk_figures *disk = &vitals->disk;
 
 	vitals->health = (struct health){
@@ -116,8 +115,6 @@ static void make_health(struct vitals *vitals, const struct vitals_sample *sampl
 		.clients = sample->clients,
 		.watchers = sample->watchers,
 		.slowest_commit_milliseconds = slowest_of_minute(vitals),
-		.nospace_alarm = alarms >> ALARM_NOSPACE & 1,
-		.corrupt_alarm = alarms >> ALARM_CORRUPT & 1,
 		.certificate_expiry_timestamp_seconds =
 			earlier(vitals->expiry.certificate_s, vitals->expiry.ca_s),
 		.backup_timestamp_seconds = disk->backup_s,
@@ -164,9 +161,21 @@ void vitals_stop(struct vitals *vitals)
 
 void vitals_health(struct vitals *vitals, struct health *ret_health)
 {
+	struct verifier_state verified;
+	unsigned alarms;
+	bool has_sample;
+
 	pthread_mutex_lock(&vitals->lock);
 	*ret_health = vitals->health;
+	has_sample = vitals->sample_count;
 	pthread_mutex_unlock(&vitals->lock);
+	if (!has_sample) /* the sources are not set yet */
+		return;
+	alarms = store_alarms(vitals->sources.store);
+	verified = verifier_state(vitals->sources.verifier);
+	ret_health->nospace_alarm = alarms >> ALARM_NOSPACE & 1;
+	ret_health->corrupt_alarm = alarms >> ALARM_CORRUPT & 1 || verified.is_damaged;
+	ret_health->verified_timestamp_seconds = verified.scanned_s;
 }
 
 void vitals_kube(struct vitals *vitals, struct kube_certificates *ret_certificates)

@@ -11,6 +11,7 @@
 #define SHIM_FIGURES_VITALS_H
 
 #include "shim/base/health.h"
+#include "shim/copy/verifier.h"
 #include "shim/figures/call_metrics.h"
 #include "shim/figures/disk_look.h"
 #include "shim/figures/kube_look.h"
@@ -38,6 +39,7 @@ struct vitals_sources {
 	struct hub *hub;
 	const struct server *server;
 	const struct call_metrics *calls;
+	struct verifier *verifier; /* may be NULL */
 	const char *data_dir;
 };
 
@@ -62,7 +64,7 @@ void vitals_fini(struct vitals *vitals);
 void vitals_start(struct vitals *vitals, const struct vitals_sources *sources, struct loop *loop);
 void vitals_stop(struct vitals *vitals);
 
-/* What sync knows of it is 0. */
+/* What sync knows of it is 0.  The alarms are current, and the rest is from the latest sample. */
 void vitals_health(struct vitals *vitals, struct health *ret_health);
 /* Of the Kubernetes control plane on this machine. */
 void vitals_kube(struct vitals *vitals, struct kube_certificates *ret_certificates);

@@ -14,6 +14,7 @@
 #include "shim/app/program/systemd.h"
 #include "shim/app/program/watchdog.h"
 #include "shim/base/problem.h"
+#include "shim/copy/verifier.h"
 #include "shim/figures/call_metrics.h"
 #include "shim/figures/metrics_page.h"
 #include "shim/figures/slowest.h"
@@ -50,6 +51,7 @@ struct program {
 	struct server *server;
 	struct call_metrics calls;
 	struct compactor *compactor;
+	struct verifier *verifier;
 	struct mirrors *mirrors;	/* NULL: the store has a hub's sites */
 	struct sync_daemon *sync;	/* NULL: this folder takes no part */
 	struct ha_pair *pair;		/* NULL: this server is in none */

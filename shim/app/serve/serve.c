@@ -94,6 +94,7 @@ static void stop_all(struct program *program)
 	sync_daemon_stop(program->sync);
 	forward_close(program->forward); /* the writer may still answer the other box's clients */
 	pair_stop(program->pair);
+	verifier_stop(program->verifier);
 	if (program->store_started)
 		store_stop(program->store);
 	if (!program->loop_started)
@@ -116,6 +117,7 @@ static void stop_all(struct program *program)
 	divergence_merge_free(program->merge);
 	hub_witness_free(program->witness);
 	store_close(program->store);
+	verifier_free(program->verifier);
 	systemd_fini(&program->systemd);
 	slowest_fini(&program->slowest);
 	vitals_fini(&program->vitals);

@@ -109,6 +109,8 @@ static bool open_store(struct program *program)
 		e = sync_daemon_open(program->sync, program->store, program->problem);
 	if (!e)
 		e = pair_link(program->pair, program->store, program->problem);
+	if (!e)
+		e = verifier_start(config.data_dir, &program->verifier);
 	program->open_error = e;
 	return e ? fail_with(program, err_text(e)) : true;
 }
@@ -264,6 +266,7 @@ static void start_vitals(struct program *program)
 		.hub = program->hub,
 		.server = program->server,
 		.calls = &program->calls,
+		.verifier = program->verifier,
 		.data_dir = config->data_dir,
 	};
 

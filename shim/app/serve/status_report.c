@@ -36,30 +36,6 @@ static bool is_listed(const json_t *problems, const char *alert, const char *sit
 	return false;
 }
 
-/* The page's figures are sampled every few seconds, but an alarm must count at once. */
-static void add_alarms(struct program *program, struct out *page, json_t *problems)
-{
-	unsigned alarms = store_alarms(program->store);
-	const struct health health = {.nospace_alarm = alarms >> ALARM_NOSPACE & 1,
-				      .corrupt_alarm = alarms >> ALARM_CORRUPT & 1};
-	json_t *problem;
-	struct out out;
-	size_t i;
-
-	out_init(&out);
-	out_begin_list(&out, "troubles");
-	trouble_put(&out, &health, 0);
-	out_end(&out);
-	json_array_foreach(json_object_get(out.open[0], "troubles"), i, problem)
-	{
-		if (has_severity(problem, "critical") &&
-		    !is_listed(problems, text_of(problem, "alert"), "") &&
-		    json_array_append(problems, problem))
-			page->err = fault(ERR_NOMEM, "the list of problems");
-	}
-	out_fini(&out);
-}
-
 /* Faults that only the row of a site in `kedge status` shows. */
 static const struct row_fault {
 	const char *field;
@@ -204,7 +180,6 @@ void status_report_problems(struct program *program, enum out_form form, struct 
 
 	out_init(&page);
 	problems = gather(program, &page);
-	add_alarms(program, &page, problems);
 	if (program->sync)
 		add_row_problems(program, &page, problems, form == OUT_JSON ? out->open[0] : NULL);
 	if (page.err && !out->err)

@@ -78,6 +78,8 @@ enum err conn_error(struct conn *conn, int code, const char *doing)
 		return ERR_NO_SPACE;
 	case SQLITE_BUSY:
 		return ERR_LOCKED;
+	case SQLITE_INTERRUPT: /* see check_report.should_stop */
+		return ERR_STOPPED;
 	case SQLITE_NOMEM:
 		return fault(ERR_NOMEM, "SQLite ran out of memory (%s)", doing);
 	case SQLITE_CORRUPT:

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 
 #define STRUCTURE_FINDINGS_MAX 100 /* beyond, it is no better known */
+#define STOP_CHECK_STEPS 2000 /* of SQLite's virtual machine, about 200 rows */
 
 void check_found(struct check_report *report, const char *format, ...)
 {
@@ -38,6 +39,9 @@ enum err check_open(struct examined *examined, const char *db_path, bool writabl
 		return conn_error(conn, code, "opening the database");
 	sqlite3_extended_result_codes(conn->db, 1);
 	sqlite3_busy_timeout(conn->db, 10000);
+	if (examined->report && examined->report->should_stop)
+		sqlite3_progress_handler(conn->db, STOP_CHECK_STEPS, examined->report->should_stop,
+					 examined->report->context);
 	if (!writable && sqlite3_exec(conn->db, "PRAGMA query_only=ON", NULL, NULL, NULL))
 		return ERR_DAMAGED;
 	return ERR_OK;
@@ -68,6 +72,11 @@ enum err check_structure(struct examined *examined)
 	code = sqlite3_exec(db, sql, structure_line, examined, NULL);
 	if (code == SQLITE_OK)
 		return ERR_OK;
+	if (code == SQLITE_INTERRUPT)
+		return ERR_STOPPED;
+	if ((code & 0xff) == SQLITE_BUSY ||
+	    (code & 0xff) == SQLITE_CANTOPEN) /* no sign of damage */
+		return conn_error(&examined->conn, code, "checking the database");
 	examined->structure_findings++;
 	check_found(examined->report, "cannot read the database structure: %s", sqlite3_errmsg(db));
 	return (code & 0xff) == SQLITE_NOMEM ? ERR_NOMEM : ERR_DAMAGED;

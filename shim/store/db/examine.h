@@ -15,6 +15,10 @@ struct check_report {
 	int64_t rows;	  /* looked at */
 	int64_t rows_damaged;
 	int64_t rows_repaired;
+	/* Called often.  A result other than 0 ends the check and voids its findings.  May be
+	 * NULL. */
+	int (*should_stop)(void *context);
+	void *context;
 };
 
 struct examined {
