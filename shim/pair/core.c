@@ -107,3 +107,9 @@ void core_restart(struct pair_core *core, const char *why)
 	core_publish_status(core);
 	core->hooks.on_restart(core->hooks.context, why);
 }
+
+void core_restart_for_repair(struct pair_core *core)
+{
+	core->hooks.on_repair(core->hooks.context);
+	core_restart(core, "replacing the corrupt database");
+}

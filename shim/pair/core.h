@@ -4,8 +4,8 @@
  *
  *     pair.c        the public interface; starts and stops everything
  *     driver.c      executes the decisions of the election
- *     the parts     reconfigure.h, pair_witness.h, low_disk.h, demote.h, divergence_send.h,
- *                   divergence_apply.h
+ *     the parts     reconfigure.h, pair_witness.h, low_disk.h, repair.h, demote.h,
+ *                   divergence_send.h, divergence_apply.h
  *     core.c        stores the election facts and publishes the status
  *     ancestry.c    describes the history of the database
  *
@@ -44,6 +44,7 @@ struct pair_core {
 	 * reports this until the members share one history again. */
 	bool has_unrecorded;
 	bool cannot_save;	 /* the latest attempt of demote.c to save the database failed */
+	bool must_withdraw;	 /* repair.c wants low_disk.c to keep this member out of service */
 	unsigned peer_incidents; /* from the peer's latest state */
 
 	pthread_mutex_t lock; /* guards the following fields */
@@ -69,5 +70,7 @@ void core_publish_status(struct pair_core *core);
 void core_set_problem(struct pair_core *core, const char *problem);
 /* Asks the process to restart. */
 void core_restart(struct pair_core *core, const char *why);
+/* The same, but the process first sets its corrupt database aside. */
+void core_restart_for_repair(struct pair_core *core);
 
 #endif

@@ -236,7 +236,9 @@ static void send_state(struct ha_pair *pair, const char *refuses, unsigned ackno
 {
 	struct buffer bytes = BUFFER_INIT(PEER_STATE_BYTES_MAX);
 	struct peer_state_message message = {.incidents = pair->core.state.member.history.incidents,
-					     .acknowledges = acknowledges};
+					     .acknowledges = acknowledges,
+					     .integrity = pair->repair.own,
+					     .problems = pair->problems};
 
 	election_own_state(&pair->core.election, &message.peer_state);
 	ancestry_describe(&pair->core, &message);
@@ -315,10 +317,34 @@ void pair_acknowledge(struct ha_pair *pair)
 	/* A clone that is still running raises its problem again at its next connection. */
 	if (!strcmp(problem, PAIR_REFUSES) || !strcmp(problem, PAIR_COPIED))
 		core_set_problem(&pair->core, "");
+	pair->repair.accepts_loss |=
+		pair->core.status.awaits_copy && (pair->core.status.repair == REPAIR_PEER_BEHIND ||
+						  pair->core.status.repair == REPAIR_PEER_TOO_OLD);
 	core_set_incidents(&pair->core, 0);
 	if (pair->core.election.connected && !pair->core.is_fatal)
 		send_state(pair, "", pair->core.peer_incidents);
 	pair->core.peer_incidents = 0;
+}
+
+/* --- health ----------------------------------------------------------------------------------- */
+
+void pair_set_problems(struct ha_pair *pair, const struct problem_list *problems)
+{
+	if (!strcmp(pair->problems.text, problems->text))
+		return;
+	pair->problems = *problems;
+	pair->core.election.must_announce = true;
+	pair_decide(pair);
+}
+
+void pair_note_peer_health(struct ha_pair *pair, const struct peer_state_message *message)
+{
+	pthread_mutex_lock(&pair->core.lock);
+	pair->core.status.peer_problems = message ? message->problems : (struct problem_list){0};
+	pthread_mutex_unlock(&pair->core.lock);
+	repair_update(&pair->repair, message ? message->integrity : INTEGRITY_UNKNOWN);
+	if (pair->core.must_withdraw)
+		low_disk_withdraw(&pair->disk);
 }
 
 /* --- messages from the peer ------------------------------------------------------------------- */
@@ -414,5 +440,6 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 			   pair->core.state.member.history.incidents & ~heard.acknowledges);
 	election_received(&pair->core.election, &heard.peer_state);
 	ancestry_receive(&pair->core, &heard);
+	pair_note_peer_health(pair, &heard);
 	pair_decide(pair);
 }

@@ -29,7 +29,8 @@ static void clear_alarm(struct low_disk *disk)
 
 	if (clear_state == CLEAR_SUBMITTED || disk->cleared_epoch == election->facts.epoch)
 		return;
-	if (clear_state == CLEAR_DONE || !(store_stored_alarms(disk->core->store) & 1u << ALARM_NOSPACE)) {
+	if (clear_state == CLEAR_DONE ||
+	    !(store_stored_alarms(disk->core->store) & 1u << ALARM_NOSPACE)) {
 		disk->cleared_epoch = election->facts.epoch;
 		atomic_store(&disk->clear_state, CLEAR_IDLE);
 		return;
@@ -46,7 +47,7 @@ static void clear_alarm(struct low_disk *disk)
 /* An in-sync member without a peer keeps serving, so that clients can still read and delete. */
 static bool should_withdraw(const struct low_disk *disk)
 {
-	return (!disk->has_room || disk->pause.timer.loop) &&
+	return (!disk->has_room || disk->pause.timer.loop || disk->core->must_withdraw) &&
 	       (disk->core->election.connected || !disk->core->election.facts.in_sync);
 }
 
@@ -58,7 +59,8 @@ static void withdraw(struct low_disk *disk)
 	    (role != PAIR_WAITING && role != PAIR_LEADER && role != PAIR_FOLLOWER))
 		return;
 	if (!disk->is_withdrawn && disk->has_room)
-		log_info("pair: this member stops serving while it defragments");
+		log_info("pair: this member stops serving while it defragments or repairs its "
+			 "database");
 	else if (!disk->is_withdrawn)
 		log_error("pair: this member stops serving, because its disk is almost full. Free"
 			  " space on the disk");
@@ -70,10 +72,16 @@ static void withdraw(struct low_disk *disk)
 static void rejoin(struct low_disk *disk)
 {
 	if (disk->has_room)
-		log_info("pair: the disk has free space again, and this member rejoins");
+		log_info("pair: this member rejoins");
 	disk->is_withdrawn = false;
 	election_set_intent(&disk->core->election, INTENT_NONE);
 	core_decide(disk->core);
+}
+
+void low_disk_withdraw(struct low_disk *disk)
+{
+	if (should_withdraw(disk))
+		withdraw(disk);
 }
 
 static void withdraw_or_rejoin(struct low_disk *disk)
@@ -188,8 +196,7 @@ void low_disk_start(struct low_disk *disk)
 	disk->check_timer.fn = on_time;
 	disk->cleared_epoch = disk->core->election.facts.epoch;
 	disk->has_room = store_has_room(disk->core->store);
-	if (should_withdraw(disk))
-		withdraw(disk);
+	low_disk_withdraw(disk);
 	loop_timer_start(disk->core->loop, &disk->check_timer, CHECK_MS, CHECK_MS);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* low_disk.h - a member whose disk is almost full withdraws as if it were shutting down, and
- * rejoins when the disk has free space.  A member that defragments does the same until it is done.
+ * rejoins when the disk has free space.  A member that defragments does the same until it is done,
+ * and so does one that repairs itself.
  *
  * A leader of release 0.4.0 or earlier replicates the NOSPACE alarm of its own full disk.  A member
  * that takes over therefore clears a stored alarm if its own disk has free space.  If the quota
@@ -36,6 +37,7 @@ struct low_disk {
 
 void low_disk_start(struct low_disk *disk);
 void low_disk_stop(struct low_disk *disk);
+void low_disk_withdraw(struct low_disk *disk); /* acts on pair_core.must_withdraw at once */
 void low_disk_on_pause(struct loop_task *task);
 bool low_disk_may_pause(struct low_disk *disk); /* see pair_may_pause() */
 

@@ -39,6 +39,7 @@ static void on_connected(void *context, uint64_t session)
 	(void)session;
 	election_connected(&pair->core.election, new_number());
 	reconfigure_on_session(&pair->reconfigure);
+	pair_note_peer_health(pair, NULL);
 	pair_decide(pair);
 	replication_session_ended(pair->core.stream); /* the previous session, if any */
 	pair->core.hooks.on_change(pair->core.hooks.context);
@@ -50,6 +51,7 @@ static void on_disconnected(void *context)
 
 	election_disconnected(&pair->core.election);
 	reconfigure_on_session(&pair->reconfigure);
+	pair_note_peer_health(pair, NULL);
 	pair_decide(pair);
 	replication_session_ended(pair->core.stream);
 	pair->core.hooks.on_change(pair->core.hooks.context);
@@ -114,6 +116,7 @@ static void init_parts(struct ha_pair *pair)
 	pair->ready.fn = pair_on_ready;
 	pair->witness.core = core;
 	pair->disk.core = core;
+	pair->repair.core = core;
 	pair->disk.pause.begin.fn = low_disk_on_pause;
 	pair->receiver.core = core;
 	pair->sender.core = core;
@@ -261,7 +264,7 @@ static void on_tick(struct loop_timer *timer)
 	pair->core.hooks.on_tick(pair->core.hooks.context);
 }
 
-enum err pair_start(struct ha_pair *pair)
+enum err pair_start(struct ha_pair *pair, struct verifier *verifier)
 {
 	enum err e;
 
@@ -274,6 +277,7 @@ enum err pair_start(struct ha_pair *pair)
 	pair->tick.fn = on_tick;
 	if (pair->core.hooks.on_tick)
 		loop_timer_start(pair->core.loop, &pair->tick, TICK_MS, TICK_MS);
+	repair_start(&pair->repair, verifier);
 	low_disk_start(&pair->disk);
 	pair_decide(pair);
 	e = loop_start(pair->core.loop);
@@ -320,6 +324,7 @@ static void close_all(struct ha_pair *pair)
 	loop_timer_stop(&pair->jump_again);
 	loop_timer_stop(&pair->demotion.retry);
 	loop_timer_stop(&pair->reconfigure.replacing);
+	repair_stop(&pair->repair);
 	low_disk_stop(&pair->disk);
 	reconfigure_stop(&pair->reconfigure);
 	divergence_send_stop(&pair->sender);

@@ -15,6 +15,7 @@
 #ifndef SHIM_PAIR_PAIR_H
 #define SHIM_PAIR_PAIR_H
 
+#include "shim/pair/repair.h"
 #include "shim/pair/replication/replication.h"
 #include "shim/pair/state.h"
 #include "shim/pair/witness/witness.h"
@@ -53,6 +54,8 @@ struct pair_hooks {
 	/* The process must restart, to recover from what is on the disk or to install a full
 	 * copy. */
 	void (*on_restart)(void *context, const char *why);
+	/* Precedes on_restart() if the process must call repair_set_aside() before it restarts. */
+	void (*on_repair)(void *context);
 	/* The state cannot be written: the process must end. */
 	void (*on_fault)(void *context, enum err e);
 	void (*on_tick)(void *context); /* called every second; may be NULL */
@@ -74,7 +77,8 @@ struct store_consent pair_consent(struct ha_pair *pair); /* zeroed if pair is NU
 struct store_stamp pair_stamp(struct ha_pair *pair, const struct store_stamp *inner);
 /* Starts to listen for the peer. */
 enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES]);
-enum err pair_start(struct ha_pair *pair); /* the member may now lead or follow */
+/* The member may now lead or follow.  Without a verifier, it does not repair itself. */
+enum err pair_start(struct ha_pair *pair, struct verifier *verifier);
 
 void pair_ready(struct ha_pair *pair, uint64_t epoch); /* see on_role() */
 uint64_t pair_number(const struct ha_pair *pair);      /* identifies the pair; never 0 */
@@ -100,6 +104,10 @@ bool pair_is_stalled(const struct ha_pair *pair);
 bool pair_may_pause(struct ha_pair *pair);
 struct transport *pair_transport(struct ha_pair *pair);
 
+/* The problems that this member announces to its peer, which reports them to the hub if it leads.
+ * Call it from the hook on_tick(). */
+void pair_set_problems(struct ha_pair *pair, const struct problem_list *problems);
+
 /* --- status and operator requests ------------------------------------------------------------- */
 
 struct pair_status {
@@ -121,8 +129,12 @@ struct pair_status {
 	bool defers;			      /* the member has the option pair-light-writes */
 	bool cannot_save;   /* the member waits, because it cannot save its database to a file */
 	unsigned incidents; /* enum pair_incident: not acknowledged yet */
-	unsigned peer_incidents;	  /* the same, as the peer last reported them */
-	char problem[PAIR_PROBLEM_BYTES]; /* a problem that needs an operator; "": none */
+	unsigned peer_incidents; /* the same, as the peer last reported them */
+	enum repair_step repair;
+	bool awaits_copy; /* the corrupt database was set aside, and no copy has arrived yet */
+	bool is_peer_damaged;
+	struct problem_list peer_problems; /* not known while the peer is disconnected */
+	char problem[PAIR_PROBLEM_BYTES];  /* a problem that needs an operator; "": none */
 };
 
 /* Does not wait for the pair's loop, so the transport state may be a second old.  Any thread. */

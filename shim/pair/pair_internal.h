@@ -26,12 +26,14 @@ struct ha_pair {
 	struct pair_core core;
 	struct pair_witness witness;
 	struct low_disk disk;
+	struct pair_repair repair;
 	struct divergence_send sender;
 	struct divergence_apply receiver;
 	struct demotion demotion;
 	struct reconfigure reconfigure;
 	bool is_started;
 	struct loop_timer tick;
+	struct problem_list problems; /* see pair_set_problems() */
 
 	/* The remaining fields belong to driver.c. */
 	bool deciding;
@@ -58,6 +60,9 @@ struct ha_pair {
 void pair_decide(struct ha_pair *pair);
 void pair_on_jumped(struct loop_task *task);
 void pair_on_ready(struct loop_task *task);
+/* Takes note of what the peer has announced besides its election state.  NULL: the session has
+ * changed. */
+void pair_note_peer_health(struct ha_pair *pair, const struct peer_state_message *message);
 /* Clears the incidents of this member and, if it is connected, of the peer. */
 void pair_acknowledge(struct ha_pair *pair);
 

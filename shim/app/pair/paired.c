@@ -135,6 +135,23 @@ static void on_restart(void *context, const char *why)
 	kill(getpid(), SIGTERM);
 }
 
+static void on_repair(void *context)
+{
+	struct program *program = context;
+
+	atomic_store(&program->repairs, true);
+}
+
+int paired_repair(struct program *program, int status)
+{
+	bool is_wanted = atomic_load(&program->repairs);
+
+	if (status != EXIT_DAMAGED && !is_wanted)
+		return status;
+	atomic_store(&program->restarts, repair_set_aside(program->config.data_dir, is_wanted));
+	return atomic_load(&program->restarts) ? EXIT_OK : EXIT_DAMAGED;
+}
+
 /* --- sync ------------------------------------------------------------------------------------- */
 
 /* A hub gives the site's link to the member with the higher number.  If both members lead, that is
@@ -219,6 +236,7 @@ bool paired_open(struct program *program)
 		.on_role = on_role,
 		.on_unfenced = on_unfenced,
 		.on_restart = on_restart,
+		.on_repair = on_repair,
 		.on_fault = on_fault,
 		.on_tick = on_tick,
 		.merge = divergence_merge_merge,

@@ -50,4 +50,8 @@ void paired_restore_name(void);
 void paired_answer(struct program *program, const struct answer_to *to, char **words,
 		   int word_count);
 
+/* Call it when the server has stopped with this exit status.  A member whose database is corrupt
+ * sets it aside if it may, and then restarts.  Returns the new exit status. */
+int paired_repair(struct program *program, int status);
+
 #endif

@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "shim/app/pair/repair_conditions.h"
+
 #define NOT_SERVING "This member is not serving: "
 #define DEGRADED "The pair is degraded, and new writes are on one disk only: "
 #define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
@@ -39,6 +41,9 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 					   "KedgePairWitnessSilent"},
 	[CONDITION_WITNESS_AHEAD] = {"witness-ahead", "warning", "KedgePairFailoverBlocked"},
 	[CONDITION_SETTING_MISMATCH] = {"setting-mismatch", "warning", "KedgePairSettingMismatch"},
+	[CONDITION_REPAIRING] = {"repairing", "critical", "KedgeDataDamaged"},
+	[CONDITION_PEER_CORRUPT] = {"peer-corrupt", "warning", "KedgePairFailoverBlocked"},
+	[CONDITION_UNRECOGNIZED] = {"unrecognized", "critical", "KedgePairFault"},
 	[CONDITION_DIVERGED] = {"diverged", "critical", "KedgePairDiverged"},
 	[CONDITION_ROLLED_BACK] = {"rolled-back", "warning", "KedgePairIncident"},
 	[CONDITION_WRITES_MISSING] = {"writes-missing", "warning", "KedgePairIncident"},
@@ -48,6 +53,7 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_WITNESS_RESTORED] = {"witness-restored", "warning", "KedgePairIncident"},
 	[CONDITION_DIVERGED_FILE] = {"diverged-file", "info", ""},
 	[CONDITION_UNCONFIRMED_FILE] = {"unconfirmed-file", "info", ""},
+	[CONDITION_CORRUPT_FILE] = {"corrupt-file", "info", ""},
 };
 
 struct condition_listing {
@@ -231,14 +237,17 @@ static void add_alone(const struct condition_listing *list)
 		    "Reconnect the members, so that their writes are merged. If the other member is"
 		    " lost for good, run `kedge pair replace`.",
 		    "This member leads without quorum. If the other member is also leading, the"
-		    " pair has a split brain.");
+		    " pair has a split brain. Until the members merge, the database grows by a "
+		    "record for"
+		    " each key that is written.");
 }
 
 static void add_role(const struct condition_listing *list)
 {
 	switch (list->status->role) {
 	case PAIR_WAITING:
-		add_waiting(list);
+		if (!list->status->awaits_copy) /* otherwise the repair explains the role */
+			add_waiting(list);
 		break;
 	case PAIR_DEGRADED:
 		add_alone(list);
@@ -255,6 +264,39 @@ static void add_role(const struct condition_listing *list)
 	case PAIR_FOLLOWER:
 		break;
 	}
+}
+
+/* --- members that do not recognize each other ------------------------------------------------- */
+
+#define UNRECOGNIZED \
+	"The members do not recognize each other's keys: one was replaced, or restored from an" \
+	" image that is older than a replacement. This member has revision %" PRId64 " and epoch %" PRIu64 ". "
+
+/* Neither member can see the other's data, so only the witness has evidence of which is newer. */
+static void add_unrecognized(const struct condition_listing *list)
+{
+	const struct pair_status *status = list->status;
+
+	if (status->other.number || !status->transport.is_unrecognized)
+		return;
+	if (status->witness_epoch > status->facts.epoch && status->role == PAIR_WAITING)
+		add(list, CONDITION_UNRECOGNIZED,
+		    "Stop this server and run `kedge pair leave` here, which keeps its database as"
+		    " kedge.db.left-N. Then join again with a token from `kedge pair replace` on "
+		    "the"
+		    " other member.",
+		    UNRECOGNIZED "The witness knows epoch %" PRIu64 ", so the other member has led"
+				 " since.",
+		    status->stream.head, status->facts.epoch, status->witness_epoch);
+	else
+		add(list, CONDITION_UNRECOGNIZED,
+		    "Run `kedge pair status` on the other machine too, and compare both sides. "
+		    "Keep the"
+		    " member whose data you need. Remove the other one from the pair, and let it "
+		    "join"
+		    " again; kedge keeps its database in a file.",
+		    UNRECOGNIZED "It has no evidence that its data is the older copy.",
+		    status->stream.head, status->facts.epoch);
 }
 
 /* --- the witness and the settings ------------------------------------------------------------- */
@@ -383,8 +425,10 @@ static void add_kept_files(const struct condition_listing *list)
 	name_files(list->view, KEPT_UNCONFIRMED, files, sizeof(files));
 	if (list->view->kept[KEPT_UNCONFIRMED].count)
 		add(list, CONDITION_UNCONFIRMED_FILE,
-		    "This is normal after both members lost power. Delete the file, unless a member"
-		    " was restored from an image.",
+		    "This is normal after both members lost power. If a member was restored from an"
+		    " image instead, the file may have an acknowledged write. Move it elsewhere "
+		    "when"
+		    " you need the space.",
 		    "A last write that was %sprobably never acknowledged is kept in %s.%s",
 		    list->status->defers ? "deferred or " : "", files,
 		    list->status->defers ? " Deferred writes that were only in memory are lost."
@@ -402,6 +446,8 @@ void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *
 		snprintf(list.link_error, sizeof(list.link_error), " Last connection error: %s.",
 			 status->transport.problem);
 	add_role(&list);
+	pair_repair_conditions(view, fn, context);
+	add_unrecognized(&list);
 	if (status->problem[0] && !status->cannot_save)
 		add(&list, CONDITION_FAULT,
 		    "Follow the advice in this message. `journalctl -u kedge` has the details.",

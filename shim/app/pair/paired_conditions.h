@@ -25,6 +25,7 @@ struct pair_view {
 		size_t count;
 		char last_path[KEPT_PATH_BYTES];
 	} kept[KEPT_KINDS];
+	int corrupt_count; /* of the databases that repairs have set aside */
 };
 
 enum condition_id {
@@ -50,6 +51,9 @@ enum condition_id {
 	CONDITION_WITNESS_UNAVAILABLE,
 	CONDITION_WITNESS_AHEAD,
 	CONDITION_SETTING_MISMATCH,
+	CONDITION_REPAIRING,
+	CONDITION_PEER_CORRUPT,
+	CONDITION_UNRECOGNIZED,
 	/* Incidents hold until an operator acknowledges them. */
 	CONDITION_DIVERGED,
 	CONDITION_ROLLED_BACK,
@@ -61,6 +65,7 @@ enum condition_id {
 	/* Notices about files.  They come last, because the metrics omit them. */
 	CONDITION_DIVERGED_FILE,
 	CONDITION_UNCONFIRMED_FILE,
+	CONDITION_CORRUPT_FILE,
 	CONDITION_COUNT
 };
 

@@ -5,6 +5,7 @@
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
+#include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
 #include <stdio.h>
@@ -156,6 +157,7 @@ static void put_conditions(const struct program *program, const struct pair_stat
 	const json_t *first;
 
 	view_init(&report.view, program, status);
+	report.view.corrupt_count = set_aside_usage(program->config.data_dir, REPAIR_KIND).count;
 	out_begin_list(out, "kept-files");
 	kept_files_list(program->config.data_dir, put_kept_file, &report);
 	out_end(out);

@@ -80,6 +80,7 @@ struct program {
 	enum err open_error;	/* of the store */
 	atomic_bool restarts;	/* when it has ended: the pair wants that */
 	atomic_bool hands_over; /* ... but before, the lead goes to the other box as ever */
+	atomic_bool repairs;	/* ... and the corrupt database is set aside in between */
 	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
 };

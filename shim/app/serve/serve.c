@@ -277,7 +277,7 @@ int serve_main(int arg_count, char **args)
 		block_signals(&signals);
 		log_writer_start();
 		config_say_warnings(&program->config, &findings);
-		status = run(program, &signals);
+		status = paired_repair(program, run(program, &signals));
 		log_writer_stop();
 	}
 	findings_fini(&findings);

@@ -333,6 +333,6 @@ bool serve_start(struct program *program)
 	foreground_end();
 	program->loop_started = !e;
 	if (!e)
-		e = pair_start(program->pair);
+		e = pair_start(program->pair, program->verifier);
 	return e ? fail_with(program, err_text(e)) : true;
 }

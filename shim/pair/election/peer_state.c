@@ -35,6 +35,9 @@ enum err peer_state_encode(const struct peer_state_message *message, struct buff
 	out.peer_restored = peer_state->peer_restored;
 	out.incidents = message->incidents;
 	out.acknowledges = message->acknowledges;
+	out.integrity = message->integrity;
+	out.problems.data = (uint8_t *)(uintptr_t)message->problems.text;
+	out.problems.len = strlen(message->problems.text);
 	ok = ok && buffer_reserve(to, kedge__pair__pair_peer_state__get_packed_size(&out));
 	if (ok)
 		to->size += kedge__pair__pair_peer_state__pack(&out, buffer_end(to));
@@ -73,6 +76,11 @@ enum err peer_state_decode(struct bytes from, struct peer_state_message *ret_mes
 			.has_lineage = in->lineage.len != 0,
 			.incidents = in->incidents,
 			.acknowledges = in->acknowledges,
+			.integrity = in->integrity <= INTEGRITY_VERIFIED
+					     ? (enum member_integrity)in->integrity
+					     : INTEGRITY_UNVERIFIED,
+			.problems =
+				problem_list_parse(bytes_of(in->problems.data, in->problems.len)),
 		};
 		memcpy(ret_message->id, in->id.data, PAIR_ID_BYTES);
 		snprintf(ret_message->refuses, sizeof(ret_message->refuses), "%s", in->refuses);

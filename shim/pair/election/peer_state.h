@@ -8,10 +8,19 @@
 #define SHIM_PAIR_ELECTION_PEER_STATE_H
 
 #include "shim/base/buffer.h"
+#include "shim/base/problem_list.h"
 #include "shim/pair/election/election.h"
 #include "shim/pair/state.h"
 
-#define PEER_STATE_BYTES_MAX (2 * TERMS_BYTES_MAX)
+#define PEER_STATE_BYTES_MAX (2 * TERMS_BYTES_MAX + PROBLEM_LIST_BYTES)
+
+/* What a member knows about its own database (repair.h).  The values are sent. */
+enum member_integrity {
+	INTEGRITY_UNKNOWN,    /* the member is disconnected, or its release does not say */
+	INTEGRITY_UNVERIFIED, /* it knows of no damage */
+	INTEGRITY_DAMAGED,
+	INTEGRITY_VERIFIED, /* it passed a check that began after its peer had announced damage */
+};
 
 struct peer_state_message {
 	struct peer_state peer_state;
@@ -21,7 +30,9 @@ struct peer_state_message {
 	struct lineage lineage;
 	unsigned incidents;    /* of the sender */
 	unsigned acknowledges; /* incidents of the receiver that an operator has acknowledged */
-	char refuses[200];     /* why the sender refuses the receiver; "": it does not */
+	enum member_integrity integrity;
+	struct problem_list problems; /* of the sender */
+	char refuses[200];	      /* why the sender refuses the receiver; "": it does not */
 };
 
 enum err peer_state_encode(const struct peer_state_message *message, struct buffer *to);

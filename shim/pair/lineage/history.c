@@ -11,6 +11,7 @@ bool history_encode(const struct pair_history *history, const struct election_fa
 
 	record.cluster_id = history->cluster_id;
 	record.is_adopting = history->is_adopting;
+	record.is_repairing = history->is_repairing;
 	record.settled = history->settled;
 	record.noted_from = history->noted_from;
 	record.noted_users = history->noted_users;
@@ -48,6 +49,7 @@ bool history_decode(struct bytes record, struct pair_history *ret_history,
 	*ret_history = (struct pair_history){
 		.cluster_id = in->cluster_id,
 		.is_adopting = in->is_adopting,
+		.is_repairing = in->is_repairing,
 		.settled = in->settled,
 		.noted_from = in->noted_from,
 		.noted_users = in->noted_users,

@@ -79,14 +79,16 @@ static void lead_with_restore(struct member_record *member)
 
 static void give_up_lead(struct member_record *member)
 {
-	log_error("pair: the database of this member is missing, or older than the one it had; the"
-		  " member does not lead, and takes a copy from its peer");
 	member->facts = (struct election_facts){
 		.epoch = member->facts.epoch,
 		.unreplicated = member->facts.unreplicated || member->facts.degraded ||
 				member->facts.diverged,
 		.stale = true,
 	};
+	if (member->history.is_repairing)
+		return;
+	log_error("pair: the database of this member is missing, or older than the one it had; the"
+		  " member does not lead, and takes a copy from its peer");
 	member->history.incidents |= INCIDENT_ROLLED_BACK;
 }
 
@@ -168,6 +170,7 @@ enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBL
 	replication_set_foreign_from(core->stream, core->ancestry.untermed_from);
 	ancestry_note_peer(core);
 	member->history.cluster_id = lineage.cluster_id;
+	member->history.is_repairing &= !member->history.is_adopting;
 	member->history.is_adopting = false;
 	member->left_at = 0;
 	core->must_listen = member->facts.degraded && has_met_peer(member);

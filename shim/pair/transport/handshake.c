@@ -144,18 +144,13 @@ bool handshake_is_unknown(const struct transport_conn *conn, const char *why)
 const char *handshake_explain(const struct transport_conn *conn, const char *why)
 {
 	if (handshake_is_unknown(conn, why))
-		return "the other member does not know this member's key: this member was replaced"
-		       " or belongs to another pair. Run `kedge pair leave` here. To join again, "
-		       "use"
-		       " a token from `kedge pair replace` on the other member";
+		return "the other member does not know this member's key: " UNRECOGNIZED_CAUSE;
 	if (strstr(why, "bad certificate"))
 		return "the caller rejected this member's certificate: it belongs to another pair "
 		       "or"
 		       " is not a kedge member";
 	if (strstr(why, "certificate rejected"))
-		return "the certificate at this address is not the other member's: that machine was"
-		       " replaced or belongs to another pair. Run `kedge pair leave` there. To let "
-		       "it"
-		       " join again, use a token from `kedge pair replace` on this member";
+		return "the certificate at this address is not the other "
+		       "member's: " UNRECOGNIZED_CAUSE;
 	return why;
 }

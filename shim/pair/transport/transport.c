@@ -452,5 +452,6 @@ void transport_state(const struct transport *transport, struct transport_state *
 		state.round_trip_us = tcp_round_trip_us(transport->active->framed->fd);
 	}
 	snprintf(state.problem, sizeof(state.problem), "%s", transport->problem);
+	state.is_unrecognized = strstr(transport->problem, UNRECOGNIZED_CAUSE);
 	*ret_state = state;
 }

@@ -112,6 +112,7 @@ struct transport_state {
 	int64_t round_trip_us; /* of the connection in use; 0: unknown */
 	/* Why the latest attempt failed; "" after a success. */
 	char problem[TRANSPORT_PROBLEM_BYTES];
+	bool is_unrecognized; /* it failed because one side did not know the other's key */
 };
 void transport_state(const struct transport *transport, struct transport_state *ret_state);
 

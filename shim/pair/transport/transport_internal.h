@@ -12,6 +12,7 @@
 
 #define TRANSPORT_VERSION 1
 #define TRANSPORT_VERSION_OLDEST 1
+#define UNRECOGNIZED_CAUSE "one of the machines was replaced or belongs to another pair"
 #define TRANSPORT_STRANGERS_MAX 16 /* connections without a hello; the oldest is closed */
 
 /* One connection. */

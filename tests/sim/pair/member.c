@@ -281,7 +281,7 @@ static enum err open_all(struct member *member, char problem[PAIR_PROBLEM_BYTES]
 		return e;
 	member->stored = store_head(member->store);
 	check_start(member);
-	return pair_start(member->pair);
+	return pair_start(member->pair, NULL);
 }
 
 /* Stops in the order that pair.h prescribes. */
