@@ -3,6 +3,7 @@
 
 #include "shim/app/config/config.h"
 #include "shim/app/config/retention.h"
+#include "shim/app/program/hub_compaction.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 
@@ -17,6 +18,7 @@ struct compactor {
 	struct op op;
 	atomic_bool op_busy; /* the writer has it */
 	struct retention retention;
+	struct hub_compaction hub;
 	int ticks; /* since the last compaction */
 	size_t sample_count;
 	int64_t samples[]; /* heads, oldest first; retention.samples of them */
@@ -28,7 +30,7 @@ static void compacted(struct op *op)
 
 	if (!op->err)
 		log_info("completed auto compaction", LOG_INT("revision", op->in.compact.revision));
-	else if (op->err != ERR_COMPACTED)
+	else if (op->err != ERR_COMPACTED && op->err != ERR_NOT_LEADER)
 		log_warn("failed auto compaction", LOG_INT("revision", op->in.compact.revision),
 			 LOG_STRING("error", err_text(op->err)));
 	atomic_store(&compactor->op_busy, false);
@@ -76,6 +78,36 @@ static void on_tick(struct loop_timer *timer)
 	compact_to(compactor, compactor->samples[0]);
 }
 
+static void on_hub_tick(struct loop_timer *timer)
+{
+	struct compactor *compactor = container_of(timer, struct compactor, timer);
+	struct store_stats stats;
+
+	store_stats(compactor->store, &stats);
+	compact_to(compactor,
+		   hub_compaction_next(&compactor->hub,
+				       &(struct store_sample){
+					       .now_ms = clock_now_ns(&clock_system) / NS_PER_MS,
+					       .head = store_head(compactor->store),
+					       .compacted = store_compacted(compactor->store),
+					       .in_use_bytes = stats.in_use_bytes,
+					       .quota_bytes = stats.quota_bytes,
+				       }));
+}
+
+enum err compactor_new_for_hub(struct store *store, struct compactor **ret_compactor)
+{
+	struct compactor *compactor = calloc(1, sizeof *compactor);
+
+	if (!compactor)
+		return fault(ERR_NOMEM, "auto compaction");
+	compactor->store = store;
+	compactor->retention.period_ms = HUB_COMPACTION_SAMPLE_MS;
+	compactor->timer.fn = on_hub_tick;
+	*ret_compactor = compactor;
+	return ERR_OK;
+}
+
 enum err compactor_new(struct store *store, const char *mode, const char *retention,
 		       struct compactor **ret_compactor, char *problem, size_t problem_bytes)
 {
@@ -99,6 +131,7 @@ enum err compactor_new(struct store *store, const char *mode, const char *retent
 		return fault(ERR_NOMEM, "auto compaction");
 	compactor->store = store;
 	compactor->retention = parsed;
+	compactor->timer.fn = on_tick;
 	*ret_compactor = compactor;
 	return ERR_OK;
 }
@@ -107,7 +140,6 @@ void compactor_start(struct compactor *compactor, struct loop *loop)
 {
 	if (!compactor)
 		return;
-	compactor->timer.fn = on_tick;
 	loop_timer_start(loop, &compactor->timer, compactor->retention.period_ms,
 			 compactor->retention.period_ms);
 }

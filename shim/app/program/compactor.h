@@ -17,6 +17,8 @@ struct compactor;
 /* ret_compactor is NULL when retention is 0.  problem: what is wrong with the retention text. */
 enum err compactor_new(struct store *store, const char *mode, const char *retention,
 		       struct compactor **ret_compactor, char *problem, size_t problem_bytes);
+/* For a hub without that option; see hub_compaction.h. */
+enum err compactor_new_for_hub(struct store *store, struct compactor **ret_compactor);
 void compactor_start(struct compactor *compactor,
 		     struct loop *loop);	  /* on the loop; accepts NULL */
 void compactor_stop(struct compactor *compactor); /* on the loop; accepts NULL */

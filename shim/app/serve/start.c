@@ -302,6 +302,18 @@ static void hook_watchdog(struct program *program)
 	program->watchdog.request_timeout_ms = request_timeout_ms(&program->config);
 }
 
+static enum err open_compactor(struct program *program)
+{
+	const struct config *config = &program->config;
+
+	if (config->sync_listen[0] &&
+	    config->origins[CONFIG_auto_compaction_retention].from == CONFIG_FROM_DEFAULT)
+		return compactor_new_for_hub(program->store, &program->compactor);
+	return compactor_new(program->store, config->auto_compaction_mode,
+			     config->auto_compaction_retention, &program->compactor,
+			     program->problem, sizeof program->problem);
+}
+
 bool serve_start(struct program *program)
 {
 	const struct config *config = &program->config;
@@ -318,9 +330,7 @@ bool serve_start(struct program *program)
 	start_vitals(program);
 	if (program->sync && sync_daemon_start(program->sync, program->problem))
 		return false;
-	e = compactor_new(program->store, config->auto_compaction_mode,
-			  config->auto_compaction_retention, &program->compactor, program->problem,
-			  sizeof program->problem);
+	e = open_compactor(program);
 	if (e)
 		return fail_with(program, err_text(e));
 	compactor_start(program->compactor, program->loop);
