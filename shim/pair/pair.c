@@ -96,10 +96,7 @@ static int64_t stalled_ms(void *context)
 
 bool pair_is_configured(const char *data_dir)
 {
-	char path[4096];
-
-	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/state", data_dir);
-	return !access(path, F_OK);
+	return pair_state_is_expected(data_dir);
 }
 
 static void decide(struct pair_core *core)

@@ -2,6 +2,7 @@
 #include "shim/pair/state.h"
 
 #include "api/proto/pair.pb-c.h"
+#include "shim/base/small_file.h"
 #include "shim/pair/record.h"
 #include "shim/store/store.h"
 
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define MARKER "/member"
 #define VERSION 2
 #define VERSION_WITHOUT_PENDING 1 /* 0.3.0 reads it; it would ignore a pending change */
 
@@ -166,6 +168,49 @@ static void path_of(const char *data_dir, const char *name, char path[4096])
 	snprintf(path, 4096, "%s/" PAIR_DIRECTORY "%s", data_dir, name);
 }
 
+static bool exists(const char *data_dir, const char *name)
+{
+	char path[4096];
+
+	path_of(data_dir, name, path);
+	return !access(path, F_OK);
+}
+
+bool pair_state_is_expected(const char *data_dir)
+{
+	return exists(data_dir, "/state") || exists(data_dir, MARKER);
+}
+
+/* Older releases wrote no marker, but a member that has run has a file for its raft term. */
+static bool has_run_as_member(const char *data_dir)
+{
+	return exists(data_dir, MARKER) ||
+	       (exists(data_dir, "/state") && exists(data_dir, "/term"));
+}
+
+void pair_state_mark(const char *data_dir)
+{
+	char path[4096];
+
+	path_of(data_dir, MARKER, path);
+	if (access(path, F_OK)) /* after a failure, the next start tries again */
+		small_file_replace(path, BYTES_LITERAL("This server is a member of a pair.\n"),
+				   0600);
+}
+
+/* Without its state, a member would serve alone beside its peer. */
+static enum err report_lost(const char *path, char *problem)
+{
+	return problem_say(
+		problem, ERR_DAMAGED,
+		"%.150s is missing or corrupt, so this member does not know whether it may"
+		" lead. If the other member has the data, run `kedge pair leave` here, which"
+		" keeps the database, and join again with a token from `kedge pair replace`."
+		" To serve this database without a pair instead, remove pair/state and"
+		" pair/member",
+		path);
+}
+
 enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 			 char problem[PAIR_PROBLEM_BYTES])
 {
@@ -181,16 +226,17 @@ enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 		slot_file_close(&ret_state->slots);
 	} else if (!e &&
 		   member_record_decode(buffer_bytes(&contents), &ret_state->member, &version)) {
-		e = ERR_MALFORMED;
 		slot_file_close(&ret_state->slots);
-		snprintf(problem, PAIR_PROBLEM_BYTES,
-			 version > VERSION
-				 ? "%.300s was written by a newer release. Install that release"
-				 : "%.300s is corrupt. Replace this member: run `kedge pair "
-				   "replace` on its peer",
-			 path);
+		e = version > VERSION
+			    ? problem_say(
+				      problem, ERR_MALFORMED,
+				      "%.300s was written by a newer release. Install that release",
+				      path)
+			    : ERR_DAMAGED;
 	}
 	buffer_fini(&contents);
+	if (e == ERR_DAMAGED || (e == ERR_KEY_NOT_FOUND && has_run_as_member(data_dir)))
+		return report_lost(path, problem);
 	return e;
 }
 
@@ -251,17 +297,16 @@ void pair_state_close(struct pair_state *state)
 
 enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES])
 {
+	static const char *const names[] = {MARKER, "/state"};
 	char path[4096];
 
-	path_of(data_dir, "/state", path);
-	if (!unlink(path))
-		return ERR_OK;
-	snprintf(problem, PAIR_PROBLEM_BYTES,
-		 errno == ENOENT
-			 ? "this data directory is not a member of a pair: %.300s does not exist"
-			 : "cannot remove %.300s",
-		 path);
-	return errno == ENOENT ? ERR_KEY_NOT_FOUND : ERR_STORAGE;
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		path_of(data_dir, names[i], path);
+		if (unlink(path) && errno != ENOENT)
+			return problem_say(problem, ERR_STORAGE, "cannot remove %.300s: %s", path,
+					   strerror(errno));
+	}
+	return ERR_OK;
 }
 
 /* The device number is left out, because it may change at each boot. */

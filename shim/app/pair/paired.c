@@ -113,6 +113,7 @@ void paired_attach_port(struct program *program)
 		program->rpc.identity.term += pair_term_after_leaving(program->config.data_dir);
 		return;
 	}
+	pair_state_mark(program->config.data_dir);
 	pair_settings_load(&program->member->settings, &program->config);
 	pair_member_open(program->member, program->config.data_dir, pair_number(program->pair),
 			 store_identity(program->store).term);

@@ -277,17 +277,20 @@ static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret
 static enum err remove_member(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
 	struct pair_state state;
-	struct election_facts facts;
-	bool is_unknown;
+	struct election_facts facts = {0}; /* a member that has lost its state has no rights */
+	bool is_unknown = false;
 	enum err e = pair_state_open(data_dir, &state, problem);
 
 	if (e == ERR_KEY_NOT_FOUND)
 		return refuse(problem, NOT_A_MEMBER);
-	if (e)
+	if (e && e != ERR_DAMAGED)
 		return e;
-	facts = state.member.facts;
-	is_unknown = state.member.is_unknown;
-	pair_state_close(&state);
+	if (!e) {
+		facts = state.member.facts;
+		is_unknown = state.member.is_unknown;
+		pair_state_close(&state);
+	}
+	e = ERR_OK;
 	if (facts.in_sync && !facts.degraded && !is_unknown)
 		return refuse(problem,
 			      "cannot leave the pair: it is unknown which member has the newest"
@@ -306,7 +309,7 @@ static enum err lock_and_remove_member(const char *data_dir, bool is_dry_run, ch
 	enum err e;
 
 	ret_kept[0] = 0;
-	if (!has(data_dir, PAIR_DIRECTORY "/state"))
+	if (!pair_state_is_expected(data_dir))
 		return refuse(problem, NOT_A_MEMBER);
 	if (datadir_lock(data_dir, &lock, why))
 		return refuse(problem, "cannot leave the pair: a server is using the data "
