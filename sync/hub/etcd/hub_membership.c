@@ -8,6 +8,7 @@
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
+#include "sync/hub/etcd/compaction_watch.h"
 #include "sync/hub/etcd/etcd_preflight.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/wire.h"
@@ -47,6 +48,7 @@ struct hub_membership {
 	char problem[STORE_PROBLEM_BYTES];
 	struct etcd_health health;
 	struct orphan_keys orphan_keys;
+	struct compaction_watch compaction;
 	bool is_suitable;
 	pthread_mutex_t lock; /* guards the following fields */
 	pthread_cond_t changed;
@@ -299,6 +301,7 @@ static void publish_status(struct hub_membership *membership, enum status status
 	is_new = (problem[0] != 0) != (view->problem[0] != 0);
 	snprintf(view->problem, sizeof(view->problem), "%s", problem);
 	view->health = membership->health;
+	view->is_not_compacted = membership->compaction.is_overdue;
 	view->restore = membership->restore.state;
 	memcpy(view->orphan_key, membership->orphan_keys.key, sizeof(view->orphan_key));
 	if (status == STATUS_OK) {
@@ -349,6 +352,9 @@ static enum status poll_once(struct hub_membership *membership, unsigned number)
 	if (status == STATUS_OK)
 		status = orphan_keys_scan(&membership->orphan_keys, membership->client,
 					  membership->hub, membership->problem);
+	if (status == STATUS_OK && number % ORPHAN_POLLS == 0)
+		status = compaction_watch_check(&membership->compaction, membership->client,
+						&membership->health, membership->problem);
 	return status;
 }
 

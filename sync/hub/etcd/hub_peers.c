@@ -391,6 +391,8 @@ bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)
 		{"quota_bytes",
 		 "Database quota of the hub's etcd; 0 before etcd 3.6, which does not report it.",
 		 view.health.quota_bytes},
+		{"not_compacted", "1 if the hub's etcd keeps growing, and nothing compacts it.",
+		 view.is_not_compacted},
 		{"restored", "1 from a restore of the etcd until `kedge site confirm-restore`.",
 		 view.restore.noticed_s != 0},
 	};
