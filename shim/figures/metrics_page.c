@@ -284,10 +284,10 @@ static bool write_process(struct buffer *out)
 static bool write_expiry(struct vitals *vitals, struct buffer *out)
 {
 	const char *name = "kedge_certificate_expiry_timestamp_seconds";
-	int64_t certificate_s, ca_s;
+	const struct server_expiry expiry = vitals_expiry(vitals);
+	int64_t certificate_s = expiry.certificate_s, ca_s = expiry.ca_s;
 	bool ok;
 
-	vitals_expiry(vitals, &certificate_s, &ca_s);
 	ok = buffer_append_format(out,
 				  "# HELP %s Unix time at which a certificate of the client port "
 				  "expires.\n# TYPE %s gauge\n",

@@ -185,12 +185,14 @@ void vitals_kube(struct vitals *vitals, struct kube_certificates *ret_certificat
 	pthread_mutex_unlock(&vitals->lock);
 }
 
-void vitals_expiry(struct vitals *vitals, int64_t *ret_certificate_s, int64_t *ret_ca_s)
+struct server_expiry vitals_expiry(struct vitals *vitals)
 {
+	struct server_expiry expiry;
+
 	pthread_mutex_lock(&vitals->lock);
-	*ret_certificate_s = vitals->expiry.certificate_s;
-	*ret_ca_s = vitals->expiry.ca_s;
+	expiry = vitals->expiry;
 	pthread_mutex_unlock(&vitals->lock);
+	return expiry;
 }
 
 size_t vitals_history(struct vitals *vitals, struct vitals_sample samples[VITALS_SAMPLES])

@@ -68,7 +68,7 @@ void vitals_stop(struct vitals *vitals);
 void vitals_health(struct vitals *vitals, struct health *ret_health);
 /* Of the Kubernetes control plane on this machine. */
 void vitals_kube(struct vitals *vitals, struct kube_certificates *ret_certificates);
-void vitals_expiry(struct vitals *vitals, int64_t *ret_certificate_s, int64_t *ret_ca_s);
+struct server_expiry vitals_expiry(struct vitals *vitals);
 /* Oldest first; how many there are. */
 size_t vitals_history(struct vitals *vitals, struct vitals_sample samples[VITALS_SAMPLES]);
 

@@ -168,6 +168,7 @@ void server_stats(const struct server *server, struct server_stats *ret_stats);
 struct server_expiry {
 	int64_t certificate_s;
 	int64_t ca_s;
+	int64_t begin_s; /* of the certificate's validity */
 };
 /* Of what is in service, which is not what the files have while those cannot be used.  On the
  * loop's thread, or before it runs. */

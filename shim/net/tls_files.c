@@ -177,14 +177,14 @@ static void read_revocations(struct tls_files *files)
 	files->has_revocations = true;
 }
 
-static int64_t expiry_of(const X509 *certificate)
+static int64_t seconds_of(const X509 *certificate, const ASN1_TIME *(*get)(const X509 *))
 {
 	struct tm time = {0};
-	int64_t expiry_s = 0;
+	int64_t seconds = 0;
 
-	if (certificate && ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) == 1)
-		expiry_s = timegm(&time);
-	return expiry_s > 0 ? expiry_s : 0;
+	if (certificate && ASN1_TIME_to_tm(get(certificate), &time) == 1)
+		seconds = timegm(&time);
+	return seconds > 0 ? seconds : 0;
 }
 
 /* The CA is the one that its file begins with, which an SSL_CTX does not remember. */
@@ -193,8 +193,11 @@ static void read_expiry(struct tls_files *files)
 	FILE *file = files->ca.path ? fopen(files->ca.path, "re") : NULL;
 	X509 *ca = file ? PEM_read_X509(file, NULL, NULL, NULL) : NULL;
 
-	files->expiry.certificate_s = expiry_of(SSL_CTX_get0_certificate(files->ssl));
-	files->expiry.ca_s = expiry_of(ca);
+	files->expiry.certificate_s =
+		seconds_of(SSL_CTX_get0_certificate(files->ssl), X509_get0_notAfter);
+	files->expiry.begin_s =
+		seconds_of(SSL_CTX_get0_certificate(files->ssl), X509_get0_notBefore);
+	files->expiry.ca_s = seconds_of(ca, X509_get0_notAfter);
 	X509_free(ca);
 	if (file)
 		fclose(file);

@@ -167,3 +167,15 @@ void store_stats(const struct store *store, struct store_stats *ret_stats)
 	stats.value_cache_misses = values.misses;
 	*ret_stats = stats;
 }
+
+enum err store_probe(struct store *store)
+{
+	struct store_reader *reader = NULL;
+	enum err e = store_reader_new(store, &reader);
+
+	if (!e)
+		e = conn_exec(&reader->conn,
+			      "SELECT max(rev) FROM log; SELECT count(*) FROM settings");
+	store_reader_free(reader);
+	return e;
+}

@@ -5,10 +5,12 @@
 #include "shim/store/db/rival.h"
 #include "shim/store/db/room.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #define SPACE_CHECK_NS NS_PER_SECOND
 
@@ -95,11 +97,20 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
+static bool is_mounted_read_only(const struct store *store)
+{
+	return access(store->data_dir, W_OK) && errno == EROFS;
+}
+
 static enum err reason(const struct store *store)
 {
 	unsigned alarms = store_alarms(store);
 	enum err e = (enum err)atomic_load(&store->obstacle.err);
 
+	/* No write may come to show it, because a load balancer avoids a server that is not ready. */
+	if (e == ERR_READ_ONLY && atomic_load(&store->obstacle.was_mounted_read_only) &&
+	    !is_mounted_read_only(store))
+		e = ERR_OK;
 	if (e && e != ERR_NO_SPACE) /* which may be over: its alarm counts */
 		return e;
 	if (alarms & 1u << ALARM_CORRUPT)
@@ -144,6 +155,8 @@ void obstacle_note(struct store *store, enum err e, bool is_over_quota)
 
 	if (err_is_fault(e)) /* and logged */
 		return;
+	atomic_store(&store->obstacle.was_mounted_read_only,
+		     e == ERR_READ_ONLY && is_mounted_read_only(store));
 	is_known = atomic_exchange(&store->obstacle.err, (int)e) == (int)e;
 	if (e == ERR_NO_SPACE) {
 		atomic_store(&store->obstacle.is_over_quota, is_over_quota);

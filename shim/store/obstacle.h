@@ -35,6 +35,7 @@ bool store_refuses(const struct store *store, struct store_obstacle *ret_obstacl
 struct obstacle {
 	_Atomic int err; /* enum err that the latest write met; OK: none */
 	atomic_bool is_over_quota;
+	atomic_bool was_mounted_read_only; /* when that write failed */
 	/* The NOSPACE alarm of a full disk.  It concerns this machine and ends by itself, so it is
 	 * neither stored nor replicated. */
 	atomic_bool is_disk_full;

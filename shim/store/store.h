@@ -211,6 +211,10 @@ enum err store_hash_kv(struct store_reader *reader, int64_t revision, struct sto
 /* A hash over the whole database contents.  Reads every row. */
 enum err store_hash(struct store_reader *reader, uint32_t *ret_hash);
 
+/* Reads the newest row and the settings through a new connection, so that no cache of kedge's can
+ * answer.  It may block on the disk. */
+enum err store_probe(struct store *store);
+
 struct store_identity {
 	uint64_t cluster_id;
 	uint64_t member_id;

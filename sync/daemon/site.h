@@ -15,6 +15,7 @@
 #define SYNC_DAEMON_SITE_H
 
 #include "shim/base/list.h"
+#include "shim/base/problem_list.h"
 #include "shim/net/loop.h"
 #include "sync/daemon/boxes.h"
 #include "sync/daemon/stall.h"
@@ -105,6 +106,7 @@ struct sync_site_counters {
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
 	int64_t held_at_peer; /* keys with held changes, as the peer last reported them */
+	struct problem_list problems_at_peer; /* likewise */
 };
 
 /* The daemon's files read it; site.c and site_links.c write it. */

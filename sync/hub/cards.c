@@ -53,6 +53,7 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.conflicts = counters->conflicts.open,
 		.held = counters->conflicts.held,
 		.held_at_site = counters->held_at_peer,
+		.problems = counters->problems_at_peer,
 		.namespaces = engine_namespaces(site->site->engine),
 		.root_ms = counters->root.wall_ms,
 		.root_is_equal = counters->root.is_equal,
@@ -71,7 +72,8 @@ static bool is_other_state(const struct site_card *a, const struct site_card *b)
 	return a->state != b->state || a->cause != b->cause ||
 	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms ||
 	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
-	       a->namespaces_sum != b->namespaces_sum;
+	       a->namespaces_sum != b->namespaces_sum ||
+	       strcmp(a->problems.text, b->problems.text) != 0;
 }
 
 static bool has_other_figures(const struct site_card *a, const struct site_card *b)

@@ -221,6 +221,18 @@ static void tell(struct fleet *fleet, bool is_time)
 	}
 }
 
+/* An older release reports its alarms only, so without them its problems are not known. */
+static struct problem_list problems_of(const struct health *health)
+{
+	struct problem_list problems = problem_list_parse(health->problems);
+
+	if (health->corrupt_alarm)
+		problem_list_add(&problems, "KedgeDataDamaged", true);
+	if (health->nospace_alarm)
+		problem_list_add(&problems, "KedgeDatabaseFull", true);
+	return problems;
+}
+
 void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct health *health)
 {
 	struct fleet_site *site = fleet_find(fleet, link_peer(conn->link)->name);
@@ -229,7 +241,8 @@ void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct 
 		return;
 	conn->site->counters.held_at_peer = health->held;
 	site->health = *health;
-	site->health.version = bytes_of(NULL, 0);
+	site->health.version = site->health.problems = bytes_of(NULL, 0);
+	site->problems = conn->site->counters.problems_at_peer = problems_of(health);
 	site->told_ms = daemon_wall_ms();
 	/* It goes into metrics and onto pages: versions have no other characters. */
 	for (size_t i = 0; i < health->version.size; i++) {

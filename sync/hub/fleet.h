@@ -13,6 +13,7 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/health.h"
+#include "shim/base/problem_list.h"
 #include "sync/daemon/daemon.h"
 #include "sync/enrol/hub.h"
 #include "sync/hub/etcd/reported_site.h"
@@ -40,7 +41,8 @@ struct fleet_site {
 	int64_t seen_ms;   /* wall, when it was last linked; 0: not since this server started */
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
-	int64_t told_ms; /* wall, when it last told its health; 0: never */
+	struct problem_list problems; /* as last reported */
+	int64_t told_ms;	      /* wall, when it last told its health; 0: never */
 	/* Of each slot the longest lag in seconds, or AWAY where it ended without a link; a ring by
 	 * slot number. */
 	uint32_t lags[FLEET_SLOTS];

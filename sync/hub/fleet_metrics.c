@@ -98,9 +98,30 @@ static bool write_versions(const struct fleet *fleet, struct buffer *out)
 	return fits;
 }
 
+static bool write_problems(const struct fleet *fleet, struct buffer *out)
+{
+	bool fits = metric_head(
+		out, "kedge_site_", "problem",
+		"1 for each problem that the site last reported, by the name of its alert.");
+
+	for (size_t i = 0; fits && i < fleet->count; i++) {
+		const struct fleet_site *site = &fleet->sites[i];
+		struct listed_problem problem;
+
+		for (size_t at = 0;
+		     fits && is_ours(site) && problem_list_next(&site->problems, &at, &problem);)
+			fits = buffer_append_format(out,
+						    "kedge_site_problem{site=\"%s\",problem=\"%s\","
+						    "severity=\"%s\"} 1\n",
+						    site->enrolled.name, problem.name,
+						    problem_severity(&problem));
+	}
+	return fits;
+}
+
 bool fleet_write_metrics(const struct fleet *fleet, struct buffer *out)
 {
-	bool fits = write_versions(fleet, out);
+	bool fits = write_versions(fleet, out) && write_problems(fleet, out);
 
 	for (size_t i = 0; fits && i < sizeof(figures) / sizeof(*figures); i++)
 		fits = write_figure(fleet, &figures[i], out);

@@ -68,21 +68,66 @@ static int set_time(json_t *object, const char *name, int64_t wall_ms)
 	return json_object_set_new(object, name, json_string(text));
 }
 
-/* The time stays while the condition does. */
-static json_t *make_condition(const struct site_card *card, const json_t *old, int64_t now_ms)
+struct card_condition {
+	const char *type, *status, *reason, *message;
+};
+
+/* The time stays while the status does. */
+static json_t *make_condition(const struct card_condition *condition, const json_t *old,
+			      int64_t now_ms)
 {
-	const char *status = card->state == CARD_IN_SYNC ? "True" : "False";
-	const json_t *condition = json_array_get(json_object_get(old, "conditions"), 0);
-	const char *old_status = json_string_value(json_object_get(condition, "status"));
-	const char *since = json_string_value(json_object_get(condition, "lastTransitionTime"));
-	char now[KUBE_TIME_BYTES], message[MESSAGE_BYTES];
+	const char *old_status = json_string_value(json_object_get(old, "status"));
+	const char *since = json_string_value(json_object_get(old, "lastTransitionTime"));
+	char now[KUBE_TIME_BYTES];
+
+	kube_time(now_ms, now);
+	return json_pack(
+		"{ss ss ss ss ss si}", "type", condition->type, "status", condition->status,
+		"reason", condition->reason, "message", condition->message, "lastTransitionTime",
+		since && old_status && !strcmp(old_status, condition->status) ? since : now,
+		"observedGeneration", 1);
+}
+
+static struct card_condition judge_health(const struct site_card *card)
+{
+	if (!card->linked_since_ms)
+		return (struct card_condition){
+			"Healthy", "Unknown", "NotConnected",
+			"The hub has no current report, because the site is not connected."};
+	if (problem_list_has_any(&card->problems))
+		return (struct card_condition){
+			"Healthy", "False", "ProblemsReported",
+			"The site reports problems. status.problems names their alerts."};
+	if (!card->problems.text[0])
+		return (struct card_condition){
+			"Healthy", "Unknown", "NotReported",
+			"The site has not reported its problems yet, or its release does not."};
+	return (struct card_condition){"Healthy", "True", "NoProblems",
+				       "The site reports no problem."};
+}
+
+static json_t *make_conditions(const struct site_card *card, const json_t *old, int64_t now_ms)
+{
+	const json_t *before = json_object_get(old, "conditions");
+	char message[MESSAGE_BYTES];
+	const struct card_condition healthy = judge_health(card);
+	const struct card_condition ready = {"Ready",
+					     card->state == CARD_IN_SYNC ? "True" : "False",
+					     card_states[card->state], message};
 
 	say(card, message);
-	kube_time(now_ms, now);
-	return json_pack("[{ss ss ss ss ss si}]", "type", "Ready", "status", status, "reason",
-			 card_states[card->state], "message", message, "lastTransitionTime",
-			 since && old_status && !strcmp(old_status, status) ? since : now,
-			 "observedGeneration", 1);
+	return json_pack("[oo]", make_condition(&ready, json_array_get(before, 0), now_ms),
+			 make_condition(&healthy, json_array_get(before, 1), now_ms));
+}
+
+static json_t *make_problems(const struct site_card *card)
+{
+	json_t *names = json_array();
+	struct listed_problem problem;
+
+	for (size_t at = 0; problem_list_next(&card->problems, &at, &problem);)
+		json_array_append_new(names, json_string(problem.name));
+	return names;
 }
 
 static json_t *make_status(const struct site_card *card, const json_t *old, int64_t now_ms)
@@ -102,6 +147,8 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 	if (card->held_at_site)
 		failed |=
 			json_object_set_new(status, "heldAtSite", json_integer(card->held_at_site));
+	if (problem_list_has_any(&card->problems))
+		failed |= json_object_set_new(status, "problems", make_problems(card));
 	if (card->namespaces && card->namespaces[0])
 		failed |= json_object_set_new(status, "namespaces", json_string(card->namespaces));
 	if (card->root_ms) {
@@ -110,7 +157,7 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 		failed |= json_object_set_new(status, "stateRootEqual",
 					      json_boolean(card->root_is_equal));
 	}
-	failed |= json_object_set_new(status, "conditions", make_condition(card, old, now_ms));
+	failed |= json_object_set_new(status, "conditions", make_conditions(card, old, now_ms));
 	if (!failed)
 		return status;
 	json_decref(status);

@@ -6,7 +6,8 @@
  *   kind: Site, metadata.name: berlin
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
- *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime; the condition Ready
+ *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems; the
+ *	     conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -14,6 +15,7 @@
 #ifndef SYNC_KUBE_SITE_CARD_H
 #define SYNC_KUBE_SITE_CARD_H
 
+#include "shim/base/problem_list.h"
 #include "sync/kube/object.h"
 
 /* Below the registry. */
@@ -50,10 +52,11 @@ struct site_card {
 	int64_t lag_revisions;
 	int64_t conflicts;
 	int64_t held;
-	int64_t held_at_site;	 /* as the site last reported it */
-	const char *namespaces;	 /* that the hub replicates now; NULL or "": all */
-	uint32_t namespaces_sum; /* to compare with a card whose text is gone */
-	int64_t root_ms;	 /* when the sites last compared; 0: did not */
+	int64_t held_at_site;	      /* as the site last reported it */
+	struct problem_list problems; /* likewise */
+	const char *namespaces;	      /* that the hub replicates now; NULL or "": all */
+	uint32_t namespaces_sum;      /* to compare with a card whose text is gone */
+	int64_t root_ms;	      /* when the sites last compared; 0: did not */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 };

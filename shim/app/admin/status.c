@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/admin/status.h"
 
+#include "shim/app/admin/own_troubles.h"
 #include "shim/app/admin/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
+#include "sync/hub/etcd/hub_membership.h"
+#include "sync/hub/etcd/state.h"
+#include "sync/hub/hub.h"
 #include "sync/hub/recovery.h"
 #include "sync/service/status.h"
 
@@ -156,9 +160,7 @@ static void put_site(struct out *out, const struct fleet *fleet, const struct fl
 	out_number(out, "lag-ms", site->lag_ms);
 	put_lags(out, fleet, site);
 	out_begin_list(out, "troubles");
-	trouble_put_link(out, site, now_s);
-	if (site->told_ms)
-		trouble_put(out, &site->health, now_s);
+	trouble_put_site(out, site, now_s);
 	trouble_sort(out->open[out->depth - 1]);
 	out_end(out);
 	if (site->told_ms) {
@@ -178,7 +180,7 @@ static bool is_first(const struct fleet_site *site)
 	return site->enrolled.state == SITE_JOINED &&
 	       (!site->is_linked || site->lag_ms / 1000 > TROUBLE_LAG_S || site->held_deletes ||
 		site->stall || site->oversized || site->has_duplicate ||
-		site->health.nospace_alarm || site->health.corrupt_alarm);
+		problem_list_has_any(&site->problems));
 }
 
 static void put_fleet(struct program *program, struct out *out)
@@ -228,8 +230,6 @@ static void complete_troubles(struct out *out)
 void status_page_put(struct program *program, struct out *out)
 {
 	char machine[HOST_NAME_MAX + 1] = "";
-	struct kube_certificates kube;
-	struct lockout_report lockout;
 	struct health health;
 
 	gethostname(machine, sizeof(machine) - 1);
@@ -239,13 +239,13 @@ void status_page_put(struct program *program, struct out *out)
 	out_format(out, "machine", "%s", machine);
 	out_time(out, "now", wall_ms());
 	out_begin_list(out, "troubles");
-	lockout_report(&program->lockout, &lockout);
-	trouble_put_lockout(out, &lockout);
-	trouble_put(out, &health, wall_ms() / 1000);
-	vitals_kube(&program->vitals, &kube);
-	trouble_put_kube(out, &kube, wall_ms() / 1000);
+	own_troubles_put(program, out);
 	if (program->sync && recovery_restored_s(sync_daemon_hub(program->sync)))
 		trouble_put_restored(out);
+	if (program->mirrors &&
+	    hub_membership_status(sync_daemon_hub(program->sync)->etcd->membership)
+		    .is_not_compacted)
+		trouble_put_not_compacted(out);
 	out_end(out);
 	status_put_authentication(program, out);
 	status_put_pair(program, out);

@@ -8,14 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-struct kind {
-	const char *alert;
-	const char *severity;
-	const char *todo;
-};
-
-__attribute__((format(printf, 3, 4))) static void put(struct out *out, const struct kind *kind,
-						      const char *format, ...)
+void trouble_say(struct out *out, const struct trouble_kind *kind, const char *format, ...)
 {
 	char says[KUBE_TEXT_BYTES];
 	va_list args;
@@ -62,32 +55,38 @@ static int64_t percent(int64_t part, int64_t whole)
 
 static void put_space(struct out *out, const struct health *health)
 {
-	static const struct kind full = {"KedgeDatabaseFull", "critical",
-					 "Free space on the disk or raise `--quota-backend-bytes`. "
-					 "Then run `etcdctl compact`,"
-					 " `etcdctl defrag` and `etcdctl alarm disarm`."};
-	static const struct kind almost = {"KedgeDatabaseAlmostFull", "warning",
-					   "Find out which keys grow. Then run `etcdctl compact` "
-					   "and `etcdctl defrag`, or raise"
-					   " `--quota-backend-bytes`."};
-	static const struct kind disk = {"KedgeDiskAlmostFull", "critical",
-					 "Free space on the disk before writes are refused."};
+	static const struct trouble_kind full = {"KedgeDatabaseFull", "critical",
+						 "If the disk is full, free space on it; writes "
+						 "then resume automatically. If the database has"
+						 " reached its quota, run `etcdctl compact`, "
+						 "`etcdctl defrag` and `etcdctl alarm disarm`."};
+	static const struct trouble_kind almost = {
+		"KedgeDatabaseAlmostFull", "warning",
+		"Find out which keys grow. Then run `etcdctl compact` "
+		"and `etcdctl defrag`, or raise"
+		" `--quota-backend-bytes`."};
+	static const struct trouble_kind disk = {
+		"KedgeDiskAlmostFull", "critical",
+		"Free space on the disk before writes are refused."};
 	int64_t used = percent(health->database_bytes, health->quota_bytes);
 	int64_t free_percent = percent(health->disk_free_bytes, health->disk_bytes);
 
 	if (health->nospace_alarm)
-		put(out, &full, "Writes are refused, because the database or its disk is full.");
+		trouble_say(out, &full,
+			    "Writes are refused, because the database or its disk is full.");
 	else if (used >= TROUBLE_QUOTA_PERCENT)
-		put(out, &almost, "The database has used %" PRId64 "%% of its quota.", used);
+		trouble_say(out, &almost, "The database has used %" PRId64 "%% of its quota.",
+			    used);
 	if (health->disk_bytes && free_percent < TROUBLE_DISK_FREE_PERCENT)
-		put(out, &disk, "The disk has %" PRId64 "%% of its space left.", free_percent);
+		trouble_say(out, &disk, "The disk has %" PRId64 "%% of its space left.",
+			    free_percent);
 }
 
 /* --- the rest --------------------------------------------------------------------------------- */
 
 static void put_certificate(struct out *out, const struct health *health, int64_t now_s)
 {
-	static const struct kind kind = {
+	static const struct trouble_kind kind = {
 		"KedgeCertificateExpires", "warning",
 		"Renew the files of `--cert-file` and `--trusted-ca-file`. kedge reloads them when"
 		" they change."};
@@ -96,66 +95,117 @@ static void put_certificate(struct out *out, const struct health *health, int64_
 	if (!health->certificate_expiry_timestamp_seconds || left_s >= TROUBLE_CERTIFICATE_S)
 		return;
 	if (left_s < 0)
-		put(out, &kind, "The certificate of the client port has expired.");
+		trouble_say(out, &kind, "The certificate of the client port has expired.");
 	else
-		put(out, &kind, "The certificate of the client port expires in %s.",
-		    COUNTED(left_s / DAY_S, "day"));
+		trouble_say(out, &kind, "The certificate of the client port expires in %s.",
+			    COUNTED(left_s / DAY_S, "day"));
 }
 
 static void put_backup(struct out *out, const struct health *health, int64_t now_s)
 {
-	static const struct kind kind = {
+	static const struct trouble_kind kind = {
 		"KedgeBackupTooOld", "info",
 		"Run `kedge snapshot save FILE`, and copy FILE to another machine."};
 	int64_t age_s = now_s - health->backup_timestamp_seconds;
 
 	if (!health->backup_timestamp_seconds)
-		put(out, &kind, "The database has never been backed up.");
+		trouble_say(out, &kind, "The database has never been backed up.");
+	else if (age_s < -DAY_S)
+		trouble_say(out, &kind,
+			    "The age of the newest backup is unknown, because it is dated in the "
+			    "future.");
 	else if (age_s > TROUBLE_BACKUP_S)
-		put(out, &kind, "The newest backup is %" PRId64 " days old.", age_s / DAY_S);
+		trouble_say(out, &kind, "The newest backup is %" PRId64 " days old.",
+			    age_s / DAY_S);
 }
 
 void trouble_put(struct out *out, const struct health *health, int64_t now_s)
 {
-	static const struct kind damaged = {
+	static const struct trouble_kind damaged = {
 		"KedgeDataDamaged", "critical",
-		"Run `kedge check` to see what is corrupt. Then run `kedge repair`, or restore a"
+		"A member of a pair repairs itself; `kedge pair status` shows the progress. "
+		"Otherwise, run `kedge check` to see what is corrupt. Then run `kedge repair`, or "
+		"restore a"
 		" backup."};
-	static const struct kind slow = {
+	static const struct trouble_kind slow = {
 		"KedgeDiskSlow", "warning",
 		"Check whether other programs write to this disk, and whether the SD card or SSD is"
 		" worn out."};
 
 	if (health->corrupt_alarm)
-		put(out, &damaged, "The database is corrupt.");
+		trouble_say(out, &damaged, "The database is corrupt.");
 	put_space(out, health);
 	if (health->slowest_commit_milliseconds > TROUBLE_COMMIT_MS)
-		put(out, &slow, "The slowest commit took up to %" PRId64 " ms in the last minute.",
-		    health->slowest_commit_milliseconds);
+		trouble_say(out, &slow,
+			    "The slowest commit took up to %" PRId64 " ms in the last minute.",
+			    health->slowest_commit_milliseconds);
 	put_certificate(out, health, now_s);
 	put_backup(out, health, now_s);
 }
 
 void trouble_put_lockout(struct out *out, const struct lockout_report *report)
 {
-	const struct kind kind = {"KedgeClientsLockedOut",
-				  report->level == LOCKOUT_CRITICAL ? "critical" : "warning",
-				  report->remedy};
+	const struct trouble_kind kind = {
+		"KedgeClientsLockedOut", report->level == LOCKOUT_CRITICAL ? "critical" : "warning",
+		report->remedy};
 
 	if (report->level)
-		put(out, &kind, "%s", report->problem);
+		trouble_say(out, &kind, "%s", report->problem);
 }
 
 void trouble_put_restored(struct out *out)
 {
-	static const struct kind kind = {
+	static const struct trouble_kind kind = {
 		"KedgeHubEtcdRestored", "critical",
 		"Check `kedge site list`, remove those sites again, then run `kedge site"
 		" confirm-restore`."};
 
-	put(out, &kind,
-	    "The hubs' etcd was restored from a snapshot. Sites that were removed after the"
-	    " snapshot may be admitted again.");
+	trouble_say(out, &kind,
+		    "The hubs' etcd was restored from a snapshot. Sites that were removed after the"
+		    " snapshot may be admitted again.");
+}
+
+void trouble_put_not_compacted(struct out *out)
+{
+	static const struct trouble_kind kind = {
+		"KedgeHubEtcdNotCompacted", "warning",
+		"Start etcd with `--auto-compaction-retention=1h`. kedge never compacts an "
+		"external etcd, because it may have other users."};
+
+	trouble_say(out, &kind,
+		    "Nothing compacts the hubs' etcd, so it grows until it refuses writes.");
+}
+
+static bool is_in_open_list(const struct out *out, const char *alert)
+{
+	const json_t *trouble;
+	size_t i;
+
+	json_array_foreach(out->open[out->depth - 1], i, trouble)
+	{
+		const char *name = json_string_value(json_object_get(trouble, "alert"));
+
+		if (name && !strcmp(name, alert))
+			return true;
+	}
+	return false;
+}
+
+void trouble_put_site(struct out *out, const struct fleet_site *site, int64_t now_s)
+{
+	struct listed_problem problem;
+
+	trouble_put_link(out, site, now_s);
+	if (site->told_ms)
+		trouble_put(out, &site->health, now_s);
+	for (size_t at = 0; !out->err && problem_list_next(&site->problems, &at, &problem);) {
+		const struct trouble_kind kind = {problem.name, problem_severity(&problem),
+						  "Follow the runbook of this alert. `kedge "
+						  "status` at the site has the details."};
+
+		if (!is_in_open_list(out, problem.name))
+			trouble_say(out, &kind, "The site reports the problem %s.", problem.name);
+	}
 }
 
 void trouble_put_kube(struct out *out, const struct kube_certificates *certificates, int64_t now_s)
@@ -165,30 +215,32 @@ void trouble_put_kube(struct out *out, const struct kube_certificates *certifica
 
 	for (size_t i = 0; i < soon; i++) {
 		const struct kube_certificate *first = &certificates->soonest[i];
-		const struct kind kind = {
+		const struct trouble_kind kind = {
 			"KedgeControlPlaneCertificateExpires",
 			first->expiry_s - now_s < TROUBLE_CERTIFICATE_S ? "critical" : "warning",
 			kube_certificate_mend(first)};
 
 		if (kube_certificates_name(certificates, i, now_s, names))
-			put(out, &kind, "Kubernetes control plane: %s.", names);
+			trouble_say(out, &kind, "Kubernetes control plane: %s.", names);
 	}
 }
 
 static void put_control_plane(struct out *out, const struct health *health, int64_t now_s)
 {
-	static const struct kind kind = {
+	static const struct trouble_kind kind = {
 		"KedgeControlPlaneCertificateExpires", "warning",
 		"Run `kedge doctor` on that server to see how to renew it."};
 	int64_t expiry_s = health->control_plane_certificate_expiry_timestamp_seconds;
 	int64_t left_s = expiry_s - now_s;
 
 	if (expiry_s && left_s < 0)
-		put(out, &kind, "A certificate of its Kubernetes control plane expired %s ago.",
-		    COUNTED(-left_s / DAY_S, "day"));
+		trouble_say(out, &kind,
+			    "A certificate of its Kubernetes control plane expired %s ago.",
+			    COUNTED(-left_s / DAY_S, "day"));
 	else if (expiry_s && left_s < KUBE_SOON_S)
-		put(out, &kind, "A certificate of its Kubernetes control plane expires in %s.",
-		    COUNTED(left_s / DAY_S, "day"));
+		trouble_say(out, &kind,
+			    "A certificate of its Kubernetes control plane expires in %s.",
+			    COUNTED(left_s / DAY_S, "day"));
 }
 
 /* A problem that no alert covers has a `condition` instead. */
@@ -219,23 +271,23 @@ static void put_refusal(struct out *out, const char *refusal)
 
 void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t now_s)
 {
-	static const struct kind away = {
+	static const struct trouble_kind away = {
 		"KedgeSiteAway", "warning",
 		"Check the network, then run `kedge status` at the site. The hub and the site keep"
 		" serving, and they sync when they reconnect."};
-	static const struct kind deletes = {
+	static const struct trouble_kind deletes = {
 		"KedgeBreakerOpen", "critical",
 		"Run `kedge pending list`, then `kedge pending approve` or `kedge pending"
 		" reject`."};
-	static const struct kind behind = {
+	static const struct trouble_kind behind = {
 		"KedgeLagGrowing", "warning",
 		"Check the bandwidth of the network, and the CPU and disk of the hub and the"
 		" site."};
-	static const struct kind oversized = {
+	static const struct trouble_kind oversized = {
 		"KedgeObjectTooLargeForEtcd", "warning",
 		"`kedge pending list` names the objects. Make them smaller, or raise etcd's"
 		" `--max-request-bytes` and approve them."};
-	const struct kind stalled = {"KedgeSyncStalled", "critical", site->stall};
+	const struct trouble_kind stalled = {"KedgeSyncStalled", "critical", site->stall};
 	int64_t away_s = now_s - site->seen_ms / 1000;
 
 	if (site->has_duplicate)
@@ -249,19 +301,22 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 		put_refusal(out, site->refusal);
 	else if (!site->is_linked && site->enrolled.state == SITE_JOINED &&
 		 (!site->seen_ms || away_s > TROUBLE_AWAY_S))
-		put(out, &away,
-		    site->seen_ms ? "Disconnected for %" PRId64 " min."
-				  : "Disconnected since this server started.",
-		    away_s / 60);
+		trouble_say(out, &away,
+			    site->seen_ms ? "Disconnected for %" PRId64 " min."
+					  : "Disconnected since this server started.",
+			    away_s / 60);
 	if (site->is_linked && site->stall)
-		put(out, &stalled, "Replication has made no progress for at least a minute.");
+		trouble_say(out, &stalled,
+			    "Replication has made no progress for at least a minute.");
 	if (site->oversized)
-		put(out, &oversized, "Objects that are too large for the hub's etcd: %" PRId64 ".",
-		    site->oversized);
+		trouble_say(out, &oversized,
+			    "Objects that are too large for the hub's etcd: %" PRId64 ".",
+			    site->oversized);
 	if (site->held_deletes)
-		put(out, &deletes, "The mass-deletion breaker holds %s for approval.",
-		    COUNTED(site->held_deletes, "deletion"));
+		trouble_say(out, &deletes, "The mass-deletion breaker holds %s for approval.",
+			    COUNTED(site->held_deletes, "deletion"));
 	if (site->is_linked && site->lag_ms / 1000 > TROUBLE_LAG_S)
-		put(out, &behind, "Replication is %" PRId64 " s behind.", site->lag_ms / 1000);
+		trouble_say(out, &behind, "Replication is %" PRId64 " s behind.",
+			    site->lag_ms / 1000);
 	put_control_plane(out, &site->health, now_s);
 }

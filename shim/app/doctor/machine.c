@@ -136,6 +136,32 @@ static void judge_authentication(struct doctor *doctor, const json_t *status)
 			     "enabled, and no client is known to be locked out");
 }
 
+/* The doctor's own checks cover the server's other problems. */
+static void judge_problems(struct doctor *doctor, const json_t *status)
+{
+	static const char *const alerts[] = {"KedgeDataDamaged",	"KedgeCannotCommit",
+					     "KedgeStateFileInvalid",	"KedgeInodesLow",
+					     "KedgeKeptFilesLarge",	"KedgeClockWrong",
+					     "KedgeHubEtcdNotCompacted"};
+	const char *alert, *severity, *says, *remedy;
+	json_t *problem;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "problems"), i, problem)
+	{
+		/* The "!" leaves out the problems of sites and the conditions of a pair. */
+		if (json_unpack(problem, "{ss ss ss ss !}", "alert", &alert, "severity", &severity,
+				"says", &says, "do", &remedy))
+			continue;
+		for (size_t k = 0; k < sizeof(alerts) / sizeof(*alerts); k++)
+			if (!strcmp(alert, alerts[k]))
+				findings_say(doctor->findings,
+					     strcmp(severity, "critical") ? FINDING_WARNING
+									  : FINDING_WRONG,
+					     "server", remedy, "%s", says);
+	}
+}
+
 void doctor_server(struct doctor *doctor)
 {
 	static const char *const words[] = {"/proc/self/exe", "status", "--output", "json", NULL};
@@ -160,6 +186,7 @@ void doctor_server(struct doctor *doctor)
 				"persists, restart the server",
 				"process %d has locked the data directory but does not respond",
 				(int)doctor->server);
+		judge_problems(doctor, status);
 		judge_authentication(doctor, status);
 		doctor_pair(doctor, status);
 	}

@@ -205,7 +205,9 @@ static void on_sync_ready(void *context, uint64_t epoch)
 static void on_tick(void *context)
 {
 	struct program *program = context;
+	const struct problem_list problems = self_check_problems(&program->self_check);
 
+	pair_set_problems(program->pair, &problems);
 	pair_term_save(&program->member->term);
 	forward_refresh(program->forward);
 	if (!identity_sync_tick(program->identity) || atomic_exchange(&program->hands_over, true))

@@ -3,12 +3,14 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
+#include "shim/base/log.h"
 #include "shim/base/plain.h"
 #include "shim/base/user_path.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -32,6 +34,9 @@ struct control {
 	struct list calls;
 	size_t call_count;
 	bool is_stopping;
+	struct loop_task renewal;
+	atomic_bool is_renewing;
+	char path[];
 };
 
 struct control_call {
@@ -360,11 +365,12 @@ static enum err listen_at(struct control *control, char problem[CONTROL_PROBLEM_
 enum err control_new(const struct control_config *config, struct control **ret_control,
 		     char problem[CONTROL_PROBLEM_BYTES])
 {
-	struct control *control = calloc(1, sizeof(*control));
+	struct control *control = calloc(1, sizeof(*control) + strlen(config->path) + 1);
 
 	if (!control)
 		return fault(ERR_NOMEM, "the control socket");
 	control->config = *config;
+	control->config.path = memcpy(control->path, config->path, strlen(config->path) + 1);
 	list_init(&control->calls);
 	uv_pipe_init(loop_uv(config->loop), &control->server, 0);
 	control->server.data = control;
@@ -373,12 +379,45 @@ enum err control_new(const struct control_config *config, struct control **ret_c
 								  : ERR_STORAGE;
 }
 
+static void listen_again(uv_handle_t *closed)
+{
+	struct control *control = closed->data;
+	char problem[CONTROL_PROBLEM_BYTES];
+
+	if (control->is_stopping)
+		return;
+	uv_pipe_init(loop_uv(control->config.loop), &control->server, 0);
+	control->server.data = control;
+	if (!listen_at(control, problem))
+		log_info("created the missing control socket");
+	atomic_store(&control->is_renewing, false);
+}
+
+static void renew(struct loop_task *task)
+{
+	struct control *control = container_of(task, struct control, renewal);
+
+	if (!control->is_stopping)
+		uv_close((uv_handle_t *)&control->server, listen_again);
+}
+
+void control_check(struct control *control)
+{
+	if (!access(control->place.address.sun_path, F_OK) || errno != ENOENT ||
+	    atomic_exchange(&control->is_renewing, true))
+		return;
+	control->renewal.fn = renew;
+	loop_post(control->config.loop, &control->renewal);
+}
+
 void control_stop(struct control *control)
 {
 	if (!control || control->is_stopping)
 		return;
 	control->is_stopping = true;
-	uv_close((uv_handle_t *)&control->server, NULL); /* its memory is control_free()'s */
+	if (!uv_is_closing((uv_handle_t *)&control->server))
+		uv_close((uv_handle_t *)&control->server,
+			 NULL); /* its memory is control_free()'s */
 	list_for_each_safe (node, next, &control->calls)
 		hang_up(container_of(node, struct control_call, node));
 }

@@ -11,6 +11,7 @@
 #include "shim/app/program/compactor.h"
 #include "shim/app/program/control.h"
 #include "shim/app/program/lockout.h"
+#include "shim/app/program/self_check.h"
 #include "shim/app/program/systemd.h"
 #include "shim/app/program/watchdog.h"
 #include "shim/base/problem.h"
@@ -72,6 +73,8 @@ struct program {
 	struct loop_task stop_control;
 	struct health_counts health;
 	struct vitals vitals;
+	struct self_check self_check;
+	struct problem_list reported_problems; /* the text that sync is sending to the hub */
 	struct slowest slowest;
 	struct lockout lockout;
 	bool rpc_ready;

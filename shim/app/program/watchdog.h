@@ -22,6 +22,8 @@
 #include "shim/net/loop.h"
 #include "shim/store/store.h"
 
+#include <stdatomic.h>
+
 #define WATCHDOG_PERIOD_MAX_MS 10000 /* between probes, so that STATUS= is not old */
 #define WATCHDOG_STATUS_BYTES_MAX 256
 
@@ -42,8 +44,8 @@ struct watchdog {
 	struct loop_timer patience;
 	struct loop_task answered;
 	struct op probe;
-	bool is_asked;	 /* the writer has the probe */
-	bool has_warned; /* that no answer comes */
+	bool is_asked;		/* the writer has the probe */
+	atomic_bool has_warned; /* that no answer comes; any thread may read it */
 	int64_t asked_ns;
 	char status[WATCHDOG_STATUS_BYTES_MAX]; /* sent last */
 };

@@ -60,6 +60,22 @@ static bool write_lockout(struct program *program, struct buffer *out)
 		(int)lockout_level(program));
 }
 
+static bool write_problems(struct program *program, struct buffer *out)
+{
+	const struct problem_list problems = self_check_problems(&program->self_check);
+	struct listed_problem problem;
+	bool fits = buffer_append_format(
+		out, "# HELP kedge_problem 1 for each problem of this server that `kedge status` "
+		     "reports,"
+		     " by the name of its alert.\n# TYPE kedge_problem gauge\n");
+
+	for (size_t at = 0; fits && problem_list_next(&problems, &at, &problem);)
+		fits = buffer_append_format(out,
+					    "kedge_problem{problem=\"%s\",severity=\"%s\"} 1\n",
+					    problem.name, problem_severity(&problem));
+	return fits;
+}
+
 static bool write_metrics(void *context, struct buffer *out)
 {
 	const struct asking *asking = context;
@@ -78,7 +94,7 @@ static bool write_metrics(void *context, struct buffer *out)
 	};
 
 	return metrics_page_write(&sources, out) && write_lockout(program, out) &&
-	       paired_write_metrics(program, out) &&
+	       write_problems(program, out) && paired_write_metrics(program, out) &&
 	       (!program->sync || sync_daemon_write_metrics(program->sync, out));
 }
 

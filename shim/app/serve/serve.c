@@ -82,6 +82,7 @@ static void end_loop(struct program *program)
  * waits for it is answered before the loop ends. */
 static void stop_all(struct program *program)
 {
+	self_check_stop(&program->self_check);
 	admin_stop(program->admin);
 	program->stop_control.fn = stop_control;
 	if (program->control || program->audit_left.data_dir)
@@ -121,6 +122,7 @@ static void stop_all(struct program *program)
 	systemd_fini(&program->systemd);
 	slowest_fini(&program->slowest);
 	vitals_fini(&program->vitals);
+	self_check_fini(&program->self_check);
 	lockout_fini(&program->lockout);
 	url_list_fini(&program->client_urls);
 	url_list_fini(&program->client_http_urls);
@@ -184,6 +186,7 @@ static int run(struct program *program, const sigset_t *signals)
 	systemd_init(&program->systemd);
 	slowest_init(&program->slowest);
 	vitals_init(&program->vitals);
+	self_check_init(&program->self_check);
 	lockout_init(&program->lockout, &program->config, &program->rpc, &clock_system);
 	if (!serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));

@@ -3,6 +3,7 @@
 #include "shim/app/serve/internal.h"
 
 #include "shim/app/admin/admin.h"
+#include "shim/app/admin/own_troubles.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/serve/members.h"
@@ -52,6 +53,10 @@ static void get_health(void *context, struct health *ret_health)
 	struct program *program = context;
 
 	vitals_health(&program->vitals, ret_health);
+	if (program->config.sync_listen[0]) /* a hub does not report its problems to its sites */
+		return;
+	program->reported_problems = own_troubles_of_site(program);
+	ret_health->problems = bytes_of_string(program->reported_problems.text);
 }
 
 static bool open_sync(struct program *program)
@@ -250,7 +255,7 @@ static bool open_control(struct program *program)
 	 * created. */
 	if (e == ERR_NO_SPACE) {
 		log_error("cannot create the control socket; commands such as `kedge status` will "
-			  "not work until a restart",
+			  "not work until the disk has space",
 			  LOG_STRING("error", program->problem));
 		program->problem[0] = 0;
 		return true;
@@ -271,6 +276,19 @@ static void start_vitals(struct program *program)
 	};
 
 	vitals_start(&program->vitals, &sources, program->loop);
+}
+
+static enum err start_self_check(struct program *program)
+{
+	const struct self_check_sources sources = {
+		.data_dir = program->config.data_dir,
+		.store = program->store,
+		.control = program->control,
+		.summarize = own_troubles_summarize,
+		.context = program,
+	};
+
+	return self_check_start(&program->self_check, &sources);
 }
 
 /* A port conflict of the status page must not stop the cluster. */
@@ -344,5 +362,7 @@ bool serve_start(struct program *program)
 	program->loop_started = !e;
 	if (!e)
 		e = pair_start(program->pair, program->verifier);
+	if (!e)
+		e = start_self_check(program);
 	return e ? fail_with(program, err_text(e)) : true;
 }

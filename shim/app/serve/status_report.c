@@ -125,9 +125,7 @@ static void add_unlisted(struct out *page, json_t *problems, const struct fleet 
 			continue;
 		out_init(&out);
 		out_begin_list(&out, "troubles");
-		trouble_put_link(&out, site, now_s);
-		if (site->told_ms)
-			trouble_put(&out, &site->health, now_s);
+		trouble_put_site(&out, site, now_s);
 		out_end(&out);
 		page->err = out.err;
 		add_site_problems(page, problems, site->enrolled.name,

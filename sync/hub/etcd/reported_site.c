@@ -55,6 +55,7 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 {
 	struct site_card *card = &reported->card;
 	const char *namespaces = json_string_value(json_object_get(row, "namespaces"));
+	const char *problems = json_string_value(json_object_get(row, "site-problems"));
 
 	reported->is_valid = true;
 	*card = (struct site_card){.profile = "twin", .state = CARD_UNKNOWN};
@@ -73,4 +74,6 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->conflicts = number_of(row, "conflicts");
 	card->held = number_of(row, "held");
 	card->held_at_site = number_of(row, "held-at-site");
+	if (problems)
+		card->problems = problem_list_parse(bytes_of_string(problems));
 }

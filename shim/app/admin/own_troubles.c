@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/admin/own_troubles.h"
+
+#include "shim/app/admin/trouble.h"
+#include "shim/base/clock.h"
+#include "shim/base/plural.h"
+#include "shim/pair/pair.h"
+#include "shim/store/obstacle.h"
+#include "sync/enrol/hub.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define CANNOT_COMMIT "KedgeCannotCommit"
+#define FREE_INODES_MIN 1000 /* or a twentieth of all inodes, if that is less */
+#define KEPT_COUNT_MAX 100   /* a member stops rejoining at KEPT_FILES_MAX */
+#define KEPT_SHARE 4	     /* of the free space */
+
+static void put_commits(struct program *program, const struct self_report *report, struct out *out)
+{
+	struct trouble_kind kind = {
+		CANNOT_COMMIT, "critical",
+		"Check the disk with `dmesg`. kedge continues when the disk works again."};
+	struct store_obstacle obstacle;
+
+	if (report->is_stuck || program->watchdog.has_warned) {
+		trouble_say(out, &kind, "The disk does not respond, so writes time out.");
+	} else if (report->is_read_only) {
+		trouble_say(out, &kind, "The file system of the data directory is read-only.");
+	} else if (store_refuses(program->store, &obstacle) && obstacle.err != ERR_NO_SPACE &&
+		   obstacle.err != ERR_CORRUPT) {
+		kind.todo = obstacle.mend;
+		trouble_say(out, &kind, "Writes are refused: %s.", obstacle.text);
+	} else if (report->read_error && report->read_error != ERR_DAMAGED) {
+		kind.todo = "Fix the cause that the server's log names.";
+		trouble_say(out, &kind, "The database cannot be read: %s.",
+			    err_text(report->read_error));
+	}
+}
+
+static void put_files(const struct self_report *report, struct out *out)
+{
+	static const struct trouble_kind inodes = {
+		"KedgeInodesLow", "critical",
+		"Delete files that are no longer needed; see `df -i`."};
+	static const struct trouble_kind kept = {
+		"KedgeKeptFilesLarge", "warning",
+		"Move the files and directories named kedge.db.*-N to another disk. kedge never "
+		"deletes them, because they may have the only copy of a write."};
+
+	for (size_t i = 0; i < report->files.count; i++) {
+		const struct file_fault *file = &report->files.list[i];
+		const struct trouble_kind kind = {"KedgeStateFileInvalid", "critical",
+						  file->remedy};
+
+		trouble_say(out, &kind, "`%s` in the data directory %s.", file->name, file->state);
+	}
+	if (report->inodes && report->free_inodes < FREE_INODES_MIN &&
+	    report->free_inodes <= report->inodes / 20)
+		trouble_say(out, &inodes, "The disk can take only %s.",
+			    COUNTED(report->free_inodes, "more file"));
+	if (report->kept.count >= KEPT_COUNT_MAX ||
+	    report->kept.bytes > report->free_bytes / KEPT_SHARE)
+		trouble_say(out, &kept, "The data directory has %s, with %" PRId64 " MiB in all.",
+			    COUNTED(report->kept.count, "kept database"),
+			    report->kept.bytes / (int64_t)MIB);
+}
+
+static void put_clock(struct program *program, int64_t now_s, struct out *out)
+{
+	static const struct trouble_kind kind = {
+		"KedgeClockWrong", "warning",
+		"Set the clock; `timedatectl` shows whether it is synchronized."};
+
+	if (now_s < ENROL_CLOCK_MIN_S)
+		trouble_say(out, &kind,
+			    "The clock shows a date before 2026, so certificates may be rejected.");
+	else if (now_s < vitals_expiry(&program->vitals).begin_s)
+		trouble_say(out, &kind,
+			    "By this machine's clock, the certificate of the client port is not "
+			    "valid yet.");
+}
+
+void own_troubles_put(struct program *program, struct out *out)
+{
+	int64_t now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
+	const struct self_report report = self_check_report(&program->self_check);
+	struct kube_certificates kube;
+	struct lockout_report lockout;
+	struct health health;
+
+	lockout_report(&program->lockout, &lockout);
+	trouble_put_lockout(out, &lockout);
+	vitals_health(&program->vitals, &health);
+	trouble_put(out, &health, now_s);
+	put_commits(program, &report, out);
+	put_files(&report, out);
+	put_clock(program, now_s, out);
+	vitals_kube(&program->vitals, &kube);
+	trouble_put_kube(out, &kube, now_s);
+}
+
+static void add_names(struct problem_list *list, const json_t *troubles, int rank)
+{
+	const json_t *trouble;
+	size_t i;
+
+	json_array_foreach(troubles, i, trouble)
+	{
+		const char *alert = json_string_value(json_object_get(trouble, "alert"));
+
+		if (alert && trouble_rank(trouble) == rank)
+			problem_list_add(list, alert, rank == 0);
+	}
+}
+
+struct problem_list own_troubles_summarize(void *context)
+{
+	struct problem_list list = PROBLEM_LIST_NONE;
+	struct program *program = context;
+	struct out out;
+
+	out_init(&out);
+	out_begin_list(&out, "troubles");
+	own_troubles_put(program, &out);
+	out_end(&out);
+	if (program->report_pair)
+		program->report_pair(program, OUT_JSON, &out);
+	for (int rank = 0; rank < 2; rank++) {
+		add_names(&list, json_object_get(out.open[0], "troubles"), rank);
+		add_names(
+			&list,
+			json_object_get(json_object_get(out.open[0], "pair-status"), "conditions"),
+			rank);
+	}
+	if (out.err)
+		list = (struct problem_list){0};
+	out_fini(&out);
+	return list;
+}
+
+struct problem_list own_troubles_of_site(struct program *program)
+{
+	struct problem_list list = self_check_problems(&program->self_check);
+	struct listed_problem problem;
+	struct pair_status status;
+
+	if (!program->pair)
+		return list;
+	pair_get_status(program->pair, &status);
+	/* The site serves, or it could not report.  A peer that waits shows as KedgePairAlone. */
+	for (size_t at = 0; problem_list_next(&status.peer_problems, &at, &problem);)
+		if (strcmp(problem.name, "KedgePairWaits") != 0)
+			problem_list_add(&list, problem.name, problem.is_critical);
+	return list;
+}
