@@ -1,0 +1,319 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers, pairs, witnesses and hubs on the loopback interface, and a runner for scenarios that use them.
+
+The first argument of the test program is the path of kedge.
+"""
+import base64
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+from ports import free_port
+
+KEDGE = os.path.abspath(sys.argv[1])
+HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+PARALLEL = 8
+EVENT = "/registry/events/shop/web.1"
+TWIN = "/sites/shop"  # the prefix of the site's keys at the hub
+INCIDENTS = {"diverged", "rolled-back", "writes-missing", "restored", "clone", "vote-used", "witness-restored"}
+
+
+class Failed(Exception):
+    pass
+
+
+class Skipped(Exception):
+    pass
+
+
+def require(what, condition):
+    if not condition:
+        raise Failed(what)
+
+
+def happens(condition, seconds):
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError):
+            if condition():
+                return True
+        time.sleep(0.2)
+    return False
+
+
+def soon(what, condition):
+    require(what, happens(condition, 40))
+
+
+def free_address():
+    return f"127.0.0.1:{free_port()}"
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class Machine:
+    """One kedge process and its data directory."""
+
+    def __init__(self, site, name):
+        self.directory, self.program, self.process = site.directory / name, site.program, None
+        self.address, self.flags = free_address(), site.flags.get(name, [])
+        self.log = site.directory / (name + ".log")
+        site.machines.append(self)
+
+    def spawn(self, *arguments):
+        with open(self.log, "a") as log:
+            self.process = subprocess.Popen([self.program, *arguments, "--data-dir", self.directory], stderr=log)
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait(60)
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def files(self):
+        return [path for path in self.directory.rglob("*") if path.is_file()]
+
+    def image(self):
+        return {path: path.read_bytes() for path in self.files()}
+
+    def restore(self, image):
+        """Keeps the inodes, as the restore of a disk image does."""
+        for path in set(self.files()) - set(image):
+            path.unlink()
+        for path, content in image.items():
+            path.parent.mkdir(exist_ok=True)
+            path.touch(0o600)
+            path.write_bytes(content)
+
+    def move_to_new_disk(self):
+        old = self.directory.rename(self.directory.with_suffix(".old"))
+        shutil.copytree(old, self.directory, ignore=lambda at, names: [
+            name for name in names if pathlib.Path(at, name).is_socket()])
+        shutil.rmtree(old)
+
+
+class Witness(Machine):
+    def start(self):
+        self.spawn("witness", "--listen", self.address)
+        soon("the witness listens", lambda: socket.create_connection(tuple(self.address.split(":"))).close() is None)
+
+
+class Member(Machine):
+    def start(self):
+        url = "http://" + self.address
+        self.spawn("serve", "--listen-client-urls", url, "--advertise-client-urls", url, *self.flags)
+
+    def command(self, *arguments):
+        return subprocess.run([self.program, *arguments, "--data-dir", self.directory], capture_output=True, text=True,
+                              timeout=60)
+
+    def must(self, *arguments):
+        done = self.command(*arguments)
+        require(f"kedge {arguments} succeeds: {done.stderr}", done.returncode == 0)
+        return done.stdout
+
+    def status(self):
+        return json.loads(self.command("pair", "status", "--output", "json").stdout or "{}")
+
+    def role(self):
+        return self.status().get("role")
+
+    def becomes(self, role):
+        soon(f"{self.directory.name} {role}", lambda: self.role() == role)
+
+    def keeps_waiting(self, seconds):
+        self.becomes("waits")
+        require(f"{self.directory.name} keeps waiting", not happens(lambda: self.role() != "waits", seconds))
+
+    def conditions(self):
+        return {entry["condition"] for entry in self.status().get("conditions", [])}
+
+    def incidents(self):
+        return self.conditions() & INCIDENTS
+
+    def kept_files(self):
+        return [file["path"] for file in self.status().get("kept-files", [])]
+
+    def call(self, path, **message):
+        with HTTP.open(f"http://{self.address}/v3/{path}", json.dumps(message).encode(), 10) as response:
+            return json.load(response)
+
+    def put(self, key, value=""):
+        soon(f"{key} is written", lambda: self.call("kv/put", key=encode(key), value=encode(value)))
+
+    def keys(self):
+        found = {}
+        soon("a read succeeds", lambda: found.update(
+            self.call("kv/range", key="AA==", range_end="AA==", keys_only=True)) is None)
+        return {base64.b64decode(pair["key"]).decode() for pair in found.get("kvs", [])}
+
+    def revision(self):
+        return int(self.call("kv/range", key="AA==")["header"]["revision"])
+
+    def delete_database(self):
+        for name in "kedge.db", "kedge.db-wal", "kedge.db-shm":
+            (self.directory / name).unlink(missing_ok=True)
+
+
+class Hub(Member):
+    def __init__(self, site):
+        super().__init__(site, "hub")
+        self.sync_address = free_address()
+        self.flags = ["--sync-listen", self.sync_address]
+
+    def invite(self, member):
+        soon("the hub is ready", lambda: "ready to serve" in self.log.read_text())
+        added = self.must("site", "add", "shop", "--address", self.sync_address, "--output", "json")
+        member.must("join", json.loads(added)["token"])
+
+    def events(self):
+        return {key.removeprefix(TWIN) for key in self.keys() if key.startswith(TWIN + EVENT)}
+
+
+class Site:
+    """The members a and b. Without a witness, only a continues alone after a crash."""
+
+    def __init__(self, directory):
+        self.directory, self.program, self.machines = directory, KEDGE, []
+        self.flags = {}  # of `kedge serve`, by the member's name
+        directory.mkdir()
+
+    def create(self, witness=False, policy="safe", hub=None):
+        """Returns both members in sync. They have the key "old", and a leads."""
+        self.a, self.b = Member(self, "a"), Member(self, "b")
+        if hub:
+            hub.invite(self.a)
+        flags = ["--address", free_address(), "--policy", policy, "--output", "json"]
+        if witness:
+            self.witness = Witness(self, "witness")
+            self.witness.start()
+            flags += ["--witness", self.witness.address]
+        self.b.must("pair", "join", json.loads(self.a.must("pair", "create", *flags))["token"])
+        self.start()
+        self.lead(self.a)
+        self.a.put("old")
+        return self.a, self.b
+
+    def in_sync(self):
+        """Returns the leader and the follower."""
+        members = {}
+
+        def settled():
+            members.clear()
+            members.update({member.role(): member for member in (self.a, self.b)})
+            return set(members) == {"leads", "follows"}
+        soon("the members are in sync", settled)
+        return members["leads"], members["follows"]
+
+    def lead(self, member):
+        if self.in_sync()[0] is not member:
+            member.must("pair", "switch")
+            member.becomes("leads")
+            self.in_sync()
+
+    def start(self):
+        self.a.start()
+        self.b.start()
+        self.in_sync()
+
+    def stop(self):
+        """Stops a last, so that a may lead alone at its next start."""
+        self.b.stop()
+        self.a.becomes("leads alone")
+        self.a.stop()
+
+    def crash(self):
+        self.a.process.kill()
+        self.b.kill()
+        self.a.kill()
+
+    def image_of_lone_leader(self):
+        self.stop()
+        image = self.a.image()
+        self.start()
+        self.lead(self.a)
+        return image
+
+    def fail_over(self):
+        leader, follower = self.in_sync()
+        leader.kill()
+        follower.becomes("leads alone")
+        leader.start()
+        self.in_sync()
+
+    def serves(self, *keys):
+        for member in self.in_sync():
+            found = member.keys()
+            require(f"{member.directory.name} serves {keys}, not {found}", found == set(keys))
+
+    def reports(self, *kinds):
+        """Both members report one of these incidents."""
+        soon(f"both members report one of {kinds}",
+             lambda: all(member.incidents() & set(kinds) for member in (self.a, self.b)))
+
+    def reports_nothing(self):
+        for member in self.in_sync():
+            require(f"there is no incident: {member.incidents()}", not member.incidents())
+            soon("no operator is needed", lambda: member.status().get("needs-operator") is False)
+            require("no database was saved", not list(member.directory.glob("kedge.db.apart-*")))
+
+    def kept_keys(self, member):
+        """Opens the files that the status reports, as an operator would."""
+        keys = set()
+        for path in member.kept_files():
+            reader = Member(self, f"reader-{len(self.machines)}")
+            reader.must("snapshot", "restore", path)
+            reader.start()
+            keys |= reader.keys()
+            reader.kill()
+        return keys
+
+
+def old_program():
+    if not os.environ.get("OLD_KEDGE"):
+        raise Skipped("OLD_KEDGE is not set")
+    return os.path.abspath(os.environ["OLD_KEDGE"])
+
+
+def run(work, functions, scenario):
+    name, *arguments = scenario.split(":")
+    site = Site(pathlib.Path(work, scenario.replace(":", "-")))
+    try:
+        functions[name](site, *arguments)
+        return "passed"
+    except Skipped as reason:
+        print(f"skipped: {scenario}: {reason}", flush=True)
+        return "skipped"
+    except (Failed, OSError, subprocess.SubprocessError) as error:
+        report = [f"FAILED: {scenario}: {error}"]
+        for machine in site.machines:
+            lines = machine.log.read_text().splitlines() if machine.log.exists() else []
+            report += [f"  {machine.log.stem}: {line[:300]}" for line in lines if '"audit"' not in line][-25:]
+        print("\n".join(report), flush=True)
+        return "failed"
+    finally:
+        for machine in site.machines:
+            machine.kill()
+
+
+def run_all(functions, scenarios):
+    """Runs scenarios of the form FUNCTION:ARGUMENT:..., several at once. Returns whether one has failed."""
+    with tempfile.TemporaryDirectory() as work, concurrent.futures.ThreadPoolExecutor(PARALLEL) as pool:
+        results = list(pool.map(lambda scenario: run(work, functions, scenario), scenarios))
+    skipped = f", {results.count('skipped')} skipped" if "skipped" in results else ""
+    print(f"{results.count('passed')} passed, {results.count('failed')} failed{skipped}")
+    return "failed" in results
