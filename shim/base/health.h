@@ -31,7 +31,8 @@
 	  " up.")                                                                                  \
 	X(13, nospace_alarm,                                                                       \
 	  "1 if the site's NOSPACE alarm is raised, so the site refuses writes.")                  \
-	X(14, corrupt_alarm, "1 if the site has found corruption in its database, or its CORRUPT alarm is raised.")                           \
+	X(14, corrupt_alarm, \
+	  "1 if the site has found corruption in its database, or its CORRUPT alarm is raised.") \
 	X(15, certificate_expiry_timestamp_seconds,                                                \
 	  "Unix time at which the site's client port certificate expires; 0 if it has none.")      \
 	X(16, backup_timestamp_seconds,                                                            \

@@ -13,7 +13,7 @@
 
 #include <stdint.h>
 
-#define PAGE_SCAN_STEP_BYTES (512 * KIB)
+#define PAGE_SCAN_STEP_BYTES (2 * MIB)
 
 struct page_scan {
 	int cached_fd;

@@ -8,13 +8,14 @@
 #include "shim/copy/check.h"
 #include "shim/copy/page_scan.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/replica.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 
-#define STEP_MS 1000 /* with PAGE_SCAN_STEP_BYTES, a scan of 2 GiB takes 70 minutes */
+#define STEP_MS 1000 /* with PAGE_SCAN_STEP_BYTES, a pass over 2 GiB takes 35 minutes */
 #define FIRST_SCAN_NS (10 * NS_PER_SECOND) /* a machine may restart more often than it scans */
 #define SCAN_PAUSE_NS (24 * 3600 * NS_PER_SECOND)
 #define CHECK_PAUSE_MIN_NS (10 * NS_PER_SECOND)
@@ -24,11 +25,14 @@
 
 struct verifier {
 	struct ticker ticker;
+	struct store *store;
 	char *data_dir;
 	char *wal_path;
 
 	/* These belong to the thread. */
 	struct page_scan scan;
+	bool is_reading_rows; /* the second half of a pass */
+	int64_t next_row, last_revision;
 	int64_t scan_due_ns;
 	bool has_scan_found_decay, has_scan_asked; /* in the pass that is in progress */
 	bool is_decayed;			   /* by the latest pass */
@@ -131,7 +135,9 @@ static void check(struct verifier *verifier, uint64_t request, int64_t now_ns)
 static void end_pass(struct verifier *verifier, int64_t now_ns)
 {
 	verifier->is_decayed = verifier->has_scan_found_decay;
-	verifier->has_scan_found_decay = verifier->has_scan_asked = false;
+	verifier->has_scan_found_decay = verifier->has_scan_asked = verifier->is_reading_rows =
+		false;
+	verifier->next_row = 0;
 	verifier->scan_due_ns =
 		now_ns + (verifier->is_decayed ? CHECK_PAUSE_MAX_NS : SCAN_PAUSE_NS);
 	publish(verifier, 0,
@@ -140,7 +146,30 @@ static void end_pass(struct verifier *verifier, int64_t now_ns)
 			: clock_system.wall_ms(clock_system.context) / MS_PER_SECOND);
 }
 
-static void scan(struct verifier *verifier, uint64_t request, int64_t now_ns)
+static enum err count_bytes(void *context, const struct row *row)
+{
+	*(size_t *)context += row->key.size + row->value.size + row->meta.size;
+	return ERR_OK;
+}
+
+/* A value can be wrong in a page whose checksum is right: the page may have been corrupt in the
+ * WAL, or a start may have taken it for another program's write (adopt.h). */
+static void read_rows(struct verifier *verifier, int64_t now_ns)
+{
+	struct store_reader *reader = NULL;
+	enum err e = store_reader_new(verifier->store, &reader);
+	size_t bytes = 0;
+
+	while (!e && verifier->next_row != INT64_MAX && bytes < PAGE_SCAN_STEP_BYTES)
+		e = replica_rows(reader, &verifier->next_row, verifier->last_revision, count_bytes,
+				 &bytes);
+	store_reader_free(reader);
+	verifier->is_check_wanted |= e != ERR_OK;
+	if (e || verifier->next_row == INT64_MAX)
+		end_pass(verifier, now_ns);
+}
+
+static void read_pages(struct verifier *verifier, uint64_t request, int64_t now_ns)
 {
 	struct page_scan_result result = page_scan_step(&verifier->scan);
 
@@ -158,8 +187,8 @@ static void scan(struct verifier *verifier, uint64_t request, int64_t now_ns)
 		verifier->has_scan_asked = true;
 		check(verifier, request, now_ns);
 	}
-	if (result.is_at_end)
-		end_pass(verifier, now_ns);
+	verifier->is_reading_rows = result.is_at_end;
+	verifier->last_revision = store_settled(verifier->store);
 }
 
 static void tick(struct ticker *ticker)
@@ -176,8 +205,10 @@ static void tick(struct ticker *ticker)
 	if (request > verifier->attempted ||
 	    (verifier->is_check_wanted && now_ns >= verifier->check_due_ns))
 		check(verifier, request, now_ns);
+	else if (verifier->is_reading_rows)
+		read_rows(verifier, now_ns);
 	else if (now_ns >= verifier->scan_due_ns)
-		scan(verifier, request, now_ns);
+		read_pages(verifier, request, now_ns);
 }
 
 /* --- interface -------------------------------------------------------------------------------- */
@@ -189,7 +220,7 @@ static void free_memory(struct verifier *verifier)
 	free(verifier);
 }
 
-enum err verifier_start(const char *data_dir, struct verifier **ret_verifier)
+enum err verifier_start(struct store *store, const char *data_dir, struct verifier **ret_verifier)
 {
 	struct verifier *verifier = calloc(1, sizeof(*verifier));
 	char *db_path;
@@ -197,6 +228,7 @@ enum err verifier_start(const char *data_dir, struct verifier **ret_verifier)
 
 	if (!verifier)
 		return fault(ERR_NOMEM, "the verifier");
+	verifier->store = store;
 	verifier->data_dir = strdup(data_dir);
 	verifier->wal_path = datadir_path(data_dir, STORE_DB_NAME "-wal");
 	db_path = datadir_path(data_dir, STORE_DB_NAME);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* verifier.h - finds corruption in the database of a running server before clients do.
  *
- * Once a day, the verifier reads every page from the disk at a low rate (page_scan.h).  It runs the
- * complete check of `kedge check` if that scan or any read has found a wrong checksum, or on
- * request.  It repeats a check that has failed, so its report ends when the damage is gone.
+ * Once a day, the verifier reads every page from the disk (page_scan.h) and then every row, at a
+ * low rate.  It runs the complete check of `kedge check` if that scan or any read has found a wrong
+ * checksum, or on request.  It repeats a check that has failed, so its report ends when the damage
+ * is gone.
  *
  * It only reports: it writes nothing, and raises no alarm.  A check gives up, and is repeated
  * later, before its read transaction could fill the WAL.
@@ -18,6 +19,7 @@
 
 #include <stdint.h>
 
+struct store;
 struct verifier;
 
 struct verifier_state {
@@ -27,7 +29,7 @@ struct verifier_state {
 	int64_t scanned_s; /* Unix time of the latest scan that found nothing; 0: none yet */
 };
 
-enum err verifier_start(const char *data_dir, struct verifier **ret_verifier);
+enum err verifier_start(struct store *store, const char *data_dir, struct verifier **ret_verifier);
 void verifier_stop(struct verifier *verifier);
 void verifier_free(struct verifier *verifier);
 

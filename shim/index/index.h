@@ -30,7 +30,7 @@ struct version {
 	bool invisible;	   /* a merge that clients do not see; skipped by every read of theirs */
 	bool merged;	   /* written by sync */
 	bool has_meta : 1; /* sync knows something of the key that must not be swept while newest */
-	/* The meta is needed only until a compaction.  The index keeps this for a newest version. */
+	/* The meta is needed only until a compaction.  Only a newest version has this mark. */
 	bool is_meta_spent : 1;
 };
 

@@ -242,6 +242,8 @@ static void send_state(struct ha_pair *pair, const char *refuses, unsigned ackno
 
 	election_own_state(&pair->core.election, &message.peer_state);
 	ancestry_describe(&pair->core, &message);
+	if (repair_must_stop(&pair->repair))
+		return;
 	memcpy(message.id, pair->core.state.member.id, PAIR_ID_BYTES);
 	snprintf(message.refuses, sizeof(message.refuses), "%s", refuses);
 	if (!peer_state_encode(&message, &bytes)) /* a message is lost only with its session */
@@ -301,7 +303,8 @@ void pair_decide(struct ha_pair *pair)
 	do {
 		check_replication(pair);
 		ancestry_compare(&pair->core);
-	} while (election_step(&pair->core.election, &action) && execute(pair, &action));
+	} while (!repair_must_stop(&pair->repair) && election_step(&pair->core.election, &action) &&
+		 execute(pair, &action));
 	pair->deciding = false;
 	core_publish_status(&pair->core);
 	divergence_send_continue(&pair->sender);

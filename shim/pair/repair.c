@@ -141,6 +141,19 @@ void repair_update(struct pair_repair *repair, enum member_integrity peer)
 	pthread_mutex_unlock(&core->lock);
 }
 
+bool repair_must_stop(struct pair_repair *repair)
+{
+	struct pair_core *core = repair->core;
+
+	if (!core->ancestry.is_corrupt || !repair->verifier ||
+	    !has_no_only_copy(&core->state.member.facts))
+		return false;
+	if (!core->is_fatal)
+		core->hooks.on_fault(core->hooks.context, ERR_DAMAGED);
+	core->is_fatal = true;
+	return true;
+}
+
 static void on_time(struct loop_timer *timer)
 {
 	struct pair_repair *repair = container_of(timer, struct pair_repair, timer);

@@ -50,6 +50,9 @@ void repair_start(struct pair_repair *repair, struct verifier *verifier);
 void repair_stop(struct pair_repair *repair);
 /* Call it when the session or the peer's state has changed, before core_decide(). */
 void repair_update(struct pair_repair *repair, enum member_integrity peer);
+/* A member that cannot read its lineage would take all its data for writes that its peer lacks.  It
+ * stops instead, and so enters at step 3.  Call this before that lineage is sent or acted on. */
+bool repair_must_stop(struct pair_repair *repair);
 
 /* Step 3, while no server uses the directory.  Without is_confirmed, it checks the database first.
  * False: the database stays in place, and the log says why if the member is in a pair. */

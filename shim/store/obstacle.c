@@ -107,7 +107,7 @@ static enum err reason(const struct store *store)
 	unsigned alarms = store_alarms(store);
 	enum err e = (enum err)atomic_load(&store->obstacle.err);
 
-	/* No write may come to show it, because a load balancer avoids a server that is not ready. */
+	/* A load balancer sends no write to a server that is not ready, so none would end this. */
 	if (e == ERR_READ_ONLY && atomic_load(&store->obstacle.was_mounted_read_only) &&
 	    !is_mounted_read_only(store))
 		e = ERR_OK;

@@ -73,8 +73,8 @@ static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_c
 
 static void attempt(struct hub_call *call, gpr_timespec deadline)
 {
-	/* This policy connects to all addresses of the name at once.  The default policy would spend
-	 * the whole deadline on a first address that does not respond. */
+	/* This policy connects to all addresses of the name at once.  The default policy would
+	 * spend the whole deadline on a first address that does not respond. */
 	const grpc_arg policy = TEXT_ARG(GRPC_ARG_LB_POLICY_NAME, "round_robin");
 	const struct channel_config config = {.route = &call->route,
 					      .ca = call->ca,

@@ -270,7 +270,8 @@ static void add_role(const struct condition_listing *list)
 
 #define UNRECOGNIZED \
 	"The members do not recognize each other's keys: one was replaced, or restored from an" \
-	" image that is older than a replacement. This member has revision %" PRId64 " and epoch %" PRIu64 ". "
+	" image that is older than a replacement. This member has revision %" PRId64 \
+	" and epoch %" PRIu64 ". "
 
 /* Neither member can see the other's data, so only the witness has evidence of which is newer. */
 static void add_unrecognized(const struct condition_listing *list)

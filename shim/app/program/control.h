@@ -48,8 +48,8 @@ struct control_config {
 enum err control_new(const struct control_config *config, struct control **ret_control,
 		     char problem[CONTROL_PROBLEM_BYTES]);
 void control_stop(struct control *control); /* hangs up on all; on the loop */
-/* Creates the socket again if it was removed, or could not be created on a full disk.  Any thread may
- * call it before control_stop(); it may block on the disk. */
+/* Creates the socket again if it was removed, or could not be created on a full disk.  Any thread
+ * may call it before control_stop(); it may block on the disk. */
 void control_check(struct control *control);
 void control_free(struct control *control); /* after the loop ended */
 

@@ -4,7 +4,8 @@
  * A server keeps its identity in memory and its database open, so it would otherwise notice the
  * loss of a file only at its next start.  The check writes nothing.
  *
- * Ownership: zeroed memory, with data_dir set.  Threads: one at a time; it may block on the disk. */
+ * Ownership: zeroed memory, with data_dir set.
+ * Threads: one at a time; it may block on the disk. */
 #ifndef SHIM_APP_PROGRAM_FILE_CHECK_H
 #define SHIM_APP_PROGRAM_FILE_CHECK_H
 

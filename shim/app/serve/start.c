@@ -115,7 +115,7 @@ static bool open_store(struct program *program)
 	if (!e)
 		e = pair_link(program->pair, program->store, program->problem);
 	if (!e)
-		e = verifier_start(config.data_dir, &program->verifier);
+		e = verifier_start(program->store, config.data_dir, &program->verifier);
 	program->open_error = e;
 	return e ? fail_with(program, err_text(e)) : true;
 }

@@ -29,10 +29,12 @@ static void read_records(struct pair_core *core, struct lineage *lineage)
 	struct bytes record;
 	struct arena arena;
 	bool found = false;
+	enum err e;
 
 	arena_init(&arena, SIZE_MAX);
-	if (store_state_get(reader, TERMS_NAME, &arena, &found, &record) || !found ||
-	    !terms_read(record, &lineage->terms))
+	e = store_state_get(reader, TERMS_NAME, &arena, &found, &record);
+	core->ancestry.is_corrupt = e == ERR_DAMAGED;
+	if (e || !found || !terms_read(record, &lineage->terms))
 		lineage->terms.count = 0;
 	if (!store_state_get(reader, USERS_NAME, &arena, &found, &record) && found)
 		lineage->users_revision = users_revision_in(record);

@@ -11,6 +11,7 @@
 struct pair_core;
 
 struct ancestry {
+	bool is_corrupt;     /* the latest attempt to read the terms has found corruption */
 	struct lineage own;  /* as it was sent to the peer */
 	uint64_t own_number; /* of the announced state that `own` belongs to; 0: there is none */
 	struct lineage peer;

@@ -53,8 +53,10 @@ bool room_has_returned(const struct store *store, bool has_write_failed)
 	if (statvfs(store->data_dir, &disk) || !disk.f_blocks)
 		return true;
 	margin = reserve_of(&disk) / MARGIN_SHARE;
-	return usable_bytes(store, &disk) > reserve_of(&disk) + margin &&
-	       (!has_write_failed || can_allocate(store->data_dir, MIN(margin, (int64_t)PROBE_BYTES)));
+	if (usable_bytes(store, &disk) <= reserve_of(&disk) + margin)
+		return false;
+	return !has_write_failed ||
+	       can_allocate(store->data_dir, MIN(margin, (int64_t)PROBE_BYTES));
 }
 
 void room_words(const char *path, char *text, size_t text_bytes)

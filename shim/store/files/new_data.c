@@ -20,8 +20,8 @@
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-/* The new store uses none of these.  A member of a pair keeps its identity in "pair" and "sync", so that a
- * snapshot can be restored for the whole pair. */
+/* The new store uses none of these.  A member of a pair keeps its identity in "pair" and
+ * "sync", so that a snapshot can be restored for the whole pair. */
 static bool may_remain(const char *name, bool is_member)
 {
 	static const char *const names[] = {

@@ -6,7 +6,7 @@
 #include "sync/etcd/kv.h"
 #include "sync/mirror/key_layout.h"
 
-/* etcd's periodic compaction runs at least once an hour, and kube-apiserver's every five minutes. */
+/* etcd's periodic compaction runs at least once an hour, and kube-apiserver's more often. */
 #define OVERDUE_MS (6 * 3600 * MS_PER_SECOND)
 #define OVERDUE_REVISIONS 10000
 #define OVERDUE_QUOTA_SHARE 4

@@ -8,7 +8,7 @@
 #include "sync/etcd/health.h"
 
 struct compaction_watch {
-	/* The oldest readable revision, and the state of etcd when that was first found.  0: none. */
+	/* The oldest readable revision or 0, and the state of etcd when that was first found. */
 	int64_t oldest;
 	int64_t since_ms, since_revision, since_bytes;
 	bool is_overdue;

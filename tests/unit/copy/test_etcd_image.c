@@ -216,7 +216,7 @@ static int setup(void **state)
 	assert_non_null(scene);
 	scene->random.state = rig_seed();
 	scene->rig.config.no_fsync = true;
-	scene->rig.config.stamp = (struct store_stamp){in_scope, stamp, NULL, NULL};
+	scene->rig.config.stamp = (struct store_stamp){.in_scope = in_scope, .stamp = stamp};
 	rig_open(&scene->rig);
 	scene->restored.config.clock = &clock_system;
 	scene->restored.config.no_fsync = true;

@@ -304,7 +304,7 @@ static enum err shelf_write(void *context, const char *path, struct bytes conten
 
 static void use_shelf(void)
 {
-	static const struct votes_backend functions = {shelf_read, shelf_write, NULL};
+	static const struct votes_backend functions = {shelf_read, shelf_write, NULL, NULL};
 
 	restart();
 	votes_share(votes, &functions);

@@ -77,7 +77,7 @@ static int setup(void **state)
 
 	memset(&stamped, 0, sizeof(stamped));
 	memset(&seen, 0, sizeof(seen));
-	rig->config.stamp = (struct store_stamp){in_scope, stamp, NULL, NULL};
+	rig->config.stamp = (struct store_stamp){.in_scope = in_scope, .stamp = stamp};
 	rig->config.listener.on_commit = on_commit;
 	rig_open(rig);
 	*state = rig;

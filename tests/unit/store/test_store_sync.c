@@ -813,7 +813,7 @@ static void test_random_merges_match_the_model(void **state)
 			(unsigned long long)(seed + (uint64_t)program));
 		rig_open(&world.rig);
 		rig_down(&world.rig);
-		world.rig.config.stamp = (struct store_stamp){in_scope, stamp, NULL, &world};
+		world.rig.config.stamp = (struct store_stamp){in_scope, stamp, NULL, &world, NULL};
 		world.rig.config.listener.on_commit = on_commit;
 		world.rig.config.listener.context = &world;
 		if (program % 2) {
