@@ -21,7 +21,8 @@ static void *run(void *context)
 	struct ticker *ticker = context;
 
 	pthread_setname_np(pthread_self(), ticker->name);
-	background_begin();
+	if (ticker->is_background)
+		background_begin();
 	while (!atomic_load(&ticker->is_stopping)) {
 		ticker->tick(ticker);
 		wait_for_next(ticker);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ticker.h - a background thread that calls a function at intervals.
+/* ticker.h - a thread that calls a function at intervals.
  *
  * Ownership: ticker_start(), then ticker_stop(), which accepts zeroed memory.
  * Threads: start and stop from one thread; the other functions from any, in between. */
@@ -16,7 +16,8 @@ struct ticker {
 	/* The caller sets these before the start. */
 	const char *name; /* of the thread, at most 15 characters */
 	void (*tick)(struct ticker *ticker);
-	int64_t period_ms; /* from the end of one call to the next; the first call is immediate */
+	int64_t period_ms;  /* from the end of one call to the next; the first call is immediate */
+	bool is_background; /* the thread has a low priority (background.h) */
 
 	pthread_t thread;
 	bool is_started;

@@ -242,8 +242,8 @@ enum err verifier_start(struct store *store, const char *data_dir, struct verifi
 	}
 	pthread_mutex_init(&verifier->lock, NULL);
 	verifier->scan_due_ns = clock_now_ns(&clock_system) + FIRST_SCAN_NS;
-	verifier->ticker =
-		(struct ticker){.name = "kedge-verify", .tick = tick, .period_ms = STEP_MS};
+	verifier->ticker = (struct ticker){
+		.name = "kedge-verify", .tick = tick, .period_ms = STEP_MS, .is_background = true};
 	*ret_verifier = verifier; /* also after an error: the file must stay open */
 	return ticker_start(&verifier->ticker);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/program/control.h"
 
+#include "shim/app/program/control_place.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
@@ -9,7 +10,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,18 +18,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define CONTROL_NAME_BYTES_MAX 80 /* with the slash; /proc/self/fd/N is before it */
-
-/* Where the socket is.  Its path may have 107 bytes at most, and folders are often deeper: then the
- * address goes through the folder's descriptor, which stays open as long as the address is used. */
-struct place {
-	struct sockaddr_un address;
-	int folder; /* -1: the path is short */
-};
-
 struct control {
 	struct control_config config;
-	struct place place;
+	struct control_place place;
 	uv_pipe_t server;
 	struct list calls;
 	size_t call_count;
@@ -278,60 +269,10 @@ static void on_connection(uv_stream_t *server, int status)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static void place_close(struct place *place)
-{
-	if (place->folder >= 0)
-		close(place->folder);
-	place->folder = -1;
-}
-
-static bool place_open(const char *path, struct place *ret_place,
-		       char problem[CONTROL_PROBLEM_BYTES])
-{
-	const size_t room = sizeof(ret_place->address.sun_path);
-	const char *name = strrchr(path, '/');
-	char *folder;
-
-	*ret_place = (struct place){.address.sun_family = AF_UNIX, .folder = -1};
-	if (strlen(path) < room) {
-		memcpy(ret_place->address.sun_path, path, strlen(path));
-		return true;
-	}
-	if (!name || strlen(name) > CONTROL_NAME_BYTES_MAX) {
-		snprintf(
-			problem, CONTROL_PROBLEM_BYTES,
-			"cannot use the control socket: its name is longer than %d bytes. Specify a"
-			" shorter one with --control-socket",
-			CONTROL_NAME_BYTES_MAX - 1);
-		return false;
-	}
-	folder = strndup(path, (size_t)(name - path));
-	if (folder)
-		ret_place->folder = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (ret_place->folder < 0)
-		snprintf(problem, CONTROL_PROBLEM_BYTES,
-			 "cannot open the directory of the control socket %s: %s", path,
-			 strerror(errno));
-	free(folder);
-	snprintf(ret_place->address.sun_path, room, "/proc/self/fd/%d%s", ret_place->folder, name);
-	return ret_place->folder >= 0;
-}
-
-static int connect_to(const struct sockaddr_un *address)
-{
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (fd >= 0 && !connect(fd, (const struct sockaddr *)address, sizeof(*address)))
-		return fd;
-	if (fd >= 0)
-		close(fd);
-	return -1;
-}
-
 static enum err listen_at(struct control *control, char problem[CONTROL_PROBLEM_BYTES])
 {
 	const char *path = control->place.address.sun_path;
-	int fd = connect_to(&control->place.address), status;
+	int fd = control_place_connect(&control->place.address), status;
 	mode_t mask;
 
 	if (fd >= 0) {
@@ -375,8 +316,9 @@ enum err control_new(const struct control_config *config, struct control **ret_c
 	uv_pipe_init(loop_uv(config->loop), &control->server, 0);
 	control->server.data = control;
 	*ret_control = control;
-	return place_open(config->path, &control->place, problem) ? listen_at(control, problem)
-								  : ERR_STORAGE;
+	return control_place_open(config->path, &control->place, problem)
+		       ? listen_at(control, problem)
+		       : ERR_STORAGE;
 }
 
 static void listen_again(uv_handle_t *closed)
@@ -427,7 +369,7 @@ void control_free(struct control *control)
 	if (!control)
 		return;
 	assert(list_is_empty(&control->calls)); /* every handler answered */
-	place_close(&control->place);
+	control_place_close(&control->place);
 	free(control);
 }
 
@@ -482,16 +424,16 @@ int control_request(const char *path, const char *const *words, int word_count,
 		    control_receive_fn *receive, void *context)
 {
 	char problem[CONTROL_PROBLEM_BYTES];
-	struct place place;
+	struct control_place place;
 	int fd, exit_status = -1, reason;
 
-	if (!place_open(path, &place, problem)) {
+	if (!control_place_open(path, &place, problem)) {
 		plain_line(stderr, "kedge: %s", problem);
 		return EXIT_FAILED;
 	}
-	fd = connect_to(&place.address);
+	fd = control_place_connect(&place.address);
 	reason = errno;
-	place_close(&place);
+	control_place_close(&place);
 	if (fd < 0) {
 		plain_line(stderr, "kedge: cannot connect to the server at %s: %s. %s", path,
 			   strerror(reason),

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/etcd/hub_membership.h"
 
-#include "shim/base/condition.h"
+#include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
+#include "shim/base/ticker.h"
 #include "sync/daemon/dates.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
@@ -37,7 +38,8 @@ struct hub_membership {
 		client_lock; /* guards the client during a poll or a join; taken before `lock` */
 	struct enrol_place joins;
 	struct restore_watch restore; /* guarded by client_lock */
-	pthread_t thread;
+	struct ticker ticker;
+	unsigned polls;
 	int64_t lease;	  /* 0: none */
 	int64_t renew_ms; /* when the lease is renewed next */
 	size_t searched;  /* sites that the current search has checked; 0: there is no search */
@@ -51,8 +53,6 @@ struct hub_membership {
 	struct compaction_watch compaction;
 	bool is_suitable;
 	pthread_mutex_t lock; /* guards the following fields */
-	pthread_cond_t changed;
-	bool is_closing;
 	int64_t succeeded_ms;
 	struct membership_status view;
 	struct buffer report; /* this hub's report */
@@ -319,20 +319,6 @@ static void publish_status(struct hub_membership *membership, enum status status
 			  LOG_STRING("version", view->health.version));
 }
 
-static bool wait_for_next(struct hub_membership *membership)
-{
-	int64_t until = clock_now_ns(&clock_system) + POLL_MS * NS_PER_MS;
-	bool is_running;
-
-	pthread_mutex_lock(&membership->lock);
-	while (!membership->is_closing &&
-	       condition_wait_until(&membership->changed, &membership->lock, until))
-		continue;
-	is_running = !membership->is_closing;
-	pthread_mutex_unlock(&membership->lock);
-	return is_running;
-}
-
 static enum status poll_once(struct hub_membership *membership, unsigned number)
 {
 	enum status status = STATUS_OK;
@@ -358,19 +344,13 @@ static enum status poll_once(struct hub_membership *membership, unsigned number)
 	return status;
 }
 
-static void *run(void *context)
+static void tick(struct ticker *ticker)
 {
-	struct hub_membership *membership = context;
-	unsigned number = 0;
+	struct hub_membership *membership = container_of(ticker, struct hub_membership, ticker);
 
-	do {
-		pthread_mutex_lock(&membership->client_lock);
-		publish_status(membership, poll_once(membership, number++));
-		pthread_mutex_unlock(&membership->client_lock);
-	} while (wait_for_next(membership));
-	if (membership->lease) /* so that other hubs need not wait for its expiry */
-		etcd_lease_revoke(membership->client, membership->lease, membership->problem);
-	return NULL;
+	pthread_mutex_lock(&membership->client_lock);
+	publish_status(membership, poll_once(membership, membership->polls++));
+	pthread_mutex_unlock(&membership->client_lock);
 }
 
 /* --- lifecycle -------------------------------------------------------------------------------- */
@@ -390,7 +370,6 @@ enum err hub_membership_open(const struct mirrors_config *config, struct enrol_h
 	membership->reports = membership->incoming_reports = BUFFER_INIT(HUB_PEERS_ALL_BYTES_MAX);
 	membership->succeeded_ms = daemon_now_ms();
 	pthread_mutex_init(&membership->lock, NULL);
-	condition_init(&membership->changed);
 	pthread_mutex_init(&membership->client_lock, NULL);
 	membership->joins = (struct enrol_place){
 		.read = read_for_join, .write = write_for_join, .context = membership};
@@ -400,11 +379,10 @@ enum err hub_membership_open(const struct mirrors_config *config, struct enrol_h
 	if (!e)
 		etcd_client_be_patient(membership->client, &timeouts);
 	membership->restore = (struct restore_watch){.client = membership->client, .hub = hub};
-	if (!e && pthread_create(&membership->thread, NULL, run, membership)) {
-		etcd_client_free(membership->client);
-		membership->client = NULL;
+	membership->ticker =
+		(struct ticker){.name = "kedge-hubs", .tick = tick, .period_ms = POLL_MS};
+	if (!e && ticker_start(&membership->ticker))
 		e = problem_say(problem, ERR_STOPPED, "cannot create a thread");
-	}
 	if (e)
 		hub_membership_close(membership);
 	else
@@ -416,17 +394,12 @@ void hub_membership_close(struct hub_membership *membership)
 {
 	if (!membership)
 		return;
-	if (membership->client) {
-		pthread_mutex_lock(&membership->lock);
-		membership->is_closing = true;
-		pthread_cond_broadcast(&membership->changed);
-		pthread_mutex_unlock(&membership->lock);
-		pthread_join(membership->thread, NULL);
-		etcd_client_free(membership->client);
-	}
+	ticker_stop(&membership->ticker);
+	if (membership->lease) /* so that other hubs need not wait for its expiry */
+		etcd_lease_revoke(membership->client, membership->lease, membership->problem);
+	etcd_client_free(membership->client);
 	enrol_hub_keep_in(membership->hub, NULL, membership->problem);
 	pthread_mutex_destroy(&membership->client_lock);
-	pthread_cond_destroy(&membership->changed);
 	pthread_mutex_destroy(&membership->lock);
 	buffer_fini(&membership->report);
 	buffer_fini(&membership->reports);
