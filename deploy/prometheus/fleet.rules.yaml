@@ -75,8 +75,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the data of site {{ $labels.site }} is corrupt"
-          description: "The site's CORRUPT alarm is raised. Its twin on the hub has a copy of the replicated objects."
+          description: "The site has found corruption in its database. Its twin on the hub has a copy of the replicated objects."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
+      # The problems that are left out have alerts of their own in this file.
+      - alert: KedgeSiteNeedsOperator
+        expr: kedge_site_problem{problem!~"Kedge(DatabaseFull|DatabaseAlmostFull|DiskAlmostFull|DiskSlow|CertificateExpires|ControlPlaneCertificateExpires)"} == 1
+        for: 15m
+        labels: {severity: "{{ $labels.severity }}"}
+        annotations:
+          summary: "site {{ $labels.site }} reports the problem {{ $labels.problem }}"
+          description: "Follow the runbook of {{ $labels.problem }} at the site."
+          runbook_url: "docs/alerts.md#kedgesiteneedsoperator"
       - alert: KedgeSiteDiskSlow
         expr: min_over_time(kedge_site_slowest_commit_milliseconds[10m]) > 1024
         labels: {severity: warning}
@@ -149,3 +158,11 @@ groups:
           summary: "the hubs' etcd uses {{ $value | humanizePercentage }} of its quota"
           description: "etcd refuses writes when its database reaches the quota."
           runbook_url: "docs/alerts.md#kedgehubetcdfull"
+      - alert: KedgeHubEtcdNotCompacted
+        expr: max by (job) (kedge_hub_etcd_not_compacted) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "nothing compacts the hubs' etcd"
+          description: "etcd grows until it refuses writes. Start it with --auto-compaction-retention=1h."
+          runbook_url: "docs/alerts.md#kedgehubetcdnotcompacted"

@@ -107,3 +107,18 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30m
         exp_samples: []
+
+  - name: the problems that sites report, and an etcd that nothing compacts
+    interval: 1m
+    input_series:
+      - {series: 'kedge_site_problem{job="kedge",instance="hub",site="a",problem="KedgePairAlone",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",instance="hub",site="b",problem="KedgeCannotCommit",severity="critical"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",instance="hub",site="c",problem="KedgeDiskSlow",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_hub_etcd_not_compacted{job="kedge",instance="hub"}', values: '1x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, site, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="a",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="b",severity="critical"}', value: 1}
+          - {labels: '{alertname="KedgeHubEtcdNotCompacted",severity="warning"}', value: 1}

@@ -33,12 +33,52 @@ groups:
           description: "kedge started {{ $value }} times in 30 minutes. Check its exit status and the last lines of its log."
           runbook_url: "docs/alerts.md#kedgerestarting"
       - alert: KedgeDataDamaged
-        expr: kedge_corrupt_alarm == 1
+        expr: kedge_corrupt_alarm == 1 or on (job, instance) kedge_pair_condition{condition="repairing"} == 1
         labels: {severity: critical}
         annotations:
           summary: "the data of kedge on {{ $labels.instance }} is corrupt"
-          description: "The CORRUPT alarm is raised, and a restart will not fix the data. Run `kedge check`, then repair the database or restore a snapshot."
+          description: "Reads of the corrupt data fail. A member of a pair repairs itself. Otherwise run `kedge check`, then repair the database or restore a snapshot."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
+      - alert: KedgeCannotCommit
+        expr: kedge_problem{problem="KedgeCannotCommit"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "kedge on {{ $labels.instance }} cannot commit writes"
+          description: "The disk hangs or is read-only, or another process blocks the database. Run `kedge status` to see the cause."
+          runbook_url: "docs/alerts.md#kedgecannotcommit"
+      - alert: KedgeStateFileInvalid
+        expr: kedge_problem{problem="KedgeStateFileInvalid"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "a file of kedge on {{ $labels.instance }} is missing or invalid"
+          description: "The server may not survive a restart. Run `kedge status` first; it names the file and the remedy."
+          runbook_url: "docs/alerts.md#kedgestatefileinvalid"
+      - alert: KedgeInodesLow
+        expr: kedge_problem{problem="KedgeInodesLow"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the data disk of kedge on {{ $labels.instance }} has almost no free inodes"
+          description: "kedge cannot renew a certificate or save a backup without creating a file."
+          runbook_url: "docs/alerts.md#kedgeinodeslow"
+      - alert: KedgeKeptFilesLarge
+        expr: kedge_problem{problem="KedgeKeptFilesLarge"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "kept databases take much of the disk of kedge on {{ $labels.instance }}"
+          description: "kedge never deletes the files named kedge.db.*-N. Move them to another disk."
+          runbook_url: "docs/alerts.md#kedgekeptfileslarge"
+      - alert: KedgeClockWrong
+        expr: kedge_problem{problem="KedgeClockWrong"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the clock of {{ $labels.instance }} is wrong"
+          description: "Certificates are not valid yet by this clock, so connections may be rejected."
+          runbook_url: "docs/alerts.md#kedgeclockwrong"
       - alert: KedgeClientsLockedOut
         expr: kedge_auth_lockout == 2
         labels: {severity: critical}
@@ -260,7 +300,7 @@ groups:
           description: "A member or the witness was restored or cloned. Run `kedge pair status`, check the cause, then run `kedge pair acknowledge`."
           runbook_url: "docs/alerts.md#kedgepairincident"
       - alert: KedgePairFault
-        expr: kedge_pair_condition{condition="fault"} == 1
+        expr: kedge_pair_condition{condition=~"fault|unrecognized"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -268,12 +308,12 @@ groups:
           description: "Run `kedge pair status` to see the cause and the remedy."
           runbook_url: "docs/alerts.md#kedgepairfault"
       - alert: KedgePairFailoverBlocked
-        expr: kedge_pair_condition{condition="witness-ahead"} == 1
+        expr: kedge_pair_condition{condition=~"witness-ahead|peer-corrupt"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the witness would refuse a failover of the HA pair of {{ $labels.instance }}"
-          description: "The witness knows a later epoch than the pair. Run `kedge pair status` to see the remedy."
+          summary: "a failover would fail in the HA pair of {{ $labels.instance }}"
+          description: "The witness knows a later epoch than the pair, or the other member's database is corrupt. Run `kedge pair status` to see the remedy."
           runbook_url: "docs/alerts.md#kedgepairfailoverblocked"
       - alert: KedgePairSettingMismatch
         expr: kedge_pair_setting_mismatch == 1

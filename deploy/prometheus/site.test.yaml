@@ -264,3 +264,28 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 100m
         exp_samples: []
+
+  - name: the problems that a server finds by itself
+    interval: 1m
+    input_series:
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeCannotCommit"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeStateFileInvalid"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeInodesLow"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeKeptFilesLarge"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeClockWrong"}', values: '1x90'}
+      - {series: 'kedge_corrupt_alarm{job="kedge",instance="a"}', values: '0x90'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="repairing"}', values: '1x90'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="peer-corrupt"}', values: '1x90'}
+      - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="unrecognized"}', values: '1x90'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="KedgeCannotCommit"}', value: 1}
+          - {labels: '{alertname="KedgeStateFileInvalid"}', value: 1}
+          - {labels: '{alertname="KedgeInodesLow"}', value: 1}
+          - {labels: '{alertname="KedgeKeptFilesLarge"}', value: 1}
+          - {labels: '{alertname="KedgeClockWrong"}', value: 1}
+          - {labels: '{alertname="KedgeDataDamaged"}', value: 1}
+          - {labels: '{alertname="KedgePairFailoverBlocked"}', value: 1}
+          - {labels: '{alertname="KedgePairFault"}', value: 1}
