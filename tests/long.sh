@@ -27,6 +27,8 @@ part pair_available tests/pair/matrix.sh --fresh --policy available --faults "${
 part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
 part pair_lineage tests/commandline/lineage.py build/kedge --long
+part health tests/unattended/health.py build/kedge --long
+part year tests/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
 part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
 part pair_deferred_site tests/pair/split.sh --deferred --rounds "${PAIR_DEFERRED_ROUNDS:-60}"

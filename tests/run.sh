@@ -16,6 +16,7 @@ part simulator tests/sim.sh 1000
 part differential tests/differential/run.sh --requests 25000
 part manual tests/pages/run.py
 part models tests/models/run.sh
+part health tests/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh
 part commandline tests/commandline/run.sh
@@ -27,6 +28,7 @@ part client_access tests/commandline/doors.sh
 part user_files tests/commandline/files.py
 part pair_commands tests/commandline/pair.sh
 part pair_lineage tests/commandline/lineage.py build/kedge
+part pair_repair tests/unattended/repair.py build/kedge
 part pair_cluster tests/commandline/cluster.sh
 part pair_conditions tests/observe/pair.sh
 part witness tests/commandline/witness.py build/kedge

@@ -9,10 +9,11 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/partition/checks.sh upgrade
 new=$root/build/kedge
 
-# Release 0.3.0. With the next release its commit comes here.
-before=$(git rev-parse -q --verify "${1:-f869080}^{commit}" 2>/dev/null) || skip "the history does not go back to the last release"
+# Release 0.4.0. With the next release its commit comes here.
+before=$(git rev-parse -q --verify "${1:-59c0cc44}^{commit}" 2>/dev/null) || skip "the history does not go back to the last release"
 old=$(cache_root)/releases/$before/kedge
-[ "$HOST_SUITE" = bookworm ] || skip "releases up to 0.3.0 build and run on Debian 12 only"
+[ "$HOST_SUITE" = bookworm ] || git merge-base --is-ancestor 59c0cc44 "$before" ||
+	skip "releases up to 0.3.0 build and run on Debian 12 only"
 if [ ! -x "$old" ]; then
 	say "building the release before, $(git rev-parse --short "$before"), once"
 	tree=$(mktemp -d)
@@ -83,12 +84,17 @@ case $(release "$old") in
 esac
 check "... and nothing is deleted at the site" is_value "$work/part-site" $key/other/a site
 # Release 0.2.0 has no HA pair.
-if [ "$(release "$old")" != 0.2.0 ]; then
+case $(release "$old") in
+0.2.0) ;;
+0.3.0)
 	check "a pair is upgraded one member at a time without an incident" \
 		env OLD_KEDGE="$old" tests/commandline/lineage.py "$new" upgrade:follower upgrade:leader \
 		deferred_with_old_peer:new deferred_with_old_peer:old
-fi
-if [ "$(release "$old")" = 0.3.0 ]; then
 	check "hubs, sites and pairs of both releases keep a site's keys and credentials" tests/hub/releases.sh "$old"
-fi
+	;;
+*)
+	check "a hub, a pair and its witness are upgraded and downgraded one at a time without a loss" \
+		env OLD_KEDGE="$old" tests/unattended/repair.py "$new" rolling_upgrade
+	;;
+esac
 checks_end

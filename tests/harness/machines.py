@@ -68,12 +68,14 @@ class Machine:
     def __init__(self, site, name):
         self.directory, self.program, self.process = site.directory / name, site.program, None
         self.address, self.flags = free_address(), site.flags.get(name, [])
+        self.launcher = site.launcher
         self.log = site.directory / (name + ".log")
         site.machines.append(self)
 
     def spawn(self, *arguments):
         with open(self.log, "a") as log:
-            self.process = subprocess.Popen([self.program, *arguments, "--data-dir", self.directory], stderr=log)
+            self.process = subprocess.Popen([*self.launcher, self.program, *arguments, "--data-dir", self.directory],
+                                            stderr=log)
 
     def stop(self):
         self.process.terminate()
@@ -190,6 +192,7 @@ class Site:
     def __init__(self, directory):
         self.directory, self.program, self.machines = directory, KEDGE, []
         self.flags = {}  # of `kedge serve`, by the member's name
+        self.launcher = []  # words that precede kedge in the command of each server
         directory.mkdir()
 
     def create(self, witness=False, policy="safe", hub=None):
@@ -289,9 +292,25 @@ def old_program():
     return os.path.abspath(os.environ["OLD_KEDGE"])
 
 
+def in_namespaces(function):
+    """Runs a scenario in a process of its own, as root of a new mount and network namespace."""
+    def scenario(site, *arguments):
+        if os.environ.get("IN_NAMESPACES"):
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            return function(site, *arguments)
+        unshare = ["unshare", "--map-root-user", "--mount", "--net"]
+        if subprocess.run([*unshare, "mount", "-t", "tmpfs", "none", site.directory], capture_output=True).returncode:
+            raise Skipped("mount and network namespaces are not available")
+        done = subprocess.run([*unshare, sys.executable, sys.argv[0], KEDGE, ":".join([function.__name__, *arguments])],
+                              capture_output=True, text=True, env={**os.environ, "IN_NAMESPACES": "1",
+                                                                   "TMPDIR": str(site.directory)})
+        require(done.stdout + done.stderr, done.returncode == 0)
+    return scenario
+
+
 def run(work, functions, scenario):
     name, *arguments = scenario.split(":")
-    site = Site(pathlib.Path(work, scenario.replace(":", "-")))
+    site = Site(pathlib.Path(work, scenario.replace(":", "-").replace("/", "-")))
     try:
         functions[name](site, *arguments)
         return "passed"
@@ -310,9 +329,11 @@ def run(work, functions, scenario):
             machine.kill()
 
 
-def run_all(functions, scenarios):
+def run_all(functions, scenarios, parallel=PARALLEL):
     """Runs scenarios of the form FUNCTION:ARGUMENT:..., several at once. Returns whether one has failed."""
-    with tempfile.TemporaryDirectory() as work, concurrent.futures.ThreadPoolExecutor(PARALLEL) as pool:
+    # A file system that a scenario has mounted goes with its namespace, and the parent then removes the directory.
+    with (tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as work,
+          concurrent.futures.ThreadPoolExecutor(parallel) as pool):
         results = list(pool.map(lambda scenario: run(work, functions, scenario), scenarios))
     skipped = f", {results.count('skipped')} skipped" if "skipped" in results else ""
     print(f"{results.count('passed')} passed, {results.count('failed')} failed{skipped}")

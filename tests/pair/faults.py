@@ -9,7 +9,8 @@ matrix.sh.
 
 What must happen is what docs/concepts/high-availability.md promises.  With the policy `available`, a member that
 reaches nobody keeps serving, even in a split brain.  Every acknowledged write is then served or, where both members
-wrote the same key, in the journal.
+wrote the same key, in the journal.  Neither member reports that it is healthy while the other is out of service, and
+both do so again without an operator once the fault has ended.
 """
 import itertools
 import json
@@ -68,13 +69,7 @@ def switch(_, boxes):
 def full(_, boxes):
     for box in boxes:
         box.fill()
-
-    def mend():
-        for box in boxes:
-            box.make_room()
-        for box in boxes:
-            box.disarm()
-    return mend
+    return lambda: [box.make_room() for box in boxes]
 
 
 def stall(_, boxes):
@@ -166,6 +161,7 @@ def strike(hosts, load, fault, target, witness):
         else:
             until("the other box leads", lambda: left.role().startswith("leads"))
         load.wait_for_answers("while the fault lasts")
+        until("no member calls itself healthy", lambda: not any(box.is_healthy() for box in order))
         if fault == "stall":
             until("the box whose disk hangs says so, and the other does not",
                   lambda: (boxes[0].says_of_disk(), left.says_of_disk()) == ("503", "200"))
@@ -174,6 +170,7 @@ def strike(hosts, load, fault, target, witness):
     mend()
     hosts.settled()
     load.wait_for_answers("afterwards")
+    until("both members are healthy again", lambda: all(box.is_healthy() for box in order))
     return load.pause_ms()[0]
 
 

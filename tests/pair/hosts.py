@@ -142,6 +142,13 @@ class Box(Host):
         except subprocess.CalledProcessError as error:
             return json.loads(error.stdout) if error.stdout.startswith("{") else {}
 
+    def is_healthy(self):
+        words = [self.kedge, "status", "--check", "--control-socket", self.socket]
+        try:
+            return subprocess.run(words, capture_output=True, check=False, timeout=2).returncode == 0
+        except subprocess.TimeoutExpired:
+            return False
+
     def role(self):
         return self.status().get("role", "")
 
@@ -210,17 +217,6 @@ class Box(Host):
 
     def make_room(self):
         os.remove(f"{self.room}/others")
-
-    def disarm(self):
-        """As `etcdctl alarm disarm` does, which docs/alerts.md tells people to say."""
-        alarms = json.loads(self.ask("maintenance/alarm", {})).get("alarms", [])
-        for alarm in alarms:
-            self.ask("maintenance/alarm", {"action": "DEACTIVATE", **alarm})
-
-    def ask(self, path, message):
-        """It may begin anew just then."""
-        words = ["curl", "-s", "-m", "20", f"{self.url}/v3/{path}", "-d", json.dumps(message)]
-        return until(f"{self.name} answers", lambda: subprocess.run(words, capture_output=True, check=False).stdout)
 
 
 class Hub(Host):
