@@ -64,7 +64,7 @@
 	X("auto-compaction-retention", auto_compaction_retention, STRING, "0",                     \
 	  "History that automatic compaction keeps. 0 disables it; kube-apiserver runs its own"    \
 	  " compaction. If the option is not set, a hub that no client compacts keeps one to two" \
-	  " hours of history, or at most a quarter of its quota.") \
+	  " hours of history, or about a quarter of its quota if that is less.") \
 	X("auto-compaction-mode", auto_compaction_mode, STRING, "periodic",                        \
 	  "periodic (the retention is a duration, in hours if it has no unit) or revision (the"    \
 	  " retention is a number of revisions).")                                                 \
