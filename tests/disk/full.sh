@@ -70,7 +70,7 @@ for round in 1 2; do
 	stop KILL
 	check "starts on a full disk ($round)" start
 	check "has all that was acknowledged ($round)" all_there "k$round/" "$filled"
-	check "refuses writes still ($round)" refused ctl put x x
+	check "refuses writes still ($round)" refused ctl put x <"$work/value"
 	check "deletes and compacts ($round)" make_room "k$round/"
 	check "takes writes again by itself ($round)" until_true 60 ctl put x "$round"
 done

@@ -135,7 +135,7 @@ static void serve_well_formed(struct scene *scene, struct fuzz_input *input)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fuzz_input input = fuzz_input_of(data, size);
-	struct scene scene = {.backend = {storage_read, storage_write, &scene.storage}};
+	struct scene scene = {.backend = {storage_read, storage_write, &scene.storage, NULL}};
 
 	restart(&scene);
 	while (fuzz_more(&input)) {

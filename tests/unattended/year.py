@@ -216,7 +216,10 @@ def year(site, days):
         saved = shop.server.directory.with_suffix(".backups")
         require(f"{shop.name} has seven backups", len(list(saved.glob("*.db"))) == 7)
         newest = max(saved.glob("*.db"), key=lambda path: path.stat().st_mtime_ns)
-        require(f"{shop.name} has forgotten deleted keys", newest.read_bytes().count(b"/cron-") < 40 * JOBS)
+        # A site keeps up to 8,192 revisions for its hub, which are five weeks of these large writes.
+        rows = newest.read_bytes().count(b"/cron-")
+        print(f"{shop.name} has {rows} rows of the {2 * JOBS * int(days)} CronJob objects that it has had")
+        require(f"{shop.name} has forgotten deleted keys", rows < 2 * JOBS * 80)
     require("the follower has every value", not world.shops[0].differences(site.b))
     for server in world.servers:
         check_level(server, samples[server])

@@ -127,6 +127,24 @@ static int save_to(const struct invocation *call, struct out *out)
 	return status;
 }
 
+static int save_and_delete_old(const struct invocation *call, struct snapshot_rotation *rotation,
+			       struct out *out)
+{
+	int status = snapshot_name(rotation) ? EXIT_OK : EXIT_FAILED;
+
+	if (rotation->is_dry_run) {
+		out_truth(out, "dry-run", true);
+		out_bytes(out, "would-save", bytes_of_string(rotation->path));
+	} else if (!status) {
+		status = save_file(call, rotation->path, out);
+	}
+	out_begin_list(out, rotation->is_dry_run ? "would-delete" : "deleted");
+	if (!status && !snapshot_remove_old(rotation, out))
+		status = EXIT_FAILED;
+	out_end(out);
+	return status;
+}
+
 /* The service's timer must be able to use a snapshot directory that root has created or filled. */
 static int save_for_owner(const struct invocation *call, struct snapshot_rotation *rotation,
 			  struct out *out)
@@ -136,9 +154,10 @@ static int save_for_owner(const struct invocation *call, struct snapshot_rotatio
 	int status;
 
 	ownership_note(&ownership, rotation->directory);
-	if (stat(call->location.data_dir, &data) || data.st_uid != ownership.user)
+	if (rotation->is_dry_run || stat(call->location.data_dir, &data) ||
+	    data.st_uid != ownership.user)
 		ownership.user = 0;
-	status = snapshot_name(rotation) ? save_file(call, rotation->path, out) : EXIT_FAILED;
+	status = save_and_delete_old(call, rotation, out);
 	return ownership_restore(&ownership) ? status : EXIT_FAILED;
 }
 
@@ -149,22 +168,10 @@ static int save_and_rotate(const struct invocation *call, struct out *out)
 		.keep = (int)invocation_number(call, "--keep"),
 		.is_dry_run = invocation_has(call, "--dry-run"),
 	};
-	int status;
 
 	if (!strcmp(rotation.directory, "-"))
 		return verb_usage_error(call, "--keep needs a directory, not standard output.");
-	if (rotation.is_dry_run) {
-		status = snapshot_name(&rotation) ? EXIT_OK : EXIT_FAILED;
-		out_truth(out, "dry-run", true);
-		out_bytes(out, "would-save", bytes_of_string(rotation.path));
-	} else {
-		status = save_for_owner(call, &rotation, out);
-	}
-	out_begin_list(out, rotation.is_dry_run ? "would-delete" : "deleted");
-	if (!status && !snapshot_remove_old(&rotation, out))
-		status = EXIT_FAILED;
-	out_end(out);
-	return status;
+	return save_for_owner(call, &rotation, out);
 }
 
 int snapshot_save_run(const struct invocation *call)
