@@ -321,8 +321,8 @@ void pair_acknowledge(struct ha_pair *pair)
 	if (!strcmp(problem, PAIR_REFUSES) || !strcmp(problem, PAIR_COPIED))
 		core_set_problem(&pair->core, "");
 	pair->repair.accepts_loss |=
-		pair->core.status.awaits_copy && (pair->core.status.repair == REPAIR_PEER_BEHIND ||
-						  pair->core.status.repair == REPAIR_PEER_TOO_OLD);
+		pair->core.status.is_replacing && (pair->core.status.repair == REPAIR_PEER_BEHIND ||
+						   pair->core.status.repair == REPAIR_PEER_TOO_OLD);
 	core_set_incidents(&pair->core, 0);
 	if (pair->core.election.connected && !pair->core.is_fatal)
 		send_state(pair, "", pair->core.peer_incidents);

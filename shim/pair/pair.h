@@ -131,7 +131,7 @@ struct pair_status {
 	unsigned incidents; /* enum pair_incident: not acknowledged yet */
 	unsigned peer_incidents; /* the same, as the peer last reported them */
 	enum repair_step repair;
-	bool awaits_copy; /* the corrupt database was set aside, and no copy has arrived yet */
+	bool is_replacing; /* the corrupt database was set aside, and the member is not in sync */
 	bool is_peer_damaged;
 	struct problem_list peer_problems; /* not known while the peer is disconnected */
 	char problem[PAIR_PROBLEM_BYTES];  /* a problem that needs an operator; "": none */

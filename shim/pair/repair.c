@@ -23,6 +23,17 @@ static bool has_no_only_copy(const struct election_facts *facts)
 	       !facts->chosen && !facts->foreign_from && !facts->peer_restored;
 }
 
+/* The member runs on the empty database that has replaced the corrupt one. */
+static bool awaits_copy(const struct pair_core *core)
+{
+	struct store_stats stats;
+
+	if (!core->state.member.history.is_repairing)
+		return false;
+	store_stats(core->store, &stats);
+	return !stats.key_count;
+}
+
 /* --- what to do next -------------------------------------------------------------------------- */
 
 static bool has_room_for_copy(const struct pair_core *core)
@@ -56,10 +67,12 @@ static enum repair_step find_step(const struct pair_repair *repair)
 	const struct pair_core *core = repair->core;
 	enum pair_role role = core->election.role;
 
-	if (repair->own != INTEGRITY_DAMAGED)
+	if (repair->own != INTEGRITY_DAMAGED && !core->state.member.history.is_repairing)
 		return REPAIR_NONE;
 	if (!core->election.other.number)
 		return REPAIR_NOT_IN_SYNC;
+	if (repair->own != INTEGRITY_DAMAGED) /* the copy has arrived, and the member catches up */
+		return REPAIR_UNDER_WAY;
 	if (repair->peer == INTEGRITY_DAMAGED)
 		return REPAIR_PEER_DAMAGED;
 	if (repair->peer == INTEGRITY_UNKNOWN && !repair->accepts_loss)
@@ -86,7 +99,7 @@ static void announce_integrity(struct pair_repair *repair)
 		repair->request = 0;
 	else if (!repair->request)
 		repair->request = verifier_request(repair->verifier);
-	if (state.is_confirmed || repair->core->state.member.history.is_repairing)
+	if (state.is_confirmed || awaits_copy(repair->core))
 		own = INTEGRITY_DAMAGED;
 	else if (repair->request && state.passed >= repair->request && !state.is_damaged)
 		own = INTEGRITY_VERIFIED;
@@ -100,8 +113,9 @@ static void act(struct pair_repair *repair, enum repair_step step)
 	bool is_verified = repair->peer == INTEGRITY_VERIFIED;
 
 	if (core->state.member.history.is_repairing) {
-		core->must_withdraw = step != REPAIR_UNDER_WAY ||
-				      !(is_verified || repair->peer == INTEGRITY_UNKNOWN);
+		core->must_withdraw =
+			awaits_copy(core) && (step != REPAIR_UNDER_WAY ||
+					      !(is_verified || repair->peer == INTEGRITY_UNKNOWN));
 		return;
 	}
 	if (!core->must_withdraw && is_verified && step == REPAIR_UNDER_WAY)
@@ -125,7 +139,7 @@ void repair_update(struct pair_repair *repair, enum member_integrity peer)
 	if (!repair->verifier || core->is_fatal || core->is_stopping)
 		return;
 	repair->peer = peer;
-	/* The member was promoted, or a crash left its database in place. */
+	/* The member is in sync or was promoted, or a crash left its database in place. */
 	if (core->state.member.history.is_repairing && !core->election.facts.stale) {
 		core->state.member.history.is_repairing = false;
 		if (!core_write_facts(core))
@@ -136,7 +150,7 @@ void repair_update(struct pair_repair *repair, enum member_integrity peer)
 	act(repair, step);
 	pthread_mutex_lock(&core->lock);
 	core->status.repair = step;
-	core->status.awaits_copy = core->state.member.history.is_repairing;
+	core->status.is_replacing = core->state.member.history.is_repairing;
 	core->status.is_peer_damaged = peer == INTEGRITY_DAMAGED;
 	pthread_mutex_unlock(&core->lock);
 }
@@ -219,7 +233,8 @@ static enum err move_database(const char *data_dir, struct pair_state *state, ch
 		e = datadir_sync(directory, problem);
 	if (!e)
 		log_warn("pair: moved the corrupt database aside; this member takes a copy from "
-			 "its peer",
+			 "its peer. No action is needed, whatever other lines about this database "
+			 "advise",
 			 LOG_STRING("directory", directory));
 	return e;
 }

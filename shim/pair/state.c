@@ -203,11 +203,11 @@ static enum err report_lost(const char *path, char *problem)
 {
 	return problem_say(
 		problem, ERR_DAMAGED,
-		"%.150s is missing or corrupt, so this member does not know whether it may"
-		" lead. If the other member has the data, run `kedge pair leave` here, which"
-		" keeps the database, and join again with a token from `kedge pair replace`."
-		" To serve this database without a pair instead, remove pair/state and"
-		" pair/member",
+		"%.100s is missing or corrupt, so this member does not know whether it may lead. "
+		"If the other member has the data, run `kedge pair leave` here, which renames the "
+		"database to kedge.db.left-N, and join again with a token from `kedge pair "
+		"replace` on the other member. Only if that member is lost for good, remove "
+		"pair/state and pair/member to serve this database alone",
 		path);
 }
 

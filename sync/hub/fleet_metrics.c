@@ -100,9 +100,9 @@ static bool write_versions(const struct fleet *fleet, struct buffer *out)
 
 static bool write_problems(const struct fleet *fleet, struct buffer *out)
 {
-	bool fits = metric_head(
-		out, "kedge_site_", "problem",
-		"1 for each problem that the site last reported, by the name of its alert.");
+	bool fits = metric_head(out, "kedge_site_", "problem",
+				"1 for each problem that the site last reported. The labels are "
+				"site, severity, and problem, which names an alert.");
 
 	for (size_t i = 0; fits && i < fleet->count; i++) {
 		const struct fleet_site *site = &fleet->sites[i];

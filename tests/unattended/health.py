@@ -178,6 +178,8 @@ def file_fault(site, kind, name, fault, when):
     if when == "stopped":
         victim.start()
         happens(setting.is_healthy, 10)
+        if name == "pair/state" and fault != "read-only":
+            require("the member does not start, and doctor says why", victim.process.wait(60) and doctor_errors(victim))
     if not happens(lambda: not setting.is_healthy(), NOTICE_S if when == "running" else 12):
         require("a server that reports no problem accepts writes", all(map(accepts_write, setting.servers)))
         if when == "stopped" and name == "kedge.db" and kind in ("single", "site", "hub"):

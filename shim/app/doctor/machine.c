@@ -169,6 +169,7 @@ void doctor_server(struct doctor *doctor)
 	json_t *status = NULL;
 
 	if (!doctor->server) {
+		doctor_pair_state(doctor);
 		findings_say(doctor->findings, FINDING_WARNING, "server",
 			     "run systemctl start kedge; journalctl -u kedge shows why the server "
 			     "stopped",

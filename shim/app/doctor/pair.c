@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "shim/pair/state.h"
+
 static const char *text_of(const json_t *object, const char *name)
 {
 	const char *text = json_string_value(json_object_get(object, name));
@@ -41,4 +43,19 @@ void doctor_pair(struct doctor *doctor, const json_t *status)
 		findings_say(doctor->findings, is_notice ? FINDING_OK : FINDING_WRONG, "pair",
 			     text_of(condition, "do"), "%s", text_of(condition, "says"));
 	}
+}
+
+/* The first sentence of the message is the cause, and the rest is the remedy. */
+void doctor_pair_state(struct doctor *doctor)
+{
+	char problem[PAIR_PROBLEM_BYTES];
+	struct pair_state state;
+	enum err e = pair_state_open(doctor->config->data_dir, &state, problem);
+	const char *end = e == ERR_DAMAGED ? strstr(problem, ". ") : NULL;
+
+	if (!e)
+		pair_state_close(&state);
+	if (end)
+		findings_say(doctor->findings, FINDING_WRONG, "pair", end + 2, "%.*s",
+			     (int)(end - problem), problem);
 }

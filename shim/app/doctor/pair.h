@@ -9,5 +9,6 @@
 
 /* status: the answer of `kedge status --output json`, or NULL. */
 void doctor_pair(struct doctor *doctor, const json_t *status);
+void doctor_pair_state(struct doctor *doctor); /* of a member that is not running */
 
 #endif

@@ -246,7 +246,7 @@ static void add_role(const struct condition_listing *list)
 {
 	switch (list->status->role) {
 	case PAIR_WAITING:
-		if (!list->status->awaits_copy) /* otherwise the repair explains the role */
+		if (!list->status->is_replacing) /* otherwise the repair explains the role */
 			add_waiting(list);
 		break;
 	case PAIR_DEGRADED:

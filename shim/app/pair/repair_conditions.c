@@ -15,10 +15,10 @@ static const struct repair_text {
 	const char *remedy;
 } repair_texts[] = {
 	[REPAIR_UNDER_WAY] =
-		{"It takes a copy as soon as the other member has verified its own database.",
+		{"It takes a copy from the other member, which first verifies its own database.",
 		 "No action is needed. If this lasts, read the logs of both members."},
 	[REPAIR_NOT_IN_SYNC] =
-		{"It cannot take a copy, because the other member is not connected and in sync.",
+		{"The repair waits until the other member is connected and in sync.",
 		 "Start the other member; the repair then continues. If that member is "
 		 "lost," REPAIR_BY_HAND},
 	[REPAIR_PEER_TOO_OLD] = {"It does not take a copy, because the other member's release "
@@ -48,7 +48,7 @@ void pair_repair_conditions(const struct pair_view *view, pair_condition_fn *fn,
 
 	if (status->repair) {
 		snprintf(cause, sizeof(cause), "%s %s",
-			 status->awaits_copy
+			 status->is_replacing
 				 ? "This member is not serving: its database was corrupt,"
 				   " and was moved to " KEPT_NAME "."
 				 : "This member's database is corrupt.",
@@ -63,7 +63,7 @@ void pair_repair_conditions(const struct pair_view *view, pair_condition_fn *fn,
 			   "The other member's database is corrupt, so a failover would not be "
 			   "safe.",
 			   "Run `kedge pair status` on the other member to see its repair."});
-	if (view->corrupt_count && !status->awaits_copy) {
+	if (view->corrupt_count && !status->is_replacing) {
 		snprintf(cause, sizeof(cause),
 			 "This member has replaced %s with a copy from the other member.",
 			 COUNTED(view->corrupt_count, "corrupt database"));

@@ -96,10 +96,11 @@ static const struct file_rule rules[] = {
 	{.name = PAIR_DIRECTORY "/state",
 	 .flags = IS_WRITTEN | IS_OPEN,
 	 .is_valid = is_pair_state,
-	 .if_missing =
-		 "Stop this server and run `kedge pair leave`, which keeps its database. Then join"
-		 " again with a token from `kedge pair replace` on the other member.",
-	 .if_corrupt = RESTART},
+	 .if_missing = "Stop this server and run `kedge pair leave`, which renames its database to "
+		       "kedge.db.left-N. Then join again with a token from `kedge pair replace` on "
+		       "the other member.",
+	 .if_corrupt = "Run `systemctl restart kedge` soon. A clean stop writes the file again, "
+		       "but after a crash this member would have to join again."},
 	{.name = "sync",
 	 .flags = IS_WRITTEN,
 	 .if_missing = "Restore the directory from a backup before kedge restarts."},

@@ -65,9 +65,8 @@ static bool write_problems(struct program *program, struct buffer *out)
 	const struct problem_list problems = self_check_problems(&program->self_check);
 	struct listed_problem problem;
 	bool fits = buffer_append_format(
-		out, "# HELP kedge_problem 1 for each problem of this server that `kedge status` "
-		     "reports,"
-		     " by the name of its alert.\n# TYPE kedge_problem gauge\n");
+		out, "# HELP kedge_problem 1 for each problem of this server. The labels are "
+		     "severity and problem, which names an alert.\n# TYPE kedge_problem gauge\n");
 
 	for (size_t at = 0; fits && problem_list_next(&problems, &at, &problem);)
 		fits = buffer_append_format(out,

@@ -12,7 +12,7 @@ struct pair_history {
 	/* The database. */
 	uint64_t cluster_id; /* 0: not recorded yet */
 	bool is_adopting;    /* a full copy is about to replace the database */
-	bool is_repairing;   /* a corrupt database was set aside, and no copy has arrived */
+	bool is_repairing;   /* a corrupt database was set aside, and the member is still stale */
 	int64_t settled;     /* see struct lineage, like the next two */
 	int64_t noted_from;
 	uint64_t noted_users; /* the revision of the users when `noted_from` was recorded */

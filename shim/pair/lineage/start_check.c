@@ -170,7 +170,6 @@ enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBL
 	replication_set_foreign_from(core->stream, core->ancestry.untermed_from);
 	ancestry_note_peer(core);
 	member->history.cluster_id = lineage.cluster_id;
-	member->history.is_repairing &= !member->history.is_adopting;
 	member->history.is_adopting = false;
 	member->left_at = 0;
 	core->must_listen = member->facts.degraded && has_met_peer(member);
