@@ -158,13 +158,19 @@ void repair_update(struct pair_repair *repair, enum member_integrity peer)
 bool repair_must_stop(struct pair_repair *repair)
 {
 	struct pair_core *core = repair->core;
+	enum err e = core->ancestry.read_error;
 
-	if (!core->ancestry.is_corrupt || !repair->verifier ||
+	if ((e != ERR_DAMAGED && e != ERR_STORAGE) || !repair->verifier ||
 	    !has_no_only_copy(&core->state.member.facts))
 		return false;
-	if (!core->is_fatal)
-		core->hooks.on_fault(core->hooks.context, ERR_DAMAGED);
-	core->is_fatal = true;
+	if (core->is_fatal)
+		return true;
+	if (repair->own == INTEGRITY_DAMAGED && !awaits_copy(core)) {
+		core_restart_for_repair(core);
+	} else {
+		core->is_fatal = true;
+		core->hooks.on_fault(core->hooks.context, e);
+	}
 	return true;
 }
 

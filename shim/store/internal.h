@@ -23,8 +23,6 @@
 
 #include <stdatomic.h>
 
-#define STORE_LOCK_NAME "kedge.lock"
-
 struct writer;
 
 struct counters {

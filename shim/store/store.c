@@ -75,8 +75,10 @@ static enum err open_database(struct store *store, struct conn *conn,
 {
 	struct store_identity identity;
 	bool fresh = false;
-	enum err e = wal_check(store->db_path, problem);
+	enum err e = datadir_check_writable(store->db_path, problem);
 
+	if (!e)
+		e = wal_check(store->db_path, problem);
 	if (!e)
 		e = wal_rewrite(store->db_path, problem);
 	if (!e)

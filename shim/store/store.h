@@ -23,6 +23,7 @@
 #include "shim/store/listener.h"
 
 #define STORE_DB_NAME "kedge.db" /* inside the data folder */
+#define STORE_LOCK_NAME "kedge.lock"
 
 struct store;
 struct store_reader;

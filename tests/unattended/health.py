@@ -468,6 +468,7 @@ QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write
     file_fault:leader:kedge.db:zeroed:running file_fault:leader:pair/state:zeroed:running
     file_fault:follower:pair/state:missing:stopped file_fault:follower:pair/state:empty:stopped
     file_fault:site:sync/site.pem:missing:stopped file_fault:hub:sync/ca.pem:empty:running
+    file_fault:leader:kedge.db-wal:empty:running file_fault:single:kedge.db:read-only:stopped
     file_fault:single:kedge.db:read-only:running witness_cannot_store:read-only witness_cannot_store:full
     etcd_is_not_compacted hub_compacts:off wrong_clock:past wrong_clock:back wrong_clock:future no_inodes
     kept_files_grow missing_control_socket full_disk:running full_disk:reboot quota_alarm_stays

@@ -32,7 +32,7 @@ struct file_rule {
 	const char *name;
 	unsigned flags;
 	bool (*is_valid)(const char *data_dir, const char *path); /* NULL: any content is */
-	const char *if_missing;
+	const char *if_missing; /* NULL: the next start creates the file */
 	const char *if_corrupt; /* NULL: the same */
 	const char *implied_by;
 };
@@ -93,6 +93,7 @@ static const struct file_rule rules[] = {
 	{.name = STORE_DB_NAME "-shm",
 	 .flags = IS_WRITTEN | IS_OPEN | IS_DATABASE,
 	 .if_missing = RESTART},
+	{.name = STORE_LOCK_NAME, .flags = IS_WRITTEN},
 	{.name = PAIR_DIRECTORY "/state",
 	 .flags = IS_WRITTEN | IS_OPEN,
 	 .is_valid = is_pair_state,
@@ -142,11 +143,12 @@ static struct file_fault examine(const char *data_dir, const struct file_rule *r
 	struct stat status;
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, rule->name);
-	if (stat(path, &status))
-		return (struct file_fault){
-			rule->name,
-			file->was_seen || is_implied(data_dir, rule) ? "is missing" : NULL,
-			rule->if_missing};
+	if (stat(path, &status)) {
+		bool is_needed = rule->if_missing && (file->was_seen || is_implied(data_dir, rule));
+
+		return (struct file_fault){rule->name, is_needed ? "is missing" : NULL,
+					   rule->if_missing};
+	}
 	if (!file->was_seen)
 		*file = (struct checked_file){
 			.was_seen = true, .device = status.st_dev, .inode = status.st_ino};

@@ -33,10 +33,13 @@ static void read_records(struct pair_core *core, struct lineage *lineage)
 
 	arena_init(&arena, SIZE_MAX);
 	e = store_state_get(reader, TERMS_NAME, &arena, &found, &record);
-	core->ancestry.is_corrupt = e == ERR_DAMAGED;
 	if (e || !found || !terms_read(record, &lineage->terms))
 		lineage->terms.count = 0;
-	if (!store_state_get(reader, USERS_NAME, &arena, &found, &record) && found)
+	core->ancestry.read_error = e;
+	e = store_state_get(reader, USERS_NAME, &arena, &found, &record);
+	if (e)
+		core->ancestry.read_error = e;
+	else if (found)
 		lineage->users_revision = users_revision_in(record);
 	arena_fini(&arena);
 }

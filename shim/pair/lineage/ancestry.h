@@ -11,7 +11,7 @@
 struct pair_core;
 
 struct ancestry {
-	bool is_corrupt;     /* the latest attempt to read the terms has found corruption */
+	enum err read_error; /* of the latest attempt to read the lineage */
 	struct lineage own;  /* as it was sent to the peer */
 	uint64_t own_number; /* of the announced state that `own` belongs to; 0: there is none */
 	struct lineage peer;

@@ -202,3 +202,14 @@ void datadir_unlock(int lock_fd)
 	if (lock_fd >= 0)
 		close(lock_fd);
 }
+
+/* SQLite would create a WAL with the same mode, which would block the next start too. */
+enum err datadir_check_writable(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+{
+	if (!faccessat(AT_FDCWD, db_path, R_OK | W_OK, AT_EACCESS) || errno != EACCES)
+		return ERR_OK;
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot open %s for reading and writing: %s. Check the owner and "
+			   "permissions of the file",
+			   db_path, strerror(errno));
+}

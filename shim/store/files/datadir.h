@@ -17,6 +17,8 @@ void datadir_unlock(int lock_fd); /* accepts -1 */
 /* Makes durable that the folder is there, and what names are in it: syncs it and all above it. */
 enum err datadir_sync(const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
 
+/* Fails if the database exists, but its permissions do not allow this process to write it. */
+enum err datadir_check_writable(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 /* data_dir/name in malloc'ed memory; NULL when memory is out. */
 char *datadir_path(const char *data_dir, const char *name);
 
