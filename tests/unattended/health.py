@@ -82,9 +82,16 @@ class Setting:
     def is_healthy(self):
         return self.victim.process.poll() is None and all(map(is_healthy, self.servers))
 
+    def start(self):
+        """After a fault, the start may fail."""
+        if self.kind == "witness":
+            self.victim.spawn("witness", "--listen", self.victim.address)
+        else:
+            self.victim.start()
+
     def restart(self):
         self.victim.stop()
-        self.victim.start()
+        self.start()
 
     def advice(self):
         if self.victim.process.poll() is not None:
@@ -122,6 +129,14 @@ class Setting:
         self.victim.must("pair", "join", token)
         self.victim.start()
 
+    def enrol_again(self):
+        shop = self.servers[0]
+        token = json.loads(self.hub.must("site", "add", "shop", "--address", self.hub.sync_address,
+                                         "--output", "json"))["token"]
+        shop.stop()
+        shop.must("join", "--replace", token)
+        shop.start()
+
     def follow(self, advice, path):
         """Takes the first step that the advice names. Returns False if it names none."""
         is_pair = self.kind in ("leader", "follower")
@@ -131,6 +146,10 @@ class Setting:
             self.import_open_database()
         elif "`kedge pair acknowledge`" in advice:
             self.servers[0].must("pair", "acknowledge")
+        elif "`kedge site add shop`" in advice:
+            self.enrol_again()
+        elif "`kedge pair set --witness" in advice:
+            self.servers[0].must("pair", "set", "--witness", self.victim.address)
         elif "Remove the file" in advice:
             path.unlink()
             self.restart()
@@ -150,7 +169,7 @@ class Setting:
         """The service manager restarts a server that has failed. The operator comes if that does not help."""
         for _ in range(8):
             if self.victim.process.poll() not in (None, 4):
-                self.victim.start()
+                self.start()
             if happens(lambda: self.is_healthy() and time.sleep(1) is None and self.is_healthy(), 15):
                 return
             self.follow(self.advice(), path)
@@ -160,7 +179,7 @@ class Setting:
         if self.kind in ("leader", "follower", "witness"):
             self.site.fail_over()
         self.victim.kill()
-        self.victim.start()
+        self.start()
 
 
 def file_fault(site, kind, name, fault, when):
@@ -176,7 +195,7 @@ def file_fault(site, kind, name, fault, when):
         return
     FAULTS[fault](path)
     if when == "stopped":
-        victim.start()
+        setting.start()
         happens(setting.is_healthy, 10)
         if name == "pair/state" and fault != "read-only":
             require("the member does not start, and doctor says why", victim.process.wait(60) and doctor_errors(victim))
@@ -185,7 +204,7 @@ def file_fault(site, kind, name, fault, when):
         if when == "stopped" and name == "kedge.db" and kind in ("single", "site", "hub"):
             return  # a start cannot tell a deleted database from a new server's
         setting.crash()
-        if kind != "witness":
+        if kind != "witness":  # the pair reports a witness that does not start
             eventually("a server that reported no problem starts again", lambda: status(victim))
     if fault == "read-only" and path.exists():
         path.chmod(0o600)

@@ -105,6 +105,7 @@ static const struct file_rule rules[] = {
 	{.name = "sync",
 	 .flags = IS_WRITTEN,
 	 .if_missing = "Restore the directory from a backup before kedge restarts."},
+	{.name = "sync/enrol.lock", .flags = IS_WRITTEN},
 	{.name = "sync/site.pem",
 	 .is_valid = has_key_and_certificate,
 	 .implied_by = "sync/run",

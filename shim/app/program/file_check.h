@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define CHECKED_FILES 11
+#define CHECKED_FILES 12
 
 struct file_fault {
 	const char *name;  /* relative to the data directory; all three texts are static */
