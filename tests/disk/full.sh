@@ -70,7 +70,10 @@ for round in 1 2; do
 	stop KILL
 	check "starts on a full disk ($round)" start
 	check "has all that was acknowledged ($round)" all_there "k$round/" "$filled"
-	check "refuses writes still ($round)" refused ctl put x <"$work/value"
+	# The start empties the WAL, which frees a few MB.
+	check "refuses writes again at the reserve ($round)" fill "k$round/more/"
+	check "had little room after the start ($round)" [ "$filled" -lt 15 ]
+	check "refuses small writes too ($round)" refused ctl put x x
 	check "deletes and compacts ($round)" make_room "k$round/"
 	check "takes writes again by itself ($round)" until_true 60 ctl put x "$round"
 done
