@@ -21,6 +21,7 @@ const (
 	stuckConn      = mib       // one connection that does not read, besides its calls
 	fewBytes       = 64 * mib  // ... or this
 	resultsBytes   = 64 * mib  // WRITER_RESULTS_BYTES_MAX
+	commitBytes    = 32 * mib  // WRITER_BATCH_BYTES_MAX of values, and the pages that they change
 	outboxesBytes  = 128 * mib // WATCH_OUTBOXES_BYTES_MAX
 	standingCall   = 2048      // a call without much of anything whose answer is not taken
 	mostCalls      = 65_536    // H2_CALLS_MAX
@@ -223,7 +224,7 @@ func unreadResults(r *run) {
 	time.Sleep(time.Second)
 	r.check(r.probe.advance(20), "the probe stands still beside results that nobody reads, later")
 	// All results of one turn become answers before the largest goes, and others come in meanwhile.
-	r.bound("results that nobody reads", fewBytes+2*(resultsBytes+20*mib)+besidesBytes)
+	r.bound("results that nobody reads", fewBytes+2*(resultsBytes+20*mib)+commitBytes+besidesBytes)
 	for _, c := range rude {
 		c.vanish()
 	}
