@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/program/control.h"
 
-#include "shim/app/program/control_place.h"
+#include "shim/app/program/control_address.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
@@ -20,7 +20,7 @@
 
 struct control {
 	struct control_config config;
-	struct control_place place;
+	struct control_address address;
 	uv_pipe_t server;
 	struct list calls;
 	size_t call_count;
@@ -271,8 +271,8 @@ static void on_connection(uv_stream_t *server, int status)
 
 static enum err listen_at(struct control *control, char problem[CONTROL_PROBLEM_BYTES])
 {
-	const char *path = control->place.address.sun_path;
-	int fd = control_place_connect(&control->place.address), status;
+	const char *path = control->address.socket.sun_path;
+	int fd = control_address_connect(&control->address.socket), status;
 	mode_t mask;
 
 	if (fd >= 0) {
@@ -316,7 +316,7 @@ enum err control_new(const struct control_config *config, struct control **ret_c
 	uv_pipe_init(loop_uv(config->loop), &control->server, 0);
 	control->server.data = control;
 	*ret_control = control;
-	return control_place_open(config->path, &control->place, problem)
+	return control_address_open(config->path, &control->address, problem)
 		       ? listen_at(control, problem)
 		       : ERR_STORAGE;
 }
@@ -345,7 +345,7 @@ static void renew(struct loop_task *task)
 
 void control_check(struct control *control)
 {
-	if (!access(control->place.address.sun_path, F_OK) || errno != ENOENT ||
+	if (!access(control->address.socket.sun_path, F_OK) || errno != ENOENT ||
 	    atomic_exchange(&control->is_renewing, true))
 		return;
 	control->renewal.fn = renew;
@@ -369,7 +369,7 @@ void control_free(struct control *control)
 	if (!control)
 		return;
 	assert(list_is_empty(&control->calls)); /* every handler answered */
-	control_place_close(&control->place);
+	control_address_close(&control->address);
 	free(control);
 }
 
@@ -424,16 +424,16 @@ int control_request(const char *path, const char *const *words, int word_count,
 		    control_receive_fn *receive, void *context)
 {
 	char problem[CONTROL_PROBLEM_BYTES];
-	struct control_place place;
+	struct control_address address;
 	int fd, exit_status = -1, reason;
 
-	if (!control_place_open(path, &place, problem)) {
+	if (!control_address_open(path, &address, problem)) {
 		plain_line(stderr, "kedge: %s", problem);
 		return EXIT_FAILED;
 	}
-	fd = control_place_connect(&place.address);
+	fd = control_address_connect(&address.socket);
 	reason = errno;
-	control_place_close(&place);
+	control_address_close(&address);
 	if (fd < 0) {
 		plain_line(stderr, "kedge: cannot connect to the server at %s: %s. %s", path,
 			   strerror(reason),
