@@ -107,6 +107,11 @@ struct store_identity store_identity(const struct store *store)
 	return store->identity;
 }
 
+const char *store_loss(const struct store *store)
+{
+	return store->seen.loss;
+}
+
 unsigned store_stored_alarms(const struct store *store)
 {
 	return atomic_load_explicit(&store->alarms, memory_order_acquire);

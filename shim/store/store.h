@@ -216,6 +216,9 @@ enum err store_hash(struct store_reader *reader, uint32_t *ret_hash);
  * answer.  It may block on the disk. */
 enum err store_probe(struct store *store);
 
+/* Says in a sentence which data store_open() found missing.  NULL: it found none missing. */
+const char *store_loss(const struct store *store);
+
 struct store_identity {
 	uint64_t cluster_id;
 	uint64_t member_id;

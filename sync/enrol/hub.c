@@ -2,6 +2,7 @@
 /* hub.c - opening a hub's folder: CA, list, and the hub's own certificate. */
 #include "sync/enrol/hub_internal.h"
 
+#include "shim/base/loss_note.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
 
@@ -286,6 +287,13 @@ static struct enrol_hub *hub_new(void)
 	return hub;
 }
 
+/* A hub writes its certificate after its list.  Hubs that share an etcd get the list from there. */
+static bool has_lost_list(struct enrol_hub *hub)
+{
+	return !file_exists(hub->folder, LIST_FILE) && file_exists(hub->folder, CA_FILE) &&
+	       file_exists(hub->folder, OWN_FILE) && !hub_is_shared(hub);
+}
+
 enum err enrol_hub_open(const char *data_dir, int64_t now_s, struct enrol_hub **ret_hub,
 			char problem[ENROL_PROBLEM_BYTES])
 {
@@ -296,6 +304,10 @@ enum err enrol_hub_open(const char *data_dir, int64_t now_s, struct enrol_hub **
 
 	if (!e)
 		e = folder_lock(hub->folder, &lock, problem);
+	if (!e && has_lost_list(hub))
+		loss_note_add(data_dir,
+			      "sync/" LIST_FILE " was missing, so the hub has begun an empty list "
+						"and refuses its earlier sites");
 	if (!e) {
 		e = load_all(hub, now_s, problem);
 		folder_unlock(lock);

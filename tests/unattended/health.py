@@ -120,6 +120,14 @@ class Setting:
                        capture_output=True)
         self.replace_database(lambda: shutil.move(restored / "kedge.db", self.victim.directory))
 
+    def restore_lost(self, path):
+        if path.name.startswith("kedge.db"):
+            self.restore_snapshot()
+        else:
+            path.write_bytes(self.backup[path])
+        eventually("the server runs", lambda: status(self.victim))
+        (self.victim.directory / "kedge.loss").unlink()
+
     def rejoin(self):
         other = self.servers[self.victim is self.servers[0]]
         self.victim.stop()
@@ -129,25 +137,17 @@ class Setting:
         self.victim.must("pair", "join", token)
         self.victim.start()
 
-    def enrol_again(self):
-        shop = self.servers[0]
-        token = json.loads(self.hub.must("site", "add", "shop", "--address", self.hub.sync_address,
-                                         "--output", "json"))["token"]
-        shop.stop()
-        shop.must("join", "--replace", token)
-        shop.start()
-
     def follow(self, advice, path):
         """Takes the first step that the advice names. Returns False if it names none."""
         is_pair = self.kind in ("leader", "follower")
         if "`kedge pair leave`" in advice:
             self.rejoin()
+        elif "kedge.loss" in advice:
+            self.restore_lost(path)
         elif "`kedge import" in advice:
             self.import_open_database()
         elif "`kedge pair acknowledge`" in advice:
             self.servers[0].must("pair", "acknowledge")
-        elif "`kedge site add shop`" in advice:
-            self.enrol_again()
         elif "`kedge pair set --witness" in advice:
             self.servers[0].must("pair", "set", "--witness", self.victim.address)
         elif "Remove the file" in advice:
@@ -199,10 +199,10 @@ def file_fault(site, kind, name, fault, when):
         happens(setting.is_healthy, 10)
         if name == "pair/state" and fault != "read-only":
             require("the member does not start, and doctor says why", victim.process.wait(60) and doctor_errors(victim))
+        if name == "sync/sites.txt" and fault == "missing":
+            eventually("the hub itself reports the loss", lambda: not is_healthy(victim))
     if not happens(lambda: not setting.is_healthy(), NOTICE_S if when == "running" else 12):
         require("a server that reports no problem accepts writes", all(map(accepts_write, setting.servers)))
-        if when == "stopped" and name == "kedge.db" and kind in ("single", "site", "hub"):
-            return  # a start cannot tell a deleted database from a new server's
         setting.crash()
         if kind != "witness":  # the pair reports a witness that does not start
             eventually("a server that reported no problem starts again", lambda: status(victim))
@@ -488,6 +488,7 @@ QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write
     file_fault:follower:pair/state:missing:stopped file_fault:follower:pair/state:empty:stopped
     file_fault:site:sync/site.pem:missing:stopped file_fault:hub:sync/ca.pem:empty:running
     file_fault:leader:kedge.db-wal:empty:running file_fault:single:kedge.db:read-only:stopped
+    file_fault:single:kedge.db:missing:stopped file_fault:hub:sync/sites.txt:missing:stopped
     file_fault:single:kedge.db:read-only:running witness_cannot_store:read-only witness_cannot_store:full
     etcd_is_not_compacted hub_compacts:off wrong_clock:past wrong_clock:back wrong_clock:future no_inodes
     kept_files_grow missing_control_socket full_disk:running full_disk:reboot quota_alarm_stays

@@ -2,6 +2,7 @@
 #include "shim/app/program/file_check.h"
 
 #include "shim/base/limits.h"
+#include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/state.h"
 #include "shim/store/store.h"
@@ -25,6 +26,7 @@ enum {
 	IS_WRITTEN = 1, /* in place, so the server needs the permission to write */
 	IS_OPEN = 2,	/* the server keeps it open, so no other file may take its place */
 	IS_DATABASE = 4,
+	IS_LOSS_NOTE = 8, /* it should not exist */
 };
 
 /* A file must exist if it has existed since the start, or if `implied_by` exists. */
@@ -94,6 +96,7 @@ static const struct file_rule rules[] = {
 	 .flags = IS_WRITTEN | IS_OPEN | IS_DATABASE,
 	 .if_missing = RESTART},
 	{.name = STORE_LOCK_NAME, .flags = IS_WRITTEN},
+	{.name = LOSS_NOTE_NAME, .flags = IS_LOSS_NOTE},
 	{.name = PAIR_DIRECTORY "/state",
 	 .flags = IS_WRITTEN | IS_OPEN,
 	 .is_valid = is_pair_state,
@@ -150,6 +153,11 @@ static struct file_fault examine(const char *data_dir, const struct file_rule *r
 		return (struct file_fault){rule->name, is_needed ? "is missing" : NULL,
 					   rule->if_missing};
 	}
+	if (rule->flags & IS_LOSS_NOTE)
+		return (struct file_fault){rule->name, "records that data was missing at a start",
+					   "Read that file, and restore the missing data from a "
+					   "backup if you have one. Then delete " LOSS_NOTE_NAME
+					   "."};
 	if (!file->was_seen)
 		*file = (struct checked_file){
 			.was_seen = true, .device = status.st_dev, .inode = status.st_ino};

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define CHECKED_FILES 12
+#define CHECKED_FILES 13
 
 struct file_fault {
 	const char *name;  /* relative to the data directory; all three texts are static */

@@ -13,6 +13,7 @@
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
+#include "shim/base/loss_note.h"
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
 #include "sync/daemon/replacement.h"
@@ -108,6 +109,8 @@ static bool open_store(struct program *program)
 		config.stamp = sync_daemon_stamp(program->sync);
 	config.stamp = divergence_merge_stamp(program, config.stamp);
 	e = store_open(&config, &program->store, program->problem);
+	if (!e && !program->pair && store_loss(program->store)) /* a pair raises an incident */
+		loss_note_add(config.data_dir, store_loss(program->store));
 	if (!e)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)

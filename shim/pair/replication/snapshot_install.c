@@ -2,6 +2,7 @@
 #include "shim/pair/replication/snapshot_install.h"
 
 #include "shim/base/log.h"
+#include "shim/base/loss_note.h"
 #include "shim/base/problem.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
@@ -15,7 +16,8 @@
 #include <unistd.h>
 
 /* The files that belong to the old database, including its highest published revision. */
-static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm", SEEN_NAME};
+static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm", SEEN_NAME,
+				     LOSS_NOTE_NAME};
 
 static enum err cannot(const char *path, char *problem)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/files/new_data.h"
 
+#include "shim/base/loss_note.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/internal.h"
@@ -27,7 +28,7 @@ static bool may_remain(const char *name, bool is_member)
 	static const char *const names[] = {
 		".",	   "..",	   "lost+found",  STORE_LOCK_NAME,
 		SEEN_NAME, PEER_URLS_NAME, "last-backup", "kedge.sock",
-		"pair",
+		"pair",	   LOSS_NOTE_NAME,
 	};
 
 	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))

@@ -26,6 +26,7 @@ struct seen {
 	uint64_t cluster_id;
 	int64_t revision; /* 0: nothing is remembered */
 	int64_t newest;	  /* that there was, written or not */
+	const char *loss; /* what the start found missing (set_back.h); NULL: nothing */
 	uint64_t folds;
 	int64_t cached_until_ns;
 	int64_t due_ns;

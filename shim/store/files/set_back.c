@@ -110,7 +110,7 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 
 	if (newest < numbers->head)
 		newest = numbers->head;
-	loss = find_loss(seen, numbers, newest);
+	loss = seen->loss = find_loss(seen, numbers, newest);
 	if (loss) {
 		e = new_data_head(newest > seen->revision ? newest : seen->revision, 0, &to,
 				  problem);

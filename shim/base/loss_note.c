@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/base/loss_note.h"
+
+#include "shim/base/limits.h"
+#include "shim/base/log.h"
+#include "shim/base/small_file.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#define NOTE_BYTES (4 * KIB)
+
+void loss_note_add(const char *data_dir, const char *line)
+{
+	char path[PATH_MAX], text[NOTE_BYTES];
+	size_t used;
+
+	snprintf(path, sizeof(path), "%s/" LOSS_NOTE_NAME, data_dir);
+	if (small_file_read(path, text, sizeof(text)) < 0)
+		text[0] = 0;
+	if (strstr(text, line))
+		return;
+	used = strlen(text);
+	snprintf(text + used, sizeof(text) - used, "%s\n", line);
+	if (!small_file_replace(path, bytes_of_string(text), 0644))
+		log_error("cannot record that data is missing", LOG_STRING("file", path),
+			  LOG_STRING("error", strerror(errno)));
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* loss_note.h - a file in the data directory that says which data a start found missing.
+ *
+ * A server that has lost data still starts, and would look healthy.  It reports a problem while
+ * this file exists, which is until an operator deletes it.
+ *
+ * Threads: one at a time.  Errors: a line in the log. */
+#ifndef SHIM_BASE_LOSS_NOTE_H
+#define SHIM_BASE_LOSS_NOTE_H
+
+#define LOSS_NOTE_NAME "kedge.loss"
+
+/* Adds a line, unless the file has it already. */
+void loss_note_add(const char *data_dir, const char *line);
+
+#endif
