@@ -174,9 +174,8 @@ static void read_pages(struct verifier *verifier, uint64_t request, int64_t now_
 	struct page_scan_result result = page_scan_step(&verifier->scan);
 
 	if (result.decayed_page && !verifier->is_decayed)
-		log_error("the database is corrupt on the disk, but the kernel still has the right "
-			  "data"
-			  " in memory. Take a snapshot before this machine restarts",
+		log_error("the database is corrupt on the disk, but the kernel still has the right"
+			  " data in memory. Take a snapshot before this machine restarts",
 			  LOG_INT("page", result.decayed_page));
 	if (result.decayed_page) {
 		verifier->has_scan_found_decay = verifier->is_decayed = true;

@@ -345,8 +345,7 @@ static bool write_vitals(struct vitals *vitals, struct buffer *out)
 		 (double)health.corrupt_alarm},
 		{"kedge_verified_timestamp_seconds", GAUGE,
 		 "Unix time at which kedge last read its whole database without finding "
-		 "corruption; 0 if "
-		 "not since it started.",
+		 "corruption; 0 if not since it started.",
 		 (double)health.verified_timestamp_seconds},
 	};
 

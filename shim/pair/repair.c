@@ -126,8 +126,8 @@ static void act(struct pair_repair *repair, enum repair_step step)
 	if (core->must_withdraw && has_handed_over(&core->election))
 		core_restart_for_repair(core);
 	/* Without a repair, clients are still better served by the intact member. */
-	else if (is_verified && step >= REPAIR_NO_SPACE && core->election.role == PAIR_LEADER &&
-		 !core->election.intent)
+	else if (is_verified && (step == REPAIR_NO_SPACE || step == REPAIR_LIMIT_REACHED) &&
+		 core->election.role == PAIR_LEADER && !core->election.intent)
 		election_set_intent(&core->election, INTENT_SWITCHOVER);
 }
 

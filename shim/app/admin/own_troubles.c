@@ -11,7 +11,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define CANNOT_COMMIT "KedgeCannotCommit"
 #define FREE_INODES_MIN 1000 /* or a twentieth of all inodes, if that is less */
 #define KEPT_COUNT_MAX 100   /* a member stops rejoining at KEPT_FILES_MAX */
 #define KEPT_SHARE 4	     /* of the free space */
@@ -19,7 +18,7 @@
 static void put_commits(struct program *program, const struct self_report *report, struct out *out)
 {
 	struct trouble_kind kind = {
-		CANNOT_COMMIT, "critical",
+		"KedgeCannotCommit", "critical",
 		"Check the disk with `dmesg`. kedge continues when the disk works again."};
 	struct store_obstacle obstacle;
 

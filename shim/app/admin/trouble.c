@@ -125,8 +125,7 @@ void trouble_put(struct out *out, const struct health *health, int64_t now_s)
 		"KedgeDataDamaged", "critical",
 		"A member of a pair repairs itself; `kedge pair status` shows the progress. "
 		"Otherwise, run `kedge check` to see what is corrupt. Then run `kedge repair`, or "
-		"restore a"
-		" backup."};
+		"restore a backup."};
 	static const struct trouble_kind slow = {
 		"KedgeDiskSlow", "warning",
 		"Check whether other programs write to this disk, and whether the SD card or SSD is"

@@ -151,9 +151,8 @@ const struct command data_commands[] = {
 			ETCD_ACCESS, BUMP_REVISION,
 			SWITCH("--overwrite",
 			       "Allow an etcd that already has keys. Keys with the same"
-			       " name are replaced. The keys of the etcd are first saved in the "
-			       "data"
-			       " directory, as kedge.db.etcd-N."),
+			       " name are replaced. The keys of the etcd are first saved in the"
+			       " data directory, as kedge.db.etcd-N."),
 			SWITCH("--dry-run", "Count the keys that would be written to etcd and those"
 					    " that would be replaced, and write nothing."),
 			SWITCH("--sites", "Move the sites of a stopped hub to etcd, for hubs that"

@@ -237,9 +237,8 @@ static void add_alone(const struct condition_listing *list)
 		    "Reconnect the members, so that their writes are merged. If the other member is"
 		    " lost for good, run `kedge pair replace`.",
 		    "This member leads without quorum. If the other member is also leading, the"
-		    " pair has a split brain. Until the members merge, the database grows by a "
-		    "record for"
-		    " each key that is written.");
+		    " pair has a split brain. Until the members merge, the database grows by a"
+		    " record for each key that is written.");
 }
 
 static void add_role(const struct condition_listing *list)
@@ -283,19 +282,16 @@ static void add_unrecognized(const struct condition_listing *list)
 	if (status->witness_epoch > status->facts.epoch && status->role == PAIR_WAITING)
 		add(list, CONDITION_UNRECOGNIZED,
 		    "Stop this server and run `kedge pair leave` here, which keeps its database as"
-		    " kedge.db.left-N. Then join again with a token from `kedge pair replace` on "
-		    "the"
-		    " other member.",
+		    " kedge.db.left-N. Then join again with a token from `kedge pair replace` on"
+		    " the other member.",
 		    UNRECOGNIZED "The witness knows epoch %" PRIu64 ", so the other member has led"
 				 " since.",
 		    status->stream.head, status->facts.epoch, status->witness_epoch);
 	else
 		add(list, CONDITION_UNRECOGNIZED,
-		    "Run `kedge pair status` on the other machine too, and compare both sides. "
-		    "Keep the"
-		    " member whose data you need. Remove the other one from the pair, and let it "
-		    "join"
-		    " again; kedge keeps its database in a file.",
+		    "Run `kedge pair status` on the other machine too, and compare both sides."
+		    " Keep the member whose data you need. Remove the other one from the pair, and"
+		    " let it join again; kedge keeps its database in a file.",
 		    UNRECOGNIZED "It has no evidence that its data is the older copy.",
 		    status->stream.head, status->facts.epoch);
 }
@@ -310,9 +306,8 @@ static void add_witness(const struct condition_listing *list)
 		return;
 	if (status->witness_problem[0])
 		add(list, CONDITION_WITNESS_UNAVAILABLE,
-		    "Start the witness, or repair its disk or the network to it. To use another "
-		    "witness, run"
-		    " `kedge pair set --witness HOST:PORT`.",
+		    "Start the witness, or repair its disk or the network to it. To use another"
+		    " witness, run `kedge pair set --witness HOST:PORT`.",
 		    "The witness is unavailable, so automatic failover may be impossible: %s.",
 		    status->witness_problem);
 	else if (status->role == PAIR_LEADER && status->witness_epoch > status->facts.epoch)
@@ -427,9 +422,8 @@ static void add_kept_files(const struct condition_listing *list)
 	if (list->view->kept[KEPT_UNCONFIRMED].count)
 		add(list, CONDITION_UNCONFIRMED_FILE,
 		    "This is normal after both members lost power. If a member was restored from an"
-		    " image instead, the file may have an acknowledged write. Move it elsewhere "
-		    "when"
-		    " you need the space.",
+		    " image instead, the file may have an acknowledged write. Move it elsewhere"
+		    " when you need the space.",
 		    "A last write that was %sprobably never acknowledged is kept in %s.%s",
 		    list->status->defers ? "deferred or " : "", files,
 		    list->status->defers ? " Deferred writes that were only in memory are lost."

@@ -29,12 +29,11 @@ static const struct repair_text {
 		 "On one member," REPAIR_BY_HAND},
 	[REPAIR_PEER_BEHIND] =
 		{"It does not take a copy, because the other member may lack acknowledged writes.",
-		 "To continue with the other member's data, run `kedge pair acknowledge` on this "
-		 "member."
-		 " The corrupt database stays in " KEPT_NAME "."},
-	[REPAIR_NO_SPACE] =
-		{"It cannot take a copy, because its disk has no room for a second database.",
-		 "Free space on the disk; the repair then continues."},
+		 "To continue with the other member's data, run `kedge pair acknowledge` on this"
+		 " member. The corrupt database stays in " KEPT_NAME "."},
+	[REPAIR_NO_SPACE] = {"It cannot take a copy, because its disk has too little space for a "
+			     "second database.",
+			     "Free space on the disk; the repair then continues."},
 	[REPAIR_LIMIT_REACHED] =
 		{"It does not take another copy, because it has been repaired too often.",
 		 "Replace the disk. To allow more repairs, move the directories " KEPT_NAME

@@ -7,8 +7,8 @@
 
 #include <sys/un.h>
 
-/* The path of a socket is limited to 107 bytes.  A longer one is reached through a descriptor of its
- * directory, which stays open while the address is in use. */
+/* The path of a socket is limited to 107 bytes.  A longer one is reached through a descriptor of
+ * its directory, which stays open while the address is in use. */
 struct control_address {
 	struct sockaddr_un socket;
 	int directory_fd; /* -1: the path is short */

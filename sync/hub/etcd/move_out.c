@@ -194,9 +194,8 @@ static enum err check_unused(struct twin_export *job, const char *prefix, int64_
 		       : problem_say(job->problem, ERR_DUPLICATE_KEY,
 				     "cannot export: etcd already has %s under %s. "
 				     "kedge cannot tell whether they are newer than this hub's. If "
-				     "no hub has "
-				     "served the site from this etcd, add --overwrite, which saves "
-				     "them first",
+				     "no hub has served the site from this etcd, add --overwrite, "
+				     "which saves them first",
 				     COUNTED(*ret_count, "key"), prefix);
 }
 
