@@ -448,16 +448,17 @@ def deleted_keys_are_forgotten(site):
 
 @in_namespaces
 def first_address_is_silent(site, service):
-    """The name has an IPv6 address that drops all packets, before the IPv4 address that works."""
+    """The name has IPv6 addresses that drop all packets, before the IPv4 address that works."""
     hosts = site.directory / "hosts"
-    hosts.write_text("127.0.0.1 localhost\n2001:db8::2 nas.example\n127.0.0.1 nas.example\n")
+    silent = ["2001:db8::2", "2001:db8::3"] if service == "hub" else ["2001:db8::2"]  # a retry gets past one
+    hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{ip} nas.example\n" for ip in [*silent, "127.0.0.1"]))
     shell("mount", "--bind", hosts, "/etc/hosts")
     for command in ("link add here type veth peer name there", "link set here up", "link set there up",
                     "address add 2001:db8::1/64 dev here nodad",
-                    "neighbour add 2001:db8::2 lladdr 02:00:00:00:00:02 dev here"):
+                    *(f"neighbour add {address} lladdr 02:00:00:00:00:02 dev here" for address in silent)):
         shell("ip", *command.split())
     require("the IPv6 address comes first",
-            subprocess.check_output(["getent", "ahosts", "nas.example"]).startswith(b"2001:db8::2"))
+            subprocess.check_output(["getent", "ahosts", "nas.example"]).startswith(b"2001:db8::"))
     member = Member(site, "shop")
     if service == "witness":
         witness = Witness(site, "witness")
