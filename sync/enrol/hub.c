@@ -287,6 +287,10 @@ static struct enrol_hub *hub_new(void)
 	return hub;
 }
 
+#define LOST_LIST_NOTE \
+	"sync/" LIST_FILE " was missing, so the hub has begun an empty list and refuses its" \
+	" earlier sites"
+
 /* A hub writes its certificate after its list.  Hubs that share an etcd get the list from there. */
 static bool has_lost_list(struct enrol_hub *hub)
 {
@@ -305,9 +309,7 @@ enum err enrol_hub_open(const char *data_dir, int64_t now_s, struct enrol_hub **
 	if (!e)
 		e = folder_lock(hub->folder, &lock, problem);
 	if (!e && has_lost_list(hub))
-		loss_note_add(data_dir,
-			      "sync/" LIST_FILE " was missing, so the hub has begun an empty list "
-						"and refuses its earlier sites");
+		loss_note_add(data_dir, LOST_LIST_NOTE);
 	if (!e) {
 		e = load_all(hub, now_s, problem);
 		folder_unlock(lock);
