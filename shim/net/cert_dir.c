@@ -274,10 +274,12 @@ static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct p
 		return ERR_OK;
 	if (!user_path_exists(path))
 		return make(folder, &order, NULL, ca, problem);
-	return server_refuse(problem,
-			     "%s: cannot use %.200s: this user cannot read it, or it does not "
-			     "match the ca.key in the same directory",
-			     OPTION, path);
+	return server_refuse(
+		problem,
+		"%s: cannot use %.200s: it is corrupt, this user cannot read it, or it does not "
+		"match the ca.key in the same directory. Correct its owner and mode, or restore "
+		"both files from a backup",
+		OPTION, path);
 }
 
 static enum err make_client(const char *folder, const struct cert_dir_client *client,
@@ -365,6 +367,15 @@ enum err cert_dir_prepare(const char *folder, const char *const *hosts, struct c
 		e = make_missing(folder, names, machine, plan, problem);
 	free(names);
 	return e;
+}
+
+bool cert_dir_has_lost_ca(const char *folder)
+{
+	char path[PATH_MAX];
+
+	return !user_path_exists(path_of(folder, "ca", "crt", path)) &&
+	       user_path_exists(path_of(folder, "server", "crt", path)) &&
+	       user_path_exists(path_of(folder, "client", "crt", path));
 }
 
 enum err cert_dir_make(const char *folder, const char *const *hosts,

@@ -23,6 +23,9 @@
 enum err cert_dir_make(const char *folder, const char *const *hosts,
 		       char problem[SERVER_PROBLEM_BYTES]);
 
+/* Whether ca.crt is missing although the certificates that it signed are still there. */
+bool cert_dir_has_lost_ca(const char *folder);
+
 /* A client certificate besides client.crt. */
 struct cert_dir_client {
 	const char *name; /* of its files; NULL ends a list */

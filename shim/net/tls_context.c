@@ -122,6 +122,24 @@ static enum err set_paths(const struct tls_config *config, struct tls_context *c
 	return fault(ERR_NOMEM, "no memory for TLS paths");
 }
 
+static enum err open_generated_files(const struct tls_config *config, const char *const *hosts,
+				     struct tls_context *context, char *problem)
+{
+	enum err e = tls_make_certificate(config, hosts, problem);
+	size_t used;
+
+	if (e)
+		return e;
+	e = tls_files_open(context, problem);
+	if (!e || !(strstr(problem, context->files.cert.path) ||
+		    strstr(problem, context->files.key.path)))
+		return e;
+	used = strlen(problem);
+	snprintf(problem + used, SERVER_PROBLEM_BYTES - used,
+		 ". Remove the file if it is corrupt; --auto-tls then generates a new certificate");
+	return e;
+}
+
 static enum err open_files(const struct tls_config *config, const char *const *certificate_hosts,
 			   struct tls_context *context, char *problem)
 {
@@ -132,7 +150,7 @@ static enum err open_files(const struct tls_config *config, const char *const *c
 	if (!e)
 		e = set_allowed(config, context, problem);
 	if (!e && !config->cert_file && config->auto_tls)
-		e = tls_make_certificate(config, certificate_hosts, problem);
+		return open_generated_files(config, certificate_hosts, context, problem);
 	return e ? e : tls_files_open(context, problem);
 }
 

@@ -52,7 +52,8 @@ static void put_files(const struct self_report *report, struct out *out)
 		const struct trouble_kind kind = {"KedgeStateFileInvalid", "critical",
 						  file->remedy};
 
-		trouble_say(out, &kind, "`%s` in the data directory %s.", file->name, file->state);
+		trouble_say(out, &kind, "`%s` in the %s directory %s.", file->name,
+			    file->directory == IN_CERT_DIR ? "certificate" : "data", file->state);
 	}
 	if (report->inodes && report->free_inodes < FREE_INODES_MIN &&
 	    report->free_inodes <= report->inodes / 20)

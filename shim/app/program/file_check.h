@@ -4,7 +4,7 @@
  * A server keeps its identity in memory and its database open, so it would otherwise notice the
  * loss of a file only at its next start.  The check writes nothing.
  *
- * Ownership: zeroed memory, with data_dir set.
+ * Ownership: zeroed memory, with the directories set.
  * Threads: one at a time; it may block on the disk. */
 #ifndef SHIM_APP_PROGRAM_FILE_CHECK_H
 #define SHIM_APP_PROGRAM_FILE_CHECK_H
@@ -13,12 +13,15 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define CHECKED_FILES 13
+#define CHECKED_FILES 21
+
+enum checked_directory { IN_DATA_DIR, IN_CERT_DIR, IN_AUTO_TLS_DIR, CHECKED_DIRECTORIES };
 
 struct file_fault {
-	const char *name;  /* relative to the data directory; all three texts are static */
+	const char *name;  /* relative to the directory; all three texts are static */
 	const char *state; /* such as "is missing" */
 	const char *remedy;
+	enum checked_directory directory;
 };
 
 struct file_faults {
@@ -28,7 +31,7 @@ struct file_faults {
 };
 
 struct file_check {
-	const char *data_dir;
+	const char *directories[CHECKED_DIRECTORIES]; /* NULL: the server does not use it */
 	struct checked_file {
 		bool was_seen;
 		bool was_faulty; /* a fault is reported at the second check that finds it */

@@ -64,7 +64,10 @@ static void tick(struct ticker *ticker)
 enum err self_check_start(struct self_check *check, const struct self_check_sources *sources)
 {
 	check->sources = *sources;
-	check->files.data_dir = sources->data_dir;
+	check->files.directories[IN_DATA_DIR] = sources->data_dir;
+	check->files.directories[IN_CERT_DIR] = sources->cert_dir;
+	check->files.directories[IN_AUTO_TLS_DIR] =
+		sources->has_auto_tls ? sources->data_dir : NULL;
 	check->ticker =
 		(struct ticker){.name = "kedge-check", .tick = tick, .period_ms = SELF_CHECK_MS};
 	return ticker_start(&check->ticker);

@@ -30,6 +30,8 @@ struct self_report {
 
 struct self_check_sources {
 	const char *data_dir;
+	const char *cert_dir; /* NULL: the option is not set */
+	bool has_auto_tls;
 	struct store *store;
 	struct control *control; /* its socket is created again if it is missing */
 	/* Lists all problems of the server.  It is called on the check's thread. */

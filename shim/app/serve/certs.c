@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/internal.h"
+#include "shim/base/loss_note.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/url.h"
 
@@ -50,6 +51,11 @@ enum err serve_prepare_certificates(const struct config *config, struct cert_dir
 	for (size_t i = 0; !e && i < LIST_COUNT; i++)
 		if (!add_hosts(hosts, lists[i]))
 			e = ERR_BAD_MEMBER_URLS;
+	if (!e && !plan && cert_dir_has_lost_ca(config->cert_dir))
+		loss_note_add(
+			config->data_dir,
+			"ca.crt was missing in the certificate directory, so kedge has created a "
+			"new CA, and rejects clients that have copies of the earlier certificates");
 	if (!e)
 		e = cert_dir_prepare(config->cert_dir, hosts->names, plan, problem);
 	free(hosts);

@@ -285,6 +285,8 @@ static enum err start_self_check(struct program *program)
 {
 	const struct self_check_sources sources = {
 		.data_dir = program->config.data_dir,
+		.cert_dir = program->config.cert_dir[0] ? program->config.cert_dir : NULL,
+		.has_auto_tls = program->config.auto_tls && !program->config.cert_file[0],
 		.store = program->store,
 		.control = program->control,
 		.summarize = own_troubles_summarize,
