@@ -28,6 +28,7 @@ part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_REST
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
 part pair_lineage tests/commandline/lineage.py build/kedge --long
 part health tests/unattended/health.py build/kedge --long
+part health_certificates tests/unattended/certificates.py build/kedge --long
 part year tests/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
 part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"

@@ -29,6 +29,7 @@ part user_files tests/commandline/files.py
 part pair_commands tests/commandline/pair.sh
 part pair_lineage tests/commandline/lineage.py build/kedge
 part pair_repair tests/unattended/repair.py build/kedge
+part health_certificates tests/unattended/certificates.py build/kedge
 part pair_cluster tests/commandline/cluster.sh
 part pair_conditions tests/observe/pair.sh
 part witness tests/commandline/witness.py build/kedge

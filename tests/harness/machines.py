@@ -77,6 +77,9 @@ class Machine:
             self.process = subprocess.Popen([*self.launcher, self.program, *arguments, "--data-dir", self.directory],
                                             stderr=log)
 
+    def is_running(self):
+        return self.process.poll() is None
+
     def stop(self):
         self.process.terminate()
         self.process.wait(60)

@@ -18,8 +18,8 @@ import sys
 import tempfile
 import time
 
-from lib import (PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, hub_and_site,
-                 is_healthy, metric, single, start_hub, status)
+from lib import (FAULTS, PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, hub_and_site,
+                 is_healthy, metric, single, start_hub, status, without_override)
 from machines import (KEDGE, TWIN, Hub, Member, Site, Skipped, Witness, encode, free_address, happens, in_namespaces,
                       require, run_all, soon)
 
@@ -40,21 +40,11 @@ def accepts_write(member):
 
 # --- faults of files ----------------------------------------------------------------------------------------------
 
-def zero(path):
-    with open(path, "r+b") as file:
-        file.write(bytes(path.stat().st_size))
-
-
-FAULTS = {"missing": pathlib.Path.unlink, "empty": lambda path: os.truncate(path, 0), "zeroed": zero,
-          "read-only": lambda path: path.chmod(0o400)}
-
-
 class Setting:
     """Servers of one kind with a ledger, and an operator who does only what kedge advises."""
 
     def __init__(self, site, kind):
-        if os.geteuid() == 0:  # root would ignore the mode of a file
-            site.launcher = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"]
+        site.launcher = without_override()
         self.site, self.kind, self.ledger, self.hub = site, kind, Ledger(), None
         if kind == "single":
             self.servers = [single(site)]

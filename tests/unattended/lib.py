@@ -61,7 +61,7 @@ def values(member, prefix):
     end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
     pairs = member.call("kv/range", key=encode(prefix), range_end=encode(end)).get("kvs", [])
     return {base64.b64decode(pair["key"]).decode().removeprefix(prefix):
-            base64.b64decode(pair.get("value", "")).decode() for pair in pairs}
+            base64.b64decode(pair.get("value", "")).decode("latin-1") for pair in pairs}
 
 
 class Ledger:
@@ -95,6 +95,20 @@ def flip(path, text):
             file.seek(at)
             file.write(b"#")
             at = content.find(text.encode(), at + 1)
+
+
+def zero(path):
+    with open(path, "r+b") as file:
+        file.write(bytes(path.stat().st_size))
+
+
+FAULTS = {"missing": pathlib.Path.unlink, "empty": lambda path: os.truncate(path, 0), "zeroed": zero,
+          "read-only": lambda path: path.chmod(0o400)}
+
+
+def without_override():
+    """The words before a command that make it obey the mode of a file, which root would ignore."""
+    return ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
 
 
 def single(site, name="single"):
