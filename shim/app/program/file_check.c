@@ -22,7 +22,9 @@
 #define HEAD_BYTES (16 * KIB) /* that are read of a text file */
 #define RESTORE "Restore the file from a backup before kedge restarts. "
 #define RESTART "Run `systemctl restart kedge`, which writes the file again."
-#define REISSUE "Put the file back. If kedge issued it, and ca.key is in the same directory, you can instead run `systemctl restart kedge`, which issues a new one."
+#define REISSUE \
+	"Put the file back. If kedge issued it, and ca.key is in the same directory, you can" \
+	" instead run `systemctl restart kedge`, which issues a new one."
 
 enum {
 	IS_WRITTEN = 1, /* in place, so the server needs the permission to write */
