@@ -19,7 +19,7 @@ import tempfile
 import time
 
 from lib import (FAULTS, PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, hub_and_site,
-                 is_healthy, metric, single, start_hub, status, without_override)
+                 is_healthy, metric, replacement_token, single, start_hub, status, without_override)
 from machines import (KEDGE, TWIN, Hub, Member, Site, Skipped, Witness, encode, free_address, happens, in_namespaces,
                       require, run_all, soon)
 
@@ -123,8 +123,7 @@ class Setting:
         self.victim.stop()
         other.becomes("leads alone")
         self.victim.must("pair", "leave")
-        token = json.loads(other.must("pair", "replace", "--address", free_address(), "--output", "json"))["token"]
-        self.victim.must("pair", "join", token)
+        self.victim.must("pair", "join", replacement_token(other, "--address", free_address()))
         self.victim.start()
 
     def follow(self, advice, path):

@@ -118,6 +118,13 @@ def single(site, name="single"):
     return member
 
 
+def replacement_token(member, *flags):
+    """The command is refused until the member has noticed that its peer is gone, and has told the witness."""
+    words = "pair", "replace", *flags
+    eventually("the peer can be replaced", lambda: member.command(*words, "--dry-run").returncode == 0)
+    return json.loads(member.must(*words, "--output", "json"))["token"]
+
+
 def start_hub(site, *flags):
     hub = Hub(site)
     hub.flags += flags

@@ -11,7 +11,7 @@ import sys
 import time
 
 from lib import (PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, get, is_healthy,
-                 metric, single, start_hub, status, values)
+                 metric, replacement_token, single, start_hub, status, values)
 from machines import KEDGE, TWIN, Member, encode, free_address, happens, old_program, require, run_all, soon
 
 IN_VALUE = "-end-7-"  # in an overflow page, which a start does not read
@@ -208,7 +208,7 @@ def advice_after_replacement(site, witness):
     a.start()
     a.becomes("leads alone")
     shutil.rmtree(b.directory)
-    b.must("pair", "join", json.loads(a.must("pair", "replace", "--output", "json"))["token"])
+    b.must("pair", "join", replacement_token(a))
     b.start()
     site.lead(b)
     ledger.write(b, 3)
@@ -221,8 +221,7 @@ def advice_after_replacement(site, witness):
         eventually("the older member is told to leave", lambda: "kedge pair leave" in json.dumps(status(a)))
         a.stop()
         a.must("pair", "leave")
-        replaced = b.must("pair", "replace", "--address", free_address(), "--output", "json")
-        a.must("pair", "join", json.loads(replaced)["token"])
+        a.must("pair", "join", replacement_token(b, "--address", free_address()))
         a.start()
         site.in_sync()
         ledger.check(a)
@@ -232,7 +231,7 @@ def advice_after_replacement(site, witness):
     a.becomes("leads alone")
     b.stop()
     b.must("pair", "leave")
-    b.must("pair", "join", "--overwrite", json.loads(a.must("pair", "replace", "--output", "json"))["token"])
+    b.must("pair", "join", "--overwrite", replacement_token(a))
     b.start()
     site.in_sync()
     ledger.check(read_kept(site, b.directory / "kedge.db.left-1"))
