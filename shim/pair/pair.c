@@ -2,6 +2,7 @@
 /* pair.c - starts and stops a member, and serves calls from other threads. */
 #include "shim/pair/pair.h"
 
+#include "shim/base/condition.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/pair/membership/replace.h"
@@ -157,7 +158,7 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 		return e == ERR_KEY_NOT_FOUND ? ERR_OK : e;
 	}
 	pthread_mutex_init(&pair->core.lock, NULL);
-	pthread_cond_init(&pair->core.left, NULL);
+	condition_init(&pair->core.left);
 	pair->core.hooks = *hooks;
 	init_parts(pair);
 	pair->core.data_dir = strdup(data_dir);
@@ -294,7 +295,7 @@ void pair_leave(struct ha_pair *pair)
 {
 	struct pair_request *request =
 		pair && pair->is_started ? calloc(1, sizeof(*request)) : NULL;
-	struct timespec until;
+	int64_t until_ns;
 
 	if (!request)
 		return;
@@ -304,11 +305,10 @@ void pair_leave(struct ha_pair *pair)
 	request->intent = INTENT_STOP;
 	request->done = done_with_leaving;
 	pair_submit(pair, request);
-	clock_gettime(CLOCK_REALTIME, &until);
-	until.tv_sec += PAIR_LEAVE_MS / 1000;
+	until_ns = clock_now_ns(&clock_system) + PAIR_LEAVE_MS * NS_PER_MS;
 	pthread_mutex_lock(&pair->core.lock);
 	while (!pair->core.is_free &&
-	       !pthread_cond_timedwait(&pair->core.left, &pair->core.lock, &until))
+	       condition_wait_until(&pair->core.left, &pair->core.lock, until_ns))
 		;
 	pthread_mutex_unlock(&pair->core.lock);
 }
