@@ -5,7 +5,13 @@
  * KEDGE_TEST_CLOCKS names a file of three numbers (int64_t): seconds to add to the clocks that show
  * the date, to CLOCK_BOOTTIME, and to CLOCK_MONOTONIC.  What the kernel does by itself (timeouts of
  * poll and of condition variables) stays in true time. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/futex.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -48,6 +54,30 @@ static int64_t shift_of(clockid_t id)
 	default:
 		return 0;
 	}
+}
+
+/* gRPC's timer threads pass their deadlines to the kernel as dates, so those must be true dates. */
+long syscall(long number, ...)
+{
+	static long (*_Atomic real)(long, ...);
+	struct timespec deadline;
+	long words[6];
+	va_list arguments;
+
+	va_start(arguments, number);
+	for (int i = 0; i < 6; i++)
+		words[i] = va_arg(arguments, long);
+	va_end(arguments);
+	if (!real)
+		real = (long (*)(long, ...))(uintptr_t)dlsym(RTLD_NEXT, "syscall");
+	if (number == SYS_futex && words[1] & FUTEX_CLOCK_REALTIME && words[3]) {
+		deadline = *(const struct timespec *)words[3];
+		deadline.tv_sec -= shift_of(CLOCK_REALTIME);
+		if (deadline.tv_sec < 0)
+			deadline.tv_sec = 0;
+		words[3] = (long)&deadline;
+	}
+	return real(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }
 
 int clock_gettime(clockid_t id, struct timespec *ret_time)
