@@ -5,7 +5,8 @@
 The servers have the packaged configuration, with other paths and ports. The date of all of them advances by one day at
 each step. On each day, every site writes as many replicated bytes as an idle k3s does, though in fewer and larger
 writes. It also creates and deletes the objects of a CronJob, compacts as its API server would, and saves a backup as
-the packaged timer does. The hub has no API server. It gets a rollout for every site each week.
+the packaged timer does. No API server compacts the hub. Each week, `kedge fleet serve` rolls out a new revision of a
+Placement, and a Deployment is changed in every twin.
 
 The calendar below adds outages, power cuts and corruption. Certificates are renewed every 30 days. After the set-up, no
 command changes anything. At the end, every server must be healthy, both sides must have every acknowledged value, and
@@ -23,8 +24,9 @@ import socket
 import sys
 import time
 
-from lib import ROOT, Date, becomes_healthy, eventually, flip, metric, status, values
-from machines import Member, Witness, encode, free_address, require, run_all, soon
+from fleet import Fleet
+from lib import PATIENCE_S, ROOT, Date, becomes_healthy, eventually, flip, metric, status, values
+from machines import Member, Witness, encode, free_address, happens, require, run_all, soon
 
 DAY_S = 86400
 MIB = 1 << 20
@@ -32,7 +34,7 @@ IDLE_BYTES = 8_500_000  # that an idle k3s site adds to its hub in a day
 HEARTBEAT_BYTES = 64_000
 JOBS = 40  # a day
 PODS = 10
-KINDS = "configmaps", "jobs", "pods", "deployments"
+WRITTEN = "configmaps/shop/heartbeat", "jobs/", "pods/", "deployments/"
 NAMES = "shop", "kiosk", "depot"
 
 
@@ -53,9 +55,6 @@ class Server(Member):
     def start(self):
         self.spawn("serve", "--config-file", self.config)
 
-    def is_running(self):
-        return self.process.poll() is None
-
     def call(self, path, **message):
         connection = http.client.HTTPConnection("localhost")
         with socket.socket(socket.AF_UNIX) as connection.sock:
@@ -72,11 +71,12 @@ class Server(Member):
         soon(f"{prefix} is deleted",
              lambda: self.call("kv/deleterange", key=encode(prefix), range_end=encode(prefix + "\x7f")))
 
-    def usage(self):
-        resident_kib = re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]
-        files = [path for path in self.files() if ".corrupt-" not in str(path)]
-        return {"disk": sum(path.stat().st_size for path in files), "memory": int(resident_kib) * 1024,
-                "descriptors": len(os.listdir(f"/proc/{self.process.pid}/fd"))}
+
+def usage(machine):
+    resident_kib = re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{machine.process.pid}/status").read_text())[1]
+    files = [path for path in machine.files() if ".corrupt-" not in str(path)]
+    return {"disk": sum(path.stat().st_size for path in files), "memory": int(resident_kib) * 1024,
+            "descriptors": len(os.listdir(f"/proc/{machine.process.pid}/fd"))}
 
 
 def manifest(kind, name, **fields):
@@ -115,7 +115,7 @@ class Shop:
 
     def differences(self, server, twin=""):
         found = values(server, twin + "/registry/")
-        ours = {key: value for key, value in found.items() if key.split("/")[0] in KINDS}
+        ours = {key: value for key, value in found.items() if key.startswith(WRITTEN)}
         return sorted(key for key in ours.keys() | self.written.keys() if ours.get(key) != self.written.get(key))
 
 
@@ -139,6 +139,8 @@ class World:
         for server in self.servers[1:]:
             server.start()
         site.in_sync()
+        self.fleet = Fleet(site, self.hub, f"unix://{self.hub.socket}")
+        self.fleet.start()
 
     def follow_calendar(self, day):
         site, kiosk, depot = self.site, self.shops[1].server, self.shops[2].server
@@ -166,6 +168,7 @@ class World:
             depot.start()
 
     def roll_out(self, day):
+        self.fleet.roll_out(day)
         for shop in self.shops:
             key, value = "deployments/shop/web", manifest("Deployment", "web", spec={"image": f"web:{day}"})
             self.hub.put(f"/sites/{shop.name}/registry/{key}", value)
@@ -186,6 +189,9 @@ class World:
         list(pool.map(lambda shop: shop.live_one_day(day), shops))
         for shop in shops if self.hub.is_running() else []:
             eventually(f"{shop.name} is in sync on day {day}", lambda: self.is_in_sync(shop))
+        if self.hub.is_running():
+            is_complete = happens(lambda: self.fleet.has_reached([shop.server for shop in shops]), PATIENCE_S)
+            require(f"the rollout is complete on day {day}: {self.fleet.status()}", is_complete)
         list(pool.map(self.back_up, [shop.server for shop in shops]))
 
 
@@ -200,12 +206,12 @@ def check_level(server, samples):
 
 def year(site, days):
     world, began = World(site), time.monotonic()
-    samples = {server: [] for server in world.servers}
+    samples = {server: [] for server in (*world.servers, world.fleet)}
     with concurrent.futures.ThreadPoolExecutor(len(NAMES)) as pool:
         for day in range(1, int(days) + 1):
             world.live_one_day(day, pool)
-            for server in filter(Server.is_running, world.servers):
-                samples[server].append(server.usage())
+            for server in filter(Server.is_running, samples):
+                samples[server].append(usage(server))
             if day % 30 == 0:
                 disks = ", ".join(f"{server.directory.name} {samples[server][-1]['disk'] // MIB}" for server in samples)
                 print(f"day {day} after {time.monotonic() - began:.0f} s; MiB on disk: {disks}", flush=True)
@@ -221,7 +227,10 @@ def year(site, days):
         print(f"{shop.name} has {rows} rows of the {2 * JOBS * int(days)} CronJob objects that it has had")
         require(f"{shop.name} has forgotten deleted keys", rows < 2 * JOBS * 80)
     require("the follower has every value", not world.shops[0].differences(site.b))
-    for server in world.servers:
+    revisions = len(world.fleet.stored_revisions())
+    print(f"the hub has {revisions} revisions of the Placement")
+    require("the hub has deleted old revisions", 0 < revisions <= 12)  # ten earlier ones are kept for restores
+    for server in samples:
         check_level(server, samples[server])
 
 
