@@ -293,6 +293,9 @@ static void end_process(struct member *member)
 		check_superseded(member);
 	if (member->is_leaving)
 		boxes_thread_join(member->leaver, NULL);
+	/* A server stops its pair before its store, so no queued request may change the role. */
+	if (member->pair)
+		member->pair->deciding = true;
 	if (member->store)
 		store_stop(member->store);
 	clients_forget(member);

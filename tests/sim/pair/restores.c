@@ -257,8 +257,9 @@ void restores_call_operator(struct boxes *world)
 	const struct election *election = member->is_running ? &member->pair->core.election : NULL;
 
 	if (election && election->facts.stale && election->comparison.is_known &&
-	    (election->other.stale || (election->comparison.own == SURPLUS_DATA &&
-				       election->comparison.other != SURPLUS_DATA)))
+	    (election->other.stale || !election->other.epoch ||
+	     (election->comparison.own == SURPLUS_DATA &&
+	      election->comparison.other != SURPLUS_DATA)))
 		member_wish(member, INTENT_PROMOTE);
 }
 
