@@ -276,7 +276,7 @@ static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct p
 		return make(folder, &order, NULL, ca, problem);
 	return server_refuse(
 		problem,
-		"%s: cannot use %.200s: it is corrupt, this user cannot read it, or it does not "
+		"%s: cannot use %.200s: this user cannot read it, it is corrupt, or it does not "
 		"match the ca.key in the same directory. Correct its owner and mode, or restore "
 		"both files from a backup",
 		OPTION, path);
