@@ -205,6 +205,11 @@ void control_clean_revisions(struct fleet_controller *controller,
 void control_survey(struct fleet_controller *controller, struct tracked_placement *placement);
 void control_release(struct fleet_controller *controller, struct tracked_placement *placement);
 
+/* --- control_warnings.c ----------------------------------------------------------------------- */
+
+void control_find_warning(const struct fleet_controller *controller,
+			  struct tracked_placement *placement);
+
 /* --- control_sites.c: sites and their slots --------------------------------------------------- */
 
 /* What one read gives of a site. */

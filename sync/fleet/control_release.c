@@ -10,29 +10,6 @@
 
 #define RELEASE_PAUSE_MS 1000
 
-static void survey_excluded(const struct fleet_controller *controller,
-			    struct tracked_placement *placement)
-{
-	const struct live_object *first = NULL;
-	size_t count = 0;
-
-	CONTROL_EACH(&controller->objects, struct live_object, object)
-	{
-		if (strcmp(object->member.excluded_from, placement->name) != 0)
-			continue;
-		count++;
-		if (!first || bytes_compare(object->key, first->key) < 0)
-			first = object;
-	}
-	placement->warning[0] = 0;
-	if (first)
-		message_set(
-			placement->warning,
-			"The sync rules exclude %zu object%s from delivery, such as %.*s. Create "
-			"such objects at each site, and label them " PLACEMENT_LABEL "=none here",
-			count, count == 1 ? "" : "s", BYTES_ARGS(first->key));
-}
-
 void control_survey(struct fleet_controller *controller, struct tracked_placement *placement)
 {
 	const struct live_object *refused = NULL;
@@ -55,7 +32,7 @@ void control_survey(struct fleet_controller *controller, struct tracked_placemen
 			refused = object;
 	}
 	revision_name(sum, placement->live);
-	survey_excluded(controller, placement);
+	control_find_warning(controller, placement);
 	placement->refusal[0] = 0;
 	if (refused)
 		message_set(placement->refusal,

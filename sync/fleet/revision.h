@@ -7,22 +7,8 @@
 #ifndef SYNC_FLEET_REVISION_H
 #define SYNC_FLEET_REVISION_H
 
-#include "sync/fleet/stored.h"
-#include "sync/rules/rules.h"
+#include "sync/fleet/member.h"
 
-/* What the controller remembers about one object of the fleet apiserver. */
-struct fleet_member {
-	char placement[FLEET_NAME_BYTES];     /* "": the object is not delivered */
-	char excluded_from[FLEET_NAME_BYTES]; /* the Placement, if the sync rules exclude it */
-	uint64_t hash; /* of the key and of what the revision's name covers */
-	int64_t generation;
-	bool is_terminating;
-	bool has_custom_finalizer; /* one that is not Kubernetes' own */
-	const char *refusal;	   /* why no revision may contain it, or NULL; a static text */
-};
-
-void revision_classify(struct workspace *work, const struct rules *rules, struct bytes key,
-		       struct bytes value, struct fleet_member *ret_member);
 /* The argument is the sum of the hashes of all members. */
 void revision_name(uint64_t sum, char ret_name[REVISION_NAME_BYTES]);
 
