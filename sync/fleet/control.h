@@ -87,6 +87,7 @@ struct tracked_placement {
 	/* The Placement's objects at the fleet apiserver. */
 	int64_t changed_ms;
 	bool needs_survey;
+	bool is_adopting;   /* objects of a Helm release still lack their labels */
 	bool is_verified;   /* a scan since the last change has found no other change */
 	int64_t recheck_ms; /* when spec.recheck was read as Requested */
 	bool is_rechecked;  /* the quiet period has passed since then, and a scan has followed it */
@@ -115,6 +116,7 @@ struct fleet_controller {
 	json_t *stale_keys;   /* a set of keys below FLEET_KEYS, without that prefix */
 	struct table objects;
 	uint64_t scan;
+	struct adoption *adoption; /* what is known of Helm's releases */
 	struct tracked_placement *placements;
 	struct table sites;
 	struct tracked_site *queue_first, *queue_last; /* sites that must be read again */

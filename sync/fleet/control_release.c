@@ -92,7 +92,7 @@ static const char *verify_and_save(struct fleet_controller *controller,
 					 control_save_revision(controller, placement, revision);
 	}
 	if (!placement->refusal[0])
-		return placement->is_verified ? NULL : "Collecting";
+		return placement->is_verified && !placement->is_adopting ? NULL : "Collecting";
 	TEXT_SET(placement->obstacle_message, placement->refusal);
 	return "Refused";
 }

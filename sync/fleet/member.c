@@ -132,6 +132,7 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 	*ret_member = (struct fleet_member){
 		.generation = stored_generation(&object),
 		.is_terminating = stored_is_terminating(&object),
+		.is_orphaning = stored_is_terminating(&object) && has_finalizer(&object, "orphan"),
 		.has_custom_finalizer = has_custom_finalizer(&object),
 	};
 	if (is_never_delivered(work, key, &object))

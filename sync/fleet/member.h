@@ -13,6 +13,7 @@ struct fleet_member {
 	uint64_t hash; /* of the key and of what the revision's name covers */
 	int64_t generation;
 	bool is_terminating;
+	bool is_orphaning;	   /* it is being deleted with --cascade=orphan */
 	bool has_custom_finalizer; /* one that is not Kubernetes' own */
 	const char *refusal;	   /* why no revision may contain it, or NULL; a static text */
 };

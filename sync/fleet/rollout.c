@@ -31,6 +31,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 	TEXT_SET(rollout.current, object_json_text(json, "current"));
 	TEXT_SET(rollout.pending, object_json_text(json, "pending"));
 	rollout.is_pending_approved = json_is_true(json_object_get(json, "pendingApproved"));
+	rollout.has_whole_releases = json_is_true(json_object_get(json, "wholeReleases"));
 	for (size_t i = 0; i < REVISION_HISTORY; i++)
 		TEXT_SET(rollout.history[i],
 			 json_string_value(json_array_get(json_object_get(json, "history"), i)));
@@ -62,6 +63,8 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 			 (json_int_t)rollout->sequence, "pending", rollout->pending,
 			 "pendingApproved", rollout->is_pending_approved, "history", history,
 			 "stages", stages);
+	if (rollout->has_whole_releases)
+		failed |= json_object_set_new(json, "wholeReleases", json_true());
 	value = stored_json_print(work, failed ? NULL : json);
 	json_decref(json);
 	return value;
@@ -69,6 +72,7 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 
 void rollout_release(struct rollout *rollout, const char *revision)
 {
+	rollout->has_whole_releases |= !rollout->current[0];
 	memmove(rollout->history[1], rollout->history[0],
 		sizeof(rollout->history) - sizeof(rollout->history[0]));
 	TEXT_SET(rollout->history[0], rollout->current);
