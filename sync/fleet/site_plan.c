@@ -143,6 +143,8 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		.twin = change->twin.value,
 		.is_reset = delivery->receipt.request == REQUEST_RESET,
 		.replaces_existing = delivery->replaces_existing,
+		.may_recreate = change->may_recreate,
+		.orphans = change->orphans,
 		.uid_seed = uid_seed(work, delivery),
 		.now_ms = delivery->now_ms,
 	};

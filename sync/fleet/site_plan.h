@@ -23,9 +23,11 @@ struct site_change {
 	struct bytes before; /* empty if the revision does not have the object */
 	struct bytes after;
 	int order;
-	/* The caller sets these two before it asks for a plan. */
+	/* The caller sets the following fields before it asks for a plan. */
 	struct kv twin;
-	bool is_foreign; /* another Placement has the object now, so it is left alone */
+	bool is_foreign;   /* another Placement has the object now, so it is left alone */
+	bool may_recreate; /* an approval covers the deletion of the object */
+	bool orphans;	   /* a deletion keeps the dependents */
 };
 
 struct site_changes {
