@@ -10,6 +10,7 @@
 #include "shim/base/arena.h"
 #include "shim/base/clock.h"
 #include "sync/etcd/txn.h"
+#include "sync/fleet/layout.h"
 
 enum fleet_commit_result {
 	FLEET_COMMITTED,
@@ -21,6 +22,12 @@ struct fleet_commit {
 	struct etcd_txn txn;
 	enum fleet_commit_result result;
 	int64_t revision; /* of the writes, if committed */
+};
+
+enum fleet_validity {
+	FLEET_VALID,
+	FLEET_INVALID,
+	FLEET_VALIDITY_UNKNOWN, /* there is no answer yet; ask again later */
 };
 
 struct fleet_store {
@@ -35,6 +42,10 @@ struct fleet_store {
 	bool (*was_too_large)(void *context);
 	/* Runs independent transactions in any order, and sets the result of each. */
 	void (*commit)(void *context, struct fleet_commit *commits, size_t count);
+	/* Whether an apiserver would accept this stored value under the object key.  Unless the
+	 * value is valid, the message is a phrase that follows the key.  May be NULL. */
+	enum fleet_validity (*validate)(void *context, struct bytes key, struct bytes value,
+					char ret_message[FLEET_MESSAGE_BYTES]);
 };
 
 #endif

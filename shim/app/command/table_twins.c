@@ -183,7 +183,9 @@ const struct command twin_commands[] = {
 		.details = "The objects are reset when the site answers. A copy of each modified "
 			   "object is saved; see kedge fleet status --replaced.",
 		.examples = "kedge fleet reset shop --site berlin",
-		.flags = FLAGS(FLAG("--site", "NAME", "The site.", .is_required = true)),
+		.flags = FLAGS(FLAG("--site", "NAME", "The site.", .is_required = true),
+			       SWITCH("--skip-hooks", "Do not run the Helm hooks that the site has "
+						      "missed or failed.")),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_reset_run,
 	},
