@@ -7,8 +7,7 @@ enum { NAMESPACES, DEFINITIONS, CONFIGURATION, WORKLOADS, CUSTOM, ADMISSION };
 
 static const struct object_kind kinds[] = {
 	{"namespaces/", NAMESPACES, KIND_NEVER_DELETED | KIND_OWN_STATUS, NULL},
-	{"apiextensions.k8s.io/customresourcedefinitions/", DEFINITIONS,
-	 KIND_NEVER_DELETED | KIND_OWN_STATUS, NULL},
+	{KEYS_OF_DEFINITIONS, DEFINITIONS, KIND_NEVER_DELETED | KIND_OWN_STATUS, NULL},
 	/* A site deletes a token Secret that arrives before its ServiceAccount. */
 	{"serviceaccounts/", DEFINITIONS, KIND_NO_STATUS, NULL},
 	{"persistentvolumeclaims/", CONFIGURATION, BOUND, NULL},
@@ -25,6 +24,7 @@ static const struct object_kind kinds[] = {
 	{"cronjobs/", WORKLOADS, KIND_WORKLOAD, NULL},
 	{"jobs/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE, "spec.template"},
 	{"pods/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE | KIND_SITE_EDITS_SPEC, NULL},
+	{"apiregistration.k8s.io/apiservices/", ADMISSION, 0, NULL},
 	{"mutatingwebhookconfigurations/", ADMISSION, 0, NULL},
 	{"validatingwebhookconfigurations/", ADMISSION, 0, NULL},
 };
@@ -59,6 +59,11 @@ const struct object_kind *object_kind_of(struct bytes key)
 bool object_kind_has(struct bytes key, unsigned traits)
 {
 	return (object_kind_of(key)->traits & traits) != 0;
+}
+
+bool object_may_own_data(struct bytes key)
+{
+	return object_kind_has(key, KIND_WORKLOAD) && !key_starts_with(key, "jobs/");
 }
 
 struct bytes object_key_namespace(struct bytes key)

@@ -5,6 +5,8 @@
 
 #include "sync/fleet/workspace.h"
 
+#define KEYS_OF_DEFINITIONS "apiextensions.k8s.io/customresourcedefinitions/"
+
 enum object_trait {
 	KIND_NEVER_DELETED = 1 << 0, /* deleting it would delete data or other objects */
 	KIND_NEVER_UPDATED = 1 << 1, /* the site writes a binding into its spec */
@@ -26,6 +28,8 @@ struct object_kind {
 const struct object_kind *object_kind_of(struct bytes key);
 /* Whether the resource has one of the traits. */
 bool object_kind_has(struct bytes key, unsigned traits);
+/* Whether deleting the object may delete data, such as the claims that it owns. */
+bool object_may_own_data(struct bytes key);
 /* Empty for a cluster-scoped object.  A Namespace counts as being in itself. */
 struct bytes object_key_namespace(struct bytes key);
 

@@ -16,11 +16,12 @@ struct merge_request {
 	struct bytes before; /* each of the three values is empty if there is no such object */
 	struct bytes after;
 	struct bytes twin;
-	bool is_reset;		/* discard local changes */
-	bool replaces_existing; /* replace an object that the site already has */
-	bool may_recreate;	/* an approval covers the deletion of the object */
-	bool orphans;		/* a deletion keeps the dependents */
-	struct bytes uid_seed;	/* differs for each transaction and site */
+	struct bytes definition; /* of a custom resource, as it is stored; may be empty */
+	bool is_reset;		 /* discard local changes */
+	bool replaces_existing;	 /* replace an object that the site already has */
+	bool may_recreate;	 /* an approval covers the deletion of the object */
+	bool orphans;		 /* a deletion keeps the dependents */
+	struct bytes uid_seed;	 /* differs for each transaction and site */
 	int64_t now_ms;
 };
 

@@ -8,6 +8,7 @@
 #define OBSERVED "observedGeneration"
 
 enum { DEPLOYMENT_STATUS = 3, DEPLOYMENT_OBSERVED = 1, DEPLOYMENT_CONDITIONS = 6 };
+enum { JOB_STATUS = 3, JOB_CONDITIONS = 1, JOB_SUCCEEDED = 5, POD_STATUS = 3, POD_PHASE = 1 };
 enum { CONDITION_TYPE = 1, CONDITION_STATUS = 2, CONDITION_REASON = 4, CONDITION_MESSAGE = 5 };
 
 static struct bytes with_status(struct workspace *work, const struct stored_object *object,
@@ -59,6 +60,13 @@ static struct bytes scale_counts(struct workspace *work, struct bytes status,
 	return status;
 }
 
+/* What describes an older generation at the site must do so at the fleet, too. */
+static int64_t observed_at_fleet(int64_t observed, const struct stored_object *twin,
+				 int64_t generation)
+{
+	return generation && observed < stored_generation(twin) ? generation - 1 : generation;
+}
+
 static struct bytes proto_status(struct workspace *work, const struct stored_object *fleet,
 				 const struct stored_object *twin)
 {
@@ -69,25 +77,31 @@ static struct bytes proto_status(struct workspace *work, const struct stored_obj
 	struct field_names status;
 	json_t *ours, *theirs;
 	struct bytes content;
+	int64_t observed;
 
 	if (!fields_by_name(kind, BYTES_LITERAL("status"), &status))
 		return BYTES_LITERAL("");
 	ours = stored_json(fleet->value);
 	theirs = stored_json(twin->value);
 	content = stored_proto_field(object, status.number);
-	if (object_json_integer(theirs, "status." OBSERVED))
-		content = replace_number(work, content, status.message, OBSERVED,
-					 stored_generation(fleet));
+	observed = object_json_integer(theirs, "status." OBSERVED);
+	if (observed)
+		content =
+			replace_number(work, content, status.message, OBSERVED,
+				       observed_at_fleet(observed, twin, stored_generation(fleet)));
 	content = scale_counts(work, content, status.message, ours, theirs);
 	json_decref(ours);
 	json_decref(theirs);
 	return workspace_field(work, status.number, content);
 }
 
-static void set_observed(json_t *parent, int64_t generation)
+static void set_observed(json_t *parent, const struct stored_object *twin, int64_t generation)
 {
-	if (json_is_integer(json_object_get(parent, OBSERVED)))
-		json_object_set_new(parent, OBSERVED, json_integer(generation));
+	json_t *observed = json_object_get(parent, OBSERVED);
+
+	if (json_is_integer(observed))
+		json_integer_set(observed,
+				 observed_at_fleet(json_integer_value(observed), twin, generation));
 }
 
 static struct bytes json_status(struct workspace *work, const struct stored_object *twin,
@@ -98,9 +112,9 @@ static struct bytes json_status(struct workspace *work, const struct stored_obje
 	struct bytes column = BYTES_LITERAL("");
 	size_t i;
 
-	set_observed(status, generation);
+	set_observed(status, twin, generation);
 	json_array_foreach(json_object_get(status, "conditions"), i, condition)
-		set_observed(condition, generation);
+		set_observed(condition, twin, generation);
 	if (json_is_object(status))
 		column = WORKSPACE_JOIN(work, BYTES_LITERAL("\"status\":"),
 					stored_json_print(work, status));
@@ -150,4 +164,58 @@ struct bytes status_copy_withdraw(struct workspace *work, struct bytes deploymen
 	return with_status(work, &ours,
 			   workspace_field(work, DEPLOYMENT_STATUS,
 					   workspace_number(work, DEPLOYMENT_OBSERVED, 0)));
+}
+
+static struct bytes job_condition(struct workspace *work, const char *type)
+{
+	struct bytes name = workspace_field(work, CONDITION_TYPE, bytes_of_string(type));
+	struct bytes status = workspace_field(work, CONDITION_STATUS, BYTES_LITERAL("True"));
+
+	return workspace_field(work, JOB_CONDITIONS, WORKSPACE_JOIN(work, name, status));
+}
+
+/* Helm reads the condition of a hook, and the count of a Job that it waits for. */
+static struct bytes complete_status(struct workspace *work, const json_t *job, bool is_proto)
+{
+	long long count = object_json_integer(job, "spec.completions");
+
+	count = count > 0 ? count : 1;
+	if (!is_proto)
+		return workspace_format(work,
+					"\"status\":{\"conditions\":["
+					"{\"type\":\"SuccessCriteriaMet\",\"status\":\"True\"},"
+					"{\"type\":\"Complete\",\"status\":\"True\"}],"
+					"\"succeeded\":%lld}",
+					count);
+	return workspace_field(work, JOB_STATUS,
+			       WORKSPACE_JOIN(work, job_condition(work, "SuccessCriteriaMet"),
+					      job_condition(work, "Complete"),
+					      workspace_number(work, JOB_SUCCEEDED, count)));
+}
+
+static struct bytes succeeded_status(struct workspace *work, bool is_proto)
+{
+	if (!is_proto)
+		return BYTES_LITERAL("\"status\":{\"phase\":\"Succeeded\"}");
+	return workspace_field(work, POD_STATUS,
+			       workspace_field(work, POD_PHASE, BYTES_LITERAL("Succeeded")));
+}
+
+struct bytes status_copy_succeeded(struct workspace *work, struct bytes fleet)
+{
+	struct bytes column = BYTES_LITERAL("");
+	struct stored_object ours;
+	json_t *json;
+
+	if (!stored_open(work, fleet, &ours))
+		return column;
+	json = stored_json(fleet);
+	if (object_json_is(json, "kind", "Job") &&
+	    !object_json_is(object_json_condition(json, "Complete"), "status", "True"))
+		column = complete_status(work, json, ours.type.format == OBJECT_PROTO);
+	else if (object_json_is(json, "kind", "Pod") &&
+		 !object_json_is(json, "status.phase", "Succeeded"))
+		column = succeeded_status(work, ours.type.format == OBJECT_PROTO);
+	json_decref(json);
+	return column.size ? with_status(work, &ours, column) : column;
 }

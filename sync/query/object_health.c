@@ -9,6 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#define NOT_OBSERVED "the controller has not seen the latest change"
+
 static const struct object_health ready = {.state = OBJECT_READY};
 
 static struct object_health because(enum object_health_state state, const char *reason)
@@ -156,10 +158,26 @@ static struct object_health of_api_service(const json_t *object)
 	return by_condition(object, "Available");
 }
 
+/* `kubectl wait` ignores such a condition, too. */
+static bool is_stale(const json_t *object, const json_t *condition)
+{
+	const json_t *observed = json_object_get(condition, "observedGeneration");
+
+	return json_is_integer(observed) &&
+	       json_integer_value(observed) < object_json_integer(object, "metadata.generation");
+}
+
 static struct object_health of_other(const json_t *object)
 {
-	if (true_condition(object, "Stalled"))
-		return because_of(OBJECT_FAILED, true_condition(object, "Stalled"));
+	const json_t *stalled = true_condition(object, "Stalled");
+	const json_t *reconciling = true_condition(object, "Reconciling");
+
+	if (stalled && !is_stale(object, stalled))
+		return because_of(OBJECT_FAILED, stalled);
+	if (reconciling)
+		return because_of(OBJECT_PROGRESSING, reconciling);
+	if (stalled || is_stale(object, object_json_condition(object, "Ready")))
+		return because(OBJECT_PROGRESSING, NOT_OBSERVED);
 	return by_condition(object, "Ready");
 }
 
@@ -199,7 +217,7 @@ struct object_health object_health_of(const json_t *object)
 	is_compared = rule->is_observed || (!rule->kind && json_is_integer(observed));
 	if (is_compared &&
 	    json_integer_value(observed) < object_json_integer(object, "metadata.generation"))
-		return because(OBJECT_PROGRESSING, "the controller has not seen the latest change");
+		return because(OBJECT_PROGRESSING, NOT_OBSERVED);
 	return rule->judge(object);
 }
 

@@ -4,8 +4,9 @@
  * Deployments, StatefulSets and DaemonSets follow `kubectl rollout status`.  A Job is ready when it
  * is complete or suspended, and a Pod when it is ready or has succeeded.  ReplicaSets,
  * ReplicationControllers, claims, volumes, definitions and APIServices have rules, too.  Any other
- * object is ready unless its status.observedGeneration is behind, or its condition Ready is not
- * True; the condition Stalled makes it fail.  An object that is being deleted is progressing.
+ * object is ready unless its status.observedGeneration is behind, its condition Reconciling is
+ * True, or its condition Ready is not True for the present generation; the condition Stalled makes
+ * it fail.  An object that is being deleted is progressing.
  * Pure; any thread. */
 #ifndef SYNC_QUERY_OBJECT_HEALTH_H
 #define SYNC_QUERY_OBJECT_HEALTH_H
