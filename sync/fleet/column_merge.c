@@ -62,6 +62,13 @@ static bool is_filled_in(const struct stored_object *object, const struct column
 	return is_token_entry(object, id) && !stored_column_by_id(object, id);
 }
 
+bool columns_are_placeholder(const struct stored_object *object)
+{
+	return (text_equals(object->type.kind, "Secret") ||
+		text_equals(object->type.kind, "ConfigMap")) &&
+	       !stored_column(object, "data", NULL) && !stored_column(object, "binaryData", NULL);
+}
+
 static bool content_is_in(const struct stored_object *a, const struct stored_object *b)
 {
 	for (size_t i = 0; i < a->object.count; i++) {
@@ -184,11 +191,25 @@ struct column_merging {
 	const struct merge_sides *sides;
 	bool is_reset;
 	bool is_edited;
-	bool has_local_change; /* the result still has one */
+	bool has_local_change; /* the result still has one, or a field that was filled in */
+	bool is_placeholder;
 	bool changes_content;
 	struct stored_edit edit;
 	struct merge_outcome outcome;
 };
+
+static bool is_data(const struct column_id *id)
+{
+	return text_equals(id->field, "data") || text_equals(id->field, "binaryData");
+}
+
+/* A Deployment's annotations count, because its controller copies them to the ReplicaSet. */
+static bool raises_generation(const struct merge_sides *sides, const struct column_id *id)
+{
+	return role_of(id) == ROLE_CONTENT ||
+	       (key_starts_with(sides->request->key, "deployments/") &&
+		stored_column_in(id, "metadata", "annotations"));
+}
 
 static const struct column *choose_value(struct column_merging *merging, const struct column_id *id)
 {
@@ -200,7 +221,8 @@ static const struct column *choose_value(struct column_merging *merging, const s
 
 	if (is_same(twin, new) || is_filled_in(&sides->after, id))
 		return twin;
-	if (!old && !new && role_of(id) == ROLE_METADATA)
+	if (!old && !new &&
+	    (role_of(id) == ROLE_METADATA || (merging->is_placeholder && is_data(id))))
 		return twin;
 	if (is_same(old, new) && !merging->is_reset && !fleet_mistake(OVERWRITE)) {
 		merging->has_local_change |= is_local;
@@ -213,7 +235,7 @@ static const struct column *choose_value(struct column_merging *merging, const s
 		return twin;
 	}
 	merging->outcome.replaces_local |= is_local;
-	merging->changes_content |= role_of(id) == ROLE_CONTENT;
+	merging->changes_content |= raises_generation(sides, id);
 	return new;
 }
 
@@ -289,6 +311,10 @@ struct merge_outcome columns_merge(const struct merge_sides *sides, bool is_rese
 		.is_reset =
 			is_reset || sides->after.type.field_layout != sides->twin.type.field_layout,
 		.is_edited = was_edited(&sides->before, &sides->twin),
+		.has_local_change = !bytes_equal(sides->twin.value, sides->whole_twin.value),
+		.is_placeholder =
+			columns_are_placeholder(&sides->after) &&
+			(!sides->before.object.count || columns_are_placeholder(&sides->before)),
 		.edit = stored_edit_empty(sides->work, &sides->after),
 	};
 

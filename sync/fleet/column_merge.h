@@ -13,13 +13,17 @@ struct merge_sides {
 	const struct merge_request *request;
 	struct stored_object before; /* has no columns if there is no such object */
 	struct stored_object after;
-	struct stored_object twin;
+	struct stored_object twin; /* without the fields of filled_fields.h */
+	struct stored_object whole_twin;
+	bool has_new_uid; /* at the fleet */
 };
 
 /* Whether everything except metadata and status is equal. */
 bool columns_have_same_content(const struct stored_object *a, const struct stored_object *b);
 bool columns_are_modified(const struct stored_object *delivered, const struct stored_object *twin,
 			  json_t *ret_fields);
+/* Whether the object is a Secret or ConfigMap without entries, which is left for the site to fill. */
+bool columns_are_placeholder(const struct stored_object *object);
 /* Whether the rules prefer the site's value of the column; NULL stands for the whole object. */
 bool columns_prefer_site(const struct merge_sides *sides, const struct column_id *id);
 /* The twin and the new object must have the same encoding. */

@@ -6,32 +6,32 @@ enum { NAMESPACES, DEFINITIONS, CONFIGURATION, WORKLOADS, CUSTOM, ADMISSION };
 #define BOUND (KIND_NEVER_DELETED | KIND_NEVER_UPDATED)
 
 static const struct object_kind kinds[] = {
-	{"namespaces/", NAMESPACES, KIND_NEVER_DELETED | KIND_OWN_STATUS, NULL},
-	{KEYS_OF_DEFINITIONS, DEFINITIONS, KIND_NEVER_DELETED | KIND_OWN_STATUS, NULL},
+	{"namespaces/", NAMESPACES, KIND_NEVER_DELETED | KIND_OWN_STATUS},
+	{KEYS_OF_DEFINITIONS, DEFINITIONS, KIND_NEVER_DELETED | KIND_OWN_STATUS},
 	/* A site deletes a token Secret that arrives before its ServiceAccount. */
-	{"serviceaccounts/", DEFINITIONS, KIND_NO_STATUS, NULL},
-	{"persistentvolumeclaims/", CONFIGURATION, BOUND, NULL},
-	{"persistentvolumes/", CONFIGURATION, BOUND, NULL},
-	{"resourceclaims/", CONFIGURATION, BOUND, NULL},
-	{"configmaps/", CONFIGURATION, KIND_NO_STATUS, NULL},
-	{"secrets/", CONFIGURATION, KIND_NO_STATUS, NULL},
-	{"services/specs/", CONFIGURATION, 0, "spec.clusterIP"},
-	{"deployments/", WORKLOADS, KIND_WORKLOAD, "spec.selector"},
-	{"statefulsets/", WORKLOADS, KIND_WORKLOAD, "spec.selector"},
-	{"daemonsets/", WORKLOADS, KIND_WORKLOAD, "spec.selector"},
-	{"replicasets/", WORKLOADS, KIND_WORKLOAD, "spec.selector"},
-	{"controllers/", WORKLOADS, KIND_WORKLOAD, NULL},
-	{"cronjobs/", WORKLOADS, KIND_WORKLOAD, NULL},
-	{"jobs/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE, "spec.template"},
-	{"pods/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE | KIND_SITE_EDITS_SPEC, NULL},
-	{"apiregistration.k8s.io/apiservices/", ADMISSION, 0, NULL},
-	{"mutatingwebhookconfigurations/", ADMISSION, 0, NULL},
-	{"validatingwebhookconfigurations/", ADMISSION, 0, NULL},
+	{"serviceaccounts/", DEFINITIONS, KIND_NO_STATUS},
+	{"persistentvolumeclaims/", CONFIGURATION, BOUND},
+	{"persistentvolumes/", CONFIGURATION, BOUND},
+	{"resourceclaims/", CONFIGURATION, BOUND},
+	{"configmaps/", CONFIGURATION, KIND_NO_STATUS},
+	{"secrets/", CONFIGURATION, KIND_NO_STATUS},
+	{"services/specs/", CONFIGURATION, 0},
+	{"deployments/", WORKLOADS, KIND_WORKLOAD},
+	{"statefulsets/", WORKLOADS, KIND_WORKLOAD},
+	{"daemonsets/", WORKLOADS, KIND_WORKLOAD},
+	{"replicasets/", WORKLOADS, KIND_WORKLOAD},
+	{"controllers/", WORKLOADS, KIND_WORKLOAD},
+	{"cronjobs/", WORKLOADS, KIND_WORKLOAD},
+	{"jobs/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE},
+	{"pods/", WORKLOADS, KIND_WORKLOAD | KIND_RUNS_ONCE | KIND_SITE_EDITS_SPEC},
+	{"apiregistration.k8s.io/apiservices/", ADMISSION, 0},
+	{"mutatingwebhookconfigurations/", ADMISSION, 0},
+	{"validatingwebhookconfigurations/", ADMISSION, 0},
 };
 
 /* A custom resource may stand for anything, such as a database, so it counts as a workload. */
-static const struct object_kind custom = {"", CUSTOM, KIND_WORKLOAD, NULL};
-static const struct object_kind other = {"", CONFIGURATION, 0, NULL};
+static const struct object_kind custom = {"", CUSTOM, KIND_WORKLOAD};
+static const struct object_kind other = {"", CONFIGURATION, 0};
 
 /* Removes the first component of the key, and returns it. */
 static struct bytes take_component(struct bytes *key)

@@ -12,7 +12,7 @@ enum object_trait {
 	KIND_NEVER_UPDATED = 1 << 1, /* the site writes a binding into its spec */
 	KIND_WORKLOAD = 1 << 2,	     /* removing it needs approval */
 	KIND_RUNS_ONCE = 1 << 3,     /* creating it again has an effect, even with the same spec */
-	KIND_SITE_EDITS_SPEC = 1 << 4, /* a new spec needs a new object */
+	KIND_SITE_EDITS_SPEC = 1 << 4, /* the scheduler writes into its spec */
 	KIND_OWN_STATUS = 1 << 5,      /* the fleet apiserver maintains the status itself */
 	KIND_NO_STATUS = 1 << 6,       /* set for common kinds, to save reading and decoding them */
 };
@@ -21,7 +21,6 @@ struct object_kind {
 	const char *prefix;
 	int order; /* lower numbers are written first, and deleted last */
 	unsigned traits;
-	const char *immutable; /* a path that differs if the site created the object again */
 };
 
 /* Never NULL. */

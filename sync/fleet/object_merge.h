@@ -30,7 +30,7 @@ enum merge_action { MERGE_KEEP, MERGE_PUT, MERGE_DELETE, MERGE_BLOCK };
 struct merge_outcome {
 	enum merge_action action;
 	struct bytes value;  /* of MERGE_PUT */
-	const char *reason;  /* of MERGE_BLOCK: a static text that follows the object's key */
+	const char *reason;  /* of MERGE_BLOCK: a text that follows the object's key */
 	bool replaces_local; /* the twin's value must be saved, because a local change is lost */
 	bool keeps_local;    /* the site's value won over the revision's */
 	bool must_wait;	     /* merge again after the site has finished deleting the object */

@@ -330,13 +330,21 @@ const char *object_update_refusal(struct workspace *work, struct bytes key, stru
 
 struct bytes object_job_set_ttl(struct workspace *work, struct bytes job, int64_t seconds)
 {
-	struct bytes field = BYTES_LITERAL("");
+	const char *path = "spec." JOB_TTL;
+	struct bytes field, template;
 
-	if (seconds >= 0)
-		field = key_starts_with(job, "{")
-				? workspace_format(work, "\"" JOB_TTL "\":%lld", (long long)seconds)
-				: workspace_number(work, JOB_TTL_NUMBER, seconds);
-	return stored_path_set(work, job, "spec." JOB_TTL, field);
+	if (seconds < 0)
+		return stored_path_set(work, job, path, BYTES_LITERAL(""));
+	if (!key_starts_with(job, "{"))
+		return stored_path_set(work, job, path,
+				       workspace_number(work, JOB_TTL_NUMBER, seconds));
+	field = workspace_format(work, "\"" JOB_TTL "\":%lld", (long long)seconds);
+	template = stored_path_get(work, job, "spec.template");
+	if (!template.size || stored_path_get(work, job, path).size)
+		return stored_path_set(work, job, path, field);
+	/* An apiserver puts the field here, and specs are compared by their bytes. */
+	return stored_path_set(work, job, "spec.template",
+			       WORKSPACE_JOIN(work, template, BYTES_LITERAL(","), field));
 }
 
 struct bytes object_job_match_ttl(struct workspace *work, struct bytes job, struct bytes twin)

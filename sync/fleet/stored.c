@@ -241,10 +241,30 @@ void stored_edit_set_created(struct stored_edit *edit, int64_t now_ms)
 	set_time(edit, "creationTimestamp", METADATA_CREATED, now_ms);
 }
 
-void stored_edit_set_deleted(struct stored_edit *edit, int64_t now_ms)
+void stored_edit_set_deleted(struct stored_edit *edit, int64_t now_ms, int64_t grace_seconds)
 {
-	set_time(edit, "deletionTimestamp", METADATA_DELETED, now_ms);
-	set_number(edit, "deletionGracePeriodSeconds", METADATA_GRACE, 0);
+	set_time(edit, "deletionTimestamp", METADATA_DELETED, now_ms + grace_seconds * 1000);
+	set_number(edit, "deletionGracePeriodSeconds", METADATA_GRACE, grace_seconds);
+}
+
+void stored_edit_set_orphaning(struct stored_edit *edit)
+{
+	const struct column_id id = {edit->type.metadata_layout, BYTES_LITERAL("metadata"),
+				     BYTES_LITERAL("finalizers"), PART_ENTRY,
+				     BYTES_LITERAL("orphan")};
+	struct bytes entry = edit->type.format == OBJECT_PROTO
+				     ? workspace_field(edit->work, METADATA_FINALIZERS, id.entry)
+				     : BYTES_LITERAL("\"orphan\"");
+
+	for (size_t i = edit->count; i--;) {
+		const struct column_id *old = &edit->columns[i].id;
+
+		if (stored_column_in(old, "metadata", "finalizers") &&
+		    (bytes_equal(old->entry, id.entry) ||
+		     text_equals(old->entry, "foregroundDeletion")))
+			edit->columns[i] = edit->columns[--edit->count];
+	}
+	stored_edit_add(edit, &(struct column){id, entry});
 }
 
 static int by_id(const void *a, const void *b)

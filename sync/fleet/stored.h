@@ -22,6 +22,7 @@ enum {
 	METADATA_GRACE = 10,
 	METADATA_LABELS = 11,
 	METADATA_ANNOTATIONS = 12,
+	METADATA_FINALIZERS = 14,
 };
 
 /* An apiserver counts the changes of a DaemonSet's template in this annotation. */
@@ -84,8 +85,10 @@ void stored_edit_set(struct stored_edit *edit, const char *field, const char *su
 void stored_edit_annotate(struct stored_edit *edit, const char *name, struct bytes value);
 void stored_edit_set_generation(struct stored_edit *edit, int64_t generation);
 void stored_edit_set_created(struct stored_edit *edit, int64_t now_ms);
-/* Starts a deletion that the object's finalizers complete. */
-void stored_edit_set_deleted(struct stored_edit *edit, int64_t now_ms);
+/* Starts a deletion that the object's finalizers complete, or the kubelet of a Pod. */
+void stored_edit_set_deleted(struct stored_edit *edit, int64_t now_ms, int64_t grace_seconds);
+/* Sets the finalizer with which the garbage collector keeps the object's dependents. */
+void stored_edit_set_orphaning(struct stored_edit *edit);
 struct bytes stored_edit_finish(struct stored_edit *edit);
 
 /* Replaces a UID wherever it occurs, for example in a Job's selector. */

@@ -90,7 +90,7 @@ static struct path_piece find_field(const struct path_walk *walk, struct bytes p
 	struct path_piece found = {bytes_of(parent.data, 0), bytes_of(parent.data, 0), 0}, piece;
 
 	while (take_piece(walk, &parent, &piece)) {
-		if (walk->is_json && has_json_name(piece.whole, names->name))
+		if (walk->is_json && has_json_name(piece.whole, names->json_name))
 			return piece;
 		if (walk->is_json || (piece.number < names->number && !found.whole.size))
 			found.whole.data = end_of(piece.whole);
@@ -106,8 +106,15 @@ static struct path_piece find_field(const struct path_walk *walk, struct bytes p
 static bool look_up(const struct path_walk *walk, struct message_names message, struct bytes name,
 		    struct field_names *ret_names)
 {
-	*ret_names = (struct field_names){.name = name};
-	return walk->is_json || fields_by_name(message, name, ret_names);
+	struct field_names names = {0};
+
+	if (walk->is_json)
+		names.json_name = name;
+	while (!bytes_equal(names.json_name, name))
+		if (!message.line.size || !fields_next(message, &names))
+			return false;
+	*ret_names = names;
+	return true;
 }
 
 static struct bytes replace_part(struct workspace *work, struct bytes all, struct bytes part,
