@@ -79,6 +79,8 @@ struct tracked_placement {
 	int64_t rollout_revision;
 	struct rollout rollout;
 	struct cached_revision *revisions;
+	json_t *removals; /* the record of removals.h, as of the following release */
+	int64_t removals_sequence;
 	struct site_slot **slots;
 	size_t slot_count;
 	size_t slot_capacity;
@@ -93,6 +95,7 @@ struct tracked_placement {
 	bool is_rechecked;  /* the quiet period has passed since then, and a scan has followed it */
 	char live[REVISION_NAME_BYTES];
 	size_t live_count;
+	bool has_orphaning; /* an orphaning deletion has not been recorded yet */
 	char refusal[FLEET_MESSAGE_BYTES];
 	char warning[FLEET_MESSAGE_BYTES]; /* about objects that the sync rules exclude */
 	const char *obstacle; /* the phase that keeps them from being released, or NULL */

@@ -3,6 +3,7 @@
  * would empty a namespace or remove finalizers.  This changes nothing at any site. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_removals.h"
 #include "sync/fleet/object_kind.h"
 
 static bool is_namespace(struct bytes key)
@@ -53,6 +54,8 @@ static size_t plan_deletions(struct fleet_controller *controller, struct workspa
 		if (namespace && namespace != object)
 			txn_draft_require(&draft, control_object_key(work, namespace->key),
 					  namespace->mod_revision);
+		if (object->member.is_orphaning)
+			control_record_orphaning(controller, object, &draft);
 		txn_draft_delete(&draft, key);
 		commits[count++] = txn_draft_finish(&draft);
 	}

@@ -2,6 +2,7 @@
 /* control_prepare.c - reads what the plan for one site needs, and checks whether it is blocked. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_removals.h"
 #include "sync/fleet/site_checks.h"
 
 #define NODES_MAX 20	  /* that are read to find the site's version */
@@ -58,6 +59,7 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 			changes[i].before =
 				control_released_version(controller, slot->site, &changes[i]);
 	}
+	control_permit_changes(controller, work, slot->placement, delivery);
 	return kvs != NULL;
 }
 

@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_removals.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
 
@@ -20,10 +21,14 @@ void control_survey(struct fleet_controller *controller, struct tracked_placemen
 	placement->needs_survey = false;
 	placement->next_release_ms = 0;
 	placement->live_count = 0;
+	placement->has_orphaning = false;
 	CONTROL_EACH(&controller->objects, struct live_object, object)
 	{
-		if (object->member.is_terminating ||
-		    strcmp(object->member.placement, placement->name) != 0)
+		if (strcmp(object->member.placement, placement->name) != 0)
+			continue;
+		placement->has_orphaning |= object->member.is_orphaning &&
+					    !object_kind_has(object->key, KIND_NEVER_DELETED);
+		if (object->member.is_terminating)
 			continue;
 		sum += object->member.hash;
 		placement->live_count++;
@@ -75,7 +80,8 @@ static const char *check_objects(struct fleet_controller *controller, struct wor
 		    "The objects have changed. A revision is made when they have been unchanged "
 		    "for %lld s",
 		    (long long)(controller->config.quiet_ms / 1000));
-	if (llabs(controller->now_ms - placement->changed_ms) < controller->config.quiet_ms)
+	if (llabs(controller->now_ms - placement->changed_ms) < controller->config.quiet_ms ||
+	    placement->has_orphaning)
 		return "Collecting";
 	return NULL;
 }
@@ -124,22 +130,40 @@ static const char *check_claims(struct fleet_controller *controller,
 	return NULL;
 }
 
+static bool is_approved(const struct tracked_placement *placement)
+{
+	return placement->rollout.is_pending_approved &&
+	       !strcmp(placement->rollout.pending, placement->live);
+}
+
+static struct removals find_removals(struct workspace *work,
+				     const struct tracked_placement *placement,
+				     const struct fleet_revision *current,
+				     const struct fleet_revision *next)
+{
+	struct removals removals = removals_between(work, current ? current : &revision_empty, next,
+						    placement->rollout.uninstalling);
+
+	removals.needs_approval |= !current;
+	if (!current)
+		TEXT_SET(
+			removals.message,
+			"may remove objects, but the previous revision cannot be read to find out");
+	return removals;
+}
+
 static const char *check_removals(struct fleet_controller *controller, struct workspace *work,
 				  struct tracked_placement *placement,
-				  const struct fleet_revision *current,
-				  const struct fleet_revision *next)
+				  const struct removals *removals)
 {
 	struct rollout rollout = placement->rollout;
 	bool is_pending = !strcmp(rollout.pending, placement->live);
-	char removals[FLEET_MESSAGE_BYTES] =
-		"may remove objects, but the previous revision cannot be read to find out";
 
-	if (fleet_mistake(PRUNE_UNAPPROVED) || (is_pending && rollout.is_pending_approved) ||
-	    (current && !revision_needs_approval(current, next, removals)))
+	if (fleet_mistake(PRUNE_UNAPPROVED) || is_approved(placement) || !removals->needs_approval)
 		return NULL;
 	message_set(placement->obstacle_message,
 		    "Revision %s %s. To release it, run: kedge fleet approve %s", placement->live,
-		    removals, placement->name);
+		    removals->message, placement->name);
 	TEXT_SET(rollout.pending, placement->live);
 	rollout.is_pending_approved = false;
 	if (!is_pending)
@@ -149,7 +173,7 @@ static const char *check_removals(struct fleet_controller *controller, struct wo
 }
 
 static const char *release(struct fleet_controller *controller, struct tracked_placement *placement,
-			   struct txn_draft *draft)
+			   const struct removals *removals, struct txn_draft *draft)
 {
 	struct bytes key = control_revision_key(draft->work, placement, placement->live);
 	const struct kv *header = control_get(controller, draft->work, &key, 1, 0);
@@ -162,7 +186,10 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 		return "Collecting";
 	}
 	txn_draft_require(draft, key, header->mod_revision);
+	control_record_removals(controller, placement, removals,
+				is_approved(placement) || rollout.uninstalling, draft);
 	rollout_release(&rollout, placement->live);
+	rollout.uninstalling = removals->uninstalling;
 	if (!control_save_rollout(controller, placement, &rollout, draft))
 		return "Collecting";
 	log_info("fleet: released a revision", LOG_STRING("placement", placement->name),
@@ -205,6 +232,7 @@ static const char *try_release(struct fleet_controller *controller, struct works
 	bool is_current = !strcmp(placement->live, placement->rollout.current);
 	struct txn_draft draft = {.work = work};
 	const struct fleet_revision *next;
+	struct removals removals;
 	const char *obstacle;
 
 	if (is_current && current) {
@@ -222,10 +250,12 @@ static const char *try_release(struct fleet_controller *controller, struct works
 		placement->is_verified = false;
 		return "Collecting";
 	}
-	if (is_current || (obstacle = check_claims(controller, placement, next, &draft)) ||
-	    (obstacle = check_removals(controller, work, placement, current, next)))
+	if (is_current || (obstacle = check_claims(controller, placement, next, &draft)))
 		return obstacle;
-	obstacle = release(controller, placement, &draft);
+	removals = find_removals(work, placement, current, next);
+	if ((obstacle = check_removals(controller, work, placement, &removals)))
+		return obstacle;
+	obstacle = release(controller, placement, &removals, &draft);
 	if (!obstacle && current)
 		log_leftovers(placement, current, next);
 	return obstacle;

@@ -259,6 +259,8 @@ void control_clean_revisions(struct fleet_controller *controller,
 	if (keys && !keys->kv_count && !placement->spec_revision && !placement->slot_count) {
 		control_fence(&draft, placement);
 		txn_draft_delete(&draft, control_rollout_key(&work, placement));
+		txn_draft_delete(&draft,
+				 workspace_format(&work, FLEET_REMOVALS "%s", placement->name));
 		control_commit_one(controller, &draft);
 	}
 	workspace_fini(&work);

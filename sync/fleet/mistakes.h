@@ -21,7 +21,8 @@
 	X(STEP_BACK, 7, "step-back", "a site that changes its stage gets an older revision") \
 	X(REMEMBERED, 8, "remembered", "a stage that passed once counts as complete") \
 	X(NO_CHECK, 8, "no-check", "a site is ready before it has looked for held changes") \
-	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check")
+	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check") \
+	X(RECREATE_UNAPPROVED, 10, "recreate-unapproved", "a recreation needs no approval")
 
 enum fleet_mistake_number {
 #define FLEET_MISTAKE_NUMBER(name, invariant, word, text) FLEET_MISTAKE_##name,

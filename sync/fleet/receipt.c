@@ -34,6 +34,7 @@ static const struct {
 	{"kedge.dev/sequence", offsetof(struct receipt, sequence), true},
 	{"kedge.dev/applying", offsetof(struct receipt, applying), false},
 	{"kedge.dev/progress", offsetof(struct receipt, progress), true},
+	{"kedge.dev/previous-sequence", offsetof(struct receipt, previous_sequence), true},
 	{"kedge.dev/delivered-generation", offsetof(struct receipt, delivered_generation), true},
 	{"kedge.dev/delivered-ms", offsetof(struct receipt, delivered_ms), true},
 	{"kedge.dev/asked-ms", offsetof(struct receipt, asked_ms), true},

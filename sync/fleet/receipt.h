@@ -25,6 +25,7 @@ struct receipt {
 	int64_t sequence;		    /* the number of the release that was delivered */
 	char applying[REVISION_NAME_BYTES]; /* a delivery that needs more transactions */
 	int64_t progress;		    /* how many of its changes are done */
+	int64_t previous_sequence;	    /* `sequence` before it began */
 	int64_t delivered_generation;	    /* of the last write of objects */
 	int64_t delivered_ms;		    /* when the last delivery began, or last advanced */
 	int64_t asked_ms;

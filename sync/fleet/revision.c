@@ -2,15 +2,11 @@
 #include "sync/fleet/revision.h"
 
 #include "api/reader.h"
-#include "sync/fleet/object_kind.h"
-#include "sync/query/object_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define NAME_MASK UINT64_C(0xffffffffff)
-#define NAMED_REMOVALS_MAX 4
-#define CLUSTER_IP "spec.clusterIP"
 #define POD_QOS_CLASS 9 /* in PodStatus */
 
 enum { ENTRY_KEY = 1, ENTRY_HASH = 2, ENTRY_VALUE = 3 };
@@ -81,7 +77,7 @@ static bool read_object(struct reader *reader, struct revision_object *ret_objec
 		reader->malformed = true;
 		return false;
 	}
-	*ret_object = (struct revision_object){key.bytes, value.bytes, hash.value};
+	*ret_object = (struct revision_object){key.bytes, value.bytes, .hash = hash.value};
 	return true;
 }
 
@@ -106,8 +102,13 @@ struct fleet_revision *revision_decode(struct bytes encoded)
 	if (encoded.size)
 		memcpy(copy, encoded.data, encoded.size);
 	reader = reader_of(bytes_of(copy, encoded.size));
-	while (read_object(&reader, &object))
+	while (read_object(&reader, &object)) {
+		if (!object_facts_read(object.key, object.value, &object.facts)) {
+			free(revision);
+			return NULL;
+		}
 		revision->objects[revision->count++] = object;
+	}
 	qsort(revision->objects, count, sizeof(object), by_key);
 	revision_name(sum, revision->name);
 	return revision;
@@ -121,53 +122,19 @@ const struct revision_object *revision_find(const struct fleet_revision *revisio
 		       by_key);
 }
 
-/* --- removals --------------------------------------------------------------------------------- */
-
-/* A Service that was created again at the fleet apiserver usually has a new cluster IP.  The sites
- * must then delete their Service, which breaks its connections. */
-static bool changes_cluster_ip(const struct revision_object *old, const struct revision_object *new)
+struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
+				    struct bytes key)
 {
-	json_t *a, *b;
-	bool changes;
+	const char *group = (const char *)WORKSPACE_JOIN(work, key).data;
+	const char *slash = strchr(group, '/');
+	const struct revision_object *definition = NULL;
 
-	if (old->hash == new->hash || !key_starts_with(old->key, "services/specs/"))
-		return false;
-	a = stored_json(old->value);
-	b = stored_json(new->value);
-	changes = object_json_text(a, CLUSTER_IP)[0] && object_json_text(b, CLUSTER_IP)[0] &&
-		  !object_json_is(b, CLUSTER_IP, object_json_text(a, CLUSTER_IP));
-	json_decref(a);
-	json_decref(b);
-	return changes;
-}
-
-bool revision_needs_approval(const struct fleet_revision *previous,
-			     const struct fleet_revision *next,
-			     char ret_message[FLEET_MESSAGE_BYTES])
-{
-	char names[FLEET_MESSAGE_BYTES] = "", longer[FLEET_MESSAGE_BYTES];
-	size_t deletable = 0, removed = 0;
-	bool is_disruptive = false;
-
-	for (size_t i = 0; i < previous->count; i++) {
-		struct bytes key = previous->objects[i].key;
-		const struct revision_object *successor = revision_find(next, key);
-
-		if (object_kind_has(key, KIND_NEVER_DELETED))
-			continue;
-		deletable++;
-		if (successor && !changes_cluster_ip(&previous->objects[i], successor))
-			continue;
-		is_disruptive |= successor || object_kind_has(key, KIND_WORKLOAD);
-		if (++removed > NAMED_REMOVALS_MAX)
-			continue;
-		message_set(longer, "%s%s%.*s%s", names, names[0] ? ", " : "", BYTES_ARGS(key),
-			    successor ? " to give it a new cluster IP" : "");
-		TEXT_SET(names, longer);
-	}
-	if (!is_disruptive && removed * 4 <= deletable)
-		return false;
-	message_set(ret_message, "removes %zu of %zu objects (%s%s)", removed, deletable, names,
-		    removed > NAMED_REMOVALS_MAX ? ", ..." : "");
-	return true;
+	if (slash)
+		definition = revision_find(
+			revision,
+			workspace_format(work,
+					 "apiextensions.k8s.io/customresourcedefinitions/%.*s.%.*s",
+					 (int)strcspn(slash + 1, "/"), slash + 1,
+					 (int)(slash - group), group));
+	return definition ? definition->value : BYTES_LITERAL("");
 }

@@ -8,6 +8,7 @@
 #define SYNC_FLEET_REVISION_H
 
 #include "sync/fleet/member.h"
+#include "sync/fleet/object_facts.h"
 
 /* The argument is the sum of the hashes of all members. */
 void revision_name(uint64_t sum, char ret_name[REVISION_NAME_BYTES]);
@@ -16,6 +17,7 @@ struct revision_object {
 	struct bytes key;
 	struct bytes value; /* without the status */
 	uint64_t hash;
+	struct object_facts facts;
 };
 
 struct fleet_revision {
@@ -34,11 +36,8 @@ struct fleet_revision *revision_decode(struct bytes encoded);
 
 const struct revision_object *revision_find(const struct fleet_revision *revision,
 					    struct bytes key);
-
-/* Whether `next` removes a workload or more than a quarter of the objects, or changes a Service's
- * cluster IP.  If it does, the message names the objects. */
-bool revision_needs_approval(const struct fleet_revision *previous,
-			     const struct fleet_revision *next,
-			     char ret_message[FLEET_MESSAGE_BYTES]);
+/* The CustomResourceDefinition of the object, or empty bytes if the revision has none. */
+struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
+				    struct bytes key);
 
 #endif

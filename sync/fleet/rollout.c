@@ -32,6 +32,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 	TEXT_SET(rollout.pending, object_json_text(json, "pending"));
 	rollout.is_pending_approved = json_is_true(json_object_get(json, "pendingApproved"));
 	rollout.has_whole_releases = json_is_true(json_object_get(json, "wholeReleases"));
+	rollout.uninstalling = (uint32_t)object_json_integer(json, "uninstalling");
 	for (size_t i = 0; i < REVISION_HISTORY; i++)
 		TEXT_SET(rollout.history[i],
 			 json_string_value(json_array_get(json_object_get(json, "history"), i)));
@@ -39,6 +40,12 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 		read_stage(json_array_get(stages, i), &rollout.stages[rollout.stage_count++]);
 	json_decref(json);
 	*ret_rollout = rollout;
+}
+
+/* Returns -1 on failure, as Jansson does. */
+static int add_number(json_t *json, const char *name, int64_t number)
+{
+	return number ? json_object_set_new(json, name, json_integer(number)) : 0;
 }
 
 static json_t *write_stage(const struct rollout_stage *stage)
@@ -65,6 +72,7 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 			 "stages", stages);
 	if (rollout->has_whole_releases)
 		failed |= json_object_set_new(json, "wholeReleases", json_true());
+	failed |= add_number(json, "uninstalling", rollout->uninstalling);
 	value = stored_json_print(work, failed ? NULL : json);
 	json_decref(json);
 	return value;

@@ -23,6 +23,7 @@ struct rollout {
 	int64_t sequence;		   /* counts releases; a rollback is one, too */
 	char pending[REVISION_NAME_BYTES]; /* a revision whose removals need approval */
 	bool is_pending_approved;
+	uint32_t uninstalling;	 /* the Helm release that the next revision may remove, or 0 */
 	bool has_whole_releases; /* false if release 0.4.0 made the first revision */
 	char history[REVISION_HISTORY][REVISION_NAME_BYTES]; /* the newest first */
 	struct rollout_stage stages[PLACEMENT_STAGES_MAX];

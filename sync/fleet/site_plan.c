@@ -85,8 +85,12 @@ struct site_changes site_changes_between(struct workspace *work, const struct fl
 			continue;
 		change = add_change(&changes, CHANGE_OBJECT, new->key);
 		change->after = new->value;
-		if (old)
-			change->before = old->value;
+		change->old = old;
+		change->new = new;
+		if (!old)
+			continue;
+		change->before = old->value;
+		change->definition = revision_definition_of(work, target, new->key);
 	}
 	add_namespaces(work, target, &changes);
 	for (size_t i = 0; i < base->count; i++) {
@@ -98,6 +102,7 @@ struct site_changes site_changes_between(struct workspace *work, const struct fl
 			continue;
 		change = add_change(&changes, CHANGE_OBJECT, old->key);
 		change->before = old->value;
+		change->old = old;
 		change->order = ORDER_OF_DELETIONS - change->order;
 	}
 	qsort(changes.list, changes.count, sizeof(*changes.list), by_order);
@@ -141,6 +146,7 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		.before = change->before,
 		.after = change->after,
 		.twin = change->twin.value,
+		.definition = change->definition,
 		.is_reset = delivery->receipt.request == REQUEST_RESET,
 		.replaces_existing = delivery->replaces_existing,
 		.may_recreate = change->may_recreate,
@@ -284,6 +290,8 @@ static void record_progress(const struct site_delivery *delivery, size_t done,
 	receipt->delivered_generation = ++receipt->generation;
 	receipt->delivered_ms = delivery->now_ms;
 	receipt->asked_ms = receipt->late_answers = 0;
+	if (!receipt->applying[0] || is_finished)
+		receipt->previous_sequence = is_finished ? 0 : receipt->sequence;
 	receipt->sequence = delivery->sequence;
 	receipt->progress = is_finished ? 0 : (int64_t)done;
 	/* A removal delivers the empty revision. */

@@ -22,6 +22,8 @@ struct site_change {
 	struct bytes key;
 	struct bytes before; /* empty if the revision does not have the object */
 	struct bytes after;
+	const struct revision_object *old, *new; /* NULL in the same case */
+	struct bytes definition; /* of a custom resource, if the new revision has it */
 	int order;
 	/* The caller sets the following fields before it asks for a plan. */
 	struct kv twin;
