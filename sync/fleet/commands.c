@@ -2,6 +2,7 @@
 #include "sync/fleet/commands.h"
 
 #include "sync/fleet/control.h"
+#include "sync/fleet/object_kind.h"
 
 #include <stdlib.h>
 
@@ -96,14 +97,17 @@ static void report_object(struct workspace *work, const struct revision_object *
 	json_t *fields = json_array(), *json = twin.size ? stored_json(twin) : NULL;
 	bool is_modified = object_is_modified(work, object->key, object->value, twin, fields);
 	struct object_health health = json ? object_health_of(json) : (struct object_health){0};
+	bool is_unknown = twin.size && !json && !object_kind_has(object->key, KIND_NO_STATUS);
+	const char *state = is_unknown ? "Unknown" : object_health_name(health.state);
 
-	if (is_modified || health.state != OBJECT_READY)
-		json_array_append_new(
-			list, json_pack("{ss% ss ss sb sO}", "key", object->key.data,
-					object->key.size, "health",
-					twin.size ? object_health_name(health.state) : "Missing",
-					"reason", health.reason, "modified", is_modified, "fields",
-					fields));
+	if (is_unknown)
+		TEXT_SET(health.reason, "the hub cannot decode the object");
+	if (is_modified || is_unknown || health.state != OBJECT_READY)
+		json_array_append_new(list, json_pack("{ss% ss ss sb sO}", "key", object->key.data,
+						      object->key.size, "health",
+						      twin.size ? state : "Missing", "reason",
+						      health.reason, "modified", is_modified,
+						      "fields", fields));
 	json_decref(fields);
 	json_decref(json);
 }

@@ -7,6 +7,7 @@
 
 #include "shim/base/table.h"
 #include "sync/fleet/controller.h"
+#include "sync/fleet/job_result.h"
 #include "sync/fleet/rollout.h"
 #include "sync/fleet/site_plan.h"
 
@@ -22,7 +23,13 @@ struct live_object {
 	struct bytes key;
 };
 
-enum object_mark { MARK_STALE = 1, MARK_MODIFIED = 2, MARK_PROGRESSING = 4, MARK_FAILED = 8 };
+enum object_mark {
+	MARK_STALE = 1,
+	MARK_MODIFIED = 2,
+	MARK_PROGRESSING = 4,
+	MARK_FAILED = 8,
+	MARK_UNKNOWN = 16
+};
 
 /* A passed revision that the site does not get, because it deletes an object that is back. */
 struct skipped_revision {
@@ -41,6 +48,7 @@ struct site_slot {
 	const struct fleet_revision *marked; /* `marks` has one entry for each of its objects */
 	uint8_t *marks;
 	uint8_t all_marks;
+	struct job_summary jobs;
 	char *blocked;	  /* why; NULL: the site is not blocked */
 	bool is_excluded; /* it is blocked because the hub does not replicate a namespace */
 	struct skipped_revision skipped;

@@ -3,12 +3,13 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_jobs.h"
 #include "sync/fleet/mistakes.h"
 
 #define BATCH_BYTES_MAX (16 * 1024 * 1024) /* of memory for the plans of one batch */
 #define WAIT_MS 2000			   /* for a site that is deleting an object */
 
-enum slot_action { ACTION_NONE, ACTION_ASK, ACTION_WRITE };
+enum slot_action { ACTION_NONE, ACTION_ASK, ACTION_WRITE, ACTION_RECORD };
 
 /* How many more sites of each stage may be asked, and may begin a delivery. */
 struct stage_room {
@@ -90,6 +91,8 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 		return ACTION_NONE;
 	if (cancels_removal(slot))
 		return ACTION_ASK;
+	if (slot->jobs.has_success && !receipt->applying[0])
+		return ACTION_RECORD;
 	if (slot->blocked || !find_target(slot, &target))
 		return ACTION_NONE;
 	if (receipt->applying[0])
@@ -107,6 +110,8 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 
 static bool has_room(struct stage_room *room, const struct site_slot *slot, enum slot_action action)
 {
+	if (action == ACTION_RECORD)
+		return true;
 	if (action == ACTION_ASK)
 		return slot->site->is_disconnected || cancels_removal(slot) ||
 		       take_room(room->asks, slot);
@@ -143,7 +148,7 @@ static void choose_sites(struct delivery_batch *batch)
 	const struct tracked_placement *placement = batch->placement;
 	struct stage_room room = batch->room;
 
-	for (enum slot_action action = ACTION_WRITE; action != ACTION_NONE; action--)
+	for (enum slot_action action = ACTION_RECORD; action != ACTION_NONE; action--)
 		for (size_t i = 0; i < placement->slot_count && batch->view_count < CONTROL_BATCH;
 		     i++) {
 			const struct site_slot *slot = placement->slots[i];
@@ -240,8 +245,12 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 	delivery = control_delivery(controller, slot, view);
 	if (cancels_removal(slot))
 		delivery.receipt.request = REQUEST_NONE;
-	is_planned = action == ACTION_ASK ? plan_question(controller, work, &delivery, &plan)
-					  : plan_objects(controller, work, slot, &delivery, &plan);
+	if (action == ACTION_RECORD)
+		is_planned = control_plan_results(controller, work, slot, &delivery, &plan);
+	else if (action == ACTION_ASK)
+		is_planned = plan_question(controller, work, &delivery, &plan);
+	else
+		is_planned = plan_objects(controller, work, slot, &delivery, &plan);
 	/* The site's stage holds only while its inputs are unchanged. */
 	if (is_planned && (action == ACTION_WRITE || cancels_removal(slot)) &&
 	    !slot->receipt.applying[0] && !fleet_mistake(NO_FENCE)) {

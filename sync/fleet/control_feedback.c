@@ -73,6 +73,15 @@ static struct bytes status_while_open(struct workspace *work, struct bytes deplo
 						     : BYTES_LITERAL("");
 }
 
+/* A ready site lacks such an object only if the object has succeeded, or did not have to run. */
+static bool has_run(const struct site_slot *source, struct bytes key)
+{
+	const struct revision_object *object =
+		source->marked ? revision_find(source->marked, key) : NULL;
+
+	return object && (object->facts.is_hook_run || key_starts_with(key, "jobs/"));
+}
+
 /* false: the copy must be tried again. */
 static bool copy_object(struct fleet_controller *controller, struct workspace *work,
 			const struct tracked_placement *placement, const struct site_slot *source,
@@ -93,6 +102,8 @@ static bool copy_object(struct fleet_controller *controller, struct workspace *w
 		value = status_while_open(work, kvs[0].value);
 	else if (has_health(kvs[1].value, OBJECT_READY))
 		value = status_copy(work, kvs[0].value, kvs[1].value);
+	else if (source && !kvs[1].mod_revision && has_run(source, key))
+		value = status_copy_succeeded(work, kvs[0].value);
 	if (!value.size)
 		return true;
 	control_fence(&draft, placement);

@@ -4,6 +4,7 @@
  * An object is read again only after the watch has reported it, or a revision has changed it. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_jobs.h"
 #include "sync/fleet/object_kind.h"
 
 #include <stdlib.h>
@@ -21,7 +22,8 @@ void control_note_twin_key(struct fleet_controller *controller, struct tracked_s
 
 		if (object)
 			slot->marks[object - slot->marked->objects] |= MARK_STALE;
-		matters |= object || slot->blocked;
+		matters |= object || slot->blocked ||
+			   (slot->receipt.awaited.count && object_kind_has(key, KIND_RUNS_ONCE));
 	}
 	if (matters)
 		control_queue_site(controller, site);
@@ -61,7 +63,13 @@ static uint8_t mark_of(struct workspace *work, const struct revision_object *obj
 	if (!twin.size || object_kind_has(object->key, KIND_NO_STATUS))
 		return mark;
 	json = stored_json(twin);
-	health = json ? object_health_of(json).state : OBJECT_READY;
+	if (!json)
+		return mark | MARK_PROGRESSING | MARK_UNKNOWN;
+	health = object_health_of(json).state;
+	/* A site that did not take the APIService never reports on it. */
+	if (key_starts_with(object->key, "apiregistration.k8s.io/apiservices/") &&
+	    !object_json_condition(json, "Available"))
+		health = OBJECT_PROGRESSING;
 	json_decref(json);
 	return mark | (health == OBJECT_FAILED	      ? MARK_FAILED
 		       : health == OBJECT_PROGRESSING ? MARK_PROGRESSING
@@ -99,6 +107,7 @@ void control_examine(struct fleet_controller *controller, struct site_slot *slot
 	const struct fleet_revision *revision;
 
 	slot->all_marks = MARK_STALE;
+	control_examine_jobs(controller, slot);
 	if (slot->stage == PLACEMENT_NO_STAGE || !receipt_confirms(&slot->receipt, current))
 		return;
 	revision = control_revision(controller, slot->placement, current);
@@ -124,6 +133,15 @@ bool control_needs_refresh(const struct site_slot *slot)
 					     strcmp(slot->receipt.values, slot->site->values) != 0);
 }
 
+static enum object_health_state health_of(const struct site_slot *slot)
+{
+	if ((slot->all_marks & MARK_FAILED) || slot->jobs.worst > JOB_RUNNING)
+		return OBJECT_FAILED;
+	return (slot->all_marks & (MARK_PROGRESSING | MARK_STALE)) || slot->jobs.worst
+		       ? OBJECT_PROGRESSING
+		       : OBJECT_READY;
+}
+
 static enum delivery_state state_of(const struct fleet_controller *controller,
 				    const struct site_slot *slot)
 {
@@ -137,9 +155,7 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.is_blocked = slot->blocked != NULL,
 		.is_excluded = slot->is_excluded,
 		.needs_refresh = control_needs_refresh(slot),
-		.health = slot->all_marks & MARK_FAILED			      ? OBJECT_FAILED
-			  : slot->all_marks & (MARK_PROGRESSING | MARK_STALE) ? OBJECT_PROGRESSING
-									      : OBJECT_READY,
+		.health = health_of(slot),
 		.is_modified = slot->all_marks & MARK_MODIFIED,
 	};
 
@@ -202,8 +218,14 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    slot->site->is_disconnected	   ? ", and is disconnected"
 			    : slot->site->has_held_changes ? ", and has changes pending approval"
 							   : "");
+	else if (control_describe_jobs(slot, message))
+		return;
 	else if (has_failed)
 		message_set(message, "%.*s has failed", BYTES_ARGS(key));
+	else if (slot->all_marks & MARK_UNKNOWN)
+		message_set(message,
+			    "The health of %.*s is unknown, because the hub cannot decode it",
+			    BYTES_ARGS(first_marked(slot, MARK_UNKNOWN)));
 	else if (!(slot->all_marks & MARK_PROGRESSING) && !receipt_is_checked(&slot->receipt))
 		message_set(
 			message,

@@ -127,6 +127,13 @@ static bool check_site(struct fleet_controller *controller, struct workspace *wo
 	return site_plan_check(work, delivery, message);
 }
 
+static void forget_removed_jobs(struct id_list *awaited, const struct fleet_revision *target)
+{
+	for (uint32_t i = awaited->count; i--;)
+		if (!revision_find_identity(target, awaited->ids[i]))
+			id_list_remove(awaited, awaited->ids[i]);
+}
+
 static bool prepare(struct fleet_controller *controller, struct workspace *work,
 		    struct site_slot *slot, struct site_delivery *delivery, char *message)
 {
@@ -147,6 +154,7 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 			delivery->placement, delivery->site);
 		return false;
 	}
+	forget_removed_jobs(&delivery->receipt.awaited, revisions.target);
 	delivery->changes = site_changes_between(work, revisions.base, revisions.target,
 						 receipt->request == REQUEST_RESET);
 	return read_twins(controller, work, slot, delivery) &&

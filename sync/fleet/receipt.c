@@ -8,6 +8,7 @@
 #define RECEIPT_LABEL "kedge.dev/receipt"
 #define REQUEST_ANNOTATION "kedge.dev/request"
 #define CHECKED_ANNOTATION "kedge.dev/checked-generation"
+#define AWAITED_ANNOTATION "kedge.dev/awaited"
 #define HELD_ANNOTATION "kedge.dev/held"
 
 const char *const delivery_state_names[DELIVERY_STATES] = {
@@ -84,6 +85,8 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 	for (enum receipt_request i = REQUEST_RESET; i <= REQUEST_REMOVE; i++)
 		if (text_equals(request, request_names[i]))
 			receipt.request = i;
+	receipt.awaited =
+		id_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));
 	receipt.checked_generation = stored_annotation_number(work, &object, CHECKED_ANNOTATION);
 	receipt.has_held = stored_entry(work, &object, "annotations", HELD_ANNOTATION).size;
 	receipt.generation = stored_generation(&object);
@@ -149,6 +152,7 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 	}
 	stored_edit_annotate(&edit, REQUEST_ANNOTATION,
 			     bytes_of_string(request_names[receipt->request]));
+	stored_edit_annotate(&edit, AWAITED_ANNOTATION, id_list_write(work, &receipt->awaited));
 	stored_edit_set_generation(&edit, receipt->generation);
 	return stored_edit_finish(&edit);
 }

@@ -8,6 +8,7 @@
 #ifndef SYNC_FLEET_RECEIPT_H
 #define SYNC_FLEET_RECEIPT_H
 
+#include "sync/fleet/id_list.h"
 #include "sync/fleet/stored.h"
 #include "sync/query/object_health.h"
 
@@ -34,6 +35,7 @@ struct receipt {
 	int64_t replaced;		  /* objects whose local value was saved and replaced */
 	char values[REVISION_NAME_BYTES]; /* a hash of the ConfigMap `site` */
 	enum receipt_request request;
+	struct id_list awaited; /* the identities of Jobs that have not been seen to succeed */
 	/* The controller only reads these two. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	bool has_held;		    /* it found some, and has had some ever since */

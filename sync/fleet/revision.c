@@ -122,6 +122,15 @@ const struct revision_object *revision_find(const struct fleet_revision *revisio
 		       by_key);
 }
 
+const struct revision_object *revision_find_identity(const struct fleet_revision *revision,
+						     uint32_t identity)
+{
+	for (size_t i = 0; i < revision->count; i++)
+		if (revision->objects[i].facts.identity == identity)
+			return &revision->objects[i];
+	return NULL;
+}
+
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
 				    struct bytes key)
 {

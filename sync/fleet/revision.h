@@ -36,6 +36,8 @@ struct fleet_revision *revision_decode(struct bytes encoded);
 
 const struct revision_object *revision_find(const struct fleet_revision *revision,
 					    struct bytes key);
+const struct revision_object *revision_find_identity(const struct fleet_revision *revision,
+						     uint32_t identity);
 /* The CustomResourceDefinition of the object, or empty bytes if the revision has none. */
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
 				    struct bytes key);

@@ -2,8 +2,10 @@
 #include "sync/fleet/site_plan.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/fleet/job_result.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
+#include "sync/fleet/object_update.h"
 
 #include <stdlib.h>
 
@@ -136,6 +138,21 @@ static struct merge_outcome ensure_namespace(struct workspace *work,
 	};
 }
 
+/* A reset runs a failed Job again.  The merge does so for a Job whose UID has changed. */
+static struct bytes base_of(struct workspace *work, const struct site_delivery *delivery,
+			    const struct site_change *change)
+{
+	struct stored_object old;
+
+	if (delivery->receipt.request != REQUEST_RESET || !change->old || !change->new ||
+	    !id_list_has(&delivery->receipt.awaited, change->new->facts.identity) ||
+	    job_result_of(change->twin.value) != JOB_FAILED ||
+	    !stored_open(work, change->before, &old))
+		return change->before;
+	return stored_replace_uid(work, change->before, old.object.uid,
+				  stored_new_uid(work, old.object.uid));
+}
+
 static struct merge_outcome decide(struct workspace *work, const struct site_delivery *delivery,
 				   const struct site_change *change)
 {
@@ -143,7 +160,7 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		.rules = delivery->rules,
 		.site = delivery->site,
 		.key = change->key,
-		.before = change->before,
+		.before = base_of(work, delivery, change),
 		.after = change->after,
 		.twin = change->twin.value,
 		.definition = change->definition,
@@ -238,6 +255,17 @@ static void save_replaced(const struct site_delivery *delivery, const struct sit
 	plan->receipt.replaced++;
 }
 
+/* A Job that does not fit into the list never gets its time to live, so its result stays too. */
+static struct bytes await_job(const struct site_change *change, struct bytes value,
+			      struct site_plan *plan)
+{
+	if (!change->new || !change->after.size || !key_starts_with(change->key, "jobs/") ||
+	    job_result_of(value) == JOB_SUCCEEDED)
+		return value;
+	id_list_add(&plan->receipt.awaited, change->new->facts.identity);
+	return object_job_set_ttl(plan->txn.work, value, -1);
+}
+
 static void add_outcome(const struct site_delivery *delivery, const struct site_change *change,
 			const struct merge_outcome *outcome, struct site_plan *plan)
 {
@@ -251,7 +279,7 @@ static void add_outcome(const struct site_delivery *delivery, const struct site_
 	if (outcome->replaces_local)
 		save_replaced(delivery, change, plan);
 	if (outcome->action == MERGE_PUT)
-		txn_draft_put(&plan->txn, key, outcome->value);
+		txn_draft_put(&plan->txn, key, await_job(change, outcome->value, plan));
 	else
 		txn_draft_delete(&plan->txn, key);
 }
