@@ -314,13 +314,28 @@ static const char *refuse_request(const struct site_slot *slot, enum receipt_req
 	if (request == REQUEST_REMOVE && is_selected)
 		return "the Placement selects the site, and would deliver the objects again. "
 		       "Change the site's labels or delete the Placement first";
-	if (request == REQUEST_RESET && !is_selected)
+	if (request != REQUEST_REMOVE && !is_selected)
 		return "the Placement does not select the site";
 	if (!slot->receipt.generation)
 		return "the site has no readable receipt of this Placement";
 	if (request == REQUEST_REMOVE && slot->receipt.applying[0])
 		return "a delivery or removal is in progress. Try again when it has finished";
 	return NULL;
+}
+
+static void skip_hooks(struct fleet_controller *controller, struct tracked_placement *placement,
+		       struct receipt *receipt)
+{
+	const struct fleet_revision *revision =
+		control_revision(controller, placement,
+				 receipt->applying[0] ? receipt->applying : receipt->revision);
+
+	receipt->request = REQUEST_RESET;
+	receipt->hook_sequence = hook_log_end(&placement->rollout.hooks);
+	receipt->installing.count = 0;
+	for (size_t i = 0; revision && i < revision->count; i++)
+		if (revision->objects[i].facts.is_hook_run)
+			id_list_remove(&receipt->awaited, revision->objects[i].facts.identity);
 }
 
 static enum attempt try_request(struct fleet_controller *controller, struct workspace *work,
@@ -344,6 +359,8 @@ static enum attempt try_request(struct fleet_controller *controller, struct work
 		return ATTEMPT_REFUSED;
 	delivery = control_delivery(controller, slot, &view);
 	delivery.receipt.request = request;
+	if (request == REQUEST_SKIP_HOOKS)
+		skip_hooks(controller, placement, &delivery.receipt);
 	/* A reset has another list of changes, so a delivery in progress starts again. */
 	delivery.receipt.progress = 0;
 	if (!control_revision(controller, placement, delivery.receipt.applying))

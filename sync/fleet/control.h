@@ -210,6 +210,13 @@ struct bytes control_released_version(struct fleet_controller *controller,
 /* Stores the live objects as they were at a revision of the store, unless they are stored. */
 bool control_save_revision(struct fleet_controller *controller, struct tracked_placement *placement,
 			   int64_t store_revision);
+/* Returns the cached copy of a revision that need not be stored, or NULL. */
+const struct fleet_revision *control_cache_revision(struct tracked_placement *placement,
+						    const struct fleet_revision *revision);
+/* Stores the revision unless it is stored, and adds the condition that it stays so. */
+bool control_require_revision(struct fleet_controller *controller,
+			      const struct tracked_placement *placement,
+			      const struct fleet_revision *revision, struct txn_draft *draft);
 void control_clean_revisions(struct fleet_controller *controller,
 			     struct tracked_placement *placement);
 

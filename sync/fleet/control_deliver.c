@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_jobs.h"
 #include "sync/fleet/mistakes.h"
 
@@ -52,6 +53,9 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 	if (slot->stage == PLACEMENT_NO_STAGE)
 		return is_removal || (fleet_mistake(PRUNE_UNSELECTED) && receipt->revision[0]);
 	if (placement->spec.is_paused || !placement->rollout.current[0])
+		return false;
+	if (hook_log_is_awaited(&placement->rollout.hooks, receipt) &&
+	    receipt->request != REQUEST_RESET)
 		return false;
 	*ret_target = rollout_target_of(&placement->rollout, (size_t)slot->stage, receipt);
 	if (is_skipped(slot, ret_target->revision))
@@ -197,7 +201,8 @@ static bool begins_undone_deletion(const struct fleet_controller *controller,
 		const struct live_object *object;
 
 		if (change->kind != CHANGE_OBJECT || change->after.size ||
-		    !change->twin.mod_revision || change->is_foreign)
+		    !change->twin.mod_revision || change->is_foreign ||
+		    (change->old && change->old->facts.is_hook))
 			continue;
 		object = control_find_object(controller, change->key);
 		if (object && !object->member.is_terminating &&
@@ -225,6 +230,7 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 	if (plan->kind == PLAN_BLOCKED)
 		control_block(slot, plan->message);
 	return plan->kind == PLAN_WRITE &&
+	       control_plan_hooks(controller, slot->placement, delivery, plan) &&
 	       (!plan->saves.put_count || control_commit_one(controller, &plan->saves));
 }
 

@@ -129,8 +129,13 @@ void control_examine(struct fleet_controller *controller, struct site_slot *slot
 
 bool control_needs_refresh(const struct site_slot *slot)
 {
-	return slot->receipt.revision[0] && (slot->receipt.request == REQUEST_RESET ||
-					     strcmp(slot->receipt.values, slot->site->values) != 0);
+	const struct rollout *rollout = &slot->placement->rollout;
+
+	return slot->receipt.revision[0] &&
+	       ((!strcmp(slot->receipt.revision, rollout->current) &&
+		 hook_log_is_ahead(&rollout->hooks, &slot->receipt, rollout->sequence)) ||
+		slot->receipt.request == REQUEST_RESET ||
+		strcmp(slot->receipt.values, slot->site->values) != 0);
 }
 
 static enum object_health_state health_of(const struct site_slot *slot)
@@ -155,6 +160,8 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.is_blocked = slot->blocked != NULL,
 		.is_excluded = slot->is_excluded,
 		.needs_refresh = control_needs_refresh(slot),
+		.is_catching_up =
+			hook_log_is_awaited(&slot->placement->rollout.hooks, &slot->receipt),
 		.health = health_of(slot),
 		.is_modified = slot->all_marks & MARK_MODIFIED,
 	};

@@ -2,6 +2,7 @@
 /* control_prepare.c - reads what the plan for one site needs, and checks whether it is blocked. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_removals.h"
 #include "sync/fleet/site_checks.h"
 
@@ -60,6 +61,7 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 				control_released_version(controller, slot->site, &changes[i]);
 	}
 	control_permit_changes(controller, work, slot->placement, delivery);
+	control_omit_hooks(delivery);
 	return kvs != NULL;
 }
 
@@ -87,15 +89,8 @@ static bool writes_resource(const struct site_changes *changes, const char *reso
 	return false;
 }
 
-/* The two revisions of a delivery. */
-struct revision_pair {
-	const struct fleet_revision *base;
-	const struct fleet_revision *target;
-};
-
 static bool check_site(struct fleet_controller *controller, struct workspace *work,
-		       const struct site_delivery *delivery, struct revision_pair revisions,
-		       char *message)
+		       const struct site_delivery *delivery, char *message)
 {
 	const struct tracked_site *site =
 		control_find_site(controller, bytes_of_string(delivery->site));
@@ -103,10 +98,10 @@ static bool check_site(struct fleet_controller *controller, struct workspace *wo
 	const char *namespaces = json_string_value(site->namespaces);
 	const struct range_result *found;
 
-	if (namespaces && !site_check_namespaces(delivery->rules, namespaces, revisions.target,
+	if (namespaces && !site_check_namespaces(delivery->rules, namespaces, delivery->target,
 						 delivery->site, message))
 		return false;
-	if (minor && revisions.target->count) {
+	if (minor && delivery->target->count) {
 		found = read_resource(controller, work, delivery->site, "minions/", NODES_MAX);
 		if (!found || !site_check_version(found, minor, message))
 			return false;
@@ -121,7 +116,7 @@ static bool check_site(struct fleet_controller *controller, struct workspace *wo
 		found = read_resource(controller, work, delivery->site, "services/specs/",
 				      SERVICES_MAX);
 		if (!found ||
-		    !site_check_addresses(found, revisions.base, revisions.target, message))
+		    !site_check_addresses(found, delivery->base, delivery->target, message))
 			return false;
 	}
 	return site_plan_check(work, delivery, message);
@@ -138,27 +133,29 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 		    struct site_slot *slot, struct site_delivery *delivery, char *message)
 {
 	const struct receipt *receipt = &delivery->receipt;
-	struct revision_pair revisions = {
-		control_revision(controller, slot->placement, receipt->revision),
-		control_revision(controller, slot->placement, delivery->revision)};
 
-	if (!revisions.base && receipt->request == REQUEST_RESET)
-		revisions.base = &revision_empty;
-	if (!revisions.base || !revisions.target) {
+	delivery->base = control_revision(controller, slot->placement, receipt->revision);
+	delivery->target = control_revision(controller, slot->placement, delivery->revision);
+	if (!delivery->base && receipt->request == REQUEST_RESET)
+		delivery->base = &revision_empty;
+	if (!delivery->base || !delivery->target) {
 		message_set(
 			message,
 			"The site has revision %s, which the hub does not know. The hub may "
 			"have been restored from a backup. Apply the manifests of that revision, "
 			"or run: kedge fleet reset %s --site %s",
-			revisions.base ? delivery->revision : receipt->revision,
+			delivery->base ? delivery->revision : receipt->revision,
 			delivery->placement, delivery->site);
 		return false;
 	}
-	forget_removed_jobs(&delivery->receipt.awaited, revisions.target);
-	delivery->changes = site_changes_between(work, revisions.base, revisions.target,
+	if (!receipt->applying[0] && delivery->revision[0] &&
+	    !control_route_hooks(controller, work, slot->placement, delivery, message))
+		return false;
+	forget_removed_jobs(&delivery->receipt.awaited, delivery->target);
+	delivery->changes = site_changes_between(work, delivery->base, delivery->target,
 						 receipt->request == REQUEST_RESET);
 	return read_twins(controller, work, slot, delivery) &&
-	       (receipt->applying[0] || check_site(controller, work, delivery, revisions, message));
+	       (receipt->applying[0] || check_site(controller, work, delivery, message));
 }
 
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,

@@ -190,6 +190,7 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 				is_approved(placement) || rollout.uninstalling, draft);
 	rollout_release(&rollout, placement->live);
 	rollout.uninstalling = removals->uninstalling;
+	hook_log_note_uninstalls(&rollout.hooks, removals->previous, removals->next);
 	if (!control_save_rollout(controller, placement, &rollout, draft))
 		return "Collecting";
 	log_info("fleet: released a revision", LOG_STRING("placement", placement->name),

@@ -6,6 +6,8 @@
  * of two controllers never mix. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_hooks.h"
+
 #include <stdlib.h>
 
 #define CLEANUP_PAUSE_MS 60000
@@ -38,21 +40,24 @@ static struct fleet_revision *load(struct fleet_controller *controller, struct w
 	return revision_decode(workspace_join(work, parts, count));
 }
 
-const struct fleet_revision *control_revision(struct fleet_controller *controller,
-					      struct tracked_placement *placement, const char *name)
+static const struct fleet_revision *find_cached(const struct tracked_placement *placement,
+						const char *name)
 {
-	struct fleet_revision *revision;
-	struct cached_revision *cached;
-	struct workspace work;
-
 	if (!name[strspn(name, "0")])
 		return &revision_empty;
-	for (cached = placement->revisions; cached; cached = cached->next)
+	for (const struct cached_revision *cached = placement->revisions; cached;
+	     cached = cached->next)
 		if (!strcmp(cached->revision->name, name))
 			return cached->revision;
-	workspace_init(&work);
-	revision = load(controller, &work, control_revision_key(&work, placement, name));
-	workspace_fini(&work);
+	return NULL;
+}
+
+/* Takes over the revision, which may be NULL. */
+static const struct fleet_revision *add_cached(struct tracked_placement *placement,
+					       const char *name, struct fleet_revision *revision)
+{
+	struct cached_revision *cached;
+
 	if (!revision || strcmp(revision->name, name) != 0 || !(cached = malloc(sizeof(*cached)))) {
 		free(revision);
 		return NULL;
@@ -60,6 +65,39 @@ const struct fleet_revision *control_revision(struct fleet_controller *controlle
 	*cached = (struct cached_revision){placement->revisions, revision};
 	placement->revisions = cached;
 	return revision;
+}
+
+const struct fleet_revision *control_revision(struct fleet_controller *controller,
+					      struct tracked_placement *placement, const char *name)
+{
+	const struct fleet_revision *revision = find_cached(placement, name);
+	struct workspace work;
+
+	if (revision)
+		return revision;
+	workspace_init(&work);
+	revision =
+		add_cached(placement, name,
+			   load(controller, &work, control_revision_key(&work, placement, name)));
+	workspace_fini(&work);
+	return revision;
+}
+
+const struct fleet_revision *control_cache_revision(struct tracked_placement *placement,
+						    const struct fleet_revision *revision)
+{
+	const struct fleet_revision *cached = find_cached(placement, revision->name);
+	struct workspace work;
+	struct bytes encoded;
+
+	if (cached)
+		return cached;
+	workspace_init(&work);
+	encoded = revision_encode(&work, revision);
+	cached = work.failed ? NULL
+			     : add_cached(placement, revision->name, revision_decode(encoded));
+	workspace_fini(&work);
+	return cached;
 }
 
 static struct bytes find_version(struct fleet_controller *controller, struct workspace *work,
@@ -137,8 +175,9 @@ static struct bytes encode_live(struct fleet_controller *controller, struct work
 	return BYTES_LITERAL("");
 }
 
-static bool save_parts(struct fleet_controller *controller, struct workspace *work,
-		       const struct kv *header, struct bytes encoded)
+/* Returns the new mod revision of the header, or 0. */
+static int64_t save_parts(struct fleet_controller *controller, struct workspace *work,
+			  const struct kv *header, struct bytes encoded)
 {
 	size_t count = (encoded.size + FLEET_TXN_BYTES_MAX - 1) / FLEET_TXN_BYTES_MAX;
 	int64_t revision = header->mod_revision;
@@ -157,9 +196,9 @@ static bool save_parts(struct fleet_controller *controller, struct workspace *wo
 			      workspace_format(work, "%zu", is_last ? count : 0));
 		revision = control_commit_one(controller, &draft);
 		if (!revision)
-			return false;
+			return 0;
 	}
-	return count > 0;
+	return count ? revision : 0;
 }
 
 bool control_save_revision(struct fleet_controller *controller, struct tracked_placement *placement,
@@ -184,6 +223,21 @@ bool control_save_revision(struct fleet_controller *controller, struct tracked_p
 	return is_saved;
 }
 
+bool control_require_revision(struct fleet_controller *controller,
+			      const struct tracked_placement *placement,
+			      const struct fleet_revision *revision, struct txn_draft *draft)
+{
+	struct workspace *work = draft->work;
+	struct bytes key = control_revision_key(work, placement, revision->name);
+	const struct kv *header = control_get(controller, work, &key, 1, 0);
+	int64_t stored = header ? header->mod_revision : 0;
+
+	if (header && !parts_in(header, work))
+		stored = save_parts(controller, work, header, revision_encode(work, revision));
+	txn_draft_require(draft, key, stored);
+	return stored != 0;
+}
+
 /* --- cleaning up ------------------------------------------------------------------------------ */
 
 static bool is_used(const struct tracked_placement *placement, const char *name, bool in_memory)
@@ -199,6 +253,7 @@ static bool is_used(const struct tracked_placement *placement, const char *name,
 	if (!placement->spec_revision && !placement->slot_count)
 		return false;
 	return !strcmp(placement->live, name) ||
+	       !strcmp(hook_log_last(&placement->rollout.hooks), name) ||
 	       (in_memory ? !strcmp(placement->rollout.current, name)
 			  : rollout_refers_to(&placement->rollout, name));
 }
@@ -237,6 +292,20 @@ static size_t delete_if_unused(struct fleet_controller *controller, struct works
 	return size ? size : 1;
 }
 
+/* Only a receipt refers to an intermediate revision, and the cached receipt may be one write old. */
+static bool may_begin_hook(const struct fleet_controller *controller,
+			   const struct tracked_placement *placement)
+{
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct receipt *receipt = &placement->slots[i]->receipt;
+
+		if (hook_log_is_ahead(&placement->rollout.hooks, receipt, INT64_MAX) &&
+		    receipt_is_fresh(receipt, controller->now_ms))
+			return true;
+	}
+	return false;
+}
+
 void control_clean_revisions(struct fleet_controller *controller,
 			     struct tracked_placement *placement)
 {
@@ -249,6 +318,8 @@ void control_clean_revisions(struct fleet_controller *controller,
 		return;
 	placement->next_cleanup_ms = controller->now_ms + CLEANUP_PAUSE_MS;
 	trim_cache(placement);
+	if (may_begin_hook(controller, placement))
+		return;
 	workspace_init(&work);
 	range = control_prefix(&work, control_revision_key(&work, placement, ""));
 	range.keys_only = true;
@@ -256,7 +327,8 @@ void control_clean_revisions(struct fleet_controller *controller,
 	for (size_t i = 0; keys && i < keys->kv_count;)
 		i += delete_if_unused(controller, &work, placement, keys->kvs + i,
 				      keys->kv_count - i);
-	if (keys && !keys->kv_count && !placement->spec_revision && !placement->slot_count) {
+	if (control_clean_installed(controller, &work, placement) && keys && !keys->kv_count &&
+	    !placement->spec_revision && !placement->slot_count) {
 		control_fence(&draft, placement);
 		txn_draft_delete(&draft, control_rollout_key(&work, placement));
 		txn_draft_delete(&draft,

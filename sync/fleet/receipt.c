@@ -9,6 +9,7 @@
 #define REQUEST_ANNOTATION "kedge.dev/request"
 #define CHECKED_ANNOTATION "kedge.dev/checked-generation"
 #define AWAITED_ANNOTATION "kedge.dev/awaited"
+#define INSTALLING_ANNOTATION "kedge.dev/installing"
 #define HELD_ANNOTATION "kedge.dev/held"
 
 const char *const delivery_state_names[DELIVERY_STATES] = {
@@ -33,6 +34,7 @@ static const struct {
 } annotations[] = {
 	{"kedge.dev/revision", offsetof(struct receipt, revision), false},
 	{"kedge.dev/sequence", offsetof(struct receipt, sequence), true},
+	{"kedge.dev/hook-sequence", offsetof(struct receipt, hook_sequence), true},
 	{"kedge.dev/applying", offsetof(struct receipt, applying), false},
 	{"kedge.dev/progress", offsetof(struct receipt, progress), true},
 	{"kedge.dev/previous-sequence", offsetof(struct receipt, previous_sequence), true},
@@ -87,6 +89,8 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 			receipt.request = i;
 	receipt.awaited =
 		id_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));
+	receipt.installing = id_list_read(
+		work, stored_entry(work, &object, "annotations", INSTALLING_ANNOTATION));
 	receipt.checked_generation = stored_annotation_number(work, &object, CHECKED_ANNOTATION);
 	receipt.has_held = stored_entry(work, &object, "annotations", HELD_ANNOTATION).size;
 	receipt.generation = stored_generation(&object);
@@ -153,6 +157,8 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 	stored_edit_annotate(&edit, REQUEST_ANNOTATION,
 			     bytes_of_string(request_names[receipt->request]));
 	stored_edit_annotate(&edit, AWAITED_ANNOTATION, id_list_write(work, &receipt->awaited));
+	stored_edit_annotate(&edit, INSTALLING_ANNOTATION,
+			     id_list_write(work, &receipt->installing));
 	stored_edit_set_generation(&edit, receipt->generation);
 	return stored_edit_finish(&edit);
 }
@@ -224,6 +230,14 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 		return DELIVERY_AWAY;
 	if (facts->is_blocked)
 		return DELIVERY_BLOCKED;
+	if (facts->is_catching_up && (facts->has_held_changes || receipt->has_held))
+		return DELIVERY_HELD;
+	if (facts->is_catching_up)
+		return facts->health == OBJECT_FAILED ||
+				       llabs(facts->now_ms - receipt->delivered_ms) >
+					       facts->deadline_ms
+			       ? DELIVERY_FAILED
+			       : DELIVERY_PROGRESSING;
 	if (receipt_is_asked(receipt) && !receipt_is_answered(receipt) &&
 	    !receipt_is_fresh(receipt, facts->now_ms))
 		return facts->has_held_changes ? DELIVERY_HELD : DELIVERY_AWAY;

@@ -17,7 +17,12 @@
 #define RECEIPT_GRACE_MS 30000 /* how long after a delivery a failed object does not count */
 #define RECEIPT_BACKOFF_MAX 4  /* that time doubles this often for a site that answers slowly */
 
-enum receipt_request { REQUEST_NONE, REQUEST_RESET, REQUEST_REMOVE };
+enum receipt_request {
+	REQUEST_NONE,
+	REQUEST_RESET,
+	REQUEST_REMOVE,
+	REQUEST_SKIP_HOOKS, /* a reset that leaves out missed hooks; it is stored as a reset */
+};
 
 struct receipt {
 	int64_t generation; /* 0: there is no receipt */
@@ -35,7 +40,9 @@ struct receipt {
 	int64_t replaced;		  /* objects whose local value was saved and replaced */
 	char values[REVISION_NAME_BYTES]; /* a hash of the ConfigMap `site` */
 	enum receipt_request request;
-	struct id_list awaited; /* the identities of Jobs that have not been seen to succeed */
+	struct id_list awaited;	   /* the identities of Jobs that have not been seen to succeed */
+	struct id_list installing; /* the sources of the install hooks that have yet to run */
+	int64_t hook_sequence;	   /* see hook_log_position() */
 	/* The controller only reads these two. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	bool has_held;		    /* it found some, and has had some ever since */
@@ -97,9 +104,10 @@ struct delivery_facts {
 	bool is_disconnected;  /* according to the Site object */
 	bool has_held_changes; /* the same; false proves nothing, because that object lags */
 	bool is_blocked;
-	bool is_excluded;   /* it is blocked even if it has the revision */
-	bool needs_refresh; /* its values have changed, or a reset was requested */
-	/* Of the objects; known only if the receipt confirms the revision. */
+	bool is_excluded;    /* it is blocked even if it has the revision */
+	bool needs_refresh;  /* its values have changed, or a reset was requested */
+	bool is_catching_up; /* it runs a hook that it has missed */
+			     /* Of the objects; known only if the receipt confirms the revision. */
 	enum object_health_state health;
 	bool is_modified;
 };

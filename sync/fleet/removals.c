@@ -73,12 +73,10 @@ static struct bytes describe(struct workspace *work, const struct removal_tally 
 static const struct revision_object *find_delete_hook(struct removals *removals, uint32_t approved)
 {
 	for (size_t i = 0; i < removals->next->count; i++) {
-		const struct revision_object *hook = &removals->next->objects[i], *old;
+		const struct revision_object *hook = &removals->next->objects[i];
 
-		if (!hook->facts.is_delete_hook || !object_kind_has(hook->key, KIND_WORKLOAD))
-			continue;
-		old = revision_find(removals->previous, hook->key);
-		if (old && old->facts.identity == hook->facts.identity)
+		if (!hook->facts.is_delete_hook || !object_kind_has(hook->key, KIND_WORKLOAD) ||
+		    revision_has_same(removals->previous, hook))
 			continue;
 		removals->uninstalling = hook->facts.release;
 		if (!approved || hook->facts.release != approved)

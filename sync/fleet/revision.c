@@ -42,11 +42,30 @@ static void add_pod_status(struct stored_edit *edit, const struct stored_object 
 	stored_edit_add(edit, &(struct column){rest->id, status});
 }
 
+static struct bytes encode_entry(struct workspace *work, struct bytes key, uint64_t hash,
+				 struct bytes value)
+{
+	return WORKSPACE_JOIN(work, workspace_field(work, ENTRY_KEY, key),
+			      workspace_number(work, ENTRY_HASH, (int64_t)hash),
+			      workspace_field(work, ENTRY_VALUE, value));
+}
+
+struct bytes revision_encode(struct workspace *work, const struct fleet_revision *revision)
+{
+	struct bytes *entries = workspace_array(work, revision->count, sizeof(*entries));
+
+	for (size_t i = 0; entries && i < revision->count; i++) {
+		const struct revision_object *object = &revision->objects[i];
+
+		entries[i] = encode_entry(work, object->key, object->hash, object->value);
+	}
+	return entries ? workspace_join(work, entries, revision->count) : BYTES_LITERAL("");
+}
+
 struct bytes revision_encode_object(struct workspace *work, struct bytes key, struct bytes value)
 {
 	struct stored_object object;
 	struct stored_edit edit;
-	struct bytes hash;
 
 	stored_open(work, value, &object);
 	edit = stored_edit_empty(work, &object);
@@ -55,10 +74,7 @@ struct bytes revision_encode_object(struct workspace *work, struct bytes key, st
 			stored_edit_add(&edit, &object.object.columns[i]);
 	if (key_starts_with(key, "pods/"))
 		add_pod_status(&edit, &object);
-	value = stored_edit_finish(&edit);
-	hash = workspace_number(work, ENTRY_HASH, (int64_t)member_hash(work, key, &object));
-	return WORKSPACE_JOIN(work, workspace_field(work, ENTRY_KEY, key), hash,
-			      workspace_field(work, ENTRY_VALUE, value));
+	return encode_entry(work, key, member_hash(work, key, &object), stored_edit_finish(&edit));
 }
 
 static int by_key(const void *a, const void *b)
@@ -129,6 +145,22 @@ const struct revision_object *revision_find_identity(const struct fleet_revision
 		if (revision->objects[i].facts.identity == identity)
 			return &revision->objects[i];
 	return NULL;
+}
+
+bool revision_has_same(const struct fleet_revision *revision, const struct revision_object *object)
+{
+	const struct revision_object *found = revision_find(revision, object->key);
+
+	return found && found->facts.identity == object->facts.identity;
+}
+
+bool revision_has_release(const struct fleet_revision *revision, uint32_t release)
+{
+	for (size_t i = 0; i < revision->count; i++)
+		if (revision->objects[i].facts.shows_release &&
+		    revision->objects[i].facts.release == release)
+			return true;
+	return false;
 }
 
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,

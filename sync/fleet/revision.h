@@ -31,6 +31,8 @@ extern const struct fleet_revision revision_empty;
 /* One object of the fleet apiserver as it is stored in a revision.  The stored form of a revision
  * is these entries, one after the other in any order. */
 struct bytes revision_encode_object(struct workspace *work, struct bytes key, struct bytes value);
+/* The stored form of all objects.  They need not be in order. */
+struct bytes revision_encode(struct workspace *work, const struct fleet_revision *revision);
 /* One allocation, which free() releases.  NULL: the bytes are damaged, or memory ran out. */
 struct fleet_revision *revision_decode(struct bytes encoded);
 
@@ -38,6 +40,9 @@ const struct revision_object *revision_find(const struct fleet_revision *revisio
 					    struct bytes key);
 const struct revision_object *revision_find_identity(const struct fleet_revision *revision,
 						     uint32_t identity);
+/* Whether the revision has an object with the same key and UID. */
+bool revision_has_same(const struct fleet_revision *revision, const struct revision_object *object);
+bool revision_has_release(const struct fleet_revision *revision, uint32_t release);
 /* The CustomResourceDefinition of the object, or empty bytes if the revision has none. */
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
 				    struct bytes key);

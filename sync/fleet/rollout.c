@@ -38,6 +38,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 			 json_string_value(json_array_get(json_object_get(json, "history"), i)));
 	for (size_t i = 0; i < json_array_size(stages) && i < PLACEMENT_STAGES_MAX; i++)
 		read_stage(json_array_get(stages, i), &rollout.stages[rollout.stage_count++]);
+	hook_log_read(json, &rollout.hooks);
 	json_decref(json);
 	*ret_rollout = rollout;
 }
@@ -73,6 +74,7 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 	if (rollout->has_whole_releases)
 		failed |= json_object_set_new(json, "wholeReleases", json_true());
 	failed |= add_number(json, "uninstalling", rollout->uninstalling);
+	failed |= !hook_log_write(&rollout->hooks, json);
 	value = stored_json_print(work, failed ? NULL : json);
 	json_decref(json);
 	return value;
@@ -102,6 +104,8 @@ bool rollout_refers_to(const struct rollout *rollout, const char *revision)
 		refers |= !strcmp(rollout->history[i], revision);
 	for (size_t i = 0; i < rollout->stage_count; i++)
 		refers |= !strcmp(rollout->stages[i].passed, revision);
+	for (size_t i = 0; i < rollout->hooks.count; i++)
+		refers |= !strcmp(rollout->hooks.runs[i].revision, revision);
 	return refers;
 }
 

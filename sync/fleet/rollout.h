@@ -6,6 +6,7 @@
 #ifndef SYNC_FLEET_ROLLOUT_H
 #define SYNC_FLEET_ROLLOUT_H
 
+#include "sync/fleet/hook_log.h"
 #include "sync/fleet/placement.h"
 #include "sync/fleet/receipt.h"
 
@@ -28,6 +29,7 @@ struct rollout {
 	char history[REVISION_HISTORY][REVISION_NAME_BYTES]; /* the newest first */
 	struct rollout_stage stages[PLACEMENT_STAGES_MAX];
 	size_t stage_count;
+	struct hook_log hooks;
 };
 
 /* An empty or damaged value gives an empty record. */

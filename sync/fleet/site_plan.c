@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define ORDER_OF_DELETIONS 100 /* after all writes */
+#define ORDER_OF_HOOKS 200 /* Helm starts a hook after all other changes. */
 
 struct bytes site_twin_key(struct workspace *work, const char *site, struct bytes key)
 {
@@ -89,6 +90,8 @@ struct site_changes site_changes_between(struct workspace *work, const struct fl
 		change->after = new->value;
 		change->old = old;
 		change->new = new;
+		if (new->facts.is_hook_run)
+			change->order = ORDER_OF_HOOKS;
 		if (!old)
 			continue;
 		change->before = old->value;

@@ -46,6 +46,9 @@ struct site_delivery {
 	const char *placement;
 	const char *revision; /* "" for a removal */
 	int64_t sequence;
+	const struct fleet_revision *base, *target;
+	bool is_intermediate; /* the target serves only to run a hook */
+	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;
 	bool replaces_existing;
 	struct receipt receipt;

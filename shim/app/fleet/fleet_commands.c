@@ -215,8 +215,10 @@ int fleet_approve_run(const struct invocation *call)
 static int reset(struct fleet_session *session)
 {
 	const char *name = session->call->argument;
+	bool skips_hooks = invocation_has(session->call, "--skip-hooks");
 
-	if (!fleet_request(session->controller, name, REQUEST_RESET, session->message))
+	if (!fleet_request(session->controller, name,
+			   skips_hooks ? REQUEST_SKIP_HOOKS : REQUEST_RESET, session->message))
 		return fail(session, "reset");
 	message_set(session->message, "The objects of %s are reset when %s answers", name,
 		    session->site);
