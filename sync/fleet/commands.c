@@ -95,7 +95,8 @@ static void report_object(struct workspace *work, const struct revision_object *
 			  struct bytes twin, json_t *list)
 {
 	json_t *fields = json_array(), *json = twin.size ? stored_json(twin) : NULL;
-	bool is_modified = object_is_modified(work, object->key, object->value, twin, fields);
+	bool is_modified = object_is_modified(
+		work, object->key, revision_as_delivered(work, object, twin), twin, fields);
 	struct object_health health = json ? object_health_of(json) : (struct object_health){0};
 	bool is_unknown = twin.size && !json && !object_kind_has(object->key, KIND_NO_STATUS);
 	const char *state = is_unknown ? "Unknown" : object_health_name(health.state);
@@ -187,10 +188,30 @@ static json_t *unless_failed(const struct fleet_controller *controller, json_t *
 	return NULL;
 }
 
+/* Only the running controller validates values, so its finding is taken from the Site's label. */
+static void adopt_block(struct site_slot *slot)
+{
+	const json_t *problems = object_json_at(slot->placement->spec.object, "status.problems");
+	char label[FLEET_MESSAGE_BYTES];
+	const char *state;
+
+	message_set(label, PLACEMENT_STATE_LABEL "%s", slot->placement->name);
+	state = json_string_value(json_object_get(slot->site->labels, label));
+	if (slot->state != DELIVERY_WAITING || !slot->is_unvalidated || !state ||
+	    strcmp(state, "Blocked") != 0)
+		return;
+	slot->state = DELIVERY_BLOCKED;
+	control_block(slot, "The fleet API server rejects an object with the site's values");
+	for (size_t i = 0; i < json_array_size(problems); i++)
+		if (object_json_is(json_array_get(problems, i), "site", slot->site->name))
+			control_block(slot,
+				      object_json_text(json_array_get(problems, i), "message"));
+}
+
 json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 			  char ret_message[FLEET_MESSAGE_BYTES])
 {
-	const struct site_slot *slot = load_slot(controller, name, ret_message);
+	struct site_slot *slot = load_slot(controller, name, ret_message);
 	char message[FLEET_MESSAGE_BYTES] =
 		"The Placement does not select the site, which keeps its objects";
 	const struct tracked_placement *placement;
@@ -198,6 +219,7 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 
 	if (!slot)
 		return NULL;
+	adopt_block(slot);
 	placement = slot->placement;
 	is_selected = slot->stage != PLACEMENT_NO_STAGE;
 	if (is_selected)
@@ -242,7 +264,7 @@ static const char *add_approval(const struct tracked_placement *placement, struc
 	for (size_t i = 0; i < rollout->stage_count && i < placement->spec.stage_count; i++) {
 		struct rollout_stage *stage = &rollout->stages[i];
 
-		if (!strcmp(stage->passed, rollout->current))
+		if (rollout_has_passed(rollout, i))
 			continue;
 		if (!placement->spec.stages[i].needs_approval || stage->is_approved ||
 		    strcmp(stage->name, placement->spec.stages[i].name) != 0)

@@ -6,6 +6,7 @@
 #define SYNC_FLEET_CONTROL_H
 
 #include "shim/base/table.h"
+#include "sync/fleet/control_revisions.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/job_result.h"
 #include "sync/fleet/rollout.h"
@@ -49,8 +50,11 @@ struct site_slot {
 	uint8_t *marks;
 	uint8_t all_marks;
 	struct job_summary jobs;
-	char *blocked;	  /* why; NULL: the site is not blocked */
-	bool is_excluded; /* it is blocked because the hub does not replicate a namespace */
+	char *blocked;	     /* why; NULL: the site is not blocked */
+	bool is_excluded;    /* it is blocked because the hub does not replicate a namespace */
+	bool has_bad_value;  /* it is blocked by one of its own values */
+	bool is_unvalidated; /* it needs objects with values that the store cannot validate */
+	int64_t fields;	     /* as in the receipt, but of the present values */
 	struct skipped_revision skipped;
 	int64_t retry_ms; /* nothing is written before this time */
 	enum delivery_state state;
@@ -193,32 +197,6 @@ bool control_is_foreign(struct fleet_controller *controller,
 /* --- control_deletions.c ---------------------------------------------------------------------- */
 
 void control_finish_deletions(struct fleet_controller *controller);
-
-/* --- control_revisions.c: stored revisions ---------------------------------------------------- */
-
-/* NULL: the revision is not stored completely, or the read failed. */
-const struct fleet_revision *control_revision(struct fleet_controller *controller,
-					      struct tracked_placement *placement,
-					      const char *name);
-struct bytes control_revision_key(struct workspace *work, const struct tracked_placement *placement,
-				  const char *name);
-/* The earlier version of the object whose content the twin has, from the revisions of the Placement
- * that its label or namespace names.  Empty if there is none, or the twin has the new one. */
-struct bytes control_released_version(struct fleet_controller *controller,
-				      const struct tracked_site *site,
-				      const struct site_change *change);
-/* Stores the live objects as they were at a revision of the store, unless they are stored. */
-bool control_save_revision(struct fleet_controller *controller, struct tracked_placement *placement,
-			   int64_t store_revision);
-/* Returns the cached copy of a revision that need not be stored, or NULL. */
-const struct fleet_revision *control_cache_revision(struct tracked_placement *placement,
-						    const struct fleet_revision *revision);
-/* Stores the revision unless it is stored, and adds the condition that it stays so. */
-bool control_require_revision(struct fleet_controller *controller,
-			      const struct tracked_placement *placement,
-			      const struct fleet_revision *revision, struct txn_draft *draft);
-void control_clean_revisions(struct fleet_controller *controller,
-			     struct tracked_placement *placement);
 
 /* --- control_release.c: from live objects to the current revision ----------------------------- */
 

@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_jobs.h"
 #include "sync/fleet/mistakes.h"
@@ -60,7 +61,8 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 	*ret_target = rollout_target_of(&placement->rollout, (size_t)slot->stage, receipt);
 	if (is_skipped(slot, ret_target->revision))
 		*ret_target = (struct rollout_target){receipt->revision, receipt->sequence};
-	if (strcmp(ret_target->revision, receipt->revision) != 0)
+	if (strcmp(ret_target->revision, receipt->revision) != 0 ||
+	    control_may_deliver_fields(slot))
 		return true;
 	/* New values would restart the deadline of a failed site, and so end a halt. */
 	return control_needs_refresh(slot) &&
@@ -93,7 +95,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 
 	if (!control_is_due(controller, slot->retry_ms))
 		return ACTION_NONE;
-	if (cancels_removal(slot))
+	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;
 	if (slot->jobs.has_success && !receipt->applying[0])
 		return ACTION_RECORD;
@@ -118,7 +120,7 @@ static bool has_room(struct stage_room *room, const struct site_slot *slot, enum
 		return true;
 	if (action == ACTION_ASK)
 		return slot->site->is_disconnected || cancels_removal(slot) ||
-		       take_room(room->asks, slot);
+		       control_must_offer_fields(slot) || take_room(room->asks, slot);
 	return action == ACTION_WRITE &&
 	       (slot->receipt.applying[0] || take_room(room->writes, slot));
 }
@@ -251,6 +253,8 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 	delivery = control_delivery(controller, slot, view);
 	if (cancels_removal(slot))
 		delivery.receipt.request = REQUEST_NONE;
+	if (action == ACTION_ASK && control_must_offer_fields(slot))
+		control_offer_fields(slot, &delivery.receipt);
 	if (action == ACTION_RECORD)
 		is_planned = control_plan_results(controller, work, slot, &delivery, &plan);
 	else if (action == ACTION_ASK)
@@ -298,6 +302,8 @@ static void take_result(struct delivery_batch *batch, size_t index)
 		else
 			fleet_controller_notify(controller, key);
 	}
+	if (receipt->fields != slot->receipt.fields)
+		slot->fields = receipt->fields;
 	slot->receipt = *receipt;
 }
 

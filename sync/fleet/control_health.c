@@ -4,6 +4,7 @@
  * An object is read again only after the watch has reported it, or a revision has changed it. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_jobs.h"
 #include "sync/fleet/object_kind.h"
 
@@ -54,7 +55,8 @@ static bool move_marks(struct site_slot *slot, const struct fleet_revision *revi
 static uint8_t mark_of(struct workspace *work, const struct revision_object *object,
 		       struct bytes twin)
 {
-	uint8_t mark = object_is_modified(work, object->key, object->value, twin, NULL)
+	uint8_t mark = object_is_modified(work, object->key,
+					  revision_as_delivered(work, object, twin), twin, NULL)
 			       ? MARK_MODIFIED
 			       : 0;
 	enum object_health_state health;
@@ -159,7 +161,7 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.has_held_changes = slot->site->has_held_changes,
 		.is_blocked = slot->blocked != NULL,
 		.is_excluded = slot->is_excluded,
-		.needs_refresh = control_needs_refresh(slot),
+		.needs_refresh = control_needs_refresh(slot) || control_has_new_fields(slot),
 		.is_catching_up =
 			hook_log_is_awaited(&slot->placement->rollout.hooks, &slot->receipt),
 		.health = health_of(slot),
@@ -191,6 +193,7 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 		counts = &placement->situation.counts[slot->stage];
 		counts->selected++;
 		counts->states[slot->state]++;
+		counts->bad_values += slot->state == DELIVERY_BLOCKED && slot->has_bad_value;
 		if (slot->state != DELIVERY_READY &&
 		    (slot->state != DELIVERY_MODIFIED || slot->receipt.kept))
 			continue;

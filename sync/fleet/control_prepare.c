@@ -2,6 +2,7 @@
 /* control_prepare.c - reads what the plan for one site needs, and checks whether it is blocked. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_removals.h"
 #include "sync/fleet/site_checks.h"
@@ -154,7 +155,11 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 	forget_removed_jobs(&delivery->receipt.awaited, delivery->target);
 	delivery->changes = site_changes_between(work, delivery->base, delivery->target,
 						 receipt->request == REQUEST_RESET);
-	return read_twins(controller, work, slot, delivery) &&
+	if (!read_twins(controller, work, slot, delivery))
+		return false;
+	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
+	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
+	return !slot->has_bad_value &&
 	       (receipt->applying[0] || check_site(controller, work, delivery, message));
 }
 
@@ -172,7 +177,7 @@ bool control_prepare(struct fleet_controller *controller, struct workspace *work
 	if (prepare(controller, work, slot, delivery, message) && !work->failed)
 		return !controller->has_failed;
 	if (control_excuse_size(controller) || !controller->has_failed)
-		control_block(slot, message);
+		control_block(slot, message[0] ? message : NULL);
 	return false;
 }
 
@@ -191,7 +196,8 @@ void control_rehearse(struct fleet_controller *controller, struct site_slot *slo
 	if (receipt->applying[0])
 		target.revision = receipt->applying;
 	else if (!receipt_is_answered(receipt) ||
-		 (!strcmp(receipt->revision, rollout->current) && !control_needs_refresh(slot)))
+		 (!strcmp(receipt->revision, rollout->current) && !control_needs_refresh(slot) &&
+		  !control_has_new_fields(slot)))
 		return;
 	workspace_init(&work);
 	if (control_prepare(controller, &work, slot, target, &delivery) && receipt->applying[0]) {

@@ -4,7 +4,7 @@
  * A revision is a header key and numbered parts below it.  The header holds the number of parts, or
  * 0 while they are being written.  Every transaction compares and rewrites the header, so the parts
  * of two controllers never mix. */
-#include "sync/fleet/control.h"
+#include "sync/fleet/control_revisions.h"
 
 #include "sync/fleet/control_hooks.h"
 
@@ -125,7 +125,9 @@ static struct bytes find_version(struct fleet_controller *controller, struct wor
 		const struct revision_object *object =
 			revision ? revision_find(revision, change->key) : NULL;
 
-		if (object && object_has_content(work, object->value, change->twin.value))
+		if (object && object_has_content(
+				      work, revision_as_delivered(work, object, change->twin.value),
+				      change->twin.value))
 			return object->value;
 	}
 	return BYTES_LITERAL("");

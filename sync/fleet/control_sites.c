@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/fleet/control_fields.h"
 #include "sync/fleet/site_checks.h"
 #include "sync/grow.h"
 #include "sync/kube/site_card.h"
@@ -228,7 +229,8 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 	}
 	delivered = slot->receipt.delivered_generation;
 	slot->stage = stage;
-	slot->is_excluded = false;
+	slot->is_excluded = slot->has_bad_value = false;
+	slot->fields = 0;
 	control_block(slot, NULL);
 	if (view->receipts.more) {
 		slot->receipt = (struct receipt){0};
@@ -242,6 +244,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 		if (slot->receipt.delivered_generation != delivered)
 			slot->all_marks = MARK_STALE;
 		check_namespaces(controller, slot);
+		control_examine_fields(controller, slot, &view->values);
 		return;
 	}
 	message_set(message,

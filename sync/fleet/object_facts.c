@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "sync/fleet/object_kind.h"
+#include "sync/fleet/site_fields.h"
 
 static const char *annotation(struct workspace *work, const struct stored_object *object,
 			      const char *name)
@@ -37,6 +38,7 @@ static struct object_facts facts_of(struct workspace *work, struct bytes key,
 		.install_events = (strcasestr(events, "pre-install") ? BEFORE_INSTALL : 0U) |
 				  (strcasestr(events, "post-install") ? AFTER_INSTALL : 0U),
 		.is_hook = events[0] != 0,
+		.has_site_fields = annotation(work, object, SITE_FIELDS_ANNOTATION)[0] != 0,
 	};
 
 	if (facts.is_hook)

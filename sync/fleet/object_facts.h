@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* object_facts.h - what an object's metadata says about its part in a Helm release.
+/* object_facts.h - what an object's metadata says about how it is delivered.
  *
  * The facts are read once, when a revision is loaded.  Names are represented by their CRC-32C, and
  * those numbers are stored in receipts and rollout records.  Pure. */
@@ -23,6 +23,7 @@ struct object_facts {
 	bool is_hook_run; /* a Job or Pod that a Helm operation waits for */
 	bool is_delete_hook;
 	bool shows_release; /* the object exists only while its release is installed */
+	bool has_site_fields;
 };
 
 /* false: out of memory. */

@@ -2,6 +2,7 @@
 #include "sync/fleet/revision.h"
 
 #include "api/reader.h"
+#include "sync/fleet/site_fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,6 +162,13 @@ bool revision_has_release(const struct fleet_revision *revision, uint32_t releas
 		    revision->objects[i].facts.release == release)
 			return true;
 	return false;
+}
+
+struct bytes revision_as_delivered(struct workspace *work, const struct revision_object *object,
+				   struct bytes twin)
+{
+	return object->facts.has_site_fields ? site_fields_as_delivered(work, object->value, twin)
+					     : object->value;
 }
 
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,

@@ -43,6 +43,9 @@ const struct revision_object *revision_find_identity(const struct fleet_revision
 /* Whether the revision has an object with the same key and UID. */
 bool revision_has_same(const struct fleet_revision *revision, const struct revision_object *object);
 bool revision_has_release(const struct fleet_revision *revision, uint32_t release);
+/* The object's value with the site's values that the twin has. */
+struct bytes revision_as_delivered(struct workspace *work, const struct revision_object *object,
+				   struct bytes twin);
 /* The CustomResourceDefinition of the object, or empty bytes if the revision has none. */
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,
 				    struct bytes key);

@@ -18,6 +18,7 @@ static void read_stage(const json_t *json, struct rollout_stage *stage)
 	TEXT_SET(stage->passed, object_json_text(json, "passed"));
 	stage->passed_sequence = object_json_integer(json, "passedSequence");
 	stage->soak_since_ms = object_json_integer(json, "soakSinceMs");
+	stage->has_new_values = json_is_true(json_object_get(json, "newValues"));
 	stage->is_open = json_is_true(json_object_get(json, "open"));
 	stage->is_approved = json_is_true(json_object_get(json, "approved"));
 }
@@ -38,6 +39,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 			 json_string_value(json_array_get(json_object_get(json, "history"), i)));
 	for (size_t i = 0; i < json_array_size(stages) && i < PLACEMENT_STAGES_MAX; i++)
 		read_stage(json_array_get(stages, i), &rollout.stages[rollout.stage_count++]);
+	rollout.round = object_json_integer(json, "round");
 	hook_log_read(json, &rollout.hooks);
 	json_decref(json);
 	*ret_rollout = rollout;
@@ -51,10 +53,11 @@ static int add_number(json_t *json, const char *name, int64_t number)
 
 static json_t *write_stage(const struct rollout_stage *stage)
 {
-	return json_pack("{ss sb sb sI ss sI}", "name", stage->name, "open", stage->is_open,
+	return json_pack("{ss sb sb sI ss sI so*}", "name", stage->name, "open", stage->is_open,
 			 "approved", stage->is_approved, "soakSinceMs",
 			 (json_int_t)stage->soak_since_ms, "passed", stage->passed,
-			 "passedSequence", (json_int_t)stage->passed_sequence);
+			 "passedSequence", (json_int_t)stage->passed_sequence, "newValues",
+			 stage->has_new_values ? json_true() : NULL);
 }
 
 struct bytes rollout_write(struct workspace *work, const struct rollout *rollout)
@@ -74,6 +77,7 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 	if (rollout->has_whole_releases)
 		failed |= json_object_set_new(json, "wholeReleases", json_true());
 	failed |= add_number(json, "uninstalling", rollout->uninstalling);
+	failed |= add_number(json, "round", rollout->round);
 	failed |= !hook_log_write(&rollout->hooks, json);
 	value = stored_json_print(work, failed ? NULL : json);
 	json_decref(json);
@@ -148,13 +152,29 @@ static void align_stages(const struct placement *placement, struct rollout *roll
 	}
 }
 
+void rollout_begin_round(const struct placement *placement, struct rollout *rollout,
+			 unsigned stages)
+{
+	align_stages(placement, rollout);
+	rollout->round++;
+	for (size_t i = 0; i < rollout->stage_count; i++) {
+		struct rollout_stage *stage = &rollout->stages[i];
+
+		if (!(stages >> i & 1U))
+			continue;
+		stage->has_new_values = true;
+		stage->is_open = stage->is_approved = false;
+		stage->soak_since_ms = 0;
+	}
+}
+
 /* The phase of a stage whose turn has come. */
 static enum stage_phase judge_sites(const struct placement_stage *stage,
 				    const struct stage_counts *counts)
 {
 	const int64_t *states = counts->states;
 
-	if (states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] >
+	if (states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] - counts->bad_values >
 	    rollout_failures_allowed(stage, counts))
 		return STAGE_HALTED;
 	if (states[DELIVERY_PROGRESSING] || states[DELIVERY_WAITING])
@@ -183,9 +203,10 @@ static enum stage_phase soak(const struct placement_stage *stage, const struct s
 	return STAGE_PASSED;
 }
 
-static bool has_passed(const struct rollout *rollout, size_t stage)
+bool rollout_has_passed(const struct rollout *rollout, size_t stage)
 {
-	return !strcmp(rollout->stages[stage].passed, rollout->current);
+	return !strcmp(rollout->stages[stage].passed, rollout->current) &&
+	       !rollout->stages[stage].has_new_values;
 }
 
 static enum stage_phase find_phase(const struct placement *placement,
@@ -197,7 +218,7 @@ static enum stage_phase find_phase(const struct placement *placement,
 	struct rollout_stage *record = &rollout->stages[index];
 
 	/* A rollback to the revision that last passed needs no turn, approval or soak time. */
-	if (has_passed(rollout, index))
+	if (rollout_has_passed(rollout, index))
 		return fleet_mistake(REMEMBERED) ? STAGE_PASSED : judge_sites(stage, counts);
 	if (!is_reached) {
 		record->soak_since_ms = 0;
@@ -238,13 +259,14 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 
 		if (phase == STAGE_PASSED && !selected)
 			phase = STAGE_NEEDS_SITES;
-		if (has_passed(rollout, i) || (phase == STAGE_PASSED && is_running)) {
+		if (rollout_has_passed(rollout, i) || (phase == STAGE_PASSED && is_running)) {
 			TEXT_SET(record->passed, rollout->current);
 			record->passed_sequence = rollout->sequence;
+			record->has_new_values = false;
 		}
 		record->is_open = is_running && phase != STAGE_PENDING &&
 				  phase != STAGE_NEEDS_APPROVAL && phase != STAGE_HALTED;
-		is_reached &= has_passed(rollout, i) && phase != STAGE_HALTED;
+		is_reached &= rollout_has_passed(rollout, i) && phase != STAGE_HALTED;
 		ret_verdict->phases[i] = phase;
 	}
 	summarize(placement->stage_count, ret_verdict);

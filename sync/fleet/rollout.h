@@ -12,8 +12,9 @@
 
 struct rollout_stage {
 	char name[FLEET_NAME_BYTES];
-	bool is_open;	  /* its sites may get the current revision */
-	bool is_approved; /* for the current release */
+	bool is_open;	     /* its sites may get the current revision */
+	bool is_approved;    /* for the current release */
+	bool has_new_values; /* it must pass again, even with the same revision */
 	int64_t soak_since_ms;
 	char passed[REVISION_NAME_BYTES];
 	int64_t passed_sequence;
@@ -22,6 +23,7 @@ struct rollout_stage {
 struct rollout {
 	char current[REVISION_NAME_BYTES]; /* "": no revision has been released */
 	int64_t sequence;		   /* counts releases; a rollback is one, too */
+	int64_t round;			   /* counts the rollouts of changed site values */
 	char pending[REVISION_NAME_BYTES]; /* a revision whose removals need approval */
 	bool is_pending_approved;
 	uint32_t uninstalling;	 /* the Helm release that the next revision may remove, or 0 */
@@ -38,6 +40,10 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 
 /* Makes a revision the current one.  All stages close until the next decision. */
 void rollout_release(struct rollout *rollout, const char *revision);
+/* Makes stages pass again; `stages` has one bit for each of the Placement's. */
+void rollout_begin_round(const struct placement *placement, struct rollout *rollout,
+			 unsigned stages);
+bool rollout_has_passed(const struct rollout *rollout, size_t stage);
 bool rollout_refers_to(const struct rollout *rollout, const char *revision);
 
 /* --- the decision ----------------------------------------------------------------------------- */
@@ -45,8 +51,9 @@ bool rollout_refers_to(const struct rollout *rollout, const char *revision);
 struct stage_counts {
 	int64_t selected;
 	int64_t states[DELIVERY_STATES];
-	int64_t ready; /* Ready, and Modified unless a local value won against the revision */
-	int64_t ready_disconnected; /* those of them whose status may be out of date */
+	int64_t ready;	    /* Ready, and Modified unless a local value won against the revision */
+	int64_t bad_values; /* sites that their own values block; they do not halt the stage */
+	int64_t ready_disconnected; /* ready sites whose status may be out of date */
 };
 
 enum stage_phase {

@@ -84,7 +84,7 @@ struct site_changes site_changes_between(struct workspace *work, const struct fl
 		const struct revision_object *old = revision_find(base, new->key);
 		struct site_change *change;
 
-		if (old && old->hash == new->hash && !is_reset)
+		if (old && old->hash == new->hash && !is_reset && !new->facts.has_site_fields)
 			continue;
 		change = add_change(&changes, CHANGE_OBJECT, new->key);
 		change->after = new->value;

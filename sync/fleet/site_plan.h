@@ -27,7 +27,7 @@ struct site_change {
 	int order;
 	/* The caller sets the following fields before it asks for a plan. */
 	struct kv twin;
-	bool is_foreign;   /* another Placement has the object now, so it is left alone */
+	bool is_foreign;   /* the object is left alone, usually for another Placement */
 	bool may_recreate; /* an approval covers the deletion of the object */
 	bool orphans;	   /* a deletion keeps the dependents */
 };
