@@ -2,6 +2,7 @@
 /* control_feedback.c - writes the outcome of a rollout into the fleet's objects and Site labels. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_hooks.h"
 #include "sync/fleet/object_kind.h"
 #include "sync/fleet/status_copy.h"
 #include "sync/kube/site_card.h"
@@ -136,6 +137,8 @@ void control_copy_status(struct fleet_controller *controller, struct tracked_pla
 	const struct site_slot *source;
 	bool is_done = true;
 
+	if (outcome == OUTCOME_COMPLETE && !control_log_hooks(controller, placement))
+		return;
 	placement->copied_outcome = (int)outcome;
 	if (!is_due || (outcome == OUTCOME_OPEN && placement->are_failures_withdrawn))
 		return;

@@ -87,23 +87,26 @@ void control_offer_fields(const struct site_slot *slot, struct receipt *receipt)
 	receipt->offered_round = slot->placement->rollout.round + 1;
 }
 
-void control_begin_round(const struct fleet_controller *controller,
-			 const struct tracked_placement *placement, struct rollout *rollout)
+void control_begin_round(struct fleet_controller *controller, struct workspace *work,
+			 struct tracked_placement *placement)
 {
+	struct rollout rollout = placement->rollout;
 	unsigned stages = 0;
 
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		const struct site_slot *slot = placement->slots[i];
 
-		if (!is_offered(slot) || slot->receipt.offered_round <= rollout->round)
+		if (!is_offered(slot) || slot->receipt.offered_round <= rollout.round)
 			continue;
 		if (llabs(controller->now_ms - slot->receipt.asked_ms) <
 		    controller->config.quiet_ms)
 			return;
 		stages |= 1U << slot->stage;
 	}
-	if (stages)
-		rollout_begin_round(&placement->spec, rollout, stages);
+	if (!stages || controller->dequeued < placement->barrier)
+		return;
+	rollout_begin_round(&placement->spec, &rollout, stages);
+	control_save_rollout(controller, placement, &rollout, &(struct txn_draft){.work = work});
 }
 
 /* A failed site takes a correction at once, because its failure keeps the stage closed. */

@@ -16,8 +16,8 @@ bool control_has_new_fields(const struct site_slot *slot);
 bool control_must_offer_fields(const struct site_slot *slot);
 void control_offer_fields(const struct site_slot *slot, struct receipt *receipt);
 /* Begins a round if there are offers, and none has been added for the quiet period. */
-void control_begin_round(const struct fleet_controller *controller,
-			 const struct tracked_placement *placement, struct rollout *rollout);
+void control_begin_round(struct fleet_controller *controller, struct workspace *work,
+			 struct tracked_placement *placement);
 bool control_may_deliver_fields(const struct site_slot *slot);
 
 /* Puts the site's values into the changes that were read.  false: the site is blocked, or, if the

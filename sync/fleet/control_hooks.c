@@ -27,26 +27,38 @@ static bool has_new_run(const struct fleet_revision *revision, const struct flee
 	return false;
 }
 
-void control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement,
-		       struct rollout *rollout)
+static int64_t find_unneeded(const struct tracked_placement *placement)
 {
-	int64_t unneeded = rollout->sequence - REVISION_HISTORY;
-	const struct fleet_revision *current, *last;
+	int64_t unneeded = placement->rollout.sequence - REVISION_HISTORY;
 
-	if (!placement->verdict.is_complete || placement->situation.is_withdrawn)
-		return;
-	current = control_revision(controller, placement, rollout->current);
-	last = control_revision(controller, placement, hook_log_last(&rollout->hooks));
-	last = last ? last : &revision_empty;
-	if (!current || !has_new_run(current, last))
-		return;
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		int64_t position = hook_log_position(&placement->slots[i]->receipt);
 
 		if (position && position <= unneeded)
 			unneeded = position - 1; /* The site may still be running that hook. */
 	}
-	hook_log_add(&rollout->hooks, current, last, rollout->sequence, unneeded);
+	return unneeded;
+}
+
+bool control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement)
+{
+	struct rollout rollout = placement->rollout;
+	const struct fleet_revision *current =
+		control_revision(controller, placement, rollout.current);
+	const struct fleet_revision *last =
+		control_revision(controller, placement, hook_log_last(&rollout.hooks));
+	struct workspace work;
+	bool is_stored;
+
+	last = last ? last : &revision_empty;
+	if (!current || !has_new_run(current, last))
+		return true;
+	hook_log_add(&rollout.hooks, current, last, rollout.sequence, find_unneeded(placement));
+	workspace_init(&work);
+	is_stored = control_save_rollout(controller, placement, &rollout,
+					 &(struct txn_draft){.work = &work});
+	workspace_fini(&work);
+	return is_stored;
 }
 
 /* --- the next step of a site ------------------------------------------------------------------ */

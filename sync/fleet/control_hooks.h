@@ -9,9 +9,8 @@
 #include "sync/fleet/control.h"
 
 /* Adds the hooks of a complete rollout to the record.  This must be stored before Helm learns
- * of their success, because Helm then deletes them. */
-void control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement,
-		       struct rollout *rollout);
+ * of their success, because Helm then deletes them.  false: it was not stored. */
+bool control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement);
 
 /* For a delivery that begins: may replace its target, and notes the hooks in its receipt.
  * false: the site is blocked, or a read failed. */

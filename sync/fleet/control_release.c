@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_removals.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
@@ -284,6 +285,7 @@ void control_release(struct fleet_controller *controller, struct tracked_placeme
 		return;
 	placement->next_release_ms = controller->now_ms + RELEASE_PAUSE_MS;
 	workspace_init(&work);
+	control_begin_round(controller, &work, placement);
 	placement->obstacle = try_release(controller, &work, placement);
 	workspace_fini(&work);
 	control_survey(controller, placement); /* the scan may have found changes */
