@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* api_carrier.h - the keys in which delivered APIServices replicate.
+ *
+ * Every apiserver overwrites the condition Available of each APIService that it sees.  If a twin's
+ * apiserver saw a delivered APIService, it would keep switching off that API at the site.  So the
+ * keys of APIServices do not replicate.  A delivered one is stored in a carrier, which is a key that
+ * no apiserver reads, and the site copies between the two (sync/engine/review.h).
+ * Pure; any thread. */
+#ifndef SYNC_RULES_API_CARRIER_H
+#define SYNC_RULES_API_CARRIER_H
+
+#include "shim/base/bytes.h"
+
+#include <jansson.h>
+
+#define API_SERVICE_RESOURCE "apiregistration.k8s.io/apiservices"
+#define API_SERVICE_KEYS API_SERVICE_RESOURCE "/"
+#define API_CARRIER_RESOURCE "deliveredapiservices"
+#define API_CARRIER_KEYS API_CARRIER_RESOURCE "/"
+#define API_CARRIER_ANNOTATION "kedge.dev/delivered" /* The value is "true". */
+
+/* Whether the object is an APIService of this name that points to a Service, and whose group
+ * belongs neither to Kubernetes nor to kedge.  The object may be NULL. */
+bool api_carrier_accepts(struct bytes name, const json_t *object);
+
+#endif
