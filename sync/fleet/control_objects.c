@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/fleet/control_adoption.h"
 #include "sync/kube/site_card.h"
 
 #include <stdlib.h>
@@ -83,15 +84,6 @@ static void touch(struct fleet_controller *controller, const char *name, bool ch
 	placement->is_verified = false;
 }
 
-static void request_survey(struct fleet_controller *controller, const char *name)
-{
-	struct tracked_placement *placement =
-		control_find_placement(controller, bytes_of_string(name));
-
-	if (placement)
-		placement->needs_survey = true;
-}
-
 static void set_member(struct fleet_controller *controller, struct live_object *object,
 		       const struct fleet_member *member)
 {
@@ -103,10 +95,7 @@ static void set_member(struct fleet_controller *controller, struct live_object *
 		touch(controller, old->placement, changes);
 		touch(controller, member->placement, changes);
 	}
-	if (strcmp(old->excluded_from, member->excluded_from) != 0) {
-		request_survey(controller, old->excluded_from);
-		request_survey(controller, member->excluded_from);
-	}
+	control_note_member(controller, object, member);
 	controller->has_terminating |= member->is_terminating;
 	object->member = *member;
 }
@@ -129,6 +118,8 @@ static void take_object(struct fleet_controller *controller, struct workspace *w
 		object->key = bytes_of(memcpy(object + 1, key.data, key.size), key.size);
 		table_add(&controller->objects, &object->node, crc32c(0, key));
 	}
+	member.create_revision = kv->create_revision;
+	member.warning = object->member.warning;
 	set_member(controller, object, &member);
 	object->mod_revision = kv->mod_revision;
 	if (!kv->mod_revision) {
@@ -152,6 +143,7 @@ static struct tracked_placement *track_placement(struct fleet_controller *contro
 		;
 	*at = placement;
 	touch(controller, placement->name, true);
+	control_doubt_adoption(controller);
 	control_queue_sites_of(controller, placement, true);
 	return placement;
 }
@@ -169,6 +161,7 @@ static void take_placement(struct fleet_controller *controller, struct bytes nam
 			json_object_get(placement->spec.object, "spec"))) {
 		control_queue_sites_of(controller, placement, true);
 		placement->next_release_ms = placement->next_status_ms = 0;
+		control_doubt_adoption(controller);
 	}
 	placement_fini(&placement->spec);
 	placement->spec = spec;
@@ -188,6 +181,9 @@ static void take_rollout(struct fleet_controller *controller, struct bytes name,
 	rollout_read(kv->value, &rollout);
 	if (strcmp(rollout.current, placement->rollout.current) != 0)
 		control_queue_sites_of(controller, placement, false);
+	if (rollout.has_whole_releases != placement->rollout.has_whole_releases ||
+	    !rollout.current[0] != !placement->rollout.current[0])
+		control_doubt_adoption(controller);
 	placement->rollout = rollout;
 	placement->rollout_revision = kv->mod_revision;
 	placement->next_release_ms = 0;

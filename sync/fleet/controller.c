@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/controller.h"
 
-#include "sync/fleet/control.h"
+#include "sync/fleet/control_adoption.h"
 
 #include <stdlib.h>
 
@@ -19,8 +19,11 @@ struct fleet_controller *fleet_controller_new(const struct fleet_config *config)
 		controller->config.txn_objects_max = FLEET_TXN_OBJECTS_MAX;
 	controller->needs_reload = true;
 	controller->stale_keys = json_object();
-	if (controller->stale_keys && table_init(&controller->objects) &&
-	    table_init(&controller->sites))
+	controller->adoption = calloc(1, sizeof(*controller->adoption));
+	if (controller->adoption)
+		controller->adoption->summaries = json_object();
+	if (controller->adoption && controller->adoption->summaries && controller->stale_keys &&
+	    table_init(&controller->objects) && table_init(&controller->sites))
 		return controller;
 	fleet_controller_free(controller);
 	return NULL;
@@ -72,6 +75,9 @@ void fleet_controller_free(struct fleet_controller *controller)
 	table_fini(&controller->objects);
 	table_fini(&controller->sites);
 	json_decref(controller->stale_keys);
+	if (controller->adoption)
+		json_decref(controller->adoption->summaries);
+	free(controller->adoption);
 	free(controller);
 }
 
@@ -127,6 +133,7 @@ void control_catch_up(struct fleet_controller *controller)
 	controller->has_failed = controller->was_too_large = controller->is_busy = false;
 	if (controller->needs_reload) {
 		clear_caches(controller);
+		json_object_clear(controller->adoption->summaries);
 		controller->needs_reload = false;
 		control_scan(controller, true);
 		controller->needs_reload |= controller->has_failed;
@@ -185,6 +192,7 @@ static void forget_placements(struct fleet_controller *controller)
 		}
 		*at = placement->next;
 		free_placement(placement);
+		control_doubt_adoption(controller);
 	}
 }
 
@@ -194,6 +202,7 @@ enum fleet_step fleet_controller_step(struct fleet_controller *controller)
 
 	control_catch_up(controller);
 	control_finish_deletions(controller);
+	control_adopt(controller);
 	for (struct tracked_placement *placement = controller->placements;
 	     placement && !controller->has_failed; placement = placement->next)
 		has_delivered |= step_placement(controller, placement);
@@ -205,7 +214,7 @@ enum fleet_step fleet_controller_step(struct fleet_controller *controller)
 	forget_placements(controller);
 	if (controller->has_failed)
 		return FLEET_STEP_FAILED;
-	return controller->is_busy || controller->queue_first ||
+	return controller->is_busy || controller->adoption->is_stale || controller->queue_first ||
 			       json_object_size(controller->stale_keys)
 		       ? FLEET_STEP_BUSY
 		       : FLEET_STEP_IDLE;

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/member.h"
 
+#include "sync/fleet/api_service.h"
 #include "sync/fleet/object_kind.h"
 #include "sync/fleet/object_rules.h"
+#include "sync/fleet/site_fields.h"
 #include "sync/merge/choice.h"
 #include "sync/reconcile/digest.h"
+#include "sync/rules/api_carrier.h"
 
 #include <stdio.h>
 
@@ -54,18 +57,61 @@ static bool has_finalizer(const struct stored_object *object, const char *name)
 	return false;
 }
 
-static bool is_never_delivered(struct workspace *work, struct bytes key,
-			       const struct stored_object *object)
+static bool is_never_delivered(struct bytes key, const struct stored_object *object)
 {
 	if (key_starts_with(key, "kedge.dev/") || key_starts_with(key, "events/") ||
 	    text_equals(key, PLACEMENT_DEFINITION))
 		return true;
 	/* Flux marks the objects that it reconciles here.  Its other objects are for the sites. */
-	if (has_finalizer(object, "finalizers.fluxcd.io"))
-		return true;
-	/* Helm keeps its releases in Secrets, or optionally in ConfigMaps. */
-	return (key_starts_with(key, "secrets/") || key_starts_with(key, "configmaps/")) &&
-	       text_equals(stored_entry(work, object, "labels", "owner"), "helm");
+	return has_finalizer(object, "finalizers.fluxcd.io");
+}
+
+/* Whether an apiserver or kedge has created the object.  An apiserver's field manager is named
+ * after its executable, so the manager only covers the objects that are not listed here. */
+static bool is_built_in(struct workspace *work, struct bytes key,
+			const struct stored_object *object)
+{
+	static const char *const keys[] = {
+		"apiextensions.k8s.io/customresourcedefinitions/sites.kedge.dev",
+		"configmaps/kube-system/extension-apiserver-authentication",
+		"configmaps/kube-system/kube-apiserver-legacy-service-account-token-tracking",
+		"endpointslices/default/kubernetes",
+		"namespaces/default",
+		"namespaces/kube-node-lease",
+		"namespaces/kube-public",
+		"namespaces/kube-system",
+		"servicecidrs/kubernetes",
+		"services/endpoints/default/kubernetes",
+		"services/specs/default/kubernetes",
+	};
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
+		if (text_equals(key, keys[i]))
+			return true;
+	return key_starts_with(key, "ipaddresses/") || key_starts_with(key, "peerserverleases/") ||
+	       key_starts_with(key, "priorityclasses/system-") ||
+	       stored_entry(work, object, "labels", "kubernetes.io/bootstrapping").size ||
+	       stored_entry(work, object, "labels", "kube-aggregator.kubernetes.io/automanaged")
+		       .size ||
+	       stored_entry(work, object, "annotations", "apf.kubernetes.io/autoupdate-spec")
+		       .size ||
+	       helm_object_has_manager(object, "kube-apiserver");
+}
+
+static void classify_origin(struct workspace *work, struct bytes key,
+			    const struct stored_object *object, struct fleet_member *member)
+{
+	struct bytes label = stored_entry(work, object, "labels", PLACEMENT_LABEL);
+	bool is_of_chart = member->helm.role == HELM_RESOURCE || member->helm.role == HELM_HOOK;
+
+	member->has_label = label.size > 0;
+	member->is_candidate = !text_equals(label, "none") &&
+			       (label.size || is_of_chart || !is_built_in(work, key, object));
+	member->is_of_flux =
+		strstr((const char *)WORKSPACE_JOIN(work, key).data, ".toolkit.fluxcd.io") ||
+		text_equals(object_key_namespace(key), "flux-system") ||
+		text_equals(stored_entry(work, object, "labels", "app.kubernetes.io/part-of"),
+			    "flux");
 }
 
 static struct bytes find_placement(struct workspace *work, struct bytes key,
@@ -93,7 +139,7 @@ static const char *find_refusal(struct workspace *work, struct bytes key,
 		return "is in the namespace " RECEIPT_NAMESPACE ", which is reserved for receipts";
 	if (bytes_equal(key, workspace_format(work, "configmaps/%.*s/site", BYTES_ARGS(namespace))))
 		return "has the name of the ConfigMap that holds each site's values";
-	return NULL;
+	return site_fields_refusal(work, object);
 }
 
 static bool has_custom_finalizer(const struct stored_object *object)
@@ -135,11 +181,25 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 		.is_orphaning = stored_is_terminating(&object) && has_finalizer(&object, "orphan"),
 		.has_custom_finalizer = has_custom_finalizer(&object),
 	};
-	if (is_never_delivered(work, key, &object))
+	if (is_never_delivered(key, &object))
 		return;
+	helm_object_read(work, key, &object, &ret_member->helm);
+	if (ret_member->helm.role == HELM_RECORD)
+		return;
+	classify_origin(work, key, &object, ret_member);
 	is_sent = object_rules_send_down(work, &question);
 	/* A missing namespace is more than a warning: the member prevents the release. */
 	is_member = is_sent || is_in_excluded_namespace(work, rules, key);
+	ret_member->omission = is_member ? OMISSION_NONE : OMISSION_RULES;
+	if (key_starts_with(key, API_SERVICE_KEYS)) {
+		if (api_service_is_deliverable(key, value))
+			ret_member->is_unmarked_api_service = !text_equals(
+				stored_entry(work, &object, "annotations", API_CARRIER_ANNOTATION),
+				"true");
+		else
+			ret_member->omission = OMISSION_API_SERVICE;
+		is_member = !ret_member->omission;
+	}
 	snprintf(is_member ? ret_member->placement : ret_member->excluded_from, FLEET_NAME_BYTES,
 		 "%s", (const char *)WORKSPACE_JOIN(work, find_placement(work, key, &object)).data);
 	if (!is_member)

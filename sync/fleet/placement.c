@@ -122,6 +122,7 @@ static bool read_spec(struct placement *placement, const json_t *spec)
 
 	placement->selector = json_object_get(spec, "siteSelector");
 	placement->is_paused = json_is_true(json_object_get(spec, "paused"));
+	placement->adopts_releases = json_is_true(json_object_get(spec, "adoptReleases"));
 	placement->replaces_existing = !strcmp(existing, "Replace");
 	if (!placement->selector)
 		return refuse(placement, NULL, "siteSelector",

@@ -36,6 +36,7 @@ struct placement {
 	int64_t deadline_ms;
 	bool is_paused;
 	bool replaces_existing;
+	bool adopts_releases;
 	bool has_recheck;   /* spec.recheck is set, so the client reads the Placement's status */
 	bool wants_recheck; /* It is stored as Requested.  `object` already has Done. */
 	char problem[FLEET_MESSAGE_BYTES]; /* why the Placement is invalid */
