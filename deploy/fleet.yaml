@@ -26,6 +26,7 @@ spec:
         - --dir=/fleet
         - --address=fleet.example.com:6443
         - --service-cluster-ip-range=10.96.0.128/25
+        - --listen-metrics-urls=http://0.0.0.0:2395
         - --kube-apiserver=/kubernetes/usr/local/bin/kube-apiserver
         - --endpoints=https://etcd-0.etcd:2379,https://etcd-1.etcd:2379,https://etcd-2.etcd:2379
         - --cacert=/etcd/ca.crt
@@ -33,6 +34,7 @@ spec:
         - --key=/etcd/hub.key
         ports:
         - {name: https, containerPort: 6443}
+        - {name: metrics, containerPort: 2395}
         readinessProbe: {tcpSocket: {port: 6443}}
         volumeMounts:
         - {name: fleet, mountPath: /fleet, readOnly: true}

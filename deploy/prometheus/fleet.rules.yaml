@@ -166,3 +166,47 @@ groups:
           summary: "nothing compacts the hubs' etcd"
           description: "etcd grows until it refuses writes. Start it with --auto-compaction-retention=1h."
           runbook_url: "docs/alerts.md#kedgehubetcdnotcompacted"
+
+  # These rules need the metrics of `kedge fleet serve --listen-metrics-urls`.
+  - name: kedge-rollouts
+    rules:
+      - alert: KedgeFleetControllerDown
+        expr: time() - max by (job) (max_over_time(kedge_fleet_controller_success_timestamp_seconds[1d])) > 300
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the fleet controller has stopped, or cannot use the hub's store"
+          description: "Rollouts do not continue, and the status of Placements is out of date. The sites keep running."
+          runbook_url: "docs/alerts.md#kedgefleetcontrollerdown"
+      - alert: KedgeRolloutHalted
+        expr: max by (job, placement) (kedge_fleet_placement_stalled) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the rollout of Placement {{ $labels.placement }} is halted or cannot begin"
+          description: "kedge does not roll back by itself. Run `kedge fleet status {{ $labels.placement }}` for the cause."
+          runbook_url: "docs/alerts.md#kedgerollouthalted"
+      - alert: KedgeRolloutStuck
+        expr: max by (job, placement) (kedge_fleet_placement_phase{phase=~"Collecting|Progressing|NeedsSites|Unknown"}) unless on (job, placement) (kedge_fleet_placement_sites{state="ready"} > max_over_time(kedge_fleet_placement_sites{state="ready"}[10m] offset 5m))
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the rollout of Placement {{ $labels.placement }} has made no progress for an hour"
+          description: "The number of ready sites has not grown. Run `kedge fleet status {{ $labels.placement }}` for the cause."
+          runbook_url: "docs/alerts.md#kedgerolloutstuck"
+      - alert: KedgeRolloutNeedsApproval
+        expr: max by (job, placement) (kedge_fleet_placement_phase{phase="NeedsApproval"})
+        for: 4h
+        labels: {severity: warning}
+        annotations:
+          summary: "Placement {{ $labels.placement }} has been waiting for approval for 4 hours"
+          description: "Run `kedge fleet status {{ $labels.placement }}` to see what needs approval."
+          runbook_url: "docs/alerts.md#kedgerolloutneedsapproval"
+      - alert: KedgeRolloutSitesFailing
+        expr: sum by (job, placement) (max by (job, placement, state) (kedge_fleet_placement_sites{state=~"blocked|failed"})) > 0 unless on (job, placement) kedge_fleet_placement_phase{phase="Halted"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Placement {{ $labels.placement }} is blocked or has failed at {{ $value }} of its sites"
+          description: "The rollout is not halted, but these sites lack the revision or are not ready."
+          runbook_url: "docs/alerts.md#kedgerolloutsitesfailing"

@@ -122,3 +122,64 @@ tests:
           - {labels: '{alertname="KedgeSiteNeedsOperator",site="a",severity="warning"}', value: 1}
           - {labels: '{alertname="KedgeSiteNeedsOperator",site="b",severity="critical"}', value: 1}
           - {labels: '{alertname="KedgeHubEtcdNotCompacted",severity="warning"}', value: 1}
+
+  - name: rollouts that need attention, and slow ones that do not
+    interval: 1m
+    input_series:
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="halted",phase="Halted"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_stalled{job="kedge",placement="halted"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="halted",state="failed"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_stalled{job="kedge",placement="recovered"}', values: '1 1 0x298'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="recovered",state="failed"}', values: '1 1 0x298'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="blocked",state="blocked"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="failed",state="failed"}', values: '2x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="stuck",phase="Progressing"}', values: '1x40 stale'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="stuck",phase="NeedsSites"}', values: '_x40 1x260'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="stuck",state="ready"}', values: '3x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="slow",phase="Progressing"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_sites{job="kedge",placement="slow",state="ready"}', values: '9x5 0x40 1x45 2x45 3x45 4x45 5x45'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="soaking",phase="Soaking"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="paused",phase="Paused"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="waiting",phase="NeedsApproval"}', values: '1x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname, placement) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'count by (alertname, placement) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KedgeRolloutHalted",placement="halted"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="blocked"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="failed"}', value: 1}
+      - expr: 'count by (alertname, placement) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="KedgeRolloutHalted",placement="halted"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="blocked"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="failed"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutStuck",placement="stuck"}', value: 1}
+      - expr: 'count by (alertname, placement) (ALERTS{alertstate="firing"})'
+        eval_time: 250m
+        exp_samples:
+          - {labels: '{alertname="KedgeRolloutHalted",placement="halted"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="blocked"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutSitesFailing",placement="failed"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutStuck",placement="stuck"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutNeedsApproval",placement="waiting"}', value: 1}
+
+  - name: a fleet controller that hangs or is gone, and one that was replaced
+    interval: 1m
+    input_series:
+      - {series: 'kedge_fleet_controller_success_timestamp_seconds{job="hangs"}', values: '0+60x10 600x50'}
+      - {series: 'kedge_fleet_controller_success_timestamp_seconds{job="gone"}', values: '0+60x10 stale'}
+      - {series: 'kedge_fleet_controller_success_timestamp_seconds{job="kedge",instance="old"}', values: '0+60x10 stale'}
+      - {series: 'kedge_fleet_controller_success_timestamp_seconds{job="kedge",instance="new"}', values: '_x12 0 780+60x50'}
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="KedgeFleetControllerDown",job="hangs"}', value: 1}
+          - {labels: '{alertname="KedgeFleetControllerDown",job="gone"}', value: 1}

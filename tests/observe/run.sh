@@ -90,9 +90,18 @@ echo $! >"$work/witness/kedge.pid"
 disown
 soon curl -sf -m 10 -o "$work/witness.metrics" "$witness_url/metrics"
 kedge_stop "$work/witness"
+fleet_url=http://127.0.0.1:$(free_port)
+mkdir "$work/fleet"
+"$kedge" fleet serve --endpoints "$(endpoint_of "$work/hub")" --dir "$work/fleet/pki" --address "127.0.0.1:$(free_port)" \
+	--service-cluster-ip-range 10.96.0.128/25 --kube-apiserver "$root/tests/observe/idle-apiserver.sh" \
+	--listen-metrics-urls "$fleet_url" 2>/dev/null &
+echo $! >"$work/fleet/kedge.pid"
+disown
+soon curl -sf -m 10 -o "$work/fleet.metrics" "$fleet_url/metrics"
+kedge_stop "$work/fleet"
 check "the hub exports the health of its site" grep -q '^kedge_site_disk_free_bytes{site="berlin"} [1-9]' "$work/hub.metrics"
 check "every name in rules and dashboards is exported, every runbook is there" \
-	python3 "$root/tests/observe/names.py" "$root" "$work/hub.metrics" "$work/site.metrics" "$work/pair.metrics" "$work/witness.metrics"
+	python3 "$root/tests/observe/names.py" "$root" "$work"/{hub,site,pair,witness,fleet}.metrics
 check "the dashboards are what their program writes" python3 "$root/deploy/grafana/make.py" --check
 
 # The package would start a Prometheus here: its promtool is used from where it is unpacked.
@@ -109,7 +118,7 @@ find_promtool() {
 }
 if promtool=$(find_promtool); then
 	metrics_are_sound() { "$promtool" check metrics <"$1" 2>&1 | grep -vE '^(etcd_|os_|process_|grpc_)' | grep -E 'error|parse' && return 1 || return 0; }
-	for name in hub site pair; do
+	for name in hub site pair fleet; do
 		check "promtool reads the metrics of the $name" metrics_are_sound "$work/$name.metrics"
 	done
 	for name in site fleet; do

@@ -24,7 +24,7 @@ OPTION_GROUPS = [
     ("Other etcd options", ""),
 ]
 METRIC_GROUPS = [("pair", "kedge_pair_"), ("witness", "kedge_witness_"), ("sync", "kedge_sync_"),
-                 ("hub", "kedge_(site|hub)_"), ("server", "kedge_"), ("etcd", "")]
+                 ("hub", "kedge_(site|hub)_"), ("fleet", "kedge_fleet_"), ("server", "kedge_"), ("etcd", "")]
 
 
 def grouped(groups, rows):

@@ -34,7 +34,7 @@ def get(url):
 
 
 class Servers:
-    """The servers are named single, first and second (a pair), witness, hub, site and etcd-hub."""
+    """The servers are named single, first and second (a pair), witness, hub, site, etcd-hub and fleet."""
 
     def __init__(self, kedge, work):
         self.kedge, self.work = kedge, work
@@ -61,9 +61,9 @@ class Servers:
             raise OSError(f"kedge {' '.join(words)}: {done.stderr}")
         return json.loads(done.stdout)
 
-    def spawn(self, name, *words):
+    def spawn(self, name, *words, dir_flag="--data-dir"):
         with open(f"{self.work}/{name}.log", "w", encoding="utf-8") as log:
-            self.processes[name] = subprocess.Popen([self.kedge, *words, "--data-dir", f"{self.work}/{name}"],
+            self.processes[name] = subprocess.Popen([self.kedge, *words, dir_flag, f"{self.work}/{name}"],
                                                     env=ENV, stdout=log, stderr=log)
 
     def serve(self, name, *flags):
@@ -76,7 +76,8 @@ class Servers:
         HTTP.open(self.url(name, "listen-client-urls") + "/v3/kv/put", json.dumps(body).encode(), 20).close()
 
     def metrics(self, name):
-        return get(self.url(name, "listen-metrics-urls" if name == "witness" else "listen-client-urls") + "/metrics")
+        flag = "listen-metrics-urls" if name in ("witness", "fleet") else "listen-client-urls"
+        return get(self.url(name, flag) + "/metrics")
 
     def listening(self, name):
         """Returns the TCP ports on which the server listens."""
@@ -108,6 +109,17 @@ class Servers:
         until("the site's report", lambda: "kedge_site_keys{" in self.metrics("hub"))
         until("the hub on etcd", lambda: self.run("etcd-hub", "status")["etcd"] == "good")
         self.put("single", "key", "value")
+        self.start_fleet()
+
+    def start_fleet(self):
+        self.put("single", "/sites.fleet/registry/kedge.dev/placements/shop", json.dumps({
+            "apiVersion": "kedge.dev/v1alpha1", "kind": "Placement", "metadata": {"name": "shop"},
+            "status": {"sites": {"ready": 0}}}))
+        self.spawn("fleet", "fleet", "serve", "--endpoints", self.url("single", "listen-client-urls"),
+                   "--address", "127.0.0.1:" + self.free.pop(), "--service-cluster-ip-range", "10.96.0.128/25",
+                   "--kube-apiserver", LIB.parent / "observe/idle-apiserver.sh",
+                   "--listen-metrics-urls", self.url("fleet", "listen-metrics-urls"), dir_flag="--dir")
+        until("the fleet's metrics", lambda: self.metrics("fleet"))
 
     def make_conflict(self, key):
         """Writes the same object at the site and at the hub while sync is paused."""

@@ -137,6 +137,8 @@ const struct command twin_commands[] = {
 				    "How long the objects of a Placement must be unchanged before "
 				    "they become a revision. Default: 10s.",
 				    .kind = FLAG_DURATION),
+			       FLAG("--listen-metrics-urls", "URLS",
+				    "Serve the /metrics of rollouts on these http URLs."),
 			       APISERVER_FLAGS(FLEET_NODE_PORTS)),
 		.traits = CONNECTS_TO_HUB,
 		.run = fleet_serve_run,

@@ -5,6 +5,7 @@
 #include "shim/app/config/config_values.h"
 #include "shim/app/fleet/etcd_store.h"
 #include "shim/app/fleet/stored_rules.h"
+#include "shim/app/fleet/validator.h"
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
@@ -25,13 +26,15 @@
 #define HEAP_KEPT_BYTES (32 * 1024 * 1024) /* more than one batch of deliveries needs */
 
 struct controller_thread {
+	struct etcd_store store; /* first, because it is also the context of validate() */
 	struct rules *rules;
-	struct etcd_store store;
+	struct validator validator;
 	struct fleet_controller *controller;
 	struct etcd_watch *watches[2];
 	uv_thread_t thread;
 	bool is_running;
 	int64_t next_log_ms;
+	_Atomic int64_t success_s;
 
 	uv_mutex_t lock; /* guards the following fields */
 	uv_cond_t changed;
@@ -104,6 +107,14 @@ static void log_problem(struct controller_thread *thread)
 	thread->store.problem[0] = 0;
 }
 
+static enum fleet_validity validate(void *context, struct bytes key, struct bytes value,
+				    char ret_message[FLEET_MESSAGE_BYTES])
+{
+	struct controller_thread *thread = context;
+
+	return validator_check(&thread->validator, key, value, ret_message);
+}
+
 static void run(void *context)
 {
 	struct controller_thread *thread = context;
@@ -119,7 +130,10 @@ static void run(void *context)
 		if (step == FLEET_STEP_IDLE && !has_changes && ++pauses < IDLE_PAUSES_MAX)
 			continue;
 		pauses = 0;
+		thread->validator.spent_ms = 0;
 		step = fleet_controller_step(thread->controller);
+		if (step != FLEET_STEP_FAILED)
+			thread->success_s = clock_system.wall_ms(NULL) / MS_PER_SECOND;
 		log_problem(thread);
 	}
 }
@@ -189,6 +203,9 @@ static int start(struct controller_thread *thread, const struct invocation *call
 	etcd_client_be_patient(
 		client, &(struct etcd_patience){.call_ms = CALL_MS, .again_ms = FAILURE_PAUSE_MS});
 	etcd_store_init(&thread->store, client);
+	thread->store.store.validate = validate;
+	thread->validator.clock = &clock_system;
+	thread->validator.dry_run = dry_run_create;
 	if (start_watches(thread, hub, problem))
 		return verb_cannot(problem, "watch the hub");
 	config.rules = thread->rules;
@@ -226,6 +243,17 @@ int controller_thread_start(const struct invocation *call, struct hub_client *hu
 	return status;
 }
 
+void controller_thread_use_apiserver(struct controller_thread *thread,
+				     const struct apiserver *server)
+{
+	thread->validator.server = server;
+}
+
+int64_t controller_thread_success_s(const struct controller_thread *thread)
+{
+	return thread->success_s;
+}
+
 void controller_thread_stop(struct controller_thread *thread)
 {
 	if (!thread)
@@ -240,6 +268,7 @@ void controller_thread_stop(struct controller_thread *thread)
 		etcd_watch_stop(thread->watches[i]);
 	fleet_controller_free(thread->controller);
 	etcd_client_free(thread->store.client);
+	validator_fini(&thread->validator);
 	rules_free(thread->rules);
 	buffer_fini(&thread->keys);
 	uv_cond_destroy(&thread->changed);

@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_FLEET_CONTROLLER_THREAD_H
 #define SHIM_APP_FLEET_CONTROLLER_THREAD_H
 
-#include "shim/app/client/hub_client.h"
+#include "shim/app/twin/apiserver.h"
 
 struct controller_thread;
 
@@ -14,6 +14,11 @@ struct controller_thread;
  * must outlive the thread.  Returns an exit status; messages go to stderr. */
 int controller_thread_start(const struct invocation *call, struct hub_client *hub,
 			    int kubernetes_minor, struct controller_thread **ret_thread);
+/* Enables dry runs.  The server must be ready, and must outlive the thread. */
+void controller_thread_use_apiserver(struct controller_thread *thread,
+				     const struct apiserver *server);
+/* The Unix time of the last step that did not fail, or 0. */
+int64_t controller_thread_success_s(const struct controller_thread *thread);
 void controller_thread_stop(struct controller_thread *thread);
 
 #endif

@@ -2,6 +2,7 @@
 #include "shim/app/fleet/fleet_serve.h"
 
 #include "shim/app/fleet/controller_thread.h"
+#include "shim/app/fleet/rollout_metrics.h"
 #include "shim/app/fleet/site_objects.h"
 #include "shim/app/fleet/site_states.h"
 #include "shim/app/twin/apiserver.h"
@@ -21,6 +22,7 @@ struct fleet_service {
 	struct apiserver_settings settings;
 	struct apiserver server;
 	struct controller_thread *controller;
+	struct rollout_metrics *metrics;
 	json_t *checksums; /* for site_objects_update() */
 	char problem[STORE_PROBLEM_BYTES];
 };
@@ -125,6 +127,15 @@ static int64_t update_sites(struct fleet_service *fleet, bool *is_failing)
 	return has_failed || pause_ms < ROUND_PAUSE_MS ? ROUND_PAUSE_MS : pause_ms;
 }
 
+static int start_metrics(struct fleet_service *fleet)
+{
+	const char *urls = invocation_text(fleet->server.call, "--listen-metrics-urls");
+	int status = urls && *urls ? rollout_metrics_start(urls, &fleet->metrics) : EXIT_OK;
+
+	rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd, 0);
+	return status;
+}
+
 static int serve(struct fleet_service *fleet)
 {
 	bool is_failing = false;
@@ -136,8 +147,12 @@ static int serve(struct fleet_service *fleet)
 		status = apiserver_start(&fleet->server, &fleet->settings);
 	if (status)
 		return status;
-	while (apiserver_keep_running(&fleet->server, pause_ms, &status))
+	controller_thread_use_apiserver(fleet->controller, &fleet->server);
+	while (apiserver_keep_running(&fleet->server, pause_ms, &status)) {
 		pause_ms = update_sites(fleet, &is_failing);
+		rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd,
+				       controller_thread_success_s(fleet->controller));
+	}
 	return status;
 }
 
@@ -168,7 +183,10 @@ int fleet_serve_run(const struct invocation *call)
 	if (!status)
 		status = install_definitions(&fleet);
 	if (!status)
+		status = start_metrics(&fleet);
+	if (!status)
 		status = serve(&fleet);
+	rollout_metrics_stop(fleet.metrics);
 	controller_thread_stop(fleet.controller);
 	apiserver_close(&fleet.server);
 	json_decref(fleet.checksums);

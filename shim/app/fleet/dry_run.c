@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An update could not change an immutable field, so the dry run is always a creation.  An apiserver
+ * runs validation and admission before it notices that the name is taken. */
+#include "shim/app/fleet/dry_run.h"
+
+#include "shim/app/twin/apiserver_request.h"
+#include "sync/fleet/stored.h"
+
+#define RESPONSE_BYTES_MAX (4 * 1024 * 1024) /* an error can quote the object's values twice */
+
+/* Removes what an apiserver assigns, because it would reject those fields in a new object. */
+static void remove_assigned(struct bytes key, json_t *object)
+{
+	json_t *spec = json_object_get(object, "spec"), *ports = json_object_get(spec, "ports");
+	json_t *labels = object_json_at(spec, "template.metadata.labels");
+
+	json_object_del(json_object_get(object, "metadata"), "uid");
+	json_object_del(json_object_get(object, "metadata"), "resourceVersion");
+	/* Only one PriorityClass can be the default. */
+	if (key_starts_with(key, "priorityclasses/"))
+		json_object_del(object, "globalDefault");
+	if (key_starts_with(key, "jobs/") &&
+	    !json_is_true(json_object_get(spec, "manualSelector"))) {
+		json_object_del(spec, "selector");
+		json_object_del(labels, "controller-uid");
+		json_object_del(labels, "batch.kubernetes.io/controller-uid");
+	}
+	if (!key_starts_with(key, "services/specs/") || object_json_is(spec, "clusterIP", "None"))
+		return;
+	json_object_del(spec, "clusterIP");
+	json_object_del(spec, "clusterIPs");
+	json_object_del(spec, "healthCheckNodePort");
+	for (size_t i = 0; i < json_array_size(ports); i++)
+		json_object_del(json_array_get(ports, i), "nodePort");
+}
+
+static const char *resource_of(struct workspace *work, struct bytes key)
+{
+	static const char *const irregular[][2] = {
+		{"controllers/", "replicationcontrollers"},
+		{"ingress/", "ingresses"},
+		{"minions/", "nodes"},
+		{"services/endpoints/", "endpoints"},
+	};
+	const char *text = (const char *)WORKSPACE_JOIN(work, key).data;
+	size_t size = strcspn(text, "/");
+
+	for (size_t i = 0; i < sizeof(irregular) / sizeof(*irregular); i++)
+		if (key_starts_with(key, irregular[i][0]))
+			return irregular[i][1];
+	if (text[size] && memchr(text, '.', size))
+		text += size + 1; /* the group of a custom resource */
+	return (const char *)WORKSPACE_JOIN(work, bytes_of(text, strcspn(text, "/"))).data;
+}
+
+/* Returns the HTTP status or 0, and replaces *error with the Status object of a failure. */
+static int post(const struct apiserver *server, struct bytes key, const json_t *object,
+		json_t **error)
+{
+	const char *version = object_json_text(object, "apiVersion");
+	const char *namespace = object_json_text(object, "metadata.namespace");
+	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
+	struct bytes target, body;
+	struct workspace work;
+	int status = 0;
+
+	workspace_init(&work);
+	target = workspace_format(&work, "/%s/%s%s%s/%s?dryRun=All&fieldValidation=Ignore",
+				  strchr(version, '/') ? "apis" : "api", version,
+				  *namespace ? "/namespaces/" : "", namespace,
+				  resource_of(&work, key));
+	body = stored_json_print(&work, object);
+	if (!work.failed)
+		status = apiserver_request(&server->port, &server->files, (const char *)target.data,
+					   body, &response);
+	json_decref(*error);
+	*error = status >= 400 ? stored_json_parse(apiserver_response_body(&response)) : NULL;
+	buffer_fini(&response);
+	workspace_fini(&work);
+	return status;
+}
+
+static bool lacks_namespace(const json_t *error)
+{
+	const json_t *cause = json_array_get(object_json_at(error, "details.causes"), 0);
+
+	return object_json_is(cause, "reason", "NamespaceTerminating") ||
+	       (object_json_is(error, "reason", "NotFound") &&
+		object_json_is(error, "details.kind", "namespaces"));
+}
+
+static struct dry_run_result result_of(int status, const json_t *error)
+{
+	struct dry_run_result result = {.validity = FLEET_INVALID, .is_server_down = !status};
+	const char *why = object_json_text(error, "message");
+
+	if (status == 201 || object_json_is(error, "reason", "AlreadyExists")) {
+		result.validity = FLEET_VALID;
+	} else if (status == 400 || status == 403 || status == 413 || status == 422) {
+		message_set(result.message, "is not valid with the site's values: %s", why);
+	} else if (status == 404 || status == 405) {
+		message_set(result.message,
+			    "cannot be validated with the site's values, because the fleet API "
+			    "server does not serve its kind and version. Apply its definition");
+	} else {
+		result.validity = FLEET_VALIDITY_UNKNOWN;
+		message_set(result.message, "has not been validated by the fleet API server: %s",
+			    *why ? why : "there is no usable response");
+	}
+	return result;
+}
+
+struct dry_run_result dry_run_create(const struct apiserver *server, struct bytes key,
+				     struct bytes value)
+{
+	struct dry_run_result result = {.validity = FLEET_INVALID,
+					.message = "is not readable with the site's values"};
+	json_t *object = stored_json(value), *error = NULL;
+	int status;
+
+	if (!object)
+		return result;
+	remove_assigned(key, object);
+	status = post(server, key, object, &error);
+	if (lacks_namespace(error)) {
+		json_string_set(object_json_at(object, "metadata.namespace"), "default");
+		status = post(server, key, object, &error);
+	}
+	result = result_of(status, error);
+	json_decref(error);
+	json_decref(object);
+	return result;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dry_run.h - asks the fleet API server whether it would create a stored object.
+ *
+ * Threads: any.  The call blocks. */
+#ifndef SHIM_APP_FLEET_DRY_RUN_H
+#define SHIM_APP_FLEET_DRY_RUN_H
+
+#include "shim/app/twin/apiserver.h"
+#include "sync/fleet/store.h"
+
+struct dry_run_result {
+	enum fleet_validity validity;
+	bool is_server_down;		   /* other objects would get no answer either */
+	char message[FLEET_MESSAGE_BYTES]; /* follows the key; empty for a valid object */
+};
+
+/* `key` is an object key.  It does not matter whether the object or its namespace exists. */
+struct dry_run_result dry_run_create(const struct apiserver *server, struct bytes key,
+				     struct bytes value);
+
+#endif
