@@ -249,7 +249,6 @@ class Comparison:
         self.fleet.apply([version(sample) for sample in self.samples])
         self.set_paused(False)
         changed = self.without("left-out", "never-updated")
-        self.direct.kubectl("delete", items=[sample.created for sample in changed if "recreated" in sample.exceptions])
         self.direct.apply([version(sample) for sample in changed])
         self.compare(step)
         self.check_reference(step, changed, lambda text: ("example.com/note: new" in text) == is_update)
@@ -261,6 +260,9 @@ class Comparison:
 
     def replace(self):
         replaced = [sample for sample in self.samples if sample.replacement]
+        for sample in replaced:
+            done = self.direct.attempt("apply", "--dry-run=server", items=[sample.replacement])
+            check(f"replace: {sample.key}", not done.returncode and "Kubernetes would update this object in place")
         self.set_paused(True)
         for cluster in self.fleet, self.direct:
             cluster.kubectl("delete", f"--timeout={PATIENCE_S}s", items=[sample.created for sample in replaced])

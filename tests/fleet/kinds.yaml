@@ -7,7 +7,6 @@
 #   left-out       the sync rules do not send the object to sites
 #   never-updated  the site writes a binding into the spec
 #   never-deleted  deleting the object would delete data or other objects
-#   recreated      a new spec needs a new object
 #   generation     delivery raises the generation with each change of content, and the API server never does
 
 # The kinds that the sync rules do not send to sites need no sample. kinds.py checks the rule.
@@ -133,14 +132,17 @@ samples:
     replace: {parameters: {speed: slow}} # The site must first remove the finalizer of the old object.
   - object: {apiVersion: storage.k8s.io/v1, kind: CSIDriver, spec: {attachRequired: false}}
     update: {spec: {requiresRepublish: true}}
+    replace: {spec: {attachRequired: true}}
   - object: {apiVersion: storage.k8s.io/v1, kind: CSINode, spec: {drivers: []}}
     update: {spec: {drivers: [{name: sample.example.com, nodeID: sample}]}}
   - object: {apiVersion: storage.k8s.io/v1, kind: CSIStorageCapacity, storageClassName: sample, capacity: 1Gi}
     update: {capacity: 2Gi}
+    replace: {storageClassName: other}
   - object:
       apiVersion: storage.k8s.io/v1
       kind: VolumeAttachment
       spec: {attacher: sample.example.com, nodeName: sample, source: {persistentVolumeName: sample}}
+    replace: {spec: {nodeName: other}}
   - object:
       apiVersion: v1
       kind: PersistentVolume
@@ -162,6 +164,7 @@ samples:
   - object: {apiVersion: resource.k8s.io/v1, kind: ResourceClaim, spec: *devices}
     exceptions: [never-updated, never-deleted]
   - object: {apiVersion: resource.k8s.io/v1, kind: ResourceClaimTemplate, spec: {spec: *devices}}
+    replace: {spec: {metadata: {labels: {a: b}}}}
   - object:
       apiVersion: resource.k8s.io/v1
       kind: ResourceSlice
@@ -171,6 +174,7 @@ samples:
         pool: {name: sample, generation: 1, resourceSliceCount: 1}
         devices: [{name: one}]
     update: {spec: {devices: [{name: one}, {name: two}]}}
+    replace: {spec: {pool: {name: other}}}
 
   # --- networking ---
   - object: {apiVersion: v1, kind: Service, spec: {selector: {app: deployment}, ports: [{name: a, port: 80}]}}
@@ -196,8 +200,10 @@ samples:
       addressType: IPv4
       endpoints: [{addresses: [192.0.2.10]}]
     update: {ports: [{port: 80}]}
+    replace: {addressType: IPv6, endpoints: [{addresses: ["2001:db8::1"]}]}
   - object: {apiVersion: networking.k8s.io/v1, kind: IngressClass, spec: {controller: example.com/sample}}
     update: {spec: {parameters: {kind: Sample, name: sample}}}
+    replace: {spec: {controller: example.com/other}}
   - object:
       apiVersion: networking.k8s.io/v1
       kind: Ingress
@@ -211,9 +217,11 @@ samples:
     update: {spec: {unschedulable: true}}
   - object: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, value: 10}
     update: {description: new}
+    replace: {value: 20}
     exceptions: [generation]
   - object: {apiVersion: node.k8s.io/v1, kind: RuntimeClass, handler: sample}
     update: {overhead: {podFixed: {cpu: 10m}}}
+    replace: {handler: other}
   - object:
       apiVersion: policy/v1
       kind: PodDisruptionBudget
@@ -228,7 +236,7 @@ samples:
       kind: Pod
       spec: {<<: *pod, serviceAccountName: sample, automountServiceAccountToken: false}
     update: {spec: *new_image}
-    exceptions: [recreated]
+    replace: {spec: {hostname: other}}
   - object:
       apiVersion: v1
       kind: Pod
@@ -258,6 +266,7 @@ samples:
         selector: {matchLabels: {app: statefulset}}
         template: {metadata: {labels: {app: statefulset}}, spec: *pod}
     update: {spec: {template: {spec: *new_image}}}
+    replace: {spec: {podManagementPolicy: Parallel}}
   - object:
       apiVersion: apps/v1
       kind: DaemonSet
@@ -271,6 +280,7 @@ samples:
     update: {spec: {revisionHistoryLimit: 3}}
   - object: {apiVersion: apps/v1, kind: ControllerRevision, revision: 1, data: {a: b}}
     update: {revision: 2}
+    replace: {data: {a: c}}
   - object: {apiVersion: batch/v1, kind: Job, spec: {template: {spec: {<<: *pod, restartPolicy: Never}}}}
     update: {spec: {ttlSecondsAfterFinished: 86400}}
     replace: {spec: {template: {spec: *new_image}}}

@@ -39,6 +39,7 @@ witness@shim/pair/witness/witness_votes.c@s/entry->member == request->member \&\
 gateway@api/json_write.c@s/ \&\& c != '"'//@a quotation mark in a string is not escaped
 jwt@shim/auth/jwt_key.c@s/(own, signature.data, size)/(own + 1, signature.data + 1, size - 1)/@the first byte of a signature is not compared
 query@sync/query/json_print.c@s/ text\[simple\] != '"' \&\&//@a quotation mark in a string is not escaped
+fleet@sync/fleet/object_merge.c@s/if (request->may_recreate || /if (true || /@a database is recreated without approval
 TABLE
 }
 
