@@ -12,6 +12,7 @@
 #define NEW_UID "33333333-3333-3333-3333-333333333333"
 #define DATABASE "example.com/databases/shop/x"
 #define WEBHOOKS "validatingwebhookconfigurations/x"
+#define HELM "{'apiVersion':'apps/v1','manager':'helm','operation':'Update'}"
 #define OWNED_BY_SITE "'annotations':{'sync.kedge.dev/owner':'site'},"
 #define FINALIZER "'finalizers':['example.com/keep'],"
 
@@ -505,7 +506,9 @@ static struct bytes webhooks(const char *manager, struct bytes first, struct byt
 		.api_version = "admissionregistration.k8s.io/v1",
 		.kind = "ValidatingWebhookConfiguration",
 		.uid = BYTES_LITERAL(FLEET_UID),
-		.metadata = workspace_field(&work, 17, entry),
+		.metadata =
+			WORKSPACE_JOIN(&work, workspace_field(&work, 17, text_field(1, "fleet")),
+				       workspace_field(&work, 17, entry)),
 		.fields = WORKSPACE_JOIN(&work, first, second),
 	};
 
@@ -555,7 +558,7 @@ static void an_api_service_keeps_its_bundle_while_it_verifies(void **state)
 static struct bytes scaled_by(const char *manager)
 {
 	return object_of("Deployment", SITE_UID,
-			 TEXT("'managedFields':[{'fieldsV1':{'f:spec':{'f:replicas':{}}},"
+			 TEXT("'managedFields':[" HELM ",{'fieldsV1':{'f:spec':{'f:replicas':{}}},"
 			      "'manager':'%s','operation':'Update','subresource':'scale'}],",
 			      manager),
 			 "'spec':{'n':1,'replicas':5}");
@@ -572,6 +575,31 @@ static void only_an_autoscalers_replicas_are_no_local_change(void **state)
 	assert_string_equal(field_of(value, "spec.replicas"), "5");
 	assert_false(modified(key, new, value));
 	assert_true(modified(key, old, scaled_by("kubectl")));
+}
+
+static struct bytes database_of(const char *managers, const char *spec)
+{
+	return typed("example.com/v1", "Database", FLEET_UID,
+		     TEXT("'managedFields':[%s],", managers), TEXT("'spec':{%s}", spec));
+}
+
+#define SETS_B(name) "{'fieldsV1':{'f:spec':{'f:a':{'f:b':{}}}},'manager':'" name "'}"
+
+static void what_an_operator_adds_to_a_spec_stays(void **state)
+{
+	const char *filled = "'a':{'b':7},'n':1";
+	struct bytes old = database_of(HELM, "'a':{},'n':1"),
+		     new = database_of(HELM, "'a':{},'n':2");
+	struct bytes twin = database_of(HELM "," SETS_B("operator"), filled);
+	struct bytes value = merge(DATABASE, old, new, twin).value;
+
+	(void)state;
+	assert_string_equal(printed(value, "spec"), "{\"a\":{\"b\":7},\"n\":2}");
+	assert_false(modified(DATABASE, old, twin) || modified(DATABASE, new, value));
+	assert_true(modified(DATABASE, old, database_of(HELM "," SETS_B("kubectl-edit"), filled)));
+	assert_true(modified(DATABASE, database_of(HELM, "'a':{'b':1},'n':1"), twin));
+	twin = database_of(SETS_B("argocd"), filled);
+	assert_int_equal(merge(DATABASE, NO_OBJECT, old, twin).action, MERGE_BLOCK);
 }
 
 static void entries_in_an_empty_map_survive_a_reset_and_are_saved_at_its_removal(void **state)
@@ -661,6 +689,7 @@ int main(void)
 			entries_in_an_empty_map_survive_a_reset_and_are_saved_at_its_removal),
 		cmocka_unit_test(an_annotation_raises_the_generation_of_a_deployment),
 		cmocka_unit_test(a_stale_condition_counts_neither_at_the_site_nor_in_its_copy),
+		cmocka_unit_test(what_an_operator_adds_to_a_spec_stays),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, objects_teardown);
