@@ -22,7 +22,7 @@ struct merge_sides {
 bool columns_have_same_content(const struct stored_object *a, const struct stored_object *b);
 bool columns_are_modified(const struct stored_object *delivered, const struct stored_object *twin,
 			  json_t *ret_fields);
-/* Whether the object is a Secret or ConfigMap without entries, which is left for the site to fill. */
+/* Whether the object is a Secret or ConfigMap without entries, which the site may fill. */
 bool columns_are_placeholder(const struct stored_object *object);
 /* Whether the rules prefer the site's value of the column; NULL stands for the whole object. */
 bool columns_prefer_site(const struct merge_sides *sides, const struct column_id *id);

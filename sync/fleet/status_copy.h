@@ -9,7 +9,8 @@
 #include "sync/fleet/stored.h"
 
 /* observedGeneration becomes the generation of the fleet's object, or a lower one if it is behind
- * at the site.  If a built-in workload is ready at the site, its counts of replicas become the fleet's spec.replicas. */
+ * at the site.  If a built-in workload is ready at the site, its counts of replicas become the
+ * fleet's spec.replicas. */
 struct bytes status_copy(struct workspace *work, struct bytes fleet, struct bytes twin);
 /* Marks a Deployment as failed, the way that `kubectl rollout status` recognizes. */
 struct bytes status_copy_halt(struct workspace *work, struct bytes deployment, const char *message);

@@ -149,7 +149,7 @@ static struct bytes with_content(const struct path_walk *walk, const struct path
 static bool is_container(const struct path_walk *walk, const struct path_piece *piece, char bracket)
 {
 	return piece->content.data > piece->whole.data &&
-	       (!walk->is_json || piece->content.data[-1] == bracket);
+	       (!walk->is_json || piece->content.data[-1] == (uint8_t)bracket);
 }
 
 static struct bytes rewrite_fields(const struct path_walk *walk, struct message_names message,
