@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define WORDS_MAX (APISERVER_ARGS_MAX + 40)
@@ -88,6 +89,29 @@ static void add_security(struct apiserver_words *words, const struct apiserver *
 	add(words, "--service-account-signing-key-file=%s/" APISERVER_SIGNER ".key", dir);
 }
 
+/* The Services and nodes that objects name are at the sites, so the API server must not connect to
+ * them from the hub's network.  This sends all such connections to a socket that cannot exist,
+ * because its parent is a file.  The directory may be read-only, so the child inherits the
+ * configuration as a file in memory.  Returns its descriptor, or -1. */
+static int add_egress(struct apiserver_words *words)
+{
+	int fd = memfd_create("egress", 0);
+
+	if (fd < 0 ||
+	    dprintf(fd,
+		    "apiVersion: apiserver.k8s.io/v1beta1\n"
+		    "kind: EgressSelectorConfiguration\n"
+		    "egressSelections:\n"
+		    "- name: cluster\n"
+		    "  connection:\n"
+		    "    proxyProtocol: HTTPConnect\n"
+		    "    transport: {uds: {udsName: /proc/self/fd/%d/blocked-by-kedge}}\n",
+		    fd) < 0)
+		words->is_incomplete = true;
+	add(words, "--egress-selector-config-file=/proc/self/fd/%d", fd);
+	return fd;
+}
+
 static void add_all(struct apiserver_words *words, const struct apiserver *server,
 		    const struct apiserver_settings *settings)
 {
@@ -96,7 +120,6 @@ static void add_all(struct apiserver_words *words, const struct apiserver *serve
 	size_t count =
 		invocation_list(server->call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
 
-	add(words, "%s", settings->binary.path);
 	add_storage(words, server, settings);
 	add_security(words, server);
 	if (settings->emulated_minor && settings->emulated_minor != settings->binary.minor)
@@ -181,8 +204,10 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 				    .output_fd = -1,
 				    .is_background = true};
 	char path[APISERVER_PATH_BYTES];
-	int status = EXIT_OK;
+	int status = EXIT_OK, egress_fd;
 
+	add(&words, "%s", settings->binary.path);
+	egress_fd = add_egress(&words);
 	add_all(&words, server, settings);
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
@@ -193,6 +218,8 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 		status = verb_cannot(strerror(errno), "run %s", order.path);
 	if (order.output_fd >= 0)
 		close(order.output_fd);
+	if (egress_fd >= 0)
+		close(egress_fd);
 	while (words.count)
 		free(words.list[--words.count]);
 	return status;
