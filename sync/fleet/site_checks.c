@@ -149,8 +149,8 @@ bool site_check_addresses(const struct range_result *services, const struct flee
 			continue;
 		message_set(
 			ret_message,
-			"%s needs the %s, which %s already uses at the site. Give one of the two "
-			"Services another address",
+			"%s needs the %s, which %s already uses at the site. Specify another "
+			"address in one of the two Services",
 			json_string_value(key), address,
 			json_string_value(json_object_get(used, address)));
 		is_free = false;
