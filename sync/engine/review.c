@@ -215,6 +215,8 @@ static void review_site(struct engine *engine)
 	}
 	if (engine->stamper->has_held)
 		review_held(engine);
+	if (!engine_is_over(engine))
+		review_carriers(engine);
 }
 
 void review_tick(struct engine *engine)

@@ -3,7 +3,8 @@
  *
  * At a site, the review applies the changes that survey.h held once the objection has gone.  It
  * also reports a node port or cluster IP that the site's apiserver allocated to a second Service.
- * That happens if the apiserver has not yet noticed a Service from the cloud.
+ * That happens if the apiserver has not yet noticed a Service from the cloud.  Finally, it
+ * copies between delivered APIServices and their carriers (carrier_copy.h).
  *
  * At a hub, it deletes the Events and heartbeats of a machine that was replaced.  A site's Events
  * expire with their leases at the site, so nothing else would delete them.
@@ -27,12 +28,15 @@ struct review_state {
 	int64_t due_ms;
 	int64_t held_revision;	   /* Held keys were reviewed against the store at this revision. */
 	int64_t services_revision; /* Duplicates up to this revision have been reported. */
+	int64_t carriers_revision; /* Changes up to this revision have been copied. */
 	bool has_checked_upgrade;
 };
 
 void review_tick(struct engine *engine);
 /* review_expiry.c: the hub's part. */
 void review_expire_orphans(struct engine *engine);
+/* review_carriers.c: delivered APIServices. */
+void review_carriers(struct engine *engine);
 /* review_upgrade.c: the keys that an earlier release held. */
 void review_upgrade(struct engine *engine);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/gates.h"
 
+#include "sync/rules/api_carrier.h"
 #include "sync/rules/internal.h"
 #include "sync/rules/kind.h"
 
@@ -36,6 +37,8 @@ const struct gates *rules_gates(const struct rules *rules, struct bytes site)
 
 static bool has_kind(const struct gates_keys *keys, struct bytes resource)
 {
+	if (slice_is(resource, API_CARRIER_RESOURCE))
+		resource = BYTES_LITERAL(API_SERVICE_RESOURCE);
 	for (size_t i = 0; i < keys->kind_count; i++)
 		if (kind_is(keys->kinds[i], resource))
 			return true;
