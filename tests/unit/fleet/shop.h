@@ -4,6 +4,7 @@
 #define TESTS_UNIT_FLEET_SHOP_H
 
 #include "sync/fleet/commands.h"
+#include "sync/kube/site_card.h"
 #include "tests/unit/fleet/memory_hub.h"
 
 #define SHOP FLEET_OBJECTS PLACEMENT_KEYS "shop"
@@ -109,6 +110,25 @@ static inline void begin(void)
 	put_setting(FLEET_OBJECTS, "b", "1");
 	put_setting(FLEET_OBJECTS, "c", "1");
 	put_placement("shop", "'siteSelector':{},'stages':[{'name':'all','maxFailed':1}]");
+}
+
+static inline void connect_berlin(bool is_connected)
+{
+	put_berlin(TEXT("'state':'%s'", card_states[is_connected ? CARD_IN_SYNC : CARD_AWAY]));
+	hub.disconnected = is_connected ? NULL : BERLIN;
+}
+
+static inline const char *new_uid(void)
+{
+	static int count;
+
+	return TEXT("%08d-0000-4000-8000-000000000000", ++count);
+}
+
+static inline int teardown(void **state)
+{
+	fleet_controller_free(hub.controller);
+	return objects_teardown(state);
 }
 
 #endif

@@ -447,12 +447,6 @@ static void a_site_whose_secrets_may_be_held_gets_no_secrets(void **state)
 	assert_string_equal(status("sites.ready"), "2");
 }
 
-static int teardown(void **state)
-{
-	fleet_controller_free(hub.controller);
-	return objects_teardown(state);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {

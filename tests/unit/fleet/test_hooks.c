@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_hooks.c - the results of Jobs, and Helm's hooks at connected, late and returning sites. */
+#include "sync/fleet/hook_log.h"
+#include "sync/fleet/job_result.h"
+#include "tests/unit/fleet/shop.h"
+
+#include <stdlib.h>
+
+#define APP "configmaps/shop/app"
+#define ROME FLEET_TWINS "rome/registry/"
+#define HOOK_S_MAX 900 /* more than the progress deadline */
+
+enum { AT_BERLIN, AT_OSLO, AT_ROME, SITES };
+
+static const char *const registries[SITES] = {BERLIN, OSLO, ROME};
+/* For each Job that ran: its image, and in parentheses the application's version at that time. */
+static const char *runs[SITES];
+static const char *failing; /* the registry of the site whose Jobs fail, or "" */
+static const char *app_uid;
+static unsigned chaos; /* the state of the random faults; 0: there are none */
+
+static const char *app_at(int site)
+{
+	return field_of(hub_get(TEXT("%s" APP, registries[site])), "data.v");
+}
+
+/* Does what a site's controllers of Jobs and of their time to live do. */
+static void run_job(int site, struct kv job)
+{
+	const char *key = (const char *)job.key.data;
+
+	if (job_result_of(job.value) == JOB_RUNNING) {
+		runs[site] = TEXT("%s%s(%s) ", runs[site],
+				  field_of(job.value, "spec.template.image"), app_at(site));
+		hub_put(key, JSON("%.*s,'status':{'conditions':[{'status':'True','type':'%s'}]}}",
+				  (int)job.value.size - 1, job.value.data,
+				  strcmp(failing, registries[site]) ? "Complete" : "Failed"));
+	}
+	if (field_of(job.value, "spec.ttlSecondsAfterFinished")[0])
+		hub_put(key, NO_OBJECT);
+}
+
+static void pass(int seconds)
+{
+	for (; seconds; seconds--) {
+		if (chaos && rand_r(&chaos) % (hub.disconnected ? 20 : 6) == 0)
+			connect_berlin(hub.disconnected);
+		if (chaos && rand_r(&chaos) % 15 == 0)
+			hub_restart_controller();
+		hub_run(1);
+		for (int site = hub.disconnected ? AT_OSLO : AT_BERLIN; site < SITES; site++) {
+			const char *jobs = TEXT("%sjobs/", registries[site]);
+
+			for (size_t i = hub.count; i--;)
+				if (key_starts_with(hub.kvs[i].key, jobs))
+					run_job(site, hub.kvs[i]);
+		}
+	}
+}
+
+/* --- what Helm does --------------------------------------------------------------------------- */
+
+static const char *put_job(const char *name, int version, const char *annotations, const char *ttl)
+{
+	const char *key = TEXT(FLEET_OBJECTS "jobs/shop/%s", name);
+
+	hub_put(key, JSON("{'apiVersion':'batch/"
+			  "v1','kind':'Job','metadata':{'annotations':{%s},'name':'%s','uid':'%s'},"
+			  "'spec':{'template':{'image':'%s%d'}%s}}",
+			  annotations, name, new_uid(), name, version, ttl));
+	return key;
+}
+
+static const char *put_hook(const char *name, int version, const char *events,
+			    const char *operation)
+{
+	return put_job(
+		name, version,
+		TEXT("'helm.sh/hook':'%s','kedge.dev/hook':'%s app %s'", events, operation, name),
+		strcmp(name, "migrate") ? ",'ttlSecondsAfterFinished':0" : "");
+}
+
+/* The migration stays, as with Helm's default policy.  The other hooks are deleted. */
+static void finish_hook(const char *key)
+{
+	for (int i = 0; job_result_of(hub_get(key)) != JOB_SUCCEEDED; i++) {
+		if (i == HOOK_S_MAX)
+			fail_msg("%s does not finish: %s", key, status("message"));
+		pass(1);
+	}
+	if (!strstr(key, "migrate"))
+		hub_put(key, NO_OBJECT);
+}
+
+static void put_app(int version)
+{
+	hub_put(FLEET_OBJECTS APP,
+		config_map(app_uid, "'annotations':{'meta.helm.sh/release-name':'app'},",
+			   TEXT("'v':'%d'", version)));
+}
+
+static void install(int version)
+{
+	app_uid = new_uid();
+	finish_hook(put_hook("prepare", version, "pre-install", "install"));
+	put_app(version);
+	finish_hook(put_hook("patch", version, "post-install,post-upgrade", "install"));
+	pass(SETTLE_S);
+}
+
+static void upgrade(int version)
+{
+	finish_hook(put_hook("migrate", version, "pre-upgrade", "upgrade"));
+	put_app(version);
+	finish_hook(put_hook("patch", version, "post-install,post-upgrade", "upgrade"));
+	pass(SETTLE_S);
+}
+
+static void uninstall(void)
+{
+	const char *before = runs[AT_OSLO], *key = put_hook("wipe", 1, "pre-delete", "delete");
+
+	pass(SETTLE_S);
+	assert_string_equal(status("phase"), "NeedsApproval");
+	assert_string_equal(runs[AT_OSLO], before);
+	assert_true(approve());
+	finish_hook(key);
+	hub_put(FLEET_OBJECTS APP, NO_OBJECT);
+	pass(SETTLE_S);
+	assert_string_equal(status("phase"), "Complete");
+	assert_string_equal(app_at(AT_OSLO), "");
+}
+
+static void begin_with_helm(void)
+{
+	workspace_fini(&work);
+	workspace_init(&work);
+	begin();
+	hub_put(FLEET_OBJECTS SETTINGS, NO_OBJECT); /* The application is a third of the objects. */
+	hub_put(FLEET_OBJECTS "secrets/shop/sh.helm.release.v1.app.v1",
+		object_of("Secret", FLEET_UID, "'labels':{'name':'app','owner':'helm'},",
+			  "'type':'helm.sh/release.v1'"));
+	failing = runs[AT_BERLIN] = runs[AT_OSLO] = runs[AT_ROME] = "";
+	chaos = 0;
+	pass(SETTLE_S);
+}
+
+static void install_and_disconnect(void)
+{
+	begin_with_helm();
+	install(1);
+	assert_string_equal(runs[AT_BERLIN], "prepare1() patch1(1) ");
+	runs[AT_BERLIN] = "";
+	connect_berlin(false);
+}
+
+static void reconnect(void)
+{
+	connect_berlin(true);
+	pass(6 * SETTLE_S);
+}
+
+static void add_rome(void)
+{
+	put_site("rome", "", "twin");
+	pass(3 * SETTLE_S);
+	assert_contains(site_summary("rome"), "Ready");
+}
+
+/* --- tests ------------------------------------------------------------------------------------ */
+
+static void a_failed_job_stays_failed_until_it_has_run_again(void **state)
+{
+	(void)state;
+	begin_with_helm();
+	failing = BERLIN;
+	put_job("once", 1, "'a':'b'", ",'ttlSecondsAfterFinished':0");
+	pass(60);
+	assert_contains(site_summary("berlin"), "Failed");
+	assert_contains(site_summary("oslo"), "Ready");
+	assert_int_equal(hub_get(OSLO "jobs/shop/once").size, 0);
+	hub_put(BERLIN "jobs/shop/once", NO_OBJECT);
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Failed");
+	failing = "";
+	assert_true(request("berlin", REQUEST_RESET));
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Ready");
+	assert_string_equal(runs[AT_BERLIN], "once1() once1() ");
+}
+
+static void a_returning_site_runs_the_upgrade_hooks_in_order(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	upgrade(2);
+	upgrade(3);
+	reconnect();
+	assert_string_equal(runs[AT_BERLIN], "migrate2(1) patch2(2) migrate3(2) patch3(3) ");
+	assert_contains(site_summary("berlin"), "Ready");
+}
+
+static void a_hook_is_replayed_even_if_nothing_else_has_changed(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	finish_hook(put_hook("check", 2, "pre-upgrade", "upgrade"));
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Away");
+	reconnect();
+	assert_string_equal(runs[AT_BERLIN], "check2(1) ");
+}
+
+static void a_failed_hook_holds_its_site_until_it_succeeds_or_is_skipped(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	upgrade(2);
+	failing = BERLIN;
+	reconnect();
+	assert_contains(site_summary("berlin"), "Failed: jobs/shop/migrate");
+	assert_true(request("berlin", REQUEST_RESET));
+	pass(SETTLE_S);
+	assert_string_equal(app_at(AT_BERLIN), "1");
+	assert_true(request("berlin", REQUEST_SKIP_HOOKS));
+	pass(SETTLE_S);
+	assert_string_equal(runs[AT_BERLIN], "migrate2(1) migrate2(1) ");
+	assert_string_equal(app_at(AT_BERLIN), "2");
+	assert_contains(site_summary("berlin"), "Ready");
+}
+
+static void a_new_site_runs_only_the_install_hooks_and_only_once(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	upgrade(2);
+	upgrade(3);
+	add_rome();
+	assert_string_equal(runs[AT_ROME], "prepare1() patch3(3) ");
+	assert_true(request("rome", REQUEST_RESET));
+	pass(SETTLE_S);
+	/* The site is restored to a time before its first delivery. */
+	for (size_t i = hub.count; i--;)
+		if (key_starts_with(hub.kvs[i].key, ROME))
+			hub_put((const char *)hub.kvs[i].key.data, NO_OBJECT);
+	add_rome();
+	assert_string_equal(runs[AT_ROME], "prepare1() patch3(3) ");
+	assert_string_equal(app_at(AT_ROME), "3");
+	hub_put(FLEET_OBJECTS SITE_CARDS "rome", NO_OBJECT);
+	assert_int_not_equal(hub_get(FLEET_INSTALLED "shop/rome").size, 0);
+	pass(150);
+	assert_int_equal(hub_get(FLEET_INSTALLED "shop/rome").size, 0);
+}
+
+static void a_new_site_that_has_the_release_runs_no_install_hook(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	hub_put(ROME APP, hub_get(OSLO APP));
+	add_rome();
+	assert_string_equal(runs[AT_ROME], "");
+}
+
+static void one_approval_covers_the_delete_hook_and_the_uninstall_at_all_sites(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	uninstall();
+	reconnect();
+	add_rome();
+	assert_string_equal(runs[AT_BERLIN], "wipe1(1) ");
+	assert_string_equal(app_at(AT_BERLIN), "");
+	assert_string_equal(runs[AT_ROME], "");
+	install(2);
+	hub_put(FLEET_OBJECTS APP, NO_OBJECT);
+	assert_string_equal(settle(), "NeedsApproval");
+}
+
+static void a_site_that_missed_an_uninstall_and_a_reinstall_keeps_its_objects(void **state)
+{
+	const char *uid;
+
+	(void)state;
+	install_and_disconnect();
+	uid = field_of(hub_get(BERLIN APP), "metadata.uid");
+	uninstall();
+	install(2);
+	reconnect();
+	assert_string_equal(runs[AT_BERLIN], "");
+	assert_string_equal(app_at(AT_BERLIN), "2");
+	assert_string_equal(field_of(hub_get(BERLIN APP), "metadata.uid"), uid);
+}
+
+static void a_site_that_missed_too_many_hooks_is_blocked_and_a_new_one_is_not(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	for (int i = 0; i <= HOOK_LOG_MAX / 2; i++)
+		upgrade(2);
+	reconnect();
+	assert_contains(site_summary("berlin"), "Blocked: The site has missed Helm hooks");
+	assert_string_equal(app_at(AT_BERLIN), "1");
+	add_rome();
+	assert_string_equal(runs[AT_ROME], "prepare1() patch2(2) ");
+	assert_true(request("berlin", REQUEST_SKIP_HOOKS));
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Ready");
+}
+
+static void the_hooks_of_a_site_do_not_depend_on_when_it_was_connected(void **state)
+{
+	const char *seeds = getenv("HOOK_SEEDS");
+
+	(void)state;
+	for (unsigned seed = 1; seed <= (seeds ? strtoul(seeds, NULL, 10) : 25); seed++) {
+		begin_with_helm();
+		put_placement("shop", "'siteSelector':{},'progressDeadline':'5s','stages':[{'name':"
+				      "'all','maxFailed':1}]");
+		chaos = seed;
+		install(1);
+		for (int version = 2; version < 5; version++)
+			upgrade(version);
+		chaos = 0;
+		reconnect();
+		if (strcmp(runs[AT_BERLIN], runs[AT_OSLO]) != 0 ||
+		    strcmp(status("sites.ready"), "2") != 0)
+			fail_msg("seed %u: berlin ran %s, oslo ran %s", seed, runs[AT_BERLIN],
+				 runs[AT_OSLO]);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_failed_job_stays_failed_until_it_has_run_again),
+		cmocka_unit_test(a_returning_site_runs_the_upgrade_hooks_in_order),
+		cmocka_unit_test(a_hook_is_replayed_even_if_nothing_else_has_changed),
+		cmocka_unit_test(a_failed_hook_holds_its_site_until_it_succeeds_or_is_skipped),
+		cmocka_unit_test(a_new_site_runs_only_the_install_hooks_and_only_once),
+		cmocka_unit_test(a_new_site_that_has_the_release_runs_no_install_hook),
+		cmocka_unit_test(
+			one_approval_covers_the_delete_hook_and_the_uninstall_at_all_sites),
+		cmocka_unit_test(a_site_that_missed_an_uninstall_and_a_reinstall_keeps_its_objects),
+		cmocka_unit_test(a_site_that_missed_too_many_hooks_is_blocked_and_a_new_one_is_not),
+		cmocka_unit_test(the_hooks_of_a_site_do_not_depend_on_when_it_was_connected),
+	};
+
+	return cmocka_run_group_tests(tests, objects_setup, teardown);
+}

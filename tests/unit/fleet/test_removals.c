@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_removals.c - deletions and recreations at connected and returning sites. */
+#include "tests/unit/fleet/shop.h"
+
+#define DB "statefulsets/shop/db"
+
+/* The name of the service is immutable, and the image is not. */
+static void put_database(const char *uid, const char *metadata, const char *service, int image)
+{
+	hub_put(FLEET_OBJECTS DB, JSON("{'apiVersion':'apps/"
+				       "v1','kind':'StatefulSet','metadata':{%s'name':'db','uid':'%"
+				       "s'},'spec':{'serviceName':'%s','template':{'image':%d}}}",
+				       metadata, uid, service, image));
+}
+
+static const char *database_at(const char *registry, const char *path)
+{
+	return field_of(hub_get(TEXT("%s" DB, registry)), path);
+}
+
+/* Both sites get the database, and berlin then disconnects.  Returns the UID there. */
+static const char *begin_with_database(void)
+{
+	begin();
+	put_database(FLEET_UID, "", "a", 1);
+	settle();
+	connect_berlin(false);
+	assert_string_equal(database_at(BERLIN, "spec.serviceName"), "a");
+	return database_at(BERLIN, "metadata.uid");
+}
+
+static void a_new_uid_at_the_fleet_does_not_recreate_an_object(void **state)
+{
+	const char *uid = begin_with_database();
+
+	(void)state;
+	put_database(new_uid(), "", "a", 2);
+	assert_string_not_equal(settle(), "NeedsApproval");
+	connect_berlin(true);
+	settle();
+	assert_string_equal(database_at(BERLIN, "spec.template.image"), "2");
+	assert_string_equal(database_at(BERLIN, "metadata.uid"), uid);
+}
+
+static void the_approval_of_a_recreation_covers_a_site_that_missed_it(void **state)
+{
+	const char *uid = begin_with_database();
+
+	(void)state;
+	put_database(new_uid(), "", "b", 1);
+	assert_string_equal(settle(), "NeedsApproval");
+	assert_contains(status("message"), DB);
+	assert_string_equal(database_at(OSLO, "spec.serviceName"), "a");
+	assert_true(approve());
+	settle();
+	assert_string_equal(database_at(OSLO, "spec.serviceName"), "b");
+	put_setting(FLEET_OBJECTS, "a", "2"); /* The database is then in a later transaction. */
+	settle();
+	hub_restart_controller();
+	connect_berlin(true);
+	settle();
+	assert_string_equal(database_at(BERLIN, "spec.serviceName"), "b");
+	assert_string_not_equal(database_at(BERLIN, "metadata.uid"), uid);
+}
+
+/* Release 0.4.0 made such revisions, and kept no record. */
+static void a_recreation_without_a_recorded_approval_blocks_the_site(void **state)
+{
+	const char *uid = begin_with_database();
+
+	(void)state;
+	put_database(new_uid(), "", "b", 1);
+	settle();
+	assert_true(approve());
+	settle();
+	hub_put(FLEET_REMOVALS "shop", NO_OBJECT);
+	hub_restart_controller();
+	connect_berlin(true);
+	settle();
+	assert_contains(site_summary("berlin"), "Blocked: " DB);
+	assert_string_equal(database_at(BERLIN, "metadata.uid"), uid);
+}
+
+static void delete_and_orphan(void)
+{
+	put_database(FLEET_UID,
+		     "'deletionTimestamp':'2026-01-01T00:00:00Z','finalizers':['orphan'],", "a", 1);
+	hub_run(1);
+	assert_int_equal(hub_get(FLEET_OBJECTS DB).size, 0);
+}
+
+static void an_orphaning_deletion_orphans_at_every_site(void **state)
+{
+	(void)state;
+	begin_with_database();
+	delete_and_orphan();
+	hub_restart_controller();
+	put_database(new_uid(), "", "b", 1);
+	assert_string_equal(settle(), "NeedsApproval");
+	assert_true(approve());
+	settle();
+	put_setting(FLEET_OBJECTS, "a", "2");
+	settle();
+	connect_berlin(true);
+	settle();
+	assert_contains((const char *)hub_get(OSLO DB).data, "\"orphan\"");
+	assert_contains((const char *)hub_get(BERLIN DB).data, "\"orphan\"");
+	hub_put(BERLIN DB, NO_OBJECT); /* The garbage collector has released the dependents. */
+	settle();
+	assert_string_equal(database_at(BERLIN, "spec.serviceName"), "b");
+}
+
+static void an_undone_orphaning_does_not_apply_to_a_later_deletion(void **state)
+{
+	(void)state;
+	begin_with_database();
+	delete_and_orphan();
+	put_database(new_uid(), "", "a", 1);
+	settle();
+	hub_put(FLEET_OBJECTS DB, NO_OBJECT);
+	assert_string_equal(settle(), "NeedsApproval");
+	assert_true(approve());
+	settle();
+	assert_int_equal(hub_get(OSLO DB).size, 0);
+}
+
+static void an_object_that_cannot_be_decoded_is_not_ready(void **state)
+{
+	(void)state;
+	begin_with_database();
+	hub_put(OSLO DB, BYTES_LITERAL("k8s:enc:aescbc:v1:key:data"));
+	assert_string_equal(settle(), "Progressing");
+	assert_contains(site_summary("oslo"), "unknown");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_new_uid_at_the_fleet_does_not_recreate_an_object),
+		cmocka_unit_test(the_approval_of_a_recreation_covers_a_site_that_missed_it),
+		cmocka_unit_test(a_recreation_without_a_recorded_approval_blocks_the_site),
+		cmocka_unit_test(an_orphaning_deletion_orphans_at_every_site),
+		cmocka_unit_test(an_undone_orphaning_does_not_apply_to_a_later_deletion),
+		cmocka_unit_test(an_object_that_cannot_be_decoded_is_not_ready),
+	};
+
+	return cmocka_run_group_tests(tests, objects_setup, teardown);
+}
