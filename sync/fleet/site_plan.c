@@ -159,7 +159,7 @@ static struct bytes base_of(struct workspace *work, const struct site_delivery *
 static struct merge_outcome decide(struct workspace *work, const struct site_delivery *delivery,
 				   const struct site_change *change)
 {
-	const struct merge_request request = {
+	struct merge_request request = {
 		.rules = delivery->rules,
 		.site = delivery->site,
 		.key = change->key,
@@ -181,6 +181,9 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		return ensure_namespace(work, &request);
 	if (change->is_foreign && !fleet_mistake(TWO_OWNERS))
 		return (struct merge_outcome){.action = MERGE_KEEP};
+	if (fleet_mistake(RECREATE_BY_UID) && change->old && change->new &&
+	    change->old->facts.identity != change->new->facts.identity)
+		request.twin = BYTES_LITERAL("");
 	return object_merge(work, &request);
 }
 

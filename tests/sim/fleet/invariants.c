@@ -27,6 +27,7 @@ struct site_history {
 	bool may_remove[PLACEMENTS];
 	bool was_removal_requested[PLACEMENTS];
 	bool is_taken_over[OBJECTS];
+	bool may_delete[OBJECTS]; /* an approval has covered it since the site was last current */
 	bool was_restored;
 	bool has_lost_receipt; /* or the revision that it names; objects may be left over */
 	int64_t checked_heads;
@@ -48,6 +49,7 @@ static struct known_revision revisions[REVISIONS_MAX];
 static size_t revision_count;
 static struct site_history histories[SITES_MAX];
 static bool was_released_by[OBJECTS][PLACEMENTS];
+static bool was_ever_approved[OBJECTS];
 static bool has_object_moved;
 
 /* --- what the simulator knows ----------------------------------------------------------------- */
@@ -213,6 +215,13 @@ static void check_stage_has_passed(const struct sim_controller *controller, int 
 
 /* --- rollout records and statuses ------------------------------------------------------------- */
 
+static void note_approved_deletion(int index)
+{
+	was_ever_approved[index] = true;
+	EACH_SITE (site)
+		histories[site->index].may_delete[index] = true;
+}
+
 static void check_release(const struct sim_controller *controller, int placement, const char *from,
 			  const char *to)
 {
@@ -228,6 +237,10 @@ static void check_release(const struct sim_controller *controller, int placement
 		bool is_deletable = old->objects[i].exists && catalog[i].kind != SIM_NAMESPACE;
 		bool is_removed = is_deletable && !new->objects[i].exists;
 
+		if (is_deletable &&
+		    (is_removed || old->objects[i].selector != new->objects[i].selector) &&
+		    !strcmp(world.model.approved_removals[placement], to))
+			note_approved_deletion(i);
 		deletable += is_deletable;
 		removed += is_removed;
 		removes_workload |= is_removed && catalog[i].kind == SIM_DEPLOYMENT;
@@ -507,6 +520,25 @@ static bool saves(const struct etcd_txn *txn, struct bytes value)
 	return false;
 }
 
+static void check_data_survives(const struct delivery *delivery, int index,
+				const struct sim_object *twin)
+{
+	const struct site_history *history = &histories[delivery->site->index];
+	const struct sim_object *base = &delivery->base->objects[index];
+	const struct sim_object *target = &delivery->target->objects[index];
+	bool is_own = !base->exists || (target->exists && twin->selector != base->selector);
+	bool may_replace = world.model.placements[delivery->placement].replaces_existing ||
+			   !delivery->controller->is_informed;
+
+	if (!delivery->name[0] || is_reset(delivery) || (is_own && may_replace))
+		return;
+	if (target->exists && twin->selector == target->selector)
+		delivery_fail(delivery, "F9", "does not update in place ", catalog[index].key);
+	if (catalog[index].kind == SIM_DEPLOYMENT && !history->may_delete[index] &&
+	    !(history->was_restored && was_ever_approved[index]))
+		delivery_fail(delivery, "F10", "has no approval to delete ", catalog[index].key);
+}
+
 static void check_deletion(const struct delivery *delivery, int index)
 {
 	const struct sim_object *base = &delivery->base->objects[index];
@@ -515,7 +547,8 @@ static void check_deletion(const struct delivery *delivery, int index)
 
 	if (catalog[index].kind == SIM_NAMESPACE || (!base->exists && !target->exists) ||
 	    (base->exists && target->exists && !strcmp(base->uid, target->uid) &&
-	     !is_reset(delivery)))
+	     !is_reset(delivery) &&
+	     end_object(&delivery->site->twin, index).selector == target->selector))
 		delivery_fail(delivery, "F7", "deletes ", catalog[index].key);
 	if (!target->exists && delivery->controller->is_informed && delivery->name[0] &&
 	    !delivery->before.applying[0] && owner_of(index, &live) == delivery->placement)
@@ -546,8 +579,12 @@ static void check_object(const struct delivery *delivery, int index, struct byte
 	if ((delivery->controller->is_informed || !delivery->before.applying[0]) &&
 	    is_in_the_way(delivery, index, &old))
 		delivery_fail(delivery, "blocked", "overwrites the site's own ", key);
-	if (is_deleted)
+	if (is_deleted) {
 		check_deletion(delivery, index);
+		check_data_survives(delivery, index, &old);
+	} else if (old.exists && old.selector != new.selector) {
+		delivery_fail(delivery, "F9", "changes the immutable selector of ", key);
+	}
 	for (int i = 0; i < FIELDS && old.exists; i++) {
 		bool changes = is_deleted || old.fields[i] != new.fields[i];
 
@@ -669,6 +706,10 @@ static void check_delivery(const struct sim_controller *controller, const struct
 		check_twin_write(&delivery, write_at(txn, i), is_question);
 	if (is_question)
 		return;
+	for (int i = 0; i < OBJECTS && !after->applying[0]; i++)
+		if (catalog[i].placement == delivery.placement &&
+		    after->sequence == hub_rollout(delivery.placement).sequence)
+			histories[delivery.site->index].may_delete[i] = false;
 	count_path(after->applying[0] ? PATH_CONTINUED : is_removal ? PATH_REMOVAL : PATH_DELIVERY);
 }
 
@@ -732,6 +773,9 @@ static void check_receipt(const struct link_end *end, int placement)
 					   end->site->name, receipt.revision, catalog[i].key);
 			continue;
 		}
+		if (found.exists && found.selector != wanted->selector)
+			world_fail("F9", "%s at %s has the selector of a revision other than %s",
+				   catalog[i].key, end->site->name, receipt.revision);
 		differs = !found.exists || found.is_terminating;
 		for (int j = 0; j < FIELDS; j++)
 			differs |= found.fields[j] != wanted->fields[j] &&

@@ -11,6 +11,9 @@
  *     Placement.  Large removals need approval.
  * F8  `Ready` is computed from receipts and present status, and never while the site holds changes
  *     that it has held since the delivery.
+ * F9  The result does not depend on the revisions that a site missed: an object is updated in place,
+ *     unless its selector changes.
+ * F10 A Deployment is deleted or created again only after an approval that covered it.
  * local    A local change stays, or is saved.
  * blocked  An existing object or an old Kubernetes version leaves the site unchanged, and
  *          an invalid Placement is reported.

@@ -11,7 +11,7 @@
 #define NOTHING BYTES_LITERAL("")
 
 enum { METADATA = 1, SPEC = 2, DATA = 2, STATUS = 3 };
-enum { METADATA_FINALIZERS = 14, METADATA_MANAGERS = 17 };
+enum { METADATA_MANAGERS = 17 };
 
 const struct catalog_entry catalog[OBJECTS] = {
 	{"namespaces/shop", SIM_NAMESPACE, 0, false, false},
@@ -96,6 +96,7 @@ static void decode_deployment(struct bytes body, struct sim_object *object)
 
 	object->fields[0] = value_in(part(part(part(part(spec, 3), 2), 2), 2));
 	object->fields[1] = (int)number_in(spec, 1);
+	object->selector = value_in(entry_in(part(spec, 2), 1, "app"));
 	object->observed = number_in(status, 1);
 	if (object->observed < object->generation || object->is_terminating)
 		object->health = HEALTH_PROGRESSING;
@@ -193,8 +194,9 @@ static struct bytes optional_entry(struct workspace *work, uint32_t number, cons
 	return value ? stored_map_entry(work, number, name, bytes_of_string(value)) : NOTHING;
 }
 
-static struct bytes content_of(struct workspace *work, int index, const int fields[FIELDS])
+static struct bytes content_of(struct workspace *work, int index, const struct sim_object *object)
 {
+	const int *fields = object->fields;
 	struct bytes first = workspace_format(work, VALUE_FORMAT, fields[0]), container;
 
 	if (catalog[index].kind == SIM_NAMESPACE)
@@ -209,7 +211,9 @@ static struct bytes content_of(struct workspace *work, int index, const int fiel
 		work, SPEC,
 		WORKSPACE_JOIN(
 			work, workspace_number(work, 1, fields[1]),
-			workspace_field(work, 2, optional_entry(work, 1, "app", "app")),
+			workspace_field(
+				work, 2,
+				optional_entry(work, 1, "app", object->selector ? "app1" : "app")),
 			workspace_field(
 				work, 3,
 				workspace_field(work, 2, workspace_field(work, 2, container)))));
@@ -261,8 +265,7 @@ struct bytes object_encode(struct workspace *work, int index, struct bytes old,
 				       object->is_site_owned ? "site" : NULL));
 	metadata = with_manager(work, metadata, manager, now_ms);
 	body = with(work, body, METADATA, workspace_field(work, METADATA, metadata));
-	return with_body(work, value,
-			 with(work, body, SPEC, content_of(work, index, object->fields)));
+	return with_body(work, value, with(work, body, SPEC, content_of(work, index, object)));
 }
 
 struct bytes object_with_status(struct workspace *work, struct bytes old, enum sim_health health)

@@ -44,6 +44,7 @@ struct sim_object {
 	bool is_moved;	    /* by the label */
 	char uid[40];
 	int fields[FIELDS];
+	int selector; /* of a Deployment; no update can change it */
 	int64_t generation;
 	int64_t observed;
 	enum sim_health health; /* of the present generation */

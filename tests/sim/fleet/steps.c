@@ -47,7 +47,7 @@ static void apply_manifests(void)
 	operator_apply_manifests(some_placement());
 }
 
-/* Half of the time, the object is created again at once, with a new UID. */
+/* Half of the time, the object is created again at once, with a new UID.  A Deployment may then have another selector. */
 static void delete_object(void)
 {
 	int index = below(OBJECTS);
@@ -57,6 +57,7 @@ static void delete_object(void)
 		return;
 	operator_write_object(index, (struct sim_object){0});
 	object.fields[0] = 1 + below(GOOD_VALUES);
+	object.selector ^= catalog[index].kind == SIM_DEPLOYMENT && one_in(2);
 	if (one_in(2))
 		operator_write_object(index, object);
 }
