@@ -2,6 +2,7 @@
 /* control_prepare.c - reads what the plan for one site needs, and checks whether it is blocked. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/control_admission.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_removals.h"
@@ -160,6 +161,7 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
 	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
 	return !slot->has_bad_value &&
+	       control_admit(controller, work, delivery->target, delivery, message) &&
 	       (receipt->applying[0] || check_site(controller, work, delivery, message));
 }
 

@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control_addresses.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_removals.h"
 #include "sync/fleet/mistakes.h"
@@ -286,7 +287,13 @@ void control_release(struct fleet_controller *controller, struct tracked_placeme
 	placement->next_release_ms = controller->now_ms + RELEASE_PAUSE_MS;
 	workspace_init(&work);
 	control_begin_round(controller, &work, placement);
-	placement->obstacle = try_release(controller, &work, placement);
+	if (control_keep_addresses(controller, placement)) {
+		placement->obstacle = try_release(controller, &work, placement);
+	} else {
+		placement->obstacle = "Collecting";
+		TEXT_SET(placement->obstacle_message,
+			 "The addresses of new Services are being checked");
+	}
 	workspace_fini(&work);
 	control_survey(controller, placement); /* the scan may have found changes */
 }
