@@ -86,7 +86,7 @@ static void note_revisions(struct address_keeper *keeper)
 
 /* --- the apiserver's records of one address --------------------------------------------------- */
 
-/* Depending on its version, an apiserver has a bitmap of cluster IPs, IPAddress objects, or both. */
+/* Depending on its version, an apiserver has a bitmap, IPAddress objects, or both. */
 struct address_records {
 	struct address_pool pool;
 	struct kv object; /* the IPAddress */
