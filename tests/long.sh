@@ -55,6 +55,8 @@ part twin_apiservers_etcd env HUB=etcd tests/twin/apiservers.sh
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
 part fleet_clients tests/fleet/clients.sh
+part fleet_charts tests/fleet/charts.sh
+part fleet_charts_late tests/fleet/charts.sh --late
 part fleet_kinds tests/fleet/kinds.sh
 part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh

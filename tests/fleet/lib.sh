@@ -37,11 +37,9 @@ fleet_hub_start() { # FLAGS... of the hub; afterwards `kedge fleet` finds it wit
 	export ETCDCTL_ENDPOINTS
 }
 
-# NAME FLAGS...: joins a site, and starts its control plane with one simulated node.
-fleet_site_start() {
+# NAME: starts a control plane with one simulated node on the store of that name.
+simulated_cluster_start() {
 	local name=$1
-	site_invite "$name"
-	site_start "$@"
 	control_plane_start "$name" || die "the control plane of $name does not start"
 	at_site "$name" create -f - >/dev/null <<YAML || die "cannot create the node of $name"
 apiVersion: v1
@@ -51,6 +49,12 @@ status:
   allocatable: {cpu: "8", memory: 16Gi, pods: "110"}
   capacity: {cpu: "8", memory: 16Gi, pods: "110"}
 YAML
+}
+
+fleet_site_start() { # NAME FLAGS...: joins a site, and starts its control plane
+	site_invite "$1"
+	site_start "$@"
+	simulated_cluster_start "$1"
 }
 
 fleet_sites_start() { # NAMES...: all at the same time
