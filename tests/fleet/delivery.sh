@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# delivery.sh : Placements from a real fleet API server to one site with a real control plane. HUB=sqlite (the default)
-# or HUB=etcd. Ends with "N passed, N failed"; exit 77 = Kubernetes cannot be built here.
+# delivery.sh [--short] : Placements from a real fleet API server to one site with a real control plane. --short leaves
+# out the partition and the halt, which wait for timeouts. HUB=sqlite (the default) or HUB=etcd.
+# Ends with "N passed, N failed"; exit 77 = Kubernetes cannot be built here.
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
@@ -159,11 +160,13 @@ test_deletions() {
 	check "the namespace and the definition stay" site get namespace/shop crd/tills.example.com
 }
 
+parts=(first_delivery local_changes disconnected_site halt_and_rollback deletions)
+[ "${1:-}" != --short ] || parts=(first_delivery local_changes deletions)
 fleet_hub_start
 fleet_site_start berlin
 fleet_serve_start
 fleet_label_site berlin type=shop ring=canary
-for part in first_delivery local_changes disconnected_site halt_and_rollback deletions; do
+for part in "${parts[@]}"; do
 	say "$part"
 	"test_$part"
 	[ "$failed" = 0 ] || break # each part builds on the one before
