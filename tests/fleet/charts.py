@@ -151,8 +151,10 @@ def wait_for_rollouts(*ready_sites):
             return f"Helm still runs at {' and '.join(running)}"
         if phase != "Complete":
             return f"the phase is {phase}"
-        for site in ready_sites:
-            if chart.site_state(site) not in ("Ready", "Modified"):
+        for site in ready_sites:  # The label can lag, but is much cheaper to read.
+            labels = fleet.request(f"{FLEET_API}/sites/{site.name}")["metadata"]["labels"]
+            label = labels.get(f"placement.kedge.dev/{chart.name}")
+            if label not in ("Ready", "Modified") or chart.site_state(site) != label:
                 return f"{site.name} is not ready"
         return None
     wait_for(find_obstacle)
