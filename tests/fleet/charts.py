@@ -54,7 +54,8 @@ class Chart:
         self.name = self.path.name
         self.results, self.processes, self.has_failed = {}, {}, False
         self.approved_revision = None
-        command = self.helm_command(direct, "template") + ["--include-crds", *self.arguments("upgrade")]
+        command = [*self.helm_command(direct, "template"), *self.arguments("upgrade"), "--include-crds",
+                   "--kube-version", direct.request("/version")["gitVersion"]]
         rendered = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
         items = list(filter(None, yaml.load_all(rendered, getattr(yaml, "CBaseLoader", yaml.BaseLoader))))
         self.names = {item["metadata"]["name"] for item in items if "metadata" in item}
