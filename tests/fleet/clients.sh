@@ -262,7 +262,9 @@ test_flux_halt() {
 	flux_passes_after_approval "the earlier commit"
 }
 
-uids() { site get deployment/web statefulset/db daemonset/agent configmap/settings -o 'jsonpath={.items[*].metadata.uid}'; }
+uids() {
+	site get {deployment,service}/web statefulset/db daemonset/agent configmap/settings -o 'jsonpath={.items[*].metadata.uid}'
+}
 
 test_flux_empty_directory() {
 	local before cluster_ip
@@ -278,17 +280,10 @@ test_flux_empty_directory() {
 	check "the site keeps its objects" prints "$before" uids
 	check "the site keeps its Service" site get service/web
 	publish_app --set tag=2
-	eventually fleet -n store get service/web >/dev/null 2>&1
-	# The API server picks the cluster IP at random, and may pick the old one.
-	if [ "$(fleet -n store get service/web -o 'jsonpath={.spec.clusterIP}')" != "$cluster_ip" ]; then
-		check "a new cluster IP needs approval" eventually ends_with 0 'new cluster IP' placement_field store .message
-		check "the site keeps its Service until then" prints "$cluster_ip" field service/web .spec.clusterIP
-		sleep 6 # until the last object has arrived and the quiet period is over
-		approve >/dev/null
-	fi
 	check "the restored directory is a new revision" is_held_with_tag 2
 	flux_passes_after_approval "the restored directory"
 	check "the site's objects were not created again" prints "$before" uids
+	check "the Service keeps its cluster IP" prints "$cluster_ip" field service/web .spec.clusterIP
 
 	rm "$source/store/app.yaml"
 	publish
