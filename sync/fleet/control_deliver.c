@@ -191,7 +191,17 @@ static bool plan_question(struct fleet_controller *controller, struct workspace 
 	return true;
 }
 
-/* A revision that has passed is withdrawn too, if the fleet has an object again that it deletes. */
+static bool is_live(const struct fleet_controller *controller, const struct site_slot *slot,
+		    struct bytes key)
+{
+	const struct live_object *object = control_find_object(controller, key);
+
+	return object && !object->member.is_terminating &&
+	       !strcmp(object->member.placement, slot->placement->name);
+}
+
+/* A revision that has passed is withdrawn too, if the fleet has an object again that it deletes, or
+ * no longer has a delete hook that it starts. */
 static bool begins_undone_deletion(const struct fleet_controller *controller,
 				   const struct site_slot *slot,
 				   const struct site_delivery *delivery)
@@ -200,15 +210,14 @@ static bool begins_undone_deletion(const struct fleet_controller *controller,
 		return false;
 	for (size_t i = 0; i < delivery->changes.count; i++) {
 		const struct site_change *change = &delivery->changes.list[i];
-		const struct live_object *object;
 
-		if (change->kind != CHANGE_OBJECT || change->after.size ||
-		    !change->twin.mod_revision || change->is_foreign ||
-		    (change->old && change->old->facts.is_hook))
+		if (change->kind != CHANGE_OBJECT || change->is_foreign)
 			continue;
-		object = control_find_object(controller, change->key);
-		if (object && !object->member.is_terminating &&
-		    !strcmp(object->member.placement, slot->placement->name))
+		if (change->after.size && change->new->facts.is_delete_hook &&
+		    !delivery->is_intermediate && !is_live(controller, slot, change->key))
+			return true;
+		if (!change->after.size && change->twin.mod_revision &&
+		    !change->old->facts.is_hook && is_live(controller, slot, change->key))
 			return true;
 	}
 	return false;

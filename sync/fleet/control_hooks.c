@@ -2,6 +2,7 @@
 #include "sync/fleet/control_hooks.h"
 
 #include "sync/fleet/hook_steps.h"
+#include "sync/fleet/object_kind.h"
 #include "sync/kube/site_card.h"
 
 #include <stdlib.h>
@@ -269,11 +270,25 @@ bool control_route_hooks(struct fleet_controller *controller, struct workspace *
 
 /* --- the delivery ----------------------------------------------------------------------------- */
 
+/* A delete hook that no Helm operation has created is not in the log.  Its approval covers one run,
+ * at the sites that had something to uninstall. */
+static bool repeats_delete_hook(const struct site_delivery *delivery,
+				const struct revision_object *object)
+{
+	const struct object_facts *facts = &object->facts;
+
+	return facts->is_delete_hook && !facts->cause && !facts->install_events &&
+	       object_kind_has(object->key, KIND_RUNS_ONCE) &&
+	       !id_list_has(&delivery->receipt.awaited, facts->identity) &&
+	       (!delivery->base->count || revision_has_same(delivery->base, object));
+}
+
 void control_omit_hooks(struct site_delivery *delivery)
 {
 	for (size_t i = 0; i < delivery->read_end; i++) {
 		struct site_change *change = &delivery->changes.list[i];
 
+		change->is_foreign |= change->new && repeats_delete_hook(delivery, change->new);
 		if (!change->new || !change->new->facts.is_hook_run ||
 		    id_list_has(&delivery->receipt.awaited, change->new->facts.identity))
 			continue;

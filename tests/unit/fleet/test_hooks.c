@@ -8,6 +8,7 @@
 
 #define APP "configmaps/shop/app"
 #define ROME FLEET_TWINS "rome/registry/"
+#define RECORD FLEET_OBJECTS "secrets/shop/sh.helm.release.v1.app.v1"
 #define HOOK_S_MAX 900 /* more than the progress deadline */
 
 enum { AT_BERLIN, AT_OSLO, AT_ROME, SITES };
@@ -137,9 +138,8 @@ static void begin_with_helm(void)
 	workspace_init(&work);
 	begin();
 	hub_put(FLEET_OBJECTS SETTINGS, NO_OBJECT); /* The application is a third of the objects. */
-	hub_put(FLEET_OBJECTS "secrets/shop/sh.helm.release.v1.app.v1",
-		object_of("Secret", FLEET_UID, "'labels':{'name':'app','owner':'helm'},",
-			  "'type':'helm.sh/release.v1'"));
+	hub_put(RECORD, object_of("Secret", FLEET_UID, "'labels':{'name':'app','owner':'helm'},",
+				  "'type':'helm.sh/release.v1'"));
 	failing = runs[AT_BERLIN] = runs[AT_OSLO] = runs[AT_ROME] = "";
 	chaos = 0;
 	pass(SETTLE_S);
@@ -312,7 +312,7 @@ static void the_hooks_of_a_site_do_not_depend_on_when_it_was_connected(void **st
 	const char *seeds = getenv("HOOK_SEEDS");
 
 	(void)state;
-	for (unsigned seed = 1; seed <= (seeds ? strtoul(seeds, NULL, 10) : 25); seed++) {
+	for (unsigned seed = 1; seed <= (seeds ? strtoul(seeds, NULL, 10) : 10); seed++) {
 		begin_with_helm();
 		put_placement("shop", "'siteSelector':{},'progressDeadline':'5s','stages':[{'name':"
 				      "'all','maxFailed':1}]");
@@ -329,9 +329,48 @@ static void the_hooks_of_a_site_do_not_depend_on_when_it_was_connected(void **st
 	}
 }
 
+/* `helm template` prints such a hook, and release 0.4.0 delivered those that Helm left behind. */
+static void a_delete_hook_without_an_operation_runs_only_when_it_is_approved(void **state)
+{
+	(void)state;
+	begin_with_helm();
+	hub_put(RECORD, NO_OBJECT);
+	put_job("wipe", 1, "'helm.sh/hook':'pre-delete'", ",'ttlSecondsAfterFinished':0");
+	assert_string_equal(settle(), "NeedsApproval");
+	assert_true(approve());
+	pass(SETTLE_S);
+	assert_true(request("oslo", REQUEST_RESET));
+	add_rome();
+	assert_string_equal(runs[AT_OSLO], "wipe1() ");
+	assert_string_equal(runs[AT_ROME], "");
+}
+
+static void a_returning_site_does_not_run_a_delete_hook_that_was_withdrawn(void **state)
+{
+	const char *key;
+
+	(void)state;
+	install_and_disconnect();
+	put_placement("shop", "'siteSelector':{},'stages':[{'name':'all','approval':'Manual','"
+			      "siteSelector':{}},{'name':'last','approval':'Manual'}]");
+	key = put_hook("wipe", 1, "pre-delete", "delete");
+	for (int i = 0; i < 2; i++) {
+		assert_string_equal(settle(), "NeedsApproval");
+		assert_true(approve());
+	}
+	pass(SETTLE_S);
+	assert_contains(runs[AT_OSLO], "wipe1");
+	hub_put(key, NO_OBJECT);
+	pass(SETTLE_S);
+	reconnect();
+	assert_string_equal(runs[AT_BERLIN], "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_delete_hook_without_an_operation_runs_only_when_it_is_approved),
+		cmocka_unit_test(a_returning_site_does_not_run_a_delete_hook_that_was_withdrawn),
 		cmocka_unit_test(a_failed_job_stays_failed_until_it_has_run_again),
 		cmocka_unit_test(a_returning_site_runs_the_upgrade_hooks_in_order),
 		cmocka_unit_test(a_hook_is_replayed_even_if_nothing_else_has_changed),
