@@ -67,6 +67,9 @@ static size_t replace_each(const struct stored_object *object, json_t *root, jso
 				      TEXT("%s/%s", pointer, json_object_iter_key(at)));
 	workspace_init(&own);
 	value = string_field_replace(&own, object, pointer, BYTES_LITERAL(AWKWARD));
+	/* Other strings may be times, quantities or bytes, which cannot be replaced. */
+	if (strstr(pointer, "/verbs/") || strstr(pointer, "/configMap/name"))
+		assert_true(value.size > 0);
 	if (value.size) {
 		const char *old = TEXT("%s", json_is_string(node) ? json_string_value(node) : "");
 		json_t *result = stored_json(value);
