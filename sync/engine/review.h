@@ -24,11 +24,17 @@
 
 struct engine;
 
+/* How many keys exist, and the newest of their revisions. */
+struct review_tally {
+	int64_t count, newest;
+};
+
 struct review_state {
 	int64_t due_ms;
 	int64_t held_revision;	   /* Held keys were reviewed against the store at this revision. */
 	int64_t services_revision; /* Duplicates up to this revision have been reported. */
 	int64_t carriers_revision; /* Changes up to this revision have been copied. */
+	struct review_tally carriers; /* of APIServices and their carriers */
 	bool has_checked_upgrade;
 };
 

@@ -3,6 +3,7 @@
 #include "sync/engine/carrier_copy.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/review.h"
+#include "sync/engine/survey.h"
 #include "sync/rules/api_carrier.h"
 #include "sync/slice.h"
 
@@ -11,6 +12,11 @@
 #define CARRIER_BYTES_MAX (2 * MIB) /* more than an apiserver stores */
 #define CARRIER_NAME_BYTES_MAX 317 /* a version, a dot and a group */
 #define CORE_API_SERVICE "v1."	    /* Every apiserver has it. */
+
+struct carrier_pass {
+	struct pass pass;
+	bool has_written; /* set by the writer, and read when the pass is done */
+};
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
@@ -79,7 +85,6 @@ static enum err copy_key(struct pass *pass, struct open_key *open)
 	struct kv carrier = {0}, service = {0}, core = {0};
 	enum err e;
 
-	(void)pass;
 	if (!pair.name.size || pair.name.size > CARRIER_NAME_BYTES_MAX)
 		return ERR_OK;
 	e = load(open, API_CARRIER_KEYS, pair.name, &carrier);
@@ -94,50 +99,79 @@ static enum err copy_key(struct pass *pass, struct open_key *open)
 	pair.is_encrypted = slice_skip(&core.value, "k8s:enc:");
 	if (!carrier_copy(&pair, &open->arena))
 		return fault(ERR_NOMEM, "the copy of an APIService");
+	if (!bytes_equal(service.value, pair.service))
+		container_of(pass, struct carrier_pass, pass)->has_written = true;
 	e = store(open, &service, pair.service);
 	return e ? e : store(open, &carrier, pair.carrier);
 }
 
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
-static bool is_changed(const struct pass *pass, const struct keys_row *row)
+struct carrier_scan {
+	struct pass *pass; /* NULL: the keys are only counted */
+	struct review_tally tally;
+	bool lacks_memory;
+};
+
+static bool visit(void *context, const struct keys_row *row)
 {
-	return row->newest_revision > pass->engine->review.carriers_revision;
+	struct carrier_scan *scan = context;
+
+	if (!row->live)
+		return true;
+	scan->tally.count++;
+	if (row->newest_revision > scan->tally.newest)
+		scan->tally.newest = row->newest_revision;
+	scan->lacks_memory = scan->pass && !pass_add(scan->pass, row->key);
+	return !scan->lacks_memory;
 }
 
-static enum err add_changed(struct pass *pass, const char *resource)
+static enum err scan_keys(struct engine *engine, struct carrier_scan *scan)
 {
-	struct bytes registry = rules_registry(pass->engine->config.ledger.rules);
-	char bounds[2][SPACE_NAME_BYTES];
+	static const char *const resources[] = {API_CARRIER_KEYS, API_SERVICE_KEYS};
+	struct bytes registry = rules_registry(engine->config.ledger.rules);
+	char prefix[SPACE_NAME_BYTES];
+	enum err e = ERR_OK;
 
-	for (int i = 0; i < 2; i++)
-		snprintf(bounds[i], sizeof(bounds[i]), "%.*s%s%c", (int)registry.size,
-			 (const char *)registry.data, resource, '/' + i);
-	return pass_add_range(pass, bytes_of_string(bounds[0]), bytes_of_string(bounds[1]),
-			      is_changed);
+	for (size_t i = 0; !e && !scan->lacks_memory && i < 2; i++) {
+		snprintf(prefix, sizeof(prefix), "%.*s%s", (int)registry.size,
+			 (const char *)registry.data, resources[i]);
+		e = survey_scan(engine, bytes_of_string(prefix), false, visit, scan);
+	}
+	return scan->lacks_memory ? fault(ERR_NOMEM, "the keys of a pass") : e;
+}
+
+static void repeat_review(struct engine *engine)
+{
+	engine->review.carriers_revision = 0;
+	engine->review.carriers.newest = 0;
 }
 
 static void copies_done(struct pass *pass, enum err e)
 {
-	if (e)
-		pass->engine->review.carriers_revision = 0;
+	/* A client may delete what the pass has created, which restores the previous tally. */
+	if (e || container_of(pass, struct carrier_pass, pass)->has_written)
+		repeat_review(pass->engine);
 }
 
+/* A scan does not list deleted keys, so any change of the tally causes all keys to be checked. */
 void review_carriers(struct engine *engine)
 {
 	static const struct pass_steps steps = {.key = copy_key, .done = copies_done};
+	struct review_state *review = &engine->review;
 	int64_t revision = store_settled(engine->store);
-	struct pass *pass;
+	struct carrier_scan scan = {0};
 	enum err e;
 
-	if (engine->review.carriers_revision == revision)
+	if (review->carriers_revision == revision)
 		return;
-	pass = pass_new(engine, &steps, sizeof(*pass));
-	if (!pass)
+	review->carriers_revision = revision;
+	e = scan_keys(engine, &scan);
+	if (!e && scan.tally.count == review->carriers.count &&
+	    scan.tally.newest == review->carriers.newest)
 		return;
-	e = add_changed(pass, API_CARRIER_RESOURCE);
-	if (!e)
-		e = add_changed(pass, API_SERVICE_RESOURCE);
-	engine->review.carriers_revision = revision;
-	pass_end(pass, e);
+	review->carriers = scan.tally;
+	scan.pass = pass_new(engine, &steps, sizeof(struct carrier_pass));
+	if (scan.pass)
+		pass_end(scan.pass, e ? e : scan_keys(engine, &scan));
 }
