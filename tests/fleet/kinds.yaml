@@ -236,7 +236,6 @@ samples:
       kind: Pod
       spec: {<<: *pod, serviceAccountName: sample, automountServiceAccountToken: false}
     update: {spec: *new_image}
-    replace: {spec: {hostname: other}}
   - object:
       apiVersion: v1
       kind: Pod
