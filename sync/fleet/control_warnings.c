@@ -25,10 +25,10 @@ struct omitted_objects {
 
 static void add_key(struct omitted_objects *objects, struct bytes key)
 {
-	for (size_t i = 0; i <= objects->count && i < WARNING_KEYS_MAX; i++) {
+	for (size_t i = 0; key.data && i < WARNING_KEYS_MAX; i++) {
 		struct bytes other = objects->first[i];
 
-		if (i == objects->count || bytes_compare(key, other) < 0) {
+		if (!other.data || bytes_compare(key, other) < 0) {
 			objects->first[i] = key;
 			key = other;
 		}
