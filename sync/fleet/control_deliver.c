@@ -62,7 +62,8 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 	if (is_skipped(slot, ret_target->revision))
 		*ret_target = (struct rollout_target){receipt->revision, receipt->sequence};
 	if (strcmp(ret_target->revision, receipt->revision) != 0 ||
-	    control_may_deliver_fields(slot))
+	    control_may_deliver_fields(slot) ||
+	    hook_log_is_ahead(&placement->rollout.hooks, receipt, ret_target->sequence))
 		return true;
 	/* New values would restart the deadline of a failed site, and so end a halt. */
 	return control_needs_refresh(slot) &&

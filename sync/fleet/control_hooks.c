@@ -48,6 +48,7 @@ bool control_log_hooks(struct fleet_controller *controller, struct tracked_place
 		control_revision(controller, placement, rollout.current);
 	const struct fleet_revision *last =
 		control_revision(controller, placement, hook_log_last(&rollout.hooks));
+	const struct fleet_revision *previous;
 	struct workspace work;
 	bool is_stored;
 
@@ -55,6 +56,11 @@ bool control_log_hooks(struct fleet_controller *controller, struct tracked_place
 	if (!current || !has_new_run(current, last))
 		return true;
 	hook_log_add(&rollout.hooks, current, last, rollout.sequence, find_unneeded(placement));
+	previous = control_revision(controller, placement, rollout.history[0]);
+	for (size_t i = 0; previous && i < rollout.hooks.count; i++)
+		if (rollout.hooks.runs[i].sequence == rollout.sequence)
+			rollout.hooks.runs[i].waits =
+				hook_steps_differ_only_in_hooks(previous, current);
 	workspace_init(&work);
 	is_stored = control_save_rollout(controller, placement, &rollout,
 					 &(struct txn_draft){.work = &work});
@@ -115,6 +121,51 @@ static struct hook_step step_of(const struct hook_route *route, const struct hoo
 		route->delivery->base, route->delivery->target};
 }
 
+static bool are_workloads_ready(const struct hook_route *route)
+{
+	const struct fleet_revision *base = route->delivery->base;
+	bool are_ready = true;
+
+	for (size_t i = 0; are_ready && i < base->count; i++) {
+		struct bytes key = base->objects[i].key;
+		const struct kv *kv;
+		json_t *json;
+
+		if (!object_may_own_data(key))
+			continue;
+		key = site_twin_key(route->work, route->delivery->site, key);
+		kv = control_get(route->controller, route->work, &key, 1, 0);
+		json = kv && kv->mod_revision ? stored_json(kv->value) : NULL;
+		are_ready = !json || object_health_of(json).state == OBJECT_READY;
+		json_decref(json);
+	}
+	return are_ready;
+}
+
+/* Whether the step's other objects must arrive or become ready before its hook starts.  The wait
+ * ends at the deadline, because a workload may need the hook. */
+static bool is_early(const struct hook_route *route, const struct hook_run *run,
+		     const struct fleet_revision *step)
+{
+	if (!run->waits || hook_steps_differ_only_in_hooks(&revision_empty, step))
+		return false;
+	return !hook_steps_differ_only_in_hooks(route->delivery->base, step) ||
+	       (llabs(route->delivery->now_ms - route->receipt->delivered_ms) <
+			route->placement->spec.deadline_ms &&
+		!are_workloads_ready(route));
+}
+
+static bool route_early(const struct hook_route *route, const struct fleet_revision *step)
+{
+	struct fleet_revision revision =
+		hook_steps_without_runs(route->work, step, route->delivery->base);
+
+	if (!hook_steps_differ_only_in_hooks(route->delivery->base, step))
+		return divert(route, &revision);
+	route->message[0] = 0;
+	return false;
+}
+
 static bool twin_has_release(const struct hook_route *route, uint32_t release)
 {
 	const struct fleet_revision *target = route->delivery->target;
@@ -166,6 +217,8 @@ static bool route_install(const struct hook_route *route, const struct hook_run 
 	if (!step.logged || !step.target)
 		return refuse_forgotten(route);
 	revision = hook_steps_install(route->work, &step, route->log, &route->receipt->installing);
+	if (is_early(route, run, &revision))
+		return route_early(route, &revision);
 	id_list_remove(&route->receipt->installing, run->source);
 	return await(route, run->identity) && divert(route, &revision);
 }
@@ -194,11 +247,13 @@ static bool route_replay(const struct hook_route *route)
 			return false;
 		first = step;
 	}
-	if (!first.run || first.logged == first.target)
+	if (!first.run)
 		return true;
-	route->receipt->hook_sequence = first.run->sequence;
 	revision = hook_steps_replay(route->work, &first);
-	return divert(route, &revision);
+	if (is_early(route, first.run, &revision))
+		return route_early(route, &revision);
+	route->receipt->hook_sequence = first.run->sequence;
+	return first.logged == first.target || divert(route, &revision);
 }
 
 static struct bytes installed_key(struct workspace *work, const char *placement, const char *site)

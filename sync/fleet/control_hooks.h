@@ -13,7 +13,7 @@
 bool control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement);
 
 /* For a delivery that begins: may replace its target, and notes the hooks in its receipt.
- * false: the site is blocked, or a read failed. */
+ * false: the site is blocked, or a read failed.  With an empty message, the site must wait. */
 bool control_route_hooks(struct fleet_controller *controller, struct workspace *work,
 			 struct tracked_placement *placement, struct site_delivery *delivery,
 			 char ret_message[FLEET_MESSAGE_BYTES]);

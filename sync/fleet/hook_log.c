@@ -18,16 +18,18 @@ void hook_log_read(const json_t *record, struct hook_log *ret_log)
 		run->source = (uint32_t)object_json_integer(json, "source");
 		run->cause = (enum hook_cause)object_json_integer(json, "cause");
 		run->install_events = (unsigned)object_json_integer(json, "installEvents");
+		run->waits = json_is_true(json_object_get(json, "waits"));
 	}
 }
 
 static json_t *write_run(const struct hook_run *run)
 {
-	return json_pack("{ss sI sI sI sI sI si si}", "revision", run->revision, "sequence",
+	return json_pack("{ss sI sI sI sI sI si si sb}", "revision", run->revision, "sequence",
 			 (json_int_t)run->sequence, "firstSequence",
 			 (json_int_t)run->first_sequence, "identity", (json_int_t)run->identity,
 			 "release", (json_int_t)run->release, "source", (json_int_t)run->source,
-			 "cause", (int)run->cause, "installEvents", (int)run->install_events);
+			 "cause", (int)run->cause, "installEvents", (int)run->install_events,
+			 "waits", run->waits);
 }
 
 bool hook_log_write(const struct hook_log *log, json_t *record)

@@ -17,6 +17,7 @@ struct hook_run {
 	uint32_t identity, release, source;
 	enum hook_cause cause;
 	unsigned install_events; /* 0 if a new site does not need this run */
+	bool waits;		 /* the other objects were rolled out first, as with helm --wait */
 };
 
 struct hook_log {

@@ -25,6 +25,34 @@ static struct fleet_revision finish(struct fleet_revision revision)
 	return revision;
 }
 
+static uint64_t sum_without_hooks(const struct fleet_revision *revision)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < revision->count; i++)
+		if (!revision->objects[i].facts.is_hook)
+			sum += revision->objects[i].hash;
+	return sum;
+}
+
+bool hook_steps_differ_only_in_hooks(const struct fleet_revision *a, const struct fleet_revision *b)
+{
+	return sum_without_hooks(a) == sum_without_hooks(b);
+}
+
+struct fleet_revision hook_steps_without_runs(struct workspace *work,
+					      const struct fleet_revision *step,
+					      const struct fleet_revision *base)
+{
+	struct fleet_revision revision = begin(work, step->count);
+
+	for (size_t i = 0; i < step->count; i++)
+		if (!step->objects[i].facts.is_hook_run ||
+		    revision_has_same(base, &step->objects[i]))
+			add(&revision, &step->objects[i]);
+	return finish(revision);
+}
+
 /* --- a new site ------------------------------------------------------------------------------- */
 
 static bool must_wait(const struct hook_log *log, const struct id_list *sources, uint32_t release)

@@ -28,4 +28,12 @@ bool hook_steps_is_needed(const struct hook_step *step);
 /* The logged revision, and the site's objects that the target has again. */
 struct fleet_revision hook_steps_replay(struct workspace *work, const struct hook_step *step);
 
+/* Whether the two revisions are equal apart from their hooks. */
+bool hook_steps_differ_only_in_hooks(const struct fleet_revision *a,
+				     const struct fleet_revision *b);
+/* A step without the Jobs and Pods of hooks that it adds to `base`. */
+struct fleet_revision hook_steps_without_runs(struct workspace *work,
+					      const struct fleet_revision *step,
+					      const struct fleet_revision *base);
+
 #endif

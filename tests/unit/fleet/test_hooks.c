@@ -113,6 +113,7 @@ static void upgrade(int version)
 {
 	finish_hook(put_hook("migrate", version, "pre-upgrade", "upgrade"));
 	put_app(version);
+	pass(version % 2 ? SETTLE_S : 0); /* with and without --wait */
 	finish_hook(put_hook("patch", version, "post-install,post-upgrade", "upgrade"));
 	pass(SETTLE_S);
 }
@@ -361,14 +362,49 @@ static void a_returning_site_does_not_run_a_delete_hook_that_was_withdrawn(void 
 	pass(SETTLE_S);
 	assert_contains(runs[AT_OSLO], "wipe1");
 	hub_put(key, NO_OBJECT);
+	put_setting(FLEET_OBJECTS, "b", "2");
 	pass(SETTLE_S);
 	reconnect();
 	assert_string_equal(runs[AT_BERLIN], "");
 }
 
+static void make_ready(const char *registry)
+{
+	const char *key = TEXT("%sdeployments/shop/web", registry);
+	struct bytes value = hub_get(key);
+
+	assert_int_not_equal(value.size, 0);
+	hub_put(key,
+		JSON("%.*s,'status':{'observedGeneration':1}}", (int)value.size - 1, value.data));
+	pass(SETTLE_S);
+}
+
+static void a_missed_hook_waits_for_the_workloads_if_helm_did(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	hub_put(FLEET_OBJECTS "deployments/shop/web",
+		object_of("Deployment", new_uid(),
+			  "'annotations':{'meta.helm.sh/release-name':'app'},'generation':1,",
+			  "'spec':{'replicas':0}"));
+	pass(SETTLE_S);
+	make_ready(OSLO);
+	finish_hook(put_hook("patch", 2, "post-install,post-upgrade", "upgrade"));
+	pass(SETTLE_S);
+	put_site("rome", "", "twin");
+	reconnect();
+	assert_string_equal(runs[AT_BERLIN], "");
+	assert_string_equal(runs[AT_ROME], "prepare1() ");
+	make_ready(BERLIN);
+	assert_string_equal(runs[AT_BERLIN], "patch2(1) ");
+	pass(HOOK_S_MAX); /* The workload may need the hook, so the wait ends at the deadline. */
+	assert_string_equal(runs[AT_ROME], "prepare1() patch2(1) ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_missed_hook_waits_for_the_workloads_if_helm_did),
 		cmocka_unit_test(a_delete_hook_without_an_operation_runs_only_when_it_is_approved),
 		cmocka_unit_test(a_returning_site_does_not_run_a_delete_hook_that_was_withdrawn),
 		cmocka_unit_test(a_failed_job_stays_failed_until_it_has_run_again),
