@@ -357,7 +357,7 @@ static void skip_hooks(struct fleet_controller *controller, struct tracked_place
 	receipt->installing.count = 0;
 	for (size_t i = 0; revision && i < revision->count; i++)
 		if (revision->objects[i].facts.is_hook_run)
-			id_list_remove(&receipt->awaited, revision->objects[i].facts.identity);
+			job_list_remove(&receipt->awaited, revision->objects[i].facts.identity);
 }
 
 static enum attempt try_request(struct fleet_controller *controller, struct workspace *work,

@@ -158,7 +158,7 @@ static enum fleet_validity render_change(struct field_rendering *rendering,
 					  rendering->problem);
 }
 
-/* Notes in the receipt which values the site gets, and returns whether they are the present ones. */
+/* Notes in the receipt which values the site gets.  Returns whether they are the present ones. */
 static bool choose_values(const struct site_slot *slot, struct site_delivery *delivery,
 			  int64_t hash)
 {

@@ -86,18 +86,18 @@ static bool refuse_forgotten(const struct hook_route *route)
 
 static bool await(const struct hook_route *route, uint32_t identity)
 {
-	struct id_list *awaited = &route->receipt->awaited;
+	struct job_list *awaited = &route->receipt->awaited;
 
 	if (revision_find_identity(route->delivery->base, identity))
 		return true; /* An earlier delivery has dealt with it. */
-	for (uint32_t i = awaited->count; awaited->count == ID_LIST_MAX && i--;) {
+	for (uint32_t i = awaited->count; awaited->count == JOB_LIST_MAX && i--;) {
 		const struct revision_object *job =
 			revision_find_identity(route->delivery->base, awaited->ids[i]);
 
 		if (job && !job->facts.is_hook_run)
-			id_list_remove(awaited, awaited->ids[i]);
+			job_list_remove(awaited, awaited->ids[i]);
 	}
-	return id_list_add(awaited, identity) ||
+	return job_list_add(awaited, identity) ||
 	       refuse(route, "The site has too many unfinished Helm hooks");
 }
 
@@ -198,7 +198,7 @@ static bool begin_install(const struct hook_route *route)
 		const struct hook_run *run = &route->log->runs[i];
 
 		if (run->install_events && !twin_has_release(route, run->release) &&
-		    !id_list_add(&route->receipt->installing, run->source))
+		    !job_list_add(&route->receipt->installing, run->source))
 			return refuse(route,
 				      "The Placement has too many install hooks for a new site");
 	}
@@ -219,7 +219,7 @@ static bool route_install(const struct hook_route *route, const struct hook_run 
 	revision = hook_steps_install(route->work, &step, route->log, &route->receipt->installing);
 	if (is_early(route, run, &revision))
 		return route_early(route, &revision);
-	id_list_remove(&route->receipt->installing, run->source);
+	job_list_remove(&route->receipt->installing, run->source);
 	return await(route, run->identity) && divert(route, &revision);
 }
 
@@ -334,7 +334,7 @@ static bool repeats_delete_hook(const struct site_delivery *delivery,
 
 	return facts->is_delete_hook && !facts->cause && !facts->install_events &&
 	       object_kind_has(object->key, KIND_RUNS_ONCE) &&
-	       !id_list_has(&delivery->receipt.awaited, facts->identity) &&
+	       !job_list_has(&delivery->receipt.awaited, facts->identity) &&
 	       (!delivery->base->count || revision_has_same(delivery->base, object));
 }
 
@@ -345,9 +345,9 @@ void control_omit_hooks(struct site_delivery *delivery)
 
 		change->is_foreign |= change->new && repeats_delete_hook(delivery, change->new);
 		if (!change->new || !change->new->facts.is_hook_run ||
-		    id_list_has(&delivery->receipt.awaited, change->new->facts.identity))
+		    job_list_has(&delivery->receipt.awaited, change->new->facts.identity))
 			continue;
-		/* An earlier or a skipped run under the same name must not count for the site's health. */
+		/* An earlier or skipped run must not count for the site's health. */
 		change->after = BYTES_LITERAL("");
 		change->is_foreign |= !change->old;
 	}

@@ -4,7 +4,7 @@
 #include "sync/fleet/object_update.h"
 
 struct awaited_jobs {
-	const struct revision_object *objects[ID_LIST_MAX];
+	const struct revision_object *objects[JOB_LIST_MAX];
 	const struct kv *twins;
 	size_t count;
 };
@@ -16,14 +16,14 @@ static struct awaited_jobs read_awaited(struct fleet_controller *controller, str
 	const struct fleet_revision *revision =
 		control_revision(controller, slot->placement, slot->receipt.revision);
 	struct awaited_jobs jobs = {0};
-	struct bytes keys[ID_LIST_MAX];
+	struct bytes keys[JOB_LIST_MAX];
 
 	if (!revision || slot->receipt.applying[0])
 		return jobs;
-	for (size_t i = 0; i < revision->count && jobs.count < ID_LIST_MAX; i++) {
+	for (size_t i = 0; i < revision->count && jobs.count < JOB_LIST_MAX; i++) {
 		const struct revision_object *object = &revision->objects[i];
 
-		if (!id_list_has(&slot->receipt.awaited, object->facts.identity))
+		if (!job_list_has(&slot->receipt.awaited, object->facts.identity))
 			continue;
 		keys[jobs.count] = site_twin_key(work, slot->site->name, object->key);
 		jobs.objects[jobs.count++] = object;
@@ -83,7 +83,7 @@ bool control_plan_results(struct fleet_controller *controller, struct workspace 
 	     jobs.twins && i < jobs.count && ret_plan->txn.bytes < FLEET_TXN_BYTES_MAX; i++) {
 		if (job_result_of(jobs.twins[i].value) != JOB_SUCCEEDED)
 			continue;
-		id_list_remove(&ret_plan->receipt.awaited, jobs.objects[i]->facts.identity);
+		job_list_remove(&ret_plan->receipt.awaited, jobs.objects[i]->facts.identity);
 		restore_ttl(&ret_plan->txn, jobs.objects[i], &jobs.twins[i]);
 	}
 	slot->jobs.has_success = false;

@@ -124,11 +124,11 @@ static bool check_site(struct fleet_controller *controller, struct workspace *wo
 	return site_plan_check(work, delivery, message);
 }
 
-static void forget_removed_jobs(struct id_list *awaited, const struct fleet_revision *target)
+static void forget_removed_jobs(struct job_list *awaited, const struct fleet_revision *target)
 {
 	for (uint32_t i = awaited->count; i--;)
 		if (!revision_find_identity(target, awaited->ids[i]))
-			id_list_remove(awaited, awaited->ids[i]);
+			job_list_remove(awaited, awaited->ids[i]);
 }
 
 static bool prepare(struct fleet_controller *controller, struct workspace *work,

@@ -294,7 +294,7 @@ static size_t delete_if_unused(struct fleet_controller *controller, struct works
 	return size ? size : 1;
 }
 
-/* Only a receipt refers to an intermediate revision, and the cached receipt may be one write old. */
+/* Only a receipt refers to an intermediate revision, and its cached copy may be one write old. */
 static bool may_begin_hook(const struct fleet_controller *controller,
 			   const struct tracked_placement *placement)
 {

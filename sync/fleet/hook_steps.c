@@ -55,25 +55,25 @@ struct fleet_revision hook_steps_without_runs(struct workspace *work,
 
 /* --- a new site ------------------------------------------------------------------------------- */
 
-static bool must_wait(const struct hook_log *log, const struct id_list *sources, uint32_t release)
+static bool must_wait(const struct hook_log *log, const struct job_list *sources, uint32_t release)
 {
 	for (size_t i = 0; i < log->count; i++)
 		if (log->runs[i].release == release &&
 		    (log->runs[i].install_events & BEFORE_INSTALL) &&
-		    id_list_has(sources, log->runs[i].source))
+		    job_list_has(sources, log->runs[i].source))
 			return true;
 	return false;
 }
 
 const struct hook_run *hook_steps_next_install(const struct hook_log *log,
-					       const struct id_list *sources)
+					       const struct job_list *sources)
 {
 	const struct hook_run *next = NULL;
 
 	for (size_t i = 0; i < log->count; i++) {
 		const struct hook_run *run = &log->runs[i];
 
-		if (!run->install_events || !id_list_has(sources, run->source) ||
+		if (!run->install_events || !job_list_has(sources, run->source) ||
 		    (!(run->install_events & BEFORE_INSTALL) &&
 		     must_wait(log, sources, run->release)))
 			continue;
@@ -84,7 +84,7 @@ const struct hook_run *hook_steps_next_install(const struct hook_log *log,
 }
 
 static bool is_installed_now(const struct revision_object *object, const struct hook_log *log,
-			     const struct id_list *sources)
+			     const struct job_list *sources)
 {
 	if (!object || object->facts.is_hook_run)
 		return false;
@@ -94,7 +94,7 @@ static bool is_installed_now(const struct revision_object *object, const struct 
 }
 
 struct fleet_revision hook_steps_install(struct workspace *work, const struct hook_step *step,
-					 const struct hook_log *log, const struct id_list *sources)
+					 const struct hook_log *log, const struct job_list *sources)
 {
 	struct fleet_revision revision = begin(work, step->target->count + step->logged->count);
 

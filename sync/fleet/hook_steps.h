@@ -17,12 +17,13 @@ struct hook_step {
 
 /* The run that a new site needs next, out of the sources that it has yet to run; or NULL. */
 const struct hook_run *hook_steps_next_install(const struct hook_log *log,
-					       const struct id_list *sources);
+					       const struct job_list *sources);
 /* The hook and the target, without the Helm releases that still have a pre-install hook to run. */
 struct fleet_revision hook_steps_install(struct workspace *work, const struct hook_step *step,
-					 const struct hook_log *log, const struct id_list *sources);
+					 const struct hook_log *log,
+					 const struct job_list *sources);
 
-/* Whether a returning site needs the run.  A site that missed both an uninstall and the next install
+/* Whether a returning site needs the run.  A site that missed an uninstall and the next install
  * keeps the Helm release, and runs the hooks of neither. */
 bool hook_steps_is_needed(const struct hook_step *step);
 /* The logged revision, and the site's objects that the target has again. */

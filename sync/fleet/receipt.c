@@ -91,8 +91,8 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 		if (text_equals(request, request_names[i]))
 			receipt.request = i;
 	receipt.awaited =
-		id_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));
-	receipt.installing = id_list_read(
+		job_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));
+	receipt.installing = job_list_read(
 		work, stored_entry(work, &object, "annotations", INSTALLING_ANNOTATION));
 	receipt.checked_generation = stored_annotation_number(work, &object, CHECKED_ANNOTATION);
 	receipt.has_held = stored_entry(work, &object, "annotations", HELD_ANNOTATION).size;
@@ -159,9 +159,9 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 	}
 	stored_edit_annotate(&edit, REQUEST_ANNOTATION,
 			     bytes_of_string(request_names[receipt->request]));
-	stored_edit_annotate(&edit, AWAITED_ANNOTATION, id_list_write(work, &receipt->awaited));
+	stored_edit_annotate(&edit, AWAITED_ANNOTATION, job_list_write(work, &receipt->awaited));
 	stored_edit_annotate(&edit, INSTALLING_ANNOTATION,
-			     id_list_write(work, &receipt->installing));
+			     job_list_write(work, &receipt->installing));
 	stored_edit_set_generation(&edit, receipt->generation);
 	return stored_edit_finish(&edit);
 }

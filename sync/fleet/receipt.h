@@ -8,7 +8,7 @@
 #ifndef SYNC_FLEET_RECEIPT_H
 #define SYNC_FLEET_RECEIPT_H
 
-#include "sync/fleet/id_list.h"
+#include "sync/fleet/job_list.h"
 #include "sync/fleet/stored.h"
 #include "sync/query/object_health.h"
 
@@ -42,9 +42,9 @@ struct receipt {
 	int64_t fields;			  /* a hash of the values in other objects; 0: none */
 	int64_t offered_fields, offered_round; /* see control_fields.h */
 	enum receipt_request request;
-	struct id_list awaited;	   /* the identities of Jobs that have not been seen to succeed */
-	struct id_list installing; /* the sources of the install hooks that have yet to run */
-	int64_t hook_sequence;	   /* see hook_log_position() */
+	struct job_list awaited;    /* the identities of Jobs that have not been seen to succeed */
+	struct job_list installing; /* the sources of the install hooks that have yet to run */
+	int64_t hook_sequence;	    /* see hook_log_position() */
 	/* The controller only reads these two. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	bool has_held;		    /* it found some, and has had some ever since */

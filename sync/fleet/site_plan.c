@@ -148,7 +148,7 @@ static struct bytes base_of(struct workspace *work, const struct site_delivery *
 	struct stored_object old;
 
 	if (delivery->receipt.request != REQUEST_RESET || !change->old || !change->new ||
-	    !id_list_has(&delivery->receipt.awaited, change->new->facts.identity) ||
+	    !job_list_has(&delivery->receipt.awaited, change->new->facts.identity) ||
 	    job_result_of(change->twin.value) != JOB_FAILED ||
 	    !stored_open(work, change->before, &old))
 		return change->before;
@@ -268,7 +268,7 @@ static struct bytes await_job(const struct site_change *change, struct bytes val
 	if (!change->new || !change->after.size || !key_starts_with(change->key, "jobs/") ||
 	    job_result_of(value) == JOB_SUCCEEDED)
 		return value;
-	id_list_add(&plan->receipt.awaited, change->new->facts.identity);
+	job_list_add(&plan->receipt.awaited, change->new->facts.identity);
 	return object_job_set_ttl(plan->txn.work, value, -1);
 }
 

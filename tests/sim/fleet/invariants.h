@@ -11,7 +11,7 @@
  *     Placement.  Large removals need approval.
  * F8  `Ready` is computed from receipts and present status, and never while the site holds changes
  *     that it has held since the delivery.
- * F9  The result does not depend on the revisions that a site missed: an object is updated in place,
+ * F9  The result does not depend on which revisions a site missed: an object is updated in place,
  *     unless its selector changes.
  * F10 A Deployment is deleted or created again only after an approval that covered it.
  * local    A local change stays, or is saved.

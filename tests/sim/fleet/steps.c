@@ -47,7 +47,8 @@ static void apply_manifests(void)
 	operator_apply_manifests(some_placement());
 }
 
-/* Half of the time, the object is created again at once, with a new UID.  A Deployment may then have another selector. */
+/* Half of the time, the object is created again at once, with a new UID.  A Deployment may then
+ * have another selector. */
 static void delete_object(void)
 {
 	int index = below(OBJECTS);

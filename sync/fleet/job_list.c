@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/fleet/id_list.h"
+#include "sync/fleet/job_list.h"
 
 #include <stdlib.h>
 
-bool id_list_has(const struct id_list *list, uint32_t id)
+bool job_list_has(const struct job_list *list, uint32_t id)
 {
 	for (uint32_t i = 0; i < list->count; i++)
 		if (list->ids[i] == id)
@@ -11,17 +11,17 @@ bool id_list_has(const struct id_list *list, uint32_t id)
 	return false;
 }
 
-bool id_list_add(struct id_list *list, uint32_t id)
+bool job_list_add(struct job_list *list, uint32_t id)
 {
-	if (id_list_has(list, id))
+	if (job_list_has(list, id))
 		return true;
-	if (list->count == ID_LIST_MAX)
+	if (list->count == JOB_LIST_MAX)
 		return false;
 	list->ids[list->count++] = id;
 	return true;
 }
 
-void id_list_remove(struct id_list *list, uint32_t id)
+void job_list_remove(struct job_list *list, uint32_t id)
 {
 	uint32_t kept = 0;
 
@@ -31,20 +31,20 @@ void id_list_remove(struct id_list *list, uint32_t id)
 	list->count = kept;
 }
 
-struct id_list id_list_read(struct workspace *work, struct bytes text)
+struct job_list job_list_read(struct workspace *work, struct bytes text)
 {
-	struct id_list list = {0};
+	struct job_list list = {0};
 	char *end;
 
 	for (const char *at = (const char *)WORKSPACE_JOIN(work, text).data;; at = end) {
 		uint32_t id = (uint32_t)strtoul(at, &end, 16);
 
-		if (end == at || !id_list_add(&list, id))
+		if (end == at || !job_list_add(&list, id))
 			return list;
 	}
 }
 
-struct bytes id_list_write(struct workspace *work, const struct id_list *list)
+struct bytes job_list_write(struct workspace *work, const struct job_list *list)
 {
 	struct bytes text = BYTES_LITERAL("");
 
