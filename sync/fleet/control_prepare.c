@@ -3,6 +3,7 @@
 #include "sync/fleet/control.h"
 
 #include "sync/fleet/control_admission.h"
+#include "sync/fleet/control_claims.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_hooks.h"
 #include "sync/fleet/control_removals.h"
@@ -160,7 +161,7 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 		return false;
 	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
 	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
-	return !slot->has_bad_value &&
+	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
 	       control_admit(controller, work, delivery->target, delivery, message) &&
 	       (receipt->applying[0] || check_site(controller, work, delivery, message));
 }

@@ -181,6 +181,8 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		return ensure_namespace(work, &request);
 	if (change->is_foreign && !fleet_mistake(TWO_OWNERS))
 		return (struct merge_outcome){.action = MERGE_KEEP};
+	if (change->expanded.size)
+		return (struct merge_outcome){.action = MERGE_PUT, .value = change->expanded};
 	if (fleet_mistake(RECREATE_BY_UID) && change->old && change->new &&
 	    change->old->facts.identity != change->new->facts.identity)
 		request.twin = BYTES_LITERAL("");

@@ -27,9 +27,10 @@ struct site_change {
 	int order;
 	/* The caller sets the following fields before it asks for a plan. */
 	struct kv twin;
-	bool is_foreign;   /* the object is left alone, usually for another Placement */
-	bool may_recreate; /* an approval covers the deletion of the object */
-	bool orphans;	   /* a deletion keeps the dependents */
+	struct bytes expanded; /* the twin's claim with its new size, or empty */
+	bool is_foreign;       /* the object is left alone, usually for another Placement */
+	bool may_recreate;     /* an approval covers the deletion of the object */
+	bool orphans;	       /* a deletion keeps the dependents */
 };
 
 struct site_changes {

@@ -2,6 +2,7 @@
 /* test_removals.c - deletions and recreations at connected and returning sites. */
 #include "tests/unit/fleet/shop.h"
 
+#define CLAIM "persistentvolumeclaims/shop/data"
 #define DB "statefulsets/shop/db"
 
 /* The name of the service is immutable, and the image is not. */
@@ -133,9 +134,43 @@ static void an_object_that_cannot_be_decoded_is_not_ready(void **state)
 	assert_contains(site_summary("oslo"), "unknown");
 }
 
+static void put_claim(const char *registry, const char *size, const char *volume)
+{
+	hub_put(TEXT("%s" CLAIM, registry),
+		object_of(
+			"PersistentVolumeClaim", FLEET_UID, "",
+			TEXT("'spec':{'resources':{'requests':{'storage':'%s'}},'storageClassName':"
+			     "'disk','volumeName':'%s'},'status':{'phase':'Bound'}",
+			     size, volume)));
+}
+
+static void a_claim_is_expanded_in_place_or_blocks_its_site(void **state)
+{
+	(void)state;
+	begin();
+	put_claim(FLEET_OBJECTS, "1G", "");
+	put_claim(BERLIN, "1G", "b");
+	put_claim(OSLO, "1G", "o");
+	hub_put(OSLO "storageclasses/disk",
+		object_of("StorageClass", SITE_UID, "", "'allowVolumeExpansion':true"));
+	settle();
+	put_claim(FLEET_OBJECTS, "1000Mi", "");
+	settle();
+	assert_string_equal(field_of(hub_get(OSLO CLAIM), "spec.resources.requests.storage"),
+			    "1000Mi");
+	assert_string_equal(field_of(hub_get(OSLO CLAIM), "spec.volumeName"), "o");
+	assert_contains(site_summary("berlin"), "Blocked: " CLAIM);
+	put_claim(BERLIN, "2Gi", "b");
+	settle();
+	assert_contains(site_summary("berlin"), "Ready");
+	assert_string_equal(field_of(hub_get(BERLIN CLAIM), "spec.resources.requests.storage"),
+			    "2Gi");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_claim_is_expanded_in_place_or_blocks_its_site),
 		cmocka_unit_test(a_new_uid_at_the_fleet_does_not_recreate_an_object),
 		cmocka_unit_test(the_approval_of_a_recreation_covers_a_site_that_missed_it),
 		cmocka_unit_test(a_recreation_without_a_recorded_approval_blocks_the_site),
