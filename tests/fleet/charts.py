@@ -99,9 +99,9 @@ class Chart:
 
     def fail(self, *problems):
         self.has_failed = True
-        say(f"FAILED: {self.name}: " + "\n  ".join(problems[:12]))
-        if problems[12:]:
-            print(f"  There are {len(problems) - 12} more differences.")
+        say(f"FAILED: {self.name}: " + "\n  ".join(problems[:6]))
+        if problems[6:]:
+            print(f"  There are {len(problems) - 6} more differences.")
         for flags in ([], *(["--site", site.name] for site in sites)):
             done = kedge("status", self.name, *flags)
             for line in filter(None, (done.stdout + done.stderr).splitlines()[:25]):
@@ -183,6 +183,7 @@ def site_problems(chart, site, expected, found):
         return {key: texts for key, texts in objects.items()
                 if chart.owns(key) or not any(other.owns(key) for other in charts)}
     problems = compare.history_differences(compare.history(direct, chart.owns), compare.history(site, chart.owns))
+    problems += compare.shared_versions(site, chart.owns)
     problems += compare.differences(select(expected), select(found))
     return [f"{site.name}: {problem}" for problem in problems]
 

@@ -95,10 +95,13 @@ def history(cluster, is_included):
     """Returns in order when hook Jobs started and succeeded, and when workloads changed between them.
 
     Each entry is a text and the accounts and roles of hooks that existed when the Job succeeded. A cluster has one
-    store, so the resource versions of different resources can be compared.
+    store, so the resource versions of different resources can be compared. A Job that is written together with
+    a workload has not waited for it, and therefore counts as earlier.
     """
+    def position(event):
+        return int(event["object"]["metadata"]["resourceVersion"]), event["object"]["kind"] != "Job"
     entries, specs, succeeded, permissions = [], {}, set(), set()
-    for event in sorted(cluster.events, key=lambda event: int(event["object"]["metadata"]["resourceVersion"])):
+    for event in sorted(cluster.events, key=position):
         item, exists = event["object"], event["type"] != "DELETED"
         key = key_of(item)
         if not is_included(key):
@@ -119,6 +122,16 @@ def history(cluster, is_included):
             succeeded.add(item["metadata"]["uid"])
             entries.append((f"{key.name} succeeds", set(permissions)))
     return entries
+
+
+def shared_versions(cluster, is_included):
+    """A watch resumes after a resource version, so it can lose an object that shares its version with another."""
+    names = collections.defaultdict(set)
+    for item in [event["object"] for event in cluster.events]:
+        if is_included(key := key_of(item)):
+            names[key.kind, item["metadata"]["resourceVersion"]].add(key.name)
+    return [f"the {kind}s {', '.join(sorted(shared))} share the resource version {version}"
+            for (kind, version), shared in names.items() if len(shared) > 1]
 
 
 def history_differences(expected, found):

@@ -17,6 +17,7 @@ if [ -n "${SHORT:-}" ]; then
 fi
 part fleet_gates_etcd env HUB=etcd tests/fleet/gates.sh
 part fleet_kinds tests/fleet/kinds.sh
+part fleet_values tests/fleet/values.sh
 part fleet_clients tests/fleet/clients.sh
 part fleet_charts tests/fleet/charts.sh
 part fleet_charts_late tests/fleet/charts.sh --late

@@ -22,3 +22,9 @@ apiVersion: router.example.com/v1
 kind: Limit
 metadata: {name: dashboard}
 spec: {requests: 10}
+{{- range list "proxy" "dashboard" }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: {{ . }}}
+{{- end }}
