@@ -142,12 +142,24 @@ def running_helm(chart):
     return [cluster.name for cluster, process in chart.processes.items() if process.returncode is None]
 
 
+def approve_held_changes():
+    """A held change fails the test. It stops all Placements at its site, so the comparison needs the approval."""
+    for site in sites:
+        command, flags = [options.kedge, "pending"], ["--data-dir", site.directory / "data", "--output", "json"]
+        if pending := json.loads(subprocess.check_output([*command, "list", *flags]))["pending"]:
+            holding_sites.add(site)
+            say(f"FAILED: {site.name} holds {len(pending)} changes, such as {pending[0]['key']}: {pending[0]['why']}")
+            subprocess.check_output([*command, "approve", "--all", *flags])
+
+
 def wait_for_rollouts(*ready_sites):
     def find_obstacle(chart):
         status = chart.status()
         phase = status.get("phase")
         if phase in BAD_PHASES or phase == "NeedsApproval" and status["pendingRevision"] != chart.approved_revision:
             raise Failure(f"the phase is {phase}: {status['message']}")
+        if status.get("sites", {}).get("held"):
+            approve_held_changes()
         if running := running_helm(chart):
             return f"Helm still runs at {' and '.join(running)}"
         if phase != "Complete":
@@ -317,7 +329,11 @@ def report(steps):
     for chart in charts:
         print(f"| {chart.name} |", " | ".join(chart.results.get(step, "not run") for step in steps), "|")
     failed = len(charts) - len(active())
-    print(f"\n{sum(len(chart.results) for chart in charts) - failed} passed, {failed} failed")
+    passed = sum(len(chart.results) for chart in charts) - failed
+    for site in holding_sites:
+        print(f"\nFAILED: {site.name} needed `kedge pending approve`")
+        failed += 1
+    print(f"\n{passed} passed, {failed} failed")
     return failed > 0
 
 
@@ -339,5 +355,6 @@ def main():
 
 charts = [Chart(path) for path in options.charts]
 initial_keys = set()  # of the objects that a cluster had before the install
+holding_sites = set()
 latest = {}  # the last snapshot of each cluster
 sys.exit(main())
