@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/apiserver_port.h"
 
+#include "shim/app/twin/apiserver_request.h"
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
-#include "shim/net/cert_dir.h"
 #include "sync/enrol/name.h"
 
 #include <errno.h>
 #include <netdb.h>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
 #include <unistd.h>
-
-#define ANSWER_WAIT_S 5
 
 static struct addrinfo *resolve(const char *address, uint16_t port)
 {
@@ -118,61 +114,8 @@ void apiserver_port_close(struct apiserver_port *port)
 
 /* --- the probe -------------------------------------------------------------------------------- */
 
-/* On Linux, a connection to the wildcard address goes to the loopback interface. */
-static int dial(const struct apiserver_port *port)
-{
-	const struct timeval wait = {.tv_sec = ANSWER_WAIT_S};
-	struct addrinfo *address = resolve(port->bind_address, port->number);
-	int fd = address ? socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
-
-	if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) ||
-			setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
-			connect(fd, address->ai_addr, address->ai_addrlen))) {
-		close(fd);
-		fd = -1;
-	}
-	if (address)
-		freeaddrinfo(address);
-	return fd;
-}
-
-static bool load_admin(SSL_CTX *context, const struct apiserver_files *files)
-{
-	char path[APISERVER_PATH_BYTES];
-
-	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-	return SSL_CTX_load_verify_file(context, apiserver_files_path(files, CERT_DIR_CA, path)) ==
-		       1 &&
-	       SSL_CTX_use_certificate_chain_file(
-		       context, apiserver_files_path(files, APISERVER_ADMIN ".crt", path)) == 1 &&
-	       SSL_CTX_use_PrivateKey_file(
-		       context, apiserver_files_path(files, APISERVER_ADMIN ".key", path),
-		       SSL_FILETYPE_PEM) == 1;
-}
-
-static bool get(SSL *tls, const char *target)
-{
-	char request[256], answer[sizeof("HTTP/1.1 200")] = "";
-	int size =
-		snprintf(request, sizeof(request),
-			 "GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n", target);
-
-	return SSL_connect(tls) == 1 && SSL_write(tls, request, size) == size &&
-	       SSL_read(tls, answer, sizeof(answer) - 1) > 0 && !strcmp(answer, "HTTP/1.1 200");
-}
-
 bool apiserver_port_answers(const struct apiserver_port *port, const struct apiserver_files *files,
 			    const char *target)
 {
-	int fd = dial(port);
-	SSL_CTX *context = fd < 0 ? NULL : SSL_CTX_new(TLS_client_method());
-	SSL *tls = context && load_admin(context, files) ? SSL_new(context) : NULL;
-	bool ok = tls && SSL_set_fd(tls, fd) == 1 && get(tls, target);
-
-	SSL_free(tls);
-	SSL_CTX_free(context);
-	ERR_clear_error();
-	if (fd >= 0)
-		close(fd);
-	return ok;
+	return apiserver_request(port, files, target, BYTES_LITERAL(""), &BUFFER_INIT(0)) == 200;
 }
