@@ -4,6 +4,7 @@
  * An object is read again only after the watch has reported it, or a revision has changed it. */
 #include "sync/fleet/control.h"
 
+#include "sync/fleet/api_service.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_jobs.h"
 #include "sync/fleet/object_kind.h"
@@ -16,7 +17,11 @@ void control_note_twin_key(struct fleet_controller *controller, struct tracked_s
 			   struct bytes key)
 {
 	bool matters = key_starts_with(key, RECEIPT_KEYS);
+	struct workspace work;
 
+	workspace_init(&work);
+	key = api_service_object_key(&work, key);
+	controller->needs_reload |= work.failed;
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
 		const struct revision_object *object =
 			slot->marked ? revision_find(slot->marked, key) : NULL;
@@ -26,6 +31,7 @@ void control_note_twin_key(struct fleet_controller *controller, struct tracked_s
 		matters |= object || slot->blocked ||
 			   (slot->receipt.awaited.count && object_kind_has(key, KIND_RUNS_ONCE));
 	}
+	workspace_fini(&work);
 	if (matters)
 		control_queue_site(controller, site);
 }

@@ -61,6 +61,7 @@ static const struct filled_field {
 	{WEBHOOKS, "webhooks.*.namespaceSelector", false, is_injector},
 	{DEFINITIONS, "spec.conversion.webhook.clientConfig.caBundle", true, is_injector},
 	{API_SERVICES, "spec.caBundle", true, is_injector},
+	{"networking.k8s.io/", "spec.ingressClassName", true, is_program},
 	{"", "spec.replicas", false, is_autoscaler},
 };
 

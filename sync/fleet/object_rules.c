@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/object_rules.h"
 
+#include "sync/fleet/api_service.h"
+
 /* The rules rank the writers of a state.  This file presents the object as a state that the cloud
  * created, in a view that has only the cloud and the site. */
 static const struct actor cloud = {.site.bytes = {1}, .incarnation = 1};
@@ -17,6 +19,7 @@ static void inquire(struct workspace *work, const struct object_question *questi
 		    struct rules_inquiry *inquiry)
 {
 	struct bytes site = bytes_of_string(question->site);
+	struct bytes key = api_service_rule_key(work, question->key, question->object);
 	const struct dot dot = {cloud, 1};
 
 	*inquiry = (struct rules_inquiry){
@@ -27,7 +30,7 @@ static void inquire(struct workspace *work, const struct object_question *questi
 			 .twin = site},
 	};
 	rules_subject_of(&inquiry->view,
-			 WORKSPACE_JOIN(work, rules_registry(question->rules), question->key),
+			 WORKSPACE_JOIN(work, rules_registry(question->rules), key),
 			 &inquiry->subject);
 	if (question->object->object.count &&
 	    state_create(&question->object->object, &dot, 0, &work->arena, &inquiry->state))

@@ -2,6 +2,7 @@
 #include "sync/fleet/site_plan.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/fleet/api_service.h"
 #include "sync/fleet/job_result.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
@@ -15,7 +16,7 @@
 struct bytes site_twin_key(struct workspace *work, const char *site, struct bytes key)
 {
 	return WORKSPACE_JOIN(work, BYTES_LITERAL(FLEET_TWINS), bytes_of_string(site),
-			      BYTES_LITERAL("/registry/"), key);
+			      BYTES_LITERAL("/registry/"), api_service_twin_key(work, key));
 }
 
 struct bytes site_receipt_key(struct workspace *work, const char *site, const char *placement)

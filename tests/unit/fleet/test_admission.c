@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The checks and defaults of a site's apiserver. */
 #include "sync/fleet/control_admission.h"
+#include "sync/fleet/wire_edit.h"
 #include "tests/unit/fleet/shop.h"
 #include "tests/unit/fleet/wire_objects.h"
 
@@ -64,6 +65,15 @@ static const char *class_after(const char *host, struct bytes class)
 	return field_of(hub_get(BERLIN INGRESS), "spec.ingressClassName");
 }
 
+/* A controller that adds a finalizer or an annotation does this. */
+static void add_manager(const char *key)
+{
+	struct bytes metadata = wire_edit_append(&work, wire_edit_part(hub_get(key), WIRE_METADATA),
+						 17, STRING(1, "controller"));
+
+	hub_put(key, wire_edit_with_part(&work, hub_get(key), WIRE_METADATA, metadata));
+}
+
 static void an_ingress_gets_and_keeps_the_default_class_of_its_site(void **state)
 {
 	(void)state;
@@ -71,6 +81,8 @@ static void an_ingress_gets_and_keeps_the_default_class_of_its_site(void **state
 	put_default_class("nginx", 2020);
 	assert_string_equal(class_after("a.example", NO_OBJECT), "nginx");
 	assert_string_equal(field_of(hub_get(OSLO INGRESS), "spec.ingressClassName"), "");
+	add_manager(BERLIN INGRESS);
+	assert_contains(site_summary("berlin"), "Ready:");
 	put_default_class("traefik", 2021);
 	assert_string_equal(class_after("b.example", NO_OBJECT), "nginx");
 	assert_string_equal(class_after("c.example", STRING(4, "named")), "named");
