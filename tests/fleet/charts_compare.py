@@ -9,7 +9,8 @@ from charts_cluster import WORKLOADS
 
 Key = collections.namedtuple("Key", "kind namespace name")
 NEVER_DELETED = ("CustomResourceDefinition", "Namespace", "PersistentVolume", "PersistentVolumeClaim")
-FLEET_MARKS = {"labels": ["kedge.dev/placement"], "annotations": ["kedge.dev/hook", "kedge.dev/delivered"]}
+FLEET_MARKS = {"labels": ["kedge.dev/placement"],
+               "annotations": ["kedge.dev/hook", "kedge.dev/delivered", "kedge.dev/copy-of"]}
 ALLOCATIONS = ((r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
                (r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "UID"),
                (r'"10\.0\.\d+\.\d+"', '"ADDRESS"'),
