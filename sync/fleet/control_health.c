@@ -74,10 +74,6 @@ static uint8_t mark_of(struct workspace *work, const struct revision_object *obj
 	if (!json)
 		return mark | MARK_PROGRESSING | MARK_UNKNOWN;
 	health = object_health_of(json).state;
-	/* A site that did not take the APIService never reports on it. */
-	if (key_starts_with(object->key, "apiregistration.k8s.io/apiservices/") &&
-	    !object_json_condition(json, "Available"))
-		health = OBJECT_PROGRESSING;
 	json_decref(json);
 	return mark | (health == OBJECT_FAILED	      ? MARK_FAILED
 		       : health == OBJECT_PROGRESSING ? MARK_PROGRESSING

@@ -143,7 +143,7 @@ static struct object_health by_condition(const json_t *object, const char *type)
 	const json_t *condition = object_json_condition(object, type);
 	const char *reason = object_json_text(condition, "reason");
 
-	if (!condition || object_json_is(condition, "status", "True"))
+	if (object_json_is(condition, "status", "True"))
 		return ready;
 	return because(OBJECT_PROGRESSING, *reason ? reason : "NotReady");
 }
@@ -178,7 +178,7 @@ static struct object_health of_other(const json_t *object)
 		return because_of(OBJECT_PROGRESSING, reconciling);
 	if (stalled || is_stale(object, object_json_condition(object, "Ready")))
 		return because(OBJECT_PROGRESSING, NOT_OBSERVED);
-	return by_condition(object, "Ready");
+	return object_json_condition(object, "Ready") ? by_condition(object, "Ready") : ready;
 }
 
 static const struct health_rule {
