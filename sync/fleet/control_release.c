@@ -4,6 +4,7 @@
 
 #include "shim/base/log.h"
 #include "sync/fleet/control_addresses.h"
+#include "sync/fleet/control_adoption.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_removals.h"
 #include "sync/fleet/mistakes.h"
@@ -272,6 +273,7 @@ static void recheck(struct fleet_controller *controller, struct tracked_placemen
 		return;
 	placement->is_rechecked = true; /* unless the scan reads a newer Placement */
 	control_scan(controller, false);
+	control_adopt(controller);
 	placement->is_rechecked &= !controller->has_failed;
 	placement->next_release_ms = placement->next_status_ms = 0;
 }

@@ -39,6 +39,7 @@ static void free_placement(struct tracked_placement *placement)
 		free(cached);
 	}
 	placement_fini(&placement->spec);
+	json_decref(placement->removals);
 	free(placement->slots);
 	free(placement);
 }
