@@ -5,7 +5,7 @@
  * For each entry: the row of the key as it is now, both states merged, and a row written when the
  * state or what clients see changed, or the entry touched what this site had not heard of.  Entries
  * of one revision of the sender share one here; a change of an object's uid takes two, a delete and
- * a put, because informers must see both.
+ * a put, because informers must see both.  Kubernetes objects from a twin get one revision each.
  * Errors: AGAIN when a delta's base is not what this site shows: send it whole; MALFORMED. */
 #ifndef SYNC_ENGINE_MERGE_H
 #define SYNC_ENGINE_MERGE_H

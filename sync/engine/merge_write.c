@@ -352,6 +352,18 @@ static enum err delete_first(struct one *one)
 	return e ? e : space_next_revision(merge->apply);
 }
 
+/* Kubernetes expects one object for each resource version.  A watch that ends between two objects
+ * of one revision resumes after that revision, and never gets the second.  The fleet controller
+ * writes many objects at once.  They still become visible together, in one commit. */
+static bool needs_own_revision(const struct merge *merge, struct bytes key)
+{
+	const struct rules *rules = merge->engine->config.ledger.rules;
+	struct bytes registry = rules_registry(rules);
+
+	return merge->from_hub && rules_profile_of(rules) == PROFILE_TWIN &&
+	       key.size > registry.size && bytes_equal(bytes_of(key.data, registry.size), registry);
+}
+
 static enum err write_row(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -360,7 +372,8 @@ static enum err write_row(struct one *one)
 	bool visible = !shown_equal(shown, key_shown(&one->row));
 	enum err e = ERR_OK;
 
-	if (one->entry->revision != merge->sender_revision || merge->session)
+	if (one->entry->revision != merge->sender_revision || merge->session ||
+	    needs_own_revision(merge, one->entry->key))
 		e = space_next_revision(merge->apply);
 	merge->sender_revision = one->entry->revision;
 	if (!e && visible && shown.present)

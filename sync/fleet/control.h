@@ -69,6 +69,7 @@ struct tracked_site {
 	bool has_held_changes;
 	bool has_held_at_hub;
 	bool allows_unencrypted;
+	bool separates_revisions;
 	bool needs_labels;
 	json_t *labels;
 	json_t *namespaces; /* the list that the hub replicates, as a string; NULL: all */
@@ -131,7 +132,7 @@ struct fleet_controller {
 	json_t *stale_keys;   /* a set of keys below FLEET_KEYS, without that prefix */
 	struct table objects;
 	uint64_t scan;
-	struct adoption *adoption; /* what is known of Helm's releases */
+	struct fleet_adoption *adoption; /* what is known of Helm's releases */
 	struct tracked_placement *placements;
 	struct table sites;
 	struct tracked_site *queue_first, *queue_last; /* sites that must be read again */

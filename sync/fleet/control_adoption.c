@@ -209,7 +209,7 @@ static bool run_pass(struct fleet_controller *controller, size_t writes_max)
 
 void control_adopt(struct fleet_controller *controller)
 {
-	struct adoption *adoption = controller->adoption;
+	struct fleet_adoption *adoption = controller->adoption;
 	bool is_retry = adoption->retry_ms && control_is_due(controller, adoption->retry_ms);
 	bool has_plans;
 

@@ -8,7 +8,7 @@
 
 #include "sync/fleet/control.h"
 
-struct adoption {
+struct fleet_adoption {
 	json_t *summaries; /* by the record's object key; null for an unreadable record */
 	bool is_stale;	   /* an object or a Placement has changed since the last pass */
 	int64_t retry_ms;  /* when to repeat a write that failed; 0: there is none */

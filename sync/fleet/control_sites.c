@@ -159,6 +159,7 @@ static bool take_site(struct workspace *work, struct site_view *view)
 	const char *unencrypted =
 		json_string_value(json_object_get(annotations, UNENCRYPTED_ANNOTATION));
 	struct tracked_site *site = view->site;
+	const json_t *healthy = object_json_condition(object, "Healthy");
 	bool has_twin = object_json_at(object, "status.state") &&
 			!object_json_is(object, "spec.profile", "shared") &&
 			!has_state(object, CARD_INVITED) && !has_state(object, CARD_REMOVED);
@@ -173,6 +174,8 @@ static bool take_site(struct workspace *work, struct site_view *view)
 	site->has_held_changes = object_json_integer(object, "status.heldAtSite") > 0;
 	site->has_held_at_hub = object_json_integer(object, "status.held") > 0;
 	site->allows_unencrypted = unencrypted && !strcmp(unencrypted, "allow");
+	/* Sites began to report their health and to separate revisions in the same release. */
+	site->separates_revisions = healthy && !object_json_is(healthy, "status", "Unknown");
 	view->values = site_values_of(work, site->name, annotations);
 	TEXT_SET(site->values, view->values.hash);
 	json_decref(object);

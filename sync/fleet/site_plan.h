@@ -52,6 +52,7 @@ struct site_delivery {
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;
 	bool replaces_existing;
+	bool separates_revisions; /* the site gives each object its own resource version */
 	struct receipt receipt;
 	struct kv stored_receipt;
 	struct site_changes changes;

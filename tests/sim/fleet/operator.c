@@ -182,10 +182,12 @@ void operator_write_site(const struct sim_site *site, struct site_model model)
 	labels = old ? json_incref(object_json_at(old, "metadata.labels")) : json_object();
 	json_object_update_new(labels, json_pack("{ss ss}", "type", type, "ring", ring));
 	put_json(FLEET_OBJECTS SITE_CARDS, site->name,
-		 json_pack("{ss ss s{ss so s{so}} s{ss sI}}", "apiVersion", "kedge.dev/v1alpha1",
-			   "kind", "Site", "metadata", "name", site->name, "labels", labels,
-			   "annotations", "values.kedge.dev/CITY", json_sprintf("%d", model.city),
-			   "status", "state", state, "heldAtSite", (json_int_t)model.held));
+		 json_pack("{ss ss s{ss so s{so}} s{ss sI s[{ss ss}]}}", "apiVersion",
+			   "kedge.dev/v1alpha1", "kind", "Site", "metadata", "name", site->name,
+			   "labels", labels, "annotations", "values.kedge.dev/CITY",
+			   json_sprintf("%d", model.city), "status", "state", state, "heldAtSite",
+			   (json_int_t)model.held, "conditions", "type", "Healthy", "status",
+			   site->is_old_release ? "Unknown" : "True"));
 	json_decref(old);
 }
 

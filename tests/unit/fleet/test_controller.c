@@ -447,9 +447,29 @@ static void a_site_whose_secrets_may_be_held_gets_no_secrets(void **state)
 	assert_string_equal(status("sites.ready"), "2");
 }
 
+static bool settings_share_a_revision(const char *registry)
+{
+	return hub_find(JSON("%sconfigmaps/shop/a", registry)).mod_revision ==
+	       hub_find(JSON("%sconfigmaps/shop/b", registry)).mod_revision;
+}
+
+static void an_older_site_gets_one_object_of_a_resource_in_each_transaction(void **state)
+{
+	(void)state;
+	begin();
+	hub_put(FLEET_OBJECTS "namespaces/shop",
+		object_of("Namespace", FLEET_UID, "", "'spec':{}"));
+	put_setting(FLEET_OBJECTS, "0", "1");
+	put_berlin("'state':'InSync','conditions':[{'type':'Healthy','status':'True'}]");
+	assert_string_equal(settle(), "Complete");
+	assert_true(settings_share_a_revision(BERLIN));
+	assert_false(settings_share_a_revision(OSLO));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_older_site_gets_one_object_of_a_resource_in_each_transaction),
 		cmocka_unit_test(a_second_controller_finds_nothing_to_write),
 		cmocka_unit_test(a_site_that_does_not_answer_gets_no_objects),
 		cmocka_unit_test(a_shared_site_is_not_selected),

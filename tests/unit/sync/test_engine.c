@@ -340,6 +340,34 @@ static void test_where_each_change_is_one_revision_many_come_together(void **sta
 	rig_free(&rig);
 }
 
+static void test_objects_of_one_transaction_at_the_hub_get_separate_revisions(void **state)
+{
+	const struct log_op all = {.to = INT64_MAX, .rows_max = 1000, .bytes_max = MIB};
+	struct request puts[] = {
+		{REQUEST_PUT, {.put.key = BYTES_LITERAL("/sites/s0" KEY)}},
+		{REQUEST_PUT, {.put.key = BYTES_LITERAL("/sites/s0" KEY "2")}},
+	};
+	int64_t last_and_count[2] = {0, 0}, to;
+	struct engine_rig rig;
+	struct arena arena;
+	struct op op = {
+		.kind = OP_TXN, .arena = &arena, .in.txn = {.success = puts, .success_count = 2}};
+
+	(void)state;
+	arena_init(&arena, MIB);
+	rig_new_twin(&rig, 1, 1);
+	rig_connect(&rig, 0, 1);
+	rig_settle(&rig);
+	puts[0].as.put.value = puts[1].as.put.value = bytes_of_string(widget("u", "one", "-"));
+	rig_do(&rig.sites[1], &op);
+	rig_settle(&rig);
+	assert_int_equal(store_log(rig.sites[0].reader, &all, count_revisions, last_and_count, &to),
+			 ERR_OK);
+	assert_int_equal(last_and_count[1], 2);
+	arena_fini(&arena);
+	rig_free(&rig);
+}
+
 #define JOURNALED_BYTES (MIB / 2)
 #define JOURNALED (JOURNAL_BYTES_MAX / JOURNALED_BYTES + 1)
 
@@ -431,6 +459,7 @@ int main(void)
 		cmocka_unit_test(test_a_page_that_comes_late_brings_nothing_back),
 		cmocka_unit_test(test_only_who_takes_it_is_told_of_health),
 		cmocka_unit_test(test_never_synced_keys_stay),
+		cmocka_unit_test(test_objects_of_one_transaction_at_the_hub_get_separate_revisions),
 		cmocka_unit_test(test_where_each_change_is_one_revision_many_come_together),
 		cmocka_unit_test(test_of_a_full_journal_the_oldest_entries_go),
 		cmocka_unit_test(test_random_stars_come_to_rest_equal),
