@@ -45,6 +45,7 @@ struct member {
 	struct loop_task over;		  /* its link is gone */
 	struct link *link;		  /* dialled, or up */
 	bool was_up;			  /* that one */
+	bool has_reported;
 	int64_t wait_ms;
 	size_t prefers, failed;
 };
@@ -186,6 +187,7 @@ static void on_up(void *context, struct link *link)
 
 	(void)context;
 	member->was_up = true;
+	member->has_reported = false;
 	dials--;
 	dial_more();
 	member->wait_ms = LINK_BACKOFF_MS_MIN;
@@ -193,10 +195,26 @@ static void on_up(void *context, struct link *link)
 		fleet_die("out of memory");
 }
 
+/* A site without a health report counts as an older release, to which delivery is slower. */
+static void report_health(struct link *link)
+{
+	const struct sync_conn *conn = link_context(link);
+	struct member *member = member_of(link);
+	struct peer_status status;
+
+	if (!conn || member->has_reported)
+		return;
+	engine_peer_status(conn->peer, &status);
+	member->has_reported = status.ready;
+	if (status.ready)
+		engine_tell_health(conn->peer, &(struct health){.problems = BYTES_LITERAL("none")});
+}
+
 static void on_message(void *context, struct link *link, struct bytes message)
 {
 	(void)context;
 	sync_site_message(link, message);
+	report_health(link);
 }
 
 static void on_down(void *context, struct link *link, const char *why)
