@@ -6,7 +6,7 @@
  * held changes after that answer, and writes the result into the receipt.  For a site of release
  * 0.3.0 or earlier, its hub writes the result, which it takes from the site's health reports.
  *
- * This is the only part of sync/fleet that runs in `kedge serve`.
+ * This part of sync/fleet runs in `kedge serve`.
  * Ownership: the caller's, zeroed; it must outlive the engine.  Threads: the engine's.
  * Errors: none are reported.  The next call repeats what has failed. */
 #ifndef SYNC_FLEET_HELD_CHECK_H
