@@ -175,6 +175,22 @@ static const char *check_removals(struct fleet_controller *controller, struct wo
 	return "NeedsApproval";
 }
 
+/* Once its hook has passed, an uninstall may take several revisions that only remove objects. */
+static bool continues_uninstall(const struct rollout *rollout, const struct removals *removals)
+{
+	const struct hook_log *log = &rollout->hooks;
+	const struct hook_run *run = log->count ? &log->runs[log->count - 1] : NULL;
+	bool continues = run && run->cause == CAUSE_DELETE && run->release == rollout->uninstalling;
+
+	for (size_t i = 0; continues && i < removals->next->count; i++) {
+		const struct revision_object *new = &removals->next->objects[i];
+		const struct revision_object *old = revision_find(removals->previous, new->key);
+
+		continues = old && old->hash == new->hash;
+	}
+	return continues;
+}
+
 static const char *release(struct fleet_controller *controller, struct tracked_placement *placement,
 			   const struct removals *removals, struct txn_draft *draft)
 {
@@ -192,7 +208,8 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 	control_record_removals(controller, placement, removals,
 				is_approved(placement) || rollout.uninstalling, draft);
 	rollout_release(&rollout, placement->live);
-	rollout.uninstalling = removals->uninstalling;
+	if (!continues_uninstall(&rollout, removals))
+		rollout.uninstalling = removals->uninstalling;
 	hook_log_note_uninstalls(&rollout.hooks, removals->previous, removals->next);
 	if (!control_save_rollout(controller, placement, &rollout, draft))
 		return "Collecting";

@@ -127,6 +127,7 @@ static void uninstall(void)
 	assert_string_equal(runs[AT_OSLO], before);
 	assert_true(approve());
 	finish_hook(key);
+	pass(SETTLE_S); /* A slow Helm leaves time for a revision that only lacks the hook. */
 	hub_put(FLEET_OBJECTS APP, NO_OBJECT);
 	pass(SETTLE_S);
 	assert_string_equal(status("phase"), "Complete");
