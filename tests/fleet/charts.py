@@ -143,12 +143,14 @@ def running_helm(chart):
 
 
 def approve_held_changes():
-    """A held change fails the test. It stops all Placements at its site, so the comparison needs the approval."""
+    """Uninstalling three charts at once may open a site's mass-deletion breaker. Other held changes fail the test."""
+    may_open_breaker = sum(bool(chart.approved_revision) for chart in charts) >= 3
     for site in sites:
         command, flags = [options.kedge, "pending"], ["--data-dir", site.directory / "data", "--output", "json"]
         if pending := json.loads(subprocess.check_output([*command, "list", *flags]))["pending"]:
-            holding_sites.add(site)
-            say(f"FAILED: {site.name} holds {len(pending)} changes, such as {pending[0]['key']}: {pending[0]['why']}")
+            if not may_open_breaker or not all("cluster-scoped kind" in change["why"] for change in pending):
+                holding_sites.add(site)
+            say(f"{site.name} holds {len(pending)} changes, such as {pending[0]['key']}: {pending[0]['why']}")
             subprocess.check_output([*command, "approve", "--all", *flags])
 
 
