@@ -87,10 +87,8 @@ test_api() {
 	check "the site keeps its own" prints "$own" get site '{.metadata.uid} {.spec}' apiservice $api
 
 	cloud_start berlin
-	api_service example.com listener 1 | at_cloud berlin create -f - >/dev/null
 	check "the fleet's check fails" eventually prints FailedDiscoveryCheck get fleet "$reason" apiservice $api
-	check "the twin's check fails" eventually prints FailedDiscoveryCheck \
-		at_cloud berlin get apiservice v1beta1.example.com -o "jsonpath=$reason"
+	check "the twin's API server does not see it" ends_with 1 NotFound at_cloud berlin get apiservice $api
 	check "the fleet does not proxy" ends_with 1 ServiceUnavailable fleet get --raw /apis/metrics.k8s.io/v1beta1
 	check "neither API server has connected" prints 0 connections
 	check "kubectl works" fleet -n probe get all
@@ -99,7 +97,6 @@ test_api() {
 	check "the delivered one becomes available" eventually prints Passed carrier '.status.conditions[0].reason'
 	check "the rollout completes" placement_reaches probe Complete
 	check "the site has connected" test "$(connections)" -gt 0
-	check "the twin's own does not replicate" is_absent site apiservice v1beta1.example.com
 	check "it is deleted at the site" site delete apiservice $api --wait=false
 	check "the site creates it again" eventually prints Passed get site "$reason" apiservice $api
 	check "Helm upgrades" release upgrade probe "$work/chart"

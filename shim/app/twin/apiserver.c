@@ -207,7 +207,7 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	int status = EXIT_OK, egress_fd;
 
 	add(&words, "%s", settings->binary.path);
-	egress_fd = add_egress(&words);
+	egress_fd = settings->is_isolated ? add_egress(&words) : -1;
 	add_all(&words, server, settings);
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
