@@ -266,12 +266,14 @@ static bool may_own_claim(struct site_admission *admission, const struct site_ch
 	return claims.more;
 }
 
-/* A Job is also deleted in order to run it again. */
+/* An object with a new UID may be deleted in order to create it again. */
 static bool may_delete_unapproved(const struct site_change *change)
 {
 	return change->twin.mod_revision &&
 	       (key_starts_with(change->key, "jobs/") ||
-		(!change->after.size && !object_kind_has(change->key, KIND_WORKLOAD)));
+		((!change->after.size ||
+		  (change->old && change->new->facts.identity != change->old->facts.identity)) &&
+		 !object_kind_has(change->key, KIND_WORKLOAD)));
 }
 
 bool control_admit(struct fleet_controller *controller, struct workspace *work,

@@ -250,7 +250,8 @@ static struct merge_outcome update_or_replace(const struct merge_sides *sides, b
 {
 	const struct merge_request *request = sides->request;
 	struct merge_outcome outcome = update(sides, is_reset);
-	bool may_replace = request->is_reset || request->replaces_existing ||
+	bool may_replace = request->is_reset ||
+			   (request->replaces_existing && !request->before.size) ||
 			   !object_may_own_data(request->key);
 	const char *field;
 

@@ -50,9 +50,11 @@ static json_t *find_in(const json_t *list, const char *key, const json_t *wanted
 	json_t *element;
 	size_t i;
 
-	json_array_foreach(list, i,
-			   element) if (json_equal(key ? json_object_get(element, key) : element,
-						   wanted)) return element;
+	json_array_foreach(list, i, element)
+	{
+		if (json_equal(key ? json_object_get(element, key) : element, wanted))
+			return element;
+	}
 	return NULL;
 }
 
@@ -252,9 +254,11 @@ static const char *find_broken_rule(struct workspace *work, const struct schema_
 
 	if (!at->schema || at->depth > SCHEMA_DEPTH_MAX || !replaces(at->old, at->new))
 		return NULL;
-	json_array_foreach(
-		json_object_get(at->schema, "x-kubernetes-validations"), i,
-		rule) if (breaks_rule(object_json_text(rule, "rule"), at->old, at->new)) return "";
+	json_array_foreach(json_object_get(at->schema, "x-kubernetes-validations"), i, rule)
+	{
+		if (breaks_rule(object_json_text(rule, "rule"), at->old, at->new))
+			return "";
+	}
 	json_object_foreach(at->new, name, inner.new)
 	{
 		inner.old = json_object_get(at->old, name);
@@ -282,9 +286,11 @@ static const char *check_custom(struct workspace *work, json_t *old, json_t *new
 	struct schema_place root = {.old = old, .new = new};
 	size_t i;
 
-	json_array_foreach(object_json_at(definition, "spec.versions"), i,
-			   version) if (slash && object_json_is(version, "name", slash + 1))
-		root.schema = object_json_at(version, "schema.openAPIV3Schema");
+	json_array_foreach(object_json_at(definition, "spec.versions"), i, version)
+	{
+		if (slash && object_json_is(version, "name", slash + 1))
+			root.schema = object_json_at(version, "schema.openAPIV3Schema");
+	}
 	for (const char *const *name = PATHS("metadata", "status"); *name; name++) {
 		json_object_del(old, *name);
 		json_object_del(new, *name);

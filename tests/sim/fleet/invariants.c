@@ -526,11 +526,11 @@ static void check_data_survives(const struct delivery *delivery, int index,
 	const struct site_history *history = &histories[delivery->site->index];
 	const struct sim_object *base = &delivery->base->objects[index];
 	const struct sim_object *target = &delivery->target->objects[index];
-	bool is_own = !base->exists || (target->exists && twin->selector != base->selector);
+
 	bool may_replace = world.model.placements[delivery->placement].replaces_existing ||
 			   !delivery->controller->is_informed;
 
-	if (!delivery->name[0] || is_reset(delivery) || (is_own && may_replace))
+	if (!delivery->name[0] || is_reset(delivery) || (!base->exists && may_replace))
 		return;
 	if (target->exists && twin->selector == target->selector)
 		delivery_fail(delivery, "F9", "does not update in place ", catalog[index].key);

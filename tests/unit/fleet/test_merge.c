@@ -367,6 +367,7 @@ static void a_database_that_the_site_recreated_or_encrypted_needs_a_reset(void *
 		struct bytes value;
 
 		request.definition = database_definition();
+		request.replaces_existing = true;
 		assert_int_equal(object_merge(&work, &request).action, MERGE_BLOCK);
 		request.is_reset = true;
 		value = object_merge(&work, &request).value;
