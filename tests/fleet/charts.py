@@ -209,13 +209,13 @@ def status_problems(chart):
     return problems
 
 
-def compare_clusters(kept=None):
-    """KEPT has the objects that the sites must have even if `direct` has deleted them."""
+def compare_clusters():
+    kept.update(item for item in latest.get(direct, {}).items() if item[0].kind in compare.NEVER_DELETED)
     deadline = None
     while active():
         is_last = deadline and time.monotonic() > deadline
         latest.update(snapshots())
-        expected = {**(kept or {}), **latest[direct]}
+        expected = {**kept, **latest[direct]}
         problems = {chart: status_problems(chart) + [problem for site in sites for problem in
                                                      site_problems(chart, site, expected, latest[site])]
                     for chart in active()}
@@ -293,20 +293,20 @@ def unapproved():
     time.sleep(5)  # A delivery that must not happen gets time to arrive.
     wait_for(find_obstacle)
     latest.update(snapshots())
+    expected = {**kept, **latest[direct]}
     for chart in active():
-        if problems := [text for site in sites for text in site_problems(chart, site, latest[direct], latest[site])]:
+        if problems := [text for site in sites for text in site_problems(chart, site, expected, latest[site])]:
             chart.fail(*problems)
 
 
 def uninstall():
-    kept = {key: texts for key, texts in latest[direct].items() if key.kind in compare.NEVER_DELETED}
     for chart in active():
         chart.approved_revision = chart.status()["pendingRevision"]
         if (done := kedge("approve", chart.name)).returncode:
             chart.fail(done.stderr)
     start_helm("uninstall", [direct])
     wait_for_rollouts(*sites)
-    compare_clusters(kept)
+    compare_clusters()
     for chart in active():
         if kinds := [key.kind for key in kept if chart.owns(key) and key not in latest[direct]]:
             say(f"{chart.name}: the sites keep {len(kinds)} objects that Helm deletes: {', '.join(sorted(set(kinds)))}")
@@ -359,4 +359,5 @@ charts = [Chart(path) for path in options.charts]
 initial_keys = set()  # of the objects that a cluster had before the install
 holding_sites = set()
 latest = {}  # the last snapshot of each cluster
+kept = {}  # the objects that the sites must have even if `direct` has deleted them
 sys.exit(main())
