@@ -347,6 +347,9 @@ void control_omit_hooks(struct site_delivery *delivery)
 		if (!change->new || !change->new->facts.is_hook_run ||
 		    job_list_has(&delivery->receipt.awaited, change->new->facts.identity))
 			continue;
+		if (change->twin.mod_revision && delivery->receipt.request != REQUEST_RESET &&
+		    revision_has_same(delivery->base, change->new))
+			continue;
 		/* An earlier or skipped run must not count for the site's health. */
 		change->after = BYTES_LITERAL("");
 		change->is_foreign |= !change->old;

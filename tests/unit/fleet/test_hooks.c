@@ -402,9 +402,31 @@ static void a_missed_hook_waits_for_the_workloads_if_helm_did(void **state)
 	assert_string_equal(runs[AT_ROME], "prepare1() patch2(1) ");
 }
 
+/* The same happens to a hook that release 0.4.0 delivered, when it gets its annotation. */
+static void a_new_annotation_neither_deletes_nor_repeats_a_hook(void **state)
+{
+	const char *key = FLEET_OBJECTS "jobs/shop/migrate", *before;
+	struct stored_object job;
+	struct stored_edit edit;
+
+	(void)state;
+	install_and_disconnect();
+	upgrade(2);
+	before = runs[AT_OSLO];
+	assert_true(stored_open(&work, hub_get(key), &job));
+	edit = stored_edit_copy(&work, &job);
+	stored_edit_annotate(&edit, "a", BYTES_LITERAL("b"));
+	hub_put(key, stored_edit_finish(&edit));
+	pass(SETTLE_S);
+	assert_string_equal(field_of(hub_get(OSLO "jobs/shop/migrate"), "metadata.annotations.a"),
+			    "b");
+	assert_string_equal(runs[AT_OSLO], before);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_new_annotation_neither_deletes_nor_repeats_a_hook),
 		cmocka_unit_test(a_missed_hook_waits_for_the_workloads_if_helm_did),
 		cmocka_unit_test(a_delete_hook_without_an_operation_runs_only_when_it_is_approved),
 		cmocka_unit_test(a_returning_site_does_not_run_a_delete_hook_that_was_withdrawn),
