@@ -29,8 +29,7 @@ static void inquire(struct workspace *work, const struct object_question *questi
 			 .site_count = 2,
 			 .twin = site},
 	};
-	rules_subject_of(&inquiry->view,
-			 WORKSPACE_JOIN(work, rules_registry(question->rules), key),
+	rules_subject_of(&inquiry->view, WORKSPACE_JOIN(work, rules_registry(question->rules), key),
 			 &inquiry->subject);
 	if (question->object->object.count &&
 	    state_create(&question->object->object, &dot, 0, &work->arena, &inquiry->state))

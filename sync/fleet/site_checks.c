@@ -147,12 +147,11 @@ bool site_check_addresses(const struct range_result *services, const struct flee
 	{
 		if (!is_free || !json_object_get(used, address))
 			continue;
-		message_set(
-			ret_message,
-			"%s needs the %s, which %s already uses at the site. Specify another "
-			"address in one of the two Services",
-			json_string_value(key), address,
-			json_string_value(json_object_get(used, address)));
+		message_set(ret_message,
+			    "%s needs the %s, which %s already uses at the site. Specify another "
+			    "address in one of the two Services",
+			    json_string_value(key), address,
+			    json_string_value(json_object_get(used, address)));
 		is_free = false;
 	}
 	json_decref(used);
