@@ -30,7 +30,11 @@ static bool has_new_run(const struct fleet_revision *revision, const struct flee
 
 static int64_t find_unneeded(const struct tracked_placement *placement)
 {
-	int64_t unneeded = placement->rollout.sequence - REVISION_HISTORY;
+	const struct hook_log *log = &placement->rollout.hooks;
+	/* The newest runs stay for sites that are restored from a backup. */
+	int64_t unneeded = log->count > REVISION_HISTORY
+				   ? log->runs[log->count - REVISION_HISTORY - 1].sequence
+				   : 0;
 
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		int64_t position = hook_log_position(&placement->slots[i]->receipt);

@@ -192,7 +192,7 @@ static bool continues_uninstall(const struct rollout *rollout, const struct remo
 }
 
 static const char *release(struct fleet_controller *controller, struct tracked_placement *placement,
-			   const struct removals *removals, struct txn_draft *draft)
+			   struct removals *removals, struct txn_draft *draft)
 {
 	struct bytes key = control_revision_key(draft->work, placement, placement->live);
 	const struct kv *header = control_get(controller, draft->work, &key, 1, 0);
@@ -205,9 +205,13 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 		return "Collecting";
 	}
 	txn_draft_require(draft, key, header->mod_revision);
+	rollout_release(&rollout, placement->live);
+	/* After a restore of the hub, sites may have the next numbers of a counter. */
+	if (rollout.sequence < controller->now_ms)
+		rollout.sequence = controller->now_ms;
+	removals->sequence = rollout.sequence;
 	control_record_removals(controller, placement, removals,
 				is_approved(placement) || rollout.uninstalling, draft);
-	rollout_release(&rollout, placement->live);
 	if (!continues_uninstall(&rollout, removals))
 		rollout.uninstalling = removals->uninstalling;
 	hook_log_note_uninstalls(&rollout.hooks, removals->previous, removals->next);

@@ -57,8 +57,7 @@ void control_record_removals(struct fleet_controller *controller,
 
 	if (!record)
 		return;
-	draft->work->failed |= !removals_note_release(record, removals,
-						      placement->rollout.sequence + 1, is_approved);
+	draft->work->failed |= !removals_note_release(record, removals, is_approved);
 	write_record(draft, &stored, record);
 }
 
@@ -69,6 +68,9 @@ void control_permit_changes(struct fleet_controller *controller, struct workspac
 	int64_t from = receipt->applying[0] ? receipt->previous_sequence : receipt->sequence;
 	struct kv stored;
 
+	/* A site that is ahead of a restored hub goes back across earlier approvals. */
+	if (receipt->request == REQUEST_RESET)
+		from = 0;
 	/* Only a release changes the terms.  Another controller may have begun a newer delivery. */
 	if (placement->removals_sequence != placement->rollout.sequence ||
 	    placement->removals_sequence < delivery->sequence) {

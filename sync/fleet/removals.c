@@ -166,8 +166,7 @@ bool removals_note_orphaning(json_t *record, struct bytes key)
 	return is_set;
 }
 
-bool removals_note_release(json_t *record, const struct removals *removals, int64_t sequence,
-			   bool is_approved)
+bool removals_note_release(json_t *record, const struct removals *removals, bool is_approved)
 {
 	bool is_set = true;
 	const char *name;
@@ -177,9 +176,9 @@ bool removals_note_release(json_t *record, const struct removals *removals, int6
 		struct bytes key = removals->keys[i];
 
 		if (json_object_get(entry_of(record, key), "orphaning"))
-			is_set &= set_field(record, key, "orphaned", sequence);
+			is_set &= set_field(record, key, "orphaned", removals->sequence);
 		if (is_approved && object_may_own_data(key))
-			is_set &= set_field(record, key, "approved", sequence);
+			is_set &= set_field(record, key, "approved", removals->sequence);
 	}
 	/* If the object is still the same, it was deleted after the revision had been made. */
 	json_object_foreach(record, name, entry)
@@ -203,7 +202,7 @@ struct removal_terms removals_terms(const json_t *record, struct bytes key, int6
 	int64_t orphaned = object_json_integer(entry_of(record, key), "orphaned");
 	bool is_superseded = approved > orphaned && approved <= to;
 
-	/* The newest deletion orphans whatever `from` is, since a restore can set numbers back. */
+	/* If the newest deletion orphaned, a site that is ahead of a restored hub orphans too. */
 	return (struct removal_terms){
 		.is_approved = approved > from || fleet_mistake(RECREATE_UNAPPROVED),
 		.orphans = orphaned && !is_superseded && (orphaned > from || orphaned == approved),

@@ -13,6 +13,7 @@ struct removals {
 	const struct fleet_revision *previous, *next;
 	struct bytes *keys; /* of the objects that are deleted, or deleted and created again */
 	size_t count;
+	int64_t sequence;      /* of the release; the caller sets it */
 	uint32_t uninstalling; /* the Helm release that runs a delete hook in `next`, or 0 */
 	bool needs_approval;
 	char message[FLEET_MESSAGE_BYTES]; /* what needs approval; it follows "Revision NAME" */
@@ -24,8 +25,7 @@ struct removals removals_between(struct workspace *work, const struct fleet_revi
 
 /* These two edit the record, which is a JSON object.  false: out of memory. */
 bool removals_note_orphaning(json_t *record, struct bytes key);
-bool removals_note_release(json_t *record, const struct removals *removals, int64_t sequence,
-			   bool is_approved);
+bool removals_note_release(json_t *record, const struct removals *removals, bool is_approved);
 
 struct removal_terms {
 	bool is_approved;

@@ -22,7 +22,7 @@ struct rollout_stage {
 
 struct rollout {
 	char current[REVISION_NAME_BYTES]; /* "": no revision has been released */
-	int64_t sequence;		   /* counts releases; a rollback is one, too */
+	int64_t sequence;		   /* rises with each release, also with a rollback */
 	int64_t round;			   /* counts the rollouts of changed site values */
 	char pending[REVISION_NAME_BYTES]; /* a revision whose removals need approval */
 	bool is_pending_approved;

@@ -238,7 +238,8 @@ static void hooks_are_matched_with_the_record(void **state)
 
 static void a_hook_that_only_the_scan_finds_is_in_the_same_revision(void **state)
 {
-	int64_t sequence = shop_rollout().sequence;
+	const struct rollout before = shop_rollout();
+	struct rollout after;
 
 	(void)state;
 	put_record("shop", 1, "pending-install", HOOKS);
@@ -248,7 +249,8 @@ static void a_hook_that_only_the_scan_finds_is_in_the_same_revision(void **state
 	hub.changed_count = 0;
 	hub_run(10);
 	assert_true(hub_get(BERLIN HOOK_ROLE).size);
-	assert_int_equal(shop_rollout().sequence, sequence + 1);
+	after = shop_rollout();
+	assert_string_equal(after.history[0], before.current);
 }
 
 static void a_hook_is_not_abandoned_because_the_watch_lags(void **state)

@@ -167,9 +167,30 @@ static void a_claim_is_expanded_in_place_or_blocks_its_site(void **state)
 			    "2Gi");
 }
 
+static void an_approval_after_a_restore_of_the_hub_covers_all_sites(void **state)
+{
+	struct bytes backup;
+
+	(void)state;
+	begin_with_database();
+	backup = hub_get(FLEET_ROLLOUTS "shop");
+	put_setting(FLEET_OBJECTS, "a", "2");
+	settle();
+	put_setting(FLEET_OBJECTS, "a", "1");
+	settle();
+	hub_put(FLEET_ROLLOUTS "shop", backup);
+	hub_restart_controller();
+	put_database(new_uid(), "", "b", 1);
+	settle();
+	assert_true(approve());
+	settle();
+	assert_string_equal(database_at(OSLO, "spec.serviceName"), "b");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_approval_after_a_restore_of_the_hub_covers_all_sites),
 		cmocka_unit_test(a_claim_is_expanded_in_place_or_blocks_its_site),
 		cmocka_unit_test(a_new_uid_at_the_fleet_does_not_recreate_an_object),
 		cmocka_unit_test(the_approval_of_a_recreation_covers_a_site_that_missed_it),
