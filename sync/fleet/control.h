@@ -56,7 +56,8 @@ struct site_slot {
 	bool is_unvalidated; /* it needs objects with values that the store cannot validate */
 	int64_t fields;	     /* as in the receipt, but of the present values */
 	struct skipped_revision skipped;
-	int64_t retry_ms; /* nothing is written before this time */
+	bool may_continue; /* an unfinished delivery is not one from a backup of the hub */
+	int64_t retry_ms;  /* nothing is written before this time */
 	enum delivery_state state;
 	const char *label; /* the value for the Site's label; NULL: not known yet */
 };

@@ -102,7 +102,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 		return ACTION_RECORD;
 	if (slot->blocked || !find_target(slot, &target))
 		return ACTION_NONE;
-	if (receipt->applying[0])
+	if (receipt->applying[0] && slot->may_continue)
 		return ACTION_WRITE;
 	if (!receipt_is_asked(receipt))
 		return ACTION_ASK;
@@ -121,7 +121,8 @@ static bool has_room(struct stage_room *room, const struct site_slot *slot, enum
 		return true;
 	if (action == ACTION_ASK)
 		return slot->site->is_disconnected || cancels_removal(slot) ||
-		       control_must_offer_fields(slot) || take_room(room->asks, slot);
+		       slot->receipt.applying[0] || control_must_offer_fields(slot) ||
+		       take_room(room->asks, slot);
 	return action == ACTION_WRITE &&
 	       (slot->receipt.applying[0] || take_room(room->writes, slot));
 }
@@ -314,6 +315,7 @@ static void take_result(struct delivery_batch *batch, size_t index)
 	}
 	if (receipt->fields != slot->receipt.fields)
 		slot->fields = receipt->fields;
+	slot->may_continue |= receipt->delivered_generation > slot->receipt.delivered_generation;
 	slot->receipt = *receipt;
 }
 

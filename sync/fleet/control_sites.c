@@ -246,6 +246,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 		/* The marks say nothing about a delivery that they have not been updated for. */
 		if (slot->receipt.delivered_generation != delivered)
 			slot->all_marks = MARK_STALE;
+		slot->may_continue |= !slot->receipt.applying[0];
 		check_namespaces(controller, slot);
 		control_examine_fields(controller, slot, &view->values);
 		return;

@@ -22,6 +22,7 @@ simulate() {
 flags=(--seed "$first" --runs "$runs" --shrink)
 [ "$runs" -lt 200 ] || flags+=(--all-paths)
 simulate "${flags[@]}"
+for seed in 5004 9222; do simulate --seed $seed; done # Both restore a hub whose sites are ahead.
 simulate --find-mistakes --runs 100
 if cmp <("$program" --seed "$first" --trace) <("$program" --seed "$first" --trace); then
 	passed=$((passed + 1))
