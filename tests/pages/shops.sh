@@ -32,7 +32,7 @@ YAML
 }
 
 run_sites() {
-	KUBE_BIN=$(dirname "$(command -v kube-apiserver)") KWOK_BIN=$(dirname "$(command -v kwok)")
+	KUBE_BIN=$(dirname "$(command -v kube-controller-manager)") KWOK_BIN=$(dirname "$(command -v kwok)")
 	export KUBE_BIN KWOK_BIN
 	for name in berlin oslo rome; do join_hub "$name"; done
 	run_site berlin 2401
