@@ -6,6 +6,8 @@
  * clients wrote before has no meta: each such row is one write of this site at its revision, and
  * the vector counts it from here on.  For a first incarnation the op is the one that makes the
  * identity, without which nothing can be stamped (heal.c). */
+#include "sync/engine/attach.h"
+
 #include "sync/engine/horizon.h"
 #include "sync/engine/readmit.h"
 #include "sync/engine/succession.h"

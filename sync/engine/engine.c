@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/after_cut.h"
+#include "sync/engine/attach.h"
 #include "sync/engine/cover.h"
 #include "sync/engine/overlay.h"
 #include "sync/engine/readmit.h"

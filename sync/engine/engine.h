@@ -103,6 +103,9 @@ struct engine_host {
 	 * returns false, the hello is ignored, and the host closes the link. */
 	void (*say_revocations)(void *context, struct buffer *revocations);
 	bool (*hear_revocations)(void *context, struct engine_peer *peer, struct bytes revocations);
+	/* A hub's decision has an outcome.  If NULL, the engine exchanges no reports of held
+	 * changes (site_holds.h, held_reporter.h). */
+	void (*hub_decided)(void *context, const struct held_decision *decision);
 };
 
 struct engine_config {
@@ -117,6 +120,7 @@ struct engine_config {
 	/* Another server had this identity, and the store has its history whole: what the watermark
 	 * says does not count. */
 	bool is_handed_over;
+	bool accepts_hub_decisions;
 	bool checks_receipts;	  /* The host does, and the hello says so. */
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */

@@ -88,6 +88,8 @@ struct engine {
 	uint64_t counts_at;  /* the stamper's notes_changed, before it was counted ... */
 	int64_t counts_lack; /* ... and a client's write that noted some, not readable then; or 0 */
 	struct conflict_counts counts;
+	struct site_holds *site_holds;	     /* at a hub, or NULL */
+	struct held_reporter *held_reporter; /* at a site, or NULL */
 };
 
 struct pull {	       /* what we take from the peer's log */
@@ -148,6 +150,8 @@ struct engine_peer {
 	bool is_asked;	  /* for a sign of life */
 	bool takes_health;
 	bool tells_gated;
+	bool shares_held;
+	uint64_t held_sent; /* the digest of a report, or the number of a decision, that it has */
 	struct list questions; /* to it, the oldest first: gated.h */
 	size_t question_count;
 	struct vector backlog[GROUPS]; /* of the time before this link: after_cut.h */
@@ -243,12 +247,6 @@ void hello_pump(struct engine_peer *peer);
 void hello_receive(struct engine_peer *peer, const struct hello *hello);
 void peer_end(struct engine_peer *peer); /* its link is gone */
 void peers_end(struct engine *engine);
-
-/* --- attach.c --------------------------------------------------------------------------------- */
-
-enum err attach_begin(struct engine *engine);
-/* Goes on with engine_stop(). */
-void detach_go_on(struct engine *engine);
 
 /* --- heal.c ----------------------------------------------------------------------------------- */
 

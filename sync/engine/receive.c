@@ -88,6 +88,8 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		if (peer->is_ready)
 			gated_receive(peer, &message->as.gated);
 		break;
+	case MESSAGE_HELD_REPORT:
+	case MESSAGE_HELD_DECISION:
 	case MESSAGE_KINDS:
 		break;
 	}

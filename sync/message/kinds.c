@@ -103,6 +103,8 @@ static const struct message_field hello[] = {
 	[25] = PART(U64, hello, turn),
 	[26] = PART(BYTES, hello, revocations),
 	[27] = PART(BOOL, hello, checks_receipts),
+	[34] = PART(BOOL, hello, shares_held),
+	[35] = PART(FIXED64, hello, held_digest),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */
@@ -236,6 +238,36 @@ static const struct message_field gated[] = {
 	[3] = PART(BYTES, gated, why),
 };
 
+static const struct message_field held_set_parts[] = {
+	[1] = PART(FIXED64, held_set, name),
+	[2] = PART(FIXED64, held_set, id),
+	[3] = PART(REVISION, held_set, revision),
+	[4] = PART(I64, held_set, count),
+	[5] = PART(I64, held_set, since_ms),
+	[6] = PART_TO(ENUM_OPEN, held_set, reason, HELD_REASON_UNKNOWN),
+	[7] = PART_TO(ENUM_OPEN, held_set, action, HELD_ACTION_UNKNOWN),
+	[8] = PART(BYTES, held_set, key),
+	[9] = PART(BYTES, held_set, why),
+	[10] = LIST(held_set, examples, example_count, HELD_EXAMPLES_MAX, run),
+};
+static const struct message_field held_set = TABLE(0, held_set_parts);
+
+static const struct message_field held_report[] = {
+	[1] = PART(I64, held_report, count),
+	[2] = PART(BOOL, held_report, accepts_decisions),
+	[3] = LIST(held_report, sets, set_count, HELD_SETS_MAX, held_set),
+};
+
+static const struct message_field held_decision[] = {
+	[1] = PART(FIXED64, held_decision, number),
+	[2] = TABLE(AT(held_decision, set), held_set_parts),
+	[3] = PART(BOOL, held_decision, rejects),
+	[4] = PART(I64, held_decision, decided_ms),
+	[5] = PART_TO(ENUM_OPEN, held_decision, outcome, HELD_OUTCOME_UNKNOWN),
+	[6] = PART(I64, held_decision, applied),
+	[7] = PART(FIXED64, held_decision, applied_id),
+};
+
 /* --- the envelope ----------------------------------------------------------------------------- */
 
 static const struct message_field kinds[MESSAGE_KINDS] = {
@@ -252,6 +284,8 @@ static const struct message_field kinds[MESSAGE_KINDS] = {
 	[MESSAGE_REFUSE] = TABLE(0, refuse),
 	[MESSAGE_HEALTH] = TABLE(0, health),
 	[MESSAGE_GATED] = TABLE(0, gated),
+	[MESSAGE_HELD_REPORT] = TABLE(0, held_report),
+	[MESSAGE_HELD_DECISION] = TABLE(0, held_decision),
 };
 
 enum err message_encode(const struct message *message, struct buffer *buffer)

@@ -31,6 +31,8 @@ void message_fini(struct message *message)
 	case MESSAGE_REFUSE:
 	case MESSAGE_HEALTH:
 	case MESSAGE_GATED:
+	case MESSAGE_HELD_REPORT:
+	case MESSAGE_HELD_DECISION:
 	case MESSAGE_KINDS:
 		break;
 	}
@@ -60,6 +62,8 @@ const char *message_name(enum message_kind kind)
 		[MESSAGE_REFUSE] = "refuse",
 		[MESSAGE_HEALTH] = "health",
 		[MESSAGE_GATED] = "gated",
+		[MESSAGE_HELD_REPORT] = "held_report",
+		[MESSAGE_HELD_DECISION] = "held_decision",
 	};
 
 	return kind < MESSAGE_KINDS && names[kind] ? names[kind] : "unknown";
@@ -217,6 +221,10 @@ bool message_is_sound(const struct message *message)
 	case MESSAGE_GATED:
 		return is_key(message->as.gated.key) &&
 		       message->as.gated.why.size <= MESSAGE_TEXT_BYTES_MAX;
+	case MESSAGE_HELD_REPORT:
+		return held_report_is_sound(&message->as.held_report);
+	case MESSAGE_HELD_DECISION:
+		return held_decision_is_sound(&message->as.held_decision);
 	case MESSAGE_SESSION_COMPARE:
 	case MESSAGE_SESSION_CLOSE:
 		return true;

@@ -23,6 +23,7 @@
 #include "shim/base/health.h"
 #include "sync/causal/vector.h"
 #include "sync/group.h"
+#include "sync/message/held.h"
 #include "sync/message/protocol.h"
 #include "sync/reconcile/sequence.h"
 
@@ -94,6 +95,8 @@ struct hello {
 	 * and cannot read (sync/enrol/recovery.h). */
 	struct bytes revocations;
 	bool checks_receipts; /* Its hub need not do that for it (sync/fleet/held_check.h). */
+	bool shares_held;     /* The sender supports held_report and held_decision. */
+	uint64_t held_digest; /* From a hub: the digest of the report that it has. */
 };
 
 /* A vector that counts for some keys alone: what a comparison of states that has not ended took
@@ -241,12 +244,6 @@ struct refuse {
 	struct bytes text;	   /* for people: cause and mend */
 };
 
-struct gated { /* whether the receiver's gates hold a key; or its answer */
-	struct bytes key;
-	bool is_answer;
-	struct bytes why; /* for people; empty: its clients see the key as it is */
-};
-
 enum message_kind {
 	MESSAGE_HELLO,
 	MESSAGE_WINDOW,
@@ -261,6 +258,8 @@ enum message_kind {
 	MESSAGE_REFUSE = 11, /* one less than its number in the envelope, as all */
 	MESSAGE_HEALTH,
 	MESSAGE_GATED,
+	MESSAGE_HELD_REPORT = 17,
+	MESSAGE_HELD_DECISION,
 	MESSAGE_KINDS
 };
 
@@ -280,6 +279,8 @@ struct message {
 		struct refuse refuse;
 		struct health health;
 		struct gated gated;
+		struct held_report held_report;
+		struct held_decision held_decision;
 	} as;
 };
 

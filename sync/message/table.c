@@ -97,7 +97,7 @@ static uint64_t load_number(const struct message_field *part, const void *from)
 	}
 	if (forms[part->type].size == sizeof(small)) {
 		memcpy(&small, from, sizeof(small));
-		assert(part->type != PART_ENUM_OPEN || small < part->most);
+		assert(part->type != PART_ENUM_OPEN || small <= part->most);
 		return small;
 	}
 	memcpy(&value, from, sizeof(value));

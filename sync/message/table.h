@@ -27,7 +27,7 @@ struct coding {		     /* the state of encoding or decoding one message */
 bool coding_failed(struct coding *coding, enum err e); /* always returns false */
 bool coding_malformed(struct coding *coding);
 
-#define NUMBERS_MAX 32 /* the limit for field numbers in a table */
+#define NUMBERS_MAX 40 /* the limit for field numbers in a table */
 
 struct runs { /* the length-delimited fields of a message that is being decoded */
 	struct bytes whole;
@@ -43,7 +43,7 @@ enum part_type {
 	PART_REVISION, /* a revision, or 0 */
 	PART_BOOL,
 	PART_ENUM, /* `most` is the highest known value */
-	/* Like PART_ENUM, but higher values decode as `most`, which is never encoded. */
+	/* Like PART_ENUM, but higher values decode as `most`, which means unknown. */
 	PART_ENUM_OPEN,
 	PART_FIXED64,
 	PART_BYTES,  /* of any size */

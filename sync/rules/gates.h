@@ -63,6 +63,10 @@ struct gates {
 	int64_t cluster_deletes;
 	int64_t cluster_permille;
 	bool holds_last_node; /* the hub's deletion of the last Node waits */
+	/* Which of the breaker's three kinds of limit the rule file sets. */
+	bool states_deletes;
+	bool states_cluster_deletes;
+	bool states_last_node;
 };
 
 /* For the site, else for all; never NULL. */

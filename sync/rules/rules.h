@@ -67,6 +67,7 @@ struct rule {
 	enum rules_home home;
 	enum rules_winner identity; /* whose object, when one name has several uids */
 	bool guarded;		    /* deletes take much along: count them against the breaker */
+	bool is_guard_stated;	    /* The rule file sets `guarded`. */
 	bool atomic;		    /* columns are never mixed: all from one write */
 	unsigned coalesce_s;	    /* travels no more often than this; 0: at once */
 	const struct rule_column *columns; /* nearer ones first; the last is for all others */

@@ -138,6 +138,8 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->is_answer = random_below(2);
 	hello->takes_health = random_below(2);
 	hello->tells_gated = random_below(2);
+	hello->shares_held = random_below(2);
+	hello->held_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
 	hello->run = random_number(64);
 	hello->run_before = random_number(64);
@@ -266,12 +268,49 @@ static inline void random_opened(struct session_opened *opened)
 	memset(opened->root, (int)random_below(256), STATE_HASH_BYTES);
 }
 
+static inline void random_held_set(struct arena *arena, struct held_set *set)
+{
+	set->name = random_number(64);
+	set->id = random_number(64);
+	set->revision = (int64_t)random_number(40);
+	set->count = 1 + (int64_t)random_number(20);
+	set->since_ms = (int64_t)random_number(63);
+	set->reason = (enum held_reason)random_below(HELD_REASON_UNKNOWN + 1);
+	set->action = (enum held_action)random_below(HELD_ACTION_UNKNOWN + 1);
+	set->key = random_run(arena, 1, 80);
+	set->why = random_run(arena, 0, 80);
+	random_runs_of(arena, HELD_EXAMPLES_MAX, &set->examples, &set->example_count);
+}
+
+static inline void random_held_report(struct arena *arena, struct held_report *report)
+{
+	report->count = random_below(3);
+	report->accepts_decisions = random_below(2);
+	report->set_count = random_below(4);
+	report->sets = random_room(arena, report->set_count, sizeof(*report->sets));
+	for (size_t i = 0; i < report->set_count; i++) {
+		random_held_set(arena, &report->sets[i]);
+		report->count += report->sets[i].count;
+	}
+}
+
+static inline void random_held_decision(struct arena *arena, struct held_decision *decision)
+{
+	decision->number = 1 + random_number(63);
+	random_held_set(arena, &decision->set);
+	decision->rejects = random_below(2);
+	decision->decided_ms = (int64_t)random_number(63);
+	decision->outcome = (enum held_outcome)random_below(HELD_OUTCOME_UNKNOWN + 1);
+	decision->applied = (int64_t)random_number(20);
+	decision->applied_id = random_number(64);
+}
+
 static inline void random_message(struct arena *arena, enum message_kind kind,
 				  struct message *message)
 {
 	memset(message, 0, sizeof(*message));
-	if (kind > MESSAGE_SESSION_CLOSE && kind < MESSAGE_REFUSE)
-		kind = MESSAGE_REFUSE; /* a number that no message has any more */
+	if (!strcmp(message_name(kind), "unknown"))
+		kind = MESSAGE_REFUSE; /* a number that no message has */
 	message->kind = kind;
 	switch (kind) {
 	case MESSAGE_HELLO:
@@ -332,6 +371,12 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 		message->as.gated = (struct gated){.key = random_run(arena, 1, 80),
 						   .is_answer = random_below(2),
 						   .why = random_run(arena, 0, 80)};
+		break;
+	case MESSAGE_HELD_REPORT:
+		random_held_report(arena, &message->as.held_report);
+		break;
+	case MESSAGE_HELD_DECISION:
+		random_held_decision(arena, &message->as.held_decision);
 		break;
 	case MESSAGE_KINDS:
 		assert(!"a kind");
@@ -414,6 +459,7 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       same_runs(a->key_ids, b->key_ids, a->key_id_count) && a->is_hub == b->is_hub &&
 	       a->is_answer == b->is_answer && a->takes_health == b->takes_health &&
 	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
+	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
 	       a->run == b->run && a->run_before == b->run_before;
 }
 
@@ -461,6 +507,33 @@ static inline bool same_health(const struct health *a, const struct health *b)
 	HEALTH_FIGURES(HEALTH_SAME)
 #undef HEALTH_SAME
 	return bytes_equal(a->version, b->version) && bytes_equal(a->problems, b->problems);
+}
+
+static inline bool same_held_set(const struct held_set *a, const struct held_set *b)
+{
+	return a->name == b->name && a->id == b->id && a->revision == b->revision &&
+	       a->count == b->count && a->since_ms == b->since_ms && a->reason == b->reason &&
+	       a->action == b->action && bytes_equal(a->key, b->key) &&
+	       bytes_equal(a->why, b->why) && a->example_count == b->example_count &&
+	       same_runs(a->examples, b->examples, a->example_count);
+}
+
+static inline bool same_held_report(const struct held_report *a, const struct held_report *b)
+{
+	bool same = a->count == b->count && a->accepts_decisions == b->accepts_decisions &&
+		    a->set_count == b->set_count;
+
+	for (size_t i = 0; same && i < a->set_count; i++)
+		same = same_held_set(&a->sets[i], &b->sets[i]);
+	return same;
+}
+
+static inline bool same_held_decision(const struct held_decision *a, const struct held_decision *b)
+{
+	return a->number == b->number && same_held_set(&a->set, &b->set) &&
+	       a->rejects == b->rejects && a->decided_ms == b->decided_ms &&
+	       a->outcome == b->outcome && a->applied == b->applied &&
+	       a->applied_id == b->applied_id;
 }
 
 static inline bool same_message(const struct message *a, const struct message *b)
@@ -521,6 +594,10 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return bytes_equal(a->as.gated.key, b->as.gated.key) &&
 		       a->as.gated.is_answer == b->as.gated.is_answer &&
 		       bytes_equal(a->as.gated.why, b->as.gated.why);
+	case MESSAGE_HELD_REPORT:
+		return same_held_report(&a->as.held_report, &b->as.held_report);
+	case MESSAGE_HELD_DECISION:
+		return same_held_decision(&a->as.held_decision, &b->as.held_decision);
 	case MESSAGE_KINDS:
 		break;
 	}
