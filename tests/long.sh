@@ -66,6 +66,8 @@ part k3s tests/k3s/run.sh
 part etcd_upstream tests/upstream/run.sh
 part tenants tests/tenants/run.sh
 part slow_link tests/partition/slow.sh
+part bad_links tests/partition/bad_links.py build/kedge
+part bad_links_etcd env HUB=etcd tests/partition/bad_links.py build/kedge
 part manual tests/pages/run.py --long
 part code_tour tests/pages/first_day.py
 part bare_debian_12 tests/deploy/bare.sh bookworm
