@@ -19,6 +19,8 @@ struct peer_lag {
 struct engine_peer *peer_of_site(const struct engine *engine, const struct site *site);
 /* Of the peer that is linked, else of the one that was furthest; false: there never was one. */
 bool engine_peer_lag(const struct engine *engine, struct peer_lag *ret_lag);
+/* Whether the peer has yet to acknowledge changes, other than heartbeats that are not due. */
+bool engine_peer_is_behind(const struct engine_peer *peer, enum group group);
 /* Whether the peer takes the key (cover.h); without a link that is not known, and true. */
 bool peer_lag_takes(const struct engine *engine, const struct peer_lag *lag, struct bytes key);
 

@@ -327,6 +327,25 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 	add_window(peer, inbound);
 }
 
+/* The peer counts a write as lag from the moment that an acknowledgment announces it.  Heartbeats
+ * that wait for their turn are therefore left out, and a write that is announced does not wait. */
+static void omit_waiting_writes(struct engine_peer *peer, struct ack *ack)
+{
+	const struct actor *self = &peer->engine->clock.self;
+	struct push *push = &peer->pushes[ack->group];
+	int64_t announced = vector_last(&ack->delta, self);
+	int64_t told = vector_last(&push->told, self);
+
+	if (!push->on || announced <= push->sent)
+		return;
+	if (push->waits_until_ms && announced <= push->waits_to) {
+		vector_cut(&ack->delta, self, told);
+		vector_cut(&peer->pulls[ack->group].ours, self, told);
+	} else {
+		push->is_asked = true;
+	}
+}
+
 void pull_ack(struct engine_peer *peer, enum group group)
 {
 	struct engine *engine = peer->engine;
@@ -346,6 +365,7 @@ void pull_ack(struct engine_peer *peer, enum group group)
 		engine_die(engine, e);
 		return;
 	}
+	omit_waiting_writes(peer, &message.as.ack);
 	pull->acked_ms = engine_now(engine);
 	engine_send(peer, &message);
 }

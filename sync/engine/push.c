@@ -126,8 +126,8 @@ static bool is_put_off(struct cutting *cutting, uint64_t scope)
 	unsigned wait_s = least_wait_s(cutting);
 	int64_t until_ms = push->told_ms + (int64_t)wait_s * 1000;
 
-	if (!wait_s || push->is_whole || engine_now(cutting->engine) >= until_ms ||
-	    cutting->to < cut_head(cutting->engine))
+	if (!wait_s || push->is_whole || push->is_asked ||
+	    engine_now(cutting->engine) >= until_ms || cutting->to < cut_head(cutting->engine))
 		return false;
 	push->waits_until_ms = until_ms;
 	push->waits_to = cutting->to;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status.c - what an engine knows, for its host. */
 #include "sync/engine/asking.h"
+#include "sync/engine/peer_lag.h"
+
+#define TICK_GRACE_MS 2000 /* a heartbeat that is due is sent with the next tick */
 
 struct actor engine_self(const struct engine *engine)
 {
@@ -70,21 +73,35 @@ bool engine_is_awaited(const struct engine *engine)
 	return engine->waiter_count > 0;
 }
 
-/* What waits is told of seldom (coalesce-seconds): heartbeats are no lag, and come every second. */
-static bool waits_by_rule(const struct engine_peer *peer, enum group group)
+/* The revisions after it belong to other sites, or to keys that never replicate. */
+static int64_t newest_replicated(const struct engine *engine)
+{
+	int64_t head = store_settled(engine->store);
+	int64_t newest = atomic_load(&engine->stamper->newest);
+
+	return newest < head ? newest : head;
+}
+
+/* Heartbeats that wait for their turn (coalesce-seconds) are not lag. */
+static bool waits_by_rule(const struct engine *engine, const struct push *push)
+{
+	return push->waits_until_ms && engine_now(engine) < push->waits_until_ms + TICK_GRACE_MS &&
+	       newest_replicated(engine) <= push->waits_to;
+}
+
+bool engine_peer_is_behind(const struct engine_peer *peer, enum group group)
 {
 	const struct push *push = &peer->pushes[group];
 
-	return push->acked >= push->sent && engine_now(peer->engine) < push->waits_until_ms &&
-	       store_settled(peer->engine->store) <= push->waits_to;
+	return !push->on || push->acked < push->sent ||
+	       !(is_read(peer, push) || waits_by_rule(peer->engine, push));
 }
 
 /* As is_at_rest(), for people. */
 static bool lacks_nothing(const struct engine_peer *peer)
 {
 	for (int group = 0; group < GROUPS; group++)
-		if (!group_rests(peer, group) &&
-		    !(waits_by_rule(peer, group) && is_heard(peer, group)))
+		if (!is_heard(peer, group) || engine_peer_is_behind(peer, group))
 			return false;
 	return true;
 }
@@ -100,9 +117,9 @@ void engine_peer_status(const struct engine_peer *peer, struct peer_status *ret_
 		ret_status->has_more = !engine_has(peer->engine, group, &peer->pushes[group].has);
 	ret_status->is_even = rests && !ret_status->has_more;
 	for (int group = 0; !rests && group < GROUPS; group++) {
-		int64_t lag = store_settled(peer->engine->store) - peer->pushes[group].acked;
+		int64_t lag = newest_replicated(peer->engine) - peer->pushes[group].acked;
 
-		if (lag > ret_status->lag_revisions)
+		if (lag > ret_status->lag_revisions && engine_peer_is_behind(peer, group))
 			ret_status->lag_revisions = lag;
 	}
 }

@@ -665,6 +665,59 @@ static void test_heartbeats_alone_travel_every_ten_seconds(void **state)
 	rig_free(&rig);
 }
 
+static void assert_both_in_sync(struct engine_rig *rig)
+{
+	for (int link = 0; link < 2; link++) {
+		struct peer_status status;
+
+		engine_peer_status(rig->links[link].peer, &status);
+		assert_true(status.is_even);
+		assert_int_equal(status.lag_revisions, 0);
+	}
+}
+
+static void begin_with_waiting_heartbeat(struct engine_rig *rig)
+{
+	rig_new(rig, 2, true);
+	rig_connect(rig, 0, 1);
+	rig_settle(rig);
+	rig_put(&rig->sites[1], OTHER, "first"); /* with the whole vector */
+	rig_settle(rig);
+	rig_put(&rig->sites[1], LEASE, "beat");
+	pass_second(rig);
+}
+
+static void test_a_write_that_never_replicates_is_no_lag(void **state)
+{
+	struct engine_rig rig;
+
+	(void)state;
+	begin_with_waiting_heartbeat(&rig);
+	rig_put(&rig.sites[1], "/registry/masterleases/one", "renewed");
+	pass_second(&rig);
+	assert_null(rig_get(&rig.sites[0], LEASE));
+	assert_both_in_sync(&rig);
+	rig_free(&rig);
+}
+
+static void test_an_acknowledgment_does_not_announce_a_waiting_heartbeat(void **state)
+{
+	struct engine_rig rig;
+
+	(void)state;
+	begin_with_waiting_heartbeat(&rig);
+	rig_put(&rig.sites[0], OTHER, "second");
+	pass_second(&rig);
+	assert_string_equal(rig_get(&rig.sites[1], OTHER), "second");
+	assert_null(rig_get(&rig.sites[0], LEASE));
+	assert_both_in_sync(&rig);
+	for (int second = 0; second < 10; second++)
+		pass_second(&rig);
+	assert_string_equal(rig_get(&rig.sites[0], LEASE), "beat");
+	assert_both_in_sync(&rig);
+	rig_free(&rig);
+}
+
 static void test_another_key_takes_heartbeats_along(void **state)
 {
 	struct engine_rig rig;
@@ -844,6 +897,8 @@ int main(void)
 		cmocka_unit_test(test_a_restored_site_is_told_its_own),
 		cmocka_unit_test(test_excepted_types_are_not_shown_elsewhere),
 		cmocka_unit_test(test_heartbeats_alone_travel_every_ten_seconds),
+		cmocka_unit_test(test_a_write_that_never_replicates_is_no_lag),
+		cmocka_unit_test(test_an_acknowledgment_does_not_announce_a_waiting_heartbeat),
 		cmocka_unit_test(test_another_key_takes_heartbeats_along),
 		cmocka_unit_test(test_a_write_does_not_wait_for_heartbeats),
 		cmocka_unit_test(test_what_is_asked_for_again_does_not_wait_for_heartbeats),
