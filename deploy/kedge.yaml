@@ -50,6 +50,9 @@ listen-admin-urls: http://127.0.0.1:2391
 #sync-rules: /etc/kedge/rules.yaml
 #sync-bandwidth-bytes: 1000000
 
+# At a site whose link is billed by volume: send pings, health reports and Node heartbeats less often.
+#sync-metered: true
+
 # At a site: the HTTP proxy for connections to the hub. Without this key, HTTPS_PROXY and NO_PROXY apply; the value
 # none ignores them. The credentials file contains one line, USER:PASSWORD.
 #sync-proxy: http://proxy.example.com:3128

@@ -70,6 +70,8 @@ static inline const char *call_bare_token(const char *text)
 }
 /* Whether the other end of the call's connection is known, see strangers_config. */
 void call_vouch(struct call *call, bool is_known);
+/* Gives the call's connection its own ping settings, and turns its TCP keepalive probes off. */
+void call_set_keepalive(struct call *call, int64_t interval_ms, int64_t timeout_ms);
 /* The message of a UNARY call, else nothing. */
 struct bytes call_request(const struct call *call);
 

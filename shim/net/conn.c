@@ -117,6 +117,7 @@ static bool start_h2(struct conn *conn)
 		.on_wants_send = on_wants_send,
 		.is_moving = conn_is_moving,
 		.on_vouch = conn_vouch,
+		.on_keepalive_set = conn_stop_tcp_keepalive,
 		.context = conn,
 		.stats = &origin->host->stats,
 	};
@@ -443,6 +444,7 @@ void conn_drop(struct conn *conn)
 	conn_forget_stranger(conn);
 	loop_timer_stop(&conn->timer);
 	conn_end_sessions(conn);
+	conn_report_traffic(conn);
 	tls_session_free(conn->tls);
 	conn->tls = NULL;
 	uv_close(&conn->socket.handle, on_closed);

@@ -6,6 +6,7 @@
 #include "shim/net/conn.h"
 #include "shim/net/h2.h"
 #include "shim/net/http1.h"
+#include "shim/net/tcp.h"
 
 #define CONN_PREFACE_BYTES 24 /* of HTTP/2 */
 #define CONN_ADDRESS_BYTES 64 /* "[", 45 characters, "]:65535" */
@@ -56,10 +57,12 @@ struct conn {
 	bool is_http1_busy;
 	uint64_t http1_answered;
 
-	struct list node;	   /* in host->conns */
-	struct list stranger_node; /* in host->strangers until it is known who is there */
-	int64_t strange_ns;	   /* since when */
-	uint64_t acked_bytes;	   /* that the peer's kernel had taken when it was asked last */
+	struct list node;	    /* in host->conns */
+	struct list stranger_node;  /* in host->strangers until it is known who is there */
+	int64_t strange_ns;	    /* since when */
+	uint64_t acked_bytes;	    /* that the peer's kernel had taken when it was asked last */
+	uint32_t data_segments_in;  /* at that time */
+	struct ip_traffic reported; /* to on_traffic() */
 	char address[CONN_ADDRESS_BYTES];
 };
 
@@ -78,6 +81,12 @@ void conn_find_peer(struct conn *conn); /* sets conn->address from the socket */
 /* Removes a PROXY protocol header, or a part of one, from the input.  False: no input is left, or
  * the connection was closed. */
 bool conn_take_proxy_header(struct conn *conn, struct bytes *input);
+
+/* --- conn_tcp.c ------------------------------------------------------------------------------- */
+/* Whether data has moved since the last call, or TCP may still be recovering from packet loss. */
+bool conn_is_moving(void *conn);
+void conn_stop_tcp_keepalive(void *conn);
+void conn_report_traffic(struct conn *conn);
 
 /* --- strangers.c ------------------------------------------------------------------------------ */
 /* From now on, and for its time at most. */
@@ -99,8 +108,6 @@ void oneshot_detach(struct conn *conn); /* the connection takes no answer any mo
 
 /* --- conn_out.c ------------------------------------------------------------------------------- */
 void conn_mark_dirty(struct conn *conn); /* flushed before the loop waits again */
-/* Whether the peer has taken bytes since the last question. */
-bool conn_is_moving(void *conn);
 bool conn_borrow_out(struct conn *conn); /* conn->out can be appended to; false without memory */
 void conn_return_buffers(struct conn *conn);
 

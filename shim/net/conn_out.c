@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/conn_internal.h"
 
-#include "shim/net/tcp.h"
-
 #include <assert.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -141,20 +139,6 @@ static bool write_all(struct conn *conn)
 	return true;
 }
 
-#define PING_BYTES 64 /* with TLS around it: what its kernel takes even if the peer hangs */
-
-bool conn_is_moving(void *context)
-{
-	struct conn *conn = context;
-	uint64_t before = conn->acked_bytes;
-	uv_os_fd_t fd;
-
-	if (uv_fileno(&conn->socket.handle, &fd))
-		return false;
-	conn->acked_bytes = tcp_acked_bytes(fd);
-	return conn->acked_bytes > before + PING_BYTES;
-}
-
 /* --- after all was said ----------------------------------------------------------------------- */
 
 static bool has_ended(const struct conn *conn)
@@ -225,6 +209,7 @@ static void flush(struct conn *conn)
 		return;
 	}
 	if (conn->h2) {
+		conn_report_traffic(conn);
 		conn->tick_ns = h2_next_tick_ns(conn->h2);
 		conn_arm(conn);
 	} else if (conn->http1) {

@@ -33,6 +33,8 @@ struct h2_config {
 	bool (*is_moving)(void *context);
 	/* call_vouch() was called; may be NULL. */
 	void (*on_vouch)(void *context, bool is_known);
+	/* call_set_keepalive() was called; may be NULL. */
+	void (*on_keepalive_set)(void *context);
 	void *context;
 	struct server_stats *stats; /* shared by all sessions of the loop; byte counters */
 	const struct clock *clock;  /* NULL: clock_system; tests bring their own */

@@ -56,12 +56,28 @@ void h2_deadlines_run(struct h2_session *session)
 static int64_t keepalive_due_ns(const struct h2_session *session)
 {
 	const struct server_config *server = session->config.server;
+	bool has_own = session->keepalive_interval_ms > 0;
+	int64_t interval_ms =
+		has_own ? session->keepalive_interval_ms : server->keepalive_interval_ms;
+	int64_t timeout_ms = has_own ? session->keepalive_timeout_ms : server->keepalive_timeout_ms;
 
-	if (server->keepalive_interval_ms <= 0)
+	if (interval_ms <= 0)
 		return INT64_MAX;
 	if (session->ping_sent_ns)
-		return session->ping_sent_ns + server->keepalive_timeout_ms * NS_PER_MS;
-	return session->read_ns + server->keepalive_interval_ms * NS_PER_MS;
+		return session->ping_sent_ns + timeout_ms * NS_PER_MS;
+	return session->read_ns + interval_ms * NS_PER_MS;
+}
+
+void call_set_keepalive(struct call *call, int64_t interval_ms, int64_t timeout_ms)
+{
+	struct h2_session *session = call->session;
+
+	if (!session)
+		return;
+	session->keepalive_interval_ms = interval_ms;
+	session->keepalive_timeout_ms = timeout_ms;
+	if (session->config.on_keepalive_set)
+		session->config.on_keepalive_set(session->config.context);
 }
 
 static bool is_moving(const struct h2_session *session)

@@ -59,6 +59,8 @@ struct h2_session {
 	/* time */
 	int64_t now_ns; /* as of the last entry */
 	int64_t read_ns;
+	int64_t keepalive_interval_ms; /* from call_set_keepalive(); 0: as the server's */
+	int64_t keepalive_timeout_ms;
 	int64_t ping_sent_ns; /* 0: none outstanding */
 	int64_t pinged_ns;    /* when the peer's last PING came; 0: never */
 	unsigned ping_strikes;

@@ -76,6 +76,8 @@ struct proxy_protocol_config {
 	const char *untrusted_error; /* logged when another peer sends the header */
 };
 
+struct ip_traffic;
+
 struct server_config {
 	const char *const *client_urls; /* http://, https://, unix://, unixs:// ; NULL-terminated */
 	/* HTTP only, NULL-terminated or NULL: as at the client port, and metrics and health. */
@@ -114,6 +116,9 @@ struct server_config {
 	void (*on_call_ended)(void *context, const struct call *call, enum status status,
 			      int64_t took_ns);
 	void (*on_message)(void *context, const struct method *method, bool sent);
+	/* Reports new traffic of a connection; may be NULL.  common_name is that of the client's
+	 * verified certificate, or NULL. */
+	void (*on_traffic)(void *context, const char *common_name, const struct ip_traffic *more);
 };
 
 /* Bytes of the body that a request may have, kept or dropped.  What is kept is text, which may be

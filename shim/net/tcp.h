@@ -4,10 +4,31 @@
 #ifndef SHIM_NET_TCP_H
 #define SHIM_NET_TCP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-/* What the peer's kernel has taken so far; 0: unknown, as of a unix socket. */
-uint64_t tcp_acked_bytes(int fd);
+/* Bytes of IP packets, computed from the kernel's counts of bytes and segments. */
+struct ip_traffic {
+	uint64_t sent;
+	uint64_t received;
+};
+
+struct tcp_sample {
+	struct ip_traffic traffic;
+	uint64_t acked_bytes;
+	uint64_t received_bytes;
+	uint32_t data_segments_in;   /* including those that arrived out of order */
+	uint32_t segments_delivered; /* likewise, at the peer */
+	uint32_t segments_in_flight;
+	uint32_t round_trip_ms;
+	uint32_t since_ack_ms;
+	bool is_closed;
+};
+
+/* Returns zeros for a socket that does not use TCP. */
+struct tcp_sample tcp_read_sample(int fd);
+/* Sets *counted to `now`, and returns the increase. */
+struct ip_traffic ip_traffic_advance(struct ip_traffic *counted, struct ip_traffic now);
 /* The kernel's measure of a way there and back; 0: unknown. */
 int64_t tcp_round_trip_us(int fd);
 /* Since when the peer has sent nothing, or has waited for us; 0: unknown. */

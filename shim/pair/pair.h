@@ -62,7 +62,10 @@ struct pair_hooks {
 	/* Merges the change into this member's data, on the store's writer.  After an error, the
 	 * merge is rolled back and the change is delivered again. */
 	enum err (*merge)(void *context, struct apply *apply, const struct pair_change *change);
-	witness_route_fn *ask_hub;	    /* the route to the witness PAIR_HUB */
+	witness_route_fn *ask_hub; /* the route to the witness PAIR_HUB */
+	/* Set only if the link to the hub is metered.  Returns the number of sync connections that
+	 * this member has made to the hub. */
+	uint64_t (*metered_connections)(void *context);
 	struct transport_receiver forward;  /* for TRANSPORT_FORWARD */
 	struct transport_receiver identity; /* for TRANSPORT_IDENTITY */
 	void *context;

@@ -12,6 +12,9 @@
 
 #define POLL_MS 10000 /* a vote that a clone has used blocks failover for at most this long */
 #define POLL_HUB_MS 30000 /* a hub is the witness of many sites */
+/* Each poll is a TLS handshake.  Polls only reveal problems early; no vote relies on them. */
+#define METERED_SKIPS 59 /* one poll in 30 minutes */
+#define METERED_FAILING_SKIPS_MAX 19
 #define POLL_FIRST_MS 3000
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
@@ -111,6 +114,19 @@ static void note_epoch(struct pair_witness *witness, const struct witness_reply 
 	witness->wants_poll = true;
 }
 
+static void plan_metered_polls(struct pair_witness *witness, const struct witness_reply *reply)
+{
+	if (reply && reply->kind != REPLY_UNKNOWN && reply->kind != REPLY_REFUSED &&
+	    !reply->text[0]) {
+		witness->failures = 0;
+		witness->polls_to_skip = METERED_SKIPS;
+		return;
+	}
+	witness->polls_to_skip = witness->failures / 2;
+	if (witness->polls_to_skip < METERED_FAILING_SKIPS_MAX)
+		witness->failures++;
+}
+
 static void on_answer(void *context, const struct witness_request *request,
 		      const struct witness_reply *reply, const char *problem)
 {
@@ -120,6 +136,7 @@ static void on_answer(void *context, const struct witness_request *request,
 	if (reply && !is_unknown && reply->epoch > witness->epoch)
 		witness->epoch = reply->epoch;
 
+	plan_metered_polls(witness, reply);
 	if (reply)
 		note_epoch(witness, reply);
 	if (is_unknown && !reply->text[0])
@@ -192,11 +209,29 @@ void pair_witness_register(struct pair_witness *witness)
 		send_request(witness, WITNESS_REGISTER, witness->run);
 }
 
+/* A hub that has lost its votes has also lost the sync connection, so a reconnect causes a poll. */
+static bool skips_poll(struct pair_witness *witness)
+{
+	const struct pair_core *core = witness->core;
+	uint64_t before = witness->connections;
+
+	if (!core->hooks.metered_connections || strcmp(core->state.member.witness, PAIR_HUB) != 0)
+		return false;
+	witness->connections = core->hooks.metered_connections(core->hooks.context);
+	if (witness->connections != before)
+		witness->polls_to_skip = witness->failures = 0;
+	if (!witness->polls_to_skip || core->election.role == PAIR_WAITING)
+		return false;
+	witness->polls_to_skip--;
+	return true;
+}
+
 static void on_poll_timer(struct loop_timer *timer)
 {
 	struct pair_witness *witness = container_of(timer, struct pair_witness, poll_timer);
 
-	pair_witness_poll(witness);
+	if (!skips_poll(witness))
+		pair_witness_poll(witness);
 }
 
 void pair_witness_locate(const struct pair_core *core, const struct witness_setting *setting,
@@ -241,6 +276,7 @@ enum err pair_witness_restart(struct pair_witness *witness)
 	witness->run = witness->epoch = witness->core->state.member.history.witness_epoch = 0;
 	election_witness_knows(&witness->core->election, 0);
 	witness->wants_vote = witness->wants_registration = false;
+	witness->polls_to_skip = witness->failures = 0;
 	pthread_mutex_lock(&witness->core->lock);
 	witness->core->status.witness_ms = 0;
 	witness->core->status.witness_problem[0] = 0;

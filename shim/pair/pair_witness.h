@@ -21,6 +21,10 @@ struct pair_witness {
 	struct loop_timer poll_timer;
 	uint64_t run;	/* from the latest reply that said that the pair is unknown */
 	uint64_t epoch; /* the highest epoch that the witness has reported */
+	/* For a hub behind a metered link. */
+	unsigned polls_to_skip;
+	unsigned failures;    /* consecutive requests without a good reply */
+	uint64_t connections; /* pair_hooks.metered_connections at the last poll */
 	/* Requests to send when the request in progress has finished. */
 	bool wants_vote, wants_registration, wants_poll;
 };

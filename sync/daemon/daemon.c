@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "sync/link/metered.h"
 #include "sync/message/delta.h"
 #include "sync/rules/gates.h"
 
@@ -139,6 +140,9 @@ struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct da
 		config.name = daemon->identity.name;
 		config.cluster = daemon->identity.cluster;
 		config.is_twin = daemon->identity.profile == PROFILE_TWIN;
+		/* The cloud's node controller needs the heartbeats of a shared site. */
+		if (config.is_twin && daemon->options.is_metered)
+			config.heartbeat_s = METERED_HEARTBEAT_S;
 		config.run = daemon->leading.pair.number;
 		config.turn = daemon->leading.turn;
 	}
@@ -196,4 +200,9 @@ void daemon_close_links(struct sync_daemon *daemon, const char *why)
 struct loop *sync_daemon_loop(struct sync_daemon *daemon)
 {
 	return daemon->loop;
+}
+
+uint64_t sync_daemon_connections(const struct sync_daemon *daemon)
+{
+	return daemon->connections;
 }

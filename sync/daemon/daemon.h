@@ -28,6 +28,7 @@ struct sync_options {
 	const char *rules_file;	  /* "": the tables that are built in */
 	int64_t compare_every_ms; /* periodic comparison; 0: off */
 	int64_t bytes_per_second; /* sent on each link; 0: as fast as it goes */
+	bool is_metered;	  /* at a site: sync/link/metered.h */
 	/* Where an etcd has the sites of profile twin; NULL: the store has them. */
 	struct mirrors *mirrors;
 	bool events; /* Kubernetes Events on objects that two sides wrote apart */
@@ -65,6 +66,9 @@ bool sync_daemon_is_elsewhere(struct sync_daemon *daemon);
 /* The other box may write on as this site, too: this one takes an identity of its own when it leads
  * next, also after a restart.  Waits for the disk; a fault is logged. */
 enum err sync_daemon_doubt(struct sync_daemon *daemon);
+
+/* The number of sync connections since the start.  Any thread. */
+uint64_t sync_daemon_connections(const struct sync_daemon *daemon);
 
 struct loop *sync_daemon_loop(struct sync_daemon *daemon);
 

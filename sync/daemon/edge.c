@@ -148,6 +148,7 @@ void edge_tick(struct sync_daemon *daemon)
 		.wall_ms = daemon_wall_ms(),
 		.is_due = is_due(daemon) || turn_is_due(daemon),
 		.is_linked = links_count(daemon->links) > 0,
+		.is_refused = links_are_refused(daemon->links),
 		.words = daemon->hub_state,
 	};
 	bool jumped = false;

@@ -97,6 +97,7 @@ struct sync_daemon {
 	struct list left; /* stamp on until their successors have the space (succession.h) */
 	size_t not_ready; /* sites whose identity is not certain yet */
 	atomic_bool is_stopping;
+	_Atomic uint64_t connections; /* sync_daemon_connections() */
 	bool is_hub;
 	bool has_links; /* they were started */
 	/* A hub has the first, from open on; a site the second. */

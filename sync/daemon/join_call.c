@@ -77,6 +77,7 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 	 * spend the whole deadline on a first address that does not respond. */
 	const grpc_arg policy = TEXT_ARG(GRPC_ARG_LB_POLICY_NAME, "round_robin");
 	const struct channel_config config = {.route = &call->route,
+					      .sockets = channel_sockets_open(),
 					      .ca = call->ca,
 					      .timeout_ms = call->wait_ms,
 					      .args = &policy,
@@ -90,6 +91,7 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 	ask(call, &out, queue);
 	take_result(call, &out, channel);
 	outgoing_call_fini(&out);
+	channel_sockets_close(config.sockets);
 	grpc_channel_destroy(channel);
 	grpc_completion_queue_shutdown(queue);
 	grpc_completion_queue_destroy(queue);

@@ -7,11 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_permanent(const char *text)
-{
-	return strstr(text, "`kedge site add") || strstr(text, "`kedge site replace");
-}
-
 void refusal_note(struct sync_daemon *daemon, const char *text)
 {
 	const char *step = links_failed_step(daemon->links);
@@ -19,7 +14,7 @@ void refusal_note(struct sync_daemon *daemon, const char *text)
 	/* The text of an earlier step, such as TLS, is this site's own guess. */
 	if (!strcmp(text, LINK_LINKED))
 		daemon->refusal[0] = 0;
-	else if ((!step || !strcmp(step, "admission")) && is_permanent(text))
+	else if ((!step || !strcmp(step, "admission")) && link_refusal_is_permanent(text))
 		snprintf(daemon->refusal, sizeof(daemon->refusal), "%s", text);
 }
 
@@ -33,7 +28,7 @@ const char *refusal_text(struct sync_daemon *daemon)
 		return daemon->refusal;
 	/* An expired certificate fails in TLS, so only its renewal gets an answer from the hub. */
 	if (renewal->was_refused && daemon->identity.expires_s < daemon_wall_s() &&
-	    is_permanent(renewal->problem))
+	    link_refusal_is_permanent(renewal->problem))
 		return renewal->problem;
 	return NULL;
 }

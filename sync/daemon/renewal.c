@@ -28,6 +28,7 @@ static void take_words(struct renewal *renewal, const char *words)
 	if (!strcmp(renewal->words, words) || !strcmp(renewal->said, words))
 		return;
 	snprintf(renewal->words, sizeof(renewal->words), "%s", words);
+	renewal->has_new_words = true;
 	if (renewal->pause_ms && renewal->from_ms > soon_ms)
 		renewal->from_ms = soon_ms;
 }
@@ -43,6 +44,9 @@ bool renewal_is_wanted(struct renewal *renewal, const struct renewal_seen *seen,
 	if (jumped)
 		renewal->from_ms = renewal->pause_ms = 0;
 	*ret_jumped = jumped;
+	if (seen->is_refused && renewal->was_refused && !renewal->has_new_words && !jumped &&
+	    seen->now_ms - renewal->tried_ms < RENEWAL_REFUSED_MS)
+		return false;
 	return !renewal->is_running && seen->now_ms >= renewal->from_ms &&
 	       (seen->is_due || seen->now_ms - renewal->linked_ms > RENEWAL_PATIENCE_MS);
 }
@@ -50,6 +54,7 @@ bool renewal_is_wanted(struct renewal *renewal, const struct renewal_seen *seen,
 void renewal_begin(struct renewal *renewal, int64_t now_ms)
 {
 	renewal->is_running = true;
+	renewal->has_new_words = false;
 	renewal->tried_ms = now_ms;
 }
 

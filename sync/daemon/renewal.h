@@ -17,6 +17,7 @@
 
 #define RENEWAL_PAUSE_MS_MIN 10000
 #define RENEWAL_PAUSE_MS_MAX 600000
+#define RENEWAL_REFUSED_MS 1800000 /* while the hub refuses both the link and the renewal */
 #define RENEWAL_AGAIN_MS INT64_C(86400000) /* after one that went well; by a wrong date it is due */
 #define RENEWAL_PATIENCE_MS 60000	   /* without a link */
 
@@ -31,6 +32,7 @@ struct renewal {
 	bool was_refused;		   /* by the hub, in words of its own */
 	char problem[ENROL_PROBLEM_BYTES]; /* of the last try; "": none */
 	char words[LINK_PROBLEM_BYTES];	   /* of the link, as seen last */
+	bool has_new_words;		   /* since the last try */
 	char said[LINK_PROBLEM_BYTES];	   /* by renewal_say() */
 };
 
@@ -39,6 +41,7 @@ struct renewal_seen {
 	int64_t wall_ms;
 	bool is_due; /* by the date */
 	bool is_linked;
+	bool is_refused;   /* links_are_refused() */
 	const char *words; /* why there is no link; or what renewal_say() made of it */
 };
 

@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
+#include "sync/link/metered.h"
 
 #include <string.h>
 
@@ -24,6 +25,17 @@ static void take_over(struct root_watch *watch, struct sync_conn *conn,
 		  LOG_STRING("peer", link_peer(conn->link)->name));
 }
 
+/* On a metered link, a reconnect does not cause further comparisons. */
+static void restart(struct root_watch *watch, const struct sync_conn *conn, int64_t now_ms)
+{
+	bool is_metered = link_is_metered(conn->link);
+
+	if (is_metered && watch->pause_ms)
+		return;
+	watch->pause_ms = is_metered ? METERED_FIRST_COMPARISON_MS : FIRST_PAUSE_MS;
+	watch->tried_ms = now_ms;
+}
+
 void root_watch_look(struct root_watch *watch, struct sync_conn *conn,
 		     const struct peer_status *status, int64_t every_ms)
 {
@@ -33,8 +45,7 @@ void root_watch_look(struct root_watch *watch, struct sync_conn *conn,
 		take_over(watch, conn, &status->check);
 	if (watch->up_ms != conn->up_ms) {
 		watch->up_ms = conn->up_ms;
-		watch->pause_ms = FIRST_PAUSE_MS;
-		watch->tried_ms = now_ms;
+		restart(watch, conn, now_ms);
 	}
 	/* What comes over a slow line would be found missing, and fetched besides. */
 	if (!status->is_even || now_ms - watch->tried_ms < watch->pause_ms ||

@@ -265,6 +265,7 @@ static void fill_engine_config(struct sync_site *site)
 		.checks_receipts = config->is_twin && !config->is_hub,
 		.one_change = config->mirror != NULL,
 		.compare_every_ms = config->compare_every_ms,
+		.heartbeat_s = config->heartbeat_s,
 		.deltas = config->deltas,
 		.writer_deltas = config->writer_deltas,
 		.reader = config->reader,

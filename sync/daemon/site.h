@@ -18,6 +18,7 @@
 #include "shim/base/problem_list.h"
 #include "shim/net/loop.h"
 #include "sync/daemon/boxes.h"
+#include "sync/daemon/health_pace.h"
 #include "sync/daemon/stall.h"
 #include "sync/daemon/watermark.h"
 #include "sync/engine/engine.h"
@@ -48,6 +49,7 @@ struct sync_site_config {
 	struct bytes records;
 	struct bytes others; /* keys below it are of other engines */
 	int64_t compare_every_ms;
+	unsigned heartbeat_s; /* engine_config.heartbeat_s */
 	/* Of a site in two boxes: pair_role.h; 0: it is in one. */
 	uint64_t run;
 	uint64_t turn;
@@ -87,6 +89,7 @@ struct sync_conn {
 	uint64_t checks;	   /* peer_status.check that were taken over */
 	struct stall stall;
 	struct held_reports held_reports;
+	struct health_pace health_pace;
 };
 
 /* root_watch.h */

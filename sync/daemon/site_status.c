@@ -213,6 +213,9 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 							: "dialling");
 		if (!links_count(daemon->links) && links_failed_step(daemon->links))
 			out_format(out, "failed-step", "%s", links_failed_step(daemon->links));
+		if (links_next_dial_ms(daemon->links) > LINK_BACKOFF_MS_MAX)
+			out_format(out, "next-attempt", "in %lld s; `kedge resume` connects now",
+				   (long long)links_next_dial_ms(daemon->links) / 1000);
 		if (links_proxy(daemon->links))
 			out_format(out, "proxy", "%s", links_proxy(daemon->links));
 		if (daemon->registry.prefix[0])
@@ -285,6 +288,7 @@ void status_put_briefs(struct sync_daemon *daemon, struct out *out)
 static void put_counts(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
 {
 	const struct link_counters *counters = link_counters(conn->link);
+	const struct ip_traffic traffic = links_traffic(daemon->links, link_peer(conn->link)->name);
 	struct peer_status status;
 
 	engine_peer_status(conn->peer, &status);
@@ -298,6 +302,9 @@ static void put_counts(struct sync_daemon *daemon, struct out *out, const struct
 	out_number(out, "payload-bytes-received", (int64_t)counters->payload_received);
 	out_number(out, "wire-bytes-sent", (int64_t)counters->wire_sent);
 	out_number(out, "wire-bytes-received", (int64_t)counters->wire_received);
+	out_number(out, "network-bytes-sent", (int64_t)traffic.sent);
+	out_number(out, "network-bytes-received", (int64_t)traffic.received);
+	out_truth(out, "metered", link_is_metered(conn->link));
 	out_number(out, "queued-bytes", (int64_t)link_queued(conn->link));
 	out_number(out, "windows-sent", (int64_t)status.windows_sent);
 	out_number(out, "windows-received", (int64_t)status.windows_received);

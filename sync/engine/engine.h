@@ -123,6 +123,7 @@ struct engine_config {
 	bool accepts_hub_decisions;
 	bool checks_receipts;	  /* The host does, and the hello says so. */
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
+	unsigned heartbeat_s;	  /* heartbeat_delay.h; 0: as the rules say */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */
 	/* Each change that clients see is a commit of its own, for what others make of a commit
 	 * is one revision (sync/mirror/mirror.h). */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* host.c - the engine's calls to its host: time, random numbers, notices and messages. */
+#include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/internal.h"
 
 #include <stdlib.h>
@@ -39,6 +40,8 @@ enum err engine_send(struct engine_peer *peer, struct message *message)
 	struct buffer buffer = BUFFER_INIT(MESSAGE_BYTES_MAX);
 	enum err e = message_encode(message, &buffer);
 
+	if (message->kind != MESSAGE_WINDOW && message->kind != MESSAGE_HEALTH)
+		heartbeat_delay_end(peer->engine);
 	if (!e)
 		engine_send_encoded(peer, buffer_bytes(&buffer));
 	else if (e != ERR_REQUEST_TOO_LARGE)

@@ -14,6 +14,7 @@
  * - Where others write in the same store, an empty one now and then moves the peer's cursor, which
  *   would hold back the sweep for all. */
 #include "sync/engine/cutting.h"
+#include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/horizon.h"
 
 #define EMPTY_WINDOW_REVISIONS (LOG_HOLD_REVISIONS_MAX / 8)
@@ -77,7 +78,7 @@ static void send_window(struct cutting *cutting)
 	cutting->window.number = push->number++;
 	message.as.window = cutting->window;
 	push->sent = push->scanned = cutting->to;
-	push->is_whole = push->is_asked = push->has_passed = false;
+	push->is_whole = push->is_asked = push->has_passed = push->is_expected = false;
 	push->ahead++;
 	push->moved_ms = push->told_ms = engine_now(cutting->engine);
 	cutting->window = (struct window){0};
@@ -106,7 +107,7 @@ static unsigned least_wait_s(const struct cutting *cutting)
 
 	for (size_t i = 0; i < cutting->touched.count; i++) {
 		const struct touched_key *touched = cutting->touched.keys[i];
-		unsigned wait_s = rules_find(rules, touched->key)->coalesce_s;
+		unsigned wait_s = heartbeat_delay_s(cutting->peer, rules_find(rules, touched->key));
 
 		if (cutting_is_known(cutting, touched))
 			continue;

@@ -43,6 +43,7 @@ struct push { /* what the peer takes from ours */
 	int64_t waits_until_ms;	   /* with rows that need not travel yet ... */
 	int64_t waits_to;	   /* ... up to here: what comes above it is looked at ... */
 	uint64_t waits_scope;	   /* ... as all is by another scope (stamper.h) */
+	bool is_expected;	   /* heartbeat_delay_end() was called since the last window */
 	struct chain_point newest; /* of the rows read */
 	struct vector told;
 	struct vector has; /* the peer's vector, as far as we know */

@@ -193,6 +193,28 @@ static bool has_news_of_held(struct fleet *fleet)
 	return fleet->told_held != was_told;
 }
 
+/* A health report is a message that hubs of all releases accept at any time. */
+static bool needs_keepalive(struct fleet *fleet)
+{
+	struct daemon_site *own = fleet->daemon->hub ? NULL : daemon_only_site(fleet->daemon);
+	struct sync_conn *conn;
+
+	if (!own || list_is_empty(&own->site->conns))
+		return false;
+	conn = container_of(own->site->conns.next, struct sync_conn, node);
+	if (!link_take_keepalive_request(conn->link))
+		return false;
+	conn->health_pace.due_ms = 0;
+	return true;
+}
+
+static void send_health(struct sync_conn *conn, const struct health *health)
+{
+	if (!link_is_metered(conn->link) ||
+	    (conn->status.ready && health_pace_allows(&conn->health_pace, health, daemon_now_ms())))
+		engine_tell_health(conn->peer, health);
+}
+
 /* A site says how it is; and a hub, to sites that listen: one whose disk is full takes nothing from
  * them, and they can tell people why. */
 static void tell(struct fleet *fleet, bool is_time)
@@ -209,14 +231,14 @@ static void tell(struct fleet *fleet, bool is_time)
 		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
 
 		list_for_each (at, &site->conns) {
-			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
+			struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
 			if (!fleet->daemon->hub) {
 				health.conflicts = site->counters.conflicts.open;
 				health.held = site->counters.conflicts.held;
 				health.unsent_seconds = conn->uneven_ms / 1000;
 			}
-			engine_tell_health(conn->peer, &health);
+			send_health(conn, &health);
 		}
 	}
 }
@@ -264,6 +286,8 @@ void fleet_tick(struct fleet *fleet)
 	for (size_t i = 0; i < fleet->count; i++) {
 		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
 		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
+		fleet->sites[i].traffic =
+			links_traffic(fleet->daemon->links, fleet->sites[i].enrolled.name);
 		fleet->sites[i].refusal = refusal_text(fleet->daemon);
 		fleet->sites[i].is_elsewhere =
 			fleet->etcd->membership && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
@@ -271,7 +295,8 @@ void fleet_tick(struct fleet *fleet)
 	list_for_each (node, &fleet->daemon->sites)
 		look_at_engine(fleet, container_of(node, struct daemon_site, node)->site);
 	remember(fleet);
-	tell(fleet, has_news_of_held(fleet) || fleet->ticks % TELL_TICKS == 0);
+	tell(fleet,
+	     has_news_of_held(fleet) || needs_keepalive(fleet) || fleet->ticks % TELL_TICKS == 0);
 	fleet->ticks++;
 }
 

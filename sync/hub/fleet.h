@@ -14,6 +14,7 @@
 #include "shim/base/buffer.h"
 #include "shim/base/health.h"
 #include "shim/base/problem_list.h"
+#include "shim/net/tcp.h"
 #include "sync/daemon/daemon.h"
 #include "sync/enrol/hub.h"
 #include "sync/hub/etcd/reported_site.h"
@@ -39,6 +40,7 @@ struct fleet_site {
 	int64_t oversized; /* objects that are too large for the hub's etcd */
 	const char *stall; /* static text: why replication is stalled, while linked; or NULL */
 	int64_t seen_ms;   /* wall, when it was last linked; 0: not since this server started */
+	struct ip_traffic traffic; /* links_traffic() */
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
 	struct problem_list problems; /* as last reported */

@@ -24,6 +24,8 @@ OF_SITE(told_s, site->told_ms / 1000)
 OF_SITE(lag_s, site->lag_ms / 1000)
 OF_SITE(lag_revisions, site->lag_revisions)
 OF_SITE(expires_s, site->enrolled.expires_s)
+OF_SITE(sent_bytes, (int64_t)site->traffic.sent)
+OF_SITE(received_bytes, (int64_t)site->traffic.received)
 
 static const struct figure figures[] = {
 	{"linked", "1 if the site is connected to this hub.", is_linked, 0},
@@ -44,6 +46,10 @@ static const struct figure figures[] = {
 	{"sync_certificate_expiry_timestamp_seconds",
 	 "When the site's sync certificate expires. The site renews it automatically.", expires_s,
 	 0},
+	{"network_sent_bytes_total",
+	 "IP bytes that this hub sent to the site, over all connections.", sent_bytes, 0},
+	{"network_received_bytes_total",
+	 "IP bytes that this hub received from the site, over all connections.", received_bytes, 0},
 #define HEALTH_FIGURE(number, name, help) {#name, help, NULL, offsetof(struct health, name)},
 	HEALTH_FIGURES(HEALTH_FIGURE)
 #undef HEALTH_FIGURE

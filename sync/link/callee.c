@@ -32,6 +32,7 @@ static void serve(struct links *links, struct call *call, const struct link_peer
 	links->port.streams++;
 	links->port.unanswered++;
 	link->peer = *peer;
+	link->is_metered = call_metadata(call, METERED_KEY) != NULL;
 	link->callee = call;
 	link->stream.under_way = 2; /* the call, and the question to the loop */
 	*(struct link **)call_state(call) = link;
@@ -77,6 +78,9 @@ void port_answer(struct loop_task *task)
 		server_welcome(port->server);
 	if (!link->stream.is_ending && link->is_admitted) {
 		call_vouch(link->callee, true);
+		if (link->is_metered)
+			call_set_keepalive(link->callee, METERED_HUB_PING_AFTER_MS,
+					   METERED_HUB_PING_WAIT_MS);
 		call_greet(link->callee, LINK_PROTOCOL_KEY, protocol_text);
 		stream_is_open(link);
 	} else if (!link->stream.is_ending) {

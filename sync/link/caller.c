@@ -9,6 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* gRPC's own ping timeout ignores progress, so it only backs up liveness.h. */
+#define GRPC_PING_WAIT_MS 900000
+
 static void batch(struct link *link, const grpc_op *ops, size_t ops_count, struct tag *tag)
 {
 	bool ok;
@@ -52,6 +55,8 @@ static void cancel(struct link *link)
 	char why[LINK_PROBLEM_BYTES];
 
 	link_read_why(link, why);
+	if (link->stream.is_open)
+		channel_sockets_abort(link->caller.sockets);
 	if (link->caller.out.call)
 		grpc_call_cancel_with_status(link->caller.out.call,
 					     (grpc_status_code)link->stream.end_status, why, NULL);
@@ -138,16 +143,42 @@ static void on_received(struct tag *tag, bool ok)
 	stream_came_back(link);
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- liveness --------------------------------------------------------------------------------- */
 
 static_assert(LINK_PING_AFTER_MS + LINK_GRPC_WAIT_MS < LINK_DEAD_MS, "and some for the machines");
 
-static grpc_channel *channel_new(const struct route *route, const struct link_credentials *pem)
+static int ping_after_ms(const struct link *link)
+{
+	return link->is_metered ? METERED_PING_AFTER_MS : LINK_PING_AFTER_MS;
+}
+
+static void on_sample(struct loop_timer *timer)
+{
+	struct link *link = container_of(timer, struct link, caller.sampler);
+	const struct tcp_sample now = channel_sockets_sample(link->caller.sockets);
+	enum liveness_verdict verdict;
+
+	/* Some sandboxes have no TCP statistics.  gRPC's timeout applies there. */
+	if (link->stream.is_ending || !now.received_bytes)
+		return;
+	verdict = liveness_update(&link->caller.liveness, &now,
+				  ping_after_ms(link) + LINK_GRPC_WAIT_MS - LIVENESS_SAMPLE_MS);
+	atomic_store(&link->wants_keepalive, verdict == LIVENESS_ONLY_RECEIVING);
+	if (verdict != LIVENESS_DEAD)
+		return;
+	link->caller.is_closing = true;
+	stream_end(link, STATUS_UNAVAILABLE, LINK_HUB_SILENT);
+	cancel(link);
+}
+
+/* --- the beginning ---------------------------------------------------------------------------- */
+
+static grpc_channel *channel_new(const struct link *link, const struct link_credentials *pem)
 {
 	const grpc_arg args[] = {
 		INT_ARG(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, 2 * LINK_PIECE_BYTES),
-		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, LINK_PING_AFTER_MS),
-		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, LINK_GRPC_WAIT_MS),
+		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, ping_after_ms(link)),
+		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, GRPC_PING_WAIT_MS),
 		INT_ARG(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1),
 		INT_ARG(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0),
 		/* Its own probes would be traffic of an idle link. */
@@ -157,7 +188,8 @@ static grpc_channel *channel_new(const struct route *route, const struct link_cr
 		INT_ARG(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0),
 		INT_ARG(GRPC_ARG_ENABLE_CHANNELZ, 0),
 	};
-	const struct channel_config config = {.route = route,
+	const struct channel_config config = {.route = link->caller.route,
+					      .sockets = link->caller.sockets,
 					      .ca = pem->ca,
 					      .certificate = pem->certificate,
 					      .key = pem->key,
@@ -175,6 +207,7 @@ static void refuse_hub(struct link *link, enum status status, const char *why)
 
 	route_explain(link->caller.route, (grpc_status_code)status, why, &failure);
 	link->caller.failed_step = failure.step;
+	link->caller.is_refused = true;
 	stream_end(link, status, failure.text);
 }
 
@@ -220,6 +253,7 @@ static void take_protocol(struct link *link)
 	} else {
 		if (link->caller.route->proxy.address[0]) /* The socket's peer is the proxy. */
 			snprintf(link->peer.address, sizeof(link->peer.address), "%s", link->hub);
+		loop_timer_start(io_of(link), &link->caller.sampler, 0, LIVENESS_SAMPLE_MS);
 		stream_is_open(link);
 	}
 }
@@ -242,11 +276,12 @@ static void on_finished(struct tag *tag, bool ok)
 
 	(void)ok;
 	if (link->stream.is_open)
-		link_explain_end(details, failure.text);
+		failure.is_refusal = link_explain_end(details, failure.text);
 	else
 		route_explain(caller->route, caller->out.status, details, &failure);
 	if (!link->stream.is_ending) {
 		caller->failed_step = failure.step;
+		caller->is_refused = failure.is_refusal;
 		caller->may_need_legacy_name = failure.may_need_legacy_name;
 	}
 	gpr_free(details);
@@ -259,15 +294,19 @@ static void on_finished(struct tag *tag, bool ok)
 static void begin(struct link *link)
 {
 	struct caller *caller = &link->caller;
-	grpc_metadata metadata = protocol_metadata();
+	grpc_metadata metadata[] = {
+		protocol_metadata(),
+		{.key = grpc_slice_from_static_string(METERED_KEY),
+		 .value = grpc_slice_from_static_string("1")},
+	};
 	grpc_op ops[2] = {
 		{.op = GRPC_OP_SEND_INITIAL_METADATA},
 		{.op = GRPC_OP_RECV_INITIAL_METADATA},
 	};
 	grpc_op end = outgoing_call_status_op(&caller->out);
 
-	ops[0].data.send_initial_metadata.count = 1;
-	ops[0].data.send_initial_metadata.metadata = &metadata;
+	ops[0].data.send_initial_metadata.count = link->is_metered ? 2 : 1;
+	ops[0].data.send_initial_metadata.metadata = metadata;
 	ops[1].data.recv_initial_metadata.recv_initial_metadata = &caller->out.initial;
 	batch(link, &end, 1, &caller->finished);
 	batch(link, ops, 2, &caller->opened);
@@ -287,7 +326,8 @@ static bool open_channel(struct link *link, struct route_failure *failure)
 	if (ok && route_init(caller->route, link->hub, failure)) {
 		if (caller->uses_legacy_name)
 			route_use_legacy_name(caller->route);
-		caller->channel = channel_new(caller->route, &pem);
+		caller->sockets = channel_sockets_open();
+		caller->channel = channel_new(link, &pem);
 	}
 	credentials_free(&pem);
 	return caller->channel != NULL;
@@ -307,6 +347,7 @@ void caller_open(struct loop_task *task)
 	caller->sent.fn = on_sent;
 	caller->finished.fn = on_finished;
 	caller->closed.fn = on_closed;
+	caller->sampler.fn = on_sample;
 	if (!link->stream.is_ending && !links->is_stopping && open_channel(link, &failure)) {
 		outgoing_call_init(&caller->out, caller->channel, links->io.queue,
 				   LINK_PATH_EXCHANGE, gpr_inf_future(GPR_CLOCK_MONOTONIC));
@@ -320,6 +361,8 @@ void caller_open(struct loop_task *task)
 
 static void fini(struct link *link)
 {
+	loop_timer_stop(&link->caller.sampler);
+	channel_sockets_close(link->caller.sockets);
 	outgoing_call_fini(&link->caller.out);
 	if (link->caller.route)
 		route_fini(link->caller.route);

@@ -22,7 +22,7 @@
 #define ARG_CONNECT_HEADERS "grpc.http_connect_headers"
 #define AUTHORIZATION "Proxy-Authorization:Basic "
 #define HEADER_BYTES (sizeof(AUTHORIZATION) + (size_t)(PROXY_CREDENTIALS_BYTES + 2) / 3 * 4)
-#define COMMON_ARGS_MAX 10
+#define COMMON_ARGS_MAX 11
 #define MARGIN_MS_MAX 1000
 #define LOG_LINE_BYTES 1024
 
@@ -142,6 +142,7 @@ static size_t add_common_args(const struct channel_config *config, grpc_arg *arg
 		INT_ARG(GRPC_ARG_ENABLE_HTTP_PROXY, 0),
 		INT_ARG(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1),
 		INT_ARG(GRPC_ARG_DNS_ENABLE_SRV_QUERIES, 0),
+		channel_sockets_arg(config->sockets),
 	};
 
 	static_assert(sizeof(common) / sizeof(*common) + 2 <= COMMON_ARGS_MAX, "with a proxy");

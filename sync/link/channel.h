@@ -8,11 +8,13 @@
 #define SYNC_LINK_CHANNEL_H
 
 #include "sync/link/route.h"
+#include "sync/link/sockets.h"
 
 #define CHANNEL_ARGS_MAX 16
 
 struct channel_config {
 	const struct route *route;
+	struct channel_sockets *sockets;
 	const char *ca;		 /* PEM; the hub's certificate must chain to it */
 	const char *certificate; /* PEM; NULL connects without a client certificate */
 	const char *key;

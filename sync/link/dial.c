@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#define ACCEPTED_MS 5000 /* a link that either side closes on purpose before this was refused */
+
 static void tell(struct links *links, const struct link *link, enum route_step step,
 		 const char *text)
 {
@@ -26,24 +28,23 @@ static void tell(struct links *links, const struct link *link, enum route_step s
 		links->events.state(links->events.context, dialer->hubs[dialer->at], text);
 }
 
-/* Half to all of it, so that sites which lost their hub together do not come back together. */
-static uint64_t with_jitter(int64_t wait_ms)
+static int64_t now_ms(void)
 {
-	uint64_t random = 0;
-
-	if (getrandom(&random, sizeof(random), GRND_NONBLOCK) != sizeof(random))
-		random = (uint64_t)clock_now_ns(&clock_system);
-	return (uint64_t)wait_ms / 2 + random % ((uint64_t)wait_ms / 2 + 1);
+	return clock_now_ns(&clock_system) / NS_PER_MS;
 }
 
 static void wait(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
+	uint64_t random = 0;
+	int64_t wait_ms;
 
-	loop_timer_start(links->loop, &dialer->timer, with_jitter(dialer->wait_ms), 0);
-	dialer->wait_ms *= 2;
-	if (dialer->wait_ms > LINK_BACKOFF_MS_MAX)
-		dialer->wait_ms = LINK_BACKOFF_MS_MAX;
+	if (getrandom(&random, sizeof(random), GRND_NONBLOCK) != sizeof(random))
+		random = (uint64_t)clock_now_ns(&clock_system);
+	wait_ms = backoff_next_ms(&dialer->backoff, dialer->failure, random);
+	dialer->failure = DIAL_NOT_ATTEMPTED;
+	dialer->next_ms = now_ms() + wait_ms;
+	loop_timer_start(links->loop, &dialer->timer, (uint64_t)wait_ms, 0);
 }
 
 static void dial(struct links *links)
@@ -56,6 +57,7 @@ static void dial(struct links *links)
 		return;
 	}
 	dialer->link->caller.uses_legacy_name = dialer->tls_failure[0] != 0;
+	dialer->link->is_metered = dialer->backoff.is_metered;
 	count(&links->counters.dials, 1);
 	list_append(&links->all, &dialer->link->at);
 	loop_post(links->io.loop, &dialer->link->open);
@@ -71,7 +73,6 @@ void dial_start(struct links *links)
 	struct dialer *dialer = &links->dialer;
 
 	dialer->timer.fn = on_timer;
-	dialer->wait_ms = LINK_BACKOFF_MS_MIN;
 	if (dialer->hub_count)
 		dial(links);
 }
@@ -81,7 +82,10 @@ void dial_is_up(struct links *links, const struct link *link)
 	struct dialer *dialer = &links->dialer;
 
 	dialer->failed_in_a_row = 0;
-	dialer->wait_ms = LINK_BACKOFF_MS_MIN;
+	dialer->failure = DIAL_NOT_ATTEMPTED;
+	dialer->is_refused = false;
+	dialer->backoff.doubling_ms = 0;
+	dialer->up_ms = now_ms();
 	dialer->tls_failure[0] = 0;
 	tell(links, link, ROUTE_NONE, LINK_LINKED);
 }
@@ -99,6 +103,32 @@ static void try_next(struct links *links)
 		wait(links);
 }
 
+static enum dial_failure failure_of(const struct link *link, const char *why)
+{
+	const struct caller *caller = &link->caller;
+
+	if (!caller->route)
+		return DIAL_NOT_ATTEMPTED;
+	if (!caller->is_refused && !link->is_shut)
+		return DIAL_NETWORK;
+	return caller->failed_step == ROUTE_ADMISSION && link_refusal_is_permanent(why)
+		       ? DIAL_REVOKED
+		       : DIAL_REFUSED;
+}
+
+/* After a link that the network cut, the wait is the shortest, however briefly the link was up. */
+static void note_failure(struct dialer *dialer, const struct link *link, const char *why)
+{
+	enum dial_failure failure = failure_of(link, why);
+
+	if (link->is_up && (failure == DIAL_NETWORK || now_ms() - dialer->up_ms >= ACCEPTED_MS))
+		backoff_reset(&dialer->backoff);
+	if (failure < dialer->failure)
+		return;
+	dialer->failure = failure;
+	dialer->is_refused = link->caller.is_refused && link->caller.failed_step == ROUTE_ADMISSION;
+}
+
 void dial_is_down(struct links *links, struct link *link, const char *why)
 {
 	enum route_step step = link->caller.failed_step;
@@ -107,6 +137,7 @@ void dial_is_down(struct links *links, struct link *link, const char *why)
 	dialer->link = NULL;
 	if (links->phase != LINKS_STARTED)
 		return;
+	note_failure(dialer, link, why);
 	if (link->caller.may_need_legacy_name) {
 		snprintf(dialer->tls_failure, sizeof(dialer->tls_failure), "%s", why);
 		dial(links);
@@ -136,6 +167,18 @@ const char *links_proxy(const struct links *links)
 	return links->dialer.proxy[0] ? links->dialer.proxy : NULL;
 }
 
+int64_t links_next_dial_ms(const struct links *links)
+{
+	int64_t left_ms = links->dialer.next_ms - now_ms();
+
+	return links->dialer.link || left_ms < 0 ? -1 : left_ms;
+}
+
+bool links_are_refused(const struct links *links)
+{
+	return links->dialer.is_refused;
+}
+
 void links_kick(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
@@ -143,6 +186,6 @@ void links_kick(struct links *links)
 	if (links->phase != LINKS_STARTED || dialer->link || !dialer->hub_count)
 		return;
 	loop_timer_stop(&dialer->timer);
-	dialer->wait_ms = LINK_BACKOFF_MS_MIN;
+	dialer->backoff.doubling_ms = 0;
 	dial(links);
 }

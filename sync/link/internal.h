@@ -12,17 +12,22 @@
 #include "shim/base/list.h"
 #include "shim/net/server.h"
 #include "sync/link/allowance.h"
+#include "sync/link/backoff.h"
 #include "sync/link/channel.h"
 #include "sync/link/credentials.h"
 #include "sync/link/frame.h"
 #include "sync/link/io.h"
 #include "sync/link/link.h"
+#include "sync/link/liveness.h"
+#include "sync/link/metered.h"
 #include "sync/link/outgoing_call.h"
 #include "sync/link/peer.h"
+#include "sync/link/traffic.h"
 
 #include <stdatomic.h>
 
 #define LINK_PATH_EXCHANGE "/kedge.sync.Link/Exchange"
+#define LINK_HUB_SILENT "connection lost: the hub stopped responding"
 
 /* --- one link --------------------------------------------------------------------------------- */
 
@@ -72,6 +77,9 @@ struct stream {
 /* The end that dials: gRPC's. */
 struct caller {
 	grpc_channel *channel;
+	struct channel_sockets *sockets;
+	struct loop_timer sampler; /* while the link is open */
+	struct liveness liveness;
 	struct outgoing_call out;
 	bool is_reading; /* a RECV_MESSAGE is under way */
 	bool is_closing; /* what tells the peer was started, or nothing can be said */
@@ -83,12 +91,15 @@ struct caller {
 	struct route *route;   /* NULL if no connection was attempted */
 	enum route_step failed_step;
 	bool may_need_legacy_name;
+	bool is_refused; /* the hub rejected the site, or closed the link on purpose */
 };
 
 struct link {
 	struct links *links;
 	const char *hub;       /* of links->hubs; NULL: not dialled */
 	struct link_peer peer; /* io's until the loop hears of the link, then constant */
+	bool is_metered;       /* likewise */
+	atomic_bool wants_keepalive;
 	struct link_counters traffic;
 	atomic_int_least64_t busy_ms; /* when a big frame last went or came */
 
@@ -197,8 +208,12 @@ struct dialer {
 	size_t hub_count;
 	size_t at; /* the one that is dialled or linked to */
 	size_t failed_in_a_row;
-	int64_t wait_ms;   /* before the next try */
-	struct link *link; /* NULL: waiting */
+	struct dial_backoff backoff;
+	enum dial_failure failure; /* the highest since the last wait */
+	bool is_refused;	   /* for links_are_refused() */
+	int64_t up_ms;		   /* when the link came up */
+	int64_t next_ms;	   /* when the timer is due */
+	struct link *link;	   /* NULL: waiting */
 	struct loop_timer timer;
 	/* Why the attempt with the hub's host name failed, while the legacy name is being tried. */
 	char tls_failure[LINK_PROBLEM_BYTES];
@@ -221,6 +236,7 @@ struct links {
 	char *proxy_protocol_from;
 	size_t sites_max;
 	int64_t bytes_per_second;
+	struct port_traffic *port_traffic; /* NULL at a site */
 
 	/* The loop's. */
 	enum links_phase phase;
@@ -269,7 +285,8 @@ static inline void count(atomic_uint_least64_t *counter, uint64_t more)
 #define traffic_add(link, name, more)                                                              \
 	(count(&(link)->traffic.name, more), count(&(link)->links->counters.traffic.name, more))
 
-/* Explains gRPC's status text for a link that was established. */
-void link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES]);
+/* Explains gRPC's status text for a link that was established.  Returns false if the network
+ * ended the link, and true if the hub did. */
+bool link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES]);
 
 #endif

@@ -332,6 +332,16 @@ const struct link_peer *link_peer(const struct link *link)
 	return &link->peer;
 }
 
+bool link_is_metered(const struct link *link)
+{
+	return link->is_metered;
+}
+
+bool link_take_keepalive_request(struct link *link)
+{
+	return atomic_exchange(&link->wants_keepalive, false);
+}
+
 void link_set_context(struct link *link, void *context)
 {
 	link->context = context;

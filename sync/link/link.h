@@ -27,6 +27,7 @@
 #include "shim/base/err.h"
 #include "shim/base/problem.h"
 #include "shim/net/loop.h"
+#include "shim/net/tcp.h"
 #include "sync/limits.h"
 
 #define LINK_SERVER_NAME "kedge-hub" /* DNS name (SAN) in every certificate that listens */
@@ -88,6 +89,7 @@ struct links_config {
 	const char *proxy_protocol_from;
 	size_t sites_max;	  /* streams from edges at once; 0: LINK_SITES_DEFAULT */
 	int64_t bytes_per_second; /* sent, each link; 0: as fast as it goes */
+	bool is_metered;	  /* the connection to the hubs is; see metered.h */
 	struct link_events events;
 };
 
@@ -115,6 +117,15 @@ size_t links_count(const struct links *links);
  * host:port of the HTTP proxy.  Each is NULL if there is none. */
 const char *links_failed_step(const struct links *links);
 const char *links_proxy(const struct links *links);
+/* The time until the next attempt to connect to a hub; -1 if the site is not waiting for one. */
+int64_t links_next_dial_ms(const struct links *links);
+/* Whether the last attempt reached a hub that did not admit the site. */
+bool links_are_refused(const struct links *links);
+/* Whether the text of a hub's refusal says that the site needs a new invitation. */
+bool link_refusal_is_permanent(const char *text);
+/* IP traffic since the start, including failed and refused connections.  At a hub, `site` selects
+ * one site, and NULL the whole port. */
+struct ip_traffic links_traffic(const struct links *links, const char *site);
 
 /* Copies the message into the link's queue; messages of one priority arrive in order, urgent ones
  * before bulk ones that still wait.  REQUEST_TOO_LARGE above MESSAGE_BYTES_MAX.  A link whose queue
@@ -125,6 +136,10 @@ size_t link_queued(const struct link *link); /* bytes not yet given to the netwo
 /* For how long nothing big has been on its way, what the kernel and a slow line may still hold
  * taken into account; 0: something is, or may be. */
 int64_t link_quiet_ms(const struct link *link);
+/* At a site: returns true once if the owner should send any message.  A proxy can buffer minutes of
+ * the hub's data, and with it the hub's ping, so the hub needs another sign of life. */
+bool link_take_keepalive_request(struct link *link);
+bool link_is_metered(const struct link *link); /* at either end */
 /* Both sides get their `down` with the text; what is queued is dropped, and no message comes any
  * more.  Twice is harmless. */
 void link_close(struct link *link, const char *why);

@@ -53,6 +53,9 @@ static enum err copy(const struct links_config *config, struct links *links)
 	links->events = config->events;
 	links->sites_max = config->sites_max ? config->sites_max : LINK_SITES_DEFAULT;
 	links->bytes_per_second = config->bytes_per_second;
+	links->dialer.backoff.is_metered = config->is_metered;
+	if (config->listen && !(links->port_traffic = port_traffic_new()))
+		return fault(ERR_NOMEM, "the traffic counters");
 	if (config->listen && !(links->listen = strdup(config->listen)))
 		return fault(ERR_NOMEM, "an address");
 	links->proxy_protocol_from =
@@ -121,6 +124,7 @@ void links_free(struct links *links)
 		free(links->dialer.hubs[i]);
 		free(links->dialer.told[i]);
 	}
+	port_traffic_free(links->port_traffic);
 	free(links->listen);
 	free(links->proxy_protocol_from);
 	free(links);
@@ -243,4 +247,10 @@ size_t links_count(const struct links *links)
 const struct links_counters *links_counters(const struct links *links)
 {
 	return &links->counters;
+}
+
+struct ip_traffic links_traffic(const struct links *links, const char *site)
+{
+	return links->port_traffic ? port_traffic_get(links->port_traffic, site)
+				   : channel_sockets_total();
 }

@@ -56,6 +56,11 @@ static void on_strangers(void *context, uint64_t count, uint64_t closed)
 	atomic_store(&links->counters.strangers_closed, closed);
 }
 
+static void on_traffic(void *context, const char *name, const struct ip_traffic *more)
+{
+	port_traffic_add(((struct links *)context)->port_traffic, name, more);
+}
+
 /* Whoever comes in now would wait for the loop with the others, and all give up together. */
 static bool is_busy(void *context)
 {
@@ -71,6 +76,7 @@ static enum err listen_on(struct links *links, const char *url)
 		.methods = methods,
 		.method_count = sizeof(methods) / sizeof(*methods),
 		.handler_context = links,
+		.on_traffic = on_traffic,
 		.concurrent_streams_max = LINK_STREAMS_PER_CONNECTION,
 		.message_bytes_max = 2 * LINK_PIECE_BYTES,
 		.keepalive_interval_ms = LINK_PING_AFTER_MS,

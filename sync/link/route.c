@@ -32,7 +32,7 @@ fail(struct route_failure *failure, enum route_step step, const char *format, ..
 	va_list arguments;
 
 	failure->step = step;
-	failure->is_untrusted = failure->may_need_legacy_name = false;
+	failure->is_untrusted = failure->is_refusal = failure->may_need_legacy_name = false;
 	va_start(arguments, format);
 	vsnprintf(failure->text + size, sizeof(failure->text) - (size_t)size, format, arguments);
 	va_end(arguments);
@@ -182,6 +182,8 @@ static void explain_connection(const struct route *route, const char *details,
 	else
 		fail(failure, ROUTE_TCP, "%.300s. %s", details, CHECK_NETWORK);
 	failure->is_untrusted = cause->mark && !strcmp(cause->text, UNTRUSTED);
+	failure->is_refusal = cause->step == ROUTE_TLS && strcmp(cause->text, CLOSED) != 0 &&
+			      strcmp(cause->text, NO_RESPONSE) != 0;
 	/* A second timeout would only delay the attempt at the next hub. */
 	failure->may_need_legacy_name = cause->step == ROUTE_TLS &&
 					strcmp(cause->text, NO_RESPONSE) != 0 &&
@@ -206,6 +208,8 @@ void route_explain(const struct route *route, grpc_status_code status, const cha
 	else
 		fail(ret_failure, ROUTE_ADMISSION, "%s",
 		     details[0] ? details : "the hub gave no reason. Check the hub's log");
+	if (status != GRPC_STATUS_UNAVAILABLE)
+		ret_failure->is_refusal = true;
 }
 
 void route_explain_timeout(const struct route *route, grpc_channel *channel,

@@ -29,6 +29,7 @@ struct route_failure {
 	enum route_step step;
 	bool may_need_legacy_name; /* a second attempt with that name may succeed */
 	bool is_untrusted; /* a server answered, but its certificate is not from the hub's CA */
+	bool is_refusal;   /* a server answered, and either side rejected the other */
 	char text[LINK_PROBLEM_BYTES]; /* "STEP failed: CAUSE. REMEDY" */
 };
 

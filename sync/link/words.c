@@ -4,31 +4,41 @@
 
 #include <stdio.h>
 
-#define SILENT "connection lost: the hub stopped responding"
 #define BROKEN "connection lost: the hub or the network closed the connection"
 
 static const struct {
 	const char *mark; /* in gRPC's text */
 	const char *text;
 } reasons[] = {
-	{"keepalive watchdog", SILENT},
-	{"ping timeout", SILENT},
-	{"Connection timed out", SILENT},
+	{"keepalive watchdog", LINK_HUB_SILENT},
+	{"ping timeout", LINK_HUB_SILENT},
+	{"Connection timed out", LINK_HUB_SILENT},
 	{"Socket closed", BROKEN},
 	{"Connection reset", BROKEN},
 	{"Broken pipe", BROKEN},
 	{"Stream removed", BROKEN},
+	{"recvmsg", BROKEN},
+	{"sendmsg", BROKEN},
+	{"No route to host", BROKEN},
+	{"Network is unreachable", BROKEN},
 	{"eceived message larger", "the hub sent a frame that exceeds the size limit"},
 };
 
-void link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES])
+bool link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES])
 {
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(*reasons); i++) {
 		if (strstr(details, reasons[i].mark)) {
 			snprintf(why, LINK_PROBLEM_BYTES, "%s", reasons[i].text);
-			return;
+			return false;
 		}
 	}
 	snprintf(why, LINK_PROBLEM_BYTES, "the hub closed the connection%s%.400s",
 		 *details ? ": " : "", details);
+	return true;
+}
+
+/* Hubs of all releases send the same status for every refusal, so only the text identifies it. */
+bool link_refusal_is_permanent(const char *text)
+{
+	return strstr(text, "`kedge site add") || strstr(text, "`kedge site replace");
 }

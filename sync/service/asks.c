@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
+#include "sync/engine/heartbeat_delay.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/text.h"
@@ -114,6 +115,7 @@ enum err sync_daemon_token(struct sync_daemon *daemon, const char *name, struct 
 		sync_daemon_explain_site(daemon, name, problem);
 		return ERR_MALFORMED;
 	}
+	heartbeat_delay_end(site->site->engine);
 	e = engine_vector(site->site->engine, GROUP_CORE, &vector);
 	if (!e && !vector_encode(&vector, &encoded))
 		e = ERR_NOMEM;

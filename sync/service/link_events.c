@@ -73,6 +73,7 @@ static void on_up(void *context, struct link *link)
 
 	log_info("sync: connected", LOG_STRING("peer", link_peer(link)->name),
 		 LOG_STRING("address", link_peer(link)->address));
+	daemon->connections++;
 	if (!daemon->hub)
 		turn_is_linked(daemon, link);
 	if ((!site || site->is_hosted) && daemon->options.mirrors &&
@@ -134,6 +135,7 @@ enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 		.hubs = hubs,
 		.hub_count = daemon->is_hub ? 0 : daemon->identity.hub_count,
 		.bytes_per_second = daemon->options.bytes_per_second,
+		.is_metered = daemon->options.is_metered,
 		.events = {.context = daemon,
 			   .credentials = on_credentials,
 			   .admit = on_admit,

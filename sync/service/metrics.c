@@ -172,11 +172,18 @@ static bool write_metric(struct sync_daemon *daemon, const struct metric *metric
 static bool write_links(struct sync_daemon *daemon, struct buffer *out)
 {
 	const struct links_counters *links = links_counters(daemon->links);
+	const struct ip_traffic traffic = links_traffic(daemon->links, NULL);
 
 	const struct metric_row rows[] = {
 		{"dials_total", "Attempts to connect to a hub.", links->dials},
 		{"dials_failed_total", "Failed attempts to connect to a hub.", links->dials_failed},
 		{"links_opened_total", "Sync connections established.", links->links_opened},
+		{"network_sent_bytes_total",
+		 "IP bytes sent for sync, including TLS, pings and refused connections.",
+		 (int64_t)traffic.sent},
+		{"network_received_bytes_total",
+		 "IP bytes received for sync, including TLS, pings and refused connections.",
+		 (int64_t)traffic.received},
 		{"wire_sent_bytes_total", "Bytes of frames sent.", links->traffic.wire_sent},
 		{"wire_received_bytes_total", "Bytes of frames received.",
 		 links->traffic.wire_received},

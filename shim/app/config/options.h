@@ -141,6 +141,9 @@
 	  "Interval between full comparisons of the data with each peer. 0 disables them.")        \
 	X("sync-bandwidth-bytes", sync_bandwidth_bytes, INT, "0",                                  \
 	  "Maximum bytes per second that sync sends to each peer. 0 means no limit.")              \
+	X("sync-metered", sync_metered, BOOL, "false",                                             \
+	  "At a site, reduce idle traffic by sending pings, health reports and Node heartbeats"    \
+	  " less often.")                                                                          \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("commit-delay", commit_delay_ns, DURATION, "0",                                          \

@@ -232,6 +232,13 @@ bool paired_handle_fault(struct program *program, enum err e)
 	return true;
 }
 
+static uint64_t count_connections(void *context)
+{
+	const struct program *program = context;
+
+	return program->sync ? sync_daemon_connections(program->sync) : 0;
+}
+
 bool paired_open(struct program *program)
 {
 	struct pair_hooks hooks = {
@@ -244,6 +251,7 @@ bool paired_open(struct program *program)
 		.on_tick = on_tick,
 		.merge = divergence_merge_merge,
 		.ask_hub = hub_witness_ask,
+		.metered_connections = program->config.sync_metered ? count_connections : NULL,
 		.context = program,
 	};
 	enum err e = hub_witness_new(program);

@@ -72,6 +72,7 @@ static bool open_sync(struct program *program)
 		.rules_file = config->sync_rules,
 		.compare_every_ms = config->sync_compare_ns / NS_PER_MS,
 		.bytes_per_second = config->sync_bandwidth_bytes,
+		.is_metered = config->sync_metered,
 		.mirrors = program->mirrors,
 		.events = config->sync_events,
 		.health = get_health,

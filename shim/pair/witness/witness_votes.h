@@ -23,7 +23,7 @@
 
 #define VOTES_PAIRS_MAX 10000	     /* where registering needs a credential */
 #define VOTES_OPEN_PAIRS_MAX 1000	     /* where any client may register */
-#define VOTES_IDLE_MS (24 * 3600 * 1000LL) /* members poll at least every 30 s */
+#define VOTES_IDLE_MS (24 * 3600 * 1000LL) /* members poll at least every 30 minutes */
 #define WITNESS_TEXT_BYTES 200
 
 enum witness_request_kind {

@@ -139,6 +139,19 @@ static void test_the_cause_is_said(void **state)
 	assert_string_equal(renewal_say(&fixture.renewal, 1000, 2000), "h:1: offline");
 }
 
+static void test_a_site_that_the_hub_does_not_admit_asks_rarely(void **state)
+{
+	struct fixture fixture = start;
+
+	(void)state;
+	fixture.seen.is_refused = true;
+	fixture.seen.words = "removed";
+	wait_for_try(&fixture, ERR_AUTH_DENIED);
+	assert_int_equal(wait_for_try(&fixture, ERR_AUTH_DENIED), 1799);
+	fixture.seen.words = "the certificate was replaced";
+	assert_int_equal(wait_for_try(&fixture, ERR_OK), 9);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -146,6 +159,7 @@ int main(void)
 		cmocka_unit_test(test_other_words_of_the_link_end_the_pause),
 		cmocka_unit_test(test_a_date_that_is_set_ends_the_pause),
 		cmocka_unit_test(test_a_site_that_is_refused_by_the_hubs_date_asks_too),
+		cmocka_unit_test(test_a_site_that_the_hub_does_not_admit_asks_rarely),
 		cmocka_unit_test(test_the_cause_is_said),
 	};
 

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/heartbeat_delay.h"
+
+#include "sync/engine/internal.h"
+
+unsigned heartbeat_delay_s(const struct engine_peer *peer, const struct rule *rule)
+{
+	unsigned longer_s = peer->engine->config.heartbeat_s;
+	bool is_heartbeat = rule->coalesce_s && rule->flow == FLOW_UP && rule->home == HOME_NODE;
+
+	if (!is_heartbeat || peer->pushes[rule->group].is_expected || longer_s < rule->coalesce_s)
+		return rule->coalesce_s;
+	return longer_s;
+}
+
+void heartbeat_delay_end(struct engine *engine)
+{
+	if (!engine->config.heartbeat_s)
+		return;
+	list_for_each (node, &engine->peers) {
+		struct engine_peer *peer = container_of(node, struct engine_peer, node);
+
+		for (int group = 0; group < GROUPS; group++) {
+			struct push *push = &peer->pushes[group];
+
+			push->is_expected = true;
+			if (push->waits_until_ms > engine_now(engine))
+				push->waits_until_ms = engine_now(engine);
+		}
+	}
+}
