@@ -217,7 +217,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Replication of site {{ $labels.site }} is stalled on {{ $labels.instance }}"
-          description: "The peer is connected, but changes are not being stored. `kedge status` gives the cause and the remedy."
+          description: "The peer connects, but changes are not being stored. `kedge status` gives the cause and the remedy."
           runbook_url: "docs/alerts.md#kedgesyncstalled"
       - alert: KedgeObjectTooLargeForEtcd
         expr: kedge_sync_too_large_for_etcd > 0

@@ -4,6 +4,7 @@
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
 #include "sync/daemon/notice.h"
+#include "sync/daemon/peer_history.h"
 #include "sync/daemon/root_watch.h"
 #include "sync/engine/succession.h"
 #include "sync/enrol/hub.h"
@@ -152,7 +153,6 @@ static void host_health(void *context, struct engine_peer *peer, const struct he
 
 static bool look_at(struct sync_site *site, struct sync_conn *conn)
 {
-	int64_t now_ms = daemon_now_ms();
 	const struct peer_status *status = &conn->status;
 
 	engine_peer_status(conn->peer, &conn->status);
@@ -166,11 +166,8 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 		root_watch_look(&site->counters.root, conn, status, site->config.compare_every_ms);
 	if (status->is_even) {
 		conn->was_even = true;
-		conn->uneven_from_ms = now_ms;
 		site->counters.even_ms = daemon_wall_ms();
 	}
-	conn->uneven_ms = now_ms - conn->uneven_from_ms;
-	conn_check_stall(conn, now_ms);
 	return status->is_even;
 }
 
@@ -225,6 +222,7 @@ static void on_timer(struct loop_timer *timer)
 		is_even |= look_at(site, conn);
 		conn_close_superseded(conn);
 	}
+	peer_histories_tick(site);
 	look_at_overlay(site, is_even);
 	site->is_still = is_still(site, is_even);
 }
@@ -301,7 +299,9 @@ static enum err prepare(struct sync_site *site, const struct sync_site_config *c
 	site->op_done.fn = op_done;
 	site->timer.fn = on_timer;
 	list_init(&site->conns);
-	e = find_watermark(site);
+	e = peer_histories_init(site);
+	if (!e)
+		e = find_watermark(site);
 	boxes_init(&site->boxes, config->data_dir, config->is_hub, config->run);
 	fill_engine_config(site);
 	return e ? e : stamper_new(&site->engine_config.ledger, &site->stamper);
@@ -408,6 +408,7 @@ void sync_site_free(struct sync_site *site)
 	assert(list_is_empty(&site->conns));
 	engine_close(site->engine);
 	inspect_free(site->inspect);
+	peer_histories_free(site);
 	stamper_free(site->stamper);
 	watermark_file_fini(&site->watermark_file);
 	buffer_fini(&site->watermark);

@@ -19,7 +19,6 @@
 #include "shim/net/loop.h"
 #include "sync/daemon/boxes.h"
 #include "sync/daemon/health_pace.h"
-#include "sync/daemon/stall.h"
 #include "sync/daemon/watermark.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/name.h"
@@ -80,14 +79,12 @@ struct sync_conn {
 	int64_t since_ms; /* wall */
 	int64_t up_ms;	  /* since when, and when something last came; not the wall's clock */
 	int64_t heard_ms;
-	int64_t uneven_ms; /* for how long it has lacked something of ours; by the tick */
-	int64_t uneven_from_ms;
+	struct peer_history *history;
 	struct peer_status status; /* of the last tick that looked; nothing changed since, or it is
 				    * a second old at most */
 	bool was_even;		   /* since it is up */
 	bool is_kept_out;	   /* another box is the site (boxes.h) */
 	uint64_t checks;	   /* peer_status.check that were taken over */
-	struct stall stall;
 	struct held_reports held_reports;
 	struct health_pace health_pace;
 };
@@ -130,6 +127,7 @@ struct sync_site {
 	struct op *op;
 	struct loop_task op_done;
 	struct list conns;
+	struct list histories;	      /* peer_history.h */
 	struct sync_conn *connecting; /* inside engine_connected() */
 	struct sync_site_counters counters;
 	struct boxes boxes;
@@ -170,8 +168,6 @@ void sync_site_down(struct link *link);
 void sync_site_close_links(struct sync_site *site, const char *why);
 /* Where its site has another link by now. */
 void conn_close_superseded(const struct sync_conn *conn);
-/* conn_stall.c: updates conn->stall from conn->status, and logs each change. */
-void conn_check_stall(struct sync_conn *conn, int64_t now_ms);
 /* Whether a peer is linked that is a box of this pair (engine_config.run). */
 bool sync_site_has_pair(const struct sync_site *site, uint64_t number);
 

@@ -2,6 +2,7 @@
 /* site_links.c - the connections of a site to its peers, from link up to link down. */
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
+#include "sync/daemon/peer_history.h"
 #include "sync/daemon/site.h"
 
 #include <stdlib.h>
@@ -37,12 +38,15 @@ enum err sync_site_up(struct sync_site *site, struct link *link)
 	conn->site = site;
 	conn->link = link;
 	conn->since_ms = daemon_wall_ms();
-	conn->up_ms = conn->heard_ms = conn->uneven_from_ms = daemon_now_ms();
+	conn->up_ms = conn->heard_ms = daemon_now_ms();
 	link_set_context(link, conn);
 	site->connecting = conn;
-	e = engine_connected(site->engine, &conn->peer);
+	e = peer_history_attach(conn);
+	if (!e)
+		e = engine_connected(site->engine, &conn->peer);
 	site->connecting = NULL;
 	if (e) {
+		peer_history_detach(conn);
 		link_set_context(link, NULL);
 		free(conn);
 		return e;
@@ -71,6 +75,7 @@ void sync_site_down(struct link *link)
 		return;
 	link_set_context(link, NULL);
 	sync_site_stir(conn->site);
+	peer_history_detach(conn);
 	/* The engine still needs the peer's name. */
 	engine_disconnected(conn->site->engine, conn->peer);
 	list_remove(&conn->node);
@@ -93,6 +98,7 @@ bool sync_site_has_pair(const struct sync_site *site, uint64_t number)
 
 void sync_site_close_links(struct sync_site *site, const char *why)
 {
+	peer_histories_excuse(site);
 	list_for_each (node, &site->conns)
 		link_close(container_of(node, struct sync_conn, node)->link, why);
 }

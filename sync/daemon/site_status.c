@@ -2,6 +2,7 @@
 #include "sync/daemon/site_status.h"
 
 #include "sync/daemon/internal.h"
+#include "sync/daemon/peer_history.h"
 #include "sync/engine/key_report.h"
 
 #include <stdlib.h>
@@ -39,6 +40,15 @@ static const char *conn_status(const struct peer_status *status, bool is_stalled
 	return status->has_more ? "receiving" : "sending";
 }
 
+static void put_stall(struct out *out, const struct peer_history *history)
+{
+	if (!history->cause)
+		return;
+	out_format(out, "stalled", "%s", stall_cause_name(history->cause));
+	out_number(out, "stalled-ms", history->stalled_ms);
+	out_format(out, "stalled-why", "%s", stall_cause_text(history->cause));
+}
+
 /* "state" keeps its released values; "status" has the names that the text form shows. */
 static void put_conn(struct sync_daemon *daemon, struct out *out, const struct sync_conn *conn)
 {
@@ -53,18 +63,14 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		   : status.is_even	 ? "even"
 		   : status.has_more	 ? "receiving"
 					 : "sending");
-	out_format(out, "status", "%s", conn_status(&status, conn->stall.cause));
+	out_format(out, "status", "%s", conn_status(&status, conn->history->cause));
 	if (!status.is_even && daemon->hooks.is_peer_full(daemon, conn))
 		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
 		out_format(out, "too-large-for-peer", "%s", status.too_large);
-	if (conn->stall.cause) {
-		out_format(out, "stalled", "%s", stall_cause_name(conn->stall.cause));
-		out_number(out, "stalled-ms", conn->stall.ms);
-		out_format(out, "stalled-why", "%s", stall_cause_text(conn->stall.cause));
-	}
+	put_stall(out, conn->history);
 	out_number(out, "lag-revisions", status.lag_revisions);
-	out_number(out, "lag-ms", conn->uneven_ms);
+	out_number(out, "lag-ms", conn->history->lag_ms);
 }
 
 static void append_key(void *context, struct bytes key)
@@ -133,6 +139,7 @@ static void put_other_box(struct out *out, const struct boxes *boxes)
 static void put_idle(struct out *out, struct daemon_site *site, bool is_connected)
 {
 	bool is_paused = pause_is_on(site->daemon, site->site->name);
+	const struct peer_history *stalled = peer_histories_stalled(site->site);
 
 	if (!is_connected) {
 		out_format(out, "state", "not linked");
@@ -140,7 +147,13 @@ static void put_idle(struct out *out, struct daemon_site *site, bool is_connecte
 			   site->is_removed		   ? "removed"
 			   : sync_site_failure(site->site) ? "failed"
 			   : is_paused			   ? "paused"
+			   : stalled			   ? "stalled"
 							   : "disconnected");
+	}
+	if (!is_connected && stalled && !site->is_removed) {
+		put_stall(out, stalled);
+		out_number(out, "lag-revisions", stalled->lag_revisions);
+		out_number(out, "lag-ms", stalled->lag_ms);
 	}
 	if (is_paused)
 		out_truth(out, "paused", true);
@@ -228,17 +241,17 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 
 static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 {
-	bool is_in_sync = conn->was_even && conn->uneven_ms < BRIEF_LAG_MS;
+	bool is_in_sync = conn->was_even && conn->history->lag_ms < BRIEF_LAG_MS;
 
 	out_format(out, "link", "%s", link_peer(conn->link)->address);
 	out_time(out, "linked-since", conn->since_ms);
 	out_format(out, "state", "linked");
 	out_format(out, "status", "%s",
-		   is_in_sync ? "in sync" : conn_status(&conn->status, conn->stall.cause));
-	if (conn->stall.cause)
-		out_format(out, "stalled", "%s", stall_cause_name(conn->stall.cause));
+		   is_in_sync ? "in sync" : conn_status(&conn->status, conn->history->cause));
+	if (conn->history->cause)
+		out_format(out, "stalled", "%s", stall_cause_name(conn->history->cause));
 	out_number(out, "lag-revisions", is_in_sync ? 0 : conn->status.lag_revisions);
-	out_number(out, "lag-ms", is_in_sync ? 0 : conn->uneven_ms);
+	out_number(out, "lag-ms", is_in_sync ? 0 : conn->history->lag_ms);
 }
 
 /* Omits what changes all the time, because each change is a write to the etcd. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/stall.h"
 
+#include <string.h>
+
 /* A resync that fails and starts again repeats its work without progress.  Only one that has lasted
  * this long counts. */
 #define RESYNC_COUNTS_MS (STALL_MS / 2)
@@ -37,7 +39,20 @@ static const struct {
 	[STALL_NOT_ACKNOWLEDGED] =
 		{"not-acknowledged",
 		 "The peer does not acknowledge changes. Run `kedge status` on the peer."},
+	[STALL_RECONNECTING] =
+		{"reconnecting",
+		 "Each connection ends before it delivers a change. The log says why it ends. "
+		 "Check "
+		 "the network and the timeouts of proxies, and upgrade the hub and the site."},
 };
+
+enum stall_cause stall_cause_named(const char *name)
+{
+	for (int cause = 0; name && cause < STALL_CAUSES; cause++)
+		if (!strcmp(causes[cause].name, name))
+			return cause;
+	return STALL_NONE;
+}
 
 const char *stall_cause_name(enum stall_cause cause)
 {
@@ -69,17 +84,21 @@ static int64_t time_direction(struct stall *stall, enum direction direction,
 			      int64_t step_ms)
 {
 	struct direction_progress *before = &stall->before[direction];
-	bool advances = resync_advances(stall, direction, now, step_ms);
+	bool advances =
+		resync_advances(stall, direction, now, step_ms) || now->pages > before->pages;
 	bool is_new_resync = now->resync && now->resync != before->resync;
 	int64_t longest_ms = 0;
 
 	for (int group = 0; group < GROUPS; group++) {
 		int64_t *waited_ms = &stall->waited_ms[direction][group];
 		unsigned *attempts = &stall->attempts[direction][group];
+		uint64_t *partial_bytes_max = &stall->partial_bytes_max[direction][group];
 
 		*attempts += is_new_resync || now->attempt[group] != before->attempt[group];
 		if (!now->is_pending[group] || advances ||
-		    now->position[group] != before->position[group]) {
+		    now->position[group] != before->position[group] ||
+		    now->partial_bytes[group] > *partial_bytes_max) {
+			*partial_bytes_max = now->partial_bytes[group];
 			*waited_ms = 0;
 			*attempts = 0;
 		} else if (!is_excused || *attempts > ATTEMPTS_EXCUSED) {
@@ -92,7 +111,7 @@ static int64_t time_direction(struct stall *stall, enum direction direction,
 	return longest_ms;
 }
 
-static enum stall_cause cause_of(const struct peer_progress *progress, bool is_inbound)
+enum stall_cause stall_cause_of(const struct peer_progress *progress, bool is_inbound)
 {
 	if (!progress->is_ready)
 		return STALL_HANDSHAKE;
@@ -107,15 +126,14 @@ static enum stall_cause cause_of(const struct peer_progress *progress, bool is_i
 	return progress->is_writing ? STALL_STORE_WAITS : STALL_NOT_RECEIVED;
 }
 
-bool stall_update(struct stall *stall, const struct peer_progress *progress, bool is_network_busy,
+void stall_update(struct stall *stall, const struct peer_progress *progress, bool is_network_busy,
 		  int64_t now_ms)
 {
-	enum stall_cause before = stall->cause;
 	int64_t step_ms = now_ms - stall->looked_ms, in_ms, out_ms;
 
 	if (!progress) {
 		*stall = (struct stall){.looked_ms = now_ms};
-		return before != STALL_NONE;
+		return;
 	}
 	if (step_ms > STEP_MS_MAX)
 		step_ms = STEP_MS_MAX;
@@ -126,6 +144,5 @@ bool stall_update(struct stall *stall, const struct peer_progress *progress, boo
 				is_network_busy, step_ms);
 	stall->looked_ms = now_ms;
 	stall->ms = in_ms >= STALL_MS ? in_ms : out_ms >= STALL_MS ? out_ms : 0;
-	stall->cause = stall->ms ? cause_of(progress, in_ms >= STALL_MS) : STALL_NONE;
-	return stall->cause != before;
+	stall->cause = stall->ms ? stall_cause_of(progress, in_ms >= STALL_MS) : STALL_NONE;
 }

@@ -23,6 +23,7 @@ enum stall_cause {
 	STALL_KEY_TOO_LARGE,
 	STALL_NOT_RECEIVED,
 	STALL_NOT_ACKNOWLEDGED,
+	STALL_RECONNECTING, /* flapping.h */
 	STALL_CAUSES
 };
 
@@ -33,15 +34,19 @@ struct stall {
 	int64_t looked_ms;
 	int64_t waited_ms[DIRECTIONS][GROUPS];
 	unsigned attempts[DIRECTIONS][GROUPS]; /* since the last progress */
-	int64_t resync_ms[DIRECTIONS];	       /* age of the resync that is under way */
+	uint64_t partial_bytes_max[DIRECTIONS][GROUPS];
+	int64_t resync_ms[DIRECTIONS]; /* age of the resync that is under way */
 	struct direction_progress before[DIRECTIONS];
 };
 
-/* Call about once a second.  progress: NULL while both sides are in sync.  Returns whether the
- * cause changed. */
-bool stall_update(struct stall *stall, const struct peer_progress *progress, bool is_network_busy,
+/* Call about once a second.  progress: NULL while both sides are in sync. */
+void stall_update(struct stall *stall, const struct peer_progress *progress, bool is_network_busy,
 		  int64_t now_ms);
 
+/* Why a connection makes no progress in one direction. */
+enum stall_cause stall_cause_of(const struct peer_progress *progress, bool is_inbound);
+/* The inverse of stall_cause_name().  Returns STALL_NONE for NULL or an unknown name. */
+enum stall_cause stall_cause_named(const char *name);
 /* Returns a stable, machine-readable name, such as "store-full". */
 const char *stall_cause_name(enum stall_cause cause);
 /* The cause and its remedy, in sentences. */

@@ -2,17 +2,20 @@
 #include "sync/engine/progress.h"
 
 #include "sync/engine/asking.h"
+#include "sync/engine/peer_lag.h"
 
 static void read_inbound(const struct engine_peer *peer, struct direction_progress *in)
 {
 	const struct engine *engine = peer->engine;
+	const struct peer_record *record = peer_record_of(engine, &peer->actor.site);
 
 	for (int group = 0; group < GROUPS; group++) {
 		const struct pull *pull = &peer->pulls[group];
 
 		in->is_pending[group] = pull->pending || pull->wanted ||
 					!engine_has(engine, group, &peer->pushes[group].has);
-		in->position[group] = peer->status.cursor[group];
+		in->position[group] = record ? record->cursors[group] : 0;
+		in->pages += (uint64_t)revset_last(&peer->brought[group]);
 	}
 	if (!engine->asking) /* an engine runs one resync at a time; other peers wait for it */
 		return;
@@ -25,7 +28,7 @@ static void read_outbound(const struct engine_peer *peer, struct direction_progr
 	for (int group = 0; group < GROUPS; group++) {
 		const struct push *push = &peer->pushes[group];
 
-		out->is_pending[group] = !push->on || push->acked < push->sent;
+		out->is_pending[group] = engine_peer_is_behind(peer, group);
 		out->position[group] = push->acked;
 		out->attempt[group] = push->stream;
 	}

@@ -16,6 +16,11 @@ struct direction_progress {
 	uint32_t attempt[GROUPS]; /* changes whenever the sender starts again from that position */
 	uint64_t resync;	  /* identifies the full resync that is under way; 0: none */
 	uint64_t resync_position; /* changes while that resync advances */
+	/* Begins at 0 on each connection, and grows when the receiver stores a page of a resync. */
+	uint64_t pages;
+	/* How much the receiver has of an incomplete message.  Only a new maximum is progress,
+	 * because a message that the store refuses is sent again and again. */
+	uint64_t partial_bytes[GROUPS];
 };
 
 struct peer_progress {

@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "sync/daemon/peer_history.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/hub.h"
 #include "sync/slice.h"
@@ -23,15 +24,16 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 		return CARD_FAILED;
 	if (!conn && pause_is_on(site->daemon, site->site->name))
 		return CARD_PAUSED;
+	if (peer_histories_stalled(site->site))
+		return CARD_STALLED;
 	if (!conn)
 		return site->enrolled.state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
-	if (conn->stall.cause)
-		return CARD_STALLED;
 	if (site->site->counters.conflicts.deletes)
 		return CARD_DELETES_HELD;
 	if (site->site->counters.conflicts.oversized)
 		return CARD_OBJECTS_TOO_LARGE;
-	return conn->was_even && conn->uneven_ms < CARD_LAG_MS ? CARD_IN_SYNC : CARD_CATCHING_UP;
+	return conn->was_even && conn->history->lag_ms < CARD_LAG_MS ? CARD_IN_SYNC
+								     : CARD_CATCHING_UP;
 }
 
 /* What it lacks for less than a second is no lag, but work. */
@@ -41,6 +43,8 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 	const struct list *conns = &site->site->conns;
 	const struct sync_conn *conn =
 		list_is_empty(conns) ? NULL : container_of(conns->next, struct sync_conn, node);
+	const struct peer_history *history =
+		conn ? conn->history : peer_histories_stalled(site->site);
 
 	*card = (struct site_card){
 		.name = site->site->name,
@@ -48,8 +52,8 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.state = state_of(site, conn),
 		.linked_since_ms = conn ? conn->since_ms : 0,
 		.last_sync_ms = counters->even_ms,
-		.lag_s = conn ? conn->uneven_ms / 1000 : 0,
-		.lag_revisions = conn && conn->uneven_ms >= 1000 ? conn->status.lag_revisions : 0,
+		.lag_s = history ? history->lag_ms / 1000 : 0,
+		.lag_revisions = history && history->lag_ms >= 1000 ? history->lag_revisions : 0,
 		.conflicts = counters->conflicts.open,
 		.held = counters->conflicts.held,
 		.held_at_site = counters->held_at_peer,
@@ -59,8 +63,8 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.root_is_equal = counters->root.is_equal,
 	};
 	card->namespaces_sum = crc32c(0, bytes_of_string(card->namespaces));
-	if (conn && card->state == CARD_STALLED)
-		card->cause = stall_cause_text(conn->stall.cause);
+	if (history && card->state == CARD_STALLED)
+		card->cause = stall_cause_text(history->cause);
 	if (counters->root.wall_ms)
 		slice_hex(counters->root.root, sizeof(counters->root.root), card->root);
 }

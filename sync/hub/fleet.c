@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/fleet.h"
 
+#include "sync/daemon/peer_history.h"
 #include "sync/daemon/refusal.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/hub/etcd/state.h"
@@ -98,8 +99,20 @@ static void look_at(struct fleet *fleet, const struct sync_conn *conn)
 	site->is_even = conn->status.is_even;
 	site->seen_ms = daemon_wall_ms();
 	site->lag_revisions = conn->status.lag_revisions;
-	site->lag_ms = conn->uneven_ms;
-	site->stall = conn->stall.cause ? stall_cause_text(conn->stall.cause) : NULL;
+	site->lag_ms = conn->history->lag_ms;
+}
+
+/* A stall lasts between connections. */
+static void look_at_history(struct fleet *fleet, const struct peer_history *history)
+{
+	struct fleet_site *site =
+		fleet_find(fleet, fleet->daemon->hub ? history->name : FLEET_HUB_NAME);
+
+	if (!site)
+		return;
+	site->stall = history->cause ? stall_cause_text(history->cause) : NULL;
+	if (site->stall)
+		site->lag_ms = history->lag_ms;
 }
 
 static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
@@ -110,6 +123,7 @@ static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 	if (site) {
 		site->held_deletes = engine->counters.conflicts.deletes;
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
+		site->stall_elsewhere = NULL;
 		site->oversized = engine->counters.conflicts.oversized;
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
 		site->reported = (struct reported_card){.is_valid = false};
@@ -117,6 +131,8 @@ static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 	site = boxes_has_other(&engine->boxes) ? fleet_find(fleet, engine->boxes.name) : NULL;
 	if (site)
 		site->has_duplicate = true;
+	list_for_each (node, &engine->histories)
+		look_at_history(fleet, container_of(node, struct peer_history, node));
 	list_for_each (node, &engine->conns)
 		look_at(fleet, container_of(node, struct sync_conn, node));
 }
@@ -138,7 +154,10 @@ static void read_reports(struct fleet *fleet)
 	for (size_t i = 0; rows && i < fleet->count; i++) {
 		struct fleet_site *site = &fleet->sites[i];
 		const json_t *row = json_object_get(rows, site->enrolled.name);
+		enum stall_cause cause =
+			stall_cause_named(json_string_value(json_object_get(row, "stalled")));
 
+		site->stall_elsewhere = cause && is_fresh ? stall_cause_text(cause) : NULL;
 		site->is_linked_elsewhere = row_says(row, "state", "linked");
 		site->has_duplicate_elsewhere = json_object_get(row, "kept-out");
 		if (site->enrolled.profile == PROFILE_TWIN)
@@ -236,7 +255,7 @@ static void tell(struct fleet *fleet, bool is_time)
 			if (!fleet->daemon->hub) {
 				health.conflicts = site->counters.conflicts.open;
 				health.held = site->counters.conflicts.held;
-				health.unsent_seconds = conn->uneven_ms / 1000;
+				health.unsent_seconds = conn->history->lag_ms / 1000;
 			}
 			send_health(conn, &health);
 		}
@@ -288,6 +307,7 @@ void fleet_tick(struct fleet *fleet)
 		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
 		fleet->sites[i].traffic =
 			links_traffic(fleet->daemon->links, fleet->sites[i].enrolled.name);
+		fleet->sites[i].stall = fleet->sites[i].stall_elsewhere;
 		fleet->sites[i].refusal = refusal_text(fleet->daemon);
 		fleet->sites[i].is_elsewhere =
 			fleet->etcd->membership && fleet->sites[i].enrolled.profile == PROFILE_TWIN;

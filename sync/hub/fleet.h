@@ -37,10 +37,11 @@ struct fleet_site {
 	int64_t held_deletes;	       /* of its twin here: they wait for a person */
 	int64_t lag_revisions;
 	int64_t lag_ms;
-	int64_t oversized; /* objects that are too large for the hub's etcd */
-	const char *stall; /* static text: why replication is stalled, while linked; or NULL */
-	int64_t seen_ms;   /* wall, when it was last linked; 0: not since this server started */
+	int64_t oversized;	   /* objects that are too large for the hub's etcd */
 	struct ip_traffic traffic; /* links_traffic() */
+	const char *stall;	   /* static text: why replication is stalled; or NULL */
+	const char *stall_elsewhere;
+	int64_t seen_ms; /* wall, when it was last linked; 0: not since this server started */
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
 	struct problem_list problems; /* as last reported */

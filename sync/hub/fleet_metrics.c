@@ -17,7 +17,7 @@ struct figure {
 	}
 
 OF_SITE(is_linked, site->is_linked)
-OF_SITE(is_stalled, site->is_linked && site->stall)
+OF_SITE(is_stalled, site->stall != NULL)
 OF_SITE(held_deletes, site->held_deletes)
 OF_SITE(seen_s, site->seen_ms / 1000)
 OF_SITE(told_s, site->told_ms / 1000)
@@ -29,7 +29,8 @@ OF_SITE(received_bytes, (int64_t)site->traffic.received)
 
 static const struct figure figures[] = {
 	{"linked", "1 if the site is connected to this hub.", is_linked, 0},
-	{"stalled", "1 if the site is connected but replication has made no progress for a minute.",
+	{"stalled",
+	 "1 if replication has made no progress for a minute, although the site connects.",
 	 is_stalled, 0},
 	{"breaker_open",
 	 "Deletions from the site that the mass-deletion breaker holds for approval.", held_deletes,
@@ -38,7 +39,7 @@ static const struct figure figures[] = {
 	 "When the site was last connected; 0 if not since this hub started.", seen_s, 0},
 	{"told_timestamp_seconds", "When the site last reported its health; 0 if never.", told_s,
 	 0},
-	{"lag_seconds", "How long the site had been out of sync when it was last connected.", lag_s,
+	{"lag_seconds", "Age of the site's backlog when it was last connected or stalled.", lag_s,
 	 0},
 	{"lag_revisions",
 	 "Revisions of this hub that the site had not acknowledged when it was last connected.",

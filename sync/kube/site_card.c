@@ -36,7 +36,7 @@ static const struct {
 	[CARD_UNKNOWN] = {"This hub does not serve the site and has no current report about it. "
 			  "Run kedge status at the hubs",
 			  NULL},
-	[CARD_STALLED] = {"The site is connected, but replication has made no progress for at "
+	[CARD_STALLED] = {"The site connects, but replication has made no progress for at "
 			  "least a minute",
 			  NULL},
 	[CARD_OBJECTS_TOO_LARGE] = {"Some objects are too large for the hub's etcd and were set "

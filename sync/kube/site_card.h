@@ -31,7 +31,7 @@ enum card_state {
 	CARD_DELETES_HELD, /* by the breaker, until a person lets them through */
 	CARD_FAILED,	   /* a fault ended sync with it */
 	CARD_REMOVED,
-	CARD_STALLED,		/* connected, but replication makes no progress */
+	CARD_STALLED,		/* it connects, but replication makes no progress */
 	CARD_OBJECTS_TOO_LARGE, /* for the hub's etcd; all others replicate */
 	CARD_UNKNOWN,		/* this hub has no current report from the hub that serves it */
 	CARD_STATES

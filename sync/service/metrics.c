@@ -2,6 +2,7 @@
 /* metrics.c - kedge_sync_* for the metrics page.  The text is made by the daemon's tick, once a
  * second, and copied by whoever serves the page on another thread. */
 #include "shim/base/plural.h"
+#include "sync/daemon/peer_history.h"
 #include "sync/daemon/site_metric.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
@@ -31,13 +32,20 @@ struct metric {
 		return (double)(expression);                                                       \
 	}
 
+static int64_t lag_ms(const struct sync_site *site, const struct sync_conn *conn)
+{
+	const struct peer_history *history = conn ? conn->history : peer_histories_stalled(site);
+
+	return history ? history->lag_ms : 0;
+}
+
 METRIC_VALUE(connected, conn != NULL)
 METRIC_VALUE(even, conn && status->is_even)
 METRIC_VALUE(lag_revisions, status->lag_revisions)
-METRIC_VALUE(lag_seconds, conn ? (double)conn->uneven_ms / 1000 : 0)
+METRIC_VALUE(lag_seconds, (double)lag_ms(site->site, conn) / 1000)
 METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)
 METRIC_VALUE(too_large, status->too_large[0] != 0)
-METRIC_VALUE(stalled, conn && conn->stall.cause)
+METRIC_VALUE(stalled, !site->is_removed && peer_histories_stalled(site->site))
 METRIC_VALUE(oversized, site->site->counters.conflicts.oversized)
 METRIC_VALUE(bytes_sent, status->bytes_sent)
 METRIC_VALUE(bytes_received, status->bytes_received)
@@ -70,10 +78,11 @@ static const struct metric metrics[] = {
 	{"even", "1 if this server and its peer are in sync: neither is behind.", even},
 	{"lag_revisions", "Revisions of this server that the peer has not acknowledged.",
 	 lag_revisions},
-	{"lag_seconds", "Time since the connected peer was last in sync.", lag_seconds},
+	{"lag_seconds", "Age of the backlog of a connected or stalled peer.", lag_seconds},
 	{"last_even_timestamp_seconds", "When this server and its peer were last in sync.",
 	 last_even},
-	{"stalled", "1 if the peer is connected but replication has made no progress for a minute.",
+	{"stalled",
+	 "1 if replication has made no progress for a minute, although the peer connects.",
 	 stalled},
 	{"too_large", "1 if a key is too large for the peer and blocks all later changes.",
 	 too_large},
@@ -132,7 +141,7 @@ static const struct sync_conn *worst_conn(struct daemon_site *site)
 	list_for_each (node, &site->site->conns) {
 		const struct sync_conn *conn = container_of(node, struct sync_conn, node);
 
-		if (conn->stall.cause)
+		if (conn->history->cause)
 			return conn;
 		if (!worst || conn->status.lag_revisions > worst->status.lag_revisions)
 			worst = conn;
@@ -226,8 +235,8 @@ static void make_summary(struct sync_daemon *daemon, char summary[SUMMARY_BYTES_
 		list_for_each (at, &site->site->conns) {
 			const struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
-			if (conn->uneven_ms > behind_ms)
-				behind_ms = conn->uneven_ms;
+			if (conn->history->lag_ms > behind_ms)
+				behind_ms = conn->history->lag_ms;
 		}
 	}
 	if (etcd_of(daemon)->membership) /* other hubs may serve the rest */

@@ -10,6 +10,8 @@ the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a 
   large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later arrive first.
   loss:WAY      A third as many objects of 8 kB, at 256 kbit/s with 5% packet loss in each direction.
   silent:WAY    A third as many objects of 8 kB, at 64 kbit/s. After 20 s, a connection's packets vanish without a reset.
+  stalled:WAY   Each connection loses its full-sized packets after the TLS handshake. Both sides report a stall and its
+                lag, also between connections, until the fault ends.
 
 "Progress" is the random content of the objects, which no compression can shrink, as a share of the IP bytes that the
 link carried in both directions.
@@ -31,8 +33,8 @@ import sys
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "unattended"))
-from lib import PREFIX, ROOT, get, status, values  # noqa: E402
-from machines import TWIN, Hub, Machine, Member, encode, free_address, happens, require, run_all  # noqa: E402
+from lib import PREFIX, ROOT, alerts, is_healthy, metric, status, values  # noqa: E402
+from machines import HTTP, TWIN, Hub, Machine, Member, encode, free_address, happens, require, run_all  # noqa: E402
 
 OBJECTS = int(os.environ.get("OBJECTS", 300))
 IS_MIXED = bool(os.environ.get("HUB_KEDGE") or os.environ.get("SITE_KEDGE"))
@@ -44,6 +46,7 @@ PATIENCE_S = 240
 RULES = """table ip faults {
     set cut { type inet_service; }
     set silent { type inet_service; }
+    set used { type inet_service . inet_service; flags dynamic; }
     chain input {
         type filter hook input priority 0
         iifname "line*" tcp sport @silent drop
@@ -86,6 +89,8 @@ class Side:
         self.name = f"{server.directory.parent.name}-{server.directory.name}"
         server.program = os.path.abspath(os.environ.get(variable) or server.program)
         server.launcher = ["env", "-i"]  # kedge reads ETCD_* and proxy variables
+        self.is_other_release, self.page = bool(os.environ.get(variable)), "http://" + free_address()
+        server.flags += ["--listen-admin-urls", self.page]
         subprocess.run(["ip", "netns", "add", self.name], check=True)
         self.run("ip", "link", "set", "lo", "up")
         self.run("nft", RULES)
@@ -124,7 +129,20 @@ class Side:
         return next((row for row in report.get("sites", report.get("peers", [])) if row["site"] == "shop"), {})
 
     def exports_stall(self):
-        return 'kedge_sync_stalled{site="shop"} 1' in get(self.enter().server, "metrics")
+        return metric(self.enter().server, 'kedge_sync_stalled{site="shop"}') == 1
+
+    def page_shows_stall(self):
+        with HTTP.open(self.enter().page + "/status.json", timeout=60) as response:
+            return [row["status"] for row in json.load(response)["sites"]] == ["stalled"]
+
+    def stall_reports(self):
+        """Whether each of the places at which an operator looks reports a stall."""
+        reports = [self.row().get("status") == "stalled", "KedgeSyncStalled" in alerts(self.server),
+                   not is_healthy(self.server), self.exports_stall(), self.page_shows_stall()]
+        if isinstance(self.server, Hub):
+            resource = json.loads(values(self.server, "/registry/kedge.dev/sites/")["shop"])
+            reports += [resource["status"]["state"] == "Stalled", metric(self.server, 'kedge_site_stalled{site="shop"}')]
+        return reports
 
 
 class Link:
@@ -264,6 +282,31 @@ def silent(site, way):
     link.deliver()
 
 
+def stalled(site, way):
+    link = Link(site, way)
+    sides = [side for side in link.sides if not side.is_other_release]
+    link.write_small(10)
+    written = time.monotonic()
+    link.receiver.run("nft", 'add rule ip faults input iifname "line*" '
+                      "add @used { tcp sport . tcp dport quota over 3000 bytes } ip length 1500 drop")
+    link.connect(64, "cut")
+    link.until("both sides report the stall", lambda: all(all(side.stall_reports()) for side in sides))
+    print(f"{link.name}: reported after {time.monotonic() - written:.0f} s, with lags of "
+          f"{[side.row()['lag-ms'] // 1000 for side in sides]} s", flush=True)
+    link.line.kill()
+    link.until("the connection ends", lambda: not any("link" in side.row() for side in sides))
+    time.sleep(10)  # longer than any report takes to follow
+    for side in sides:
+        row, reports = side.row(), side.stall_reports()
+        require(f"{side.name} reports the stall between connections: {reports}", all(reports))
+        require(f"the lag spans the connections: {row}", row["stalled"] == "reconnecting" and row["lag-ms"] >= 60000)
+    link.receiver.run("nft", "flush chain ip faults input")
+    link.connect(256)
+    link.until("the reports end", lambda: not any(any(side.stall_reports()) for side in sides))
+    link.deliver()
+    link.until("the lag ends", lambda: all(side.row().get("lag-ms") == 0 for side in sides))
+
+
 def isolate():
     """Runs this program again without the machine's network. The names of its namespaces end with it."""
     unshare = ["unshare", "--mount", "--net"]
@@ -283,7 +326,7 @@ def main():
     if "BAD_LINKS_ISOLATED" not in os.environ:
         isolate()
     subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "none", "/run/netns"], check=True)
-    functions = {function.__name__: function for function in (backlog, first, large, loss, silent)}
+    functions = {function.__name__: function for function in (backlog, first, large, loss, silent, stalled)}
     scenarios = sys.argv[2:] or [f"{name}:{way}" for name in functions for way in ("up", "down")]
     sys.exit(run_all(functions, scenarios, len(scenarios)))
 

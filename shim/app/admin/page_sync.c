@@ -26,6 +26,8 @@ static const char *class_of(const char *state)
 {
 	if (!strcmp(state, "in sync"))
 		return "good";
+	if (!strcmp(state, "stalled"))
+		return "bad";
 	return !strcmp(state, "disconnected") ? "warn" : "";
 }
 

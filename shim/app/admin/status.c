@@ -128,6 +128,8 @@ static const char *status_of(const struct fleet_site *site)
 {
 	if (site->enrolled.state == SITE_INVITED)
 		return "invited";
+	if (site->stall)
+		return "stalled";
 	if (!site->is_linked)
 		return "disconnected";
 	return site->is_even ? "in sync" : "sending";

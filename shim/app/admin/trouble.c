@@ -304,7 +304,7 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 			    site->seen_ms ? "Disconnected for %" PRId64 " min."
 					  : "Disconnected since this server started.",
 			    away_s / 60);
-	if (site->is_linked && site->stall)
+	if (site->stall)
 		trouble_say(out, &stalled,
 			    "Replication has made no progress for at least a minute.");
 	if (site->oversized)

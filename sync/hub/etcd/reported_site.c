@@ -37,12 +37,12 @@ static enum card_state state_of(const struct enrol_site *enrolled, const json_t 
 		return CARD_FAILED;
 	if (!says(row, "state", "linked") && is_paused)
 		return CARD_PAUSED;
+	if (json_object_get(row, "stalled"))
+		return CARD_STALLED;
 	if (!says(row, "state", "linked"))
 		return enrolled->state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
 	if (!json_object_get(row, "status")) /* release 0.3.0 reports no details */
 		return CARD_UNKNOWN;
-	if (json_object_get(row, "stalled"))
-		return CARD_STALLED;
 	if (number_of(row, "deletions-pending"))
 		return CARD_DELETES_HELD;
 	if (number_of(row, "too-large-for-etcd"))
