@@ -2,7 +2,7 @@
 #include "sync/fleet/stored_path.h"
 
 #include "api/reader.h"
-#include "sync/inspect/fields.h"
+#include "sync/query/fields.h"
 #include "sync/slice.h"
 
 #define MAGIC BYTES_LITERAL("k8s\0")

@@ -14,7 +14,7 @@
 
 #include "shim/base/buffer.h"
 #include "sync/codec/object.h"
-#include "sync/inspect/fields.h"
+#include "sync/query/fields.h"
 
 #include <jansson.h>
 

@@ -8,7 +8,7 @@ function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what
 BEGIN {
 	split("shim/base api shim/index shim/store shim/net shim/watch shim/auth shim/copy shim/rpc shim/figures" \
 	      " shim/pair sync sync/causal sync/codec sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
-	      " sync/engine sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/query sync/fleet" \
+	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
 	      " sync/daemon sync/hub/etcd sync/hub sync/service shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/inspect/fields.h"
+#include "sync/query/fields.h"
 
 #include "sync/slice.h"
 
@@ -9,7 +9,7 @@
 #define NAME_BYTES_MAX 256
 
 static const uint8_t text[] = {
-#include "sync/inspect/fields.inc"
+#include "sync/query/fields.inc"
 };
 
 /* --- messages --------------------------------------------------------------------------------- */

@@ -3,8 +3,8 @@
  *
  * Only for showing: what is not there is shown by its number.  sync/query reads the JSON names.
  * Ownership: all of it is static. */
-#ifndef SYNC_INSPECT_FIELDS_H
-#define SYNC_INSPECT_FIELDS_H
+#ifndef SYNC_QUERY_FIELDS_H
+#define SYNC_QUERY_FIELDS_H
 
 #include "shim/base/bytes.h"
 
