@@ -1,35 +1,88 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/decode.h"
 
+#include "shim/base/base64.h"
 #include "shim/base/limits.h"
-#include "sync/codec/peek.h"
+#include "shim/base/utf8.h"
+#include "sync/codec/cbor.h"
 #include "sync/inspect/out.h"
+#include "sync/query/object_display.h"
+#include "sync/query/object_json.h"
 #include "sync/slice.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-/* --- JSON ------------------------------------------------------------------------------------- */
+#define BASE64_SHOWN_BYTES 48 /* of bytes that nothing reads, unless all are wanted */
+#define CRD_VERSIONS_MAX 16   /* Converting a definition repeats its schema for each version. */
 
-static bool is_too_deep(const json_t *tree, unsigned depth)
+/* --- texts and bytes -------------------------------------------------------------------------- */
+
+static bool decode_is_text(struct bytes bytes)
 {
-	const char *name;
-	json_t *value;
-	size_t i;
+	if (!utf8_is_valid(bytes))
+		return false;
+	for (size_t i = 0; i < bytes.size; i++)
+		if (bytes.data[i] < ' ' && bytes.data[i] != '\n' && bytes.data[i] != '\t')
+			return false;
+	return true;
+}
 
+static json_t *base64(struct bytes bytes, bool full)
+{
+	size_t shown = full || bytes.size <= BASE64_SHOWN_BYTES ? bytes.size : BASE64_SHOWN_BYTES;
+	char *text = malloc(BASE64_BYTES(shown));
+	json_t *value = NULL;
+
+	if (!text)
+		return NULL;
+	base64_encode(text, bytes_of(bytes.data, shown), BASE64_STANDARD);
+	value = shown == bytes.size ? json_sprintf("base64:%s", text)
+				    : json_sprintf("base64:%s... (%zu bytes)", text, bytes.size);
+	free(text);
+	return value;
+}
+
+json_t *decode_text(struct bytes text, bool full)
+{
+	size_t size;
+
+	if (!text.size)
+		return json_string("");
+	if (!decode_is_text(text))
+		return base64(text, full);
+	if (full || text.size <= INSPECT_TEXT_BYTES_MAX)
+		return out_json_text(text);
+	size = utf8_fit(text, INSPECT_TEXT_BYTES_MAX);
+	return json_sprintf("%.*s... (%zu bytes)", (int)size, (const char *)text.data, text.size);
+}
+
+static json_t *whole_string(struct bytes bytes)
+{
+	return decode_text(bytes, true);
+}
+
+/* Shortens only binary data, because cut_texts() shortens the texts of all encodings. */
+static json_t *short_string(struct bytes bytes)
+{
+	return decode_text(bytes, decode_is_text(bytes));
+}
+
+/* --- trees ------------------------------------------------------------------------------------ */
+
+/* A tree cannot be printed if it is too deep, or if a name contains a NUL. */
+static bool is_printable(json_t *tree, unsigned depth)
+{
 	if (depth == DECODE_DEPTH_MAX)
-		return true;
-	if (json_is_object(tree))
-		json_object_foreach((json_t *)tree, name, value)
-		{
-			if (is_too_deep(value, depth + 1))
-				return true;
-		}
-	json_array_foreach(tree, i, value)
-	{
-		if (is_too_deep(value, depth + 1))
-			return true;
-	}
-	return false;
+		return false;
+	for (void *at = json_object_iter(tree); at; at = json_object_iter_next(tree, at))
+		if (strlen(json_object_iter_key(at)) != json_object_iter_key_len(at) ||
+		    !is_printable(json_object_iter_value(at), depth + 1))
+			return false;
+	for (size_t i = 0; i < json_array_size(tree); i++)
+		if (!is_printable(json_array_get(tree, i), depth + 1))
+			return false;
+	return true;
 }
 
 static json_t *cut_texts(json_t *tree)
@@ -62,33 +115,6 @@ static json_t *take_out(json_t *tree, json_t *member)
 	return member;
 }
 
-static json_t *load(struct bytes bytes)
-{
-	return json_loadb((const char *)bytes.data, bytes.size, JSON_DECODE_ANY | JSON_ALLOW_NUL,
-			  NULL);
-}
-
-/* A value, or a name and a value as they stand in an object. */
-static json_t *decode_json(struct bytes bytes, bool full)
-{
-	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
-	json_t *tree = load(bytes);
-
-	if (!tree && buffer_append(&buffer, BYTES_LITERAL("{")) && buffer_append(&buffer, bytes) &&
-	    buffer_append(&buffer, BYTES_LITERAL("}"))) {
-		tree = load(buffer_bytes(&buffer));
-		tree = take_out(tree, json_object_iter_value(json_object_iter(tree)));
-	}
-	buffer_fini(&buffer);
-	if (tree && is_too_deep(tree, 0)) {
-		json_decref(tree);
-		tree = NULL;
-	}
-	if (!tree)
-		return decode_text(bytes, full);
-	return full ? tree : cut_texts(tree);
-}
-
 /* --- columns ---------------------------------------------------------------------------------- */
 
 static bool is_map(const struct column_id *id)
@@ -106,28 +132,49 @@ static json_t *only_member(const json_t *object)
 		       : NULL;
 }
 
-/* The message in which the column's fields stand. */
-static struct message_names container_of_column(const struct column_id *id,
-						const struct object_type *type)
+/* A column of JSON is a value, or a name and a value as they appear in an object. */
+static json_t *json_value(struct object_part part)
 {
-	struct message_names kind = fields_of_kind(type->api_version, type->kind);
-	struct field_names field = {0};
+	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
+	json_t *tree = object_json_decode_part(&part);
 
-	if (slice_is(id->field, "metadata"))
-		return fields_of_message("meta.v1.ObjectMeta");
-	if (!id->sub.size && id->part != PART_REST)
-		return kind;
-	fields_by_name(kind, id->field, &field);
-	return field.message;
+	if (!tree && buffer_append(&buffer, BYTES_LITERAL("{")) &&
+	    buffer_append(&buffer, part.bytes) && buffer_append(&buffer, BYTES_LITERAL("}"))) {
+		part.bytes = buffer_bytes(&buffer);
+		tree = object_json_decode_part(&part);
+		tree = take_out(tree, json_object_iter_value(json_object_iter(tree)));
+	}
+	buffer_fini(&buffer);
+	return tree;
 }
 
-/* Behind the tag of the field itself. */
-static json_t *decode_field(const struct column *column, const struct object_type *type, bool full)
+/* A column of CBOR is a value, or a name followed by a value. */
+static json_t *cbor_value(struct object_part part)
+{
+	struct wire wire = wire_of(part.bytes);
+	struct cbor_head head;
+
+	if (cbor_take_head(&wire, &head) &&
+	    (head.major == MAJOR_BYTES || head.major == MAJOR_TEXT) &&
+	    head.number < wire_left(&wire)) {
+		size_t size = wire_left(&wire) - (size_t)head.number;
+
+		part.bytes = bytes_of(part.bytes.data + part.bytes.size - size, size);
+	}
+	part.encoding = OBJECT_PART_CBOR;
+	return object_json_decode_part(&part);
+}
+
+/* A column of protobuf includes the tag of its own field. */
+static json_t *proto_value(struct object_part part, const struct column *column)
 {
 	bool entry = column->id.part == PART_ENTRY;
-	json_t *tree = decode_proto(column->bytes, container_of_column(&column->id, type), full);
-	json_t *inner = NULL;
+	json_t *tree, *inner = NULL;
 
+	part.encoding = OBJECT_PART_PROTO;
+	if (column->id.sub.size || column->id.part == PART_REST)
+		part.field = column->id.field;
+	tree = object_json_decode_part(&part);
 	if (column->id.part == PART_REST || !only_member(tree))
 		return tree;
 	tree = take_out(tree, only_member(tree));
@@ -136,6 +183,45 @@ static json_t *decode_field(const struct column *column, const struct object_typ
 	else if (entry && json_array_size(tree) == 1)
 		inner = json_array_get(tree, 0);
 	return inner ? take_out(tree, inner) : tree;
+}
+
+/* A CustomResourceDefinition is stored as v1beta1, whose spec differs from that in manifests. */
+static bool convert_definition(json_t *spec, const struct object_type *type)
+{
+	static const char stored[] = "apiextensions.k8s.io/v1beta1";
+	size_t versions = json_array_size(json_object_get(spec, "versions"));
+	json_t *object;
+	bool ok;
+
+	if (!slice_is(type->api_version, stored) || !versions || versions > CRD_VERSIONS_MAX)
+		return true;
+	object = json_pack("{sssO}", "apiVersion", stored, "spec", spec);
+	ok = object && object_display_as_served(object);
+	json_decref(object);
+	return ok;
+}
+
+static json_t *decode_value(const struct column *column, const struct object_type *type, bool full)
+{
+	const struct object_part part = {
+		.encoding = OBJECT_PART_JSON,
+		.bytes = column->bytes,
+		.api_version = type->api_version,
+		.kind = type->kind,
+		.values_max = DECODE_VALUES_MAX,
+		.string = full ? whole_string : short_string,
+	};
+	json_t *tree = type->format == OBJECT_PROTO  ? proto_value(part, column)
+		       : type->format == OBJECT_CBOR ? cbor_value(part)
+						     : json_value(part);
+
+	if (tree && is_printable(tree, 0)) {
+		tree = full ? tree : cut_texts(tree);
+		if (convert_definition(tree, type))
+			return tree;
+	}
+	json_decref(tree);
+	return decode_text(column->bytes, full);
 }
 
 /* Names as anybody may have written them: not always text. */
@@ -157,19 +243,10 @@ json_t *decode_column(const struct column *column, const struct object_type *typ
 
 	if (column->id.part == PART_TYPE && object_type_read(column->bytes, &said))
 		return decode_type(&said, full);
-	if (column->id.part == PART_ORDER || column->id.part == PART_VALUE)
+	if (column->id.part == PART_ORDER || column->id.part == PART_VALUE ||
+	    type->format == OBJECT_OPAQUE)
 		return decode_text(column->bytes, full);
-	switch (type->format) {
-	case OBJECT_JSON:
-		return decode_json(column->bytes, full);
-	case OBJECT_CBOR:
-		return decode_cbor(column->bytes, full);
-	case OBJECT_PROTO:
-		return decode_field(column, type, full);
-	case OBJECT_OPAQUE:
-		break;
-	}
-	return decode_text(column->bytes, full);
+	return decode_value(column, type, full);
 }
 
 /* --- names ------------------------------------------------------------------------------------ */

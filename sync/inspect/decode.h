@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* decode.h - what a column holds, as a tree that people can read.
  *
- * JSON and CBOR come as they are.  Protobuf is read by the names and types of Kubernetes' own kinds
- * (fields.h); what these do not know has its number for a name, and what is in it is guessed, text
- * before messages before bytes.  What nothing reads is shown in base64.
+ * The decoder of sync/query reads the value, so fields have the names that `kedge get` prints.
+ * Binary data is shown as text if it is text, and otherwise in base64.
  *
  * Ownership: results are the caller's (json_decref).  Pure; any thread.
  * Errors: NULL, no memory.
@@ -14,7 +13,6 @@
 
 #include "shim/base/buffer.h"
 #include "sync/codec/object.h"
-#include "sync/query/fields.h"
 
 #include <jansson.h>
 
@@ -31,13 +29,6 @@ json_t *decode_paths(const json_t *tree);
 /* "spec", "metadata.labels[tier]", "data[app.conf]". */
 bool decode_put_name(const struct column_id *id, struct buffer *buffer);
 
-/* --- decode_wire.c, decode_proto.c ------------------------------------------------------------ */
-
-bool decode_is_text(struct bytes bytes);
 json_t *decode_text(struct bytes text, bool full);
-/* All of the bytes as one value, or as a text and a value behind it, which is the value. */
-json_t *decode_cbor(struct bytes bytes, bool full);
-/* The fields of a message. */
-json_t *decode_proto(struct bytes bytes, struct message_names names, bool full);
 
 #endif

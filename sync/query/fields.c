@@ -67,11 +67,6 @@ struct message_names fields_of_kind(struct bytes api_version, struct bytes kind)
 	return find_joined(bytes_of_string(package), kind); /* none if that was cut off */
 }
 
-struct message_names fields_of_message(const char *name)
-{
-	return find_message(bytes_of_string(name));
-}
-
 bool fields_is(struct message_names message, const char *name)
 {
 	return message.line.size &&
@@ -113,9 +108,8 @@ static void read_type(struct message_names message, struct bytes word, struct fi
 		field->message = message_of(message, type);
 }
 
-/* By its number, or for 0 by its name.  Behind the message's name each word is NAME=NUMBER:TYPE. */
-static bool find_field(struct message_names message, uint32_t number, struct bytes name,
-		       struct field_names *ret_field)
+/* After the message's name, each word is NAME=NUMBER:TYPE. */
+bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field)
 {
 	struct bytes rest = message.line;
 
@@ -126,23 +120,13 @@ static bool find_field(struct message_names message, uint32_t number, struct byt
 
 		field.number =
 			(uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
-		if (number ? field.number != number : !bytes_equal(field.name, name))
+		if (!bytes_equal(field.name, name))
 			continue;
 		read_type(message, word, &field);
 		*ret_field = field;
 		return true;
 	}
 	return false;
-}
-
-bool fields_by_number(struct message_names message, uint32_t number, struct field_names *ret_field)
-{
-	return find_field(message, number, bytes_of(NULL, 0), ret_field);
-}
-
-bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field)
-{
-	return find_field(message, 0, name, ret_field);
 }
 
 bool fields_next_message(struct message_names *message)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fields.h - names and types of the protobuf fields of Kubernetes' own kinds, from fields.txt.
  *
- * Only for showing: what is not there is shown by its number.  sync/query reads the JSON names.
  * Ownership: all of it is static. */
 #ifndef SYNC_QUERY_FIELDS_H
 #define SYNC_QUERY_FIELDS_H
@@ -26,11 +25,9 @@ struct field_names {
 };
 
 struct message_names fields_of_kind(struct bytes api_version, struct bytes kind);
-struct message_names fields_of_message(const char *name); /* "meta.v1.ObjectMeta" */
 /* Whether it is the message of this name. */
 bool fields_is(struct message_names message, const char *name);
 
-bool fields_by_number(struct message_names message, uint32_t number, struct field_names *ret_field);
 bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field);
 
 /* Each function advances to the next message or field, or returns false after the last one.  Start

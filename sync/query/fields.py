@@ -10,7 +10,7 @@ A line is a message, then its fields: NAME=NUMBER:TYPE.  TYPE: s text, b bytes, 
 message (a package is named where it is another one); * before it: a list; { before it: a map from texts.
 Two marks after TYPE describe the JSON form, and come from the Go types.  "!": JSON keeps the zero value of this scalar.
 "@NAME": the field has another name in JSON.  "@" alone: Go inlines the field's content in its parent.
-A package that starts with "~" is only for sync/query: the JSON output of the other commands names its fields by number.
+A package that starts with "~" is only for decoding: sync/fleet does not edit objects of these versions.
 """
 import glob
 import os

@@ -101,7 +101,7 @@ static json_t *take_item(struct object_decoder *decoder, struct wire *wire)
 	case MAJOR_BYTES:
 	case MAJOR_TEXT:
 		*wire = start;
-		return take_string(wire, &string) ? object_string(string) : NULL;
+		return take_string(wire, &string) ? object_text(decoder, string) : NULL;
 	case MAJOR_ARRAY:
 		return take_array(decoder, wire, head.number);
 	case MAJOR_MAP:
@@ -109,7 +109,7 @@ static json_t *take_item(struct object_decoder *decoder, struct wire *wire)
 	case MAJOR_TAG:
 		if (head.number != TAG_BASE64)
 			return take_value(decoder, wire);
-		return take_string(wire, &string) ? object_base64(string) : NULL;
+		return take_string(wire, &string) ? object_binary(decoder, string) : NULL;
 	case MAJOR_OTHER:
 		break;
 	}

@@ -37,7 +37,7 @@ json_t *object_string(struct bytes text)
 	return string;
 }
 
-json_t *object_base64(struct bytes bytes)
+static json_t *base64_string(struct bytes bytes)
 {
 	char *text = malloc(BASE64_BYTES(bytes.size));
 	json_t *string;
@@ -47,6 +47,16 @@ json_t *object_base64(struct bytes bytes)
 	string = json_stringn_nocheck(text, base64_encode(text, bytes, BASE64_STANDARD));
 	free(text);
 	return string;
+}
+
+json_t *object_text(const struct object_decoder *decoder, struct bytes text)
+{
+	return decoder->part ? decoder->part->string(text) : object_string(text);
+}
+
+json_t *object_binary(const struct object_decoder *decoder, struct bytes bytes)
+{
+	return decoder->part ? decoder->part->string(bytes) : base64_string(bytes);
 }
 
 json_t *object_from_document(struct object_decoder *decoder, struct bytes document)
@@ -106,6 +116,16 @@ enum object_json_result object_json_decode(struct bytes value,
 	}
 	*ret_object = (struct object_json){json, decoder.has_unknown_fields};
 	return OBJECT_JSON_OK;
+}
+
+json_t *object_json_decode_part(const struct object_part *part)
+{
+	struct object_decoder decoder = {.part = part, .values_left = part->values_max};
+
+	if (part->encoding == OBJECT_PART_PROTO)
+		return object_from_proto_part(&decoder);
+	return part->encoding == OBJECT_PART_CBOR ? object_from_cbor(&decoder, part->bytes)
+						  : object_from_document(&decoder, part->bytes);
 }
 
 const char *object_json_problem(enum object_json_result result)

@@ -40,6 +40,26 @@ enum object_json_result object_json_decode(struct bytes value,
 /* A phrase for messages, such as "the value is encrypted". */
 const char *object_json_problem(enum object_json_result result);
 
+enum object_part_encoding { OBJECT_PART_JSON, OBJECT_PART_CBOR, OBJECT_PART_PROTO };
+
+/* A piece of a stored object: one JSON or CBOR value, or some fields of a protobuf message. */
+struct object_part {
+	enum object_part_encoding encoding;
+	struct bytes bytes;
+	/* For protobuf, these select the message.  `field` is the top-level field that contains the
+	 * bytes, or is empty if they are top-level fields themselves. */
+	struct bytes api_version;
+	struct bytes kind;
+	struct bytes field;
+	size_t values_max;
+	/* Converts each string and each binary value of CBOR and protobuf. */
+	json_t *(*string)(struct bytes bytes);
+};
+
+/* Decodes a part for comparison with another one, so the result omits no difference: it has zero
+ * values, and unknown protobuf fields under their numbers.  Returns NULL for malformed input. */
+json_t *object_json_decode_part(const struct object_part *part);
+
 /* These functions read a path of member names with dots between them, such as "status.phase".  They
  * accept NULL, and return NULL, "" or 0 for a value that is absent or has another type. */
 json_t *object_json_at(const json_t *json, const char *path);

@@ -3,18 +3,23 @@
 #include "sync/query/object_formats.h"
 
 #include "api/reader.h"
+#include "shim/base/utf8.h"
 #include "sync/query/schema.h"
+#include "sync/slice.h"
 
 #include <stdio.h>
 #include <time.h>
 
 #define SMALL_FIELDS_MAX 3 /* of the messages that read_small() reads */
+#define GUESS_DEPTH_MAX 24 /* Below this depth, an unknown field is not tried as a message. */
 
 enum { ENVELOPE_TYPE = 1, ENVELOPE_RAW };
 enum { TYPE_API_VERSION = 1, TYPE_KIND };
 enum { ENTRY_KEY = 1, ENTRY_VALUE };
 enum { TIME_SECONDS = 1, TIME_NANOS };
 enum { CHOICE_IS_STRING = 1, CHOICE_INTEGER, CHOICE_STRING };
+
+static const struct schema_message unknown_message = {.form = SCHEMA_OBJECT};
 
 static bool add_fields(struct object_decoder *decoder, json_t *parent,
 		       const struct schema_message *message, struct bytes bytes);
@@ -105,9 +110,9 @@ static json_t *field_value(struct object_decoder *decoder, const struct schema_f
 		return NULL;
 	switch (known->names.scalar) {
 	case 's':
-		return object_string(field->bytes);
+		return object_text(decoder, field->bytes);
 	case 'b':
-		return object_base64(field->bytes);
+		return object_binary(decoder, field->bytes);
 	case 't':
 		return json_boolean(field->value);
 	case 'i':
@@ -170,10 +175,46 @@ static bool add_field(struct object_decoder *decoder, json_t *parent,
 	if (!names->json_name.size)
 		return known->message && field->type == FIELD_BYTES &&
 		       add_fields(decoder, parent, known->message, field->bytes);
-	if (names->scalar && !names->json_keeps_zero && is_zero(field))
+	if (names->scalar && !names->json_keeps_zero && is_zero(field) && !decoder->part)
 		return true;
 	value = field_value(decoder, known, field);
 	return json_is_null(value) || set_member(parent, names->json_name, value);
+}
+
+static bool looks_like_text(struct bytes bytes)
+{
+	/* A line feed at the start is more likely the tag of a message's first field. */
+	for (size_t i = 0; i < bytes.size; i++)
+		if (bytes.data[i] < ' ' && (!i || (bytes.data[i] != '\n' && bytes.data[i] != '\t')))
+			return false;
+	return utf8_is_valid(bytes);
+}
+
+static json_t *guess_value(struct object_decoder *decoder, const struct field *field)
+{
+	json_t *message = NULL;
+
+	if (field->type == FIELD_GROUP || field->type == FIELD_GROUP_END)
+		return NULL;
+	if (field->type != FIELD_BYTES)
+		return json_integer((json_int_t)field->value);
+	if (decoder->depth < GUESS_DEPTH_MAX && !looks_like_text(field->bytes))
+		message = message_value(decoder, &unknown_message, field->bytes);
+	return message ? message : object_binary(decoder, field->bytes);
+}
+
+/* An unknown field is named by its number, and becomes a list if it occurs again. */
+static bool add_unknown(struct object_decoder *decoder, json_t *parent, const struct field *field)
+{
+	json_t *value = guess_value(decoder, field), *earlier;
+	char name[16];
+
+	snprintf(name, sizeof(name), "%u", field->number);
+	earlier = json_object_get(parent, name);
+	if (json_is_array(earlier))
+		return !json_array_append_new(earlier, value);
+	return value && !json_object_set_new(parent, name,
+					     earlier ? json_pack("[Oo]", earlier, value) : value);
 }
 
 static bool add_fields(struct object_decoder *decoder, json_t *parent,
@@ -189,6 +230,9 @@ static bool add_fields(struct object_decoder *decoder, json_t *parent,
 
 		if (!field.number || !decoder->values_left) {
 			ok = false;
+		} else if (!known && decoder->part) {
+			decoder->values_left--;
+			ok = add_unknown(decoder, parent, &field);
 		} else if (!known) {
 			decoder->has_unknown_fields |= !is_zero(&field);
 		} else if (!known->is_managed_fields || !decoder->skip_managed_fields) {
@@ -221,4 +265,28 @@ json_t *object_from_proto(struct object_decoder *decoder, struct bytes envelope)
 		return object;
 	json_decref(object);
 	return NULL;
+}
+
+static const struct schema_message *message_of_part(const struct object_part *part)
+{
+	const struct schema_message *kind;
+	struct field_names field;
+
+	if (slice_is(part->field, "metadata"))
+		return schema_of_kind(BYTES_LITERAL("meta/v1"), BYTES_LITERAL("ObjectMeta"));
+	kind = schema_of_kind(part->api_version, part->kind);
+	if (!kind || !part->field.size)
+		return kind;
+	return fields_by_name(kind->names, part->field, &field) ? kind->fields[field.number].message
+								: NULL;
+}
+
+json_t *object_from_proto_part(struct object_decoder *decoder)
+{
+	const struct schema_message *message;
+
+	if (!schema_load())
+		return NULL;
+	message = message_of_part(decoder->part);
+	return message_value(decoder, message ? message : &unknown_message, decoder->part->bytes);
 }

@@ -47,7 +47,8 @@ static void expect_readable(const struct object *object)
 		{
 			const char *text = json_string_value(value);
 
-			if (object->format == OBJECT_PROTO && has_numbers(path))
+			if (object->format == OBJECT_PROTO && has_numbers(path) &&
+			    !strstr(path, "fieldsV1.f:"))
 				fail_msg("%.*s has a field without a name: %.*s %s",
 					 (int)object->kind.size, (const char *)object->kind.data,
 					 (int)column->id.field.size,
@@ -118,6 +119,38 @@ static void test_what_nobody_knows_is_guessed(void **state)
 	/* spec and a map of a text, a truth and a negative number */
 	expect_shown(BYTES_LITERAL("\x44spec\xa2\x41p\xf5\x41q\x24"), OBJECT_CBOR,
 		     "{\"p\":true,\"q\":-5}");
+}
+
+static void expect_spec_paths(const struct object_type *type, struct bytes spec, const char *wanted)
+{
+	struct column column = {{.field = BYTES_LITERAL("spec"), .part = PART_WHOLE}, spec};
+	json_t *tree = decode_column(&column, type, false), *paths = decode_paths(tree);
+	char *text = json_dumps(paths, JSON_COMPACT);
+
+	assert_string_equal(text, wanted);
+	free(text);
+	json_decref(paths);
+	json_decref(tree);
+}
+
+static void test_paths_are_those_of_a_manifest(void **state)
+{
+	const struct object_type pod = {.format = OBJECT_PROTO,
+					.api_version = BYTES_LITERAL("v1"),
+					.kind = BYTES_LITERAL("Pod")};
+	const struct object_type definition = {
+		.format = OBJECT_JSON,
+		.api_version = BYTES_LITERAL("apiextensions.k8s.io/v1beta1")};
+
+	(void)state;
+	/* Go embeds the source in a volume.  The field 127 stands for one of a newer release. */
+	expect_spec_paths(
+		&pod,
+		BYTES_LITERAL("\x12\x0f\x0a\x0a\x0a\x01v\x12\x05\x0a\x03\x0a\x01/\xf8\x07\x05"),
+		"{\"volumes[v].name\":\"v\",\"volumes[v].hostPath.path\":\"/\",\"127\":5}");
+	expect_spec_paths(&definition,
+			  BYTES_LITERAL("\"spec\":{\"validation\":1,\"versions\":[{}]}"),
+			  "{\"versions[0].schema\":1}");
 }
 
 static void test_a_long_text_is_cut_between_characters(void **state)
@@ -264,6 +297,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_stored_objects_can_be_read),
 		cmocka_unit_test(test_what_nobody_knows_is_guessed),
+		cmocka_unit_test(test_paths_are_those_of_a_manifest),
 		cmocka_unit_test(test_a_long_text_is_cut_between_characters),
 		cmocka_unit_test(test_a_column_of_too_many_values_is_shown_as_bytes),
 		cmocka_unit_test(test_names_tell_columns),
