@@ -55,7 +55,9 @@ static bool load_versions(struct reply *reply, const struct key_report *report,
 		struct column column = {*choice->id, choice->rivals[i].sibling->value};
 
 		versions[i].name = version_name(reply, choice, i);
-		versions[i].tree = values_tree(reply, report->key, &column, &type);
+		versions[i].tree = choice->rivals[i].is_absent
+					   ? json_object()
+					   : values_tree(reply, report->key, &column, &type);
 		if (!versions[i].tree)
 			versions = NULL;
 	}
@@ -81,7 +83,11 @@ static void tell_siblings(struct reply *reply, const struct choice *choice,
 		if (rival->reason != CHOICE_SHOWN)
 			out_bytes(out, "because", bytes_of_string(choice_reasons[rival->reason]));
 		out_number(out, "bytes", (int64_t)rival->sibling->value.size);
-		if (flat || reply->question.full)
+		if (rival->is_absent && reply->question.form == OUT_TEXT)
+			out_bytes(out, "value", BYTES_LITERAL("(not set)"));
+		else if (rival->is_absent)
+			out_truth(out, "absent", true);
+		else if (flat || reply->question.full)
 			out_json(out, "value", json_incref(versions[i].tree));
 		out_end(out);
 	}
@@ -97,7 +103,7 @@ static void tell_choice(struct reply *reply, const struct key_report *report,
 	if (!load_versions(reply, report, choice, &versions))
 		return;
 	for (size_t i = 0; i < choice->count; i++)
-		flat = flat && is_flat(versions[i].tree);
+		flat = flat && (choice->rivals[i].is_absent || is_flat(versions[i].tree));
 	out_begin(&reply->out, NULL);
 	reply_out_column(reply, "column", choice->id);
 	if (choice->id->part == PART_VALUE)
@@ -248,6 +254,11 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 			  BYTES_LITERAL("These objects have the same content. All sites use the "
 					"same one, so no decision is needed."));
 	if (quiet < choices->count) {
+		if (report->policy.policy.atomic)
+			out_format(out, "note",
+				   "one version of this object wins as a whole. To take a single "
+				   "field from another version, add --field to `kedge conflicts "
+				   "resolve`");
 		out_begin_list(out, "columns");
 		for (size_t i = 0; i < choices->count; i++)
 			if (!choices->list[i].quiet)

@@ -128,6 +128,21 @@ enum err edit_put_column(struct bytes value, const struct column *column, struct
 	return object_splice(columns, count, arena, ret_value);
 }
 
+enum err edit_remove_column(struct bytes value, const struct column_id *id, struct arena *arena,
+			    struct bytes *ret_value)
+{
+	struct object object;
+	size_t kept = 0;
+	enum err e = object_split(value, arena, &object);
+
+	if (e)
+		return e;
+	for (size_t i = 0; i < object.count; i++)
+		if (!column_id_equal(&object.columns[i].id, id))
+			object.columns[kept++] = object.columns[i];
+	return object_splice(object.columns, kept, arena, ret_value);
+}
+
 enum err edit_join(const struct column *columns, size_t count, struct arena *arena,
 		   struct bytes *ret_value)
 {

@@ -14,6 +14,9 @@ enum err edit_raise_generation(const struct key_report *report, struct arena *ar
 enum err edit_put_column(struct bytes value, const struct column *column, struct arena *arena,
 			 struct bytes *ret_value);
 
+enum err edit_remove_column(struct bytes value, const struct column_id *id, struct arena *arena,
+			    struct bytes *ret_value);
+
 /* An object of these columns, in any order; of several with one id the first counts.  MALFORMED:
  * they are not a whole object. */
 enum err edit_join(const struct column *columns, size_t count, struct arena *arena,

@@ -167,12 +167,12 @@ static bool find_actor(struct resolving *resolving)
 
 /* --- what it closes --------------------------------------------------------------------------- */
 
-static bool has_sibling(const struct choice *choice, const struct actor *actor)
+static const struct rival *rival_of(const struct choice *choice, const struct actor *actor)
 {
 	for (size_t i = 0; i < choice->count; i++)
 		if (!actor_compare(&choice->rivals[i].sibling->dot.actor, actor))
-			return true;
-	return false;
+			return &choice->rivals[i];
+	return NULL;
 }
 
 /* What the taken site wrote; and what nobody has to decide, at the same opportunity. */
@@ -191,8 +191,8 @@ static bool gather_closes(struct resolving *resolving)
 	}
 	for (size_t i = 0; i < choices->count; i++) {
 		const struct choice *choice = &choices->list[i];
-		bool takes = column_is(choice->id, favour->column) &&
-			     has_sibling(choice, &favour->actor);
+		bool takes =
+			column_is(choice->id, favour->column) && rival_of(choice, &favour->actor);
 
 		if (!takes && !choice->quiet)
 			continue;
@@ -231,7 +231,9 @@ static void tell(struct resolving *resolving)
 			reply_out_column(reply, NULL, choices->list[i].id);
 	out_end(out);
 	for (size_t i = 0; i < choices->count; i++) {
-		if (choices->list[i].quiet || is_closed(resolving, choices->list[i].id))
+		/* A write to an atomic object supersedes the versions of all its fields. */
+		if (choices->list[i].quiet || choices->list[i].is_atomic ||
+		    is_closed(resolving, choices->list[i].id))
 			continue;
 		if (!left++)
 			out_begin_list(out, "open");
@@ -265,6 +267,32 @@ static void write(struct resolving *resolving, const struct visible *visible)
 	reply_decide(reply, &decision);
 }
 
+/* No rank selects a single field of an atomic object, so the field is copied into the value. */
+static bool take_atomic_field(const struct resolving *resolving, struct bytes *value)
+{
+	const struct favour *favour = &resolving->favour;
+	struct reply *reply = resolving->reply;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && favour->column && i < resolving->choices.count; i++) {
+		const struct choice *choice = &resolving->choices.list[i];
+		const struct rival *rival = rival_of(choice, &favour->actor);
+		struct column column;
+
+		if (!choice->is_atomic || !rival || !column_is(choice->id, favour->column))
+			continue;
+		column = (struct column){*choice->id, rival->sibling->value};
+		e = rival->is_absent ? edit_remove_column(*value, choice->id, &reply->arena, value)
+				     : edit_put_column(*value, &column, &reply->arena, value);
+	}
+	if (e == ERR_MALFORMED)
+		reply_fail(reply, "Omit --field to take the whole object",
+			   "that site stored the object in another version or encoding");
+	else
+		reply_error(reply, e);
+	return !e;
+}
+
 void conflicts_resolve(struct reply *reply)
 {
 	struct resolving resolving = {.reply = reply};
@@ -290,6 +318,6 @@ void conflicts_resolve(struct reply *reply)
 	e = state_visible(&report->state, &policy, &reply->arena, &visible);
 	if (!e && !visible.present)
 		e = ERR_MALFORMED;
-	if (!reply_error(reply, e))
+	if (!reply_error(reply, e) && take_atomic_field(&resolving, &visible.value))
 		write(&resolving, &visible);
 }

@@ -140,27 +140,78 @@ static enum choice_reason reason_of(const struct view *view, const struct column
 	return reason;
 }
 
+static bool has_write(const struct choice *choice, const struct dot *dot)
+{
+	for (size_t i = 0; i < choice->count; i++)
+		if (dot_equal(&choice->rivals[i].sibling->dot, dot))
+			return true;
+	return false;
+}
+
+/* Keeps the effective rival first. */
+static void add_rival(struct choice *choice, struct rival rival)
+{
+	size_t at = rival.reason == CHOICE_SHOWN ? 0 : choice->count;
+
+	memmove(&choice->rivals[at + 1], &choice->rivals[at],
+		(choice->count++ - at) * sizeof(rival));
+	choice->rivals[at] = rival;
+}
+
+/* `version` is the type that one write of an atomic object wrote. */
+static bool add_if_absent(const struct view *view, const struct sibling *version,
+			  struct choice *choice)
+{
+	bool has_won = dot_equal(&version->dot, &view->type.shown->dot);
+	struct sibling *absent;
+
+	/* A column that was written before the object became atomic can be effective anyway. */
+	if (has_write(choice, &version->dot) ||
+	    (has_won && choice->rivals[0].reason == CHOICE_SHOWN))
+		return true;
+	absent = arena_alloc(view->arena, sizeof(*absent));
+	if (!absent)
+		return false;
+	*absent = (struct sibling){.dot = version->dot, .stamp = version->stamp};
+	add_rival(choice, (struct rival){absent, has_won ? CHOICE_SHOWN : CHOICE_TYPE, true});
+	return true;
+}
+
+static bool add_absences(const struct view *view, struct choice *choice)
+{
+	for (size_t i = 0; i < view->pool_count; i++) {
+		const struct cell *cell = view->pool[i];
+
+		if (cell->id.part != PART_TYPE || cell->id.field.size)
+			continue;
+		for (size_t j = 0; j < cell->count; j++)
+			if (!add_if_absent(view, &cell->siblings[j], choice))
+				return false;
+	}
+	return true;
+}
+
 /* The siblings of cells [from, to), which are one column. */
 static bool fill(const struct view *view, size_t from, size_t to, struct choice *choice)
 {
 	const struct sibling *shown = shown_of(view, choice->id);
-	size_t count = 0;
+	size_t count = 1 + view->type.hidden_count;
 
 	for (size_t i = from; i < to; i++)
 		count += view->pool[i]->count;
 	choice->rivals = arena_calloc(view->arena, count, sizeof(*choice->rivals));
 	if (!choice->rivals)
 		return false;
-	if (shown)
-		choice->rivals[choice->count++] = (struct rival){shown, CHOICE_SHOWN};
 	for (size_t i = from; i < to; i++)
 		for (size_t j = 0; j < view->pool[i]->count; j++) {
-			const struct sibling *one = &view->pool[i]->siblings[j];
+			struct rival rival = {.sibling = &view->pool[i]->siblings[j]};
 
-			if (one != shown)
-				choice->rivals[choice->count++] = (struct rival){
-					one, reason_of(view, choice->id, one, shown)};
+			if (rival.sibling != shown)
+				rival.reason = reason_of(view, choice->id, rival.sibling, shown);
+			add_rival(choice, rival);
 		}
+	if (choice->is_atomic && !add_absences(view, choice))
+		return false;
 	choice->quiet = column_is_account(choice->id) || say_the_same(choice);
 	return true;
 }
@@ -172,13 +223,14 @@ static enum err list_choices(const struct view *view, struct choices *choices)
 		return fault(ERR_NOMEM, "choices of %zu columns", view->pool_count);
 	for (size_t from = 0, to; from < view->pool_count; from = to) {
 		const struct column_id *id = &view->pool[from]->id;
+		bool is_atomic = view_lead(view, id) == &view->type;
 
 		for (to = from + 1;
 		     to < view->pool_count && column_id_equal(&view->pool[to]->id, id);)
 			to++;
-		if (to == from + 1 && view->pool[from]->count < 2)
+		if (to == from + 1 && view->pool[from]->count < 2 && !is_atomic)
 			continue;
-		choices->list[choices->count].id = id;
+		choices->list[choices->count] = (struct choice){.id = id, .is_atomic = is_atomic};
 		if (!fill(view, from, to, &choices->list[choices->count++]))
 			return fault(ERR_NOMEM, "the siblings of a column");
 	}

@@ -6,6 +6,9 @@
  * account with (generation, managedFields and their like, which follow the fields that people
  * write); such a choice is quiet.
  *
+ * An atomic object wins as a whole, so a column that only some of its versions have is a choice
+ * too: it was added or removed by a write that may have lost.
+ *
  * Two apiservers that each began with an empty store have made some 150 objects of the same names,
  * equal but for their uids and times.  Such are adopted: one identity is shown, and nobody needs to
  * be told.  What else is under one name is a conflict.
@@ -32,6 +35,7 @@ enum choice_reason {
 struct rival {
 	const struct sibling *sibling;
 	enum choice_reason reason;
+	bool is_absent; /* This write lacks the column, and the sibling has no value. */
 };
 
 struct choice {
@@ -39,6 +43,7 @@ struct choice {
 	struct rival *rivals; /* the shown one first, if one is */
 	size_t count;
 	bool quiet;
+	bool is_atomic; /* The column wins or loses with the whole object. */
 };
 
 struct choices {

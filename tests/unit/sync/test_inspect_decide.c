@@ -586,9 +586,61 @@ static void test_keys_in_a_space_are_the_sites_own(void **state)
 	end();
 }
 
+#define CLAIM_NAME "persistentvolumeclaims/shop/data"
+#define CLAIM "/registry/" CLAIM_NAME
+#define LABEL ",\"labels\":{\"backup\":\"daily\"}"
+
+static const char *claim(const char *labels, const char *volume)
+{
+	static char text[512];
+
+	snprintf(text, sizeof(text),
+		 "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":{"
+		 "\"name\":\"data\",\"uid\":\"u\"%s},\"spec\":{\"volumeName\":\"%s\"}}",
+		 labels, volume);
+	return text;
+}
+
+/* The hub changes the labels while the site writes the volume. */
+static void expect_label_can_be_taken(const char *before, const char *after, const char *volume)
+{
+	begin();
+	rig_put(&rig.sites[BERLIN], CLAIM, claim(before, "none"));
+	meet();
+	part();
+	rig_put(&rig.sites[HUB], CLAIM, claim(after, "none"));
+	rig_put(&rig.sites[BERLIN], CLAIM, claim(before, volume));
+	meet();
+	for (size_t site = 0; site < 2; site++) {
+		assert_string_equal(rig_get(&rig.sites[site], CLAIM), claim(before, volume));
+		expect_counts(site, 1, 0, 0);
+		ask(site, "conflicts show " CLAIM_NAME " --output json");
+		says("metadata.labels[backup]");
+		says("daily");
+		says("\"absent\"");
+	}
+	ask(HUB, "conflicts resolve " CLAIM_NAME " --take hub --column metadata.labels[backup]");
+	assert_int_equal(status, ANSWER_OK);
+	says_not("still-in-conflict");
+	expect_settled();
+	says_row("fields: metadata.labels[backup]\n");
+	assert_int_equal(!strstr(rig_get(&rig.sites[BERLIN], CLAIM), "daily"), !after[0]);
+	assert_non_null(strstr(rig_get(&rig.sites[BERLIN], CLAIM), volume));
+	end();
+}
+
+static void test_a_label_that_lost_with_its_claim_is_named_and_can_be_taken(void **state)
+{
+	(void)state;
+	expect_label_can_be_taken("", LABEL, "pv1");
+	expect_label_can_be_taken(LABEL, "", "pv1");
+	expect_label_can_be_taken("", LABEL, "none");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_label_that_lost_with_its_claim_is_named_and_can_be_taken),
 		cmocka_unit_test(test_taking_the_hidden_value_shows_it_everywhere),
 		cmocka_unit_test(test_a_decision_is_noted_for_the_other_box),
 		cmocka_unit_test(test_taking_the_shown_value_ends_the_conflict_too),
