@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/layout.h"
 
+#include <strings.h>
+
 #define END                                                                                        \
 	{                                                                                          \
 		.name = NULL                                                                       \
@@ -169,18 +171,13 @@ const struct field_layout *layout_of_inner(const struct field_layout *field, str
 	return row_of(field->inner, name);
 }
 
-bool layout_is_cut(struct bytes field, struct bytes inner)
+const struct kind_layout *layout_of_singular(struct bytes singular)
 {
-	if (is_name(field, metadata.name))
-		return inner.size && row_of(metadata.inner, inner);
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
-		const struct field_layout *row = row_of(kinds[i].fields, field);
-
-		if (row && (inner.size ? row_of(row->inner, inner) != NULL
-				       : row->mode != FIELD_MODE_STRUCT))
-			return true;
-	}
-	return false;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++)
+		if (strlen(kinds[i].kind) == singular.size &&
+		    !strncasecmp(kinds[i].kind, (const char *)singular.data, singular.size))
+			return &kinds[i];
+	return &usual;
 }
 
 static bool number_name(struct work *work, uint32_t number, struct bytes *ret_name)

@@ -42,14 +42,12 @@ struct kind_layout {
 
 /* Never NULL: kinds that nobody knows have spec and status. */
 const struct kind_layout *layout_of_kind(struct bytes kind);
+/* The same for the name of a kind in lower case. */
+const struct kind_layout *layout_of_singular(struct bytes singular);
 
 /* The row of a top-level field, or of a field inside; NULL: one column. */
 const struct field_layout *layout_of_field(const struct kind_layout *kind, struct bytes name);
 const struct field_layout *layout_of_inner(const struct field_layout *field, struct bytes name);
-
-/* Whether some kind has the inner field as a column of its own; inner is empty: whether it has the
- * entries of the field. */
-bool layout_is_cut(struct bytes field, struct bytes inner);
 
 /* A name for a protobuf field: from the tables, else "#" and its number. */
 bool layout_name(struct work *work, const struct kind_layout *kind, uint32_t number,

@@ -138,8 +138,6 @@ enum err daemon_say(char problem[SYNC_PROBLEM_BYTES], const char *format, ...)
 
 enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]);
 void rules_close(struct sync_daemon *daemon);
-/* Says in the log what of the file is for sites that are not there. */
-void rules_look_at_sites(struct sync_daemon *daemon);
 const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct daemon_site *site);
 
 /* --- retry.c ---------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "shim/base/condition.h"
 #include "shim/base/input.h"
 #include "shim/base/log.h"
+#include "sync/daemon/rule_warnings.h"
 #include "sync/enrol/markers.h"
 #include "sync/mirror/mirrors.h"
 #include "sync/rules/gates.h"
@@ -56,15 +57,6 @@ static enum err read_file(const char *path, struct buffer *buffer, char problem[
 			: ERR_OK;
 }
 
-static void say_doubts(const char *path, const struct rules *rules)
-{
-	const char *doubt;
-
-	for (size_t i = 0; (doubt = rules_doubt(rules, i)); i++)
-		log_warn("sync: a setting in the rule file may have no effect",
-			 LOG_STRING("file", path), LOG_STRING("why", doubt));
-}
-
 /* A file speaks of one profile; the other one keeps the table that is built in. */
 static enum err make_tables(const char *path, struct bytes text, struct rules *tables[PROFILES],
 			    char problem[SYNC_PROBLEM_BYTES])
@@ -81,7 +73,6 @@ static enum err make_tables(const char *path, struct bytes text, struct rules *t
 	if (e)
 		return daemon_say(problem, "cannot load --sync-rules %s: %s", path,
 				  e == ERR_MALFORMED ? why : err_text(e));
-	say_doubts(path, rules);
 	rules_free(tables[rules_profile_of(rules)]);
 	tables[rules_profile_of(rules)] = rules;
 	return ERR_OK;
@@ -94,99 +85,6 @@ static void set_role(const struct sync_daemon *daemon, struct rules *tables[PROF
 
 	for (int profile = 0; profile < PROFILES; profile++)
 		rules_set_role(tables[profile], role);
-}
-
-/* --- whom it is for --------------------------------------------------------------------------- */
-
-/* Those that there are, at a site itself alone. */
-static enum err list_sites(struct sync_daemon *daemon, struct enrol_site **ret_sites,
-			   size_t *ret_count)
-{
-	struct enrol_identity identity;
-	size_t listed = 0;
-
-	*ret_count = 0;
-	if (daemon->hub) {
-		enum err e = enrol_hub_list(daemon->hub, ret_sites, &listed);
-
-		for (size_t i = 0; !e && i < listed; i++)
-			if ((*ret_sites)[i].state != SITE_REMOVED)
-				(*ret_sites)[(*ret_count)++] = (*ret_sites)[i];
-		return e;
-	}
-	*ret_sites = calloc(1, sizeof(**ret_sites));
-	if (!*ret_sites)
-		return fault(ERR_NOMEM, "a site");
-	enrol_self_identity(daemon->self, &identity);
-	(*ret_sites)->profile = identity.profile;
-	snprintf((*ret_sites)->name, sizeof((*ret_sites)->name), "%s", identity.name);
-	*ret_count = 1;
-	return ERR_OK;
-}
-
-static void look_at_gates(const char *path, const struct rules *rules,
-			  const struct enrol_site *sites, size_t count)
-{
-	const struct gates *gates;
-
-	for (size_t i = 1; (gates = rules_gates_at(rules, i)); i++) {
-		size_t at = 0;
-
-		while (at < count && !bytes_equal(gates->site, bytes_of_string(sites[at].name)))
-			at++;
-		if (at == count)
-			log_warn("sync: the rule file has gates for an unknown site; `kedge site "
-				 "list` shows the sites",
-				 LOG_STRING("file", path), LOG_BYTES("site", gates->site));
-	}
-}
-
-/* Homes and owners of a twin.  A site has its hub's file, which speaks of others, too. */
-static void look_at_owners(const char *path, const struct rules *rules,
-			   const struct enrol_site *sites, size_t count)
-{
-	struct rules_site *names = calloc(count + 1, sizeof(*names));
-	struct rules_view view = {.rules = rules, .sites = names, .site_count = count};
-	struct bytes name;
-	unsigned line;
-	size_t at = 0;
-
-	for (size_t i = 0; names && i < count; i++)
-		names[i].name = bytes_of_string(sites[i].name);
-	while (names && rules_unknown_site(&view, &at, &name, &line))
-		log_warn("sync: the rule file assigns a namespace to an unknown site; `kedge site "
-			 "list` shows the sites",
-			 LOG_STRING("file", path), LOG_BYTES("site", name), LOG_INT("line", line));
-	free(names);
-}
-
-void rules_look_at_sites(struct sync_daemon *daemon)
-{
-	const char *path = daemon->options.rules_file;
-	char why[RULES_PROBLEM_BYTES];
-	struct enrol_site *sites = NULL;
-	struct rules *rules = NULL;
-	size_t count = 0, others = 0;
-
-	if (!path || !path[0] || (daemon->is_hub && !daemon->hub) ||
-	    rules_parse(buffer_bytes(&daemon->rules_text), &rules, why))
-		return;
-	if (!list_sites(daemon, &sites, &count)) {
-		for (size_t i = 0; i < count; i++)
-			others += sites[i].profile != rules_profile_of(rules);
-		if (count && others == count)
-			log_warn("sync: the rule file has no effect, because no site has its "
-				 "profile. Set `profile:` in the file to the profile of the sites",
-				 LOG_STRING("file", path),
-				 LOG_STRING("profile",
-					    rules_profile_words[rules_profile_of(rules)]));
-		if (daemon->hub)
-			look_at_gates(path, rules, sites, count);
-		if (daemon->hub && rules_profile_of(rules) == PROFILE_TWIN)
-			look_at_owners(path, rules, sites, count);
-	}
-	free(sites);
-	rules_free(rules);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -210,7 +108,7 @@ enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]
 	if (!e)
 		set_role(daemon, daemon->rules);
 	if (!e && daemon->self)
-		rules_look_at_sites(daemon);
+		rule_warnings_log(daemon);
 	return e;
 }
 
@@ -347,7 +245,7 @@ static void take_over(struct sync_daemon *daemon, struct buffer *text)
 		daemon->rules_text = *text;
 		*text = BUFFER_INIT(0);
 		show_anew(daemon);
-		rules_look_at_sites(daemon);
+		rule_warnings_log(daemon);
 	}
 	for (int profile = 0; profile < PROFILES; profile++)
 		rules_free(fresh[profile]);

@@ -115,6 +115,9 @@ enum err enrol_hub_take(struct enrol_hub *hub, const char *name, const char *nam
 			int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 /* By name; *ret_sites is malloc'ed, for the caller to free; NULL when there are none. */
 enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, size_t *ret_count);
+/* The same from the file of a hub that is not open.  It changes nothing. */
+enum err enrol_hub_read_list(const char *data_dir, struct enrol_site **ret_sites,
+			     size_t *ret_count);
 /* One entry, also of a removed site; false: the list lacks the name. */
 bool enrol_hub_find(struct enrol_hub *hub, const char *name, struct enrol_site *ret_site);
 

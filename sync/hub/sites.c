@@ -5,6 +5,7 @@
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
+#include "sync/daemon/rule_warnings.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/hub.h"
@@ -123,7 +124,7 @@ enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES])
 	if (!e)
 		e = hub_etcd_open(hub->etcd, problem);
 	if (!e)
-		rules_look_at_sites(hub->daemon);
+		rule_warnings_log(hub->daemon);
 	if (!e)
 		e = enrol_hub_refresh(hub->daemon->hub, daemon_wall_s(), on_changed, hub, problem);
 	return e || hub->daemon->options.mirrors ? e : removed_sites_open(hub);

@@ -4,6 +4,7 @@
 #include "sync/inspect/internal.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/kind.h"
+#include "sync/rules/warnings.h"
 #include "sync/slice.h"
 
 #include <inttypes.h>
@@ -130,16 +131,19 @@ static void out_hold_if(struct out *out, const struct gates_hold_if *hold_if)
 	out_end(out);
 }
 
+void rules_collect_warning(void *list, const char *text)
+{
+	json_array_append_new(list, out_json_text(bytes_of_string(text)));
+}
+
 void rules_out_doubts(const struct rules *rules, struct out *out)
 {
-	const char *doubt;
+	json_t *warnings = json_array();
 
-	if (!rules_doubt(rules, 0))
-		return;
-	out_begin_list(out, "doubts");
-	for (size_t i = 0; (doubt = rules_doubt(rules, i)); i++)
-		out_bytes(out, NULL, bytes_of_string(doubt));
-	out_end(out);
+	rules_warn(rules, NULL, rules_collect_warning, warnings);
+	if (json_array_size(warnings))
+		out_json(out, "doubts", json_incref(warnings));
+	json_decref(warnings);
 }
 
 void rules_out_gates(const struct rules *rules, struct out *out)

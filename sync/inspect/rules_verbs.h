@@ -19,5 +19,7 @@ void rules_out_doubts(const struct rules *rules, struct out *out);
 void rules_out_gates(const struct rules *rules, struct out *out);
 void rules_out_table(const struct rules *rules, struct out *out);
 void rules_out_key(const struct rules *rules, struct bytes key, struct out *out);
+/* A rules_warning_fn that appends to a JSON array. */
+void rules_collect_warning(void *list, const char *text);
 
 #endif

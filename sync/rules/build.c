@@ -24,6 +24,7 @@ bool draft_pattern(struct row_draft *draft, struct arena *arena, struct bytes te
 		return false;
 	if (!arena_copy(arena, text, &rule->pattern))
 		return false;
+	rule->flow_origin = rule->pattern.data;
 	rule->component_count = components_of(rule->pattern, rule->components);
 	for (size_t i = 0; i < rule->component_count; i++) {
 		if (!rule->components[i].size)
@@ -247,6 +248,7 @@ void rules_sort(struct rules *rules)
 	if (rules->namespace_count)
 		qsort(rules->namespaces, rules->namespace_count, sizeof(*rules->namespaces),
 		      compare_namespaces);
+	rules->namespace_plain = 0;
 	for (size_t i = 0; i < rules->namespace_count; i++)
 		rules->namespace_plain += glob_is_plain(rules->namespaces[i].pattern);
 }

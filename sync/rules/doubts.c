@@ -3,18 +3,15 @@
  * kind may be newer than kedge, and a namespace may come. */
 #include "sync/rules/file.h"
 #include "sync/rules/kind.h"
-
-#include "sync/codec/layout.h"
+#include "sync/rules/spelling.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#define DOUBT_BYTES_MAX 512
-
 void file_doubt(struct reader *reader, const yaml_node_t *node, const char *format, ...)
 {
 	struct rules *rules = reader->rules;
-	char text[DOUBT_BYTES_MAX];
+	char text[RULES_DOUBT_BYTES];
 	int used = snprintf(text, sizeof(text), "line %zu: ", node->start_mark.line + 1);
 	struct bytes copy;
 	va_list args;
@@ -30,19 +27,7 @@ void file_doubt(struct reader *reader, const yaml_node_t *node, const char *form
 		rules->doubts[rules->doubt_count++] = (const char *)copy.data;
 }
 
-const char *rules_doubt(const struct rules *rules, size_t number)
-{
-	return number < rules->doubt_count ? rules->doubts[number] : NULL;
-}
-
 /* --- names ------------------------------------------------------------------------------------ */
-
-static int size_of(struct bytes text)
-{
-	return text.size > 60 ? 60 : (int)text.size;
-}
-
-#define TEXT(bytes) size_of(bytes), (const char *)(bytes).data
 
 void file_doubt_namespace(struct reader *reader, const yaml_node_t *node, struct bytes name)
 {
@@ -50,20 +35,32 @@ void file_doubt_namespace(struct reader *reader, const yaml_node_t *node, struct
 		file_doubt(
 			reader, node,
 			"%.*s is not a valid namespace name; use lower-case letters, digits and -",
-			TEXT(name));
+			TEXT_OF(name));
 }
 
 void file_doubt_kind(struct reader *reader, const yaml_node_t *node, struct bytes name)
 {
-	const struct kind *near;
+	char advice[SPELLING_ADVICE_BYTES];
+	struct spelling spelling;
 
-	if (!glob_is_plain(name) || kind_find(name) || memchr(name.data, '.', name.size))
-		return;
-	near = kind_near(name);
-	if (near) /* else it is a custom resource's */
-		file_doubt(reader, node,
-			   "%.*s is not a built-in Kubernetes resource; did you mean %.*s?",
-			   TEXT(name), (int)strcspn(near->names, " "), near->names);
+	spelling_of_kind(name, &spelling);
+	if (spelling.cause)
+		file_doubt(reader, node, "the kind %.*s %s nothing: %s", TEXT_OF(name),
+			   spelling.is_guess ? "may match" : "matches",
+			   spelling_advise(&spelling, advice));
+}
+
+void file_doubt_scope(struct reader *reader, const yaml_node_t *node, const struct gates_keys *keys)
+{
+	for (size_t i = 0; keys->namespace_count && i < keys->kind_count; i++) {
+		const struct kind *kind = kind_find(keys->kinds[i]);
+
+		if (kind && !kind->is_namespaced && !slice_is(keys->kinds[i], "namespaces"))
+			file_doubt(reader, node,
+				   "this entry matches no %.*s, because they have no namespace; "
+				   "list them in an entry without `namespaces`",
+				   TEXT_OF(keys->kinds[i]));
+	}
 }
 
 void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct bytes version)
@@ -72,11 +69,15 @@ void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct b
 	size_t count = components_of(version, parts);
 	struct bytes last = count ? parts[count - 1] : version;
 
-	if (count > 2 || last.size < 2 || last.data[0] != 'v' || last.data[1] > '9')
+	if (count == 2 && slice_is(parts[0], "core"))
+		file_doubt(reader, node, "%.*s matches no object; write %.*s", TEXT_OF(version),
+			   TEXT_OF(last));
+	else if (!glob_is_plain(version) || count > 2 || last.size < 2 || last.data[0] != 'v' ||
+		 last.data[1] > '9')
 		file_doubt(reader, node,
 			   "%.*s is not an API version, so it matches no object; write it like "
 			   "apiVersion, for example resource.k8s.io/v1",
-			   TEXT(version));
+			   TEXT_OF(version));
 }
 
 void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct bytes name)
@@ -85,78 +86,5 @@ void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct byte
 		file_doubt(reader, node,
 			   "%.*s has no effect: sites with profile shared do not know each other's "
 			   "names; use owner: site or owner: cloud",
-			   TEXT(name));
-}
-
-/* --- rows ------------------------------------------------------------------------------------- */
-
-static const struct kind *kind_of(const struct rule *rule, size_t *ret_parts)
-{
-	for (size_t i = 0; i < rules_kind_count; i++) {
-		struct bytes stored = bytes_of_string(rules_kinds[i].stored);
-		struct bytes parts[RULE_COMPONENTS_MAX];
-		size_t count = components_of(stored, parts), same = 0;
-
-		while (same < count && same < rule->component_count &&
-		       bytes_equal(parts[same], rule->components[same]))
-			same++;
-		*ret_parts = count;
-		if (same == count)
-			return &rules_kinds[i];
-	}
-	return NULL;
-}
-
-static void doubt_resource(struct reader *reader, const yaml_node_t *node, const struct rule *rule)
-{
-	struct bytes first = rule->components[0];
-	const struct kind *near = kind_near(first);
-
-	if (bytes_equal(first, BYTES_LITERAL("services")))
-		return; /* with their endpoints */
-	file_doubt(
-		reader, node,
-		"this rule may match nothing: %.*s is not a built-in Kubernetes resource%s%.*s%s",
-		TEXT(first), near ? "; did you mean " : "",
-		near ? (int)strcspn(near->names, " ") : 0, near ? near->names : "",
-		near ? "?" : "; write a custom resource as example.com/widgets");
-}
-
-void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct rule *rule)
-{
-	struct bytes first = rule->components[0];
-	const struct kind *kind;
-	size_t parts = 0, left;
-
-	if (!glob_is_plain(first))
-		return;
-	kind = kind_of(rule, &parts);
-	if (!kind) {
-		if (!memchr(first.data, '.', first.size))
-			doubt_resource(reader, node, rule);
-		return;
-	}
-	left = rule->component_count - parts;
-	if (kind->names[0] && left > (kind->is_namespaced ? 2U : 1U))
-		file_doubt(reader, node,
-			   "this rule matches nothing: keys of this resource have the form %.*s/%s",
-			   (int)strcspn(kind->names, " "), kind->names,
-			   kind->is_namespaced ? "NAMESPACE/NAME" : "NAME");
-	else if (kind->is_namespaced && left && !may_be_namespace(rule->components[parts]))
-		file_doubt(reader, node,
-			   "this rule matches nothing: %.*s is not a valid namespace name; to "
-			   "match an object with this name in every namespace, write %.*s/*/%.*s",
-			   TEXT(rule->components[parts]), (int)strcspn(kind->names, " "),
-			   kind->names, TEXT(rule->components[parts]));
-}
-
-void file_doubt_column(struct reader *reader, const yaml_node_t *node, struct bytes text)
-{
-	struct rule_column column;
-
-	if (column_read(text, &column) && (column.sub.size || column.entry.size) &&
-	    !layout_is_cut(column.field, column.sub))
-		file_doubt(reader, node,
-			   "this winner has no effect: %.*s is not merged at that level of detail",
-			   TEXT(column.field));
+			   TEXT_OF(name));
 }

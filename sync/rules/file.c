@@ -51,8 +51,11 @@ static bool read_document(struct reader *reader)
 	if (!begin(reader, root))
 		return false;
 	/* An empty file is the profile twin. */
-	return !root || (file_settings(reader, root, SETTINGS("a rule file", root_list), reader) &&
-			 file_gates_close(reader, root));
+	if (root && !(file_settings(reader, root, SETTINGS("a rule file", root_list), reader) &&
+		      file_gates_close(reader, root)))
+		return false;
+	rules_sort(reader->rules);
+	return file_review(reader, root) || file_fail_build(reader, root, NULL);
 }
 
 /* --- YAML ------------------------------------------------------------------------------------- */
@@ -96,7 +99,7 @@ enum err rules_parse(struct bytes yaml, struct rules **ret_rules, char problem[R
 		return ERR_MALFORMED;
 	}
 	if (read_yaml(yaml, &reader)) {
-		rules_sort(reader.rules);
+		reader.rules->is_from_file = true;
 		*ret_rules = reader.rules;
 		return ERR_OK;
 	}

@@ -4,6 +4,7 @@
 #define SYNC_RULES_FILE_H
 
 #include "shim/base/yaml_text.h"
+#include "sync/rules/gates.h"
 #include "sync/rules/internal.h"
 
 struct words { /* what a value may say */
@@ -89,8 +90,13 @@ void file_doubt_kind(struct reader *reader, const yaml_node_t *node, struct byte
 void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct bytes version);
 /* A site that is named as a home or an owner. */
 void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct bytes name);
-void file_doubt_row(struct reader *reader, const yaml_node_t *node, const struct rule *rule);
-void file_doubt_column(struct reader *reader, const yaml_node_t *node, struct bytes text);
+void file_doubt_scope(struct reader *reader, const yaml_node_t *node,
+		      const struct gates_keys *keys);
+
+/* Checks the finished, sorted table against the file.  Returns false if memory runs out. */
+bool file_review(struct reader *reader, const yaml_node_t *root);
+/* Checks the `winners` and `except-types` of the rule at `node`. */
+void file_review_fields(struct reader *reader, const yaml_node_t *node, const struct rule *rule);
 
 bool file_rows(struct reader *reader, yaml_node_t *node, void *target);
 bool file_namespaces(struct reader *reader, yaml_node_t *node, void *target);

@@ -90,6 +90,7 @@ static bool set_keys(struct reader *reader, yaml_node_t *node, void *into)
 		if (!list[i].kind_count && !list[i].namespace_count)
 			return file_fail(reader, entry,
 					 "an entry must have kinds, namespaces or both");
+		file_doubt_scope(reader, entry, &list[i]);
 	}
 	*(struct gates_list *)into = (struct gates_list){list, count};
 	return true;

@@ -54,7 +54,6 @@ static bool row_winners(struct reader *reader, yaml_node_t *node, void *target)
 		if (!draft_winner(draft, &reader->rules->arena, column, (enum rules_winner)winner,
 				  &problem))
 			return file_fail_build(reader, key, problem);
-		file_doubt_column(reader, key, column);
 	}
 	return true;
 }
@@ -112,6 +111,8 @@ static void inherit(struct reader *reader, struct row_draft *draft, const yaml_n
 	memcpy(draft->rule.components, mine.components, sizeof(mine.components));
 	draft->rule.component_count = mine.component_count;
 	draft->rule.line = (unsigned)node->start_mark.line + 1;
+	if (file_value(reader, node, "flow"))
+		draft->rule.flow_origin = mine.pattern.data;
 	if (!same)
 		draft->rule.why = BYTES_LITERAL("Set in the rule file.");
 	memcpy(draft->columns, base->columns, base->column_count * sizeof(*draft->columns));
@@ -176,8 +177,6 @@ static bool read_key(struct reader *reader, yaml_node_t *row, struct waiting *li
 		waiting->is_renamed = !bytes_equal(keys[i], written);
 		if (!draft_pattern(&waiting->draft, &reader->rules->arena, keys[i], &problem))
 			return file_fail_build(reader, node, problem);
-		if (!i)
-			file_doubt_row(reader, node, &waiting->draft.rule);
 	}
 	return true;
 }

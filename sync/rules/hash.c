@@ -130,7 +130,7 @@ static bool put_namespaces(struct buffer *buffer, const struct rules *rules)
 	return ok;
 }
 
-enum err rules_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES])
+enum err rules_table_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES])
 {
 	struct buffer buffer = BUFFER_INIT(RULES_ARENA_BYTES);
 	struct bytes whole;
@@ -144,4 +144,12 @@ enum err rules_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES
 	}
 	buffer_fini(&buffer);
 	return ok ? ERR_OK : fault(ERR_NOMEM, "the hash of %zu rules", rules->row_count);
+}
+
+enum err rules_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES])
+{
+	if (!rules->has_written_hash)
+		return rules_table_hash(rules, ret_hash);
+	memcpy(ret_hash, rules->written_hash, RULES_HASH_BYTES);
+	return ERR_OK;
 }

@@ -9,7 +9,11 @@
 #include "sync/rules/site_secrets.h"
 #include "sync/slice.h"
 
-#define RULES_DOUBTS_MAX 32 /* what is more would not be read */
+#define RULES_DOUBTS_MAX 33 /* one more than rules_warn() prints, so that it notices the excess */
+#define RULES_DOUBT_BYTES 768
+
+/* The arguments for "%.*s". */
+#define TEXT_OF(bytes) (int)(bytes).size, (bytes).size ? (const char *)(bytes).data : ""
 
 enum rules_owner { OWNER_NONE, OWNER_CLOUD, OWNER_SITE, OWNER_LWW, OWNER_NAMED };
 
@@ -30,6 +34,7 @@ enum site_setting { SITE_SETTING_DEFAULT, SITE_SETTING_OFF, SITE_SETTING_ON };
 struct rules {
 	struct arena arena;
 	enum rules_profile profile;
+	bool is_from_file;
 	struct bytes registry;
 	struct rule *rows; /* in the order in which they are looked at */
 	size_t row_count;
@@ -38,6 +43,9 @@ struct rules {
 	size_t namespace_plain;
 	const char *doubts[RULES_DOUBTS_MAX];
 	size_t doubt_count;
+	/* The hash from before keep_local.c changed the table, as in release 0.4.0. */
+	bool has_written_hash;
+	uint8_t written_hash[RULES_HASH_BYTES];
 	struct gates *gates; /* for all, then for single sites; none: gates_default */
 	size_t gate_count;
 	enum rules_role role;
@@ -79,6 +87,8 @@ extern const size_t rules_shared_count;
 /* The rows of a profile, with room for RULES_ROWS_MAX, unsorted. */
 enum err rules_new(enum rules_profile profile, struct rules **ret_rules);
 void rules_sort(struct rules *rules);
+/* Like rules_hash(), but always of the table that is in effect.  In hash.c. */
+enum err rules_table_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES]);
 
 bool draft_pattern(struct row_draft *draft, struct arena *arena, struct bytes text,
 		   const char **ret_problem);

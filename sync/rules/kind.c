@@ -63,6 +63,32 @@ const struct kind *kind_find(struct bytes name)
 	return NULL;
 }
 
+const struct kind *kind_of_path(struct bytes path)
+{
+	for (size_t i = 0; i < rules_kind_count; i++) {
+		struct bytes rest = path;
+
+		if (slice_skip(&rest, rules_kinds[i].stored) && (!rest.size || rest.data[0] == '/'))
+			return &rules_kinds[i];
+	}
+	return NULL;
+}
+
+bool kind_has_group(const struct kind *kind, struct bytes group)
+{
+	if (is_same(group, BYTES_LITERAL("core")))
+		return !kind->groups[0] || !strcmp(kind->stored, "events");
+	return has_word(kind->groups, group);
+}
+
+bool kind_is_version(struct bytes text)
+{
+	if (!is_version(text))
+		return false;
+	text = bytes_of(text.data + 2, text.size - 2);
+	return !text.size || slice_skip(&text, "alpha") || slice_skip(&text, "beta");
+}
+
 struct bytes kind_plural(struct bytes name)
 {
 	const struct kind *kind = kind_find(name);
@@ -101,6 +127,12 @@ static size_t distance(struct bytes a, struct bytes b)
 	return row[b.size];
 }
 
+bool name_is_near(struct bytes name, struct bytes word, size_t edits)
+{
+	return name.size <= NEAR_BYTES_MAX && word.size <= NEAR_BYTES_MAX &&
+	       distance(name, word) <= edits;
+}
+
 const struct kind *kind_near(struct bytes name)
 {
 	const struct kind *near = NULL;
@@ -109,7 +141,7 @@ const struct kind *kind_near(struct bytes name)
 	for (size_t i = 0; name.size <= NEAR_BYTES_MAX && i < rules_kind_count; i++) {
 		size_t wrong = distance(name, plural_of(&rules_kinds[i]));
 
-		if (wrong >= least)
+		if (wrong >= least || !rules_kinds[i].names[0])
 			continue;
 		least = wrong;
 		near = &rules_kinds[i];

@@ -28,6 +28,14 @@ extern const size_t rules_kind_count;
 const struct kind *kind_find(struct bytes name);
 /* The one whose name is nearest to a name that is none; NULL: none is near. */
 const struct kind *kind_near(struct bytes name);
+/* The built-in kind with whose stored name a path begins, as in "services/specs/shop"; or NULL. */
+const struct kind *kind_of_path(struct bytes path);
+/* Whether the kind is served in this API group.  The core group is "core". */
+bool kind_has_group(const struct kind *kind, struct bytes group);
+/* Whether the text is an API version, such as v1 or v2beta1. */
+bool kind_is_version(struct bytes text);
+/* Whether the name is at most this many edits away from the lower-case word. */
+bool name_is_near(struct bytes name, struct bytes word, size_t edits);
 
 /* The name by which kubectl lists it; of what is not built in, itself. */
 struct bytes kind_plural(struct bytes name);

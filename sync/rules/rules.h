@@ -62,6 +62,7 @@ struct rule_column {
 struct rule {
 	struct bytes pattern; /* below the registry: "configmaps/" */
 	enum rules_flow flow;
+	const uint8_t *flow_origin; /* `pattern.data` of the rule that set the flow */
 	enum rules_existence existence;
 	enum group group;
 	enum rules_home home;
@@ -89,8 +90,6 @@ enum err rules_builtin(enum rules_profile profile, struct rules **ret_rules);
 enum err rules_parse(struct bytes yaml, struct rules **ret_rules,
 		     char problem[RULES_PROBLEM_BYTES]);
 void rules_free(struct rules *rules);
-/* What in a file is right and may match nothing, in words with the line; NULL: no more. */
-const char *rules_doubt(const struct rules *rules, size_t number);
 
 /* Never NULL: keys that are no objects below the registry have a row that never travels. */
 const struct rule *rules_find(const struct rules *rules, struct bytes key);
@@ -177,11 +176,6 @@ struct rules_subject {
 	bool has_home; /* of the namespace */
 	struct site home;
 };
-
-/* Sites that the file names and the view does not know: what is said of them has no effect.
- * Begins with *at 0; false: there are no more. */
-bool rules_unknown_site(const struct rules_view *view, size_t *at, struct bytes *ret_name,
-			unsigned *ret_line);
 
 /* by: the rule that rules_find() gave. */
 void rules_subject_by(const struct rules_view *view, struct bytes key, const struct rule *rule,

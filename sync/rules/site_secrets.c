@@ -123,7 +123,7 @@ const struct rule *site_secrets_find_bootstrap(const struct rules *rules, struct
 
 enum err rules_local_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES])
 {
-	enum err e = rules_hash(rules, ret_hash);
+	enum err e = rules_table_hash(rules, ret_hash);
 
 	if (e || rules->role == RULES_ROLE_HUB)
 		return e;

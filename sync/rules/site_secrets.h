@@ -37,8 +37,8 @@ bool rules_depend_on_credentials_default(const struct rules *rules, struct bytes
 bool rule_is_credential(const struct rule *rule);
 bool rule_is_bootstrap(const struct rule *rule);
 
-/* Like rules_hash(), but also covers a site's settings.  The two hashes are equal at a hub, and at
- * a site with the behavior of release 0.3.0. */
+/* Like rules_hash(), but also covers a site's settings and misspelled rules with `flow: never`.
+ * Without such rules, the hashes are equal at a hub, and at a site that behaves like 0.3.0. */
 enum err rules_local_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES]);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/service/status.h"
 
+#include "sync/daemon/rule_warnings.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
 
@@ -14,6 +15,7 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 void status_put(struct sync_daemon *daemon, struct out *out)
 {
 	status_put_role(daemon, out);
+	rule_warnings_put(daemon, out);
 	out_begin_list(out, daemon->is_hub ? "sites" : "peers");
 	status_put_site_rows(daemon, out);
 	hub_peers_put(etcd_of(daemon), out);

@@ -416,6 +416,13 @@ ok "a rule file that is for nobody here is taken" start "$work/hub2" --sync-list
 ok "but the log has its doubts on names" says 'did you mean secrets' "$work/log"
 ok "... on the profile" says 'the rule file has no effect' "$work/log"
 ok "... and on sites" says 'gates for an unknown site.*berlni' "$work/log"
+"$kedge" status --data-dir "$work/hub2" --output json >"$work/warnings"
+ok "status has the warnings" says 'gates for an unknown site.*berlni' "$work/warnings"
+"$kedge" config check --data-dir "$work/hub2" --sync-listen "$sync" --sync-rules "$work/rules.yaml" >"$work/warnings"
+ok "config check accepts the rule file" [ $? = 0 ]
+ok "... and has the warnings" says 'gates for an unknown site.*berlni' "$work/warnings"
+"$kedge" config check --data-dir "$work/not-joined" --sync-rules "$work/rules.yaml" >"$work/warnings"
+ok "... also before a site joins" says 'did you mean secrets' "$work/warnings"
 stop
 
 # --- repair, while another process reads ------------------------------------------------------------

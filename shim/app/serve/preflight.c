@@ -9,10 +9,13 @@
 #include "shim/app/serve/token_config.h"
 #include "shim/auth/jwt.h"
 #include "shim/base/log.h"
+#include "shim/base/small_file.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/tls_check.h"
+#include "sync/daemon/rule_warnings.h"
 #include "sync/enrol/hub.h"
 
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -130,6 +133,36 @@ static void check_tokens(const struct preflight *preflight)
 	jwt_free(rpc.jwt);
 }
 
+static void warn_about_rule(void *context, const char *text)
+{
+	const struct preflight *preflight = context;
+
+	config_report(preflight->config, CONFIG_sync_rules, FINDING_WARNING, text,
+		      preflight->findings);
+}
+
+/* Without sync, as before a site joins, the server starts even if its rule file is invalid. */
+static void check_rule_file(struct preflight preflight, struct sync_daemon *daemon)
+{
+	const char *path = preflight.config->sync_rules;
+	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	char problem[RULES_PROBLEM_BYTES];
+	struct rules *rules = NULL;
+
+	if (!path[0] || preflight.findings->wrong_count)
+		return;
+	if (daemon)
+		rule_warnings_visit(daemon, warn_about_rule, &preflight);
+	else if (small_file_take(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), &text))
+		warn_about_rule(&preflight, "the rule file cannot be read");
+	else if (rules_parse(buffer_bytes(&text), &rules, problem))
+		warn_about_rule(&preflight, problem);
+	else
+		rules_warn(rules, NULL, warn_about_rule, &preflight);
+	rules_free(rules);
+	buffer_fini(&text);
+}
+
 /* sync_daemon_new() only reads: the rule file, and whether the data directory belongs to a site. */
 static void check_sync(const struct preflight *preflight)
 {
@@ -148,6 +181,7 @@ static void check_sync(const struct preflight *preflight)
 	else if (pair_is_configured(config->data_dir) &&
 		 divergence_merge_new(config, &merge, problem))
 		refuse_named(preflight, CONFIG_sync_rules, problem);
+	check_rule_file(*preflight, daemon);
 	divergence_merge_free(merge);
 	sync_daemon_free(daemon);
 	if (config->sync_ca[0] && enrol_hub_check_ca(config->data_dir, config->sync_ca, problem))
@@ -164,6 +198,8 @@ void preflight_check(const struct config *config, struct findings *findings)
 		owner_become(config->data_dir);
 	if (check_data_dir(&preflight))
 		check_sync(&preflight);
+	else
+		check_rule_file(preflight, NULL);
 	if (config->sync_etcd[0] && hosting_check(config, problem))
 		preflight_refuse(&preflight, CONFIG_sync_etcd, "%s", problem);
 	if (config->audit_log_path[0] && strcmp(config->audit_log_path, "-") != 0)

@@ -185,26 +185,6 @@ static void test_each_winner_wins_as_its_name_says(void **state)
 	}
 }
 
-static void test_sites_that_nobody_knows_are_named(void **state)
-{
-	struct scene *scene = *state;
-	unsigned line = 0;
-	struct bytes name;
-	size_t at = 0;
-
-	look_at(scene,
-		TWIN "namespaces:\n- {namespace: a, home: berlin, owner: rome}\n"
-		     "- {namespace: b, owner: cloud}\n- {namespace: c, home: oslo}\n",
-		"/registry/configmaps/a/b");
-	assert_true(rules_unknown_site(&scene->view, &at, &name, &line));
-	assert_true(bytes_equal(name, BYTES_LITERAL("rome")));
-	assert_int_equal(line, 3);
-	assert_true(rules_unknown_site(&scene->view, &at, &name, &line));
-	assert_true(bytes_equal(name, BYTES_LITERAL("oslo")));
-	assert_int_equal(line, 5);
-	assert_false(rules_unknown_site(&scene->view, &at, &name, &line));
-}
-
 /* A hub does not know a site's number before it comes, nor a site what it was before. */
 static void test_a_twins_site_is_known_by_its_name(void **state)
 {
@@ -513,7 +493,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		SCENE(test_each_winner_wins_as_its_name_says),
-		SCENE(test_sites_that_nobody_knows_are_named),
 		SCENE(test_a_twins_site_is_known_by_its_name),
 		SCENE(test_an_object_may_name_its_own_owner),
 		SCENE(test_a_write_that_changes_the_owner_is_shown_as_written),
