@@ -32,7 +32,10 @@ static enum err refuse(const struct listener *listener, int error, char *problem
 		reason = "cannot assign requested address";
 		mend = "Choose an address that this machine has";
 	} else if (error == UV_EACCES || error == UV_EPERM) {
-		mend = "Choose a port above 1023, or a directory that this user can write to";
+		mend = url->is_unix
+			       ? "Choose a directory that this user can write to"
+			       : "Choose a port above 1023. For a lower port of kedge.service, add "
+				 "the address to kedge.socket with ListenStream=";
 	} else if (error == UV_ENOENT) {
 		reason = "no such file or directory";
 		mend = "Create the socket's directory first";

@@ -285,20 +285,6 @@ static void log_listener(const struct listener *listener, const char *purpose)
 			 LOG_STRING("address", listener->text));
 }
 
-/* systemd would let connections to it wait for ever. */
-static void warn_of_unclaimed(const struct inherited_sockets *sockets)
-{
-	char text[INHERITED_TEXT_BYTES];
-
-	for (size_t i = 0; sockets && i < sockets->count; i++) {
-		inherited_text(sockets->fds[i], text);
-		log_warn("the socket unit listens on an address that is not a listen URL, so "
-			 "connections to it get no response; make ListenStream= match "
-			 "--listen-client-urls",
-			 LOG_STRING("address", text));
-	}
-}
-
 enum err server_listen(struct server *server, char problem[SERVER_PROBLEM_BYTES])
 {
 	enum err e = ERR_OK;
@@ -317,8 +303,6 @@ enum err server_listen(struct server *server, char problem[SERVER_PROBLEM_BYTES]
 		else
 			log_listener(&server->listeners[i], server->config.http_purpose);
 	}
-	if (!e)
-		warn_of_unclaimed(server->config.inherited);
 	if (!e && server->host.tls)
 		conn_watch_revocations(&server->host);
 	return e;

@@ -25,6 +25,8 @@ struct sync_options {
 	const char *listen;   /* host:port for sites: this is a hub; "": it is none */
 	/* Load balancers that may send the PROXY protocol to `listen`, see struct links_config. */
 	const char *proxy_protocol_from;
+	/* May include the socket for `listen`; NULL: none. */
+	struct inherited_sockets *inherited;
 	const char *rules_file;	  /* "": the tables that are built in */
 	int64_t compare_every_ms; /* periodic comparison; 0: off */
 	int64_t bytes_per_second; /* sent on each link; 0: as fast as it goes */

@@ -234,6 +234,7 @@ struct links {
 	struct link_events events;
 	char *listen;
 	char *proxy_protocol_from;
+	struct inherited_sockets *inherited;
 	size_t sites_max;
 	int64_t bytes_per_second;
 	struct port_traffic *port_traffic; /* NULL at a site */

@@ -87,6 +87,8 @@ struct links_config {
 	size_t hub_count;
 	/* Subnets of load balancers that may send the PROXY protocol to `listen`; NULL: none. */
 	const char *proxy_protocol_from;
+	/* Borrowed.  links_start() takes the socket for `listen`, if it is there.  NULL: none. */
+	struct inherited_sockets *inherited;
 	size_t sites_max;	  /* streams from edges at once; 0: LINK_SITES_DEFAULT */
 	int64_t bytes_per_second; /* sent, each link; 0: as fast as it goes */
 	bool is_metered;	  /* the connection to the hubs is; see metered.h */

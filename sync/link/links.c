@@ -51,6 +51,7 @@ static enum err copy(const struct links_config *config, struct links *links)
 {
 	links->loop = config->loop;
 	links->events = config->events;
+	links->inherited = config->inherited;
 	links->sites_max = config->sites_max ? config->sites_max : LINK_SITES_DEFAULT;
 	links->bytes_per_second = config->bytes_per_second;
 	links->dialer.backoff.is_metered = config->is_metered;

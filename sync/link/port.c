@@ -67,11 +67,12 @@ static bool is_busy(void *context)
 	return ((const struct links *)context)->port.unanswered >= LINK_UNANSWERED_MAX;
 }
 
-static enum err listen_on(struct links *links, const char *url)
+static enum err listen_on(struct links *links, const char *url, char problem[SERVER_PROBLEM_BYTES])
 {
 	const char *const urls[] = {url, NULL};
 	const struct server_config config = {
 		.client_urls = urls,
+		.inherited = links->inherited,
 		.tls = {.next_ssl = port_next_ssl, .next_ssl_context = links},
 		.methods = methods,
 		.method_count = sizeof(methods) / sizeof(*methods),
@@ -101,7 +102,6 @@ static enum err listen_on(struct links *links, const char *url)
 		.log_rejected = "rejected connection on the port for sites",
 		.log_serving = "serving sites",
 	};
-	char problem[SERVER_PROBLEM_BYTES];
 	enum err e = server_new(links->io.loop, &config, &links->port.server, problem);
 
 	return e ? e : server_listen(links->port.server, problem);
@@ -109,18 +109,16 @@ static enum err listen_on(struct links *links, const char *url)
 
 enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES])
 {
-	char url[LINK_ADDRESS_BYTES + 16];
+	char url[LINK_ADDRESS_BYTES + 16], cause[SERVER_PROBLEM_BYTES] = "";
 	enum err e;
 
 	if (!port_renew(links, problem))
 		return ERR_BAD_MEMBER_URLS;
 	snprintf(url, sizeof(url), "https://%s", links->listen);
-	e = listen_on(links, url);
+	e = listen_on(links, url, cause);
 	if (e) {
 		snprintf(problem, LINK_PROBLEM_BYTES,
-			 "cannot listen for sites on %.200s: the port is in use, or the address "
-			 "does not belong to this machine. Check sync-listen",
-			 links->listen);
+			 "cannot listen for sites (sync-listen): %.400s", cause);
 		return e;
 	}
 	links->port.number =

@@ -132,6 +132,7 @@ enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 		.loop = daemon->loop,
 		.listen = daemon->is_hub ? daemon->options.listen : NULL,
 		.proxy_protocol_from = daemon->options.proxy_protocol_from,
+		.inherited = daemon->options.inherited,
 		.hubs = hubs,
 		.hub_count = daemon->is_hub ? 0 : daemon->identity.hub_count,
 		.bytes_per_second = daemon->options.bytes_per_second,

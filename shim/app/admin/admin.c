@@ -177,6 +177,7 @@ static enum err listen_on(struct admin *admin, const struct tls_config *tls,
 	struct server_config config = {
 		.http_urls = admin->urls.urls,
 		.http_purpose = "serving the status page",
+		.inherited = &program->systemd.sockets,
 		.handler_context = admin,
 		.on_http = on_http,
 		.connections_max = ADMIN_CONNECTIONS_MAX,

@@ -137,14 +137,15 @@ static void warn_of_privileged(const struct preflight *preflight, const struct a
 {
 	uint64_t first =
 		small_file_number("/proc/sys/net/ipv4/ip_unprivileged_port_start", "", 1024);
-	char text[160];
+	char text[256];
 
 	if (!geteuid() || !address->port || address->port >= first)
 		return;
-	snprintf(text, sizeof(text),
-		 "port %u is privileged; the server needs CAP_NET_BIND_SERVICE or a socket unit"
-		 " to listen on it",
-		 address->port);
+	snprintf(
+		text, sizeof(text),
+		"port %u is privileged. With the installed service, add the address to kedge.socket"
+		" with ListenStream=. Any other server needs CAP_NET_BIND_SERVICE",
+		address->port);
 	config_report(preflight->config, address->option, FINDING_WARNING, text,
 		      preflight->findings);
 }

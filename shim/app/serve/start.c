@@ -69,6 +69,7 @@ static bool open_sync(struct program *program)
 		.database = database,
 		.listen = config->sync_listen,
 		.proxy_protocol_from = config->sync_proxy_protocol_from,
+		.inherited = &program->systemd.sockets,
 		.rules_file = config->sync_rules,
 		.compare_every_ms = config->sync_compare_ns / NS_PER_MS,
 		.bytes_per_second = config->sync_bandwidth_bytes,
@@ -308,6 +309,26 @@ static void open_admin(struct program *program)
 			  LOG_STRING("error", problem));
 }
 
+/* systemd would let connections to such a socket wait forever.  A hub in a pair takes its port for
+ * sites later, when it becomes the leader. */
+static void warn_of_unclaimed(const struct program *program)
+{
+	const struct inherited_sockets *sockets = &program->systemd.sockets;
+	const char *later = program->pair ? strrchr(program->config.sync_listen, ':') : NULL, *port;
+	char text[INHERITED_TEXT_BYTES];
+
+	for (size_t i = 0; i < sockets->count; i++) {
+		inherited_text(sockets->fds[i], text);
+		port = strrchr(text, ':');
+		if (!later || !port || strcmp(port, later) != 0)
+			log_warn("the socket unit listens on an address that is not a listen URL, "
+				 "so "
+				 "connections to it get no response; make ListenStream= match "
+				 "--listen-client-urls or --sync-listen",
+				 LOG_STRING("address", text));
+	}
+}
+
 /* For `systemctl status`. */
 static void describe_sync(void *context, struct buffer *out)
 {
@@ -354,6 +375,7 @@ bool serve_start(struct program *program)
 	start_vitals(program);
 	if (program->sync && sync_daemon_start(program->sync, program->problem))
 		return false;
+	warn_of_unclaimed(program);
 	e = open_compactor(program);
 	if (e)
 		return fail_with(program, err_text(e));
