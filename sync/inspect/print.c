@@ -16,7 +16,8 @@
 
 struct printing {
 	struct buffer *buffer;
-	bool dash; /* the next line begins an element */
+	bool dash;    /* the next line begins an element */
+	bool is_data; /* inside a stored value, whose member names have no special meaning */
 	bool ok;
 };
 
@@ -141,7 +142,8 @@ static bool is_table(const json_t *list)
 			return false;
 		json_object_foreach(row, name, value)
 		{
-			if (!is_plain(value) && !is_plain_list(value))
+			if (plain_acts(bytes_of_string(name)) ||
+			    (!is_plain(value) && !is_plain_list(value)))
 				return false;
 		}
 	}
@@ -312,6 +314,29 @@ static void put_text(struct printing *printing, const json_t *value, size_t inde
 	}
 }
 
+/* Each element is exactly one line. */
+static void put_lines(struct printing *printing, const json_t *lines, size_t indent)
+{
+	for (size_t i = 0; i < json_array_size(lines); i++) {
+		put_indent(printing, indent);
+		printing->ok =
+			printing->ok && put_plain(printing->buffer, json_array_get(lines, i));
+		put(printing, BYTES_LITERAL("\n"));
+	}
+}
+
+static bool is_prose(const struct printing *printing, const char *name, const json_t *value)
+{
+	return !printing->is_data && !strcmp(name, "text") &&
+	       (json_is_string(value) || json_is_array(value));
+}
+
+bool print_is_data(const char *member)
+{
+	return !strcmp(member, "value") || !strcmp(member, "object") ||
+	       !strcmp(member, "differences");
+}
+
 static void put_nested(struct printing *printing, json_t *value, size_t indent)
 {
 	if (json_is_object(value))
@@ -329,6 +354,7 @@ static bool is_short(const json_t *value)
 static void put_member(struct printing *printing, const char *name, json_t *value, size_t at[2])
 {
 	size_t indent = at[0], width = at[1];
+	bool was_data = printing->is_data;
 
 	put_indent(printing, indent);
 	printing->ok =
@@ -348,10 +374,12 @@ static void put_member(struct printing *printing, const char *name, json_t *valu
 		return;
 	}
 	put(printing, BYTES_LITERAL(":\n"));
+	printing->is_data = was_data || print_is_data(name);
 	put_nested(printing, value, indent + INDENT);
+	printing->is_data = was_data;
 }
 
-static size_t names_width(json_t *object)
+static size_t names_width(const struct printing *printing, json_t *object)
 {
 	const char *name;
 	json_t *value;
@@ -361,7 +389,7 @@ static size_t names_width(json_t *object)
 	{
 		size_t size = strlen(name);
 
-		if (is_short(value) && size > width && strcmp(name, "text") != 0)
+		if (is_short(value) && size > width && !is_prose(printing, name, value))
 			width = size;
 	}
 	return width;
@@ -370,7 +398,7 @@ static size_t names_width(json_t *object)
 /* Only the answer itself has no indent: a list that it begins with has no name in front. */
 static void put_object(struct printing *printing, json_t *object, size_t indent)
 {
-	size_t at[2] = {indent, names_width(object)};
+	size_t at[2] = {indent, names_width(printing, object)};
 	bool first = !indent;
 	const char *name;
 	json_t *value;
@@ -379,8 +407,8 @@ static void put_object(struct printing *printing, json_t *object, size_t indent)
 	{
 		bool bare = first && json_is_array(value);
 
-		if (json_is_string(value) && !strcmp(name, "text"))
-			put_text(printing, value, indent);
+		if (is_prose(printing, name, value))
+			(json_is_array(value) ? put_lines : put_text)(printing, value, indent);
 		else if (bare && !json_array_size(value))
 			printing->ok = printing->ok &&
 				       buffer_append_format(printing->buffer, "no %s\n", name);

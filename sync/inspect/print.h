@@ -11,4 +11,7 @@
 /* false: no memory. */
 bool print_text(json_t *answer, struct buffer *buffer);
 
+/* Whether a member of this name contains stored data, which is never interpreted or relabeled. */
+bool print_is_data(const char *member);
+
 #endif

@@ -158,6 +158,9 @@ struct bytes reply_key_text(const struct reply *reply, struct bytes key)
 
 	if (key.size <= registry.size || memcmp(key.data, registry.data, registry.size) != 0)
 		return key;
+	/* As an argument, the short form would be read as a flag or as a full key. */
+	if (key.data[registry.size] == '-' || key.data[registry.size] == '/')
+		return key;
 	return bytes_of(key.data + registry.size, key.size - registry.size);
 }
 

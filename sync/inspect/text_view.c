@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/text_view.h"
 
+#include "sync/inspect/print.h"
+
 #include <string.h>
 
 /* The functions here return a new reference, or NULL if memory runs out. */
@@ -90,7 +92,7 @@ static json_t *view_of_object(const struct text_view *view, json_t *object)
 
 static json_t *view_of(const struct text_view *view, const char *member, json_t *value)
 {
-	if (!strcmp(member, "value") || !strcmp(member, "object") || !strcmp(member, "differences"))
+	if (print_is_data(member))
 		return json_incref(value);
 	if (json_is_string(value))
 		return view_of_string(view, member, value);

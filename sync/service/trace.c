@@ -49,7 +49,8 @@ __attribute__((format(printf, 2, 3))) static void print_line(const struct trace 
 {
 	int64_t wall_ms = daemon_wall_ms();
 	time_t wall_s = (time_t)(wall_ms / 1000);
-	char line[LINE_BYTES];
+	char line[LINE_BYTES], text[LINE_BYTES];
+	struct bytes rest;
 	struct tm date;
 	va_list arguments;
 	size_t size;
@@ -58,9 +59,10 @@ __attribute__((format(printf, 2, 3))) static void print_line(const struct trace 
 	size = strftime(line, sizeof(line), "%H:%M:%S", &date);
 	size += (size_t)snprintf(line + size, sizeof(line) - size, ".%03d ", (int)(wall_ms % 1000));
 	va_start(arguments, format);
-	vsnprintf(line + size, sizeof(line) - size - 1, format, arguments);
+	vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
-	size = strlen(line);
+	rest = bytes_of_string(text);
+	size += plain_copy(line + size, sizeof(line) - size, PLAIN_TEXT, &rest);
 	line[size] = '\n';
 	trace->fn(trace->context, bytes_of(line, size + 1));
 }

@@ -20,6 +20,8 @@ def complaints(path):
     for found in ACTING.finditer(text):
         yield f"acts: {text[max(0, found.start() - 60):found.start() + 20]!r}"
         break
+    if re.search("^[^ \n]*[ \t]*z\u00fc", text.replace("\\nz", ""), re.M | re.I):  # the end of the name in text.sh
+        yield "a newline of the name begins a line"
     documents = {".json": [text], ".log": text.splitlines()}.get(path.suffix, [])
     for document in documents:
         try:

@@ -45,8 +45,15 @@ object() { # VALUE: with a nasty name inside, too
 import json, sys
 name = sys.argv[2].encode(errors="surrogateescape").decode("utf-8", "ignore")
 print(json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop", "uid": "u-1",
-    "creationTimestamp": "2026-01-01T00:00:00Z", "annotations": {name: name}}, "data": {name: sys.argv[1] + name}}))' "$1" "$nasty"
+    "creationTimestamp": "2026-01-01T00:00:00Z", "annotations": {name: name}}, "data": {name: sys.argv[1] + name},
+    "spec": {"text": sys.argv[1] + name, "rows": [{name: 1}], "short": {"text": 1}}}))' "$1" "$nasty"
 }
+"$kedge" trace --data-dir "$work/hub/data" >"$seen/trace.text" 2>&1 &
+echo $! >"$work/trace.wire.pid"
+is_traced() { put "$work/berlin" "/registry/${key}3" "$RANDOM" && grep -qa HACKED "$seen/trace.text"; }
+check "the trace shows the site's key" soon is_traced
+end_process "$work/trace.wire.pid" TERM
+put "$work/berlin" /registry/pods/shop/a "$(object site | jq '(.kind, .metadata.name, .status.phase) = .spec.text')"
 "$kedge" pause --data-dir "$work/hub/data" >/dev/null
 put "$work/hub" "/sites/berlin/registry/$key" "$(object hub)"
 put "$work/hub" "/sites/berlin/registry/${key}2" "$nasty"
@@ -73,6 +80,9 @@ for verb in "conflicts show" "conflicts show --full" "conflicts explain" "pendin
 		# shellcheck disable=SC2086
 		see_both "$verb" hub $verb "$name" --site berlin
 	done
+done
+for format in wide name json yaml custom-columns=A:.data,B:.spec.text; do
+	see "get -o $format" "$kedge" get configmaps,pods -A -o "$format" --endpoints "$(keys_endpoint "$work/hub")"
 done
 see_both "rules explain" "$kedge" rules explain "$key"
 see_both "site list" hub site list

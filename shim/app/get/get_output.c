@@ -210,7 +210,7 @@ static bool print_lines(struct get_output *output, const struct get_site *site)
 
 static bool write_name(struct get_output *output, const json_t *object)
 {
-	struct buffer *text = &output->text;
+	struct buffer *text = &output->text, *raw = &output->escaped;
 	const char *namespace = object_json_text(object, "metadata.namespace");
 	const char *name = object_json_text(object, "metadata.name");
 
@@ -218,7 +218,9 @@ static bool write_name(struct get_output *output, const json_t *object)
 	    (!plain_append(text, PLAIN_TEXT, bytes_of_string(namespace)) ||
 	     !write_text(text, "\t")))
 		return false;
-	return write_type(text, object) && plain_append(text, PLAIN_TEXT, bytes_of_string(name));
+	raw->size = 0;
+	return write_type(raw, object) && write_text(raw, name) &&
+	       plain_append(text, PLAIN_TEXT, buffer_bytes(raw));
 }
 
 bool get_output_add(struct get_output *output, const struct get_site *site, json_t *object)

@@ -163,9 +163,12 @@ static void put_problem(struct out *out, enum out_form form, json_t *problem)
 		return;
 	}
 	out_begin(out, NULL);
-	out_format(out, "text", "%s: %s%s%s%s%s%s\n%s", text_of(problem, "severity"), site,
+	out_begin_list(out, "text");
+	out_format(out, NULL, "%s: %s%s%s%s%s%s", text_of(problem, "severity"), site,
 		   site[0] ? ": " : "", text_of(problem, "says"), alert[0] ? " (" : "", alert,
-		   alert[0] ? ")" : "", text_of(problem, "do"));
+		   alert[0] ? ")" : "");
+	out_format(out, NULL, "%s", text_of(problem, "do"));
+	out_end(out);
 	out_end(out);
 }
 
