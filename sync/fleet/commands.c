@@ -242,10 +242,16 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 json_t *fleet_report_replaced(struct fleet_controller *controller, const char *name,
 			      char ret_message[FLEET_MESSAGE_BYTES])
 {
+	json_t *items;
+
 	ret_message[0] = 0;
 	controller->has_failed = false;
-	return unless_failed(controller, json_pack("{ss ss so}", "apiVersion", "v1", "kind", "List",
-						   "items", list_replaced(controller, name, true)));
+	items = unless_failed(controller, list_replaced(controller, name, true));
+	/* Copies outlast their Placement, but a misspelled name must not look like "no copies". */
+	if (items && (json_array_size(items) || load_slot(controller, name, ret_message)))
+		return json_pack("{ss ss so}", "apiVersion", "v1", "kind", "List", "items", items);
+	json_decref(items);
+	return NULL;
 }
 
 /* --- approvals -------------------------------------------------------------------------------- */

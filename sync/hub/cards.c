@@ -4,6 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "sync/daemon/peer_history.h"
+#include "sync/hub/etcd/published_rules.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/hub.h"
 #include "sync/slice.h"
@@ -262,8 +263,47 @@ static void write_next(struct sync_hub *hub)
 		write_reported(hub, NULL, now_ms);
 }
 
+/* A hub that has never had a rule file writes nothing. */
+static enum err make_rules(void *context, struct bytes old, struct buffer *value)
+{
+	const struct sync_hub *hub = context;
+	struct bytes file = buffer_bytes(&hub->daemon->rules_text);
+
+	value->size = 0;
+	if ((!old.size && !file.size) || bytes_equal(old, published_rules_value(file)))
+		return ERR_OK;
+	return buffer_append(value, published_rules_value(file)) ? ERR_OK
+								 : fault(ERR_NOMEM, "the rules");
+}
+
+static void rules_written(void *context, enum err e)
+{
+	struct sync_hub *hub = context;
+
+	if (e)
+		hub->cards.published_rules = NULL;
+}
+
+static void publish_rules(struct sync_hub *hub)
+{
+	const struct rules *rules = hub->daemon->rules[PROFILE_TWIN];
+	struct object_write *write = &hub->cards.rules_write;
+
+	if (hub->etcd->membership || write->is_busy || hub->cards.published_rules == rules)
+		return;
+	hub->cards.published_rules = rules;
+	write->loop = hub->daemon->loop;
+	write->store = hub->daemon->store;
+	write->key = BYTES_LITERAL(PUBLISHED_RULES_KEY);
+	write->make = make_rules;
+	write->done = rules_written;
+	write->context = hub;
+	object_write_start(write);
+}
+
 void cards_tick(struct sync_hub *hub)
 {
+	publish_rules(hub);
 	if (hub->cards.write.is_busy)
 		return;
 	hub->cards.is_reported = false; /* each round begins with the sites of this hub */
@@ -280,5 +320,6 @@ void cards_note_removal(struct sync_hub *hub, const char *name)
 void cards_fini(struct cards *cards)
 {
 	object_write_fini(&cards->write);
+	object_write_fini(&cards->rules_write);
 	json_decref(cards->removed);
 }

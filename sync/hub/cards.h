@@ -27,6 +27,8 @@ struct sync_hub;
 
 struct cards {
 	struct object_write write;
+	struct object_write rules_write; /* see sync/hub/etcd/published_rules.h */
+	const struct rules *published_rules;
 	bool is_amid; /* a round goes on at the site of `name` */
 	/* What is written now.  The site may be gone when it is done. */
 	char name[ENROL_NAME_BYTES_MAX + 1];

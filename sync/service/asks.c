@@ -4,6 +4,7 @@
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
 #include "sync/engine/heartbeat_delay.h"
+#include "sync/engine/peer_lag.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/text.h"
@@ -42,6 +43,14 @@ static struct daemon_site *find(struct sync_daemon *daemon, const char *name)
 	return name ? daemon_find_site(daemon, name) : NULL;
 }
 
+static bool is_shared(struct sync_daemon *daemon, const char *name)
+{
+	struct enrol_site site;
+
+	return daemon->hub && enrol_hub_find(daemon->hub, name, &site) &&
+	       site.profile == PROFILE_SHARED && site.state != SITE_REMOVED;
+}
+
 bool sync_daemon_explain_site(struct sync_daemon *daemon, const char *site,
 			      char problem[SYNC_PROBLEM_BYTES])
 {
@@ -67,11 +76,18 @@ struct inspect *sync_daemon_inspect(struct sync_daemon *daemon, const char *name
 {
 	bool is_named = name && (daemon->hub || strcmp(name, "hub") != 0); /* a site's one peer */
 	struct daemon_site *site = find(daemon, is_named ? name : NULL);
+	const char *warning;
+	struct peer_lag lag;
 
+	if (!site && is_named && is_shared(daemon, name))
+		site = daemon_find_site(daemon, ""); /* All shared sites have one engine. */
 	if (!site)
 		return NULL;
-	inspect_set_warning(site->site->inspect,
-			    site->is_hosted ? hub_peers_etcd_warning(etcd_of(daemon)) : NULL);
+	warning = site->is_hosted ? hub_peers_etcd_warning(etcd_of(daemon)) : NULL;
+	if (!warning && daemon->hub && is_named && site->space[0] &&
+	    !engine_peer_lag(site->site->engine, &lag))
+		warning = "this answer is incomplete: the site has not synced with the hub yet";
+	inspect_set_warning(site->site->inspect, warning);
 	return site->site->inspect;
 }
 

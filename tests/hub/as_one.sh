@@ -32,6 +32,13 @@ ask() { "$kedge" "${@:2}" --data-dir "$work/$1" --output json >"$work/answer" 2>
 answer_has() { jq -e "$1" "$work/answer" >/dev/null; }
 # answers NAME FILTER COMMAND...
 answers() { ask "$1" "${@:3}" && answer_has "$2"; }
+# is_partial NAME FILTER COMMAND... : both forms fail, and the JSON is still on standard output.
+is_partial() {
+	"$kedge" "${@:3}" --data-dir "$work/$1" >"$work/answer"
+	[ $? = 1 ] || return
+	"$kedge" "${@:3}" --data-dir "$work/$1" --output json >"$work/answer"
+	[ $? = 1 ] && answer_has ".complete == false and $2"
+}
 # refuses NAME STATUS TEXT COMMAND...
 refuses() {
 	ask "$1" "${@:4}"
@@ -82,7 +89,7 @@ for command in "conflicts list" "pending list" "pending approve --all" "diff --p
 done
 for command in "conflicts list" "pending list" peers; do
 	# shellcheck disable=SC2086
-	check "$command says that it is partial" answers $other ".complete == false and .\"other-hubs\"[0].hub == \"$name\"" $command
+	check "$command says that it is partial" is_partial $other ".\"other-hubs\"[0].hub == \"$name\"" $command
 	# shellcheck disable=SC2086
 	check "$command is complete where all joined sites are" answers $serving '.complete' $command
 done
@@ -146,7 +153,7 @@ fi
 
 for i in 0 1 2; do end_process "$work/m$i.pid" KILL; done
 check "without the etcd, status is not complete" soon answers $other '.complete == false' status
-check "without the etcd, a list is not complete" answers $other '.complete == false' pending list --site berlin
+check "without the etcd, a list is not complete" is_partial $other true pending list --site berlin
 check "without the etcd, a pause fails" refuses $other 1 "" pause --site berlin
 check "without the etcd, a removal warns that other hubs lack it" warns $other site remove oslo
 check "the failed pause is not in force" row $other berlin '.paused | not'

@@ -227,11 +227,39 @@ def check_health():
               {str(number): state for number, (_, state) in enumerate(cases) if state})
 
 
+def check_coverage():
+    def site(name, state="InSync", **status):
+        values = site_object(name, state)
+        values[f"/registry/kedge.dev/sites/{name}"]["status"].update(status)
+        return {**values, f"/sites/{name}/registry/kedge.dev/sites/{name}": {},
+                **definition(name, "kedge.dev", "sites", "Site", "Cluster", "si")}
+
+    store.put(site("invited", "Invited"))
+    check("an invitation does not fail a query of all sites", names("pods"), "berlin:plain")
+    store.put({**site("empty", "Away"), **site("narrow", namespaces="shop,team-*"), **pod("narrow", "p", "i"),
+               **site("gated", held=1), **pod("gated", "p", "i"),
+               "/sites.hub/rules": "profile: twin\nrules:\n- {key: pods/private, flow: never}\n"
+                                   "- {key: flowschemas, flow: up}\n"})
+    for line, expected in {
+        "pods": 1, "pods --allow-partial": "berlin:plain", "sites empty": "empty:empty",
+        "pods --sites invited,berlin": 1, "pods --sites empty --allow-partial": 1, "crds --sites empty": 1,
+        "pods -n shop --sites narrow": "narrow:p", "pods -n team-a --sites narrow": "", "nodes --sites narrow": "",
+        "pods -n other --sites narrow": 1, "svc -A --sites narrow": 1, "ns --sites narrow": 1,
+        "wd -n other --sites narrow,oslo": 1, "gd --sites narrow,rome": "rome:g",
+        "pods -n shop --sites gated": "gated:p", "secrets -A --sites gated": 1,
+        "leases --sites rome": 1, "leases -n kube-node-lease --sites rome": "", "flowschemas --sites rome": "",
+        "cm kube-root-ca.crt --ignore-not-found --sites rome": 1, "cm -A --sites rome": "",
+        "pods -n private --sites rome": 1, "pods -A --sites rome": 1, "pods --sites rome": "",
+    }.items():
+        check(line, names(line), expected)
+
+
 def check_paging():
     """The output exceeds a pipe's buffer, so the command waits in an early page while the test changes the store."""
     values, expected = {}, []
     for site in range(130):
         values.update(site_object(f"m{site:03}", many="yes"))
+        values.update(stored(f"m{site:03}", "minions", "Node", "n", namespace=None))
         for number in range({0: 700, 7: 0, 101: 40}.get(site, 1)):
             values.update(stored(f"m{site:03}", "configmaps", "ConfigMap", f"{number:03}", data={"a": "x" * 2000}))
             expected.append((f"m{site:03}", f"{number:03}"))
@@ -251,6 +279,7 @@ def check_paging():
             check("all pages have one revision", (command.returncode, found), (0, expected))
 
 
-for part in (check_selection, check_formats, check_secrets, check_encodings, check_health, check_paging):
+for part in (check_selection, check_formats, check_secrets, check_encodings, check_health, check_coverage,
+             check_paging):
     part()
 finish()

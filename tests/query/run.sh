@@ -21,23 +21,41 @@ queries() { # SERVER
 shows() { # STORE FILTER
 	"${bare[@]}" "$kedge" get configmaps -n shop --endpoints "127.0.0.1:${ports[$1]}" -o json | holds "$2"
 }
+exits() { # STATUS COMMAND...
+	"${bare[@]}" "$kedge" "${@:2}"
+	[ $? = "$1" ]
+}
+get_exits() { exits "$1" get "${@:3}" --endpoints "127.0.0.1:${ports[$2]}"; } # STATUS STORE WORD...
 
 single_begin
 serve plain --max-txn-ops 20
+check "a server without sync has no list of peers" exits 1 peers --data-dir "$work/plain"
 queries plain
 etcd_start stock "$etcd_bin"
 queries stock
 
 etcd_start etcd "$etcd_bin"
-hub_start own
-hub_start hosted --sync-etcd "127.0.0.1:${ports[etcd]}"
-site_start oslo own
-site_start rome hosted
+printf 'profile: twin\ngates:\n  secrets: never\n' >"$work/rules.yaml"
+rules=(--sync-rules "$work/rules.yaml")
+hub_start own "${rules[@]}"
+hub_start hosted "${rules[@]}" --sync-etcd "127.0.0.1:${ports[etcd]}"
+site_start oslo own "${rules[@]}"
+site_start rome hosted "${rules[@]}"
 for name in oslo rome; do
 	ctl "${ports[$name]}" put $prefix/a '{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"a","uid":"1"}}' >/dev/null
 done
 check "a hub shows its site's object" shows own '.site == "oslo" and .link == "InSync" and .object.metadata.name == "a"'
 check "so does a hub's etcd" shows etcd '.site == "rome" and .link == "InSync" and .object.metadata.name == "a"'
+check "the client port of a hub on etcd lists the sites" get_exits 0 hosted sites
+check "but a query of objects fails there" get_exits 1 hosted configmaps -n shop
+for store in own etcd; do
+	check "$store has no Pods" get_exits 0 $store pods -A
+	check "$store cannot show what the rule file excludes" get_exits 1 $store secrets -A
+done
+"$kedge" site add new --data-dir "$work/own" &>/dev/null
+"$kedge" site add common --profile shared --data-dir "$work/own" &>/dev/null
+check "conflicts of a site that has never synced are unknown" exits 1 conflicts list --site new --data-dir "$work/own"
+check "--site accepts a shared site" exits 0 conflicts list --site common --data-dir "$work/own"
 for name in oslo rome; do end_process "$work/$name.pid" KILL; done
 for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
 single_end

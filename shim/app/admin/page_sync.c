@@ -260,7 +260,7 @@ void page_put_conflicts(struct html *html, const json_t *status)
 		    " pending approval</small></h2>"
 		    "<div class=table>",
 		    open, held);
-	if (!json_array_size(conflicts))
+	if (!json_array_size(conflicts) && !open && !held)
 		html_raw(html, "<p class=none>No conflict or change needs a decision.</p>");
 	json_array_foreach(conflicts, i, conflict)
 	{

@@ -42,7 +42,7 @@ const struct command conflict_commands[] = {
 			       SWITCH("--all", "Include routine conflicts that need no attention."),
 			       LIMIT, FROM, SITE),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = query_server,
 	},
 	{
 		.name = "conflicts show",
@@ -155,7 +155,7 @@ const struct command conflict_commands[] = {
 			       FILTERS, LIMIT, FULL),
 		.traits = ASKS_SERVER | REPORTS,
 		.request = "diff peer",
-		.run = ask_server,
+		.run = query_server,
 	},
 	{
 		.name = "rules",

@@ -165,7 +165,7 @@ const struct command site_commands[] = {
 		.examples = "kedge peers",
 		.flags = FLAGS(IGNORED_SITE),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = query_server,
 	},
 	{
 		.name = "pause",

@@ -35,8 +35,9 @@ const struct command twin_commands[] = {
 			   "server. TYPE is a resource as kubectl names it, or a list with commas. "
 			   "TYPE/NAME also works, and the type sites lists the sites.\n"
 			   "The column LINK shows the state of each site and, unless the site is "
-			   "in sync, the age of its data. If an object cannot be decoded, the "
-			   "command names it, skips it, and exits with status 1.",
+			   "in sync, the age of its data. If an object cannot be decoded, or the "
+			   "twins lack some of the requested data, the command says so and exits "
+			   "with status 1.",
 		.examples = "kedge get pods -A --not-ready\n"
 			    "kedge get deployments -n shop --sites region=north -o json\n"
 			    "kedge get pods -A --field-selector "
@@ -64,6 +65,8 @@ const struct command twin_commands[] = {
 			SWITCH("--show-labels", "Add the labels to a table."),
 			SWITCH("--show-managed-fields", "Keep metadata.managedFields."),
 			SWITCH("--show-secrets", "Show the values of Secrets."),
+			SWITCH("--allow-partial",
+			       "Succeed even if the twins lack some of the requested data."),
 			SWITCH("--ignore-not-found",
 			       "Succeed even if no site has an object of the given name.")),
 		.traits = CONNECTS_TO_HUB | LIKE_KUBECTL,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/get/get.h"
 
+#include "shim/app/get/get_coverage.h"
 #include "shim/app/get/get_output.h"
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
@@ -10,7 +11,6 @@
 #include "sync/query/object_display.h"
 #include "sync/query/object_health.h"
 #include "sync/query/object_json.h"
-#include "sync/rules/rules.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -108,6 +108,8 @@ static bool take_value(void *context, size_t index, const struct kv *kv)
 	if (name && !has_name(kv->key, name))
 		return true;
 	query->was_found[query->target] = true;
+	if (!has_name(kv->key, SITE_DEFINITION))
+		query->sites.list[index].has_key = query->sites.list[index].has_data = true;
 	result = object_json_decode(kv->value, &options, &object);
 	if (result)
 		problem = object_json_problem(result);
@@ -165,30 +167,6 @@ static enum status read_targets(struct get_query *query, char *problem)
 }
 
 /* --- what the reader must know about the result ----------------------------------------------- */
-
-static void warn_of_local_resources(const struct get_query *query)
-{
-	const char *namespace = query->request.namespace;
-	struct rules *rules;
-	struct key_span span;
-
-	if (rules_builtin(PROFILE_TWIN, &rules))
-		return;
-	for (size_t i = 0; i < query->request.target_count; i++) {
-		const struct get_resource *resource = &query->resources.list[i];
-
-		if (!resource->stored[0] || (i && !strcmp(resource->plural, resource[-1].plural)))
-			continue;
-		key_span_format(&span, "/registry/%s/%s/any", resource->stored,
-				namespace ? namespace : "any");
-		if (rules_find(rules, bytes_of_string(span.key))->flow == FLOW_NEVER)
-			plain_line(stderr,
-				   "kedge: by default, sites keep their %s to themselves, so the "
-				   "twins may lack them.",
-				   resource->plural);
-	}
-	rules_free(rules);
-}
 
 static void warn_of_fields(const struct get_query *query)
 {
@@ -265,8 +243,9 @@ static int report_missing(const struct get_query *query)
 	return status;
 }
 
-static int report(const struct get_query *query)
+static int report(struct get_query *query)
 {
+	enum get_coverage coverage;
 	enum get_format format = query->request.format;
 	int status = report_missing(query);
 
@@ -274,7 +253,15 @@ static int report(const struct get_query *query)
 	    (format == GET_TABLE || format == GET_WIDE || format == GET_COLUMNS))
 		print_count(query);
 	warn_of_stale_sites(query);
-	warn_of_local_resources(query);
+	coverage =
+		get_coverage_report(&query->hub, &query->request, &query->resources, &query->sites);
+	if (coverage == COVERAGE_FAILED)
+		status = EXIT_FAILED;
+	if (coverage == COVERAGE_PARTIAL && !query->request.allows_partial) {
+		plain_line(stderr,
+			   "kedge: the result is incomplete. To accept that, add --allow-partial.");
+		status = EXIT_FAILED;
+	}
 	warn_of_fields(query);
 	if (query->skipped)
 		plain_line(stderr, "kedge: the result is incomplete: skipped %zu object%s.",

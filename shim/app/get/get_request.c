@@ -157,6 +157,7 @@ int get_request_init(struct get_request *request, const struct invocation *call)
 		.shows_secrets = invocation_has(call, "--show-secrets"),
 		.shows_managed_fields = invocation_has(call, "--show-managed-fields"),
 		.ignores_not_found = invocation_has(call, "--ignore-not-found"),
+		.allows_partial = invocation_has(call, "--allow-partial"),
 	};
 	if (invocation_has(call, "--all-namespaces"))
 		request->namespace = NULL;

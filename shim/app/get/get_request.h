@@ -36,6 +36,7 @@ struct get_request {
 	bool shows_secrets;
 	bool shows_managed_fields;
 	bool ignores_not_found;
+	bool allows_partial;
 };
 
 /* Returns an exit status; errors go to stderr. */

@@ -102,6 +102,8 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 		if (object_json_is(object, "status.state", card_states[state]))
 			site->state = state;
 	columns_read_time(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
+	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
+				 site->state == CARD_OBJECTS_TOO_LARGE;
 	/* A hub that runs without sync does not correct its Site objects. */
 	if (site->state == CARD_IN_SYNC && site->last_sync_s &&
 	    now_s - site->last_sync_s > STALE_OBJECT_S)
@@ -123,13 +125,20 @@ static bool add_reported_sites(struct site_search *search)
 	json_object_foreach(search->sites->states, name, text)
 	{
 		struct get_site *site = add_site(search, bytes_of_string(name));
+		const char *filter;
 		json_t *object;
+		bool ok;
 
 		if (!site)
 			return false;
 		object = load_member(search->sites->states, name);
 		read_status(site, object, search->now_s);
+		filter = object_json_text(object, "status.namespaces");
+		ok = !filter[0] ||
+		     !json_object_set_new(search->sites->filters, name, json_string(filter));
 		json_decref(object);
+		if (!ok)
+			return false;
 	}
 	return true;
 }
@@ -284,10 +293,11 @@ static int select_names(struct get_sites *sites, struct bytes names)
 		struct get_site *site = find_site(sites, name);
 
 		if (!site)
-			return verb_cannot(
-				"the hub has no twin of this name. Run `kedge get sites` "
-				"for a list, or select sites with LABEL=VALUE.",
-				"read the site \"%.*s\"", (int)name.size, (const char *)name.data);
+			return verb_cannot("the hub has no twin of this name; shared sites have "
+					   "none. Run `kedge get sites` "
+					   "for a list, or select sites with LABEL=VALUE.",
+					   "read the site \"%.*s\"", (int)name.size,
+					   (const char *)name.data);
 		site->is_selected = true;
 	}
 	return EXIT_OK;
@@ -329,6 +339,7 @@ int get_sites_find(struct get_sites *sites, struct hub_client *hub,
 
 	sites->states = json_object();
 	sites->metadata = json_object();
+	sites->filters = json_object();
 	if (site_states_read(hub->etcd, sites->states, problem) || !add_reported_sites(&search) ||
 	    read_gaps(&search, hub, problem) || ranges_read(hub->etcd, &labels, problem))
 		return verb_cannot(problem, "list the sites");
@@ -340,4 +351,5 @@ void get_sites_fini(struct get_sites *sites)
 	free(sites->list);
 	json_decref(sites->states);
 	json_decref(sites->metadata);
+	json_decref(sites->filters);
 }

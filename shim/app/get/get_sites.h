@@ -19,7 +19,10 @@ struct get_site {
 	enum card_state state;
 	int64_t last_sync_s; /* Unix time; 0: unknown */
 	bool is_selected;
-	bool has_match; /* The command has printed one of its objects. */
+	bool has_held_changes; /* The hub holds changes from the site. */
+	bool has_data;	       /* The twin is known to have an object that the hub did not write. */
+	bool has_key;	       /* The query has read such an object. */
+	bool has_match;	       /* The command has printed one of its objects. */
 };
 
 struct get_sites {
@@ -29,6 +32,7 @@ struct get_sites {
 	/* JSON texts by site name, which need a fraction of the memory of trees. */
 	json_t *states;	  /* the hub's Site objects */
 	json_t *metadata; /* of the fleet's Site objects */
+	json_t *filters;  /* the replicated namespaces of each site that has a filter */
 	/* Some Site objects could not be decoded, so the site selector may have missed sites. */
 	bool is_incomplete;
 };

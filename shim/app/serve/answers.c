@@ -134,20 +134,6 @@ static void status(struct asked *asked)
 	answer_out(asked, &out);
 }
 
-static void peers(struct asked *asked)
-{
-	struct out out;
-
-	out_init(&out);
-	if (asked->program->sync)
-		status_put_peers(asked->program->sync, &out);
-	if (asked->to.form == OUT_TEXT)
-		status_peers_to_text(&out);
-	answer_out(asked, &out);
-}
-
-/* --- pause, tokens ---------------------------------------------------------------------------- */
-
 static bool has_sync(struct asked *asked)
 {
 	char text[OFF_BYTES + 16] = "sync is ";
@@ -163,6 +149,21 @@ static bool has_sync(struct asked *asked)
 			     : text);
 	return false;
 }
+
+static void peers(struct asked *asked)
+{
+	struct out out;
+
+	if (!has_sync(asked))
+		return;
+	out_init(&out);
+	status_put_peers(asked->program->sync, &out);
+	if (asked->to.form == OUT_TEXT)
+		status_peers_to_text(&out);
+	answer_out(asked, &out);
+}
+
+/* --- pause, tokens ---------------------------------------------------------------------------- */
 
 /* In a split brain each member has its own setting, and that of the surviving leader counts. */
 static void say_paused(struct asked *asked, bool on)

@@ -72,13 +72,43 @@ int ask_server(const struct invocation *call)
 	return status;
 }
 
+/* The text form has the member `warning` instead of `complete`. */
+static bool is_incomplete(enum output_format format, struct bytes answer)
+{
+	json_t *json;
+	bool is_false;
+
+	if (format == OUTPUT_TEXT)
+		return answer.size &&
+		       memmem(answer.data, answer.size, "\nwarning: ", strlen("\nwarning: "));
+	json = json_loadb((const char *)answer.data, answer.size, JSON_ALLOW_NUL, NULL);
+	is_false = json_is_false(json_object_get(json, "complete"));
+	json_decref(json);
+	return is_false;
+}
+
+int query_server(const struct invocation *call)
+{
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	int status = send_request(call, collect, &answer);
+
+	status = print_answer(call, status, buffer_bytes(&answer));
+	if (!status && is_incomplete(call->format, buffer_bytes(&answer)))
+		status = EXIT_FAILED;
+	buffer_fini(&answer);
+	return status;
+}
+
 /* --- status ----------------------------------------------------------------------------------- */
 
 static int judge_status(struct bytes answer)
 {
 	json_t *status = json_loadb((const char *)answer.data, answer.size, JSON_ALLOW_NUL, NULL);
 	const json_t *verdict = json_object_get(status, "needs-operator");
-	int exit_status = json_is_false(verdict) ? EXIT_OK : EXIT_FAILED;
+	int exit_status =
+		json_is_false(verdict) && !json_is_false(json_object_get(status, "complete"))
+			? EXIT_OK
+			: EXIT_FAILED;
 
 	if (!verdict)
 		verb_cannot("the running server does not report its problems. " OLD_SERVER_REMEDY,

@@ -13,6 +13,8 @@
 
 /* Sends the request, the argument and the flags to the control socket, and prints the answer. */
 int ask_server(const struct invocation *call);
+/* The same, but the command fails after it has printed an incomplete answer. */
+int query_server(const struct invocation *call);
 int status_run(const struct invocation *call);
 int trace_run(const struct invocation *call);
 int pending_decide_run(const struct invocation *call);

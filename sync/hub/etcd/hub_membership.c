@@ -11,6 +11,7 @@
 #include "sync/etcd/txn.h"
 #include "sync/hub/etcd/compaction_watch.h"
 #include "sync/hub/etcd/etcd_preflight.h"
+#include "sync/hub/etcd/published_rules.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/wire.h"
 
@@ -51,6 +52,7 @@ struct hub_membership {
 	struct etcd_health health;
 	struct orphan_keys orphan_keys;
 	struct compaction_watch compaction;
+	struct published_rules rules;
 	bool is_suitable;
 	pthread_mutex_t lock; /* guards the following fields */
 	int64_t succeeded_ms;
@@ -331,6 +333,8 @@ static enum status poll_once(struct hub_membership *membership, unsigned number)
 		status = share_list(membership);
 	if (status == STATUS_OK)
 		status = renew_if_due(membership);
+	if (status == STATUS_OK)
+		published_rules_write(&membership->rules, membership->client, membership->lease);
 	if (status == STATUS_OK && membership->report_number != membership->stored_number)
 		status = put_live(membership, membership->lease);
 	if (status == STATUS_OK && (number % ORPHAN_POLLS == 0 || membership->searched))
@@ -369,6 +373,7 @@ enum err hub_membership_open(const struct mirrors_config *config, struct enrol_h
 	membership->report = BUFFER_INIT(HUB_PEERS_BYTES_MAX);
 	membership->reports = membership->incoming_reports = BUFFER_INIT(HUB_PEERS_ALL_BYTES_MAX);
 	membership->succeeded_ms = daemon_now_ms();
+	published_rules_init(&membership->rules);
 	pthread_mutex_init(&membership->lock, NULL);
 	pthread_mutex_init(&membership->client_lock, NULL);
 	membership->joins = (struct enrol_place){
@@ -401,6 +406,7 @@ void hub_membership_close(struct hub_membership *membership)
 	enrol_hub_keep_in(membership->hub, NULL, membership->problem);
 	pthread_mutex_destroy(&membership->client_lock);
 	pthread_mutex_destroy(&membership->lock);
+	published_rules_fini(&membership->rules);
 	buffer_fini(&membership->report);
 	buffer_fini(&membership->reports);
 	buffer_fini(&membership->incoming_reports);
@@ -457,8 +463,10 @@ enum err hub_membership_call(struct hub_membership *membership, hub_membership_c
 	return e;
 }
 
-void hub_membership_publish(struct hub_membership *membership, struct bytes text)
+void hub_membership_publish(struct hub_membership *membership, struct bytes text,
+			    struct bytes rule_file)
 {
+	published_rules_set(&membership->rules, rule_file);
 	pthread_mutex_lock(&membership->lock);
 	if (!bytes_equal(text, buffer_bytes(&membership->report))) {
 		membership->report.size = 0;

@@ -5,6 +5,7 @@
  *   /sites.hub/list       the list of sites, which each hub copies to DATA_DIR/sync/sites.txt
  *                         (list_value.h)
  *   /sites.hub/epoch      changes when the etcd was restored (restore_watch.h)
+ *   /sites.hub/rules      the rule file, for queries (published_rules.h)
  *   /sites.hub/live/HUB   has a lease; says that the hub is alive, and holds its report
  *                         (hub_peers.h)
  *
@@ -63,7 +64,8 @@ enum err hub_membership_call(struct hub_membership *membership, hub_membership_c
 			     void *context, char problem[STORE_PROBLEM_BYTES]);
 
 /* Sets the report that this hub publishes.  The text is copied. */
-void hub_membership_publish(struct hub_membership *membership, struct bytes text);
+void hub_membership_publish(struct hub_membership *membership, struct bytes text,
+			    struct bytes rule_file);
 /* Appends the name and the report of each other hub, both encoded by wire_put_bytes(). */
 bool hub_membership_reports(struct hub_membership *membership, struct buffer *out);
 

@@ -304,7 +304,8 @@ void hub_peers_publish(struct hub_etcd *etcd)
 	status_put_briefs(etcd->daemon, &out);
 	text = out.err ? NULL : encode(out.open[0]);
 	if (text)
-		hub_membership_publish(etcd->membership, bytes_of_string(text));
+		hub_membership_publish(etcd->membership, bytes_of_string(text),
+				       buffer_bytes(&etcd->daemon->rules_text));
 	free(text);
 	out_fini(&out);
 }
