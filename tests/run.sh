@@ -21,6 +21,7 @@ part health tests/unattended/health.py build/kedge
 part style tests/tidy/tidy.sh
 part commandline tests/commandline/run.sh
 part commands tests/commandline/commands.py
+part suggestions tests/commandline/suggestions.py
 part config tests/commandline/config.sh
 part config_agreement tests/commandline/agreement.py
 part http2 tests/commandline/http2.sh

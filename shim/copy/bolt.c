@@ -31,7 +31,7 @@ enum err bolt_damaged(const struct bolt *bolt, const char *what, char problem[ST
 {
 	return problem_say(problem, ERR_DAMAGED,
 			   "cannot read %s: the file is corrupt (%s). Copy it again, or take a "
-			   "new snapshot with `etcdctl snapshot save`",
+			   "new snapshot with `etcdctl snapshot save FILE`",
 			   bolt->path, what);
 }
 

@@ -109,7 +109,7 @@ static enum err row_count(struct etcd_snapshot *snapshot, const struct row *row,
 		return problem_say(problem, ERR_DAMAGED,
 				   "cannot read %s: revision %lld is missing, so the file is "
 				   "corrupt or was copied while etcd was running. Use `etcdctl "
-				   "snapshot save`, or stop etcd before you copy the file",
+				   "snapshot save FILE`, or stop etcd before you copy the file",
 				   bolt_path(snapshot->bolt), (long long)row_main(row->rev) - 1);
 	if (index_add(snapshot->index, row->key, &version))
 		return problem_say(problem, ERR_NOMEM, "out of memory");

@@ -24,7 +24,7 @@
 #define SQLITE_HEADER_BYTES 100
 #define SQLITE_MAGIC "SQLite format 3"
 
-#define MEND_SAVE "take a new snapshot with `kedge snapshot save`"
+#define MEND_SAVE "take a new snapshot with `kedge snapshot save FILE`"
 
 struct snapshot {
 	const char *path;

@@ -156,7 +156,8 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 		return problem_say(
 			problem, e,
 			"cannot load %s: the database is corrupt. Run `kedge check` for details, "
-			"then try `kedge repair`, or restore a snapshot into a new --data-dir",
+			"then try `kedge repair --from SNAPSHOT`, or restore a snapshot into a new "
+			"--data-dir",
 			store->db_path);
 	if (e)
 		return problem_say(problem, e, "cannot load %s: %s. See the log for details",

@@ -86,7 +86,8 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    free_mib(store));
 	else if (has_reached_quota(store))
 		say(obstacle, "quota",
-		    "run etcdctl compact and etcdctl defrag, or raise quota-backend-bytes; then "
+		    "run etcdctl compact REVISION and etcdctl defrag, or raise "
+		    "quota-backend-bytes; then "
 		    "run etcdctl alarm disarm",
 		    "the database has reached its quota of %lld MiB",
 		    (long long)(store->quota_bytes / MIB));
@@ -132,7 +133,7 @@ bool store_refuses(const struct store *store, struct store_obstacle *ret_obstacl
 		    "writes resume automatically",
 		    "the file system of %s is mounted read-only", store->data_dir);
 	else if (e == ERR_CORRUPT)
-		say(ret_obstacle, "damaged", "run kedge check, then kedge repair",
+		say(ret_obstacle, "damaged", "run kedge check, then kedge repair --from SNAPSHOT",
 		    "data corruption was detected");
 	else if (e)
 		say_no_space(store, ret_obstacle);

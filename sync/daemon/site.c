@@ -37,7 +37,7 @@ static void look_for_death(struct sync_site *site)
 	site->is_dead = true;
 	log_error(
 		"sync: sync with this site failed; clients and other sites are not affected. kedge"
-		" retries automatically, and `kedge resume` retries now",
+		" retries automatically, and `kedge resume --site NAME` retries now",
 		LOG_STRING("site", site->name), LOG_STRING("error", engine_why_dead(site->engine)));
 	if (!site->is_ready)
 		site->config.ready(site->config.context);

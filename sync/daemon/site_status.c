@@ -4,6 +4,7 @@
 #include "sync/daemon/internal.h"
 #include "sync/daemon/peer_history.h"
 #include "sync/engine/key_report.h"
+#include "sync/inspect/advice.h"
 
 #include <stdlib.h>
 
@@ -20,11 +21,11 @@ static const char *engine_state(struct daemon_site *site)
 	return engine_is_ready(site->site->engine) ? "ready" : "starting";
 }
 
-static void put_failure(struct out *out, const char *why)
+static void put_failure(struct out *out, const char *site, const char *why)
 {
 	if (why)
-		out_format(out, "failure",
-			   "%s. kedge retries automatically; `kedge resume` retries now", why);
+		out_format(out, "failure", "%s. %s", why,
+			   ADVICE("kedge retries automatically; `kedge resume` retries now", site));
 }
 
 static const char *conn_status(const struct peer_status *status, bool is_stalled)
@@ -187,7 +188,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 		out_format(out, "peer", "hub");
 	out_format(out, "site", "%s", site->site->name[0] ? site->site->name : "(all shared)");
 	out_format(out, "engine", "%s", engine_state(site));
-	put_failure(out, site->is_removed ? NULL : sync_site_failure(site->site));
+	put_failure(out, site->site->name, site->is_removed ? NULL : sync_site_failure(site->site));
 	if (conn)
 		put_conn(site->daemon, out, conn);
 	put_idle(out, site, conn != NULL);
@@ -203,7 +204,7 @@ static void put_missing(struct out *out, const struct missing_site *missing)
 	out_begin(out, NULL);
 	out_format(out, "site", "%s", missing->enrolled.name);
 	out_format(out, "engine", "failed");
-	put_failure(out, missing->why);
+	put_failure(out, missing->enrolled.name, missing->why);
 	out_format(out, "state", "not linked");
 	out_format(out, "status", "failed");
 	out_end(out);

@@ -37,7 +37,7 @@ enum err overflow_shed(struct merge *merge, struct bytes key, const struct polic
 			   merge, NOTICE_TOO_LARGE, key,
 			   BYTES_LITERAL("its conflicting versions exceed 15 MiB, so some of them"
 					 " were moved to the conflict journal. Sync continues."
-					 " Run `kedge conflicts show` for the key"));
+					 " Run `kedge conflicts show KEY`"));
 }
 
 struct bytes overflow_unseen(const struct entry *entry)

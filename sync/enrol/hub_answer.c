@@ -67,9 +67,9 @@ static enum err refuse_unknown(const struct asking *asking)
 			name, name);
 	return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
 			   "the hub does not know this key for site %s; another machine may have "
-			   "replaced this one. At the hub, run `kedge site add` with another name, "
+			   "replaced this one. At the hub, run `kedge site add NEW-NAME`, "
 			   "or `kedge site replace %s` to use this machine instead. Then run "
-			   "`kedge join --replace` here with the new token",
+			   "`kedge join --replace -` here with the new token",
 			   name, name);
 }
 
@@ -84,7 +84,7 @@ static enum err judge_known(const struct asking *asking, const struct enrol_site
 		return problem_say(
 			asking->problem, ERR_MEMBER_NOT_FOUND,
 			"site %s was removed from the hub at %s. To add it again, run `kedge site "
-			"add %s` at the hub, then `kedge join --replace` here with the new token",
+			"add %s` at the hub, then `kedge join --replace -` here with the new token",
 			site->name, when, site->name);
 	}
 	if (asking->now_s <= until_s)
@@ -93,7 +93,7 @@ static enum err judge_known(const struct asking *asking, const struct enrol_site
 	return problem_say(
 		asking->problem, ERR_MEMBER_NOT_FOUND,
 		"the certificate of site %s expired at %s, more than %d days ago. Run `kedge site "
-		"replace %s` at the hub, then `kedge join --replace` here with the new token",
+		"replace %s` at the hub, then `kedge join --replace -` here with the new token",
 		site->name, when, ENROL_READMIT_DAYS, site->name);
 }
 

@@ -375,22 +375,23 @@ static void say_no(const struct enrol_site *site, const char *name, char why[ENR
 	if (!site) {
 		problem_say(why, ERR_MEMBER_NOT_FOUND,
 			    "the hub has no site %.70s. Run `kedge site add %.70s` at the hub, "
-			    "then `kedge join --replace` at the site with the new token",
+			    "then `kedge join --replace -` at the site with the new token",
 			    name, name);
 	} else if (site->state == SITE_REMOVED) {
 		time_print(site->removed_s, when);
-		problem_say(why, ERR_MEMBER_NOT_FOUND,
-			    "site %s was removed from the hub at %s. To add it again, run `kedge "
-			    "site add %s` at the hub, then `kedge join --replace` at the site with "
-			    "the new token",
-			    site->name, when, site->name);
+		problem_say(
+			why, ERR_MEMBER_NOT_FOUND,
+			"site %s was removed from the hub at %s. To add it again, run `kedge "
+			"site add %s` at the hub, then `kedge join --replace -` at the site with "
+			"the new token",
+			site->name, when, site->name);
 	} else {
 		problem_say(why, ERR_MEMBER_NOT_FOUND,
 			    "this certificate is of an earlier site named %.63s; another machine "
 			    "now has that name. This server keeps running without sync, and `kedge "
 			    "diff` lists its changes that the hub does not have. To reconnect, run "
-			    "`kedge site add` with another name or `kedge site replace %.63s` at "
-			    "the hub, then `kedge join --replace` here with the new token",
+			    "`kedge site add NEW-NAME` or `kedge site replace %.63s` at "
+			    "the hub, then `kedge join --replace -` here with the new token",
 			    site->name, site->name);
 	}
 }

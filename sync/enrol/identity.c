@@ -132,7 +132,7 @@ enum err identity_load(const char *folder, struct identity_file *ret_identity,
 		e = problem_say(problem, ERR_DAMAGED,
 				"%.200s/" IDENTITY_FILE
 				" is corrupt. Restore it from a backup, or run `kedge join "
-				"--replace` with a new token",
+				"--replace -` with a new token",
 				folder);
 	secret_fini(&text);
 	if (e)

@@ -80,7 +80,7 @@ static enum err check_folder(const struct joining *joining)
 	if (identity.pair.key)
 		e = problem_say(joining->problem, ERR_PEER_URL_EXISTS,
 				"cannot join: %.200s already belongs to the site %s. To replace "
-				"that identity, run `kedge join --replace`",
+				"that identity, run `kedge join --replace -`",
 				joining->options->data_dir, identity.about.name);
 	identity_fini(&identity);
 	return e;
@@ -259,7 +259,7 @@ static enum err move_locked(const char *folder, const char *const *addresses, si
 	if (!e && !identity.pair.key)
 		e = problem_say(problem, ERR_MALFORMED,
 				"cannot change the hub's address: %.200s has not joined a hub. Run "
-				"`kedge join` with a token from `kedge site add`",
+				"`kedge join -` with a token from `kedge site add`",
 				folder);
 	about->hub_count = 0;
 	for (size_t i = 0; !e && i < count; i++) {

@@ -195,7 +195,7 @@ static enum err check_same(const struct enrol_identity *before, const struct enr
 	return problem_say(
 		problem, ERR_MALFORMED,
 		"the hub lists the site %s with a different cluster or profile. If the site was "
-		"added again at the hub, run `kedge join --replace` with the new token",
+		"added again at the hub, run `kedge join --replace -` with the new token",
 		before->name);
 }
 
@@ -224,7 +224,7 @@ static enum err put_in_force(struct enrol_self *self, struct bytes answer,
 	return e;
 }
 
-/* Under change.  What a `kedge join --replace` has written meanwhile stays. */
+/* Under change.  What a `kedge join --replace -` has written meanwhile stays. */
 static enum err take(struct enrol_self *self, struct bytes answer,
 		     char problem[ENROL_PROBLEM_BYTES])
 {

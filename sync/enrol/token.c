@@ -60,7 +60,7 @@ static enum err refuse(struct bytes text, char problem[ENROL_PROBLEM_BYTES])
 	if (memmem(text.data, text.size, "kedgepair1.", 11))
 		return problem_say(problem, ERR_MALFORMED,
 				   "this token is for the second member of a pair. Use it with "
-				   "`kedge pair join`");
+				   "`kedge pair join -`");
 	if (text.size > 7 && !memcmp(text.data, "kedge", 5) && isdigit(text.data[5]))
 		return problem_say(problem, ERR_MALFORMED,
 				   "the token has the format %.7s of a newer kedge. Install the "

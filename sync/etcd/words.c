@@ -5,15 +5,15 @@
 
 #define ENDED \
 	"the server closed the connection. It may require https://, or a client certificate" \
-	" (--cert and --key) that it trusts"
+	" (--cert and --key, or a hub's --sync-etcd-cert and --sync-etcd-key) that it trusts"
 
 #define UNTRUSTED \
-	"the server certificate is not trusted. Check that --cacert is the CA that signed it," \
+	"the server certificate is not trusted. Check that --cacert, or a hub's --sync-etcd-cacert, is the CA that signed it," \
 	" that it has not expired, that this machine's clock is correct, and that it is a" \
 	" server certificate (with at least 2048 bits for RSA)"
 
 #define WRONG_SIGNER \
-	"the server certificate is not signed by the CA that was tried. --cacert contains" \
+	"the server certificate is not signed by the CA that was tried. The CA file contains" \
 	" several CAs with the same name: pass only the one that signed it"
 
 #define NO_NAME "cannot resolve the host name. Check the address and DNS"
@@ -44,7 +44,7 @@ static const struct {
 	{"wrong version number", NO_TLS},
 	{"WRONG_VERSION_NUMBER", NO_TLS},
 	{"alert protocol version", NO_COMMON_TLS},
-	{"alert", "the server refused the client certificate. --cert must be signed by a CA that "
+	{"alert", "the server refused the client certificate. It must be signed by a CA that "
 		  "etcd trusts"},
 	{"Cannot check peer",
 	 "the server does not support HTTP/2. Check that this is etcd's client port"},

@@ -68,11 +68,13 @@ static json_t *report_placement(const struct tracked_placement *placement)
 		json_object_update_new(status, json_pack("{ss ss}", "phase", "Invalid", "message",
 							 placement->spec.problem));
 	else if (!object)
-		json_object_update_new(status,
-				       json_pack("{ss ss ss}", "phase", "Deleted", "revision",
-						 placement->rollout.current, "message",
-						 "The Placement was deleted. Sites keep its "
-						 "objects until you run kedge fleet remove"));
+		json_object_update_new(
+			status,
+			json_pack(
+				"{ss ss ss}", "phase", "Deleted", "revision",
+				placement->rollout.current, "message",
+				"The Placement was deleted. Sites keep its "
+				"objects until you run kedge fleet remove PLACEMENT --site NAME"));
 	return status;
 }
 

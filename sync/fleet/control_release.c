@@ -68,7 +68,8 @@ static const char *check_objects(struct fleet_controller *controller, struct wor
 		message_set(
 			message,
 			"The namespace %s was deleted, and the sites keep their objects. Create it "
-			"again, or delete the Placement and run kedge fleet remove",
+			"again, or delete the Placement and run kedge fleet remove PLACEMENT "
+			"--site NAME",
 			placement->name);
 		return "NamespaceDeleted";
 	}

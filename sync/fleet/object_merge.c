@@ -259,9 +259,9 @@ static struct merge_outcome update_or_replace(const struct merge_sides *sides, b
 		return outcome;
 	/* The UID of such a value is unknown, so each write creates the object again. */
 	if (!sides->twin.object.count && !may_replace && !request->may_recreate)
-		return block(
-			BYTES_LITERAL("is encrypted or unreadable at the site. To delete it "
-				      "with its data and create it again, run kedge fleet reset"));
+		return block(BYTES_LITERAL("is encrypted or unreadable at the site. To delete it "
+					   "with its data and create it again, run kedge fleet "
+					   "reset PLACEMENT --site NAME"));
 	field = refusal_at_site(sides, outcome.value);
 	if (!field)
 		return outcome;
@@ -271,11 +271,11 @@ static struct merge_outcome update_or_replace(const struct merge_sides *sides, b
 		return keep_local;
 	if (may_replace)
 		return recreate(sides);
-	return block(
-		workspace_format(sides->work,
-				 "has another %s at the site, which is immutable. To delete it "
-				 "with its data and create it again, run kedge fleet reset",
-				 field));
+	return block(workspace_format(
+		sides->work,
+		"has another %s at the site, which is immutable. To delete it "
+		"with its data and create it again, run kedge fleet reset PLACEMENT --site NAME",
+		field));
 }
 
 /* The site has an object that the applied revision does not have. */

@@ -27,7 +27,8 @@ bool site_check_version(const struct range_result *nodes, int fleet_minor,
 	message_set(
 		ret_message,
 		"The site's nodes run Kubernetes 1.%ld, which is older than the fleet apiserver's "
-		"1.%d. Upgrade the site, or run kedge fleet serve with --emulated-version 1.%ld",
+		"1.%d. Upgrade the site, or restart kedge fleet serve with --emulated-version "
+		"1.%ld",
 		newest, fleet_minor, newest);
 	return false;
 }
@@ -60,7 +61,8 @@ bool site_check_namespaces(const struct rules *rules, const char *namespaces,
 		message_set(
 			ret_message,
 			"The hub does not replicate the namespace %.*s to the site. Add it to the "
-			"site's list with kedge site set %s --namespaces. The list in effect is %s",
+			"site's list with kedge site set %s --namespaces LIST. The list in effect "
+			"is %s",
 			BYTES_ARGS(name), site, namespaces);
 	return passes;
 }

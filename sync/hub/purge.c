@@ -349,7 +349,7 @@ static const char *validate(struct sync_hub *hub, const struct purge_order *orde
 	if (order->is_dry_run)
 		return NULL;
 	if (is_enrolled(hub->daemon->hub, order->name))
-		return "the site is not removed. Run `kedge site remove` first";
+		return "the site is not removed. Run `kedge site remove NAME` first";
 	if (!enrol_hub_begin_purge(hub->daemon->hub, order->name))
 		return "another purge is under way. Run the command again when it has ended";
 	return NULL;

@@ -130,7 +130,7 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 
 	if (!e && !self)
 		e = daemon_say(problem, "cannot use the hub as the witness: this member has not"
-					" joined a hub. Run `kedge join` first");
+					" joined a hub. Run `kedge join -` first");
 	if (!e) {
 		enrol_self_identity(self, &identity);
 		e = enrol_self_credentials(self, &pem) &&

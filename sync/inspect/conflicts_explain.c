@@ -122,8 +122,9 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 	struct out *out = &reply->out;
 
 	out_begin_list(out, "changes");
-	out_format(out, NULL, "for this conflict only: kedge conflicts resolve %s --take %s",
-		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)), loser);
+	out_format(out, NULL, "for this conflict only: kedge conflicts resolve %s --take %s%s",
+		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)),
+		   reply_word(reply, PLAIN_WORD, bytes_of_string(loser)), reply_site_flag(reply));
 	if (may_be_owned(report, choices))
 		out_format(out, NULL,
 			   "for this object: set the annotation %s to cloud, site or lww (last "

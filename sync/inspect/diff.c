@@ -8,10 +8,6 @@
 #include "sync/engine/peer_lag.h"
 #include "sync/inspect/internal.h"
 
-#include <stdio.h>
-
-#define SITE_FLAG_BYTES (sizeof(" --site ") + ENROL_NAME_BYTES_MAX)
-
 struct comparing {
 	struct reply *reply;
 	struct peer_lag lag;
@@ -146,23 +142,9 @@ static void compare_there(struct comparing *comparing)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-/* Only a twin at a hub has a key prefix, which ends with the site's name. */
-static void site_flag(const struct reply *reply, char flag[SITE_FLAG_BYTES])
-{
-	struct bytes prefix = reply->inspect->reader.space->keys;
-	size_t at = prefix.size;
-
-	while (at && prefix.data[at - 1] != '/')
-		at--;
-	flag[0] = 0;
-	if (at < prefix.size)
-		snprintf(flag, SITE_FLAG_BYTES, " --site %.*s", (int)(prefix.size - at),
-			 (const char *)prefix.data + at);
-}
-
 static void put_peer(struct comparing *comparing)
 {
-	char flag[SITE_FLAG_BYTES];
+	const char *flag = reply_site_flag(comparing->reply);
 	struct reply *reply = comparing->reply;
 	const struct inspect_config *config = &reply->inspect->config;
 	int64_t even_ms = config->last_even ? config->last_even(config->context) : 0;
@@ -173,7 +155,6 @@ static void put_peer(struct comparing *comparing)
 	out_time(out, "last-even", even_ms);
 	if (comparing->lag.is_linked)
 		return;
-	site_flag(reply, flag);
 	out_format(out, "not-known",
 		   "changes that the peer made while disconnected are not listed. To review them "
 		   "before they apply here, run `kedge pause%s`, then `kedge resume --hold%s`",

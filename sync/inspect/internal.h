@@ -6,6 +6,7 @@
 #include "shim/base/plain.h"
 #include "sync/engine/decide.h"
 #include "sync/engine/key_report.h"
+#include "sync/inspect/advice.h"
 #include "sync/inspect/decode.h"
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/question.h"
@@ -65,6 +66,9 @@ struct bytes reply_key(struct reply *reply, const char *text);
 struct bytes reply_key_text(const struct reply *reply, struct bytes key);
 /* One word of a command that is proposed, in the arena. */
 const char *reply_word(struct reply *reply, enum plain_form form, struct bytes text);
+/* At a hub, the name of the site, and " --site NAME" for a suggested command; otherwise "". */
+const char *reply_twin(struct reply *reply);
+const char *reply_site_flag(struct reply *reply);
 /* A site's name, in the arena. */
 const char *reply_site(struct reply *reply, const struct site *site);
 const char *reply_actor(struct reply *reply, const struct actor *actor);

@@ -97,8 +97,9 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 		return true;
 	if (listing->told == listing->reply->question.limit) {
 		out_end(&listing->reply->out);
-		out_format(&listing->reply->out, "more", "kedge conflicts list --from 'closed:%s'",
-			   id);
+		out_format(&listing->reply->out, "more",
+			   "kedge conflicts list --from 'closed:%s'%s", id,
+			   reply_site_flag(listing->reply));
 		listing->is_full = true;
 		return false;
 	}

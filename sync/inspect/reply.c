@@ -17,6 +17,10 @@
 
 static enum err print(struct reply *reply, struct buffer *buffer)
 {
+	json_t *text = json_object_get(reply->out.open[0], "text");
+
+	if (json_is_string(text))
+		json_string_set(text, ADVICE(json_string_value(text), reply_twin(reply)));
 	buffer->size = 0;
 	if (reply->inspect->warning && !reply_failed(reply)) {
 		out_truth(&reply->out, "complete", false);
@@ -82,7 +86,7 @@ void reply_fail(struct reply *reply, const char *remedy, const char *format, ...
 	size = vasprintf(&text, format, args);
 	va_end(args);
 	reply->status = ANSWER_FAILED;
-	put_problem(reply, size < 0 ? "out of memory" : text, remedy);
+	put_problem(reply, size < 0 ? "out of memory" : text, ADVICE(remedy, reply_twin(reply)));
 	if (size >= 0)
 		free(text);
 }
@@ -208,7 +212,9 @@ bool reply_look(struct reply *reply, struct key_report *ret_report)
 	if (reply_failed(reply) || !reply_report(reply, key, &reply->arena, ret_report))
 		return false;
 	if (!ret_report->in_scope)
-		reply_fail(reply, "`kedge rules explain KEY` shows the rule",
+		reply_fail(reply,
+			   "`kedge rules explain KEY` shows the rule; add --file if the server has "
+			   "a rule file",
 			   "the key is not replicated between sites");
 	return !reply_failed(reply);
 }
@@ -228,6 +234,28 @@ void reply_no_key(struct reply *reply)
 }
 
 /* --- sites ------------------------------------------------------------------------------------ */
+
+/* Only a twin at a hub has a key prefix, which ends with the site's name. */
+const char *reply_twin(struct reply *reply)
+{
+	struct bytes prefix = reply->inspect->reader.space->keys;
+	size_t at = prefix.size;
+
+	while (at && prefix.data[at - 1] != '/')
+		at--;
+	if (at == prefix.size)
+		return "";
+	return reply_word(reply, PLAIN_WORD, bytes_of(prefix.data + at, prefix.size - at));
+}
+
+const char *reply_site_flag(struct reply *reply)
+{
+	char flag[sizeof(" --site ") + SITE_NAME_BYTES];
+	const char *name = reply_twin(reply);
+
+	snprintf(flag, sizeof(flag), " --site %s", name);
+	return name[0] ? reply_word(reply, PLAIN_TEXT, bytes_of_string(flag)) : "";
+}
 
 const char *reply_site(struct reply *reply, const struct site *site)
 {

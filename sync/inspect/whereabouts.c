@@ -39,6 +39,20 @@ static const struct choice *find_overruled(const struct choices *choices, const 
 	return NULL;
 }
 
+/* The site's name selects it at a hub, and is harmless at the site itself. */
+static void suggest_approval(struct reply *reply, struct bytes key)
+{
+	const struct actor self = engine_self(reply->inspect->config.engine);
+	const char *site = reply_twin(reply)[0] ? reply_twin(reply) : reply_actor(reply, &self);
+	const char *word = reply_word(reply, PLAIN_WORD, reply_key_text(reply, key));
+
+	out_format(
+		&reply->out, "text",
+		"Run `kedge pending diff %s --site %s` and `kedge pending approve %s --site %s` on "
+		"the peer.",
+		word, site, word, site);
+}
+
 static void say_gated(struct reply *reply, const struct peer_lag *lag, struct bytes key)
 {
 	enum gated_state state;
@@ -64,9 +78,7 @@ static void say_gated(struct reply *reply, const struct peer_lag *lag, struct by
 		  state == GATED_ASKED ? BYTES_LITERAL("delivered") : BYTES_LITERAL("held there"));
 	out_bytes(&reply->out, "because", why);
 	if (state == GATED_TOLD)
-		out_bytes(&reply->out, "text",
-			  BYTES_LITERAL("Run `kedge pending diff` and `kedge pending approve` on "
-					"the peer."));
+		suggest_approval(reply, key);
 }
 
 /* Whether this site's values are the ones that are shown; else the answer says which are. */
@@ -99,8 +111,8 @@ static void say_not_delivered(struct reply *reply, const struct peer_lag *lag, b
 	const char *why = "the peer is disconnected";
 
 	if (!is_taken)
-		why = "the hub does not replicate this namespace. Change that with `kedge site "
-		      "set` on the hub";
+		why = "the hub does not replicate this namespace. Change that with `kedge site set "
+		      "NAME --namespaces LIST` on the hub";
 	else if (lag->is_linked)
 		why = "the peer has not acknowledged it yet";
 	reply->status = ANSWER_NOT_YET;

@@ -55,7 +55,7 @@ void callee_open(struct call *call)
 	} else if (!certificate || !peer_of_certificate(certificate, &peer)) {
 		refuse(call, &links->counters.refused_unauthenticated, STATUS_UNAUTHENTICATED,
 		       "the connection needs a client certificate from this hub's CA, with a "
-		       "common name. Run `kedge join` at the site first");
+		       "common name. Run `kedge join -` at the site first");
 	} else if (protocol != LINK_PROTOCOL) {
 		protocol_problem(protocol, why);
 		refuse(call, &links->counters.refused_protocol, STATUS_FAILED_PRECONDITION, why);

@@ -133,6 +133,12 @@ mine() { # COMMAND: in the shell of who copies it
 }
 mkdir -p "$work/bin"
 ln -s "$kedge" "$work/bin/kedge"
+site_invite other
+at_hub=$(curl -s -m 10 "$page/status.json" | jq -r 'first(.conflicts[].explained.changes[0] | values) | sub(".*?: "; "")')
+two_sites() { hub status --output json | jq -e '.sites[1]' >/dev/null; }
+soon two_sites
+check "the status page's command works at a hub with several sites" \
+	says '"taken"' mine "$at_hub --dry-run --output json --data-dir '$work/hub/data'"
 resolve=$(sed -n 's/.*for this conflict only: //p' "$work/explained")
 check "the command that ends a conflict can be copied" says '"taken"' mine "$resolve --output json"
 more=$(site conflicts list --limit 1 --output json | jq -r .more)

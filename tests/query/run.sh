@@ -26,10 +26,18 @@ exits() { # STATUS COMMAND...
 	[ $? = "$1" ]
 }
 get_exits() { exits "$1" get "${@:3}" --endpoints "127.0.0.1:${ports[$2]}"; } # STATUS STORE WORD...
+add_warns() { [ "$("$kedge" site add new --address 127.0.0.1:1 --data-dir "$work/$1" 2>&1 | grep -c 'not a hub')" = "$2" ]; }
+# follows HUB COMMAND...: runs the first command that the answer suggests.
+follows() {
+	local words
+	read -ra words < <("$kedge" "${@:2}" --data-dir "$work/$1" 2>&1 | grep -oP '(`|: )kedge \K[^`]*')
+	[[ ${words[*]} == *--site* ]] && "$kedge" "${words[@]}" --data-dir "$work/$1"
+}
 
 single_begin
 serve plain --max-txn-ops 20
 check "a server without sync has no list of peers" exits 1 peers --data-dir "$work/plain"
+check "site add warns on a server that is not a hub" add_warns plain 1
 queries plain
 etcd_start stock "$etcd_bin"
 queries stock
@@ -52,10 +60,16 @@ for store in own etcd; do
 	check "$store has no Pods" get_exits 0 $store pods -A
 	check "$store cannot show what the rule file excludes" get_exits 1 $store secrets -A
 done
-"$kedge" site add new --data-dir "$work/own" &>/dev/null
+for hub in own hosted; do check "site add does not warn at the hub $hub" add_warns $hub 0; done
+for pair in own:oslo hosted:rome; do
+	hub=${pair%:*} name=${pair#*:}
+	check "the advice of an error works at $hub" follows "$hub" conflicts show configmaps/shop/none --site "$name"
+done
 "$kedge" site add common --profile shared --data-dir "$work/own" &>/dev/null
 check "conflicts of a site that has never synced are unknown" exits 1 conflicts list --site new --data-dir "$work/own"
 check "--site accepts a shared site" exits 0 conflicts list --site common --data-dir "$work/own"
 for name in oslo rome; do end_process "$work/$name.pid" KILL; done
 for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
+check "the advice of pause works with several sites" follows own pause --site oslo
+check "also on etcd" follows hosted pause --site rome
 single_end

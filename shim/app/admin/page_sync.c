@@ -150,7 +150,7 @@ void page_put_sites(struct html *html, const json_t *status)
 	if (!json_array_size(sites)) {
 		html_raw(html,
 			 "<p class=none>There are no sites yet. To invite one, run <code>kedge"
-			 " site add NAME</code>.</p></div>");
+			 " site add NAME --address HOST:PORT</code>.</p></div>");
 		return;
 	}
 	html_raw(html, "<table id=sites><thead><tr><th scope=col>Name<th scope=col>State"

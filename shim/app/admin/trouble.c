@@ -2,6 +2,7 @@
 #include "shim/app/admin/trouble.h"
 
 #include "shim/base/plural.h"
+#include "sync/inspect/advice.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -55,14 +56,15 @@ static int64_t percent(int64_t part, int64_t whole)
 
 static void put_space(struct out *out, const struct health *health)
 {
-	static const struct trouble_kind full = {"KedgeDatabaseFull", "critical",
-						 "If the disk is full, free space on it; writes "
-						 "then resume automatically. If the database has"
-						 " reached its quota, run `etcdctl compact`, "
-						 "`etcdctl defrag` and `etcdctl alarm disarm`."};
+	static const struct trouble_kind full = {
+		"KedgeDatabaseFull", "critical",
+		"If the disk is full, free space on it; writes "
+		"then resume automatically. If the database has"
+		" reached its quota, run `etcdctl compact REVISION`, "
+		"`etcdctl defrag` and `etcdctl alarm disarm`."};
 	static const struct trouble_kind almost = {
 		"KedgeDatabaseAlmostFull", "warning",
-		"Find out which keys grow. Then run `etcdctl compact` "
+		"Find out which keys grow. Then run `etcdctl compact REVISION` "
 		"and `etcdctl defrag`, or raise"
 		" `--quota-backend-bytes`."};
 	static const struct trouble_kind disk = {
@@ -124,7 +126,8 @@ void trouble_put(struct out *out, const struct health *health, int64_t now_s)
 	static const struct trouble_kind damaged = {
 		"KedgeDataDamaged", "critical",
 		"A member of a pair repairs itself; `kedge pair status` shows the progress. "
-		"Otherwise, run `kedge check` to see what is corrupt. Then run `kedge repair`, or "
+		"Otherwise, run `kedge check` to see what is corrupt. Then run `kedge repair "
+		"--from SNAPSHOT`, or "
 		"restore a backup."};
 	static const struct trouble_kind slow = {
 		"KedgeDiskSlow", "warning",
@@ -190,13 +193,32 @@ static bool is_in_open_list(const struct out *out, const char *alert)
 	return false;
 }
 
+/* Rewrites the remedies from the index `first` on, for a reader who is not at that site. */
+static void address_remedies(struct out *out, size_t first, const char *place, const char *site)
+{
+	const json_t *troubles = out->open[out->depth - 1];
+
+	for (size_t i = first; !out->err && i < json_array_size(troubles); i++) {
+		json_t *trouble = json_array_get(troubles, i);
+		const char *remedy = json_string_value(json_object_get(trouble, "do"));
+
+		json_object_set_new(trouble, "do",
+				    json_sprintf("%s%s", place, ADVICE(remedy, site)));
+	}
+}
+
 void trouble_put_site(struct out *out, const struct fleet_site *site, int64_t now_s)
 {
+	size_t first = json_array_size(out->open[out->depth - 1]);
+	const char *name = site->enrolled.name;
 	struct listed_problem problem;
 
 	trouble_put_link(out, site, now_s);
+	address_remedies(out, first, "", name);
+	first = json_array_size(out->open[out->depth - 1]);
 	if (site->told_ms)
 		trouble_put(out, &site->health, now_s);
+	address_remedies(out, first, strcmp(name, "hub") ? "At the site: " : "At the hub: ", NULL);
 	for (size_t at = 0; !out->err && problem_list_next(&site->problems, &at, &problem);) {
 		const struct trouble_kind kind = {problem.name, problem_severity(&problem),
 						  "Follow the runbook of this alert. `kedge "
@@ -265,7 +287,7 @@ static void put_refusal(struct out *out, const char *refusal)
 		 (int)(end ? (size_t)(end - refusal) : strlen(refusal)), refusal);
 	put_condition(out, "refused", says,
 		      end ? end + 1 + strspn(end + 1, " ")
-			  : "Get a new token at the hub, then run `kedge join --replace` here.");
+			  : "Get a new token at the hub, then run `kedge join --replace -` here.");
 }
 
 void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t now_s)
@@ -276,8 +298,8 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 		" serving, and they sync when they reconnect."};
 	static const struct trouble_kind deletes = {
 		"KedgeBreakerOpen", "critical",
-		"Run `kedge pending list`, then `kedge pending approve` or `kedge pending"
-		" reject`."};
+		"Run `kedge pending list`, then `kedge pending approve --all` or `kedge pending "
+		"reject --all`."};
 	static const struct trouble_kind behind = {
 		"KedgeLagGrowing", "warning",
 		"Check the bandwidth of the network, and the CPU and disk of the hub and the"

@@ -47,7 +47,7 @@ static void check_settings(struct doctor *doctor, struct rules *rules)
 		findings_say(doctor->findings, FINDING_WARNING, "k3s-bootstrap",
 			     "Set `k3s-bootstrap: backup` " IN_RULE_FILE,
 			     "if this site runs k3s, the hub has no backup of its keys, so `kedge "
-			     "site replace` cannot restore the cluster");
+			     "site replace NAME` cannot restore the cluster");
 }
 
 void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity)

@@ -69,10 +69,9 @@ static void check_embedded_etcd(struct doctor *doctor, const struct k3s_server *
 	/* A hub may run next to a cluster that it does not store. */
 	if (!k3s_embedded_etcd(k3s, dir) || (!has_endpoint && doctor->config->sync_listen[0]))
 		return;
-	remedy = findings_command(
-		"to switch to kedge, stop the server, import its current data with "
-		"kedge import, and then run: mv ",
-		dir, " /root/old-etcd");
+	remedy = findings_command("to switch to kedge, stop the server, import its current data "
+				  "with kedge import FILE --data-dir DIR, and then run: mv ",
+				  dir, " /root/old-etcd");
 	findings_say(doctor->findings, has_endpoint ? FINDING_WRONG : FINDING_WARNING, SUBJECT,
 		     remedy,
 		     "%s uses its embedded etcd and ignores datastore-endpoint while %s exists",

@@ -106,8 +106,9 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 	else if (alarms) /* an older server */
 		findings_say(doctor->findings, FINDING_WRONG, "server",
 			     !strcmp(alarms, "CORRUPT")
-				     ? "run kedge check, then kedge repair"
-				     : "free some disk space, then run etcdctl compact, etcdctl "
+				     ? "run kedge check, then kedge repair --from SNAPSHOT"
+				     : "free some disk space, then run etcdctl compact REVISION, "
+				       "etcdctl "
 				       "defrag and etcdctl alarm disarm",
 			     "the %s alarm is raised, so writes are refused", alarms);
 	else if (json_is_false(json_object_get(json_object_get(status, "pair-status"), "serves")))

@@ -133,7 +133,7 @@ static void look_at_certificate(struct doctor *doctor, const struct enrol_identi
 		findings_say(doctor->findings, FINDING_WARNING, "site",
 			     "Check this machine's clock. kedge renews the certificate when it "
 			     "reaches the hub, for up to a year after expiry. After that, run "
-			     "`kedge join --replace`",
+			     "`kedge join --replace -`",
 			     "the certificate of site %s expired %s ago", identity->name,
 			     COUNTED(-days, "day"));
 	else
@@ -229,7 +229,8 @@ void doctor_sites(struct doctor *doctor)
 		return; /* Another check reports this, or the directory does not exist yet. */
 	if (enrol_self_open(config->data_dir, &self, problem))
 		findings_say(doctor->findings, FINDING_WRONG, "site",
-			     "Run `kedge site replace` at the hub, then `kedge join --replace` at "
+			     "Run `kedge site replace NAME` at the hub, then `kedge join --replace "
+			     "-` at "
 			     "this site",
 			     "%s", problem);
 	else if (self)

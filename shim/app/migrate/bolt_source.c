@@ -163,11 +163,12 @@ static enum err check_gap(struct bolt_source *self, char *problem)
 {
 	if (self->gap_end - 1 <= self->compacted)
 		return ERR_OK;
-	return problem_say(problem, ERR_DAMAGED,
-			   "cannot import %s: revision %lld is missing, so the file is corrupt "
-			   "or was copied while etcd was running. Use `etcdctl snapshot save`, "
-			   "or stop etcd before you copy the file",
-			   self->source.name, (long long)(self->gap_end - 1));
+	return problem_say(
+		problem, ERR_DAMAGED,
+		"cannot import %s: revision %lld is missing, so the file is corrupt "
+		"or was copied while etcd was running. Use `etcdctl snapshot save FILE`, "
+		"or stop etcd before you copy the file",
+		self->source.name, (long long)(self->gap_end - 1));
 }
 
 /* An etcd acknowledges what most members have: one of them may lack it. */
@@ -182,7 +183,8 @@ static enum err remark(struct bolt_source *self, char *problem)
 		source_remark(
 			&self->source, EXTENT_UNSURE,
 			"The source is one of %lld etcd members, and the others may have writes "
-			"that it never received. To get all writes, run `etcdctl snapshot save` on "
+			"that it never received. To get all writes, run `etcdctl snapshot save "
+			"FILE` on "
 			"the member with the highest revision (see `etcdctl endpoint status`).",
 			(long long)self->members);
 	return ERR_OK;
@@ -199,7 +201,7 @@ static enum err read_first(struct bolt_source *self, char *problem)
 		e = problem_say(
 			problem, ERR_STORAGE,
 			"cannot import %s: it contains no keys, so it is not an etcd database or "
-			"was copied while etcd was running. Use `etcdctl snapshot save`",
+			"was copied while etcd was running. Use `etcdctl snapshot save FILE`",
 			source->name);
 	if (!e)
 		e = check_gap(self, problem);

@@ -95,7 +95,8 @@ static const char *check_words(const struct set_words *sorted, bool replaces)
 	const char *witness = sorted->witness;
 
 	if (replaces && (witness || sorted->token))
-		return "`kedge pair replace` does not change the witness. Use `kedge pair set`";
+		return "`kedge pair replace` does not change the witness. Use `kedge pair set "
+		       "--witness HOST:PORT`";
 	if (!replaces && !witness && !sorted->addresses)
 		return "`kedge pair set` requires --witness or --address";
 	if (sorted->addresses && !sorted->addresses[0])

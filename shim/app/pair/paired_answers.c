@@ -220,8 +220,9 @@ void paired_answer(struct program *program, const struct answer_to *to, char **w
 		answer_error(to, EXIT_USAGE, "unknown pair command. Run `kedge help pair`");
 	} else if (!program->pair) {
 		answer_error(to, EXIT_FAILED,
-			     "this server is not a member of a pair. Run `kedge pair create` or"
-			     " `kedge pair join`, then restart the server");
+			     "this server is not a member of a pair. Run `kedge pair create "
+			     "--address IP:PORT` or"
+			     " `kedge pair join -`, then restart the server");
 	} else if (command->reconfigures) {
 		pair_set_answer(program, to, words, word_count);
 	} else if ((unknown = read_flags(command, words, word_count, &request))) {

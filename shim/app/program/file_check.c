@@ -134,8 +134,8 @@ static const struct file_rule rules[] = {
 	{.name = "sync/site.pem",
 	 .is_valid = has_key_and_certificate,
 	 .implied_by = "sync/run",
-	 .if_missing = RESTORE
-	 "Without a backup, run `kedge site replace` at the hub, and `kedge join --replace` here."},
+	 .if_missing = RESTORE "Without a backup, run `kedge site replace NAME` at the hub, and "
+			       "`kedge join --replace -` here."},
 	{.name = "sync/ca.pem",
 	 .is_valid = has_key_and_certificate,
 	 .if_missing = RESTORE "Without it, every site must join again."},

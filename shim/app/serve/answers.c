@@ -15,6 +15,7 @@
 #include "shim/base/version.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/join.h"
+#include "sync/inspect/advice.h"
 #include "sync/inspect/inspect.h"
 #include "sync/inspect/out.h"
 #include "sync/service/asks.h"
@@ -178,7 +179,7 @@ static void say_paused(struct asked *asked, bool on)
 			 ? " This pair may be in a split brain. Run the command on the other member"
 			   " too, or the change may be lost."
 			 : "");
-	answer_say(&asked->to, "text", text);
+	answer_say(&asked->to, "text", ADVICE(text, asked->site));
 }
 
 /* A hub on an etcd answers when the etcd has the decision. */

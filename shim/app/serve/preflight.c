@@ -74,7 +74,8 @@ static bool check_data_dir(const struct preflight *preflight)
 	if (has_data(config->data_dir, "member/snap/db"))
 		preflight_refuse(preflight, CONFIG_data_dir,
 				 "%.400s contains etcd data, which kedge cannot use directly; "
-				 "choose another directory and copy the data with `kedge import`",
+				 "choose another directory and copy the data with `kedge import "
+				 "FILE --data-dir DIR`",
 				 config->data_dir);
 	else if (!has_data(config->data_dir, STORE_DB_NAME) &&
 		 members_refuse(config, why, sizeof(why)))

@@ -162,7 +162,7 @@ static int stopped_by_fault(enum err e)
 {
 	if (e == ERR_DAMAGED) {
 		log_error("stopped because the data is corrupt. Run `kedge check` and then `kedge "
-			  "repair`, or restore a snapshot into a new --data-dir",
+			  "repair --from SNAPSHOT`, or restore a snapshot into a new --data-dir",
 			  LOG_STRING("error", err_text(e)));
 		return EXIT_DAMAGED;
 	}

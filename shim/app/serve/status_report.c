@@ -4,6 +4,7 @@
 #include "shim/app/admin/status.h"
 #include "shim/app/admin/trouble.h"
 #include "shim/base/clock.h"
+#include "sync/inspect/advice.h"
 #include "sync/service/status.h"
 
 #include <string.h>
@@ -66,10 +67,10 @@ static void add_row_faults(struct out *page, json_t *problems, const json_t *row
 		if (!value[0] || (known->value && strcmp(value, known->value) != 0) ||
 		    is_listed(problems, known->alert, site))
 			continue;
-		if (json_array_append_new(problems, json_pack("{ss ss ss ss ss}", "alert",
-							      known->alert, "severity",
-							      known->severity, "says", known->says,
-							      "do", known->remedy, "site", site)))
+		if (json_array_append_new(
+			    problems, json_pack("{ss ss ss ss ss}", "alert", known->alert,
+						"severity", known->severity, "says", known->says,
+						"do", ADVICE(known->remedy, site), "site", site)))
 			page->err = fault(ERR_NOMEM, "the list of problems");
 	}
 }

@@ -28,8 +28,8 @@ static const char pair_steps[] =
 	"     runs without its peer, then stop the leader.\n"
 	"  2. Run `kedge pair leave` on both members.  The leader keeps its data.\n"
 	"  3. Run this command on the former leader.\n"
-	"  4. Run `kedge pair create` there and `kedge pair join` on the other member, then\n"
-	"     start both.\n";
+	"  4. Run `kedge pair create --address IP:PORT` there and `kedge pair join -`\n"
+	"     on the other member, then start both.\n";
 
 /* --- the password ----------------------------------------------------------------------------- */
 

@@ -81,7 +81,7 @@ int check_run(const struct invocation *call)
 	if (e == ERR_DAMAGED)
 		plain_line(stderr,
 			   "kedge: the data in %s is corrupt (findings: %lld). If only rows of the"
-			   " log are affected, `kedge repair` can replace them from a snapshot."
+			   " log are affected, `kedge repair --from SNAPSHOT` can replace them."
 			   " Otherwise, restore a snapshot into a new --data-dir.",
 			   data_dir, (long long)examination.report.findings);
 	else if (e)

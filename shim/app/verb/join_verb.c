@@ -151,9 +151,10 @@ int join_run(const struct invocation *call)
 
 	hubs.count = invocation_list(call, "--hub", hubs.addresses, ENROL_ADDRESSES_MAX);
 	if (!call->argument && !hubs.count)
-		return verb_usage_error(call,
-					"a token is required. Run `kedge site add NAME` on the"
-					" hub to get one.");
+		return verb_usage_error(
+			call,
+			"a token is required. Run `kedge site add NAME --address HOST:PORT` on the"
+			" hub to get one.");
 	if (!call->argument && invocation_has(call, "--dry-run"))
 		return verb_usage_error(call, "--dry-run needs a token.");
 	if (!call->argument)

@@ -58,7 +58,7 @@ static enum err open_hub(struct site_task *task)
 		snprintf(task->problem, ENROL_PROBLEM_BYTES,
 			 "%.300s is not the data directory of a hub. Specify the hub's --data-dir, "
 			 "or"
-			 " create a hub with `kedge site add`",
+			 " create a hub with `kedge site add NAME --address HOST:PORT`",
 			 data_dir);
 	else if (identity_bundle_is_following(data_dir))
 		snprintf(
@@ -100,6 +100,27 @@ static enum err out_of_memory(struct site_task *task)
 {
 	snprintf(task->problem, ENROL_PROBLEM_BYTES, "out of memory");
 	return ERR_NOMEM;
+}
+
+/* NULL: the server is not running or does not answer. */
+static json_t *read_status(const struct location *location)
+{
+	const char *const words[] = {"/proc/self/exe",
+				     "status",
+				     "--control-socket",
+				     location->control_socket,
+				     "--data-dir",
+				     location->data_dir,
+				     "--output",
+				     "json",
+				     NULL};
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	json_t *status = NULL;
+
+	if (!bounded_command(STATUS_TIMEOUT_S, words, &answer))
+		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
+	buffer_fini(&answer);
+	return status;
 }
 
 /* --- dry runs --------------------------------------------------------------------------------- */
@@ -175,6 +196,29 @@ static void print_token(struct site_task *task, struct bytes token, const char *
 		      stderr);
 }
 
+static void warn_if_no_hub(const struct location *location)
+{
+	json_t *status = read_status(location);
+
+	if (!status)
+		plain_line(
+			stderr,
+			"kedge: note: no server answers in %s. The token works once a server with "
+			"sync-listen runs there.",
+			location->data_dir);
+	else if (json_object_get(status, "site"))
+		plain_line(stderr,
+			   "kedge: warning: this server is a site, not a hub, so the token does "
+			   "not work. Run the command on the hub.");
+	else if (!json_object_get(status, "sync-listen"))
+		plain_line(
+			stderr,
+			"kedge: warning: this server is not a hub, so the token does not work "
+			"yet. Set `sync-listen: 0.0.0.0:2390` in its configuration, with the port "
+			"that sites connect to, and restart it.");
+	json_decref(status);
+}
+
 static enum err invite(struct site_task *task)
 {
 	const struct invocation *call = task->call;
@@ -201,9 +245,13 @@ static enum err invite(struct site_task *task)
 	e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
 	if (!e)
 		print_token(task, buffer_bytes(&token), valid, invitation.valid_s);
+	if (!e)
+		warn_if_no_hub(&call->location);
 	if (!e && invitation.profile == PROFILE_SHARED)
-		plain_line(stderr, "kedge: warning: the profile shared is deprecated. To deliver "
-				   "the same objects to many sites, use twins and `kedge fleet`.");
+		plain_line(
+			stderr,
+			"kedge: warning: the profile shared is deprecated. To deliver "
+			"the same objects to many sites, use twins, and see `kedge help fleet`.");
 	if (token.data)
 		OPENSSL_cleanse(token.data, BUFFER_HEADROOM + token.capacity);
 	buffer_fini(&token);
@@ -227,21 +275,9 @@ int site_replace_run(const struct invocation *call)
 /* Only a running hub that reaches its etcd keeps the local list current. */
 static void warn_if_stale(const struct location *location)
 {
-	const char *const words[] = {"/proc/self/exe",
-				     "status",
-				     "--control-socket",
-				     location->control_socket,
-				     "--data-dir",
-				     location->data_dir,
-				     "--output",
-				     "json",
-				     NULL};
-	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	json_t *status = read_status(location);
 	const char *etcd, *cause = NULL;
-	json_t *status = NULL;
 
-	if (!bounded_command(STATUS_TIMEOUT_S, words, &answer))
-		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
 	etcd = json_string_value(json_object_get(status, "etcd"));
 	if (!status && shared_list_is_copy(location->data_dir))
 		cause = "is not running or does not answer";
@@ -253,7 +289,6 @@ static void warn_if_stale(const struct location *location)
 			   "the command on another hub",
 			   cause);
 	json_decref(status);
-	buffer_fini(&answer);
 }
 
 static enum err list(struct site_task *task)

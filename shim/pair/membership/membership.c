@@ -154,7 +154,7 @@ static enum err choose_witness(struct member_record *member, const struct pair_p
 	if (!has(plan->data_dir, "sync/site.pem"))
 		return refuse(problem,
 			      "cannot use the hub as the witness: this data directory has not"
-			      " joined a hub. Run `kedge join` first");
+			      " joined a hub. Run `kedge join -` first");
 	/* The running pair registers itself at the hub. */
 	snprintf(member->witness, sizeof(member->witness), PAIR_HUB);
 	return ERR_OK;

@@ -41,11 +41,11 @@ static const char *find_obstacle(struct reconfigure *change, bool has_address)
 	    change->witness->epoch >= change->core->election.facts.epoch)
 		return NULL;
 	pair_witness_register(change->witness);
-	return CANNOT
-		"the witness has not recorded this member as the leader yet, and could still"
-		" vote for the old member. Try again in a few seconds. If the witness is lost"
-		" too, stop this server and run `kedge pair leave` and `kedge pair create`; the"
-		" data is kept";
+	return CANNOT "the witness has not recorded this member as the leader yet, and could still"
+		      " vote for the old member. Try again in a few seconds. If the witness is lost"
+		      " too, stop this server and run `kedge pair leave` and `kedge pair create "
+		      "--address IP:PORT`; the"
+		      " data is kept";
 }
 
 /* An address that cannot be opened would prevent the restart that follows. */

@@ -152,8 +152,9 @@ static int bind_to(struct transport *transport, int fd, const struct dial_addres
 		transport, text,
 		"this machine does not have the address, so the other member cannot connect to"
 		" it. Assign the address to the machine again. To change addresses, run `kedge"
-		" pair set --address` while the members are connected, or `kedge pair replace"
-		" --address` at the leader");
+		" pair set --address IP:PORT` while the members are connected, or `kedge pair "
+		"replace"
+		" --address IP:PORT` at the leader");
 	return 0;
 }
 

@@ -31,7 +31,7 @@ static enum err damaged(int64_t rev)
 {
 	return fault(ERR_DAMAGED,
 		     "the row of revision %lld.%lld has a checksum mismatch. Run `kedge check` to "
-		     "find all corruption, then try `kedge repair` with a snapshot",
+		     "find all corruption, then try `kedge repair --from SNAPSHOT`",
 		     (long long)(rev >> REV_SUB_BITS), (long long)(rev & REV_SUB_MAX));
 }
 

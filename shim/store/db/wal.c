@@ -82,7 +82,7 @@ static enum err is_damaged(const struct walk *walk, char *problem)
 				 "frame %lld of %s is corrupt, and committed frames follow it",
 				 (long long)walk->damaged_frame, walk->path),
 			   "cannot recover %s: frame %lld is corrupt, so later commits are "
-			   "lost. `kedge snapshot save` can still read the earlier commits. "
+			   "lost. `kedge snapshot save FILE` can still read the earlier commits. "
 			   "Restore that snapshot, or a newer one, into a new --data-dir",
 			   walk->path, (long long)walk->damaged_frame);
 }

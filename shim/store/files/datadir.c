@@ -115,7 +115,8 @@ static enum err refuse_etcd(const char *data_dir, char *problem)
 	free(member);
 	return is_etcd ? problem_say(problem, ERR_STORAGE,
 				     "cannot use --data-dir %s: it contains etcd data. Choose "
-				     "another directory, and copy the data with `kedge import`",
+				     "another directory, and copy the data with `kedge import FILE "
+				     "--data-dir DIR`",
 				     data_dir)
 		       : ERR_OK;
 }
