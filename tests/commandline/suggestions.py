@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
 sys.path.insert(0, str(TOP / "deploy/man"))
 import table  # noqa: E402
 

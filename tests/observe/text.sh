@@ -60,10 +60,12 @@ put "$work/hub" "/sites/berlin/registry/${key}2" "$nasty"
 put "$work/hub" "/sites/berlin/registry/$held" "$(object hub)"
 put "$work/berlin" "/registry/$key" "$(object site)"
 put "$work/berlin" "/registry/${key}2" "other"
+put "$work/hub" /sites/berlin/registry/configmaps/shop/z "$(object hub)"
+put "$work/berlin" /registry/configmaps/shop/z "$(object site)"
 "$kedge" resume --data-dir "$work/hub/data" >/dev/null
 site() { "$kedge" "$@" --data-dir "$work/berlin/data"; }
 hub() { "$kedge" "$@" --data-dir "$work/hub/data"; }
-has_all() { [ "$(site status --output json | jq '.peers[0] | .conflicts + .held')" -ge 3 ]; }
+has_all() { [ "$(site status --output json | jq '.peers[0] | .conflicts + .held')" -ge 4 ]; }
 soon has_all || say "what was written apart is not there yet: $(site status)"
 
 # --- every verb --------------------------------------------------------------------------------------------------
@@ -134,11 +136,13 @@ mine() { # COMMAND: in the shell of who copies it
 mkdir -p "$work/bin"
 ln -s "$kedge" "$work/bin/kedge"
 site_invite other
-at_hub=$(curl -s -m 10 "$page/status.json" | jq -r 'first(.conflicts[].explained.changes[0] | values) | sub(".*?: "; "")')
-two_sites() { hub status --output json | jq -e '.sites[1]' >/dev/null; }
-soon two_sites
+page_suggests() {
+	curl -s -m 10 "$page/status.json" |
+		jq -er 'select(.sites[1]) | first(.conflicts[].explained.changes[0] | values) | .[index("kedge"):]' >"$work/at-hub"
+}
+soon page_suggests
 check "the status page's command works at a hub with several sites" \
-	says '"taken"' mine "$at_hub --dry-run --output json --data-dir '$work/hub/data'"
+	says '"taken"' mine "$(cat "$work/at-hub") --dry-run --output json --data-dir '$work/hub/data'"
 resolve=$(sed -n 's/.*for this conflict only: //p' "$work/explained")
 check "the command that ends a conflict can be copied" says '"taken"' mine "$resolve --output json"
 more=$(site conflicts list --limit 1 --output json | jq -r .more)
