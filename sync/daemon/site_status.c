@@ -222,7 +222,7 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		out_format(out, "site", "%s", daemon->identity.name);
 		out_format(out, "profile", "%s", rules_profile_words[daemon->identity.profile]);
 		out_format(out, "hub", "%s",
-			   daemon->hub_state[0]		? daemon->hub_state
+			   daemon->hub_state[0] ? ADVICE(daemon->hub_state, daemon->identity.name)
 			   : links_count(daemon->links) ? "linked"
 							: "dialling");
 		if (!links_count(daemon->links) && links_failed_step(daemon->links))

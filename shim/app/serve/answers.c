@@ -188,7 +188,7 @@ static void on_paused(void *context, const char *problem)
 	struct asked *asked = context;
 
 	if (problem)
-		answer_error(&asked->to, EXIT_FAILED, problem);
+		answer_error(&asked->to, EXIT_FAILED, ADVICE(problem, asked->site));
 	else
 		say_paused(asked, !strcmp(asked->words[0], "pause"));
 	free(asked);

@@ -272,6 +272,27 @@ static void test_an_answer_is_aligned(void **state)
 	out_fini(&out);
 }
 
+static void test_stored_names_and_lines_stay_text(void **state)
+{
+	struct out out;
+
+	(void)state;
+	out_init(&out);
+	out_json(&out, "value",
+		 json_pack("{ss s[{si}] s{si}}", "text", "a\nb", "rows", "\x1b[2J", 1, "n", "text",
+			   2));
+	out_json(&out, "text", json_pack("[ss]", "c\nd", "e"));
+	expect_text(&out, "value:\n"
+			  "  text: a\\nb\n"
+			  "  rows:\n"
+			  "    - \\x1b[2J: 1\n"
+			  "  n:\n"
+			  "    text: 2\n"
+			  "c\\nd\n"
+			  "e\n");
+	out_fini(&out);
+}
+
 static void test_an_answer_has_a_bound(void **state)
 {
 	struct buffer buffer = BUFFER_INIT(KIB);
@@ -302,6 +323,7 @@ int main(void)
 		cmocka_unit_test(test_a_column_of_too_many_values_is_shown_as_bytes),
 		cmocka_unit_test(test_names_tell_columns),
 		cmocka_unit_test(test_an_answer_is_aligned),
+		cmocka_unit_test(test_stored_names_and_lines_stay_text),
 		cmocka_unit_test(test_an_answer_has_a_bound),
 	};
 
