@@ -119,6 +119,7 @@ struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct da
 		.compare_every_ms = daemon->options.compare_every_ms,
 		.context = daemon,
 		.deltas = daemon->deltas,
+		.chunks = &daemon->chunks,
 		.writer_deltas = daemon->writer_deltas,
 		.reader = daemon->reader,
 	};

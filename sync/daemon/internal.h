@@ -17,6 +17,7 @@
 #include "sync/enrol/hub.h"
 #include "sync/enrol/join.h"
 #include "sync/kube/site_card.h"
+#include "sync/message/chunks.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -91,6 +92,7 @@ struct sync_daemon {
 	struct delta_context *deltas;
 	struct delta_context *writer_deltas;
 	struct store_reader *reader;
+	struct chunk_cache chunks;
 	struct list sites;
 	struct table by_name; /* the same: 10,000 of them may dial at once */
 	struct list missing;

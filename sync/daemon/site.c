@@ -265,6 +265,7 @@ static void fill_engine_config(struct sync_site *site)
 		.compare_every_ms = config->compare_every_ms,
 		.heartbeat_s = config->heartbeat_s,
 		.deltas = config->deltas,
+		.chunks = config->chunks,
 		.writer_deltas = config->writer_deltas,
 		.reader = config->reader,
 	};

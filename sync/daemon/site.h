@@ -55,6 +55,7 @@ struct sync_site_config {
 	struct mirror *mirror; /* where an etcd has the site: the store is its; or NULL */
 	/* Of all engines of this loop (engine.h). */
 	struct delta_context *deltas;
+	struct chunk_cache *chunks;
 	struct delta_context *writer_deltas; /* the next two: of one store; or NULL */
 	struct store_reader *reader;
 	/* Called once on the loop, when clients may write: the identity is certain, or a fault has

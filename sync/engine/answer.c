@@ -14,6 +14,8 @@ struct answering {
 	struct snapshot *snapshot;
 	struct unseen_index unseen; /* the whole journal, read for the first page */
 	bool has_unseen;
+	bool has_sent_keys; /* in the last page; the peer stores it before it asks for more */
+	struct timed_batch compared;
 	bool is_stuck; /* a key is too large for the peer */
 };
 
@@ -21,6 +23,7 @@ void answer_close(struct engine_peer *peer)
 {
 	struct answering *answering = peer->answering;
 
+	transfer_cancel(peer, LANE_PAGES);
 	peer->answering = NULL;
 	peer->has_open = false;
 	if (!answering)
@@ -118,13 +121,15 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 		no_session(peer);
 		return;
 	}
+	pace_answered(&peer->transfers.pace, &answering->compared, engine_now(peer->engine));
 	reconcile = (struct reconcile){
 		.sequence = &answering->snapshot->sequence,
 		.low = bytes_of("\0", 1),
 		.nonce = answering->nonce,
-		.bytes_max = RECONCILE_MESSAGE_BYTES,
+		.bytes_max = compare_bytes_max(peer),
 	};
 	e = reconcile_step(&reconcile, compare->body, &body, &done);
+	answering->compared = (struct timed_batch){body.size, engine_now(peer->engine)};
 	message.as.session_compare =
 		(struct session_compare){answering->session, buffer_bytes(&body)};
 	if (e == ERR_MALFORMED)
@@ -146,13 +151,14 @@ static bool is_private(const struct engine *engine, const struct apply_row *key)
 }
 
 /* Of the keys asked for the first `count` at most. */
-static enum err make_page(struct answering *answering, const struct session_fetch *fetch,
-			  size_t count, struct arena *arena, struct session_page *page)
+static enum err make_page(struct engine_peer *peer, const struct session_fetch *fetch, size_t count,
+			  struct arena *arena, struct session_page *page)
 {
-	struct engine *engine = answering->snapshot->engine;
+	struct answering *answering = peer->answering;
+	struct engine *engine = peer->engine;
 	const struct claims *claims = &answering->snapshot->claims;
 	struct apply_row key;
-	size_t bytes = 0;
+	size_t bytes = 0, bytes_read = 0;
 	enum err e = ERR_OK;
 
 	page->session = answering->session;
@@ -163,7 +169,8 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 		e = unseen_index_load(&answering->unseen, &engine->reader, 0, REV_MAIN_MAX);
 	answering->has_unseen = true;
 	/* What does not fit is asked for again. */
-	while (!e && page->entry_count < count && bytes < engine->config.window_bytes) {
+	while (!e && page->entry_count < count && bytes < engine->config.window_bytes &&
+	       bytes < peer->transfers.pace.size && bytes_read < PAGE_BYTES_MAX) {
 		struct entry *entry = &page->entries[page->entry_count];
 
 		e = snapshot_key(answering->snapshot, fetch->keys[page->entry_count], arena, &key);
@@ -171,7 +178,12 @@ static enum err make_page(struct answering *answering, const struct session_fetc
 			*entry = (struct entry){.key = key.kv.key, .is_private = true};
 		else if (!e)
 			e = entry_make(engine, claims, &key, arena, entry);
-		bytes += entry->value.size + entry->meta.size + entry->key.size;
+		bytes_read += entry_bytes(entry);
+		if (!e && fetch->defers_large && transfer_is_long(peer, entry_bytes(entry)))
+			*entry = (struct entry){
+				.key = key.kv.key, .is_private = true, .is_deferred = true};
+		bytes += entry_bytes(entry);
+		answering->has_sent_keys |= !entry->is_private;
 		page->entry_count++;
 	}
 	if (!e)
@@ -191,7 +203,7 @@ static enum err encode_page(struct engine_peer *peer, const struct session_fetch
 	enum err e;
 
 	arena_init(&arena, 4 * KEY_ARENA_BYTES);
-	e = make_page(peer->answering, fetch, *count, &arena, &message.as.session_page);
+	e = make_page(peer, fetch, *count, &arena, &message.as.session_page);
 	*count = message.as.session_page.entry_count;
 	page->bytes_max = *count > 1 ? peer->engine->config.page_bytes : PAGE_BYTES_MAX;
 	if (!e)
@@ -239,16 +251,18 @@ static void say_piece(struct engine_peer *peer, const struct session_fetch *fetc
 	engine_send(peer, &message);
 }
 
-static void say_page(struct engine_peer *peer, const struct session_fetch *fetch, struct bytes page)
+static void say_page(struct engine_peer *peer, const struct session_fetch *fetch,
+		     struct buffer *page)
 {
-	if (page.size <= peer->engine->config.page_bytes && !fetch->from)
-		engine_send_encoded(peer, page);
+	if (!fetch->from &&
+	    (page->size <= peer->engine->config.page_bytes || transfer_is_needed(peer, page->size)))
+		transfer_send(peer, LANE_PAGES, page, 0);
 	else if (!fetch->takes_pieces)
 		say_too_large(peer, fetch->keys[0],
 			      "the peer's release accepts at most 4 MiB per key, and later changes "
 			      "wait behind this key. Upgrade the peer, or make the object smaller");
-	else if (fetch->from < page.size)
-		say_piece(peer, fetch, page);
+	else if (fetch->from < page->size)
+		say_piece(peer, fetch, buffer_bytes(page));
 }
 
 void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
@@ -262,11 +276,15 @@ void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 		no_session(peer);
 		return;
 	}
+	pace_answered(&peer->transfers.pace, &answering->compared, engine_now(peer->engine));
+	transfer_answered(peer, LANE_PAGES, 0);
+	peer->connection.pages_stored += answering->has_sent_keys && !fetch->from;
+	answering->has_sent_keys = false;
 	/* The last one may be big. */
 	while ((e = encode_page(peer, fetch, &count, &page)) == ERR_REQUEST_TOO_LARGE && count > 1)
 		count--;
 	if (!e)
-		say_page(peer, fetch, buffer_bytes(&page));
+		say_page(peer, fetch, &page);
 	else if (e == ERR_REQUEST_TOO_LARGE)
 		say_too_large(peer, fetch->keys[0],
 			      "sync transfers at most 24 MiB per key, and later changes wait "

@@ -12,6 +12,8 @@
 
 #include <stdlib.h>
 
+#define FETCH_EARLY_AFTER_MS 1000
+
 /* --- opening ---------------------------------------------------------------------------------- */
 
 static void say_open(struct asking *asking)
@@ -43,8 +45,13 @@ static void start(struct engine_peer *peer, enum group group)
 		.session = claim_number(engine_random(engine), group),
 		.nonce = engine_random(engine),
 		.pieces = BUFFER_INIT(PAGE_BYTES_MAX),
+		.next_compare = BUFFER_INIT(2 * MIB),
 		.moved_ms = engine_now(engine),
 	};
+	pace_init(&asking->fetch_pace,
+		  reconnects_need_small_pages(peer, group) ? 1 : engine->config.page_keys,
+		  engine->config.page_keys);
+	pace_note_round_trip(&asking->fetch_pace, peer->transfers.pace.round_trip_ms);
 	arena_init(&asking->arena, RECONCILE_KEYS_MAX * (size_t)16);
 	engine->asking = asking;
 	peer->status.is_comparing = true;
@@ -81,6 +88,7 @@ static void on_difference(void *context, struct bytes key, enum difference diffe
 	enum err e = asking_want(asking, key);
 
 	(void)difference;
+	asking->may_have_guarded = true;
 	if (e)
 		engine_die(asking->engine, e);
 }
@@ -91,19 +99,19 @@ static struct reconcile compare_as_asker(struct asking *asking)
 		.sequence = &asking->mine->sequence,
 		.low = bytes_of("\0", 1),
 		.nonce = asking->nonce,
-		.bytes_max = RECONCILE_MESSAGE_BYTES,
+		.bytes_max = compare_bytes_max(asking->peer),
 		.asks = true,
 		.on_difference = on_difference,
 		.context = asking,
 	};
 }
 
-static void say_compare(struct asking *asking, struct buffer *body)
+/* On a slow link, the list of all differences may take longer than a connection lasts.  A rollback
+ * needs the whole list first. */
+static bool fetches_early(const struct asking *asking)
 {
-	struct message message = {.kind = MESSAGE_SESSION_COMPARE};
-
-	message.as.session_compare = (struct session_compare){asking->answer, buffer_bytes(body)};
-	engine_send(asking->peer, &message);
+	return engine_now(asking->engine) - asking->opened_ms >= FETCH_EARLY_AFTER_MS &&
+	       !rollback_is_due(asking->engine, asking->group);
 }
 
 static void compared(struct asking *asking)
@@ -122,24 +130,25 @@ static void compared(struct asking *asking)
 void ask_compare(struct engine_peer *peer, const struct session_compare *compare)
 {
 	struct asking *asking = peer->engine->asking;
-	struct buffer body = BUFFER_INIT(2 * MIB);
 	struct reconcile reconcile;
 	bool done = false;
 	enum err e;
 
 	if (!ask_is_for(peer->engine, peer) || asking->session != compare->session ||
-	    !asking->mine || asking->is_compared)
+	    !asking->mine || asking->is_compared || asking->next_compare.size)
 		return;
 	asking->moved_ms = engine_now(peer->engine);
+	pace_answered(&peer->transfers.pace, &asking->compared, asking->moved_ms);
 	reconcile = compare_as_asker(asking);
-	e = reconcile_step(&reconcile, compare->body, &body, &done);
+	e = reconcile_step(&reconcile, compare->body, &asking->next_compare, &done);
 	if (e)
 		asking_abort(peer->engine, e);
 	else if (done)
 		compared(asking);
+	else if (fetches_early(asking))
+		asking_go_on(asking);
 	else
-		say_compare(asking, &body);
-	buffer_fini(&body);
+		asking_say_compare(asking);
 }
 
 /* Keys that differ may all be such as one side keeps to itself. */
@@ -161,7 +170,6 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 {
 	uint8_t root[STATE_HASH_BYTES];
 	struct reconcile reconcile;
-	struct buffer body = BUFFER_INIT(2 * MIB);
 	bool is_equal;
 	enum err e = snapshot_new(asking->engine, asking->group, asking->peer, &asking->theirs,
 				  &asking->mine);
@@ -176,10 +184,9 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 		return ERR_OK;
 	}
 	reconcile = compare_as_asker(asking);
-	e = reconcile_start(&reconcile, &body);
+	e = reconcile_start(&reconcile, &asking->next_compare);
 	if (!e)
-		say_compare(asking, &body);
-	buffer_fini(&body);
+		asking_say_compare(asking);
 	return e;
 }
 
@@ -202,7 +209,7 @@ void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 			asking_close(peer, opened->answer);
 		return;
 	}
-	asking->moved_ms = engine_now(engine);
+	asking->moved_ms = asking->opened_ms = engine_now(engine);
 	asking->answer = opened->answer;
 	asking->revision = opened->revision;
 	asking->incarnation = opened->incarnation;

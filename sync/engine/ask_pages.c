@@ -6,8 +6,6 @@
 #include "sync/engine/readmit.h"
 #include "sync/engine/rollback.h"
 
-#include <stdlib.h>
-
 /* --- pages ------------------------------------------------------------------------------------ */
 
 static enum err prepare_page(struct job *base)
@@ -52,51 +50,6 @@ static void page_done(struct job *base, enum err e)
 		asking_go_on(asking);
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
-/* What is still to be asked for, in order and each once: late keys come in any order. */
-static void sort_left(struct asking *asking)
-{
-	size_t kept = asking->asked;
-
-	if (asking->count > asking->asked)
-		qsort(asking->keys + asking->asked, asking->count - asking->asked,
-		      sizeof(*asking->keys), compare_keys);
-	for (size_t i = asking->asked; i < asking->count; i++)
-		if (kept == asking->asked || !bytes_equal(asking->keys[i], asking->keys[kept - 1]))
-			asking->keys[kept++] = asking->keys[i];
-	asking->count = kept;
-}
-
-static void say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte)
-{
-	struct message message = {.kind = MESSAGE_SESSION_FETCH};
-
-	message.as.session_fetch = (struct session_fetch){
-		.session = asking->answer,
-		.keys = asking->keys + first,
-		.key_count = count,
-		.takes_pieces = true,
-		.takes_private = true,
-		.from = from_byte,
-	};
-	engine_send(asking->peer, &message);
-}
-
-static void fetch(struct asking *asking)
-{
-	size_t first = asking->asked, count = asking->engine->config.page_keys;
-
-	sort_left(asking);
-	if (count > asking->count - first)
-		count = asking->count - first;
-	asking->asked += count;
-	say_fetch(asking, first, count, 0);
-}
-
 /* What is no page is dropped, as any message that does not fit: the comparison starts over when
  * nothing comes any more.  The peer makes the page anew for each piece; if that was not the same
  * each time (other rules show a node otherwise), pieces of two pages must not pass for one. */
@@ -130,7 +83,7 @@ static struct inbound *take_piece(struct asking *asking, const struct session_pa
 		engine_die(asking->engine, fault(ERR_NOMEM, "a page of %llu bytes",
 						 (unsigned long long)page->whole_bytes));
 	else if (asking->pieces.size < page->whole_bytes)
-		say_fetch(asking, asking->came, 1, asking->pieces.size);
+		asking_say_fetch(asking, asking->came, 1, asking->pieces.size);
 	else
 		return take_whole(asking, page->whole_digest);
 	return NULL;
@@ -175,6 +128,8 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 	const struct session_page *page = &inbound->message.as.session_page;
 	size_t each = engine->config.one_change ? 1 : page->entry_count;
 	struct inbound *whole;
+	size_t large_before;
+	enum err e;
 
 	if (!ask_is_for(engine, peer) || asking->session != page->session || !fits(asking, page))
 		return;
@@ -185,8 +140,18 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 		inbound_free(whole);
 		return;
 	}
-	asking->came += page->entry_count;
-	asking->asked = asking->came;
+	large_before = asking->large_count;
+	e = asking_note_page(asking, page);
+	if (e) {
+		asking_abort(engine, e);
+		return;
+	}
+	if (asking->large_count - large_before == page->entry_count) { /* nothing to merge */
+		asking->moved_ms = engine_now(engine);
+		asking->done += page->entry_count;
+		asking_go_on(asking);
+		return;
+	}
 	/* A job that fails at once, as on a full disk, ends the whole comparison. */
 	for (size_t i = 0; i < page->entry_count && ask_has(engine, page->session); i += each)
 		if (!add_page(asking, inbound, i, each))
@@ -409,10 +374,15 @@ static void end(struct asking *asking)
 
 void asking_go_on(struct asking *asking)
 {
-	if (!asking->is_compared || asking->is_ending || asking->done < asking->asked)
+	if ((!asking->is_compared && !asking->next_compare.size) || asking->is_ending ||
+	    asking->done < asking->asked)
 		return;
 	if (asking->asked < asking->count)
-		fetch(asking);
+		asking_fetch(asking);
+	else if (!asking->is_compared)
+		asking_say_compare(asking);
+	else if (asking->large_count)
+		asking_fetch_large(asking);
 	else
 		end(asking);
 }

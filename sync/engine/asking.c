@@ -26,6 +26,17 @@ void asking_close(struct engine_peer *peer, uint64_t answer)
 		engine_send(peer, &message);
 }
 
+void asking_say_compare(struct asking *asking)
+{
+	struct message message = {.kind = MESSAGE_SESSION_COMPARE};
+	struct bytes body = buffer_bytes(&asking->next_compare);
+
+	message.as.session_compare = (struct session_compare){asking->answer, body};
+	asking->compared = (struct timed_batch){body.size, engine_now(asking->engine)};
+	asking->next_compare.size = 0;
+	engine_send(asking->peer, &message);
+}
+
 void ask_end(struct engine *engine)
 {
 	struct asking *asking = engine->asking;
@@ -43,6 +54,7 @@ void ask_end(struct engine *engine)
 	vector_fini(&asking->theirs);
 	arena_fini(&asking->arena);
 	buffer_fini(&asking->pieces);
+	buffer_fini(&asking->next_compare);
 	free(asking->keys);
 	free(asking->undone);
 	free(asking);

@@ -37,7 +37,26 @@ struct asking {
 	size_t undone_count;
 	struct buffer pieces; /* of a page that no message holds */
 	int64_t moved_ms;
+	int64_t opened_ms;
+	/* The next round of the comparison.  It waits while the keys found so far are fetched. */
+	struct buffer next_compare;
+	struct timed_batch compared;
+	struct pace fetch_pace; /* in keys */
+	struct timed_batch fetched;
+	bool may_have_guarded; /* among the keys to be fetched */
+	bool defers_large;     /* in the latest request */
+	bool fetches_large;    /* nothing else was left */
+	struct bytes *large;   /* keys that the peer has deferred; in the arena */
+	size_t large_count;
+	size_t large_capacity;
 };
+
+static inline size_t compare_bytes_max(const struct engine_peer *peer)
+{
+	size_t bytes = peer->transfers.pace.size;
+
+	return bytes < RECONCILE_MESSAGE_BYTES ? bytes : RECONCILE_MESSAGE_BYTES;
+}
 
 void ask_pump(struct engine *engine);
 void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
@@ -58,5 +77,14 @@ void asking_abort(struct engine *engine, enum err e);
 /* peer_status.check: what both had at a common moment. */
 void asking_judge(struct asking *asking, bool is_equal);
 enum err asking_want(struct asking *asking, struct bytes key);
+/* Sends next_compare. */
+void asking_say_compare(struct asking *asking);
+
+/* ask_fetch.c: these two request the next keys, and the keys that were deferred. */
+void asking_fetch(struct asking *asking);
+void asking_fetch_large(struct asking *asking);
+void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);
+/* Counts the page's keys as received.  MALFORMED: the peer deferred a key without permission. */
+enum err asking_note_page(struct asking *asking, const struct session_page *page);
 
 #endif

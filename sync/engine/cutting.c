@@ -6,6 +6,8 @@
 #include "sync/ledger/key.h"
 #include "sync/ledger/unseen.h"
 
+#define SHORTENINGS_MAX 8 /* each one can uncover earlier versions of keys */
+
 void cutting_init(struct cutting *cutting, struct engine_peer *peer, enum group group)
 {
 	*cutting = (struct cutting){
@@ -14,6 +16,8 @@ void cutting_init(struct cutting *cutting, struct engine_peer *peer, enum group 
 		.group = group,
 		.from = peer->pushes[group].sent,
 		.scanned = peer->pushes[group].scanned,
+		.to_max = INT64_MAX,
+		.no_deltas = peer->pushes[group].no_deltas,
 	};
 	arena_init(&cutting->arena, 2 * KEY_ARENA_BYTES);
 	touched_keys_init(&cutting->touched);
@@ -66,6 +70,7 @@ static enum err read_log(struct cutting *cutting, int64_t from, int64_t to, int6
 		.to = to,
 		.rows_max = WINDOW_KEYS_MAX,
 		.bytes_max = engine->config.window_bytes,
+		.no_values = true,
 	};
 
 	return space_log(&engine->reader, &op, visit_row, cutting, ret_to);
@@ -84,7 +89,8 @@ enum err cutting_read(struct cutting *cutting)
 	if (cutting->scanned == head)
 		return ERR_OK;
 	if (cutting->scanned < end)
-		e = read_log(cutting, cutting->scanned, end, &cutting->to);
+		e = read_log(cutting, cutting->scanned,
+			     end < cutting->to_max ? end : cutting->to_max, &cutting->to);
 	if (!e && cutting->to >= end)
 		cutting->to = head;
 	while (!e) {
@@ -114,16 +120,25 @@ bool cutting_is_known(const struct cutting *cutting, const struct touched_key *t
 	return true;
 }
 
+/* If a change has overtaken this window, the peer no longer has the version from before it. */
+static bool was_overtaken(const struct cutting *cutting, const struct touched_key *touched)
+{
+	for (size_t i = 0; i < touched->count; i++)
+		if (!actor_compare(&touched->touches[i].actor, &cutting->engine->clock.self) &&
+		    vector_has(&cutting->peer->pushes[cutting->group].has, &touched->touches[i]))
+			return true;
+	return false;
+}
+
 /* Against what the peer shows if it showed what this site did. */
 static enum err make_delta(struct cutting *cutting, struct entry *entry)
 {
-	const struct push *push = &cutting->peer->pushes[cutting->group];
 	struct engine *engine = cutting->engine;
 	struct apply_row before;
 	struct bytes delta;
 	enum err e;
 
-	if (!entry->live || push->no_deltas || cutting->from < store_swept(engine->store))
+	if (!entry->live || cutting->no_deltas || cutting->from < store_swept(engine->store))
 		return ERR_OK;
 	e = space_key_at(&engine->reader, entry->key, cutting->from, &cutting->arena, &before);
 	if (e || !before.live)
@@ -152,7 +167,7 @@ static enum err add_entry(struct cutting *cutting, const struct touched_key *tou
 	if (!e)
 		e = entry_make(cutting->engine, &cutting->engine->claims, &key, &cutting->arena,
 			       entry);
-	if (!e)
+	if (!e && !was_overtaken(cutting, touched))
 		e = make_delta(cutting, entry);
 	if (e)
 		return e;
@@ -199,5 +214,48 @@ enum err cutting_add_entries(struct cutting *cutting)
 		e = entry_claims(&cutting->engine->claims, cutting->window.entries,
 				 cutting->window.entry_count, &cutting->arena,
 				 &cutting->window.claims, &cutting->window.claim_count);
+	return e;
+}
+
+/* --- the size of a window --------------------------------------------------------------------- */
+
+/* Returns the revision at which the window should end.  A large object gets a window of its own.
+ * The margin keeps the full windows of a fast connection from being cut twice. */
+static int64_t fitting_end(const struct cutting *cutting)
+{
+	const struct window *window = &cutting->window;
+	size_t bytes = 0, bytes_max = cutting->peer->transfers.pace.size * 3 / 2;
+
+	for (size_t i = 0; i < window->entry_count; i++) {
+		int64_t revision = window->entries[i].revision;
+
+		bytes += entry_bytes(&window->entries[i]);
+		if (bytes <= bytes_max)
+			continue;
+		if (window->entries[0].revision ==
+		    window->entries[window->entry_count - 1].revision)
+			break;
+		return revision > window->entries[0].revision ? revision - 1 : revision;
+	}
+	return cutting->to;
+}
+
+enum err cutting_shorten(struct cutting *cutting)
+{
+	enum err e = ERR_OK;
+
+	for (int i = 0; !e && i < SHORTENINGS_MAX; i++) {
+		int64_t end = fitting_end(cutting);
+
+		if (end == cutting->to ||
+		    clock_cut(&cutting->engine->clock, cutting->group, end) >= cutting->to)
+			break;
+		cutting_fini(cutting);
+		cutting_init(cutting, cutting->peer, cutting->group);
+		cutting->to_max = end;
+		e = cutting_read(cutting);
+		if (!e)
+			e = cutting_add_entries(cutting);
+	}
 	return e;
 }

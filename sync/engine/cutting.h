@@ -18,6 +18,8 @@ struct cutting {
 	int64_t from;
 	int64_t scanned; /* nothing to tell up to here */
 	int64_t to;
+	int64_t to_max; /* exceeded only to complete a merge */
+	bool no_deltas;
 	struct window window;
 };
 
@@ -33,5 +35,7 @@ enum err cutting_read(struct cutting *cutting);
 bool cutting_is_known(const struct cutting *cutting, const struct touched_key *touched);
 /* Gives the window an entry for each touched key that the peer lacks. */
 enum err cutting_add_entries(struct cutting *cutting);
+/* Cuts the window again at an earlier revision if its entries are too much for the connection. */
+enum err cutting_shorten(struct cutting *cutting);
 
 #endif

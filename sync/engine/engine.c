@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define RETRY_PATIENCE_MS 5000 /* until a window that was asked for is asked for again */
+#define BATCH_BYTES_FIRST (8 * KIB) /* one second at 64 kbit/s */
 
 /* --- what goes on ----------------------------------------------------------------------------- */
 
@@ -83,6 +84,7 @@ static void tick_peer(struct engine_peer *peer, int64_t now_ms)
 	struct engine *engine = peer->engine;
 	int64_t every_ms = engine->config.compare_every_ms;
 
+	transfers_tick(peer);
 	for (int group = 0; group < GROUPS; group++) {
 		struct pull *pull = &peer->pulls[group];
 
@@ -162,6 +164,7 @@ enum err engine_connected(struct engine *engine, struct engine_peer **ret_peer)
 		return fault(ERR_NOMEM, "a peer");
 	peer->engine = engine;
 	list_init(&peer->questions);
+	reconnects_begin(peer);
 	peer->compared_ms = engine_now(engine);
 	list_append(&engine->peers, &peer->node);
 	*ret_peer = peer;
@@ -261,14 +264,8 @@ static enum err load(struct engine *engine)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum err engine_open(const struct engine_config *config, struct store *store,
-		     struct stamper *stamper, struct engine **ret_engine)
+static void configure(struct engine *engine, const struct engine_config *config)
 {
-	struct engine *engine = calloc(1, sizeof(*engine));
-	enum err e = ERR_OK;
-
-	if (!engine)
-		return fault(ERR_NOMEM, "the engine");
 	engine->config = *config;
 	if (!engine->config.window_bytes)
 		engine->config.window_bytes = WINDOW_BYTES_DEFAULT;
@@ -278,6 +275,21 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 		engine->config.page_keys = PAGE_KEYS_MAX;
 	if (!engine->config.page_bytes || engine->config.page_bytes > MESSAGE_BYTES_MAX)
 		engine->config.page_bytes = MESSAGE_BYTES_MAX;
+	if (!engine->config.batch_bytes_first)
+		engine->config.batch_bytes_first = BATCH_BYTES_FIRST;
+	if (!engine->config.chunks)
+		engine->config.chunks = &engine->own_chunks;
+}
+
+enum err engine_open(const struct engine_config *config, struct store *store,
+		     struct stamper *stamper, struct engine **ret_engine)
+{
+	struct engine *engine = calloc(1, sizeof(*engine));
+	enum err e = ERR_OK;
+
+	if (!engine)
+		return fault(ERR_NOMEM, "the engine");
+	configure(engine, config);
 	engine->store = store;
 	engine->stamper = stamper;
 	list_init(&engine->peers);
@@ -324,6 +336,7 @@ void engine_close(struct engine *engine)
 	clock_fini(&engine->clock);
 	claims_fini(&engine->claims);
 	breaker_fini(&engine->breaker);
+	chunk_cache_fini(&engine->own_chunks);
 	if (!engine->config.deltas)
 		delta_context_free(engine->deltas);
 	if (!engine->config.reader)

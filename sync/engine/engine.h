@@ -32,6 +32,7 @@
 #include "sync/message/message.h"
 #include "sync/rules/rules.h"
 
+struct chunk_cache;
 struct delta_context;
 struct engine;
 struct stamper;
@@ -125,6 +126,7 @@ struct engine_config {
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
 	unsigned heartbeat_s;	  /* heartbeat_delay.h; 0: as the rules say */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */
+	size_t batch_bytes_first; /* on a new connection (pace.h); 0: the default */
 	/* Each change that clients see is a commit of its own, for what others make of a commit
 	 * is one revision (sync/mirror/mirror.h). */
 	bool one_change;
@@ -139,6 +141,7 @@ struct engine_config {
 	 * it makes its own. */
 	struct delta_context *deltas;
 	struct delta_context *writer_deltas;
+	struct chunk_cache *chunks;
 	struct store_reader *reader;
 };
 

@@ -12,6 +12,12 @@
 #include "sync/ledger/key.h"
 #include "sync/reconcile/sequence.h"
 
+/* Returns about how much of a message the entry takes. */
+static inline size_t entry_bytes(const struct entry *entry)
+{
+	return entry->key.size + entry->meta.size + entry->value.size;
+}
+
 /* Fills meta, live, value, digest and claims; touches stay the caller's. */
 enum err entry_make(const struct engine *engine, const struct claims *claims,
 		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry);

@@ -28,7 +28,7 @@ static void say_log(const struct engine *engine, const struct engine_peer *peer,
 		return;
 	hello->cursor_incarnation = record->incarnation;
 	for (int group = 0; group < GROUPS; group++)
-		hello->cursors[group] = peer_record_cursor(record, (enum group)group);
+		hello->cursors[group] = reconnects_cursor(peer, (enum group)group);
 	hello->points = (struct chain_point *)record->points;
 	hello->point_count = record->point_count;
 }
@@ -74,6 +74,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.cloud_count = engine->hub_count,
 		.takes_health = engine->config.host.health != NULL,
 		.tells_gated = true,
+		.takes_segments = true,
 		.checks_receipts = engine->config.checks_receipts,
 		.run = engine->config.run,
 		.run_before = engine->config.run_before,
@@ -264,6 +265,7 @@ static void hear_identity(struct engine_peer *peer, const struct hello *hello)
 	peer->status.run = hello->run;
 	peer->status.run_before = hello->run_before;
 	peer->status.turn = hello->turn;
+	peer->transfers.takes_segments = hello->takes_segments;
 }
 
 static struct peer_record *record_for(struct engine *engine, const struct site *site)
@@ -327,13 +329,13 @@ static enum err hear_hubs(struct engine *engine, const struct hello *hello)
 
 /* --- answers ---------------------------------------------------------------------------------- */
 
-static void start_pulls(struct engine_peer *peer, const struct peer_record *record)
+static void start_pulls(struct engine_peer *peer)
 {
 	for (int group = 0; group < GROUPS; group++) {
 		struct pull *pull = &peer->pulls[group];
 
 		/* Where another incarnation begins is the peer's to judge. */
-		pull->next = record ? peer_record_cursor(record, (enum group)group) : 0;
+		pull->next = reconnects_cursor(peer, (enum group)group);
 		pull->on = pull->next > 0 && !rollback_is_due(peer->engine, group) &&
 			   !peer->engine->cover.is_stale[group];
 		pull->retrying = pull->is_told = false;
@@ -355,6 +357,8 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 		return;
 	}
 	peer->is_ready = true;
+	pace_note_round_trip(&peer->transfers.pace,
+			     engine_now(engine) - peer->connection.opened_ms);
 	for (int group = 0; group < GROUPS; group++) {
 		int64_t cursor = hello->cursors[group];
 
@@ -420,7 +424,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	if (is_new) {
 		compare_rules(peer, hello);
 		peer->is_ready = peer->is_answered = false;
-		start_pulls(peer, record);
+		start_pulls(peer);
 	}
 	if (hello->is_answer)
 		answer_came(peer, hello);
@@ -448,6 +452,8 @@ void peer_end(struct engine_peer *peer)
 	struct engine *engine = peer->engine;
 
 	list_remove(&peer->node);
+	reconnects_end(peer);
+	transfers_end(peer);
 	end_doubts(peer);
 	jobs_forget_peer(engine, peer);
 	answer_close(peer);

@@ -17,7 +17,9 @@
 #include "sync/engine/job.h"
 #include "sync/engine/life.h"
 #include "sync/engine/overlay.h"
+#include "sync/engine/reconnects.h"
 #include "sync/engine/review.h"
+#include "sync/engine/transfer.h"
 #include "sync/engine/windows.h"
 #include "sync/ledger/breaker.h"
 #include "sync/ledger/claims.h"
@@ -27,6 +29,7 @@
 #include "sync/ledger/records.h"
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
+#include "sync/message/chunks.h"
 #include "sync/message/delta.h"
 
 /* --- the engine ------------------------------------------------------------------------------- */
@@ -53,6 +56,8 @@ struct engine {
 	struct stamper *stamper;
 	struct delta_context *deltas; /* of this thread */
 	struct delta_context *writer_deltas;
+	struct chunk_cache own_chunks; /* used if the host shares none */
+	struct reconnects reconnects;
 
 	/* Durable, and changed when it is. */
 	struct node_clock clock;
@@ -120,6 +125,8 @@ struct engine_peer {
 	int64_t linked_noted_ms;       /* after_cut.c */
 	struct pull pulls[GROUPS];
 	struct push pushes[GROUPS];
+	struct transfers transfers;
+	struct connection_facts connection;
 	/* Rows here that comparisons with it wrote, on this link: it has what they tell. */
 	struct revset brought[GROUPS];
 	struct answering *answering;

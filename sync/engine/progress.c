@@ -15,12 +15,21 @@ static void read_inbound(const struct engine_peer *peer, struct direction_progre
 		in->is_pending[group] = pull->pending || pull->wanted ||
 					!engine_has(engine, group, &peer->pushes[group].has);
 		in->position[group] = record ? record->cursors[group] : 0;
+		in->partial_bytes[group] = peer->transfers.in[group].received.size;
 		in->pages += (uint64_t)revset_last(&peer->brought[group]);
 	}
 	if (!engine->asking) /* an engine runs one resync at a time; other peers wait for it */
 		return;
+	in->partial_bytes[engine->asking->group] += peer->transfers.in[LANE_PAGES].received.size;
 	in->resync = engine->asking->session;
 	in->resync_position = (uint64_t)engine->asking->moved_ms;
+}
+
+static uint64_t bytes_acked(const struct engine_peer *peer, unsigned lane)
+{
+	const struct transfer_out *out = &peer->transfers.out[lane];
+
+	return out->unacked ? out->acked : 0;
 }
 
 static void read_outbound(const struct engine_peer *peer, struct direction_progress *out)
@@ -31,9 +40,12 @@ static void read_outbound(const struct engine_peer *peer, struct direction_progr
 		out->is_pending[group] = engine_peer_is_behind(peer, group);
 		out->position[group] = push->acked;
 		out->attempt[group] = push->stream;
+		out->partial_bytes[group] = bytes_acked(peer, group);
 	}
+	out->pages = peer->connection.pages_stored;
 	if (!peer->answering)
 		return;
+	out->partial_bytes[peer->open.group] += bytes_acked(peer, LANE_PAGES);
 	out->resync = peer->open.session;
 	out->resync_position = peer->status.bytes_sent;
 }

@@ -84,16 +84,20 @@ static void window_done(struct job *base, enum err e)
 	e = merge_job_finish(job, e);
 	if (e) {
 		job->inbound->is_broken = true;
-		window_failed(job, e);
+		if (!window->overtakes) /* a regular window brings those keys again */
+			window_failed(job, e);
 		return;
 	}
 	engine->clock_versions[window->group]++;
 	waiters_look(engine);
-	if (peer && job->is_part)
+	if (peer && window->overtakes)
+		pull_ack(peer, window->group);
+	else if (peer && job->is_part)
 		tell_progress(peer, window->group);
 	else if (peer) {
 		peer->status.cursor[window->group] = window->to;
 		peer->status.windows_received++;
+		peer->pulls[window->group].has_advanced |= window->to > window->from;
 		pull_ack(peer, window->group);
 	}
 }
@@ -162,6 +166,8 @@ static enum err prepare(struct job *base)
 	job->is_late = !base->peer || window->from > cursor || job->inbound->is_broken;
 	if (job->is_late)
 		return ERR_BUSY;
+	if (window->overtakes && window->chain_revision)
+		peer_record_point(record, point_of(window));
 	if (job->is_part)
 		return prepare_part(job);
 	peer_record_read(record, window->group, window->incarnation,
@@ -195,13 +201,14 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 {
 	const struct window *window = &inbound->message.as.window;
 	struct pull *pull = &peer->pulls[window->group];
-	struct merge_job *job = merge_job_new(peer, inbound, window->group, &pull->told);
+	struct merge_job *job = merge_job_new(peer, inbound, window->group,
+					      window->overtakes ? &window->delta : &pull->told);
 
 	if (!job)
 		return NULL;
 	job->entries = window->entries + begin;
 	job->entry_count = job->merged = end - begin;
-	job->is_part = end < window->entry_count;
+	job->is_part = window->overtakes || end < window->entry_count;
 	job->merge.claims = window->claims;
 	job->merge.claim_count = window->claim_count;
 	job->job.steps.prepare = prepare;
@@ -272,6 +279,17 @@ static void add_window(struct engine_peer *peer, struct inbound *inbound)
 		add_job(peer, window, new_job(peer, inbound, 0, window->entry_count));
 }
 
+/* No two entries of an overtaking window share a write, so each can be a part. */
+static void add_overtaking(struct engine_peer *peer, struct inbound *inbound)
+{
+	const struct window *window = &inbound->message.as.window;
+	size_t each = peer->engine->config.one_change ? 1 : window->entry_count;
+
+	for (size_t i = 0; i < window->entry_count; i += each)
+		if (!add_job(peer, window, new_job(peer, inbound, i, i + each)))
+			return;
+}
+
 /* A whole vector is taken even where its entries came before: what follows builds on it, and at one
  * revision it may have grown. */
 static bool came_before(const struct pull *pull, const struct window *window)
@@ -315,6 +333,10 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 	}
 	if (!peer->is_ready || !pull->on || (pull->wanted && !pull->is_periodic))
 		return; /* a comparison brings it */
+	if (window->overtakes) {
+		add_overtaking(peer, inbound);
+		return;
+	}
 	follow_stored_cursor(peer, window);
 	if (came_before(pull, window) || (pull->retrying && !window->delta_is_whole))
 		return;

@@ -5,6 +5,8 @@
  * the vector gained; and nothing of keys whose touches the peer is known to have.  A prefix of the
  * log is a causal cut, so the receiver's state is always one that this site had.
  *
+ * - Its size follows the connection (pace.h).  A large one goes in segments (transfer.h), and only
+ *   then may later changes arrive before it (overtake.h).
  * - It never ends inside a merge, whose rows mean something only together.
  * - Instead of one that no message can hold, states are compared.  A key that no message can hold
  *   comes in pieces there (ask_pages.c).  To a peer of a release that does not take pieces, that
@@ -16,6 +18,7 @@
 #include "sync/engine/cutting.h"
 #include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/horizon.h"
+#include "sync/engine/overtake.h"
 
 #define EMPTY_WINDOW_REVISIONS (LOG_HOLD_REVISIONS_MAX / 8)
 #define PUSH_PATIENCE_MS 10000 /* until what nobody acknowledged is sent again */
@@ -64,6 +67,21 @@ static void add_chain(const struct cutting *cutting, struct window *window)
 		window->chain_incarnation = incarnation;
 }
 
+static enum err send_message(struct engine_peer *peer, struct message *message)
+{
+	const struct window *window = &message->as.window;
+	struct buffer encoded = BUFFER_INIT(MESSAGE_BYTES_MAX);
+	enum err e = message_encode(message, &encoded);
+
+	if (!e)
+		transfer_send(peer, window->group, &encoded, (uint64_t)window->to);
+	else if (e != ERR_REQUEST_TOO_LARGE)
+		engine_die(peer->engine, e);
+	buffer_fini(&encoded);
+	message_fini(message);
+	return e;
+}
+
 static void send_window(struct cutting *cutting)
 {
 	struct push *push = &cutting->peer->pushes[cutting->group];
@@ -84,7 +102,7 @@ static void send_window(struct cutting *cutting)
 	cutting->window = (struct window){0};
 	cutting->peer->status.windows_sent++;
 	/* One transaction that no message can hold comes with a comparison. */
-	if (engine_send(cutting->peer, &message) == ERR_REQUEST_TOO_LARGE)
+	if (send_message(cutting->peer, &message) == ERR_REQUEST_TOO_LARGE)
 		push_barrier(cutting->peer, cutting->group);
 }
 
@@ -167,6 +185,8 @@ static enum err cut(struct cutting *cutting)
 	if (!e)
 		e = cutting_add_entries(cutting);
 	if (!e)
+		e = cutting_shorten(cutting);
+	if (!e)
 		note_newest(cutting);
 	if (!e && is_passed_over(cutting)) {
 		push->scanned = cutting->to;
@@ -241,8 +261,14 @@ void push_pump(struct engine_peer *peer, enum group group)
 		push_start(peer, group, push->acked);
 	pass_over(peer, push);
 	while (push->on && !engine_is_over(peer->engine) && push->ahead < WINDOWS_AHEAD_MAX &&
-	       push->scanned < cut_head(peer->engine) && !is_waiting(peer, push))
+	       push->scanned < cut_head(peer->engine) && !is_waiting(peer, push) &&
+	       !transfer_is_sending(peer, group))
 		push_one(peer, group);
+	if (transfer_is_sending(peer, group)) {
+		if (push->on)
+			overtake_pump(peer, group);
+		return;
+	}
 	/* The vector may grow without a row. */
 	if (!push->on || peer->engine->running || push->scanned != cut_head(peer->engine))
 		return;

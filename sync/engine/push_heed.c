@@ -18,6 +18,7 @@ void push_barrier(struct engine_peer *peer, enum group group)
 	struct push *push = &peer->pushes[group];
 
 	push->on = false;
+	transfer_cancel(peer, group);
 	message.as.window = (struct window){
 		.group = group,
 		.incarnation = engine->clock.self.incarnation,
@@ -47,6 +48,9 @@ void push_start(struct engine_peer *peer, enum group group, int64_t cursor)
 		push_barrier(peer, group);
 		return;
 	}
+	transfer_cancel(peer, group);
+	push->overtook.revision = push->searched_to = 0;
+	push->no_deltas |= cursor == peer->engine->reconnects.no_deltas_from[group];
 	push->on = true;
 	push->is_whole = true;
 	push->stream = (uint32_t)engine_random(peer->engine);
@@ -72,14 +76,18 @@ void push_ack(struct engine_peer *peer, const struct ack *ack)
 	if (ack->incarnation != peer->engine->clock.self.incarnation)
 		return;
 	push->moved_ms = engine_now(peer->engine);
+	transfer_answered(peer, ack->group, (uint64_t)ack->cursor);
 	if (!push->on) {
 		push_start(peer, ack->group, ack->cursor);
 	} else if (ack->cursor > push->acked) {
 		push->acked = ack->cursor;
 		push->ahead = push->ahead ? push->ahead - 1 : 0;
 		push->no_deltas = false;
+		push->searched_to = 0;
 	}
 	if (push->on && ack->cursor >= push->sent) {
+		if (transfer_is_sending(peer, ack->group))
+			transfer_cancel(peer, ack->group);
 		push->sent = ack->cursor;
 		push->ahead = 0;
 		if (push->scanned < push->sent)
@@ -97,5 +105,7 @@ void push_retry(struct engine_peer *peer, const struct retry *retry)
 	push_start(peer, retry->group, retry->cursor);
 	/* One for another reason may stand beside it: the peer still lacks the base. */
 	push->no_deltas |= retry->reason == RETRY_BASE_UNKNOWN;
+	if (retry->reason == RETRY_BASE_UNKNOWN)
+		peer->engine->reconnects.no_deltas_from[retry->group] = retry->cursor;
 	push->is_asked = true;
 }

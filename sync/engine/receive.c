@@ -37,6 +37,23 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 		host->health(host->context, peer, health);
 }
 
+static void receive_segment(struct engine_peer *peer, const struct segment *segment)
+{
+	struct inbound *whole = transfer_receive(peer, segment);
+
+	if (whole)
+		receive_message(peer, whole);
+	inbound_free(whole);
+}
+
+static void receive_compare(struct engine_peer *peer, const struct session_compare *compare)
+{
+	if (ask_is_for(peer->engine, peer) && ask_has(peer->engine, compare->session))
+		ask_compare(peer, compare);
+	else
+		answer_compare(peer, compare);
+}
+
 void receive_message(struct engine_peer *peer, struct inbound *inbound)
 {
 	struct message *message = &inbound->message;
@@ -63,11 +80,7 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		ask_opened(peer, &message->as.session_opened);
 		break;
 	case MESSAGE_SESSION_COMPARE:
-		if (ask_is_for(peer->engine, peer) &&
-		    ask_has(peer->engine, message->as.session_compare.session))
-			ask_compare(peer, &message->as.session_compare);
-		else
-			answer_compare(peer, &message->as.session_compare);
+		receive_compare(peer, &message->as.session_compare);
 		break;
 	case MESSAGE_SESSION_FETCH:
 		answer_fetch(peer, &message->as.session_fetch);
@@ -77,6 +90,12 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		break;
 	case MESSAGE_SESSION_CLOSE:
 		answer_closed(peer, &message->as.session_close);
+		break;
+	case MESSAGE_SEGMENT:
+		receive_segment(peer, &message->as.segment);
+		break;
+	case MESSAGE_SEGMENT_ACK:
+		transfer_receive_ack(peer, &message->as.segment_ack);
 		break;
 	case MESSAGE_REFUSE:
 		heed_refusal(peer, &message->as.refuse);

@@ -23,6 +23,7 @@ struct pull {	       /* what we take from the peer's log */
 	uint32_t stream, number;
 	struct vector ours; /* what we told it of our own */
 	int64_t acked_ms;   /* when we did */
+	bool has_advanced;  /* a window has moved the cursor on this connection */
 };
 
 struct push { /* what the peer takes from ours */
@@ -48,6 +49,10 @@ struct push { /* what the peer takes from ours */
 	struct vector told;
 	struct vector has; /* the peer's vector, as far as we know */
 	bool has_passed;   /* rows that the peer brought: its cursor is to pass them, too */
+	/* overtake.h: a dot of the last overtaking window, and the last search for keys. */
+	struct dot overtook;
+	int64_t searched_ms;
+	int64_t searched_to;
 };
 
 void push_start(struct engine_peer *peer, enum group group, int64_t cursor);

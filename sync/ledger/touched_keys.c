@@ -64,6 +64,7 @@ enum err touched_keys_add(struct touched_keys *keys, const struct log_row *row,
 	if (fits) {
 		touched->revision = row->revision;
 		touched->tag = meta->tag;
+		touched->bytes = row->value.size + row->meta.size;
 		touched->wildcard |= meta->wildcard;
 		if (!row->merged)
 			fits = add_touch(keys, touched, own);

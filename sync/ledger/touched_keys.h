@@ -23,6 +23,7 @@ struct touched_key {
 	bool wildcard;
 	int64_t revision; /* of the newest row */
 	uint64_t tag;
+	size_t bytes; /* of that row's value and meta */
 };
 
 struct touched_keys {

@@ -11,7 +11,9 @@ static void describe_window(const struct window *window, char text[DESCRIPTION_B
 		 (long long)window->from, (long long)window->to, window->group,
 		 COUNTED(window->entry_count, "key"),
 		 window->delta_is_whole ? ", complete vector" : "",
-		 window->barrier ? ", barrier" : "");
+		 window->barrier     ? ", barrier"
+		 : window->overtakes ? ", overtaking"
+				     : "");
 }
 
 void describe_message(const struct message *message, size_t size, char text[DESCRIPTION_BYTES])
@@ -24,6 +26,10 @@ void describe_message(const struct message *message, size_t size, char text[DESC
 	else if (message->kind == MESSAGE_SESSION_PAGE)
 		snprintf(text, DESCRIPTION_BYTES, "page of %s",
 			 COUNTED(message->as.session_page.entry_count, "key"));
+	else if (message->kind == MESSAGE_SEGMENT)
+		snprintf(text, DESCRIPTION_BYTES, "segment at %llu of %llu, %zu bytes",
+			 (unsigned long long)message->as.segment.offset,
+			 (unsigned long long)message->as.segment.whole_bytes, size);
 	else if (message->kind == MESSAGE_HELLO)
 		snprintf(text, DESCRIPTION_BYTES, "hello, %s%zu hubs, %zu bytes",
 			 message->as.hello.is_answer ? "answer, " : "",

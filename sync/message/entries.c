@@ -295,5 +295,6 @@ static const struct message_field entry_parts[] = {
 	[10] = CUSTOM(0, claims),
 	[11] = PART(BOOL, entry, is_private),
 	[12] = PART(BYTES, entry, unseen),
+	[13] = PART(BOOL, entry, is_deferred),
 };
 const struct message_field entry_part = TABLE(0, entry_parts);

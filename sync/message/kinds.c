@@ -103,6 +103,7 @@ static const struct message_field hello[] = {
 	[25] = PART(U64, hello, turn),
 	[26] = PART(BYTES, hello, revocations),
 	[27] = PART(BOOL, hello, checks_receipts),
+	[28] = PART(BOOL, hello, takes_segments),
 	[34] = PART(BOOL, hello, shares_held),
 	[35] = PART(FIXED64, hello, held_digest),
 };
@@ -152,6 +153,7 @@ static const struct message_field window[] = {
 	[15] = PART(U32, window, stream),
 	[16] = PART(U32, window, number),
 	[17] = PART(REVISION, window, chain_revision),
+	[18] = PART(BOOL, window, overtakes),
 };
 
 static const struct message_field session_page[] = {
@@ -213,6 +215,21 @@ static const struct message_field session_fetch[] = {
 	[3] = PART(BOOL, session_fetch, takes_pieces),
 	[4] = PART(U64, session_fetch, from),
 	[5] = PART(BOOL, session_fetch, takes_private),
+	[6] = PART(BOOL, session_fetch, defers_large),
+};
+
+static const struct message_field segment[] = {
+	[1] = PART(U32, segment, lane),	       [2] = PART(FIXED64, segment, whole_digest),
+	[3] = PART(U64, segment, whole_bytes), [4] = PART(U64, segment, offset),
+	[5] = PART(BYTES, segment, reused),    [6] = PART(BYTES, segment, data),
+	[7] = PART(BOOL, segment, is_delta),
+};
+
+static const struct message_field segment_ack[] = {
+	[1] = PART(U32, segment_ack, lane),
+	[2] = PART(FIXED64, segment_ack, whole_digest),
+	[3] = PART(U64, segment_ack, received),
+	[4] = PART(BYTES, segment_ack, kept),
 };
 
 static const struct message_field session_close[] = {
@@ -284,6 +301,8 @@ static const struct message_field kinds[MESSAGE_KINDS] = {
 	[MESSAGE_REFUSE] = TABLE(0, refuse),
 	[MESSAGE_HEALTH] = TABLE(0, health),
 	[MESSAGE_GATED] = TABLE(0, gated),
+	[MESSAGE_SEGMENT] = TABLE(0, segment),
+	[MESSAGE_SEGMENT_ACK] = TABLE(0, segment_ack),
 	[MESSAGE_HELD_REPORT] = TABLE(0, held_report),
 	[MESSAGE_HELD_DECISION] = TABLE(0, held_decision),
 };

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/message/message.h"
 
+#include "sync/message/chunks.h"
+
 void message_fini(struct message *message)
 {
 	switch (message->kind) {
@@ -28,6 +30,8 @@ void message_fini(struct message *message)
 	case MESSAGE_SESSION_COMPARE:
 	case MESSAGE_SESSION_FETCH:
 	case MESSAGE_SESSION_CLOSE:
+	case MESSAGE_SEGMENT:
+	case MESSAGE_SEGMENT_ACK:
 	case MESSAGE_REFUSE:
 	case MESSAGE_HEALTH:
 	case MESSAGE_GATED:
@@ -59,6 +63,8 @@ const char *message_name(enum message_kind kind)
 		[MESSAGE_SESSION_FETCH] = "session_fetch",
 		[MESSAGE_SESSION_PAGE] = "session_page",
 		[MESSAGE_SESSION_CLOSE] = "session_close",
+		[MESSAGE_SEGMENT] = "segment",
+		[MESSAGE_SEGMENT_ACK] = "segment_ack",
 		[MESSAGE_REFUSE] = "refuse",
 		[MESSAGE_HEALTH] = "health",
 		[MESSAGE_GATED] = "gated",
@@ -96,6 +102,8 @@ static bool entry_is_sound(const struct entry *entry)
 	if (!is_key(entry->key) || !is_revision(entry->revision))
 		return false;
 	if (!entry->live && (entry->is_delta || entry->value.size))
+		return false;
+	if (entry->is_deferred && !entry->is_private)
 		return false;
 	if (entry->is_private && (entry->live || entry->meta.size || entry->claim_count))
 		return false;
@@ -183,6 +191,20 @@ static bool page_is_sound(const struct session_page *page)
 	return claims_are_sound(page->claims, page->claim_count);
 }
 
+static bool are_digests(struct bytes list)
+{
+	return list.size % CHUNK_DIGEST_BYTES == 0 && list.size / CHUNK_DIGEST_BYTES <= CHUNKS_MAX;
+}
+
+static bool segment_is_sound(const struct segment *segment)
+{
+	size_t bytes_max = segment->lane == LANE_PAGES ? PAGE_BYTES_MAX : MESSAGE_BYTES_MAX;
+
+	return segment->lane < LANES && segment->whole_bytes <= bytes_max &&
+	       segment->offset < segment->whole_bytes && are_digests(segment->reused) &&
+	       (segment->reused.size || segment->data.size);
+}
+
 static bool health_is_sound(const struct health *health)
 {
 #define HEALTH_CHECK(number, name, help)                                                           \
@@ -213,6 +235,11 @@ bool message_is_sound(const struct message *message)
 		return fetch_is_sound(&message->as.session_fetch);
 	case MESSAGE_SESSION_PAGE:
 		return page_is_sound(&message->as.session_page);
+	case MESSAGE_SEGMENT:
+		return segment_is_sound(&message->as.segment);
+	case MESSAGE_SEGMENT_ACK:
+		return message->as.segment_ack.lane < LANES &&
+		       are_digests(message->as.segment_ack.kept);
 	case MESSAGE_REFUSE:
 		return is_revision(message->as.refuse.common.revision) &&
 		       message->as.refuse.text.size <= MESSAGE_TEXT_BYTES_MAX;

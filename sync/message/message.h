@@ -25,6 +25,7 @@
 #include "sync/group.h"
 #include "sync/message/held.h"
 #include "sync/message/protocol.h"
+#include "sync/message/segment.h"
 #include "sync/reconcile/sequence.h"
 
 #define CHAIN_BYTES 8
@@ -95,6 +96,7 @@ struct hello {
 	 * and cannot read (sync/enrol/recovery.h). */
 	struct bytes revocations;
 	bool checks_receipts; /* Its hub need not do that for it (sync/fleet/held_check.h). */
+	bool takes_segments;
 	bool shares_held;     /* The sender supports held_report and held_decision. */
 	uint64_t held_digest; /* From a hub: the digest of the report that it has. */
 };
@@ -128,6 +130,7 @@ struct entry {
 	/* In pages: the sender's clients write the key since it no longer travels.  What the asker
 	 * has of it stays, and the rest of the entry is empty. */
 	bool is_private;
+	bool is_deferred; /* With is_private: the key is large, and is to be fetched last. */
 	/* Digests of the key's values in the sender's journal (sync/ledger/unseen.h). */
 	struct bytes unseen;
 };
@@ -149,6 +152,7 @@ struct window {
 	int64_t chain_revision;
 	uint32_t chain_incarnation; /* that wrote it; 0: `incarnation` */
 	int64_t barrier;	    /* cursors below it are invalid */
+	bool overtakes;		    /* sync/engine/overtake.h */
 	struct entry *entries;
 	size_t entry_count;
 	struct claim *claims;
@@ -206,6 +210,7 @@ struct session_fetch {
 	bool takes_pieces;
 	uint64_t from;
 	bool takes_private; /* entries; older sites do not say so */
+	bool defers_large;
 };
 
 struct session_page {
@@ -258,6 +263,8 @@ enum message_kind {
 	MESSAGE_REFUSE = 11, /* one less than its number in the envelope, as all */
 	MESSAGE_HEALTH,
 	MESSAGE_GATED,
+	MESSAGE_SEGMENT,
+	MESSAGE_SEGMENT_ACK,
 	MESSAGE_HELD_REPORT = 17,
 	MESSAGE_HELD_DECISION,
 	MESSAGE_KINDS
@@ -279,6 +286,8 @@ struct message {
 		struct refuse refuse;
 		struct health health;
 		struct gated gated;
+		struct segment segment;
+		struct segment_ack segment_ack;
 		struct held_report held_report;
 		struct held_decision held_decision;
 	} as;

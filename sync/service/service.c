@@ -399,6 +399,7 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	free_sites(&daemon->left);
 	free_sites(&service->hub.past);
 	retry_fini(daemon);
+	chunk_cache_fini(&daemon->chunks);
 	delta_context_free(daemon->deltas);
 	delta_context_free(daemon->writer_deltas);
 	store_reader_free(daemon->reader);

@@ -138,6 +138,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->is_answer = random_below(2);
 	hello->takes_health = random_below(2);
 	hello->tells_gated = random_below(2);
+	hello->takes_segments = random_below(2);
 	hello->shares_held = random_below(2);
 	hello->held_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
@@ -189,6 +190,7 @@ static inline void random_window(struct arena *arena, struct window *window)
 		.chain_revision = (int64_t)random_number(40),
 		.chain_incarnation = (uint32_t)random_number(32),
 		.barrier = (int64_t)random_number(40),
+		.overtakes = random_below(2),
 		.entry_count = random_below(6),
 	};
 	random_vector(&window->delta);
@@ -227,6 +229,7 @@ static inline void random_fetch(struct arena *arena, struct session_fetch *fetch
 	fetch->key_count = kept;
 	fetch->takes_pieces = random_below(2);
 	fetch->takes_private = random_below(2);
+	fetch->defers_large = random_below(2);
 	if (fetch->takes_pieces && kept == 1)
 		fetch->from = random_below(PAGE_BYTES_MAX);
 }
@@ -305,6 +308,18 @@ static inline void random_held_decision(struct arena *arena, struct held_decisio
 	decision->applied_id = random_number(64);
 }
 
+static inline void random_segment(struct arena *arena, struct segment *segment)
+{
+	segment->lane = (uint32_t)random_below(LANES);
+	segment->whole_digest = random_next();
+	segment->offset = random_number(20);
+	segment->whole_bytes = segment->offset + 1 + random_number(20);
+	segment->reused = random_run(arena, 0, 40);
+	segment->reused.size &= ~(size_t)7;
+	segment->data = random_run(arena, 1, 300);
+	segment->is_delta = random_below(2);
+}
+
 static inline void random_message(struct arena *arena, enum message_kind kind,
 				  struct message *message)
 {
@@ -359,6 +374,14 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 			.common = {.revision = (int64_t)random_number(40), .hash = random_next()},
 			.text = random_run(arena, 0, 80),
 		};
+		break;
+	case MESSAGE_SEGMENT:
+		random_segment(arena, &message->as.segment);
+		break;
+	case MESSAGE_SEGMENT_ACK:
+		message->as.segment_ack =
+			(struct segment_ack){(uint32_t)random_below(LANES), random_next(),
+					     random_number(24), random_run(arena, 16, 16)};
 		break;
 	case MESSAGE_HEALTH:
 		message->as.health.version = random_run(arena, 0, HEALTH_VERSION_BYTES_MAX);
@@ -459,8 +482,9 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       same_runs(a->key_ids, b->key_ids, a->key_id_count) && a->is_hub == b->is_hub &&
 	       a->is_answer == b->is_answer && a->takes_health == b->takes_health &&
 	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
-	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
-	       a->run == b->run && a->run_before == b->run_before;
+	       a->takes_segments == b->takes_segments && a->shares_held == b->shares_held &&
+	       a->held_digest == b->held_digest && a->run == b->run &&
+	       a->run_before == b->run_before;
 }
 
 static inline bool same_claims(const struct claim *a, const struct claim *b, size_t count)
@@ -481,7 +505,7 @@ static inline bool same_window(const struct window *a, const struct window *b)
 	       a->number == b->number && a->chain == b->chain &&
 	       a->chain_incarnation == b->chain_incarnation &&
 	       a->chain_revision == b->chain_revision && a->barrier == b->barrier &&
-	       a->entry_count == b->entry_count &&
+	       a->overtakes == b->overtakes && a->entry_count == b->entry_count &&
 	       same_entries(a->entries, b->entries, a->entry_count);
 }
 
@@ -497,6 +521,20 @@ static inline bool same_refuse(const struct refuse *a, const struct refuse *b)
 {
 	return a->why == b->why && same_point(&a->common, &b->common) &&
 	       bytes_equal(a->text, b->text);
+}
+
+static inline bool same_segment(const struct segment *a, const struct segment *b)
+{
+	return a->lane == b->lane && a->whole_digest == b->whole_digest &&
+	       a->whole_bytes == b->whole_bytes && a->offset == b->offset &&
+	       bytes_equal(a->reused, b->reused) && bytes_equal(a->data, b->data) &&
+	       a->is_delta == b->is_delta;
+}
+
+static inline bool same_segment_ack(const struct segment_ack *a, const struct segment_ack *b)
+{
+	return a->lane == b->lane && a->whole_digest == b->whole_digest &&
+	       a->received == b->received && bytes_equal(a->kept, b->kept);
 }
 
 static inline bool same_health(const struct health *a, const struct health *b)
@@ -569,6 +607,7 @@ static inline bool same_message(const struct message *a, const struct message *b
 		       a->as.session_fetch.key_count == b->as.session_fetch.key_count &&
 		       a->as.session_fetch.takes_pieces == b->as.session_fetch.takes_pieces &&
 		       a->as.session_fetch.takes_private == b->as.session_fetch.takes_private &&
+		       a->as.session_fetch.defers_large == b->as.session_fetch.defers_large &&
 		       a->as.session_fetch.from == b->as.session_fetch.from &&
 		       same_runs(a->as.session_fetch.keys, b->as.session_fetch.keys,
 				 a->as.session_fetch.key_count);
@@ -588,6 +627,10 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return a->as.session_close.session == b->as.session_close.session;
 	case MESSAGE_REFUSE:
 		return same_refuse(&a->as.refuse, &b->as.refuse);
+	case MESSAGE_SEGMENT:
+		return same_segment(&a->as.segment, &b->as.segment);
+	case MESSAGE_SEGMENT_ACK:
+		return same_segment_ack(&a->as.segment_ack, &b->as.segment_ack);
 	case MESSAGE_HEALTH:
 		return same_health(&a->as.health, &b->as.health);
 	case MESSAGE_GATED:

@@ -138,6 +138,7 @@ static bool change_a_piece(struct rig_link *link, struct bytes bytes)
 
 	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX + MIB);
 	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
+	link->back->peer->transfers.takes_segments = false; /* as up to release 0.4.0 */
 	is_changed = !one_is_changed && message.kind == MESSAGE_SESSION_PAGE &&
 		     message.as.session_page.piece_from;
 	if (is_changed) {
@@ -180,6 +181,7 @@ static bool ask_for_no_pieces(struct rig_link *link, struct bytes bytes)
 
 	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX + MIB);
 	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
+	link->back->peer->transfers.takes_segments = false;
 	is_fetch = message.kind == MESSAGE_SESSION_FETCH;
 	if (is_fetch) {
 		message.as.session_fetch.takes_pieces = false;

@@ -106,9 +106,11 @@ static void expect_unsendable_keys(struct rig_site *site, size_t expected)
 
 static void expect_sync_to_continue(struct engine_rig *rig)
 {
-	for (size_t i = 1; i <= SITES; i++)
+	/* The sites return one by one, so that no site has too many versions before the hub has. */
+	for (size_t i = 1; i <= SITES; i++) {
 		rig_connect(rig, 0, i);
-	rig_settle(rig);
+		rig_settle(rig);
+	}
 	put_widget(&rig->sites[SITES], OTHER_KEY, 0, 1);
 	rig_settle(rig);
 	assert_non_null(rig_get(&rig->sites[1], OTHER_KEY));

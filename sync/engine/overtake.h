@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* overtake.h - lets small changes pass a large window that takes long to transfer.
+ *
+ * An overtaking window carries some of the keys that changed after the peer's cursor.  The peer
+ * merges them as it merges a part of a window (parts.h): its vector gains only the dots of those
+ * keys, and its cursor stays.  The regular windows later skip these keys, because the peer's vector
+ * has their dots.  The sender selects the keys from that vector alone, so an overtaking window that
+ * is lost has no effect on the next one.
+ *
+ * A key overtakes only if all its missing changes are puts by this site's clients, each in a
+ * transaction of its own, and if it depends on no earlier change that still waits (dependency.h).
+ *
+ * Threads: the engine's thread. */
+#ifndef SYNC_ENGINE_OVERTAKE_H
+#define SYNC_ENGINE_OVERTAKE_H
+
+#include "sync/engine/engine.h"
+
+/* Call while a window of the group is being transferred. */
+void overtake_pump(struct engine_peer *peer, enum group group);
+
+#endif
