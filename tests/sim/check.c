@@ -12,7 +12,7 @@
  * I6   a dot is given out once
  * I7   revisions grow, are durable before they are sent, and survive a crash
  * I8   one event for each visible change, in order; a watch resumes from any revision
- * I10  what a writer knew is known wherever the write is
+ * I10  what a writer knew is known wherever the write is, unless it overtook a large window
  * I11  a cursor is true
  * I13  silence after a bounded number of messages; then no row and no message
  * I14  a merge makes no event without a change
@@ -24,12 +24,14 @@
  *      meanwhile takes away nothing that it could not see
  * I22  a written value is in the state, was overwritten knowingly, or is in a journal (kept.h)
  * I23  a site that joins its hub again loses no object that the hub lacks (removal.h)
+ * I24  a backlog shrinks even on slow links with short connections (slow_links.h)
  * So also hold I9, transactions arrive whole; I12, messages that come again change nothing; I19,
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"
 #include "sync/ledger/claims.h"
 #include "sync/message/describe.h"
 #include "tests/sim/removal.h"
+#include "tests/sim/slow_links.h"
 #include "tests/sim/undo.h"
 
 #include <assert.h>
@@ -161,7 +163,7 @@ static void note_known(struct sim_site *site, unsigned number)
 		world_fail(world, "I20", "%s: after a restart it knows more: %s", site_name(site),
 			   words_of(world, number, words[0]));
 	if (missing != WRITES_MAX && !world->oracle.writes[missing].lost &&
-	    !site_changes_alone(site))
+	    !site_changes_alone(site) && !write->may_overtake)
 		world_fail(world, "I10", "%s knows the %s without the %s before it",
 			   site_name(site), words_of(world, number, words[0]),
 			   words_of(world, missing, words[1]));
@@ -668,6 +670,8 @@ static void check_entries(struct sim_site *site, const struct entry *entries, si
 	for (size_t i = 0; i < count; i++) {
 		unsigned key = site_key_of(site, entries[i].key);
 
+		if (entries[i].is_deferred)
+			world_count(site->world, SEEN_DEFERRED);
 		if (key == KEYS_MAX || !site->world->keys[key].travels)
 			world_fail(site->world, "I15", "%s sends %.*s", site_name(site),
 				   (int)entries[i].key.size, (const char *)entries[i].key.data);
@@ -698,10 +702,17 @@ void site_check_sent(struct sim_site *site, struct bytes bytes)
 		const struct window *window = &message.as.window;
 
 		check_entries(site, window->entries, window->entry_count);
+		if (window->overtakes)
+			slow_link_note_overtaking(site, window);
 		if (window->to > site->now.head)
 			world_fail(site->world, "I7", "%s ships up to %lld, durable is %lld",
 				   site_name(site), (long long)window->to,
 				   (long long)site->now.head);
+	}
+	if (message.kind == MESSAGE_SEGMENT) {
+		world_count(site->world, SEEN_SEGMENTS);
+		if (message.as.segment.reused.size)
+			world_count(site->world, SEEN_RESUMED);
 	}
 	if (message.kind == MESSAGE_SESSION_PAGE) {
 		check_entries(site, message.as.session_page.entries,

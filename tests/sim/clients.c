@@ -253,6 +253,8 @@ static bool think(struct writing *writing, unsigned key, const struct bytes *see
 {
 	const struct world *world = writing->site->world;
 
+	if (world->plan->slow_links && writing->number % 11 == 0)
+		writing->number |= THING_HUGE;
 	if (!seen) {
 		create(writing, key, thing);
 		return false;

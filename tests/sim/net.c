@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/net.h"
 
-#include "tests/sim/site.h"
+#include "tests/sim/slow_links.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -59,6 +59,13 @@ void net_try(struct world *world, unsigned number)
 	link->life++;
 	link->under_way = 0;
 	link->last_ms[0] = link->last_ms[1] = world->now_ms;
+	link->free_ms[0] = link->free_ms[1] = link->busy_until_ms = 0;
+	if (link->lifetime_ms)
+		queue_put(&world->queue,
+			  (struct sim_event){.at_ms = world->now_ms + link->lifetime_ms,
+					     .kind = EVENT_EXPIRE,
+					     .target = number,
+					     .life = link->life});
 	world_tell(world, "    %s and %s are connected", site_name(end_site(world, link, 0)),
 		   site_name(end_site(world, link, 1)));
 	for (unsigned end = 0; end < 2 && link->up; end++)
@@ -77,6 +84,12 @@ void net_break(struct world *world, unsigned number)
 	for (unsigned end = 0; end < 2; end++)
 		site_disconnect(end_site(world, link, end), number, end);
 	try_later(world, number);
+}
+
+void net_expire(struct world *world, unsigned number, uint64_t life)
+{
+	if (world->links[number].life == life)
+		net_break(world, number);
 }
 
 void net_stalled(struct world *world, unsigned number, uint64_t life)
@@ -200,7 +213,8 @@ static void keep(struct world *world, struct link *link, unsigned end, struct by
 static void put_under_way(struct world *world, unsigned number, unsigned end, struct bytes message)
 {
 	struct link *link = &world->links[number];
-	int64_t at_ms = world->now_ms + chance_between(&world->chance, 1, link->delay_ms);
+	int64_t at_ms = slow_link_occupy(world, link, end, message) +
+			chance_between(&world->chance, 1, link->delay_ms);
 
 	if (!link->wild || chance_below(&world->chance, 4)) {
 		if (at_ms < link->last_ms[end])

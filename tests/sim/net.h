@@ -33,6 +33,11 @@ struct link {
 	bool blocked[2]; /* what this end sends */
 	bool wild;
 	int64_t delay_ms; /* at most */
+	/* slow_links.h; 0: no limit. */
+	int64_t bytes_per_s;
+	int64_t lifetime_ms;
+	int64_t free_ms[2]; /* when this end can send the next message */
+	int64_t busy_until_ms;
 	/* The connection. */
 	bool up;
 	uint64_t life; /* grows with each connection */
@@ -57,6 +62,7 @@ void net_break(struct world *world, unsigned link);
 /* The site's machine is gone, and its peers notice later. */
 void net_vanish_site(struct world *world, unsigned site);
 void net_ghost_over(struct world *world, unsigned link_and_end, uint64_t life);
+void net_expire(struct world *world, unsigned link, uint64_t life);
 void net_stalled(struct world *world, unsigned link, uint64_t life);
 /* Of all links of a site: the connections, the messages kept for replays,
  * trying again. */

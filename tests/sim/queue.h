@@ -16,6 +16,7 @@ enum event_kind {
 	EVENT_TICK,
 	EVENT_CONNECT, /* a link is tried */
 	EVENT_STALLED, /* a link that carries nothing one way is given up */
+	EVENT_EXPIRE,  /* a connection of a slow link is cut */
 	EVENT_GHOST,   /* a connection whose other end is gone is given up: a link and an end */
 	EVENT_WATCH,   /* an etcd tells its hubs what happened */
 	EVENT_AUDIT,   /* a hub compares its mirror with the etcd */

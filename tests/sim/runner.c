@@ -90,6 +90,7 @@ static void run_seeds(const struct running *running, struct shared *shared, uint
 	for (uint64_t i = 0; i < count; i++) {
 		limit_time();
 		plan.mistakes = running->mistakes;
+		plan.slow_links = running->slow_links;
 		plan_make(&plan, shared->seed, running->topology);
 		if (!run(&plan, &shared->result, NULL))
 			_exit(0);

@@ -19,6 +19,7 @@ struct running {
 	uint64_t runs;
 	enum topology topology; /* TOPOLOGIES: any */
 	unsigned mistakes;
+	bool slow_links;
 	bool stop_at_first;
 };
 

@@ -4,6 +4,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
+#include "tests/sim/slow_links.h"
 #include "tests/sim/tokens.h"
 
 #include <stdlib.h>
@@ -60,7 +61,8 @@ static void stop_faults(struct world *world)
 /* A page in pieces is one, and so is what asks for it: some runs have pieces of 30 bytes. */
 static uint64_t messages(const struct world *world)
 {
-	return world->result->seen[SEEN_MESSAGES] - 2 * world->result->seen[SEEN_PIECES];
+	return world->result->seen[SEEN_MESSAGES] -
+	       2 * (world->result->seen[SEEN_PIECES] + world->result->seen[SEEN_SEGMENTS]);
 }
 
 static void fail_loud(struct world *world, const char *what)
@@ -266,6 +268,7 @@ void world_settle(struct world *world)
 {
 	world_tell(world, "faults stop");
 	stop_faults(world);
+	slow_links_drain(world);
 	wait_for_silence(world);
 	world_tell(world, "silence");
 	let_all_in(world);

@@ -8,6 +8,7 @@
 #include "sync/ledger/stamper.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"
+#include "tests/sim/slow_links.h"
 #include "tests/sim/undo.h"
 
 #include <assert.h>
@@ -349,6 +350,7 @@ static struct engine_config config_of(struct sim_site *site)
 				.submit = host_submit,
 				.now_ms = host_now_ms,
 				.random = host_random,
+				.quiet_ms = slow_link_quiet_ms,
 				.notice = host_notice,
 			},
 		.cluster = {{7, site->cluster}},
@@ -357,6 +359,7 @@ static struct engine_config config_of(struct sim_site *site)
 		.one_change = site_changes_alone(site),
 		.compare_every_ms = site->compare_every_ms,
 		.window_bytes = site->window_bytes,
+		.batch_bytes_first = site->world->plan->slow_links ? 8192 / SLOW_SCALE : 0,
 		.page_keys = site->page_keys,
 		.page_bytes = site->page_bytes,
 		.hold_revisions = site->hold_revisions,

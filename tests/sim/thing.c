@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define TEXT_BYTES 2048
+#define TEXT_BYTES 16384
 #define TIME_BASE 1760000000 /* 2025 */
 #define BIG_EVERY 13	     /* one text in so many is long */
 
@@ -54,6 +54,11 @@ static const char *text_of(const char *role, uint32_t number, char text[TEXT_BYT
 
 	for (size_t i = 0; i < more; i++)
 		text[size++] = (char)('a' + (number * 31 + i * i) % 26);
+	if (number & THING_HUGE && !strcmp(role, "spec"))
+		for (uint32_t random = number; size < 8000 + number * 997 % 8000; size++) {
+			random = random * 1664525 + 1013904223;
+			text[size] = (char)((random >> 31 ? 'a' : 'A') + (random >> 16) % 26);
+		}
 	text[size] = '\0';
 	return text;
 }

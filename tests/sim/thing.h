@@ -21,6 +21,7 @@
 #define THING_ENTRIES 3
 #define THING_CONDITIONS 2
 #define THING_BYTES_MAX (64 * 1024)
+#define THING_HUGE 0x10000000u /* A spec whose number has this bit takes up to 16 kB. */
 
 enum thing_kind {
 	THING_CONFIG, /* ConfigMap: entries */

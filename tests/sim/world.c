@@ -10,6 +10,7 @@
 #include "tests/sim/removal.h"
 #include "tests/sim/rule_texts.h"
 #include "tests/sim/settle.h"
+#include "tests/sim/slow_links.h"
 #include "tests/sim/topology.h"
 
 #include <assert.h>
@@ -68,6 +69,9 @@ static void happen(struct world *world, const struct sim_event *event)
 		break;
 	case EVENT_STALLED:
 		net_stalled(world, event->target, event->life);
+		break;
+	case EVENT_EXPIRE:
+		net_expire(world, event->target, event->life);
 		break;
 	case EVENT_GHOST:
 		net_ghost_over(world, event->target, event->life);
@@ -156,6 +160,7 @@ static void make_sites(struct world *world)
 	for (unsigned i = 0; i < world->plan->sites; i++)
 		world->sites[world->site_count++] = site_new(world, i);
 	topology_make(world);
+	slow_links_begin(world);
 	for (unsigned i = 0; i < world->site_count; i++) {
 		struct sim_site *site = world->sites[i];
 
@@ -173,7 +178,7 @@ static void make_sites(struct world *world)
 			site->compare_every_ms = 0;
 		if (forgetful)
 			site->hold_revisions = chance_between(&sizes, 1, SMALL_HOLD_REVISIONS);
-		if (small) {
+		if (small && !world->plan->slow_links) {
 			site->window_bytes = (size_t)chance_between(&sizes, 1, SMALL_WINDOW_BYTES);
 			site->page_keys = (size_t)chance_between(&sizes, 1, SMALL_PAGE_KEYS);
 			site->page_bytes = (size_t)chance_between(&pages, 100, SMALL_PAGE_BYTES);
@@ -251,7 +256,7 @@ bool world_run(struct plan *plan, struct result *result, FILE *trace)
 			if (!removal_step(world, step) && !etcd_step(world, step))
 				step_do(world, step);
 
-			world_pass(world, step->pause_ms);
+			world_pass(world, step->pause_ms * (plan->slow_links ? 5 : 1));
 		}
 	}
 	world->chance = chance_of(plan->seed, 4);

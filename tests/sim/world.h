@@ -59,6 +59,10 @@
 	X(SESSION_BROKEN, "state session broken off", true)                                        \
 	X(CLAIMED, "keys with a claim", true)                                                      \
 	X(PIECES, "page in pieces", true)                                                          \
+	X(SEGMENTS, "segment of a large message", false)                                           \
+	X(RESUMED, "segment that reuses chunks", false)                                            \
+	X(OVERTAKING, "overtaking window", false)                                                  \
+	X(DEFERRED, "large key fetched last", false)                                               \
 	X(BASE_UNKNOWN, "delta without its base", true)                                            \
 	X(BAD_MESSAGE, "message that is none", false)                                              \
 	X(BROKEN, "link broken", true)                                                             \
@@ -167,6 +171,7 @@ struct plan {
 	unsigned keys;
 	bool deletes; /* clients do little else */
 	unsigned mistakes;
+	bool slow_links;
 	bool left_out[STEPS_MAX];
 	struct step steps[STEPS_MAX];
 	unsigned count;
