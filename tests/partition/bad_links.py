@@ -9,7 +9,7 @@ the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a 
   first:WAY     The same as the site's first sync, which is a full resync.
   large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later arrive first.
   loss:WAY      A third as many objects of 8 kB, at 256 kbit/s with 5% packet loss in each direction.
-  silent:WAY    A third as many objects of 8 kB, at 64 kbit/s. After 20 s, a connection's packets vanish without a reset.
+  silent:WAY    A third as many objects of 8 kB, at 64 kbit/s. After 20 s, each connection goes silent.
   stalled:WAY   Each connection loses its full-sized packets after the TLS handshake. Both sides report a stall and its
                 lag, also between connections, until the fault ends.
 
@@ -73,7 +73,8 @@ def config_map(name, content):
     """A ConfigMap with binaryData, as the API server stores it."""
     metadata = field(1, name.encode()) + field(3, b"shop") + field(5, b"uid-" + name.encode())
     body = field(1, metadata) + field(3, field(1, b"content") + field(2, content))
-    return b"k8s\0" + field(1, field(1, b"v1") + field(2, b"ConfigMap")) + field(2, body) + field(3, b"") + field(4, b"")
+    kind = field(1, b"v1") + field(2, b"ConfigMap")
+    return b"k8s\0" + field(1, kind) + field(2, body) + field(3, b"") + field(4, b"")
 
 
 def launch(machine, *command):
@@ -141,7 +142,8 @@ class Side:
                    not is_healthy(self.server), self.exports_stall(), self.page_shows_stall()]
         if isinstance(self.server, Hub):
             resource = json.loads(values(self.server, "/registry/kedge.dev/sites/")["shop"])
-            reports += [resource["status"]["state"] == "Stalled", metric(self.server, 'kedge_site_stalled{site="shop"}')]
+            reports += [resource["status"]["state"] == "Stalled",
+                        metric(self.server, 'kedge_site_stalled{site="shop"}')]
         return reports
 
 
@@ -272,7 +274,8 @@ def loss(site, way):
         side.run("nft", 'add rule ip faults input iifname "line*" numgen random mod 100 < 5 counter drop')
     link.connect(256)
     link.deliver()
-    require("packets were lost", any("counter packets 0 " not in side.run("nft", "list ruleset") for side in link.sides))
+    require("packets were lost",
+            any("counter packets 0 " not in side.run("nft", "list ruleset") for side in link.sides))
 
 
 def silent(site, way):
