@@ -102,7 +102,7 @@ const struct command conflict_commands[] = {
 		.examples = "kedge pending list",
 		.flags = FLAGS(FILTERS, LIMIT, FROM, SITE, SWITCH("--all", NULL)),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = query_server,
 	},
 	{
 		.name = "pending diff",
