@@ -42,6 +42,7 @@ part hub_oversize tests/hub/oversize.sh
 part hub_restored_twice tests/hub/restored_twice.sh
 part site_owned tests/hub/site_owned.sh
 part hub_stall tests/hub/stall.sh
+part hub_decisions tests/hub/decisions.sh
 part hub_etcd_versions tests/hub/versions.sh
 part hub_cleanup_etcd env HUB=etcd tests/hub/cleanup.sh
 part hub_catch_up tests/hub/heal.sh 5000

@@ -4,6 +4,14 @@
 groups:
   - name: kedge-fleet-records
     rules:
+      - alert: KedgeSiteHoldsChanges
+        expr: kedge_site_pending_changes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "site {{ $labels.site }} holds {{ $value }} changes (oldest: {{ $labels.key }}, reason: {{ $labels.reason }})"
+          description: "The site applies these changes only after a decision. Run `kedge pending list` on the hub to see them, and who can decide."
+          runbook_url: "docs/alerts.md#kedgesiteholdschanges"
       - record: kedge:sites:count
         expr: count by (job, instance) (kedge_site_linked)
       - record: kedge:sites_linked:sum

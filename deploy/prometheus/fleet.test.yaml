@@ -53,6 +53,8 @@ tests:
       - {series: 'kedge_site_control_plane_certificate_expiry_timestamp_seconds{job="kedge",instance="hub",site="well"}', values: '0x200'}
       - {series: 'kedge_site_sync_certificate_expiry_timestamp_seconds{job="kedge",instance="hub",site="a"}', values: '500000x200'}
       - {series: 'kedge_site_sync_certificate_expiry_timestamp_seconds{job="kedge",instance="hub",site="well"}', values: '7776000x200'}
+      - {series: 'kedge_site_pending_changes{job="kedge",instance="hub",site="a",key="namespaces/shop",reason="cascading-deletion"}', values: '1x200'}
+      - {series: 'kedge_site_pending_changes{job="kedge",instance="hub",site="well",key="secrets/shop/a",reason="gate"}', values: '_x178 1x3'}
       - {series: 'kedge_site_conflicts{job="kedge",instance="hub",site="a"}', values: '20+1x200'}
       - {series: 'kedge_site_conflicts{job="kedge",instance="hub",site="well"}', values: '40x200'}
     promql_expr_test:
@@ -67,6 +69,7 @@ tests:
           - {labels: '{alertname="KedgeSiteDiskSlow",site="a"}', value: 1}
           - {labels: '{alertname="KedgeSiteCertificateExpires",site="a"}', value: 1}
           - {labels: '{alertname="KedgeSiteControlPlaneCertificateExpires",site="a"}', value: 1}
+          - {labels: '{alertname="KedgeSiteHoldsChanges",site="a"}', value: 1}
           - {labels: '{alertname="KedgeSiteNotRenewed",site="a"}', value: 1}
           - {labels: '{alertname="KedgeSiteConflictsPileUp",site="a"}', value: 1}
 

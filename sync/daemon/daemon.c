@@ -146,6 +146,7 @@ struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct da
 			config.heartbeat_s = METERED_HEARTBEAT_S;
 		config.run = daemon->leading.pair.number;
 		config.turn = daemon->leading.turn;
+		config.accepts_hub_decisions = daemon->options.accepts_hub_decisions;
 	}
 	daemon->hooks.configure_site(daemon, site, &config);
 	config.rules = rules_of_site(daemon, site);

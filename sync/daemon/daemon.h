@@ -33,6 +33,7 @@ struct sync_options {
 	bool is_metered;	  /* at a site: sync/link/metered.h */
 	/* Where an etcd has the sites of profile twin; NULL: the store has them. */
 	struct mirrors *mirrors;
+	bool accepts_hub_decisions;
 	bool events; /* Kubernetes Events on objects that two sides wrote apart */
 	/* How this server is, for its hub to know; called on the daemon's loop.  NULL: not told. */
 	void (*health)(void *context, struct health *ret_health);

@@ -3,9 +3,11 @@
 
 #include "shim/base/log.h"
 #include "sync/daemon/dates.h"
+#include "sync/daemon/decision_audit.h"
 #include "sync/daemon/notice.h"
 #include "sync/daemon/peer_history.h"
 #include "sync/daemon/root_watch.h"
+#include "sync/engine/held_reporter.h"
 #include "sync/engine/succession.h"
 #include "sync/enrol/hub.h"
 #include "sync/ledger/identity.h"
@@ -195,7 +197,8 @@ static void look_at_overlay(struct sync_site *site, bool is_even)
 /* One that is away is still when its nodes are shown so. */
 static bool is_still(const struct sync_site *site, bool is_even)
 {
-	if (!engine_is_silent(site->engine) || engine_is_awaited(site->engine) || site->is_dead)
+	if (!engine_is_silent(site->engine) || engine_is_awaited(site->engine) || site->is_dead ||
+	    held_reporter_is_busy(site->engine))
 		return false;
 	return list_is_empty(&site->conns) ? site->is_overlaid
 					   : is_even && site->conns.next->next == &site->conns;
@@ -252,6 +255,7 @@ static void fill_engine_config(struct sync_site *site)
 			 .random = host_random,
 			 .quiet_ms = host_quiet_ms,
 			 .notice = host_notice,
+			 .hub_decided = decision_audit,
 			 .health = config->health ? host_health : NULL},
 		.cluster = config->cluster,
 		.star = true, /* edges dial hubs, and nobody else */
@@ -261,6 +265,7 @@ static void fill_engine_config(struct sync_site *site)
 		.turn = config->turn,
 		.is_handed_over = watermark_is_yielded(buffer_bytes(&site->watermark)),
 		.checks_receipts = config->is_twin && !config->is_hub,
+		.accepts_hub_decisions = config->accepts_hub_decisions,
 		.one_change = config->mirror != NULL,
 		.compare_every_ms = config->compare_every_ms,
 		.heartbeat_s = config->heartbeat_s,

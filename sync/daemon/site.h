@@ -41,6 +41,7 @@ struct sync_site_config {
 	struct bytes namespaces; /* that it takes; empty: all */
 	const struct rules *rules;
 	const struct gates *gates;
+	bool accepts_hub_decisions;
 	bool is_hub;
 	bool is_twin; /* the other side keeps the keys under another prefix */
 	/* Of a hub's engine for the site `name` alone (engine.h); they stay. */

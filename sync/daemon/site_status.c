@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/daemon/site_status.h"
 
+#include "sync/daemon/held_summary.h"
 #include "sync/daemon/internal.h"
 #include "sync/daemon/peer_history.h"
 #include "sync/engine/key_report.h"
@@ -194,6 +195,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 	put_idle(out, site, conn != NULL);
 	put_other_box(out, &site->site->boxes);
 	put_conflicts(out, site);
+	held_summary_put(site->site->engine, out);
 	put_root(out, &site->site->counters.root);
 	out_time(out, "last-even", site->site->counters.even_ms);
 	out_end(out);
@@ -274,6 +276,7 @@ static void put_brief(struct out *out, struct daemon_site *site)
 	out_number(out, "held", counters->conflicts.held);
 	if (counters->held_at_peer)
 		out_number(out, "held-at-site", counters->held_at_peer);
+	held_summary_put(site->site->engine, out);
 	if (counters->problems_at_peer.text[0])
 		out_format(out, "site-problems", "%s", counters->problems_at_peer.text);
 	if (engine_namespaces(site->site->engine)[0])

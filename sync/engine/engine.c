@@ -2,10 +2,12 @@
 #include "sync/engine/after_cut.h"
 #include "sync/engine/attach.h"
 #include "sync/engine/cover.h"
+#include "sync/engine/held_reporter.h"
 #include "sync/engine/overlay.h"
 #include "sync/engine/readmit.h"
 #include "sync/engine/reads.h"
 #include "sync/engine/rollback.h"
+#include "sync/engine/site_holds.h"
 
 #include <stdlib.h>
 
@@ -25,7 +27,9 @@ static void engine_pump(struct engine *engine)
 		answer_pump(peer);
 		for (int group = 0; peer->is_ready && peer->is_answered && group < GROUPS; group++)
 			push_pump(peer, group);
+		site_holds_pump(peer);
 	}
+	held_reporter_pump(engine);
 	ask_pump(engine);
 }
 
@@ -115,6 +119,7 @@ void engine_tick(struct engine *engine)
 	reads_tick(engine);
 	review_tick(engine);
 	complete_tick(engine);
+	site_holds_tick(engine);
 	list_for_each (node, &engine->peers)
 		tick_peer(container_of(node, struct engine_peer, node), now_ms);
 	engine_pump(engine);
@@ -259,6 +264,8 @@ static enum err load(struct engine *engine)
 		e = cover_load(engine);
 	if (!e)
 		e = readmit_load(engine);
+	if (!e)
+		e = site_holds_load(engine);
 	return e ? e : shown_load(engine);
 }
 
@@ -342,6 +349,8 @@ void engine_close(struct engine *engine)
 	if (!engine->config.reader)
 		store_reader_free(engine->reader.store);
 	store_hold_close(engine->hold);
+	site_holds_free(engine);
+	free(engine->held_reporter);
 	free(engine->records);
 	free(engine->hubs);
 	free(engine);

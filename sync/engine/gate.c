@@ -112,15 +112,26 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 	return e;
 }
 
+enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
+			     int64_t *ret_count)
+{
+	struct preparing preparing = {.engine = engine, .arena = arena};
+	const struct scope *scope = engine->stamper->scope;
+	struct bytes registry = rules_registry(scope->view.rules);
+	struct rules_key parts = scope_key(scope, key);
+
+	*ret_count = 0;
+	return slice_is(parts.resource, "namespaces")
+		       ? count_namespace(&preparing, registry, parts.name, ret_count)
+		       : count_instances(&preparing, registry, parts.name, ret_count);
+}
+
 /* --- what takes others along ------------------------------------------------------------------ */
 
 static enum err look_at_guarded(struct preparing *preparing, const struct entry *entry)
 {
 	struct engine *engine = preparing->engine;
 	struct gating *gating = preparing->gating;
-	const struct scope *scope = engine->stamper->scope;
-	struct bytes registry = rules_registry(scope->view.rules);
-	struct rules_key key = scope_key(scope, entry->key);
 	struct apply_row row;
 	int64_t inside = 0;
 	enum err e = space_key_at(&engine->reader, entry->key, store_settled(engine->store),
@@ -128,9 +139,7 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 
 	if (e || !row.live)
 		return e;
-	e = bytes_equal(key.resource, BYTES_LITERAL("namespaces"))
-		    ? count_namespace(preparing, registry, key.name, &inside)
-		    : count_instances(preparing, registry, key.name, &inside);
+	e = gate_count_contents(engine, entry->key, preparing->arena, &inside);
 	if (!e && inside)
 		gating->guarded[gating->guarded_count++] = (struct guarded_key){entry->key, inside};
 	return e;

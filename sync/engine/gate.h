@@ -68,6 +68,9 @@ enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
 /* Live keys in a folder, whose name ends with a slash. */
 enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
 			   int64_t *ret_count);
+/* Counts the objects that the deletion of a namespace or of a definition would delete too. */
+enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
+			     int64_t *ret_count);
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 

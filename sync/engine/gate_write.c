@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/gate.h"
 
+#include "sync/engine/hub_authority.h"
 #include "sync/engine/ignore.h"
 #include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
@@ -375,6 +376,24 @@ static enum err begin_wait(struct merge *merge, const struct passing *passing,
 	return held_record_set_view(held, passing->old, &merge->arena);
 }
 
+/* A record has one cause.  The hub must not end a guard that hides a gate or another check. */
+static enum err note_other_causes(struct merge *merge, const struct passing *passing, bool was_held,
+				  struct held_record *held)
+{
+	const struct ledger_config *config = &merge->engine->config.ledger;
+	struct held_record other = {0};
+	enum err e = ERR_OK;
+
+	if (config->is_hub || !config->gates || !hub_authority_has_cause(held))
+		return ERR_OK;
+	hold_after_cut(merge, passing, &other);
+	if (was_held && !other.why.size)
+		e = find_unfit(merge, passing, true, &other);
+	if (e || other.why.size)
+		return e ? e : hub_authority_note_gated(held, &merge->arena);
+	return was_held ? ERR_OK : hub_authority_note_ungated(config->gates, held, &merge->arena);
+}
+
 enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held)
 {
@@ -386,7 +405,7 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 		return e;
 	if (ret_held->cause != HELD_UNFIT && !shows_the_same(passing)) {
 		ret_held->deletes = !passing->visible->present;
-		return ERR_OK;
+		return note_other_causes(merge, passing, true, ret_held);
 	}
 	*ret_held = (struct held_record){.cause = HELD_UNFIT};
 	e = find_unfit(merge, passing, is_held, ret_held);
@@ -396,6 +415,8 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 	    shows_the_same(passing) || has_only_own_writes(merge, passing))
 		return e;
 	e = find_wait(merge, passing, ret_held);
+	if (!e)
+		e = note_other_causes(merge, passing, false, ret_held);
 	return e || !ret_held->why.size ? e : begin_wait(merge, passing, ret_held);
 }
 

@@ -13,6 +13,7 @@
 #include "sync/engine/horizon.h"
 #include "sync/engine/memory.h"
 #include "sync/engine/rollback.h"
+#include "sync/engine/site_holds.h"
 
 #include <stdlib.h>
 
@@ -86,6 +87,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	else if (engine->config.host.say_revocations)
 		engine->config.host.say_revocations(engine->config.host.context, &revocations);
 	hello->revocations = buffer_bytes(&revocations);
+	site_holds_write_hello(engine, hello);
 	peer->is_answered |= is_answer;
 	e = say_vectors(engine, peer, hello);
 	if (e)
@@ -409,6 +411,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	hear_namespaces(peer, hello->namespaces);
 	peer->takes_health = hello->takes_health;
 	peer->tells_gated |= hello->tells_gated;
+	site_holds_read_hello(peer, hello);
 	peer->status.checks_receipts |= hello->checks_receipts;
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;

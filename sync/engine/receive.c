@@ -2,6 +2,8 @@
 /* receive.c - a message comes in and goes to whom it concerns. */
 #include "sync/engine/asking.h"
 #include "sync/engine/gated.h"
+#include "sync/engine/held_reporter.h"
+#include "sync/engine/site_holds.h"
 
 #include <stdio.h>
 
@@ -33,6 +35,8 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 {
 	const struct engine_host *host = &peer->engine->config.host;
 
+	if (!peer->shares_held)
+		site_holds_receive_report(peer, &(struct held_report){.count = health->held});
 	if (host->health && peer->is_ready)
 		host->health(host->context, peer, health);
 }
@@ -52,6 +56,20 @@ static void receive_compare(struct engine_peer *peer, const struct session_compa
 		ask_compare(peer, compare);
 	else
 		answer_compare(peer, compare);
+}
+
+static void receive_held(struct engine_peer *peer, const struct message *message)
+{
+	if (!peer->is_ready)
+		return;
+	if (message->kind == MESSAGE_GATED)
+		gated_receive(peer, &message->as.gated);
+	else if (message->kind == MESSAGE_HELD_REPORT)
+		site_holds_receive_report(peer, &message->as.held_report);
+	else if (peer->engine->config.ledger.is_hub)
+		site_holds_receive_outcome(peer, &message->as.held_decision);
+	else
+		held_reporter_receive(peer, &message->as.held_decision);
 }
 
 void receive_message(struct engine_peer *peer, struct inbound *inbound)
@@ -104,11 +122,10 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		hear_health(peer, &message->as.health);
 		break;
 	case MESSAGE_GATED:
-		if (peer->is_ready)
-			gated_receive(peer, &message->as.gated);
-		break;
 	case MESSAGE_HELD_REPORT:
 	case MESSAGE_HELD_DECISION:
+		receive_held(peer, message);
+		break;
 	case MESSAGE_KINDS:
 		break;
 	}

@@ -20,10 +20,21 @@ struct verdict_job {
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
+enum err verdict_apply(struct engine *engine, enum verdict verdict, struct open_key *open)
+{
+	struct decision no = {.key = open->key, .closes = {.all = true}};
+	enum err e;
+
+	/* A person's word, whoever wrote what it is about. */
+	e = space_note(open->apply, open->key);
+	if (e)
+		return e;
+	return verdict == VERDICT_APPROVE ? show_key(engine, open, true)
+					  : decide_anew(engine, open->apply, &no);
+}
+
 static enum err judge(struct verdict_job *job, struct open_key *open)
 {
-	struct engine *engine = job->job.engine;
-	struct decision no = {.key = open->key, .closes = {.all = true}};
 	struct held_record held;
 	enum err e;
 
@@ -33,12 +44,7 @@ static enum err judge(struct verdict_job *job, struct open_key *open)
 	e = held_record_get(open->stamper, open->apply, open->key, &held);
 	if (e || !held.why.size)
 		return e;
-	/* A person's word, whoever wrote what it is about. */
-	e = space_note(open->apply, open->key);
-	if (e)
-		return e;
-	return job->verdict == VERDICT_APPROVE ? show_key(engine, open, true)
-					       : decide_anew(engine, open->apply, &no);
+	return verdict_apply(job->job.engine, job->verdict, open);
 }
 
 static enum err run_verdict(struct job *base, struct space_apply *apply)

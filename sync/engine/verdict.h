@@ -25,4 +25,9 @@ typedef void verdict_fn(void *context, enum err e, const enum err *results);
 enum err engine_give_verdict(struct engine *engine, enum verdict verdict, const struct bytes *keys,
 			     size_t count, verdict_fn *fn, void *context);
 
+struct open_key;
+
+/* On the writer: approves or rejects the change of one key that is held. */
+enum err verdict_apply(struct engine *engine, enum verdict verdict, struct open_key *open);
+
 #endif

@@ -122,6 +122,7 @@ static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 
 	if (site) {
 		site->held_deletes = engine->counters.conflicts.deletes;
+		held_summary_of(engine->engine, &site->holds);
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
 		site->stall_elsewhere = NULL;
 		site->oversized = engine->counters.conflicts.oversized;
@@ -167,6 +168,7 @@ static void read_reports(struct fleet *fleet)
 		if (!row)
 			continue;
 		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
+		held_summary_read(row, &site->holds);
 		if (!site->is_linked_elsewhere)
 			continue;
 		site->is_even = row_says(row, "status", "in sync");
@@ -285,6 +287,9 @@ void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct 
 	site->health.version = site->health.problems = bytes_of(NULL, 0);
 	site->problems = conn->site->counters.problems_at_peer = problems_of(health);
 	site->told_ms = daemon_wall_ms();
+	if (fleet->daemon->hub && site->enrolled.profile == PROFILE_SHARED)
+		site->holds =
+			(struct held_summary){.count = health->held, .reported_ms = site->told_ms};
 	/* It goes into metrics and onto pages: versions have no other characters. */
 	for (size_t i = 0; i < health->version.size; i++) {
 		char c = (char)health->version.data[i];

@@ -16,6 +16,7 @@
 #include "shim/base/problem_list.h"
 #include "shim/net/tcp.h"
 #include "sync/daemon/daemon.h"
+#include "sync/daemon/held_summary.h"
 #include "sync/enrol/hub.h"
 #include "sync/hub/etcd/reported_site.h"
 
@@ -42,6 +43,7 @@ struct fleet_site {
 	const char *stall;	   /* static text: why replication is stalled; or NULL */
 	const char *stall_elsewhere;
 	int64_t seen_ms; /* wall, when it was last linked; 0: not since this server started */
+	struct held_summary holds;
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
 	struct problem_list problems; /* as last reported */

@@ -126,9 +126,31 @@ static bool write_problems(const struct fleet *fleet, struct buffer *out)
 	return fits;
 }
 
+static bool write_holds(const struct fleet *fleet, struct buffer *out)
+{
+	bool fits = metric_head(out, "kedge_site_", "pending_changes",
+				"Changes that the site holds, as last reported; absent if it holds "
+				"none. The labels key and reason describe the oldest changes.");
+
+	for (size_t i = 0; fits && i < fleet->count; i++) {
+		const struct fleet_site *site = &fleet->sites[i];
+		const struct held_summary *holds = &site->holds;
+
+		if (is_ours(site) && holds->count)
+			fits = buffer_append_format(
+				out,
+				"kedge_site_pending_changes{site=\"%s\",key=\"%s\",reason=\"%s\"} "
+				"%lld\n",
+				site->enrolled.name, holds->key[0] ? holds->key : "unknown",
+				holds->key[0] ? holds->reason : "unknown", (long long)holds->count);
+	}
+	return fits;
+}
+
 bool fleet_write_metrics(const struct fleet *fleet, struct buffer *out)
 {
-	bool fits = write_versions(fleet, out) && write_problems(fleet, out);
+	bool fits =
+		write_versions(fleet, out) && write_problems(fleet, out) && write_holds(fleet, out);
 
 	for (size_t i = 0; fits && i < sizeof(figures) / sizeof(*figures); i++)
 		fits = write_figure(fleet, &figures[i], out);

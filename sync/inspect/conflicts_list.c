@@ -4,6 +4,7 @@
 #include "sync/engine/ignore.h"
 #include "sync/inspect/internal.h"
 
+#include "sync/inspect/pending_at_site.h"
 #include "sync/ledger/siblings.h"
 
 #include <stdio.h>
@@ -327,4 +328,5 @@ void conflicts_list(struct reply *reply)
 void pending_list(struct reply *reply)
 {
 	list(reply, "pending", true);
+	pending_at_site_list(reply);
 }

@@ -9,8 +9,8 @@
  *   conflicts restore ID
  *   pending list [--namespace NS] [--kind RESOURCE] [--limit N] [--from MARK]
  *   pending diff KEY [--full]
- *   pending approve KEY | --all [--namespace NS] [--kind RESOURCE]
- *   pending reject KEY | --all [--namespace NS] [--kind RESOURCE]
+ *   pending approve KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]
+ *   pending reject KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]
  *   diff peer [--namespace NS] [--kind RESOURCE] [--limit N] [--full]
  *   wait delivered KEY | visible KEY     answers at once how far it is
  *   rules explain KEY | show

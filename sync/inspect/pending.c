@@ -3,14 +3,18 @@
 #include "sync/engine/ignore.h"
 #include "sync/engine/verdict.h"
 #include "sync/inspect/internal.h"
+#include "sync/inspect/pending_at_site.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/site_secrets.h"
 
 static bool look_at_held(struct reply *reply, struct key_report *ret_report)
 {
-	if (!reply_find(reply, ret_report))
+	if (!reply_look(reply, ret_report) ||
+	    (!ret_report->is_held && pending_at_site_redirect(reply)))
 		return false;
-	if (!ret_report->is_held)
+	if (!ret_report->found)
+		reply_no_key(reply);
+	else if (!ret_report->is_held)
 		reply_fail(reply, "`kedge pending list` shows the pending changes",
 			   "the key has no change that is pending approval");
 	return ret_report->is_held;
@@ -110,6 +114,7 @@ static void tell_verdict(struct reply *reply)
 		out_json(out, "still-held", judging->left);
 	else
 		json_decref(judging->left);
+	pending_at_site_note(reply);
 	if (judging->done)
 		out_bytes(
 			out, "text",
@@ -187,6 +192,10 @@ static void judge(struct reply *reply, enum verdict verdict)
 
 	if (!judging) {
 		reply_error(reply, fault(ERR_NOMEM, "keys"));
+		return;
+	}
+	if (reply->question.id) {
+		pending_at_site_decide(reply, verdict == VERDICT_REJECT);
 		return;
 	}
 	judging->verdict = verdict;

@@ -83,10 +83,15 @@ static bool read_flag(struct reading *reading)
 		const char *flag;
 		const char **into;
 	} texts[] = {
-		{"--namespace", &question->namespace}, {"-n", &question->namespace},
-		{"--kind", &question->kind},	       {"--from", &question->from},
-		{"--take", &question->take},	       {"--column", &question->column},
-		{"--file", &question->file},	       {"--site", &question->site},
+		{"--namespace", &question->namespace},
+		{"-n", &question->namespace},
+		{"--kind", &question->kind},
+		{"--from", &question->from},
+		{"--take", &question->take},
+		{"--column", &question->column},
+		{"--file", &question->file},
+		{"--site", &question->site},
+		{"--id", &question->id},
 	};
 
 	if (take_value(reading, "--output", &value) || take_value(reading, "-o", &value))

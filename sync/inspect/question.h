@@ -18,6 +18,7 @@ struct question {
 	const char *kind;
 	const char *from;
 	const char *take;
+	const char *id;
 	const char *column;
 	const char *file;
 	const char *profile;

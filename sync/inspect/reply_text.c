@@ -116,5 +116,9 @@ void inspect_to_text(struct out *out, bool has_all_sites)
 	/* A conflict between two whole objects has no list of fields. */
 	if (!out->err && !json_array_size(json_object_get(out->open[0], "columns")))
 		json_object_del(out->open[0], "columns");
+	/* An empty list would print as "no pending changes". */
+	if (json_object_get(out->open[0], "held-at-sites") &&
+	    !json_array_size(json_object_get(out->open[0], "pending")))
+		json_object_set_new(out->open[0], "pending", json_string("none at this hub"));
 	text_view_apply(&(struct text_view){labels, values, tables}, out);
 }

@@ -18,6 +18,8 @@
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      vectors that count for some keys (claims.h)
  *   held/KEY                    merged but not shown, and why
+ *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
+ *   hub-decision                at a site: the hub's newest decision (hub_decision.h)
  *   due/KEY                     its deletion is to be completed here (complete.c)
  *   unacked/SLOT                a delete in a twin that its site has not acknowledged (unacked.h)
  *   shed                        keys whose conflicting versions were too large (shed_keys.h)

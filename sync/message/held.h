@@ -66,7 +66,7 @@ enum held_outcome {
 /* A hub sends a decision, and the site returns it with its outcome. */
 struct held_decision {
 	uint64_t number;     /* Random, and never 0. */
-	struct held_set set; /* As reported, without `why` and `examples`. */
+	struct held_set set; /* Only its name, ID, revision, count and key are set. */
 	bool rejects;
 	int64_t decided_ms;
 	enum held_outcome outcome;

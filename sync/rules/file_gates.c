@@ -140,6 +140,13 @@ static const struct setting breaker_list[] = {
 
 static bool gates_breaker(struct reader *reader, yaml_node_t *node, void *target)
 {
+	struct gates *gates = target;
+
+	gates->states_deletes =
+		file_value(reader, node, "deletes") || file_value(reader, node, "percent");
+	gates->states_cluster_deletes = file_value(reader, node, "cluster-scoped-deletes") ||
+					file_value(reader, node, "cluster-scoped-percent");
+	gates->states_last_node = file_value(reader, node, "hold-last-node");
 	return file_settings(reader, node, SETTINGS("the breaker", breaker_list), target);
 }
 

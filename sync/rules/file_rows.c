@@ -123,6 +123,7 @@ static bool read_row(struct reader *reader, yaml_node_t *node, struct row_draft 
 	const char *problem;
 
 	inherit(reader, draft, node);
+	draft->rule.is_guard_stated |= file_value(reader, node, "guarded") != NULL;
 	if (!file_settings(reader, node, SETTINGS("a rule", row_list), draft))
 		return false;
 	return draft_finish(draft, reader->rules, &problem) ||

@@ -69,6 +69,20 @@ bool gates_allow(const struct gates *gates, const struct rules_key *key)
 	return !gates->limits_writes || gates_list_has(&gates->may_write, key);
 }
 
+static bool overlaps(const struct gates_keys *entry, const struct rules_key *keys)
+{
+	return keys->resource.size ? has_kind(entry, keys->resource)
+				   : has_namespace(entry, keys->namespace);
+}
+
+bool gates_allow_all(const struct gates *gates, const struct rules_key *keys)
+{
+	for (size_t i = 0; i < gates->may_not_write.count; i++)
+		if (overlaps(&gates->may_not_write.list[i], keys))
+			return false;
+	return !gates->limits_writes || gates_list_has(&gates->may_write, keys);
+}
+
 bool gates_read(const struct gates *gates, struct bytes api_version)
 {
 	for (size_t i = 0; i < gates->cannot_read_count; i++)

@@ -80,6 +80,9 @@ extern const char *const gates_secrets_words[];
 bool gates_list_has(const struct gates_list *list, const struct rules_key *key);
 /* Whether others may write the key here. */
 bool gates_allow(const struct gates *gates, const struct rules_key *key);
+/* Whether others may write every key of a resource, or every key in a namespace.  `keys` names one
+ * of the two. */
+bool gates_allow_all(const struct gates *gates, const struct rules_key *keys);
 /* Whether nothing is said against it. */
 bool gates_read(const struct gates *gates, struct bytes api_version);
 

@@ -132,10 +132,29 @@ static void put_members(struct out *out, const struct daemon_site *site, json_t 
 	json_object_foreach(object, name, value) out_json(out, name, json_incref(value));
 }
 
+/* Collects what the sites themselves hold.  Returns false if a list is full. */
+static bool collect_site_holds(json_t *lists, const json_t *answer)
+{
+	static const char *const names[] = {"held-at-sites", "decisions"};
+	bool fits = true;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		json_t *rows = json_object_get(answer, names[i]);
+		json_t *list = json_object_get(lists, names[i]);
+
+		if (rows && list)
+			fits &= json_array_size(list) < INSPECT_LIMIT_MAX &&
+				!json_array_extend(list, rows);
+		else if (rows)
+			fits &= !json_object_set(lists, names[i], rows);
+	}
+	return fits;
+}
+
 static void list_all(struct sync_daemon *daemon, const char *const *words, size_t count,
 		     struct out *out)
 {
-	json_t *more = json_array(), *failed = json_array();
+	json_t *more = json_array(), *failed = json_array(), *holds = json_object();
 
 	out_begin_list(out, words[0]);
 	list_for_each (node, &daemon->sites) {
@@ -150,6 +169,8 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 			put_members(out, site, row);
 			out_end(out);
 		}
+		if (!collect_site_holds(holds, answer))
+			json_array_append_new(more, json_sprintf("--site %s", site->site->name));
 		if (!answer)
 			json_array_append_new(failed, json_string(site->site->name));
 		if (from)
@@ -158,6 +179,8 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 		json_decref(answer);
 	}
 	out_end(out);
+	if (json_object_update_new(out->open[0], holds))
+		out->err = fault(ERR_NOMEM, "the changes that sites hold");
 	list_for_each (node, &daemon->missing)
 		json_array_append_new(
 			failed,

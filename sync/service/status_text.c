@@ -24,9 +24,9 @@ static bool is_linked(json_t *row)
 
 /* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
 static const char *const routine[] = {
-	"peer",	 "site",     "hub",	  "engine",	   "state",	   "status",	"paused",
-	"link",	 "lag",	     "lag-ms",	  "lag-revisions", "linked-since", "conflicts", "held",
-	"roots", "compared", "last-even", "stalled-ms",	   "stalled-why",
+	"peer",	 "site",     "hub",	  "engine",	   "state",	   "status",	 "paused",
+	"link",	 "lag",	     "lag-ms",	  "lag-revisions", "linked-since", "conflicts",	 "held",
+	"roots", "compared", "last-even", "stalled-ms",	   "stalled-why",  "site-holds",
 };
 
 static bool is_routine(const char *name)
@@ -56,6 +56,7 @@ static bool needs_attention(json_t *row)
 	       has_value(row, "status", "unknown") ||
 	       json_integer_value(json_object_get(row, "conflicts")) ||
 	       json_integer_value(json_object_get(row, "held")) ||
+	       json_object_get(row, "site-holds") ||
 	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
 }
 
@@ -141,6 +142,17 @@ static void add_lag(json_t *row)
 						 (long long)json_integer_value(revisions)));
 }
 
+static void add_site_holds(json_t *row)
+{
+	json_int_t here = json_integer_value(json_object_get(row, "held"));
+	const json_t *count = json_object_get(json_object_get(row, "site-holds"), "count");
+
+	if (count)
+		json_object_set_new(
+			row, "held",
+			json_sprintf("%lld (+%lld at site)", here, json_integer_value(count)));
+}
+
 /* Any other member of a row is a problem.  It goes below the table, so that columns never
  * change. */
 static void add_problems(json_t *row, json_t *problems)
@@ -187,6 +199,7 @@ void status_to_text(struct out *out)
 	json_array_foreach(json_object_get(answer, list), i, row)
 	{
 		add_lag(row);
+		add_site_holds(row);
 		add_problems(row, problems);
 		if (self && json_object_get(row, "engine") && !json_object_get(row, "hub"))
 			json_object_set_new(row, "hub", json_string("(this hub)"));

@@ -261,7 +261,9 @@ void page_put_conflicts(struct html *html, const json_t *status)
 		    "<div class=table>",
 		    open, held);
 	if (!json_array_size(conflicts) && !open && !held)
-		html_raw(html, "<p class=none>No conflict or change needs a decision.</p>");
+		html_raw(
+			html,
+			"<p class=none>No conflict or change needs a decision on this server.</p>");
 	json_array_foreach(conflicts, i, conflict)
 	{
 		put_conflict(html, conflict, i);

@@ -181,7 +181,7 @@ static bool is_first(const struct fleet_site *site)
 {
 	return site->enrolled.state == SITE_JOINED &&
 	       (!site->is_linked || site->lag_ms / 1000 > TROUBLE_LAG_S || site->held_deletes ||
-		site->stall || site->oversized || site->has_duplicate ||
+		site->stall || site->oversized || site->has_duplicate || site->holds.count ||
 		problem_list_has_any(&site->problems));
 }
 

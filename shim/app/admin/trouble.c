@@ -207,6 +207,36 @@ static void address_remedies(struct out *out, size_t first, const char *place, c
 	}
 }
 
+static void put_holds(struct out *out, const struct fleet_site *site, int64_t now_s)
+{
+	const struct held_summary *holds = &site->holds;
+	int64_t age_s = now_s - holds->reported_ms / 1000;
+	char todo[256] = "Run `kedge pending list` at the site.", age[96] = "";
+	const struct trouble_kind kind = {"KedgeSiteHoldsChanges", "warning", todo};
+
+	if (!site->is_linked && holds->reported_ms && age_s >= 0)
+		snprintf(age, sizeof(age),
+			 " The site reported this %" PRId64 " min ago, and is disconnected.",
+			 age_s / 60);
+	if (!holds->key[0]) {
+		trouble_say(out, &kind,
+			    "The site holds %s. The hub cannot know which or why, because %s.%s",
+			    COUNTED(holds->count, "change"),
+			    site->enrolled.profile == PROFILE_SHARED
+				    ? "shared sites report only a count"
+				    : "the site runs release 0.4.0 or earlier",
+			    age);
+		return;
+	}
+	snprintf(
+		todo, sizeof(todo),
+		"Run `kedge pending list --site %s`%s to see how to approve or reject the changes.",
+		site->enrolled.name, site->is_elsewhere ? " on the hub that serves the site" : "");
+	trouble_say(out, &kind, "The site holds %s%s %s: %s.%s", COUNTED(holds->count, "change"),
+		    holds->set_count < holds->count ? ", including" : " to", holds->key, holds->why,
+		    age);
+}
+
 void trouble_put_site(struct out *out, const struct fleet_site *site, int64_t now_s)
 {
 	size_t first = json_array_size(out->open[out->depth - 1]);
@@ -215,6 +245,8 @@ void trouble_put_site(struct out *out, const struct fleet_site *site, int64_t no
 
 	trouble_put_link(out, site, now_s);
 	address_remedies(out, first, "", name);
+	if (site->holds.count)
+		put_holds(out, site, now_s);
 	first = json_array_size(out->open[out->depth - 1]);
 	if (site->told_ms)
 		trouble_put(out, &site->health, now_s);

@@ -20,6 +20,7 @@
 	FLAG("--limit", "N", "Print at most N entries. Default: 100.", .kind = FLAG_NUMBER,        \
 	     .least = 1, .most = INSPECT_LIMIT_MAX)
 #define FROM FLAG("--from", "MARK", "Continue a truncated list at the mark that it printed.")
+#define HELD_ID FLAG("--id", "ID", "On a hub, decide the changes that a site holds under this ID.")
 #define RULE_SOURCE                                                                                \
 	FLAG("--file", "FILE", "Read the rules from this file.", .kind = FLAG_PATH),               \
 		FLAG("--profile", "twin|shared",                                                   \
@@ -99,6 +100,8 @@ const struct command conflict_commands[] = {
 	{
 		.name = "pending list",
 		.summary = "List the changes that await approval",
+		.details = "A hub also lists the changes that its sites hold, and the decisions on "
+			   "them.",
 		.examples = "kedge pending list",
 		.flags = FLAGS(FILTERS, LIMIT, FROM, SITE, SWITCH("--all", NULL)),
 		.traits = ASKS_SERVER | REPORTS,
@@ -118,12 +121,13 @@ const struct command conflict_commands[] = {
 		.name = "pending approve",
 		.argument = "[KEY]",
 		.summary = "Apply pending changes, so that local clients see them",
-		.details = "Specify KEY or --all. Approving the change of a namespace also approves"
+		.details = "Specify KEY, --all or --id. Approving the change of a namespace also "
+			   "approves"
 			   " the changes that are held with it.\n" KEY_FORMS,
 		.examples = "kedge pending approve deployments/shop/web\n"
 			    "kedge pending approve --all --namespace shop",
 		.flags = FLAGS(SWITCH("--all", "Approve all changes that match the filters."),
-			       DRY_RUN, FILTERS, SITE),
+			       HELD_ID, DRY_RUN, FILTERS, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pending_decide_run,
 	},
@@ -131,13 +135,13 @@ const struct command conflict_commands[] = {
 		.name = "pending reject",
 		.argument = "[KEY]",
 		.summary = "Reject pending changes and keep the local version everywhere",
-		.details =
-			"Specify KEY or --all. The local version is written again and replicated,"
-			" so it replaces the change on all sites. An object that does not exist"
-			" locally is deleted on all sites.\n" KEY_FORMS,
+		.details = "Specify KEY, --all or --id. The local version is written again and "
+			   "replicated,"
+			   " so it replaces the change on all sites. An object that does not exist"
+			   " locally is deleted on all sites.\n" KEY_FORMS,
 		.examples = "kedge pending reject deployments/shop/web",
 		.flags = FLAGS(SWITCH("--all", "Reject all changes that match the filters."),
-			       DRY_RUN, FILTERS, SITE),
+			       HELD_ID, DRY_RUN, FILTERS, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pending_decide_run,
 	},

@@ -144,6 +144,9 @@
 	X("sync-metered", sync_metered, BOOL, "false",                                             \
 	  "At a site, reduce idle traffic by sending pings, health reports and Node heartbeats"    \
 	  " less often.")                                                                          \
+	X("sync-hub-decisions", sync_hub_decisions, BOOL, "false",                                 \
+	  "On a site, let operators at the hub approve or reject the namespace, CRD and mass"      \
+	  " deletions that the built-in guards hold.")                                             \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("commit-delay", commit_delay_ns, DURATION, "0",                                          \

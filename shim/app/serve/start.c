@@ -76,6 +76,7 @@ static bool open_sync(struct program *program)
 		.is_metered = config->sync_metered,
 		.mirrors = program->mirrors,
 		.events = config->sync_events,
+		.accepts_hub_decisions = config->sync_hub_decisions,
 		.health = get_health,
 		.health_context = program,
 	};
