@@ -9,6 +9,7 @@ the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a 
   first:WAY     The same as the site's first sync, which is a full resync.
   large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later arrive first.
   loss:WAY      A third as many objects of 8 kB, at 256 kbit/s with 5% packet loss in each direction.
+  saturated:WAY 40 objects of 8 kB, at 16 kbit/s. Pings that wait behind them must not end the connection.
   silent:WAY    A third as many objects of 8 kB, at 64 kbit/s. After 20 s, each connection goes silent.
   stalled:WAY   Each connection loses its full-sized packets after the TLS handshake. Both sides report a stall and its
                 lag, also between connections, until the fault ends.
@@ -278,6 +279,14 @@ def loss(site, way):
             any("counter packets 0 " not in side.run("nft", "list ruleset") for side in link.sides))
 
 
+def saturated(site, way):
+    link = Link(site, way)
+    link.write_small(40)
+    link.connect(16)
+    link.deliver()
+    require(f"one connection carries everything, not {len(link.opened)}", len(link.opened) == 1 or IS_MIXED)
+
+
 def silent(site, way):
     link = Link(site, way)
     link.write_small(OBJECTS // 3)
@@ -329,7 +338,7 @@ def main():
     if "BAD_LINKS_ISOLATED" not in os.environ:
         isolate()
     subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "none", "/run/netns"], check=True)
-    functions = {function.__name__: function for function in (backlog, first, large, loss, silent, stalled)}
+    functions = {function.__name__: function for function in (backlog, first, large, loss, saturated, silent, stalled)}
     scenarios = sys.argv[2:] or [f"{name}:{way}" for name in functions for way in ("up", "down")]
     sys.exit(run_all(functions, scenarios, len(scenarios)))
 
