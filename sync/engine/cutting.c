@@ -2,6 +2,7 @@
 #include "sync/engine/cutting.h"
 
 #include "sync/engine/cover.h"
+#include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/rollback.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/unseen.h"
@@ -72,8 +73,15 @@ static enum err read_log(struct cutting *cutting, int64_t from, int64_t to, int6
 		.bytes_max = engine->config.window_bytes,
 		.no_values = true,
 	};
+	int reads = engine->config.heartbeat_s ? HEARTBEAT_DELAY_READS : 1;
+	enum err e;
 
-	return space_log(&engine->reader, &op, visit_row, cutting, ret_to);
+	do {
+		e = space_log(&engine->reader, &op, visit_row, cutting, ret_to);
+		op.from = *ret_to;
+	} while (!e && --reads && op.from < to &&
+		 cutting->touched.count < HEARTBEAT_DELAY_KEYS_MAX);
+	return e;
 }
 
 /* Reads on to where a window may end.  Behind the newest row of this space only others wrote: a hub

@@ -23,6 +23,8 @@ void heartbeat_delay_end(struct engine *engine)
 		for (int group = 0; group < GROUPS; group++) {
 			struct push *push = &peer->pushes[group];
 
+			if (push->scanned >= atomic_load(&engine->stamper->newest))
+				continue;
 			push->is_expected = true;
 			if (push->waits_until_ms > engine_now(engine))
 				push->waits_until_ms = engine_now(engine);

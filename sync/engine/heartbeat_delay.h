@@ -9,13 +9,18 @@
 #ifndef SYNC_ENGINE_HEARTBEAT_DELAY_H
 #define SYNC_ENGINE_HEARTBEAT_DELAY_H
 
+/* Writes that never replicate fill the log between heartbeats.  A window with few keys may cover
+ * this many times the usual number of rows, so that they do not end the delay. */
+#define HEARTBEAT_DELAY_READS 8
+#define HEARTBEAT_DELAY_KEYS_MAX 64
+
 struct engine;
 struct engine_peer;
 struct rule;
 
 /* Returns the interval at which the keys of this rule are sent; 0: at once. */
 unsigned heartbeat_delay_s(const struct engine_peer *peer, const struct rule *rule);
-/* Call it when the vector is disclosed.  The next window then follows the rules alone. */
+/* Call it when the vector is disclosed.  Unsent writes then wait only as the rules say. */
 void heartbeat_delay_end(struct engine *engine);
 
 #endif

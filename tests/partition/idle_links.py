@@ -3,7 +3,7 @@
 """idle_links.py KEDGE [SCENARIO...]: the traffic of idle, metered and refused sites, and the pings of a saturated one.
 
 Each scenario has its own network namespace, in which nftables counts the IP bytes of the hub's port. A client imitates
-the Lease renewals of k3s; tests/k3s/traffic.py measures the real k3s.
+the writes of an idle k3s; tests/k3s/traffic.py measures the real k3s.
 
   MINUTES=10        The length of a measurement.
   HUB=etcd          The hub stores its sites in etcd. ETCD_BIN is a directory with that program.
@@ -87,14 +87,27 @@ def renew(shop, key):
                               "spec": {"renewTime": datetime.datetime.now().isoformat()}}, separators=(",", ":")))
 
 
+def report_status(shop):
+    conditions = [{"type": kind, "status": str(kind == "Ready"), "lastHeartbeatTime": time.strftime("%FT%TZ")}
+                  for kind in ("MemoryPressure", "DiskPressure", "PIDPressure", "Ready")]
+    shop.put("/registry/minions/till", json.dumps(
+        {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "till", "uid": "till"},
+         "status": {"conditions": conditions}}, separators=(",", ":")))
+
+
 def measure(site, shop, check=lambda: None):
     """Returns megabytes per day."""
-    before, began = carried(), time.monotonic()
+    report_status(shop)
+    renew(shop, HEARTBEAT)
+    time.sleep(20)
+    before, began, ticks = carried(), time.monotonic(), 0
     while time.monotonic() < began + SECONDS:
         renew(shop, HEARTBEAT)
-        for _ in range(10):
+        if ticks % 600 == 300:  # A kubelet reports an unchanged status every five minutes.
+            report_status(shop)
+        for ticks in range(ticks + 1, ticks + 21):
             renew(shop, "/registry/leases/kube-system/kube-scheduler")
-            time.sleep(1)
+            time.sleep(max(0, began + ticks / 2 - time.monotonic()))
         check()
     daily = (carried() - before) / (time.monotonic() - began) * 86400 / 1e6
     print(f"{site.directory.name}: {daily:.2f} MB a day", flush=True)
