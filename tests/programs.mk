@@ -56,7 +56,7 @@ $(OUT)/tests/bench/fleet: $(OUT)/tests/bench/fleet.o $(OUT)/tests/bench/fleet_li
 ENGINE_TESTS := $(patsubst %,$(OUT)/tests/unit/sync/test_%,engine engine_models engine_faults engine_begin \
 	engine_overlay engine_cover engine_rollback engine_spaces engine_rules engine_reads inspect \
 	engine_full engine_expiry engine_overflow engine_readmit engine_deletion engine_handshake engine_slow_link \
-	inspect_apart inspect_decide inspect_hub_decide inspect_gates)
+	engine_twin inspect_apart inspect_decide inspect_hub_decide inspect_gates)
 $(ENGINE_TESTS): $(OUT)/tests/unit/sync/engine_rig.o
 $(filter %_inspect %_inspect_apart %_decide %_gates,$(ENGINE_TESTS)): $(OUT)/tests/unit/sync/inspect_rig.o
 $(ENGINE_TESTS): %: %.o $(OUT)/libkedge.a

@@ -438,7 +438,8 @@ void sync_site_head_moved(struct sync_site *site)
 {
 	int64_t head = store_settled(site->store);
 
-	if (site->is_ready && atomic_load(&site->stamper->newest) <= site->head_seen)
+	if (site->is_ready && atomic_load(&site->stamper->newest) <= site->head_seen &&
+	    atomic_load(&site->stamper->twin_written) <= site->head_seen)
 		return;
 	site->head_seen = head;
 	sync_site_stir(site);

@@ -5,6 +5,7 @@
 #include "sync/daemon/internal.h"
 #include "sync/daemon/peer_history.h"
 #include "sync/engine/key_report.h"
+#include "sync/engine/review_twin.h"
 #include "sync/inspect/advice.h"
 
 #include <stdlib.h>
@@ -106,6 +107,26 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 	put_keys(out, "conflicts-too-large", site->site->engine, engine_shed_keys);
 }
 
+static void put_unreplicated(struct out *out, const struct engine *engine)
+{
+	const struct unreplicated *entry = engine_unreplicated(engine);
+
+	if (!entry)
+		return;
+	out_number(out, "not-replicated", engine_unreplicated_count(engine));
+	if (out->bytes > OUT_BYTES_MAX / 4)
+		return; /* The rows of a large fleet need the rest of the answer. */
+	out_begin_list(out, "not-replicated-objects");
+	for (; entry; entry = entry->next) {
+		out_begin(out, NULL);
+		out_bytes(out, "key", bytes_of(entry->key, entry->key_size));
+		out_format(out, "cause", "%s", entry->cause);
+		out_format(out, "why", "%s", entry->why);
+		out_end(out);
+	}
+	out_end(out);
+}
+
 static void put_root(struct out *out, const struct root_watch *root)
 {
 	if (!root->wall_ms)
@@ -196,6 +217,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 	put_other_box(out, &site->site->boxes);
 	put_conflicts(out, site);
 	held_summary_put(site->site->engine, out);
+	put_unreplicated(out, site->site->engine);
 	put_root(out, &site->site->counters.root);
 	out_time(out, "last-even", site->site->counters.even_ms);
 	out_end(out);
@@ -285,6 +307,8 @@ static void put_brief(struct out *out, struct daemon_site *site)
 		out_number(out, "deletions-pending", counters->conflicts.deletes);
 	if (counters->conflicts.oversized)
 		out_number(out, "too-large-for-etcd", counters->conflicts.oversized);
+	if (engine_unreplicated(site->site->engine))
+		out_number(out, "not-replicated", engine_unreplicated_count(site->site->engine));
 	if (counters->root.wall_ms)
 		out_format(out, "roots", "%s", counters->root.is_equal ? "equal" : "DIFFERENT");
 	out_end(out);

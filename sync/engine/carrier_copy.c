@@ -7,8 +7,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define COPY_ANNOTATION "kedge.dev/copy-of" /* UID/HASH */
+#define TWIN_ANNOTATION "kedge.dev/from-twin" /* likewise */
+#define PLACEMENT_LABEL "kedge.dev/placement"
+#define REFUSED "RefusedBySite"
 #define HASH_BYTES 8
 #define ESCAPE_BYTES 6
 
@@ -126,16 +130,15 @@ static const char *find_refusal(const struct carrier_pair *pair, const json_t *c
 		return "The site encrypts APIServices at rest. Create this APIService at the site";
 	if (pair->service.size && !is_copy(carrier, service))
 		return "The site has its own APIService of this name. Delete it there, or remove "
-		       "the APIService from the Placement";
+		       "the APIService from the Placement or the twin";
 	return NULL;
 }
 
 static bool refuse(struct carrier_pair *pair, json_t *carrier, const char *message,
 		   struct arena *arena)
 {
-	json_t *status =
-		json_pack("{s[{ss ss ss ss}]}", "conditions", "type", "Available", "status",
-			  "False", "reason", "RefusedBySite", "message", message);
+	json_t *status = json_pack("{s[{ss ss ss ss}]}", "conditions", "type", "Available",
+				   "status", "False", "reason", REFUSED, "message", message);
 	bool ok = json_equal(status, json_object_get(carrier, "status")) ||
 		  (!json_object_set(carrier, "status", status) &&
 		   print(carrier, arena, &pair->carrier));
@@ -161,5 +164,93 @@ bool carrier_copy(struct carrier_pair *pair, struct arena *arena)
 		ok = refuse(pair, carrier, refusal, arena);
 	json_decref(carrier);
 	json_decref(service);
+	return ok;
+}
+
+/* --- at a hub --------------------------------------------------------------------------------- */
+
+static bool is_from_twin(const json_t *carrier)
+{
+	return annotation(carrier, TWIN_ANNOTATION)[0] &&
+	       !json_object_get(metadata(carrier, "labels"), PLACEMENT_LABEL);
+}
+
+static enum delivery_state state_of(struct bytes name, const json_t *content, const json_t *carrier)
+{
+	json_t *status = json_object_get(carrier, "status"), *mark;
+	json_t *condition = json_array_get(json_object_get(status, "conditions"), 0);
+	bool is_sent;
+
+	if (!content)
+		return DELIVERY_NONE;
+	if (!api_carrier_accepts(name, content))
+		return DELIVERY_INVALID;
+	if (carrier && !is_from_twin(carrier))
+		return DELIVERY_TAKEN;
+	mark = mark_of(content);
+	is_sent = mark && !strcmp(text_of(mark), annotation(carrier, TWIN_ANNOTATION));
+	json_decref(mark);
+	if (!is_sent)
+		return DELIVERY_UNSENT;
+	if (!strcmp(text_of(json_object_get(condition, "reason")), REFUSED))
+		return DELIVERY_REFUSED;
+	return status ? DELIVERY_DONE : DELIVERY_UNCONFIRMED; /* Only a site adds the status. */
+}
+
+enum delivery_state carrier_delivery_state(const struct carrier_pair *pair)
+{
+	json_t *content = api_carrier_content(pair->service), *carrier = parse(pair->carrier);
+	enum delivery_state state = state_of(pair->name, content, carrier);
+
+	json_decref(content);
+	json_decref(carrier);
+	return state;
+}
+
+static bool is_older(const json_t *content, int64_t since_ms)
+{
+	const char *created = text_of(metadata(content, "creationTimestamp"));
+	struct tm date = {0};
+
+	return strptime(created, "%Y-%m-%dT%H:%M:%SZ", &date) && timegm(&date) < since_ms / 1000;
+}
+
+static bool add_marks(json_t *content)
+{
+	json_t *marks = json_pack("{ss so}", API_CARRIER_ANNOTATION, "true", TWIN_ANNOTATION,
+				  mark_of(content));
+
+	json_object_update_missing(marks, metadata(content, "annotations"));
+	json_object_del(metadata(content, "labels"), PLACEMENT_LABEL);
+	return !json_object_set_new(json_object_get(content, "metadata"), "annotations", marks);
+}
+
+/* Keeps the site's status, and a CA that a controller such as cert-manager injected there. */
+static bool keep_site_fields(json_t *content, const json_t *carrier)
+{
+	json_t *spec = json_object_get(content, "spec"),
+	       *status = json_object_get(carrier, "status");
+	json_t *ca = json_object_get(json_object_get(carrier, "spec"), "caBundle");
+	bool needs_ca = ca && !json_object_get(spec, "caBundle") &&
+			!json_is_true(json_object_get(spec, "insecureSkipTLSVerify"));
+
+	return !has_same_uid(carrier, content) ||
+	       ((!status || !json_object_set(content, "status", status)) &&
+		(!needs_ca || !json_object_set(spec, "caBundle", ca)));
+}
+
+bool carrier_deliver(struct carrier_pair *pair, int64_t since_ms, struct arena *arena)
+{
+	json_t *content = api_carrier_content(pair->service), *carrier = parse(pair->carrier);
+	enum delivery_state state = state_of(pair->name, content, carrier);
+	bool ok = true;
+
+	if ((state == DELIVERY_NONE || state == DELIVERY_INVALID) && is_from_twin(carrier))
+		pair->carrier = BYTES_LITERAL("");
+	else if (state == DELIVERY_UNSENT && (carrier || !is_older(content, since_ms)))
+		ok = add_marks(content) && keep_site_fields(content, carrier) &&
+		     print(content, arena, &pair->carrier);
+	json_decref(content);
+	json_decref(carrier);
 	return ok;
 }

@@ -344,6 +344,7 @@ void engine_close(struct engine *engine)
 	claims_fini(&engine->claims);
 	breaker_fini(&engine->breaker);
 	chunk_cache_fini(&engine->own_chunks);
+	review_twin_fini(&engine->review.twin);
 	if (!engine->config.deltas)
 		delta_context_free(engine->deltas);
 	if (!engine->config.reader)

@@ -2,10 +2,9 @@
 #include "sync/engine/ignore.h"
 
 #include "sync/engine/oversize.h"
+#include "sync/ledger/twin_writes.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/site_secrets.h"
-
-#define RBAC_DEFAULTS_LABEL "kubernetes.io/bootstrapping"
 
 static bool is_cloud(const struct scope *scope, const struct site *site)
 {
@@ -72,20 +71,25 @@ static bool is_reconciled(const struct rules_key *key, const struct apply_row *r
 					      (visible->present && may_have_label(visible->value)));
 }
 
+bool ignore_is_reconciled(const struct scope *scope, struct bytes key, const struct apply_row *row,
+			  const struct visible *visible)
+{
+	struct rules_subject subject;
+
+	rules_subject_of(&scope->view, key, &subject);
+	/* A rule of the file that names the object lets the cloud manage it. */
+	return is_reconciled(&subject.key, row, visible) &&
+	       subject.rule->component_count != (subject.key.namespace.size ? 3U : 2U);
+}
+
 struct bytes ignore_reconciled(const struct stamper *stamper, struct bytes key,
 			       const struct apply_row *row, const struct state *state,
 			       const struct visible *visible)
 {
 	const struct scope *scope = stamper->scope;
-	struct rules_subject subject;
 
-	if (stamper->config.is_hub || !stamper->config.twin.size)
-		return bytes_of(NULL, 0);
-	rules_subject_of(&scope->view, key, &subject);
-	if (!is_reconciled(&subject.key, row, visible) || !ignore_is_from_cloud(scope, state))
-		return bytes_of(NULL, 0);
-	/* A rule of the file that names the object lets the cloud manage it. */
-	if (subject.rule->component_count == (subject.key.namespace.size ? 3U : 2U))
+	if (stamper->config.is_hub || !stamper->config.twin.size ||
+	    !ignore_is_reconciled(scope, key, row, visible) || !ignore_is_from_cloud(scope, state))
 		return bytes_of(NULL, 0);
 	return BYTES_LITERAL(IGNORE_MARK "the site's apiserver maintains this object. To manage it "
 					 "in the cloud, add a rule with its name");

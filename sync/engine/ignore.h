@@ -42,6 +42,9 @@ static inline bool ignore_is_transient(const struct rule *rule)
 /* Whether a client of a hub wrote part of the state, or the state is a deletion. */
 bool ignore_is_from_cloud(const struct scope *scope, const struct state *state);
 
+/* Whether a site ignores the twin's changes to this object.  Any thread. */
+bool ignore_is_reconciled(const struct scope *scope, struct bytes key, const struct apply_row *row,
+			  const struct visible *visible);
 /* Why the site ignores this state of an object that its apiserver reconciles; empty if it does not.
  * `row` is what the site's clients see. */
 struct bytes ignore_reconciled(const struct stamper *stamper, struct bytes key,

@@ -224,6 +224,8 @@ void review_tick(struct engine *engine)
 	const struct ledger_config *config = &engine->config.ledger;
 	int64_t now_ms = engine_now(engine);
 
+	if (config->is_hub && config->twin.size && engine_is_ready(engine))
+		review_twin(engine);
 	if (!engine_is_ready(engine) || engine_has_jobs(engine) || engine->asking)
 		return;
 	if (!engine->review.has_checked_upgrade && engine->stamper->has_held) {

@@ -7,7 +7,8 @@
  * copies between delivered APIServices and their carriers (carrier_copy.h).
  *
  * At a hub, it deletes the Events and heartbeats of a machine that was replaced.  A site's Events
- * expire with their leases at the site, so nothing else would delete them.
+ * expire with their leases at the site, so nothing else would delete them.  It also
+ * reviews what users wrote in the twin (review_twin.h).
  *
  * At the start of an engine, it releases or ignores the keys that an earlier release held for an
  * operator and that this release would not hold.
@@ -16,6 +17,9 @@
 #ifndef SYNC_ENGINE_REVIEW_H
 #define SYNC_ENGINE_REVIEW_H
 
+#include "shim/base/err.h"
+#include "sync/engine/review_twin.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -23,6 +27,8 @@
 #define REVIEW_ORPHAN_AGE_MS (INT64_C(3600) * 1000)
 
 struct engine;
+struct kv;
+struct open_key;
 
 /* How many keys exist, and the newest of their revisions. */
 struct review_tally {
@@ -35,6 +41,7 @@ struct review_state {
 	int64_t services_revision; /* Duplicates up to this revision have been reported. */
 	int64_t carriers_revision; /* Changes up to this revision have been copied. */
 	struct review_tally carriers; /* of APIServices and their carriers */
+	struct twin_review twin;
 	bool has_checked_upgrade;
 };
 
@@ -43,6 +50,8 @@ void review_tick(struct engine *engine);
 void review_expire_orphans(struct engine *engine);
 /* review_carriers.c: delivered APIServices. */
 void review_carriers(struct engine *engine);
+/* On the writer: replaces the value of `old` as a client would.  An empty value deletes the key. */
+enum err review_store(struct open_key *open, const struct kv *old, struct bytes value);
 /* review_upgrade.c: the keys that an earlier release held. */
 void review_upgrade(struct engine *engine);
 

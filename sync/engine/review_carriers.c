@@ -50,7 +50,7 @@ static enum err write_value(struct open_key *open, struct bytes key, struct byte
 	return e ? e : space_write(open->apply, &made);
 }
 
-static enum err store(struct open_key *open, const struct kv *old, struct bytes value)
+enum err review_store(struct open_key *open, const struct kv *old, struct bytes value)
 {
 	const struct apply_row row = {.live = old->value.size && value.size, .kv = *old};
 	bool is_other = false;
@@ -101,8 +101,8 @@ static enum err copy_key(struct pass *pass, struct open_key *open)
 		return fault(ERR_NOMEM, "the copy of an APIService");
 	if (!bytes_equal(service.value, pair.service))
 		container_of(pass, struct carrier_pass, pass)->has_written = true;
-	e = store(open, &service, pair.service);
-	return e ? e : store(open, &carrier, pair.carrier);
+	e = review_store(open, &service, pair.service);
+	return e ? e : review_store(open, &carrier, pair.carrier);
 }
 
 /* --- on the engine's thread ------------------------------------------------------------------- */

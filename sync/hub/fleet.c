@@ -3,6 +3,7 @@
 
 #include "sync/daemon/peer_history.h"
 #include "sync/daemon/refusal.h"
+#include "sync/engine/review_twin.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/hub/etcd/state.h"
 
@@ -126,6 +127,7 @@ static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
 		site->stall_elsewhere = NULL;
 		site->oversized = engine->counters.conflicts.oversized;
+		site->unreplicated = engine_unreplicated_count(engine->engine);
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
 		site->reported = (struct reported_card){.is_valid = false};
 	}
@@ -169,6 +171,7 @@ static void read_reports(struct fleet *fleet)
 			continue;
 		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
 		held_summary_read(row, &site->holds);
+		site->unreplicated = json_integer_value(json_object_get(row, "not-replicated"));
 		if (!site->is_linked_elsewhere)
 			continue;
 		site->is_even = row_says(row, "status", "in sync");

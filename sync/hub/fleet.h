@@ -39,6 +39,7 @@ struct fleet_site {
 	int64_t lag_revisions;
 	int64_t lag_ms;
 	int64_t oversized;	   /* objects that are too large for the hub's etcd */
+	int64_t unreplicated;	   /* objects of users in the twin that do not reach the site */
 	struct ip_traffic traffic; /* links_traffic() */
 	const char *stall;	   /* static text: why replication is stalled; or NULL */
 	const char *stall_elsewhere;

@@ -10,7 +10,8 @@
 
 static const char *const prefixes[] = {
 	[RECORD_PEERS] = "peer/",      [RECORD_HELD] = "held/", [RECORD_SIBLINGS] = "siblings/",
-	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",
+	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",	[RECORD_LOCAL] = "local/",
+	[RECORD_DELIVER] = "deliver/",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)

@@ -22,6 +22,8 @@
  *   hub-decision                at a site: the hub's newest decision (hub_decision.h)
  *   due/KEY                     its deletion is to be completed here (complete.c)
  *   unacked/SLOT                a delete in a twin that its site has not acknowledged (unacked.h)
+ *   local/KEY, deliver/KEY      writes of users in a twin that do not replicate (twin_writes.h)
+ *   delivers-since              when a hub on etcd began to deliver APIServices (review_twin.c)
  *   shed                        keys whose conflicting versions were too large (shed_keys.h)
  *   siblings/KEY                there are siblings, and whether somebody should look at them
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
@@ -49,7 +51,15 @@ struct record_name record_journal(int64_t revision, uint32_t number);
 bool record_is_journal(struct bytes name);
 
 /* All records of a kind are in [from, end). */
-enum record_kind { RECORD_PEERS, RECORD_HELD, RECORD_SIBLINGS, RECORD_JOURNAL, RECORD_DUE };
+enum record_kind {
+	RECORD_PEERS,
+	RECORD_HELD,
+	RECORD_SIBLINGS,
+	RECORD_JOURNAL,
+	RECORD_DUE,
+	RECORD_LOCAL,
+	RECORD_DELIVER
+};
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end);
 /* The one of a key, which it borrows. */

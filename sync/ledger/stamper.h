@@ -63,6 +63,7 @@ struct stamper {
 	atomic_bool has_unread; /* ... until this site's apiserver reads them: reads.h */
 	atomic_bool has_due;	/* objects that were let in are to be deleted: complete.c */
 	_Atomic int64_t written[GROUPS]; /* the newest revision that a client's write was given */
+	_Atomic int64_t twin_written;	 /* the newest revision that twin_writes.h recorded */
 	_Atomic int64_t newest; /* revision of a row of this space, done or undone; or above it */
 	/* The newest long stretch of a log that others wrote: both have a row, and none between. */
 	_Atomic int64_t gap_begin, gap_end;

@@ -7,6 +7,7 @@
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
+#include "sync/ledger/twin_writes.h"
 #include "sync/ledger/unacked.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/merge/behind.h"
@@ -15,10 +16,13 @@
 const struct rule *stamper_rule(const struct stamper *stamper, struct bytes key)
 {
 	uint8_t room[SPACE_NAME_BYTES];
+	const struct rule *rule;
 
 	if (!stamper->has_identity || !space_holds(&stamper->space, key))
 		return NULL;
-	return scope_rule(stamper->scope, space_inside(&stamper->space, key, room));
+	key = space_inside(&stamper->space, key, room);
+	rule = scope_rule(stamper->scope, key);
+	return rule ? rule : twin_writes_rule(stamper, key);
 }
 
 /* The state of stamping one write.  Splitting a value into fields is most of the work, so the old
@@ -300,10 +304,15 @@ enum err stamper_write(struct stamper *stamper, struct apply *store, const struc
 {
 	struct space_apply apply = {&stamper->space, store};
 	struct stamp_row inside = *row;
+	const struct rule *rule = row->rule;
 	uint8_t room[SPACE_NAME_BYTES];
 	enum err e;
 
 	inside.key = space_inside(&stamper->space, row->key, room);
+	*ret_meta = bytes_of(NULL, 0);
+	e = twin_writes_note(stamper, &apply, &inside);
+	if (e || rule->flow == FLOW_NEVER)
+		return e;
 	if (row->repeats)
 		return stamper_repeat(stamper, &apply, &inside, ret_meta);
 	e = stamper_decide(stamper, &apply, &inside, NULL, ret_meta);

@@ -23,8 +23,7 @@ static struct key_change *change_of(struct mirror_commit *commit, struct bytes k
 	return &commit->changes[commit->change_count++];
 }
 
-/* A row without metadata belongs to a key that is not replicated, which no hub stores, or to no
- * key. */
+/* An invisible row without metadata changes nothing in etcd. */
 enum err content_gather(struct mirror_commit *commit)
 {
 	const struct store_group *group = commit->group;
@@ -258,6 +257,13 @@ static enum err drop_copies(struct mirror_commit *commit, const struct key_chang
 	return e;
 }
 
+/* The hook also observes objects that do not replicate (sync/ledger/twin_writes.h).  Their records
+ * let the next hub see what changed while no hub served the site. */
+static bool is_observed(const struct mirror *mirror, struct bytes key)
+{
+	return mirror->config.stamp.in_scope(mirror->config.stamp.context, key);
+}
+
 static enum err add_change(struct mirror_commit *commit, const struct key_change *change)
 {
 	const struct external_write *external = external_write_of(commit->mirror, change->key);
@@ -267,7 +273,7 @@ static enum err add_change(struct mirror_commit *commit, const struct key_change
 		e = add_delete(commit, LAYOUT_GAPS, change->key);
 	if (change->is_shown && !external)
 		add_value(commit, change);
-	if (e || change->newest.meta.size)
+	if (e || change->newest.meta.size || (external && is_observed(commit->mirror, change->key)))
 		return e ? e : add_record(commit, change, external);
 	/* The key is no longer replicated.  If its record stayed, the next hub would treat the
 	 * missing value as deleted. */

@@ -98,7 +98,7 @@ static bool was_replicated(const struct mirror *mirror, struct bytes key)
 	return has;
 }
 
-/* A key that is never replicated exists only in etcd. */
+/* A key that the hook neither stamps nor observes exists only in etcd. */
 bool external_is_tracked(const struct mirror *mirror, struct bytes key)
 {
 	return mirror->config.stamp.in_scope(mirror->config.stamp.context, key) ||

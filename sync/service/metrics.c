@@ -7,6 +7,8 @@
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
 
+#include "sync/engine/review_twin.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -71,6 +73,7 @@ METRIC_VALUE(root_equal, site->site->counters.root.is_equal)
 METRIC_VALUE(root_time, (double)site->site->counters.root.wall_ms / 1000)
 METRIC_VALUE(incarnation, engine_self(site->site->engine).incarnation)
 METRIC_VALUE(certificate_expiry, site->daemon->identity.expires_s)
+METRIC_VALUE(unreplicated, engine_unreplicated_count(site->site->engine))
 METRIC_VALUE(dead, engine_is_dead(site->site->engine))
 
 static const struct metric metrics[] = {
@@ -89,6 +92,9 @@ static const struct metric metrics[] = {
 	{"too_large_for_etcd",
 	 "Objects of the site that were set aside because they exceed the request limit of etcd.",
 	 oversized},
+	{"not_replicated",
+	 "Objects that users wrote in the twin and that do not reach the site, up to 50.",
+	 unreplicated},
 	{"sent_bytes", "Message bytes sent on the current connection.", bytes_sent},
 	{"received_bytes", "Message bytes received on the current connection.", bytes_received},
 	{"windows_sent", "Batches of changes sent on the current connection.", windows_sent},

@@ -153,6 +153,17 @@ static void add_site_holds(json_t *row)
 			json_sprintf("%lld (+%lld at site)", here, json_integer_value(count)));
 }
 
+#define UNREPLICATED_LINES_MAX 5 /* for one site; JSON has more */
+
+static void add_unreplicated(const char *site, json_t *objects, json_t *problems)
+{
+	const char *key, *why;
+
+	for (size_t i = 0; i < UNREPLICATED_LINES_MAX; i++)
+		if (!json_unpack(json_array_get(objects, i), "{ss ss}", "key", &key, "why", &why))
+			json_array_append_new(problems, json_sprintf("%s: %s: %s", site, key, why));
+}
+
 /* Any other member of a row is a problem.  It goes below the table, so that columns never
  * change. */
 static void add_problems(json_t *row, json_t *problems)
@@ -173,6 +184,10 @@ static void add_problems(json_t *row, json_t *problems)
 
 		if (is_routine(name))
 			continue;
+		if (!strcmp(name, "not-replicated-objects")) {
+			add_unreplicated(site, value, problems);
+			continue;
+		}
 		dumped = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
 		json_array_append_new(problems,
 				      json_sprintf("%s: %s: %s", site, text_label_of(labels, name),

@@ -322,6 +322,22 @@ static void put_refusal(struct out *out, const char *refusal)
 			  : "Get a new token at the hub, then run `kedge join --replace -` here.");
 }
 
+/* This is only a notice, because a user may want such an object in the twin alone. */
+static void put_unreplicated(struct out *out, int64_t count)
+{
+	if (!count)
+		return;
+	out_begin(out, NULL);
+	out_format(out, "alert", "%s", "");
+	out_format(out, "condition", "not-replicated");
+	out_format(out, "severity", "info");
+	out_format(out, "says", "Objects in the twin that do not reach the site: %" PRId64 ".",
+		   count);
+	out_format(out, "do",
+		   "`kedge status` at the hub that serves the site names them and the causes.");
+	out_end(out);
+}
+
 void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t now_s)
 {
 	static const struct trouble_kind away = {
@@ -371,5 +387,6 @@ void trouble_put_link(struct out *out, const struct fleet_site *site, int64_t no
 	if (site->is_linked && site->lag_ms / 1000 > TROUBLE_LAG_S)
 		trouble_say(out, &behind, "Replication is %" PRId64 " s behind.",
 			    site->lag_ms / 1000);
+	put_unreplicated(out, site->unreplicated);
 	put_control_plane(out, &site->health, now_s);
 }
