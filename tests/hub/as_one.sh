@@ -139,7 +139,7 @@ hub_flags=(--sync-rules "$work/rules.yaml")
 hub_start "${serving#hub}"
 check "pause files move into the etcd, unless superseded" soon is_stored '.paris > 0 and .berlin < 0 and .oslo > 0'
 check "different rule files are reported" soon answers $serving '."rules-differ"' status
-check "a partial list counts what is pending elsewhere" soon answers $serving '."other-hubs"[0].held == 1' pending list
+check "a partial list counts what is pending elsewhere" soon is_partial $serving '."other-hubs"[0].held == 1' pending list
 
 if [ -n "${OLD_KEDGE:-}" ]; then
 	end_process "$work/$serving.pid" TERM

@@ -38,6 +38,9 @@ single_begin
 serve plain --max-txn-ops 20
 check "a server without sync has no list of peers" exits 1 peers --data-dir "$work/plain"
 check "site add warns on a server that is not a hub" add_warns plain 1
+ctl "${ports[plain]}" put /sites.fleet/rules 'profile: twin' >/dev/null
+check "an empty fleet has a status" exits 0 fleet status --endpoints "127.0.0.1:${ports[plain]}"
+check "but no saved copies for unknown names" exits 1 fleet status a --site b --replaced --endpoints "127.0.0.1:${ports[plain]}"
 queries plain
 etcd_start stock "$etcd_bin"
 queries stock
