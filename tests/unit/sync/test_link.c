@@ -689,7 +689,7 @@ static void try_listen(void *context)
 
 	assert_int_equal(links_new(&site->config, &site->links, problem), ERR_OK);
 	assert_int_equal(links_start(site->links, problem), ERR_BAD_MEMBER_URLS);
-	assert_says(problem, "the port is in use");
+	assert_says(problem, "address already in use");
 	links_free(site->links);
 }
 
