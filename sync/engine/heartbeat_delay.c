@@ -8,9 +8,10 @@ unsigned heartbeat_delay_s(const struct engine_peer *peer, const struct rule *ru
 	unsigned longer_s = peer->engine->config.heartbeat_s;
 	bool is_heartbeat = rule->coalesce_s && rule->flow == FLOW_UP && rule->home == HOME_NODE;
 
-	if (!is_heartbeat || peer->pushes[rule->group].is_expected || longer_s < rule->coalesce_s)
+	if (!is_heartbeat || longer_s < rule->coalesce_s)
 		return rule->coalesce_s;
-	return longer_s;
+	/* At the kubelet's own period, each exchange could disclose the next heartbeat again. */
+	return peer->pushes[rule->group].is_expected ? rule->coalesce_s * 3 / 2 : longer_s;
 }
 
 void heartbeat_delay_end(struct engine *engine)

@@ -20,7 +20,7 @@ struct rule;
 
 /* Returns the interval at which the keys of this rule are sent; 0: at once. */
 unsigned heartbeat_delay_s(const struct engine_peer *peer, const struct rule *rule);
-/* Call it when the vector is disclosed.  Unsent writes then wait only as the rules say. */
+/* Call it when the vector is disclosed.  Unsent writes then wait only briefly. */
 void heartbeat_delay_end(struct engine *engine);
 
 #endif

@@ -145,8 +145,7 @@ static bool is_put_off(struct cutting *cutting, uint64_t scope)
 	unsigned wait_s = least_wait_s(cutting);
 	int64_t until_ms = push->told_ms + (int64_t)wait_s * 1000;
 
-	if (!wait_s || push->is_whole || push->is_asked ||
-	    engine_now(cutting->engine) >= until_ms || cutting->to < cut_head(cutting->engine))
+	if (!wait_s || push->is_whole || push->is_asked || engine_now(cutting->engine) >= until_ms)
 		return false;
 	push->waits_until_ms = until_ms;
 	push->waits_to = cutting->to;
@@ -178,9 +177,10 @@ static enum err cut(struct cutting *cutting)
 {
 	uint64_t scope = atomic_load(&cutting->engine->stamper->scope_changes);
 	struct push *push = &cutting->peer->pushes[cutting->group];
+	int64_t head = cut_head(cutting->engine); /* a write during the read must not end a wait */
 	enum err e = cutting_read(cutting);
 
-	if (!e && is_put_off(cutting, scope))
+	if (!e && cutting->to >= head && is_put_off(cutting, scope))
 		return ERR_OK;
 	if (!e)
 		e = cutting_add_entries(cutting);

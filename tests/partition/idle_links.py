@@ -216,7 +216,8 @@ def buffered(site, way):
     sides = (shop, PREFIX), (hub.store, TWIN + PREFIX)
     (sender, prefix), receiver = sides if way == "up" else sides[::-1]
     sender.call("kv/put", key=encode(prefix + "large"), value=base64.b64encode(os.urandom(120000)).decode())
-    require("the object arrives", happens(lambda: values(*receiver) or "sync: disconnected" in hub.log.read_text(), 400))
+    require("the transfer ends",
+            happens(lambda: values(*receiver) or "sync: disconnected" in hub.log.read_text(), 400))
     require("the connection stays open", "sync: disconnected" not in hub.log.read_text() + shop.log.read_text())
 
 
