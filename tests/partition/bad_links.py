@@ -177,8 +177,9 @@ class Link:
         """fault: the set of RULES to which each connection is added after CUT_S."""
         self.line.kill()
         self.figures.unlink(missing_ok=True)
-        launch(self.line, sys.executable, ROOT / "tests/partition/line.py", self.hub.name, self.site.name, kbit * 1000,
-               delay_ms, QUEUE_BYTES, self.figures)
+        # At normal priority, the line would lose most packets on a busy machine.
+        launch(self.line, "nice", "-n", "-15", sys.executable, ROOT / "tests/partition/line.py", self.hub.name,
+               self.site.name, kbit * 1000, delay_ms, QUEUE_BYTES, self.figures)
         require("the line starts", happens(self.figures.exists, PATIENCE_S))
         self.fault, self.opened, self.began = fault, {}, time.monotonic()
 
