@@ -8,7 +8,8 @@
 	" (--cert and --key, or a hub's --sync-etcd-cert and --sync-etcd-key) that it trusts"
 
 #define UNTRUSTED \
-	"the server certificate is not trusted. Check that --cacert, or a hub's --sync-etcd-cacert, is the CA that signed it," \
+	"the server certificate is not trusted. Check that --cacert, or a" \
+	" hub's --sync-etcd-cacert, is the CA that signed it," \
 	" that it has not expired, that this machine's clock is correct, and that it is a" \
 	" server certificate (with at least 2048 bits for RSA)"
 

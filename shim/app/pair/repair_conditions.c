@@ -7,7 +7,8 @@
 
 #define KEPT_NAME STORE_DB_NAME "." REPAIR_KIND "-N"
 #define REPAIR_BY_HAND \
-	" follow the runbook of KedgeDataDamaged to repair a database with `kedge repair --from SNAPSHOT`, or to" \
+	" follow the runbook of KedgeDataDamaged to repair a database with" \
+	" `kedge repair --from SNAPSHOT`, or to" \
 	" restore a backup."
 
 static const struct repair_text {
