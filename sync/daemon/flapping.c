@@ -8,16 +8,29 @@ static bool advances(const struct flapping_streak *streak, const struct directio
 	       now->partial_bytes[group] > streak->partial_bytes_max;
 }
 
+/* The pages of one full resync can fill the link, so that the opposite resync has to wait. */
+static bool resync_advances(const struct flapping *flapping, const struct peer_progress *progress)
+{
+	for (int direction = 0; direction < DIRECTIONS; direction++) {
+		const struct direction_progress *now = &progress->directions[direction];
+		const struct flapping_streak *core = &flapping->streaks[direction][GROUP_CORE];
+
+		if (now->pages > flapping->pages[direction] ||
+		    (now->resync && now->partial_bytes[GROUP_CORE] > core->partial_bytes_max))
+			return true;
+	}
+	return false;
+}
+
 static void update_direction(struct flapping *flapping, enum direction direction,
-			     const struct direction_progress *now)
+			     const struct direction_progress *now, bool is_resync_advancing)
 {
 	struct flapping_streak *streaks = flapping->streaks[direction];
-	bool has_new_page = now->pages > flapping->pages[direction];
 	bool core_advances = advances(&streaks[GROUP_CORE], now, GROUP_CORE);
 
 	flapping->pages[direction] = now->pages;
 	for (int group = 0; group < GROUPS; group++) {
-		if (has_new_page || core_advances || !now->is_pending[group] ||
+		if (is_resync_advancing || core_advances || !now->is_pending[group] ||
 		    advances(&streaks[group], now, group))
 			streaks[group] = (struct flapping_streak){
 				.has_advanced = true,
@@ -29,8 +42,11 @@ static void update_direction(struct flapping *flapping, enum direction direction
 
 void flapping_update(struct flapping *flapping, const struct peer_progress *progress)
 {
+	bool is_resync_advancing = resync_advances(flapping, progress);
+
 	for (int direction = 0; progress->is_ready && direction < DIRECTIONS; direction++)
-		update_direction(flapping, direction, &progress->directions[direction]);
+		update_direction(flapping, direction, &progress->directions[direction],
+				 is_resync_advancing);
 }
 
 /* A better network would not help if the store refuses the changes, or a key is too large. */

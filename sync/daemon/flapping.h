@@ -2,7 +2,7 @@
 /* flapping.h - detects a peer whose connections keep ending before they make progress.
  *
  * As in stall.h, each direction is judged separately, and Events cannot hide objects that do not
- * replicate.  Events may wait while objects advance.
+ * replicate.  Events may wait while objects advance, and everything while a full resync does.
  *
  * Ownership: zeroed memory is a peer that has never connected.  Pure. */
 #ifndef SYNC_DAEMON_FLAPPING_H

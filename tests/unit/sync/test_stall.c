@@ -127,7 +127,9 @@ static void stored_pages_are_progress(void **state)
 	(void)state;
 	in->is_pending[GROUP_CORE] = in->is_pending[GROUP_EVENTS] = true;
 	in->pages = 1;
+	out->is_pending[GROUP_CORE] = true; /* the opposite resync */
 	assert_int_equal(after_connections(10, 20), STALL_NONE);
+	out->is_pending[GROUP_CORE] = false;
 	for (int i = 0; i < 100; i++) {
 		in->pages++;
 		assert_int_equal(after(1, false), STALL_NONE);
