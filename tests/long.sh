@@ -53,6 +53,8 @@ part hub_yaml tests/hub/yaml.sh
 part twin_launcher tests/twin/launcher.sh
 part twin_apiservers tests/twin/apiservers.sh
 part twin_apiservers_etcd env HUB=etcd tests/twin/apiservers.sh
+part twin_boundary tests/twin/boundary.sh
+part twin_boundary_etcd env HUB=etcd tests/twin/boundary.sh writes
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
 part fleet_clients tests/fleet/clients.sh

@@ -164,7 +164,6 @@ int fleet_serve_run(const struct invocation *call)
 				.name = "fleet",
 				.registry = FLEET_REGISTRY,
 				.node_ports = FLEET_NODE_PORTS,
-				.is_isolated = true,
 				/* Webhooks run at the sites, and the others need controllers. */
 				.disabled_admission_plugins =
 					"ValidatingAdmissionWebhook,MutatingAdmissionWebhook,"

@@ -89,24 +89,67 @@ static void add_security(struct apiserver_words *words, const struct apiserver *
 	add(words, "--service-account-signing-key-file=%s/" APISERVER_SIGNER ".key", dir);
 }
 
-/* The Services and nodes that objects name are at the sites, so the API server must not connect to
- * them from the hub's network.  This sends all such connections to a socket that cannot exist,
- * because its parent is a file.  The directory may be read-only, so the child inherits the
- * configuration as a file in memory.  Returns its descriptor, or -1. */
-static int add_egress(struct apiserver_words *words)
+static bool has_extra_flag(const struct invocation *call, const char *flag)
+{
+	const char *extra[APISERVER_ARGS_MAX];
+	size_t count = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
+
+	for (size_t i = 0; i < count; i++) {
+		const char *name = extra[i] + strspn(extra[i], "-");
+
+		if (bytes_equal(bytes_of(name, strcspn(name, "=")), bytes_of_string(flag)))
+			return true;
+	}
+	return false;
+}
+
+/* Kubernetes uses one route, "controlplane", for webhooks with a URL and for these flags. */
+static bool may_block_urls(const struct invocation *call)
+{
+	static const char *const flags[] = {
+		"audit-webhook-config-file", "authentication-token-webhook-config-file",
+		"authorization-config",	     "authorization-webhook-config-file",
+		"tracing-config-file",
+	};
+
+	for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
+		if (!has_extra_flag(call, flags[i]))
+			continue;
+		plain_line(stderr,
+			   "kedge: warning: with --%s, the API server can also connect to the URLs"
+			   " of the site's conversion webhooks. Restrict it with a firewall.",
+			   flags[i]);
+		return false;
+	}
+	return true;
+}
+
+/* The socket cannot exist, because its parent is a file.  Clients see its path in the error, so its
+ * name is the reason.  A path has at most 107 bytes. */
+static bool block_route(int fd, const char *route)
+{
+	return dprintf(fd,
+		       "- name: %s\n"
+		       "  connection:\n"
+		       "    proxyProtocol: HTTPConnect\n"
+		       "    transport: {uds: {udsName: \"/proc/self/fd/%d/ (kedge blocks "
+		       "connections"
+		       " from the hub to webhooks, Services, Pods and nodes of sites)\"}}\n",
+		       route, fd) > 0;
+}
+
+/* The addresses that objects name are at the sites, so the API server must not connect to them from
+ * the hub's network.  The directory may be read-only, so the child inherits the configuration as a
+ * file in memory.  Returns its descriptor, or -1. */
+static int add_egress(struct apiserver_words *words, bool blocks_urls)
 {
 	int fd = memfd_create("egress", 0);
 
 	if (fd < 0 ||
-	    dprintf(fd,
-		    "apiVersion: apiserver.k8s.io/v1beta1\n"
-		    "kind: EgressSelectorConfiguration\n"
-		    "egressSelections:\n"
-		    "- name: cluster\n"
-		    "  connection:\n"
-		    "    proxyProtocol: HTTPConnect\n"
-		    "    transport: {uds: {udsName: /proc/self/fd/%d/blocked-by-kedge}}\n",
-		    fd) < 0)
+	    dprintf(fd, "apiVersion: apiserver.k8s.io/v1beta1\n"
+			"kind: EgressSelectorConfiguration\n"
+			"egressSelections:\n") < 0 ||
+	    !block_route(fd, "cluster") || (blocks_urls && !block_route(fd, "controlplane")))
 		words->is_incomplete = true;
 	add(words, "--egress-selector-config-file=/proc/self/fd/%d", fd);
 	return fd;
@@ -133,6 +176,10 @@ static void add_all(struct apiserver_words *words, const struct apiserver *serve
 	add(words, "--advertise-address=127.0.0.1");
 	/* Otherwise open watches delay the shutdown by a minute. */
 	add(words, "--shutdown-send-retry-after=true");
+	/* The cache of a version that needs a conversion webhook never fills, and its clients would
+	 * retry for minutes.  The cache cannot be turned off for custom resources alone. */
+	if (settings->is_twin)
+		add(words, "--watch-cache=false");
 	for (size_t i = 0; i < count; i++)
 		add(words, "--%s", extra[i] + strspn(extra[i], "-"));
 }
@@ -149,20 +196,12 @@ static int check_extra_flags(const struct invocation *call)
 		{"service-cluster-ip-range", "--service-cluster-ip-range"},
 		{"encryption-provider-config", "--encryption-provider-config"},
 	};
-	const char *extra[APISERVER_ARGS_MAX];
-	size_t count = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
 
-	for (size_t i = 0; i < count; i++) {
-		const char *name = extra[i] + strspn(extra[i], "-");
-
-		for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
-			if (bytes_equal(bytes_of(name, strcspn(name, "=")),
-					bytes_of_string(own[k][0])))
-				return verb_usage_error(
-					call, "--kube-apiserver-arg cannot set %s.%s%s%s",
-					own[k][0], own[k][1] ? " Use kedge's flag " : "",
-					own[k][1] ? own[k][1] : "", own[k][1] ? "." : "");
-	}
+	for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
+		if (has_extra_flag(call, own[k][0]))
+			return verb_usage_error(call, "--kube-apiserver-arg cannot set %s.%s%s%s",
+						own[k][0], own[k][1] ? " Use kedge's flag " : "",
+						own[k][1] ? own[k][1] : "", own[k][1] ? "." : "");
 	return EXIT_OK;
 }
 
@@ -207,7 +246,7 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	int status = EXIT_OK, egress_fd;
 
 	add(&words, "%s", settings->binary.path);
-	egress_fd = settings->is_isolated ? add_egress(&words) : -1;
+	egress_fd = add_egress(&words, settings->is_twin && may_block_urls(server->call));
 	add_all(&words, server, settings);
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),

@@ -27,7 +27,7 @@ struct apiserver_settings {
 	struct service_range service_range;
 	const char *node_ports;
 	const char *disabled_admission_plugins;
-	bool is_isolated; /* it connects to no Service, Pod or node */
+	bool is_twin; /* A site writes its objects, including the URLs of webhooks. */
 };
 
 struct apiserver {

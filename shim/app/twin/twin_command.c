@@ -282,6 +282,7 @@ static int read_flags(struct twin_session *twin)
 		.name = twin->site,
 		.registry = twin->registry,
 		.node_ports = TWIN_NODE_PORTS,
+		.is_twin = true,
 		/* The site's webhooks cannot be reached from the cloud. */
 		.disabled_admission_plugins = "ValidatingAdmissionWebhook,MutatingAdmissionWebhook",
 	};
