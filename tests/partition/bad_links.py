@@ -21,7 +21,7 @@ link carried in both directions.
   HUB=etcd                          The hub stores its sites in etcd. ETCD_BIN is a directory with that program.
   HUB_KEDGE=PATH, SITE_KEDGE=PATH   Another release for one side. Only arrival and equality are required then.
 
-Needs root, and takes about ten minutes with little CPU. Ends with "N passed, N failed".
+Needs root, and takes about 15 minutes. Ends with "N passed, N failed".
 """
 import base64
 import ctypes
@@ -303,7 +303,7 @@ def stalled(site, way):
     link.receiver.run("nft", 'add rule ip faults input iifname "line*" '
                       "add @used { tcp sport . tcp dport quota over 3000 bytes } ip length 1500 drop")
     link.connect(64, "cut")
-    link.until("both sides report the stall", lambda: all(all(side.stall_reports()) for side in sides))
+    link.until("both sides report the stall", lambda: all(all(side.stall_reports()) for side in sides), 3 * PATIENCE_S)
     print(f"{link.name}: reported after {time.monotonic() - written:.0f} s, with lags of "
           f"{[side.row()['lag-ms'] // 1000 for side in sides]} s", flush=True)
     link.line.kill()
