@@ -69,6 +69,7 @@ part k3s tests/k3s/run.sh
 part etcd_upstream tests/upstream/run.sh
 part tenants tests/tenants/run.sh
 part slow_link tests/partition/slow.sh
+part idle_links tests/partition/idle_links.py build/kedge
 part bad_links tests/partition/bad_links.py build/kedge
 part bad_links_etcd env HUB=etcd tests/partition/bad_links.py build/kedge
 part manual tests/pages/run.py --long
