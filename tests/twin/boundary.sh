@@ -57,7 +57,6 @@ upgrade() {
 	kedge_stop "$work/berlin"
 	site_start berlin
 	check "the upgraded site has it" has_priority old.example 1
-	check "it is deleted" twin delete apiservice v1.old.example
 }
 
 test_delivery() {
@@ -77,6 +76,7 @@ test_delivery() {
 	kedge_stop "$work/hub"
 	[ "${HUB:-}" = etcd ] || hub_start # A twin in etcd also changes while no hub runs.
 	check "another one is created" eventually apply_api twin b.example 1
+	# The site's breaker would hold the deletion of a third delivered APIService.
 	check "the others are deleted" twin delete apiservice v1.a.example v1.own.example v1.kedge.dev
 	[ "${HUB:-}" != etcd ] || hub_start
 	check "the creation arrives" has_priority b.example 1
@@ -185,6 +185,9 @@ while True:
 	check "discovery lists the other groups" grep deployments <(twin api-resources)
 	check "the stored version is written" eventually create_stored Price
 	check "also with a webhook behind a Service" eventually create_stored Offer
+	kedge_stop "$work/berlin.cloud" # A watch cache would now have to convert objects to become ready.
+	rm "$work/berlin.cloud/apiserver.log"
+	cloud_start berlin
 	check "the stored version is read" ends_with 0 milk twin get prices.v1beta1.shop.example
 	check "a conversion by URL fails" ends_with 1 "$blocked" twin get prices
 	check "a conversion by Service fails" ends_with 1 "$blocked" twin get offers milk
