@@ -16,21 +16,82 @@ struct answering {
 	bool has_unseen;
 	bool has_sent_keys; /* in the last page; the peer stores it before it asks for more */
 	struct timed_batch compared;
+	int64_t opened_ms;
+	struct suspension suspension;
 	bool is_stuck; /* a key is too large for the peer */
 };
 
-void answer_close(struct engine_peer *peer)
+static void answering_free(struct answering *answering)
 {
-	struct answering *answering = peer->answering;
-
-	transfer_cancel(peer, LANE_PAGES);
-	peer->answering = NULL;
-	peer->has_open = false;
 	if (!answering)
 		return;
 	snapshot_free(answering->snapshot);
 	unseen_index_fini(&answering->unseen);
 	free(answering);
+}
+
+void answer_close(struct engine_peer *peer)
+{
+	transfer_cancel(peer, LANE_PAGES);
+	answering_free(peer->answering);
+	peer->answering = NULL;
+	peer->has_open = false;
+}
+
+void answer_drop_suspended(struct engine *engine)
+{
+	answering_free(engine->suspended_answer);
+	engine->suspended_answer = NULL;
+}
+
+void answer_suspend(struct engine_peer *peer)
+{
+	struct answering *answering = peer->answering;
+
+	if (answering && suspension_begin(peer, answering->opened_ms, &answering->suspension)) {
+		answer_drop_suspended(peer->engine);
+		transfer_cancel(peer, LANE_PAGES);
+		answering->has_sent_keys = false;
+		answering->compared.size = 0;
+		answering->snapshot->namespaces = bytes_of(NULL, 0); /* They are the peer's. */
+		peer->engine->suspended_answer = answering;
+		peer->answering = NULL;
+	}
+	answer_close(peer);
+}
+
+void answer_tick(struct engine *engine)
+{
+	if (engine->suspended_answer &&
+	    suspension_has_expired(&engine->suspended_answer->suspension, engine))
+		answer_drop_suspended(engine);
+}
+
+/* Returns the peer's resync, and continues a suspended one that has this number.  After a silent
+ * drop, the peer's previous connection may still have it. */
+static struct answering *find_answering(struct engine_peer *peer, uint64_t number)
+{
+	struct engine *engine = peer->engine;
+	struct answering *suspended;
+
+	if (peer->answering || peer->has_open)
+		return peer->answering;
+	list_for_each (node, &engine->peers) {
+		struct engine_peer *other = container_of(node, struct engine_peer, node);
+
+		if (other->nonce == peer->nonce && other->answering &&
+		    other->answering->number == number)
+			answer_suspend(other);
+	}
+	suspended = engine->suspended_answer;
+	if (!suspended || suspended->number != number ||
+	    !suspension_is_for(&suspended->suspension, peer))
+		return NULL;
+	engine->suspended_answer = NULL;
+	peer->open.session = suspended->session;
+	peer->open.group = suspended->snapshot->group;
+	peer->answering = suspended;
+	return suspended;
 }
 
 void answer_closed(struct engine_peer *peer, const struct session_close *closed)
@@ -49,6 +110,10 @@ static void no_session(struct engine_peer *peer)
 
 void answer_open(struct engine_peer *peer, const struct session_open *open)
 {
+	const struct answering *suspended = peer->engine->suspended_answer;
+
+	if (suspended && !memcmp(&suspended->suspension.peer.site, &peer->actor.site, SITE_BYTES))
+		answer_drop_suspended(peer->engine);
 	answer_close(peer);
 	peer->open = *open;
 	peer->open.range = (struct key_range){0}; /* all keys are compared, whatever it says */
@@ -87,6 +152,7 @@ static enum err open_now(struct engine_peer *peer)
 	answering->session = peer->open.session;
 	answering->number = engine_random(engine) | 1;
 	answering->nonce = peer->open.nonce;
+	answering->opened_ms = engine_now(engine);
 	peer->answering = answering;
 	peer->has_open = false;
 	e = snapshot_new(engine, peer->open.group, peer, &peer->pushes[peer->open.group].has,
@@ -110,7 +176,7 @@ void answer_pump(struct engine_peer *peer)
 
 void answer_compare(struct engine_peer *peer, const struct session_compare *compare)
 {
-	struct answering *answering = peer->answering;
+	struct answering *answering = find_answering(peer, compare->session);
 	struct message message = {.kind = MESSAGE_SESSION_COMPARE};
 	struct buffer body = BUFFER_INIT(2 * MIB);
 	struct reconcile reconcile;
@@ -267,7 +333,7 @@ static void say_page(struct engine_peer *peer, const struct session_fetch *fetch
 
 void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 {
-	struct answering *answering = peer->answering;
+	struct answering *answering = find_answering(peer, fetch->session);
 	struct buffer page = BUFFER_INIT(0);
 	size_t count = fetch->key_count;
 	enum err e;

@@ -63,7 +63,9 @@ static void start(struct engine_peer *peer, enum group group)
 
 void ask_pump(struct engine *engine)
 {
-	if (engine->asking && !engine->asking->is_ending &&
+	if (engine->asking && !engine->asking->peer)
+		ask_resume(engine);
+	if (engine->asking && engine->asking->peer && !engine->asking->is_ending &&
 	    engine_waited_ms(engine->asking->peer, engine->asking->moved_ms) > ASK_PATIENCE_MS)
 		ask_end(engine);
 	if (engine->asking || !engine_is_ready(engine) || cover_is_changing(engine))

@@ -14,7 +14,7 @@ static enum err prepare_page(struct job *base)
 	struct peer_record *record = &job->record;
 	const struct asking *asking = base->engine->asking;
 
-	if (!ask_has(base->engine, job->merge.session))
+	if (!ask_has(base->engine, job->merge.session) || !base->peer)
 		return ERR_BUSY;
 	/* Should the comparison break off, this tells a peer that was set back since. */
 	*record = *peer_record_of(base->engine, &record->site);
@@ -32,6 +32,8 @@ static void page_done(struct job *base, enum err e)
 	struct asking *asking;
 
 	e = merge_job_finish(job, e);
+	if (!e && base->peer && merge->first <= merge->last)
+		base->peer->connection.pages_merged++;
 	/* Without memory it is told again, which only costs time. */
 	if (!e && base->peer && merge->first <= merge->last && job->merged == job->entry_count &&
 	    !merge->counts.overflows)
@@ -294,6 +296,8 @@ static enum err end_now(struct end_job *job)
 	else if (job->rolls_back)
 		engine->rollback = ROLLBACK_NONE;
 	engine->cover.is_stale[job->group] = false;
+	if (peer && peer->nonce == engine->reconnects.nonce)
+		engine->reconnects.needs_resync[job->group] = false;
 	engine->cover.is_readmitted[job->group] = false;
 	if (record)
 		peer_record_take(record, &job->record);
@@ -374,6 +378,8 @@ static void end(struct asking *asking)
 
 void asking_go_on(struct asking *asking)
 {
+	if (!asking->peer)
+		return;
 	if ((!asking->is_compared && !asking->next_compare.size) || asking->is_ending ||
 	    asking->done < asking->asked)
 		return;

@@ -54,6 +54,7 @@ void ask_end(struct engine *engine)
 	vector_fini(&asking->theirs);
 	arena_fini(&asking->arena);
 	buffer_fini(&asking->pieces);
+	revset_fini(&asking->brought);
 	buffer_fini(&asking->next_compare);
 	free(asking->keys);
 	free(asking->undone);

@@ -5,10 +5,13 @@
 #define SYNC_ENGINE_ASKING_H
 
 #include "sync/engine/snapshot.h"
+#include "sync/engine/suspend.h"
 
 struct asking {
 	struct engine *engine;
-	struct engine_peer *peer;
+	struct engine_peer *peer; /* NULL while it is suspended */
+	struct suspension suspension;
+	struct revset brought; /* the peer's, while it is suspended */
 	enum group group;
 	uint64_t session;
 	uint64_t answer; /* the peer's number for it; 0: not opened yet */

@@ -112,6 +112,7 @@ void engine_tick(struct engine *engine)
 	tell_closed(engine);
 	jobs_tick(engine);
 	upkeep_tick(engine);
+	answer_tick(engine);
 	cover_tick(engine);
 	after_cut_tick(engine);
 	show_tick(engine);

@@ -459,11 +459,8 @@ void peer_end(struct engine_peer *peer)
 	transfers_end(peer);
 	end_doubts(peer);
 	jobs_forget_peer(engine, peer);
-	answer_close(peer);
-	if (ask_is_for(engine, peer)) {
-		engine->asking->peer = NULL;
-		ask_end(engine);
-	}
+	answer_suspend(peer);
+	ask_suspend(peer);
 	for (int group = 0; group < GROUPS; group++) {
 		vector_fini(&peer->pulls[group].told);
 		vector_fini(&peer->pulls[group].ours);
@@ -480,4 +477,6 @@ void peers_end(struct engine *engine)
 {
 	while (!list_is_empty(&engine->peers))
 		peer_end(container_of(engine->peers.next, struct engine_peer, node));
+	ask_end(engine);
+	answer_drop_suspended(engine);
 }

@@ -85,6 +85,7 @@ struct engine {
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking; /* one comparison at a time */
+	struct answering *suspended_answer;
 	struct list waiters;
 	size_t waiter_count;
 	uint64_t closed_told;

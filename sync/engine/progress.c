@@ -16,8 +16,8 @@ static void read_inbound(const struct engine_peer *peer, struct direction_progre
 					!engine_has(engine, group, &peer->pushes[group].has);
 		in->position[group] = record ? record->cursors[group] : 0;
 		in->partial_bytes[group] = peer->transfers.in[group].received.size;
-		in->pages += (uint64_t)revset_last(&peer->brought[group]);
 	}
+	in->pages = peer->connection.pages_merged;
 	if (!engine->asking) /* an engine runs one resync at a time; other peers wait for it */
 		return;
 	in->partial_bytes[engine->asking->group] += peer->transfers.in[LANE_PAGES].received.size;

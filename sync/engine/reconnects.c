@@ -28,13 +28,16 @@ static int64_t stored_cursor(const struct engine_peer *peer, enum group group)
 
 /* The peer's process must be the same, because only a hello with the real cursor lets a peer notice
  * that it was restored. */
-static unsigned fruitless(const struct engine_peer *peer, enum group group)
+static bool is_remembered(const struct engine_peer *peer, enum group group)
 {
 	const struct reconnects *memory = &peer->engine->reconnects;
 
-	return memory->nonce == peer->nonce && memory->cursors[group] == stored_cursor(peer, group)
-		       ? memory->fruitless[group]
-		       : 0;
+	return memory->nonce == peer->nonce && memory->cursors[group] == stored_cursor(peer, group);
+}
+
+static unsigned fruitless(const struct engine_peer *peer, enum group group)
+{
+	return is_remembered(peer, group) ? peer->engine->reconnects.fruitless[group] : 0;
 }
 
 static void adapt_first_batch(const struct engine_peer *peer, struct reconnects *memory)
@@ -57,17 +60,16 @@ void reconnects_end(struct engine_peer *peer)
 	if (!peer->is_ready || !engine_is_ready(peer->engine))
 		return;
 	adapt_first_batch(peer, memory);
-	if (peer->transfers.takes_segments)
-		return;
 	for (int group = 0; group < GROUPS; group++) {
 		unsigned count = fruitless(peer, group);
 
 		if (engine_has(peer->engine, group, &peer->pushes[group].has) ||
-		    peer->pulls[group].has_advanced)
+		    peer->pulls[group].has_advanced || peer->transfers.takes_segments)
 			count = 0;
 		else if (count < FRUITLESS_MAX)
 			count++;
 		memory->fruitless[group] = count;
+		memory->needs_resync[group] = !peer->pulls[group].on || count == FRUITLESS_MAX;
 		memory->cursors[group] = stored_cursor(peer, group);
 	}
 	memory->nonce = peer->nonce;
@@ -80,5 +82,7 @@ bool reconnects_need_small_pages(const struct engine_peer *peer, enum group grou
 
 int64_t reconnects_cursor(const struct engine_peer *peer, enum group group)
 {
-	return fruitless(peer, group) < FRUITLESS_MAX ? stored_cursor(peer, group) : 0;
+	if (is_remembered(peer, group) && peer->engine->reconnects.needs_resync[group])
+		return 0;
+	return stored_cursor(peer, group);
 }

@@ -3,6 +3,7 @@
  *
  * - If not even the first batch was answered, the next connection starts with smaller batches.
  * - A window that the peer has requested without deltas is resumed without deltas.
+ * - If this site needs a full resync, the peer does not first send the same windows again.
  * - A peer without segments (release 0.4.0 or earlier) always sends full windows.  If several
  *   connections in a row were too short for one, this site asks for a full resync instead, in which
  *   the receiver chooses how many keys come at a time.
@@ -19,12 +20,14 @@ struct reconnects {	   /* of an engine */
 	int64_t no_deltas_from[GROUPS];
 	uint64_t nonce; /* of the peer's process */
 	int64_t cursors[GROUPS];
+	bool needs_resync[GROUPS];
 	unsigned fruitless[GROUPS]; /* connections in a row that left the cursor there */
 };
 
 struct connection_facts { /* of a peer */
 	int64_t opened_ms;
 	uint64_t answered_bytes; /* of the batches that were timed */
+	uint64_t pages_merged;	 /* by this site */
 	uint64_t pages_stored;	 /* by the peer */
 	bool has_no_chunks;	 /* the cache has nothing of the peer */
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_slow_link.c - sync at 64 kbit/s with a round trip of 800 ms, in simulated time. */
-#include "sync/engine/internal.h"
+#include "sync/engine/asking.h"
 #include "tests/unit/sync/engine_rig.h"
 #include "tests/unit/sync/random.h"
 
@@ -22,6 +22,7 @@ enum { HUB, SITE };
 static struct engine_rig rig;
 static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[SITE];
 static size_t carried;
+static int64_t outage_ms;
 static bool hides_segments; /* each side takes the other for release 0.4.0 */
 
 static void deliver(struct rig_link *link, struct bytes bytes)
@@ -86,6 +87,12 @@ static void connect_briefly(void)
 			      &done[i]);
 	}
 	cut();
+	rig.now_ms += outage_ms;
+	for (int i = 0; outage_ms && i < 2; i++) {
+		engine_tick(rig.sites[i].engine);
+		assert_null(rig.sites[i].engine->asking);
+		assert_null(rig.sites[i].engine->suspended_answer);
+	}
 }
 
 static char *random_text(size_t size)
@@ -143,6 +150,7 @@ static int start_new(void **state)
 	(void)state;
 	rig_new(&rig, 2, true);
 	carried = 0;
+	outage_ms = 0;
 	hides_segments = false;
 	return 0;
 }
@@ -176,6 +184,20 @@ static void test_a_backlog_shrinks_with_each_connection(void **state)
 	fill(100, 8000);
 	expect_progress_in_each_connection(100);
 	assert_in_range(carried, 800000, 2 * 800000); /* At least half is progress. */
+}
+
+static void test_one_resync_spans_many_connections(void **state)
+{
+	test_a_backlog_shrinks_with_each_connection(state);
+	assert_int_equal(hub->notices[NOTICE_SESSION_BROKEN], 0);
+}
+
+/* Each connection finds that the resync of the previous one has expired. */
+static int start_with_long_outages(void **state)
+{
+	start_new(state);
+	outage_ms = SUSPEND_MS_MAX + 1;
+	return 0;
 }
 
 static void test_a_list_of_keys_may_be_longer_than_a_connection(void **state)
@@ -267,13 +289,15 @@ static void test_the_cache_is_bounded_and_keeps_owners_apart(void **state)
 }
 
 #define IN_WINDOWS(test) cmocka_unit_test_setup_teardown(test, start_synced, finish)
-#define IN_RESYNC(test) {#test " (full resync)", test, start_new, finish, NULL}
+#define IN_RESYNC(test) {#test " (full resync)", test, start_with_long_outages, finish, NULL}
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		IN_WINDOWS(test_a_backlog_shrinks_with_each_connection),
 		IN_RESYNC(test_a_backlog_shrinks_with_each_connection),
+		cmocka_unit_test_setup_teardown(test_one_resync_spans_many_connections, start_new,
+						finish),
 		IN_RESYNC(test_a_list_of_keys_may_be_longer_than_a_connection),
 		IN_WINDOWS(test_a_large_object_resumes_although_it_changes),
 		IN_RESYNC(test_a_large_object_resumes_although_it_changes),
