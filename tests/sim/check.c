@@ -500,7 +500,9 @@ static void bury_lost(struct sim_site *site, bool all)
 
 			if (write->lost && write->site == site->number &&
 			    site->world->keys[write->key].is_event == (group == GROUP_EVENTS))
-				write->dead |= all || vector_has(&vector, &dot);
+				write->dead |= (all && !memcmp(&dot.actor.site, &site->self.site,
+							       SITE_BYTES)) ||
+					       vector_has(&vector, &dot);
 		}
 		vector_fini(&vector);
 	}

@@ -105,7 +105,7 @@ void slow_links_drain(struct world *world)
 			world_fail(world, "I24", "a backlog of %u writes does not shrink", backlog);
 	}
 	for (unsigned i = 0; i < world->link_count; i++) {
-		if (world->links[i].bytes_per_s)
+		if (world->plan->slow_links) /* This also postpones the periodic comparisons. */
 			net_break(world, i);
 		world->links[i].bytes_per_s = world->links[i].lifetime_ms = 0;
 	}
