@@ -210,8 +210,12 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 /* Clients have written it since it no longer travels: other sites may have it from before. */
 static bool is_private(const struct engine *engine, const struct apply_row *key)
 {
+	const struct rule *rule = rules_find(engine->stamper->scope->view.rules, key->kv.key);
 	enum group group;
 
+	/* A hub on etcd does not load such a key, so its absence does not prove a deletion. */
+	if (engine->config.ledger.is_hub && rule->line && rule->flow == FLOW_NEVER)
+		return !key->meta.size;
 	return key->live && !key->meta.size &&
 	       !scope_has(engine->stamper->scope, key->kv.key, &group);
 }

@@ -39,6 +39,25 @@ static void compare(struct engine_rig *rig)
 	rig_settle(rig);
 }
 
+static void test_what_only_the_hub_keeps_local_is_not_deleted_at_the_site(void **state)
+{
+	struct rules *rules = rules_of(never);
+	struct engine_rig rig;
+
+	(void)state;
+	rig_new(&rig, 2, true);
+	rig_connect(&rig, 0, 1);
+	rig_put(&rig.sites[1], BLOB, "of the site");
+	rig_settle(&rig);
+	assert_int_equal(engine_set_rules(rig.sites[0].engine, rules), ERR_OK);
+	rig_settle(&rig);
+	rig_delete(&rig.sites[0], BLOB);
+	compare(&rig);
+	assert_non_null(rig_get(&rig.sites[1], BLOB));
+	rig_free(&rig);
+	rules_free(rules);
+}
+
 /* --- keys that begin to travel ---------------------------------------------------------------- */
 
 /* The other site's vector counts the revision at which it was written. */
@@ -879,6 +898,7 @@ static void test_equal_objects_that_become_one_are_told_once(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_what_only_the_hub_keeps_local_is_not_deleted_at_the_site),
 		cmocka_unit_test(test_equal_objects_that_become_one_are_told_once),
 		cmocka_unit_test(test_what_begins_to_travel_is_not_taken_for_deleted),
 		cmocka_unit_test(test_both_sides_values_are_there_when_they_begin_to_travel),
