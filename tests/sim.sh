@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/internals/simulator.md), two processes with half of the seeds each,
 # then a quarter as many of the twin and of two boxes, and a twentieth (of more than 2000 half) of hubs over an
-# etcd; each seed that fails prints a short trace and how to replay it.
+# etcd, and a twentieth each of any topology, the twin and etcd with slow links.
+# Each seed that fails prints a short trace and how to replay it.
 #
 # tests/sim/open-seeds lists seeds whose cause is not mended yet: they run, are counted apart while they
 # fail, and fail the test when they pass, so that the list stays true.
@@ -21,6 +22,10 @@ for topology in twin etcd boxes; do
 	share=4
 	[ $topology = etcd ] && share=$((runs > 2000 ? 2 : 20))
 	"$program" --topology $topology --seed "$first" --runs $(((runs + share - 1) / share)) >"$logs/$topology" 2>&1
+done
+for topology in "" twin etcd; do
+	"$program" --slow-links ${topology:+--topology "$topology"} --seed "$first" --runs $(((runs + 19) / 20)) \
+		>"$logs/slow-$topology" 2>&1
 done
 for log in "$logs"/*; do
 	cat "$log"

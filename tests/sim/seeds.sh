@@ -6,9 +6,9 @@ cd "$(dirname "$0")/../.." || exit 1
 program=${SIM:-build/release/tests/sim/sim}
 passed=0 failed=0
 
-while read -r seed topology; do
+while read -r seed topology flag; do
 	[[ $seed =~ ^[0-9]+$ ]] || continue
-	arguments=(--seed "$seed")
+	arguments=(--seed "$seed" ${flag:+"$flag"})
 	[ "$topology" = any ] || arguments+=(--topology "$topology")
 	if "$program" "${arguments[@]}" >/dev/null 2>&1; then
 		passed=$((passed + 1))

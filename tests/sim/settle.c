@@ -105,8 +105,10 @@ static void let_all_in(struct world *world)
 /* Sites that undo what came after their backup write meanwhile. */
 static uint64_t allowed(const struct world *world)
 {
-	return world->link_count *
-	       (MESSAGES_EACH + (uint64_t)world->oracle.count * MESSAGES_PER_WRITE);
+	/* After slow links, all first resyncs and their barriers may still be to come. */
+	uint64_t each = world->plan->slow_links ? 3 * MESSAGES_EACH : MESSAGES_EACH;
+
+	return world->link_count * (each + (uint64_t)world->oracle.count * MESSAGES_PER_WRITE);
 }
 
 static void wait_for_silence(struct world *world)
