@@ -127,7 +127,7 @@ enum status {
 	  "kedge: a concurrent write changed the key first")                                       \
 	X(PAIR_INSTEAD, ANSWER, STATUS_FAILED_PRECONDITION,                                        \
 	  "kedge: cannot add a member through the etcd API. To add a second member, use `kedge"    \
-	  " pair create`")                                                                         \
+	  " pair create --address IP:PORT`")                                                       \
 	X(PAIR_STAYS, ANSWER, STATUS_FAILED_PRECONDITION,                                          \
 	  "kedge: cannot remove a member through the etcd API. Use `kedge pair leave` or `kedge"   \
 	  " pair replace`")                                                                        \

@@ -110,7 +110,7 @@ def main():
     results = [(f"planted: {text}", None if any(problem for _, problem in check_text(text)) else "not reported")
                for text in PLANTED]
     for path, text in texts():
-        is_help = path.name.startswith("table_") or path.name in ("options.h", "err.h")  # these only name commands
+        is_help = path.name.startswith("table_") or path.name == "options.h"  # these only name commands
         results += [(f"{path.relative_to(TOP)}: {what}", problem) for what, problem in check_text(text, is_help)]
     failures = [f"FAILED: {what}: {problem}" for what, problem in results if problem]
     print(*failures, f"{len(results) - len(failures)} passed, {len(failures)} failed", sep="\n")
