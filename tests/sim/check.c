@@ -466,6 +466,24 @@ static int64_t own_begin(const struct sim_site *site, const struct actor *self)
 	return begin;
 }
 
+/* Whether a delete by another site, which this site knows, has removed the write's object. */
+static bool was_deleted_by_peer(const struct sim_site *site, const struct sim_write *write)
+{
+	const struct oracle *oracle = &site->world->oracle;
+
+	for (unsigned i = 0; write->made.count && i < oracle->count; i++) {
+		const struct sim_write *other = &oracle->writes[i];
+
+		if (!other->deleted || other->site == site->number ||
+		    !known_has(&site->now.known, i))
+			continue;
+		for (size_t j = 0; j < other->birth_count; j++)
+			if (other->births_taken[j] == write->made.list[0].birth)
+				return true;
+	}
+	return false;
+}
+
 /* What it wrote above the begin and was not seen in rows that were told again:
  * deletes. */
 static void tell_rest_again(struct sim_site *site, const struct actor *self)
@@ -478,8 +496,12 @@ static void tell_rest_again(struct sim_site *site, const struct actor *self)
 		const struct sim_write *write = &oracle->writes[i];
 		bool own = write->provisional || !known_has(&site->forgotten, i);
 
-		if (is_by(write, site) && own && write->revision > begin)
-			tell_again(site, i, self);
+		if (!is_by(write, site) || !own || write->revision <= begin)
+			continue;
+		tell_again(site, i, self);
+		/* A new dot does not bring back an object that is gone. */
+		if (write->alias > count && was_deleted_by_peer(site, write))
+			facts_fini(&oracle->writes[write->alias - 1].made);
 	}
 }
 
