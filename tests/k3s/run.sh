@@ -3,6 +3,7 @@
 #
 # run.sh [SCENARIO...] : the real k3s server on kedge, without an agent and with kwok for nodes. Needs root.
 # The scenarios are single, pair, site, keys, sqlite and etcd; see scenarios.py. KEDGE names the program under test.
+# The scenario idle measures traffic for 20 minutes, needs nftables, and runs only if it is named.
 # Ends with "N passed, N failed".
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

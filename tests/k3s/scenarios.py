@@ -9,6 +9,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import traffic
 from machines import (K3S_CONFIG, K3S_DIR, KEDGE_CONFIG, KUBECONFIG, ROOT, Failure, Machine, datastore_settings,
                       make_bridge, until)
 
@@ -248,6 +249,18 @@ def start_hub(name):
     return hub
 
 
+def check_idle(hub, server):
+    """Heartbeats wait for their turn while k3s renews leases that never replicate. Neither is lag."""
+    def is_mostly_in_sync():
+        count = 0
+        for _ in range(30):
+            count += is_in_sync(server) and [row["state"] for row in hub.report("status")["sites"]] == ["even"]
+            time.sleep(0.7)
+        print(f"both sides were in sync in {count} of 30 samples", flush=True)
+        return count >= 27
+    soon("the idle site and its hub show that they are in sync", is_mostly_in_sync)
+
+
 def site():
     hub, server = start_hub("hub"), machine("berlin")
     join(hub, server, "add")
@@ -256,6 +269,7 @@ def site():
     deploy(server)
     soon("the Pods reach the hub", lambda: len(hub.keys(f"{TWIN}/registry/pods/default/")) == 3)
     soon("the Secret reaches the hub encrypted", lambda: hub.value(TWIN + SECRET).startswith(b"k8s:enc:aescbc:"))
+    check_idle(hub, server)
     check_credentials(hub, server)
     check_twin(hub, server)
     check_key_rotation(hub, server)
@@ -286,6 +300,20 @@ def keys():
     new.start_k3s()
     new.wait_for_k3s()
     check_old_keys(old, new)
+
+
+def idle():
+    metered, default = machine("metered"), machine("default")
+    for server in metered, default:
+        traffic.prepare(server, server is metered)
+        join(start_hub(server.name + "-hub"), server, "add")
+    metered.configure_k3s(datastore_settings())
+    metered.start_cluster()
+    deploy(metered)
+    traffic.repeat_writes(metered, default)
+    less, more = traffic.daily_megabytes(metered, default)
+    check("k3s ran all the time", all(process.poll() is None for process in metered.processes.values()))
+    check(f"a metered site uses at most 2 MB a day: {less:.2f} MB, and {more:.2f} MB by default", less <= 2 < more)
 
 
 # --- migration ---
@@ -347,12 +375,12 @@ def etcd():
 
 
 def main():
-    scenarios = {scenario.__name__: scenario for scenario in (single, pair, site, keys, sqlite, etcd)}
+    scenarios = {scenario.__name__: scenario for scenario in (single, pair, site, keys, sqlite, etcd, idle)}
     if unknown := set(sys.argv[1:]) - set(scenarios):
         sys.exit(f"unknown scenario {unknown.pop()}; choose from: {' '.join(scenarios)}")
     make_bridge()
     failed = 0
-    for name in sys.argv[1:] or scenarios:
+    for name in sys.argv[1:] or [name for name in scenarios if name != "idle"]:
         print("==", name, flush=True)
         try:
             scenarios[name]()
