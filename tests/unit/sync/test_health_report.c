@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_health_report.c - when a site reports its health to its hub. */
 #include "sync/daemon/internal.h"
+#include "sync/engine/internal.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/fleet.h"
+#include "sync/link/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,15 +25,17 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 		int64_t held;
 		int reports;
 	} ticks[] = {{0, 1}, {0, 1}, {1, 2}, {2, 2}, {0, 3}, {0, 3}};
-	static struct sync_daemon daemon;
-	static struct sync_site site;
+	static struct links links;
+	static struct engine engine;
+	static struct sync_daemon daemon = {.links = &links};
+	static struct sync_site site = {.engine = &engine};
 	static struct daemon_site entry = {.site = &site};
 	static struct hub_etcd etcd;
 	static int reports;
 	struct fleet fleet = {.daemon = &daemon, .etcd = &etcd};
 
 	(void)state;
-	daemon.is_hub = true; /* so that nothing asks for its links; it has no list of sites */
+	daemon.is_hub = true; /* so that nothing asks for refusals; it has no list of sites */
 	daemon.options.health = count_report;
 	daemon.options.health_context = &reports;
 	list_init(&daemon.sites);
