@@ -67,6 +67,7 @@ def metrics(exported):
     for name in ("kedge_certificate_expiry_timestamp_seconds",
                  "kedge_control_plane_certificate_expiry_timestamp_seconds"):
         labels[name].add("file")
+    labels["kedge_problem"] |= {"problem", "severity"}  # It has samples only while a server has a problem.
     rows = [[f"`{name}`", kind, ", ".join(f"`{label}`" for label in sorted(labels[name])),
              reference.escaped(helps[name])] for name, kind in sorted(kinds.items())]
     return filled("metrics.md", {title: reference.rows(["Metric", "Type", "Labels", "Description"], group)
