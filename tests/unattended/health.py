@@ -422,9 +422,14 @@ def deleted_keys_are_forgotten(site):
     ledger.write(shop, 1)
     ledger.check(hub, TWIN)
     shop.call("kv/deleterange", key=encode(PREFIX + "job-"), range_end=encode(PREFIX + "job."))
+    # An earlier compaction would make a full resync carry the deletions, whose rows keep a claim and are not swept.
+    ledger.write(shop, 1)
+    ledger.check(hub, TWIN)
 
     def rows_after_compaction(server):
         ledger.write(shop, 1)
+        # Without Events, the peer's cursor for them keeps the last 8,192 revisions from being swept.
+        shop.put("/registry/events/default/tick", str(shop.revision()))
         server.call("kv/compaction", revision=server.revision(), physical=True)
         saved = site.directory / "snapshot"
         server.must("snapshot", "save", saved)
