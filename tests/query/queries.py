@@ -239,6 +239,7 @@ def check_coverage():
     store.put({**site("empty", "Away"), **site("narrow", namespaces="shop,team-*"), **pod("narrow", "p", "i"),
                **site("gated", held=1), **pod("gated", "p", "i"),
                "/sites.hub/rules": "profile: twin\nrules:\n- {key: pods/private, flow: never}\n"
+                                   "- {key: secrets/web, except-types: [kubernetes.io/tls]}\n"
                                    "- {key: flowschemas, flow: up}\n"})
     for line, expected in {
         "pods": 1, "pods --allow-partial": "berlin:plain", "sites empty": "empty:empty",
@@ -249,6 +250,7 @@ def check_coverage():
         "pods -n shop --sites gated": "gated:p", "secrets -A --sites gated": 1,
         "leases --sites rome": 1, "leases -n kube-node-lease --sites rome": "", "flowschemas --sites rome": "",
         "cm kube-root-ca.crt --ignore-not-found --sites rome": 1, "cm -A --sites rome": "",
+        "secrets -n web --sites rome": 1, "secrets -A --sites rome": 1, "secrets -n shop --sites rome": "",
         "pods -n private --sites rome": 1, "pods -A --sites rome": 1, "pods --sites rome": "",
     }.items():
         check(line, names(line), expected)

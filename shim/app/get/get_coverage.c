@@ -141,7 +141,7 @@ static struct bytes sample_key(const struct coverage_check *check, size_t target
 
 static bool stays_at_sites(const struct rule *rule)
 {
-	return rule->flow == FLOW_NEVER || rule->flow == FLOW_DOWN;
+	return rule->flow == FLOW_NEVER || rule->flow == FLOW_DOWN || rule->except_type_count;
 }
 
 /* Built-in rules for single objects, such as kube-root-ca.crt, count only if the request names
