@@ -156,8 +156,9 @@ static json_t *recoverable_copy(const struct kv *kv)
 	return object;
 }
 
-/* The saved copies, the oldest first: as objects, or as their keys in the store. */
-static json_t *list_replaced(struct fleet_controller *controller, const char *name, bool as_objects)
+/* The saved copies, the oldest first: as their keys in the store, or as objects if there is room
+ * for a message about a copy that cannot be decoded. */
+static json_t *list_replaced(struct fleet_controller *controller, const char *name, char *message)
 {
 	struct range_result *result;
 	json_t *list = json_array();
@@ -167,16 +168,19 @@ static json_t *list_replaced(struct fleet_controller *controller, const char *na
 	workspace_init(&work);
 	range = control_prefix(&work, workspace_format(&work, FLEET_REPLACED "%s/%s/", name,
 						       controller->config.only_site));
-	range.keys_only = !as_objects;
+	range.keys_only = !message;
 	result = control_read(controller, &work, &range, 1);
 	if (result && result->kv_count)
 		qsort(result->kvs, result->kv_count, sizeof(*result->kvs), by_creation);
 	for (size_t i = 0; result && i < result->kv_count; i++) {
 		const struct kv *kv = &result->kvs[i];
+		const char *key = (const char *)kv->key.data;
+		json_t *item = message ? recoverable_copy(kv) : json_stringn(key, kv->key.size);
 
-		json_array_append_new(
-			list, as_objects ? recoverable_copy(kv)
-					 : json_stringn((const char *)kv->key.data, kv->key.size));
+		if (message && !item)
+			message_set(message, "the copy %.*s is encrypted or malformed",
+				    (int)kv->key.size, key);
+		json_array_append_new(list, item);
 	}
 	workspace_fini(&work);
 	return list;
@@ -238,7 +242,7 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 			  "upToDate",
 			  !is_selected || !strcmp(placement->live, placement->rollout.current),
 			  "objects", report_objects(controller, slot), "replaced",
-			  list_replaced(controller, name, false)));
+			  list_replaced(controller, name, NULL)));
 }
 
 json_t *fleet_report_replaced(struct fleet_controller *controller, const char *name,
@@ -248,9 +252,10 @@ json_t *fleet_report_replaced(struct fleet_controller *controller, const char *n
 
 	ret_message[0] = 0;
 	controller->has_failed = false;
-	items = unless_failed(controller, list_replaced(controller, name, true));
+	items = unless_failed(controller, list_replaced(controller, name, ret_message));
 	/* Copies outlast their Placement, but a misspelled name must not look like "no copies". */
-	if (items && (json_array_size(items) || load_slot(controller, name, ret_message)))
+	if (items &&
+	    (json_array_size(items) || ret_message[0] || load_slot(controller, name, ret_message)))
 		return json_pack("{ss ss so}", "apiVersion", "v1", "kind", "List", "items", items);
 	json_decref(items);
 	return NULL;

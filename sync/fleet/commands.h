@@ -17,7 +17,8 @@ json_t *fleet_report_placements(struct fleet_controller *controller, const char 
 /* The state of the controller's site, and its objects that are modified or not ready. */
 json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 			  char ret_message[FLEET_MESSAGE_BYTES]);
-/* A Kubernetes List with the saved copies of objects whose local changes were replaced. */
+/* A Kubernetes List with the saved copies of objects whose local changes were replaced.  If the
+ * list is incomplete, it comes with a message. */
 json_t *fleet_report_replaced(struct fleet_controller *controller, const char *name,
 			      char ret_message[FLEET_MESSAGE_BYTES]);
 

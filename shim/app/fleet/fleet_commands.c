@@ -158,6 +158,8 @@ static int show_status(struct fleet_session *session)
 							      : EXIT_OK;
 	int status = report ? print_report(session, report) : fail(session, "show");
 
+	if (!status && session->message[0] && invocation_has(session->call, "--replaced"))
+		status = fail(session, "show all saved copies of");
 	json_decref(report);
 	return status ? status : outcome;
 }

@@ -9,6 +9,12 @@ static void begin_delivered(void)
 	assert_string_equal(status("sites.ready"), "2");
 }
 
+static json_t *replaced_problem(struct fleet_controller *command, const char *name, char *message)
+{
+	json_decref(fleet_report_replaced(command, name, message));
+	return json_pack("{ss}", "message", message);
+}
+
 /* berlin is blocked and has no objects, also for a new controller, and oslo is not affected. */
 static void assert_only_berlin_is_blocked(const char *why)
 {
@@ -75,6 +81,9 @@ static void a_replaced_local_change_is_reported_and_can_be_recovered(void **stat
 	assert_string_equal(setting_at(BERLIN), "2");
 	assert_string_equal(status("sitesWithReplacedChanges"), "1");
 	assert_contains((const char *)report("berlin", fleet_report_replaced).data, "emergency");
+	assert_string_equal(field_of(report("berlin", replaced_problem), "message"), "");
+	hub_put(FLEET_REPLACED "shop/berlin/0/secrets/shop/pin", BYTES_LITERAL("k8s:enc:aescbc:"));
+	assert_contains(field_of(report("berlin", replaced_problem), "message"), "shop/pin");
 }
 
 static void deleting_many_objects_needs_approval(void **state)
