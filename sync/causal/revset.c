@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/causal/revset.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 #include "sync/limits.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/classify.h"
 
+#include "shim/base/slice.h"
 #include "sync/codec/type.h"
-#include "sync/slice.h"
 
 /* The numbers are from generated.proto in k8s.io/api/coordination/v1 and in
  * k8s.io/apimachinery/pkg/apis/meta/v1. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/cut.h"
 
+#include "shim/base/grow.h"
 #include "sync/codec/order.h"
-#include "sync/grow.h"
 #include "sync/limits.h"
 
 static bool grow(struct split *split)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/format.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #include "sync/daemon/held_summary.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/slice.h"
 #include "sync/engine/site_holds.h"
-#include "sync/slice.h"
 
 #include <time.h>
 

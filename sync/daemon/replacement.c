@@ -2,10 +2,10 @@
 #include "sync/daemon/replacement.h"
 
 #include "shim/base/log.h"
+#include "shim/base/slice.h"
 #include "sync/daemon/internal.h"
 #include "sync/engine/key_report.h"
 #include "sync/enrol/markers.h"
-#include "sync/slice.h"
 
 const char *replacement_why_incomplete(const struct sync_daemon *daemon, struct bytes key)
 {

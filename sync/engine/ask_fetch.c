@@ -3,8 +3,8 @@
  *
  * Namespaces and definitions that exist here come first, because their contents are held if their
  * deletion is held (gate.h).  Large objects come last, so that small ones do not wait for them. */
+#include "shim/base/grow.h"
 #include "sync/engine/rollback.h"
-#include "sync/grow.h"
 
 #include <stdlib.h>
 

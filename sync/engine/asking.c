@@ -3,7 +3,7 @@
  * end. */
 #include "sync/engine/asking.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <stdlib.h>
 

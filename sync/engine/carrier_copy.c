@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/carrier_copy.h"
 
+#include "shim/base/slice.h"
 #include "sync/reconcile/digest.h"
 #include "sync/rules/api_carrier.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  *
  * An apiserver removes an object in the update that takes its last finalizer.  Where two sites took
  * one each, no update took the last: the merged object is free to go and nobody lets it. */
+#include "shim/base/grow.h"
 #include "sync/engine/merge.h"
-#include "sync/grow.h"
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 

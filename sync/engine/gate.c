@@ -7,10 +7,10 @@
 #include "sync/engine/gate.h"
 #include "sync/engine/after_cut.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
+#include "shim/base/slice.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/site_secrets.h"
-#include "sync/slice.h"
 
 struct preparing {
 	struct gating *gating;

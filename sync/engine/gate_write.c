@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/gate.h"
 
+#include "shim/base/grow.h"
 #include "sync/engine/hub_authority.h"
 #include "sync/engine/ignore.h"
 #include "sync/engine/oversize.h"
 #include "sync/engine/reads.h"
-#include "sync/grow.h"
 #include "sync/ledger/definition.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/gates.h"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/held_sets.h"
 
+#include "shim/base/grow.h"
+#include "shim/base/slice.h"
 #include "sync/engine/hub_authority.h"
 #include "sync/engine/ignore.h"
 #include "sync/engine/key_report.h"
-#include "sync/grow.h"
 #include "sync/ledger/key.h"
 #include "sync/reconcile/digest.h"
-#include "sync/slice.h"
 
 #include <endian.h>
 

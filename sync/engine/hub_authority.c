@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/hub_authority.h"
 
+#include "shim/base/grow.h"
+#include "shim/base/slice.h"
 #include "sync/engine/gate.h"
-#include "sync/grow.h"
 #include "sync/rules/gates.h"
-#include "sync/slice.h"
 
 /* These texts are stored, and must not be reworded. */
 #define GATED BYTES_LITERAL("; a gate or another check of the site also holds the change")

@@ -14,9 +14,9 @@
 #ifndef SYNC_ENGINE_IGNORE_H
 #define SYNC_ENGINE_IGNORE_H
 
+#include "shim/base/slice.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/key.h"
-#include "sync/slice.h"
 
 /* Stored in held records and recognized there, so this beginning must never change. */
 #define IGNORE_MARK "ignored: "

@@ -9,8 +9,8 @@
 #ifndef SYNC_ENGINE_OVERSIZE_H
 #define SYNC_ENGINE_OVERSIZE_H
 
+#include "shim/base/slice.h"
 #include "sync/ledger/held_record.h"
-#include "sync/slice.h"
 
 /* Held records store this prefix and are recognized by it, so it must never change. */
 #define OVERSIZE_MARK "too large for etcd"

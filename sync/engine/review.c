@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/review.h"
 
+#include "shim/base/slice.h"
 #include "sync/engine/gate.h"
 #include "sync/engine/key_report.h"
 #include "sync/engine/survey.h"
 #include "sync/rules/gates.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 

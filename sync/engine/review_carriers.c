@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review_carriers.c - keeps a site's delivered APIServices and their carriers equal. */
+#include "shim/base/slice.h"
 #include "sync/engine/carrier_copy.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/review.h"
 #include "sync/engine/survey.h"
 #include "sync/rules/api_carrier.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 

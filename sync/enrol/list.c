@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/list.h"
 
+#include "shim/base/slice.h"
 #include "sync/enrol/certificate.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
-#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/print.h"
 
+#include "shim/base/slice.h"
 #include "sync/enrol/list.h"
 #include "sync/enrol/text.h"
-#include "sync/slice.h"
 
 static enum err ended(bool ok)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/text.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #include <assert.h>
 #include <ctype.h>

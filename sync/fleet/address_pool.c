@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/address_pool.h"
 
+#include "shim/base/slice.h"
 #include "sync/fleet/wire_edit.h"
-#include "sync/slice.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/control_admission.h"
 
+#include "shim/base/slice.h"
 #include "sync/fleet/object_kind.h"
 #include "sync/fleet/pod_defaults.h"
 #include "sync/fleet/wire_edit.h"
-#include "sync/slice.h"
 
 #define DEFINITION_KEYS "apiextensions.k8s.io/customresourcedefinitions/"
 #define LISTED_MAX 2000 /* classes or claims of one site that are read */

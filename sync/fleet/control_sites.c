@@ -3,9 +3,9 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/grow.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/site_checks.h"
-#include "sync/grow.h"
 #include "sync/kube/site_card.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/filled_fields.h"
 
+#include "shim/base/slice.h"
 #include "sync/fleet/stored_path.h"
-#include "sync/slice.h"
 
 /* Each added field costs a copy of the object for each level of its path. */
 #define ADDITIONS_BYTES_MAX ((size_t)2 * 1024 * 1024)

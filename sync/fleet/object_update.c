@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/object_update.h"
 
+#include "shim/base/slice.h"
 #include "sync/fleet/stored_path.h"
-#include "sync/slice.h"
 
 #include <ctype.h>
 

@@ -2,7 +2,7 @@
 #include "sync/fleet/workspace.h"
 
 #include "api/writer.h"
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
 
 #include "api/proto/pair.pb-c.h"
 #include "shim/base/log.h"
+#include "shim/base/slice.h"
 #include "sync/daemon/join_call.h"
 #include "sync/hub/hub.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/advice.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #include <stdio.h>
 

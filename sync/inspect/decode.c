@@ -3,12 +3,12 @@
 
 #include "shim/base/base64.h"
 #include "shim/base/limits.h"
+#include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/codec/cbor.h"
 #include "sync/inspect/out.h"
 #include "sync/query/object_display.h"
 #include "sync/query/object_json.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/edit.h"
 
+#include "shim/base/slice.h"
 #include "sync/codec/scalar.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/pending_at_site.h"
 
+#include "shim/base/grow.h"
 #include "shim/base/plural.h"
 #include "sync/engine/site_holds.h"
-#include "sync/grow.h"
 #include "sync/ledger/breaker.h"
 
 #include <inttypes.h>

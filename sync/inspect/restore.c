@@ -3,8 +3,8 @@
  * object is gone and the journal has all of it, the object. */
 #include "sync/inspect/internal.h"
 
+#include "shim/base/slice.h"
 #include "sync/inspect/edit.h"
-#include "sync/slice.h"
 
 struct restoring {
 	struct reply *reply;

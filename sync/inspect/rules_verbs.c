@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/rules_verbs.h"
 
+#include "shim/base/slice.h"
 #include "sync/inspect/internal.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/kind.h"
 #include "sync/rules/warnings.h"
-#include "sync/slice.h"
 
 #include <inttypes.h>
 

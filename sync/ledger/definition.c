@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/definition.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 #include "sync/limits.h"
 
 enum err definition_key(const struct rules *rules, const struct rules_key *key, struct arena *arena,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/service_token.h"
 
+#include "shim/base/slice.h"
 #include "sync/rules/site_secrets.h"
-#include "sync/slice.h"
 
 #define TOKEN_TYPE "kubernetes.io/service-account-token"
 

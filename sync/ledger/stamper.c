@@ -2,9 +2,9 @@
 #include "sync/ledger/stamper.h"
 
 #include "shim/base/list.h"
+#include "shim/base/slice.h"
 #include "sync/ledger/records.h"
 #include "sync/rules/site_secrets.h"
-#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdlib.h>

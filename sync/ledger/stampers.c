@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/stampers.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/stamper.h"
 

@@ -2,8 +2,8 @@
 #include "sync/ledger/touched_keys.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/grow.h"
 #include "shim/base/list.h"
-#include "sync/grow.h"
 #include "sync/limits.h"
 
 #include <stdlib.h>

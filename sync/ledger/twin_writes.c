@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/twin_writes.h"
 
+#include "shim/base/slice.h"
 #include "sync/ledger/records.h"
 #include "sync/rules/api_carrier.h"
-#include "sync/slice.h"
 
 /* --- who wrote -------------------------------------------------------------------------------- */
 

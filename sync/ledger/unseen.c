@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/unseen.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 #include "sync/ledger/journal.h"
 #include "sync/reconcile/digest.h"
 

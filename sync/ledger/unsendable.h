@@ -9,8 +9,8 @@
 #ifndef SYNC_LEDGER_UNSENDABLE_H
 #define SYNC_LEDGER_UNSENDABLE_H
 
+#include "shim/base/slice.h"
 #include "sync/ledger/held_record.h"
-#include "sync/slice.h"
 
 #define ROW_BYTES_MAX (PAGE_BYTES_MAX - MIB)	/* a page also has the key and claims */
 #define STATE_WEIGHT_MAX (META_BYTES_MAX - MIB) /* a row's meta also has touches and claims */

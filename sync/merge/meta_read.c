@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/meta_form.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <endian.h>
 #include <stdlib.h>

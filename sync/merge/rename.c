@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/rename.h"
 
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <stdlib.h>
 

@@ -3,11 +3,11 @@
  * of a group. */
 #include "sync/mirror/commit.h"
 
+#include "shim/base/slice.h"
 #include "shim/store/sync.h"
 #include "sync/ledger/records.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/mirror/pieces.h"
-#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -3,10 +3,10 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/problem.h"
+#include "shim/base/slice.h"
 #include "shim/store/sync.h"
 #include "sync/etcd/keys.h"
 #include "sync/mirror/internal.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  * from a peer and for any contents of etcd. */
 #include "sync/mirror/commit.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #include <assert.h>
 

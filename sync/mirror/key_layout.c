@@ -2,8 +2,8 @@
 #include "sync/mirror/key_layout.h"
 
 #include "shim/base/buffer.h"
+#include "shim/base/slice.h"
 #include "sync/limits.h"
-#include "sync/slice.h"
 #include "sync/wire.h"
 
 #include <assert.h>

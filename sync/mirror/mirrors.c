@@ -7,11 +7,11 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
+#include "shim/base/slice.h"
 #include "shim/base/table.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/mirror/open_stores.h"
 #include "sync/mirror/run_queue.h"
-#include "sync/slice.h"
 
 #include <assert.h>
 #include <stdatomic.h>

@@ -2,8 +2,8 @@
 #include "sync/mirror/reference.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/slice.h"
 #include "sync/reconcile/digest.h"
-#include "sync/slice.h"
 
 #include <inttypes.h>
 #include <stdio.h>

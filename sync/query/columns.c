@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/columns.h"
 
+#include "shim/base/slice.h"
 #include "sync/query/json_path.h"
 #include "sync/query/json_print.h"
 #include "sync/query/object_health.h"
 #include "sync/query/object_json.h"
 #include "sync/query/pod_summary.h"
-#include "sync/slice.h"
 
 #include <ctype.h>
 #include <inttypes.h>

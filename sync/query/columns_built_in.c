@@ -2,7 +2,7 @@
 /* columns_built_in.c - the main columns that kubectl shows for the common built-in resources. */
 #include "sync/query/columns.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 struct built_in_column {
 	struct column_spec spec;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/field_selector.h"
 
+#include "shim/base/slice.h"
 #include "sync/query/json_path.h"
 #include "sync/query/json_print.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/fields.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #include <stdio.h>
 #include <stdlib.h>

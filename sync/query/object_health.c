@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/object_health.h"
 
+#include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/query/object_json.h"
 #include "sync/query/pod_summary.h"
-#include "sync/slice.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
 
 #include "shim/base/base64.h"
 #include "shim/base/buffer.h"
+#include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/query/object_formats.h"
-#include "sync/slice.h"
 
 #include <inttypes.h>
 #include <limits.h>

@@ -3,9 +3,9 @@
 #include "sync/query/object_formats.h"
 
 #include "api/reader.h"
+#include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/query/schema.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 #include <time.h>

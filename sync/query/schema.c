@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/schema.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/api_carrier.h"
 
+#include "shim/base/slice.h"
 #include "sync/rules/internal.h"
 #include "sync/rules/kind.h"
-#include "sync/slice.h"
 
 #define AUTOMATIC_LABEL "kube-aggregator.kubernetes.io/automanaged"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/dependency.h"
 
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 /* The fleet's receipts are here.  A receipt proves that all earlier writes have arrived. */
 #define KEDGE_NAMESPACE "kedge-system"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/heartbeat.h"
 
+#include "shim/base/slice.h"
 #include "sync/codec/classify.h"
 #include "sync/rules/rules.h"
-#include "sync/slice.h"
 
 /* A larger value is committed at once.  The limit bounds the time that the writer spends here. */
 #define JUDGED_BYTES_MAX ((size_t)64 * 1024)

@@ -4,10 +4,10 @@
 #define SYNC_RULES_INTERNAL_H
 
 #include "shim/base/plain.h"
+#include "shim/base/slice.h"
 #include "sync/limits.h"
 #include "sync/rules/rules.h"
 #include "sync/rules/site_secrets.h"
-#include "sync/slice.h"
 
 #define RULES_DOUBTS_MAX 33 /* one more than rules_warn() prints, so that it notices the excess */
 #define RULES_DOUBT_BYTES 768

@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
+#include "shim/base/slice.h"
 #include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/peer_lag.h"
 #include "sync/enrol/box.h"
@@ -13,7 +14,6 @@
 #include "sync/hub/etcd/pauses.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/service/internal.h"
-#include "sync/slice.h"
 
 #include <stdio.h>
 

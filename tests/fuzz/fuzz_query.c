@@ -7,6 +7,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/plain.h"
+#include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/query/columns.h"
 #include "sync/query/field_selector.h"
@@ -16,7 +17,6 @@
 #include "sync/query/object_display.h"
 #include "sync/query/object_health.h"
 #include "sync/query/object_json.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 

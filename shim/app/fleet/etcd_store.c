@@ -4,9 +4,9 @@
 #include "api/key_value.h"
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
+#include "shim/base/grow.h"
 #include "sync/etcd/refusal.h"
 #include "sync/fleet/layout.h"
-#include "sync/grow.h"
 
 #include <stdio.h>
 #include <stdlib.h>

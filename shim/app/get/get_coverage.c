@@ -4,11 +4,11 @@
 #include "shim/app/verb/verb.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "shim/base/slice.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/ranges.h"
 #include "sync/hub/etcd/published_rules.h"
 #include "sync/rules/rules.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 

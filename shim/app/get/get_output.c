@@ -3,10 +3,10 @@
 
 #include "shim/app/verb/yaml_print.h"
 #include "shim/base/plain.h"
+#include "shim/base/slice.h"
 #include "sync/query/json_print.h"
 #include "sync/query/json_template.h"
 #include "sync/query/object_json.h"
-#include "sync/slice.h"
 
 #include <ctype.h>
 

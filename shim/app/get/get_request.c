@@ -3,9 +3,9 @@
 
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/slice.h"
 #include "sync/query/json_template.h"
 #include "sync/query/label_selector.h"
-#include "sync/slice.h"
 
 /* kubectl's category "all". */
 #define CATEGORY_ALL                                                                               \

@@ -3,11 +3,11 @@
 
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/slice.h"
 #include "sync/etcd/ranges.h"
 #include "sync/query/object_display.h"
 #include "sync/query/object_json.h"
 #include "sync/rules/kind.h"
-#include "sync/slice.h"
 
 #include <ctype.h>
 #include <strings.h>

@@ -5,13 +5,13 @@
 #include "shim/app/fleet/site_states.h"
 #include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/grow.h"
 #include "shim/base/plain.h"
+#include "shim/base/slice.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/ranges.h"
-#include "sync/grow.h"
 #include "sync/query/label_selector.h"
 #include "sync/query/object_json.h"
-#include "sync/slice.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #include "shim/app/get/text_table.h"
 
 #include "shim/base/plain.h"
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 #define GAP 3
 #define ROW_BYTES_MAX (64 * 1024 * 1024)

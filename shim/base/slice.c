@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/slice.h"
+#include "shim/base/slice.h"
 
 bool slice_join(struct arena *arena, const struct bytes *parts, size_t count,
 		struct bytes *ret_text)

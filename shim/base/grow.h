@@ -2,8 +2,8 @@
 /* grow.h - allocates concatenated names and growing arrays.
  *
  * Errors: false if memory runs out or the arena is full.  The caller logs the fault. */
-#ifndef SYNC_GROW_H
-#define SYNC_GROW_H
+#ifndef SHIM_BASE_GROW_H
+#define SHIM_BASE_GROW_H
 
 #include "shim/base/arena.h"
 

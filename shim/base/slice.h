@@ -2,8 +2,8 @@
 /* slice.h - splits and joins byte strings that are not NUL-terminated.
  *
  * Ownership: the parts of a split point into the original text.  No side effects; any thread. */
-#ifndef SYNC_SLICE_H
-#define SYNC_SLICE_H
+#ifndef SHIM_BASE_SLICE_H
+#define SHIM_BASE_SLICE_H
 
 #include "shim/base/arena.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/grow.h"
+#include "shim/base/grow.h"
 
 #include <stdlib.h>
 
