@@ -73,8 +73,6 @@
 #define FORMER_RULES_MAX 512 /* tables replaced since the start, 2 for each change of the file */
 
 /* --- answers to people --- */
-#define OUT_DEPTH_MAX 16		/* objects and lists in each other */
-#define OUT_BYTES_MAX (8 * MIB)		/* texts of one answer */
 #define INSPECT_WORDS_MAX 32		/* of one question */
 #define INSPECT_LIMIT_DEFAULT 100	/* entries of a list; --limit sets it */
 #define INSPECT_LIMIT_MAX 1000		/* some 50 ms of the sync loop */

@@ -7,6 +7,7 @@
 #include "shim/base/utf8.h"
 #include "sync/codec/cbor.h"
 #include "sync/inspect/out.h"
+#include "sync/limits.h"
 #include "sync/query/object_display.h"
 #include "sync/query/object_json.h"
 

@@ -20,9 +20,12 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
-#include "sync/limits.h"
+#include "shim/base/limits.h"
 
 #include <jansson.h>
+
+#define OUT_DEPTH_MAX 16	/* objects and lists in each other */
+#define OUT_BYTES_MAX (8 * MIB) /* texts of one answer */
 
 enum out_form { OUT_TEXT, OUT_JSON };
 

@@ -3,7 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"
-#include "sync/limits.h"
+#include "sync/inspect/out.h"
 
 #include <ctype.h>
 #include <stdlib.h>

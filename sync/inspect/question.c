@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/question.h"
+#include "sync/limits.h"
 
 #include "sync/rules/kind.h"
 

@@ -4,6 +4,7 @@
 
 #include "sync/inspect/text_view.h"
 #include "sync/kube/site_card.h"
+#include "sync/limits.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,6 +2,7 @@
 /* test_inspect_values.c - what people are shown: values of columns, the text form of answers. */
 #include "sync/inspect/decode.h"
 #include "sync/inspect/out.h"
+#include "sync/limits.h"
 #include "tests/unit/sync/stored.h"
 
 #include <setjmp.h>
