@@ -6,8 +6,8 @@
 #ifndef SYNC_DAEMON_HELD_SUMMARY_H
 #define SYNC_DAEMON_HELD_SUMMARY_H
 
+#include "shim/output/out.h"
 #include "sync/engine/engine.h"
-#include "sync/inspect/out.h"
 
 struct held_summary {
 	int64_t count;

@@ -5,8 +5,8 @@
 #ifndef SYNC_DAEMON_RULE_WARNINGS_H
 #define SYNC_DAEMON_RULE_WARNINGS_H
 
+#include "shim/output/out.h"
 #include "sync/daemon/daemon.h"
-#include "sync/inspect/out.h"
 #include "sync/rules/warnings.h"
 
 void rule_warnings_visit(struct sync_daemon *daemon, rules_warning_fn *fn, void *context);

@@ -6,8 +6,8 @@
 #ifndef SYNC_DAEMON_SITE_STATUS_H
 #define SYNC_DAEMON_SITE_STATUS_H
 
+#include "shim/output/out.h"
 #include "sync/daemon/daemon.h"
-#include "sync/inspect/out.h"
 
 /* Adds the role of this server and, at a site, the state of the connection to the hub. */
 void status_put_own_role(struct sync_daemon *daemon, struct out *out);

@@ -5,7 +5,7 @@
 #ifndef SYNC_INSPECT_QUESTION_H
 #define SYNC_INSPECT_QUESTION_H
 
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #define QUESTION_PROBLEM_BYTES 256
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reply_text.c - the words and columns that the text form of these commands uses. */
+#include "shim/output/text_view.h"
 #include "sync/inspect/inspect.h"
-#include "sync/inspect/text_view.h"
 
 static const struct text_label labels[] = {
 	{"column", "field"},

@@ -5,7 +5,7 @@
 #ifndef SYNC_INSPECT_RULES_VERBS_H
 #define SYNC_INSPECT_RULES_VERBS_H
 
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 #include "sync/rules/rules.h"
 
 /* resource/namespace/name, with nodes and services by the names that people know, or a whole key,

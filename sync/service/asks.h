@@ -13,8 +13,8 @@
 #define SYNC_SERVICE_ASKS_H
 
 #include "shim/base/buffer.h"
+#include "shim/output/out.h"
 #include "sync/daemon/pause.h"
-#include "sync/inspect/out.h"
 #include "sync/service/service.h"
 
 void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request);

@@ -2,7 +2,7 @@
 /* status_text.c - the text form of `kedge status` and `kedge peers`. */
 #include "sync/service/status.h"
 
-#include "sync/inspect/text_view.h"
+#include "shim/output/text_view.h"
 #include "sync/kube/site_card.h"
 #include "sync/limits.h"
 

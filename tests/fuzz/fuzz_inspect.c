@@ -7,8 +7,8 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/limits.h"
+#include "shim/output/out.h"
 #include "sync/inspect/decode.h"
-#include "sync/inspect/out.h"
 
 int LLVMFuzzerInitialize(int *arg_count, char ***args)
 {

@@ -10,7 +10,7 @@
 #define SHIM_APP_ADMIN_STATUS_H
 
 #include "shim/app/program/program.h"
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #define STATUS_CONFLICTS_MAX 20 /* with explanations: some ms of sync's loop */
 #define STATUS_SITES_MAX 500	/* those in trouble first */

@@ -9,8 +9,8 @@
 #include "shim/app/program/lockout.h"
 #include "shim/base/health.h"
 #include "shim/figures/kube_certificates.h"
+#include "shim/output/out.h"
 #include "sync/hub/fleet.h"
-#include "sync/inspect/out.h"
 
 #define DAY_S INT64_C(86400)
 #define TROUBLE_DISK_FREE_PERCENT 10

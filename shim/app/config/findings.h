@@ -12,7 +12,7 @@
 #ifndef SHIM_APP_CONFIG_FINDINGS_H
 #define SHIM_APP_CONFIG_FINDINGS_H
 
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/get/get_output.h"
 
-#include "shim/app/verb/yaml_print.h"
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
+#include "shim/output/yaml_print.h"
 #include "sync/query/json_print.h"
 #include "sync/query/json_template.h"
 #include "sync/query/object_json.h"

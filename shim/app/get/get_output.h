@@ -7,7 +7,7 @@
 #define SHIM_APP_GET_GET_OUTPUT_H
 
 #include "shim/app/get/get_resources.h"
-#include "shim/app/get/text_table.h"
+#include "shim/output/text_table.h"
 
 #define GET_OBJECT_TEXT_BYTES_MAX (64 * 1024 * 1024)
 

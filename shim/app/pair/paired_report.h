@@ -6,8 +6,8 @@
 #define SHIM_APP_PAIR_PAIRED_REPORT_H
 
 #include "shim/app/program/program.h"
+#include "shim/output/out.h"
 #include "shim/pair/pair.h"
-#include "sync/inspect/out.h"
 
 /* "leader", "follower" and so on. */
 const char *paired_role_name(enum pair_role role);

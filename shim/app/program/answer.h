@@ -9,8 +9,8 @@
 #define SHIM_APP_PROGRAM_ANSWER_H
 
 #include "shim/app/program/control.h"
+#include "shim/output/out.h"
 #include "sync/inspect/inspect.h"
-#include "sync/inspect/out.h"
 
 struct answer_to {
 	struct control_call *call;

@@ -20,9 +20,9 @@
 #include "shim/figures/metrics_page.h"
 #include "shim/figures/slowest.h"
 #include "shim/figures/vitals.h"
+#include "shim/output/out.h"
 #include "shim/rpc/rpc.h"
 #include "shim/watch/hub.h"
-#include "sync/inspect/out.h"
 #include "sync/service/service.h"
 
 #include <stdatomic.h>

@@ -13,11 +13,11 @@
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"
 #include "shim/base/version.h"
+#include "shim/output/out.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/join.h"
 #include "sync/inspect/advice.h"
 #include "sync/inspect/inspect.h"
-#include "sync/inspect/out.h"
 #include "sync/service/asks.h"
 #include "sync/service/status.h"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status_report.h - the list of problems in `kedge status`.
  *
- * Threads: the control socket's loop.  Errors: stay with the answer (sync/inspect/out.h). */
+ * Threads: the control socket's loop.  Errors: stay with the answer (shim/output/out.h). */
 #ifndef SHIM_APP_SERVE_STATUS_REPORT_H
 #define SHIM_APP_SERVE_STATUS_REPORT_H
 
 #include "shim/app/program/program.h"
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 /* Adds "problems", with the most severe first: those of the status page, and faults of sync
  * engines.  Adds "needs-operator", which is true if one of them is more severe than "info". */

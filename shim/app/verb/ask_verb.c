@@ -7,9 +7,9 @@
 #include "shim/app/verb/verb.h"
 
 #include "shim/app/program/control.h"
-#include "shim/app/verb/yaml_print.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/output/yaml_print.h"
 
 #include <string.h>
 

@@ -5,8 +5,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/small_file.h"
+#include "shim/output/text_view.h"
 #include "sync/inspect/rules_verbs.h"
-#include "sync/inspect/text_view.h"
 
 #include <errno.h>
 #include <fcntl.h>

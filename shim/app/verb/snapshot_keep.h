@@ -7,7 +7,7 @@
 #ifndef SHIM_APP_VERB_SNAPSHOT_KEEP_H
 #define SHIM_APP_VERB_SNAPSHOT_KEEP_H
 
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #include <limits.h>
 

@@ -2,9 +2,9 @@
 #include "shim/app/verb/verb.h"
 
 #include "shim/app/verb/location.h"
-#include "shim/app/verb/yaml_print.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/output/yaml_print.h"
 
 #include <stdlib.h>
 

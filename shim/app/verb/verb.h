@@ -7,7 +7,7 @@
 #define SHIM_APP_VERB_VERB_H
 
 #include "shim/app/verb/invocation.h"
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 /* --- commands that the running server answers ------------------------------------------------- */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_values.c - what people are shown: values of columns, the text form of answers. */
+#include "shim/output/out.h"
 #include "sync/inspect/decode.h"
-#include "sync/inspect/out.h"
 #include "sync/limits.h"
 #include "tests/unit/sync/stored.h"
 

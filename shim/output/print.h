@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* print.h - the text form of an answer.  Internal to sync/inspect; out.h says what it looks like.
  */
-#ifndef SYNC_INSPECT_PRINT_H
-#define SYNC_INSPECT_PRINT_H
+#ifndef SHIM_OUTPUT_PRINT_H
+#define SHIM_OUTPUT_PRINT_H
 
 #include "shim/base/buffer.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #include "shim/base/plain.h"
 #include "shim/base/utf8.h"
-#include "sync/inspect/print.h"
+#include "shim/output/print.h"
 
 #include <assert.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/yaml_print.h"
+#include "shim/output/yaml_print.h"
 
 #include "shim/base/plain.h"
 

@@ -8,10 +8,10 @@
  *
  * Each array of a view ends with a zeroed entry, and may be NULL.
  * Errors: NOMEM stays with the answer (out.h). */
-#ifndef SYNC_INSPECT_TEXT_VIEW_H
-#define SYNC_INSPECT_TEXT_VIEW_H
+#ifndef SHIM_OUTPUT_TEXT_VIEW_H
+#define SHIM_OUTPUT_TEXT_VIEW_H
 
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #define TEXT_COLUMN_MEMBERS 3
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/inspect/print.h"
+#include "shim/output/print.h"
 
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"
-#include "sync/inspect/out.h"
+#include "shim/output/out.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  *
  * Rows are collected and printed in blocks.  A column can become wider from one block to the next.
  * Cells are escaped for a terminal.  Ownership: text_table_init() .. text_table_fini(). */
-#ifndef SHIM_APP_GET_TEXT_TABLE_H
-#define SHIM_APP_GET_TEXT_TABLE_H
+#ifndef SHIM_OUTPUT_TEXT_TABLE_H
+#define SHIM_OUTPUT_TEXT_TABLE_H
 
 #include "shim/base/buffer.h"
 

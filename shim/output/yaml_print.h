@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* yaml_print.h - prints a JSON document as block-style YAML with the same content. */
-#ifndef SHIM_APP_VERB_YAML_PRINT_H
-#define SHIM_APP_VERB_YAML_PRINT_H
+#ifndef SHIM_OUTPUT_YAML_PRINT_H
+#define SHIM_OUTPUT_YAML_PRINT_H
 
 #include "shim/base/bytes.h"
 

@@ -15,8 +15,8 @@
  * Errors: stay with the answer, so that who builds it need not look: out_print() tells of them.
  * NOMEM (a fault); REQUEST_TOO_LARGE beyond OUT_BYTES_MAX.
  * Limits: OUT_DEPTH_MAX objects and lists in each other (a bug beyond). */
-#ifndef SYNC_INSPECT_OUT_H
-#define SYNC_INSPECT_OUT_H
+#ifndef SHIM_OUTPUT_OUT_H
+#define SHIM_OUTPUT_OUT_H
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/inspect/text_view.h"
+#include "shim/output/text_view.h"
 
-#include "sync/inspect/print.h"
+#include "shim/output/print.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/get/text_table.h"
+#include "shim/output/text_table.h"
 
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
