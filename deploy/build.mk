@@ -43,7 +43,7 @@ $(GEN_C): | have-dependencies
 $(GEN)/build_id.h: FORCE
 	@mkdir -p $(@D)
 	@echo '#define KEDGE_BUILD "$(VERSION)"' | cmp -s - $@ || echo '#define KEDGE_BUILD "$(VERSION)"' > $@
-$(OUT)/shim/figures/version.o: $(GEN)/build_id.h
+$(OUT)/shim/metrics/version.o: $(GEN)/build_id.h
 
 # Text files that are embedded in the program.
 TEXTS := $(GEN)/sync/query/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/placement.inc

@@ -8,7 +8,7 @@
 
 #include "shim/app/program/lockout.h"
 #include "shim/base/health.h"
-#include "shim/figures/kube_certificates.h"
+#include "shim/metrics/kube_certificates.h"
 #include "shim/output/out.h"
 #include "sync/hub/fleet.h"
 

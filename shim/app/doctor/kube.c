@@ -4,7 +4,7 @@
 #include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
 
-#include "shim/figures/kube_certificates.h"
+#include "shim/metrics/kube_certificates.h"
 
 #include <string.h>
 #include <time.h>

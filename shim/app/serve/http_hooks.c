@@ -5,7 +5,7 @@
 #include "shim/app/program/program.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
-#include "shim/figures/vars_page.h"
+#include "shim/metrics/vars_page.h"
 #include "shim/pair/pair.h"
 #include "shim/rpc/downgrade.h"
 #include "shim/rpc/http.h"

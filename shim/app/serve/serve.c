@@ -20,7 +20,7 @@
 #include "shim/base/plain.h"
 #include "shim/base/startup.h"
 #include "shim/base/version.h"
-#include "shim/figures/version.h"
+#include "shim/metrics/version.h"
 #include "shim/net/loop_cache.h"
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/pair.h"

@@ -4,7 +4,7 @@
 
 #include "shim/base/exit.h"
 #include "shim/base/version.h"
-#include "shim/figures/version.h"
+#include "shim/metrics/version.h"
 
 #include <nghttp2/nghttp2.h>
 #include <openssl/crypto.h>

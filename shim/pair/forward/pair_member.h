@@ -8,7 +8,7 @@
 #define SHIM_PAIR_FORWARD_PAIR_MEMBER_H
 
 #include "api/proto/forward.pb-c.h"
-#include "shim/figures/metrics_page.h"
+#include "shim/metrics/metrics_page.h"
 #include "shim/pair/forward/pair_settings.h"
 #include "shim/pair/forward/pair_term.h"
 #include "shim/pair/state.h"

@@ -3,7 +3,7 @@
 #include "shim/app/admin/html.h"
 #include "shim/app/admin/trouble.h"
 #include "shim/base/clock.h"
-#include "shim/figures/slowest.h"
+#include "shim/metrics/slowest.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

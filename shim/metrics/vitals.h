@@ -7,14 +7,14 @@
  * Ownership: vitals_start() .. vitals_stop(), then vitals_fini(); sources outlive it, texts too.
  * Threads: start and stop on the loop (or before it runs); what reads is guarded by the lock.
  * Limits: VITALS_SAMPLES of 56 bytes. */
-#ifndef SHIM_FIGURES_VITALS_H
-#define SHIM_FIGURES_VITALS_H
+#ifndef SHIM_METRICS_VITALS_H
+#define SHIM_METRICS_VITALS_H
 
 #include "shim/base/health.h"
 #include "shim/copy/verifier.h"
-#include "shim/figures/call_metrics.h"
-#include "shim/figures/disk_look.h"
-#include "shim/figures/kube_look.h"
+#include "shim/metrics/call_metrics.h"
+#include "shim/metrics/disk_look.h"
+#include "shim/metrics/kube_look.h"
 #include "shim/net/server.h"
 #include "shim/store/store.h"
 #include "shim/watch/hub.h"

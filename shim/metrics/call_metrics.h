@@ -3,8 +3,8 @@
  * interceptor, which etcd's dashboards and alerts use.
  *
  * Threads: the loop's.  Ownership: the table of methods must outlive it. */
-#ifndef SHIM_FIGURES_CALL_METRICS_H
-#define SHIM_FIGURES_CALL_METRICS_H
+#ifndef SHIM_METRICS_CALL_METRICS_H
+#define SHIM_METRICS_CALL_METRICS_H
 
 #include "shim/net/call.h"
 

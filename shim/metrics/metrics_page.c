@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/metrics_page.h"
+#include "shim/metrics/metrics_page.h"
 
 #include "shim/base/audit_file.h"
 #include "shim/base/log_writer.h"
 #include "shim/base/version.h"
-#include "shim/figures/process.h"
-#include "shim/figures/version.h"
+#include "shim/metrics/process.h"
+#include "shim/metrics/version.h"
 
 #include <stdio.h>
 #include <sys/resource.h>

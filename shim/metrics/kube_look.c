@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/kube_look.h"
+#include "shim/metrics/kube_look.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/log.h"

@@ -8,8 +8,8 @@
  * Ownership: the result is one value, without pointers.  Threads: any.
  * Reading may hang with the disk, so it is done aside (kube_look.h) or by a process of its own.
  * Limits: KUBE_FILES_MAX files are looked at, KUBE_SOONEST_MAX kept: those that end first. */
-#ifndef SHIM_FIGURES_KUBE_CERTIFICATES_H
-#define SHIM_FIGURES_KUBE_CERTIFICATES_H
+#ifndef SHIM_METRICS_KUBE_CERTIFICATES_H
+#define SHIM_METRICS_KUBE_CERTIFICATES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -7,8 +7,8 @@
  *
  * Ownership: zeroed memory is an empty table.  Threads: guarded by its lock; what is not slow costs
  * one comparison.  Keys are kept, values never. */
-#ifndef SHIM_FIGURES_SLOWEST_H
-#define SHIM_FIGURES_SLOWEST_H
+#ifndef SHIM_METRICS_SLOWEST_H
+#define SHIM_METRICS_SLOWEST_H
 
 #include "shim/net/call.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/version.h"
+#include "shim/metrics/version.h"
 
 #include "shim/base/version.h"
 

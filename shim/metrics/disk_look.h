@@ -4,8 +4,8 @@
  *
  * A disk that hangs must not hold up who asks: a thread aside looks, and until it comes back the
  * figures stay what they were.  Threads: one at a time. */
-#ifndef SHIM_FIGURES_DISK_LOOK_H
-#define SHIM_FIGURES_DISK_LOOK_H
+#ifndef SHIM_METRICS_DISK_LOOK_H
+#define SHIM_METRICS_DISK_LOOK_H
 
 #include "shim/base/err.h"
 

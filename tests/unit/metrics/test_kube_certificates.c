@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_kube_certificates.c - files as kubeadm, k3s and k0s leave them, in a test's folder. */
 #include "shim/app/admin/trouble.h"
-#include "shim/figures/kube_certificates.h"
+#include "shim/metrics/kube_certificates.h"
 #include "sync/enrol/pair.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* version.h - `kedge version`, and `etcd --version` when the program goes by that name. */
-#ifndef SHIM_FIGURES_VERSION_H
-#define SHIM_FIGURES_VERSION_H
+#ifndef SHIM_METRICS_VERSION_H
+#define SHIM_METRICS_VERSION_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/call_metrics.h"
+#include "shim/metrics/call_metrics.h"
 
 #include "shim/base/clock.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/vitals.h"
+#include "shim/metrics/vitals.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/version.h"
-#include "shim/figures/process.h"
+#include "shim/metrics/process.h"
 
 #define SAMPLES_PER_MINUTE (60000 / VITALS_EVERY_MS)
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/slowest.h"
+#include "shim/metrics/slowest.h"
 
 #include "api/reader.h"
 #include "shim/base/clock.h"

@@ -3,11 +3,11 @@
  *
  * Threads: the loop's (it reads snapshots of counters; nothing blocks).
  * Source of the names: etcd's metrics tests and the etcd-mixin's dashboards and alerts. */
-#ifndef SHIM_FIGURES_METRICS_PAGE_H
-#define SHIM_FIGURES_METRICS_PAGE_H
+#ifndef SHIM_METRICS_METRICS_PAGE_H
+#define SHIM_METRICS_METRICS_PAGE_H
 
-#include "shim/figures/call_metrics.h"
-#include "shim/figures/vitals.h"
+#include "shim/metrics/call_metrics.h"
+#include "shim/metrics/vitals.h"
 #include "shim/net/server.h"
 #include "shim/store/store.h"
 #include "shim/watch/hub.h"

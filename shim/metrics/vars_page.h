@@ -2,8 +2,8 @@
 /* vars_page.h - /debug/vars, with those of etcd's variables that apply to this process.
  *
  * Threads: any.  Errors: false if there is not enough memory. */
-#ifndef SHIM_FIGURES_VARS_PAGE_H
-#define SHIM_FIGURES_VARS_PAGE_H
+#ifndef SHIM_METRICS_VARS_PAGE_H
+#define SHIM_METRICS_VARS_PAGE_H
 
 #include "shim/base/buffer.h"
 

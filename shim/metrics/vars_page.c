@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/vars_page.h"
+#include "shim/metrics/vars_page.h"
 
 #include "api/json.h"
 #include "shim/base/small_file.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/process.h"
+#include "shim/metrics/process.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/kube_certificates.h"
+#include "shim/metrics/kube_certificates.h"
 
 #include "shim/base/plural.h"
 

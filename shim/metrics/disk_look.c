@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/figures/disk_look.h"
+#include "shim/metrics/disk_look.h"
 
 #include "shim/base/aside.h"
 #include "shim/store/files/datadir.h"

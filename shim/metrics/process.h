@@ -2,8 +2,8 @@
 /* process.h - what Linux knows of this process, from /proc/self.
  *
  * Threads: any.  Errors: a figure that cannot be read is 0. */
-#ifndef SHIM_FIGURES_PROCESS_H
-#define SHIM_FIGURES_PROCESS_H
+#ifndef SHIM_METRICS_PROCESS_H
+#define SHIM_METRICS_PROCESS_H
 
 double process_resident_bytes(void);
 double process_cpu_seconds(void);

@@ -4,11 +4,11 @@
  * Each ten minutes a thread of its own reads them and ends; nobody waits for it.
  * Ownership: zeroed memory has not looked yet, kube_look_fini() ends it.
  * Threads: one at a time. */
-#ifndef SHIM_FIGURES_KUBE_LOOK_H
-#define SHIM_FIGURES_KUBE_LOOK_H
+#ifndef SHIM_METRICS_KUBE_LOOK_H
+#define SHIM_METRICS_KUBE_LOOK_H
 
 #include "shim/base/aside.h"
-#include "shim/figures/kube_certificates.h"
+#include "shim/metrics/kube_certificates.h"
 
 struct kube_look {
 	struct aside *aside;		/* while it reads */
