@@ -11,11 +11,11 @@
 #define SHIM_METRICS_VITALS_H
 
 #include "shim/base/health.h"
-#include "shim/copy/verifier.h"
 #include "shim/metrics/call_metrics.h"
 #include "shim/metrics/disk_look.h"
 #include "shim/metrics/kube_look.h"
 #include "shim/net/server.h"
+#include "shim/snapshot/verifier.h"
 #include "shim/store/store.h"
 #include "shim/watch/hub.h"
 

@@ -3,8 +3,8 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "shim/copy/check.h"
 #include "shim/pair/core.h"
+#include "shim/snapshot/check.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
 

@@ -16,9 +16,9 @@
 #ifndef SHIM_PAIR_REPAIR_H
 #define SHIM_PAIR_REPAIR_H
 
-#include "shim/copy/verifier.h"
 #include "shim/net/loop.h"
 #include "shim/pair/election/peer_state.h"
+#include "shim/snapshot/verifier.h"
 
 #define REPAIRS_MAX 3
 #define REPAIR_KIND "corrupt" /* see set_aside.h */

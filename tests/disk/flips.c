@@ -8,7 +8,7 @@
  * DAMAGED, before and after writes and a restart; and `kedge check` finds it in any case. */
 #include "tests/disk/load.h"
 
-#include "shim/copy/check.h"
+#include "shim/snapshot/check.h"
 #include "shim/store/internal.h"
 
 #include <fcntl.h>

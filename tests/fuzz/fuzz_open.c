@@ -7,7 +7,7 @@
 #include "tests/fuzz/damage.h"
 #include "tests/fuzz/fuzz.h"
 
-#include "shim/copy/check.h"
+#include "shim/snapshot/check.h"
 #include "tests/harness/store_rig.h"
 
 #include <stdio.h>

@@ -23,7 +23,7 @@ match@shim/watch/match.c@s/node->right ? node->right->farthest : NULL/NULL/@the 
 hub@shim/watch/stream.c@s/next_revision = published + 1;/next_revision = published + 2;/@a new watcher misses a revision
 server@shim/store/write/txn.c@s/return order > 0;/return order >= 0;/@GREATER holds for what is equal
 open@shim/store/db/row.c@s/load_crc(stored.data + value_bytes) !=/0 * load_crc(stored.data + value_bytes) >/@values are given out unchecked
-snapshot@shim/copy/restore.c@s/contents_hash(&snapshot->contents) == hash/hash >= 0/@the checksum over all contents is not compared
+snapshot@shim/snapshot/restore.c@s/contents_hash(&snapshot->contents) == hash/hash >= 0/@the checksum over all contents is not compared
 object@sync/codec/splice.c@s/if (!whole \&\& !items.count)/if (!whole)/@an empty field hides its entries
 meta@sync/merge/meta.c@s/if (match \&\& match->shown == sibling)/if (false)/@what is shown is stored as well
 message@sync/message/entries.c@s/int64_t before = entry->revision;/int64_t before = 0;/@the first dot is not counted from its entry
@@ -31,7 +31,7 @@ delta@sync/message/delta.c@s/!size || size > VALUE_BYTES_MAX/!size/@the size of 
 reconcile@sync/reconcile/reconcile.c@s/ \&\& is_inside(step, text_of(\&step->to));/;/@a bound may be behind the range
 enrol@sync/enrol/message.c@s/.expires_s = token->expires_s,/.expires_s = token->expires_s + 1,/@a token that is written again ends a second later
 inspect@sync/inspect/decode.c@s/return decode_type(&said, full);/return json_stringn((const char *)said.kind.data, said.kind.size);/@a kind that is no text has no value
-bolt@shim/copy/bolt.c@s/if (place + key_bytes + value_bytes > level->page.size)/if (place + key_bytes > level->page.size)/@a value may reach beyond its page
+bolt@shim/snapshot/bolt.c@s/if (place + key_bytes + value_bytes > level->page.size)/if (place + key_bytes > level->page.size)/@a value may reach beyond its page
 frame@sync/link/frame.c@s/&reader->pieces\[piece.is_bulk\]/\&reader->pieces[0]/@pieces of two messages are mixed
 pair_link@shim/pair/transport/transport.c@s/conn != transport->active || kind/kind/@a message is delivered outside a session
 pair_messages@shim/pair/replication/group_codec.c@s/ROW_META, row->meta/ROW_VALUE, row->meta/@a row's metadata replaces its value

@@ -2,7 +2,7 @@
 #include "shim/app/doctor/cluster_facts.h"
 
 #include "shim/app/doctor/bounded.h"
-#include "shim/copy/live.h"
+#include "shim/snapshot/live.h"
 #include "sync/codec/value.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "shim/app/doctor/doctor.h"
 
 #include "shim/base/small_file.h"
-#include "shim/copy/bolt_format.h"
+#include "shim/snapshot/bolt_format.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
 #include "shim/store/vfs/seal.h"

@@ -3,14 +3,14 @@
  * under its revision.  So a first reading fills an index; the others give out what is newest. */
 #include "shim/app/migrate/source.h"
 #include "shim/app/migrate/wal_tail.h"
-#include "shim/copy/etcd_rows.h"
-#include "shim/copy/etcd_users.h"
+#include "shim/snapshot/etcd_rows.h"
+#include "shim/snapshot/etcd_users.h"
 
 #include "api/reader.h"
-#include "shim/copy/bolt_format.h"
-#include "shim/copy/etcd_small.h"
-#include "shim/copy/records.h"
 #include "shim/index/index.h"
+#include "shim/snapshot/bolt_format.h"
+#include "shim/snapshot/etcd_small.h"
+#include "shim/snapshot/records.h"
 #include "shim/store/db/schema.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "shim/app/migrate/export_preview.h"
 
 #include "shim/app/migrate/source.h"
-#include "shim/copy/live.h"
+#include "shim/snapshot/live.h"
 #include "sync/etcd/keys.h"
 
 struct counting {

@@ -7,7 +7,7 @@
 #ifndef SHIM_APP_MIGRATE_HEARTBEAT_H
 #define SHIM_APP_MIGRATE_HEARTBEAT_H
 
-#include "shim/copy/live.h"
+#include "shim/snapshot/live.h"
 
 struct heartbeat {
 	int64_t begun_ns;

@@ -4,7 +4,7 @@
 #include "shim/app/migrate/progress.h"
 #include "shim/base/plain.h"
 #include "shim/base/problem.h"
-#include "shim/copy/intake.h"
+#include "shim/snapshot/intake.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #include "shim/app/migrate/kine_rows.h"
 
 #include "shim/app/migrate/source.h"
-#include "shim/copy/records.h"
+#include "shim/snapshot/records.h"
 #include "shim/store/db/conn.h"
 #include "shim/store/files/backup.h"
 

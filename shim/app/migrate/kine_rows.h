@@ -8,7 +8,7 @@
 #define SHIM_APP_MIGRATE_KINE_ROWS_H
 
 #include "api/op.h"
-#include "shim/copy/part.h"
+#include "shim/snapshot/part.h"
 #include "shim/store/store.h"
 
 #include <sqlite3.h>

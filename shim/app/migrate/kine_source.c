@@ -4,7 +4,7 @@
  * key, which its API gives out as the lease's id: so it stays one, with that time. */
 #include "shim/app/migrate/kine_file.h"
 #include "shim/app/migrate/source.h"
-#include "shim/copy/records.h"
+#include "shim/snapshot/records.h"
 #include "shim/store/db/schema.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_MIGRATE_LEASES_H
 #define SHIM_APP_MIGRATE_LEASES_H
 
-#include "shim/copy/live.h"
+#include "shim/snapshot/live.h"
 #include "sync/etcd/client.h"
 
 struct lease {

@@ -3,7 +3,7 @@
 
 #include "shim/base/problem.h"
 #include "shim/base/small_file.h"
-#include "shim/copy/bolt.h"
+#include "shim/snapshot/bolt.h"
 
 #include <errno.h>
 #include <stdarg.h>

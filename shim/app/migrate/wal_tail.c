@@ -2,7 +2,7 @@
 #include "shim/app/migrate/wal_tail.h"
 
 #include "api/reader.h"
-#include "shim/copy/bolt_format.h"
+#include "shim/snapshot/bolt_format.h"
 #include "shim/store/files/trailer.h"
 
 #include <dirent.h>

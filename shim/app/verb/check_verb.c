@@ -6,8 +6,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
-#include "shim/copy/check.h"
-#include "shim/copy/input_file.h"
+#include "shim/snapshot/check.h"
+#include "shim/snapshot/input_file.h"
 
 #include <stdlib.h>
 #include <string.h>

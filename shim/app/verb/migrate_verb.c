@@ -10,7 +10,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
-#include "shim/copy/input_file.h"
+#include "shim/snapshot/input_file.h"
 #include "sync/hub/etcd/move.h"
 
 #include <stdio.h>

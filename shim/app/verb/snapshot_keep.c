@@ -3,7 +3,7 @@
 
 #include "shim/app/verb/verb.h"
 #include "shim/base/small_file.h"
-#include "shim/copy/part.h"
+#include "shim/snapshot/part.h"
 
 #include <dirent.h>
 #include <errno.h>

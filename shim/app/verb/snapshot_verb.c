@@ -8,9 +8,9 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
-#include "shim/copy/input_file.h"
-#include "shim/copy/save.h"
 #include "shim/pair/replication/in_sync.h"
+#include "shim/snapshot/input_file.h"
+#include "shim/snapshot/save.h"
 #include "shim/store/files/new_data.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_adopt.c - whatever a sound SQLite program does to the database, the store opens it with all
  * that was in it; and what is damage stays damage. */
-#include "shim/copy/check.h"
+#include "shim/snapshot/check.h"
 #include "shim/store/internal.h"
 #include "shim/store/vfs/page_sum.h"
 #include "shim/store/vfs/seal.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_store_log.c - the log by revision, scans of all keys, jumps, and what is known of the sweep;
  * test_store_sync.c has the random programs. */
-#include "shim/copy/check.h"
+#include "shim/snapshot/check.h"
 #include "shim/store/sync.h"
 #include "shim/store/vfs/pages.h"
 #include "shim/store/write/compact.h"

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/snapshot/check.h"
+
+#include "shim/base/plain.h"
+#include "shim/store/db/examine.h"
+#include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/internal.h"
+#include "shim/store/load.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define KEY_SHOWN_BYTES 200
+
+struct log_walk {
+	struct check_report *report;
+	int64_t before;
+	int64_t compacted;
+};
+
+static enum err count_row(void *context, const struct row *row, bool sound)
+{
+	struct log_walk *walk = context;
+	struct check_report *report = walk->report;
+	char shown[KEY_SHOWN_BYTES];
+	struct bytes key = row->key;
+
+	report->rows++;
+	if (sound && !load_follows(row, walk->before, walk->compacted))
+		check_found(report, "log: rows are missing between revisions %lld and %lld",
+			    (long long)row_main(walk->before), (long long)row_main(row->rev));
+	walk->before = row->rev;
+	if (sound)
+		return ERR_OK;
+	report->rows_damaged++;
+	plain_copy(shown, sizeof(shown), PLAIN_TEXT, &key);
+	check_found(report, "log: revision %lld.%lld, key \"%s\": checksum mismatch",
+		    (long long)(row->rev >> REV_SUB_BITS), (long long)(row->rev & REV_SUB_MAX),
+		    shown);
+	return ERR_OK;
+}
+
+/* --- the whole database ----------------------------------------------------------------------- */
+
+/* A page that another program wrote has no checksum.  It counts as valid if all rows are valid. */
+static void note_pages(struct examined *examined)
+{
+	const struct pages_noted *noted = &examined->noted;
+	bool is_proven = !examined->report->findings;
+	size_t foreign = 0;
+
+	for (size_t i = 0; i < noted->count && i < PAGES_NOTED_MAX; i++)
+		if (is_proven && noted->foreign[i])
+			foreign++;
+		else
+			check_found(examined->report, "page %u: checksum mismatch",
+				    noted->pages[i]);
+	if (noted->count > PAGES_NOTED_MAX && !foreign)
+		check_found(examined->report, "and at least %zu more pages",
+			    noted->count - PAGES_NOTED_MAX);
+	if (foreign && examined->report->out)
+		fprintf(examined->report->out,
+			"%s%zu pages have no kedge checksum because another program wrote them. "
+			"Their contents are valid, and the server adds the checksums at its next "
+			"start\n",
+			noted->count > PAGES_NOTED_MAX ? "more than " : "", foreign);
+}
+
+static void check_log(struct examined *examined, const struct schema_numbers *numbers)
+{
+	struct log_walk walk = {examined->report, 0, numbers->compacted};
+
+	if (check_rows(examined, count_row, &walk))
+		check_found(examined->report, "log: cannot read all rows");
+	else if (!load_is_whole(walk.before, numbers->head, numbers->compacted))
+		check_found(examined->report,
+			    "log: rows are missing after revision %lld, up to %lld",
+			    (long long)row_main(walk.before), (long long)numbers->head);
+}
+
+static enum err examine(const char *db_path, struct check_report *report, char *problem)
+{
+	struct examined *examined = calloc(1, sizeof(*examined));
+	struct schema_numbers numbers;
+	enum err e = examined ? ERR_OK : fault(ERR_NOMEM, "the list of pages");
+
+	if (e)
+		return e;
+	examined->report = report;
+	/* A server checks itself while it rewrites its WAL, and reads the rows through the WAL. */
+	e = report->should_stop ? ERR_OK : wal_check(db_path, problem);
+	if (e == ERR_DAMAGED) {
+		check_found(report, "%s", problem);
+		problem[0] = 0;
+		e = ERR_OK;
+	}
+	if (!e)
+		e = check_open(examined, db_path, false);
+	if (!e)
+		e = check_structure(examined);
+	/* One transaction gives a consistent view, even if a running server compacts. */
+	if (!e && !conn_do(&examined->conn, STMT_READ_BEGIN)) {
+		check_small(examined, &numbers);
+		check_log(examined, &numbers);
+		conn_do(&examined->conn, STMT_COMMIT);
+	}
+	note_pages(examined);
+	conn_close(&examined->conn);
+	free(examined);
+	return e == ERR_OK && report->findings ? ERR_DAMAGED : e;
+}
+
+enum err store_check(const char *data_dir, struct check_report *report,
+		     char problem[STORE_PROBLEM_BYTES])
+{
+	char *db_path = datadir_path(data_dir, STORE_DB_NAME);
+	enum err e;
+
+	problem[0] = 0;
+	if (!db_path)
+		return problem_say(problem, fault(ERR_NOMEM, "path"), "out of memory");
+	if (access(db_path, R_OK | W_OK))
+		e = problem_say(
+			problem, ERR_STORAGE,
+			"cannot open %s for reading and writing. Pass the --data-dir that `kedge "
+			"serve` uses, and run the command as the server's user",
+			db_path);
+	else
+		e = examine(db_path, report, problem);
+	if (e && !problem[0])
+		problem_say(problem, e, "%s: %s", db_path, err_text(e));
+	free(db_path);
+	return e;
+}
