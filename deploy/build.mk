@@ -58,11 +58,11 @@ $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
 $(OUT)/sync/fleet/placement_definition.o: $(GEN)/sync/fleet/placement.inc
 
 # Style and script of the status page.
-PAGE_INC := $(GEN)/shim/app/admin/page_css.inc $(GEN)/shim/app/admin/page_js.inc
-$(GEN)/shim/app/admin/page_%.inc: shim/app/admin/page.% | have-dependencies
+PAGE_INC := $(GEN)/shim/app/status/page_css.inc $(GEN)/shim/app/status/page_js.inc
+$(GEN)/shim/app/status/page_%.inc: shim/app/status/page.% | have-dependencies
 	@mkdir -p $(@D)
 	@xxd -i < $< > $@
-$(OUT)/shim/app/admin/page.o: $(PAGE_INC)
+$(OUT)/shim/app/status/page.o: $(PAGE_INC)
 
 .PHONY: FORCE
 FORCE:

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/paired_report.h"
 
-#include "shim/app/admin/trouble.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
+#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* answers.c - the server side of the commands that arrive on the control socket. */
-#include "shim/app/admin/status.h"
 #include "shim/app/config/flag.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
@@ -10,6 +9,7 @@
 #include "shim/app/serve/site_answer.h"
 #include "shim/app/serve/status_report.h"
 #include "shim/app/serve/waits.h"
+#include "shim/app/status/status.h"
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"
 #include "shim/base/version.h"

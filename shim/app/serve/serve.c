@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/serve.h"
 
-#include "shim/app/admin/admin.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
@@ -10,6 +9,7 @@
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/owner.h"
+#include "shim/app/status/admin.h"
 #include "shim/base/audit.h"
 #include "shim/base/audit_file.h"
 #include "shim/base/exit.h"

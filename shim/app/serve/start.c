@@ -2,13 +2,13 @@
 /* start.c - the startup of `kedge serve`. */
 #include "shim/app/serve/internal.h"
 
-#include "shim/app/admin/admin.h"
-#include "shim/app/admin/own_troubles.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
 #include "shim/app/serve/token_config.h"
+#include "shim/app/status/admin.h"
+#include "shim/app/status/own_troubles.h"
 #include "shim/base/container.h"
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/status_report.h"
 
-#include "shim/app/admin/status.h"
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/status.h"
+#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "sync/inspect/advice.h"
 #include "sync/service/status.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_kube_certificates.c - files as kubeadm, k3s and k0s leave them, in a test's folder. */
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/trouble.h"
 #include "shim/metrics/kube_certificates.h"
 #include "sync/enrol/pair.h"
 

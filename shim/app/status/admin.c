@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/admin.h"
+#include "shim/app/status/admin.h"
 
-#include "shim/app/admin/page.h"
-#include "shim/app/admin/status.h"
+#include "shim/app/status/page.h"
+#include "shim/app/status/status.h"
 #include "shim/base/base64.h"
 #include "shim/base/clock.h"
 #include "shim/base/log.h"

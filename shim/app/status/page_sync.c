@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* page_sync.c - the sites or the hub, and conflicts. */
-#include "shim/app/admin/page_parts.h"
+#include "shim/app/status/page_parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  *
  * Threads: where people's questions are answered: sync's loop, or the net loop without sync.
  * Limits: STATUS_*; a list that is cut says how many there are. */
-#ifndef SHIM_APP_ADMIN_STATUS_H
-#define SHIM_APP_ADMIN_STATUS_H
+#ifndef SHIM_APP_STATUS_STATUS_H
+#define SHIM_APP_STATUS_STATUS_H
 
 #include "shim/app/program/program.h"
 #include "shim/output/out.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* page_pair.c - the panel of an HA pair: both members and the witness. */
-#include "shim/app/admin/page_parts.h"
+#include "shim/app/status/page_parts.h"
 
 #include <inttypes.h>
 

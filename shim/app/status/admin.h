@@ -11,8 +11,8 @@
  * Ownership: admin_open() .. admin_close(); the program outlives it.
  * Threads: runs where people's questions are answered: sync's loop, or the net loop without sync.
  * Limits: ADMIN_CONNECTIONS_MAX; the answer is made once a second at most, and kept for others. */
-#ifndef SHIM_APP_ADMIN_ADMIN_H
-#define SHIM_APP_ADMIN_ADMIN_H
+#ifndef SHIM_APP_STATUS_ADMIN_H
+#define SHIM_APP_STATUS_ADMIN_H
 
 #include "shim/net/server.h"
 

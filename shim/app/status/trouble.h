@@ -3,8 +3,8 @@
  *
  * The same bounds as the alerts in deploy/prometheus; each trouble has the name of its alert, under
  * which docs/alerts.md tells more. */
-#ifndef SHIM_APP_ADMIN_TROUBLE_H
-#define SHIM_APP_ADMIN_TROUBLE_H
+#ifndef SHIM_APP_STATUS_TROUBLE_H
+#define SHIM_APP_STATUS_TROUBLE_H
 
 #include "shim/app/program/lockout.h"
 #include "shim/base/health.h"

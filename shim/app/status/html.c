@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/html.h"
+#include "shim/app/status/html.h"
 
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"

@@ -2,8 +2,8 @@
 /* html.h - HTML and SVG into a buffer, every text of somebody else's escaped.
  *
  * Errors: after the first one nothing is added; html_is_whole() tells. */
-#ifndef SHIM_APP_ADMIN_HTML_H
-#define SHIM_APP_ADMIN_HTML_H
+#ifndef SHIM_APP_STATUS_HTML_H
+#define SHIM_APP_STATUS_HTML_H
 
 #include "shim/base/buffer.h"
 

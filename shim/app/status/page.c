@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/page.h"
+#include "shim/app/status/page.h"
 
-#include "shim/app/admin/page_parts.h"
+#include "shim/app/status/page_parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 static const uint8_t style[] = {
-#include "shim/app/admin/page_css.inc"
+#include "shim/app/status/page_css.inc"
 };
 static const uint8_t script[] = {
-#include "shim/app/admin/page_js.inc"
+#include "shim/app/status/page_js.inc"
 };
 
 struct bytes page_style(void)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/status.h"
+#include "shim/app/status/status.h"
 
-#include "shim/app/admin/own_troubles.h"
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/own_troubles.h"
+#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
 #include "sync/hub/etcd/hub_membership.h"

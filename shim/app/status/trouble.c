@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/trouble.h"
 
 #include "shim/base/plural.h"
 #include "sync/inspect/advice.h"

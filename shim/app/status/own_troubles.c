@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/admin/own_troubles.h"
+#include "shim/app/status/own_troubles.h"
 
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/plural.h"
 #include "shim/pair/pair.h"

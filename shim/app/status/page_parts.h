@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* page_parts.h - what the files of the status page share.  Internal to shim/app/admin. */
-#ifndef SHIM_APP_ADMIN_PAGE_PARTS_H
-#define SHIM_APP_ADMIN_PAGE_PARTS_H
+/* page_parts.h - what the files of the status page share.  Internal to shim/app/status. */
+#ifndef SHIM_APP_STATUS_PAGE_PARTS_H
+#define SHIM_APP_STATUS_PAGE_PARTS_H
 
-#include "shim/app/admin/html.h"
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/html.h"
+#include "shim/app/status/trouble.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  * It reads well without its style, by a screen reader and on a phone; the few lines of script only
  * fetch it anew.  Both are in page.css and page.js and become part of the program.
  * Errors: false, no memory or beyond the buffer's maximum. */
-#ifndef SHIM_APP_ADMIN_PAGE_H
-#define SHIM_APP_ADMIN_PAGE_H
+#ifndef SHIM_APP_STATUS_PAGE_H
+#define SHIM_APP_STATUS_PAGE_H
 
 #include "shim/base/buffer.h"
 

@@ -3,8 +3,8 @@
  *
  * `kedge status`, `kedge doctor`, the status page, the metric kedge_problem and the report to the
  * hub all derive from these functions.  Threads: any; they may block on the disk. */
-#ifndef SHIM_APP_ADMIN_OWN_TROUBLES_H
-#define SHIM_APP_ADMIN_OWN_TROUBLES_H
+#ifndef SHIM_APP_STATUS_OWN_TROUBLES_H
+#define SHIM_APP_STATUS_OWN_TROUBLES_H
 
 #include "shim/app/program/program.h"
 

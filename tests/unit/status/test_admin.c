@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_admin.c - the parts of the status page: markup, troubles, the table of slow requests. */
-#include "shim/app/admin/html.h"
-#include "shim/app/admin/trouble.h"
+#include "shim/app/status/html.h"
+#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/metrics/slowest.h"
 
