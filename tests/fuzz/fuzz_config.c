@@ -8,7 +8,7 @@
 
 #include "shim/app/config/config.h"
 #include "shim/app/config/url_list.h"
-#include "shim/app/program/compactor.h"
+#include "shim/app/runtime/compactor.h"
 #include "shim/base/log.h"
 #include "shim/net/url.h"
 

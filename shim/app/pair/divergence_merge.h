@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_PAIR_DIVERGENCE_MERGE_H
 #define SHIM_APP_PAIR_DIVERGENCE_MERGE_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/pair/pair.h"
 
 struct divergence_merge;

@@ -11,7 +11,7 @@
 #ifndef SHIM_APP_PAIR_HUB_WITNESS_H
 #define SHIM_APP_PAIR_HUB_WITNESS_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 
 /* Call it before sync_daemon_start().  It does nothing if this server is not a hub. */
 enum err hub_witness_new(struct program *program);

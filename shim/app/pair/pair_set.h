@@ -8,8 +8,8 @@
 #ifndef SHIM_APP_PAIR_PAIR_SET_H
 #define SHIM_APP_PAIR_PAIR_SET_H
 
-#include "shim/app/program/answer.h"
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/answer.h"
+#include "shim/app/runtime/program.h"
 
 /* The server must be in a pair. */
 void pair_set_answer(struct program *program, const struct answer_to *to, char **words,

@@ -6,8 +6,8 @@
 #ifndef SHIM_APP_PAIR_PAIRED_H
 #define SHIM_APP_PAIR_PAIRED_H
 
-#include "shim/app/program/answer.h"
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/answer.h"
+#include "shim/app/runtime/program.h"
 #include "shim/pair/forward/pair_settings.h"
 
 /* Opens the pair.  Call it before the store is opened.  On false, program->problem has the

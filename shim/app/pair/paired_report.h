@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_PAIR_PAIRED_REPORT_H
 #define SHIM_APP_PAIR_PAIRED_REPORT_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/output/out.h"
 #include "shim/pair/pair.h"
 

@@ -2,7 +2,7 @@
 #include "shim/app/serve/http_hooks.h"
 
 #include "shim/app/pair/paired.h"
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/metrics/vars_page.h"

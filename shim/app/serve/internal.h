@@ -3,8 +3,8 @@
 #ifndef SHIM_APP_SERVE_INTERNAL_H
 #define SHIM_APP_SERVE_INTERNAL_H
 
-#include "shim/app/program/answer.h"
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/answer.h"
+#include "shim/app/runtime/program.h"
 #include "shim/net/cert_dir.h"
 
 /* --- start.c ---------------------------------------------------------------------------------- */

@@ -6,7 +6,7 @@
 #include "shim/app/serve/preflight_internal.h"
 
 #include "shim/app/config/url_list.h"
-#include "shim/app/program/control.h"
+#include "shim/app/runtime/control.h"
 #include "shim/base/small_file.h"
 #include "shim/net/url.h"
 

@@ -5,7 +5,7 @@
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/owner.h"

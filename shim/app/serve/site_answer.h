@@ -9,7 +9,7 @@
 #ifndef SHIM_APP_SERVE_SITE_ANSWER_H
 #define SHIM_APP_SERVE_SITE_ANSWER_H
 
-#include "shim/app/program/answer.h"
+#include "shim/app/runtime/answer.h"
 #include "sync/daemon/daemon.h"
 
 /* Answers the call, now or later. */

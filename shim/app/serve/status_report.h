@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_SERVE_STATUS_REPORT_H
 #define SHIM_APP_SERVE_STATUS_REPORT_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/output/out.h"
 
 /* Adds "problems", with the most severe first: those of the status page, and faults of sync

@@ -9,7 +9,7 @@
 #ifndef SHIM_APP_SERVE_WAITS_H
 #define SHIM_APP_SERVE_WAITS_H
 
-#include "shim/app/program/answer.h"
+#include "shim/app/runtime/answer.h"
 #include "sync/daemon/daemon.h"
 
 #define WAIT_LOOK_MS 200

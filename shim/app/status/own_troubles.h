@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_STATUS_OWN_TROUBLES_H
 #define SHIM_APP_STATUS_OWN_TROUBLES_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 
 /* Adds them to the open list, in the form of trouble.h, without the conditions of a pair. */
 void own_troubles_put(struct program *program, struct out *out);

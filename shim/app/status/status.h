@@ -9,7 +9,7 @@
 #ifndef SHIM_APP_STATUS_STATUS_H
 #define SHIM_APP_STATUS_STATUS_H
 
-#include "shim/app/program/program.h"
+#include "shim/app/runtime/program.h"
 #include "shim/output/out.h"
 
 #define STATUS_CONFLICTS_MAX 20 /* with explanations: some ms of sync's loop */

@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_STATUS_TROUBLE_H
 #define SHIM_APP_STATUS_TROUBLE_H
 
-#include "shim/app/program/lockout.h"
+#include "shim/app/runtime/lockout.h"
 #include "shim/base/health.h"
 #include "shim/metrics/kube_certificates.h"
 #include "shim/output/out.h"

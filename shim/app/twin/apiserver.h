@@ -11,7 +11,7 @@
 #define SHIM_APP_TWIN_APISERVER_H
 
 #include "shim/app/client/hub_client.h"
-#include "shim/app/program/systemd.h"
+#include "shim/app/runtime/systemd.h"
 #include "shim/app/twin/apiserver_port.h"
 #include "shim/app/twin/child.h"
 #include "shim/app/twin/kube_version.h"

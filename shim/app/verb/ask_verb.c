@@ -6,7 +6,7 @@
  * honor is sent under a word that it refuses. */
 #include "shim/app/verb/verb.h"
 
-#include "shim/app/program/control.h"
+#include "shim/app/runtime/control.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/output/yaml_print.h"

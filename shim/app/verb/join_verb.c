@@ -2,7 +2,7 @@
 /* join_verb.c - `kedge join`. */
 #include "shim/app/verb/verb.h"
 
-#include "shim/app/program/join_proxy.h"
+#include "shim/app/runtime/join_proxy.h"
 #include "shim/app/verb/location.h"
 #include "shim/app/verb/paste.h"
 #include "shim/base/audit.h"

@@ -2,7 +2,7 @@
 #include "shim/app/verb/location.h"
 
 #include "shim/app/config/config.h"
-#include "shim/app/program/control.h"
+#include "shim/app/runtime/control.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 

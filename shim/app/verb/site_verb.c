@@ -4,7 +4,7 @@
 
 #include "shim/app/config/config_values.h"
 #include "shim/app/doctor/bounded.h"
-#include "shim/app/program/control.h"
+#include "shim/app/runtime/control.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"

@@ -2,7 +2,7 @@
 /* What clients write is told to the audit trail, key by key. */
 #include "tests/unit/rpc/rpc_rig.h"
 
-#include "shim/app/program/audit_trail.h"
+#include "shim/app/runtime/audit_trail.h"
 #include "shim/base/audit_file.h"
 
 #include <stdatomic.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/route.h"
 
-#include "shim/app/program/join_proxy.h"
+#include "shim/app/runtime/join_proxy.h"
 #include "shim/base/redact.h"
 
 #include <setjmp.h>

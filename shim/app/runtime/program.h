@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* program.h - the graph of `kedge serve`, as shim/app/serve and the status page share it.
+ *
+ * Ownership: serve_main()'s.  Threads: what is not atomic is set before the threads start. */
+#ifndef SHIM_APP_RUNTIME_PROGRAM_H
+#define SHIM_APP_RUNTIME_PROGRAM_H
+
+#include "shim/app/config/config.h"
+#include "shim/app/config/url_list.h"
+#include "shim/app/runtime/audit_trail.h"
+#include "shim/app/runtime/compactor.h"
+#include "shim/app/runtime/control.h"
+#include "shim/app/runtime/lockout.h"
+#include "shim/app/runtime/self_check.h"
+#include "shim/app/runtime/systemd.h"
+#include "shim/app/runtime/watchdog.h"
+#include "shim/base/problem.h"
+#include "shim/metrics/call_metrics.h"
+#include "shim/metrics/metrics_page.h"
+#include "shim/metrics/slowest.h"
+#include "shim/metrics/vitals.h"
+#include "shim/output/out.h"
+#include "shim/rpc/rpc.h"
+#include "shim/snapshot/verifier.h"
+#include "shim/watch/hub.h"
+#include "sync/service/service.h"
+
+#include <stdatomic.h>
+
+struct admin;
+struct forward;
+struct hub_witness;
+struct ha_pair;
+struct pair_member;
+struct divergence_merge;
+struct identity_sync;
+
+struct program {
+	struct config config;
+	int arg_count; /* of `kedge serve`, to read the configuration again */
+	char **args;
+	struct url_list client_urls;
+	struct url_list client_http_urls;
+	struct url_list metrics_urls;
+	struct url_list advertise_urls;
+	struct url_list peer_urls; /* told, and no more */
+	struct store *store;
+	struct hub *hub;
+	struct loop *loop;
+	struct rpc_server rpc;
+	struct net_memory memory;
+	struct server *server;
+	struct call_metrics calls;
+	struct compactor *compactor;
+	struct verifier *verifier;
+	struct mirrors *mirrors;	/* NULL: the store has a hub's sites */
+	struct sync_daemon *sync;	/* NULL: this folder takes no part */
+	struct ha_pair *pair;		/* NULL: this server is in none */
+	struct pair_member *member;	/* NULL, too */
+	struct forward *forward;	/* NULL, too */
+	struct identity_sync *identity; /* NULL, too */
+	struct divergence_merge *merge; /* NULL, too */
+	struct hub_witness *witness;	/* NULL: this server is no hub */
+	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
+	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
+	struct server_config port; /* of the clients */
+	struct control *control;
+	struct audit_left audit_left; /* on the control socket's loop */
+	struct admin *admin;	      /* NULL: no --listen-admin-urls */
+	struct systemd systemd;
+	struct watchdog watchdog;
+	struct loop_task stop_timers;
+	struct loop_task stop_control;
+	struct health_counts health;
+	struct vitals vitals;
+	struct self_check self_check;
+	struct problem_list reported_problems; /* the text that sync is sending to the hub */
+	struct slowest slowest;
+	struct lockout lockout;
+	bool rpc_ready;
+	bool store_started;
+	bool loop_started;
+	enum err open_error;	/* of the store */
+	atomic_bool restarts;	/* when it has ended: the pair wants that */
+	atomic_bool hands_over; /* ... but before, the lead goes to the other box as ever */
+	atomic_bool repairs;	/* ... and the corrupt database is set aside in between */
+	atomic_int fault;	/* enum err of the fault that stopped the store */
+	char problem[PROBLEM_BYTES];
+};
+
+/* People's questions are answered where sync runs, for most are about it. */
+static inline struct loop *program_control_loop(const struct program *program)
+{
+	return program->sync ? sync_daemon_loop(program->sync) : program->loop;
+}
+
+#endif
