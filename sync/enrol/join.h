@@ -72,7 +72,7 @@ bool enrol_self_credentials(struct enrol_self *self, struct enrol_credentials *r
 
 /* Is it time to renew?  When a third of the certificate's life is left, when it has expired, or
  * when the clock is behind its beginning, so that nobody can tell.  By a clock that is years ahead
- * it is due for ever: who asks has to pause (sync/daemon/renewal.h). */
+ * it is due for ever: who asks has to pause (sync/host/renewal.h). */
 bool enrol_self_is_due(struct enrol_self *self, int64_t now_s);
 /* Whether the hub has the certificate, by its serial number, that it had when this site got its
  * own.  The first that is seen is known. */

@@ -15,8 +15,8 @@
 #ifndef SYNC_HUB_CARDS_H
 #define SYNC_HUB_CARDS_H
 
-#include "sync/daemon/object_write.h"
 #include "sync/enrol/name.h"
+#include "sync/host/object_write.h"
 #include "sync/kube/site_card.h"
 
 #include <jansson.h>

@@ -15,9 +15,9 @@
 #include "shim/base/health.h"
 #include "shim/base/problem_list.h"
 #include "shim/net/tcp.h"
-#include "sync/daemon/daemon.h"
-#include "sync/daemon/held_summary.h"
 #include "sync/enrol/hub.h"
+#include "sync/host/daemon.h"
+#include "sync/host/held_summary.h"
 #include "sync/hub/etcd/reported_site.h"
 
 #define FLEET_SLOT_S 30

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fleet_metrics.c - kedge_site_*: the health of a hub's sites, each with its name. */
-#include "sync/daemon/site_metric.h"
+#include "sync/host/site_metric.h"
 #include "sync/hub/fleet.h"
 
 struct figure {

@@ -6,7 +6,7 @@
 #ifndef SYNC_HUB_HUB_H
 #define SYNC_HUB_HUB_H
 
-#include "sync/daemon/internal.h"
+#include "sync/host/internal.h"
 #include "sync/hub/cards.h"
 #include "sync/hub/etcd/hub_etcd.h"
 #include "sync/hub/fleet.h"

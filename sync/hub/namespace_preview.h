@@ -6,7 +6,7 @@
 #ifndef SYNC_HUB_NAMESPACE_PREVIEW_H
 #define SYNC_HUB_NAMESPACE_PREVIEW_H
 
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 struct sync_hub;
 

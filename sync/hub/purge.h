@@ -10,7 +10,7 @@
 #ifndef SYNC_HUB_PURGE_H
 #define SYNC_HUB_PURGE_H
 
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 struct sync_hub;
 

@@ -5,9 +5,9 @@
 #ifndef SYNC_HUB_RECOVERY_H
 #define SYNC_HUB_RECOVERY_H
 
-#include "sync/daemon/daemon.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/recovery.h"
+#include "sync/host/daemon.h"
 
 struct sync_conn;
 struct sync_hub;

@@ -4,8 +4,8 @@
  * below /sites/NAME; those of profile shared have one together. */
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
-#include "sync/daemon/dates.h"
-#include "sync/daemon/rule_warnings.h"
+#include "sync/host/dates.h"
+#include "sync/host/rule_warnings.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/hub.h"

@@ -4,7 +4,7 @@
 #include "api/proto/pair.pb-c.h"
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
-#include "sync/daemon/join_call.h"
+#include "sync/host/join_call.h"
 #include "sync/hub/hub.h"
 
 #include <stdio.h>

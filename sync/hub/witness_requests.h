@@ -11,7 +11,7 @@
 #ifndef SYNC_HUB_WITNESS_REQUESTS_H
 #define SYNC_HUB_WITNESS_REQUESTS_H
 
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 struct link_reply;
 struct sync_hub;

@@ -14,7 +14,7 @@
 
 #include "shim/base/buffer.h"
 #include "shim/output/out.h"
-#include "sync/daemon/pause.h"
+#include "sync/host/pause.h"
 #include "sync/service/service.h"
 
 void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request);

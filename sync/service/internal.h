@@ -4,7 +4,7 @@
  *   sync/service    lifecycle, link events, commands, status and metrics
  *   sync/hub        the list of sites, admission, joins, Site objects and the fleet's health
  *   sync/hub/etcd   what the hubs on one etcd share: membership, site ownership and pauses
- *   sync/daemon     the engines and their connections
+ *   sync/host     the engines and their connections
  *
  * Each layer has its own state and calls only the layers below it.  The daemon calls upward through
  * struct daemon_hooks.  Every server has all parts.  Those that its role does not need are empty.

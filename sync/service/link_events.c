@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* link_events.c - the callbacks of the links: admits peers, and routes each message to its site. */
 #include "shim/base/log.h"
-#include "sync/daemon/dates.h"
-#include "sync/daemon/refusal.h"
-#include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
+#include "sync/host/dates.h"
+#include "sync/host/refusal.h"
+#include "sync/host/turn.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/witness_requests.h"
 #include "sync/service/internal.h"

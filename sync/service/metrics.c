@@ -2,8 +2,8 @@
 /* metrics.c - kedge_sync_* for the metrics page.  The text is made by the daemon's tick, once a
  * second, and copied by whoever serves the page on another thread. */
 #include "shim/base/plural.h"
-#include "sync/daemon/peer_history.h"
-#include "sync/daemon/site_metric.h"
+#include "sync/host/peer_history.h"
+#include "sync/host/site_metric.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
 

@@ -3,8 +3,8 @@
 
 #include "shim/base/background.h"
 #include "shim/base/log.h"
-#include "sync/daemon/turn.h"
 #include "sync/enrol/box.h"
+#include "sync/host/turn.h"
 #include "sync/hub/recovery.h"
 #include "sync/message/delta.h"
 #include "sync/service/internal.h"

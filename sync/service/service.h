@@ -22,7 +22,7 @@
 #ifndef SYNC_SERVICE_SERVICE_H
 #define SYNC_SERVICE_SERVICE_H
 
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 #include "sync/hub/witness_requests.h"
 
 /* *ret_daemon is NULL if this server is neither a hub nor a site. */

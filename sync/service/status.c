@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/service/status.h"
 
-#include "sync/daemon/rule_warnings.h"
+#include "sync/host/rule_warnings.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
 

@@ -6,8 +6,8 @@
 #define SYNC_SERVICE_STATUS_H
 
 #include "shim/output/out.h"
-#include "sync/daemon/daemon.h"
-#include "sync/daemon/site_status.h"
+#include "sync/host/daemon.h"
+#include "sync/host/site_status.h"
 
 /* Which part this side has in sync: hub or site, and how it goes with the hub. */
 void status_put_role(struct sync_daemon *daemon, struct out *out);

@@ -17,7 +17,7 @@
 #define SYNC_SERVICE_TRACE_H
 
 #include "shim/base/bytes.h"
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 #define TRACE_ROWS_MAX 200
 

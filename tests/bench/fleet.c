@@ -19,8 +19,8 @@
  *                    by the monotonic clock: "count N p50_ms N p99_ms N max_ms N" */
 #include "tests/bench/fleet.h"
 #include "shim/base/clock.h"
-#include "sync/daemon/site.h"
 #include "sync/fleet/stored.h"
+#include "sync/host/site.h"
 #include "sync/link/internal.h"
 #include "sync/message/delta.h"
 #include "sync/rules/gates.h"

@@ -9,8 +9,8 @@
  * while others write. */
 #include "sync/mirror/mirrors.h"
 #include "shim/base/clock.h"
-#include "sync/daemon/site.h"
 #include "sync/etcd/keys.h"
+#include "sync/host/site.h"
 #include "sync/mirror/key_layout.h"
 
 #include <stdatomic.h>

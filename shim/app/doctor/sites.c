@@ -5,8 +5,8 @@
 #include "shim/base/plural.h"
 
 #include "shim/base/small_file.h"
-#include "sync/daemon/join_call.h"
 #include "sync/enrol/box.h"
+#include "sync/host/join_call.h"
 #include "sync/link/proxy.h"
 
 #include <errno.h>

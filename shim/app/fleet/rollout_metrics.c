@@ -5,9 +5,9 @@
 #include "shim/base/exit.h"
 #include "shim/net/loop.h"
 #include "shim/net/server.h"
-#include "sync/daemon/site_metric.h"
 #include "sync/etcd/keys.h"
 #include "sync/fleet/stored.h"
+#include "sync/host/site_metric.h"
 
 #include <stdlib.h>
 

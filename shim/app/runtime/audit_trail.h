@@ -8,7 +8,7 @@
 #include "shim/app/runtime/control.h"
 #include "shim/base/audit_file.h"
 #include "shim/net/call.h"
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 /* By --audit-log-path and its like; problem says why not.  Ends with audit_file_close(). */
 enum err audit_open(const struct config *config, char problem[AUDIT_PROBLEM_BYTES]);

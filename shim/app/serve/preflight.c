@@ -12,8 +12,8 @@
 #include "shim/base/small_file.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/tls_check.h"
-#include "sync/daemon/rule_warnings.h"
 #include "sync/enrol/hub.h"
+#include "sync/host/rule_warnings.h"
 
 #include <fcntl.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 #define SHIM_APP_SERVE_SITE_ANSWER_H
 
 #include "shim/app/runtime/answer.h"
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 /* Answers the call, now or later. */
 void site_answer(struct sync_daemon *sync, const struct answer_to *to, char **words,

@@ -16,7 +16,7 @@
 #include "shim/base/loss_note.h"
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
-#include "sync/daemon/replacement.h"
+#include "sync/host/replacement.h"
 #include "sync/rules/heartbeat.h"
 
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #define SHIM_APP_SERVE_WAITS_H
 
 #include "shim/app/runtime/answer.h"
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 #define WAIT_LOOK_MS 200
 

@@ -9,7 +9,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "sync/daemon/join_call.h"
+#include "sync/host/join_call.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -14,7 +14,7 @@
 #define SYNC_HUB_ETCD_HUB_PEERS_H
 
 #include "shim/output/out.h"
-#include "sync/daemon/daemon.h"
+#include "sync/host/daemon.h"
 
 #define HUB_PEERS_BYTES_MAX (1024 * 1024) /* one report; etcd accepts 1.5 MB */
 #define HUB_PEERS_ALL_BYTES_MAX (16 * 1024 * 1024) /* all reports together */

@@ -2,8 +2,8 @@
 #include "sync/hub/etcd/move_list.h"
 
 #include "shim/base/problem.h"
-#include "sync/daemon/dates.h"
 #include "sync/etcd/keys.h"
+#include "sync/host/dates.h"
 #include "sync/hub/etcd/etcd_preflight.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/list_value.h"

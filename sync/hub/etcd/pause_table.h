@@ -14,8 +14,8 @@
 #ifndef SYNC_HUB_ETCD_PAUSE_TABLE_H
 #define SYNC_HUB_ETCD_PAUSE_TABLE_H
 
-#include "sync/daemon/pause.h"
 #include "sync/etcd/client.h"
+#include "sync/host/pause.h"
 
 #include <jansson.h>
 

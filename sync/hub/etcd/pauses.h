@@ -16,7 +16,7 @@
 #ifndef SYNC_HUB_ETCD_PAUSES_H
 #define SYNC_HUB_ETCD_PAUSES_H
 
-#include "sync/daemon/pause.h"
+#include "sync/host/pause.h"
 
 #define PAUSES_COMMAND_MS 30000
 

@@ -2,7 +2,7 @@
 #include "sync/hub/etcd/reported_site.h"
 
 #include "shim/base/crc32c.h"
-#include "sync/daemon/dates.h"
+#include "sync/host/dates.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,11 +3,11 @@
 
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
-#include "sync/daemon/dates.h"
 #include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
+#include "sync/host/dates.h"
 #include "sync/hub/etcd/list_value.h"
 
 #include <inttypes.h>

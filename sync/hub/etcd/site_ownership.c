@@ -3,7 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
-#include "sync/daemon/dates.h"
+#include "sync/host/dates.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/pauses.h"
 #include "sync/hub/etcd/waiting_links.h"

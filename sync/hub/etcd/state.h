@@ -7,7 +7,7 @@
 
 #include "shim/base/table.h"
 #include "shim/store/scratch.h"
-#include "sync/daemon/internal.h"
+#include "sync/host/internal.h"
 
 struct hub_etcd {
 	struct sync_daemon *daemon;

@@ -7,7 +7,7 @@
 #ifndef SYNC_HUB_ETCD_WAITING_LINKS_H
 #define SYNC_HUB_ETCD_WAITING_LINKS_H
 
-#include "sync/daemon/site.h"
+#include "sync/host/site.h"
 
 #define WAITING_BYTES_MAX (1024 * 1024)
 

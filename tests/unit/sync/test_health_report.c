@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_health_report.c - when a site reports its health to its hub. */
-#include "sync/daemon/internal.h"
 #include "sync/engine/internal.h"
+#include "sync/host/internal.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/fleet.h"
 #include "sync/link/internal.h"

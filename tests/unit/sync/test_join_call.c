@@ -2,7 +2,7 @@
 /* A hub that swallows what it is sent: who stops meanwhile does not wait for it. */
 #include "tests/unit/sync/enrol_rig.h"
 
-#include "sync/daemon/join_call.h"
+#include "sync/host/join_call.h"
 
 #include <netinet/in.h>
 #include <stdio.h>

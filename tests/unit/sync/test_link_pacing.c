@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_link_pacing.c - when a site connects again, gives up a connection and reports its health. */
-#include "sync/daemon/health_pace.h"
+#include "sync/host/health_pace.h"
 #include "sync/link/backoff.h"
 #include "sync/link/liveness.h"
 #include "sync/link/metered.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_renewal.c - when a site asks for a new certificate, whatever clock and network do. */
-#include "sync/daemon/renewal.h"
+#include "sync/host/renewal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The stall detector reports missing progress, and does not report slow progress. */
-#include "sync/daemon/backlog_age.h"
-#include "sync/daemon/flapping.h"
+#include "sync/host/backlog_age.h"
+#include "sync/host/flapping.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

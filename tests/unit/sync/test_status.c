@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What people see of a hub with more sites than fit a screen. */
-#include "sync/daemon/site_metric.h"
+#include "sync/host/site_metric.h"
 #include "sync/service/status.h"
 
 #include <setjmp.h>

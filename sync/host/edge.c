@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* edge.c - a site that joined a hub: its one engine, and its certificate, which is renewed by the
+ * same call by which it was got. */
+#include "shim/base/log.h"
+#include "sync/host/internal.h"
+#include "sync/host/join_call.h"
+#include "sync/host/replacement.h"
+#include "sync/host/turn.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SECONDS_PER_DAY INT64_C(86400)
+#define RENEW_LEFT_DAYS 60 /* of ENROL_SITE_DAYS */
+
+enum err edge_open(struct sync_daemon *daemon)
+{
+	struct daemon_site *site;
+
+	enrol_self_identity(daemon->self, &daemon->identity);
+	if (daemon->leading.pair.number)
+		return ERR_OK; /* when this box leads */
+	return daemon_add_site(daemon, NULL, &site);
+}
+
+void edge_open_again(struct sync_daemon *daemon)
+{
+	const struct enrol_site enrolled = {.profile = PROFILE_SHARED};
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	bool changed;
+
+	if (enrol_self_refresh(daemon->self, &changed, problem))
+		log_error("sync: cannot read the site's identity", LOG_STRING("error", problem));
+	enrol_self_identity(daemon->self, &daemon->identity);
+	retry_add(daemon, &enrolled);
+}
+
+/* --- renewal ---------------------------------------------------------------------------------- */
+
+/* A call blocks for as long as the network does: on a thread of the pool. */
+struct renewal_call {
+	struct loop_job job;
+	struct sync_daemon *daemon;
+	struct buffer request;
+	struct buffer answer;
+	struct enrol_credentials pem;
+	enum err e;
+	char problem[ENROL_PROBLEM_BYTES];
+};
+
+/* One that was reached and refuses says more than one that was not.  Who stops waits for none. */
+static void call_hubs(struct loop_job *job)
+{
+	struct renewal_call *call = container_of(job, struct renewal_call, job);
+	const struct enrol_identity *identity = &call->daemon->identity;
+	const atomic_bool *is_over = &call->daemon->is_stopping;
+	char problem[ENROL_PROBLEM_BYTES];
+
+	call->e = ERR_TIMEOUT;
+	for (size_t i = 0; call->e && i < identity->hub_count && !*is_over; i++) {
+		enum err e = join_call_within(JOIN_CALL_MS, is_over, identity->hubs[i],
+					      bytes_of_string(call->pem.ca),
+					      buffer_bytes(&call->request), &call->answer, problem);
+
+		if (e == ERR_TIMEOUT && call->problem[0])
+			continue;
+		call->e = e;
+		memcpy(call->problem, problem, sizeof(problem));
+	}
+}
+
+static void call_free(struct renewal_call *call)
+{
+	buffer_fini(&call->request);
+	buffer_fini(&call->answer);
+	enrol_credentials_fini(&call->pem);
+	free(call);
+}
+
+static void renewed(struct loop_job *job)
+{
+	struct renewal_call *call = container_of(job, struct renewal_call, job);
+	struct sync_daemon *daemon = call->daemon;
+	enum err e = call->e;
+
+	if (!e)
+		e = enrol_self_take(daemon->self, buffer_bytes(&call->answer), call->problem);
+	if (renewal_end(&daemon->renewal, daemon_now_ms(), e, call->problem) && e)
+		log_warn("sync: cannot renew the site's certificate; will retry",
+			 LOG_STRING("why", call->problem));
+	if (!e) {
+		enrol_self_identity(daemon->self, &daemon->identity);
+		log_info("sync: the certificate was renewed",
+			 LOG_INT("expires", daemon->identity.expires_s));
+		links_kick(daemon->links);
+		turn_is_taken(daemon);
+	}
+	call_free(call);
+}
+
+static enum err start_renewal(struct sync_daemon *daemon)
+{
+	struct renewal_call *call = calloc(1, sizeof(*call));
+	enum err e;
+
+	if (!call)
+		return fault(ERR_NOMEM, "a renewal");
+	call->daemon = daemon;
+	call->job = (struct loop_job){.work = call_hubs, .done = renewed};
+	call->request = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
+	call->answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
+	e = enrol_self_credentials(daemon->self, &call->pem) ? ERR_OK : ERR_NOMEM;
+	if (!e)
+		e = enrol_self_request(daemon->self, &call->request, call->problem);
+	if (!e)
+		e = loop_offload(daemon->loop, &call->job);
+	if (e)
+		call_free(call);
+	return e;
+}
+
+static void renew(struct sync_daemon *daemon)
+{
+	enum err e;
+
+	renewal_begin(&daemon->renewal, daemon_now_ms());
+	e = start_renewal(daemon);
+	if (e && renewal_end(&daemon->renewal, daemon_now_ms(), e, err_text(e)))
+		log_warn("sync: cannot start the renewal of the site's certificate; will retry",
+			 LOG_STRING("why", err_text(e)));
+}
+
+/* Earlier than it must be: a site that is switched off then has two months left, and the year in
+ * which its hub still knows it (ENROL_READMIT_DAYS): after 400 days it comes back by itself. */
+static bool is_due(struct sync_daemon *daemon)
+{
+	int64_t now_s = daemon_wall_s();
+
+	return enrol_self_is_due(daemon->self, now_s) ||
+	       daemon->identity.expires_s - now_s < RENEW_LEFT_DAYS * SECONDS_PER_DAY;
+}
+
+void edge_tick(struct sync_daemon *daemon)
+{
+	struct renewal_seen seen = {
+		.now_ms = daemon_now_ms(),
+		.wall_ms = daemon_wall_ms(),
+		.is_due = is_due(daemon) || turn_is_due(daemon),
+		.is_linked = links_count(daemon->links) > 0,
+		.is_refused = links_are_refused(daemon->links),
+		.words = daemon->hub_state,
+	};
+	bool jumped = false;
+
+	if (turn_is_due(daemon) && !daemon->renewal.pause_ms &&
+	    seen.now_ms - daemon->renewal.tried_ms > RENEWAL_PATIENCE_MS)
+		daemon->renewal.from_ms = 0; /* though it went well lately */
+	registry_tick(daemon);
+	retry_tick(daemon);
+	replacement_tick(daemon);
+	if (renewal_is_wanted(&daemon->renewal, &seen, &jumped) && !pause_is_on(daemon, ""))
+		renew(daemon);
+	if (jumped)
+		links_kick(daemon->links);
+	if (!seen.is_linked)
+		snprintf(
+			daemon->hub_state, sizeof(daemon->hub_state), "%s",
+			renewal_say(&daemon->renewal, daemon_wall_s(), daemon->identity.expires_s));
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/host/join_call.h"
+
+#include "sync/link/channel.h"
+#include "sync/link/outgoing_call.h"
+
+#include <grpc/support/alloc.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ENROL_METHOD "/kedge.sync.Link/Enrol"
+/* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
+#define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
+#define POLL_MS 100 /* between checks of is_over */
+
+struct hub_call {
+	const char *method;
+	const char *ca;
+	int64_t wait_ms;
+	const atomic_bool *is_over;
+	struct bytes request;
+	struct buffer *answer;
+
+	struct route route;
+	grpc_status_code status;
+	struct route_failure failure;
+};
+
+static void ask(const struct hub_call *call, struct outgoing_call *out,
+		grpc_completion_queue *queue)
+{
+	grpc_slice slice =
+		grpc_slice_from_copied_buffer((const char *)call->request.data, call->request.size);
+	grpc_byte_buffer *message = grpc_raw_byte_buffer_create(&slice, 1);
+
+	grpc_slice_unref(slice);
+	outgoing_call_start_unary(out, NULL, message);
+	while (grpc_completion_queue_pluck(queue, out, outgoing_call_deadline(POLL_MS), NULL)
+		       .type != GRPC_OP_COMPLETE)
+		if (call->is_over && atomic_load(call->is_over))
+			grpc_call_cancel(out->call, NULL);
+	grpc_byte_buffer_destroy(message);
+}
+
+static bool take_answer(struct outgoing_call *out, struct buffer *answer)
+{
+	grpc_slice slice;
+	bool fits;
+
+	if (!outgoing_call_take(out, &slice))
+		return false;
+	fits = buffer_append(answer, outgoing_call_bytes(&slice));
+	grpc_slice_unref(slice);
+	return fits;
+}
+
+static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_channel *channel)
+{
+	char *details = grpc_slice_to_c_string(out->details);
+
+	call->status = out->status;
+	if (out->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
+		route_explain_timeout(&call->route, channel, &call->failure);
+	} else if (out->status != GRPC_STATUS_OK) {
+		route_explain(&call->route, out->status, details, &call->failure);
+	} else if (!take_answer(out, call->answer)) {
+		call->status = GRPC_STATUS_INTERNAL;
+		route_explain(&call->route, call->status, "the hub's answer is missing or too long",
+			      &call->failure);
+	}
+	gpr_free(details);
+}
+
+static void attempt(struct hub_call *call, gpr_timespec deadline)
+{
+	/* This policy connects to all addresses of the name at once.  The default policy would
+	 * spend the whole deadline on a first address that does not respond. */
+	const grpc_arg policy = TEXT_ARG(GRPC_ARG_LB_POLICY_NAME, "round_robin");
+	const struct channel_config config = {.route = &call->route,
+					      .sockets = channel_sockets_open(),
+					      .ca = call->ca,
+					      .timeout_ms = call->wait_ms,
+					      .args = &policy,
+					      .arg_count = 1};
+	grpc_completion_queue *queue = grpc_completion_queue_create_for_pluck(NULL);
+	grpc_channel *channel = channel_open(&config);
+	struct outgoing_call out;
+
+	call->failure = (struct route_failure){.step = ROUTE_NONE};
+	outgoing_call_init(&out, channel, queue, call->method, deadline);
+	ask(call, &out, queue);
+	take_result(call, &out, channel);
+	outgoing_call_fini(&out);
+	channel_sockets_close(config.sockets);
+	grpc_channel_destroy(channel);
+	grpc_completion_queue_shutdown(queue);
+	grpc_completion_queue_destroy(queue);
+}
+
+/* The second attempt counts only if it gets past the TLS handshake. */
+static void retry_with_legacy_name(struct hub_call *call, gpr_timespec deadline)
+{
+	const struct route_failure first = call->failure;
+	const grpc_status_code first_status = call->status;
+
+	route_use_legacy_name(&call->route);
+	attempt(call, deadline);
+	if (call->failure.step == ROUTE_NONE || call->failure.step == ROUTE_ADMISSION)
+		return;
+	call->failure = first;
+	call->status = first_status;
+}
+
+static void run(struct hub_call *call, const char *address)
+{
+	gpr_timespec deadline;
+
+	call->status = GRPC_STATUS_UNAVAILABLE;
+	if (route_init(&call->route, address, &call->failure)) {
+		grpc_init();
+		deadline = outgoing_call_deadline(call->wait_ms);
+		attempt(call, deadline);
+		if (call->failure.may_need_legacy_name)
+			retry_with_legacy_name(call, deadline);
+		grpc_shutdown();
+	}
+	route_fini(&call->route);
+}
+
+enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
+		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES])
+{
+	channel_log_quietly();
+	return join_call_within(JOIN_CALL_MS, NULL, address, ca_pem, request, answer, problem);
+}
+
+enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const char *address,
+			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
+			  char problem[ENROL_PROBLEM_BYTES])
+{
+	char *ca = strndup((const char *)ca_pem.data, ca_pem.size);
+	struct hub_call call = {.method = ENROL_METHOD,
+				.ca = ca,
+				.wait_ms = wait_ms,
+				.is_over = is_over,
+				.request = request,
+				.answer = answer};
+
+	if (!ca)
+		return fault(ERR_NOMEM, "a call to the hub");
+	run(&call, address);
+	free(ca);
+	if (call.status == GRPC_STATUS_OK)
+		return ERR_OK;
+	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", address, call.failure.text);
+	if (call.failure.is_untrusted)
+		return ERR_STORAGE;
+	return call.status == GRPC_STATUS_UNAVAILABLE ||
+			       call.status == GRPC_STATUS_DEADLINE_EXCEEDED
+		       ? ERR_TIMEOUT
+		       : ERR_STORAGE;
+}
+
+bool join_check_route(int64_t wait_ms, const char *address, const char *ca_pem,
+		      char report[ENROL_PROBLEM_BYTES])
+{
+	struct buffer answer = BUFFER_INIT(0);
+	struct hub_call call = {.method = CHECK_METHOD,
+				.ca = ca_pem,
+				.wait_ms = wait_ms,
+				.request = BYTES_LITERAL(""),
+				.answer = &answer};
+	const struct proxy *proxy = &call.route.proxy;
+
+	channel_log_quietly();
+	run(&call, address);
+	buffer_fini(&answer);
+	if (call.status != GRPC_STATUS_UNIMPLEMENTED && call.status != GRPC_STATUS_OK) {
+		snprintf(report, ENROL_PROBLEM_BYTES, "%s", call.failure.text);
+		return false;
+	}
+	if (proxy->address[0])
+		snprintf(
+			report, ENROL_PROBLEM_BYTES,
+			"reachable through the proxy %.200s (from %s), with TLS server name %.200s",
+			proxy->address, proxy->source, call.route.server_name);
+	else
+		snprintf(report, ENROL_PROBLEM_BYTES,
+			 "reachable without a proxy, with TLS server name %s",
+			 call.route.server_name);
+	return true;
+}
+
+bool join_proxy_reminder(const char *address, char reminder[ENROL_PROBLEM_BYTES])
+{
+	struct route_failure failure;
+	struct route route;
+	bool has_proxy = route_init(&route, address, &failure) && route.proxy.address[0];
+
+	route_fini(&route);
+	if (has_proxy)
+		snprintf(reminder, ENROL_PROBLEM_BYTES,
+			 "This command used the proxy %.150s (from %s). Make sure that the server "
+			 "uses it too: set `sync-proxy: http://%.150s` in its configuration.",
+			 route.proxy.address, route.proxy.source, route.proxy.address);
+	return has_proxy;
+}

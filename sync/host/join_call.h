@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* join_call.h - single blocking calls to a hub: Enrol, for joins, certificate renewals and witness
+ * requests, and the route check of `kedge doctor`.  They take the same route as the link.
+ *
+ * Threads: any; each call has its own completion queue.
+ * Errors: problem[] names the step that failed.  TIMEOUT means that the hub was not reached. */
+#ifndef SYNC_HOST_JOIN_CALL_H
+#define SYNC_HOST_JOIN_CALL_H
+
+#include "sync/enrol/join.h"
+
+#include <stdatomic.h>
+
+#define JOIN_CALL_MS 20000
+
+/* The enrol_call_fn of `kedge join`.  Appends the hub's answer. */
+enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
+		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES]);
+
+/* The same with a timeout.  The call ends early once is_over, which may be NULL, is true. */
+enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const char *address,
+			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
+			  char problem[ENROL_PROBLEM_BYTES]);
+
+/* Checks every step up to and including the TLS handshake, and changes nothing at the hub.  The
+ * report describes the route or the failure. */
+bool join_check_route(int64_t wait_ms, const char *address, const char *ca_pem,
+		      char report[ENROL_PROBLEM_BYTES]);
+
+/* If a proxy is selected for this address, writes a reminder that the server needs the
+ * same setting, and returns true. */
+bool join_proxy_reminder(const char *address, char reminder[ENROL_PROBLEM_BYTES]);
+
+#endif

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* peer_history.h - the lag of a peer and whether it is stalled, across its connections.
+ *
+ * An engine with a single peer has one history from its start.  The engine of the shared sites has
+ * one for each site that has connected recently.  Histories are not stored on disk.
+ *
+ * Ownership: the site's, until peer_histories_free().
+ * Threads: the loop's. */
+#ifndef SYNC_HOST_PEER_HISTORY_H
+#define SYNC_HOST_PEER_HISTORY_H
+
+#include "sync/host/backlog_age.h"
+#include "sync/host/flapping.h"
+#include "sync/host/site.h"
+
+struct peer_history {
+	struct list node;
+	char name[ENROL_NAME_BYTES_MAX + 1]; /* of the site, also at the site itself */
+
+	/* The results, as of the last tick. */
+	enum stall_cause cause;
+	int64_t stalled_ms;
+	int64_t lag_ms;
+	int64_t lag_revisions;
+
+	/* Of several connections only the oldest counts, because the engine uses no other. */
+	struct sync_conn *conn;
+	unsigned conn_count;
+	int64_t disconnected_ms;
+	struct stall stall; /* of `conn` */
+	struct flapping flapping;
+	struct backlog_age outbound;
+	int64_t head;		  /* of the store at the last tick; 0 before the first */
+	int64_t inbound_since_ms; /* when the peer announced what is still missing; or 0 */
+};
+
+enum err peer_histories_init(struct sync_site *site);
+void peer_histories_free(struct sync_site *site);
+/* Call once a second, after updating the status of the connections.  Logs each change of cause. */
+void peer_histories_tick(struct sync_site *site);
+/* Connections that kedge ends on purpose, as for a pause, are not a stall. */
+void peer_histories_excuse(struct sync_site *site);
+/* Returns a peer that is stalled, whether it is connected or not; or NULL. */
+const struct peer_history *peer_histories_stalled(const struct sync_site *site);
+
+/* Sets conn->history. */
+enum err peer_history_attach(struct sync_conn *conn);
+/* Call while the engine still has conn->peer. */
+void peer_history_detach(struct sync_conn *conn);
+
+#endif

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/host/registry.h"
+
+#include "shim/base/log.h"
+#include "sync/host/internal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define USUAL "/registry/"
+#define PARTS_MAX 1000 /* first parts of keys: a store with more is somebody else's */
+
+struct look { /* at a store */
+	struct store_reader *reader;
+	struct arena arena;
+	char homes[2][REGISTRY_BYTES]; /* where an apiserver is: "/k0s/" */
+	size_t home_count;
+	char objects[REGISTRY_BYTES]; /* where something looks like its objects */
+	size_t object_count;
+	bool has_usual; /* objects below /registry/ */
+	bool has_keys;
+	enum err e;
+};
+
+/* --- keys ------------------------------------------------------------------------------------- */
+
+/* The first key from there on, in the arena; empty: there is none. */
+static struct bytes first_key(struct look *look, const char *folder, const char *rest)
+{
+	char from[2 * REGISTRY_BYTES];
+	struct range_op op = {.end = BYTES_LITERAL("0"), .limit = 1, .keys_only = true};
+	struct range_result result = {0};
+
+	snprintf(from, sizeof(from), "%s%s", folder, rest);
+	op.key = bytes_of_string(from);
+	arena_reset(&look->arena);
+	if (!look->e)
+		look->e = store_range(look->reader, &op, &look->arena, &result);
+	return !look->e && result.kv_count ? result.kvs[0].key : bytes_of(NULL, 0);
+}
+
+static bool has_object(struct look *look, const char *folder, const char *rest)
+{
+	struct bytes key = first_key(look, folder, rest);
+	size_t size = strlen(folder), more = strlen(rest);
+
+	return key.size > size + more && !memcmp(key.data, folder, size) &&
+	       !memcmp(key.data + size, rest, more) && rules_find_registry(key) == size;
+}
+
+/* What an apiserver alone writes, and no rule lets travel to a site. */
+static bool is_home(struct look *look, const char *folder)
+{
+	static const char *const own[] = {"masterleases/", "ranges/", "leases/", "flowschemas/",
+					  "apiregistration.k8s.io/"};
+
+	for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
+		if (has_object(look, folder, own[i]))
+			return true;
+	return false;
+}
+
+static void look_below(struct look *look, const char *folder)
+{
+	if (is_home(look, folder)) {
+		if (look->home_count < 2)
+			snprintf(look->homes[look->home_count], REGISTRY_BYTES, "%s", folder);
+		look->home_count++;
+	} else if (has_object(look, folder, "")) {
+		snprintf(look->objects, sizeof(look->objects), "%s", folder);
+		look->object_count++;
+	}
+}
+
+/* From one first part to the next. */
+static void look_around(struct look *look)
+{
+	char folder[REGISTRY_BYTES] = "/", next[REGISTRY_BYTES + 1] = "/";
+
+	for (int i = 0; i < PARTS_MAX; i++) {
+		struct bytes key = first_key(look, next, "");
+		const uint8_t *slash =
+			key.size > 1 ? memchr(key.data + 1, '/', key.size - 1) : NULL;
+		size_t size = slash ? (size_t)(slash + 1 - key.data) : key.size;
+
+		if (!key.size)
+			return;
+		look->has_keys = true;
+		/* What is longer is no prefix that anybody gives. */
+		if (size >= sizeof(folder))
+			size = sizeof(folder) - 1;
+		memcpy(folder, key.data, size);
+		folder[size] = 0;
+		/* "/k0s0" is behind all that is below it; what is no folder has one behind it. */
+		snprintf(next, sizeof(next), slash ? "%s" : "%s\001", folder);
+		next[size - 1] = (char)(next[size - 1] + (slash != NULL));
+		if (slash && strcmp(folder, USUAL) != 0 && strlen(folder) == size)
+			look_below(look, folder);
+	}
+}
+
+/* One apiserver, or what looks like its objects where there is nothing else. */
+static const char *judge(const struct look *look)
+{
+	if (look->home_count == 1)
+		return look->homes[0];
+	if (!look->home_count && look->object_count == 1 && !look->has_usual)
+		return look->objects;
+	return "";
+}
+
+static void say_why(struct registry *registry, const struct look *look)
+{
+	char why[sizeof(registry->why)] = "";
+
+	if (look->home_count > 1)
+		snprintf(why, sizeof(why),
+			 "the database has objects of several apiservers, under %s and %s. Choose "
+			 "the prefix to replicate, for example with `registry: %s` in the rule "
+			 "files of the hub and the site",
+			 look->homes[0], look->homes[1], look->homes[0]);
+	else if (look->has_keys && !look->has_usual)
+		snprintf(why, sizeof(why),
+			 "no key looks like a Kubernetes object, under " USUAL
+			 " or under another single-segment --etcd-prefix");
+	if (why[0] && strcmp(why, registry->why) != 0)
+		log_warn("sync: no objects of this site are replicated", LOG_STRING("why", why));
+	memcpy(registry->why, why, sizeof(why));
+}
+
+/* Whether the apiserver has another place than the one that is known. */
+static bool look_again(struct sync_daemon *daemon)
+{
+	struct registry *registry = &daemon->registry;
+	struct look look = {.e = ERR_OK};
+	const char *found = "";
+
+	registry->head = store_settled(daemon->store);
+	if (store_reader_new(daemon->store, &look.reader))
+		return false;
+	arena_init(&look.arena, MIB);
+	registry->is_sure = is_home(&look, USUAL);
+	look.has_usual = registry->is_sure || has_object(&look, USUAL, "");
+	if (!registry->is_sure)
+		look_around(&look);
+	if (!look.e)
+		found = judge(&look);
+	if (!look.e && !found[0])
+		say_why(registry, &look);
+	arena_fini(&look.arena);
+	store_reader_free(look.reader);
+	if (!found[0])
+		return false;
+	snprintf(registry->prefix, sizeof(registry->prefix), "%.*s", (int)strlen(found) - 1, found);
+	registry->why[0] = 0;
+	registry->is_sure = true;
+	return true;
+}
+
+/* --- what was found before -------------------------------------------------------------------- */
+
+/* The records of the engine that has those keys: "/k0s/identity". */
+static bool read_name(void *context, struct bytes name, struct bytes value)
+{
+	struct registry *registry = context;
+	const uint8_t *slash = name.size > 1 ? memchr(name.data + 1, '/', name.size - 1) : NULL;
+
+	(void)value;
+	if (!slash || (size_t)(slash - name.data) >= sizeof(registry->prefix))
+		return true;
+	snprintf(registry->prefix, sizeof(registry->prefix), "%.*s", (int)(slash - name.data),
+		 (const char *)name.data);
+	registry->is_sure = true;
+	return false;
+}
+
+static void remember(struct sync_daemon *daemon)
+{
+	struct store_reader *reader = NULL;
+
+	if (!store_reader_new(daemon->store, &reader))
+		store_state_scan(reader, BYTES_LITERAL("/"), BYTES_LITERAL("0"), read_name,
+				 &daemon->registry);
+	store_reader_free(reader);
+}
+
+/* --- the site --------------------------------------------------------------------------------- */
+
+static bool is_said(const struct sync_daemon *daemon, const struct daemon_site *site)
+{
+	return !bytes_equal(rules_registry(rules_of_site(daemon, site)), BYTES_LITERAL(USUAL));
+}
+
+void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
+		     struct sync_site_config *config)
+{
+	struct registry *registry = &daemon->registry;
+
+	if (!registry->is_sure)
+		remember(daemon);
+	if (registry->prefix[0] && is_said(daemon, site))
+		log_warn("sync: no objects of this site are replicated, because `registry:` was "
+			 "added to the rule file after the site's prefix was detected. Remove that "
+			 "line",
+			 LOG_STRING("prefix", registry->prefix));
+	if (!registry->is_sure && !is_said(daemon, site))
+		look_again(daemon);
+	if (!registry->prefix[0])
+		return;
+	log_info("sync: this site's apiserver uses another --etcd-prefix; its objects appear at "
+		 "the hub under " USUAL " as usual",
+		 LOG_STRING("prefix", registry->prefix));
+	snprintf(site->space, sizeof(site->space), "%s", registry->prefix);
+	snprintf(site->records, sizeof(site->records), "%.*s/", (int)sizeof(site->records) - 2,
+		 registry->prefix);
+	config->space = bytes_of_string(site->space);
+	config->records = bytes_of_string(site->records);
+}
+
+struct bytes registry_below(const struct daemon_site *site)
+{
+	if (!site->daemon->hub && site->space[0])
+		return BYTES_LITERAL("/");
+	return rules_registry(rules_of_site(site->daemon, site));
+}
+
+/* The next engine chooses anew. */
+static void replace(struct sync_daemon *daemon, struct daemon_site *site)
+{
+	struct enrol_site enrolled = site->enrolled;
+
+	sync_site_close_links(site->site,
+			      "the site detected its apiserver's prefix and is restarting sync");
+	if (!daemon_end_site(site))
+		return;
+	retry_add(daemon, &enrolled);
+	links_kick(daemon->links);
+}
+
+void registry_tick(struct sync_daemon *daemon)
+{
+	struct registry *registry = &daemon->registry;
+	struct daemon_site *site = daemon_only_site(daemon);
+
+	if (!site || site->is_replaced || is_said(daemon, site))
+		return;
+	if (!registry->is_sure && !site->is_removed &&
+	    registry->head != store_settled(daemon->store))
+		look_again(daemon);
+	if (registry->prefix[0] && !site->space[0]) {
+		site->is_removed = true; /* it is not tried again as it was */
+		replace(daemon, site);
+	}
+}

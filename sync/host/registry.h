@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* registry.h - where the apiserver of a site has its objects, which nobody tells us: below
+ * /registry/, or below what its --etcd-prefix says (k0s, Kamaji).
+ *
+ * An apiserver keeps keys that it alone writes and that never come from elsewhere, as its leases;
+ * where those are, it is.  Found once, its prefix stays: the engine that has those keys (space.h)
+ * has records of its own, and their names say it.  One that begins while kedge runs is noticed
+ * within a second, and the engine is made anew.
+ *
+ * A rule file that says `registry:` decides itself.  On the loop, and before it runs. */
+#ifndef SYNC_HOST_REGISTRY_H
+#define SYNC_HOST_REGISTRY_H
+
+#include "shim/base/bytes.h"
+
+struct daemon_site;
+struct sync_daemon;
+struct sync_site_config;
+
+#define REGISTRY_BYTES 64
+
+struct registry {
+	char prefix[REGISTRY_BYTES]; /* "/k0s"; "": the usual one */
+	bool is_sure;		     /* the apiserver was seen there */
+	int64_t head;		     /* of the last look */
+	char why[512];		     /* nothing travels, and what to do; or "" */
+};
+
+/* A site's, before its engine is made. */
+void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
+		     struct sync_site_config *config);
+void registry_tick(struct sync_daemon *daemon);
+/* What stands in the store between the site's space and an object, which begins there. */
+struct bytes registry_below(const struct daemon_site *site);
+
+#endif

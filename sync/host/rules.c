@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rules.c - the tables by which sites merge: read at the start, and again while they run.
+ *
+ * Engines read them on the loop and on the store's writer, so they are exchanged while both stand
+ * still: the writer does it, and the loop waits for it, but not for long.  Merges that were
+ * prepared before still point into the former ones, which stay until the end. */
+#include "sync/host/internal.h"
+
+#include "shim/base/condition.h"
+#include "shim/base/input.h"
+#include "shim/base/log.h"
+#include "sync/enrol/markers.h"
+#include "sync/host/rule_warnings.h"
+#include "sync/mirror/mirrors.h"
+#include "sync/rules/gates.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The loop answers people, and in a pair the writer may wait for one of them. */
+#define WRITER_PATIENCE_NS NS_PER_SECOND
+
+/* New rules take the place of the old on the writer, while the loop waits. */
+struct rules_exchange {
+	struct op op;
+	pthread_mutex_t lock; /* guards what follows, and is held during the exchange */
+	pthread_cond_t changed;
+	struct rules **fresh; /* NULL: the loop does not wait */
+	bool is_out;	      /* the store has the op */
+	bool is_owed;	      /* the file is read again when that is back */
+};
+
+static void rules_reload(struct loop_task *task);
+
+static enum err read_file(const char *path, struct buffer *buffer, char problem[SYNC_PROBLEM_BYTES])
+{
+	int fd = input_open(path, INPUT_WAIT_MS);
+	uint8_t data[16384];
+	ssize_t size = -1;
+
+	if (fd < 0)
+		return daemon_say(problem, "cannot open --sync-rules %s: %s", path,
+				  strerror(errno));
+	while ((size = read(fd, data, sizeof(data))) > 0)
+		if (!buffer_append(buffer, bytes_of(data, (size_t)size)))
+			break;
+	close(fd);
+	if (size > 0)
+		return daemon_say(problem,
+				  "cannot read --sync-rules %s: the file is larger than %d bytes",
+				  path, RULES_FILE_BYTES_MAX);
+	return size < 0 ? daemon_say(problem, "cannot read --sync-rules %s: %s", path,
+				     strerror(errno))
+			: ERR_OK;
+}
+
+/* A file speaks of one profile; the other one keeps the table that is built in. */
+static enum err make_tables(const char *path, struct bytes text, struct rules *tables[PROFILES],
+			    char problem[SYNC_PROBLEM_BYTES])
+{
+	char why[RULES_PROBLEM_BYTES];
+	struct rules *rules;
+	enum err e = rules_builtin(PROFILE_TWIN, &tables[PROFILE_TWIN]);
+
+	if (!e)
+		e = rules_builtin(PROFILE_SHARED, &tables[PROFILE_SHARED]);
+	if (e || !path || !path[0])
+		return e;
+	e = rules_parse(text, &rules, why);
+	if (e)
+		return daemon_say(problem, "cannot load --sync-rules %s: %s", path,
+				  e == ERR_MALFORMED ? why : err_text(e));
+	rules_free(tables[rules_profile_of(rules)]);
+	tables[rules_profile_of(rules)] = rules;
+	return ERR_OK;
+}
+
+static void set_role(const struct sync_daemon *daemon, struct rules *tables[PROFILES])
+{
+	enum rules_role role =
+		daemon->is_hub ? RULES_ROLE_HUB : markers_site_role(daemon->data_dir);
+
+	for (int profile = 0; profile < PROFILES; profile++)
+		rules_set_role(tables[profile], role);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
+{
+	const char *path = daemon->options.rules_file;
+	enum err e = ERR_OK;
+
+	daemon->exchange = calloc(1, sizeof(*daemon->exchange));
+	if (!daemon->exchange)
+		return fault(ERR_NOMEM, "the rules");
+	pthread_mutex_init(&daemon->exchange->lock, NULL);
+	condition_init(&daemon->exchange->changed);
+	daemon->reload.fn = rules_reload;
+	daemon->rules_text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	if (path && path[0])
+		e = read_file(path, &daemon->rules_text, problem);
+	if (!e)
+		e = make_tables(path, buffer_bytes(&daemon->rules_text), daemon->rules, problem);
+	if (!e)
+		set_role(daemon, daemon->rules);
+	if (!e && daemon->self)
+		rule_warnings_log(daemon);
+	return e;
+}
+
+void rules_close(struct sync_daemon *daemon)
+{
+	for (int profile = 0; profile < PROFILES; profile++)
+		rules_free(daemon->rules[profile]);
+	for (size_t i = 0; i < daemon->former_count; i++)
+		rules_free(daemon->former[i]);
+	buffer_fini(&daemon->rules_text);
+	if (!daemon->exchange)
+		return;
+	pthread_cond_destroy(&daemon->exchange->changed);
+	pthread_mutex_destroy(&daemon->exchange->lock);
+	free(daemon->exchange);
+}
+
+/* --- again, while sites run ------------------------------------------------------------------- */
+
+static void swap_tables(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
+{
+	for (int profile = 0; profile < PROFILES; profile++) {
+		daemon->former[daemon->former_count++] = daemon->rules[profile];
+		daemon->rules[profile] = fresh[profile];
+		fresh[profile] = NULL;
+	}
+	list_for_each (node, &daemon->sites) {
+		struct daemon_site *site = container_of(node, struct daemon_site, node);
+		const struct rules *rules = rules_of_site(daemon, site);
+
+		engine_exchange_rules(site->site->engine, rules,
+				      rules_gates(rules, bytes_of_string(site->enrolled.name)));
+	}
+}
+
+/* On the writer.  It writes nothing, so the loop need not wait for the commit. */
+static enum err exchange_tables(struct apply *apply, void *context)
+{
+	struct sync_daemon *daemon = context;
+	struct rules_exchange *exchange = daemon->exchange;
+
+	(void)apply;
+	pthread_mutex_lock(&exchange->lock);
+	if (exchange->fresh)
+		swap_tables(daemon, exchange->fresh);
+	pthread_cond_signal(&exchange->changed);
+	pthread_mutex_unlock(&exchange->lock);
+	return ERR_OK;
+}
+
+static void on_exchanged(struct op *op)
+{
+	struct rules_exchange *exchange = container_of(op, struct rules_exchange, op);
+
+	pthread_mutex_lock(&exchange->lock);
+	if (exchange->is_owed)
+		sync_daemon_reload(op->owner);
+	exchange->is_out = exchange->is_owed = false;
+	pthread_cond_signal(&exchange->changed);
+	pthread_mutex_unlock(&exchange->lock);
+}
+
+/* Under its lock. */
+static void meet_writer(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
+{
+	struct rules_exchange *exchange = daemon->exchange;
+	int64_t end_ns = clock_now_ns(&clock_system) + WRITER_PATIENCE_NS;
+
+	exchange->op = (struct op){.kind = OP_APPLY,
+				   .owner = daemon,
+				   .in.apply = {.fn = exchange_tables, .context = daemon},
+				   .on_done = on_exchanged};
+	exchange->is_out = !store_submit(daemon->store, &exchange->op);
+	exchange->fresh = fresh;
+	while (exchange->is_out && fresh[0] &&
+	       condition_wait_until(&exchange->changed, &exchange->lock, end_ns))
+		;
+	exchange->fresh = NULL;
+}
+
+/* AGAIN: the writer is held up, and the file is read anew when it goes on. */
+static enum err exchange(struct sync_daemon *daemon, struct rules *fresh[PROFILES])
+{
+	struct rules_exchange *exchange = daemon->exchange;
+	enum err e;
+
+	if (daemon->former_count + PROFILES > FORMER_RULES_MAX)
+		return ERR_STOPPED;
+	set_role(daemon, fresh);
+	if (daemon->options.mirrors)
+		mirrors_suspend(daemon->options.mirrors);
+	pthread_mutex_lock(&exchange->lock);
+	if (!exchange->is_out)
+		meet_writer(daemon, fresh);
+	exchange->is_owed = exchange->is_out && fresh[0];
+	e = exchange->is_owed ? ERR_AGAIN : fresh[0] ? ERR_STOPPED : ERR_OK;
+	pthread_mutex_unlock(&exchange->lock);
+	if (daemon->options.mirrors)
+		mirrors_resume(daemon->options.mirrors);
+	return e;
+}
+
+static void show_anew(struct sync_daemon *daemon)
+{
+	list_for_each (node, &daemon->sites) {
+		struct daemon_site *site = container_of(node, struct daemon_site, node);
+
+		engine_set_rules(site->site->engine, rules_of_site(daemon, site));
+	}
+}
+
+/* The text of those in effect is replaced by `text`. */
+static void take_over(struct sync_daemon *daemon, struct buffer *text)
+{
+	const char *path = daemon->options.rules_file;
+	struct rules *fresh[PROFILES] = {NULL};
+	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
+	enum err wrong = make_tables(path, buffer_bytes(text), fresh, problem);
+	enum err e = wrong ? wrong : exchange(daemon, fresh);
+
+	if (wrong) {
+		log_warn("sync: cannot reload the rule file; keeping the previous rules",
+			 LOG_STRING("error", problem));
+	} else if (e == ERR_AGAIN) {
+		log_info("sync: the rule file will be reloaded when the database accepts writes",
+			 LOG_STRING("file", path));
+	} else if (e) {
+		log_warn("sync: cannot reload the rule file; keeping the previous rules. The "
+			 "database does not accept writes, or the rules were reloaded too often "
+			 "since the start. Restart kedge");
+	} else {
+		log_info("sync: the new rules are in effect", LOG_STRING("file", path));
+		buffer_fini(&daemon->rules_text);
+		daemon->rules_text = *text;
+		*text = BUFFER_INIT(0);
+		show_anew(daemon);
+		rule_warnings_log(daemon);
+	}
+	for (int profile = 0; profile < PROFILES; profile++)
+		rules_free(fresh[profile]);
+}
+
+static void rules_reload(struct loop_task *task)
+{
+	struct sync_daemon *daemon = container_of(task, struct sync_daemon, reload);
+	const char *path = daemon->options.rules_file;
+	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	char problem[SYNC_PROBLEM_BYTES];
+
+	atomic_store(&daemon->reload_is_posted, false);
+	if (daemon->is_stopping || !path || !path[0])
+		return;
+	if (read_file(path, &text, problem))
+		log_warn("sync: cannot reload the rule file; keeping the previous rules",
+			 LOG_STRING("error", problem));
+	else if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&daemon->rules_text)))
+		take_over(daemon, &text);
+	buffer_fini(&text);
+}
+
+void sync_daemon_reload(struct sync_daemon *daemon)
+{
+	if (!atomic_exchange(&daemon->reload_is_posted, true))
+		loop_post(daemon->loop, &daemon->reload);
+}
