@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/client/hub_client.h"
 
+#include "shim/app/cli/location.h"
 #include "shim/app/config/config.h"
 #include "shim/app/config/url_list.h"
-#include "shim/app/verb/location.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/net/cert_dir.h"

@@ -17,7 +17,7 @@
 #ifndef SHIM_APP_CLIENT_HUB_CLIENT_H
 #define SHIM_APP_CLIENT_HUB_CLIENT_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 #include "sync/etcd/client.h"
 
 #define TWINS_PREFIX "/sites/"	     /* a twin's keys begin with /sites/NAME/ */

@@ -9,7 +9,7 @@
 #ifndef SHIM_APP_COMMAND_COMMAND_H
 #define SHIM_APP_COMMAND_COMMAND_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 enum flag_kind {
 	FLAG_TEXT,     /* any text; without `value`, a boolean */
@@ -38,7 +38,7 @@ struct command_flag {
 /* Each trait brings its flags with it. */
 enum command_trait {
 	REPORTS = 1 << 0,	    /* --output */
-	USES_DATA_DIR = 1 << 1,	    /* --data-dir and --config-file; see shim/app/verb/location.h */
+	USES_DATA_DIR = 1 << 1,	    /* --data-dir and --config-file; see shim/app/cli/location.h */
 	ASKS_SERVER = 1 << 2,	    /* the same two, and --control-socket */
 	TAKES_SERVE_FLAGS = 1 << 3, /* other flags are collected for shim/app/config */
 	CHECKS_SERVE_FLAGS = 1 << 4, /* ... and refused unless `kedge serve` knows them */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/command/completion.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/command/parse.h"
 #include "shim/app/config/options.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 
 #include <stdio.h>

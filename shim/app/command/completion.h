@@ -7,7 +7,7 @@
 #ifndef SHIM_APP_COMMAND_COMPLETION_H
 #define SHIM_APP_COMMAND_COMPLETION_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 #define COMPLETION_REQUEST "__complete"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/command/help.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/command/parse.h"
 #include "shim/app/config/config.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 
 #include <string.h>

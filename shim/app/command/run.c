@@ -3,11 +3,11 @@
  */
 #include "shim/app/command/command.h"
 
+#include "shim/app/cli/location.h"
+#include "shim/app/cli/ownership.h"
 #include "shim/app/command/completion.h"
 #include "shim/app/command/help.h"
 #include "shim/app/command/parse.h"
-#include "shim/app/verb/location.h"
-#include "shim/app/verb/ownership.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 

@@ -2,7 +2,7 @@
 /* table_conflicts.c - commands for conflicts, pending changes and sync rules. */
 #include "shim/app/command/command.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 #include "sync/limits.h"
 
 #define KEY_FORMS                                                                                  \

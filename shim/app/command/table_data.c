@@ -2,8 +2,8 @@
 /* table_data.c - commands that back up, check, repair and migrate data. */
 #include "shim/app/command/command.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/verb/snapshot_keep.h"
-#include "shim/app/verb/verb.h"
 #include "sync/etcd/client.h"
 
 #define INPUT_FORMS                                                                                \

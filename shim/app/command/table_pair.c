@@ -2,7 +2,7 @@
 /* table_pair.c - commands for a high-availability pair and its witness. */
 #include "shim/app/command/command.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 #define WITNESS_TOKEN_FILE \

@@ -2,11 +2,11 @@
 /* table_server.c - commands that run and inspect a server, and those about the program itself. */
 #include "shim/app/command/command.h"
 
+#include "shim/app/cli/location.h"
+#include "shim/app/cli/verb.h"
 #include "shim/app/command/completion.h"
 #include "shim/app/command/help.h"
 #include "shim/app/serve/serve.h"
-#include "shim/app/verb/location.h"
-#include "shim/app/verb/verb.h"
 
 #define WHICH_CONFIGURATION                                                                        \
 	"Instead of FILE, you can pass the flags of `kedge serve`. With neither, the command "     \

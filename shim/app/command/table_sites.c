@@ -2,7 +2,7 @@
 /* table_sites.c - commands that connect sites to a hub and control their synchronization. */
 #include "shim/app/command/command.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 #include "sync/limits.h"
 
 #define SITE FLAG("--site", "NAME", "On a hub with several sites, the site to act on.")

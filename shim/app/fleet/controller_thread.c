@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/fleet/controller_thread.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/client/stored_object.h"
 #include "shim/app/config/config_values.h"
 #include "shim/app/fleet/etcd_store.h"
 #include "shim/app/fleet/stored_rules.h"
 #include "shim/app/fleet/validator.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "sync/etcd/watch.h"

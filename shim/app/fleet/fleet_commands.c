@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/fleet/fleet_commands.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/client/hub_client.h"
 #include "shim/app/config/config_values.h"
 #include "shim/app/fleet/etcd_store.h"
 #include "shim/app/fleet/status_print.h"
 #include "shim/app/fleet/stored_rules.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/fleet/commands.h"

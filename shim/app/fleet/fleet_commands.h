@@ -3,7 +3,7 @@
 #ifndef SHIM_APP_FLEET_FLEET_COMMANDS_H
 #define SHIM_APP_FLEET_FLEET_COMMANDS_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 int fleet_status_run(const struct invocation *call);
 int fleet_approve_run(const struct invocation *call);

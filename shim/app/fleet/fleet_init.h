@@ -3,7 +3,7 @@
 #ifndef SHIM_APP_FLEET_FLEET_INIT_H
 #define SHIM_APP_FLEET_FLEET_INIT_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 int fleet_init_run(const struct invocation *call);
 

@@ -3,7 +3,7 @@
 #ifndef SHIM_APP_FLEET_FLEET_SERVE_H
 #define SHIM_APP_FLEET_FLEET_SERVE_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 int fleet_serve_run(const struct invocation *call);
 

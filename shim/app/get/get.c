@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/get/get.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/get/get_coverage.h"
 #include "shim/app/get/get_output.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/etcd/ranges.h"

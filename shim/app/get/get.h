@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_GET_GET_H
 #define SHIM_APP_GET_GET_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 int get_run(const struct invocation *call);
 

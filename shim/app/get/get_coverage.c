@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/get/get_coverage.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/base/slice.h"

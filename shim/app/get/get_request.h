@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_GET_GET_REQUEST_H
 #define SHIM_APP_GET_GET_REQUEST_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 #include "sync/query/columns.h"
 #include "sync/query/field_selector.h"
 

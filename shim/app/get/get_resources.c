@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/get/get_resources.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/slice.h"
 #include "sync/etcd/ranges.h"

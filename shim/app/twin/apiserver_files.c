@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/apiserver_files.h"
 
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 #include "shim/base/base64.h"
 #include "shim/base/exit.h"
 #include "shim/base/small_file.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/apiserver_port.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/twin/apiserver_request.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "sync/enrol/name.h"
 

@@ -7,8 +7,8 @@
 #ifndef SHIM_APP_TWIN_APISERVER_PORT_H
 #define SHIM_APP_TWIN_APISERVER_PORT_H
 
+#include "shim/app/cli/invocation.h"
 #include "shim/app/twin/apiserver_files.h"
-#include "shim/app/verb/invocation.h"
 #include "shim/net/url.h"
 
 #include <netinet/in.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/kube_version.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/client/hub_client.h"
 #include "shim/app/twin/child.h"
 #include "shim/app/twin/stored_field.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/etcd/keys.h"

@@ -7,7 +7,7 @@
 #ifndef SHIM_APP_TWIN_KUBE_VERSION_H
 #define SHIM_APP_TWIN_KUBE_VERSION_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 #include "sync/etcd/client.h"
 
 /* Accepts "1.34" and "v1.34.2+k3s1". */

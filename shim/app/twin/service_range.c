@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/service_range.h"
 
+#include "shim/app/cli/verb.h"
 #include "shim/app/client/stored_object.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "sync/etcd/keys.h"
 #include "sync/limits.h"

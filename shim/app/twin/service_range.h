@@ -8,8 +8,8 @@
 #ifndef SHIM_APP_TWIN_SERVICE_RANGE_H
 #define SHIM_APP_TWIN_SERVICE_RANGE_H
 
+#include "shim/app/cli/invocation.h"
 #include "shim/app/twin/stored_field.h"
-#include "shim/app/verb/invocation.h"
 #include "sync/etcd/client.h"
 
 #define TWIN_NODE_PORTS "30000-30042"

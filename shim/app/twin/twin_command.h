@@ -3,7 +3,7 @@
 #ifndef SHIM_APP_TWIN_TWIN_COMMAND_H
 #define SHIM_APP_TWIN_TWIN_COMMAND_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 int twin_command_run(const struct invocation *call);
 

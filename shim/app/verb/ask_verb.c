@@ -4,7 +4,7 @@
  * The server may be older than this program, and release 0.3.0 ignores flags that it does not know.
  * So a request is sent in the oldest form with the same meaning, and a request that 0.3.0 cannot
  * honor is sent under a word that it refuses. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/app/runtime/control.h"
 #include "shim/base/exit.h"

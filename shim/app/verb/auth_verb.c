@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* auth_verb.c - `kedge auth reset-root-password`, for a server that is stopped. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/auth/password.h"
 #include "shim/auth/root_reset.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* check_verb.c - `kedge check` and `kedge repair`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
-#include "shim/app/verb/activity.h"
+#include "shim/app/cli/activity.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/verb/config_verb.h"
 
+#include "shim/app/cli/location.h"
+#include "shim/app/cli/verb.h"
 #include "shim/app/serve/preflight.h"
-#include "shim/app/verb/location.h"
-#include "shim/app/verb/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/yaml_text.h"

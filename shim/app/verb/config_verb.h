@@ -3,8 +3,8 @@
 #ifndef SHIM_APP_VERB_CONFIG_VERB_H
 #define SHIM_APP_VERB_CONFIG_VERB_H
 
+#include "shim/app/cli/invocation.h"
 #include "shim/app/config/config.h"
-#include "shim/app/verb/invocation.h"
 
 /* Loads FILE, or the flags of `kedge serve`, or else the service's file if it exists.  Errors in
  * the configuration become findings, and *ret_is_valid tells whether there are none.  Returns an

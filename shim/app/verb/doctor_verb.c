@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doctor_verb.c - `kedge doctor`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/app/doctor/distribution.h"
 #include "shim/app/doctor/doctor.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* join_verb.c - `kedge join`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
+#include "shim/app/cli/location.h"
+#include "shim/app/cli/paste.h"
 #include "shim/app/runtime/join_proxy.h"
-#include "shim/app/verb/location.h"
-#include "shim/app/verb/paste.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"

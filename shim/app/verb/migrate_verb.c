@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* migrate_verb.c - `kedge import` and `kedge export`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/app/doctor/k3s.h"
 #include "shim/app/migrate/export_backup.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pair_verb.c - `kedge pair create`, `join` and `leave`, which change the data directory. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
-#include "shim/app/verb/paste.h"
+#include "shim/app/cli/paste.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/pair/membership/membership.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rules_verb.c - `kedge rules`, on a rule file or the built-in rules. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"

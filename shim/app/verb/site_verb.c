@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_verb.c - `kedge site`: the hub's list of sites and its certificate authority. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/app/config/config_values.h"
 #include "shim/app/doctor/bounded.h"

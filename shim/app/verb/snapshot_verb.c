@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* snapshot_verb.c - `kedge snapshot save`, `restore` and `status`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
-#include "shim/app/verb/activity.h"
-#include "shim/app/verb/ownership.h"
+#include "shim/app/cli/activity.h"
+#include "shim/app/cli/ownership.h"
 #include "shim/app/verb/snapshot_keep.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* version_verb.c - `kedge version`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/base/exit.h"
 #include "shim/base/version.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* witness_verb.c - `kedge witness`. */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
 #include "shim/pair/witness/witness.h"
 

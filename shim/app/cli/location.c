@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/location.h"
+#include "shim/app/cli/location.h"
 
 #include "shim/app/config/config.h"
 #include "shim/app/runtime/control.h"

@@ -5,8 +5,8 @@
  * root, because it may have to read a snapshot that only root can read.  A data directory that the
  * command creates gets the owner of the nearest directory above it.  Files that existed before,
  * symbolic links and other file systems are left alone.  Other users than root are not affected. */
-#ifndef SHIM_APP_VERB_OWNERSHIP_H
-#define SHIM_APP_VERB_OWNERSHIP_H
+#ifndef SHIM_APP_CLI_OWNERSHIP_H
+#define SHIM_APP_CLI_OWNERSHIP_H
 
 #include <limits.h>
 #include <stdbool.h>

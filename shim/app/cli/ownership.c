@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/ownership.h"
+#include "shim/app/cli/ownership.h"
 
 #include "shim/base/plain.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/paste.h"
+#include "shim/app/cli/paste.h"
 
 #include <stdio.h>
 #include <string.h>

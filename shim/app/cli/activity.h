@@ -4,8 +4,8 @@
  * The line shows the bytes that the process has read and written, and the elapsed time.  Nothing is
  * printed unless stderr is a terminal.
  * Threads: the main thread calls these; a thread of its own redraws the line in between. */
-#ifndef SHIM_APP_VERB_ACTIVITY_H
-#define SHIM_APP_VERB_ACTIVITY_H
+#ifndef SHIM_APP_CLI_ACTIVITY_H
+#define SHIM_APP_CLI_ACTIVITY_H
 
 /* title: "Saving the snapshot"; it must stay valid until activity_stop(). */
 void activity_start(const char *title);

@@ -3,10 +3,10 @@
  *
  * A handler receives a validated command line and returns an exit status.  Results go to stdout in
  * the requested format.  Errors go to stderr as "kedge: cannot OPERATION OBJECT: CAUSE. REMEDY". */
-#ifndef SHIM_APP_VERB_VERB_H
-#define SHIM_APP_VERB_VERB_H
+#ifndef SHIM_APP_CLI_VERB_H
+#define SHIM_APP_CLI_VERB_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 #include "shim/output/out.h"
 
 /* --- commands that the running server answers ------------------------------------------------- */

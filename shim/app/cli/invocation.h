@@ -4,8 +4,8 @@
  * Flags appear under their declared names, whichever alias the user typed.  Values have been
  * checked against the declaration in shim/app/command.  A boolean flag that is false is absent.
  * Ownership: the strings belong to the program's arguments or to the command table. */
-#ifndef SHIM_APP_VERB_INVOCATION_H
-#define SHIM_APP_VERB_INVOCATION_H
+#ifndef SHIM_APP_CLI_INVOCATION_H
+#define SHIM_APP_CLI_INVOCATION_H
 
 #include <limits.h>
 #include <stdbool.h>

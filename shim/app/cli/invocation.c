@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/verb.h"
+#include "shim/app/cli/verb.h"
 
-#include "shim/app/verb/location.h"
+#include "shim/app/cli/location.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/output/yaml_print.h"

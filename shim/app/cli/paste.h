@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* paste.h - reads a join token from standard input.  A token is a secret, and every user of a
  * machine can see the arguments of a process. */
-#ifndef SHIM_APP_VERB_PASTE_H
-#define SHIM_APP_VERB_PASTE_H
+#ifndef SHIM_APP_CLI_PASTE_H
+#define SHIM_APP_CLI_PASTE_H
 
 #include "shim/base/bytes.h"
 

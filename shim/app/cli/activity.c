@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/activity.h"
+#include "shim/app/cli/activity.h"
 
 #include "shim/base/clock.h"
 

@@ -11,10 +11,10 @@
  * command that works on files refuses to guess.
  * The control socket is --control-socket; else $KEDGE_CONTROL_SOCKET, unless 1 applies; else the
  * one that the configuration names; else kedge.sock in the data directory. */
-#ifndef SHIM_APP_VERB_LOCATION_H
-#define SHIM_APP_VERB_LOCATION_H
+#ifndef SHIM_APP_CLI_LOCATION_H
+#define SHIM_APP_CLI_LOCATION_H
 
-#include "shim/app/verb/invocation.h"
+#include "shim/app/cli/invocation.h"
 
 #define DEFAULT_DATA_DIR "default.kedge" /* if neither --name nor --data-dir is set */
 #define SERVICE_CONFIG_FILE "/etc/kedge/kedge.yaml"
