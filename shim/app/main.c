@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* main.c - the entry point.  Under the name `etcd` the program is the server, as launchers expect.
  */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 #include "shim/app/serve/serve.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 /* invocation.h - a command line after validation, as the handler of a command receives it.
  *
  * Flags appear under their declared names, whichever alias the user typed.  Values have been
- * checked against the declaration in shim/app/command.  A boolean flag that is false is absent.
+ * checked against the declaration in shim/app/commands.  A boolean flag that is false is absent.
  * Ownership: the strings belong to the program's arguments or to the command table. */
 #ifndef SHIM_APP_CLI_INVOCATION_H
 #define SHIM_APP_CLI_INVOCATION_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* verb.h - the handlers of the commands in shim/app/command, and their shared output functions.
+/* verb.h - the handlers of the commands in shim/app/commands, and their shared output functions.
  *
  * A handler receives a validated command line and returns an exit status.  Results go to stdout in
  * the requested format.  Errors go to stderr as "kedge: cannot OPERATION OBJECT: CAUSE. REMEDY". */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* apiserver.h - runs a stock kube-apiserver on one key prefix of the hub, as a child process.
  *
- * It reads the flags of APISERVER_FLAGS (shim/app/command/table_twins.c), and --dir and --address.
+ * It reads the flags of APISERVER_FLAGS (shim/app/commands/table_twins.c), and --dir and --address.
  * The API server never outlives this process.
  * Ownership: apiserver_open() .. apiserver_close(), also if the first fails.  In between, the API
  * server can be started and stopped repeatedly.  Threads: the main thread.

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_server.c - commands that run and inspect a server, and those about the program itself. */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
-#include "shim/app/command/completion.h"
-#include "shim/app/command/help.h"
+#include "shim/app/commands/completion.h"
+#include "shim/app/commands/help.h"
 #include "shim/app/serve/serve.h"
 
 #define WHICH_CONFIGURATION                                                                        \

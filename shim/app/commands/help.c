@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/command/help.h"
+#include "shim/app/commands/help.h"
 
 #include "shim/app/cli/verb.h"
-#include "shim/app/command/parse.h"
+#include "shim/app/commands/parse.h"
 #include "shim/app/config/config.h"
 #include "shim/base/exit.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "sync/etcd/client.h"
 

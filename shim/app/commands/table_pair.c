@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_pair.c - commands for a high-availability pair and its witness. */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/cli/verb.h"
 

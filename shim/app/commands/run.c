@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* run.c - the path of every command: find it, check its words, locate its data, call its handler.
  */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/ownership.h"
-#include "shim/app/command/completion.h"
-#include "shim/app/command/help.h"
-#include "shim/app/command/parse.h"
+#include "shim/app/commands/completion.h"
+#include "shim/app/commands/help.h"
+#include "shim/app/commands/parse.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/snapshot_keep.h"
+#include "shim/app/commands/snapshot_keep.h"
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/small_file.h"

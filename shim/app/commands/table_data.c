@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_data.c - commands that back up, check, repair and migrate data. */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/cli/verb.h"
-#include "shim/app/verb/snapshot_keep.h"
+#include "shim/app/commands/snapshot_keep.h"
 #include "sync/etcd/client.h"
 
 #define INPUT_FORMS                                                                                \

@@ -4,7 +4,7 @@
 
 #include "shim/app/cli/activity.h"
 #include "shim/app/cli/ownership.h"
-#include "shim/app/verb/snapshot_keep.h"
+#include "shim/app/commands/snapshot_keep.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"

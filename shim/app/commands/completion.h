@@ -4,8 +4,8 @@
  * The script for each shell only calls `kedge __complete WORD... PREFIX`, so it stays correct
  * across upgrades.  The answer has one line per candidate: the word, a tab and a description.  If
  * there is no candidate, the script completes file names. */
-#ifndef SHIM_APP_COMMAND_COMPLETION_H
-#define SHIM_APP_COMMAND_COMPLETION_H
+#ifndef SHIM_APP_COMMANDS_COMPLETION_H
+#define SHIM_APP_COMMANDS_COMPLETION_H
 
 #include "shim/app/cli/invocation.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_twins.c - commands that work on the twins of a hub's sites, as clients of the hub. */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/fleet/fleet_commands.h"
 #include "shim/app/fleet/fleet_init.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* suggest.h - finds the command or flag that a mistyped word probably stands for. */
-#ifndef SHIM_APP_COMMAND_SUGGEST_H
-#define SHIM_APP_COMMAND_SUGGEST_H
+#ifndef SHIM_APP_COMMANDS_SUGGEST_H
+#define SHIM_APP_COMMANDS_SUGGEST_H
 
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 /* The full name of a command in `group` (NULL: in any group); NULL: none is similar. */
 const char *suggest_command(const struct command *group, const char *word);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/command/parse.h"
+#include "shim/app/commands/parse.h"
 
 #include "shim/app/cli/verb.h"
-#include "shim/app/command/suggest.h"
+#include "shim/app/commands/suggest.h"
 #include "shim/app/config/config_internal.h"
 #include "shim/base/lookalike.h"
 #include "shim/base/plain.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/command/suggest.h"
+#include "shim/app/commands/suggest.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * The clock may be wrong, so a hidden file in the directory records the order of the saves.
  * Only files that this module named are ever deleted, and only after a newer one was verified.
  * Errors: on stderr. */
-#ifndef SHIM_APP_VERB_SNAPSHOT_KEEP_H
-#define SHIM_APP_VERB_SNAPSHOT_KEEP_H
+#ifndef SHIM_APP_COMMANDS_SNAPSHOT_KEEP_H
+#define SHIM_APP_COMMANDS_SNAPSHOT_KEEP_H
 
 #include "shim/output/out.h"
 

@@ -4,10 +4,10 @@
  * A flag takes its value as "--flag value" or "--flag=value".  A boolean takes the next word only
  * if that is "true" or "false".  Flags may come before the subcommand; "--" ends them.
  * Errors: one line on stderr, with a suggestion where there is one. */
-#ifndef SHIM_APP_COMMAND_PARSE_H
-#define SHIM_APP_COMMAND_PARSE_H
+#ifndef SHIM_APP_COMMANDS_PARSE_H
+#define SHIM_APP_COMMANDS_PARSE_H
 
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 /* Finds the command and removes its name from the words.  Returns the group if the words name no
  * subcommand, and NULL if they name an unknown command, which is reported unless `is_quiet`. */

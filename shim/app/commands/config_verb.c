@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/verb/config_verb.h"
+#include "shim/app/commands/config_verb.h"
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"

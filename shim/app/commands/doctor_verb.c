@@ -2,9 +2,9 @@
 /* doctor_verb.c - `kedge doctor`. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/commands/config_verb.h"
 #include "shim/app/doctor/distribution.h"
 #include "shim/app/doctor/doctor.h"
-#include "shim/app/verb/config_verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* table_conflicts.c - commands for conflicts, pending changes and sync rules. */
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include "shim/app/cli/verb.h"
 #include "sync/limits.h"

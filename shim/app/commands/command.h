@@ -6,8 +6,8 @@
  * flag with invocation_text() or invocation_has().  ask_server() forwards it to the server; if an
  * older server would ignore the flag, the command needs a new `request`.
  * Threads: the main thread. */
-#ifndef SHIM_APP_COMMAND_COMMAND_H
-#define SHIM_APP_COMMAND_COMMAND_H
+#ifndef SHIM_APP_COMMANDS_COMMAND_H
+#define SHIM_APP_COMMANDS_COMMAND_H
 
 #include "shim/app/cli/invocation.h"
 

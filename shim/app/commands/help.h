@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* help.h - the help text, and the command table as JSON for the generators in deploy/man. */
-#ifndef SHIM_APP_COMMAND_HELP_H
-#define SHIM_APP_COMMAND_HELP_H
+#ifndef SHIM_APP_COMMANDS_HELP_H
+#define SHIM_APP_COMMANDS_HELP_H
 
-#include "shim/app/command/command.h"
+#include "shim/app/commands/command.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_verb.h - selects the configuration that `kedge config` and `kedge doctor` examine. */
-#ifndef SHIM_APP_VERB_CONFIG_VERB_H
-#define SHIM_APP_VERB_CONFIG_VERB_H
+#ifndef SHIM_APP_COMMANDS_CONFIG_VERB_H
+#define SHIM_APP_COMMANDS_CONFIG_VERB_H
 
 #include "shim/app/cli/invocation.h"
 #include "shim/app/config/config.h"
