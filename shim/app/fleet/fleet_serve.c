@@ -2,10 +2,10 @@
 #include "shim/app/fleet/fleet_serve.h"
 
 #include "shim/app/cli/verb.h"
+#include "shim/app/client/site_states.h"
 #include "shim/app/fleet/controller_thread.h"
 #include "shim/app/fleet/rollout_metrics.h"
 #include "shim/app/fleet/site_objects.h"
-#include "shim/app/fleet/site_states.h"
 #include "shim/app/twin/apiserver.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"

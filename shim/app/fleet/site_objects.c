@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/fleet/site_objects.h"
 
+#include "shim/app/client/site_states.h"
 #include "shim/app/client/stored_object.h"
-#include "shim/app/fleet/site_states.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/problem.h"
 #include "sync/etcd/keys.h"

@@ -2,8 +2,8 @@
 #include "shim/app/get/get_sites.h"
 
 #include "shim/app/cli/verb.h"
+#include "shim/app/client/site_states.h"
 #include "shim/app/fleet/site_objects.h"
-#include "shim/app/fleet/site_states.h"
 #include "shim/base/exit.h"
 #include "shim/base/grow.h"
 #include "shim/base/plain.h"

@@ -2,7 +2,7 @@
 #include "shim/app/pair/settings_load.h"
 
 #include "shim/app/config/retention.h"
-#include "shim/app/serve/token_config.h"
+#include "shim/app/config/token_config.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/limits.h"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/preflight.h"
 
+#include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/owner.h"
 #include "shim/app/serve/preflight_internal.h"
-#include "shim/app/serve/token_config.h"
 #include "shim/auth/jwt.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"

@@ -2,11 +2,11 @@
 /* start.c - the startup of `kedge serve`. */
 #include "shim/app/serve/internal.h"
 
+#include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
-#include "shim/app/serve/token_config.h"
 #include "shim/app/status/admin.h"
 #include "shim/app/status/own_troubles.h"
 #include "shim/base/container.h"

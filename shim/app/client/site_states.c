@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/fleet/site_states.h"
+#include "shim/app/client/site_states.h"
 
 #include "shim/app/client/hub_client.h"
 #include "shim/base/clock.h"

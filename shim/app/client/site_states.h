@@ -4,8 +4,8 @@
  * A hub with its own database keeps these objects in its /registry.  Hubs on an etcd do not, so the
  * objects are derived from the list of sites and the reports that those hubs share.
  * Threads: the client's. */
-#ifndef SHIM_APP_FLEET_SITE_STATES_H
-#define SHIM_APP_FLEET_SITE_STATES_H
+#ifndef SHIM_APP_CLIENT_SITE_STATES_H
+#define SHIM_APP_CLIENT_SITE_STATES_H
 
 #include "sync/etcd/client.h"
 

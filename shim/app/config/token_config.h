@@ -2,8 +2,8 @@
 /* token_config.h - interprets the options for authentication, such as --auth-token.
  *
  * Errors: described in `problem`.  Threads: the main thread. */
-#ifndef SHIM_APP_SERVE_TOKEN_CONFIG_H
-#define SHIM_APP_SERVE_TOKEN_CONFIG_H
+#ifndef SHIM_APP_CONFIG_TOKEN_CONFIG_H
+#define SHIM_APP_CONFIG_TOKEN_CONFIG_H
 
 #include "shim/app/config/config.h"
 #include "shim/rpc/rpc.h"

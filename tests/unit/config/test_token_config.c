@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/serve/token_config.h"
+#include "shim/app/config/token_config.h"
 
 #include "shim/auth/password.h"
 
