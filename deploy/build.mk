@@ -46,14 +46,14 @@ $(GEN)/build_id.h: FORCE
 $(OUT)/shim/metrics/version.o: $(GEN)/build_id.h
 
 # Text files that are embedded in the program.
-TEXTS := $(GEN)/sync/query/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/placement.inc
+TEXTS := $(GEN)/sync/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/placement.inc
 $(GEN)/sync/fleet/placement.inc: sync/fleet/placement.json
-$(GEN)/sync/query/fields.inc: sync/query/fields.txt
+$(GEN)/sync/object/fields.inc: sync/object/fields.txt
 $(GEN)/sync/kube/site.inc: sync/kube/site.json
 $(TEXTS): | have-dependencies
 	@mkdir -p $(@D)
 	@xxd -i < $< > $@
-$(OUT)/sync/query/fields.o: $(GEN)/sync/query/fields.inc
+$(OUT)/sync/object/fields.o: $(GEN)/sync/object/fields.inc
 $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
 $(OUT)/sync/fleet/placement_definition.o: $(GEN)/sync/fleet/placement.inc
 

@@ -2,7 +2,7 @@
 #include "sync/fleet/status_copy.h"
 
 #include "api/reader.h"
-#include "sync/query/fields.h"
+#include "sync/object/fields.h"
 #include "sync/query/object_health.h"
 
 #define OBSERVED "observedGeneration"

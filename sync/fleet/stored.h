@@ -9,7 +9,7 @@
 
 #include "sync/codec/object.h"
 #include "sync/fleet/workspace.h"
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 /* Field numbers of ObjectMeta. */
 enum {

@@ -3,7 +3,7 @@
 
 #include "api/reader.h"
 #include "shim/base/slice.h"
-#include "sync/query/fields.h"
+#include "sync/object/fields.h"
 
 #define MAGIC BYTES_LITERAL("k8s\0")
 #define ELEMENTS_MAX 1024 /* that are rewritten in one list, because matching them is quadratic */

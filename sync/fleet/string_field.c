@@ -2,7 +2,7 @@
 #include "sync/fleet/string_field.h"
 
 #include "api/reader.h"
-#include "sync/query/schema.h"
+#include "sync/object/schema.h"
 
 #include <stdio.h>
 #include <stdlib.h>

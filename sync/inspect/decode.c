@@ -8,8 +8,8 @@
 #include "shim/output/out.h"
 #include "sync/codec/cbor.h"
 #include "sync/limits.h"
-#include "sync/query/object_display.h"
-#include "sync/query/object_json.h"
+#include "sync/object/object_display.h"
+#include "sync/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>

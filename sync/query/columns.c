@@ -2,10 +2,10 @@
 #include "sync/query/columns.h"
 
 #include "shim/base/slice.h"
+#include "sync/object/object_json.h"
 #include "sync/query/json_path.h"
 #include "sync/query/json_print.h"
 #include "sync/query/object_health.h"
-#include "sync/query/object_json.h"
 #include "sync/query/pod_summary.h"
 
 #include <ctype.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/query/label_selector.h"
 
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 #include <errno.h>
 #include <stdlib.h>

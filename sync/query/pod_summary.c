@@ -3,7 +3,7 @@
 #include "sync/query/pod_summary.h"
 
 #include "shim/base/utf8.h"
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@ function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what
 # A module contains its subdirectories, unless the list names them.
 BEGIN {
 	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/rpc shim/metrics" \
-	      " shim/pair sync sync/causal sync/codec sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
+	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
 	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
 	      " sync/host sync/hub/etcd sync/hub sync/service shim/app", modules)
 	for (i in modules)

@@ -2,7 +2,7 @@
 #include "shim/app/fleet/status_print.h"
 
 #include "shim/base/plain.h"
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 #define COUNTS_HEADING "READY  PROGRESSING  WAITING  AWAY  MODIFIED  HELD  BLOCKED  FAILED"
 

@@ -7,10 +7,10 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/etcd/ranges.h"
+#include "sync/object/object_display.h"
+#include "sync/object/object_json.h"
 #include "sync/query/label_selector.h"
-#include "sync/query/object_display.h"
 #include "sync/query/object_health.h"
-#include "sync/query/object_json.h"
 
 #include <stdlib.h>
 #include <time.h>

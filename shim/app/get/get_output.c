@@ -4,9 +4,9 @@
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
 #include "shim/output/yaml_print.h"
+#include "sync/object/object_json.h"
 #include "sync/query/json_print.h"
 #include "sync/query/json_template.h"
-#include "sync/query/object_json.h"
 
 #include <ctype.h>
 

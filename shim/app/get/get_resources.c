@@ -5,8 +5,8 @@
 #include "shim/base/exit.h"
 #include "shim/base/slice.h"
 #include "sync/etcd/ranges.h"
-#include "sync/query/object_display.h"
-#include "sync/query/object_json.h"
+#include "sync/object/object_display.h"
+#include "sync/object/object_json.h"
 #include "sync/rules/kind.h"
 
 #include <ctype.h>

@@ -10,8 +10,8 @@
 #include "shim/base/slice.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/ranges.h"
+#include "sync/object/object_json.h"
 #include "sync/query/label_selector.h"
-#include "sync/query/object_json.h"
 
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 #include "shim/base/base64.h"
 #include "shim/base/buffer.h"
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
-#include "sync/query/object_formats.h"
+#include "sync/object/object_formats.h"
 
 #include <inttypes.h>
 #include <limits.h>

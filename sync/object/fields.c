@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/query/fields.h"
+#include "sync/object/fields.h"
 
 #include "shim/base/slice.h"
 
@@ -9,7 +9,7 @@
 #define NAME_BYTES_MAX 256
 
 static const uint8_t text[] = {
-#include "sync/query/fields.inc"
+#include "sync/object/fields.inc"
 };
 
 /* --- messages --------------------------------------------------------------------------------- */

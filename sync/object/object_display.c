@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/query/object_display.h"
+#include "sync/object/object_display.h"
 
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 static bool move_member(json_t *from, const char *name, json_t *to, const char *new_name)
 {

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* object_proto.c - the protobuf of a built-in kind as JSON, by the rules of its Go types. */
-#include "sync/query/object_formats.h"
+#include "sync/object/object_formats.h"
 
 #include "api/reader.h"
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
-#include "sync/query/schema.h"
+#include "sync/object/schema.h"
 
 #include <stdio.h>
 #include <time.h>

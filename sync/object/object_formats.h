@@ -2,10 +2,10 @@
 /* object_formats.h - the decoders behind object_json.h.  Internal to sync/query.
  *
  * A function that returns JSON returns NULL for malformed input, and the caller owns the result. */
-#ifndef SYNC_QUERY_OBJECT_FORMATS_H
-#define SYNC_QUERY_OBJECT_FORMATS_H
+#ifndef SYNC_OBJECT_OBJECT_FORMATS_H
+#define SYNC_OBJECT_OBJECT_FORMATS_H
 
-#include "sync/query/object_json.h"
+#include "sync/object/object_json.h"
 
 /* The state of one call of object_json_decode() or object_json_decode_part(). */
 struct object_decoder {

@@ -2,8 +2,8 @@
 /* fields.h - names and types of the protobuf fields of Kubernetes' own kinds, from fields.txt.
  *
  * Ownership: all of it is static. */
-#ifndef SYNC_QUERY_FIELDS_H
-#define SYNC_QUERY_FIELDS_H
+#ifndef SYNC_OBJECT_FIELDS_H
+#define SYNC_OBJECT_FIELDS_H
 
 #include "shim/base/bytes.h"
 

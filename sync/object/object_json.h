@@ -4,8 +4,8 @@
  * The value may be protobuf, JSON or CBOR.  The result has the API version in which the object is
  * stored, and no defaults are applied.  Fields that kubectl shows as null are absent.
  * Ownership: the caller releases a decoded object with json_decref().  Pure; any thread. */
-#ifndef SYNC_QUERY_OBJECT_JSON_H
-#define SYNC_QUERY_OBJECT_JSON_H
+#ifndef SYNC_OBJECT_OBJECT_JSON_H
+#define SYNC_OBJECT_OBJECT_JSON_H
 
 #include "shim/base/bytes.h"
 

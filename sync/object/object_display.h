@@ -3,8 +3,8 @@
  *
  * Both functions modify the object.  They return false if there is no memory; the object must not
  * be shown then. */
-#ifndef SYNC_QUERY_OBJECT_DISPLAY_H
-#define SYNC_QUERY_OBJECT_DISPLAY_H
+#ifndef SYNC_OBJECT_OBJECT_DISPLAY_H
+#define SYNC_OBJECT_OBJECT_DISPLAY_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema.h - the protobuf messages of the built-in kinds, indexed for fast decoding.
  *
- * The index is built from sync/query/fields.txt on first use.
+ * The index is built from sync/object/fields.txt on first use.
  * Ownership: the index is immutable and lives as long as the process.  Threads: any. */
-#ifndef SYNC_QUERY_SCHEMA_H
-#define SYNC_QUERY_SCHEMA_H
+#ifndef SYNC_OBJECT_SCHEMA_H
+#define SYNC_OBJECT_SCHEMA_H
 
-#include "sync/query/fields.h"
+#include "sync/object/fields.h"
 
 /* What a message looks like in JSON. */
 enum schema_form {

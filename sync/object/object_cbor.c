@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* object_cbor.c - CBOR as kube-apiserver writes it: strings are byte strings, binary data has the
  * tag for base64, and floats have their shortest exact form. */
-#include "sync/query/object_formats.h"
+#include "sync/object/object_formats.h"
 
 #include "sync/codec/cbor.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/query/schema.h"
+#include "sync/object/schema.h"
 
 #include "shim/base/slice.h"
 
@@ -97,7 +97,7 @@ bool schema_load(void)
 const struct schema_message *schema_of_kind(struct bytes api_version, struct bytes kind)
 {
 	const struct schema_message *message = find(fields_of_kind(api_version, kind));
-	uint8_t marked[128] = "~"; /* See sync/query/fields.py. */
+	uint8_t marked[128] = "~"; /* See sync/object/fields.py. */
 
 	/* This is the only group whose package is not named after its first label. */
 	if (slice_is(api_version, "internal.apiserver.k8s.io/v1alpha1"))
