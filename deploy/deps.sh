@@ -29,7 +29,7 @@ found_by_probe() {
 	esac
 }
 
-# found_by_dpkg PACKAGE PROBE. Any Go will do, because tests/go.sh fetches a newer one when it needs to.
+# found_by_dpkg PACKAGE PROBE. Any Go will do, because tests/lib/go.sh fetches a newer one when it needs to.
 found_by_dpkg() {
 	[[ $installed == *" installed $1 "* ]] || { [ "$1" = golang-go ] && has go; }
 }

@@ -4,7 +4,7 @@
 # Each part has a knob, an environment variable; the defaults take some hours on two cores.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 
 part differential tests/differential/run.sh --requests "${DIFFERENTIAL_REQUESTS:-5000000}" --seed "${SEED:-1}"
 part etcdctl tests/etcdctl/run.sh

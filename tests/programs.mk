@@ -6,7 +6,7 @@ test_files = $(sort $(shell find tests -name '*.$(1)' -not -path 'tests/tidy/*')
 ALL_C = $(call product,c) $(call test_files,c) deploy/static.c
 ALL_H = $(call product,h) $(call test_files,h)
 
-HARNESS := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/harness/*.c))
+HARNESS := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/lib/*.c))
 UNIT := $(patsubst %.c,$(OUT)/%,$(wildcard tests/unit/test_*.c tests/unit/*/test_*.c))
 INTEROP := $(OUT)/tests/interop_server
 HUB_TESTS := $(OUT)/tests/hub/chain $(OUT)/tests/hub/mirrors $(OUT)/tests/hub/writers

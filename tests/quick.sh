@@ -4,7 +4,7 @@
 # BASE (default: where this branch left its upstream branch, or else HEAD).
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 part_seconds=900
 part_jobs=${TEST_JOBS:-$(nproc)}
 base=${BASE:-$(git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)}

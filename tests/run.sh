@@ -3,7 +3,7 @@
 # run.sh : the tests of `make test`, TEST_JOBS parts at a time (default: one for each core), and one closing line.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 part_seconds=900 # the longest takes about five minutes on two cores
 part_jobs=${TEST_JOBS:-$(nproc)}
 

@@ -6,7 +6,7 @@
 #   KUBE_TOO=1  also a short control plane (six minutes more, and the Kubernetes programs)
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 case ${1:-} in
 thread | address,undefined) ;;
 *)

@@ -4,7 +4,7 @@
 set -u
 shopt -s extglob
 cd "$(dirname "$0")/.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 part_seconds=900
 out=build/thread
 reports=$PWD/$logs/thread-reports

@@ -5,8 +5,8 @@
 # Prints NAME=PATH lines on stdout, and KINE_SKIPPED=reason where kine cannot be built; exit 77 = skipped.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 
 kine_version=v0.16.4
 

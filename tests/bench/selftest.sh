@@ -3,8 +3,8 @@
 # selftest.sh : the bench's own client does its work, and notices wrong answers.  No figures are judged.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib.sh
-. tests/lib.sh
+# shellcheck source=tests/lib/lib.sh
+. tests/lib/lib.sh
 out=build/release/tests/bench
 work=$(mktemp -d)
 passed=0 failed=0

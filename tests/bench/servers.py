@@ -11,7 +11,7 @@ import sys
 import time
 import urllib.request
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from ports import free_port  # noqa: E402
 
 QUOTA_BYTES = 16 << 30  # the same for all: no row may end at a quota

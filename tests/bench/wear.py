@@ -24,7 +24,7 @@ import sys
 import tempfile
 import time
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from ports import free_port  # noqa: E402
 
 FIRST_S = 3600  # of the cluster's time, before it is measured: files have grown to their sizes

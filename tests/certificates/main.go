@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 const patience = 30 * time.Second

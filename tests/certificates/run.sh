@@ -5,8 +5,8 @@
 # Ends with "N passed, N failed"; 77: the programs cannot be built here.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$(realpath "${1:-$here/../../build/kedge}")
 etcd=$("$here/../kube/build-etcd.sh" | tail -n 1)/etcd || exit $?
 work=$(mktemp -d)

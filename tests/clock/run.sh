@@ -9,8 +9,8 @@
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 
 kedge=$(realpath "${KEDGE:-$root/build/kedge}")
 work=$(mktemp -d)

@@ -17,7 +17,7 @@ import tempfile
 import time
 import urllib.request
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from ports import free_port  # noqa: E402
 
 KEDGE = os.path.realpath(sys.argv[1] if len(sys.argv) > 1 else "build/kedge")

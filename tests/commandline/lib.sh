@@ -4,8 +4,8 @@
 # lib.sh : what the tests of the command line share: counting, a server to start and stop, calls by hand.
 # Sourced with the program as $1; leaves $kedge, $work, $port and $url.
 
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 kedge=$(realpath "${1:-build/kedge}")
 work=$(mktemp -d)
 passed=0 failed=0

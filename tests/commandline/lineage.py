@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from machines import EVENT, KEDGE, Failed, Hub, Skipped, encode, happens, old_program, require  # noqa: E402
 from machines import run_all, soon  # noqa: E402
 

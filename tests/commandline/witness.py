@@ -21,7 +21,7 @@ import time
 import urllib.error
 import urllib.request
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../harness"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from ports import free_port  # noqa: E402
 
 KEDGE = os.path.abspath(sys.argv[1])

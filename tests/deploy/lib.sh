@@ -3,7 +3,7 @@
 #
 # lib.sh : counting and containers for the tests of this folder.  Sourced.
 
-. tests/lib.sh
+. tests/lib/lib.sh
 passed=0 failed=0 skipped=0
 VERSION=$(sed -n 's/^.define KEDGE_VERSION "\(.*\)"/\1/p' shim/base/version.h)
 HOST_SUITE=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)

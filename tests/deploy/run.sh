@@ -5,7 +5,7 @@
 # or a container engine; what cannot run here says so and counts as skipped.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 
 wanted=${*:-upgrade package unedited dist image image_etcd kubeadm arm64 bundle page}
 for name in $wanted; do

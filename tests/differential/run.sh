@@ -6,10 +6,10 @@
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
-# shellcheck source=tests/counted.sh
-. "$root/tests/counted.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
+# shellcheck source=tests/lib/counted.sh
+. "$root/tests/lib/counted.sh"
 
 usage() {
 	cat <<USAGE

@@ -6,7 +6,7 @@
 #ifndef TESTS_DISK_BOOK_H
 #define TESTS_DISK_BOOK_H
 
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #define BOOK_KEYS 40
 #define BOOK_REVISIONS_MAX 4096

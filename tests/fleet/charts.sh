@@ -15,8 +15,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # The API servers connect to the cluster IPs of webhooks and APIServices, so the test has a network of its own.
 # The builds need the real network, and come first.
 if [ "${1:-}" != --in-namespace ]; then
-	# shellcheck source=tests/lib.sh
-	. "$root/tests/lib.sh"
+	# shellcheck source=tests/lib/lib.sh
+	. "$root/tests/lib/lib.sh"
 	need_tool ip iproute2
 	python3 -c 'import yaml' 2>/dev/null || skip "PyYAML is not installed; try: apt-get install python3-yaml"
 	unshare -rn true 2>/dev/null || skip "cannot create a network namespace"

@@ -9,8 +9,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 [ -x "${KEDGE:-$root/build/kedge}" ] || { echo "cannot find ${KEDGE:-build/kedge}; run 'make' first" >&2 && exit 1; }
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
-# shellcheck source=tests/story.sh
-. "$root/tests/story.sh" # replaces `check` with one that prints its sentence
+# shellcheck source=tests/lib/story.sh
+. "$root/tests/lib/story.sh" # replaces `check` with one that prints its sentence
 
 patience=300 # seconds, for a slow machine
 

@@ -7,8 +7,8 @@
 # HUB=sqlite (the default) or HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 need_tool jq jq
 need_tool curl curl
 kedge=${KEDGE:-$root/build/kedge}

@@ -7,8 +7,8 @@
 # With HUB=etcd, the hub keeps its twins in an etcd. tests/partition/sites.sh has `wire NAME cut|up` and `at_site`,
 # and tests/twin/checks.sh has `check`, `eventually`, `prints`, `ends_with` and `finish`.
 
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 need_tool jq jq
 kedge=${KEDGE:-$root/build/kedge}
 if [ -z "${KUBE_BIN:-}" ]; then

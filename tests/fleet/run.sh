@@ -7,7 +7,7 @@
 # Ends with "N passed, N failed[, N skipped]".
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 
 part fleet_delivery tests/fleet/delivery.sh ${SHORT:+--short}
 part fleet_gates env HUB=sqlite tests/fleet/gates.sh

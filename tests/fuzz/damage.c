@@ -4,7 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/limits.h"
 #include "shim/store/vfs/pages.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <sqlite3.h>
 #include <stdio.h>

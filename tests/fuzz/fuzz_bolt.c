@@ -6,7 +6,7 @@
 #include "shim/app/migrate/source.h"
 #include "shim/app/migrate/tally.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/harness/bolt_file.h"
+#include "tests/lib/bolt_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

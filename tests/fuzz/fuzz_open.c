@@ -8,7 +8,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/snapshot/check.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 # linked in front of the rest; the target runs on its kept corpus and then for N seconds (60), and must find it.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/lib.sh
+. tests/lib/lib.sh
 seconds=60
 [ "${1:-}" = --seconds ] && seconds=$2 && shift 2
 
@@ -63,7 +63,7 @@ plant() {
 	fi
 	# The hub's target includes the hub, to see into it.
 	[ "$name" != hub ] || source=tests/fuzz/fuzz_hub.c main=
-	mapfile -t parts < <(find $out/tests/fuzz $out/tests/harness -name '*.o' ! -name 'fuzz_*')
+	mapfile -t parts < <(find $out/tests/fuzz $out/tests/lib -name '*.o' ! -name 'fuzz_*')
 	if ! "${compile[0]}" -iquote "$scratch" "${compile[@]:1}" -w -iquote "$(dirname "$file")" -c "$source" -o "$scratch/planted.o" ||
 		! "${compile[@]}" -fsanitize=fuzzer -o "$scratch/fuzz" ${main:+"$main"} "$scratch/planted.o" \
 			"${parts[@]}" $out/libkedge.a "${libraries[@]}"; then

@@ -14,7 +14,7 @@
 # pages share an allocation), and name its folder in LD_LIBRARY_PATH.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/lib.sh
+. tests/lib/lib.sh
 out=build/fuzz
 work=build/fuzz-work
 crashes=build/fuzz-crashes

@@ -10,9 +10,9 @@
 
 #include "api/proto/rpc.pb-c.h"
 #include "shim/rpc/rpc.h"
-#include "tests/harness/h2_peer.h"
-#include "tests/harness/model.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/h2_peer.h"
+#include "tests/lib/model.h"
+#include "tests/lib/store_rig.h"
 
 #define SERVER_RIG_WAIT_MS 20000
 

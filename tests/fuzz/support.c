@@ -2,7 +2,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/log.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <fcntl.h>
 #include <stdio.h>

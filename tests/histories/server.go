@@ -17,7 +17,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 const startTimeout = 60 * time.Second

@@ -5,8 +5,8 @@
 # another CA. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 # shellcheck source=tests/hub/members.sh
 . "$here/members.sh"
 # shellcheck source=tests/hub/sites.sh

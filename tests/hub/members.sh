@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# Three members of one etcd, each a process that can be killed and started again. Sourced, after tests/lib.sh, by
+# Three members of one etcd, each a process that can be killed and started again. Sourced, after tests/lib/lib.sh, by
 # who has set `work` and `etcd_bin`.
 # shellcheck disable=SC2154 # bare, work, etcd_bin: from there
 

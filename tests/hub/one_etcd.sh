@@ -2,8 +2,8 @@
 # shellcheck shell=bash
 #
 # For cleanup.sh and restored.sh: an etcd of one member, hubs, sites, and checks that are counted. Source it after
-# tests/lib.sh. It sets `work`, and ends all processes when the script ends.
-# shellcheck disable=SC2154 # bare, here: from tests/lib.sh and the script
+# tests/lib/lib.sh. It sets `work`, and ends all processes when the script ends.
+# shellcheck disable=SC2154 # bare, here: from tests/lib/lib.sh and the script
 
 kedge=${BUILD:-$here/../../build/release}/kedge
 etcd_bin=$("$here/../kube/build-etcd.sh" | tail -n 1)

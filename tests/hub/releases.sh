@@ -6,8 +6,8 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 # shellcheck source=tests/hub/single.sh
 . "$here/single.sh"
 

@@ -6,8 +6,8 @@
 # Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 etcdutl=$("$here/../kube/build-etcdutl.sh" | tail -n 1)
 [ -n "$etcdutl" ] || exit "$SKIPPED"
 # shellcheck source=tests/hub/one_etcd.sh

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# Named hubs, sites and single-member etcd servers on loopback. Source it after tests/lib.sh. A server keeps its ports
+# Named hubs, sites and single-member etcd servers on loopback. Source it after tests/lib/lib.sh. A server keeps its ports
 # when it is started again. `cloud` and `site` use the caller's variables `name` and `cloud_port`.
 # shellcheck disable=SC2154 # bare, here, name, cloud_port: set by the caller
 

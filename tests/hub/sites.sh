@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# Two hubs over the etcd of members.sh, and sites that know both. Sourced after tests/lib.sh and members.sh; sets `work`
+# Two hubs over the etcd of members.sh, and sites that know both. Sourced after tests/lib/lib.sh and members.sh; sets `work`
 # and `etcd_bin`, and ends what runs when the script does.
 # shellcheck disable=SC2154 # bare, here: from there
 

@@ -6,8 +6,8 @@
 # exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 # shellcheck source=tests/hub/members.sh
 . "$here/members.sh"
 build=${BUILD:-$here/../../build/release}

@@ -7,8 +7,8 @@ set -u
 root=$(realpath "$(dirname "$0")/../..")
 # shellcheck source=tests/commandline/lib.sh
 . "$root/tests/commandline/lib.sh"
-# shellcheck source=tests/counted.sh
-. "$root/tests/counted.sh"
+# shellcheck source=tests/lib/counted.sh
+. "$root/tests/lib/counted.sh"
 need_tool openssl openssl
 need_tool jq jq
 reference_etcd

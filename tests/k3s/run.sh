@@ -7,8 +7,8 @@
 # Ends with "N passed, N failed".
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 
 need_tool ip iproute2
 unshare --net --mount --pid --fork true 2>/dev/null || skip "this test needs root, to create namespaces"

@@ -4,8 +4,8 @@
 # build.sh : builds kind from its Go module, once, into the cache, and prints where it is; exit 77 = skipped.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 
 version=$(sed -n 's/^require sigs.k8s.io\/kind //p' "$here/modules/go.mod")
 bin=$(cache_root)/kind-$version

@@ -6,7 +6,7 @@
 # kind's nodes are privileged: they ask for every capability. An engine in a virtual machine may lack one itself,
 # CAP_SYS_RESOURCE, and refuses. Then a runtime is added to its configuration which leaves this one away
 # (runc-without), by a reload that no container notices, and `docker run` uses it for kind alone.
-# engine_restore takes it out again. Sourced, after tests/lib.sh.
+# engine_restore takes it out again. Sourced, after tests/lib/lib.sh.
 
 ENGINE_CONFIG=/etc/docker/daemon.json
 ENGINE_PID=/var/run/docker.pid

@@ -6,8 +6,8 @@
 # check behind each sentence: `make demo-kind` and `make test-kind`.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 # shellcheck source=tests/kind/engine.sh
 . "$root/tests/kind/engine.sh"
 
@@ -113,8 +113,8 @@ kube=$(cd "$root" && tests/kube/build.sh | sed -n 's/^KUBE_BIN=//p')
 kind=$("$root/tests/kind/build.sh") || exit $?
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-kind.XXXXXX")
 printf '%s\n%s\n' "$work" "$had_kind_network" >"$left"
-# shellcheck source=tests/story.sh
-. "$root/tests/story.sh"
+# shellcheck source=tests/lib/story.sh
+. "$root/tests/lib/story.sh"
 arch=$(dpkg --print-architecture)
 if [ -z "$bundle" ]; then
 	say "building the static kedge"

@@ -5,8 +5,8 @@
 # The last line on stdout is the program; exit 77 = skipped.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 
 version=v3.7.3
 program=$(cache_root)/etcdutl-$version/etcdutl

@@ -6,8 +6,8 @@
 # directory that holds `etcd`; exit 77 = skipped.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 
 version=${1:?usage: build-old-etcd.sh VERSION}
 [ -d "$here/modules/etcd-$version" ] || die "there is no directory $here/modules/etcd-$version"

@@ -4,8 +4,8 @@
 # get.sh [KEDGE] : compares `kedge get` with Kubernetes' fixtures and with kubectl; see get.py.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$(realpath "${1:-$here/../../build/kedge}")
 : "${KUBE_BIN:=$("$here/build.sh" | sed -n 's/^KUBE_BIN=//p')}"
 [ -x "$KUBE_BIN/kube-apiserver" ] || skip "there is no kube-apiserver"

@@ -6,8 +6,8 @@
 # stands in its module, with the prefixes under which it stores what has another name.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$here/../../build/kedge
 [ "${1:-}" != --kedge ] || kedge=$2
 need_tool jq jq

@@ -6,8 +6,8 @@
 # file that remembers what was seen, the apiserver goes on with objects that are gone.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$(realpath "${1:-$here/../../build/kedge}")
 : "${KUBE_BIN:=$("$here/build.sh" | sed -n 's/^KUBE_BIN=//p')}"
 [ -x "$KUBE_BIN/kube-apiserver" ] || skip "there is no kube-apiserver"

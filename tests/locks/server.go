@@ -16,7 +16,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 // server is one that this program starts, and a connection to it.

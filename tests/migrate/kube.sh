@@ -6,8 +6,8 @@
 # Prints how long the apiserver was away each time. Minutes; tests/kube/build.sh builds what it runs.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$(realpath "${1:-$here/../../build/kedge}")
 paths=$("$here/../kube/build.sh") || exit $?
 while IFS='=' read -r name value; do

@@ -6,8 +6,8 @@
 # Ends with "N passed, N failed[, N skipped]"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../lib/lib.sh"
 kedge=$(realpath "${1:-$here/../../build/kedge}")
 etcd_bin=$("$here/../kube/build-etcd.sh" | tail -n 1) || exit $?
 [ -n "$etcd_bin" ] || exit "$SKIPPED"

@@ -8,7 +8,7 @@
 # minutes, 5 GB); --show prints a counterexample step by step.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/lib.sh
+. tests/lib/lib.sh
 
 rows() {
 	cat <<'ROWS'

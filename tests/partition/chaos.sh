@@ -6,8 +6,8 @@
 # Without Kubernetes: chaosload writes as apiservers do, and keeps the ledger.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 
 scenarios=(cuts kills away restored rejoined snapshot clone clock twenty strangers shared parts boxes)
 

@@ -7,8 +7,8 @@
 # Sourced with the name of the test; gives root, kedge, ETCD_BIN, work and all of sites.sh.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 kedge=${KEDGE:-$root/build/kedge}
 need_tool jq jq
 need_tool python3 python3

@@ -5,10 +5,10 @@
 # judges nothing.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
-# shellcheck source=tests/counted.sh
-. "$root/tests/counted.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
+# shellcheck source=tests/lib/counted.sh
+. "$root/tests/lib/counted.sh"
 kedge=${KEDGE:-$root/build/kedge} keys=${KEYS:-100000}
 need_tool python3 python3
 ETCD_BIN=$("$root/tests/kube/build-etcd.sh" | tail -n 1) || exit $?

@@ -5,10 +5,10 @@
 # (tests/bench/fleet.c). Prints lines of NAME VALUE UNIT; judges nothing.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
-# shellcheck source=tests/counted.sh
-. "$root/tests/counted.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
+# shellcheck source=tests/lib/counted.sh
+. "$root/tests/lib/counted.sh"
 kedge=${KEDGE:-$root/build/kedge} sites=${SITES:-1000} seconds=${SECONDS_IDLE:-20}
 need_tool jq jq
 # That many sites that sync each write to one disk would measure the disk.

@@ -5,7 +5,7 @@
 # HUB=etcd: with a hub over an etcd (sites.sh).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. tests/parts.sh
+. tests/lib/parts.sh
 
 if [ "${1:-}" = --short ]; then
 	part twin tests/partition/twin.sh

@@ -12,7 +12,7 @@
 # With HUB=etcd the hub keeps its twins in an etcd below $work/etcd, where the cloud's apiservers read them. So whoever
 # reads or writes keys asks keys_endpoint() where; a test of what such a hub does not have begins with needs_own_database().
 #
-# Sourced, after tests/lib.sh. $kedge is the program.
+# Sourced, after tests/lib/lib.sh. $kedge is the program.
 
 # kedge_start DIR FLAGS...: serves from DIR/data; DIR/serve.env remembers how.
 kedge_start() {

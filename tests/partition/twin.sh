@@ -5,8 +5,8 @@
 # check behind each sentence. `make demo` runs it in small; `make test-partition` with 300 pods and a longer cut.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 
 usage() {
 	cat <<'TEXT'
@@ -49,8 +49,8 @@ ETCD_BIN=$("$root/tests/kube/build-etcd.sh" | tail -n 1) || exit $?
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-twin.XXXXXX")
 # shellcheck source=tests/partition/sites.sh
 . "$root/tests/partition/sites.sh"
-# shellcheck source=tests/story.sh
-. "$root/tests/story.sh"
+# shellcheck source=tests/lib/story.sh
+. "$root/tests/lib/story.sh"
 # shellcheck source=tests/partition/kills.sh
 . "$root/tests/partition/kills.sh"
 

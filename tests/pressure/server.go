@@ -22,7 +22,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 // server is one program under pressure: kedge, or etcd as the measure of what is sane.

@@ -7,8 +7,8 @@
 # static analyzer for the newer .c files of the product; CI sets it. Each linter must first report a seeded fault.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib.sh
-. tests/lib.sh
+# shellcheck source=tests/lib/lib.sh
+. tests/lib/lib.sh
 seeded=tests/tidy/seeded/lint
 passed=0 failed=0 base=''
 if [ "${1:-}" = --changed-since ]; then

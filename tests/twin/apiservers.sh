@@ -6,8 +6,8 @@
 # Ends with "N passed, N failed"; exit 77 = Kubernetes cannot be built here.
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 need_tool jq jq
 kedge=${KEDGE:-$root/build/kedge}
 if [ -z "${KUBE_BIN:-}" ]; then

@@ -13,8 +13,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # An API server does not proxy to loopback addresses, so the test has a network of its own.
 address=192.0.2.7
 if [ -z "${HAS_OWN_NETWORK:-}" ]; then
-	# shellcheck source=tests/lib.sh
-	. "$root/tests/lib.sh"
+	# shellcheck source=tests/lib/lib.sh
+	. "$root/tests/lib/lib.sh"
 	need_tool ip iproute2
 	unshare -rn true || skip "cannot create a network namespace"
 	if [ -z "${KUBE_BIN:-}" ]; then

@@ -6,8 +6,8 @@
 # place of kube-apiserver. apiservers.sh uses the real one. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=tests/lib.sh
-. "$root/tests/lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$root/tests/lib/lib.sh"
 need_tool jq jq
 need_tool curl curl
 kedge=$(realpath "${1:-$root/build/kedge}")

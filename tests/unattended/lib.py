@@ -10,7 +10,7 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/harness"))
+sys.path.append(str(ROOT / "tests/lib"))
 from machines import HTTP, Hub, Member, encode, happens, require, soon  # noqa: E402
 
 PREFIX = "/registry/configmaps/shop/"

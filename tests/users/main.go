@@ -23,7 +23,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 const patience = 5 * time.Minute // then something hangs

@@ -5,8 +5,8 @@
 # directory. It also holds the definition of Kustomization. lock.sh changes the versions. Exit status 77 means "skipped".
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../../lib/lib.sh"
 
 flux=github.com/fluxcd/kustomize-controller
 

@@ -9,8 +9,8 @@
 # because the cache key contains the selected version, which is v0.0.0 for the staging modules of Kubernetes.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../../lib/lib.sh"
 
 [ $# = 2 ] || die "usage: lock.sh HELM_VERSION FLUX_VERSION, for example: lock.sh v4.3.2 v1.9.6"
 kube=$here/../../kube/modules/kube-v1.37.2

@@ -6,8 +6,8 @@
 # NAME.dir names the folder it must run in. Exit 77 = skipped.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../../lib/lib.sh"
 
 version=v1.37.2
 # Keyed by what decides how they are compiled.

@@ -7,8 +7,8 @@
 # twice, not on kedge. ../README.md says more.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib.sh
-. "$here/../../lib.sh"
+# shellcheck source=tests/lib/lib.sh
+. "$here/../../lib/lib.sh"
 
 usage() {
 	cat <<'TEXT'

@@ -17,7 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"kedge/tests/harness/ports"
+	"kedge/tests/lib/ports"
 )
 
 const patience = 60 * time.Second // of a busy machine

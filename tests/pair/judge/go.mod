@@ -24,6 +24,6 @@ require (
 	google.golang.org/protobuf v1.36.11 // indirect
 )
 
-require kedge/tests/harness/ports v0.0.0
+require kedge/tests/lib/ports v0.0.0
 
-replace kedge/tests/harness/ports => ../../harness/ports
+replace kedge/tests/lib/ports => ../../lib/ports

@@ -9,7 +9,7 @@
 
 #include "api/check.h"
 #include "shim/base/limits.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdlib.h>
 

@@ -13,7 +13,7 @@
 #include "api/reader.h"
 #include "shim/base/limits.h"
 #include "shim/rpc/wire.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdlib.h>
 

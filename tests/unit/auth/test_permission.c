@@ -9,7 +9,7 @@
 
 #include "shim/auth/permission.h"
 #include "shim/base/limits.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #define ROUNDS 2000
 #define QUESTIONS 60

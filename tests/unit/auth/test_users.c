@@ -9,7 +9,7 @@
 
 #include "shim/auth/users.h"
 #include "shim/base/limits.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #define SEEDS 40
 #define STEPS 400

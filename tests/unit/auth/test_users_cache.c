@@ -9,7 +9,7 @@
 
 #include "shim/auth/users_cache.h"
 #include "shim/base/limits.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

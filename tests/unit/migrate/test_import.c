@@ -2,8 +2,8 @@
 /* Imports from files: what an etcd's database and a kine's file become, and how damage is told. */
 #include "shim/app/migrate/import.h"
 #include "shim/store/files/trailer.h"
-#include "tests/harness/bolt_file.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/bolt_file.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

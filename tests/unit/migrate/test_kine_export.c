@@ -2,7 +2,7 @@
 /* A data folder as the file of a kine: what its rows say, and what comes back from it. */
 #include "shim/app/migrate/import.h"
 #include "shim/app/migrate/kine_export.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <pthread.h>
 #include <setjmp.h>

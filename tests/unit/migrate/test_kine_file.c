@@ -2,7 +2,7 @@
 /* The file of a kine in the states in which people have it: with and without its WAL, open in
  * another process, copied in pieces.  What is missing is told, and nothing is written to it. */
 #include "shim/app/migrate/source.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/cert_dir.h"
 
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <sched.h>
 #include <setjmp.h>

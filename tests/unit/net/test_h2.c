@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "shim/base/limits.h"
-#include "tests/harness/h2_echo.h"
+#include "tests/lib/h2_echo.h"
 
 #include <stdio.h>
 #include <stdlib.h>

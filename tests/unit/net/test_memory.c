@@ -9,7 +9,7 @@
 #include <malloc.h>
 
 #include "shim/base/limits.h"
-#include "tests/harness/h2_echo.h"
+#include "tests/lib/h2_echo.h"
 
 #define ROOM (32 * (size_t)MIB)
 #define BIG (2 * (size_t)MIB)

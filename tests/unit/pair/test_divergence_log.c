@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_divergence_log.c - the changes that a member sends after a split brain. */
 #include "shim/pair/divergence/divergence_log.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

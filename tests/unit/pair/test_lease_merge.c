@@ -2,7 +2,7 @@
 /* test_lease_merge.c - leases in the merge after a split brain, between two real stores. */
 #include "shim/pair/divergence/lease_merge.h"
 #include "sync/ledger/divergence_write.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

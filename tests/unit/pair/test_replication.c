@@ -3,7 +3,7 @@
  * member. */
 #include "shim/pair/replication/replication_internal.h"
 #include "shim/store/internal.h"
-#include "tests/harness/twin_rig.h"
+#include "tests/lib/twin_rig.h"
 
 #include <limits.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /* test_transport.c - two members connect, exchange messages, and detect a lost peer. */
 #include "shim/pair/transport/transport.h"
 
-#include "tests/harness/pair_rig.h"
+#include "tests/lib/pair_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

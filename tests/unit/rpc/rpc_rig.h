@@ -15,8 +15,8 @@
 #include "api/proto/rpc.pb-c.h"
 #include "shim/base/limits.h"
 #include "shim/rpc/rpc.h"
-#include "tests/harness/h2_peer.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/h2_peer.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -10,7 +10,7 @@
 #include "api/proto/rpc.pb-c.h"
 #include "shim/base/limits.h"
 #include "shim/rpc/encode.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <stdlib.h>
 

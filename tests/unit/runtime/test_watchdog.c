@@ -4,7 +4,7 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <poll.h>
 #include <setjmp.h>

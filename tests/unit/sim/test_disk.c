@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_disk.c - the simulated disk keeps what was synced, loses what was not, and the store on it
  * keeps what it acknowledged. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 #include "tests/sim/disk.h"
 
 #include <setjmp.h>

@@ -9,7 +9,7 @@
 #include "shim/store/files/trailer.h"
 #include "shim/store/read/etcd_row.h"
 #include "shim/store/sync.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <openssl/sha.h>
 #include <setjmp.h>

@@ -5,7 +5,7 @@
 #include "shim/store/internal.h"
 #include "shim/store/vfs/page_sum.h"
 #include "shim/store/vfs/seal.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <sqlite3.h>
 

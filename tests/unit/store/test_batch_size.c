@@ -3,7 +3,7 @@
 #include "shim/store/write/batch_size.h"
 
 #include "shim/store/write/writer.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_cache_sizes.c - an open store has the caches that its configuration calls for. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include "shim/store/cache_sizes.h"
 #include "shim/store/write/writer.h"

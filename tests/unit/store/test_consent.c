@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_consent.c - others who must agree to each group: every answer, on either side of COMMIT. */
 #include "shim/store/replica.h"
-#include "tests/harness/shadow.h"
+#include "tests/lib/shadow.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
  * and that nothing else notices. */
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

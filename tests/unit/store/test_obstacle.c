@@ -5,7 +5,7 @@
  * not be shared. */
 #include "shim/store/internal.h"
 #include "shim/store/write/writer.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <signal.h>

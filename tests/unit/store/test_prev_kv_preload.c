@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_prev_kv_preload.c - previous values enter the cache while the writer syncs. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include "shim/store/write/prev_kv_preload.h"
 

@@ -4,7 +4,7 @@
 #include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
 #include "shim/store/vfs/pages.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

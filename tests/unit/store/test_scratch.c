@@ -2,7 +2,7 @@
 /* test_scratch.c - scratch stores, whose connections are suspended and reopen themselves. */
 #include "shim/store/internal.h"
 #include "shim/store/scratch.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <dirent.h>
 #include <setjmp.h>

@@ -6,7 +6,7 @@
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"
 #include "shim/store/write/writer.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

@@ -4,7 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/store/sync.h"
 #include "shim/store/write/batch.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_store_history.c - what a watcher is told: live batches and the history must agree. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

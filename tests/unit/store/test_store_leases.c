@@ -2,7 +2,7 @@
 /* test_store_leases.c - when a lease is said to begin and to end, and what has happened by then. */
 #include "shim/store/internal.h"
 #include "shim/store/write/writer.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <semaphore.h>
 #include <setjmp.h>

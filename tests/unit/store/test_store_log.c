@@ -5,7 +5,7 @@
 #include "shim/store/sync.h"
 #include "shim/store/vfs/pages.h"
 #include "shim/store/write/compact.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 #include "tests/unit/store/fixture.h"
 
 static int setup(void **state)

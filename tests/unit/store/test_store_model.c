@@ -3,8 +3,8 @@
  * answer, every range, the whole history and the leases must be the same, over restarts,
  * compactions and expiries. */
 #include "shim/base/limits.h"
-#include "tests/harness/model.h"
-#include "tests/harness/shadow.h"
+#include "tests/lib/model.h"
+#include "tests/lib/shadow.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -7,7 +7,7 @@
 #include "shim/base/limits.h"
 #include "shim/store/internal.h"
 #include "shim/store/sync.h"
-#include "tests/harness/shadow.h"
+#include "tests/lib/shadow.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
  * Every merge writes all keys in one revision, with the number of the merge in values and metas and
  * in a state record.  So whoever looks at one moment or one revision must find one number. */
 #include "shim/store/sync.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <pthread.h>
 #include <setjmp.h>

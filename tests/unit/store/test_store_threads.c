@@ -4,7 +4,7 @@
  *
  * Every transaction writes one value to both keys of a pair.  So whoever reads a pair at any one
  * revision must find both equal, whatever else goes on. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_store_turn.c - a store without a writer thread: everything happens in store_turn(). */
 #include "shim/store/internal.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_txn.c - transactions by example; the random programs of test_store_model.c do the rest. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
  * after a crash, or answered with an error that leaves its outcome open. */
 #include "shim/store/internal.h"
 #include "shim/store/vfs/wal_format.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -4,7 +4,7 @@
 #define TESTS_UNIT_SYNC_ENROL_RIG_H
 
 #include "sync/enrol/join.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

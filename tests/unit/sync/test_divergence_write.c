@@ -5,7 +5,7 @@
 #include "sync/ledger/journal.h"
 #include "sync/ledger/records.h"
 #include "sync/limits.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The hub over a store that repeats another's groups: no events are made for nobody, and a watcher
  * that comes in the middle of such a group misses none. */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include "shim/watch/hub.h"
 

@@ -2,7 +2,7 @@
 /* The hub over the real store: a writer at full speed with compactions behind it, watchers that
  * come, go and dawdle, and every event with its previous value held against what the writer wrote.
  */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include "shim/watch/hub.h"
 

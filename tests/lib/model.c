@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/model.h"
+#include "tests/lib/model.h"
 
 #include <assert.h>
 #include <stdlib.h>

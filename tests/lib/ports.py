@@ -3,11 +3,11 @@
 import pathlib
 import subprocess
 
-LIBRARY = pathlib.Path(__file__).resolve().parents[1] / "lib.sh"
+LIBRARY = pathlib.Path(__file__).resolve().parent / "lib.sh"
 
 
 def free_port():
-    """Returns a port that no other test gets, from `free_port` in tests/lib.sh.
+    """Returns a port that no other test gets, from `free_port` in tests/lib/lib.sh.
 
     A port that the kernel chose for a closed socket is not reserved: another test, another thread or an outgoing
     connection can take it before the server binds it."""

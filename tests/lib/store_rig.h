@@ -3,8 +3,8 @@
  *
  * Ownership: rig_open() .. rig_close(), which removes the folder.  Threads: the test's; rig_do()
  * may be called from several. */
-#ifndef TESTS_HARNESS_STORE_RIG_H
-#define TESTS_HARNESS_STORE_RIG_H
+#ifndef TESTS_LIB_STORE_RIG_H
+#define TESTS_LIB_STORE_RIG_H
 
 #include "shim/store/store.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/pair_rig.h"
+#include "tests/lib/pair_rig.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/list.h"

@@ -3,8 +3,8 @@
  *
  * Ownership: cable_open() .. cable_close().  Threads: its own for each connection; the switches may
  * be set at any time by any thread. */
-#ifndef TESTS_HARNESS_CABLE_H
-#define TESTS_HARNESS_CABLE_H
+#ifndef TESTS_LIB_CABLE_H
+#define TESTS_LIB_CABLE_H
 
 #include <pthread.h>
 #include <stdatomic.h>

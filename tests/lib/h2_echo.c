@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/h2_echo.h"
+#include "tests/lib/h2_echo.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/h2_peer.h"
+#include "tests/lib/h2_peer.h"
 
 #include "shim/net/grpc.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/shadow.h"
+#include "tests/lib/shadow.h"
 
 #include "shim/base/list.h"
 #include "shim/store/sync.h"

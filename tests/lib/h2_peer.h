@@ -4,8 +4,8 @@
  * Ownership: the peer owns its streams; the server session stays the test's.
  * Threads: one.  Errors: any that a test does not expect is an assertion.
  * Limits: PEER_STREAMS_MAX streams are remembered, by the order of their ids. */
-#ifndef TESTS_HARNESS_H2_PEER_H
-#define TESTS_HARNESS_H2_PEER_H
+#ifndef TESTS_LIB_H2_PEER_H
+#define TESTS_LIB_H2_PEER_H
 
 #include "shim/base/buffer.h"
 #include "shim/net/h2.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/twin_rig.h"
+#include "tests/lib/twin_rig.h"
 
 #include "shim/pair/replication/snapshot_install.h"
-#include "tests/harness/shadow.h"
+#include "tests/lib/shadow.h"
 
 #include <stdio.h>
 #include <stdlib.h>

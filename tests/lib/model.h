@@ -5,8 +5,8 @@
  * It keeps every version of every key for ever and answers by looking at all of them.  It takes the
  * same ops as the store and fills them in the same way.
  * Ownership: model_new() .. model_free(); results live in the op's arena.  Threads: one. */
-#ifndef TESTS_HARNESS_MODEL_H
-#define TESTS_HARNESS_MODEL_H
+#ifndef TESTS_LIB_MODEL_H
+#define TESTS_LIB_MODEL_H
 
 #include "shim/store/store.h"
 

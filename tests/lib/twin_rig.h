@@ -5,12 +5,12 @@
  * both keep their roles until the test changes them.
  *
  * Ownership: twins_open(), then twins_close().  Threads: the test's. */
-#ifndef TESTS_HARNESS_TWIN_RIG_H
-#define TESTS_HARNESS_TWIN_RIG_H
+#ifndef TESTS_LIB_TWIN_RIG_H
+#define TESTS_LIB_TWIN_RIG_H
 
 #include "shim/pair/replication/replication.h"
-#include "tests/harness/pair_rig.h"
-#include "tests/harness/store_rig.h"
+#include "tests/lib/pair_rig.h"
+#include "tests/lib/store_rig.h"
 
 struct twins;
 

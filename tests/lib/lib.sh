@@ -101,7 +101,7 @@ end_process() {
 	rm -f "$file"
 }
 
-# The counter does not follow TMPDIR, which tests change. harness/ports.py and harness/ports/ports.go use it too.
+# The counter does not follow TMPDIR, which tests change. ports.py and ports/ports.go use it too.
 port_counter() {
 	printf '%s\n' "/tmp/kedge-test-ports-$(id -u)"
 }

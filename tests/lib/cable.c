@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/cable.h"
+#include "tests/lib/cable.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/bolt_file.h"
+#include "tests/lib/bolt_file.h"
 
 #include "api/proto/kv.pb-c.h"
 

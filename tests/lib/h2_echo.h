@@ -8,11 +8,11 @@
  * got.  Bidi echoes and ends with the half close; Watch sends nothing by itself.
  * Ownership: the fixture owns all its parts.
  * Threads: one. */
-#ifndef TESTS_HARNESS_H2_ECHO_H
-#define TESTS_HARNESS_H2_ECHO_H
+#ifndef TESTS_LIB_H2_ECHO_H
+#define TESTS_LIB_H2_ECHO_H
 
 #include "shim/base/clock.h"
-#include "tests/harness/h2_peer.h"
+#include "tests/lib/h2_peer.h"
 
 struct echo_log {
 	unsigned opened, messages, half_closes, writables, ends;

@@ -7,11 +7,11 @@
  *
  * Ownership: member_start(), then member_stop().
  * Threads: the test's, and one loop for each member. */
-#ifndef TESTS_HARNESS_PAIR_RIG_H
-#define TESTS_HARNESS_PAIR_RIG_H
+#ifndef TESTS_LIB_PAIR_RIG_H
+#define TESTS_LIB_PAIR_RIG_H
 
 #include "shim/pair/transport/transport.h"
-#include "tests/harness/cable.h"
+#include "tests/lib/cable.h"
 
 #include <stdatomic.h>
 

@@ -4,8 +4,8 @@
  *
  * Pages have 1024 bytes, so that a few changes make a tree with branches.  The bucket of leases
  * lies in its parent's page, as bbolt puts small ones.  Ownership: init .. fini. */
-#ifndef TESTS_HARNESS_BOLT_FILE_H
-#define TESTS_HARNESS_BOLT_FILE_H
+#ifndef TESTS_LIB_BOLT_FILE_H
+#define TESTS_LIB_BOLT_FILE_H
 
 #include "api/op.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 #include <dirent.h>
 #include <fcntl.h>

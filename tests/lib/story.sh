@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # work is the caller's
 #
-# story.sh : a test that is told as a story, with a check behind each sentence.  Sourced, after tests/lib.sh; $work
+# story.sh : a test that is told as a story, with a check behind each sentence.  Sourced, after tests/lib/lib.sh; $work
 # is a folder for its log.
 
 passed=0 failed=0 begun=$SECONDS

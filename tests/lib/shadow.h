@@ -4,10 +4,10 @@
  *
  * Ownership: shadow_open() .. shadow_close(), which removes its folder.  Threads: the first store's
  * writer feeds it; the test compares when nothing is being written. */
-#ifndef TESTS_HARNESS_SHADOW_H
-#define TESTS_HARNESS_SHADOW_H
+#ifndef TESTS_LIB_SHADOW_H
+#define TESTS_LIB_SHADOW_H
 
-#include "tests/harness/store_rig.h"
+#include "tests/lib/store_rig.h"
 
 struct shadow {
 	struct rig rig;	   /* its store has no thread */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package ports reserves TCP ports for the servers that Go tests start. It shares its counter and its range with
-// free_port in tests/lib.sh, so tests that run at the same time never get the same port.
+// free_port in tests/lib/lib.sh, so tests that run at the same time never get the same port.
 package ports
 
 import (
