@@ -26,7 +26,7 @@ part pair_kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:
 part pair_available tests/pair/matrix.sh --fresh --policy available --faults "${PAIR_AVAILABLE_FAULTS:-100}"
 part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
-part pair_lineage tests/commandline/lineage.py build/kedge --long
+part pair_lineage tests/pair/lineage.py build/kedge --long
 part health tests/unattended/health.py build/kedge --long
 part health_certificates tests/unattended/certificates.py build/kedge --long
 part year tests/unattended/year.py build/kedge "${YEAR_DAYS:-365}"

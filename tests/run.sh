@@ -27,13 +27,13 @@ part config_agreement tests/commandline/agreement.py
 part http2 tests/commandline/http2.sh
 part client_access tests/commandline/doors.sh
 part user_files tests/commandline/files.py
-part pair_commands tests/commandline/pair.sh
-part pair_lineage tests/commandline/lineage.py build/kedge
+part pair_commands tests/pair/commands.sh
+part pair_lineage tests/pair/lineage.py build/kedge
 part pair_repair tests/unattended/repair.py build/kedge
 part health_certificates tests/unattended/certificates.py build/kedge
-part pair_cluster tests/commandline/cluster.sh
-part pair_conditions tests/observe/pair.sh
-part witness tests/commandline/witness.py build/kedge
+part pair_cluster tests/pair/cluster.sh
+part pair_conditions tests/pair/conditions.sh
+part witness tests/pair/witness.py build/kedge
 part doctor tests/commandline/doctor.sh
 part doctor_distributions tests/commandline/distributions.sh
 part authentication tests/commandline/authentication.sh

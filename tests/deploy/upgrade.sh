@@ -88,7 +88,7 @@ case $(release "$old") in
 0.2.0) ;;
 0.3.0)
 	check "a pair is upgraded one member at a time without an incident" \
-		env OLD_KEDGE="$old" tests/commandline/lineage.py "$new" upgrade:follower upgrade:leader \
+		env OLD_KEDGE="$old" tests/pair/lineage.py "$new" upgrade:follower upgrade:leader \
 		deferred_with_old_peer:new deferred_with_old_peer:old
 	check "hubs, sites and pairs of both releases keep a site's keys and credentials" tests/hub/releases.sh "$old"
 	;;

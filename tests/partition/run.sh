@@ -13,7 +13,7 @@ if [ "${1:-}" = --short ]; then
 else
 	part twin tests/partition/twin.sh --pods 300 --cut 120
 	part slow tests/partition/slow.sh
-	part paired-hub tests/partition/paired_hub.sh
+	part paired-hub tests/pair/paired_hub.sh
 fi
 if [ "${HUB:-}" = etcd ]; then # `make test` has them with a hub's own database
 	part kills tests/partition/twin.sh --kills
@@ -23,8 +23,8 @@ if [ "${HUB:-}" = etcd ]; then # `make test` has them with a hub's own database
 	part small tests/partition/small.sh
 fi
 part boxes tests/partition/boxes.sh
-part paired tests/partition/paired.sh
-part apart tests/partition/apart.sh
+part paired tests/pair/paired.sh
+part apart tests/pair/apart.sh
 [ ! -x tests/partition/chaos.sh ] || part chaos tests/partition/chaos.sh
 
 parts_end

@@ -5,7 +5,7 @@
 # when they meet again nothing is missing. Without Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/checks.sh" apart
+. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" apart
 
 key=/registry/configmaps/default
 twin=/sites/oslo$key

@@ -5,7 +5,7 @@
 # Without Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/checks.sh" paired
+. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" paired
 
 key=/registry/configmaps/default
 twin=/sites/oslo$key

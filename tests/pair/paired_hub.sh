@@ -5,7 +5,7 @@
 # Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/checks.sh" paired_hub
+. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" paired_hub
 
 needs_own_database "hubs over one do not have to be a pair"
 key=/registry/configmaps/default

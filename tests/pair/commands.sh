@@ -4,7 +4,7 @@
 # shellcheck disable=SC2317 # until_true and at call some
 set -u
 # shellcheck source=tests/commandline/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../commandline/lib.sh"
 cd "$work" || exit 1
 line=127.0.0.1:$(free_port) witness=127.0.0.1:$(free_port)
 declare -A urls=([a]=http://127.0.0.1:$(free_port) [b]=http://127.0.0.1:$(free_port) [c]=http://127.0.0.1:$(free_port))
