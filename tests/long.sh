@@ -6,14 +6,14 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 . tests/lib/parts.sh
 
-part differential tests/differential/run.sh --requests "${DIFFERENTIAL_REQUESTS:-5000000}" --seed "${SEED:-1}"
-part etcdctl tests/etcdctl/run.sh
-part permissions tests/users/run.sh build/kedge "${SEED:-1}" 20000
+part differential tests/etcd/differential/run.sh --requests "${DIFFERENTIAL_REQUESTS:-5000000}" --seed "${SEED:-1}"
+part etcdctl tests/etcd/etcdctl/run.sh
+part permissions tests/etcd/users/run.sh build/kedge "${SEED:-1}" 20000
 part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2
 part power_loss tests/disk/power.sh "${POWER_ROUNDS:-300}"
 part bit_flips tests/disk/flips.sh "${FLIPS:-20000}"
 part io_errors tests/disk/faults.sh "${FAULTS_EVERY:-5}"
-part histories tests/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
+part histories tests/etcd/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
 part overload tests/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
 part models tests/models/run.sh --long
 part simulator tests/sim.sh "${SIM_RUNS:-20000}"
@@ -66,8 +66,8 @@ part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
 part hub_many_sites tests/hub/fleet.sh "${HUB_SITES:-100}"
 part hub_mirrors tests/hub/mirrors.sh 30
 part k3s tests/k3s/run.sh
-part etcd_upstream tests/upstream/run.sh
-part tenants tests/tenants/run.sh
+part etcd_upstream tests/etcd/upstream/run.sh
+part tenants tests/etcd/tenants/run.sh
 part slow_link tests/partition/slow.sh
 part idle_links tests/partition/idle_links.py build/kedge
 part bad_links tests/partition/bad_links.py build/kedge

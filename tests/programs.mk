@@ -87,7 +87,7 @@ $(OUT)/tests/fuzz/fuzz_%: $(OUT)/tests/fuzz/fuzz_%.o $(FUZZ_HELP) $(HARNESS) $(O
 $(HUB_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)
 
-$(INTEROP): $(OUT)/tests/interop/interop_server.o $(OUT)/libkedge.a
+$(INTEROP): $(OUT)/tests/etcd/interop/interop_server.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)
 
 $(OUT)/mistakes/%.o: %.c | $(GEN_C)

@@ -9,11 +9,11 @@ part_jobs=${TEST_JOBS:-$(nproc)}
 
 # The longest parts start first, so that no core is idle at the end.
 part power_loss tests/disk/power.sh
-part etcdctl tests/etcdctl/run.sh --short
+part etcdctl tests/etcd/etcdctl/run.sh --short
 part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
 part simulator tests/sim.sh 1000
-part differential tests/differential/run.sh --requests 25000
+part differential tests/etcd/differential/run.sh --requests 25000
 part manual tests/pages/run.py
 part models tests/models/run.sh
 part health tests/unattended/health.py build/kedge
@@ -49,16 +49,16 @@ part makefile tests/deploy/makefile.sh
 part blocking_files tests/commandline/hangs.py
 part launchers tests/commandline/launchers.py
 part migrate tests/migrate/run.sh
-part conformance tests/conformance/run.sh
-part certificates tests/certificates/run.sh
+part conformance tests/etcd/conformance/run.sh
+part certificates tests/etcd/certificates/run.sh
 part bench_tools tests/bench/selftest.sh
 part fuzz tests/fuzz/run.sh --fresh --seconds 0 --jobs 2
-part distribution_requests tests/hosts/run.sh
-part permissions tests/users/run.sh build/kedge 1 1000
-part gateway tests/gateway/run.sh
-part locks tests/locks/run.sh
-part client_identity tests/identity/run.sh
-part histories tests/histories/run.sh
+part distribution_requests tests/etcd/hosts/run.sh
+part permissions tests/etcd/users/run.sh build/kedge 1 1000
+part gateway tests/etcd/gateway/run.sh
+part locks tests/etcd/locks/run.sh
+part client_identity tests/etcd/identity/run.sh
+part histories tests/etcd/histories/run.sh
 part crash tests/crash/run.sh
 part pair_failover tests/pair/run.sh --short
 part clock tests/clock/run.sh

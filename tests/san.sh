@@ -47,10 +47,10 @@ export KEDGE=$kedge OUT=$out SIM=$out/tests/sim/sim
 own_part unit tests/run-unit.sh "$out"
 part config tests/commandline/config.sh "$kedge"
 part launchers tests/commandline/launchers.py "$kedge"
-part etcdctl tests/etcdctl/run.sh --kedge "$kedge"
-part conformance tests/conformance/run.sh --kedge "$kedge" --interop-server "$PWD/$out/tests/interop_server"
-part differential tests/differential/run.sh --kedge "$kedge" --no-control --requests "${DIFFERENTIAL_REQUESTS:-10000}"
-part histories tests/histories/run.sh --kedge "$kedge"
+part etcdctl tests/etcd/etcdctl/run.sh --kedge "$kedge"
+part conformance tests/etcd/conformance/run.sh --kedge "$kedge" --interop-server "$PWD/$out/tests/interop_server"
+part differential tests/etcd/differential/run.sh --kedge "$kedge" --no-control --requests "${DIFFERENTIAL_REQUESTS:-10000}"
+part histories tests/etcd/histories/run.sh --kedge "$kedge"
 part crash tests/crash/run.sh --kedge "$kedge" --no-control --rounds "${CRASH_ROUNDS:-5}"
 part clock tests/clock/run.sh
 own_part power_loss tests/disk/power.sh

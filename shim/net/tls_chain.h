@@ -5,7 +5,7 @@
  * etcd lets in who passes there.  OpenSSL alone judges otherwise: it follows one way and gives up
  * where two authorities bear one name, as in a rotation; it wants a root where an authority in
  * between is trusted; it looks at key usages that Go ignores.  Here each way is looked for, and
- * OpenSSL judges it by itself.  tests/certificates compares the two with some seventy clients.
+ * OpenSSL judges it by itself.  tests/etcd/certificates compares the two with some seventy clients.
  *
  * Pure.  Limits: CHAIN_SIGNATURES_MAX. */
 #ifndef SHIM_NET_TLS_CHAIN_H

@@ -230,7 +230,7 @@ static void test_malformed_headers(void **unused)
 	h2_fixture_close(&f);
 }
 
-/* The rules are compared with etcd's in tests/conformance/headers; this one has a client. */
+/* The rules are compared with etcd's in tests/etcd/conformance/headers; this one has a client. */
 static void test_an_authority_may_be_no_host(void **unused)
 {
 	const struct peer_header headers[] = {{":method", "POST"},

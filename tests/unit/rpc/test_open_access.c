@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Open calls of a client that does not read its answers, while its permissions are removed.
- * tests/identity/run.sh covers clients that read. */
+ * tests/etcd/identity/run.sh covers clients that read. */
 #include "tests/unit/rpc/rpc_rig.h"
 
 #define VALUE_BYTES (512 * KIB)

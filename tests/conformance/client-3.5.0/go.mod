@@ -1,5 +1,0 @@
-module kedge/tests/conformance/client-3.5.0
-
-go 1.16
-
-require go.etcd.io/etcd/client/v3 v3.5.0

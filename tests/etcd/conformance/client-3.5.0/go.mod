@@ -1,0 +1,5 @@
+module kedge/tests/etcd/conformance/client-3.5.0
+
+go 1.16
+
+require go.etcd.io/etcd/client/v3 v3.5.0
