@@ -10,30 +10,30 @@ part differential tests/etcd/differential/run.sh --requests "${DIFFERENTIAL_REQU
 part etcdctl tests/etcd/etcdctl/run.sh
 part permissions tests/etcd/users/run.sh build/kedge "${SEED:-1}" 20000
 part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2
-part power_loss tests/disk/power.sh "${POWER_ROUNDS:-300}"
-part bit_flips tests/disk/flips.sh "${FLIPS:-20000}"
-part io_errors tests/disk/faults.sh "${FAULTS_EVERY:-5}"
+part power_loss tests/faults/disk/power.sh "${POWER_ROUNDS:-300}"
+part bit_flips tests/faults/disk/flips.sh "${FLIPS:-20000}"
+part io_errors tests/faults/disk/faults.sh "${FAULTS_EVERY:-5}"
 part histories tests/etcd/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
-part overload tests/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
+part overload tests/faults/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
 part models tests/models/run.sh --long
 part simulator tests/sim.sh "${SIM_RUNS:-20000}"
 part simulator_mistakes tests/sim/mistakes.sh 5
 part fleet_simulator tests/sim/fleet/run.sh "${FLEET_SIM_RUNS:-2000}"
-part crash tests/crash/run.sh --rounds "${CRASH_ROUNDS:-5000}" --no-control
-part crash_pair tests/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
+part crash tests/faults/crash/run.sh --rounds "${CRASH_ROUNDS:-5000}" --no-control
+part crash_pair tests/faults/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
 part pair_faults tests/pair/matrix.sh --fresh --faults "${PAIR_FAULTS:-200}"
 part pair_kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:-20}"
 part pair_available tests/pair/matrix.sh --fresh --policy available --faults "${PAIR_AVAILABLE_FAULTS:-100}"
 part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
 part pair_lineage tests/pair/lineage.py build/kedge --long
-part health tests/unattended/health.py build/kedge --long
-part health_certificates tests/unattended/certificates.py build/kedge --long
-part year tests/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
+part health tests/faults/unattended/health.py build/kedge --long
+part health_certificates tests/faults/unattended/certificates.py build/kedge --long
+part year tests/faults/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
 part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
 part pair_deferred_site tests/pair/split.sh --deferred --rounds "${PAIR_DEFERRED_ROUNDS:-60}"
-part crash_etcd tests/crash/run.sh --etcd --rounds 30
+part crash_etcd tests/faults/crash/run.sh --etcd --rounds 30
 part hub_chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
 part hub_failover tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
 part hub_claimed tests/hub/claimed.sh

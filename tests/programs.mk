@@ -12,13 +12,13 @@ INTEROP := $(OUT)/tests/interop_server
 HUB_TESTS := $(OUT)/tests/hub/chain $(OUT)/tests/hub/mirrors $(OUT)/tests/hub/writers
 BENCH := $(OUT)/tests/bench/load $(OUT)/tests/bench/machine $(OUT)/tests/bench/sync \
 	$(OUT)/tests/bench/links $(OUT)/tests/bench/fleet
-# Each of these has a main().  The other files in tests/disk are shared.
+# Each of these has a main().  The other files in tests/faults/disk are shared.
 DISK_MAIN := power flips faults
-DISK_TESTS := $(DISK_MAIN:%=$(OUT)/tests/disk/%)
-DISK_C := $(wildcard tests/disk/*.c)
-DISK_OBJ := $(patsubst %.c,$(OUT)/%.o,$(filter-out $(DISK_MAIN:%=tests/disk/%.c),$(DISK_C)))
+DISK_TESTS := $(DISK_MAIN:%=$(OUT)/tests/faults/disk/%)
+DISK_C := $(wildcard tests/faults/disk/*.c)
+DISK_OBJ := $(patsubst %.c,$(OUT)/%.o,$(filter-out $(DISK_MAIN:%=tests/faults/disk/%.c),$(DISK_C)))
 # A FUSE file system that simulates a disk of a given speed, and can hang.
-SLOWDISK := $(OUT)/tests/disk/slow/slowdisk
+SLOWDISK := $(OUT)/tests/faults/disk/slow/slowdisk
 # The simulated disk.  It replaces the SQLite VFS and the file functions of libc in programs that link it.
 SIM_DISK := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/disk*.c))
 # The simulator has its own build of the ledger and the engine, in which the mistakes of sync/ledger/mistakes.h exist.
@@ -119,7 +119,7 @@ $(FLEET_SIM): $(FLEET_SIM_OBJ) $(SIM_DISK) $(OUT)/libkedge.a
 	@echo "  LINK  $@"
 	@$(LINK) -o $@ $^ $(LIBS)
 
-$(DISK_TESTS): $(OUT)/tests/disk/%: $(OUT)/tests/disk/%.o $(DISK_OBJ) $(HARNESS) $(OUT)/libkedge.a
+$(DISK_TESTS): $(OUT)/tests/faults/disk/%: $(OUT)/tests/faults/disk/%.o $(DISK_OBJ) $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)
 
 $(SLOWDISK): $(SLOWDISK).o

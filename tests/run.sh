@@ -8,7 +8,7 @@ part_seconds=900 # the longest takes about five minutes on two cores
 part_jobs=${TEST_JOBS:-$(nproc)}
 
 # The longest parts start first, so that no core is idle at the end.
-part power_loss tests/disk/power.sh
+part power_loss tests/faults/disk/power.sh
 part etcdctl tests/etcd/etcdctl/run.sh --short
 part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
@@ -16,7 +16,7 @@ part simulator tests/sim.sh 1000
 part differential tests/etcd/differential/run.sh --requests 25000
 part manual tests/pages/run.py
 part models tests/models/run.sh
-part health tests/unattended/health.py build/kedge
+part health tests/faults/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh
 part commandline tests/commandline/run.sh
@@ -29,8 +29,8 @@ part client_access tests/commandline/doors.sh
 part user_files tests/commandline/files.py
 part pair_commands tests/pair/commands.sh
 part pair_lineage tests/pair/lineage.py build/kedge
-part pair_repair tests/unattended/repair.py build/kedge
-part health_certificates tests/unattended/certificates.py build/kedge
+part pair_repair tests/faults/unattended/repair.py build/kedge
+part health_certificates tests/faults/unattended/certificates.py build/kedge
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh
 part witness tests/pair/witness.py build/kedge
@@ -59,15 +59,15 @@ part gateway tests/etcd/gateway/run.sh
 part locks tests/etcd/locks/run.sh
 part client_identity tests/etcd/identity/run.sh
 part histories tests/etcd/histories/run.sh
-part crash tests/crash/run.sh
+part crash tests/faults/crash/run.sh
 part pair_failover tests/pair/run.sh --short
-part clock tests/clock/run.sh
-part disk_full tests/disk/full.sh
-part bit_flips tests/disk/flips.sh
-part io_errors tests/disk/faults.sh
-part new_sqlite tests/disk/new_sqlite.sh
-part bad_sqlite tests/disk/bad_sqlite.sh
-part no_memory tests/disk/no_memory.sh
+part clock tests/faults/clock/run.sh
+part disk_full tests/faults/disk/full.sh
+part bit_flips tests/faults/disk/flips.sh
+part io_errors tests/faults/disk/faults.sh
+part new_sqlite tests/faults/disk/new_sqlite.sh
+part bad_sqlite tests/faults/disk/bad_sqlite.sh
+part no_memory tests/faults/disk/no_memory.sh
 part site_and_hub tests/partition/pair.sh
 part hub_failover tests/hub/hubs.sh 25 6 11
 part hub_large_objects tests/hub/large.sh
@@ -89,6 +89,6 @@ part simulator_seeds tests/sim/seeds.sh
 
 # This part measures memory and deadlines under load, so it has the machine to itself.
 parts_wait
-part overload tests/pressure/run.sh
+part overload tests/faults/pressure/run.sh
 
 parts_end

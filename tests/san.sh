@@ -51,15 +51,15 @@ part etcdctl tests/etcd/etcdctl/run.sh --kedge "$kedge"
 part conformance tests/etcd/conformance/run.sh --kedge "$kedge" --interop-server "$PWD/$out/tests/interop_server"
 part differential tests/etcd/differential/run.sh --kedge "$kedge" --no-control --requests "${DIFFERENTIAL_REQUESTS:-10000}"
 part histories tests/etcd/histories/run.sh --kedge "$kedge"
-part crash tests/crash/run.sh --kedge "$kedge" --no-control --rounds "${CRASH_ROUNDS:-5}"
-part clock tests/clock/run.sh
-own_part power_loss tests/disk/power.sh
-part disk_full tests/disk/full.sh "$kedge"
-own_part bit_flips tests/disk/flips.sh
-own_part io_errors tests/disk/faults.sh
+part crash tests/faults/crash/run.sh --kedge "$kedge" --no-control --rounds "${CRASH_ROUNDS:-5}"
+part clock tests/faults/clock/run.sh
+own_part power_loss tests/faults/disk/power.sh
+part disk_full tests/faults/disk/full.sh "$kedge"
+own_part bit_flips tests/faults/disk/flips.sh
+own_part io_errors tests/faults/disk/faults.sh
 # A server that crashes in the simulator leaves its memory behind.
 asan="$asan detect_leaks=0" own_part simulator tests/sim.sh 200
-part overload tests/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
+part overload tests/faults/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
 
 # gRPC-core links sites and calls other servers, and is not built with a sanitizer.
 TSAN_OPTIONS+=" suppressions=$PWD/tests/san.supp"

@@ -11,7 +11,7 @@ from concurrent import futures
 import kube
 import wear
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../disk/slow"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../faults/disk/slow"))
 from slowdisk import SlowDisk, is_possible  # noqa: E402
 
 CARD = ("sync=5ms", "rate=20M")

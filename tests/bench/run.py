@@ -12,7 +12,7 @@ A server's cost is the kernel's: CPU time, RSS and its peak, write_bytes of /pro
 says that the server serves. Results are lines of JSON in build/bench/results.jsonl;
 --keep adds rounds to them.
 
-DISK="sync=5ms rate=10M" gives all of them a disk of that speed, see tests/disk/slow.
+DISK="sync=5ms rate=10M" gives all of them a disk of that speed, see tests/faults/disk/slow.
 """
 import argparse
 import fnmatch

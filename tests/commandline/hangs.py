@@ -16,7 +16,7 @@ import urllib.error
 import urllib.request
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
-sys.path += [os.path.join(ROOT, "tests/disk/slow"), os.path.join(ROOT, "tests/lib")]
+sys.path += [os.path.join(ROOT, "tests/faults/disk/slow"), os.path.join(ROOT, "tests/lib")]
 from ports import free_port  # noqa: E402
 from slowdisk import SlowDisk, is_possible  # noqa: E402
 

@@ -94,7 +94,7 @@ case $(release "$old") in
 	;;
 *)
 	check "a hub, a pair and its witness are upgraded and downgraded one at a time without a loss" \
-		env OLD_KEDGE="$old" tests/unattended/repair.py "$new" rolling_upgrade
+		env OLD_KEDGE="$old" tests/faults/unattended/repair.py "$new" rolling_upgrade
 	;;
 esac
 checks_end

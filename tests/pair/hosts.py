@@ -16,7 +16,7 @@ import sys
 import time
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
-sys.path.append(os.path.join(ROOT, "tests/disk/slow"))
+sys.path.append(os.path.join(ROOT, "tests/faults/disk/slow"))
 from slowdisk import SlowDisk  # noqa: E402
 
 NET = "10.79.0."

@@ -33,7 +33,7 @@ import subprocess
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "unattended"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults/unattended"))
 from lib import PREFIX, ROOT, alerts, is_healthy, metric, status, values  # noqa: E402
 from machines import HTTP, TWIN, Hub, Machine, Member, encode, free_address, happens, require, run_all  # noqa: E402
 

@@ -367,7 +367,7 @@ scenario_clone() {
 
 # --- 6: a clock five years ahead ----------------------------------------------------------------
 
-# ahead SECONDS: the date at site a from its next start on; tests/clock/shift.c shows it.
+# ahead SECONDS: the date at site a from its next start on; tests/faults/clock/shift.c shows it.
 ahead() {
 	python3 -c 'import struct, sys; sys.stdout.buffer.write(struct.pack("=3q", int(sys.argv[1]), 0, 0))' "$1" >"$work/clocks"
 	printf '#!/bin/sh\nLD_PRELOAD=%s KEDGE_TEST_CLOCKS=%s exec "%s" "$@"\n' "$work/shift.so" "$work/clocks" "$real" >"$work/ahead"
@@ -380,7 +380,7 @@ scenario_clock() {
 	load w 2 "$(at a)" "$(at_hub a)"
 	within 60 is_even a
 	kedge_stop "$work/a"
-	"${CC:-cc}" -O1 -shared -fPIC -o "$work/shift.so" "$root/tests/clock/shift.c"
+	"${CC:-cc}" -O1 -shared -fPIC -o "$work/shift.so" "$root/tests/faults/clock/shift.c"
 	ahead $((1800 * 24 * 3600))
 	kedge=$work/ahead
 	kedge_start "$work/a"

@@ -27,7 +27,7 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "unattended"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults/unattended"))
 from lib import PREFIX, alerts, eventually, metric, status, values  # noqa: E402
 from machines import TWIN, Hub, Member, Skipped, encode, free_address, happens, require, run_all  # noqa: E402
 
