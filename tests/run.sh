@@ -19,14 +19,14 @@ part models tests/models/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh
-part commandline tests/commandline/run.sh
-part commands tests/commandline/commands.py
-part suggestions tests/commandline/suggestions.py
-part config tests/commandline/config.sh
-part config_agreement tests/commandline/agreement.py
-part http2 tests/commandline/http2.sh
-part client_access tests/commandline/doors.sh
-part user_files tests/commandline/files.py
+part commandline tests/cli/run.sh
+part commands tests/cli/commands.py
+part suggestions tests/cli/suggestions.py
+part config tests/cli/config.sh
+part config_agreement tests/cli/agreement.py
+part http2 tests/cli/http2.sh
+part client_access tests/cli/doors.sh
+part user_files tests/cli/files.py
 part pair_commands tests/pair/commands.sh
 part pair_lineage tests/pair/lineage.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge
@@ -34,21 +34,21 @@ part health_certificates tests/faults/unattended/certificates.py build/kedge
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh
 part witness tests/pair/witness.py build/kedge
-part doctor tests/commandline/doctor.sh
-part doctor_distributions tests/commandline/distributions.sh
-part authentication tests/commandline/authentication.sh
-part database_rollback tests/commandline/set_back.sh
-part light_writes tests/commandline/light_writes.sh
-part lock_cleanup tests/commandline/locks.sh
+part doctor tests/cli/doctor.sh
+part doctor_distributions tests/cli/distributions.sh
+part authentication tests/cli/authentication.sh
+part database_rollback tests/cli/set_back.sh
+part light_writes tests/cli/light_writes.sh
+part lock_cleanup tests/cli/locks.sh
 part reference tests/reference/run.py --check
 part site_resource deploy/man/site_resource.py --check
-part systemd_service tests/commandline/service.py
-part systemd_sandbox tests/commandline/unit.py
+part systemd_service tests/cli/service.py
+part systemd_sandbox tests/cli/unit.py
 part systemd_restarts tests/pages/restarts.py
 part makefile tests/deploy/makefile.sh
-part blocking_files tests/commandline/hangs.py
-part launchers tests/commandline/launchers.py
-part migrate tests/migrate/run.sh
+part blocking_files tests/cli/hangs.py
+part launchers tests/cli/launchers.py
+part migrate tests/cli/migrate/run.sh
 part conformance tests/etcd/conformance/run.sh
 part certificates tests/etcd/certificates/run.sh
 part bench_tools tests/bench/selftest.sh
@@ -77,8 +77,8 @@ part hub_cleanup tests/hub/cleanup.sh
 part hub_restored tests/hub/restored.sh
 part hub_reports tests/hub/reports.sh
 part queries tests/query/run.sh
-part monitoring tests/observe/run.sh
-part untrusted_names tests/observe/text.sh
+part monitoring tests/cli/observe/run.sh
+part untrusted_names tests/cli/observe/text.sh
 part site_approvals tests/partition/gates.sh
 part site_failure tests/partition/failed.sh
 part site_restore tests/partition/restore.sh

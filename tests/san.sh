@@ -45,8 +45,8 @@ no_reports() {
 export KEDGE=$kedge OUT=$out SIM=$out/tests/sim/sim
 
 own_part unit tests/run-unit.sh "$out"
-part config tests/commandline/config.sh "$kedge"
-part launchers tests/commandline/launchers.py "$kedge"
+part config tests/cli/config.sh "$kedge"
+part launchers tests/cli/launchers.py "$kedge"
 part etcdctl tests/etcd/etcdctl/run.sh --kedge "$kedge"
 part conformance tests/etcd/conformance/run.sh --kedge "$kedge" --interop-server "$PWD/$out/tests/interop_server"
 part differential tests/etcd/differential/run.sh --kedge "$kedge" --no-control --requests "${DIFFERENTIAL_REQUESTS:-10000}"
@@ -63,12 +63,12 @@ part overload tests/faults/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
 
 # gRPC-core links sites and calls other servers, and is not built with a sanitizer.
 TSAN_OPTIONS+=" suppressions=$PWD/tests/san.supp"
-part commandline tests/commandline/run.sh "$kedge"
-part migrate tests/migrate/run.sh "$kedge"
-part doctor tests/commandline/doctor.sh "$kedge"
-part systemd_service tests/commandline/service.py "$kedge"
+part commandline tests/cli/run.sh "$kedge"
+part migrate tests/cli/migrate/run.sh "$kedge"
+part doctor tests/cli/doctor.sh "$kedge"
+part systemd_service tests/cli/service.py "$kedge"
 part site_and_hub tests/partition/pair.sh
-part monitoring tests/observe/run.sh
+part monitoring tests/cli/observe/run.sh
 part site_approvals tests/partition/gates.sh
 part site_restore tests/partition/restore.sh
 part site_small_disk tests/partition/small.sh

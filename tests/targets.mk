@@ -111,7 +111,7 @@ demo-pair: deps
 .PHONY: test-migrate
 test-migrate: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/migrate/kube.sh
+	@tests/cli/migrate/kube.sh
 
 .PHONY: test-k3s
 test-k3s: deps

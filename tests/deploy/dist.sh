@@ -16,8 +16,8 @@ ok "it names no library" eval '! readelf -d "$kedge" | grep NEEDED >/dev/null'
 ok "it is stripped" eval '! readelf -S "$kedge" | grep symtab >/dev/null'
 ok "it has 20 MB at most: $(stat -c %s "$kedge")" [ "$(stat -c %s "$kedge")" -le 20000000 ]
 ok "no folder of this machine is in it" eval '! grep -qF "$PWD" "$kedge"'
-ok "all of the command line's tests pass with it" tests/commandline/run.sh "$kedge"
-ok "and those of a service" tests/commandline/service.py "$kedge"
+ok "all of the command line's tests pass with it" tests/cli/run.sh "$kedge"
+ok "and those of a service" tests/cli/service.py "$kedge"
 
 sbom=build/dist/$VERSION/$arch/kedge.spdx.json
 ok "the bill of materials has its checksum" \

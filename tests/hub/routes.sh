@@ -5,8 +5,8 @@
 # With OLD_KEDGE, the binary of an earlier release, it also connects the two versions in both directions.
 # Ends with "N passed, N failed"; exit status 77 means that a tool is missing.
 set -u
-# shellcheck source=tests/commandline/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../commandline/lib.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../cli/lib.sh"
 PATH=$PATH:/usr/sbin
 need_tool haproxy haproxy
 need_tool tinyproxy tinyproxy-bin

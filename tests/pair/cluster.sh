@@ -3,8 +3,8 @@
 # cluster.sh [KEDGE] : a pair looks like one etcd cluster, compares its settings, and merges leases and rules correctly.
 # shellcheck disable=SC2317 # ok and until_true call the functions
 set -u
-# shellcheck source=tests/commandline/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../commandline/lib.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../cli/lib.sh"
 cd "$work" || exit 1
 address=127.0.0.1:$(free_port) token=
 declare -A urls=([a]=http://127.0.0.1:$(free_port) [b]=http://127.0.0.1:$(free_port) [c]=http://127.0.0.1:$(free_port))

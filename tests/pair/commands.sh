@@ -3,8 +3,8 @@
 # pair.sh [KEDGE] : two boxes and a witness, as people set them up, with the mistakes that they make.
 # shellcheck disable=SC2317 # until_true and at call some
 set -u
-# shellcheck source=tests/commandline/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../commandline/lib.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../cli/lib.sh"
 cd "$work" || exit 1
 line=127.0.0.1:$(free_port) witness=127.0.0.1:$(free_port)
 declare -A urls=([a]=http://127.0.0.1:$(free_port) [b]=http://127.0.0.1:$(free_port) [c]=http://127.0.0.1:$(free_port))

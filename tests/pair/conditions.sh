@@ -36,7 +36,7 @@ shows() { # MEMBER CONDITION... : all five places report exactly these condition
 }
 look() { # MEMBER NAME
 	[ -z "$pictures" ] ||
-		check "the page works in a browser ($2)" python3 "$root/tests/observe/look.py" "${pages[$1]}/" "$pictures" "status-pair-$2"
+		check "the page works in a browser ($2)" python3 "$root/tests/cli/observe/look.py" "${pages[$1]}/" "$pictures" "status-pair-$2"
 }
 
 mkdir "$work/a" "$work/b" "$work/witness"

@@ -5,8 +5,8 @@
 # shellcheck disable=SC2317 # ok and until_true call the functions
 set -u
 root=$(realpath "$(dirname "$0")/../../..")
-# shellcheck source=tests/commandline/lib.sh
-. "$root/tests/commandline/lib.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$root/tests/cli/lib.sh"
 # shellcheck source=tests/lib/counted.sh
 . "$root/tests/lib/counted.sh"
 need_tool openssl openssl

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What clients can change of the cluster.  Restarts and a real pair: tests/commandline. */
+/* What clients can change of the cluster.  Restarts and a real pair: tests/cli. */
 #include "tests/unit/rpc/rpc_rig.h"
 
 #define URLS(...) ((const char *const[]){__VA_ARGS__, NULL})

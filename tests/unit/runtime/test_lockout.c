@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How the report of a lock-out ages; tests/commandline/authentication.sh covers its causes. */
+/* How the report of a lock-out ages; tests/cli/authentication.sh covers its causes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

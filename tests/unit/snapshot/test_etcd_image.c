@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Snapshots in etcd's format: a store that went through one is the same store, and damage is told.
- * That an etcd takes them is tested by tests/migrate/snapshot.sh. */
+ * That an etcd takes them is tested by tests/cli/migrate/snapshot.sh. */
 #include "shim/snapshot/etcd_image.h"
 
 #include "shim/snapshot/bolt.h"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # http2.sh [KEDGE] : every HTTPS listener answers over HTTP/2, which browsers choose, as well as over HTTP/1.1.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 url=https://127.0.0.1:$port
 admin=https://127.0.0.1:$(free_port) metrics=https://127.0.0.1:$(free_port) http=https://127.0.0.1:$(free_port)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # config.sh [KEDGE] : the configuration as people get it wrong: every mistake at once, with line, key and mend.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 top=$(realpath "$(dirname "$0")/../..")
 cd "$work" || exit 1

@@ -4,7 +4,7 @@
 # pair. tests/unit/rpc/test_lock.c has the cases that need no real connection.
 # shellcheck disable=SC2317 # until_true and ok call some functions
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 token='' root=''

@@ -6,7 +6,7 @@
 # installed; with a flag it must be (make test-deploy).
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" observe
+. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" observe
 need_tool curl curl
 pictures='' browser=${1:-}
 [ "$browser" != --pictures ] || pictures=$2
@@ -93,7 +93,7 @@ kedge_stop "$work/witness"
 fleet_url=http://127.0.0.1:$(free_port)
 mkdir "$work/fleet"
 "$kedge" fleet serve --endpoints "$(endpoint_of "$work/hub")" --dir "$work/fleet/pki" --address "127.0.0.1:$(free_port)" \
-	--service-cluster-ip-range 10.96.0.128/25 --kube-apiserver "$root/tests/observe/idle-apiserver.sh" \
+	--service-cluster-ip-range 10.96.0.128/25 --kube-apiserver "$root/tests/cli/observe/idle-apiserver.sh" \
 	--listen-metrics-urls "$fleet_url" 2>/dev/null &
 echo $! >"$work/fleet/kedge.pid"
 disown
@@ -101,7 +101,7 @@ soon curl -sf -m 10 -o "$work/fleet.metrics" "$fleet_url/metrics"
 kedge_stop "$work/fleet"
 check "the hub exports the health of its site" grep -q '^kedge_site_disk_free_bytes{site="berlin"} [1-9]' "$work/hub.metrics"
 check "every name in rules and dashboards is exported, every runbook is there" \
-	python3 "$root/tests/observe/names.py" "$root" "$work"/{hub,site,pair,witness,fleet}.metrics
+	python3 "$root/tests/cli/observe/names.py" "$root" "$work"/{hub,site,pair,witness,fleet}.metrics
 check "the dashboards are what their program writes" python3 "$root/deploy/grafana/make.py" --check
 
 # The package would start a Prometheus here: its promtool is used from where it is unpacked.
@@ -124,7 +124,7 @@ if promtool=$(find_promtool); then
 	for name in site fleet; do
 		check "the rules for a $name are sound" "$promtool" check rules "$root/deploy/prometheus/$name.rules.yaml"
 		check "each alert for a $name fires when it should" "$promtool" test rules "$root/deploy/prometheus/$name.test.yaml"
-		python3 "$root/tests/observe/names.py" --as-rules "$root/deploy/grafana/$name.json" >"$work/$name.yaml"
+		python3 "$root/tests/cli/observe/names.py" --as-rules "$root/deploy/grafana/$name.json" >"$work/$name.yaml"
 		check "every query of the $name's dashboard is PromQL" "$promtool" check rules "$work/$name.yaml"
 	done
 else
@@ -148,9 +148,9 @@ check "it shows no lag, while a connected site does" \
 	[ "$(grep revisions "$work/rows" | cut -d '>' -f 2)" = 'berlin<td' ]
 
 # --- in a browser -----------------------------------------------------------------------------------------------
-if python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import browser; sys.exit(not browser.program())' "$root/tests/observe"; then
+if python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import browser; sys.exit(not browser.program())' "$root/tests/cli/observe"; then
 	check "the page works in a browser, on a phone and on a desk" \
-		python3 "$root/tests/observe/look.py" "$hub_page/" ${pictures:+"$pictures"}
+		python3 "$root/tests/cli/observe/look.py" "$hub_page/" ${pictures:+"$pictures"}
 elif [ -n "$browser" ]; then
 	skipped=$((skipped + 1))
 	say "skipped: no Chromium is here; try: apt-get install chromium"

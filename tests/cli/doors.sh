@@ -3,7 +3,7 @@
 # doors.sh [KEDGE] : who gets in. The configuration that new installations begin with, the certificates that a server
 # makes, and the user that it goes on as.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 top=$(realpath "$(dirname "$0")/../..")
 chmod 755 "$work" # the folder is no door

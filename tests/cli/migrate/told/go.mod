@@ -1,4 +1,4 @@
-module kedge/tests/migrate/told
+module kedge/tests/cli/migrate/told
 
 go 1.26.0
 

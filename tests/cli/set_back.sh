@@ -3,7 +3,7 @@
 # set_back.sh [KEDGE] : a store whose database is older than what its clients have seen, or gone: it says so, goes
 # on at a revision that nobody has seen, and a watch from before is told to list anew.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 data=$work/data
 revision() { curl -s "$url/metrics" | awk '/^etcd_debugging_mvcc_current_revision/ { printf "%d", $2 }'; }

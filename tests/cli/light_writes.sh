@@ -4,7 +4,7 @@
 # its kill, because a later commit would also write the deferred ones.
 # shellcheck disable=SC2317 # ok calls some functions
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 b64() { printf %s "$1" | base64 -w0; }

@@ -3,7 +3,7 @@
 # run.sh [KEDGE] : the program as a person or a launcher uses it: verbs, flags, exit statuses, bad
 # input, signals, sockets, TLS.  Needs curl and openssl; talks gRPC with hand-made messages.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 # --- verbs and launchers ------------------------------------------------------------------------

@@ -7,13 +7,13 @@
 # Ends with "N passed, N failed".
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" migrate-snapshot
+. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" migrate-snapshot
 etcdutl=$("$root/tests/kube/build-etcdutl.sh" | tail -n 1) || exit $?
 told=$root/build/tools/told
 (
 	need_go
 	go_env readonly
-	cd "$root/tests/migrate/told" && go_fetch . && go build -o "$told" .
+	cd "$root/tests/cli/migrate/told" && go_fetch . && go build -o "$told" .
 ) || exit $?
 store=$root/tests/kube/store.sh
 etcd_end() { [ ! -f "$work/etcd/store.pid" ] || "$store" kill "$work/etcd"; }

@@ -7,14 +7,14 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
-. "$here/../lib/lib.sh"
-kedge=$(realpath "${1:-$here/../../build/kedge}")
-paths=$("$here/../kube/build.sh") || exit $?
+. "$here/../../lib/lib.sh"
+kedge=$(realpath "${1:-$here/../../../build/kedge}")
+paths=$("$here/../../kube/build.sh") || exit $?
 while IFS='=' read -r name value; do
 	export "$name=$value"
 done <<<"$paths"
-store=$here/../kube/store.sh
-cluster=$here/../kube/cluster.sh
+store=$here/../../kube/store.sh
+cluster=$here/../../kube/cluster.sh
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-move.XXXXXX")
 passed=0
 cleanup() {
@@ -48,7 +48,7 @@ move() {
 }
 
 pki=$work/cluster/pki
-"$here/../kube/pki.sh" "$pki" 1
+"$here/../../kube/pki.sh" "$pki" 1
 "$store" init "$work/old" etcd "$ETCD_BIN/etcd" tls "$pki"
 "$store" start "$work/old"
 endpoint=$(sed -n "s/^STORE_ENDPOINT='\(.*\)'/\1/p" "$work/old/store.env")
@@ -147,7 +147,7 @@ kine_and_back() {
 	"$cluster" revive "$work/cluster"
 }
 
-kine=$("$here/../bench/build.sh" | sed -n 's/^KINE=//p')
+kine=$("$here/../../bench/build.sh" | sed -n 's/^KINE=//p')
 here_now=new
 if [ -n "$kine" ]; then
 	kine_and_back "$kine"

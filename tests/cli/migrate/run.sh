@@ -7,11 +7,11 @@
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
-. "$here/../lib/lib.sh"
-kedge=$(realpath "${1:-$here/../../build/kedge}")
-etcd_bin=$("$here/../kube/build-etcd.sh" | tail -n 1) || exit $?
+. "$here/../../lib/lib.sh"
+kedge=$(realpath "${1:-$here/../../../build/kedge}")
+etcd_bin=$("$here/../../kube/build-etcd.sh" | tail -n 1) || exit $?
 [ -n "$etcd_bin" ] || exit "$SKIPPED"
-store=$here/../kube/store.sh
+store=$here/../../kube/store.sh
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-migrate.XXXXXX")
 passed=0 failed=0 skipped=0 kine_pid=
 cleanup() {
@@ -67,7 +67,7 @@ keys() { ctl "$1" get "" --prefix -w json | jq -cS '.kvs[]'; }
 
 # --- an etcd with something of everything ------------------------------------------------------------
 pki=$work/pki
-"$here/../kube/pki.sh" "$pki" 1
+"$here/../../kube/pki.sh" "$pki" 1
 openssl ecparam -genkey -name prime256v1 -noout -out "$pki/other.key"
 openssl req -x509 -new -key "$pki/other.key" -subj /CN=other -days 2 -out "$pki/other.crt"
 "$store" init "$work/old" etcd "$etcd_bin/etcd" tls "$pki"
@@ -274,7 +274,7 @@ kine_create() { # KEY VALUE : as an apiserver does
 kine_keys() { kine_ctl get / 0 -w json | jq -cS '.kvs[]'; }
 is_gone() { [ "$(kine_ctl get "$1" --count-only -w fields | sed -n 's/^"Count" : //p')" = 0 ]; }
 
-kine=$("$here/../bench/build.sh" | sed -n 's/^KINE=//p')
+kine=$("$here/../../bench/build.sh" | sed -n 's/^KINE=//p')
 if [ -n "$kine" ]; then
 	port=$(free_port)
 	mkdir "$work/kine" "$work/copy" "$work/bare" "$work/k3s"

@@ -6,7 +6,7 @@
 # shellcheck disable=SC2154,SC2089,SC2090 # variables of checks.sh; the quotes in the name are meant
 set -uo pipefail
 # shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" text
+. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" text
 need_tool curl curl
 need_tool openssl openssl
 
@@ -161,5 +161,5 @@ check "nothing else was run" [ -z "$(find "$work" -name 'HACKED*')" ]
 # --- all of it is text ---------------------------------------------------------------------------------------------
 cp "$work/hub/kedge.0.log" "$seen/hub.log"
 cp "$work/berlin/kedge.0.log" "$seen/site.console"
-check "$(find "$seen" -type f | wc -l) outputs are text, and JSON is JSON" python3 "$root/tests/observe/text.py" "$seen"
+check "$(find "$seen" -type f | wc -l) outputs are text, and JSON is JSON" python3 "$root/tests/cli/observe/text.py" "$seen"
 checks_end

@@ -7,7 +7,7 @@ if [ -z "${IN_MOUNT_NAMESPACE:-}" ]; then
 	unshare -m true 2>/dev/null || { echo "0 passed, 0 failed, 1 skipped"; exit 77; }
 	IN_MOUNT_NAMESPACE=1 exec unshare -m "$0" "$@"
 fi
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 cp -a /etc etc && rm -rf etc/{rancher,kubernetes,k0s} && mount --bind etc /etc && mount -t tmpfs none /var/lib || exit 1

@@ -4,7 +4,7 @@
 # authentication.sh [KEDGE] : a lock-out by `auth enable` is reported until it is resolved, a server whose clients work
 # reports none, and a lost root password can be reset offline.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need_tool jq jq
 chmod 755 "$work"

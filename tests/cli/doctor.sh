@@ -3,7 +3,7 @@
 # doctor.sh [KEDGE] : kedge doctor on machines that are well and on such that are not, and what its bundle
 # must not hold.  Needs openssl; some cases need root.
 set -u
-# shellcheck source=tests/commandline/lib.sh
+# shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 doctor() { "$kedge" doctor --output json "$@" >out 2>err; }
