@@ -34,22 +34,22 @@ part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
 part pair_deferred_site tests/pair/split.sh --deferred --rounds "${PAIR_DEFERRED_ROUNDS:-60}"
 part crash_etcd tests/faults/crash/run.sh --etcd --rounds 30
-part hub_chain tests/hub/chain.sh "${HUB_SECONDS:-3600}"
-part hub_failover tests/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
-part hub_claimed tests/hub/claimed.sh
-part hubs_as_one tests/hub/as_one.sh
-part hub_oversize tests/hub/oversize.sh
-part hub_restored_twice tests/hub/restored_twice.sh
-part site_owned tests/hub/site_owned.sh
-part hub_stall tests/hub/stall.sh
-part hub_decisions tests/hub/decisions.sh
-part hub_etcd_versions tests/hub/versions.sh
-part hub_cleanup_etcd env HUB=etcd tests/hub/cleanup.sh
-part hub_catch_up tests/hub/heal.sh 5000
-part hub_moves tests/hub/move.sh
-part hub_list tests/hub/list.sh
-part hub_troubles tests/hub/troubles.sh
-part hub_yaml tests/hub/yaml.sh
+part hub_chain tests/sync/hub/chain.sh "${HUB_SECONDS:-3600}"
+part hub_failover tests/sync/hub/hubs.sh "${HUB_SECONDS:-3600}" 60 300
+part hub_claimed tests/sync/hub/claimed.sh
+part hubs_as_one tests/sync/hub/as_one.sh
+part hub_oversize tests/sync/hub/oversize.sh
+part hub_restored_twice tests/sync/hub/restored_twice.sh
+part site_owned tests/sync/hub/site_owned.sh
+part hub_stall tests/sync/hub/stall.sh
+part hub_decisions tests/sync/hub/decisions.sh
+part hub_etcd_versions tests/sync/hub/versions.sh
+part hub_cleanup_etcd env HUB=etcd tests/sync/hub/cleanup.sh
+part hub_catch_up tests/sync/hub/heal.sh 5000
+part hub_moves tests/sync/hub/move.sh
+part hub_list tests/sync/hub/list.sh
+part hub_troubles tests/sync/hub/troubles.sh
+part hub_yaml tests/sync/hub/yaml.sh
 part twin_launcher tests/twin/launcher.sh
 part twin_apiservers tests/twin/apiservers.sh
 part twin_apiservers_etcd env HUB=etcd tests/twin/apiservers.sh
@@ -63,15 +63,15 @@ part fleet_charts_late tests/fleet/charts.sh --late
 part fleet_kinds tests/fleet/kinds.sh
 part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
-part hub_many_sites tests/hub/fleet.sh "${HUB_SITES:-100}"
-part hub_mirrors tests/hub/mirrors.sh 30
+part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
+part hub_mirrors tests/sync/hub/mirrors.sh 30
 part k3s tests/k3s/run.sh
 part etcd_upstream tests/etcd/upstream/run.sh
 part tenants tests/etcd/tenants/run.sh
-part slow_link tests/partition/slow.sh
-part idle_links tests/partition/idle_links.py build/kedge
-part bad_links tests/partition/bad_links.py build/kedge
-part bad_links_etcd env HUB=etcd tests/partition/bad_links.py build/kedge
+part slow_link tests/sync/partition/slow.sh
+part idle_links tests/sync/partition/idle_links.py build/kedge
+part bad_links tests/sync/partition/bad_links.py build/kedge
+part bad_links_etcd env HUB=etcd tests/sync/partition/bad_links.py build/kedge
 part manual tests/pages/run.py --long
 part code_tour tests/pages/first_day.py
 part bare_debian_12 tests/deploy/bare.sh bookworm

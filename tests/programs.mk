@@ -9,7 +9,7 @@ ALL_H = $(call product,h) $(call test_files,h)
 HARNESS := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/lib/*.c))
 UNIT := $(patsubst %.c,$(OUT)/%,$(wildcard tests/unit/test_*.c tests/unit/*/test_*.c))
 INTEROP := $(OUT)/tests/interop_server
-HUB_TESTS := $(OUT)/tests/hub/chain $(OUT)/tests/hub/mirrors $(OUT)/tests/hub/writers
+HUB_TESTS := $(OUT)/tests/sync/hub/chain $(OUT)/tests/sync/hub/mirrors $(OUT)/tests/sync/hub/writers
 BENCH := $(OUT)/tests/bench/load $(OUT)/tests/bench/machine $(OUT)/tests/bench/sync \
 	$(OUT)/tests/bench/links $(OUT)/tests/bench/fleet
 # Each of these has a main().  The other files in tests/faults/disk are shared.

@@ -68,22 +68,22 @@ part io_errors tests/faults/disk/faults.sh
 part new_sqlite tests/faults/disk/new_sqlite.sh
 part bad_sqlite tests/faults/disk/bad_sqlite.sh
 part no_memory tests/faults/disk/no_memory.sh
-part site_and_hub tests/partition/pair.sh
-part hub_failover tests/hub/hubs.sh 25 6 11
-part hub_large_objects tests/hub/large.sh
-part hub_namespace_filter tests/hub/cover.sh
-part site_proxies tests/hub/routes.sh
-part hub_cleanup tests/hub/cleanup.sh
-part hub_restored tests/hub/restored.sh
-part hub_reports tests/hub/reports.sh
+part site_and_hub tests/sync/partition/pair.sh
+part hub_failover tests/sync/hub/hubs.sh 25 6 11
+part hub_large_objects tests/sync/hub/large.sh
+part hub_namespace_filter tests/sync/hub/cover.sh
+part site_proxies tests/sync/hub/routes.sh
+part hub_cleanup tests/sync/hub/cleanup.sh
+part hub_restored tests/sync/hub/restored.sh
+part hub_reports tests/sync/hub/reports.sh
 part queries tests/query/run.sh
 part monitoring tests/cli/observe/run.sh
 part untrusted_names tests/cli/observe/text.sh
-part site_approvals tests/partition/gates.sh
-part site_failure tests/partition/failed.sh
-part site_restore tests/partition/restore.sh
-part site_restore_etcd env HUB=etcd tests/partition/restore.sh
-part site_small_disk tests/partition/small.sh
+part site_approvals tests/sync/partition/gates.sh
+part site_failure tests/sync/partition/failed.sh
+part site_restore tests/sync/partition/restore.sh
+part site_restore_etcd env HUB=etcd tests/sync/partition/restore.sh
+part site_small_disk tests/sync/partition/small.sh
 part fleet_simulator tests/sim/fleet/run.sh 20
 part simulator_seeds tests/sim/seeds.sh
 

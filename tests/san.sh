@@ -67,12 +67,12 @@ part commandline tests/cli/run.sh "$kedge"
 part migrate tests/cli/migrate/run.sh "$kedge"
 part doctor tests/cli/doctor.sh "$kedge"
 part systemd_service tests/cli/service.py "$kedge"
-part site_and_hub tests/partition/pair.sh
+part site_and_hub tests/sync/partition/pair.sh
 part monitoring tests/cli/observe/run.sh
-part site_approvals tests/partition/gates.sh
-part site_restore tests/partition/restore.sh
-part site_small_disk tests/partition/small.sh
-part chaos tests/partition/chaos.sh --kedge "$kedge" --heavy
+part site_approvals tests/sync/partition/gates.sh
+part site_restore tests/sync/partition/restore.sh
+part site_small_disk tests/sync/partition/small.sh
+part chaos tests/sync/partition/chaos.sh --kedge "$kedge" --heavy
 [ -z "${KUBE_TOO:-}" ] || part kube tests/kube/run.sh --short --kedge "$kedge"
 TEST_PARTS=${TEST_PARTS:+$TEST_PARTS reports}
 export -f no_reports

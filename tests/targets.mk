@@ -27,7 +27,7 @@ test-threads:
 
 THREAD_UNIT := $(filter $(addprefix $(OUT)/tests/unit/,store/% pair/% sync/test_pipeline sync/test_key_layout),$(UNIT))
 .PHONY: thread-programs
-thread-programs: $(THREAD_UNIT) $(OUT)/tests/hub/mirrors
+thread-programs: $(THREAD_UNIT) $(OUT)/tests/sync/hub/mirrors
 
 test-long: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
@@ -63,8 +63,8 @@ bench: deps
 .PHONY: bench-sites
 bench-sites: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all $(BENCH)
-	@tests/partition/figures.sh
-	@tests/partition/many.sh
+	@tests/sync/partition/figures.sh
+	@tests/sync/partition/many.sh
 
 .PHONY: bench-fleet
 bench-fleet: deps
@@ -79,11 +79,11 @@ test-kube: deps
 .PHONY: demo test-partition
 demo: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/partition/twin.sh $(if $(KILLS),--kills)
+	@tests/sync/partition/twin.sh $(if $(KILLS),--kills)
 
 test-partition: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/partition/run.sh $(if $(SHORT),--short)
+	@tests/sync/partition/run.sh $(if $(SHORT),--short)
 
 # A fleet delivers Placements to real control planes.
 .PHONY: demo-fleet test-fleet

@@ -15,7 +15,7 @@ part threads_unit tests/run-unit.sh $out $out/tests/unit/{store,pair}/test_!(*.*
 	$out/tests/unit/sync/test_{pipeline,key_layout}
 # This test kills its hubs, so their exit status says nothing, and the sanitizer writes its reports to files.
 part threads_mirror env BUILD=$out TSAN_OPTIONS="log_path=$reports/report suppressions=$PWD/tests/san.supp" \
-	tests/hub/mirrors.sh 4
+	tests/sync/hub/mirrors.sh 4
 if [ -n "$(ls -A "$reports")" ]; then
 	head -n 60 "$reports"/*
 	failed=$((failed + 1))

@@ -175,7 +175,7 @@ def run_sites(bench):
     """Two servers that heal, and two engines without a network: lines of NAME VALUE UNIT."""
     folder = os.path.join(bench.data, "sites")
     os.makedirs(folder, exist_ok=True)
-    for command in ([os.path.join(bench.root, "tests/partition/figures.sh")],
+    for command in ([os.path.join(bench.root, "tests/sync/partition/figures.sh")],
                     [os.path.join(bench.root, "build/release/tests/bench/sync"), folder, "2000"]):
         bench.wait_for_gate()
         answer = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)

@@ -5,8 +5,8 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/deploy/lib.sh
-# shellcheck source=tests/partition/checks.sh
-. tests/partition/checks.sh upgrade
+# shellcheck source=tests/sync/partition/checks.sh
+. tests/sync/partition/checks.sh upgrade
 new=$root/build/kedge
 
 # Release 0.4.0. With the next release its commit comes here.
@@ -90,7 +90,7 @@ case $(release "$old") in
 	check "a pair is upgraded one member at a time without an incident" \
 		env OLD_KEDGE="$old" tests/pair/lineage.py "$new" upgrade:follower upgrade:leader \
 		deferred_with_old_peer:new deferred_with_old_peer:old
-	check "hubs, sites and pairs of both releases keep a site's keys and credentials" tests/hub/releases.sh "$old"
+	check "hubs, sites and pairs of both releases keep a site's keys and credentials" tests/sync/hub/releases.sh "$old"
 	;;
 *)
 	check "a hub, a pair and its witness are upgraded and downgraded one at a time without a loss" \

@@ -18,8 +18,8 @@ for commit in "$@"; do
 	[ -x "${programs[r$commit]}" ] || skip "the release is not built; run tests/deploy/upgrade.sh $commit"
 done
 work=$(mktemp -d)
-# shellcheck source=tests/partition/sites.sh
-. "$root/tests/partition/sites.sh"
+# shellcheck source=tests/sync/partition/sites.sh
+. "$root/tests/sync/partition/sites.sh"
 # shellcheck source=tests/twin/checks.sh
 . "$root/tests/twin/checks.sh"
 trap 'sites_stop; if [ -n "${KEEP:-}" ]; then say "kept $work"; else rm -rf "$work"; fi' EXIT

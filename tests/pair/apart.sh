@@ -4,8 +4,8 @@
 # The two boxes of a site write apart, since a person let one go on while the other was not off: both tell the hub, and
 # when they meet again nothing is missing. Without Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" apart
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../sync/partition/checks.sh" apart
 
 key=/registry/configmaps/default
 twin=/sites/oslo$key

@@ -4,8 +4,8 @@
 # pair.sh [--pictures DIRECTORY] : each state of a pair shows in status, pair status, doctor, the status page and the
 # metrics, and the commands that resolve it work. With the flag, Chromium checks the page and saves screenshots.
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" observe-pair
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../sync/partition/checks.sh" observe-pair
 need_tool curl curl
 pictures=${2:-}
 witness=127.0.0.1:$(free_port)

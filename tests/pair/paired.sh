@@ -4,8 +4,8 @@
 # A site that is two boxes, with its hub as their witness: switched and killed, and one site for the hub all the time.
 # Without Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" paired
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../sync/partition/checks.sh" paired
 
 key=/registry/configmaps/default
 twin=/sites/oslo$key

@@ -4,8 +4,8 @@
 # A hub that is two boxes: its sites go to the one that leads, and what was decided at either counts at both. Without
 # Kubernetes. Ends with "N passed, N failed".
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../partition/checks.sh" paired_hub
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../sync/partition/checks.sh" paired_hub
 
 needs_own_database "hubs over one do not have to be a pair"
 key=/registry/configmaps/default

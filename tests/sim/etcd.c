@@ -438,7 +438,7 @@ static void apply_values(struct hold *hold, const struct etcd_txn *txn)
 }
 
 /* The limit grows with the largest object of the request, or its copy, because the checks expect
- * every object to replicate.  tests/hub/oversize.sh covers objects that do not fit at all.
+ * every object to replicate.  tests/sync/hub/oversize.sh covers objects that do not fit at all.
  *
  * References to pieces do not count.  The simulator scales the other sizes down by a factor of
  * several hundred, but a reference keeps its real size, so a few would fill a request. */

@@ -18,8 +18,8 @@ fi
 export PATH=$KUBE_BIN:$PATH
 work=$(mktemp -d)
 export KUBECACHEDIR=$work/kubectl
-# shellcheck source=tests/partition/sites.sh
-. "$root/tests/partition/sites.sh"
+# shellcheck source=tests/sync/partition/sites.sh
+. "$root/tests/sync/partition/sites.sh"
 # shellcheck source=tests/twin/checks.sh
 . "$root/tests/twin/checks.sh"
 trap 'sites_stop; [ -n "${KEEP:-}" ] || rm -rf "$work"' EXIT

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # work and kedge are the caller's
 #
-# Helpers for the tests of `kedge twin` and `kedge fleet serve`. Sourced after tests/partition/sites.sh.
+# Helpers for the tests of `kedge twin` and `kedge fleet serve`. Sourced after tests/sync/partition/sites.sh.
 passed=0 failed=0
 
 check() { # NAME COMMAND...

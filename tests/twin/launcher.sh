@@ -12,8 +12,8 @@ need_tool jq jq
 need_tool curl curl
 kedge=$(realpath "${1:-$root/build/kedge}")
 work=$(mktemp -d)
-# shellcheck source=tests/partition/sites.sh
-. "$root/tests/partition/sites.sh"
+# shellcheck source=tests/sync/partition/sites.sh
+. "$root/tests/sync/partition/sites.sh"
 # shellcheck source=tests/twin/checks.sh
 . "$root/tests/twin/checks.sh"
 trap 'sites_stop; rm -rf "$work"' EXIT

@@ -6,8 +6,8 @@
 # (told/main.go). Damage is told, and a save that is cut off leaves nothing that looks whole.
 # Ends with "N passed, N failed".
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" migrate-snapshot
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../sync/partition/checks.sh" migrate-snapshot
 etcdutl=$("$root/tests/kube/build-etcdutl.sh" | tail -n 1) || exit $?
 told=$root/build/tools/told
 (

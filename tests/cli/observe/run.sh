@@ -5,8 +5,8 @@
 # alerts and dashboards, each name in them held against what is exported. Chromium looks at the page where it is
 # installed; with a flag it must be (make test-deploy).
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" observe
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../sync/partition/checks.sh" observe
 need_tool curl curl
 pictures='' browser=${1:-}
 [ "$browser" != --pictures ] || pictures=$2

@@ -5,8 +5,8 @@
 # verb, every endpoint and the log. It must stay text: text.py says what that is.
 # shellcheck disable=SC2154,SC2089,SC2090 # variables of checks.sh; the quotes in the name are meant
 set -uo pipefail
-# shellcheck source=tests/partition/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../partition/checks.sh" text
+# shellcheck source=tests/sync/partition/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../sync/partition/checks.sh" text
 need_tool curl curl
 need_tool openssl openssl
 

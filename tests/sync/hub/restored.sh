@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# restored.sh : the hub's etcd is restored from a snapshot, and the hub starts with an empty data directory. A site that
+# was removed since stays out, one that joined since comes back, and a value that lost a conflict is still in a journal.
+# Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
+set -u
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/lib/lib.sh
+. "$here/../../lib/lib.sh"
+etcdutl=$("$here/../../kube/build-etcdutl.sh" | tail -n 1)
+[ -n "$etcdutl" ] || exit "$SKIPPED"
+# shellcheck source=tests/sync/hub/one_etcd.sh
+. "$here/one_etcd.sh"
+
+prices=/registry/configmaps/shop/prices
+listed() { tells hub "any(.. | objects; .name? == \"$1\" and $2)" site list; } # NAME CONDITION
+metric() { curl -sf "http://127.0.0.1:${port[hub]}/metrics" | grep -x "kedge_hub_etcd_restored $1" >/dev/null; }
+keeps_value() { tells oslo 'any(.closed[]?; tostring | contains("of-the-site"))' conflicts show "${prices#/registry/}" --full; }
+
+etcd_start
+hub_on_etcd
+enrol rome
+serve rome
+check "the first site syncs" in_sync rome
+check "an etcd that was not restored raises no alert" metric 0
+ctl etcd snapshot save "$work/snapshot" >/dev/null 2>&1 || die "cannot save a snapshot"
+
+enrol oslo --namespaces shop
+serve oslo
+put etcd /sites/oslo$prices first
+check "the second site syncs" shows oslo $prices first
+at hub site remove rome >/dev/null
+check "the connected site stores the removal" test -s "$work/oslo/sync/revocations"
+
+# The site's value loses a conflict, and the cloud overwrites the winner.
+at oslo pause >/dev/null
+check "the site is paused" tells oslo '.peers[0].state == "not linked"' status
+put oslo $prices of-the-site
+put etcd /sites/oslo$prices second
+at oslo resume >/dev/null
+check "there is a conflict" tells hub 'any(.conflicts[]; .state == "open")' conflicts list
+put etcd /sites/oslo$prices third
+check "the site gets the last value" shows oslo $prices third
+
+stop hub rome oslo etcd
+rm -rf "$work/hub" "$work/etcd"
+"$etcdutl" snapshot restore "$work/snapshot" "${member[@]}" --bump-revision 1000000000 --mark-compacted >/dev/null 2>&1 ||
+	die "cannot restore the snapshot"
+etcd_start
+put etcd /sites/rome/registry/secrets/shop/new
+hub_on_etcd
+check "the restore is noticed" tells hub '.["etcd-restored"]' status
+check "and raises the alert" metric 1
+serve rome
+serve oslo
+check "the removed site is removed again" listed rome '.state == "removed"'
+check "the newer site syncs again" shows etcd /sites/oslo$prices third
+once "with the namespaces that it had" listed oslo '(.namespaces | tostring | contains("shop"))'
+once "the removed site did not get the new Secret" has rome /registry/secrets/ 0
+once "the overruled value is in its writer's journal" keeps_value
+once "the operator confirms the restore" at hub site confirm-restore
+check "that ends the alert" metric 0
+finish
