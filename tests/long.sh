@@ -50,11 +50,11 @@ part hub_moves tests/sync/hub/move.sh
 part hub_list tests/sync/hub/list.sh
 part hub_troubles tests/sync/hub/troubles.sh
 part hub_yaml tests/sync/hub/yaml.sh
-part twin_launcher tests/twin/launcher.sh
-part twin_apiservers tests/twin/apiservers.sh
-part twin_apiservers_etcd env HUB=etcd tests/twin/apiservers.sh
-part twin_boundary tests/twin/boundary.sh
-part twin_boundary_etcd env HUB=etcd tests/twin/boundary.sh writes
+part twin_launcher tests/fleet/twin/launcher.sh
+part twin_apiservers tests/fleet/twin/apiservers.sh
+part twin_apiservers_etcd env HUB=etcd tests/fleet/twin/apiservers.sh
+part twin_boundary tests/fleet/twin/boundary.sh
+part twin_boundary_etcd env HUB=etcd tests/fleet/twin/boundary.sh writes
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
 part fleet_clients tests/fleet/clients.sh

@@ -76,7 +76,7 @@ part site_proxies tests/sync/hub/routes.sh
 part hub_cleanup tests/sync/hub/cleanup.sh
 part hub_restored tests/sync/hub/restored.sh
 part hub_reports tests/sync/hub/reports.sh
-part queries tests/query/run.sh
+part queries tests/fleet/query/run.sh
 part monitoring tests/cli/observe/run.sh
 part untrusted_names tests/cli/observe/text.sh
 part site_approvals tests/sync/partition/gates.sh

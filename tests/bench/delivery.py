@@ -125,7 +125,7 @@ class Bench:
     def start_controller(self):
         self.start("controller", [KEDGE, "fleet", "serve", "--endpoints", self.url, "--dir", self.work / "fleet",
                                   "--address", f"127.0.0.1:{free_port()}", "--service-cluster-ip-range",
-                                  "10.96.0.128/25", "--kube-apiserver", ROOT / "tests/twin/stub_apiserver.py"],
+                                  "10.96.0.128/25", "--kube-apiserver", ROOT / "tests/fleet/twin/stub_apiserver.py"],
                    env={**os.environ, "STUB_DIR": str(self.work)})
         self.until_logged("controller", "the API server is ready")
 

@@ -20,8 +20,8 @@ done
 work=$(mktemp -d)
 # shellcheck source=tests/sync/partition/sites.sh
 . "$root/tests/sync/partition/sites.sh"
-# shellcheck source=tests/twin/checks.sh
-. "$root/tests/twin/checks.sh"
+# shellcheck source=tests/fleet/twin/checks.sh
+. "$root/tests/fleet/twin/checks.sh"
 trap 'sites_stop; if [ -n "${KEEP:-}" ]; then say "kept $work"; else rm -rf "$work"; fi' EXIT
 trap 'exit 130' INT TERM HUP
 
@@ -53,7 +53,7 @@ conflicts() { status_of "$work/$1" | jq '[.. | .conflicts? | numbers] | add'; }
 
 hub_start
 ETCDCTL_ENDPOINTS=$(keys_endpoint "$work/hub")
-export ETCDCTL_ENDPOINTS STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/twin/stub_apiserver.py
+export ETCDCTL_ENDPOINTS STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/fleet/twin/stub_apiserver.py
 echo 'gates: {secrets: hold}' >"$work/rules.yaml"
 for site in "${!programs[@]}"; do start_site "$site"; done
 background fleet "$kedge" fleet serve --dir "$work/fleet/pki" --address "127.0.0.1:$(free_port)" \

@@ -5,7 +5,7 @@
 # A hub, `kedge fleet serve`, and any number of sites with real control planes, all below $work. Source this file with
 # $root set to the repository; it makes $work and removes it at the exit, unless KEEP is set.
 # With HUB=etcd, the hub keeps its twins in an etcd. tests/sync/partition/sites.sh has `wire NAME cut|up` and `at_site`,
-# and tests/twin/checks.sh has `check`, `eventually`, `prints`, `ends_with` and `finish`.
+# and tests/fleet/twin/checks.sh has `check`, `eventually`, `prints`, `ends_with` and `finish`.
 
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"
@@ -21,8 +21,8 @@ work=$(mktemp -d)
 export KUBECACHEDIR=$work/kubectl
 # shellcheck source=tests/sync/partition/sites.sh
 . "$root/tests/sync/partition/sites.sh"
-# shellcheck source=tests/twin/checks.sh
-. "$root/tests/twin/checks.sh"
+# shellcheck source=tests/fleet/twin/checks.sh
+. "$root/tests/fleet/twin/checks.sh"
 trap 'sites_stop; if [ -n "${KEEP:-}" ]; then say "kept $work"; else rm -rf "$work"; fi' EXIT
 trap 'exit 130' INT TERM HUP
 

@@ -27,5 +27,5 @@ disown
 until_true 40 curl -sf "http://127.0.0.1:$port/version" || die "kedge does not start: $(tail -n 3 "$work/kedge.log")"
 "$here/cluster.sh" apiserver "$work" "http://127.0.0.1:$port" --etcd-prefix=/sites/real/registry \
 	--runtime-config=api/all=true --feature-gates=AllAlpha=true,AllBeta=true --disable-admission-plugins=ServiceAccount
-PYTHONPATH=$here/../query KUBECONFIG=$work/pki/admin.conf KUBECACHEDIR=$work/cache \
+PYTHONPATH=$here/../fleet/query KUBECONFIG=$work/pki/admin.conf KUBECACHEDIR=$work/cache \
 	"$here/get.py" "$kedge" "$port" "$KUBE_BIN/kubectl" "$api" "$kubernetes"

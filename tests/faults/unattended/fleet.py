@@ -40,7 +40,7 @@ class Fleet(Machine):
             self.process = subprocess.Popen(
                 [*self.launcher, self.program, "fleet", "serve", "--endpoints", self.url, "--dir", self.directory,
                  "--address", free_address(), "--service-cluster-ip-range", "10.96.0.128/25", "--quiet-period", "1s",
-                 "--kube-apiserver", ROOT / "tests/twin/stub_apiserver.py"],
+                 "--kube-apiserver", ROOT / "tests/fleet/twin/stub_apiserver.py"],
                 stderr=log, env={**os.environ, "STUB_DIR": str(self.directory.parent)})
         eventually("the fleet API server runs", lambda: "the API server is ready" in self.log.read_text())
 

@@ -4,7 +4,7 @@
 # run.sh : `kedge get` without Kubernetes. It runs queries.py on kedge and on etcd, and then reads a real site through
 # both kinds of hub. Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../sync/hub
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../../sync/hub
 # shellcheck source=tests/lib/lib.sh
 . "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
@@ -12,7 +12,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../sync/hub
 
 queries() { # SERVER
 	local good bad
-	"$here/../../query/queries.py" "$kedge" "${ports[$1]}" >"$work/queries" 2>&1
+	"$here/../../fleet/query/queries.py" "$kedge" "${ports[$1]}" >"$work/queries" 2>&1
 	read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$work/queries")
 	[ "${bad:-1}" = 0 ] || { say "on $1:" && cat "$work/queries" >&2; }
 	passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-1}))

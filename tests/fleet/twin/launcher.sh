@@ -5,7 +5,7 @@
 # launcher.sh [KEDGE] : how `kedge twin` and `kedge fleet serve` choose their flags, refuse, and clean up, with a stub in
 # place of kube-apiserver. apiservers.sh uses the real one. Ends with "N passed, N failed".
 set -u
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"
 need_tool jq jq
@@ -14,8 +14,8 @@ kedge=$(realpath "${1:-$root/build/kedge}")
 work=$(mktemp -d)
 # shellcheck source=tests/sync/partition/sites.sh
 . "$root/tests/sync/partition/sites.sh"
-# shellcheck source=tests/twin/checks.sh
-. "$root/tests/twin/checks.sh"
+# shellcheck source=tests/fleet/twin/checks.sh
+. "$root/tests/fleet/twin/checks.sh"
 trap 'sites_stop; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM HUP
 
@@ -29,7 +29,7 @@ YAML
 background hub "$kedge" serve --config-file "$work/hub.yaml"
 until_true 60 curl -fs "$plain/version" || die "the hub does not start: $(cat "$work/hub/log")"
 mkdir "$work/tmp" "$work/empty"
-export ETCDCTL_ENDPOINTS=$plain STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/twin/stub_apiserver.py
+export ETCDCTL_ENDPOINTS=$plain STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/fleet/twin/stub_apiserver.py
 
 b64() { printf %s "$1" | base64 -w0; }
 put() { curl -fs "$plain/v3/kv/put" -d "{\"key\": \"$(b64 "$1")\", \"value\": \"$(b64 "$2")\"}" >/dev/null; }

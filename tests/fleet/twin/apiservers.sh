@@ -5,7 +5,7 @@
 # its twins in an etcd. The site emulates an older Kubernetes, and encrypts its Secrets.
 # Ends with "N passed, N failed"; exit 77 = Kubernetes cannot be built here.
 set -u
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"
 need_tool jq jq
@@ -20,8 +20,8 @@ work=$(mktemp -d)
 export KUBECACHEDIR=$work/kubectl
 # shellcheck source=tests/sync/partition/sites.sh
 . "$root/tests/sync/partition/sites.sh"
-# shellcheck source=tests/twin/checks.sh
-. "$root/tests/twin/checks.sh"
+# shellcheck source=tests/fleet/twin/checks.sh
+. "$root/tests/fleet/twin/checks.sh"
 trap 'sites_stop; [ -n "${KEEP:-}" ] || rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM HUP
 

@@ -9,7 +9,7 @@
 # With OLD_KEDGE, the hub and the site start with that program of release 0.4.0, and `writes` upgrades them.
 # With HELM, that program also installs a chart. Accepts HUB=etcd. Ends with "N passed, N failed".
 set -u
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # An API server does not proxy to loopback addresses, so the test has a network of its own.
 address=192.0.2.7
 if [ -z "${HAS_OWN_NETWORK:-}" ]; then
