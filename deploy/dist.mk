@@ -34,4 +34,4 @@ test-deploy: deps
 
 # Two Kubernetes clusters in containers, on kedge: the test tells its story, so the demonstration is the test.
 demo-kind test-kind: deps
-	@tests/kind/run.sh $(if $(KEEP),--keep)
+	@tests/kube/kind/run.sh $(if $(KEEP),--keep)

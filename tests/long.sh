@@ -65,7 +65,7 @@ part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
 part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
 part hub_mirrors tests/sync/hub/mirrors.sh 30
-part k3s tests/k3s/run.sh
+part k3s tests/kube/k3s/run.sh
 part etcd_upstream tests/etcd/upstream/run.sh
 part tenants tests/etcd/tenants/run.sh
 part slow_link tests/sync/partition/slow.sh

@@ -116,7 +116,7 @@ test-migrate: deps
 .PHONY: test-k3s
 test-k3s: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/k3s/run.sh $(ONLY)
+	@tests/kube/k3s/run.sh $(ONLY)
 
 .PHONY: test-kube-upstream
 test-kube-upstream: deps

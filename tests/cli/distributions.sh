@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # distributions.sh [KEDGE] : what kedge doctor and kedge import report about the files of k3s, kubeadm and k0s.
-# The test writes these files in a mount namespace of its own, so it needs root. tests/k3s runs k3s itself.
+# The test writes these files in a mount namespace of its own, so it needs root. tests/kube/k3s runs k3s itself.
 set -u
 if [ -z "${IN_MOUNT_NAMESPACE:-}" ]; then
 	unshare -m true 2>/dev/null || { echo "0 passed, 0 failed, 1 skipped"; exit 77; }

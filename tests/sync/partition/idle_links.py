@@ -3,7 +3,7 @@
 """idle_links.py KEDGE [SCENARIO...]: the traffic of idle, metered and refused sites, and the pings of a saturated one.
 
 Each scenario has its own network namespace, in which nftables counts the IP bytes of the hub's port. A client imitates
-the writes of an idle k3s; tests/k3s/traffic.py measures the real k3s.
+the writes of an idle k3s; tests/kube/k3s/traffic.py measures the real k3s.
 
   MINUTES=10        The length of a measurement.
   HUB=etcd          The hub stores its sites in etcd. ETCD_BIN is a directory with that program.

@@ -5,11 +5,11 @@
 # power, and a cloud that sees the edge's twin; the network between them is cut and comes back. Told as a story, with a
 # check behind each sentence: `make demo-kind` and `make test-kind`.
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"
-# shellcheck source=tests/kind/engine.sh
-. "$root/tests/kind/engine.sh"
+# shellcheck source=tests/kube/kind/engine.sh
+. "$root/tests/kube/kind/engine.sh"
 
 usage() {
 	cat <<'TEXT'
@@ -108,9 +108,9 @@ fi
 
 # --- what is run ----------------------------------------------------------------------------------------
 
-image=$("$root/tests/kind/image.sh") || exit $?
+image=$("$root/tests/kube/kind/image.sh") || exit $?
 kube=$(cd "$root" && tests/kube/build.sh | sed -n 's/^KUBE_BIN=//p')
-kind=$("$root/tests/kind/build.sh") || exit $?
+kind=$("$root/tests/kube/kind/build.sh") || exit $?
 work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-kind.XXXXXX")
 printf '%s\n%s\n' "$work" "$had_kind_network" >"$left"
 # shellcheck source=tests/lib/story.sh
@@ -175,7 +175,7 @@ runs_on_kedge() {
 check "its apiserver stores everything in kedge, which systemd runs" runs_on_kedge
 
 tell "A workload: two pods that serve a page, and a service before them."
-edge apply -f "$root/tests/kind/web.yaml" >/dev/null
+edge apply -f "$root/tests/kube/kind/web.yaml" >/dev/null
 ready() { # REPLICAS
 	is "$1/$1/$1" edge get deployment web \
 		-o 'jsonpath={.status.readyReplicas}/{.spec.replicas}/{.status.updatedReplicas}'

@@ -8,13 +8,13 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
-. "$here/../lib/lib.sh"
+. "$here/../../lib/lib.sh"
 
 need_tool ip iproute2
 unshare --net --mount --pid --fork true 2>/dev/null || skip "this test needs root, to create namespaces"
-KEDGE=$(realpath "${KEDGE:-$here/../../build/kedge}")
+KEDGE=$(realpath "${KEDGE:-$here/../../../build/kedge}")
 K3S_BIN=$("$here/build.sh")
-paths=$("$here/../kube/build.sh")
+paths=$("$here/../build.sh")
 while IFS='=' read -r name value; do
 	export "$name=$value"
 done <<<"$paths"

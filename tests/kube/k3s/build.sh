@@ -9,7 +9,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
-. "$here/../lib/lib.sh"
+. "$here/../../lib/lib.sh"
 
 module=github.com/k3s-io/k3s
 module_version=$(sed -n "s#^\(require \|\t\)$module \([^ ]*\).*#\2#p" "$here/program/go.mod")

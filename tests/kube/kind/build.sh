@@ -5,7 +5,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
-. "$here/../lib/lib.sh"
+. "$here/../../lib/lib.sh"
 
 version=$(sed -n 's/^require sigs.k8s.io\/kind //p' "$here/modules/go.mod")
 bin=$(cache_root)/kind-$version

@@ -10,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 NET = "192.0.2."
 PATIENCE_S = 300
 K3S_DIR = "/var/lib/rancher/k3s/server"

@@ -6,7 +6,7 @@
 # node/ has what is ours in it, laid out as in the node.  Inside are the container images of a control plane, made of
 # one program each, and box, a busybox for workloads.  There is no CoreDNS: it would take longer to build than all else.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 . tests/deploy/lib.sh
 version=${KUBE:-v1.37.2}
 NODE_BASE=systemd,systemd-sysv,dbus,procps,iproute2,iptables,nftables,conntrack,mount,kmod,ethtool,socat
@@ -20,7 +20,7 @@ lock_cache "$(cache_root)/kind-node"
 debian_image kedge-kind-base "$NODE_BASE"
 key=$({
 	echo "$IMAGE"
-	find tests/kind/node tests/kind/image.sh -type f -print0 | sort -z | xargs -0 md5sum
+	find tests/kube/kind/node tests/kube/kind/image.sh -type f -print0 | sort -z | xargs -0 md5sum
 } | md5sum)
 image=kedge-kind-node:$version-${key:0:12}
 if docker image inspect "$image" >/dev/null 2>&1; then
@@ -40,7 +40,7 @@ trap cleanup EXIT
 inside() { docker exec -i "$container" "$@"; }
 
 # --- the node -------------------------------------------------------------------------------------------
-tar -C tests/kind/node --owner=0 --group=0 --mode=go=rX -c . | inside tar -C / -x
+tar -C tests/kube/kind/node --owner=0 --group=0 --mode=go=rX -c . | inside tar -C / -x
 tar -C "$kube" --owner=0 --group=0 -c kubeadm kubelet kubectl | inside tar -C /usr/bin -x
 inside sh -eu >/dev/null 2>&1 <<TEXT
 mkdir -p /kind /etc/kubernetes/manifests
