@@ -72,8 +72,8 @@ part slow_link tests/sync/partition/slow.sh
 part idle_links tests/sync/partition/idle_links.py build/kedge
 part bad_links tests/sync/partition/bad_links.py build/kedge
 part bad_links_etcd env HUB=etcd tests/sync/partition/bad_links.py build/kedge
-part manual tests/pages/run.py --long
-part code_tour tests/pages/first_day.py
+part manual tests/docs/pages/run.py --long
+part code_tour tests/docs/pages/first_day.py
 part bare_debian_12 tests/deploy/bare.sh bookworm
 part bare_debian_13 tests/deploy/bare.sh trixie
 

@@ -13,6 +13,6 @@ part unit tests/run-unit.sh build/release
 part style tests/tidy/tidy.sh
 part lint tests/tidy/lint.sh --changed-since "$base"
 part simulator tests/sim.sh 200
-part reference tests/reference/run.py --check
+part reference tests/docs/reference/run.py --check
 
 parts_end

@@ -14,7 +14,7 @@ part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
 part simulator tests/sim.sh 1000
 part differential tests/etcd/differential/run.sh --requests 25000
-part manual tests/pages/run.py
+part manual tests/docs/pages/run.py
 part models tests/models/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
@@ -40,11 +40,11 @@ part authentication tests/cli/authentication.sh
 part database_rollback tests/cli/set_back.sh
 part light_writes tests/cli/light_writes.sh
 part lock_cleanup tests/cli/locks.sh
-part reference tests/reference/run.py --check
+part reference tests/docs/reference/run.py --check
 part site_resource deploy/man/site_resource.py --check
 part systemd_service tests/cli/service.py
 part systemd_sandbox tests/cli/unit.py
-part systemd_restarts tests/pages/restarts.py
+part systemd_restarts tests/docs/pages/restarts.py
 part makefile tests/deploy/makefile.sh
 part blocking_files tests/cli/hangs.py
 part launchers tests/cli/launchers.py

@@ -5,7 +5,7 @@
 # If build/pair-packages has new.deb and old.deb (release 0.3.0), the machines install those packages. Otherwise they
 # install the files of the package.
 set -euo pipefail
-tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 packages=$tree/build/pair-packages
 data=/var/lib/kedge/data
 k3s=/var/lib/rancher/k3s/server/tls
@@ -32,7 +32,7 @@ install_new() {
 	if [ -f "$packages/new.deb" ]; then
 		install_package new.deb
 	else
-		"$tree/tests/pages/install.sh"
+		"$tree/tests/docs/pages/install.sh"
 		systemctl restart kedge
 	fi
 }

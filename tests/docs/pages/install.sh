@@ -1,10 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # install.sh [PAGE] : installs build/kedge with its systemd units and starts it. A journey that needs an installed kedge
-# begins with "first $TREE/tests/pages/install.sh". With PAGE, the files to copy are read from the table on that page
+# begins with "first $TREE/tests/docs/pages/install.sh". With PAGE, the files to copy are read from the table on that page
 # whose rows look like those below. Run it only on the test machines of run.py: it writes to /usr and /etc.
 set -eu
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 rows='| ARCH/kedge | /usr/bin/kedge |
 | common/kedge.yaml | /etc/kedge/ |
 | common/systemd/kedge*.service kedge.socket kedge-failed.target kedge-snapshot.timer | /etc/systemd/system/ |

@@ -22,7 +22,7 @@ def generated_pages(servers, writes):
             path.write_text(text, encoding="utf-8")
         differences = difflib.unified_diff(path.read_text(encoding="utf-8").splitlines(), text.splitlines(),
                                            name, "generated", n=0, lineterm="")
-        yield f"{name} is up to date (tests/reference/run.py --write updates it)", list(differences)
+        yield f"{name} is up to date (tests/docs/reference/run.py --write updates it)", list(differences)
 
 
 def main():

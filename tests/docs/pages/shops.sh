@@ -5,7 +5,7 @@
 # shops.sh wait : waits until both control planes run.
 # shops.sh kubectl SITE ARGUMENTS... : runs kubectl in the namespace shop of a site.
 set -eu
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 
 at_site() { kubectl --kubeconfig "/srv/$1/pki/admin.conf" -n shop "${@:2}"; }
 

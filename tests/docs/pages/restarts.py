@@ -12,7 +12,7 @@ from pathlib import Path
 
 from machine import Machine, shell_word
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 PATIENCE_S = 60
 HEALTHY = "curl -s -m 30 --unix-socket /run/kedge/kedge.sock http://x/health | grep true"
 
@@ -59,7 +59,7 @@ class Story:
     def run(self) -> None:
         print(self.machine.run("systemctl --version", PATIENCE_S).stdout.decode().splitlines()[0])
         self.check("kedge is installed and serves",
-                   lambda: self.succeeds(f"cd {shell_word(str(ROOT))} && tests/pages/install.sh && {HEALTHY}"))
+                   lambda: self.succeeds(f"cd {shell_word(str(ROOT))} && tests/docs/pages/install.sh && {HEALTHY}"))
         if self.failed:
             return
         # An operator attaches an alarm like this. The file records even a brief visit to the target.

@@ -19,7 +19,7 @@ from commands import Command, commands_of
 from machine import Machine, shell_word
 from steps import Step, read_pages, read_steps
 
-JOURNEYS = Path("tests/pages/journeys")
+JOURNEYS = Path("tests/docs/pages/journeys")
 GROUPS = ("auth", "config", "conflicts", "fleet", "pair", "pending", "rules", "site", "snapshot")  # of commands
 PATIENCE_S = 20.0
 COMPILES_S = 600.0  # `make run`, where something has changed

@@ -8,7 +8,7 @@ import time
 import urllib.request
 from pathlib import Path
 
-LIB = Path(__file__).resolve().parent.parent / "lib/lib.sh"
+LIB = Path(__file__).resolve().parents[2] / "lib/lib.sh"
 ENV = {"PATH": os.defpath}  # without the ETCD_* and proxy variables of the caller
 PORTS = 24
 PATIENCE_S = 60

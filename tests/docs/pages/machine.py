@@ -17,7 +17,7 @@ class Machine:
         self.name = name
         self.folder = Path(tempfile.mkdtemp(prefix="kedge-pages-"))
         command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--net", "--uts", "--ipc",
-                   "tests/pages/machine.sh", str(self.folder)]
+                   "tests/docs/pages/machine.sh", str(self.folder)]
         self.log = open(self.folder / "log", "w+b")
         self.holder = subprocess.Popen(command, stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
         self.init = 0

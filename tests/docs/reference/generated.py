@@ -5,7 +5,7 @@ import sys
 import textwrap
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 PAGES = ROOT / "docs/reference"
 sys.path.insert(0, str(ROOT / "deploy/man"))
 import reference  # noqa: E402
