@@ -15,7 +15,7 @@ part bit_flips tests/faults/disk/flips.sh "${FLIPS:-20000}"
 part io_errors tests/faults/disk/faults.sh "${FAULTS_EVERY:-5}"
 part histories tests/etcd/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
 part overload tests/faults/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
-part models tests/models/run.sh --long
+part models tests/sim/models/run.sh --long
 part simulator tests/sim.sh "${SIM_RUNS:-20000}"
 part simulator_mistakes tests/sim/mistakes.sh 5
 part fleet_simulator tests/sim/fleet/run.sh "${FLEET_SIM_RUNS:-2000}"

@@ -15,7 +15,7 @@ part unit tests/run-unit.sh build/release
 part simulator tests/sim.sh 1000
 part differential tests/etcd/differential/run.sh --requests 25000
 part manual tests/docs/pages/run.py
-part models tests/models/run.sh
+part models tests/sim/models/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh

@@ -220,7 +220,7 @@ static enum err run_end(struct job *base, struct space_apply *apply)
  *
  * In a star the dots of the compared site itself need none: all hear of them through one hub.  But
  * a hub that was set back may have told others what it has forgotten itself, and what one of two
- * copies wrote may concern keys that the other has.  tests/models/log.pml has the proof. */
+ * copies wrote may concern keys that the other has.  tests/sim/models/log.pml has the proof. */
 static bool needs_barrier(const struct asking *asking, const struct vector *gain)
 {
 	const struct engine *engine = asking->engine;

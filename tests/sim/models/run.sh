@@ -7,7 +7,7 @@
 # "ends" and "endless" are the same for windows that never cease.  --long adds the big ones (15
 # minutes, 5 GB); --show prints a counterexample step by step.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/lib.sh
 
 rows() {
@@ -111,7 +111,7 @@ while [ $# -gt 0 ]; do
 	case $1 in
 	--long) long=1 ;;
 	--show) show=$2 && shift ;;
-	*) die "usage: tests/models/run.sh [--long] [--show NAME]" ;;
+	*) die "usage: tests/sim/models/run.sh [--long] [--show NAME]" ;;
 	esac
 	shift
 done
@@ -125,7 +125,7 @@ trap 'rm -rf "$work"' EXIT
 build() {
 	local model=$1
 	shift
-	cp "tests/models/$model.pml" "$work/model.pml"
+	cp "tests/sim/models/$model.pml" "$work/model.pml"
 	(cd "$work" && spin -a "$@" model.pml >spin.log 2>&1 &&
 		gcc -O0 -w $kind -DNOREDUCE -DCOLLAPSE -DMEMLIM=$memory_mb -o pan pan.c >>spin.log 2>&1) ||
 		die "$model does not build: $(head -n 3 "$work/spin.log")"
