@@ -44,26 +44,23 @@ test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
-$(OUT)/tests/bench/sync: $(OUT)/tests/bench/sync.o $(OUT)/tests/unit/sync/engine_rig.o $(OUT)/libkedge.a
+$(OUT)/tests/bench/sync: $(OUT)/tests/bench/sync.o $(OUT)/tests/unit/engine/engine_rig.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
-$(OUT)/tests/bench/links: $(OUT)/tests/bench/links.o $(OUT)/tests/unit/sync/link_rig.o $(OUT)/libkedge.a
+$(OUT)/tests/bench/links: $(OUT)/tests/bench/links.o $(OUT)/tests/unit/link/link_rig.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
 $(OUT)/tests/bench/fleet: $(OUT)/tests/bench/fleet.o $(OUT)/tests/bench/fleet_list.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)
 
-ENGINE_TESTS := $(patsubst %,$(OUT)/tests/unit/sync/test_%,engine engine_models engine_faults engine_begin \
-	engine_overlay engine_cover engine_rollback engine_spaces engine_rules engine_reads inspect \
-	engine_full engine_expiry engine_overflow engine_readmit engine_deletion engine_handshake engine_slow_link \
-	engine_twin inspect_apart inspect_decide inspect_hub_decide inspect_gates)
-$(ENGINE_TESTS): $(OUT)/tests/unit/sync/engine_rig.o
-$(filter %_inspect %_inspect_apart %_decide %_gates,$(ENGINE_TESTS)): $(OUT)/tests/unit/sync/inspect_rig.o
+ENGINE_TESTS := $(filter-out %_parts %_values,$(filter $(OUT)/tests/unit/engine/% $(OUT)/tests/unit/inspect/%,$(UNIT)))
+$(ENGINE_TESTS): $(OUT)/tests/unit/engine/engine_rig.o
+$(filter %_inspect %_inspect_apart %_decide %_gates,$(ENGINE_TESTS)): $(OUT)/tests/unit/inspect/inspect_rig.o
 $(ENGINE_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka
 
-LINK_TESTS := $(OUT)/tests/unit/sync/test_link $(OUT)/tests/unit/sync/test_link_bad
-$(LINK_TESTS): $(OUT)/tests/unit/sync/link_rig.o
+LINK_TESTS := $(OUT)/tests/unit/link/test_link $(OUT)/tests/unit/link/test_link_bad
+$(LINK_TESTS): $(OUT)/tests/unit/link/link_rig.o
 $(LINK_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka
 

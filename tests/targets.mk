@@ -25,7 +25,7 @@ test-threads:
 	@$(MAKE) --no-print-directory -j$(JOBS) SAN=thread thread-programs
 	@tests/threads.sh
 
-THREAD_UNIT := $(filter $(addprefix $(OUT)/tests/unit/,store/% pair/% sync/test_pipeline sync/test_key_layout),$(UNIT))
+THREAD_UNIT := $(filter $(addprefix $(OUT)/tests/unit/,store/% pair/% mirror/test_pipeline mirror/test_key_layout),$(UNIT))
 .PHONY: thread-programs
 thread-programs: $(THREAD_UNIT) $(OUT)/tests/sync/hub/mirrors
 

@@ -12,7 +12,7 @@ rm -rf "$reports"
 mkdir -p "$reports"
 
 part threads_unit tests/run-unit.sh $out $out/tests/unit/{store,pair}/test_!(*.*) \
-	$out/tests/unit/sync/test_{pipeline,key_layout}
+	$out/tests/unit/mirror/test_{pipeline,key_layout}
 # This test kills its hubs, so their exit status says nothing, and the sanitizer writes its reports to files.
 part threads_mirror env BUILD=$out TSAN_OPTIONS="log_path=$reports/report suppressions=$PWD/tests/san.supp" \
 	tests/sync/hub/mirrors.sh 4

@@ -5,7 +5,7 @@
  *
  * A hub and its edges over loopback with TLS; the edges are in a child process where memory is
  * measured.  Prints `name value unit` a line. */
-#include "tests/unit/sync/link_rig.h"
+#include "tests/unit/link/link_rig.h"
 
 #include <setjmp.h>
 #include <signal.h>

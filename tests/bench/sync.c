@@ -9,7 +9,7 @@
 #include "shim/store/sync.h"
 #include "sync/limits.h"
 #include "sync/reconcile/reconcile.h"
-#include "tests/unit/sync/engine_rig.h"
+#include "tests/unit/engine/engine_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_engine_slow_link.c - sync at 64 kbit/s with a round trip of 800 ms, in simulated time. */
+#include "sync/engine/asking.h"
+#include "tests/unit/engine/engine_rig.h"
+#include "tests/unit/sync/random.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define FOLDER "/registry/example.com/widgets/shop/"
+#define STEP_MS 400
+#define STEP_BYTES 3200
+#define LARGE_BYTES ((size_t)700000)
+
+enum { HUB, SITE };
+
+static struct engine_rig rig;
+static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[SITE];
+static size_t carried;
+static int64_t outage_ms;
+static bool hides_segments; /* each side takes the other for release 0.4.0 */
+
+static void deliver(struct rig_link *link, struct bytes bytes)
+{
+	struct buffer changed = BUFFER_INIT(MESSAGE_BYTES_MAX);
+	struct message message;
+	struct arena arena;
+
+	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX);
+	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
+	if (hides_segments && message.kind == MESSAGE_HELLO)
+		message.as.hello.takes_segments = false;
+	assert_false(hides_segments && message.kind == MESSAGE_SEGMENT);
+	assert_int_equal(message_encode(&message, &changed), ERR_OK);
+	rig_deliver(link, buffer_bytes(&changed));
+	message_fini(&message);
+	arena_fini(&arena);
+	buffer_fini(&changed);
+}
+
+/* `done`: how much of the first message the link has already carried. */
+static void carry(struct rig_link *link, size_t bytes, size_t *done)
+{
+	carried += bytes;
+	*done += bytes;
+	while (link->first && link->first->size <= *done) {
+		struct rig_message *message = link->first;
+
+		link->first = message->next;
+		if (!link->first)
+			link->last = &link->first;
+		*done -= message->size;
+		deliver(link, bytes_of(message->bytes, message->size));
+		free(message);
+	}
+}
+
+static void cut(void)
+{
+	rig_disconnect(&rig, HUB, SITE);
+	rig.link_count = 0;
+}
+
+/* 17 seconds remain of a connection of 20 after the TLS handshake. */
+static void connect_briefly(void)
+{
+	size_t done[2] = {0};
+
+	rig_connect(&rig, HUB, SITE);
+	for (int ms = 0; ms < 17000; ms += STEP_MS) {
+		size_t queued[2] = {0};
+
+		rig.now_ms += STEP_MS;
+		for (int i = 0; i < 2; i++) {
+			engine_tick(rig.sites[i].engine);
+			for (struct rig_message *at = rig.links[i].first; at; at = at->next)
+				queued[i] += at->size;
+			queued[i] -= done[i];
+		}
+		for (int i = 0; i < 2; i++)
+			carry(&rig.links[i], queued[i] < STEP_BYTES ? queued[i] : STEP_BYTES,
+			      &done[i]);
+	}
+	cut();
+	rig.now_ms += outage_ms;
+	for (int i = 0; outage_ms && i < 2; i++) {
+		engine_tick(rig.sites[i].engine);
+		assert_null(rig.sites[i].engine->asking);
+		assert_null(rig.sites[i].engine->suspended_answer);
+	}
+}
+
+static char *random_text(size_t size)
+{
+	char *text = test_calloc(1, size + 1);
+
+	for (size_t i = 0; i < size; i++)
+		text[i] = (char)(1 + random_below(255));
+	return text;
+}
+
+static void put_random(const char *key, size_t size)
+{
+	char *value = random_text(size);
+
+	rig_put(site, key, value);
+	test_free(value);
+}
+
+static void fill(unsigned count, size_t size)
+{
+	char key[256];
+
+	for (unsigned i = 0; i < count; i++) {
+		snprintf(key, sizeof(key), FOLDER "%05u-%090u", i, i);
+		put_random(key, size);
+	}
+}
+
+static int64_t count_at_hub(const char *key, const char *end)
+{
+	struct arena arena;
+	int64_t count = 0;
+
+	arena_init(&arena, MIB);
+	assert_int_equal(space_count(&hub->engine->reader, bytes_of_string(key),
+				     bytes_of_string(end), &arena, &count),
+			 ERR_OK);
+	arena_fini(&arena);
+	return count;
+}
+
+#define HAS(name) (count_at_hub(FOLDER name, FOLDER name "\1") == 1)
+
+static void expect_progress_in_each_connection(int64_t total)
+{
+	for (int64_t before; (before = count_at_hub(FOLDER "0", FOLDER ":")) < total;) {
+		connect_briefly();
+		assert_true(count_at_hub(FOLDER "0", FOLDER ":") > before);
+	}
+}
+
+static int start_new(void **state)
+{
+	(void)state;
+	rig_new(&rig, 2, true);
+	carried = 0;
+	outage_ms = 0;
+	hides_segments = false;
+	return 0;
+}
+
+static int start_synced(void **state)
+{
+	start_new(state);
+	rig_put(site, FOLDER "old", "old");
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	cut();
+	return 0;
+}
+
+static int finish(void **state)
+{
+	(void)state;
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	rig_expect_equal(&rig);
+	rig_expect_equal_vectors(&rig);
+	engine_tick(hub->engine);
+	assert_int_equal(hub->engine->own_chunks.bytes, 0);
+	rig_free(&rig);
+	return 0;
+}
+
+static void test_a_backlog_shrinks_with_each_connection(void **state)
+{
+	(void)state;
+	fill(100, 8000);
+	expect_progress_in_each_connection(100);
+	assert_in_range(carried, 800000, 2 * 800000); /* At least half is progress. */
+}
+
+static void test_one_resync_spans_many_connections(void **state)
+{
+	test_a_backlog_shrinks_with_each_connection(state);
+	assert_int_equal(hub->notices[NOTICE_SESSION_BROKEN], 0);
+}
+
+/* Each connection finds that the resync of the previous one has expired. */
+static int start_with_long_outages(void **state)
+{
+	start_new(state);
+	outage_ms = SUSPEND_MS_MAX + 1;
+	return 0;
+}
+
+static void test_a_list_of_keys_may_be_longer_than_a_connection(void **state)
+{
+	(void)state;
+	fill(2000, 10);
+	expect_progress_in_each_connection(2000);
+}
+
+static void test_a_large_object_resumes_although_it_changes(void **state)
+{
+	char *value = random_text(LARGE_BYTES);
+
+	(void)state;
+	rig_put(site, FOLDER "large", value);
+	rig_put(site, FOLDER "small", "small");
+	for (size_t i = 1; !HAS("large"); i++) {
+		connect_briefly();
+		assert_true(HAS("small"));
+		assert_in_range(carried, 0, LARGE_BYTES * 3 / 2);
+		rig_put(site, FOLDER "large", value + i);
+	}
+	test_free(value);
+}
+
+static void test_only_independent_changes_overtake(void **state)
+{
+	static const char receipt[] = "/registry/example.com/widgets/kedge-system/receipt";
+
+	(void)state;
+	rig_put(site, FOLDER "before", "\"large\"");
+	put_random(FOLDER "large", LARGE_BYTES);
+	rig_put(site, FOLDER "user", "\"large\"");
+	rig_put(site, FOLDER "indirect", "\"user\"");
+	rig_put(site, receipt, "1");
+	rig_delete(site, FOLDER "old");
+	rig_put(site, FOLDER "free", "\"larger\"");
+	rig_put(site, FOLDER "follower", "\"free\"");
+	connect_briefly();
+	assert_true(HAS("before") && HAS("free") && HAS("follower") && HAS("old"));
+	assert_false(HAS("large") || HAS("user") || HAS("indirect"));
+	assert_null(rig_get(hub, receipt));
+	rig_put(site, FOLDER "free", "again");
+	connect_briefly();
+	assert_string_equal(rig_get(hub, FOLDER "free"), "again");
+}
+
+static void test_an_older_receiver_gets_small_batches(void **state)
+{
+	hides_segments = true;
+	test_a_backlog_shrinks_with_each_connection(state);
+}
+
+static void test_an_older_sender_is_asked_for_a_few_keys_at_a_time(void **state)
+{
+	(void)state;
+	hides_segments = true;
+	site->engine->config.batch_bytes_first = 8 * WINDOW_BYTES_DEFAULT;
+	fill(100, 8000);
+	connect_briefly();
+	connect_briefly();
+	expect_progress_in_each_connection(100);
+}
+
+static void test_the_cache_is_bounded_and_keeps_owners_apart(void **state)
+{
+	const size_t size = 20 * MIB;
+	char *data = random_text(2 * size);
+	struct chunk_owner first = {{{1}}, {{9}}}, other = first;
+	struct chunk_cache cache = {0};
+	uint8_t digest[CHUNK_DIGEST_BYTES];
+
+	(void)state;
+	chunk_digest(chunk_first(bytes_of(data, size), size), digest);
+	chunk_cache_keep(&cache, &first, bytes_of(data + size, size), size, 0);
+	chunk_cache_keep(&cache, &first, bytes_of(data, size), size, 0);
+	assert_in_range(cache.bytes, size, CHUNK_OWNER_BYTES_MAX + MIB);
+	for (uint8_t i = 2; i < 7; i++) {
+		other.receiver = (struct site){{i}};
+		assert_int_equal(chunk_cache_find(&cache, &other, digest).size, 0);
+		chunk_cache_keep(&cache, &other, bytes_of(data, size), size, 0);
+	}
+	assert_in_range(cache.bytes, 5 * size, CHUNK_CACHE_BYTES_MAX);
+	assert_int_not_equal(chunk_cache_find(&cache, &first, digest).size, 0);
+	chunk_cache_keep(&cache, &other, bytes_of(data, 100), size, CHUNK_KEEP_MS + 1);
+	assert_in_range(cache.bytes, 100, KIB);
+	chunk_cache_fini(&cache);
+	test_free(data);
+}
+
+#define IN_WINDOWS(test) cmocka_unit_test_setup_teardown(test, start_synced, finish)
+#define IN_RESYNC(test) {#test " (full resync)", test, start_with_long_outages, finish, NULL}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		IN_WINDOWS(test_a_backlog_shrinks_with_each_connection),
+		IN_RESYNC(test_a_backlog_shrinks_with_each_connection),
+		cmocka_unit_test_setup_teardown(test_one_resync_spans_many_connections, start_new,
+						finish),
+		IN_RESYNC(test_a_list_of_keys_may_be_longer_than_a_connection),
+		IN_WINDOWS(test_a_large_object_resumes_although_it_changes),
+		IN_RESYNC(test_a_large_object_resumes_although_it_changes),
+		IN_WINDOWS(test_only_independent_changes_overtake),
+		IN_WINDOWS(test_an_older_receiver_gets_small_batches),
+		IN_RESYNC(test_an_older_receiver_gets_small_batches),
+		IN_WINDOWS(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
+		IN_RESYNC(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
+		cmocka_unit_test(test_the_cache_is_bounded_and_keeps_owners_apart),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
