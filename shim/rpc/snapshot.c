@@ -3,8 +3,9 @@
  *
  *	MAKING <--> SENDING --> CLOSED
  *
- * A pool thread makes a piece of it (shim/snapshot/etcd_image.h), then the loop sends that in blobs of
- * 32 KiB as the client takes them, and at the end the SHA-256 of all of it, which etcdctl checks.
+ * A pool thread makes a piece of it (shim/snapshot/etcd_image.h), then the loop sends that in
+ * blobs of 32 KiB as the client takes them, and at the end the SHA-256 of all of it, which etcdctl
+ * checks.
  * The place among RPC_JOBS_MAX is kept until the end, and rows are held back from the sweep as
  * long. So a client that takes it too slowly loses it, as one that does not read its list does. */
 #include "shim/rpc/rpc_internal.h"

@@ -37,10 +37,10 @@ struct command_flag {
 
 /* Each trait brings its flags with it. */
 enum command_trait {
-	REPORTS = 1 << 0,	    /* --output */
-	USES_DATA_DIR = 1 << 1,	    /* --data-dir and --config-file; see shim/app/cli/location.h */
-	ASKS_SERVER = 1 << 2,	    /* the same two, and --control-socket */
-	TAKES_SERVE_FLAGS = 1 << 3, /* other flags are collected for shim/app/config */
+	REPORTS = 1 << 0,	     /* --output */
+	USES_DATA_DIR = 1 << 1,	     /* --data-dir and --config-file; see shim/app/cli/location.h */
+	ASKS_SERVER = 1 << 2,	     /* the same two, and --control-socket */
+	TAKES_SERVE_FLAGS = 1 << 3,  /* other flags are collected for shim/app/config */
 	CHECKS_SERVE_FLAGS = 1 << 4, /* ... and refused unless `kedge serve` knows them */
 	PARSES_ITSELF = 1 << 5,	     /* all words are passed to `run_words` */
 	CONNECTS_TO_HUB = 1 << 6,    /* etcdctl's flags; see shim/app/client/hub_client.h */

@@ -316,7 +316,8 @@ int main(int count, char **args)
 	faults->every = 9;
 	faults->only[0] = -1;
 	if (!parse(faults, count, args)) {
-		fprintf(stderr, "faults: see the head of tests/faults/disk/faults.c for its options\n");
+		fprintf(stderr,
+			"faults: see the head of tests/faults/disk/faults.c for its options\n");
 		return 2;
 	}
 	setvbuf(stdout, NULL, _IOLBF, 0);

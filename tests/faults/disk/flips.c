@@ -516,7 +516,8 @@ int main(int count, char **args)
 	flips->wal_flips = 60;
 	flips->only = -1;
 	if (!parse(flips, count, args)) {
-		fprintf(stderr, "flips: see the head of tests/faults/disk/flips.c for its options\n");
+		fprintf(stderr,
+			"flips: see the head of tests/faults/disk/flips.c for its options\n");
 		return 2;
 	}
 	if (!flips->seed)

@@ -347,7 +347,8 @@ int main(int count, char **args)
 	power->rounds = 4;
 	power->only_event = power->only_round = -1;
 	if (!parse(power, count, args)) {
-		fprintf(stderr, "power: see the head of tests/faults/disk/power.c for its options\n");
+		fprintf(stderr,
+			"power: see the head of tests/faults/disk/power.c for its options\n");
 		return 2;
 	}
 	if (!power->load.seed)

@@ -69,7 +69,8 @@ def measure(store, server, words, expected):
 
 
 def main(work):
-    port = subprocess.check_output(["bash", "-c", '. "$0"; free_port', Path(__file__).parent / "../../lib/lib.sh"], text=True)
+    library = Path(__file__).parent / "../../lib/lib.sh"
+    port = subprocess.check_output(["bash", "-c", '. "$0"; free_port', library], text=True)
     store, url = Store(KEDGE, port.strip()), "http://127.0.0.1:" + port.strip()
     server = subprocess.Popen([KEDGE, "serve", "--data-dir", work, "--listen-client-urls", url,
                                "--advertise-client-urls",
