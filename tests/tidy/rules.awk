@@ -9,17 +9,20 @@ BEGIN {
 	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/rpc shim/metrics" \
 	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
 	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
-	      " sync/host sync/hub/etcd sync/hub sync/service shim/app", modules)
+	      " sync/host sync/hub/etcd sync/hub sync/service" \
+	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client shim/app/doctor" \
+	      " shim/app/migrate shim/app/pair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
+	      " shim/app/commands shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0
 }
 
-# The rank of the module that contains `path`, or 0.  A new directory in shim or sync must be added to the list.
+# The rank of the module that contains `path`, or 0.  The list must name each directory in shim, shim/app and sync.
 function rank_of(path) {
 	sub(/\/[^\/]*$/, "", path)
 	if (path in rank)
 		return rank[path]
-	return path ~ /^(shim|sync)\/[^\/]*$/ || path !~ /\// ? 0 : rank_of(path)
+	return path ~ /^(shim|shim\/app|sync)\/[^\/]*$/ || path !~ /\// ? 0 : rank_of(path)
 }
 
 function may_include(file, header) {
