@@ -12,17 +12,7 @@ kube=$(sed -n 's/^KUBE_BIN=//p' <<<"$folders")
 arch=$(dpkg --print-architecture)
 
 # Release 0.2.0: its configuration was one of those that dpkg replaces, and let in every user of the machine.
-open=$(git rev-parse -q --verify '7f456f3^{commit}' 2>/dev/null) || skip "the history does not go back to release 0.2.0"
-old=$(cache_root)/releases/$open/kedge.deb
-if [ ! -s "$old" ]; then
-	say "building the package of release 0.2.0, once"
-	tree=$(mktemp -d)
-	git clone -q --no-checkout . "$tree/kedge" && git -C "$tree/kedge" checkout -q "$open" || die "commit $open cannot be checked out"
-	(cd "$tree/kedge" && nice deploy/deb.sh 0.2.0) >"$tree/log" 2>&1 || { tail -n 5 "$tree/log"; die "the package before does not build"; }
-	mkdir -p "$(dirname "$old")"
-	mv "$tree/kedge/build/deb/kedge_0.2.0_$arch.deb" "$old"
-	rm -rf "$tree"
-fi
+old=$(tests/upgrade/build.sh --package 0.2.0) || exit
 deploy/deb.sh "$VERSION" >/dev/null || die "the package was not built"
 
 work=$(mktemp -d)

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# upgrade.sh [COMMIT] : a release before this one, built from the history: it opens what this one wrote and the other
+# upgrade.sh [VERSION] : a release before this one, built from the history: it opens what this one wrote and the other
 # way round, and a hub and a site of the two sync with each other.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
@@ -9,20 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/sync/partition/checks.sh upgrade
 new=$root/build/kedge
 
-# Release 0.4.0. With the next release its commit comes here.
-before=$(git rev-parse -q --verify "${1:-59c0cc44}^{commit}" 2>/dev/null) || skip "the history does not go back to the last release"
-old=$(cache_root)/releases/$before/kedge
-[ "$HOST_SUITE" = bookworm ] || git merge-base --is-ancestor 59c0cc44 "$before" ||
-	skip "releases up to 0.3.0 build and run on Debian 12 only"
-if [ ! -x "$old" ]; then
-	say "building the release before, $(git rev-parse --short "$before"), once"
-	tree=$(mktemp -d)
-	git clone -q --no-checkout . "$tree/kedge" && git -C "$tree/kedge" checkout -q "$before" || die "commit $before cannot be checked out"
-	nice make -s -C "$tree/kedge" -j"${JOBS:-$(nproc)}" all >"$tree/log" 2>&1 || { tail -n 5 "$tree/log"; die "the release before does not build"; }
-	mkdir -p "$(dirname "$old")"
-	mv "$tree/kedge/build/kedge" "$old.new" && mv "$old.new" "$old"
-	rm -rf "$tree"
-fi
+old=$(tests/upgrade/build.sh "$@") || exit
 release() { "$1" version | sed -n 's/^kedge Version: //p'; }
 echo "from $(release "$old") to $(release "$new")"
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# gates.sh [COMMIT...] : a stage must not pass while its site holds a delivered object for approval. Each COMMIT adds a
-# site of that release, which tests/deploy/upgrade.sh COMMIT has built. Stubs replace the API server and the controller
-# managers. They use etcd's JSON API, which release 0.2.0 lacks.
+# gates.sh [VERSION...] : a stage must not pass while its site holds a delivered object for approval. Each VERSION adds
+# a site of that release. Stubs replace the API server and the controller managers. They use etcd's JSON API, which
+# release 0.2.0 lacks.
 # HUB=sqlite (the default) or HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -13,9 +13,8 @@ need_tool jq jq
 need_tool curl curl
 kedge=${KEDGE:-$root/build/kedge}
 declare -A programs=([current]=$kedge)
-for commit in "$@"; do
-	programs[r$commit]=$(cache_root)/releases/$(git -C "$root" rev-parse "$commit")/kedge
-	[ -x "${programs[r$commit]}" ] || skip "the release is not built; run tests/deploy/upgrade.sh $commit"
+for version; do
+	programs[r${version//./}]=$("$root/tests/upgrade/build.sh" "$version") || exit
 done
 work=$(mktemp -d)
 # shellcheck source=tests/sync/partition/sites.sh

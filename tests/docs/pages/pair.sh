@@ -37,12 +37,8 @@ install_new() {
 	fi
 }
 
-# tests/deploy/upgrade.sh builds release 0.3.0 into the cache.
 install_old_program() {
-	local cached
-	cached=$HOME/.cache/kedge/releases/$(git -C "$tree" rev-parse f869080)/kedge
-	[ -x "$cached" ] || "$tree/tests/deploy/upgrade.sh"
-	install "$cached" /usr/bin/kedge
+	install "$("$tree/tests/upgrade/build.sh" 0.3.0)" /usr/bin/kedge
 }
 
 # Starts over with release 0.3.0, stopped and without data.
