@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/question.h"
-#include "sync/limits.h"
 
+#include "sync/limits.h"
 #include "sync/rules/kind.h"
 
 #include <stdarg.h>
