@@ -19,7 +19,7 @@ enum column_role {
 static enum column_role role_of(const struct column_id *id)
 {
 	if (stored_column_in(id, "status", NULL) || stored_is_status_manager(id) ||
-	    text_equals(id->entry, TEMPLATE_GENERATION))
+	    slice_is(id->entry, TEMPLATE_GENERATION))
 		return ROLE_SITE;
 	if (id->part == PART_TYPE || id->part == PART_ORDER || id->part == PART_EMPTY)
 		return ROLE_FORM;
@@ -42,9 +42,9 @@ static bool is_token_entry(const struct stored_object *object, const struct colu
 	const struct bytes token = BYTES_LITERAL("kubernetes.io/service-account-token");
 	const struct column *type;
 
-	if (!text_equals(id->field, "data") ||
-	    !(text_equals(id->entry, "token") || text_equals(id->entry, "ca.crt") ||
-	      text_equals(id->entry, "namespace")))
+	if (!slice_is(id->field, "data") ||
+	    !(slice_is(id->entry, "token") || slice_is(id->entry, "ca.crt") ||
+	      slice_is(id->entry, "namespace")))
 		return false;
 	type = stored_column(object, "type", NULL);
 	return type && memmem(type->bytes.data, type->bytes.size, token.data, token.size);
@@ -55,7 +55,7 @@ static bool is_token_entry(const struct stored_object *object, const struct colu
  * service account's token Secret. */
 static bool is_filled_in(const struct stored_object *object, const struct column_id *id)
 {
-	if (text_equals(id->field, "rules"))
+	if (slice_is(id->field, "rules"))
 		return stored_column(object, "aggregationRule", NULL) != NULL;
 	if (stored_column_in(id, "spec", "taints"))
 		return key_starts_with(id->entry, "node.kubernetes.io/");
@@ -64,8 +64,8 @@ static bool is_filled_in(const struct stored_object *object, const struct column
 
 bool columns_are_placeholder(const struct stored_object *object)
 {
-	return (text_equals(object->type.kind, "Secret") ||
-		text_equals(object->type.kind, "ConfigMap")) &&
+	return (slice_is(object->type.kind, "Secret") ||
+		slice_is(object->type.kind, "ConfigMap")) &&
 	       !stored_column(object, "data", NULL) && !stored_column(object, "binaryData", NULL);
 }
 
@@ -88,7 +88,7 @@ bool columns_have_same_content(const struct stored_object *a, const struct store
 
 static bool is_manager(const struct column_id *id)
 {
-	return role_of(id) == ROLE_MANAGER && text_equals(id->sub, "managedFields");
+	return role_of(id) == ROLE_MANAGER && slice_is(id->sub, "managedFields");
 }
 
 static bool managers_are_in(const struct stored_object *a, const struct stored_object *b)
@@ -120,7 +120,7 @@ static bool was_edited(const struct stored_object *delivered, const struct store
  * conflict. */
 static bool has_stable_bytes(const struct column_id *id)
 {
-	return id->part == PART_ENTRY || (text_equals(id->field, "spec") && id->sub.size);
+	return id->part == PART_ENTRY || (slice_is(id->field, "spec") && id->sub.size);
 }
 
 /* Whether the twin's column is a local change of the delivered one.  Added metadata is not,
@@ -200,7 +200,7 @@ struct column_merging {
 
 static bool is_data(const struct column_id *id)
 {
-	return text_equals(id->field, "data") || text_equals(id->field, "binaryData");
+	return slice_is(id->field, "data") || slice_is(id->field, "binaryData");
 }
 
 /* A Deployment's annotations count, because its controller copies them to the ReplicaSet. */
@@ -247,7 +247,7 @@ static const struct column *choose(struct column_merging *merging, const struct 
 
 	switch (role_of(id)) {
 	case ROLE_SITE:
-		return !twin && text_equals(id->sub, "storedVersions") ? new : twin;
+		return !twin && slice_is(id->sub, "storedVersions") ? new : twin;
 	case ROLE_FORM:
 		return new ? new : twin;
 	case ROLE_MANAGER:

@@ -240,7 +240,7 @@ static void correct(struct address_keeper *keeper, struct addressed_service *ser
 	    json_object_get(keeper->released, pair(keeper->work, key, address->text)) ||
 	    !read_records(keeper, address->text, &records))
 		return;
-	if (!owner || !text_equals(key, owner) || !is_free(keeper, &records, move.to))
+	if (!owner || !slice_is(key, owner) || !is_free(keeper, &records, move.to))
 		move.to = is_taken ? find_free(keeper, &records, room) : NULL;
 	if (move.to)
 		commit_move(keeper, service, &records, &move);
@@ -256,7 +256,7 @@ static void correct_all(struct address_keeper *keeper, const struct range_result
 	for (size_t i = 0; services && i < found->kv_count; i++) {
 		struct bytes key = found->kvs[i].key;
 
-		key_skip(&key, FLEET_OBJECTS);
+		slice_skip(&key, FLEET_OBJECTS);
 		services[i] = (struct addressed_service){
 			found->kvs[i], control_find_object(keeper->controller, key),
 			service_addresses_of(work, found->kvs[i].value)};

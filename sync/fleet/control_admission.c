@@ -77,7 +77,7 @@ static bool defines(struct bytes definition, struct bytes version)
 	bool has = definition.size && !versions;
 
 	for (size_t i = 0; i < json_array_size(versions); i++)
-		has |= text_equals(version, object_json_text(json_array_get(versions, i), "name"));
+		has |= slice_is(version, object_json_text(json_array_get(versions, i), "name"));
 	has &= !object_json_at(json, "metadata.deletionTimestamp");
 	json_decref(json);
 	return has;
@@ -91,9 +91,8 @@ static bool check_definition(struct site_admission *admission, const struct site
 	struct bytes plural = slice_cut(&rest, '/'), key, version, wanted;
 	json_t *json;
 
-	if (slice_until(group, '.').size == group.size ||
-	    text_equals(group, "apiextensions.k8s.io") ||
-	    text_equals(group, "apiregistration.k8s.io"))
+	if (slice_until(group, '.').size == group.size || slice_is(group, "apiextensions.k8s.io") ||
+	    slice_is(group, "apiregistration.k8s.io"))
 		return true;
 	json = stored_json(change->after);
 	version = workspace_format(work, "%s", object_json_text(json, "apiVersion"));
@@ -155,7 +154,7 @@ static json_t *find_default(struct site_admission *admission, const char *prefix
 	for (size_t i = 0; i < classes.kv_count; i++) {
 		struct bytes key = classes.kvs[i].key;
 
-		if (key_skip(&key, (const char *)twin.data) && !revision_find(target, key))
+		if (slice_skip(&key, (const char *)twin.data) && !revision_find(target, key))
 			best = keep_better(best, classes.kvs[i].value);
 	}
 	for (size_t i = 0; i < target->count; i++)
@@ -244,7 +243,7 @@ static bool may_be_owned_by(struct bytes claim, struct bytes uid)
 	owners = object_json_at(json, "metadata.ownerReferences");
 	is_owned = !json;
 	for (size_t i = 0; i < json_array_size(owners); i++)
-		is_owned |= text_equals(uid, object_json_text(json_array_get(owners, i), "uid"));
+		is_owned |= slice_is(uid, object_json_text(json_array_get(owners, i), "uid"));
 	json_decref(json);
 	return is_owned;
 }

@@ -174,7 +174,7 @@ static json_t *updated_labels(const struct fleet_controller *controller, struct 
 		struct bytes key = bytes_of_string(name);
 		const struct tracked_placement *placement;
 
-		if (!key_skip(&key, PLACEMENT_STATE_LABEL))
+		if (!slice_skip(&key, PLACEMENT_STATE_LABEL))
 			continue;
 		placement = control_find_placement(controller, key);
 		if (!placement || (controller->dequeued >= placement->barrier &&

@@ -200,7 +200,7 @@ static int rank_as_installer(const struct helm_records *records, const struct li
 
 	if (delay_s < 0 || helm_release_origin(summary) != HELM_INSTALL)
 		return 0;
-	while (group.size && !key_skip(&group, "."))
+	while (group.size && !slice_skip(&group, "."))
 		group = bytes_of(group.data + 1, group.size - 1);
 	/* An install that fails before its record leaves the definitions to a later attempt. */
 	if (delay_s > INSTALL_DELAY_S_MAX)

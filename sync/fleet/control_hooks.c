@@ -393,7 +393,7 @@ bool control_clean_installed(struct fleet_controller *controller, struct workspa
 	     i++) {
 		struct bytes site = keys->kvs[i].key;
 
-		key_skip(&site, (const char *)range.key.data);
+		slice_skip(&site, (const char *)range.key.data);
 		if (!is_over && control_find_site(controller, site))
 			continue;
 		if (!is_over)

@@ -24,7 +24,7 @@ struct tracked_placement *control_find_placement(const struct fleet_controller *
 {
 	struct tracked_placement *placement = controller->placements;
 
-	while (placement && !text_equals(name, placement->name))
+	while (placement && !slice_is(name, placement->name))
 		placement = placement->next;
 	return placement;
 }
@@ -194,11 +194,11 @@ static void take_key(struct fleet_controller *controller, struct workspace *work
 {
 	struct bytes key = kv->key;
 
-	if (key_skip(&key, FLEET_ROLLOUTS))
+	if (slice_skip(&key, FLEET_ROLLOUTS))
 		take_rollout(controller, key, kv);
-	else if (key_skip(&key, FLEET_OBJECTS PLACEMENT_KEYS))
+	else if (slice_skip(&key, FLEET_OBJECTS PLACEMENT_KEYS))
 		take_placement(controller, key, kv);
-	else if (key_skip(&key, FLEET_OBJECTS))
+	else if (slice_skip(&key, FLEET_OBJECTS))
 		take_object(controller, work, key, kv);
 }
 
@@ -206,7 +206,7 @@ static void take_key(struct fleet_controller *controller, struct workspace *work
 
 void control_note_key(struct fleet_controller *controller, struct bytes key)
 {
-	if (key_skip(&key, "registry/" SITE_CARDS))
+	if (slice_skip(&key, "registry/" SITE_CARDS))
 		control_note_site(controller, key);
 	else if (json_object_setn_new_nocheck(controller->stale_keys, (const char *)key.data,
 					      key.size, json_null()))
@@ -229,7 +229,7 @@ static void refresh_batch(struct fleet_controller *controller, struct workspace 
 	kvs = control_get(controller, work, keys, count, revision);
 	for (size_t i = 0; kvs && i < count; i++) {
 		take_key(controller, work, &kvs[i]);
-		if (!controller->has_failed && key_skip(&keys[i], FLEET_KEYS))
+		if (!controller->has_failed && slice_skip(&keys[i], FLEET_KEYS))
 			json_object_deln(stale, (const char *)keys[i].data, keys[i].size);
 	}
 }
@@ -252,7 +252,7 @@ static void compare_key(struct fleet_controller *controller, const struct kv *kv
 	struct bytes key = kv->key;
 	struct live_object *object = NULL;
 
-	if (key_skip(&key, FLEET_OBJECTS))
+	if (slice_skip(&key, FLEET_OBJECTS))
 		object = control_find_object(controller, key);
 	if (object)
 		object->scan = controller->scan;

@@ -81,7 +81,7 @@ static struct range_result *read_resource(struct fleet_controller *controller,
 	range.limit = limit;
 	result = control_read(controller, work, &range, 1);
 	for (size_t i = 0; result && i < result->kv_count; i++)
-		key_skip(&result->kvs[i].key, registry);
+		slice_skip(&result->kvs[i].key, registry);
 	return result;
 }
 

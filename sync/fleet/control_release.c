@@ -201,7 +201,7 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 
 	/* Another controller may have deleted the revision as unused. */
 	if (!header ||
-	    (placement->live_count && (!header->mod_revision || text_equals(header->value, "0")))) {
+	    (placement->live_count && (!header->mod_revision || slice_is(header->value, "0")))) {
 		placement->is_verified = false;
 		return "Collecting";
 	}

@@ -164,7 +164,7 @@ static struct bytes encode_live(struct fleet_controller *controller, struct work
 	for (size_t i = 0; i < count && bytes <= REVISION_BYTES_MAX; i++) {
 		const struct kv *kv = control_get(controller, work, &list[i], 1, store_revision);
 
-		if (!kv || !key_skip(&list[i], FLEET_OBJECTS))
+		if (!kv || !slice_skip(&list[i], FLEET_OBJECTS))
 			return BYTES_LITERAL("");
 		list[i] = revision_encode_object(work, list[i], kv->value);
 		bytes += list[i].size;

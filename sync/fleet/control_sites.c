@@ -16,7 +16,7 @@ struct tracked_site *control_find_site(const struct fleet_controller *controller
 {
 	for (struct table_node *node = table_bucket(&controller->sites, crc32c(0, name)); node;
 	     node = node->next)
-		if (text_equals(name, ((struct tracked_site *)node)->name))
+		if (slice_is(name, ((struct tracked_site *)node)->name))
 			return (struct tracked_site *)node;
 	return NULL;
 }
@@ -40,7 +40,7 @@ void control_note_site(struct fleet_controller *controller, struct bytes name)
 	const char *only = controller->config.only_site;
 	struct tracked_site *site = control_find_site(controller, name);
 
-	if (!name.size || memchr(name.data, 0, name.size) || (only && !text_equals(name, only)))
+	if (!name.size || memchr(name.data, 0, name.size) || (only && !slice_is(name, only)))
 		return;
 	if (!site) {
 		site = calloc(1, sizeof(*site) + name.size + 1);
@@ -139,7 +139,7 @@ struct kv control_receipt_in(const struct site_view *view, const char *placement
 		struct bytes key = view->receipts.kvs[i].key;
 
 		if (key.size > prefix &&
-		    text_equals(bytes_of(key.data + prefix, key.size - prefix), placement))
+		    slice_is(bytes_of(key.data + prefix, key.size - prefix), placement))
 			return view->receipts.kvs[i];
 	}
 	return (struct kv){0};

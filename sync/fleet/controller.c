@@ -87,20 +87,17 @@ void fleet_controller_free(struct fleet_controller *controller)
 /* Splits the key of a twin's object into the site's name and the object key. */
 static bool split_twin_key(struct bytes *key, struct bytes *ret_site)
 {
-	const uint8_t *slash;
-
-	if (!key_skip(key, FLEET_TWINS) || !(slash = memchr(key->data, '/', key->size)))
+	if (!slice_skip(key, FLEET_TWINS))
 		return false;
-	*ret_site = bytes_of(key->data, (size_t)(slash - key->data));
-	*key = bytes_of(slash, key->size - ret_site->size);
-	return key_skip(key, "/registry/");
+	*ret_site = slice_cut(key, '/');
+	return slice_skip(key, "registry/");
 }
 
 bool fleet_key_is_irrelevant(struct bytes key)
 {
 	struct bytes site;
 
-	if (!key_skip(&key, FLEET_OBJECTS) && !split_twin_key(&key, &site))
+	if (!slice_skip(&key, FLEET_OBJECTS) && !split_twin_key(&key, &site))
 		return !key_starts_with(key, FLEET_ROLLOUTS);
 	return key_starts_with(key, "events/") || key_starts_with(key, "leases/") ||
 	       key_starts_with(key, "masterleases/") || key_starts_with(key, "ranges/");
@@ -113,7 +110,7 @@ void fleet_controller_notify(struct fleet_controller *controller, struct bytes k
 
 	if (fleet_key_is_irrelevant(key))
 		return;
-	if (key_skip(&key, FLEET_KEYS))
+	if (slice_skip(&key, FLEET_KEYS))
 		control_note_key(controller, key);
 	else if (split_twin_key(&key, &name) && (site = control_find_site(controller, name)))
 		control_note_twin_key(controller, site, key);

@@ -40,7 +40,7 @@ static bool is_autoscaler(const struct column *manager)
 					    "microshift", "keda"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (text_equals(slice_until(manager->id.entry, 0), names[i]))
+		if (slice_is(slice_until(manager->id.entry, 0), names[i]))
 			return contains(manager->id.entry, BYTES_LITERAL("\0scale"));
 	return false;
 }
@@ -95,7 +95,7 @@ static bool is_blank_bundle(struct bytes field)
 {
 	const size_t tag_and_length = 2;
 
-	return field.size <= tag_and_length + 1 || text_equals(field, "\"caBundle\":\"Cg==\"");
+	return field.size <= tag_and_length + 1 || slice_is(field, "\"caBundle\":\"Cg==\"");
 }
 
 static struct bytes choose_hidden(const struct bytes fields[PATH_SIDES], const void *context)
@@ -215,7 +215,7 @@ struct bytes filled_fields_restore(struct workspace *work, struct bytes merged, 
 
 	/* An APIService that skips the verification must have no caBundle. */
 	if (bytes_equal(hidden, twin->value) ||
-	    (text_equals(twin->type.kind, "APIService") &&
+	    (slice_is(twin->type.kind, "APIService") &&
 	     stored_path_get(work, merged, "spec.insecureSkipTLSVerify").size))
 		return merged;
 	for (size_t i = 0; i < sizeof(filled_fields) / sizeof(*filled_fields); i++) {

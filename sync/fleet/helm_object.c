@@ -78,11 +78,11 @@ static enum helm_role find_role(struct workspace *work, struct bytes key,
 				const struct stored_object *object)
 {
 	if ((key_starts_with(key, "secrets/") || key_starts_with(key, "configmaps/")) &&
-	    text_equals(stored_entry(work, object, "labels", "owner"), "helm"))
+	    slice_is(stored_entry(work, object, "labels", "owner"), "helm"))
 		return HELM_RECORD;
 	/* Charts that also support Helm 2 have its hook crd-install on the files in crds/. */
 	if (stored_entry(work, object, "annotations", "helm.sh/hook").size &&
-	    !text_equals(stored_entry(work, object, "annotations", "helm.sh/hook"), "crd-install"))
+	    !slice_is(stored_entry(work, object, "annotations", "helm.sh/hook"), "crd-install"))
 		return HELM_HOOK;
 	if (stored_entry(work, object, "annotations", "meta.helm.sh/release-namespace").size)
 		return HELM_RESOURCE;

@@ -279,9 +279,9 @@ const char *helm_release_hook_id(const json_t *summary, struct bytes key, const 
 		const char *prefix = object_json_text(hook, "prefix");
 
 		if (object_json_is(hook, "kind", kind) &&
-		    (exact[0] ? text_equals(name, exact)
+		    (exact[0] ? slice_is(name, exact)
 			      : prefix[0] && key_starts_with(name, prefix)) &&
-		    (!is_namespaced || text_equals(namespace, object_json_text(hook, "namespace"))))
+		    (!is_namespaced || slice_is(namespace, object_json_text(hook, "namespace"))))
 			return object_json_text(hook, "id");
 	}
 	return NULL;

@@ -16,7 +16,7 @@ static bool counts_for_name(const struct column_id *id)
 	if (stored_column_in(id, "metadata", "uid"))
 		return true;
 	return !column_is_account(id) && !stored_column_in(id, "status", NULL) &&
-	       !text_equals(id->entry, TEMPLATE_GENERATION);
+	       !slice_is(id->entry, TEMPLATE_GENERATION);
 }
 
 uint64_t member_hash(struct workspace *work, struct bytes key, const struct stored_object *object)
@@ -51,7 +51,7 @@ static bool has_finalizer(const struct stored_object *object, const char *name)
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct column_id *id = &object->object.columns[i].id;
 
-		if (stored_column_in(id, "metadata", "finalizers") && text_equals(id->entry, name))
+		if (stored_column_in(id, "metadata", "finalizers") && slice_is(id->entry, name))
 			return true;
 	}
 	return false;
@@ -60,7 +60,7 @@ static bool has_finalizer(const struct stored_object *object, const char *name)
 static bool is_never_delivered(struct bytes key, const struct stored_object *object)
 {
 	if (key_starts_with(key, "kedge.dev/") || key_starts_with(key, "events/") ||
-	    text_equals(key, PLACEMENT_DEFINITION))
+	    slice_is(key, PLACEMENT_DEFINITION))
 		return true;
 	/* Flux marks the objects that it reconciles here.  Its other objects are for the sites. */
 	return has_finalizer(object, "finalizers.fluxcd.io");
@@ -86,7 +86,7 @@ static bool is_built_in(struct workspace *work, struct bytes key,
 	};
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
-		if (text_equals(key, keys[i]))
+		if (slice_is(key, keys[i]))
 			return true;
 	return key_starts_with(key, "ipaddresses/") || key_starts_with(key, "peerserverleases/") ||
 	       key_starts_with(key, "priorityclasses/system-") ||
@@ -105,13 +105,12 @@ static void classify_origin(struct workspace *work, struct bytes key,
 	bool is_of_chart = member->helm.role == HELM_RESOURCE || member->helm.role == HELM_HOOK;
 
 	member->has_label = label.size > 0;
-	member->is_candidate = !text_equals(label, "none") &&
+	member->is_candidate = !slice_is(label, "none") &&
 			       (label.size || is_of_chart || !is_built_in(work, key, object));
 	member->is_of_flux =
 		strstr((const char *)WORKSPACE_JOIN(work, key).data, ".toolkit.fluxcd.io") ||
-		text_equals(object_key_namespace(key), "flux-system") ||
-		text_equals(stored_entry(work, object, "labels", "app.kubernetes.io/part-of"),
-			    "flux");
+		slice_is(object_key_namespace(key), "flux-system") ||
+		slice_is(stored_entry(work, object, "labels", "app.kubernetes.io/part-of"), "flux");
 }
 
 static struct bytes find_placement(struct workspace *work, struct bytes key,
@@ -123,7 +122,7 @@ static struct bytes find_placement(struct workspace *work, struct bytes key,
 		name = object_key_namespace(key);
 	if (!name.size)
 		name = stored_entry(work, object, "annotations", "meta.helm.sh/release-namespace");
-	return text_equals(name, "none") ? BYTES_LITERAL("") : name;
+	return slice_is(name, "none") ? BYTES_LITERAL("") : name;
 }
 
 static const char *find_refusal(struct workspace *work, struct bytes key,
@@ -135,7 +134,7 @@ static const char *find_refusal(struct workspace *work, struct bytes key,
 		return "is encrypted, or is stored in an encoding other than protobuf and JSON";
 	if (stored_column(object, "metadata", "ownerReferences"))
 		return "has ownerReferences, so the sites' garbage collectors would delete it";
-	if (text_equals(namespace, RECEIPT_NAMESPACE))
+	if (slice_is(namespace, RECEIPT_NAMESPACE))
 		return "is in the namespace " RECEIPT_NAMESPACE ", which is reserved for receipts";
 	if (bytes_equal(key, workspace_format(work, "configmaps/%.*s/site", BYTES_ARGS(namespace))))
 		return "has the name of the ConfigMap that holds each site's values";
@@ -149,8 +148,7 @@ static bool has_custom_finalizer(const struct stored_object *object)
 
 		if (id->part == PART_ENTRY && stored_column_in(id, "metadata", "finalizers") &&
 		    !key_starts_with(id->entry, "kubernetes.io/") &&
-		    !text_equals(id->entry, "orphan") &&
-		    !text_equals(id->entry, "foregroundDeletion"))
+		    !slice_is(id->entry, "orphan") && !slice_is(id->entry, "foregroundDeletion"))
 			return true;
 	}
 	return false;
@@ -193,7 +191,7 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 	ret_member->omission = is_member ? OMISSION_NONE : OMISSION_RULES;
 	if (key_starts_with(key, API_SERVICE_KEYS)) {
 		if (api_service_is_deliverable(key, value))
-			ret_member->is_unmarked_api_service = !text_equals(
+			ret_member->is_unmarked_api_service = !slice_is(
 				stored_entry(work, &object, "annotations", API_CARRIER_ANNOTATION),
 				"true");
 		else

@@ -15,11 +15,11 @@ static const char *annotation(struct workspace *work, const struct stored_object
 /* The text is "OPERATION RELEASE SOURCE". */
 static void read_cause(struct bytes text, struct object_facts *facts)
 {
-	if (key_skip(&text, "install "))
+	if (slice_skip(&text, "install "))
 		facts->cause = CAUSE_INSTALL;
-	else if (key_skip(&text, "upgrade ") || key_skip(&text, "rollback "))
+	else if (slice_skip(&text, "upgrade ") || slice_skip(&text, "rollback "))
 		facts->cause = CAUSE_UPGRADE;
-	else if (key_skip(&text, "delete "))
+	else if (slice_skip(&text, "delete "))
 		facts->cause = CAUSE_DELETE;
 	else
 		return;

@@ -33,16 +33,6 @@ static const struct object_kind kinds[] = {
 static const struct object_kind custom = {"", CUSTOM, KIND_WORKLOAD};
 static const struct object_kind other = {"", CONFIGURATION, 0};
 
-/* Removes the first component of the key, and returns it. */
-static struct bytes take_component(struct bytes *key)
-{
-	const uint8_t *slash = key->size ? memchr(key->data, '/', key->size) : NULL;
-	struct bytes first = bytes_of(key->data, slash ? (size_t)(slash - key->data) : key->size);
-
-	*key = slash ? bytes_of(slash + 1, key->size - first.size - 1) : BYTES_LITERAL("");
-	return first;
-}
-
 static bool is_group(struct bytes component)
 {
 	return component.size && memchr(component.data, '.', component.size);
@@ -53,7 +43,7 @@ const struct object_kind *object_kind_of(struct bytes key)
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++)
 		if (key_starts_with(key, kinds[i].prefix))
 			return &kinds[i];
-	return is_group(take_component(&key)) ? &custom : &other;
+	return is_group(slice_cut(&key, '/')) ? &custom : &other;
 }
 
 bool object_kind_has(struct bytes key, unsigned traits)
@@ -68,12 +58,12 @@ bool object_may_own_data(struct bytes key)
 
 struct bytes object_key_namespace(struct bytes key)
 {
-	struct bytes first = take_component(&key), namespace;
+	struct bytes first = slice_cut(&key, '/'), namespace;
 
-	if (text_equals(first, "namespaces"))
+	if (slice_is(first, "namespaces"))
 		return key;
-	if (is_group(first) || text_equals(first, "services"))
-		take_component(&key);
-	namespace = take_component(&key);
+	if (is_group(first) || slice_is(first, "services"))
+		slice_cut(&key, '/');
+	namespace = slice_cut(&key, '/');
 	return key.size ? namespace : BYTES_LITERAL("");
 }

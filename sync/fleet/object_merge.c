@@ -40,7 +40,7 @@ static bool align(struct workspace *work, struct stored_object *delivered,
 	size_t size = delivered->value.size;
 
 	reopen(work, twin, filled_fields_hide(work, delivered, twin));
-	if (text_equals(delivered->type.kind, "Job"))
+	if (slice_is(delivered->type.kind, "Job"))
 		reopen(work, delivered, object_job_match_ttl(work, delivered->value, twin->value));
 	return delivered->value.size != size;
 }

@@ -214,8 +214,9 @@ static bool breaks_rule(const char *rule, const json_t *old, const json_t *new)
 			text[size++] = *rule;
 	left = slice_until(bytes_of_string(text), '=');
 	right = bytes_of_string(text + left.size);
-	if (key_skip(&left, "self") ? !key_skip(&right, "==oldSelf")
-				    : !key_skip(&left, "oldSelf") || !key_skip(&right, "==self"))
+	if (slice_skip(&left, "self")
+		    ? !slice_skip(&right, "==oldSelf")
+		    : !slice_skip(&left, "oldSelf") || !slice_skip(&right, "==self"))
 		return false;
 	if (*rule || !bytes_equal(left, right))
 		return false;

@@ -48,7 +48,7 @@ static struct bytes add_mount(struct workspace *work, struct bytes container, co
 	(void)context;
 	while (reader_next(&reader, &field))
 		if (field.number == MOUNTS && field.type == FIELD_BYTES &&
-		    text_equals(stored_proto_field(field.bytes, PATH), TOKEN_PATH))
+		    slice_is(stored_proto_field(field.bytes, PATH), TOKEN_PATH))
 			return container;
 	return wire_edit_append(work, container, MOUNTS,
 				WORKSPACE_JOIN(work, STRING(NAME, TOKEN_VOLUME),

@@ -88,7 +88,7 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 	}
 	request = stored_entry(work, &object, "annotations", REQUEST_ANNOTATION);
 	for (enum receipt_request i = REQUEST_RESET; i <= REQUEST_REMOVE; i++)
-		if (text_equals(request, request_names[i]))
+		if (slice_is(request, request_names[i]))
 			receipt.request = i;
 	receipt.awaited =
 		job_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));

@@ -24,7 +24,7 @@ void revision_name(uint64_t sum, char ret_name[REVISION_NAME_BYTES])
 static bool is_delivered(const struct column_id *id)
 {
 	if (stored_column_in(id, "status", NULL))
-		return id->part == PART_ENTRY && text_equals(id->sub, "storedVersions");
+		return id->part == PART_ENTRY && slice_is(id->sub, "storedVersions");
 	return !stored_is_status_manager(id);
 }
 

@@ -85,7 +85,7 @@ static struct bytes replace_ip(struct workspace *work, struct bytes ip, const vo
 	const struct address_move *move = context;
 
 	(void)work;
-	return text_equals(ip, move->from) ? bytes_of_string(move->to) : ip;
+	return slice_is(ip, move->from) ? bytes_of_string(move->to) : ip;
 }
 
 static struct bytes replace_number(struct workspace *work, struct bytes message, uint32_t number,

@@ -50,8 +50,7 @@ static bool is_within(const char *pointer, const char *pattern)
 static bool is_fixed(const struct stored_object *object, const char *pointer)
 {
 	for (size_t i = 0; i < sizeof(fixed_fields) / sizeof(*fixed_fields); i++)
-		if ((!fixed_fields[i].kind ||
-		     text_equals(object->type.kind, fixed_fields[i].kind)) &&
+		if ((!fixed_fields[i].kind || slice_is(object->type.kind, fixed_fields[i].kind)) &&
 		    is_within(pointer, fixed_fields[i].pattern))
 			return true;
 	return is_within(pointer, "/metadata") && !is_within(pointer, "/metadata/labels") &&

@@ -36,7 +36,7 @@ struct site_values site_values_of(struct workspace *work, const char *site, json
 	{
 		struct bytes key = bytes_of_string(name);
 
-		if (key_skip(&key, SITE_VALUE_ANNOTATION) && !text_equals(key, NAME_KEY))
+		if (slice_skip(&key, SITE_VALUE_ANNOTATION) && !slice_is(key, NAME_KEY))
 			list[count++] = (struct site_value){
 				(const char *)key.data,
 				bytes_of(json_string_value(text), json_string_length(text))};
@@ -63,7 +63,7 @@ static bool holds_values(const struct stored_object *object, struct bytes hash)
 			sum = crc32c(sum, column->bytes);
 	}
 	revision_name(sum, found);
-	return text_equals(hash, found);
+	return slice_is(hash, found);
 }
 
 struct merge_outcome site_values_merge(struct workspace *work, const struct site_values *values,

@@ -33,7 +33,7 @@ bool stored_open(struct workspace *work, struct bytes value, struct stored_objec
 
 bool stored_column_in(const struct column_id *id, const char *field, const char *sub)
 {
-	return text_equals(id->field, field) && (!sub || text_equals(id->sub, sub));
+	return slice_is(id->field, field) && (!sub || slice_is(id->sub, sub));
 }
 
 const struct column *stored_column(const struct stored_object *object, const char *field,
@@ -261,7 +261,7 @@ void stored_edit_set_orphaning(struct stored_edit *edit)
 
 		if (stored_column_in(old, "metadata", "finalizers") &&
 		    (bytes_equal(old->entry, id.entry) ||
-		     text_equals(old->entry, "foregroundDeletion")))
+		     slice_is(old->entry, "foregroundDeletion")))
 			edit->columns[i] = edit->columns[--edit->count];
 	}
 	stored_edit_add(edit, &(struct column){id, entry});

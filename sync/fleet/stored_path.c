@@ -64,7 +64,7 @@ static bool take_piece(const struct path_walk *walk, struct bytes *rest,
 	if (walk->is_json && rest->size) {
 		*ret_piece = first_of_json(*rest);
 		*rest = between(end_of(ret_piece->whole), reader.end);
-		key_skip(rest, ",");
+		slice_skip(rest, ",");
 		return true;
 	}
 	if (!reader_next(&reader, &field))
@@ -225,9 +225,9 @@ static struct bytes rewrite_fields(const struct path_walk *walk, struct message_
 		fields[i] = pieces[i].whole;
 	}
 	path = between(end_of(name), end_of(path));
-	if (key_skip(&path, ".*."))
+	if (slice_skip(&path, ".*."))
 		new = rewrite_list(walk, names.message, path, pieces);
-	else if (key_skip(&path, "."))
+	else if (slice_skip(&path, "."))
 		new = rewrite_inside(walk, names.message, path, pieces);
 	else
 		new = walk->rewrite->choose(fields, walk->rewrite->context);

@@ -45,7 +45,7 @@ static bool is_index(struct bytes token, size_t index)
 	char text[24];
 
 	snprintf(text, sizeof(text), "%zu", index);
-	return text_equals(token, text);
+	return slice_is(token, text);
 }
 
 /* `part` lies within `whole`. */
@@ -124,10 +124,10 @@ static struct bytes quote(struct workspace *work, struct bytes text)
 /* Apiservers write no white space within a value. */
 static struct bytes find_json_child(struct workspace *work, struct bytes items, struct bytes token)
 {
-	bool is_object = key_skip(&items, "{");
+	bool is_object = slice_skip(&items, "{");
 	struct bytes name = quote(work, token);
 
-	if (!is_object && !key_skip(&items, "["))
+	if (!is_object && !slice_skip(&items, "["))
 		return NOT_FOUND;
 	for (size_t i = 0; items.size; i++) {
 		bool matches =

@@ -6,7 +6,7 @@
 #ifndef SYNC_FLEET_WORKSPACE_H
 #define SYNC_FLEET_WORKSPACE_H
 
-#include "shim/base/arena.h"
+#include "shim/base/slice.h"
 #include "sync/fleet/layout.h"
 
 struct workspace {
@@ -40,24 +40,12 @@ struct bytes workspace_number(struct workspace *work, uint32_t number, int64_t v
 
 static inline bool key_starts_with(struct bytes key, const char *prefix)
 {
-	size_t size = strlen(prefix);
-
-	return key.size >= size && (!size || !memcmp(key.data, prefix, size));
+	return slice_skip(&key, prefix);
 }
 
-/* Removes the prefix if the key has it. */
-static inline bool key_skip(struct bytes *key, const char *prefix)
-{
-	if (!key_starts_with(*key, prefix))
-		return false;
-	*key = bytes_of(key->data + strlen(prefix), key->size - strlen(prefix));
-	return true;
-}
-
-static inline bool text_equals(struct bytes text, const char *other)
-{
-	return bytes_equal(text, bytes_of_string(other));
-}
+/* Only tests/sim/fleet uses these names. */
+#define key_skip slice_skip
+#define text_equals slice_is
 
 /* Copies a string into an array, and cuts it if necessary.  NULL is the empty string. */
 void text_set(char *to, size_t to_bytes, const char *text);
