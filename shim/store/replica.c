@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/replica.h"
 
+#include "shim/base/grow.h"
 #include "shim/store/internal.h"
 #include "shim/store/read/walk.h"
 #include "shim/store/sync.h"
@@ -19,30 +20,21 @@ enum err replica_state_hold(struct store_reader *reader)
 	return e ? e : conn_setting_get(&reader->conn, SETTING_HEAD, 1, &head);
 }
 
-/* Makes room for one more element.  The capacity is implicit: a power of two, at least 64. */
-static void *grow(void *list, size_t count, size_t size)
-{
-	if (count & (count - 1) || (count && count < 64))
-		return list;
-	return reallocarray(list, count ? 2 * count : 64, size);
-}
-
 static enum err read_leases(struct conn *conn, struct replica_state *replica)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_LEASE_SCAN);
+	size_t capacity = 0;
 	bool found = false;
 	enum err e;
 
 	if (!stmt)
 		return ERR_STORAGE;
 	while (!(e = conn_step(conn, stmt, &found)) && found) {
-		void *list = grow(replica->leases, replica->lease_count, sizeof(*replica->leases));
-
-		if (!list) {
+		if (replica->lease_count == capacity &&
+		    !grow_on_heap(&replica->leases, &capacity, 64, sizeof(*replica->leases))) {
 			e = fault(ERR_NOMEM, "a list of %zu leases", replica->lease_count);
 			break;
 		}
-		replica->leases = list;
 		replica->leases[replica->lease_count++] = (struct group_lease){
 			sqlite3_column_int64(stmt, 0), sqlite3_column_int64(stmt, 1)};
 	}
@@ -61,18 +53,18 @@ static bool copy_column(struct arena *arena, sqlite3_stmt *stmt, int index, stru
 static enum err read_states(struct conn *conn, struct replica_state *replica)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SCAN);
+	size_t capacity = 0;
 	bool found = false;
 	enum err e;
 
 	if (!stmt)
 		return ERR_STORAGE;
 	while (!(e = conn_step(conn, stmt, &found)) && found) {
-		void *list = grow(replica->states, replica->state_count, sizeof(*replica->states));
 		struct group_state state = {0};
 
-		if (list)
-			replica->states = list;
-		if (!list || !copy_column(&replica->arena, stmt, 0, &state.name) ||
+		if ((replica->state_count == capacity &&
+		     !grow_on_heap(&replica->states, &capacity, 64, sizeof(*replica->states))) ||
+		    !copy_column(&replica->arena, stmt, 0, &state.name) ||
 		    !copy_column(&replica->arena, stmt, 1, &state.value)) {
 			e = fault(ERR_NOMEM, "a list of %zu records", replica->state_count);
 			break;

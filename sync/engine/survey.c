@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/survey.h"
 
+#include "shim/base/grow.h"
 #include "sync/codec/service.h"
 #include "sync/codec/value.h"
 #include "sync/engine/ignore.h"
@@ -182,19 +183,9 @@ struct service_scan {
 
 static bool make_room(struct survey *survey, struct arena *arena)
 {
-	struct service_allocation *grown;
-	size_t capacity = 2 * survey->allocation_capacity + 64;
-
-	if (survey->allocation_count < survey->allocation_capacity)
-		return true;
-	grown = arena_calloc(arena, capacity, sizeof(*grown));
-	if (!grown)
-		return false;
-	if (survey->allocation_count)
-		memcpy(grown, survey->allocations, survey->allocation_count * sizeof(*grown));
-	survey->allocations = grown;
-	survey->allocation_capacity = capacity;
-	return true;
+	return survey->allocation_count < survey->allocation_capacity ||
+	       grow_in_arena(arena, &survey->allocations, &survey->allocation_capacity, 64,
+			     sizeof(*survey->allocations));
 }
 
 static void note_allocation(void *context, const char *text)

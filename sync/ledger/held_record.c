@@ -5,11 +5,6 @@
 
 #define RECORD_FORM 1 /* a text begins with no such byte: records of before are their reason */
 
-const char *const held_cause_words[] = {
-	[HELD_UNFIT] = "unfit",	    [HELD_AFTER_CUT] = "after-cut", [HELD_STAGED] = "staged",
-	[HELD_BREAKER] = "breaker", [HELD_GUARDED] = "guarded",	    [HELD_SECRET] = "secret",
-};
-
 /* --- as bytes --------------------------------------------------------------------------------- */
 
 static bool encode(const struct held_record *held, struct buffer *buffer)

@@ -24,8 +24,6 @@ enum held_cause {
 	HELD_CAUSES
 };
 
-extern const char *const held_cause_words[];
-
 struct held_record {
 	enum held_cause cause;
 	bool deletes;	  /* letting it through deletes the object */

@@ -103,7 +103,7 @@ static void on_done(struct op *op)
 {
 	struct incoming_group *arrival = container_of(op, struct incoming_group, op);
 	struct replication *stream = arrival->stream;
-	bool was_large = false;
+	bool was_large;
 
 	pthread_mutex_lock(&stream->lock);
 	stream->current = NULL;
@@ -128,8 +128,7 @@ static void on_done(struct op *op)
 		replication_notify(stream);
 	}
 	pthread_mutex_unlock(&stream->lock);
-	if (arrival && arrival->own.numbers.head)
-		was_large = true;
+	was_large = arrival && arrival->own.numbers.head;
 	free_arrival(arrival);
 	if (was_large)
 		malloc_trim(0); /* catching up may use a hundred times the memory of a group */

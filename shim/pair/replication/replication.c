@@ -2,6 +2,7 @@
 /* replication.c - decides, by role, whether the store's writer may commit and publish a group. */
 #include "shim/pair/replication/replication.h"
 
+#include "shim/base/condition.h"
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/replication/replication_internal.h"
@@ -395,7 +396,6 @@ void replication_detach(struct replication *stream)
 enum err replication_new(const struct replication_config *config, struct replication **ret_stream)
 {
 	struct replication *stream = calloc(1, sizeof(*stream));
-	pthread_condattr_t attributes;
 
 	if (!stream)
 		return fault(ERR_NOMEM, "the replication stream");
@@ -405,10 +405,7 @@ enum err replication_new(const struct replication_config *config, struct replica
 	stream->other_has = -1;
 	stream->role = PAIR_WAITING;
 	pthread_mutex_init(&stream->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&stream->changed, &attributes);
-	pthread_condattr_destroy(&attributes);
+	condition_init(&stream->changed);
 	*ret_stream = stream;
 	return ERR_OK;
 }

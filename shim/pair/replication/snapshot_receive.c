@@ -4,6 +4,7 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/pair/replication/snapshot_install.h"
+#include "shim/snapshot/records.h"
 #include "shim/store/files/backup.h"
 
 #include <stdio.h>
@@ -37,30 +38,6 @@ static enum err write_row(void *context, const struct row *row)
 	return conn_row_insert(&snapshot->file.conn, row);
 }
 
-static enum err write_lease(struct conn *conn, const struct group_lease *lease)
-{
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_LEASE_SET);
-
-	if (!stmt)
-		return ERR_STORAGE;
-	sqlite3_bind_int64(stmt, 1, lease->id);
-	sqlite3_bind_int64(stmt, 2, lease->ttl_seconds);
-	return conn_run(conn, stmt);
-}
-
-static enum err write_state(struct conn *conn, const struct group_state *state)
-{
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SET);
-
-	if (!stmt)
-		return ERR_STORAGE;
-	sqlite3_bind_blob64(stmt, 1, state->name.size ? (const void *)state->name.data : "",
-			    state->name.size, SQLITE_STATIC);
-	sqlite3_bind_blob64(stmt, 2, state->value.size ? (const void *)state->value.data : "",
-			    state->value.size, SQLITE_STATIC);
-	return conn_run(conn, stmt);
-}
-
 static enum err write_part(struct snapshot_receiver *snapshot, struct buffer *message,
 			   bool *ret_is_last)
 {
@@ -72,9 +49,9 @@ static enum err write_part(struct snapshot_receiver *snapshot, struct buffer *me
 	if (!group_in_add(&in, message))
 		e = fault(ERR_DAMAGED, "cannot decode a part of the leader's database");
 	for (size_t i = 0; i < in.group.lease_count && !e; i++)
-		e = write_lease(conn, &in.group.leases[i]);
+		e = records_set_lease(conn, in.group.leases[i].id, in.group.leases[i].ttl_seconds);
 	for (size_t i = 0; i < in.group.state_count && !e; i++)
-		e = write_state(conn, &in.group.states[i]);
+		e = records_set_state(conn, in.group.states[i].name, in.group.states[i].value);
 	if (!e)
 		e = group_decode_rows(buffer_bytes(&in.messages[0]), write_row, snapshot);
 	*ret_is_last = in.is_last;
