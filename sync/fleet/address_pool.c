@@ -5,6 +5,7 @@
 #include "sync/fleet/wire_edit.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -90,6 +91,7 @@ void address_pool_at(const struct address_pool *pool, uint64_t index,
 	unsigned long long bits = pool->first + index;
 	uint8_t ip[16];
 
+	assert(index < pool->size);
 	if (pool->family == AF_UNSPEC) {
 		snprintf(ret_address, POOL_ADDRESS_BYTES, "%llu", bits);
 		return;

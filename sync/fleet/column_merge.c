@@ -244,6 +244,7 @@ static const struct column *choose(struct column_merging *merging, const struct 
 	const struct merge_sides *sides = merging->sides;
 	const struct column *new = stored_column_by_id(&sides->after, id);
 	const struct column *twin = stored_column_by_id(&sides->twin, id);
+	const struct column *chosen;
 
 	switch (role_of(id)) {
 	case ROLE_SITE:
@@ -260,7 +261,11 @@ static const struct column *choose(struct column_merging *merging, const struct 
 	case ROLE_METADATA:
 		break;
 	}
-	return choose_value(merging, id);
+	chosen = choose_value(merging, id);
+	/* Invariant 6: a field that the revision does not change keeps the site's value. */
+	fleet_assert(chosen == twin || merging->is_reset ||
+		     !is_same(stored_column_by_id(&sides->before, id), new));
+	return chosen;
 }
 
 static void merge_pass(struct column_merging *merging, bool managers)

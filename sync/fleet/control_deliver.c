@@ -8,6 +8,8 @@
 #include "sync/fleet/control_jobs.h"
 #include "sync/fleet/mistakes.h"
 
+#include <assert.h>
+
 #define BATCH_BYTES_MAX (16 * 1024 * 1024) /* of memory for the plans of one batch */
 #define WAIT_MS 2000			   /* for a site that is deleting an object */
 
@@ -225,6 +227,28 @@ static bool begins_undone_deletion(const struct fleet_controller *controller,
 	return false;
 }
 
+static void assert_may_begin(const struct site_slot *slot, const char *revision, int64_t now_ms)
+{
+	const struct rollout *rollout = &slot->placement->rollout;
+	const struct receipt *receipt = &slot->receipt;
+	const struct rollout_stage *stage;
+
+	/* Invariant 2: the site has just answered. */
+	fleet_assert(receipt_is_answered(receipt) && receipt_is_fresh(receipt, now_ms));
+	if (slot->stage == PLACEMENT_NO_STAGE) {
+		/* Invariant 7: only a request removes the objects of an unselected site. */
+		fleet_assert(receipt->request == REQUEST_REMOVE && !revision[0]);
+		return;
+	}
+	/* Invariants 3 and 7: the stage allows the revision, and the site does not step back. */
+	stage = &rollout->stages[slot->stage];
+	fleet_assert(!slot->placement->spec.is_paused);
+	if (strcmp(revision, receipt->revision) != 0) {
+		fleet_assert(!strcmp(revision, stage->is_open ? rollout->current : stage->passed));
+		fleet_assert(stage->is_open || receipt->sequence < stage->passed_sequence);
+	}
+}
+
 static bool plan_objects(struct fleet_controller *controller, struct workspace *work,
 			 struct site_slot *slot, struct site_delivery *delivery,
 			 struct site_plan *plan)
@@ -232,6 +256,9 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 	struct rollout_target target;
 
 	find_target(slot, &target);
+	assert(!slot->blocked);
+	if (!slot->receipt.applying[0])
+		assert_may_begin(slot, target.revision, controller->now_ms);
 	if (!control_prepare(controller, work, slot, target, delivery))
 		return false;
 	if (begins_undone_deletion(controller, slot, delivery)) {
@@ -260,6 +287,7 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 
 	if (!slot || !has_room(&batch->room, slot, action))
 		return 0;
+	assert(batch->count < batch->view_count && action != ACTION_NONE);
 	workspace_init(work);
 	delivery = control_delivery(controller, slot, view);
 	if (cancels_removal(slot))

@@ -7,8 +7,10 @@
 #include "sync/fleet/api_service.h"
 #include "sync/fleet/control_fields.h"
 #include "sync/fleet/control_jobs.h"
+#include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define EXAMINE_BATCH 100
@@ -190,6 +192,7 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 			set_label(slot, placement->spec.problem[0] ? NULL : "Unselected");
 			continue;
 		}
+		assert((size_t)slot->stage < placement->spec.stage_count);
 		slot->state = state_of(controller, slot);
 		set_label(slot, delivery_state_names[slot->state]);
 		counts = &placement->situation.counts[slot->stage];
@@ -199,6 +202,10 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 		if (slot->state != DELIVERY_READY &&
 		    (slot->state != DELIVERY_MODIFIED || slot->receipt.kept))
 			continue;
+		/* Invariant 8: the receipt and the present status show that the site is ready. */
+		fleet_assert(receipt_confirms(&slot->receipt, placement->rollout.current));
+		fleet_assert(receipt_is_checked(&slot->receipt) && !slot->receipt.has_held);
+		fleet_assert(health_of(slot) == OBJECT_READY);
 		counts->ready++;
 		counts->ready_disconnected += slot->site->is_disconnected;
 	}

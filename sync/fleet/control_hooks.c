@@ -5,6 +5,7 @@
 #include "sync/fleet/object_kind.h"
 #include "sync/kube/site_card.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define PROBES_MAX 16 /* objects that are read to find out whether a site has a Helm release */
@@ -318,6 +319,7 @@ bool control_route_hooks(struct fleet_controller *controller, struct workspace *
 				   placement,  &placement->rollout.hooks,
 				   delivery,   .receipt = &delivery->receipt};
 
+	assert(!delivery->receipt.applying[0]); /* A delivery that has begun keeps its target. */
 	route.message = ret_message;
 	if (hook_log_is_awaited(route.log, route.receipt) && delivery->base->count)
 		return divert(&route, delivery->base); /* A reset runs the hook again. */
@@ -367,6 +369,8 @@ bool control_plan_hooks(struct fleet_controller *controller, struct tracked_plac
 	struct bytes key = installed_key(work, placement->name, delivery->site);
 	int64_t position = hook_log_position(&plan->receipt);
 
+	assert(!delivery->is_intermediate || !plan->receipt.generation ||
+	       plan->receipt.sequence == delivery->receipt.sequence);
 	if (placement->rollout.hooks.count || has_new_run(delivery->target, &revision_empty)) {
 		if (!plan->receipt.generation)
 			txn_draft_delete(&plan->txn, key);

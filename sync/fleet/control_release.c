@@ -10,6 +10,7 @@
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_kind.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define RELEASE_PAUSE_MS 1000
@@ -199,6 +200,9 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 	const struct kv *header = control_get(controller, draft->work, &key, 1, 0);
 	struct rollout rollout = placement->rollout;
 
+	assert(placement->is_verified && !placement->is_adopting && !placement->refusal[0]);
+	/* Invariants 7 and 10: removals are released only with their approval. */
+	fleet_assert(!removals->needs_approval || is_approved(placement));
 	/* Another controller may have deleted the revision as unused. */
 	if (!header ||
 	    (placement->live_count && (!header->mod_revision || slice_is(header->value, "0")))) {

@@ -8,6 +8,7 @@
 
 #include "sync/fleet/control_hooks.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define CLEANUP_PAUSE_MS 60000
@@ -58,6 +59,7 @@ static const struct fleet_revision *add_cached(struct tracked_placement *placeme
 {
 	struct cached_revision *cached;
 
+	assert(!find_cached(placement, name));
 	if (!revision || strcmp(revision->name, name) != 0 || !(cached = malloc(sizeof(*cached)))) {
 		free(revision);
 		return NULL;
@@ -211,6 +213,7 @@ bool control_save_revision(struct fleet_controller *controller, struct tracked_p
 	struct bytes key;
 	bool is_saved;
 
+	assert(!placement->needs_survey);
 	if (!placement->live_count)
 		return true;
 	workspace_init(&work);

@@ -8,6 +8,7 @@
 #include "sync/fleet/site_checks.h"
 #include "sync/kube/site_card.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* --- the queue -------------------------------------------------------------------------------- */
@@ -23,6 +24,7 @@ struct tracked_site *control_find_site(const struct fleet_controller *controller
 
 void control_queue_site(struct fleet_controller *controller, struct tracked_site *site)
 {
+	assert(!controller->queue_first == (controller->queued == controller->dequeued));
 	if (site->is_queued)
 		return;
 	site->is_queued = true;
@@ -80,6 +82,7 @@ static struct site_slot *add_slot(struct tracked_site *site, struct tracked_plac
 {
 	struct site_slot *slot;
 
+	assert(!control_find_slot(site, placement));
 	if (placement->slot_count == placement->slot_capacity &&
 	    !grow_on_heap(&placement->slots, &placement->slot_capacity, 16,
 			  sizeof(struct site_slot *)))
@@ -101,6 +104,7 @@ static void remove_slot(struct site_slot *slot)
 	struct tracked_placement *placement = slot->placement;
 	struct site_slot **at = &slot->site->slots;
 
+	assert(slot->index < placement->slot_count && placement->slots[slot->index] == slot);
 	while (*at != slot)
 		at = &(*at)->next;
 	*at = slot->next;
@@ -268,6 +272,7 @@ static bool fill_views(struct fleet_controller *controller, struct workspace *wo
 	struct range_op ranges[2 * CONTROL_BATCH] = {0};
 	const struct range_result *results;
 
+	assert(count <= CONTROL_BATCH);
 	for (size_t i = 0; i < count; i++) {
 		const char *name = views[i].site->name;
 
@@ -319,6 +324,7 @@ static void finish_inspection(struct fleet_controller *controller, const struct 
 {
 	struct tracked_site *site = view->site;
 
+	assert(site->is_queued && site == controller->queue_first);
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
 		control_examine(controller, slot);
 		control_rehearse(controller, slot, view);

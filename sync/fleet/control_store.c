@@ -3,6 +3,9 @@
 #include "sync/fleet/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/mistakes.h"
+
+#include <assert.h>
 
 struct range_op control_prefix(struct workspace *work, struct bytes prefix)
 {
@@ -57,6 +60,27 @@ struct kv *control_get(struct fleet_controller *controller, struct workspace *wo
 	return kvs;
 }
 
+/* Invariants 2 and 5: each write compares its key.  The records below are the exception, because
+ * the receipt, the rollout record or the revision's header is compared for them. */
+static bool is_guarded(const struct etcd_txn *txn, struct bytes key)
+{
+	for (size_t i = 0; i < txn->condition_count; i++)
+		if (bytes_equal(txn->conditions[i].key, key))
+			return true;
+	if (key_starts_with(key, FLEET_REVISIONS) || key_starts_with(key, FLEET_INSTALLED) ||
+	    key_starts_with(key, FLEET_REMOVALS))
+		return txn->condition_count > 0;
+	return key_starts_with(key, FLEET_REPLACED); /* A saved copy is named by its content. */
+}
+
+static void assert_guarded(const struct etcd_txn *txn)
+{
+	for (size_t i = 0; i < txn->put_count; i++)
+		fleet_assert(is_guarded(txn, txn->puts[i].key));
+	for (size_t i = 0; i < txn->delete_count; i++)
+		fleet_assert(is_guarded(txn, txn->deletes[i]));
+}
+
 void control_commit(struct fleet_controller *controller, const struct workspace *work,
 		    struct fleet_commit *commits, size_t count)
 {
@@ -68,6 +92,8 @@ void control_commit(struct fleet_controller *controller, const struct workspace 
 		log_error("fleet: cannot plan a write: out of memory, or an object is malformed");
 		return;
 	}
+	for (size_t i = 0; i < count; i++)
+		assert_guarded(&commits[i].txn);
 	store->commit(store->context, commits, count);
 	for (size_t i = 0; i < count; i++)
 		controller->is_busy |= commits[i].result == FLEET_COMMITTED;
@@ -121,6 +147,10 @@ bool control_save_rollout(struct fleet_controller *controller, struct tracked_pl
 	struct workspace *work = draft->work;
 	struct fleet_commit commit;
 
+	assert(rollout->round >= placement->rollout.round);
+	assert(rollout->sequence >= placement->rollout.sequence);
+	assert(rollout->sequence > placement->rollout.sequence ||
+	       !strcmp(rollout->current, placement->rollout.current));
 	control_fence(draft, placement);
 	txn_draft_put(draft, control_rollout_key(work, placement), rollout_write(work, rollout));
 	commit = txn_draft_finish(draft);

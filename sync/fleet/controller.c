@@ -3,6 +3,7 @@
 
 #include "sync/fleet/control_adoption.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define INSPECTIONS_PER_STEP 8 /* batches; a delivery causes about three inspections */
@@ -31,6 +32,7 @@ struct fleet_controller *fleet_controller_new(const struct fleet_config *config)
 
 static void free_placement(struct tracked_placement *placement)
 {
+	assert(!placement->slot_count);
 	while (placement->revisions) {
 		struct cached_revision *cached = placement->revisions;
 
@@ -148,6 +150,7 @@ static bool decide(struct fleet_controller *controller, struct tracked_placement
 	struct workspace work;
 	bool is_stored;
 
+	assert(controller->dequeued >= placement->barrier);
 	placement->situation.now_ms = controller->now_ms;
 	placement->situation.is_withdrawn = strcmp(placement->live, rollout.current) != 0;
 	rollout_decide(&placement->spec, &placement->situation, &rollout, &placement->verdict);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/hook_log.h"
 
+#include <assert.h>
+
 void hook_log_read(const json_t *record, struct hook_log *ret_log)
 {
 	const json_t *runs = json_object_get(record, "hooks");
@@ -90,6 +92,7 @@ static void add_run(struct hook_log *log, struct hook_run run)
 	}
 	if (log->count == HOOK_LOG_MAX && !drop_run(log, INT64_MAX, true))
 		drop_run(log, INT64_MAX, false);
+	assert(log->count < HOOK_LOG_MAX);
 	log->runs[log->count++] = run;
 }
 

@@ -6,6 +6,9 @@
 #ifndef SYNC_FLEET_MISTAKES_H
 #define SYNC_FLEET_MISTAKES_H
 
+#include <assert.h>
+#include <stdlib.h>
+
 #define FLEET_MISTAKE_TABLE(X) \
 	X(TWO_OWNERS, 1, "two-owners", "an object of another Placement is delivered too") \
 	X(NO_CAS, 2, "no-cas", "an object is written without comparing its revision") \
@@ -32,10 +35,14 @@ enum fleet_mistake_number {
 		FLEET_MISTAKE_COUNT
 };
 
+/* fleet_assert() checks one of the numbered invariants.  While a guard is removed, it does so only
+ * if FLEET_ASSERTS is set, because the simulator must also find each mistake by its effect. */
 #ifdef FLEET_MISTAKES
 extern unsigned fleet_mistakes; /* one bit for each number; the test program defines it */
 #define fleet_mistake(name) ((fleet_mistakes >> FLEET_MISTAKE_##name & 1U) != 0)
+#define fleet_assert(holds) assert((holds) || (fleet_mistakes && !getenv("FLEET_ASSERTS")))
 #else
+#define fleet_assert(holds) assert(holds)
 #define fleet_mistake(name) 0
 #endif
 

@@ -3,8 +3,11 @@
 
 #include "sync/fleet/column_merge.h"
 #include "sync/fleet/filled_fields.h"
+#include "sync/fleet/mistakes.h"
 #include "sync/fleet/object_update.h"
 #include "sync/fleet/stored_path.h"
+
+#include <assert.h>
 
 #define GRACE_SECONDS_MAX INT32_MAX /* keeps the time of a deletion in range */
 
@@ -116,6 +119,7 @@ static struct merge_outcome delete_object(const struct merge_sides *sides)
 	bool orphans = sides->request->orphans;
 	struct stored_edit edit;
 
+	assert(sides->request->twin.size && !has_trait(sides, KIND_NEVER_DELETED));
 	if (!finalizer && !orphans && !grace)
 		return (struct merge_outcome){.action = MERGE_DELETE};
 	if (orphans && (!twin->object.count || (finalizer && finalizer->id.part != PART_ENTRY)))
@@ -150,8 +154,12 @@ static struct merge_outcome prune(const struct merge_sides *sides)
 /* Sync presents a value with a new UID to the site's watchers as a deletion and a creation. */
 static struct merge_outcome recreate(const struct merge_sides *sides)
 {
+	const struct merge_request *request = sides->request;
 	struct merge_outcome outcome = delete_object(sides);
 
+	/* Invariant 10: an approval, a reset or spec.existing covers the loss of data. */
+	fleet_assert(!object_may_own_data(request->key) || request->may_recreate ||
+		     request->is_reset || (request->replaces_existing && !request->before.size));
 	if (outcome.action == MERGE_DELETE)
 		outcome = create(sides);
 	else
@@ -202,6 +210,7 @@ static struct merge_outcome update(const struct merge_sides *sides, bool is_rese
 {
 	struct merge_outcome outcome;
 
+	assert(!has_trait(sides, KIND_NEVER_UPDATED));
 	if (has_trait(sides, KIND_SITE_EDITS_SPEC) && has_same_encoding(sides))
 		return update_pod(sides);
 	outcome = merge_values(sides, is_reset);

@@ -3,6 +3,7 @@
 
 #include "sync/query/label_selector.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -61,6 +62,7 @@ static struct placement_stage *add_stage(struct placement *placement, const char
 {
 	struct placement_stage *stage = &placement->stages[placement->stage_count++];
 
+	assert(placement->stage_count <= PLACEMENT_STAGES_MAX);
 	*stage = (struct placement_stage){.name = name,
 					  .min_ready = {DEFAULT_MIN_READY_PERCENT, true}};
 	return stage;

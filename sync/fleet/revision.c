@@ -4,6 +4,7 @@
 #include "api/reader.h"
 #include "sync/fleet/site_fields.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -126,6 +127,7 @@ struct fleet_revision *revision_decode(struct bytes encoded)
 		}
 		revision->objects[revision->count++] = object;
 	}
+	assert(revision->count == count);
 	qsort(revision->objects, count, sizeof(object), by_key);
 	revision_name(sum, revision->name);
 	return revision;

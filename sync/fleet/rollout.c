@@ -3,6 +3,8 @@
 
 #include "sync/fleet/mistakes.h"
 
+#include <assert.h>
+
 const char *const stage_phase_names[STAGE_PHASES] = {
 	[STAGE_PENDING] = "Pending",	     [STAGE_NEEDS_APPROVAL] = "NeedsApproval",
 	[STAGE_PROGRESSING] = "Progressing", [STAGE_NEEDS_SITES] = "NeedsSites",
@@ -243,6 +245,16 @@ static void summarize(size_t count, struct rollout_verdict *verdict)
 			verdict->stage = i;
 }
 
+/* Invariant 3: a stage opens for a revision only after its approval and all earlier stages. */
+static void assert_may_open(const struct placement *placement, const struct rollout *rollout,
+			    const struct rollout_verdict *verdict, size_t stage)
+{
+	fleet_assert(!placement->stages[stage].needs_approval ||
+		     rollout->stages[stage].is_approved);
+	for (size_t i = 0; i < stage; i++)
+		fleet_assert(rollout_has_passed(rollout, i) && verdict->phases[i] != STAGE_HALTED);
+}
+
 void rollout_decide(const struct placement *placement, const struct rollout_situation *situation,
 		    struct rollout *rollout, struct rollout_verdict *ret_verdict)
 {
@@ -250,6 +262,7 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 	bool is_reached = true;
 	int64_t selected = 0;
 
+	assert(placement->stage_count);
 	align_stages(placement, rollout);
 	for (size_t i = 0; i < placement->stage_count; i++)
 		selected += situation->counts[i].selected;
@@ -268,6 +281,11 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 				  phase != STAGE_NEEDS_APPROVAL && phase != STAGE_HALTED;
 		is_reached &= rollout_has_passed(rollout, i) && phase != STAGE_HALTED;
 		ret_verdict->phases[i] = phase;
+		if (record->is_open && !rollout_has_passed(rollout, i))
+			assert_may_open(placement, rollout, ret_verdict, i);
+		/* Invariant 8: a stage that has passed is still judged by its sites. */
+		fleet_assert(phase != STAGE_PASSED ||
+			     judge_sites(&placement->stages[i], &situation->counts[i]) == phase);
 	}
 	summarize(placement->stage_count, ret_verdict);
 }
@@ -277,6 +295,7 @@ struct rollout_target rollout_target_of(const struct rollout *rollout, size_t st
 {
 	const struct rollout_stage *record = &rollout->stages[stage];
 
+	assert(stage < PLACEMENT_STAGES_MAX);
 	if (record->is_open || !strcmp(receipt->revision, rollout->current) ||
 	    fleet_mistake(ANY_STAGE))
 		return (struct rollout_target){rollout->current, rollout->sequence};

@@ -8,6 +8,7 @@
 #include "sync/fleet/object_kind.h"
 #include "sync/fleet/object_update.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define ORDER_OF_DELETIONS 100 /* after all writes */
@@ -111,6 +112,7 @@ struct site_changes site_changes_between(struct workspace *work, const struct fl
 		change->old = old;
 		change->order = ORDER_OF_DELETIONS - change->order;
 	}
+	assert(changes.count <= base->count + 3 * target->count);
 	qsort(changes.list, changes.count, sizeof(*changes.list), by_order);
 	return changes;
 }
@@ -280,11 +282,17 @@ static void add_outcome(const struct site_delivery *delivery, const struct site_
 {
 	struct bytes key = site_twin_key(plan->txn.work, delivery->site, change->key);
 
+	assert(outcome->action != MERGE_BLOCK);
 	plan->receipt.kept += outcome->keeps_local;
 	if (!fleet_mistake(NO_CAS))
 		txn_draft_require(&plan->txn, key, change->twin.mod_revision);
 	if (outcome->action == MERGE_KEEP)
 		return;
+	/* Invariant 1: the object of another Placement is not written. */
+	fleet_assert(change->kind != CHANGE_OBJECT || !change->is_foreign);
+	/* Invariant 7: only an object that the site must no longer have is deleted. */
+	fleet_assert(outcome->action == MERGE_PUT ||
+		     (change->kind == CHANGE_OBJECT && !change->after.size));
 	if (outcome->replaces_local)
 		save_replaced(delivery, change, plan);
 	if (outcome->action == MERGE_PUT)
@@ -321,6 +329,7 @@ static size_t add_changes(const struct site_delivery *delivery, size_t from, str
 	const struct site_change *first_write = NULL;
 	size_t at = from;
 
+	assert(delivery->read_end <= delivery->changes.count);
 	for (; at < delivery->read_end && at - from < delivery->txn_objects_max; at++) {
 		const struct site_change *change = &delivery->changes.list[at];
 		struct merge_outcome outcome = decide(plan->txn.work, delivery, change);
@@ -344,6 +353,8 @@ static size_t add_changes(const struct site_delivery *delivery, size_t from, str
 		if (outcome.must_wait)
 			break;
 	}
+	assert(plan->txn.put_count + plan->txn.delete_count <= 2 * delivery->txn_objects_max);
+	assert(plan->kind == PLAN_WRITE || (!plan->txn.put_count && !plan->txn.delete_count));
 	return at;
 }
 
@@ -392,5 +403,10 @@ void site_plan_make(struct workspace *work, const struct site_delivery *delivery
 	if (ret_plan->kind != PLAN_WRITE)
 		return;
 	record_progress(delivery, from, receipt);
+	/* Invariant 4: the receipt names the revision only together with its last change. */
+	fleet_assert(!receipt->applying[0] == (from >= delivery->changes.count));
+	fleet_assert(!strcmp(receipt->revision, receipt->applying[0] ? delivery->receipt.revision
+								     : delivery->revision));
+	assert(!receipt_is_asked(receipt)); /* The next delivery needs a new answer. */
 	site_plan_put_receipt(&ret_plan->txn, delivery, receipt);
 }
