@@ -16,6 +16,18 @@ struct range_op control_prefix(struct workspace *work, struct bytes prefix)
 				 .end = WORKSPACE_JOIN(work, stem, BYTES_LITERAL("0"))};
 }
 
+/* The controller writes and deletes the keys that it has read. */
+static bool is_within(const struct range_op *range, const struct range_result *result)
+{
+	for (size_t i = 0; i < result->kv_count; i++)
+		if (!range_contains(range->key, range->end, result->kvs[i].key)) {
+			log_error("fleet: the store returned a key outside the requested range",
+				  LOG_BYTES("key", result->kvs[i].key));
+			return false;
+		}
+	return true;
+}
+
 struct range_result *control_read(struct fleet_controller *controller, struct workspace *work,
 				  const struct range_op *ranges, size_t count)
 {
@@ -32,6 +44,8 @@ struct range_result *control_read(struct fleet_controller *controller, struct wo
 		controller->was_too_large = controller->has_failed && store->was_too_large &&
 					    store->was_too_large(store->context);
 	}
+	for (size_t i = 0; i < count && !controller->has_failed; i++)
+		controller->has_failed = !is_within(&ranges[i], &results[i]);
 	return controller->has_failed ? NULL : results;
 }
 

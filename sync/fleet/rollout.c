@@ -25,11 +25,19 @@ static void read_stage(const json_t *json, struct rollout_stage *stage)
 	stage->is_approved = json_is_true(json_object_get(json, "approved"));
 }
 
+/* A number that could overflow counts as damaged. */
+static int64_t read_counter(const json_t *json, const char *name)
+{
+	int64_t number = object_json_integer(json, name);
+
+	return number < INT64_MAX / 2 ? number : 0;
+}
+
 void rollout_read(struct bytes value, struct rollout *ret_rollout)
 {
 	json_t *json = stored_json_parse(value);
 	const json_t *stages = json_object_get(json, "stages");
-	struct rollout rollout = {.sequence = object_json_integer(json, "sequence")};
+	struct rollout rollout = {.sequence = read_counter(json, "sequence")};
 
 	TEXT_SET(rollout.current, object_json_text(json, "current"));
 	TEXT_SET(rollout.pending, object_json_text(json, "pending"));
@@ -41,7 +49,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 			 json_string_value(json_array_get(json_object_get(json, "history"), i)));
 	for (size_t i = 0; i < json_array_size(stages) && i < PLACEMENT_STAGES_MAX; i++)
 		read_stage(json_array_get(stages, i), &rollout.stages[rollout.stage_count++]);
-	rollout.round = object_json_integer(json, "round");
+	rollout.round = read_counter(json, "round");
 	hook_log_read(json, &rollout.hooks);
 	json_decref(json);
 	*ret_rollout = rollout;

@@ -19,6 +19,7 @@ static struct {
 	int64_t revision, now_ms;
 	bool is_full, was_too_large;
 	const char *disconnected; /* a prefix of twins whose sites do not answer, or NULL */
+	const char *stray_key;	  /* replaces the keys in lists of revisions, or NULL */
 	struct bytes changed[HUB_KEYS_MAX];
 	size_t changed_count;
 	struct fleet_controller *controller;
@@ -85,6 +86,9 @@ static inline size_t hub_read_range(const struct range_op *range, struct arena *
 		result->kvs[i].value.size *= !range->keys_only;
 		bytes += result->kvs[i].value.size;
 	}
+	for (size_t i = 0; hub.stray_key && range->keys_only && i < result->kv_count; i++)
+		if (key_starts_with(range->key, FLEET_REVISIONS))
+			result->kvs[i].key = bytes_of_string(hub.stray_key);
 	return bytes;
 }
 

@@ -475,6 +475,30 @@ static void an_older_site_gets_one_object_of_a_resource_in_each_transaction(void
 	assert_false(settings_share_a_revision(OSLO));
 }
 
+static void an_answer_with_a_key_outside_its_range_fails_the_step(void **state)
+{
+	enum fleet_step step;
+
+	(void)state;
+	begin_delivered();
+	hub.now_ms += 70000; /* The cleanup of revisions is due. */
+	hub.stray_key = BERLIN SETTINGS;
+	step = fleet_controller_step(hub.controller);
+	hub.stray_key = NULL;
+	assert_int_equal(step, FLEET_STEP_FAILED);
+	assert_string_equal(settle(), "Complete");
+}
+
+static void a_release_follows_a_record_with_the_largest_sequence(void **state)
+{
+	(void)state;
+	begin_delivered();
+	hub_put(FLEET_ROLLOUTS "shop",
+		JSON("{'current':'%s','sequence':%lld}", status("revision"), (long long)INT64_MAX));
+	move_setting("", "2");
+	assert_string_equal(setting_at(BERLIN), "2");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -508,6 +532,8 @@ int main(void)
 		cmocka_unit_test(an_object_can_move_back_with_other_content),
 		cmocka_unit_test(a_site_whose_secrets_may_be_held_gets_no_secrets),
 		cmocka_unit_test(a_namespace_that_the_rule_file_excludes_is_refused),
+		cmocka_unit_test(an_answer_with_a_key_outside_its_range_fails_the_step),
+		cmocka_unit_test(a_release_follows_a_record_with_the_largest_sequence),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
