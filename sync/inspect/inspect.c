@@ -7,49 +7,22 @@
 #include <stdlib.h>
 
 static const struct {
-	const char *verb;
-	const char *action;
-	bool has_subject;
 	const char *operation; /* follows "cannot" in an error, and precedes the subject */
-	const char *usage;
 	void (*answer)(struct reply *reply);
 } actions[] = {
-	{"conflicts", "list", false, "list conflicts",
-	 "conflicts list [--namespace NS] [--kind RESOURCE] [--all] [--limit N] [--from MARK]",
-	 conflicts_list},
-	{"conflicts", "show", true, "show", "conflicts show KEY [--full]", conflicts_show},
-	{"conflicts", "explain", true, "explain", "conflicts explain KEY", conflicts_explain},
-	{"conflicts", "resolve", true, "resolve",
-	 "conflicts resolve KEY --take SITE[@REVISION] [--field FIELD]", conflicts_resolve},
-	{"conflicts", "restore", true, "restore journal entry", "conflicts restore ID",
-	 conflicts_restore},
-	{"pending", "list", false, "list pending changes",
-	 "pending list [--namespace NS] [--kind RESOURCE] [--limit N] [--from MARK]", pending_list},
-	{"pending", "diff", true, "show the pending change to", "pending diff KEY [--full]",
-	 pending_diff},
-	{"pending", "approve", false, "approve",
-	 "pending approve KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]",
-	 pending_approve},
-	{"pending", "reject", false, "reject",
-	 "pending reject KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]", pending_reject},
-	{"diff", "peer", false, "compare with the peer",
-	 "diff [--peer NAME] [--namespace NS] [--kind RESOURCE] [--limit N] [--full]", diff_peer},
-	{"wait", "delivered", true, "wait for", "wait KEY --for delivered", wait_delivered},
-	{"wait", "visible", true, "wait for", "wait KEY --for visible", wait_visible},
-	{"rules", "explain", true, "explain the rule for", "rules explain KEY",
-	 inspect_rules_explain},
-	{"rules", "show", false, "show the rules", "rules show", inspect_rules_show},
+	[QUESTION_CONFLICTS] = {"list conflicts", conflicts_list},
+	[QUESTION_SHOW] = {"show", conflicts_show},
+	[QUESTION_EXPLAIN] = {"explain", conflicts_explain},
+	[QUESTION_RESOLVE] = {"resolve", conflicts_resolve},
+	[QUESTION_RESTORE] = {"restore journal entry", conflicts_restore},
+	[QUESTION_PENDING] = {"list pending changes", pending_list},
+	[QUESTION_PENDING_DIFF] = {"show the pending change to", pending_diff},
+	[QUESTION_APPROVE] = {"approve", pending_approve},
+	[QUESTION_REJECT] = {"reject", pending_reject},
+	[QUESTION_PEER_DIFF] = {"compare with the peer", diff_peer},
+	[QUESTION_DELIVERED] = {"wait for", wait_delivered},
+	[QUESTION_VISIBLE] = {"wait for", wait_visible},
 };
-
-#define ACTION_COUNT (sizeof(actions) / sizeof(*actions))
-
-bool inspect_serves(const char *word)
-{
-	for (size_t i = 0; i < ACTION_COUNT; i++)
-		if (!strcmp(actions[i].verb, word))
-			return true;
-	return false;
-}
 
 enum err inspect_new(const struct inspect_config *config, struct inspect **ret_inspect)
 {
@@ -96,49 +69,10 @@ void inspect_free(struct inspect *inspect)
 
 /* --- one question ----------------------------------------------------------------------------- */
 
-static void usage(struct reply *reply, const char *problem)
-{
-	const char *verb = reply->question.verb;
-	struct out *out = &reply->problem;
-
-	reply->status = ANSWER_USAGE;
-	out_format(out, reply->question.form == OUT_TEXT ? "text" : "error", "%s%s",
-		   reply->question.form == OUT_TEXT ? "kedge: " : "", problem);
-	out_begin_list(out, "usage");
-	for (size_t i = 0; i < ACTION_COUNT; i++) {
-		if (verb && inspect_serves(verb) && strcmp(actions[i].verb, verb) != 0)
-			continue;
-		out_format(out, NULL, "kedge %s", actions[i].usage);
-	}
-	out_end(out);
-}
-
-static void dispatch(struct reply *reply)
-{
-	const struct question *question = &reply->question;
-
-	for (size_t i = 0; question->action && i < ACTION_COUNT; i++) {
-		if (strcmp(actions[i].verb, question->verb) != 0 ||
-		    strcmp(actions[i].action, question->action) != 0)
-			continue;
-		if (actions[i].has_subject && !question->subject) {
-			usage(reply, "an argument is missing");
-			return;
-		}
-		reply->operation = actions[i].operation;
-		snprintf(reply->subject, sizeof(reply->subject), "%s%s",
-			 question->subject ? " " : "", question->subject ? question->subject : "");
-		actions[i].answer(reply);
-		return;
-	}
-	usage(reply, question->action ? "unknown subcommand" : "a subcommand is required");
-}
-
-void inspect_ask(struct inspect *inspect, const char *const *words, size_t count,
-		 inspect_answer_fn *fn, void *context)
+void inspect_ask(struct inspect *inspect, const struct question *question, inspect_answer_fn *fn,
+		 void *context)
 {
 	struct reply *reply = calloc(1, sizeof(*reply));
-	char problem[QUESTION_PROBLEM_BYTES];
 	enum err e;
 
 	if (!reply) {
@@ -147,6 +81,10 @@ void inspect_ask(struct inspect *inspect, const char *const *words, size_t count
 		return;
 	}
 	reply->inspect = inspect;
+	reply->question = *question;
+	reply->operation = actions[question->action].operation;
+	if (question->subject)
+		snprintf(reply->subject, sizeof(reply->subject), " %s", question->subject);
 	reply->fn = fn;
 	reply->context = context;
 	reply->is_asking = true;
@@ -158,10 +96,8 @@ void inspect_ask(struct inspect *inspect, const char *const *words, size_t count
 		e = engine_scope(inspect->config.engine, &reply->scope);
 	if (e)
 		reply_error(reply, e);
-	else if (question_read(words, count, &reply->question, problem))
-		dispatch(reply);
 	else
-		usage(reply, problem);
+		actions[question->action].answer(reply);
 	reply->is_asking = false;
 	if (!reply->waits)
 		reply_give(reply);

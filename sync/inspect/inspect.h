@@ -1,19 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inspect.h - what people ask about sync, and what they decide: questions in words, answers in
- * bytes.
- *
- *   conflicts list [--namespace NS] [--kind RESOURCE] [--all] [--limit N] [--from MARK]
- *   conflicts show KEY [--full]
- *   conflicts explain KEY
- *   conflicts resolve KEY --take SITE[@REVISION] [--column COLUMN]
- *   conflicts restore ID
- *   pending list [--namespace NS] [--kind RESOURCE] [--limit N] [--from MARK]
- *   pending diff KEY [--full]
- *   pending approve KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]
- *   pending reject KEY | --id ID | --all [--namespace NS] [--kind RESOURCE]
- *   diff peer [--namespace NS] [--kind RESOURCE] [--limit N] [--full]
- *   wait delivered KEY | visible KEY     answers at once how far it is
- *   rules explain KEY | show
+/* inspect.h - what people ask about sync, and what they decide: questions (question.h), and
+ * answers in bytes.
  *
  * A KEY is resource/namespace/name as it stands below the registry, or a whole key, which begins
  * with a slash.  `--output json` for programs.  docs/how-to/resolve-conflicts.md tells people of
@@ -29,6 +16,7 @@
 
 #include "sync/engine/decide.h"
 #include "sync/engine/engine.h"
+#include "sync/inspect/question.h"
 
 struct inspect;
 
@@ -49,7 +37,6 @@ struct inspect_config {
 enum answer_status {
 	ANSWER_OK,
 	ANSWER_FAILED,
-	ANSWER_USAGE, /* the question is not understood */
 	/* Of `wait`; the answer says how far it is. */
 	ANSWER_NOT_YET,
 	ANSWER_OVERRULED,
@@ -64,17 +51,13 @@ void inspect_free(struct inspect *inspect);
 /* Marks the following answers as incomplete, with this static text.  NULL ends that. */
 void inspect_set_warning(struct inspect *inspect, const char *warning);
 
-/* Whether the first word begins a question of this module. */
-bool inspect_serves(const char *word);
-
 /* Always answered, once: what only looks before the call returns, a decision when it is durable, or
  * when the engine ends. */
-void inspect_ask(struct inspect *inspect, const char *const *words, size_t count,
-		 inspect_answer_fn *fn, void *context);
+void inspect_ask(struct inspect *inspect, const struct question *question, inspect_answer_fn *fn,
+		 void *context);
 
 /* Rewrites an answer for the text form (text_view.h), as inspect_ask() does.  For callers that
  * combine JSON answers; has_all_sites: each row of a list names its site. */
-struct out;
 void inspect_to_text(struct out *out, bool has_all_sites);
 
 /* A conflict as an Event tells it. */

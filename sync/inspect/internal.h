@@ -9,7 +9,6 @@
 #include "sync/inspect/advice.h"
 #include "sync/inspect/decode.h"
 #include "sync/inspect/inspect.h"
-#include "sync/inspect/question.h"
 #include "sync/ledger/journal.h"
 #include "sync/merge/choice.h"
 
@@ -137,8 +136,6 @@ void pending_reject(struct reply *reply);
 void diff_peer(struct reply *reply);
 void wait_delivered(struct reply *reply);
 void wait_visible(struct reply *reply);
-void inspect_rules_explain(struct reply *reply);
-void inspect_rules_show(struct reply *reply);
 
 /* Entries of the journal of this key, the newest last; how many were told. */
 size_t journal_entry_list(struct reply *reply, struct bytes key, const struct state *state);

@@ -1,18 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* question.h - a question taken apart.
  *
- * Ownership: points into the words.  Errors: a problem in words. */
+ * Ownership: points into the words. */
 #ifndef SYNC_INSPECT_QUESTION_H
 #define SYNC_INSPECT_QUESTION_H
 
 #include "shim/output/out.h"
 
-#define QUESTION_PROBLEM_BYTES 256
+enum question_action {
+	QUESTION_CONFLICTS,    /* conflicts list */
+	QUESTION_SHOW,	       /* conflicts show KEY */
+	QUESTION_EXPLAIN,      /* conflicts explain KEY */
+	QUESTION_RESOLVE,      /* conflicts resolve KEY */
+	QUESTION_RESTORE,      /* conflicts restore ID */
+	QUESTION_PENDING,      /* pending list */
+	QUESTION_PENDING_DIFF, /* pending diff KEY */
+	QUESTION_APPROVE,      /* pending approve [KEY] */
+	QUESTION_REJECT,       /* pending reject [KEY] */
+	QUESTION_PEER_DIFF,    /* diff */
+	QUESTION_DELIVERED,    /* wait KEY --for delivered; answers at once with the progress */
+	QUESTION_VISIBLE,      /* the same with --for visible */
+};
 
 struct question {
-	const char *verb;
-	const char *action;  /* NULL: none */
-	const char *subject; /* a key, an id, a file; NULL: none */
+	enum question_action action;
+	const char *subject; /* the KEY or ID; NULL: none */
 	enum out_form form;
 	const char *namespace;
 	const char *kind;
@@ -20,16 +32,10 @@ struct question {
 	const char *take;
 	const char *id;
 	const char *column;
-	const char *file;
-	const char *profile;
-	const char *site; /* of a hub, whose engine is asked: its host's business */
 	size_t limit;
 	bool all;
 	bool full;
 	bool is_dry_run; /* a decision is prepared and reported, but not written */
 };
-
-bool question_read(const char *const *words, size_t count, struct question *ret_question,
-		   char problem[QUESTION_PROBLEM_BYTES]);
 
 #endif

@@ -131,7 +131,7 @@ bool reply_error(struct reply *reply, enum err e)
 
 bool reply_failed(const struct reply *reply)
 {
-	return reply->status == ANSWER_FAILED || reply->status == ANSWER_USAGE;
+	return reply->status == ANSWER_FAILED;
 }
 
 /* --- keys ------------------------------------------------------------------------------------- */

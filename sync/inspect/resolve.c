@@ -107,7 +107,7 @@ static void consider_all(struct candidates *candidates, const struct resolving *
 
 static void tell_candidates(const struct candidates *candidates)
 {
-	char names[QUESTION_PROBLEM_BYTES] = "";
+	char names[256] = "";
 	const json_t *name;
 	size_t i;
 

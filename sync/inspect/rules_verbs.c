@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/rules_verbs.h"
 
+#include "shim/base/log.h"
 #include "shim/base/slice.h"
-#include "sync/inspect/internal.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/kind.h"
 #include "sync/rules/warnings.h"
@@ -203,17 +203,4 @@ void rules_out_key(const struct rules *rules, struct bytes key, struct out *out)
 	else
 		out->err = fault(ERR_NOMEM, "an explanation");
 	buffer_fini(&buffer);
-}
-
-void inspect_rules_explain(struct reply *reply)
-{
-	struct bytes key = reply_key(reply, reply->question.subject);
-
-	if (!reply_failed(reply))
-		rules_out_key(reply->scope->view.rules, key, &reply->out);
-}
-
-void inspect_rules_show(struct reply *reply)
-{
-	rules_out_table(reply->scope->view.rules, &reply->out);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* rules_verbs.h - a table of rules for people, with or without a running site.
+/* rules_verbs.h - a table of rules for people.
  *
  * Errors: stay with the answer (out.h). */
 #ifndef SYNC_INSPECT_RULES_VERBS_H

@@ -13,8 +13,8 @@
 #define SYNC_SERVICE_ASKS_H
 
 #include "shim/base/buffer.h"
-#include "shim/output/out.h"
 #include "sync/host/pause.h"
+#include "sync/inspect/question.h"
 #include "sync/service/service.h"
 
 void sync_daemon_pause(struct sync_daemon *daemon, const struct pause_request *request);
@@ -42,7 +42,7 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *site,
 
 /* Answers `conflicts` or `pending` without --site on a hub: it lists the entries of all sites, or
  * finds the one site that has a key.  On false, problem says why, and `out` may hold a part. */
-bool sync_daemon_ask_all(struct sync_daemon *daemon, const char *const *words, size_t count,
+bool sync_daemon_ask_all(struct sync_daemon *daemon, const struct question *question,
 			 struct out *out, char problem[SYNC_PROBLEM_BYTES]);
 
 #endif

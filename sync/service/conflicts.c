@@ -18,20 +18,21 @@ static void take_answer(void *context, enum answer_status status, struct bytes a
 }
 
 /* NULL: there is no answer. */
-static json_t *ask(struct inspect *inspect, const char *const *words, size_t count)
+static json_t *ask(struct inspect *inspect, struct question question)
 {
 	json_t *answer = NULL;
 
-	inspect_ask(inspect, words, count, take_answer, &answer);
+	question.form = OUT_JSON;
+	inspect_ask(inspect, &question, take_answer, &answer);
 	return answer;
 }
 
 static json_t *explain(struct inspect *inspect, const json_t *conflict)
 {
 	const char *key = json_string_value(json_object_get(conflict, "key"));
-	const char *const words[] = {"conflicts", "explain", key, "--output", "json"};
+	const struct question question = {QUESTION_EXPLAIN, key, .limit = INSPECT_LIMIT_DEFAULT};
 
-	return key ? ask(inspect, words, sizeof(words) / sizeof(*words)) : NULL;
+	return key ? ask(inspect, question) : NULL;
 }
 
 static bool is_state(const json_t *conflict, const char *state)
@@ -44,14 +45,11 @@ static bool is_state(const json_t *conflict, const char *state)
 /* What was closed needs nobody: it is left to `kedge conflicts list`. */
 static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 {
-	char limit[24];
-	const char *const words[] = {"conflicts", "list", "--limit", limit, "--output", "json"};
 	struct inspect *inspect = site->site->inspect;
 	json_t *answer, *conflict;
 	size_t put = 0, i;
 
-	snprintf(limit, sizeof(limit), "%zu", max);
-	answer = ask(inspect, words, sizeof(words) / sizeof(*words));
+	answer = ask(inspect, (struct question){QUESTION_CONFLICTS, .limit = max});
 	json_array_foreach(json_object_get(answer, "conflicts"), i, conflict)
 	{
 		json_t *why;
@@ -105,21 +103,10 @@ void status_put_conflicts(struct sync_daemon *daemon, struct out *out, size_t ma
 /* --- who names no site ------------------------------------------------------------------------ */
 
 /* The same question, for a program. */
-static json_t *ask_one(struct daemon_site *site, const char *const *words, size_t count)
+static json_t *ask_one(struct daemon_site *site, const struct question *question)
 {
-	const char *asked[INSPECT_WORDS_MAX + 2];
-	size_t kept = 0;
-
-	for (size_t i = 0; i < count && kept < INSPECT_WORDS_MAX; i++) {
-		if (!strcmp(words[i], "--output"))
-			i++;
-		else if (strncmp(words[i], "--output=", 9) != 0)
-			asked[kept++] = words[i];
-	}
-	asked[kept++] = "--output";
-	asked[kept++] = "json";
 	inspect_set_warning(site->site->inspect, NULL); /* the combined answer has its own */
-	return ask(site->site->inspect, asked, kept);
+	return ask(site->site->inspect, *question);
 }
 
 /* The site first, then all that the other object has. */
@@ -151,19 +138,19 @@ static bool collect_site_holds(json_t *lists, const json_t *answer)
 	return fits;
 }
 
-static void list_all(struct sync_daemon *daemon, const char *const *words, size_t count,
-		     struct out *out)
+static void list_all(struct sync_daemon *daemon, const struct question *question, struct out *out)
 {
+	const char *name = question->action == QUESTION_PENDING ? "pending" : "conflicts";
 	json_t *more = json_array(), *failed = json_array(), *holds = json_object();
 
-	out_begin_list(out, words[0]);
+	out_begin_list(out, name);
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		json_t *answer = ask_one(site, words, count), *row;
+		json_t *answer = ask_one(site, question), *row;
 		const char *from = json_string_value(json_object_get(answer, "more"));
 		size_t i;
 
-		json_array_foreach(json_object_get(answer, words[0]), i, row)
+		json_array_foreach(json_object_get(answer, name), i, row)
 		{
 			out_begin(out, NULL);
 			put_members(out, site, row);
@@ -201,14 +188,14 @@ static void list_all(struct sync_daemon *daemon, const char *const *words, size_
 }
 
 /* Of the one site that has the key; of several, their names. */
-static bool find_one(struct sync_daemon *daemon, const char *const *words, size_t count,
-		     struct out *out, char problem[SYNC_PROBLEM_BYTES])
+static bool find_one(struct sync_daemon *daemon, const struct question *question, struct out *out,
+		     char problem[SYNC_PROBLEM_BYTES])
 {
 	size_t found = 0, used = 0;
 
 	list_for_each (node, &daemon->sites) {
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
-		json_t *answer = ask_one(site, words, count);
+		json_t *answer = ask_one(site, question);
 
 		if (answer && !found)
 			put_members(out, site, answer);
@@ -230,36 +217,28 @@ static bool find_one(struct sync_daemon *daemon, const char *const *words, size_
 		daemon_say(problem,
 			   "cannot find the key at any site. Write it as"
 			   " resource/namespace/name, as `kedge %s list` does",
-			   words[0]);
+			   question->action == QUESTION_PENDING_DIFF ? "pending" : "conflicts");
 	else
 		hub_peers_put_coverage(etcd_of(daemon), out);
 	return found == 1;
 }
 
-static bool is_action(const struct question *question, const char *action)
-{
-	return question->action && !strcmp(question->action, action);
-}
-
-bool sync_daemon_ask_all(struct sync_daemon *daemon, const char *const *words, size_t count,
+bool sync_daemon_ask_all(struct sync_daemon *daemon, const struct question *question,
 			 struct out *out, char problem[SYNC_PROBLEM_BYTES])
 {
-	struct question question;
+	enum question_action action = question->action;
 
-	if (!question_read(words, count, &question, problem))
-		return false;
-	if (is_action(&question, "list")) {
-		list_all(daemon, words, count, out);
-	} else if (question.subject &&
-		   (is_action(&question, "show") || is_action(&question, "explain") ||
-		    is_action(&question, "diff"))) {
-		if (!find_one(daemon, words, count, out, problem))
+	if (action == QUESTION_CONFLICTS || action == QUESTION_PENDING) {
+		list_all(daemon, question, out);
+	} else if (action == QUESTION_SHOW || action == QUESTION_EXPLAIN ||
+		   action == QUESTION_PENDING_DIFF) {
+		if (!find_one(daemon, question, out, problem))
 			return false;
 	} else {
 		sync_daemon_explain_site(daemon, NULL, problem);
 		return false;
 	}
-	if (question.form == OUT_TEXT)
+	if (question->form == OUT_TEXT)
 		inspect_to_text(out, true);
 	return true;
 }

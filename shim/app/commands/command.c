@@ -61,18 +61,6 @@ static const struct {
 	{REPORTS, SWITCH("--json", NULL)},
 };
 
-bool list_contains(const char *list, const char *word)
-{
-	while (list && *list) {
-		size_t size = strcspn(list, "|");
-
-		if (size == strlen(word) && !memcmp(list, word, size))
-			return true;
-		list += size + (list[size] == '|');
-	}
-	return false;
-}
-
 /* --- commands --------------------------------------------------------------------------------- */
 
 const struct command *command_at(size_t index)

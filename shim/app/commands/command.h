@@ -3,13 +3,14 @@
  *
  * Parsing, help, shell completion, the manual pages and the command reference all read this table.
  * To add a flag, add a row to its command in one of the files table_*.c.  A local handler reads the
- * flag with invocation_text() or invocation_has().  ask_server() forwards it to the server; if an
- * older server would ignore the flag, the command needs a new `request`.
+ * flag with invocation_text() or invocation_has().  ask_server() forwards it to the server, which
+ * accepts it if request_types[] in shim/app/serve/answers.c lists it.
  * Threads: the main thread. */
 #ifndef SHIM_APP_COMMANDS_COMMAND_H
 #define SHIM_APP_COMMANDS_COMMAND_H
 
 #include "shim/app/cli/invocation.h"
+#include "shim/app/runtime/request.h"
 
 enum flag_kind {
 	FLAG_TEXT,     /* any text; without `value`, a boolean */
@@ -94,9 +95,6 @@ const char *command_word_in(const struct command *command, const struct command 
 const struct command_flag *command_flag_at(const struct command *command, size_t index);
 /* By name or alias.  A group has the flags of all its subcommands. */
 const struct command_flag *command_flag_find(const struct command *command, const char *name);
-
-/* Whether a list with "|" between its entries contains the word.  The list may be NULL. */
-bool list_contains(const char *list, const char *word);
 
 /* Runs a command line, without the program's name, and returns the exit status. */
 int command_main(int word_count, char **words);

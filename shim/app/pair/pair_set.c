@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/pair_set.h"
 
-#include "shim/app/config/flag.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/membership/membership.h"
@@ -19,10 +18,6 @@ struct set_call {
 	struct answer_to to;
 	struct buffer invitation;
 	char error[2 * PAIR_PROBLEM_BYTES];
-};
-
-struct set_words {
-	const char *command, *witness, *token, *addresses, *output;
 };
 
 static void free_call(struct set_call *call)
@@ -66,84 +61,54 @@ static void on_done(struct reconfigure_request *request, const char *error)
 	loop_post(call->loop, &call->answer);
 }
 
-static bool sort_words(char **words, int word_count, struct set_words *sorted, char *problem)
-{
-	const struct flag flags[] = {
-		{"--witness", .value = &sorted->witness},
-		{"--witness-token", .value = &sorted->token},
-		{"--address", .value = &sorted->addresses},
-		{"--output", .value = &sorted->output},
-		{0},
-	};
-
-	for (int i = 1; i < word_count; i++) {
-		if (flag_take(word_count, words, &i, flags))
-			continue;
-		if (sorted->command) {
-			snprintf(problem, PAIR_PROBLEM_BYTES,
-				 "unknown argument or missing value: \"%.100s\"", words[i]);
-			return false;
-		}
-		sorted->command = words[i];
-	}
-	return true;
-}
-
 /* Returns what is wrong with this combination of flags, or NULL. */
-static const char *check_words(const struct set_words *sorted, bool replaces)
+static const char *check_flags(const struct control_request *given, bool replaces)
 {
-	const char *witness = sorted->witness;
+	const char *witness = given->witness;
 
-	if (replaces && (witness || sorted->token))
-		return "`kedge pair replace` does not change the witness. Use `kedge pair set "
-		       "--witness HOST:PORT`";
-	if (!replaces && !witness && !sorted->addresses)
+	if (!replaces && !witness && !given->addresses)
 		return "`kedge pair set` requires --witness or --address";
-	if (sorted->addresses && !sorted->addresses[0])
+	if (given->addresses && !given->addresses[0])
 		return "--address requires IP:PORT";
 	if (witness && (!witness[0] || strlen(witness) >= PAIR_ADDRESS_BYTES))
 		return "--witness requires HOST:PORT of at most 127 characters, hub or none";
-	if (sorted->token &&
+	if (given->witness_token &&
 	    (!witness || !strcmp(witness, PAIR_HUB) || !strcmp(witness, PAIR_NO_WITNESS)))
 		return PAIR_TOKEN_NEEDS_WITNESS;
-	if (sorted->token && strlen(sorted->token) >= WITNESS_TOKEN_BYTES)
+	if (given->witness_token && strlen(given->witness_token) >= WITNESS_TOKEN_BYTES)
 		return "the witness token is too long";
 	return NULL;
 }
 
-/* Returns NULL, or what is wrong with the words. */
-static const char *parse(char **words, int word_count, struct set_call *call)
+/* Returns NULL, or what is wrong with the flags. */
+static const char *prepare(const struct control_request *given, struct set_call *call)
 {
 	struct reconfigure_request *request = &call->request;
-	struct set_words sorted = {0};
-	bool replaces;
+	bool replaces = strcmp(given->type->name, "pair set") != 0;
 
-	if (!sort_words(words, word_count, &sorted, call->error) ||
-	    !addresses_parse(sorted.addresses, &request->addresses, call->error))
+	if (!addresses_parse(given->addresses, &request->addresses, call->error))
 		return call->error;
-	request->is_dry_run = sorted.command && !strcmp(sorted.command, "replace-preview");
-	replaces = request->is_dry_run || (sorted.command && !strcmp(sorted.command, "replace"));
+	request->is_dry_run = !strcmp(given->type->name, "pair replace-preview");
 	request->invitation = replaces ? &call->invitation : NULL;
 	snprintf(request->witness, sizeof(request->witness), "%s",
-		 sorted.witness ? sorted.witness : "");
+		 given->witness ? given->witness : "");
 	snprintf(request->witness_token, sizeof(request->witness_token), "%s",
-		 sorted.token ? sorted.token : "");
-	return check_words(&sorted, replaces);
+		 given->witness_token ? given->witness_token : "");
+	return check_flags(given, replaces);
 }
 
-void pair_set_answer(struct program *program, const struct answer_to *to, char **words,
-		     int word_count)
+void pair_set_answer(struct program *program, const struct control_request *request)
 {
 	struct set_call *call = calloc(1, sizeof(*call));
 	const char *problem;
 
 	if (!call) {
-		answer_error(to, EXIT_FAILED, "out of memory");
+		answer_error(&request->to, EXIT_FAILED, "out of memory");
 		return;
 	}
-	problem = parse(words, word_count, call);
+	problem = prepare(request, call);
 	if (problem) {
-		answer_error(to, EXIT_USAGE, problem);
+		answer_error(&request->to, EXIT_USAGE, problem);
 		free_call(call);
 		return;
 	}
@@ -151,6 +116,6 @@ void pair_set_answer(struct program *program, const struct answer_to *to, char *
 	call->request.done = on_done;
 	call->answer.fn = answer;
 	call->loop = program_control_loop(program);
-	call->to = *to;
+	call->to = request->to;
 	pair_reconfigure(program->pair, &call->request);
 }

@@ -2,12 +2,12 @@
 /* paired.h - `kedge serve` as a member of a pair (shim/pair/pair.h): the pair's hooks, and the
  * restart of the process.  If the data directory is in no pair, these functions do nothing.
  *
- * Threads: that of serve.c, except that paired_answer() runs on the control socket's loop. */
+ * Threads: that of serve.c, except that paired_answer_*() run on the control socket's loop. */
 #ifndef SHIM_APP_PAIR_PAIRED_H
 #define SHIM_APP_PAIR_PAIRED_H
 
-#include "shim/app/runtime/answer.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/request.h"
 #include "shim/pair/forward/pair_settings.h"
 
 /* Opens the pair.  Call it before the store is opened.  On false, program->problem has the
@@ -46,9 +46,9 @@ int paired_restart(const struct program *program, int status);
 /* Restores the process name after such a restart.  Call it before any thread starts. */
 void paired_restore_name(void);
 
-/* Answers `kedge pair status` and the other pair commands. words[0] is "pair". */
-void paired_answer(struct program *program, const struct answer_to *to, char **words,
-		   int word_count);
+/* The handlers of the pair commands.  The server must be in a pair. */
+request_fn paired_answer_status, paired_answer_acknowledge, paired_answer_switchover,
+	paired_answer_promote;
 
 /* Call it when the server has stopped with this exit status.  A member whose database is corrupt
  * sets it aside if it may, and then restarts.  Returns the new exit status. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* paired_answers.c - the server side of `kedge pair`.  A request goes to the pair's thread, and its
  * result returns to the thread of the control socket. */
-#include "shim/app/pair/pair_set.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/app/pair/paired_report.h"
@@ -91,7 +90,6 @@ static void refuse(const struct pair_call *call)
 
 static void send_result(const struct pair_call *call)
 {
-	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
 	const struct pair_request *request = &call->request;
 	struct out out;
 
@@ -106,12 +104,7 @@ static void send_result(const struct pair_call *call)
 		paired_report(call->program, &request->status, call->to.form, &out);
 	if (request->intent && call->to.form == OUT_JSON)
 		out_truth(&out, "dry-run", request->is_dry_run);
-	if (out_print(&out, call->to.form, &text))
-		answer_error(&call->to, EXIT_FAILED, "out of memory");
-	else
-		control_answer(call->to.call, EXIT_OK, buffer_bytes(&text));
-	out_fini(&out);
-	buffer_fini(&text);
+	answer_out(&call->to, EXIT_OK, &out);
 }
 
 static void answer(struct loop_task *task)
@@ -135,62 +128,6 @@ static void on_done(struct pair_request *request, const char *refusal)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static const struct pair_command {
-	const char *word;
-	enum pair_intent intent;
-	bool needs_sync; /* unless --force is given */
-	bool acknowledges;
-	bool reconfigures;
-} commands[] = {
-	{.word = "status"},
-	{"switchover", .intent = INTENT_SWITCHOVER},
-	{"switch", .intent = INTENT_SWITCHOVER},
-	{"promote", .intent = INTENT_PROMOTE, .needs_sync = true},
-	{"go-on", .intent = INTENT_PROMOTE},
-	{"acknowledge", .acknowledges = true},
-	{"replace", .reconfigures = true},
-	{"replace-preview", .reconfigures = true},
-	{"set", .reconfigures = true},
-};
-
-/* Returns the index of the first word from `at` on that does not belong to --output. */
-static int skip_output(char **words, int word_count, int at)
-{
-	for (; at < word_count && !strncmp(words[at], "--output", 8); at++)
-		at += !words[at][8];
-	return at;
-}
-
-static const struct pair_command *find_command(char **words, int word_count)
-{
-	int at = skip_output(words, word_count, 1);
-
-	for (size_t i = 0; at < word_count && i < sizeof(commands) / sizeof(*commands); i++)
-		if (!strcmp(words[at], commands[i].word))
-			return &commands[i];
-	return NULL;
-}
-
-/* Returns the first word that the command does not take, or NULL. */
-static const char *read_flags(const struct pair_command *command, char **words, int word_count,
-			      struct pair_request *request)
-{
-	int at = skip_output(words, word_count, 1);
-
-	request->intent = command->intent;
-	request->needs_sync = command->needs_sync;
-	request->acknowledges = command->acknowledges;
-	while ((at = skip_output(words, word_count, at + 1)) < word_count) {
-		if (command->intent && !strcmp(words[at], "--dry-run"))
-			request->is_dry_run = true;
-		else if (command->intent == INTENT_PROMOTE && !strcmp(words[at], "--force"))
-			request->needs_sync = false;
-		else
-			return words[at];
-	}
-	return NULL;
-}
-
 static void ask_pair(struct program *program, const struct answer_to *to,
 		     const struct pair_request *request)
 {
@@ -208,28 +145,29 @@ static void ask_pair(struct program *program, const struct answer_to *to,
 	pair_submit(program->pair, &call->request);
 }
 
-void paired_answer(struct program *program, const struct answer_to *to, char **words,
-		   int word_count)
+void paired_answer_status(struct program *program, const struct control_request *request)
 {
-	const struct pair_command *command = find_command(words, word_count);
-	struct pair_request request = {0};
-	const char *unknown;
-	char text[200];
+	ask_pair(program, &request->to, &(struct pair_request){0});
+}
 
-	if (!command) {
-		answer_error(to, EXIT_USAGE, "unknown pair command. Run `kedge help pair`");
-	} else if (!program->pair) {
-		answer_error(to, EXIT_FAILED,
-			     "this server is not a member of a pair. Run `kedge pair create "
-			     "--address IP:PORT` or"
-			     " `kedge pair join -`, then restart the server");
-	} else if (command->reconfigures) {
-		pair_set_answer(program, to, words, word_count);
-	} else if ((unknown = read_flags(command, words, word_count, &request))) {
-		snprintf(text, sizeof(text), "`kedge pair %s` does not take \"%.100s\"",
-			 command->word, unknown);
-		answer_error(to, EXIT_USAGE, text);
-	} else {
-		ask_pair(program, to, &request);
-	}
+void paired_answer_acknowledge(struct program *program, const struct control_request *request)
+{
+	ask_pair(program, &request->to, &(struct pair_request){.acknowledges = true});
+}
+
+void paired_answer_switchover(struct program *program, const struct control_request *request)
+{
+	ask_pair(program, &request->to,
+		 &(struct pair_request){.intent = INTENT_SWITCHOVER,
+					.is_dry_run = request->is_dry_run});
+}
+
+void paired_answer_promote(struct program *program, const struct control_request *request)
+{
+	bool is_forced = request->is_forced || !strcmp(request->type->name, "pair go-on");
+
+	ask_pair(program, &request->to,
+		 &(struct pair_request){.intent = INTENT_PROMOTE,
+					.needs_sync = !is_forced,
+					.is_dry_run = request->is_dry_run});
 }

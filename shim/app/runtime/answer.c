@@ -39,6 +39,18 @@ void answer_error(const struct answer_to *to, int exit_status, const char *probl
 	answer(to, exit_status, "error", problem);
 }
 
+void answer_out(const struct answer_to *to, int exit_status, struct out *out)
+{
+	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+
+	if (out_print(out, to->form, &text))
+		answer_error(to, EXIT_FAILED, "cannot send the answer: it is too large");
+	else
+		control_answer(to->call, exit_status, buffer_bytes(&text));
+	buffer_fini(&text);
+	out_fini(out);
+}
+
 void answer_no_site(struct sync_daemon *sync, const struct answer_to *to, const char *site)
 {
 	char problem[SYNC_PROBLEM_BYTES];
@@ -52,7 +64,6 @@ int answer_exit_status(enum answer_status status)
 	static const int exits[] = {
 		[ANSWER_OK] = EXIT_OK,
 		[ANSWER_FAILED] = EXIT_FAILED,
-		[ANSWER_USAGE] = EXIT_USAGE,
 		[ANSWER_NOT_YET] = EXIT_FAILED,
 		[ANSWER_OVERRULED] = EXIT_OVERRULED,
 	};

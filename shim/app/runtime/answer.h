@@ -19,6 +19,8 @@ struct answer_to {
 
 void answer_say(const struct answer_to *to, const char *name, const char *text);
 void answer_error(const struct answer_to *to, int exit_status, const char *problem);
+/* Sends a structured answer, and frees it. */
+void answer_out(const struct answer_to *to, int exit_status, struct out *out);
 /* Where sync_daemon_inspect() finds no site: names the hub that serves it, if one does. */
 struct sync_daemon;
 void answer_no_site(struct sync_daemon *sync, const struct answer_to *to, const char *site);

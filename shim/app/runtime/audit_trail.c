@@ -28,31 +28,11 @@ enum err audit_open(const struct config *config, char problem[AUDIT_PROBLEM_BYTE
 #define WORDS_BYTES_MAX (8 * KIB) /* a line has no more */
 #define RESULT_BYTES_MAX 512
 
-/* Those that only look.  Any other is told of, also one that this table does not know. */
-static const struct {
-	const char *verb;
-	const char *action; /* NULL: any */
-} looks[] = {
-	{"trace", NULL},       {"status", NULL},	 {"peers", NULL},     {"diff", NULL},
-	{"token", NULL},       {"wait", NULL},		 {"rules", NULL},     {"conflicts", "list"},
-	{"conflicts", "show"}, {"conflicts", "explain"}, {"pending", "list"}, {"pending", "diff"},
-	{"pair", "status"},
-};
-
 struct deed {
 	struct control_peer peer;
 	char verb[VERB_BYTES_MAX];
 	struct buffer words; /* the others, as they would be typed */
 };
-
-static bool only_looks(const char *verb, const char *action)
-{
-	for (size_t i = 0; i < sizeof(looks) / sizeof(*looks); i++)
-		if (!strcmp(verb, looks[i].verb) &&
-		    (!looks[i].action || !strcmp(action, looks[i].action)))
-			return true;
-	return false;
-}
 
 /* The first line, behind "kedge: " or "error: "; or all that was said as JSON. */
 static void take_reason(struct bytes text, char reason[RESULT_BYTES_MAX])
@@ -101,11 +81,8 @@ void audit_call(struct control_call *call, char **words, int word_count)
 {
 	bool has_action = word_count > 1 && words[1][0] != '-' &&
 			  (!strcmp(words[0], "conflicts") || !strcmp(words[0], "pending"));
-	struct deed *deed;
+	struct deed *deed = calloc(1, sizeof(*deed));
 
-	if (only_looks(words[0], word_count > 1 ? words[1] : ""))
-		return;
-	deed = calloc(1, sizeof(*deed));
 	if (!deed)
 		return;
 	deed->peer = control_peer(call);

@@ -13,8 +13,7 @@
 /* By --audit-log-path and its like; problem says why not.  Ends with audit_file_close(). */
 enum err audit_open(const struct config *config, char problem[AUDIT_PROBLEM_BYTES]);
 
-/* A question by the control socket: told when it is answered, unless it only looks.  Before its
- * words are taken apart. */
+/* Writes an entry for a request on the control socket when the request is answered. */
 void audit_call(struct control_call *call, char **words, int word_count);
 
 /* What verbs leave in the folder (audit_take()), each second.  On the loop of sync. */

@@ -190,14 +190,16 @@ static bool is_whole(struct bytes request)
 	       !request.data[request.size - 2];
 }
 
+/* Returns 0 if words are left over: a truncated request might have lost its --dry-run. */
 static int split(struct control_call *call)
 {
 	char *at = (char *)buffer_bytes(&call->request).data;
+	const char *last = at + call->request.size - 1;
 	int count = 0;
 
 	for (; *at && count < CONTROL_WORDS_MAX; at += strlen(at) + 1)
 		call->words[count++] = at;
-	return count;
+	return at == last ? count : 0;
 }
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *in)
@@ -215,7 +217,9 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *in)
 		if (count)
 			control->config.on_call(control->config.context, call, call->words, count);
 		else
-			control_answer(call, 2, BYTES_LITERAL("kedge: the request is empty\n"));
+			control_answer(call, EXIT_USAGE,
+				       BYTES_LITERAL("kedge: the request has an empty word or too "
+						     "many words\n"));
 		return;
 	}
 	if (size)
@@ -458,9 +462,4 @@ bool control_print(void *context, int exit_status, struct bytes part)
 
 	(void)context;
 	return fwrite(part.data, 1, part.size, to) == part.size && !fflush(to);
-}
-
-int control_ask(const char *path, char **words, int word_count)
-{
-	return control_request(path, (const char *const *)words, word_count, control_print, NULL);
 }

@@ -76,7 +76,5 @@ int control_request(const char *path, const char *const *words, int word_count,
 		    control_receive_fn *receive, void *context);
 /* Copies a part to stdout, or to stderr if the exit status is not 0. */
 bool control_print(void *context, int exit_status, struct bytes part);
-/* control_request() with control_print(). */
-int control_ask(const char *path, char **words, int word_count);
 
 #endif

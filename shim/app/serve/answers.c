@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* answers.c - the server side of the commands that arrive on the control socket. */
-#include "shim/app/config/flag.h"
+#include "shim/app/serve/answers.h"
+
 #include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/pair_set.h"
 #include "shim/app/pair/paired.h"
-#include "shim/app/runtime/answer.h"
 #include "shim/app/runtime/audit_trail.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/site_answer.h"
@@ -21,7 +21,6 @@
 #include "sync/service/asks.h"
 #include "sync/service/status.h"
 
-#include <assert.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,34 +28,6 @@
 #include <unistd.h>
 
 #define OFF_BYTES 256
-
-/* --- one question ----------------------------------------------------------------------------- */
-
-struct asked {
-	struct program *program;
-	struct answer_to to;
-	char **words; /* without --site */
-	int word_count;
-	const char *site; /* --site; NULL: not said */
-};
-
-static void answer_text(struct asked *asked, int exit_status, const char *text)
-{
-	control_answer(asked->to.call, exit_status, bytes_of_string(text));
-}
-
-static void answer_out(struct asked *asked, struct out *out)
-{
-	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	enum err e = out_print(out, asked->to.form, &text);
-
-	if (e)
-		answer_text(asked, EXIT_FAILED, "kedge: cannot send the answer: it is too large\n");
-	else
-		control_answer(asked->to.call, EXIT_OK, buffer_bytes(&text));
-	buffer_fini(&text);
-	out_fini(out);
-}
 
 /* --- status and peers ------------------------------------------------------------------------- */
 
@@ -113,148 +84,121 @@ static void say_off(const struct program *program, char text[OFF_BYTES])
 	enrol_self_close(self);
 }
 
-static void status(struct asked *asked)
+static void status(struct program *program, const struct control_request *request)
 {
 	char off[OFF_BYTES];
 	struct out out;
 
 	out_init(&out);
-	put_store(asked->program, &out);
-	status_put_authentication(asked->program, &out);
-	if (asked->program->report_pair)
-		asked->program->report_pair(asked->program, asked->to.form, &out);
-	if (asked->program->sync) {
-		status_put(asked->program->sync, &out);
-		if (asked->to.form == OUT_TEXT)
+	put_store(program, &out);
+	status_put_authentication(program, &out);
+	if (program->report_pair)
+		program->report_pair(program, request->to.form, &out);
+	if (program->sync) {
+		status_put(program->sync, &out);
+		if (request->to.form == OUT_TEXT)
 			status_to_text(&out);
 	} else {
-		say_off(asked->program, off);
+		say_off(program, off);
 		out_format(&out, "sync", "%s", off);
 	}
-	status_report_problems(asked->program, asked->to.form, &out);
-	answer_out(asked, &out);
+	status_report_problems(program, request->to.form, &out);
+	answer_out(&request->to, EXIT_OK, &out);
 }
 
-static bool has_sync(struct asked *asked)
+static bool has_sync(struct program *program, const struct control_request *request)
 {
 	char text[OFF_BYTES + 16] = "sync is ";
 
-	if (asked->program->sync && !sync_daemon_is_elsewhere(asked->program->sync))
+	if (program->sync && !sync_daemon_is_elsewhere(program->sync))
 		return true;
-	if (!asked->program->sync)
-		say_off(asked->program, text + strlen(text));
-	answer_error(&asked->to, EXIT_FAILED,
-		     asked->program->sync
-			     ? "this member is not the leader of its pair. Run the command"
-			       " on the leader"
-			     : text);
+	if (!program->sync)
+		say_off(program, text + strlen(text));
+	answer_error(&request->to, EXIT_FAILED,
+		     program->sync ? "this member is not the leader of its pair. Run the command"
+				     " on the leader"
+				   : text);
 	return false;
 }
 
-static void peers(struct asked *asked)
+static void peers(struct program *program, const struct control_request *request)
 {
 	struct out out;
 
-	if (!has_sync(asked))
-		return;
 	out_init(&out);
-	status_put_peers(asked->program->sync, &out);
-	if (asked->to.form == OUT_TEXT)
+	status_put_peers(program->sync, &out);
+	if (request->to.form == OUT_TEXT)
 		status_peers_to_text(&out);
-	answer_out(asked, &out);
+	answer_out(&request->to, EXIT_OK, &out);
 }
 
 /* --- pause, tokens ---------------------------------------------------------------------------- */
 
+struct pause_call {
+	struct program *program;
+	struct answer_to to;
+	struct pause_request request;
+};
+
 /* In a split brain each member has its own setting, and that of the surviving leader counts. */
-static void say_paused(struct asked *asked, bool on)
+static void say_paused(const struct pause_call *call)
 {
 	char text[256];
 
 	snprintf(text, sizeof(text), "%s%s",
-		 on ? "Paused. The hub and the site keep serving clients. Run `kedge resume` to"
-		      " reconnect."
-		    : "Resumed.",
-		 paired_is_unfenced(asked->program)
+		 call->request.action == PAUSE_ON
+			 ? "Paused. The hub and the site keep serving clients. Run `kedge resume`"
+			   " to reconnect."
+			 : "Resumed.",
+		 paired_is_unfenced(call->program)
 			 ? " This pair may be in a split brain. Run the command on the other member"
 			   " too, or the change may be lost."
 			 : "");
-	answer_say(&asked->to, "text", ADVICE(text, asked->site));
+	answer_say(&call->to, "text", ADVICE(text, call->request.site));
 }
 
 /* A hub on an etcd answers when the etcd has the decision. */
 static void on_paused(void *context, const char *problem)
 {
-	struct asked *asked = context;
+	struct pause_call *call = context;
 
 	if (problem)
-		answer_error(&asked->to, EXIT_FAILED, ADVICE(problem, asked->site));
+		answer_error(&call->to, EXIT_FAILED, ADVICE(problem, call->request.site));
 	else
-		say_paused(asked, !strcmp(asked->words[0], "pause"));
-	free(asked);
+		say_paused(call);
+	free(call);
 }
 
-static void pause_or_resume(struct asked *asked)
+static void pause_or_resume(struct program *program, const struct control_request *request)
 {
-	struct pause_request request = {
-		.site = asked->site, .action = PAUSE_OFF, .done = on_paused};
+	struct pause_call *call = malloc(sizeof(*call));
+	struct pause_request order = {
+		.site = request->site, .action = PAUSE_ON, .done = on_paused, .context = call};
 
-	if (!has_sync(asked))
-		return;
-	for (int i = 1; i < asked->word_count; i++)
-		if (!strcmp(asked->words[i], "--hold"))
-			request.action = PAUSE_OFF_HOLD;
-	if (!strcmp(asked->words[0], "pause"))
-		request.action = PAUSE_ON;
-	request.context = malloc(sizeof(*asked));
-	if (!request.context) {
-		answer_error(&asked->to, EXIT_FAILED, "out of memory");
+	if (!call) {
+		answer_error(&request->to, EXIT_FAILED, "out of memory");
 		return;
 	}
-	*(struct asked *)request.context = *asked;
-	sync_daemon_pause(asked->program->sync, &request);
+	if (!strcmp(request->type->name, "resume"))
+		order.action = request->holds ? PAUSE_OFF_HOLD : PAUSE_OFF;
+	*call = (struct pause_call){program, request->to, order};
+	sync_daemon_pause(program->sync, &order);
 }
 
-static void token(struct asked *asked)
+static void token(struct program *program, const struct control_request *request)
 {
 	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
 	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
 
-	if (!has_sync(asked))
-		return;
-	if (sync_daemon_token(asked->program->sync, asked->site, &text, problem) ||
+	if (sync_daemon_token(program->sync, request->site, &text, problem) ||
 	    !buffer_append(&text, BYTES_LITERAL("\0")))
-		answer_error(&asked->to, EXIT_FAILED, problem);
+		answer_error(&request->to, EXIT_FAILED, problem);
 	else
-		answer_say(&asked->to, "token", (const char *)buffer_bytes(&text).data);
+		answer_say(&request->to, "token", (const char *)buffer_bytes(&text).data);
 	buffer_fini(&text);
 }
 
-static void wait_for(struct asked *asked)
-{
-	if (has_sync(asked))
-		wait_answer(asked->program->sync, &asked->to, asked->site, asked->words,
-			    asked->word_count);
-}
-
-static void site_command(struct asked *asked)
-{
-	if (has_sync(asked))
-		site_answer(asked->program->sync, &asked->to, asked->words, asked->word_count);
-}
-
-static void pair(struct asked *asked)
-{
-	paired_answer(asked->program, &asked->to, asked->words, asked->word_count);
-}
-
-static void trace(struct asked *asked)
-{
-	if (has_sync(asked))
-		trace_answer(asked->program->sync, &asked->to);
-}
-
-/* --- conflicts, pending, rules ---------------------------------------------------------------- */
+/* --- conflicts and pending -------------------------------------------------------------------- */
 
 static void on_inspected(void *context, enum answer_status status, struct bytes answer)
 {
@@ -262,124 +206,122 @@ static void on_inspected(void *context, enum answer_status status, struct bytes 
 }
 
 /* A hub with several sites, of which none is named. */
-static void inspect_all(struct asked *asked)
+static void inspect_all(struct program *program, const struct control_request *request)
 {
 	char problem[SYNC_PROBLEM_BYTES];
 	struct out out;
 
 	out_init(&out);
-	if (sync_daemon_ask_all(asked->program->sync, (const char *const *)asked->words,
-				(size_t)asked->word_count, &out, problem)) {
-		answer_out(asked, &out);
+	if (sync_daemon_ask_all(program->sync, &request->question, &out, problem)) {
+		answer_out(&request->to, EXIT_OK, &out);
 		return;
 	}
 	out_fini(&out);
-	answer_error(&asked->to, EXIT_USAGE, problem);
+	answer_error(&request->to, EXIT_USAGE, problem);
 }
 
-static void inspect(struct asked *asked)
+static void inspect(struct program *program, const struct control_request *request)
 {
-	struct inspect *inspect = divergence_merge_inspect(asked->program);
+	struct inspect *inspect = divergence_merge_inspect(program);
 
-	if (!inspect && !has_sync(asked))
+	if (!inspect && !has_sync(program, request))
 		return;
 	if (!inspect)
-		inspect = sync_daemon_inspect(asked->program->sync, asked->site);
+		inspect = sync_daemon_inspect(program->sync, request->site);
 	if (inspect)
-		inspect_ask(inspect, (const char *const *)asked->words, (size_t)asked->word_count,
-			    on_inspected, asked->to.call);
-	else if (asked->site)
-		answer_no_site(asked->program->sync, &asked->to, asked->site);
+		inspect_ask(inspect, &request->question, on_inspected, request->to.call);
+	else if (request->site)
+		answer_no_site(program->sync, &request->to, request->site);
 	else
-		inspect_all(asked);
-}
-
-/* "diff --peer [NAME] ..." is the question "diff peer ...", of that site. */
-static void diff(struct asked *asked)
-{
-	static char action[] = "peer";
-	int kept = 1;
-	bool is_said = false;
-
-	for (int i = 1; i < asked->word_count; i++) {
-		char *word = asked->words[i];
-
-		if (strncmp(word, "--peer", 6) != 0 || (word[6] && word[6] != '=')) {
-			asked->words[kept++] = word;
-			continue;
-		}
-		if (!is_said)
-			asked->words[kept++] = action;
-		is_said = true;
-		if (word[6])
-			asked->site = word + 7;
-		else if (i + 1 < asked->word_count && asked->words[i + 1][0] != '-')
-			asked->site = asked->words[++i];
-	}
-	asked->word_count = kept;
-	inspect(asked);
+		inspect_all(program, request);
 }
 
 /* --- which ------------------------------------------------------------------------------------ */
 
-static const struct {
-	const char *word;
-	void (*answer)(struct asked *asked);
-} verbs[] = {
-	{"status", status},
-	{"peers", peers},
-	{"conflicts", inspect},
-	{"diff", diff},
-	{"pending", inspect},
-	{"pause", pause_or_resume},
-	{"resume", pause_or_resume},
-	{"token", token},
-	{"wait", wait_for},
-	{"pair", pair},
-	{"trace", trace},
-	{"site-purge", site_command},
-	{"site-set-preview", site_command},
-	{"site-confirm-restore", site_command},
+#define READS REQUEST_READS
+#define SYNC REQUEST_NEEDS_SYNC
+#define PAIR REQUEST_NEEDS_PAIR
+#define FILTERS "--site|--namespace|--kind"
+
+/* Put a new flag into .added.  Rows stay for as long as the commands of a release send them. */
+const struct request_type request_types[] = {
+	{"status", status, READS, .frozen = "--site"},
+	{"peers", peers, READS | SYNC, .frozen = "--site"},
+	{"trace", trace_answer, READS | SYNC, .frozen = "--site"},
+	{"token", token, READS | SYNC, .frozen = "--site"},
+	{"wait", wait_answer, READS | SYNC, .frozen = "ARG|--site|--for|--timeout"},
+	{"pause", pause_or_resume, SYNC, .frozen = "--site"},
+	{"resume", pause_or_resume, SYNC, .frozen = "--site|--hold"},
+	{"site-purge", site_answer_purge, SYNC, .frozen = "ARG|--dry-run"},
+	{"site-set-preview", site_answer_preview, SYNC, .frozen = "ARG|--namespaces"},
+	{"site-confirm-restore", site_answer_confirm, SYNC, .frozen = ""},
+
+	{"conflicts list", inspect, READS, .action = QUESTION_CONFLICTS,
+	 .frozen = FILTERS "|--all|--limit|--from"},
+	{"conflicts show", inspect, READS, .action = QUESTION_SHOW,
+	 .frozen = "ARG|--site|--full|--limit"},
+	{"conflicts explain", inspect, READS, .action = QUESTION_EXPLAIN,
+	 .frozen = "ARG|--site|--full"},
+	{"conflicts resolve", inspect, .action = QUESTION_RESOLVE,
+	 .frozen = "ARG|--site|--full|--take|--column|--dry-run"},
+	{"conflicts restore", inspect, .action = QUESTION_RESTORE,
+	 .frozen = "ARG|--site|--full|--dry-run"},
+	{"pending list", inspect, READS, .action = QUESTION_PENDING,
+	 .frozen = FILTERS "|--all|--limit|--from"},
+	{"pending diff", inspect, READS, .action = QUESTION_PENDING_DIFF,
+	 .frozen = "ARG|--site|--full"},
+	{"pending approve", inspect, .action = QUESTION_APPROVE,
+	 .frozen = FILTERS "|[ARG]|--all|--id|--dry-run"},
+	{"pending reject", inspect, .action = QUESTION_REJECT,
+	 .frozen = FILTERS "|[ARG]|--all|--id|--dry-run"},
+	{"diff peer", inspect, READS, .action = QUESTION_PEER_DIFF,
+	 .frozen = FILTERS "|--limit|--full"},
+	{"diff", inspect, READS, .action = QUESTION_PEER_DIFF,
+	 .frozen = FILTERS "|--limit|--full|--peer"},
+
+	{"pair status", paired_answer_status, READS | PAIR, .frozen = ""},
+	{"pair acknowledge", paired_answer_acknowledge, PAIR, .frozen = ""},
+	{"pair switch", paired_answer_switchover, PAIR, .frozen = "", .added = "--dry-run"},
+	{"pair switchover", paired_answer_switchover, PAIR, .frozen = "--dry-run"},
+	{"pair go-on", paired_answer_promote, PAIR, .frozen = "--force", .added = "--dry-run"},
+	{"pair promote", paired_answer_promote, PAIR, .frozen = "--force|--dry-run"},
+	{"pair replace", pair_set_answer, PAIR, .frozen = "", .added = "--address"},
+	{"pair replace-preview", pair_set_answer, PAIR, .frozen = "--address"},
+	{"pair set", pair_set_answer, PAIR, .frozen = "--address|--witness|--witness-token"},
+	{0},
 };
 
-/* What counts for all verbs; --output stays for those who read it themselves. */
-static bool take_flags(struct asked *asked, int count, char **words)
+/* The list "usage" is a released JSON field. */
+static void refuse(const struct answer_to *to, const char *problem)
 {
-	asked->words = words;
-	for (int i = 0; i < count; i++) {
-		int at = i;
-		const char *site = flag_value(count, words, &i, "--site");
-		const char *form = site ? NULL : flag_value(count, words, &i, "--output");
+	struct out out;
 
-		if (site)
-			asked->site = site;
-		else
-			while (at <= i)
-				words[asked->word_count++] = words[at++];
-		if (form && strcmp(form, "json") != 0 && strcmp(form, "text") != 0)
-			return false;
-		if (form)
-			asked->to.form = form[0] == 'j' ? OUT_JSON : OUT_TEXT;
+	if (to->form == OUT_TEXT) {
+		answer_error(to, EXIT_USAGE, problem);
+		return;
 	}
-	return true;
+	out_init(&out);
+	out_bytes(&out, "error", bytes_of_string(problem));
+	out_json(&out, "usage", json_pack("[s]", "kedge help COMMAND"));
+	answer_out(to, EXIT_USAGE, &out);
 }
 
 void answers_on_call(void *context, struct control_call *call, char **words, int word_count)
 {
-	struct asked asked = {.program = context, .to.call = call};
+	struct control_request request = {.to.call = call};
+	struct program *program = context;
+	char problem[PROBLEM_BYTES];
+	bool is_valid = request_parse(request_types, words, word_count, &request, problem);
+	unsigned traits = request.type ? request.type->traits : 0;
 
-	audit_call(call, words, word_count);
-	if (!take_flags(&asked, word_count, words)) {
-		answer_text(&asked, EXIT_USAGE, "kedge: --output must be text or json\n");
-		return;
-	}
-	for (size_t i = 0; asked.word_count && i < sizeof(verbs) / sizeof(*verbs); i++)
-		if (!strcmp(asked.words[0], verbs[i].word)) {
-			verbs[i].answer(&asked);
-			return;
-		}
-	answer_text(
-		&asked, EXIT_USAGE,
-		"kedge: the running server does not know this command. Restart the server, so that"
-		" it runs the installed version.\n");
+	if (!(traits & READS))
+		audit_call(call, words, word_count);
+	if (!is_valid)
+		refuse(&request.to, problem);
+	else if ((traits & PAIR) && !program->pair)
+		answer_error(&request.to, EXIT_FAILED,
+			     "this server is not a member of a pair. Run `kedge pair create"
+			     " --address IP:PORT` or `kedge pair join -`, then restart the server");
+	else if (!(traits & SYNC) || has_sync(program, &request))
+		request.type->answer(program, &request);
 }

@@ -3,8 +3,8 @@
 #ifndef SHIM_APP_SERVE_INTERNAL_H
 #define SHIM_APP_SERVE_INTERNAL_H
 
-#include "shim/app/runtime/answer.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/request.h"
 #include "shim/net/cert_dir.h"
 
 /* --- start.c ---------------------------------------------------------------------------------- */
@@ -43,15 +43,10 @@ enum err serve_prepare_certificates(const struct config *config, struct cert_dir
  * need a restart. */
 void program_reload(struct program *program);
 
-/* --- answers.c ----------------------------------------------------------------------------- */
-
-/* Handles a command on the control socket, such as `kedge status`.  The context is the program. */
-void answers_on_call(void *context, struct control_call *call, char **words, int word_count);
-
 /* --- trace_answer.c --------------------------------------------------------------------------- */
 
 /* Streams the output of `kedge trace` until the client disconnects, or answers with an error.  Runs
  * on sync's loop, which also serves the control socket. */
-void trace_answer(struct sync_daemon *sync, const struct answer_to *to);
+request_fn trace_answer;
 
 #endif

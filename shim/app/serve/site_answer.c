@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/site_answer.h"
 
+#include "shim/app/runtime/program.h"
 #include "shim/base/exit.h"
 #include "shim/base/plural.h"
 #include "sync/hub/namespace_preview.h"
 #include "sync/hub/purge.h"
 #include "sync/hub/recovery.h"
-#include "sync/service/service.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,19 +19,6 @@ struct site_command {
 	char name[ENROL_NAME_BYTES_MAX + 2];
 	bool is_dry_run;
 };
-
-/* Consumes `out`. */
-static void send_result(const struct site_command *command, struct out *out)
-{
-	struct buffer text = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-
-	if (out_print(out, command->to.form, &text))
-		answer_error(&command->to, EXIT_FAILED, "out of memory");
-	else
-		control_answer(command->to.call, EXIT_OK, buffer_bytes(&text));
-	buffer_fini(&text);
-	out_fini(out);
-}
 
 static void send_purged(const struct site_command *command, const struct purge_counts *counts)
 {
@@ -49,7 +36,7 @@ static void send_purged(const struct site_command *command, const struct purge_c
 		   command->name, COUNTED(counts->records, "sync record"),
 		   command->is_dry_run ? "Nothing was changed."
 				       : "The site keeps its own objects.");
-	send_result(command, &out);
+	answer_out(&command->to, EXIT_OK, &out);
 }
 
 static void on_purged(void *context, const char *problem, const struct purge_counts *counts)
@@ -83,7 +70,7 @@ static void send_narrowed(const struct site_command *command,
 		   "delete its copy of the excluded objects, and the site would keep them. Nothing "
 		   "was changed.",
 		   (long long)counts->left_out, COUNTED(counts->keys, "key"), command->name);
-	send_result(command, &out);
+	answer_out(&command->to, EXIT_OK, &out);
 }
 
 static void on_narrowed(void *context, const char *problem,
@@ -119,33 +106,51 @@ static void on_confirmed(void *context, const char *problem, bool was_open)
 	free(command);
 }
 
-void site_answer(struct sync_daemon *sync, const struct answer_to *to, char **words, int word_count)
+/* Returns NULL after it has answered with an error. */
+static struct site_command *command_new(const struct control_request *request)
 {
 	struct site_command *command = calloc(1, sizeof(*command));
 
 	if (!command) {
-		answer_error(to, EXIT_FAILED, "out of memory");
-		return;
+		answer_error(&request->to, EXIT_FAILED, "out of memory");
+		return NULL;
 	}
-	command->to = *to;
-	if (!strcmp(words[0], "site-confirm-restore")) {
-		recovery_confirm(sync_daemon_hub(sync), on_confirmed, command);
-		return;
-	}
-	snprintf(command->name, sizeof(command->name), "%s", word_count > 1 ? words[1] : "");
-	if (!strcmp(words[0], "site-set-preview")) {
-		namespace_preview_count(sync_daemon_hub(sync),
-					&(struct namespace_preview_order){
-						.name = command->name,
-						.namespaces = word_count > 3 ? words[3] : "*",
-						.done = on_narrowed,
-						.context = command});
-		return;
-	}
-	for (int i = 2; i < word_count; i++)
-		command->is_dry_run |= !strcmp(words[i], "--dry-run");
-	purge_start(sync_daemon_hub(sync), &(struct purge_order){.name = command->name,
-								 .is_dry_run = command->is_dry_run,
-								 .done = on_purged,
-								 .context = command});
+	command->to = request->to;
+	command->is_dry_run = request->is_dry_run;
+	if (request->argument)
+		snprintf(command->name, sizeof(command->name), "%s", request->argument);
+	return command;
+}
+
+void site_answer_purge(struct program *program, const struct control_request *request)
+{
+	struct site_command *command = command_new(request);
+
+	if (command)
+		purge_start(sync_daemon_hub(program->sync),
+			    &(struct purge_order){.name = command->name,
+						  .is_dry_run = command->is_dry_run,
+						  .done = on_purged,
+						  .context = command});
+}
+
+void site_answer_preview(struct program *program, const struct control_request *request)
+{
+	const char *namespaces = request->namespaces ? request->namespaces : "*";
+	struct site_command *command = command_new(request);
+
+	if (command)
+		namespace_preview_count(sync_daemon_hub(program->sync),
+					&(struct namespace_preview_order){.name = command->name,
+									  .namespaces = namespaces,
+									  .done = on_narrowed,
+									  .context = command});
+}
+
+void site_answer_confirm(struct program *program, const struct control_request *request)
+{
+	struct site_command *command = command_new(request);
+
+	if (command)
+		recovery_confirm(sync_daemon_hub(program->sync), on_confirmed, command);
 }

@@ -5,6 +5,7 @@
 #include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
+#include "shim/app/serve/answers.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
 #include "shim/app/status/admin.h"

@@ -42,17 +42,18 @@ static void on_gone(void *context)
 	free(subscriber);
 }
 
-void trace_answer(struct sync_daemon *sync, const struct answer_to *to)
+void trace_answer(struct program *program, const struct control_request *request)
 {
 	struct trace_subscriber *subscriber = calloc(1, sizeof(*subscriber));
 	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
 
 	if (subscriber)
-		subscriber->call = to->call;
-	if (!subscriber || trace_start(sync, on_line, subscriber, &subscriber->trace, problem)) {
-		answer_error(to, EXIT_FAILED, problem);
+		subscriber->call = request->to.call;
+	if (!subscriber ||
+	    trace_start(program->sync, on_line, subscriber, &subscriber->trace, problem)) {
+		answer_error(&request->to, EXIT_FAILED, problem);
 		free(subscriber);
 		return;
 	}
-	control_on_gone(to->call, on_gone, subscriber);
+	control_on_gone(request->to.call, on_gone, subscriber);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/waits.h"
 
-#include "shim/app/config/config.h"
-#include "shim/app/config/flag.h"
+#include "shim/app/runtime/program.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
@@ -15,9 +14,8 @@
 struct waiting {
 	struct sync_daemon *sync;
 	struct answer_to to;
-	char *site; /* NULL: not said */
-	char *key;
-	bool wants_visible;
+	const char *site; /* NULL: not said */
+	struct question question;
 	int64_t deadline_ms;
 	struct loop_timer timer;
 };
@@ -66,8 +64,6 @@ static void wait_for_token(struct sync_daemon *sync, const struct answer_to *to,
 static void end(struct waiting *waiting)
 {
 	loop_timer_stop(&waiting->timer);
-	free(waiting->site);
-	free(waiting->key);
 	free(waiting);
 }
 
@@ -84,12 +80,9 @@ static void on_looked(void *context, enum answer_status status, struct bytes ans
 static void look(struct waiting *waiting)
 {
 	struct inspect *inspect = sync_daemon_inspect(waiting->sync, waiting->site);
-	const char *words[] = {"wait", waiting->wants_visible ? "visible" : "delivered",
-			       waiting->key, "--output",
-			       waiting->to.form == OUT_JSON ? "json" : "text"};
 
 	if (inspect) {
-		inspect_ask(inspect, words, sizeof(words) / sizeof(*words), on_looked, waiting);
+		inspect_ask(inspect, &waiting->question, on_looked, waiting);
 		return;
 	}
 	answer_no_site(waiting->sync, &waiting->to, waiting->site);
@@ -110,21 +103,18 @@ static void on_gone(void *context)
 	end(waiting);
 }
 
-static void wait_for_object(const struct waiting *wanted, const char *site, const char *key)
+static void wait_for_object(struct sync_daemon *sync, const struct control_request *request)
 {
 	struct waiting *waiting = malloc(sizeof(*waiting));
 
-	if (waiting) {
-		*waiting = *wanted;
-		waiting->site = site ? strdup(site) : NULL;
-		waiting->key = strdup(key);
-	}
-	if (!waiting || !waiting->key || (site && !waiting->site)) {
-		answer_error(&wanted->to, EXIT_FAILED, "out of memory");
-		if (waiting)
-			end(waiting);
+	if (!waiting) {
+		answer_error(&request->to, EXIT_FAILED, "out of memory");
 		return;
 	}
+	*waiting = (struct waiting){sync, request->to, request->site, request->question,
+				    .deadline_ms = now_ms() + request->timeout_ns / NS_PER_MS};
+	waiting->question.action =
+		request->waits_for_delivery ? QUESTION_DELIVERED : QUESTION_VISIBLE;
 	waiting->timer.fn = on_timer;
 	loop_timer_start(sync_daemon_loop(waiting->sync), &waiting->timer, 0, WAIT_LOOK_MS);
 	control_on_gone(waiting->to.call, on_gone, waiting);
@@ -132,31 +122,11 @@ static void wait_for_object(const struct waiting *wanted, const char *site, cons
 
 /* --- which ------------------------------------------------------------------------------------ */
 
-void wait_answer(struct sync_daemon *sync, const struct answer_to *to, const char *site,
-		 char **words, int word_count)
+void wait_answer(struct program *program, const struct control_request *request)
 {
-	const char *timeout = "30s", *wanted = NULL, *state = "visible", *form;
-	const struct flag flags[] = {
-		{"--timeout", .value = &timeout},
-		{"--for", .value = &state},
-		{"--output", .value = &form}, /* `to` has it already */
-		{0},
-	};
-	struct waiting waiting = {.sync = sync, .to = *to};
-	int64_t timeout_ns = 0;
-
-	for (int i = 1; i < word_count; i++)
-		if (!flag_take(word_count, words, &i, flags))
-			wanted = words[i];
-	waiting.wants_visible = !strcmp(state, "visible");
-	if (!wanted || !duration_parse(timeout, &timeout_ns) ||
-	    (!waiting.wants_visible && strcmp(state, "delivered") != 0)) {
-		answer_error(to, EXIT_USAGE, "the request is invalid. See `kedge help wait`");
-		return;
-	}
-	waiting.deadline_ms = now_ms() + timeout_ns / NS_PER_MS;
-	if (strchr(wanted, '/'))
-		wait_for_object(&waiting, site, wanted);
+	if (strchr(request->argument, '/'))
+		wait_for_object(program->sync, request);
 	else
-		wait_for_token(sync, to, site, wanted, timeout_ns / NS_PER_MS);
+		wait_for_token(program->sync, &request->to, request->site, request->argument,
+			       request->timeout_ns / NS_PER_MS);
 }

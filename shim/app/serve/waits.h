@@ -9,13 +9,10 @@
 #ifndef SHIM_APP_SERVE_WAITS_H
 #define SHIM_APP_SERVE_WAITS_H
 
-#include "shim/app/runtime/answer.h"
-#include "sync/host/daemon.h"
+#include "shim/app/runtime/request.h"
 
 #define WAIT_LOOK_MS 200
 
-/* words: "wait" and what follows, without --site. */
-void wait_answer(struct sync_daemon *sync, const struct answer_to *to, const char *site,
-		 char **words, int word_count);
+request_fn wait_answer;
 
 #endif

@@ -94,8 +94,7 @@ def type_command(tree: Tree, example: str) -> None:
     for path, table, row in re.findall(r"/\* (\S+), in (\w+)\[\].*\n((?:.+\n)+)", example):
         tree.change(path, f" {table}[] = {{\n", f" {table}[] = {{\n{row}")
     function = between(example, "static void")
-    answers = Path(tree.folder, "shim/app/serve/answers.c").read_text(encoding="utf-8")
-    above = re.findall(r"^static const struct \w* ?\{\n(?:(?!^\}).*\n)*\} verbs\[\]", answers, re.MULTILINE)[0]
+    above = "const struct request_type request_types[]"
     tree.change("shim/app/serve/answers.c", above, function + "\n" + above)
 
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/inspect/inspect_rig.h"
 
+#include "shim/app/serve/answers.h"
+
 #include "sync/rules/gates.h"
 
 #include <setjmp.h>
@@ -94,8 +96,9 @@ static void on_answer(void *context, enum answer_status answered, struct bytes b
 const char *ask(size_t site, const char *question)
 {
 	static char text[1024];
-	const char *words[WORDS_MAX];
-	size_t count = 0;
+	struct control_request request = {0};
+	char *words[WORDS_MAX];
+	int count = 0;
 	unsigned before = answers;
 
 	snprintf(text, sizeof(text), "%s", question);
@@ -103,8 +106,14 @@ const char *ask(size_t site, const char *question)
 		assert_true(count < WORDS_MAX);
 		words[count++] = at;
 	}
-	answer[0] = 0;
-	inspect_ask(inspects[site], words, count, on_answer, NULL);
+	if (!request_parse(request_types, words, count, &request, answer)) {
+		status = ANSWER_FAILED;
+		return answer;
+	}
+	if (!strcmp(request.type->name, "wait"))
+		request.question.action =
+			request.waits_for_delivery ? QUESTION_DELIVERED : QUESTION_VISIBLE;
+	inspect_ask(inspects[site], &request.question, on_answer, NULL);
 	if (answers == before)
 		rig_settle(&rig);
 	assert_int_equal(answers, before + 1);

@@ -154,7 +154,7 @@ static void test_a_list_that_is_cut_says_where_to_go_on(void **state)
 	ask(BERLIN, "conflicts list --kind deployments");
 	assert_string_equal(answer, "no conflicts\n");
 	ask(BERLIN, "conflicts list --kind confgmaps");
-	assert_int_equal(status, ANSWER_USAGE);
+	assert_int_equal(status, ANSWER_FAILED);
 	says("did you mean configmaps?");
 	ask(BERLIN, "conflicts list --kind confgmaps.example.com");
 	assert_string_equal(answer, "no conflicts\n");
@@ -255,38 +255,25 @@ static void test_a_key_without_siblings_says_so(void **state)
 
 /* --- words, values ---------------------------------------------------------------------------- */
 
-static void test_what_is_not_understood_gets_the_usage(void **state)
+static void test_what_is_not_understood_is_refused(void **state)
 {
 	(void)state;
 	begin();
 	ask(HUB, "conflicts");
-	assert_int_equal(status, ANSWER_USAGE);
-	says("kedge conflicts resolve KEY --take SITE[@REVISION] [--field FIELD]");
-	says_not("kedge pending");
+	assert_int_equal(status, ANSWER_FAILED);
+	says("does not know this command");
 	ask(HUB, "conflicts show");
-	assert_int_equal(status, ANSWER_USAGE);
+	assert_int_equal(status, ANSWER_FAILED);
+	says("needs an argument");
 	ask(HUB, "conflicts list --limit 0");
-	assert_int_equal(status, ANSWER_USAGE);
+	assert_int_equal(status, ANSWER_FAILED);
 	says("--limit must be a number from 1 to 1000");
 	ask(HUB, "conflicts list --fast");
-	assert_int_equal(status, ANSWER_USAGE);
-	says("\"--fast\" is not a flag");
+	assert_int_equal(status, ANSWER_FAILED);
+	says("does not know the flag --fast");
 	ask(HUB, "conflicts list one two");
-	assert_int_equal(status, ANSWER_USAGE);
-	assert_false(inspect_serves("status"));
-	assert_true(inspect_serves("pending"));
-	end();
-}
-
-static void test_rules_are_told(void **state)
-{
-	(void)state;
-	begin();
-	ask(HUB, "rules explain nodes/one");
-	says("rule       minions (built in, profile twin)");
-	ask(HUB, "rules show");
-	says("profile:  twin");
-	says("status=site, *=creator");
+	assert_int_equal(status, ANSWER_FAILED);
+	says("unexpected argument");
 	end();
 }
 
@@ -388,8 +375,7 @@ int main(void)
 		cmocka_unit_test(test_explain_names_row_winner_and_what_would_change_it),
 		cmocka_unit_test(test_explain_tells_of_later_writes),
 		cmocka_unit_test(test_a_key_without_siblings_says_so),
-		cmocka_unit_test(test_what_is_not_understood_gets_the_usage),
-		cmocka_unit_test(test_rules_are_told),
+		cmocka_unit_test(test_what_is_not_understood_is_refused),
 		cmocka_unit_test(test_values_cannot_steer_a_terminal),
 		cmocka_unit_test(test_secrets_are_hidden),
 		cmocka_unit_test(test_a_conflict_is_told_once_and_in_a_sentence),

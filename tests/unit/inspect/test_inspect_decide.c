@@ -316,7 +316,7 @@ static void test_two_secrets_of_one_name_show_values_only_with_full(void **state
 		"conflicts show secrets/shop/key",
 		"conflicts show secrets/shop/key --output json",
 		"conflicts explain secrets/shop/key --full",
-		"conflicts list --full",
+		"conflicts list",
 	};
 
 	(void)state;

@@ -557,23 +557,23 @@ static void test_a_write_is_followed_to_the_other_side(void **state)
 	(void)state;
 	begin_apart("{}");
 	rig_put(&rig.sites[HUB], WEB, deployment(2, 1, "app:hub", "web"));
-	ask(HUB, "wait visible deployments/shop/web");
+	ask(HUB, "wait --for visible deployments/shop/web");
 	says("not delivered");
 	assert_int_equal(status, ANSWER_NOT_YET);
 	meet();
-	ask(HUB, "wait visible deployments/shop/web");
+	ask(HUB, "wait --for visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_NOT_YET); /* berlin is asked */
 	rig_settle(&rig);
-	ask(HUB, "wait visible deployments/shop/web");
+	ask(HUB, "wait --for visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
 	says_not("note:");
 	part();
 	rig_put(&rig.sites[HUB], WEB, deployment(3, 1, "app:hub-2", "web"));
 	rig_put(&rig.sites[BERLIN], WEB, deployment(3, 1, "app:berlin", "web"));
 	meet();
-	ask(BERLIN, "wait delivered deployments/shop/web");
+	ask(BERLIN, "wait --for delivered deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
-	ask(BERLIN, "wait visible deployments/shop/web");
+	ask(BERLIN, "wait --for visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_OVERRULED);
 	says("lost a conflict");
 	says("a rule ranks");
@@ -595,14 +595,14 @@ static void test_a_write_that_is_held_there_is_not_visible(void **state)
 	begin_apart("{on-reconnect: hold}");
 	rig_put(&rig.sites[HUB], WEB, deployment(2, 1, "app:2", "web"));
 	meet_unequal();
-	ask_until_told(HUB, "wait visible deployments/shop/web");
+	ask_until_told(HUB, "wait --for visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_NOT_YET);
 	says("pending approval at the peer");
 	says("written while the peer was disconnected");
-	ask(HUB, "wait delivered deployments/shop/web");
+	ask(HUB, "wait --for delivered deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
 	/* An answer that nobody fetched may be wrong by now; and many may ask. */
-	ask(HUB, "wait visible deployments/shop/web");
+	ask(HUB, "wait --for visible deployments/shop/web");
 	rig_settle(&rig);
 	ask(BERLIN, "pending approve --all");
 	rig.now_ms += 60000;
@@ -612,12 +612,12 @@ static void test_a_write_that_is_held_there_is_not_visible(void **state)
 	}
 	rig_settle(&rig);
 	for (unsigned i = 0; i < GATED_QUESTIONS_MAX + 1; i++) {
-		snprintf(key, sizeof(key), "wait visible configmaps/shop/app%u", i);
+		snprintf(key, sizeof(key), "wait --for visible configmaps/shop/app%u", i);
 		ask(HUB, key);
 	}
-	ask_until_told(HUB, "wait visible deployments/shop/web");
+	ask_until_told(HUB, "wait --for visible deployments/shop/web");
 	assert_int_equal(status, ANSWER_OK);
-	ask(HUB, "wait visible configmaps/shop/app64");
+	ask(HUB, "wait --for visible configmaps/shop/app64");
 	assert_int_equal(status, ANSWER_OK);
 	end();
 }

@@ -175,7 +175,7 @@ static int ask(struct fixture *f, const char *line, char **ret_text)
 	assert_non_null(file);
 	unlink(path);
 	assert_true(dup2(fileno(file), STDOUT_FILENO) >= 0);
-	status = control_ask(f->path, words, count);
+	status = control_request(f->path, (const char *const *)words, count, control_print, NULL);
 	fflush(stdout);
 	assert_true(dup2(saved, STDOUT_FILENO) >= 0);
 	close(saved);
@@ -373,7 +373,8 @@ static void nobody_there_is_said_with_the_mend(void **state)
 	char none[96], verb[] = "status", *words[] = {verb};
 
 	snprintf(none, sizeof(none), "%s/none", f->dir);
-	assert_int_equal(control_ask(none, words, 1), 1);
+	assert_int_equal(control_request(none, (const char *const *)words, 1, control_print, NULL),
+			 1);
 }
 
 int main(void)
