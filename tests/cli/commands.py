@@ -122,10 +122,10 @@ class Recorder:
                 connection.sendall(b"0\n" + self.answer.encode())
 
     def sent(self, line):
-        """The request that a command line causes; None if it causes none."""
+        """The last request that a command line causes; None if it causes none."""
         self.requests.clear()
         self.last = kedge(*shlex.split(line))
-        return self.requests[0] if self.requests else None
+        return self.requests[-1] if self.requests else None
 
 
 def valid_words(command, name):
@@ -177,7 +177,7 @@ def check_examples(commands, recorder):
 
 
 def check_requests(recorder):
-    """Release 0.3.0 ignores flags after `pair switch` and `pair go-on`, and refuses unknown subcommands."""
+    recorder.answer = '{"version": "0.4.0"}'
     for line, request in {
         "resume --hold=true": "resume --hold",
         "resume --hold true --site=a": "resume --hold --site a",
@@ -193,14 +193,14 @@ def check_requests(recorder):
         "token -w yaml": "token --output json",
         "pair switch": "pair switch",
         "pair switchover": "pair switch",
-        "pair switch --dry-run": "pair switchover --dry-run",
+        "pair switch --dry-run": "pair switch --dry-run",
         "pair replace": "pair replace",
         "pair replace --dry-run": "pair replace-preview",
         "pair go-on": "pair go-on",
-        "pair go-on --dry-run": "pair promote --force --dry-run",
+        "pair go-on --dry-run": "pair go-on --dry-run",
         "pair promote": "pair promote",
         "pair promote --force": "pair go-on",
-        "pair promote --force --dry-run=true": "pair promote --force --dry-run",
+        "pair promote --force --dry-run=true": "pair go-on --dry-run",
         "pair go-on --data-dir --dry-run": None,
         "pair go-on --data-dir ''": None,
         "resume --site --hold": None,

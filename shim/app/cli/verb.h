@@ -18,10 +18,8 @@ int query_server(const struct invocation *call);
 int status_run(const struct invocation *call);
 int trace_run(const struct invocation *call);
 int pending_decide_run(const struct invocation *call);
-int pair_switchover_run(const struct invocation *call);
 int pair_promote_run(const struct invocation *call);
 int pair_replace_run(const struct invocation *call);
-int pair_go_on_run(const struct invocation *call);
 
 /* --- commands that work on files -------------------------------------------------------------- */
 

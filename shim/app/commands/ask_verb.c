@@ -1,19 +1,95 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ask_verb.c - the client side of the commands that the running server answers.
  *
- * The server may be older than this program, and release 0.3.0 ignores flags that it does not know.
- * So a request is sent in the oldest form with the same meaning, and a request that 0.3.0 cannot
- * honor is sent under a word that it refuses. */
+ * The server may be older than this program, and releases up to 0.4.0 ignore some words that they
+ * do not know.  A request that goes beyond its frozen list (request.h) is therefore sent only after
+ * a check of the server's version. */
 #include "shim/app/cli/verb.h"
 
-#include "shim/app/runtime/control.h"
+#include "shim/app/serve/answers.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/version.h"
 #include "shim/output/yaml_print.h"
 
 #include <string.h>
 
 #define OLD_SERVER_REMEDY "Restart the server, so that it runs the installed version"
+#define WORD_BYTES 64
+
+/* --- older servers ---------------------------------------------------------------------------- */
+
+static bool collect(void *context, int exit_status, struct bytes part)
+{
+	(void)exit_status;
+	return buffer_append(context, part);
+}
+
+static bool read_version(const struct invocation *call, char version[WORD_BYTES])
+{
+	static const char *const words[] = {"status", "--output", "json"};
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	const char *text;
+	json_t *status;
+
+	control_request(call->location.control_socket, words, 3, collect, &answer);
+	status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, JSON_ALLOW_NUL,
+			    NULL);
+	text = json_string_value(json_object_get(status, "version"));
+	snprintf(version, WORD_BYTES, "%s", text ? text : "");
+	json_decref(status);
+	buffer_fini(&answer);
+	return version[0];
+}
+
+/* Fails unless the server either applies or refuses this word of the request.  Release 0.4.0 does so
+ * for the pair's requests, except that it drops --site. */
+static int require_strict_server(const struct invocation *call, const char *word)
+{
+	bool is_pair = !strncmp(call->request, "pair ", 5) && strcmp(word, "--site") != 0;
+	char version[WORD_BYTES];
+
+	if (!read_version(call, version))
+		return verb_cannot("the server did not report its version. Check `kedge status`",
+				   "run `kedge %s`", call->command);
+	if (strverscmp(version, is_pair ? "0.4.0" : "0.5.0") >= 0)
+		return EXIT_OK;
+	plain_line(stderr,
+		   "kedge: cannot run `kedge %s`: the running server is version %s, which does not"
+		   " support %s. Nothing was changed. " OLD_SERVER_REMEDY,
+		   call->command, version, word);
+	return EXIT_USAGE;
+}
+
+static int check_server(const struct invocation *call)
+{
+	const struct request_type *type = request_find(request_types, call->request);
+	int status = EXIT_OK;
+
+	if (!type || !type->frozen || (call->argument && !strstr(type->frozen, "ARG")))
+		return require_strict_server(call, "this request");
+	for (size_t i = 0; !status && i < call->flag_count; i++) {
+		const char *sent = call->flags[i].sent_as;
+		char name[WORD_BYTES];
+
+		snprintf(name, sizeof(name), "%.*s", (int)strcspn(sent, "="), sent);
+		if (!list_contains(type->frozen, name))
+			status = require_strict_server(call, call->flags[i].name);
+	}
+	return status;
+}
+
+/* An older server that refuses a newer flag or command cannot know the remedy. */
+static void explain_refusal(const struct invocation *call)
+{
+	char version[WORD_BYTES];
+
+	if (read_version(call, version) && strverscmp(version, KEDGE_VERSION) < 0)
+		plain_line(stderr,
+			   "kedge: note: the running server is version %s, and may not support this"
+			   " request. " OLD_SERVER_REMEDY,
+			   version);
+}
 
 /* --- requests --------------------------------------------------------------------------------- */
 
@@ -21,10 +97,13 @@ static int send_request(const struct invocation *call, control_receive_fn *recei
 {
 	const char *words[2 * INVOCATION_FLAGS_MAX + 8];
 	char request[64], *rest = request;
-	int count = 0;
+	int count = 0, status;
 
 	if (call->argument && call->argument[0] == '-')
 		return verb_usage_error(call, "the argument must not begin with a dash.");
+	status = check_server(call);
+	if (status)
+		return status;
 	snprintf(request, sizeof(request), "%s", call->request);
 	while (rest)
 		words[count++] = strsep(&rest, " ");
@@ -46,12 +125,6 @@ static int send_request(const struct invocation *call, control_receive_fn *recei
 	return control_request(call->location.control_socket, words, count, receive, context);
 }
 
-static bool collect(void *context, int exit_status, struct bytes part)
-{
-	(void)exit_status;
-	return buffer_append(context, part);
-}
-
 /* An error that the server did not send as JSON is printed as it is. */
 static int print_answer(const struct invocation *call, int status, struct bytes answer)
 {
@@ -59,6 +132,8 @@ static int print_answer(const struct invocation *call, int status, struct bytes 
 		return verb_print_json(call, answer);
 	if (call->format != OUTPUT_YAML || !yaml_print(answer, stderr))
 		fwrite(answer.data, 1, answer.size, stderr);
+	if (status == EXIT_USAGE && answer.size && call->format == OUTPUT_TEXT)
+		explain_refusal(call);
 	return status;
 }
 
@@ -194,48 +269,23 @@ int pending_decide_run(const struct invocation *call)
 
 /* --- the pair --------------------------------------------------------------------------------- */
 
-static int ask_as(const struct invocation *call, const char *request, bool needs_new_server)
+/* The server knows the command with this flag as a request of its own. */
+static int ask_as(const struct invocation *call, const char *flag, const char *request)
 {
 	struct invocation renamed = *call;
-	int status;
 
-	renamed.request = request;
-	invocation_remove(&renamed, "--force");
-	status = ask_server(&renamed);
-	if (status == EXIT_USAGE && needs_new_server && call->format == OUTPUT_TEXT)
-		verb_cannot("the running server does not support this request, and nothing was"
-			    " changed. " OLD_SERVER_REMEDY,
-			    "run `kedge %s`", call->command);
-	return status;
-}
-
-int pair_switchover_run(const struct invocation *call)
-{
-	if (invocation_has(call, "--dry-run"))
-		return ask_as(call, "pair switchover", true);
-	return ask_as(call, "pair switch", false);
-}
-
-int pair_go_on_run(const struct invocation *call)
-{
-	if (invocation_has(call, "--dry-run"))
-		return ask_as(call, "pair promote --force", true);
-	return ask_as(call, "pair go-on", false);
+	if (invocation_has(call, flag))
+		renamed.request = request;
+	invocation_remove(&renamed, flag);
+	return ask_server(&renamed);
 }
 
 int pair_replace_run(const struct invocation *call)
 {
-	struct invocation request = *call;
-
-	if (!invocation_has(call, "--dry-run"))
-		return ask_server(call);
-	invocation_remove(&request, "--dry-run");
-	return ask_as(&request, "pair replace-preview", false);
+	return ask_as(call, "--dry-run", "pair replace-preview");
 }
 
 int pair_promote_run(const struct invocation *call)
 {
-	if (invocation_has(call, "--force"))
-		return pair_go_on_run(call);
-	return ask_as(call, "pair promote", true);
+	return ask_as(call, "--force", "pair go-on");
 }

@@ -80,7 +80,8 @@ const struct command pair_commands[] = {
 		.examples = "kedge pair switchover",
 		.flags = FLAGS(DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = pair_switchover_run,
+		.request = "pair switch",
+		.run = ask_server,
 	},
 	{
 		.name = "pair promote",
@@ -103,7 +104,7 @@ const struct command pair_commands[] = {
 		.examples = "kedge pair go-on --dry-run",
 		.flags = FLAGS(DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = pair_go_on_run,
+		.run = ask_server,
 	},
 	{
 		.name = "pair acknowledge",
