@@ -340,6 +340,7 @@ def check_sites():
         result("site", word, "rome", "--dry-run", "--data-dir", "hub")
         ok(f"a dry run of site {word} changes nothing", result("site", "list", "--data-dir", "hub") == before)
         ok("and needs the site", kedge("site", word, "oslo", "--dry-run", "--data-dir", "hub").returncode == 1)
+    result("site", "remove", "rome", "--dry-run", "--data-dir", "hub", "--control-socket", "hub/kedge.sock")
     other = result("site", "add", "oslo", "--data-dir", "hub", "--address", address)["token"]
     before = tree("rome")
     join = ["join", other, "--dry-run", "--data-dir", "rome"]

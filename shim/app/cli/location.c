@@ -137,9 +137,9 @@ int location_find(const struct location_flags *flags, struct location *location)
 	}
 	if (flags->asks_server && !socket && !flags->data_dir && !flags->config_file)
 		socket = variable("KEDGE_CONTROL_SOCKET");
-	if (socket)
-		status = set_path(location->control_socket, "", socket);
-	else if (flags->data_dir)
+	if (socket && !flags->uses_data_dir)
+		return set_path(location->control_socket, "", socket);
+	if (flags->data_dir)
 		status = set_directory(location, "", flags->data_dir);
 	else if (flags->config_file)
 		status = read_config(flags->config_file, "", location);
@@ -147,5 +147,5 @@ int location_find(const struct location_flags *flags, struct location *location)
 		status = set_directory(location, "", variable("ETCD_DATA_DIR"));
 	else
 		status = find_default(flags->asks_server, location);
-	return status;
+	return status || !socket ? status : set_path(location->control_socket, "", socket);
 }

@@ -26,6 +26,7 @@ struct location_flags {
 	const char *config_file;
 	const char *control_socket;
 	bool asks_server;
+	bool uses_data_dir; /* even if the control socket is given */
 };
 
 /* Returns an exit status; errors go to stderr. */

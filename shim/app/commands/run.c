@@ -21,6 +21,7 @@ static int locate(const struct command *command, struct invocation *call)
 		.config_file = invocation_text(call, "--config-file"),
 		.control_socket = invocation_text(call, "--control-socket"),
 		.asks_server = command->traits & ASKS_SERVER,
+		.uses_data_dir = command->traits & USES_DATA_DIR,
 	};
 
 	invocation_remove(call, "--data-dir");

@@ -95,7 +95,7 @@ const struct command site_commands[] = {
 			FLAGS(SWITCH("--purge", "Also delete the site's data at the hub, which must"
 						" be running. The site keeps its own objects."),
 			      DRY_RUN),
-		.traits = ASKS_SERVER | REPORTS,
+		.traits = USES_DATA_DIR | ASKS_SERVER | REPORTS,
 		.run = site_remove_run,
 	},
 	{
