@@ -42,8 +42,8 @@ static bool read_version(const struct invocation *call, char version[WORD_BYTES]
 	return version[0];
 }
 
-/* Fails unless the server either applies or refuses this word of the request.  Release 0.4.0 does so
- * for the pair's requests, except that it drops --site. */
+/* Fails unless the server either applies or refuses this word of the request.  Release 0.4.0 does
+ * so for the pair's requests, except that it drops --site. */
 static int require_strict_server(const struct invocation *call, const char *word)
 {
 	bool is_pair = !strncmp(call->request, "pair ", 5) && strcmp(word, "--site") != 0;
