@@ -3,9 +3,11 @@
 #ifndef SYNC_ETCD_INTERNAL_H
 #define SYNC_ETCD_INTERNAL_H
 
+#include "api/proto/rpc.pb-c.h"
 #include "sync/etcd/client.h"
 #include "sync/etcd/credentials.h"
 #include "sync/etcd/endpoint.h"
+#include "sync/etcd/kv.h"
 #include "sync/link/outgoing_call.h"
 
 #include <grpc/grpc.h>
@@ -67,6 +69,11 @@ enum status client_not_understood(const struct etcd_client *client, char *proble
 enum status client_no_memory(char *problem);
 /* Reads a ResponseHeader.  An output whose field is absent keeps its value. */
 void client_read_header(struct bytes header, uint64_t *cluster, int64_t *revision);
+
+void range_request_init(Etcdserverpb__RangeRequest *request, const struct range_op *op);
+/* Reads a RangeResponse, or returns false if it is malformed.  Stores only the keys that fit the
+ * page's capacity, but `kv_count` counts all, so a call with an empty page finds the size. */
+bool range_response_read(struct bytes response, struct etcd_page *page);
 
 static inline ProtobufCBinaryData client_binary(struct bytes bytes)
 {

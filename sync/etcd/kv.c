@@ -4,6 +4,7 @@
 #include "api/key_value.h"
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
+#include "shim/base/grow.h"
 #include "shim/base/problem.h"
 #include "sync/etcd/internal.h"
 
@@ -17,60 +18,62 @@ void etcd_page_fini(struct etcd_page *page)
 	*page = (struct etcd_page){.capacity = 0};
 }
 
-static bool page_grow(struct etcd_page *page)
+void range_request_init(Etcdserverpb__RangeRequest *request, const struct range_op *op)
 {
-	size_t capacity = page->capacity ? 2 * page->capacity : 64;
-	struct kv *kvs = reallocarray(page->result.kvs, capacity, sizeof(*kvs));
-
-	if (!kvs)
-		return false;
-	page->result.kvs = kvs;
-	page->capacity = capacity;
-	return true;
+	etcdserverpb__range_request__init(request);
+	request->key = client_binary(op->key);
+	request->range_end = client_binary(op->end);
+	request->limit = op->limit;
+	request->revision = op->revision;
+	request->keys_only = op->keys_only;
+	request->count_only = op->count_only;
+	request->min_mod_revision = op->min_mod_revision;
 }
 
-static enum status page_read(const struct etcd_client *client, struct bytes answer,
-			     struct etcd_page *page, char *problem)
+bool range_response_read(struct bytes response, struct etcd_page *page)
 {
-	struct reader reader = reader_of(answer);
+	struct reader reader = reader_of(response);
 	struct range_result *result = &page->result;
 	struct field field;
 
+	*result = (struct range_result){.kvs = result->kvs};
 	while (reader_next(&reader, &field)) {
 		if (field.type == FIELD_BYTES && field.number == 1) {
 			client_read_header(field.bytes, &page->cluster, &result->revision);
 		} else if (field.type == FIELD_BYTES && field.number == 2) {
-			if (result->kv_count == page->capacity && !page_grow(page))
-				return client_no_memory(problem);
-			if (!key_value_read(field.bytes, &result->kvs[result->kv_count++]))
-				return client_not_understood(client, problem);
+			if (result->kv_count < page->capacity &&
+			    !key_value_read(field.bytes, &result->kvs[result->kv_count]))
+				return false;
+			result->kv_count++;
 		} else if (field.type == FIELD_VARINT && field.number == 3) {
 			result->more = field.value != 0;
 		} else if (field.type == FIELD_VARINT && field.number == 4) {
 			result->count = (int64_t)field.value;
 		}
 	}
-	return reader.malformed || !result->revision ? client_not_understood(client, problem)
-						     : STATUS_OK;
+	return !reader.malformed && result->count >= 0;
 }
 
 enum status etcd_range(struct etcd_client *client, const struct range_op *op,
 		       struct etcd_page *page, char problem[STORE_PROBLEM_BYTES])
 {
-	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	Etcdserverpb__RangeRequest request;
+	struct etcd_page counted = {0};
 	struct bytes answer;
 	enum status status;
 
-	request.key = client_binary(op->key);
-	request.range_end = client_binary(op->end);
-	request.limit = op->limit;
-	request.revision = op->revision;
-	request.keys_only = op->keys_only;
-	request.count_only = op->count_only;
-	request.min_mod_revision = op->min_mod_revision;
+	range_request_init(&request, op);
 	status = etcd_call(client, "/etcdserverpb.KV/Range", &request.base, &answer, problem);
 	page->result = (struct range_result){.kvs = page->result.kvs};
-	return status == STATUS_OK ? page_read(client, answer, page, problem) : status;
+	if (status != STATUS_OK)
+		return status;
+	if (!range_response_read(answer, &counted) || !counted.result.revision)
+		return client_not_understood(client, problem);
+	while (page->capacity < counted.result.kv_count)
+		if (!grow_on_heap(&page->result.kvs, &page->capacity, 64, sizeof(struct kv)))
+			return client_no_memory(problem);
+	return range_response_read(answer, page) ? STATUS_OK
+						 : client_not_understood(client, problem);
 }
 
 /* --- leases ----------------------------------------------------------------------------------- */

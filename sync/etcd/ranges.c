@@ -1,20 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/etcd/ranges.h"
 
-#include "api/key_value.h"
-#include "api/proto/rpc.pb-c.h"
-#include "api/reader.h"
 #include "shim/base/buffer.h"
+#include "shim/base/limits.h"
 #include "sync/etcd/internal.h"
 #include "sync/etcd/keys.h"
+#include "sync/etcd/txn.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define FIRST_PAGE_KEYS 16
-
-enum { TXN_RESPONSES = 3, RESPONSE_RANGE = 1, RANGE_KVS = 2, RANGE_COUNT = 4 };
+#define RESULTS_BYTES_MAX MIB /* of one page, without its keys and values */
 
 struct open_range {
 	struct key_span span;
@@ -37,7 +35,9 @@ struct ranges_reader {
 	/* The transaction. */
 	size_t op_count;
 	struct open_range *asked[RANGES_PER_TXN];
-	Etcdserverpb__RangeRequest requests[RANGES_PER_TXN];
+	struct range_op ops[RANGES_PER_TXN];
+	struct range_result results[RANGES_PER_TXN];
+	struct arena arena;
 };
 
 void key_span_format(struct key_span *span, const char *format, ...)
@@ -59,94 +59,57 @@ void key_span_format(struct key_span *span, const char *format, ...)
 /* Adds a range to the transaction.  A limit of 0 only counts its keys. */
 static void add_op(struct ranges_reader *reader, struct open_range *range, int64_t limit)
 {
-	Etcdserverpb__RangeRequest *request = &reader->requests[reader->op_count];
 	const struct key_span *span = &range->span;
 
-	reader->asked[reader->op_count++] = range;
-	etcdserverpb__range_request__init(request);
-	request->key =
-		client_binary(range == reader->continued ? buffer_bytes(&reader->cursor)
-							 : bytes_of(span->key, span->key_size));
-	request->range_end = client_binary(bytes_of(span->end, span->end_size));
-	request->revision = reader->job->revision;
-	request->limit = limit;
-	request->count_only = !limit;
-	request->keys_only = reader->job->keys_only;
+	reader->asked[reader->op_count] = range;
+	reader->ops[reader->op_count++] = (struct range_op){
+		.key = range == reader->continued ? buffer_bytes(&reader->cursor)
+						  : bytes_of(span->key, span->key_size),
+		.end = bytes_of(span->end, span->end_size),
+		.revision = reader->job->revision,
+		.limit = limit,
+		.count_only = !limit,
+		.keys_only = reader->job->keys_only,
+	};
 }
 
-static enum status take_key(struct ranges_reader *reader, struct open_range *range,
-			    struct bytes encoded)
+static enum status take_result(struct ranges_reader *reader, size_t op)
 {
+	const struct range_result *result = &reader->results[op];
+	struct open_range *range = reader->asked[op];
 	size_t index = reader->window_start + (size_t)(range - reader->window);
-	struct kv kv = {0};
 
-	if (!key_value_read(encoded, &kv))
+	/* The count and the page have one revision, so every key that was counted must arrive. */
+	if ((int64_t)result->kv_count != reader->ops[op].limit)
 		return client_not_understood(reader->client, reader->problem);
-	if (!reader->job->take(reader->job->context, index, &kv))
-		return STATUS_CANCELLED;
-	range->left--;
+	if (reader->ops[op].count_only) {
+		range->left = reader->job->first_only && result->count ? 1 : result->count;
+		return STATUS_OK;
+	}
+	for (size_t i = 0; i < result->kv_count; i++)
+		if (!reader->job->take(reader->job->context, index, &result->kvs[i]))
+			return STATUS_CANCELLED;
+	range->left -= reader->ops[op].limit;
 	reader->continued = range;
 	reader->cursor.size = 0;
-	if (!buffer_append(&reader->cursor, kv.key) ||
+	if (!buffer_append(&reader->cursor, result->kvs[result->kv_count - 1].key) ||
 	    !buffer_append(&reader->cursor, bytes_of("", 1)))
 		return client_no_memory(reader->problem);
 	return STATUS_OK;
 }
 
-static enum status take_response(struct ranges_reader *reader, size_t op, struct bytes response)
-{
-	struct open_range *range = reader->asked[op];
-	int64_t expected = reader->requests[op].limit, count = 0;
-	struct reader fields = reader_of(response);
-	enum status status = STATUS_OK;
-	struct field field;
-
-	if (!reader_next(&fields, &field) || field.number != RESPONSE_RANGE ||
-	    field.type != FIELD_BYTES)
-		return client_not_understood(reader->client, reader->problem);
-	for (fields = reader_of(field.bytes); status == STATUS_OK && reader_next(&fields, &field);)
-		if (field.number == RANGE_COUNT && field.type == FIELD_VARINT) {
-			count = (int64_t)field.value;
-		} else if (field.number == RANGE_KVS && field.type == FIELD_BYTES) {
-			status = take_key(reader, range, field.bytes);
-			expected--;
-		}
-	if (status != STATUS_OK)
-		return status;
-	if (reader->requests[op].count_only)
-		range->left = reader->job->first_only && count ? 1 : count;
-	/* The count and the page have one revision, so every key that was counted must arrive. */
-	if (fields.malformed || expected || count < 0)
-		return client_not_understood(reader->client, reader->problem);
-	return STATUS_OK;
-}
-
 static enum status run_txn(struct ranges_reader *reader, size_t *ret_bytes)
 {
-	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
-	Etcdserverpb__RequestOp ops[RANGES_PER_TXN], *list[RANGES_PER_TXN];
 	struct bytes answer = {0};
-	struct reader fields;
-	struct field field;
-	enum status status;
-	size_t done = 0;
+	enum status status = etcd_txn_ranges(reader->client, reader->ops, reader->op_count, &answer,
+					     reader->problem);
 
-	for (size_t i = 0; i < reader->op_count; i++) {
-		etcdserverpb__request_op__init(&ops[i]);
-		ops[i].request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
-		ops[i].request_range = &reader->requests[i];
-		list[i] = &ops[i];
-	}
-	txn.success = list;
-	txn.n_success = reader->op_count;
-	status = etcd_call(reader->client, "/etcdserverpb.KV/Txn", &txn.base, &answer,
-			   reader->problem);
-	fields = reader_of(answer);
-	while (status == STATUS_OK && done < reader->op_count && reader_next(&fields, &field))
-		if (field.number == TXN_RESPONSES && field.type == FIELD_BYTES)
-			status = take_response(reader, done++, field.bytes);
-	if (status == STATUS_OK && done < reader->op_count)
+	arena_reset(&reader->arena);
+	if (status == STATUS_OK &&
+	    !etcd_txn_results(answer, reader->op_count, &reader->arena, reader->results))
 		status = client_not_understood(reader->client, reader->problem);
+	for (size_t op = 0; status == STATUS_OK && op < reader->op_count; op++)
+		status = take_result(reader, op);
 	reader->op_count = 0;
 	*ret_bytes = answer.size;
 	return status;
@@ -220,6 +183,7 @@ enum status ranges_read(struct etcd_client *client, const struct ranges_job *job
 	reader->window_max = RANGES_PER_TXN;
 	reader->page_keys = FIRST_PAGE_KEYS;
 	reader->cursor = BUFFER_INIT(INT32_MAX);
+	arena_init(&reader->arena, RESULTS_BYTES_MAX);
 	while (status == STATUS_OK && reader->window_start < job->count) {
 		status = open_window(reader);
 		if (status == STATUS_OK)
@@ -227,6 +191,7 @@ enum status ranges_read(struct etcd_client *client, const struct ranges_job *job
 		reader->window_start += reader->window_size;
 	}
 	buffer_fini(&reader->cursor);
+	arena_fini(&reader->arena);
 	free(reader);
 	return status;
 }

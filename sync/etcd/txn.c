@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/etcd/txn.h"
 
-#include "api/key_value.h"
 #include "api/proto/rpc.pb-c.h"
 #include "api/reader.h"
 #include "shim/base/arena.h"
 #include "sync/etcd/account.h"
 #include "sync/etcd/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define TXN "/etcdserverpb.KV/Txn"
@@ -67,11 +67,10 @@ static Etcdserverpb__RequestOp *delete_of(struct txn_operation *room, struct byt
 	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *get_of(struct txn_operation *room, struct bytes key)
+static Etcdserverpb__RequestOp *range_of(struct txn_operation *room, const struct range_op *range)
 {
 	etcdserverpb__request_op__init(&room->op);
-	etcdserverpb__range_request__init(&room->range);
-	room->range.key = client_binary(key);
+	range_request_init(&room->range, range);
 	room->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	room->op.request_range = &room->range;
 	return &room->op;
@@ -94,7 +93,8 @@ static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool w
 		request->compare[request->n_compare++] =
 			compare_of(&compares[i], &txn->conditions[i]);
 	for (size_t i = 0; wants_found && i < conditions; i++)
-		request->failure[request->n_failure++] = get_of(room++, txn->conditions[i].key);
+		request->failure[request->n_failure++] =
+			range_of(room++, &(struct range_op){.key = txn->conditions[i].key});
 	for (size_t i = 0; i < txn->put_count; i++)
 		request->success[request->n_success++] = put_of(room++, &txn->puts[i]);
 	for (size_t i = 0; i < txn->delete_count; i++)
@@ -104,44 +104,45 @@ static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool w
 
 /* --- the response ----------------------------------------------------------------------------- */
 
-/* Returns the first embedded message that has this field number. */
-static struct bytes part(struct bytes message, uint32_t number)
+enum { TXN_HEADER = 1, TXN_SUCCEEDED = 2, TXN_RESPONSES = 3, RESPONSE_RANGE = 1 };
+
+/* Finds the next response in a TxnResponse.  Returns false unless that is a RangeResponse. */
+static bool next_range(struct reader *txn, struct bytes *ret_response)
 {
-	struct reader reader = reader_of(message);
+	struct reader response;
 	struct field field;
 
-	while (reader_next(&reader, &field))
-		if (field.number == number && field.type == FIELD_BYTES)
-			return field.bytes;
-	return (struct bytes){.size = 0};
-}
-
-/* ResponseOp.response_range.kvs[0] */
-static bool found_read(struct bytes response, struct kv *ret_kv)
-{
-	struct bytes kv = part(part(response, 1), 2);
-
-	*ret_kv = (struct kv){.mod_revision = 0};
-	return !kv.size || key_value_read(kv, ret_kv);
+	do {
+		if (!reader_next(txn, &field))
+			return false;
+	} while (field.number != TXN_RESPONSES || field.type != FIELD_BYTES);
+	response = reader_of(field.bytes);
+	if (!reader_next(&response, &field) || field.number != RESPONSE_RANGE ||
+	    field.type != FIELD_BYTES)
+		return false;
+	*ret_response = field.bytes;
+	return true;
 }
 
 static bool answer_read(struct bytes message, size_t found_count, struct etcd_txn_answer *answer)
 {
-	struct reader reader = reader_of(message);
+	struct reader reader = reader_of(message), ranges = reader;
+	struct bytes response;
 	struct field field;
-	size_t count = 0;
 
-	while (reader_next(&reader, &field)) {
-		if (field.number == 1 && field.type == FIELD_BYTES)
+	while (reader_next(&reader, &field))
+		if (field.number == TXN_HEADER && field.type == FIELD_BYTES)
 			client_read_header(field.bytes, &answer->cluster, &answer->revision);
-		else if (field.number == 2)
+		else if (field.number == TXN_SUCCEEDED && field.type == FIELD_VARINT)
 			answer->is_done = field.value != 0;
-		else if (field.number == 3 && field.type == FIELD_BYTES && !answer->is_done &&
-			 (count == found_count ||
-			  !found_read(field.bytes, &answer->found[count++])))
+	for (size_t i = 0; !answer->is_done && i < found_count; i++) {
+		struct etcd_page page = {.result.kvs = &answer->found[i], .capacity = 1};
+
+		answer->found[i] = (struct kv){0};
+		if (!next_range(&ranges, &response) || !range_response_read(response, &page))
 			return false;
 	}
-	return !reader.malformed && answer->revision && (answer->is_done || count == found_count);
+	return !reader.malformed && answer->revision;
 }
 
 /* Returns NULL if memory runs out. */
@@ -176,6 +177,49 @@ enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, str
 	return answer_read(client_answer(client), found ? txn->condition_count : 0, ret_answer)
 		       ? STATUS_OK
 		       : client_not_understood(client, problem);
+}
+
+/* --- transactions that only read -------------------------------------------------------------- */
+
+enum status etcd_txn_ranges(struct etcd_client *client, const struct range_op *ranges, size_t count,
+			    struct bytes *ret_answer, char problem[STORE_PROBLEM_BYTES])
+{
+	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__RequestOp *ops[ETCD_TXN_RANGES_MAX];
+	struct txn_operation rooms[ETCD_TXN_RANGES_MAX];
+
+	assert(count <= ETCD_TXN_RANGES_MAX);
+	for (size_t i = 0; i < count; i++)
+		ops[i] = range_of(&rooms[i], &ranges[i]);
+	request.success = ops;
+	request.n_success = count;
+	return etcd_call(client, TXN, &request.base, ret_answer, problem);
+}
+
+bool etcd_txn_results(struct bytes answer, size_t count, struct arena *arena,
+		      struct range_result *results)
+{
+	struct reader reader = reader_of(answer);
+	struct etcd_txn_answer txn = {0};
+
+	if (!answer_read(answer, 0, &txn))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		struct etcd_page page = {0};
+		struct bytes response;
+
+		if (!next_range(&reader, &response) || !range_response_read(response, &page))
+			return false;
+		page.capacity = page.result.kv_count;
+		if (page.capacity) {
+			page.result.kvs = arena_calloc(arena, page.capacity, sizeof(struct kv));
+			if (!page.result.kvs || !range_response_read(response, &page))
+				return false;
+		}
+		results[i] = page.result;
+		results[i].revision = txn.revision;
+	}
+	return true;
 }
 
 /* --- concurrent transactions ------------------------------------------------------------------ */

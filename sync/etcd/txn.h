@@ -13,6 +13,7 @@
 #include "sync/etcd/client.h"
 
 #define ETCD_SAME_LEASE (-1) /* an existing key keeps its lease */
+#define ETCD_TXN_RANGES_MAX 128 /* etcd's default for --max-txn-ops */
 
 /* Compares a key's value, or its mod revision, where 0 means that the key does not exist.  A
  * missing key matches no value, not even an empty one. */
@@ -45,6 +46,14 @@ struct etcd_txn_answer {
 /* found: an array with an element for each condition, or NULL to read no keys on failure. */
 enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
 		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES]);
+
+/* Reads several ranges in one transaction.  The answer is valid until the client's next call. */
+enum status etcd_txn_ranges(struct etcd_client *client, const struct range_op *ranges, size_t count,
+			    struct bytes *ret_answer, char problem[STORE_PROBLEM_BYTES]);
+/* Decodes that answer, or a copy of it, into one result for each range.  Keys and values point into
+ * the answer.  Returns false if the answer is malformed or the arena is full. */
+bool etcd_txn_results(struct bytes answer, size_t count, struct arena *arena,
+		      struct range_result *results);
 
 typedef void etcd_txns_fn(void *context, size_t index, enum status status,
 			  const struct etcd_txn_answer *answer);
