@@ -57,11 +57,14 @@ static Etcdserverpb__RequestOp *put_of(struct txn_operation *room, const struct 
 	return &room->op;
 }
 
-static Etcdserverpb__RequestOp *delete_of(struct txn_operation *room, struct bytes key)
+static Etcdserverpb__RequestOp *delete_of(struct txn_operation *room, struct bytes key,
+					  const struct bytes *end)
 {
 	etcdserverpb__request_op__init(&room->op);
 	etcdserverpb__delete_range_request__init(&room->delete_range);
 	room->delete_range.key = client_binary(key);
+	if (end)
+		room->delete_range.range_end = client_binary(*end);
 	room->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
 	room->op.request_delete_range = &room->delete_range;
 	return &room->op;
@@ -76,8 +79,8 @@ static Etcdserverpb__RequestOp *range_of(struct txn_operation *room, const struc
 	return &room->op;
 }
 
-static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool wants_found,
-			 Etcdserverpb__TxnRequest *request)
+static bool request_make(struct arena *arena, const struct etcd_txn *txn, const struct bytes *ends,
+			 bool wants_found, Etcdserverpb__TxnRequest *request)
 {
 	size_t conditions = txn->condition_count;
 	size_t writes = txn->put_count + txn->delete_count;
@@ -98,7 +101,8 @@ static bool request_make(struct arena *arena, const struct etcd_txn *txn, bool w
 	for (size_t i = 0; i < txn->put_count; i++)
 		request->success[request->n_success++] = put_of(room++, &txn->puts[i]);
 	for (size_t i = 0; i < txn->delete_count; i++)
-		request->success[request->n_success++] = delete_of(room++, txn->deletes[i]);
+		request->success[request->n_success++] =
+			delete_of(room++, txn->deletes[i], ends ? &ends[i] : NULL);
 	return true;
 }
 
@@ -146,14 +150,15 @@ static bool answer_read(struct bytes message, size_t found_count, struct etcd_tx
 }
 
 /* Returns NULL if memory runs out. */
-static grpc_byte_buffer *pack(const struct etcd_txn *txn, bool wants_found, char *problem)
+static grpc_byte_buffer *pack(const struct etcd_txn *txn, const struct bytes *ends,
+			      bool wants_found, char *problem)
 {
 	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
 	grpc_byte_buffer *packed = NULL;
 	struct arena arena;
 
 	arena_init(&arena, ARENA_BYTES_MAX);
-	if (request_make(&arena, txn, wants_found, &request))
+	if (request_make(&arena, txn, ends, wants_found, &request))
 		packed = client_pack(&request.base);
 	else
 		client_no_memory(problem);
@@ -161,22 +166,35 @@ static grpc_byte_buffer *pack(const struct etcd_txn *txn, bool wants_found, char
 	return packed;
 }
 
-enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
-		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES])
+/* Sends and frees the result of pack(). */
+static enum status run(struct etcd_client *client, grpc_byte_buffer *request, size_t found_count,
+		       struct etcd_txn_answer *answer, char *problem)
 {
-	grpc_byte_buffer *request = pack(txn, found, problem);
 	enum status status;
 
 	if (!request)
 		return STATUS_RESOURCE_EXHAUSTED;
 	status = client_ask(client, TXN, request, problem);
 	grpc_byte_buffer_destroy(request);
-	if (status != STATUS_OK)
-		return status;
+	if (status == STATUS_OK && !answer_read(client_answer(client), found_count, answer))
+		return client_not_understood(client, problem);
+	return status;
+}
+
+enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
+		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES])
+{
 	*ret_answer = (struct etcd_txn_answer){.found = found};
-	return answer_read(client_answer(client), found ? txn->condition_count : 0, ret_answer)
-		       ? STATUS_OK
-		       : client_not_understood(client, problem);
+	return run(client, pack(txn, NULL, found, problem), found ? txn->condition_count : 0,
+		   ret_answer, problem);
+}
+
+enum status etcd_txn_delete_ranges(struct etcd_client *client, const struct etcd_txn *txn,
+				   const struct bytes *ends, struct etcd_txn_answer *ret_answer,
+				   char problem[STORE_PROBLEM_BYTES])
+{
+	*ret_answer = (struct etcd_txn_answer){0};
+	return run(client, pack(txn, ends, false, problem), 0, ret_answer, problem);
 }
 
 /* --- transactions that only read -------------------------------------------------------------- */
@@ -241,7 +259,7 @@ static size_t begin_all(struct etcd_client *client, const struct etcd_txn *txns,
 			struct client_call *calls, char *problem)
 {
 	for (size_t i = 0; i < count; i++) {
-		grpc_byte_buffer *request = pack(&txns[i], true, problem);
+		grpc_byte_buffer *request = pack(&txns[i], NULL, true, problem);
 
 		if (!request)
 			return i;

@@ -47,6 +47,11 @@ struct etcd_txn_answer {
 enum status etcd_txn(struct etcd_client *client, const struct etcd_txn *txn, struct kv *found,
 		     struct etcd_txn_answer *ret_answer, char problem[STORE_PROBLEM_BYTES]);
 
+/* Runs a transaction whose deletes are ranges.  `ends` has the end of each range. */
+enum status etcd_txn_delete_ranges(struct etcd_client *client, const struct etcd_txn *txn,
+				   const struct bytes *ends, struct etcd_txn_answer *ret_answer,
+				   char problem[STORE_PROBLEM_BYTES]);
+
 /* Reads several ranges in one transaction.  The answer is valid until the client's next call. */
 enum status etcd_txn_ranges(struct etcd_client *client, const struct range_op *ranges, size_t count,
 			    struct bytes *ret_answer, char problem[STORE_PROBLEM_BYTES]);

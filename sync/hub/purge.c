@@ -6,7 +6,8 @@
 #include "sync/enrol/file.h"
 #include "sync/enrol/recovery.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/prefixes.h"
+#include "sync/etcd/ranges.h"
+#include "sync/etcd/txn.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/list_value.h"
 #include "sync/hub/etcd/pauses.h"
@@ -233,14 +234,34 @@ static void begin_in_store(struct purge *purge)
 /* Keys and records are deleted in one transaction, and only while the shared list says that the
  * site is removed.  A hub that still serves the site then fails its next commit, and sends no
  * deletes. */
+static enum err delete_in_etcd(const struct purge *purge, struct etcd_client *client,
+			       int64_t list_revision, char *problem)
+{
+	const struct etcd_condition list = {BYTES_LITERAL(LIST_KEY), .mod_revision = list_revision};
+	struct bytes prefixes[] = {bytes_of_string(purge->records), bytes_of_string(purge->keys)};
+	const struct etcd_txn txn = {
+		.conditions = &list, .condition_count = 1, .deletes = prefixes, .delete_count = 2};
+	struct etcd_txn_answer answer;
+	struct key_span spans[2];
+	struct bytes ends[2];
+
+	for (size_t i = 0; i < txn.delete_count; i++) {
+		key_span_format(&spans[i], "%s", (const char *)prefixes[i].data);
+		ends[i] = bytes_of(spans[i].end, spans[i].end_size);
+	}
+	if (etcd_txn_delete_ranges(client, &txn, ends, &answer, problem) != STATUS_OK)
+		return ERR_TIMEOUT;
+	if (answer.is_done)
+		return ERR_OK;
+	return problem_say(problem, ERR_AGAIN,
+			   "the list of sites keeps changing. Run the command again");
+}
+
 static enum err purge_in_etcd(void *context, struct restore_watch *watch, char *problem)
 {
 	struct purge *purge = context;
-	struct prefix_deletion deletion = {.prefixes = {purge->records, purge->keys},
-					   .guard = BYTES_LITERAL(LIST_KEY)};
 	struct enrol_memory memory;
 	int64_t revision;
-	bool done;
 	enum err e =
 		keys_count(watch->client, purge->keys, &revision, &purge->counts.keys, problem);
 
@@ -255,12 +276,7 @@ static enum err purge_in_etcd(void *context, struct restore_watch *watch, char *
 	if (is_enrolled(watch->hub, purge->name))
 		return problem_say(problem, ERR_BUSY,
 				   "the site was added again meanwhile. Nothing was deleted");
-	deletion.guard_revision = memory.revision;
-	if (etcd_delete_prefixes(watch->client, &deletion, &done, problem) != STATUS_OK)
-		return ERR_TIMEOUT;
-	return done ? ERR_OK
-		    : problem_say(problem, ERR_AGAIN,
-				  "the list of sites keeps changing. Run the command again");
+	return delete_in_etcd(purge, watch->client, memory.revision, problem);
 }
 
 static void on_work(struct loop_job *job)
