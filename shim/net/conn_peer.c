@@ -5,6 +5,7 @@
  * is safe because the address is only reported; no permission depends on it. */
 #include "shim/net/conn_internal.h"
 
+#include "shim/net/host_port.h"
 #include "shim/net/proxy_header.h"
 #include "shim/net/subnet.h"
 
@@ -16,20 +17,11 @@ static void set_address(struct conn *conn, const struct sockaddr_storage *storag
 			char host[INET6_ADDRSTRLEN])
 {
 	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)storage;
-	const struct sockaddr_in *in = (const struct sockaddr_in *)storage;
+	unsigned port = host_port_of_socket(storage, host);
 
-	if (storage->ss_family == AF_INET) {
-		inet_ntop(AF_INET, &in->sin_addr, host, INET6_ADDRSTRLEN);
-		snprintf(conn->address, sizeof(conn->address), "%s:%u", host, ntohs(in->sin_port));
-	} else if (IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr)) {
+	if (storage->ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr))
 		inet_ntop(AF_INET, in6->sin6_addr.s6_addr + 12, host, INET6_ADDRSTRLEN);
-		snprintf(conn->address, sizeof(conn->address), "%s:%u", host,
-			 ntohs(in6->sin6_port));
-	} else {
-		inet_ntop(AF_INET6, &in6->sin6_addr, host, INET6_ADDRSTRLEN);
-		snprintf(conn->address, sizeof(conn->address), "[%s]:%u", host,
-			 ntohs(in6->sin6_port));
-	}
+	host_port_join(host, port, conn->address, sizeof(conn->address));
 }
 
 void conn_find_peer(struct conn *conn)

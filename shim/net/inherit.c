@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/inherit.h"
 
+#include "shim/net/host_port.h"
+
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -88,16 +90,9 @@ void inherited_text(int fd, char text[INHERITED_TEXT_BYTES])
 	if (address.ss_family == AF_UNIX) {
 		snprintf(text, INHERITED_TEXT_BYTES, "%s",
 			 ((const struct sockaddr_un *)&address)->sun_path);
-	} else if (address.ss_family == AF_INET) {
-		const struct sockaddr_in *in = (const struct sockaddr_in *)&address;
-
-		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
-		snprintf(text, INHERITED_TEXT_BYTES, "%s:%u", host, ntohs(in->sin_port));
-	} else if (address.ss_family == AF_INET6) {
-		const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&address;
-
-		inet_ntop(AF_INET6, &in6->sin6_addr, host, sizeof(host));
-		snprintf(text, INHERITED_TEXT_BYTES, "[%s]:%u", host, ntohs(in6->sin6_port));
+	} else if (address.ss_family == AF_INET || address.ss_family == AF_INET6) {
+		host_port_join(host, host_port_of_socket(&address, host), text,
+			       INHERITED_TEXT_BYTES);
 	}
 }
 

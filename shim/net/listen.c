@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/user_path.h"
+#include "shim/net/host_port.h"
 #include "shim/net/tcp.h"
 
 #include <arpa/inet.h>
@@ -51,29 +52,18 @@ static void format_text(struct listener *listener, const struct sockaddr_storage
 {
 	const char *scheme = listener->origin.is_secure ? "https" : "http";
 	const struct listen_url *url = &listener->url;
-	char host[INET6_ADDRSTRLEN] = "";
+	char host[INET6_ADDRSTRLEN], text[HOST_PORT_BYTES];
 
 	if (url->is_unix) {
 		snprintf(listener->text, sizeof(listener->text), "%s://%s",
 			 listener->origin.is_secure ? "unixs" : "unix", url->path);
-	} else if (!address) {
-		bool has_colon = strchr(url->host, ':');
-
-		snprintf(listener->text, sizeof(listener->text), "%s://%s%s%s:%u", scheme,
-			 has_colon ? "[" : "", url->host, has_colon ? "]" : "", url->port);
-	} else if (address->ss_family == AF_INET6) {
-		const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)address;
-
-		inet_ntop(AF_INET6, &in6->sin6_addr, host, sizeof(host));
-		snprintf(listener->text, sizeof(listener->text), "%s://[%s]:%u", scheme, host,
-			 ntohs(in6->sin6_port));
-	} else {
-		const struct sockaddr_in *in = (const struct sockaddr_in *)address;
-
-		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
-		snprintf(listener->text, sizeof(listener->text), "%s://%s:%u", scheme, host,
-			 ntohs(in->sin_port));
+		return;
 	}
+	if (address)
+		host_port_join(host, host_port_of_socket(address, host), text, sizeof(text));
+	else
+		host_port_join(url->host, url->port, text, sizeof(text));
+	snprintf(listener->text, sizeof(listener->text), "%s://%s", scheme, text);
 }
 
 /* --- accepting -------------------------------------------------------------------------------- */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/url.h"
 
+#include "shim/net/host_port.h"
+
 #include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct scheme {
@@ -23,17 +24,6 @@ static const struct scheme schemes[] = {
 };
 
 /* All that parse give what is wrong, or NULL. */
-
-static const char *parse_port(const char *digits, struct listen_url *url)
-{
-	size_t size = strspn(digits, "0123456789");
-	unsigned long port = strtoul(digits, NULL, 10);
-
-	if (!size || size > 5 || digits[size] || port > UINT16_MAX)
-		return "URL needs a port number from 0 to 65535";
-	url->port = (uint16_t)port;
-	return NULL;
-}
 
 /* In a URL the zone of a link-local address is written %25eth0. */
 static const char *copy_host(const char *host, size_t size, struct listen_url *url)
@@ -56,30 +46,18 @@ static const char *copy_host(const char *host, size_t size, struct listen_url *u
 /* authority is what stands after "//". */
 static const char *parse_tcp(const char *authority, struct listen_url *url)
 {
-	size_t size = strcspn(authority, "/?#");
-	const char *host = authority;
-	const char *colon;
-	const char *wrong = NULL;
+	const struct host_port parts = host_port_split(bytes_of_string(authority));
 
-	if (authority[size])
+	if (strpbrk(authority, "/?#"))
 		return "URL must not contain a path";
-	colon = memrchr(authority, ':', size);
-	if (authority[0] == '[') {
-		const char *bracket = memchr(authority, ']', size);
-
-		host = authority + 1;
-		if (!bracket || bracket + 1 != colon)
-			colon = NULL;
-		else
-			wrong = copy_host(host, (size_t)(bracket - host), url);
-	} else if (colon) {
-		if (memchr(authority, ':', (size_t)(colon - authority)))
-			return "URL needs square brackets around an IPv6 address";
-		wrong = copy_host(host, (size_t)(colon - host), url);
-	}
-	if (!colon)
+	if (!parts.port.data || (authority[0] == '[' && !parts.is_bracketed))
 		return "URL address does not have the form \"host:port\"";
-	return wrong ? wrong : parse_port(colon + 1, url);
+	if (parts.is_ambiguous && !parts.is_bracketed)
+		return "URL needs square brackets around an IPv6 address";
+	if (parts.number < 0)
+		return "URL needs a port number from 0 to 65535";
+	url->port = (uint16_t)parts.number;
+	return copy_host((const char *)parts.host.data, parts.host.size, url);
 }
 
 static const char *parse_unix(const char *path, struct listen_url *url)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/rpc/access.h"
 
+#include "shim/net/host_port.h"
+
 /* Whether the list allows all, or has the word.  Blanks around its words are none of them. */
 static bool list_has(const char *list, struct bytes word)
 {
@@ -24,18 +26,9 @@ static bool list_has(const char *list, struct bytes word)
 /* Without the port, as Go's SplitHostPort cuts it: what has none, or more than one, stays whole. */
 static struct bytes host_name(const char *host)
 {
-	const char *colon = strrchr(host, ':');
-	const char *bracket = strchr(host, ']');
+	const struct host_port parts = host_port_split(bytes_of_string(host));
 
-	if (!colon)
-		return bytes_of_string(host);
-	if (host[0] == '[')
-		return bracket && bracket + 1 == colon
-			       ? bytes_of(host + 1, (size_t)(bracket - host - 1))
-			       : bytes_of_string(host);
-	if (strchr(host, ':') != colon || strpbrk(host, "[]"))
-		return bytes_of_string(host);
-	return bytes_of(host, (size_t)(colon - host));
+	return parts.port.data && !parts.is_ambiguous ? parts.host : bytes_of_string(host);
 }
 
 bool access_is_host_allowed(const char *list, const struct http_request *request)

@@ -7,6 +7,7 @@
 #include "shim/rpc/rpc_internal.h"
 
 #include "shim/base/limits.h"
+#include "shim/net/host_port.h"
 #include "shim/net/server.h"
 #include "shim/rpc/member_view.h"
 
@@ -325,18 +326,10 @@ static bool is_host_and_port(const char *text)
 	const char *end = text + strcspn(text, "/?#");
 	const char *at = memchr(text, '@', (size_t)(end - text));
 	const char *host = at ? at + 1 : text;
-	const char *colon = NULL;
+	const struct host_port parts = host_port_split(bytes_of(host, (size_t)(end - host)));
 
-	if (*host == '[') {
-		const char *bracket = memchr(host, ']', (size_t)(end - host));
-
-		if (!bracket || bracket + 1 >= end || bracket[1] != ':')
-			return false;
-		colon = bracket + 1;
-	} else {
-		colon = memchr(host, ':', (size_t)(end - host));
-	}
-	return colon && colon + 1 + strspn(colon + 1, "0123456789") == end &&
+	return parts.port.data && !parts.is_ambiguous &&
+	       strspn((const char *)parts.port.data, "0123456789") == parts.port.size &&
 	       *end != '/'; /* no path */
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/name.h"
 
+#include "shim/net/host_port.h"
 #include "sync/enrol/problem.h"
 
 #include <arpa/inet.h>
@@ -48,20 +49,6 @@ bool site_name_is_valid(struct bytes name, char problem[ENROL_PROBLEM_BYTES])
 
 /* --- addresses -------------------------------------------------------------------------------- */
 
-static bool is_port(struct bytes text)
-{
-	unsigned port = 0;
-
-	if (!text.size || text.size > 5)
-		return false;
-	for (size_t i = 0; i < text.size; i++) {
-		if (text.data[i] < '0' || text.data[i] > '9')
-			return false;
-		port = port * 10 + (text.data[i] - '0');
-	}
-	return port >= 1 && port <= 65535;
-}
-
 static bool is_v6(struct bytes text)
 {
 	char copy[INET6_ADDRSTRLEN];
@@ -90,18 +77,10 @@ static bool is_host(struct bytes text)
 
 static bool is_address(struct bytes text)
 {
-	const uint8_t *colon = text.size ? memrchr(text.data, ':', text.size) : NULL;
-	struct bytes host, port;
+	const struct host_port parts = host_port_split(text);
 
-	if (!colon || text.size > ENROL_ADDRESS_BYTES_MAX)
-		return false;
-	host = bytes_of(text.data, (size_t)(colon - text.data));
-	port = bytes_of(colon + 1, text.size - host.size - 1);
-	if (!is_port(port))
-		return false;
-	if (host.size > 2 && host.data[0] == '[' && host.data[host.size - 1] == ']')
-		return is_v6(bytes_of(host.data + 1, host.size - 2));
-	return is_host(host);
+	return text.size <= ENROL_ADDRESS_BYTES_MAX && parts.number > 0 &&
+	       (parts.is_bracketed ? is_v6(parts.host) : is_host(parts.host));
 }
 
 bool hub_address_is_valid(struct bytes address, char problem[ENROL_PROBLEM_BYTES])

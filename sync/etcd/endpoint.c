@@ -2,6 +2,7 @@
 #include "sync/etcd/endpoint.h"
 
 #include "shim/base/problem.h"
+#include "shim/net/host_port.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -31,11 +32,9 @@ static const struct scheme *scheme_of(const char *text)
 /* Digits behind the last colon, which is not inside of an IPv6 address. */
 static bool has_port(const char *place)
 {
-	const char *colon = strrchr(place, ':');
+	const struct host_port parts = host_port_split(bytes_of_string(place));
 
-	return colon && colon > place && colon[1] &&
-	       strspn(colon + 1, "0123456789") == strlen(colon + 1) &&
-	       (strchr(place, ':') == colon || colon[-1] == ']');
+	return parts.host.size && parts.number >= 0 && !parts.is_ambiguous;
 }
 
 /* As in etcdctl, only the host and port of a URL count, and a missing host is this machine. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/internal.h"
 
+#include "shim/net/host_port.h"
+
 #include <assert.h>
 #include <grpc/support/alloc.h>
 #include <stdio.h>
@@ -14,16 +16,11 @@ static void on_stopped(struct loop_task *task);
 /* host:port, where the host may be [v6]. */
 static bool is_address(const char *text, bool needs_host)
 {
-	const char *colon = strrchr(text, ':');
-	char *end;
-	long port;
+	const struct host_port parts = host_port_split(bytes_of_string(text));
 
-	if (!colon || (needs_host && colon == text) || strlen(text) >= LINK_ADDRESS_BYTES ||
-	    colon[1] < '0' || colon[1] > '9' || strpbrk(text, "/ ,"))
+	if (parts.is_ambiguous || strlen(text) >= LINK_ADDRESS_BYTES || strpbrk(text, "/ ,"))
 		return false;
-	port = strtol(colon + 1, &end, 10);
-	return !*end && port <= 65535 && (!needs_host || port > 0) &&
-	       (text[0] == '[' ? colon[-1] == ']' : !memchr(text, ':', (size_t)(colon - text)));
+	return needs_host ? parts.host.size && parts.number > 0 : parts.number >= 0;
 }
 
 static enum err complain(char *problem, const char *what, const char *text)

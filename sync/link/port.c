@@ -4,6 +4,8 @@
  * a header before it knows who sent it has no bound. */
 #include "sync/link/internal.h"
 
+#include "shim/net/host_port.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -122,7 +124,7 @@ enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES])
 		return e;
 	}
 	links->port.number =
-		(int)strtol(strrchr(server_address(links->port.server, 0), ':') + 1, NULL, 10);
+		host_port_split(bytes_of_string(server_address(links->port.server, 0))).number;
 	return ERR_OK;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/proxy.h"
 
+#include "shim/net/host_port.h"
 #include "shim/net/subnet.h"
 
 #include <ctype.h>
@@ -48,21 +49,20 @@ static bool percent_decode(const char *from, const char *end, char to[PROXY_CRED
 	return from == end && strlen(to) == size;
 }
 
-static size_t host_size(const char *text)
+static bool has_valid_host(const struct host_port *parts)
 {
-	size_t size;
+	const char *characters = parts->is_bracketed ? "0123456789abcdefABCDEF:." : HOST_CHARACTERS;
 
-	if (text[0] != '[')
-		return strspn(text, HOST_CHARACTERS);
-	size = 1 + strspn(text + 1, "0123456789abcdefABCDEF:.");
-	return size > 1 && text[size] == ']' ? size + 1 : 0;
+	return parts->host.size && parts->host.size <= HOST_BYTES_MAX &&
+	       strspn((const char *)parts->host.data, characters) == parts->host.size;
 }
 
 /* Returns the fault without quoting the URL, which may contain a password anywhere. */
 static const char *parse_url(const char *url, struct proxy *proxy)
 {
-	const char *at = strrchr(url, '@'), *rest, *port = DEFAULT_PORT;
-	size_t size, digits = strlen(DEFAULT_PORT);
+	const char *at = strrchr(url, '@');
+	struct host_port parts;
+	size_t size;
 
 	if (!strncasecmp(url, SCHEME, strlen(SCHEME)))
 		url += strlen(SCHEME);
@@ -72,22 +72,16 @@ static const char *parse_url(const char *url, struct proxy *proxy)
 		return "the user name and password are too long or contain a NUL byte";
 	if (at)
 		url = at + 1;
-	size = host_size(url);
-	if (!size || size > HOST_BYTES_MAX)
+	size = strcspn(url, "/?#");
+	parts = host_port_split(bytes_of(url, size));
+	if (!has_valid_host(&parts))
 		return "the host name is missing or invalid";
-	rest = url + size;
-	if (*rest == ':') {
-		port = rest + 1;
-		digits = strspn(port, "0123456789");
-		if (!digits || digits > 5 || strtol(port, NULL, 10) < 1 ||
-		    strtol(port, NULL, 10) > UINT16_MAX)
-			return "the port is not a number from 1 to 65535";
-		rest = port + digits;
-	}
-	if (*rest && strcmp(rest, "/") != 0)
+	if (parts.port.data && parts.number < 1)
+		return "the port is not a number from 1 to 65535";
+	if (url[size] && strcmp(url + size, "/") != 0)
 		return "the URL has text after the host and port";
-	snprintf(proxy->address, sizeof(proxy->address), "%.*s:%.*s", (int)size, url, (int)digits,
-		 port);
+	snprintf(proxy->address, sizeof(proxy->address), "%.*s%s", (int)size, url,
+		 parts.port.data ? "" : ":" DEFAULT_PORT);
 	return NULL;
 }
 
@@ -121,22 +115,18 @@ static bool is_in_domain(struct bytes domain, const char *host)
 	return domain.size == size || host[size - domain.size - 1] == '.';
 }
 
-static bool entry_matches(struct bytes entry, const char *host, const char *port)
+static bool entry_matches(struct bytes entry, const char *host, int port)
 {
-	const uint8_t *colon = memrchr(entry.data, ':', entry.size);
-	size_t before = colon ? (size_t)(colon - entry.data) : 0;
+	const struct host_port parts = host_port_split(entry);
 
 	if (bytes_equal(entry, BYTES_LITERAL("*")))
 		return true;
 	/* An IPv6 address can have a port only if it is in brackets. */
-	if (before && (colon[-1] == ']' || !memchr(entry.data, ':', before))) {
-		if (!bytes_equal(bytes_of(colon + 1, entry.size - before - 1),
-				 bytes_of_string(port)))
+	if (!parts.is_ambiguous) {
+		if (parts.port.data && parts.number != port)
 			return false;
-		entry.size = before;
+		entry = parts.host;
 	}
-	if (entry.size > 2 && entry.data[0] == '[' && entry.data[entry.size - 1] == ']')
-		entry = bytes_of(entry.data + 1, entry.size - 2);
 	return subnet_is_address(host) ? subnet_contains(entry, host) : is_in_domain(entry, host);
 }
 
@@ -151,7 +141,7 @@ static const char *first_set(const char *upper, const char *lower)
 	return value && value[0] ? lower : NULL;
 }
 
-static bool is_excluded(const char *host, const char *port)
+static bool is_excluded(const char *host, int port)
 {
 	const char *name = first_set("NO_PROXY", "no_proxy");
 	const char *list = name ? getenv(name) : NULL;
@@ -186,7 +176,7 @@ static const char *read_credentials(const char *path, char to[PROXY_CREDENTIALS_
 	return NULL;
 }
 
-bool proxy_select(const char *host, const char *port, struct proxy *ret_proxy,
+bool proxy_select(const char *host, int port, struct proxy *ret_proxy,
 		  char problem[PROXY_PROBLEM_BYTES])
 {
 	const char *source = option_url ? OPTION : first_set("HTTPS_PROXY", "https_proxy");

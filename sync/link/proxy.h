@@ -31,7 +31,7 @@ void proxy_configure(const char *url, const char *credentials_file);
 const char *proxy_check_option(const char *url);
 
 /* Reads the credentials file on each call, so a new password needs no restart. */
-bool proxy_select(const char *host, const char *port, struct proxy *ret_proxy,
+bool proxy_select(const char *host, int port, struct proxy *ret_proxy,
 		  char problem[PROXY_PROBLEM_BYTES]);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/route.h"
 
+#include "shim/net/host_port.h"
 #include "shim/net/subnet.h"
 
 #include <openssl/crypto.h>
@@ -42,20 +43,20 @@ fail(struct route_failure *failure, enum route_step step, const char *format, ..
 
 bool route_init(struct route *route, const char *address, struct route_failure *ret_failure)
 {
-	const char *colon = strrchr(address, ':');
-	const char *host = address[0] == '[' ? address + 1 : address;
-	size_t size = strcspn(host, host == address ? ":" : "]");
+	const struct host_port parts = host_port_split(bytes_of_string(address));
+	const char *host = (const char *)parts.host.data;
+	size_t size = parts.host.size;
 	char problem[PROXY_PROBLEM_BYTES];
 
 	if (size && host[size - 1] == '.')
 		size--; /* A server name has no trailing dot (RFC 6066). */
 	snprintf(route->address, sizeof(route->address), "%s", address);
 	snprintf(route->server_name, sizeof(route->server_name), "%.*s", (int)size, host);
-	if (!proxy_select(route->server_name, colon ? colon + 1 : "", &route->proxy, problem)) {
+	if (!proxy_select(route->server_name, parts.number, &route->proxy, problem)) {
 		fail(ret_failure, ROUTE_PROXY, "%s", problem);
 		return false;
 	}
-	if (host != address || subnet_is_address(route->server_name))
+	if (parts.is_bracketed || subnet_is_address(route->server_name))
 		route_use_legacy_name(route);
 	return true;
 }

@@ -7,6 +7,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
+#include "shim/net/host_port.h"
 
 #include <arpa/inet.h>
 #include <openssl/evp.h>
@@ -37,24 +38,18 @@ static bool is_loopback(const char *peer)
 	       !strncmp(peer, "[::ffff:127.", 12) || peer[0] == '@' || !peer[0];
 }
 
-static bool is_address(const char *host)
-{
-	struct in_addr v4;
-
-	return host[0] == '[' || inet_pton(AF_INET, host, &v4) == 1;
-}
-
 /* See admin.h: from loopback only names that a stranger's page cannot have. */
 static bool is_trusted_name(const struct http_request *request)
 {
+	const struct host_port parts = host_port_split(bytes_of_string(request->host));
+	struct in_addr v4;
 	char host[256];
 
 	if (!is_loopback(request->peer_address) || !request->host[0])
 		return true;
-	snprintf(host, sizeof(host), "%s", request->host);
-	if (host[0] != '[')
-		host[strcspn(host, ":")] = 0;
-	return is_address(host) || !strcmp(host, "localhost");
+	snprintf(host, sizeof(host), "%.*s", (int)parts.host.size, (const char *)parts.host.data);
+	return parts.is_bracketed || inet_pton(AF_INET, host, &v4) == 1 ||
+	       !strcmp(host, "localhost");
 }
 
 /* --- answers ---------------------------------------------------------------------------------- */

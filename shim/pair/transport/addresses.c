@@ -1,37 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/transport/addresses.h"
 
+#include "shim/base/slice.h"
+#include "shim/net/host_port.h"
+
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-static bool is_port(const char *text)
+socklen_t addresses_to_socket(const char *text, struct sockaddr_storage *ret_place)
 {
-	size_t digits = strspn(text, "0123456789");
-	long port = digits && digits <= 5 && !text[digits] ? strtol(text, NULL, 10) : 0;
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+				       .ai_socktype = SOCK_STREAM};
+	const struct host_port parts = host_port_split(bytes_of_string(text));
+	struct addrinfo *found = NULL;
+	socklen_t size;
+	char host[64];
 
-	return port >= 1 && port <= 65535;
+	snprintf(host, sizeof(host), "%.*s", (int)parts.host.size, (const char *)parts.host.data);
+	if (parts.number < 0 || parts.host.size >= sizeof(host) ||
+	    getaddrinfo(host, (const char *)parts.port.data, &hints, &found))
+		return 0;
+	size = found->ai_addrlen;
+	memcpy(ret_place, found->ai_addr, size);
+	freeaddrinfo(found);
+	return size;
 }
 
 static bool is_address(const char *text)
 {
-	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
-				       .ai_socktype = SOCK_STREAM};
-	const char *colon = strrchr(text, ':');
-	struct addrinfo *found = NULL;
-	char host[64];
-	size_t size = colon ? (size_t)(colon - text) : 0;
-	bool is_quoted = size > 2 && text[0] == '[' && text[size - 1] == ']';
+	const struct host_port parts = host_port_split(bytes_of_string(text));
+	struct sockaddr_storage place;
 
-	if (!size || size >= sizeof(host) || !is_port(colon + 1))
-		return false;
-	snprintf(host, sizeof(host), "%.*s", (int)size - 2 * is_quoted, text + is_quoted);
-	if (!strcmp(host, "0.0.0.0") || !strcmp(host, "::") ||
-	    getaddrinfo(host, colon + 1, &hints, &found))
-		return false;
-	freeaddrinfo(found);
-	return true;
+	return parts.number > 0 && !slice_is(parts.host, "0.0.0.0") &&
+	       !slice_is(parts.host, "::") && addresses_to_socket(text, &place);
 }
 
 bool addresses_add(struct addresses *addresses, const char *address)

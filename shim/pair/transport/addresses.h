@@ -8,10 +8,14 @@
 
 #include "shim/pair/state.h"
 
+#include <sys/socket.h>
+
 struct addresses {
 	char list[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
 };
 
+/* Converts IP:PORT, and returns the size of the result, or 0 if the text is invalid. */
+socklen_t addresses_to_socket(const char *text, struct sockaddr_storage *ret_place);
 /* Parses the value of --address. NULL and "" are an empty list. */
 bool addresses_parse(const char *text, struct addresses *ret_addresses,
 		     char problem[PAIR_PROBLEM_BYTES]);

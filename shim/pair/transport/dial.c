@@ -2,11 +2,11 @@
 /* dial.c - the keys, listening sockets and outgoing connections of the transport. */
 #include "shim/pair/transport/dial.h"
 
+#include "shim/net/host_port.h"
+#include "shim/pair/transport/addresses.h"
 #include "shim/pair/transport/transport_internal.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
@@ -56,53 +56,14 @@ enum err dial_keys(struct transport *transport, const struct transport_config *c
 
 static enum err parse(const char *text, struct dial_address *ret_address, char *problem)
 {
-	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
-				       .ai_socktype = SOCK_STREAM};
-	const char *colon = strrchr(text, ':');
-	struct addrinfo *found = NULL;
-	char host[64];
-	size_t size = colon ? (size_t)(colon - text) : 0;
-
-	if (size && size < sizeof(host)) {
-		bool is_quoted = text[0] == '[' && colon[-1] == ']';
-
-		snprintf(host, sizeof(host), "%.*s", (int)size - 2 * is_quoted, text + is_quoted);
-		if (!getaddrinfo(host, colon + 1, &hints, &found)) {
-			memcpy(&ret_address->place, found->ai_addr, found->ai_addrlen);
-			ret_address->place_bytes = found->ai_addrlen;
-			freeaddrinfo(found);
-			return ERR_OK;
-		}
-	}
+	ret_address->place_bytes = addresses_to_socket(text, &ret_address->place);
+	if (ret_address->place_bytes)
+		return ERR_OK;
 	snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 		 "cannot use %.80s as a member address: write IP:PORT, such as 10.0.0.1:2392 or"
 		 " [fd00::1]:2392",
 		 text);
 	return ERR_BAD_MEMBER_URLS;
-}
-
-/* The port of an incoming connection is random, so it is left out. */
-static void print(const struct sockaddr_storage *place, bool with_port, char *text,
-		  size_t text_bytes)
-{
-	char host[INET6_ADDRSTRLEN] = "?";
-	unsigned port = 0;
-
-	if (place->ss_family == AF_INET) {
-		const struct sockaddr_in *four = (const struct sockaddr_in *)place;
-
-		inet_ntop(AF_INET, &four->sin_addr, host, sizeof(host));
-		port = ntohs(four->sin_port);
-	} else if (place->ss_family == AF_INET6) {
-		const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)place;
-
-		inet_ntop(AF_INET6, &six->sin6_addr, host, sizeof(host));
-		port = ntohs(six->sin6_port);
-	}
-	if (with_port)
-		snprintf(text, text_bytes, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
-	else
-		snprintf(text, text_bytes, "%s", host);
 }
 
 /* --- incoming connections --------------------------------------------------------------------- */
@@ -128,7 +89,7 @@ static void on_caller(uv_poll_t *poll, int status, int events)
 	if (fd < 0)
 		return;
 	set_prompt(fd);
-	print(&place, false, address, sizeof(address));
+	host_port_of_socket(&place, address); /* The port is random, so it is left out. */
 	transport_add(listener->transport, fd, -1, address);
 }
 
@@ -258,9 +219,9 @@ static void dial(struct transport *transport, size_t index)
 {
 	struct dial_address *address = &transport->others[index];
 	int fd = socket(address->place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	char text[64];
+	char host[INET6_ADDRSTRLEN], text[64];
 
-	print(&address->place, true, text, sizeof(text));
+	host_port_join(host, host_port_of_socket(&address->place, host), text, sizeof(text));
 	if (fd < 0) {
 		transport_problem(transport, text, strerror(errno));
 		return;
