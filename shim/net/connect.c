@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/net/connect.h"
 
+#include "shim/net/host_port.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdbool.h>
+#include <stdio.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 /* The attempts in progress, in the order of the targets.  One that has failed has the fd -1. */
@@ -14,19 +17,29 @@ struct connect_race {
 	int error; /* of the attempt that came closest to the service */
 };
 
-int connect_resolve(const char *host, const char *port, struct connect_targets *ret_targets)
+bool connect_resolve(const char *address, struct connect_targets *ret_targets, const char **ret_why)
 {
+	const struct host_port parts = host_port_split(bytes_of_string(address));
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct connect_targets targets = {0};
-	int error = getaddrinfo(host, port, &hints, &targets.all);
+	char host[HOST_PORT_BYTES];
+	int error;
 
-	if (error)
-		return error;
+	if (!parts.port.size || !parts.host.size || parts.host.size >= sizeof(host)) {
+		*ret_why = "the address is not in the form HOST:PORT";
+		return false;
+	}
+	snprintf(host, sizeof(host), "%.*s", (int)parts.host.size, (const char *)parts.host.data);
+	error = getaddrinfo(host, (const char *)parts.port.data, &hints, &targets.all);
+	if (error) {
+		*ret_why = gai_strerror(error);
+		return false;
+	}
 	for (const struct addrinfo *one = targets.all; one && targets.count < CONNECT_ADDRESSES_MAX;
 	     one = one->ai_next)
 		targets.untried[targets.count++] = one;
 	*ret_targets = targets;
-	return 0;
+	return true;
 }
 
 void connect_fini(struct connect_targets *targets)
@@ -105,7 +118,15 @@ static int run_race(struct connect_race *race, const struct connect_targets *tar
 	return winner;
 }
 
-int connect_next(struct connect_targets *targets, int wait_ms)
+static void set_timeouts(int fd, int wait_ms)
+{
+	const struct timeval wait = {.tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000};
+
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
+}
+
+int connect_next(struct connect_targets *targets, int wait_ms, const char **ret_why)
 {
 	struct connect_race race = {0};
 	int winner = run_race(&race, targets, wait_ms);
@@ -114,11 +135,25 @@ int connect_next(struct connect_targets *targets, int wait_ms)
 		if ((int)i != winner && race.attempts[i].fd >= 0)
 			close(race.attempts[i].fd);
 	if (winner < 0) {
-		errno = race.error ? race.error : EHOSTUNREACH;
+		*ret_why = strerror(race.error ? race.error : EHOSTUNREACH);
 		return -1;
 	}
 	targets->count--;
 	for (size_t i = (size_t)winner; i < targets->count; i++)
 		targets->untried[i] = targets->untried[i + 1];
+	if (wait_ms > 0)
+		set_timeouts(race.attempts[winner].fd, wait_ms);
 	return race.attempts[winner].fd;
+}
+
+int connect_tcp(const char *address, int wait_ms, const char **ret_why)
+{
+	struct connect_targets targets;
+	int fd;
+
+	if (!connect_resolve(address, &targets, ret_why))
+		return -1;
+	fd = connect_next(&targets, wait_ms, ret_why);
+	connect_fini(&targets);
+	return fd;
 }

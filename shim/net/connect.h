@@ -11,6 +11,7 @@
 #define SHIM_NET_CONNECT_H
 
 #include <netdb.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #define CONNECT_ADDRESSES_MAX 16
@@ -22,13 +23,17 @@ struct connect_targets {
 	size_t count; /* of `untried` */
 };
 
-/* Returns 0, or the error of getaddrinfo(). */
-int connect_resolve(const char *host, const char *port, struct connect_targets *ret_targets);
-/* Returns a blocking socket for the first address that accepts a connection, or -1 with errno.
- * Each address gets at least wait_ms, or unlimited time if that is negative.  The address that
- * accepted is removed from the targets, so a caller that finds the wrong service there can call
- * the function again. */
-int connect_next(struct connect_targets *targets, int wait_ms);
+/* Finds the addresses of HOST:PORT, or returns false and the cause. */
+bool connect_resolve(const char *address, struct connect_targets *ret_targets,
+		     const char **ret_why);
+/* Returns a blocking socket for the first address that accepts a connection, or -1 and the cause.
+ * Each address gets at least wait_ms, which also limits each later read or write.  A negative time
+ * is unlimited.  The address that accepted is removed from the targets, so a caller that finds the
+ * wrong service there can call the function again. */
+int connect_next(struct connect_targets *targets, int wait_ms, const char **ret_why);
 void connect_fini(struct connect_targets *targets);
+
+/* Combines the three steps, for a caller that needs only one connection. */
+int connect_tcp(const char *address, int wait_ms, const char **ret_why);
 
 #endif

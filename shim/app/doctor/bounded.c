@@ -2,15 +2,12 @@
 #include "shim/app/doctor/bounded.h"
 
 #include "shim/base/clock.h"
-#include "shim/net/connect.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -96,41 +93,4 @@ static int run_command(void *context, int out_fd)
 int bounded_command(int seconds, const char *const *words, struct buffer *out)
 {
 	return bounded_run(seconds, run_command, (void *)words, out);
-}
-
-/* --- connecting ------------------------------------------------------------------------------- */
-
-static int connect_one(int family, const void *address, socklen_t size)
-{
-	int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (fd >= 0 && connect(fd, address, size)) {
-		int error = errno;
-
-		close(fd);
-		errno = error;
-		return -1;
-	}
-	return fd;
-}
-
-int bounded_connect(const char *host, const char *port)
-{
-	struct sockaddr_un path = {.sun_family = AF_UNIX};
-	struct connect_targets targets;
-	int fd, error;
-
-	if (!host) {
-		snprintf(path.sun_path, sizeof(path.sun_path), "%s", port);
-		return connect_one(AF_UNIX, &path, sizeof(path));
-	}
-	if (connect_resolve(host, port, &targets)) {
-		errno = 0;
-		return -1;
-	}
-	fd = connect_next(&targets, -1); /* the parent process limits the time */
-	error = errno;
-	connect_fini(&targets);
-	errno = error;
-	return fd;
 }

@@ -20,8 +20,4 @@ int bounded_run(int seconds, int (*fn)(void *context, int out_fd), void *context
  * there. */
 int bounded_command(int seconds, const char *const *words, struct buffer *out);
 
-/* Connects to host:port (port in digits) or, where host is NULL, to the unix socket `port`; the
- * socket, or -1 with errno, or 0 there for a name without an address. */
-int bounded_connect(const char *host, const char *port);
-
 #endif

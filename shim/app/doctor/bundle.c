@@ -7,8 +7,11 @@
 #include "shim/app/doctor/doctor.h"
 
 #include "shim/app/config/url_list.h"
+#include "shim/app/runtime/control_address.h"
 #include "shim/base/limits.h"
 #include "shim/base/redact.h"
+#include "shim/net/connect.h"
+#include "shim/net/host_port.h"
 #include "shim/net/url.h"
 
 #include <errno.h>
@@ -116,13 +119,15 @@ static int fetch_metrics(void *context, int out_fd)
 	static const char request[] = "GET /metrics HTTP/1.1\r\nHost: kedge\r\nConnection: close"
 				      "\r\n\r\n";
 	const struct listen_url *url = context;
-	char port[8], piece[4096];
+	struct sockaddr_un path = {.sun_family = AF_UNIX};
+	char address[HOST_PORT_BYTES], piece[4096];
+	const char *why;
 	int fd;
 	ssize_t size;
 
-	snprintf(port, sizeof(port), "%u", url->port);
-	fd = url->is_unix ? bounded_connect(NULL, url->path)
-			  : bounded_connect(url->host[0] ? url->host : "localhost", port);
+	memcpy(path.sun_path, url->path, sizeof(url->path));
+	host_port_join(url->host[0] ? url->host : "localhost", url->port, address, sizeof(address));
+	fd = url->is_unix ? control_address_connect(&path) : connect_tcp(address, -1, &why);
 	if (fd < 0 || write(fd, request, sizeof(request) - 1) < 0)
 		return 1;
 	while ((size = read(fd, piece, sizeof(piece))) > 0)

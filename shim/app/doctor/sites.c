@@ -4,7 +4,10 @@
 #include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
 
+#include "shim/base/slice.h"
 #include "shim/base/small_file.h"
+#include "shim/net/connect.h"
+#include "shim/net/host_port.h"
 #include "sync/enrol/box.h"
 #include "sync/host/join_call.h"
 #include "sync/link/proxy.h"
@@ -21,7 +24,6 @@
 #define CONNECT_TIMEOUT_S 5
 #define CHILD_TIMEOUT_S (CONNECT_TIMEOUT_S + 1)
 #define SECONDS_PER_DAY 86400
-#define NO_ADDRESS 126 /* higher than any errno of connect() */
 
 /* --- the route to a hub ----------------------------------------------------------------------- */
 
@@ -176,47 +178,39 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 
 /* --- the hub's port --------------------------------------------------------------------------- */
 
-/* Runs in a child process.  The address is "host:port" or "[v6]:port". */
-static int connect_to(void *context, int out_fd)
+/* Runs in a child process, and writes the cause of a failure to out_fd. */
+static int connect_to(void *address, int out_fd)
 {
-	char *host = context, *colon = strrchr(host, ':');
+	const char *why;
 
-	(void)out_fd;
-	if (!colon)
-		return NO_ADDRESS;
-	*colon = 0;
-	if (host[0] == '[') {
-		host++;
-		host[strcspn(host, "]")] = 0;
-	}
-	if (bounded_connect(host, colon + 1) >= 0)
+	if (connect_tcp(address, -1, &why) >= 0)
 		return 0;
-	return errno ? errno : NO_ADDRESS;
+	dprintf(out_fd, "%s", why);
+	return 1;
 }
 
 static void look_at_port(struct doctor *doctor)
 {
-	const char *listen = doctor->config->sync_listen, *colon = strrchr(listen, ':');
+	const struct host_port parts =
+		host_port_split(bytes_of_string(doctor->config->sync_listen));
 	bool is_any =
-		colon == listen || !strncmp(listen, "0.0.0.0:", 8) || !strncmp(listen, "[::]:", 5);
-	struct buffer none = BUFFER_INIT(0);
-	char address[512];
-	int error;
+		!parts.host.size || slice_is(parts.host, "0.0.0.0") || slice_is(parts.host, "::");
+	struct buffer why = BUFFER_INIT(PROBLEM_BYTES);
+	char address[HOST_PORT_BYTES];
 
-	snprintf(address, sizeof(address), "%s%s", is_any ? "127.0.0.1" : "",
-		 is_any ? colon : listen);
-	error = bounded_run(CONNECT_TIMEOUT_S, connect_to, address, &none);
-	buffer_fini(&none);
-	if (!error)
+	if (is_any && parts.number >= 0)
+		host_port_join("127.0.0.1", (unsigned)parts.number, address, sizeof(address));
+	else
+		snprintf(address, sizeof(address), "%s", doctor->config->sync_listen);
+	if (!bounded_run(CONNECT_TIMEOUT_S, connect_to, address, &why))
 		findings_say(doctor->findings, FINDING_OK, "sync-listen", NULL, "%s is reachable",
 			     address);
 	else
 		findings_say(doctor->findings, FINDING_WRONG, "sync-listen",
 			     "Check the server's log. Sites cannot connect until the hub listens",
-			     "cannot connect to %s: %s", address,
-			     error == NO_ADDRESS ? "the host name does not resolve"
-			     : error < 0	 ? "no response"
-						 : strerror(error));
+			     "cannot connect to %s: %.*s%s", address, (int)why.size,
+			     (const char *)buffer_bytes(&why).data, why.size ? "" : "no response");
+	buffer_fini(&why);
 }
 
 void doctor_sites(struct doctor *doctor)

@@ -3,34 +3,27 @@
 
 #include "shim/net/cert_dir.h"
 #include "shim/net/connect.h"
+#include "shim/net/host_port.h"
 
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
 
-#define ANSWER_WAIT_S 3
+#define ANSWER_WAIT_MS 3000
 #define HEAD_BYTES 2048
 
 /* On Linux, a connection to the wildcard address goes to the loopback interface. */
 static int dial(const struct apiserver_port *port)
 {
-	const struct timeval wait = {.tv_sec = ANSWER_WAIT_S};
-	struct connect_targets targets;
-	char service[8];
+	char address[HOST_PORT_BYTES];
+	const char *why;
 	int fd;
 
-	snprintf(service, sizeof(service), "%u", port->number);
-	if (connect_resolve(port->bind_address, service, &targets))
-		return -1;
-	fd = connect_next(&targets, ANSWER_WAIT_S * 1000);
-	connect_fini(&targets);
-	if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) ||
-			setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait)) ||
-			setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)))) {
-		close(fd);
-		return -1;
-	}
+	host_port_join(port->bind_address, port->number, address, sizeof(address));
+	fd = connect_tcp(address, ANSWER_WAIT_MS, &why);
+	if (fd >= 0)
+		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	return fd;
 }
 

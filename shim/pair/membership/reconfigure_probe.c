@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reconfigure_probe.c - the network requests of `kedge pair set`, off the pair's thread. */
 #include "shim/base/list.h"
+#include "shim/net/connect.h"
 #include "shim/pair/membership/reconfigure_internal.h"
-#include "shim/pair/witness/exchange.h"
+#include "shim/pair/witness/witness.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,12 +32,8 @@ static void work(struct loop_job *job)
 		return;
 	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && probe->addresses.list[i][0]; i++) {
 		const char *address = probe->addresses.list[i], *why = "";
-		struct connect_targets targets = {0};
-		int fd = exchange_resolve(address, &targets, &why)
-				 ? exchange_connect(&targets, &why)
-				 : -1;
+		int fd = connect_tcp(address, WITNESS_WAIT_MS, &why);
 
-		connect_fini(&targets);
 		if (fd < 0) {
 			snprintf(probe->error, sizeof(probe->error),
 				 "cannot connect to %.130s: %s. Check the route and the firewall",

@@ -1,51 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/witness/exchange.h"
 
-#include <errno.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
-#include <stdio.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-
-static void exchange_limit(int fd, int wait_ms)
-{
-	const struct timeval wait = {.tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000};
-
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
-}
-
-bool exchange_resolve(const char *address, struct connect_targets *ret_targets,
-		      const char **ret_why)
-{
-	const char *colon = strrchr(address, ':');
-	char host[PAIR_ADDRESS_BYTES];
-	bool is_quoted = address[0] == '[';
-	int error;
-
-	if (!colon || colon == address) {
-		*ret_why = "the address is not in the form HOST:PORT";
-		return false;
-	}
-	snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * is_quoted,
-		 address + is_quoted);
-	error = connect_resolve(host, colon + 1, ret_targets);
-	if (error)
-		*ret_why = gai_strerror(error);
-	return !error;
-}
-
-int exchange_connect(struct connect_targets *targets, const char **ret_why)
-{
-	int fd = connect_next(targets, WITNESS_WAIT_MS);
-
-	if (fd < 0)
-		*ret_why = strerror(errno);
-	else
-		exchange_limit(fd, WITNESS_WAIT_MS);
-	return fd;
-}
 
 bool exchange_send(SSL *ssl, struct bytes message)
 {

@@ -4,17 +4,10 @@
 #ifndef SHIM_PAIR_WITNESS_EXCHANGE_H
 #define SHIM_PAIR_WITNESS_EXCHANGE_H
 
-#include "shim/net/connect.h"
 #include "shim/pair/witness/witness.h"
 
 #include <openssl/ssl.h>
 
-/* Finds the addresses of HOST:PORT, or returns false and the cause. */
-bool exchange_resolve(const char *address, struct connect_targets *ret_targets,
-		      const char **ret_why);
-/* Returns a blocking TCP socket, or -1 and the cause. Connecting and each later read or write time
- * out after WITNESS_WAIT_MS. */
-int exchange_connect(struct connect_targets *targets, const char **ret_why);
 bool exchange_send(SSL *ssl, struct bytes message);
 /* Appends the received message. */
 bool exchange_receive(SSL *ssl, struct buffer *message);

@@ -3,6 +3,7 @@
 #include "shim/pair/witness/witness.h"
 
 #include "api/proto/pair.pb-c.h"
+#include "shim/net/connect.h"
 #include "shim/pair/witness/exchange.h"
 
 #include <pthread.h>
@@ -137,13 +138,13 @@ bool witness_ask(struct witness_endpoint *witness, const struct witness_request 
 
 	if (witness->route)
 		return ask_by_route(witness, request, ret_reply, problem);
-	if (!exchange_resolve(witness->address, &targets, &why))
+	if (!connect_resolve(witness->address, &targets, &why))
 		return refuse(problem, witness->address, why);
-	fd = exchange_connect(&targets, &why);
+	fd = connect_next(&targets, WITNESS_WAIT_MS, &why);
 	if (fd < 0)
 		refuse(problem, witness->address, why);
 	while (fd >= 0 && !(ok = ask_on(fd, witness, request, ret_reply, problem)))
-		fd = exchange_connect(&targets, &why);
+		fd = connect_next(&targets, WITNESS_WAIT_MS, &why);
 	connect_fini(&targets);
 	if (ok)
 		problem[0] = 0;
