@@ -163,7 +163,8 @@ bool enrol_hub_check(struct enrol_hub *hub, const char *common_name, const char 
 		     struct enrol_site *ret_site, char why[ENROL_PROBLEM_BYTES]);
 
 /* One call of Enrol: appends the answer, or says in problem[] for the other side why there is none.
- * What comes is from anybody: it is checked before anything is written. */
+ * What comes is from anybody: it is checked before anything is written.
+ * MEMBER_NOT_FOUND means that the site needs a new token. */
 enum err enrol_hub_answer(struct enrol_hub *hub, struct bytes request, int64_t now_s,
 			  struct buffer *answer, char problem[ENROL_PROBLEM_BYTES]);
 

@@ -134,7 +134,7 @@ static void is_kept_out(void *context, struct engine_peer *peer, const char *why
 	boxes->is_let_in = false;
 	if (box_keep_out(boxes->data_dir, why, problem))
 		complain(problem);
-	link_close(sync_site_conn(context, peer)->link, why);
+	link_revoke(sync_site_conn(context, peer)->link, why);
 }
 
 /* --- both ------------------------------------------------------------------------------------- */

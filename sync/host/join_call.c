@@ -23,6 +23,7 @@ struct hub_call {
 
 	struct route route;
 	grpc_status_code status;
+	bool is_revoked;
 	struct route_failure failure;
 };
 
@@ -59,6 +60,7 @@ static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_c
 	char *details = grpc_slice_to_c_string(out->details);
 
 	call->status = out->status;
+	call->is_revoked = route_is_revoked(out->status, details);
 	if (out->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
 		route_explain_timeout(&call->route, channel, &call->failure);
 	} else if (out->status != GRPC_STATUS_OK) {
@@ -153,6 +155,8 @@ enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const cha
 	if (call.status == GRPC_STATUS_OK)
 		return ERR_OK;
 	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", address, call.failure.text);
+	if (call.is_revoked)
+		return ERR_MEMBER_NOT_FOUND;
 	if (call.failure.is_untrusted)
 		return ERR_STORAGE;
 	return call.status == GRPC_STATUS_UNAVAILABLE ||

@@ -3,7 +3,8 @@
  * requests, and the route check of `kedge doctor`.  They take the same route as the link.
  *
  * Threads: any; each call has its own completion queue.
- * Errors: problem[] names the step that failed.  TIMEOUT means that the hub was not reached. */
+ * Errors: problem[] names the step that failed.  TIMEOUT means that the hub was not reached, and
+ * MEMBER_NOT_FOUND that the site needs a new token. */
 #ifndef SYNC_HOST_JOIN_CALL_H
 #define SYNC_HOST_JOIN_CALL_H
 

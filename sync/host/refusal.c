@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/host/refusal.h"
 
+#include "sync/enrol/box.h"
 #include "sync/host/dates.h"
 #include "sync/host/internal.h"
 
 #include <stdio.h>
-#include <string.h>
 
 void refusal_note(struct sync_daemon *daemon, const char *text)
 {
-	const char *step = links_failed_step(daemon->links);
+	char why[ENROL_PROBLEM_BYTES];
 
-	/* The text of an earlier step, such as TLS, is this site's own guess. */
-	if (!strcmp(text, LINK_LINKED))
+	if (links_count(daemon->links))
 		daemon->refusal[0] = 0;
-	else if ((!step || !strcmp(step, "admission")) && link_refusal_is_permanent(text))
+	else if (links_are_revoked(daemon->links))
 		snprintf(daemon->refusal, sizeof(daemon->refusal), "%s", text);
+	else if (box_is_out(daemon->data_dir, daemon_wall_s(), why)) /* a restarted duplicate */
+		snprintf(daemon->refusal, sizeof(daemon->refusal), "%s", why);
 }
 
 const char *refusal_text(struct sync_daemon *daemon)
@@ -27,8 +28,7 @@ const char *refusal_text(struct sync_daemon *daemon)
 	if (daemon->refusal[0])
 		return daemon->refusal;
 	/* An expired certificate fails in TLS, so only its renewal gets an answer from the hub. */
-	if (renewal->was_refused && daemon->identity.expires_s < daemon_wall_s() &&
-	    link_refusal_is_permanent(renewal->problem))
+	if (renewal->was_revoked && daemon->identity.expires_s < daemon_wall_s())
 		return renewal->problem;
 	return NULL;
 }

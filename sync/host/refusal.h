@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* refusal.h - whether the hub refuses this site until an operator acts.
  *
- * A hub sends every refusal with the same status and a text.  In all releases, the text of a
- * permanent refusal (removed, replaced, unknown, duplicate, expired) names the command that issues
- * a new token.  The text of a temporary refusal (starting, paused, handing over) must not.
+ * That is the case after LINK_REVOKED: the site is removed, replaced, unknown, a duplicate, or its
+ * certificate expired too long ago.
  *
  * Threads: the daemon's loop. */
 #ifndef SYNC_HOST_REFUSAL_H

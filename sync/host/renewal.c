@@ -71,6 +71,7 @@ bool renewal_end(struct renewal *renewal, int64_t now_ms, enum err e, const char
 	renewal->pause_ms = e ? pause_ms : 0;
 	renewal->from_ms = now_ms + (e ? pause_ms : RENEWAL_AGAIN_MS);
 	renewal->was_refused = e && e != ERR_TIMEOUT;
+	renewal->was_revoked = e == ERR_MEMBER_NOT_FOUND;
 	snprintf(renewal->problem, sizeof(renewal->problem), "%s", e ? problem : "");
 	return is_news;
 }

@@ -34,7 +34,8 @@ void removed_sites_tick(struct sync_hub *hub);
 enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES]);
 /* Reloads the list of sites and the certificate of the hub, and runs its other periodic work. */
 void sites_tick(struct sync_hub *hub);
-bool sites_admit(struct sync_hub *hub, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES]);
+enum link_verdict sites_admit(struct sync_hub *hub, const struct link_peer *peer,
+			      char why[LINK_PROBLEM_BYTES]);
 struct daemon_site *sites_of_peer(struct sync_hub *hub, const struct link_peer *peer);
 
 /* --- joins.c ---------------------------------------------------------------------------------- */

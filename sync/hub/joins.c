@@ -47,9 +47,11 @@ static void audit_request(struct bytes request, const char *address, const char 
 
 static void answer(struct join_request *join)
 {
+	enum link_verdict refusal = join->e == ERR_MEMBER_NOT_FOUND ? LINK_REVOKED : LINK_REFUSED;
+
 	audit_request(buffer_bytes(&join->request), link_reply_address(join->reply),
 		      join->e ? join->problem : NULL);
-	link_reply_send(join->reply, !join->e,
+	link_reply_send(join->reply, join->e ? refusal : LINK_ACCEPTED,
 			join->e ? bytes_of_string(join->problem) : buffer_bytes(&join->answer));
 	list_remove(&join->node);
 	buffer_fini(&join->request);
@@ -106,7 +108,7 @@ void joins_add(struct sync_hub *hub, struct bytes request, struct link_reply *re
 					      .answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX)};
 	if (!join || !buffer_append(&join->request, request)) {
 		free(join);
-		link_reply_send(reply, false, BYTES_LITERAL("out of memory"));
+		link_reply_send(reply, LINK_REFUSED, BYTES_LITERAL("out of memory"));
 		return;
 	}
 	list_append(&hub->joins, &join->node);

@@ -37,25 +37,28 @@ static void take_revocations(struct sync_hub *hub, const struct link_peer *peer,
 			 LOG_STRING("site", peer->name), LOG_INT("removals", (int64_t)removed));
 }
 
-/* Returns why the site must not sync now, or NULL. */
-static const char *find_refusal(struct sync_hub *hub, const struct link_peer *peer,
-				char why[ENROL_PROBLEM_BYTES])
+/* Closes the link and returns false if the site must not sync now. */
+static bool confirm_admission(struct sync_hub *hub, struct link *link)
 {
 	const struct restore_state restore = hub_membership_status(hub->etcd->membership).restore;
+	const struct link_peer *peer = link_peer(link);
+	char why[ENROL_PROBLEM_BYTES];
 	struct enrol_site enrolled;
 
 	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, &enrolled, why))
-		return why;
-	if (restore_is_quarantine(&restore, daemon_wall_s()))
-		return "the hub's etcd was restored from a snapshot. Sync resumes within a minute";
-	return NULL;
+		link_revoke(link, why);
+	else if (restore_is_quarantine(&restore, daemon_wall_s()))
+		link_close(link, "the hub's etcd was restored from a snapshot. Sync resumes within "
+				 "a minute");
+	else
+		return true;
+	return false;
 }
 
 bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 				 struct bytes revocations)
 {
 	char problem[ENROL_PROBLEM_BYTES];
-	const char *refusal;
 
 	if (!hub->daemon->hub) {
 		if (revocations_store(hub->daemon->data_dir, revocations, problem))
@@ -66,10 +69,7 @@ bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 	if (!conn)
 		return false;
 	take_revocations(hub, link_peer(conn->link), revocations);
-	refusal = find_refusal(hub, link_peer(conn->link), problem);
-	if (refusal)
-		link_close(conn->link, refusal);
-	return !refusal;
+	return confirm_admission(hub, conn->link);
 }
 
 void recovery_tick(struct sync_hub *hub)

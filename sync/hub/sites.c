@@ -154,7 +154,8 @@ static bool may_lack_site(struct sync_hub *hub, const char *name)
 	       (!view.is_verified || view.is_unavailable || view.problem[0]);
 }
 
-bool sites_admit(struct sync_hub *hub, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES])
+enum link_verdict sites_admit(struct sync_hub *hub, const struct link_peer *peer,
+			      char why[LINK_PROBLEM_BYTES])
 {
 	struct enrol_site enrolled;
 	struct daemon_site *site;
@@ -164,14 +165,16 @@ bool sites_admit(struct sync_hub *hub, const struct link_peer *peer, char why[LI
 	if (hub->list_changed)
 		sites_tick(hub);
 	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, &enrolled, why)) {
-		if (may_lack_site(hub, peer->name))
+		bool is_uncertain = may_lack_site(hub, peer->name);
+
+		if (is_uncertain)
 			snprintf(why, LINK_PROBLEM_BYTES,
 				 "this hub has not read the current list of sites from its etcd");
 		audit_refuse(&(struct audit_entry){.verb = "link",
 						   .object = bytes_of_string(peer->name),
 						   .source = peer->address,
 						   .result = why});
-		return false;
+		return is_uncertain ? LINK_REFUSED : LINK_REVOKED;
 	}
 	site = engine_of(hub, &enrolled);
 	if (hub->daemon->options.mirrors && enrolled.profile == PROFILE_TWIN) {
@@ -179,23 +182,23 @@ bool sites_admit(struct sync_hub *hub, const struct link_peer *peer, char why[LI
 		bool admits = ownership_admits(hub->etcd, why);
 
 		if (!site || !admits)
-			return admits;
+			return admits ? LINK_ACCEPTED : LINK_REFUSED;
 	}
 	if (!site || site->is_replaced) {
 		snprintf(why, LINK_PROBLEM_BYTES,
 			 site ? "the hub is still closing the previous site with this name"
 			      : "sync with this site is not running at the hub; see the hub's log");
-		return false;
+		return LINK_REFUSED;
 	}
 	if (sync_site_failure(site->site)) {
 		snprintf(why, LINK_PROBLEM_BYTES,
 			 "sync with this site failed at the hub and will be retried: %s",
 			 sync_site_failure(site->site));
-		return false;
+		return LINK_REFUSED;
 	}
 	if (pause_is_on(hub->daemon, site->site->name)) {
 		snprintf(why, LINK_PROBLEM_BYTES, "sync with this site is paused at the hub");
-		return false;
+		return LINK_REFUSED;
 	}
-	return true;
+	return LINK_ACCEPTED;
 }

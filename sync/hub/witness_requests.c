@@ -39,7 +39,7 @@ static void on_done(struct loop_job *job)
 {
 	struct hub_witness_job *pending = container_of(job, struct hub_witness_job, job);
 
-	link_reply_send(pending->reply, pending->ok,
+	link_reply_send(pending->reply, pending->ok ? LINK_ACCEPTED : LINK_REFUSED,
 			pending->ok ? buffer_bytes(&pending->answer)
 				    : BYTES_LITERAL("the hub cannot act as the witness now, or the"
 						    " request is malformed"));
@@ -113,7 +113,7 @@ bool witness_requests_handle(struct sync_hub *hub, struct bytes request, struct 
 	else if (answer_later(hub, pair, request, reply))
 		why = "the hub is out of memory";
 	if (why)
-		link_reply_send(reply, false, bytes_of_string(why));
+		link_reply_send(reply, LINK_REFUSED, bytes_of_string(why));
 	return true;
 }
 

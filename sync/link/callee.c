@@ -76,7 +76,7 @@ void port_answer(struct loop_task *task)
 
 	if (port->unanswered-- == LINK_UNANSWERED_MAX)
 		server_welcome(port->server);
-	if (!link->stream.is_ending && link->is_admitted) {
+	if (!link->stream.is_ending && link->admission == LINK_ACCEPTED) {
 		call_vouch(link->callee, true);
 		if (link->is_metered)
 			call_set_keepalive(link->callee, METERED_HUB_PING_AFTER_MS,
@@ -84,7 +84,7 @@ void port_answer(struct loop_task *task)
 		call_greet(link->callee, LINK_PROTOCOL_KEY, protocol_text);
 		stream_is_open(link);
 	} else if (!link->stream.is_ending) {
-		stream_end(link, STATUS_PERMISSION_DENIED, link->refusal);
+		stream_end(link, route_refusal_status(link->admission), link->refusal);
 	}
 	stream_came_back(link);
 }

@@ -276,12 +276,13 @@ static void on_finished(struct tag *tag, bool ok)
 
 	(void)ok;
 	if (link->stream.is_open)
-		failure.is_refusal = link_explain_end(details, failure.text);
+		failure.is_refusal = link_explain_end(caller->out.status, details, failure.text);
 	else
 		route_explain(caller->route, caller->out.status, details, &failure);
 	if (!link->stream.is_ending) {
 		caller->failed_step = failure.step;
 		caller->is_refused = failure.is_refusal;
+		caller->is_revoked = route_is_revoked(caller->out.status, details);
 		caller->may_need_legacy_name = failure.may_need_legacy_name;
 	}
 	gpr_free(details);

@@ -83,7 +83,7 @@ void dial_is_up(struct links *links, const struct link *link)
 
 	dialer->failed_in_a_row = 0;
 	dialer->failure = DIAL_NOT_ATTEMPTED;
-	dialer->is_refused = false;
+	dialer->is_refused = dialer->is_revoked = false;
 	dialer->backoff.doubling_ms = 0;
 	dialer->up_ms = now_ms();
 	dialer->tls_failure[0] = 0;
@@ -103,7 +103,7 @@ static void try_next(struct links *links)
 		wait(links);
 }
 
-static enum dial_failure failure_of(const struct link *link, const char *why)
+static enum dial_failure failure_of(const struct link *link)
 {
 	const struct caller *caller = &link->caller;
 
@@ -111,15 +111,14 @@ static enum dial_failure failure_of(const struct link *link, const char *why)
 		return DIAL_NOT_ATTEMPTED;
 	if (!caller->is_refused && !link->is_shut)
 		return DIAL_NETWORK;
-	return caller->failed_step == ROUTE_ADMISSION && link_refusal_is_permanent(why)
-		       ? DIAL_REVOKED
-		       : DIAL_REFUSED;
+	return caller->failed_step == ROUTE_ADMISSION && caller->is_revoked ? DIAL_REVOKED
+									    : DIAL_REFUSED;
 }
 
 /* After a link that the network cut, the wait is the shortest, however briefly the link was up. */
-static void note_failure(struct dialer *dialer, const struct link *link, const char *why)
+static void note_failure(struct dialer *dialer, const struct link *link)
 {
-	enum dial_failure failure = failure_of(link, why);
+	enum dial_failure failure = failure_of(link);
 
 	if (link->is_up && (failure == DIAL_NETWORK || now_ms() - dialer->up_ms >= ACCEPTED_MS))
 		backoff_reset(&dialer->backoff);
@@ -137,7 +136,8 @@ void dial_is_down(struct links *links, struct link *link, const char *why)
 	dialer->link = NULL;
 	if (links->phase != LINKS_STARTED)
 		return;
-	note_failure(dialer, link, why);
+	note_failure(dialer, link);
+	dialer->is_revoked = link->caller.is_revoked || link->closing == LINK_REVOKED;
 	if (link->caller.may_need_legacy_name) {
 		snprintf(dialer->tls_failure, sizeof(dialer->tls_failure), "%s", why);
 		dial(links);
@@ -177,6 +177,11 @@ int64_t links_next_dial_ms(const struct links *links)
 bool links_are_refused(const struct links *links)
 {
 	return links->dialer.is_refused;
+}
+
+bool links_are_revoked(const struct links *links)
+{
+	return links->dialer.is_revoked;
 }
 
 void links_kick(struct links *links)

@@ -22,7 +22,7 @@ struct link_reply {
 	struct loop_task answer;
 	struct bytes request;
 	struct buffer text; /* the answer */
-	bool is_ok;
+	enum link_verdict verdict;
 };
 
 static void came_back(struct link_reply *reply)
@@ -58,24 +58,24 @@ static void on_answer(struct loop_task *task)
 	char text[LINK_PROBLEM_BYTES];
 	struct bytes bytes = buffer_bytes(&reply->text);
 
-	if (reply->is_ok && !reply->is_settled) {
+	if (reply->verdict == LINK_ACCEPTED && !reply->is_settled) {
 		reply->is_settled = true;
 		call_reply(reply->call, &reply->text);
 	} else {
 		snprintf(text, sizeof(text), "%.*s", (int)bytes.size, (const char *)bytes.data);
-		refuse(reply, STATUS_PERMISSION_DENIED, text);
+		refuse(reply, route_refusal_status(reply->verdict), text);
 	}
 	came_back(reply);
 }
 
-void link_reply_send(struct link_reply *reply, bool ok, struct bytes answer_or_text)
+void link_reply_send(struct link_reply *reply, enum link_verdict verdict,
+		     struct bytes answer_or_text)
 {
-	reply->is_ok = ok && answer_or_text.size <= LINK_ENROL_BYTES_MAX &&
-		       buffer_append(&reply->text, answer_or_text);
-	if (ok && !reply->is_ok)
+	reply->verdict = verdict;
+	if (!buffer_append(&reply->text, answer_or_text) && verdict == LINK_ACCEPTED) {
+		reply->verdict = LINK_REFUSED;
 		buffer_append_format(&reply->text, "the hub's answer exceeds the size limit");
-	else if (!ok)
-		buffer_append(&reply->text, answer_or_text);
+	}
 	loop_post(reply->links->io.loop, &reply->answer);
 }
 
@@ -92,10 +92,10 @@ static void on_ask(struct loop_task *task)
 	struct links *links = reply->links;
 
 	if (links->phase != LINKS_STARTED)
-		link_reply_send(reply, false, BYTES_LITERAL("kedge is stopping"));
+		link_reply_send(reply, LINK_REFUSED, BYTES_LITERAL("kedge is stopping"));
 	else if (!links->events.enrol)
 		link_reply_send(
-			reply, false,
+			reply, LINK_REFUSED,
 			BYTES_LITERAL("this server is not a hub and does not accept joins"));
 	else
 		links->events.enrol(links->events.context, reply->request, reply);

@@ -92,6 +92,7 @@ struct caller {
 	enum route_step failed_step;
 	bool may_need_legacy_name;
 	bool is_refused; /* the hub rejected the site, or closed the link on purpose */
+	bool is_revoked; /* ... with LINK_REVOKED */
 };
 
 struct link {
@@ -107,8 +108,9 @@ struct link {
 	struct list at; /* in links->all */
 	void *context;
 	bool is_up;
-	bool is_shut;	  /* `close` was posted */
-	bool is_admitted; /* io's once `answer` is posted, and the texts with their tasks */
+	bool is_shut; /* `close` was posted */
+	/* io's once `answer` or `close` is posted, as are the texts. */
+	enum link_verdict admission, closing;
 	char refusal[LINK_PROBLEM_BYTES];
 	char closing_why[LINK_PROBLEM_BYTES];
 	struct loop_task arrive;
@@ -211,6 +213,7 @@ struct dialer {
 	struct dial_backoff backoff;
 	enum dial_failure failure; /* the highest since the last wait */
 	bool is_refused;	   /* for links_are_refused() */
+	bool is_revoked;	   /* for links_are_revoked() */
 	int64_t up_ms;		   /* when the link came up */
 	int64_t next_ms;	   /* when the timer is due */
 	struct link *link;	   /* NULL: waiting */
@@ -288,6 +291,6 @@ static inline void count(atomic_uint_least64_t *counter, uint64_t more)
 
 /* Explains gRPC's status text for a link that was established.  Returns false if the network
  * ended the link, and true if the hub did. */
-bool link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES]);
+bool link_explain_end(grpc_status_code status, const char *details, char why[LINK_PROBLEM_BYTES]);
 
 #endif

@@ -187,8 +187,10 @@ int64_t link_quiet_ms(const struct link *link)
 static void on_close(struct loop_task *task)
 {
 	struct link *link = container_of(task, struct link, close);
+	enum status status =
+		link->stream.is_open ? route_refusal_status(link->closing) : STATUS_UNAVAILABLE;
 
-	stream_end(link, STATUS_UNAVAILABLE, link->closing_why);
+	stream_end(link, status, link->closing_why);
 }
 
 /* `close` is posted once: by the loop alone, and is_shut is the loop's. */
@@ -202,6 +204,13 @@ void link_close(struct link *link, const char *why)
 	link->is_closed = true;
 	pthread_mutex_unlock(&link->lock);
 	loop_post(io_of(link), &link->close);
+}
+
+void link_revoke(struct link *link, const char *why)
+{
+	if (!link->is_shut)
+		link->closing = LINK_REVOKED;
+	link_close(link, why);
 }
 
 /* --- what comes from io ----------------------------------------------------------------------- */

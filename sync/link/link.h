@@ -58,6 +58,13 @@ struct link_credentials {
 
 enum link_priority { LINK_URGENT, LINK_BULK, LINK_PRIORITIES };
 
+/* A hub's answer to a site.  docs/internals/sync-protocol.md has the codes of the two refusals. */
+enum link_verdict {
+	LINK_REFUSED, /* A later attempt may succeed. */
+	LINK_ACCEPTED,
+	LINK_REVOKED, /* The site needs a new token. */
+};
+
 struct link_events {
 	void *context;
 	/* Asked anew at each dial and for each client that connects, so renewed certificates need
@@ -65,8 +72,9 @@ struct link_events {
 	 * Any thread. */
 	bool (*credentials)(void *context, struct link_credentials *ret_credentials,
 			    char why[LINK_PROBLEM_BYTES]);
-	/* A stream came from a verified peer; false refuses it and tells it why. */
-	bool (*admit)(void *context, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES]);
+	/* A stream came from a verified peer; a refusal tells it why. */
+	enum link_verdict (*admit)(void *context, const struct link_peer *peer,
+				   char why[LINK_PROBLEM_BYTES]);
 	/* The stream is open at both ends and the peer speaks our protocol. */
 	void (*up)(void *context, struct link *link);
 	void (*message)(void *context, struct link *link, struct bytes message);
@@ -123,8 +131,8 @@ const char *links_proxy(const struct links *links);
 int64_t links_next_dial_ms(const struct links *links);
 /* Whether the last attempt reached a hub that did not admit the site. */
 bool links_are_refused(const struct links *links);
-/* Whether the text of a hub's refusal says that the site needs a new invitation. */
-bool link_refusal_is_permanent(const char *text);
+/* Whether the last attempt or link ended with LINK_REVOKED. */
+bool links_are_revoked(const struct links *links);
 /* IP traffic since the start, including failed and refused connections.  At a hub, `site` selects
  * one site, and NULL the whole port. */
 struct ip_traffic links_traffic(const struct links *links, const char *site);
@@ -145,13 +153,16 @@ bool link_is_metered(const struct link *link); /* at either end */
 /* Both sides get their `down` with the text; what is queued is dropped, and no message comes any
  * more.  Twice is harmless. */
 void link_close(struct link *link, const char *why);
+/* Closes the link because the site needs a new token. */
+void link_revoke(struct link *link, const char *why);
 
 const struct link_peer *link_peer(const struct link *link);
 void link_set_context(struct link *link, void *context); /* the owner's own, NULL at first */
 void *link_context(const struct link *link);
 
-/* ok: the answer, of LINK_ENROL_BYTES_MAX; else a text for the newcomer.  Frees the reply. */
-void link_reply_send(struct link_reply *reply, bool ok, struct bytes answer_or_text);
+/* Sends the answer, of at most LINK_ENROL_BYTES_MAX, or the text of a refusal.  Frees the reply. */
+void link_reply_send(struct link_reply *reply, enum link_verdict verdict,
+		     struct bytes answer_or_text);
 const char *link_reply_address(const struct link_reply *reply); /* of the newcomer */
 
 /* They count on while they are looked at, from any thread. */

@@ -181,9 +181,9 @@ void links_admit(struct link *link)
 	if (links->phase != LINKS_STARTED)
 		snprintf(link->refusal, sizeof(link->refusal), "kedge is stopping");
 	else
-		link->is_admitted =
+		link->admission =
 			links->events.admit(links->events.context, &link->peer, link->refusal);
-	if (!link->is_admitted)
+	if (link->admission != LINK_ACCEPTED)
 		count(&links->counters.refused_admit, 1);
 	loop_post(links->io.loop, &link->answer);
 }

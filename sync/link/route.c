@@ -192,6 +192,19 @@ static void explain_connection(const struct route *route, const char *details,
 					strcmp(route->server_name, LINK_SERVER_NAME) != 0;
 }
 
+enum status route_refusal_status(enum link_verdict verdict)
+{
+	return verdict == LINK_REVOKED ? STATUS_UNAUTHENTICATED : STATUS_FAILED_PRECONDITION;
+}
+
+bool route_is_revoked(grpc_status_code status, const char *details)
+{
+	/* Hubs up to 0.4.0 send this status for both refusals.  Later hubs never send it. */
+	if (status == GRPC_STATUS_PERMISSION_DENIED)
+		return strstr(details, "`kedge site add") || strstr(details, "`kedge site replace");
+	return status == GRPC_STATUS_UNAUTHENTICATED;
+}
+
 void route_explain(const struct route *route, grpc_status_code status, const char *details,
 		   struct route_failure *ret_failure)
 {

@@ -41,6 +41,10 @@ void route_use_legacy_name(struct route *route);
 
 /* "dns", "proxy", "tcp", "tls" or "admission"; NULL for ROUTE_NONE. */
 const char *route_step_name(enum route_step step);
+/* The gRPC status with which a hub sends a refusal. */
+enum status route_refusal_status(enum link_verdict verdict);
+/* Whether the status that a hub sent means LINK_REVOKED. */
+bool route_is_revoked(grpc_status_code status, const char *details);
 /* Explains the gRPC status of a call that the hub did not accept. */
 void route_explain(const struct route *route, grpc_status_code status, const char *details,
 		   struct route_failure *ret_failure);

@@ -24,9 +24,12 @@ static const struct {
 	{"eceived message larger", "the hub sent a frame that exceeds the size limit"},
 };
 
-bool link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES])
+bool link_explain_end(grpc_status_code status, const char *details, char why[LINK_PROBLEM_BYTES])
 {
-	for (size_t i = 0; i < sizeof(reasons) / sizeof(*reasons); i++) {
+	bool is_refusal =
+		status == GRPC_STATUS_FAILED_PRECONDITION || status == GRPC_STATUS_UNAUTHENTICATED;
+
+	for (size_t i = 0; !is_refusal && i < sizeof(reasons) / sizeof(*reasons); i++) {
 		if (strstr(details, reasons[i].mark)) {
 			snprintf(why, LINK_PROBLEM_BYTES, "%s", reasons[i].text);
 			return false;
@@ -35,10 +38,4 @@ bool link_explain_end(const char *details, char why[LINK_PROBLEM_BYTES])
 	snprintf(why, LINK_PROBLEM_BYTES, "the hub closed the connection%s%.400s",
 		 *details ? ": " : "", details);
 	return true;
-}
-
-/* Hubs of all releases send the same status for every refusal, so only the text identifies it. */
-bool link_refusal_is_permanent(const char *text)
-{
-	return strstr(text, "`kedge site add") || strstr(text, "`kedge site replace");
 }

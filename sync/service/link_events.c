@@ -39,21 +39,24 @@ static bool on_credentials(void *context, struct link_credentials *ret_credentia
 	return found;
 }
 
-static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES])
+static enum link_verdict on_admit(void *context, const struct link_peer *peer,
+				  char why[LINK_PROBLEM_BYTES])
 {
 	struct sync_daemon *daemon = context;
+	enum link_verdict verdict;
 
 	if (sync_daemon_is_elsewhere(daemon)) {
 		snprintf(why, LINK_PROBLEM_BYTES, "%s", PAIR_DUTY_ELSEWHERE);
-		return false;
+		return LINK_REFUSED;
 	}
-	if (!sites_admit(&service_of(daemon)->hub, peer, why))
-		return false;
+	verdict = sites_admit(&service_of(daemon)->hub, peer, why);
+	if (verdict != LINK_ACCEPTED)
+		return verdict;
 	/* A hub on an etcd also admits sites that it does not serve yet. */
 	if (!etcd_of(daemon)->pauses || !pause_is_on(daemon, peer->name))
-		return true;
+		return LINK_ACCEPTED;
 	snprintf(why, LINK_PROBLEM_BYTES, PAUSE_AT_HUB);
-	return false;
+	return LINK_REFUSED;
 }
 
 /* Returns the engine of an edge site, or NULL if there is none or it is about to be replaced. */
@@ -120,7 +123,7 @@ static void on_state(void *context, const char *hub, const char *text)
 static void on_enrol(void *context, struct bytes request, struct link_reply *reply)
 {
 	if (sync_daemon_is_elsewhere(context))
-		link_reply_send(reply, false, BYTES_LITERAL(PAIR_DUTY_ELSEWHERE));
+		link_reply_send(reply, LINK_REFUSED, BYTES_LITERAL(PAIR_DUTY_ELSEWHERE));
 	else if (!witness_requests_handle(&service_of(context)->hub, request, reply))
 		joins_add(&service_of(context)->hub, request, reply);
 }

@@ -239,7 +239,8 @@ static bool on_credentials(void *context, struct link_credentials *ret_credentia
 	return true;
 }
 
-static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_PROBLEM_BYTES])
+static enum link_verdict on_admit(void *context, const struct link_peer *peer,
+				  char why[LINK_PROBLEM_BYTES])
 {
 	struct site *site = context;
 
@@ -247,7 +248,7 @@ static bool on_admit(void *context, const struct link_peer *peer, char why[LINK_
 	site->peer = *peer;
 	if (site->refusal)
 		snprintf(why, LINK_PROBLEM_BYTES, "%s", site->refusal);
-	return !site->refusal;
+	return site->refusal ? site->verdict : LINK_ACCEPTED;
 }
 
 static void on_up(void *context, struct link *link)
@@ -288,6 +289,7 @@ static void on_state(void *context, const char *hub, const char *text)
 	struct site *site = context;
 
 	snprintf(site->state, sizeof(site->state), "%s", text);
+	site->is_revoked = links_are_revoked(site->links);
 	snprintf(site->state_hub, sizeof(site->state_hub), "%s", hub);
 }
 
@@ -304,9 +306,9 @@ static void on_enrol(void *context, struct bytes request, struct link_reply *rep
 	snprintf(answer, sizeof(answer), "certificate for %.*s", (int)request.size,
 		 (const char *)request.data);
 	if (request.size && request.data[0] == '!')
-		link_reply_send(reply, false, BYTES_LITERAL("the token is not known"));
+		link_reply_send(reply, LINK_REVOKED, BYTES_LITERAL("the token is not known"));
 	else
-		link_reply_send(reply, true, bytes_of_string(answer));
+		link_reply_send(reply, LINK_ACCEPTED, bytes_of_string(answer));
 }
 
 void site_init(struct site *site, struct rig *rig, struct link_credentials credentials)

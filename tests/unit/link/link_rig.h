@@ -54,8 +54,10 @@ struct site { /* a daemon's links and what they told it; the loop's, but credent
 
 	struct link *link; /* the newest that is up, or NULL */
 	int ups, downs, admits, enrols;
-	struct link_peer peer; /* that was asked about last */
-	const char *refusal;   /* NULL: all are admitted */
+	struct link_peer peer;	   /* that was asked about last */
+	const char *refusal;	   /* NULL: all are admitted */
+	enum link_verdict verdict; /* of that refusal */
+	bool is_revoked;	   /* at the last `state` event */
 	char why[LINK_PROBLEM_BYTES];
 	char state[LINK_PROBLEM_BYTES];
 	char state_hub[LINK_ADDRESS_BYTES];

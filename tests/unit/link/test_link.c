@@ -393,6 +393,25 @@ static void test_a_site_that_is_not_admitted_hears_why(void **state)
 	pair_fini(&pair);
 }
 
+static bool is_revoked_by(enum link_verdict verdict, const char *text)
+{
+	struct pair pair;
+
+	pair_init(&pair);
+	pair.hub.verdict = verdict;
+	pair.hub.refusal = text;
+	expect_refusal(&pair, text);
+	pair_fini(&pair);
+	return pair.edge.is_revoked;
+}
+
+static void test_the_code_of_a_refusal_counts_and_its_text_does_not(void **state)
+{
+	(void)state;
+	assert_true(is_revoked_by(LINK_REVOKED, "ask for an invitation"));
+	assert_false(is_revoked_by(LINK_REFUSED, "wait until `kedge site add` has finished"));
+}
+
 static void test_a_full_hub_says_so(void **state)
 {
 	struct pair pair;
@@ -736,6 +755,7 @@ int main(void)
 		cmocka_unit_test(test_a_site_of_another_cluster_is_refused),
 		cmocka_unit_test(test_a_site_cannot_pass_for_a_hub),
 		cmocka_unit_test(test_a_site_that_is_not_admitted_hears_why),
+		cmocka_unit_test(test_the_code_of_a_refusal_counts_and_its_text_does_not),
 		cmocka_unit_test(test_a_full_hub_says_so),
 		cmocka_unit_test(test_a_hub_that_is_not_there_is_told_of),
 		cmocka_unit_test(test_a_name_that_nobody_knows_is_told_of),

@@ -389,7 +389,7 @@ static void test_a_newcomer_hears_why_not(void **state)
 	(void)state;
 	hub_init(&hub);
 	ask(&caller, &hub, "!", 1);
-	assert_int_equal(caller_hears(&caller), GRPC_STATUS_PERMISSION_DENIED);
+	assert_int_equal(caller_hears(&caller), GRPC_STATUS_UNAUTHENTICATED);
 	assert_string_equal(caller.text, "the token is not known");
 	assert_null(caller.answer);
 	caller_fini(&caller);
@@ -429,7 +429,7 @@ static void answer_owed(void *context)
 	struct site *site = context;
 
 	for (int i = 0; i < site->owed_count; i++)
-		link_reply_send(site->owed[i], true, BYTES_LITERAL("late"));
+		link_reply_send(site->owed[i], LINK_ACCEPTED, BYTES_LITERAL("late"));
 	site->owed_count = 0;
 }
 
