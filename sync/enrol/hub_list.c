@@ -166,21 +166,15 @@ static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
 	return e;
 }
 
-/* A twin's records begin with its name and a slash.  The records of a pair and of the shared sites
- * begin with these words.  A site that an earlier release has listed keeps its name. */
+/* A site that an earlier release has listed keeps its name. */
 static enum err check_new_name(const char *name, char problem[ENROL_PROBLEM_BYTES])
 {
-	static const char *const reserved[] = {"pair", "clock", "peer",	    "linked",
-					       "held", "due",	"siblings", "journal"};
-
-	for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++)
-		if (!strcmp(name, reserved[i]))
-			return problem_say(
-				problem, ERR_MALFORMED,
-				"invalid site name \"%s\": the hub's database uses the name "
-				"for its own records. Choose another name, such as %s-1",
-				name, name);
-	return ERR_OK;
+	if (!site_name_is_reserved(name))
+		return ERR_OK;
+	return problem_say(problem, ERR_MALFORMED,
+			   "invalid site name \"%s\": the hub's database uses the name "
+			   "for its own records. Choose another name, such as %s-1",
+			   name, name);
 }
 
 static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *invitation,

@@ -47,6 +47,17 @@ bool site_name_is_valid(struct bytes name, char problem[ENROL_PROBLEM_BYTES])
 	return false;
 }
 
+bool site_name_is_reserved(const char *name)
+{
+	static const char *const reserved[] = {"pair", "clock", "peer",	    "linked",
+					       "held", "due",	"siblings", "journal"};
+
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++)
+		if (!strcmp(name, reserved[i]))
+			return true;
+	return false;
+}
+
 /* --- addresses -------------------------------------------------------------------------------- */
 
 static bool is_v6(struct bytes text)

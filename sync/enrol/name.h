@@ -15,5 +15,8 @@
 
 bool site_name_is_valid(struct bytes name, char problem[ENROL_PROBLEM_BYTES]);
 bool hub_address_is_valid(struct bytes address, char problem[ENROL_PROBLEM_BYTES]);
+/* A twin's records begin with its name and a slash.  The records of a pair and of the shared sites
+ * begin with a reserved name. */
+bool site_name_is_reserved(const char *name);
 
 #endif

@@ -8,6 +8,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/condition.h"
 #include "shim/base/crc32c.h"
+#include "shim/base/grow.h"
 #include "shim/base/limits.h"
 #include "shim/base/problem.h"
 #include "sync/etcd/account.h"
@@ -73,15 +74,9 @@ static bool event_read(struct bytes message, struct etcd_event *event)
 
 static bool event_add(struct etcd_watch *watch, struct bytes message, struct watch_response *answer)
 {
-	if (answer->batch.count == watch->capacity) {
-		size_t capacity = watch->capacity ? 2 * watch->capacity : 64;
-		struct etcd_event *events = reallocarray(watch->events, capacity, sizeof(*events));
-
-		if (!events)
-			return false;
-		watch->events = events;
-		watch->capacity = capacity;
-	}
+	if (answer->batch.count == watch->capacity &&
+	    !grow_on_heap(&watch->events, &watch->capacity, 64, sizeof(*watch->events)))
+		return false;
 	return event_read(message, &watch->events[answer->batch.count++]);
 }
 

@@ -334,18 +334,6 @@ static void on_timer(struct loop_timer *timer)
 		begin_in_store(purge);
 }
 
-/* Records of the store's other users begin with these names and a slash, as a twin's do. */
-static bool shares_records(const char *name)
-{
-	static const char *const names[] = {"pair", "clock", "peer",	 "linked",
-					    "held", "due",   "siblings", "journal"};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (!strcmp(name, names[i]))
-			return true;
-	return false;
-}
-
 static const char *validate(struct sync_hub *hub, const struct purge_order *order,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
@@ -359,7 +347,7 @@ static const char *validate(struct sync_hub *hub, const struct purge_order *orde
 	if (enrol_hub_find(hub->daemon->hub, order->name, &site) && site.profile == PROFILE_SHARED)
 		return "its profile is shared, so its objects belong to all shared sites. Delete"
 		       " them with kubectl";
-	if (!hub->etcd->membership && shares_records(order->name))
+	if (!hub->etcd->membership && site_name_is_reserved(order->name))
 		return "the database uses this name for records of its own. Delete the site's keys"
 		       " with etcdctl instead";
 	if (order->is_dry_run)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* decode.h - what a column holds, as a tree that people can read.
  *
- * The decoder of sync/query reads the value, so fields have the names that `kedge get` prints.
+ * The decoder of sync/object reads the value, so fields have the names that `kedge get` prints.
  * Binary data is shown as text if it is text, and otherwise in base64.
  *
  * Ownership: results are the caller's (json_decref).  Pure; any thread.

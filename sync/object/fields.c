@@ -108,25 +108,27 @@ static void read_type(struct message_names message, struct bytes word, struct fi
 		field->message = message_of(message, type);
 }
 
-/* After the message's name, each word is NAME=NUMBER:TYPE. */
+/* After the message's name, each word is NAME=NUMBER:TYPE.  Reads the first word of `rest`. */
+static bool read_field(struct message_names message, struct bytes rest, struct field_names *field)
+{
+	struct bytes word = slice_until(rest, ' ');
+
+	if (!rest.size)
+		return false;
+	*field = (struct field_names){.name = slice_cut(&word, '=')};
+	field->number = (uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
+	read_type(message, word, field);
+	return true;
+}
+
 bool fields_by_name(struct message_names message, struct bytes name, struct field_names *ret_field)
 {
 	struct bytes rest = message.line;
 
 	slice_cut(&rest, ' ');
-	while (rest.size) {
-		struct bytes word = slice_cut(&rest, ' ');
-		struct field_names field = {.name = slice_cut(&word, '=')};
-
-		field.number =
-			(uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
-		if (!bytes_equal(field.name, name))
-			continue;
-		read_type(message, word, &field);
-		*ret_field = field;
-		return true;
-	}
-	return false;
+	while (rest.size && !bytes_equal(slice_until(rest, '='), name))
+		slice_cut(&rest, ' ');
+	return read_field(message, rest, ret_field);
 }
 
 bool fields_next_message(struct message_names *message)
@@ -145,14 +147,7 @@ bool fields_next(struct message_names message, struct field_names *field)
 {
 	const uint8_t *from = field->name.size ? field->name.data : message.line.data;
 	struct bytes rest = bytes_of(from, message.line.size - (size_t)(from - message.line.data));
-	struct bytes word;
 
 	slice_cut(&rest, ' ');
-	if (!rest.size)
-		return false;
-	word = slice_until(rest, ' ');
-	*field = (struct field_names){.name = slice_cut(&word, '=')};
-	field->number = (uint32_t)strtoul((const char *)slice_cut(&word, ':').data, NULL, 10);
-	read_type(message, word, field);
-	return true;
+	return read_field(message, rest, field);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* object_formats.h - the decoders behind object_json.h.  Internal to sync/query.
+/* object_formats.h - the decoders behind object_json.h.  Internal to sync/object.
  *
  * A function that returns JSON returns NULL for malformed input, and the caller owns the result. */
 #ifndef SYNC_OBJECT_OBJECT_FORMATS_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/etcd/compaction_watch.h"
 
-#include "shim/base/clock.h"
 #include "shim/base/limits.h"
 #include "sync/etcd/kv.h"
+#include "sync/host/dates.h"
 #include "sync/mirror/key_layout.h"
 
 /* etcd's periodic compaction runs at least once an hour, and kube-apiserver's more often. */
@@ -53,7 +53,7 @@ enum status compaction_watch_check(struct compaction_watch *watch, struct etcd_c
 				   char problem[STORE_PROBLEM_BYTES])
 {
 	int64_t quota_bytes = health->quota_bytes > 0 ? health->quota_bytes : QUOTA_BYTES_DEFAULT;
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS, head = 0;
+	int64_t now_ms = daemon_now_ms(), head = 0;
 	enum status status = watch->oldest ? read_at(client, watch->oldest, &head, problem)
 					   : STATUS_OUT_OF_RANGE;
 

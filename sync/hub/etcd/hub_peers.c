@@ -10,6 +10,7 @@
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/mirror/mirrors.h"
+#include "sync/object/object_json.h"
 #include "sync/wire.h"
 
 #include <stdlib.h>
@@ -40,21 +41,12 @@ static json_t *read_all(struct hub_etcd *etcd)
 
 static const char *name_of(json_t *site)
 {
-	const char *name = json_string_value(json_object_get(site, "site"));
-
-	return name ? name : "";
-}
-
-static const char *text_of(const json_t *object, const char *name)
-{
-	const char *text = json_string_value(json_object_get(object, name));
-
-	return text ? text : "";
+	return object_json_text(site, "site");
 }
 
 static bool is_linked(const json_t *row)
 {
-	return !strcmp(text_of(row, "state"), "linked");
+	return object_json_is(row, "state", "linked");
 }
 
 /* Two hubs report a site that has just moved.  The hub that it is connected to is right. */
@@ -117,7 +109,7 @@ void hub_peers_explain_site(struct hub_etcd *etcd, const char *name,
 			    char problem[SYNC_PROBLEM_BYTES])
 {
 	json_t *rows = hub_peers_sites(etcd);
-	const char *hub = text_of(json_object_get(rows, name), "hub");
+	const char *hub = object_json_text(json_object_get(rows, name), "hub");
 
 	if (!is_etcd_usable(etcd))
 		daemon_say(
@@ -201,7 +193,7 @@ static void put_other_hubs(struct hub_etcd *etcd, struct out *out)
 
 	json_object_foreach(rows, name, row)
 	{
-		const char *hub = text_of(row, "hub");
+		const char *hub = object_json_text(row, "hub");
 
 		if (!json_object_get(sums, hub))
 			json_object_set_new(sums, hub, json_pack("{ss}", "hub", hub));

@@ -3,22 +3,11 @@
 
 #include "shim/base/crc32c.h"
 #include "sync/host/dates.h"
+#include "sync/object/object_json.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
-
-static bool says(const json_t *row, const char *name, const char *value)
-{
-	const char *text = json_string_value(json_object_get(row, name));
-
-	return text && !strcmp(text, value);
-}
-
-static int64_t number_of(const json_t *row, const char *name)
-{
-	return json_integer_value(json_object_get(row, name));
-}
 
 static int64_t time_ms_of(const json_t *row, const char *name)
 {
@@ -33,21 +22,21 @@ static int64_t time_ms_of(const json_t *row, const char *name)
 static enum card_state state_of(const struct enrol_site *enrolled, const json_t *row,
 				bool is_paused)
 {
-	if (says(row, "engine", "failed"))
+	if (object_json_is(row, "engine", "failed"))
 		return CARD_FAILED;
-	if (!says(row, "state", "linked") && is_paused)
+	if (!object_json_is(row, "state", "linked") && is_paused)
 		return CARD_PAUSED;
 	if (json_object_get(row, "stalled"))
 		return CARD_STALLED;
-	if (!says(row, "state", "linked"))
+	if (!object_json_is(row, "state", "linked"))
 		return enrolled->state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
 	if (!json_object_get(row, "status")) /* release 0.3.0 reports no details */
 		return CARD_UNKNOWN;
-	if (number_of(row, "deletions-pending"))
+	if (object_json_integer(row, "deletions-pending"))
 		return CARD_DELETES_HELD;
-	if (number_of(row, "too-large-for-etcd"))
+	if (object_json_integer(row, "too-large-for-etcd"))
 		return CARD_OBJECTS_TOO_LARGE;
-	return says(row, "status", "in sync") ? CARD_IN_SYNC : CARD_CATCHING_UP;
+	return object_json_is(row, "status", "in sync") ? CARD_IN_SYNC : CARD_CATCHING_UP;
 }
 
 void reported_card_make(struct reported_card *reported, const struct enrol_site *enrolled,
@@ -67,13 +56,14 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 		return;
 	card->state = state_of(enrolled, row, is_paused);
 	card->linked_since_ms = time_ms_of(row, "linked-since");
-	card->last_sync_ms =
-		says(row, "status", "in sync") ? daemon_wall_ms() : time_ms_of(row, "last-even");
-	card->lag_s = number_of(row, "lag-ms") / MS_PER_SECOND;
-	card->lag_revisions = number_of(row, "lag-revisions");
-	card->conflicts = number_of(row, "conflicts");
-	card->held = number_of(row, "held");
-	card->held_at_site = number_of(row, "held-at-site");
+	card->last_sync_ms = object_json_is(row, "status", "in sync")
+				     ? daemon_wall_ms()
+				     : time_ms_of(row, "last-even");
+	card->lag_s = object_json_integer(row, "lag-ms") / MS_PER_SECOND;
+	card->lag_revisions = object_json_integer(row, "lag-revisions");
+	card->conflicts = object_json_integer(row, "conflicts");
+	card->held = object_json_integer(row, "held");
+	card->held_at_site = object_json_integer(row, "held-at-site");
 	if (problems)
 		card->problems = problem_list_parse(bytes_of_string(problems));
 }
