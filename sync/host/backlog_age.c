@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/host/backlog_age.h"
 
+#include <assert.h>
 #include <string.h>
 
 static void remove_mark(struct backlog_age *age, size_t index)
 {
+	assert(index < age->count);
 	age->count--;
 	memmove(age->marks + index, age->marks + index + 1,
 		(age->count - index) * sizeof(*age->marks));
@@ -32,6 +34,7 @@ void backlog_age_extend(struct backlog_age *age, int64_t revision, int64_t now_m
 		return;
 	if (age->count == BACKLOG_MARKS_MAX)
 		make_room(age);
+	assert(age->count < BACKLOG_MARKS_MAX);
 	age->marks[age->count++] = (struct backlog_mark){revision, now_ms};
 }
 

@@ -5,6 +5,7 @@
 #include "sync/host/internal.h"
 #include "sync/ledger/identity.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <stdio.h>
 
@@ -103,6 +104,7 @@ static void open_hub(struct sync_daemon *daemon)
 	char problem[SYNC_PROBLEM_BYTES] = "";
 	enum err e;
 
+	assert(daemon->is_hub && list_is_empty(&daemon->sites));
 	leading->is_handed_over = !watermark_change(daemon->data_dir, ALL_SITES, check_yielded);
 	e = daemon->hooks.open_hub(daemon, problem);
 	if (!e)

@@ -7,6 +7,7 @@
 #include "shim/base/audit.h"
 #include "sync/enrol/message.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -89,6 +90,7 @@ static void on_done(struct loop_job *job)
 	struct join_request *join = container_of(job, struct join_request, job);
 	struct sync_hub *hub = join->hub;
 
+	assert(hub->joins.next == &join->node);
 	answer(join);
 	if (!hub->daemon->is_stopping)
 		sites_tick(hub);

@@ -15,6 +15,7 @@
 #include "sync/ledger/purge.h"
 #include "sync/mirror/key_layout.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -143,6 +144,7 @@ static void submit(struct purge *purge, enum purge_step step)
 	struct bytes registry = rules_registry(purge->hub->daemon->rules[PROFILE_SHARED]);
 	enum err e;
 
+	assert(!purge->order.is_dry_run);
 	purge->step = step;
 	purge->op = (struct op){.owner = purge, .arena = &purge->arena, .on_done = on_op_done};
 	if (step == PURGE_CARD) {

@@ -10,6 +10,7 @@
 #include "sync/ledger/stampers.h"
 #include "sync/mirror/mirrors.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -100,6 +101,7 @@ static enum err open_site(struct owned_twin *twin)
 /* Releases all that this hub holds for the site. */
 static void release(struct owned_twin *twin)
 {
+	assert(twin->phase != TWIN_ELSEWHERE && !twin->site);
 	store_reader_free(twin->reader);
 	twin->reader = NULL;
 	mirrors_release(twin->etcd->daemon->options.mirrors, twin->enrolled.name);
@@ -115,6 +117,7 @@ static void on_acquired(struct loop_task *task)
 	struct owned_twin *twin = container_of(task, struct owned_twin, acquired);
 	enum err e;
 
+	assert(twin->phase == TWIN_ACQUIRING && !twin->site);
 	if (twin->etcd->daemon->is_stopping) { /* nothing would stop the timer of a new engine */
 		release(twin);
 		return;
@@ -301,6 +304,7 @@ static bool must_leave(const struct owned_twin *twin)
  * call frees the site. */
 static void step(struct owned_twin *twin)
 {
+	assert(!twin->site == (twin->phase == TWIN_ELSEWHERE || twin->phase == TWIN_ACQUIRING));
 	if (twin->phase == TWIN_ELSEWHERE && !list_is_empty(&twin->waiting))
 		acquire(twin);
 	if (twin->phase == TWIN_SERVING && must_leave(twin))

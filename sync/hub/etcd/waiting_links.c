@@ -16,6 +16,7 @@ void waiting_links_add(struct list *links, struct link *link)
 {
 	struct waiting_link *waiting = calloc(1, sizeof(*waiting));
 
+	assert(!link_context(link)); /* No engine has the link yet. */
 	if (!waiting) {
 		link_close(link, "the hub is out of memory");
 		return;
