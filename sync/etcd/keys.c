@@ -4,6 +4,7 @@
 #include "shim/base/buffer.h"
 #include "shim/base/problem.h"
 #include "sync/etcd/kv.h"
+#include "sync/etcd/txn.h"
 
 #include <stdlib.h>
 
@@ -181,4 +182,23 @@ enum status keys_get(struct etcd_client *client, struct bytes key, int64_t revis
 							      : (struct kv){.mod_revision = 0};
 	etcd_page_fini(&page);
 	return status;
+}
+
+enum err keys_swap(struct etcd_client *client, struct bytes key, struct bytes value,
+		   int64_t *revision, char problem[STORE_PROBLEM_BYTES])
+{
+	const struct etcd_condition unchanged = {.key = key, .mod_revision = *revision};
+	const struct kv put = {.key = key, .value = value};
+	const struct etcd_txn txn = {
+		.conditions = &unchanged, .condition_count = 1, .puts = &put, .put_count = 1};
+	struct etcd_txn_answer answer;
+
+	if (etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
+		return ERR_TIMEOUT;
+	if (!answer.is_done)
+		return problem_say(problem, ERR_AGAIN,
+				   "cannot write %.*s: another client has changed it. Try again",
+				   (int)key.size, (const char *)key.data);
+	*revision = answer.revision;
+	return ERR_OK;
 }

@@ -35,5 +35,9 @@ enum err keys_list(struct etcd_client *client, const char *prefix, int64_t revis
  * is not there. */
 enum status keys_get(struct etcd_client *client, struct bytes key, int64_t revision,
 		     struct kv *ret_kv, char problem[STORE_PROBLEM_BYTES]);
+/* Writes a key if its mod revision is still *revision, which then becomes that of the write.
+ * AGAIN: the key has changed.  TIMEOUT: the call failed. */
+enum err keys_swap(struct etcd_client *client, struct bytes key, struct bytes value,
+		   int64_t *revision, char problem[STORE_PROBLEM_BYTES]);
 
 #endif

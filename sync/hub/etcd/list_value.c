@@ -3,7 +3,6 @@
 
 #include "shim/base/problem.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/txn.h"
 
 #include <assert.h>
 #include <zstd.h>
@@ -66,24 +65,16 @@ static enum err read_list(void *client, struct buffer *text, int64_t *ret_revisi
 static enum err write_list(void *client, struct bytes text, int64_t *revision,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
-	const struct etcd_condition condition = {.key = BYTES_LITERAL(LIST_KEY),
-						 .mod_revision = *revision};
 	struct buffer value = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	struct kv put = {.key = BYTES_LITERAL(LIST_KEY)};
-	const struct etcd_txn txn = {
-		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
-	struct etcd_txn_answer answer = {.is_done = false};
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (!list_value_make(text, &value))
+	if (list_value_make(text, &value))
+		e = keys_swap(client, BYTES_LITERAL(LIST_KEY), buffer_bytes(&value), revision,
+			      problem);
+	else
 		e = problem_say(problem, fault(ERR_NOMEM, "a list of sites"), "out of memory");
-	put.value = buffer_bytes(&value);
-	if (!e && etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
-		e = ERR_TIMEOUT;
-	if (!e && !answer.is_done)
-		e = ERR_AGAIN;
-	if (!e)
-		*revision = answer.revision;
+	if (e == ERR_AGAIN)
+		problem[0] = 0; /* The caller merges the lists and retries. */
 	buffer_fini(&value);
 	return e;
 }

@@ -4,7 +4,6 @@
 #include "shim/base/problem.h"
 #include "sync/enrol/file.h"
 #include "sync/etcd/keys.h"
-#include "sync/etcd/txn.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -183,27 +182,18 @@ enum err pause_table_pull(json_t *table, struct etcd_client *client,
 static enum err put(const json_t *table, struct etcd_client *client, int64_t mod_revision,
 		    char *problem)
 {
-	const struct etcd_condition unchanged = {.key = BYTES_LITERAL(PAUSE_TABLE_KEY),
-						 .mod_revision = mod_revision};
-	struct kv kv = {.key = unchanged.key};
-	const struct etcd_txn txn = {
-		.conditions = &unchanged, .condition_count = 1, .puts = &kv, .put_count = 1};
-	struct etcd_txn_answer answer;
 	char *text = json_dumps(table, JSON_COMPACT);
 	enum err e = ERR_OK;
 
 	if (!text)
 		return no_memory(problem);
-	kv.value = bytes_of_string(text);
-	if (kv.value.size > PAUSE_TABLE_BYTES_MAX)
+	if (strlen(text) > PAUSE_TABLE_BYTES_MAX)
 		e = problem_say(problem, ERR_REQUEST_TOO_LARGE,
 				"the etcd key " PAUSE_TABLE_KEY " would exceed %d bytes",
 				PAUSE_TABLE_BYTES_MAX);
-	else if (etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
-		e = ERR_TIMEOUT;
-	else if (!answer.is_done)
-		e = problem_say(problem, ERR_AGAIN,
-				"other hubs keep changing the etcd key " PAUSE_TABLE_KEY);
+	else
+		e = keys_swap(client, BYTES_LITERAL(PAUSE_TABLE_KEY), bytes_of_string(text),
+			      &mod_revision, problem);
 	free(text);
 	return e;
 }

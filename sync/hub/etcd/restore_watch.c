@@ -5,8 +5,8 @@
 #include "shim/base/problem.h"
 #include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
+#include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
-#include "sync/etcd/txn.h"
 #include "sync/host/dates.h"
 #include "sync/hub/etcd/list_value.h"
 
@@ -71,12 +71,7 @@ static enum err read_marker(struct etcd_client *client, struct epoch_marker *ret
 static enum err write_marker(struct etcd_client *client, const struct epoch_marker *marker,
 			     char *problem)
 {
-	const struct etcd_condition condition = {.key = BYTES_LITERAL(RESTORE_KEY),
-						 .mod_revision = marker->mod_revision};
-	struct kv put = {.key = condition.key};
-	const struct etcd_txn txn = {
-		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
-	struct etcd_txn_answer answer = {.is_done = false};
+	int64_t revision = marker->mod_revision;
 	char text[160];
 
 	snprintf(text, sizeof(text),
@@ -84,13 +79,8 @@ static enum err write_marker(struct etcd_client *client, const struct epoch_mark
 		 "\nquarantine-until: %" PRId64 "\n",
 		 marker->epoch, marker->etcd_cluster, marker->state.noticed_s,
 		 marker->state.quarantine_until_s);
-	put.value = bytes_of_string(text);
-	if (etcd_txn(client, &txn, NULL, &answer, problem) != STATUS_OK)
-		return ERR_TIMEOUT;
-	return answer.is_done ? ERR_OK
-			      : problem_say(problem, ERR_AGAIN,
-					    "cannot write " RESTORE_KEY
-					    ": another hub has changed it. Try again");
+	return keys_swap(client, BYTES_LITERAL(RESTORE_KEY), bytes_of_string(text), &revision,
+			 problem);
 }
 
 /* --- detection -------------------------------------------------------------------------------- */
