@@ -4,6 +4,7 @@
 #include "shim/app/config/config_values.h"
 #include "sync/rules/kind.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,6 +80,7 @@ static bool take_flag(struct request_parser *parser, const char *word, const cha
 	} else if (!flag->value && equals) {
 		refuse(parser, "%s takes no value", name);
 	} else if (!flag->value) {
+		assert(flag->is_set);
 		*flag->is_set = true;
 	} else if (equals) {
 		*flag->value = equals + 1;
