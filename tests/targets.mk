@@ -33,6 +33,10 @@ test-long: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
 	@tests/long.sh
 
+.PHONY: test-release
+test-release: deps
+	@tests/release.sh
+
 # Runs the simulator: make sim SEED=1 RUNS=1000 TOPOLOGY=star; docs/internals/simulator.md.
 .PHONY: sim
 sim: deps

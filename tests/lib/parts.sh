@@ -12,6 +12,7 @@ passed=0 failed=0 skipped=0
 known=()     # the names of all parts
 broken=()    # the parts that failed
 durations=() # "SECONDS NAME" of each part
+declare -A results=() # "RESULT PASSED FAILED SKIPPED SECONDS" of each part, by name
 part_seconds=${part_seconds:-0}
 part_jobs=${part_jobs:-1}
 logs=build/test-logs
@@ -60,7 +61,7 @@ parts_wait() {
 
 # count_part NAME STATUS SECONDS LIMIT : the part's last "N passed, N failed[, N skipped]" line counts.
 count_part() {
-	local name=$1 code=$2 seconds=$3 line p f s
+	local name=$1 code=$2 seconds=$3 line p f s result=passed
 	[ "$code" -ne 124 ] || echo "ended after $4 s: it hangs, or this machine is too slow for it" >>"$logs/$name.log"
 	line=$(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/$name.log" | tail -n 1)
 	p=$(sed -E 's/^([0-9]+) passed.*/\1/' <<<"${line:-0 passed}")
@@ -75,17 +76,34 @@ count_part() {
 	if [ "${REQUIRE_ALL:-}" = 1 ] && [ "$s" -gt 0 ]; then
 		f=$((f + s))
 	fi
+	[ "$s" -eq 0 ] || result=skipped
 	if [ "$f" -gt 0 ]; then
+		result=FAILED
 		tail -n 60 "$logs/$name.log"
 		broken+=("$name")
 	fi
 	grep -i 'skip' "$logs/$name.log" | head -n 3
 	echo "   $name: $p passed, $f failed, $s skipped, $seconds s"
 	durations+=("$seconds $name")
+	results[$name]="$result $p $f $s $seconds"
 	passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 }
 
-# parts_end : what failed once more, where nobody has to look for it; one closing line, and the status for all of it.
+parts_slowest() {
+	echo "The slowest parts:"
+	printf '%s\n' "${durations[@]}" | sort -rn | head -n 10 | awk 'NF { printf "  %5d s  %s\n", $1, $2 }'
+}
+
+# parts_table : one row for each part, including those that TEST_PARTS left out.
+parts_table() {
+	local name
+	{
+		echo "PART RESULT PASSED FAILED SKIPPED SECONDS"
+		for name in "${known[@]}"; do echo "$name ${results[$name]:-not-run - - - -}"; done
+	} | awk '{ printf "%-20s %-8s %8s %7s %8s %8s\n", $1, $2, $3, $4, $5, $6 }'
+}
+
+# parts_end [SUMMARY] : repeats what failed, runs SUMMARY (default: parts_slowest) and prints the closing line.
 parts_end() {
 	local name
 	parts_wait
@@ -94,14 +112,13 @@ parts_end() {
 		echo "there is no part named $name. The parts are: ${known[*]}"
 		failed=$((failed + 1))
 	done
-	echo
-	echo "The slowest parts:"
-	printf '%s\n' "${durations[@]}" | sort -rn | head -n 10 | awk 'NF { printf "  %5d s  %s\n", $1, $2 }'
 	for name in "${broken[@]}"; do
 		echo
 		echo "== $name failed; $logs/$name.log ends so:"
 		tail -n 60 "$logs/$name.log"
 	done
+	echo
+	"${1:-parts_slowest}"
 	echo
 	if [ $skipped -gt 0 ]; then
 		echo "$passed passed, $failed failed, $skipped skipped"
