@@ -466,22 +466,42 @@ static int64_t own_begin(const struct sim_site *site, const struct actor *self)
 	return begin;
 }
 
-/* Whether a delete by another site, which this site knows, has removed the write's object. */
-static bool was_deleted_by_peer(const struct sim_site *site, const struct sim_write *write)
+/* Whether a write by another site, which this site knows, has removed the value or its object. */
+static bool was_removed_by_peer(const struct sim_site *site, struct fact fact)
 {
 	const struct oracle *oracle = &site->world->oracle;
+	const struct fact_set one = {&fact, 1};
 
-	for (unsigned i = 0; write->made.count && i < oracle->count; i++) {
+	for (unsigned i = 0; i < oracle->count; i++) {
 		const struct sim_write *other = &oracle->writes[i];
 
-		if (!other->deleted || other->site == site->number ||
-		    !known_has(&site->now.known, i))
+		if (other->site == site->number || !known_has(&site->now.known, i))
 			continue;
+		if (!facts_lack(&one, &other->taken))
+			return true;
 		for (size_t j = 0; j < other->birth_count; j++)
-			if (other->births_taken[j] == write->made.list[0].birth)
+			if (other->births_taken[j] == fact.birth)
 				return true;
 	}
 	return false;
+}
+
+/* A new dot does not bring back a value that is gone. */
+static void drop_removed(const struct sim_site *site, const struct fact_set *original,
+			 struct fact_set *retold)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < retold->count; i++) {
+		bool is_gone = true;
+
+		for (size_t j = 0; j < original->count; j++)
+			if (original->list[j].column == retold->list[i].column)
+				is_gone &= was_removed_by_peer(site, original->list[j]);
+		if (!is_gone)
+			retold->list[kept++] = retold->list[i];
+	}
+	retold->count = kept;
 }
 
 /* What it wrote above the begin and was not seen in rows that were told again:
@@ -499,9 +519,8 @@ static void tell_rest_again(struct sim_site *site, const struct actor *self)
 		if (!is_by(write, site) || !own || write->revision <= begin)
 			continue;
 		tell_again(site, i, self);
-		/* A new dot does not bring back an object that is gone. */
-		if (write->alias > count && was_deleted_by_peer(site, write))
-			facts_fini(&oracle->writes[write->alias - 1].made);
+		if (write->alias > count)
+			drop_removed(site, &write->made, &oracle->writes[write->alias - 1].made);
 	}
 }
 

@@ -381,6 +381,9 @@ void oracle_adopt(struct oracle *oracle, const struct fact_set *before,
 			continue;
 		if (!facts_have(&oracle->writes[fact->write].made, fact))
 			adopt(oracle, fact, former);
+		/* A site that holds the object under both names has not renamed it here. */
+		if (facts_have_birth(before, fact->birth) && facts_have_birth(after, former->birth))
+			continue;
 		for (size_t j = 0; j < birth->made.count; j++)
 			if (!facts_have(after, &birth->made.list[j]))
 				facts_put(&birth->taken, &birth->made.list[j]);
