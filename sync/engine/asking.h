@@ -41,6 +41,7 @@ struct asking {
 	struct buffer pieces; /* of a page that no message holds */
 	int64_t moved_ms;
 	int64_t opened_ms;
+	int64_t resumed_ms; /* equals moved_ms until a resumed resync makes progress */
 	/* The next round of the comparison.  It waits while the keys found so far are fetched. */
 	struct buffer next_compare;
 	struct timed_batch compared;

@@ -55,7 +55,7 @@ void ask_suspend(struct engine_peer *peer)
 static void continue_with(struct asking *asking, struct engine_peer *peer)
 {
 	asking->peer = peer;
-	asking->moved_ms = engine_now(peer->engine);
+	asking->moved_ms = asking->resumed_ms = engine_now(peer->engine);
 	peer->status.is_comparing = true;
 	revset_fini(&peer->brought[asking->group]);
 	peer->brought[asking->group] = asking->brought;
@@ -70,6 +70,8 @@ void ask_resume(struct engine *engine)
 {
 	struct asking *asking = engine->asking;
 	bool ends = suspension_has_expired(&asking->suspension, engine);
+	bool yields = asking->moved_ms == asking->resumed_ms ||
+		      engine_now(engine) - asking->suspension.since_ms > SUSPEND_YIELD_MS;
 
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
@@ -81,10 +83,10 @@ void ask_resume(struct engine *engine)
 			continue_with(asking, peer);
 			return;
 		}
-		/* A peer that is away does not keep others waiting. */
+		/* A peer that is away keeps others waiting only briefly. */
 		ends |= !memcmp(&peer->actor.site, &asking->suspension.peer.site, SITE_BYTES);
 		for (int group = 0; group < GROUPS; group++)
-			ends |= peer->pulls[group].wanted;
+			ends |= yields && peer->pulls[group].wanted;
 	}
 	if (ends)
 		ask_end(engine);

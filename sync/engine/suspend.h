@@ -15,6 +15,9 @@
 
 #define SUSPEND_AFTER_MS 1000 /* a younger resync is cheap to repeat */
 #define SUSPEND_MS_MAX 600000 /* the pinned revision delays compaction */
+/* How long other peers wait for a resync that made progress on its last connection.  Without this,
+ * two peers with short connections would end each other's resyncs until the claims run out. */
+#define SUSPEND_YIELD_MS 15000
 
 struct suspension {
 	struct actor self;

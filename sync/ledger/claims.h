@@ -12,8 +12,8 @@
  * and a key that another peer brings behind it would never be looked at.
  *
  * Ownership: zeroed memory .. claims_fini.  The engine's; read by the writer while an op is under
- * way.  Limits: CLAIMS_MAX; beyond, the oldest goes, which costs a false conflict at worst and is
- * mended by the next comparison. */
+ * way.  Limits: CLAIMS_MAX; beyond, the oldest goes.  A third site can then bring back a value
+ * that the compared one had superseded. */
 #ifndef SYNC_LEDGER_CLAIMS_H
 #define SYNC_LEDGER_CLAIMS_H
 
