@@ -68,4 +68,4 @@ $(OUT)/shim/app/status/page.o: $(PAGE_INC)
 FORCE:
 
 .SECONDARY:
--include $(shell find build '(' -path build/deb -o -path 'build/sysroot-*' ')' -prune -o -name '*.d' -type f -print 2>/dev/null)
+-include $(shell find $(OUT) -name '*.d' -type f 2>/dev/null)
