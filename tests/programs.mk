@@ -38,7 +38,8 @@ FLEET_SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/fleet/*.c) tests
 	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c,$(wildcard sync/fleet/*.c)))
 FUZZERS := $(patsubst %.c,$(OUT)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
-.PHONY: test-programs
+.PHONY: unit-programs test-programs
+unit-programs: $(UNIT)
 test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH) $(SIM) $(FLEET_SIM)
 
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(HARNESS) $(OUT)/libkedge.a

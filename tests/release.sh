@@ -10,7 +10,7 @@ logs=build/release-logs
 mkdir -p $logs
 
 # suite NAME COMMAND... : a suite does not inherit the variables that would select among its own tests.
-suite() { part "$1" env -u TEST_PARTS -u SHORT -u ONLY -u MAKEFLAGS -u MAKELEVEL "${@:2}"; }
+suite() { part "$1" env -u TEST_PARTS -u EXCEPT_PARTS -u SHORT -u ONLY -u MAKEFLAGS -u MAKELEVEL "${@:2}"; }
 
 suite ci .ci/run
 suite deploy make test-deploy

@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 #
 # parts.sh : runs tests part by part and adds up what they say.  Sourced by run.sh, long.sh and san.sh.
-# REQUIRE_ALL=1 makes a skipped part a failure (CI sets it).  TEST_PARTS="NAME..." runs only these.
+# REQUIRE_ALL=1 makes a skipped part a failure (CI sets it).  TEST_PARTS="NAME..." runs only these, and
+# EXCEPT_PARTS="NAME..." leaves these out.
 #
 # part_seconds, set before a part, is how long it may take; 0 = as long as it likes. A part that hangs then fails
 # with what it said last, instead of the whole run without a word: Go programs print what each goroutine waits for.
@@ -36,6 +37,7 @@ part() {
 	shift
 	known+=("$name")
 	[[ -z ${TEST_PARTS:-} || " $TEST_PARTS " == *" $name "* ]] || return 0
+	[[ " ${EXCEPT_PARTS:-} " != *" $name "* ]] || return 0
 	echo "== $name"
 	set -m
 	timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
