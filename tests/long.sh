@@ -19,7 +19,7 @@ part models tests/sim/models/run.sh --long
 part simulator tests/sim.sh "${SIM_RUNS:-20000}"
 part simulator_mistakes tests/sim/mistakes.sh 5
 part fleet_simulator tests/sim/fleet/run.sh "${FLEET_SIM_RUNS:-2000}"
-part crash tests/faults/crash/run.sh --rounds "${CRASH_ROUNDS:-5000}" --no-control
+part crash tests/faults/crash/run.sh --rounds "${CRASH_ROUNDS:-5000}"
 part crash_pair tests/faults/crash/run.sh --pair --rounds "${CRASH_PAIR_ROUNDS:-500}"
 part pair_faults tests/pair/matrix.sh --fresh --faults "${PAIR_FAULTS:-200}"
 part pair_kube tests/pair/matrix.sh --fresh --kube --faults "${PAIR_KUBE_FAULTS:-20}"
@@ -40,7 +40,6 @@ part hub_claimed tests/sync/hub/claimed.sh
 part hubs_as_one tests/sync/hub/as_one.sh
 part hub_oversize tests/sync/hub/oversize.sh
 part hub_restored_twice tests/sync/hub/restored_twice.sh
-part site_owned tests/sync/hub/site_owned.sh
 part hub_stall tests/sync/hub/stall.sh
 part hub_decisions tests/sync/hub/decisions.sh
 part hub_etcd_versions tests/sync/hub/versions.sh
@@ -50,7 +49,6 @@ part hub_moves tests/sync/hub/move.sh
 part hub_list tests/sync/hub/list.sh
 part hub_troubles tests/sync/hub/troubles.sh
 part hub_yaml tests/sync/hub/yaml.sh
-part twin_launcher tests/fleet/twin/launcher.sh
 part twin_apiservers tests/fleet/twin/apiservers.sh
 part twin_apiservers_etcd env HUB=etcd tests/fleet/twin/apiservers.sh
 part twin_boundary tests/fleet/twin/boundary.sh
@@ -65,6 +63,7 @@ part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
 part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
 part hub_mirrors tests/sync/hub/mirrors.sh 30
+part bench_tools tests/bench/selftest.sh
 part k3s tests/kube/k3s/run.sh
 part etcd_upstream tests/etcd/upstream/run.sh
 part tenants tests/etcd/tenants/run.sh

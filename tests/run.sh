@@ -12,10 +12,9 @@ part power_loss tests/faults/disk/power.sh
 part etcdctl tests/etcd/etcdctl/run.sh --short
 part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
-part simulator tests/sim.sh 1000
-part differential tests/etcd/differential/run.sh --requests 25000
+part simulator tests/sim.sh 400
+part differential tests/etcd/differential/run.sh --requests 10000 --no-control
 part manual tests/docs/pages/run.py
-part models tests/sim/models/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh
@@ -51,7 +50,6 @@ part launchers tests/cli/launchers.py
 part migrate tests/cli/migrate/run.sh
 part conformance tests/etcd/conformance/run.sh
 part certificates tests/etcd/certificates/run.sh
-part bench_tools tests/bench/selftest.sh
 part fuzz tests/fuzz/run.sh --fresh --seconds 0 --jobs 2
 part distribution_requests tests/etcd/hosts/run.sh
 part permissions tests/etcd/users/run.sh build/kedge 1 1000
@@ -59,7 +57,7 @@ part gateway tests/etcd/gateway/run.sh
 part locks tests/etcd/locks/run.sh
 part client_identity tests/etcd/identity/run.sh
 part histories tests/etcd/histories/run.sh
-part crash tests/faults/crash/run.sh
+part crash tests/faults/crash/run.sh --no-control
 part pair_failover tests/pair/run.sh --short
 part clock tests/faults/clock/run.sh
 part disk_full tests/faults/disk/full.sh
@@ -76,6 +74,9 @@ part site_proxies tests/sync/hub/routes.sh
 part hub_cleanup tests/sync/hub/cleanup.sh
 part hub_restored tests/sync/hub/restored.sh
 part hub_reports tests/sync/hub/reports.sh
+part site_owned tests/sync/hub/site_owned.sh
+part twin_launcher tests/fleet/twin/launcher.sh
+part fleet_gates env HUB=sqlite tests/fleet/gates.sh
 part queries tests/fleet/query/run.sh
 part monitoring tests/cli/observe/run.sh
 part untrusted_names tests/cli/observe/text.sh

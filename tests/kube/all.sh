@@ -33,6 +33,7 @@ esac
 case ${1:-} in
 --short)
 	one "a store that is set back" set_back.sh
+	one "kedge get equals kubectl" get.sh
 	one "short form" run.sh --short
 	;;
 "")

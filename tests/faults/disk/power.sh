@@ -21,12 +21,12 @@ sabotage() {
 }
 
 sabotage --synchronous NORMAL
-sabotage --synchronous OFF
-sabotage --drop-folder-syncs
-sabotage --drop-syncs-of .part
 
 log=$(mktemp)
 if [ $# -gt 0 ]; then
+	sabotage --synchronous OFF
+	sabotage --drop-folder-syncs
+	sabotage --drop-syncs-of .part
 	workload=(--steps 40 --rounds "$1")
 else
 	workload=(--steps 8 --rounds 4)
