@@ -202,8 +202,8 @@ static inline int client_try_connect(const char *text)
 	assert_true(fd >= 0);
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-	if (!connect(fd, (struct sockaddr *)&address,
-		     url.is_unix ? sizeof(*un) : (socklen_t)sizeof(*in6)))
+	if (!RESTARTED(connect(fd, (struct sockaddr *)&address,
+			       url.is_unix ? sizeof(*un) : (socklen_t)sizeof(*in6))))
 		return fd;
 	close(fd);
 	return -1;
@@ -213,7 +213,8 @@ static inline int client_connect(const char *url)
 {
 	int fd = client_try_connect(url);
 
-	assert_true(fd >= 0);
+	if (fd < 0)
+		fail_msg("cannot connect to %s: %s", url, strerror(errno));
 	return fd;
 }
 

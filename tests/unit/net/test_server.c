@@ -556,7 +556,8 @@ static void test_too_many_connections_are_refused_for_now(void **state)
 {
 	struct fixture *fixture = *state;
 	const char *urls[] = {"http://127.0.0.1:0", NULL};
-	struct server_config config = {.client_urls = urls, .connections_max = 2};
+	struct server_config config = {
+		.client_urls = urls, .connections_max = 2, .strangers.patience_ms = UINT32_MAX};
 	int one, two, three;
 	const char *url;
 	char *answer;
@@ -574,7 +575,7 @@ static void test_too_many_connections_are_refused_for_now(void **state)
 	close(one);
 	close(two);
 	close(three);
-	for (int i = 0; i < 100; i++) { /* until the server has seen them go */
+	for (int i = 0; i < CLIENT_TIMEOUT_S * 100; i++) { /* until the server has seen them go */
 		usleep(10000);
 		answer = client_get(url, GO_ON_PATH);
 		if (strstr(answer, "200 OK"))
