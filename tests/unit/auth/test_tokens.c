@@ -10,7 +10,17 @@
 #include "shim/base/clock.h"
 
 #include <string.h>
-#include <time.h>
+
+static int64_t now_ns = NS_PER_SECOND;
+
+static int64_t read_clock(void *context)
+{
+	(void)context;
+	return now_ns;
+}
+
+/* The linker takes this definition instead of the library's. */
+const struct clock clock_system = {.monotonic_ns = read_clock, .wall_ms = read_clock};
 
 struct place {
 	struct arena arena;
@@ -111,7 +121,6 @@ static void test_all_end_when_authentication_is_switched_off(void **state)
 
 static void test_a_token_lives_on_while_it_is_shown(void **state)
 {
-	const struct timespec pause = {.tv_nsec = 60 * NS_PER_MS};
 	struct place place;
 	struct asker asker;
 	const char *idle, *busy;
@@ -120,10 +129,9 @@ static void test_a_token_lives_on_while_it_is_shown(void **state)
 	begin(&place, 400 * NS_PER_MS);
 	idle = give(&place, "root");
 	busy = give(&place, "amy");
-	for (int64_t from = clock_now_ns(&clock_system);
-	     clock_now_ns(&clock_system) < from + 500 * NS_PER_MS; nanosleep(&pause, NULL))
-		if (find(&place, busy, &asker))
-			busy = give(&place, "amy"); /* this machine stood still */
+	now_ns += 300 * NS_PER_MS;
+	assert_int_equal(find(&place, busy, &asker), ERR_OK);
+	now_ns += 300 * NS_PER_MS;
 	assert_int_equal(find(&place, idle, &asker), ERR_AUTH_BAD_TOKEN);
 	assert_int_equal(find(&place, busy, &asker), ERR_OK);
 	end(&place);

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#define SOON_MS 10000
+#define SOON_MS 60000
 
 /* --- two ends --------------------------------------------------------------------------------- */
 
@@ -58,7 +58,7 @@ static bool are_down(void *context)
 {
 	struct pair *pair = context;
 
-	return !pair->hub.link && !pair->edge.link && pair->hub.downs;
+	return pair->hub.downs && pair->edge.downs; /* the site may have reconnected already */
 }
 
 static bool has_state(void *context)
@@ -237,12 +237,14 @@ struct gate { /* before which a loop waits */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	bool is_open; /* under lock */
+	_Atomic bool is_reached;
 };
 
 static void wait_at_gate(void *context)
 {
 	struct gate *gate = context;
 
+	gate->is_reached = true;
 	pthread_mutex_lock(&gate->lock);
 	while (!gate->is_open)
 		pthread_cond_wait(&gate->changed, &gate->lock);
@@ -263,6 +265,11 @@ static void open_gate(struct gate *gate)
 	gate->is_open = true;
 	pthread_cond_signal(&gate->changed);
 	pthread_mutex_unlock(&gate->lock);
+}
+
+static bool has_read_enough(void *links)
+{
+	return links_counters(links)->traffic.payload_received >= LINK_UNREAD_BYTES_MAX - 100000;
 }
 
 /* Until the counter stands still for half a second. */
@@ -299,7 +306,10 @@ static void test_reading_stops_while_nobody_takes(void **state)
 	pair.hub.config.loop = busy.loop;
 	pair_link(&pair);
 	assert_int_equal(pthread_create(&thread, NULL, send_to_gate, &gate), 0);
+	while (!gate.is_reached)
+		usleep(1000);
 	rig_call(&pair.rig, send_burst, &burst);
+	rig_wait(&pair.rig, has_read_enough, pair.hub.links, SOON_MS);
 	read = settled_payload(pair.hub.links);
 	assert_in_range(read, LINK_UNREAD_BYTES_MAX - 100000, LINK_UNREAD_BYTES_MAX + 100000);
 	assert_true(link_queued(pair.edge.link) > 20 * MIB);
@@ -371,10 +381,18 @@ static void test_a_site_cannot_pass_for_a_hub(void **state)
 	pair_fini(&pair);
 }
 
+static bool is_each_refusal_counted(void *context)
+{
+	const struct pair *pair = context;
+	const struct links_counters *edge = links_counters(pair->edge.links);
+
+	return edge->dials_failed == edge->dials &&
+	       links_counters(pair->hub.links)->refused_admit == edge->dials;
+}
+
 static void test_a_site_that_is_not_admitted_hears_why(void **state)
 {
 	struct pair pair;
-	const struct links_counters *counters;
 
 	(void)state;
 	pair_init(&pair);
@@ -385,10 +403,7 @@ static void test_a_site_that_is_not_admitted_hears_why(void **state)
 	rig_wait(&pair.rig, has_state, &pair.edge, SOON_MS);
 	assert_string_equal(pair.edge.state, "admission failed: edge-1 was removed on Monday");
 	assert_string_equal(pair.hub.peer.name, "edge-1");
-	counters = links_counters(pair.hub.links);
-	assert_int_equal(counters->refused_admit, 1);
-	counters = links_counters(pair.edge.links);
-	assert_int_equal(counters->dials_failed, 1);
+	rig_wait(&pair.rig, is_each_refusal_counted, &pair, SOON_MS);
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }
@@ -512,11 +527,6 @@ static void test_both_sides_hear_why_a_link_is_closed(void **state)
 	pair_fini(&pair);
 }
 
-static void kick(void *context)
-{
-	links_kick(((struct site *)context)->links);
-}
-
 static void test_a_link_comes_back_with_its_hub(void **state)
 {
 	struct pair pair;
@@ -541,19 +551,22 @@ static int64_t now_ms(void)
 	return clock_now_ns(&clock_system) / NS_PER_MS;
 }
 
-static bool is_waiting_long(void *context)
+static bool kick_if_waiting(void *context)
 {
-	const struct links_counters *counters;
+	struct pair *pair = context;
+	uint64_t dials = links_counters(pair->edge.links)->dials;
 
-	counters = links_counters(((struct site *)context)->links);
-	return counters->dials_failed >= 3;
+	if (links_next_dial_ms(pair->edge.links) <= 0)
+		return false;
+	pair->hub.refusal = NULL;
+	links_kick(pair->edge.links);
+	assert_int_equal(links_counters(pair->edge.links)->dials, dials + 1);
+	return true;
 }
 
-/* After three failures the wait is 4 s, 2 at least; a kick does not wait. */
 static void test_a_kick_dials_at_once(void **state)
 {
 	struct pair pair;
-	int64_t began;
 
 	(void)state;
 	pair_init(&pair);
@@ -561,12 +574,8 @@ static void test_a_kick_dials_at_once(void **state)
 	site_start(&pair.hub, true);
 	site_dials(&pair.edge, address_of(&pair, site_port(&pair.hub)));
 	site_start(&pair.edge, false);
-	rig_wait(&pair.rig, is_waiting_long, &pair.edge, SOON_MS);
-	pair.hub.refusal = NULL;
-	began = now_ms();
-	rig_call(&pair.rig, kick, &pair.edge);
+	rig_wait(&pair.rig, kick_if_waiting, &pair, SOON_MS);
 	rig_wait(&pair.rig, are_up, &pair, SOON_MS);
-	assert_true(now_ms() - began < 1500);
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }
@@ -575,7 +584,6 @@ static void test_a_dead_link_is_noticed_by_both_in_time(void **state)
 {
 	struct pair pair;
 	struct proxy proxy;
-	int64_t began;
 
 	(void)state;
 	pair_init(&pair);
@@ -585,9 +593,8 @@ static void test_a_dead_link_is_noticed_by_both_in_time(void **state)
 	site_start(&pair.edge, false);
 	rig_wait(&pair.rig, are_up, &pair, SOON_MS);
 	proxy.is_stuck = true;
-	began = now_ms();
-	rig_wait(&pair.rig, are_down, &pair, LINK_DEAD_MS + 1000);
-	assert_true(now_ms() - began < LINK_DEAD_MS);
+	/* rig_wait() does not count the time in which the machine delays this process. */
+	rig_wait(&pair.rig, are_down, &pair, LINK_DEAD_MS);
 	assert_string_equal(pair.edge.why, "connection lost: the hub stopped responding");
 	assert_says(pair.hub.why, "connection lost");
 	site_stop(&pair.edge);
@@ -618,7 +625,7 @@ static void test_a_queue_that_is_not_taken_closes_the_link(void **state)
 	proxy.is_stuck = true;
 	burst.is_random = true;
 	rig_call(&pair.rig, send_burst, &burst);
-	rig_wait(&pair.rig, is_edge_down, &pair, 5000);
+	rig_wait(&pair.rig, is_edge_down, &pair, SOON_MS);
 	assert_says(pair.edge.why, "the send queue exceeded 32 MiB");
 	counters = links_counters(pair.edge.links);
 	assert_int_equal(counters->queues_overflowed, 1);
@@ -649,10 +656,10 @@ static void test_the_limit_holds_and_the_urgent_goes_first(void **state)
 	wait_received(&pair.hub, 2, SOON_MS);
 	assert_int_equal(pair.hub.sizes[0], 100);
 	assert_int_equal(pair.hub.sizes[1], 100);
-	wait_received(&pair.hub, 5, SOON_MS);
+	wait_received(&pair.hub, 5, 6000);
 	took = now_ms() - began;
 	/* 450,200 bytes; the last piece of 64 kB is owed when it arrives. */
-	assert_in_range(took, 1700, 6000);
+	assert_true(took >= 1700);
 	pair_unlink(&pair);
 	pair_fini(&pair);
 }

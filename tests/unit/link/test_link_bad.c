@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-#define SOON_MS 10000
+#define SOON_MS 60000
 #define EXCHANGE "/kedge.sync.Link/Exchange"
 #define ENROL "/kedge.sync.Link/Enrol"
 

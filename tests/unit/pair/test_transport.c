@@ -99,7 +99,7 @@ static int set_up_quick(void **state)
 
 static int set_up_two(void **state)
 {
-	open_scene(state, 2, 2 * SOON_MS);
+	open_scene(state, 2, 0);
 	return 0;
 }
 
@@ -262,13 +262,22 @@ static int path_in_use(struct scene *scene)
 	return !strcmp(transport_is.address, second);
 }
 
+static bool has_both_paths(void *context)
+{
+	struct transport_state transport_is;
+	void *both[] = {((struct member *)context)->transport, &transport_is};
+
+	member_call(context, get_state, both);
+	return transport_is.connections == 2;
+}
+
 static void test_a_second_path_takes_over_without_silence(void **state)
 {
 	struct scene *scene = *state;
 	int used;
 
 	rig_until(are_linked, scene, "no session");
-	nanosleep(&(struct timespec){.tv_nsec = 500000000}, NULL); /* for the other path */
+	rig_until(has_both_paths, &scene->members[0], "no second connection");
 	used = path_in_use(scene);
 	cable_cut(&scene->cables[used], true);
 	rig_until(has_linked_again, scene, "no session on the second path");
@@ -328,12 +337,30 @@ static bool is_unknown(void *context)
 	return atomic_load(&((struct member *)context)->unknowns);
 }
 
+struct expected_problem {
+	struct member *member;
+	const char *text;
+};
+
+static bool has_problem(void *context)
+{
+	const struct expected_problem *expected = context;
+	struct transport_state transport_is;
+	void *both[] = {expected->member->transport, &transport_is};
+
+	member_call(expected->member, get_state, both);
+	return !transport_is.session && strstr(transport_is.problem, expected->text);
+}
+
+static void until_problem(struct member *member, const char *text)
+{
+	rig_until(has_problem, &(struct expected_problem){member, text}, text);
+}
+
 static void test_a_wrong_key_is_refused_in_words(void **state)
 {
 	struct scene *scene = *state;
 	struct pair_keys others;
-	struct transport_state transport_is;
-	void *both[2];
 
 	rig_until(are_linked, scene, "no session");
 	member_stop(&scene->members[0]);
@@ -341,24 +368,11 @@ static void test_a_wrong_key_is_refused_in_words(void **state)
 	memcpy(others.fingerprint[1], scene->keys.fingerprint[1], KEY_FINGERPRINT_BYTES);
 	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
 	rig_until(are_silent, scene, "the box that left was not noticed");
-	both[0] = scene->members[1].transport;
-	both[1] = &transport_is;
-	member_call(&scene->members[1], get_state, both);
-	assert_int_equal(transport_is.session, 0);
-	assert_non_null(strstr(transport_is.problem, "certificate"));
+	until_problem(&scene->members[1], "certificate");
 	assert_int_equal(atomic_load(&scene->members[0].links), 0);
 	rig_until(is_unknown, &scene->members[0], "who is refused does not hear of it");
 	assert_int_equal(atomic_load(&scene->members[1].unknowns), 0);
 	pair_keys_free(&others);
-}
-
-static bool is_called(void *context)
-{
-	struct transport_state transport_is;
-	void *both[] = {((struct member *)context)->transport, &transport_is};
-
-	member_call(context, get_state, both);
-	return strstr(transport_is.problem, "rejected this member's certificate");
 }
 
 /* A probe or a member of another pair rejects this member before it has proved its own key. */
@@ -371,7 +385,7 @@ static void test_a_misdirected_caller_is_not_taken_for_the_peer(void **state)
 	member_stop(&scene->members[0]);
 	pair_keys_make(&others);
 	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
-	rig_until(is_called, &scene->members[1], "nobody has called");
+	until_problem(&scene->members[1], "rejected this member's certificate");
 	assert_int_equal(atomic_load(&scene->members[1].unknowns), 0);
 	pair_keys_free(&others);
 }
@@ -379,19 +393,13 @@ static void test_a_misdirected_caller_is_not_taken_for_the_peer(void **state)
 static void test_another_version_is_refused_in_words(void **state)
 {
 	struct scene *scene = *state;
-	struct transport_state transport_is;
-	void *both[2];
 
 	rig_until(are_linked, scene, "no session");
 	member_stop(&scene->members[0]);
 	scene->members[0].version = 99;
 	start(scene, 0);
 	rig_until(are_silent, scene, "the box that left was not noticed");
-	both[0] = scene->members[1].transport;
-	both[1] = &transport_is;
-	member_call(&scene->members[1], get_state, both);
-	assert_int_equal(transport_is.session, 0);
-	assert_non_null(strstr(transport_is.problem, "too new"));
+	until_problem(&scene->members[1], "too new");
 	assert_int_equal(atomic_load(&scene->members[0].links), 0);
 }
 
@@ -406,7 +414,7 @@ static bool is_refused(void *context)
 static void test_a_clone_does_not_displace_the_original(void **state)
 {
 	struct scene *scene = *state;
-	struct member twin = {.beat_ms = SOON_MS};
+	struct member twin = {0};
 	unsigned links;
 
 	rig_until(are_linked, scene, "no session");
@@ -484,7 +492,7 @@ int main(void)
 		QUICKLY(test_a_wrong_key_is_refused_in_words),
 		QUICKLY(test_a_misdirected_caller_is_not_taken_for_the_peer),
 		QUICKLY(test_another_version_is_refused_in_words),
-		QUICKLY(test_a_clone_does_not_displace_the_original),
+		IN_SCENE(test_a_clone_does_not_displace_the_original),
 		IN_SCENE(test_a_port_that_is_taken_is_named),
 		IN_SCENE(test_an_address_that_is_gone_is_named),
 		cmocka_unit_test(test_a_member_is_no_pair_with_itself),

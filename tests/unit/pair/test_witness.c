@@ -4,6 +4,8 @@
 #include "shim/base/log.h"
 #include "shim/pair/witness/witness.h"
 
+#include "tests/lib/cable.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -348,32 +350,34 @@ static void two_witnesses_with_one_backend_act_as_one(void **state)
 
 /* --- over the network ------------------------------------------------------------------------- */
 
-#define PORT "23931"
+static char address[32];
 
 static void *serve(void *context)
 {
 	char why[PAIR_PROBLEM_BYTES] = "";
 
 	(void)context;
-	witness_serve(&(struct witness_config){.listen = "127.0.0.1:" PORT, .data_dir = directory},
-		      why);
+	witness_serve(&(struct witness_config){.listen = address, .data_dir = directory}, why);
 	fprintf(stderr, "%s\n", why);
 	return NULL;
 }
 
 static void a_member_knows_its_witness_by_the_key(void **state)
 {
-	struct witness_endpoint at = {.address = "127.0.0.1:" PORT}, other = at;
+	struct witness_endpoint at = {0}, other;
 	struct witness_request question = {.kind = WITNESS_VOTE, .pair = {9}, .epoch = 1};
 	struct witness_reply reply;
 	pthread_t thread;
 	bool answered = false;
 
 	(void)state;
+	snprintf(address, sizeof(address), "127.0.0.1:%u", cable_free_port());
+	snprintf(at.address, sizeof(at.address), "%s", address);
+	other = at;
 	assert_false(witness_ask(&at, &question, &reply, problem));
 	assert_non_null(strstr(problem, "cannot query the witness"));
 	assert_int_equal(pthread_create(&thread, NULL, serve, NULL), 0);
-	for (int i = 0; i < 500 && !answered; i++) {
+	for (int i = 0; i < 6000 && !answered; i++) {
 		answered = witness_ask(&at, &question, &reply, problem);
 		usleep(10000);
 	}

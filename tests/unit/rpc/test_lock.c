@@ -280,8 +280,8 @@ static void test_who_could_go_unheard_does_not_wait_for_ever(void **state)
 		.on_answer = on_relay_answer,
 	};
 
-	rig->rpc.config.request_timeout_ms = 100;
 	assert_locked(rig, start_lock(rig, "a", 1), "a/1", 2);
+	rig->rpc.config.request_timeout_ms = 100;
 	for (size_t i = 0; i < rpc_method_count; i++)
 		if (!strcmp(rpc_methods[i].name, "Lock"))
 			relay.method = &rpc_methods[i];

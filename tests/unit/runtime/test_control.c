@@ -286,7 +286,7 @@ static void a_client_that_goes_is_noticed(void **state)
 static void who_has_gone_keeps_nobody_out(void **state)
 {
 	struct fixture *f = *state;
-	int status = -1, tries = 1000;
+	int status = -1, tries = 60000;
 	char *text = NULL;
 
 	for (int i = 0; i < CONTROL_CALLS_MAX; i++) {

@@ -19,6 +19,7 @@
 #define WATCHDOG_NS (200 * NS_PER_MS)
 #define SILENCE_MS 700 /* more than three watchdogs */
 #define PATIENCE_MS 20000
+#define TIMEOUT_MS 100 /* for requests that cannot be answered */
 
 struct fixture {
 	struct rig rig;
@@ -30,7 +31,9 @@ struct fixture {
 	char dir[64];
 	atomic_int described;
 	atomic_bool hold; /* the writer waits in hold_writer() */
+	atomic_bool is_holding;
 	struct loop_task ask;
+	int64_t ask_timeout_ms;
 	struct watchdog_wait wait;
 	atomic_int told; /* enum err of the newest answer, -1: none yet */
 };
@@ -142,28 +145,10 @@ static enum err hold_writer(struct apply *apply, void *context)
 	struct fixture *f = context;
 
 	(void)apply;
+	atomic_store(&f->is_holding, true);
 	while (atomic_load(&f->hold))
 		usleep(1000);
 	return ERR_OK;
-}
-
-static void test_it_starves_while_the_writer_hangs(void **state)
-{
-	struct fixture *f = *state;
-	char text[SYSTEMD_MESSAGE_BYTES_MAX];
-	struct rig_op hang = {
-		.op = {.kind = OP_APPLY, .in.apply.fn = hold_writer, .in.apply.context = f}};
-
-	atomic_store(&f->hold, true);
-	begin(f);
-	message(f, PATIENCE_MS, text);
-	assert_false(rig_submit(&f->rig, &hang));
-	usleep(300000); /* what was on its way has come */
-	drain(f);
-	assert_string_equal(message(f, SILENCE_MS, text), "");
-	atomic_store(&f->hold, false);
-	assert_false(rig_wait(&hang));
-	assert_string_equal(message(f, PATIENCE_MS, text), "WATCHDOG=1\n");
 }
 
 static void on_told(struct watchdog_wait *wait, enum err e)
@@ -175,11 +160,13 @@ static void on_ask(struct loop_task *task)
 {
 	struct fixture *f = container_of(task, struct fixture, ask);
 
+	f->watchdog.request_timeout_ms = f->ask_timeout_ms;
 	watchdog_ask(&f->watchdog, &f->wait);
 }
 
-static enum err ask(struct fixture *f)
+static enum err ask(struct fixture *f, int64_t timeout_ms)
 {
+	f->ask_timeout_ms = timeout_ms;
 	f->ask.fn = on_ask;
 	f->wait.fn = on_told;
 	atomic_store(&f->told, -1);
@@ -187,6 +174,33 @@ static enum err ask(struct fixture *f)
 	while (atomic_load(&f->told) < 0)
 		usleep(1000);
 	return (enum err)atomic_load(&f->told);
+}
+
+/* Returns when the writer hangs, and the loop has handled the answers to all earlier probes. */
+static void hang_writer(struct fixture *f, struct rig_op *hang)
+{
+	atomic_store(&f->hold, true);
+	assert_false(rig_submit(&f->rig, hang));
+	while (!atomic_load(&f->is_holding))
+		usleep(1000);
+	ask(f, TIMEOUT_MS);
+}
+
+static void test_it_starves_while_the_writer_hangs(void **state)
+{
+	struct fixture *f = *state;
+	char text[SYSTEMD_MESSAGE_BYTES_MAX];
+	struct rig_op hang = {
+		.op = {.kind = OP_APPLY, .in.apply.fn = hold_writer, .in.apply.context = f}};
+
+	begin(f);
+	message(f, PATIENCE_MS, text);
+	hang_writer(f, &hang);
+	drain(f);
+	assert_string_equal(message(f, SILENCE_MS, text), "");
+	atomic_store(&f->hold, false);
+	assert_false(rig_wait(&hang));
+	assert_string_equal(message(f, PATIENCE_MS, text), "WATCHDOG=1\n");
 }
 
 /* It may be asking at this very moment. */
@@ -207,18 +221,16 @@ static void test_who_asks_is_told_whether_the_writer_answers_in_time(void **stat
 	struct rig_op hang = {
 		.op = {.kind = OP_APPLY, .in.apply.fn = hold_writer, .in.apply.context = f}};
 
-	f->watchdog.request_timeout_ms = 100;
 	f->systemd.watchdog_ns = 0; /* the next beat is far away */
 	begin(f);
-	assert_int_equal(ask(f), ERR_OK);
+	assert_int_equal(ask(f, PATIENCE_MS), ERR_OK);
 	assert_true(becomes_content(f));
-	atomic_store(&f->hold, true);
-	assert_false(rig_submit(&f->rig, &hang));
+	hang_writer(f, &hang);
 	assert_false(watchdog_is_content(&f->watchdog));
-	assert_int_equal(ask(f), ERR_TIMEOUT);
-	assert_int_equal(ask(f), ERR_TIMEOUT); /* with one probe under way all the time */
+	assert_int_equal(ask(f, TIMEOUT_MS), ERR_TIMEOUT);
+	assert_int_equal(ask(f, TIMEOUT_MS), ERR_TIMEOUT); /* with the same probe */
 	atomic_store(&f->hold, false);
-	assert_int_equal(ask(f), ERR_OK);
+	assert_int_equal(ask(f, PATIENCE_MS), ERR_OK);
 	assert_false(rig_wait(&hang));
 }
 
@@ -229,8 +241,8 @@ static void test_who_waits_is_told_of_the_end(void **state)
 		.op = {.kind = OP_APPLY, .in.apply.fn = hold_writer, .in.apply.context = f}};
 
 	begin(f);
-	atomic_store(&f->hold, true);
-	assert_false(rig_submit(&f->rig, &hang));
+	hang_writer(f, &hang);
+	f->ask_timeout_ms = PATIENCE_MS;
 	f->ask.fn = on_ask;
 	f->wait.fn = on_told;
 	f->stop.fn = on_stop;

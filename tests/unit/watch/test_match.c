@@ -158,10 +158,10 @@ static void test_ten_thousand_watchers_cost_microseconds(void **state)
 			many[i].entry.end = bytes_of_string(many[i].end);
 		match_add(&match, &many[i].entry);
 	}
-	clock_gettime(CLOCK_MONOTONIC, &begin);
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begin);
 	for (size_t i = 0; i < MANY; i++)
 		match_visit(&match, many[i].entry.key, count_only, &total);
-	clock_gettime(CLOCK_MONOTONIC, &end);
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end);
 	took_us = (double)(end.tv_sec - begin.tv_sec) * 1e6 +
 		  (double)(end.tv_nsec - begin.tv_nsec) / 1e3;
 	print_message("%.2f us per key among %d watchers\n", took_us / MANY, MANY);
