@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers, pairs, witnesses and hubs on the loopback interface, and a runner for scenarios that use them.
+"""Servers, pairs, witnesses, hubs and etcd on the loopback interface, and a runner for scenarios that use them.
 
 The first argument of the test program is the path of kedge.
 """
 import base64
 import concurrent.futures
-import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -14,52 +14,33 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 
-from ports import free_port
+from checks import Failed, Skipped, eventually, happens, require, soon
+from ports import free_address
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 KEDGE = os.path.abspath(sys.argv[1])
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 PARALLEL = 8
+PREFIX = "/registry/configmaps/shop/"
 EVENT = "/registry/events/shop/web.1"
 TWIN = "/sites/shop"  # the prefix of the site's keys at the hub
 INCIDENTS = {"diverged", "rolled-back", "writes-missing", "restored", "clone", "vote-used", "witness-restored"}
 
 
-class Failed(Exception):
-    pass
-
-
-class Skipped(Exception):
-    pass
-
-
-def require(what, condition):
-    if not condition:
-        raise Failed(what)
-
-
-def happens(condition, seconds):
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if condition():
-                return True
-        time.sleep(0.2)
-    return False
-
-
-def soon(what, condition):
-    require(what, happens(condition, 40))
-
-
-def free_address():
-    return f"127.0.0.1:{free_port()}"
-
-
 def encode(text):
     return base64.b64encode(text.encode()).decode()
+
+
+@functools.cache
+def etcd_programs():
+    """The directory with etcd and etcdctl."""
+    built = subprocess.run([ROOT / "tests/kube/build-etcd.sh"], stdout=subprocess.PIPE, text=True)
+    if built.returncode == 77:
+        raise Skipped("etcd cannot be built here")
+    built.check_returncode()
+    return pathlib.Path(built.stdout.splitlines()[-1])
 
 
 class Machine:
@@ -131,6 +112,19 @@ class Member(Machine):
         require(f"kedge {arguments} succeeds: {done.stderr}", done.returncode == 0)
         return done.stdout
 
+    def ask(self, *arguments):
+        """The JSON output of a command that must succeed."""
+        return json.loads(self.must(*arguments, "--output", "json"))
+
+    def etcdctl(self, *arguments, stdin=""):
+        """The JSON output of etcdctl. Like call(), it raises OSError if the request fails."""
+        done = subprocess.run([etcd_programs() / "etcdctl", "--endpoints", self.address, "--command-timeout=30s",
+                               "--dial-timeout=30s", "--write-out=json", *arguments],
+                              input=stdin, capture_output=True, text=True, env={})
+        if done.returncode:
+            raise OSError(f"etcdctl {arguments} fails at {self.directory.name}: {done.stderr[-300:]}")
+        return json.loads(done.stdout) if done.stdout.startswith("{") else {}
+
     def status(self):
         return json.loads(self.command("pair", "status", "--output", "json").stdout or "{}")
 
@@ -174,15 +168,25 @@ class Member(Machine):
             (self.directory / name).unlink(missing_ok=True)
 
 
+class Etcd(Member):
+    """A real etcd with one member."""
+
+    def start(self):
+        self.program, url = etcd_programs() / "etcd", "http://" + self.address
+        self.spawn("--listen-client-urls", url, "--advertise-client-urls", url, "--log-level", "error",
+                   "--listen-peer-urls", "http://" + free_address(), "--unsafe-no-fsync")
+        eventually("etcd starts", self.revision)
+
+
 class Hub(Member):
     def __init__(self, site):
         super().__init__(site, "hub")
         self.sync_address = free_address()
         self.flags = ["--sync-listen", self.sync_address]
 
-    def invite(self, member):
+    def invite(self, member, name="shop"):
         soon("the hub is ready", lambda: "ready to serve" in self.log.read_text())
-        added = self.must("site", "add", "shop", "--address", self.sync_address, "--output", "json")
+        added = self.must("site", "add", name, "--address", self.sync_address, "--output", "json")
         member.must("join", json.loads(added)["token"])
 
     def events(self):
@@ -287,6 +291,86 @@ class Site:
             keys |= reader.keys()
             reader.kill()
         return keys
+
+
+def status(member):
+    """The output of `kedge status`, or {} if the server does not answer."""
+    return json.loads(member.command("status", "--output", "json").stdout or "{}")
+
+
+def alerts(member):
+    return {problem["alert"] for problem in status(member).get("problems", []) if problem["severity"] != "info"}
+
+
+def is_healthy(member):
+    return member.command("status", "--check").returncode == 0
+
+
+def becomes_healthy(*members):
+    happens(lambda: all(map(is_healthy, members)))
+    for member in members:
+        require(f"{member.directory.name} becomes healthy: {status(member).get('problems')}", is_healthy(member))
+
+
+def get(member, path):
+    with HTTP.open(f"http://{member.address}/{path}", timeout=10) as response:
+        return response.read().decode()
+
+
+def metric(member, name):
+    """The value of a metric, whose name includes its labels; None if it is absent."""
+    lines = [line for line in get(member, "metrics").splitlines() if line.startswith(name + " ")]
+    return float(lines[0].split()[-1]) if lines else None
+
+
+def values(member, prefix):
+    end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
+    pairs = member.call("kv/range", key=encode(prefix), range_end=encode(end)).get("kvs", [])
+    return {base64.b64decode(pair["key"]).decode().removeprefix(prefix):
+            base64.b64decode(pair.get("value", "")).decode("latin-1") for pair in pairs}
+
+
+class Ledger:
+    """The writes that a server has acknowledged."""
+
+    def __init__(self):
+        self.entries = {}
+
+    def write(self, member, count=20):
+        """Each value fills more than a page, and can be found in the file by its first word."""
+        for _ in range(count):
+            name = f"key-{len(self.entries)}"
+            value = f"value-{len(self.entries)}-" + "x" * 3000 + f"-end-{len(self.entries)}-" + "x" * 1500
+            member.put(PREFIX + name, value)
+            self.entries[name] = value
+
+    def is_served_by(self, member, twin=""):
+        return self.entries.items() <= values(member, twin + PREFIX).items()
+
+    def check(self, member, twin=""):
+        eventually(f"{member.directory.name} serves every acknowledged write", lambda: self.is_served_by(member, twin))
+
+
+def single(site, name="single"):
+    member = Member(site, name)
+    member.start()
+    soon("the server runs", lambda: status(member))
+    return member
+
+
+def start_hub(site, *flags):
+    hub = Hub(site)
+    hub.flags += flags
+    hub.start()
+    soon("the hub runs", lambda: status(hub))
+    return hub
+
+
+def hub_and_site(site, *hub_flags):
+    hub, shop = start_hub(site, *hub_flags), Member(site, "shop")
+    hub.invite(shop)
+    shop.start()
+    return hub, shop
 
 
 def old_program():

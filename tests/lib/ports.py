@@ -13,3 +13,7 @@ def free_port():
     connection can take it before the server binds it."""
     return int(subprocess.run(["bash", "-c", '. "$0" && free_port', LIBRARY], stdout=subprocess.PIPE,
                               check=True).stdout)
+
+
+def free_address():
+    return f"127.0.0.1:{free_port()}"

@@ -3,8 +3,7 @@
 """lineage.py KEDGE [--long | SCENARIO...] : a pair keeps its data when members are restored, copied or cloned.
 
 Each scenario has its own pair on the loopback interface, and several run at once. --long runs the slow scenarios
-instead of the quick ones. The scenarios `upgrade` and `deferred_with_old_peer` need the path of kedge 0.3.0 in
-OLD_KEDGE.
+instead of the quick ones. tests/upgrade/run.sh runs `deferred_with_old_peer`, with kedge 0.3.0 in OLD_KEDGE.
 """
 import json
 import os
@@ -15,8 +14,8 @@ import sys
 import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from machines import EVENT, KEDGE, Failed, Hub, Skipped, encode, happens, old_program, require  # noqa: E402
-from machines import run_all, soon  # noqa: E402
+from checks import Failed, Skipped, happens, require, soon  # noqa: E402
+from machines import EVENT, KEDGE, Hub, encode, old_program, run_all  # noqa: E402
 
 SCRIPT = os.path.abspath(__file__)
 BULK_MB = 12
@@ -484,23 +483,6 @@ def deferred_with_old_peer(site, leads):
     require("there is no incident", not a.incidents())
 
 
-def upgrade(site, first):
-    site.program = old_program()
-    a, b = site.create(witness=True)
-    keys = ["old"]
-    for member, peer in ((a, b), (b, a)) if first == "leader" else ((b, a), (a, b)):
-        member.stop()
-        keys.append(f"key {len(keys)}")
-        peer.put(keys[-1])
-        member.program = KEDGE
-        member.start()
-        site.serves(*keys)
-        site.fail_over()
-        site.fail_over()
-    site.serves(*keys)
-    site.reports_nothing()
-
-
 QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale_member:safe stale_member:available
     deleted_database:a deleted_database:b old_image:a old_image:b old_image:a:copied old_image_accepts_writes
     old_image_meets_running_leader user_added_after_image both_copied:stopped both_copied:crashed
@@ -509,7 +491,6 @@ QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale
     deferred_and_stop_while_waiting deferred_and_leader_returns_alone deferred_then_switched_off
     deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
     deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover""".split()
-LONG = """many_restarts stale_member:available:75 upgrade:follower upgrade:leader deferred_at_an_idle_site
-    deferred_with_old_peer:new deferred_with_old_peer:old""".split()
+LONG = "many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -8,8 +8,9 @@ import shutil
 import subprocess
 import sys
 
-from lib import FAULTS, becomes_healthy, doctor_errors, eventually, is_healthy, status, without_override
-from machines import Member, happens, require, run_all
+from lib import FAULTS, doctor_errors, without_override
+from checks import eventually, happens, require
+from machines import Member, becomes_healthy, is_healthy, run_all, status
 
 CERT_DIR_FILES = "ca.crt", "ca.key", "server.crt", "server.key", "client.crt", "client.key"
 AUTO_TLS_FILES = "cert.pem", "key.pem"

@@ -6,8 +6,10 @@ import os
 import subprocess
 import sys
 
-from lib import ROOT, eventually, values
-from machines import Machine, encode, free_address, soon
+from lib import ROOT
+from checks import eventually, soon
+from machines import Machine, encode, values
+from ports import free_address
 from stored_objects import stored_object
 
 sys.path.append(str(ROOT / "tests/fleet"))

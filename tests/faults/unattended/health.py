@@ -18,10 +18,11 @@ import sys
 import tempfile
 import time
 
-from lib import (FAULTS, PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, hub_and_site,
-                 is_healthy, metric, replacement_token, single, start_hub, status, without_override)
-from machines import (KEDGE, TWIN, Hub, Member, Site, Skipped, Witness, encode, free_address, happens, in_namespaces,
-                      require, run_all, soon)
+from lib import FAULTS, Date, doctor_errors, flip, replacement_token, without_override
+from checks import Skipped, eventually, happens, require, soon
+from machines import (KEDGE, PREFIX, TWIN, Hub, Ledger, Member, Site, Witness, alerts, becomes_healthy, encode,
+                      hub_and_site, in_namespaces, is_healthy, metric, run_all, single, start_hub, status)
+from ports import free_address
 
 NOTICE_S = 30  # a fault that is not reported by then must be harmless
 DAY_S = 86400

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """repair.py KEDGE [SCENARIO...] : corruption is reported, a pair repairs itself, and no advice or command loses data.
-
-The scenario `rolling_upgrade` needs the path of kedge 0.4.0 in OLD_KEDGE, and runs only if it is named.
 """
 import json
 import shutil
@@ -10,9 +8,11 @@ import subprocess
 import sys
 import time
 
-from lib import (PREFIX, Date, Ledger, alerts, becomes_healthy, doctor_errors, eventually, flip, get, is_healthy,
-                 metric, replacement_token, single, start_hub, status, values)
-from machines import KEDGE, TWIN, Member, encode, free_address, happens, old_program, require, run_all, soon
+from lib import Date, doctor_errors, flip, replacement_token
+from checks import eventually, happens, require
+from machines import (KEDGE, PREFIX, TWIN, Ledger, Member, alerts, becomes_healthy, get, is_healthy, metric, run_all,
+                      single, start_hub, status, values)
+from ports import free_address
 
 IN_VALUE = "-end-7-"  # in an overflow page, which a start does not read
 IN_KEY = PREFIX + "key-7"  # in a page that every start reads
@@ -258,33 +258,6 @@ def rotation_ignores_the_clock(site):
         saved += set(backups.glob("*.db")) - before
         require(f"the last three saves remain after {year}", set(backups.glob("*.db")) == set(saved[-3:]))
     require("no save replaced another", len(saved) == 6)
-
-
-def rolling_upgrade(site):
-    """Each machine of a hub, a pair and its witness moves to this release in turn, and then back."""
-    site.program = old_program()
-    hub = start_hub(site)
-    a, b, ledger = create(site, witness=True, hub=hub)
-    for program in KEDGE, site.program:
-        for machine in (b, hub, a, site.witness) if program == KEDGE else (hub, a, site.witness, b):
-            machine.stop()
-            machine.program = program
-            machine.start()
-            leader, _ = site.in_sync()
-            ledger.write(leader, 2)
-            leader.put(PREFIX + "deleted")
-            ledger.check(hub, TWIN)
-            leader.call("kv/deleterange", key=encode(PREFIX + "deleted"))
-            ledger.write(leader, 1)
-            soon("the deletion arrives", lambda: values(hub, TWIN + PREFIX) == ledger.entries)
-            for server in hub, leader:
-                server.call("kv/compaction", revision=server.revision(), physical=True)
-            becomes_healthy(a, b, hub)
-            site.fail_over()
-            for member in site.in_sync():
-                require("the member has exactly the ledger", values(member, PREFIX) == ledger.entries)
-    for server in a, b, hub:
-        server.must("check")
 
 
 SCENARIOS = """member_repairs_itself:leader:witness member_repairs_itself:follower:witness

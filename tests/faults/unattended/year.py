@@ -25,8 +25,10 @@ import sys
 import time
 
 from fleet import Fleet
-from lib import PATIENCE_S, ROOT, Date, becomes_healthy, eventually, flip, metric, status, values
-from machines import Member, Witness, encode, free_address, happens, require, run_all, soon
+from lib import ROOT, Date, flip
+from checks import PATIENCE_S, eventually, happens, require, soon
+from machines import Member, Witness, becomes_healthy, encode, metric, run_all, status, values
+from ports import free_address
 
 DAY_S = 86400
 MIB = 1 << 20

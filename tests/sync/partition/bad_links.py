@@ -18,7 +18,7 @@ the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a 
 link carried in both directions.
 
   OBJECTS=300                       The size of the backlog.
-  HUB=etcd                          The hub stores its sites in etcd. ETCD_BIN is a directory with that program.
+  HUB=etcd                          The hub stores its sites in etcd.
   HUB_KEDGE=PATH, SITE_KEDGE=PATH   Another release for one side. Only arrival and equality are required then.
 
 Needs root, and takes about 15 minutes. Ends with "N passed, N failed".
@@ -33,9 +33,11 @@ import subprocess
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "faults/unattended"))
-from lib import PREFIX, ROOT, alerts, is_healthy, metric, status, values  # noqa: E402
-from machines import HTTP, TWIN, Hub, Machine, Member, encode, free_address, happens, require, run_all  # noqa: E402
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
+from checks import happens, require  # noqa: E402
+from machines import (HTTP, PREFIX, ROOT, TWIN, Etcd, Hub, Machine, Member, alerts, encode, is_healthy,  # noqa: E402
+                      metric, run_all, status, values)
+from ports import free_address  # noqa: E402
 
 OBJECTS = int(os.environ.get("OBJECTS", 300))
 IS_MIXED = bool(os.environ.get("HUB_KEDGE") or os.environ.get("SITE_KEDGE"))
@@ -112,13 +114,10 @@ class Side:
         require("the server starts", happens(lambda: "ready to serve" in self.server.log.read_text(), PATIENCE_S))
 
     def start_etcd(self, site):
-        self.enter().store = Member(site, "etcd")
-        url = "http://" + self.store.address
-        launch(self.store, "env", "-i", os.environ["ETCD_BIN"] + "/etcd", "--data-dir", self.store.directory,
-               "--listen-client-urls", url, "--advertise-client-urls", url, "--log-level", "error", "--unsafe-no-fsync",
-               "--listen-peer-urls", "http://" + free_address())
-        require("etcd starts", happens(self.store.revision, PATIENCE_S))
-        self.server.flags += ["--sync-etcd", url]
+        self.enter().store = Etcd(site, "etcd")
+        self.store.launcher = self.server.launcher
+        self.store.start()
+        self.server.flags += ["--sync-etcd", "http://" + self.store.address]
 
     def names(self):
         found = self.enter().store.call("kv/range", key=encode(self.prefix), range_end=encode(self.prefix + "~"),
@@ -327,11 +326,9 @@ def isolate():
             subprocess.run([*unshare, "true"]).returncode == 0):
         print("skipped: this test needs root, /dev/net/tun, and the packages nftables and iproute2")
         sys.exit(77)
-    if os.environ.get("HUB") == "etcd" and "ETCD_BIN" not in os.environ:
-        built = subprocess.run([ROOT / "tests/kube/build-etcd.sh"], stdout=subprocess.PIPE, text=True)
-        if built.returncode:
-            sys.exit(built.returncode)
-        os.environ["ETCD_BIN"] = built.stdout.splitlines()[-1]
+    if os.environ.get("HUB") == "etcd":  # the build needs the network
+        if exit_status := subprocess.call([ROOT / "tests/kube/build-etcd.sh"], stdout=subprocess.DEVNULL):
+            sys.exit(exit_status)
     os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "BAD_LINKS_ISOLATED": "1"})
 
 

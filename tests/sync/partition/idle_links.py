@@ -27,9 +27,10 @@ import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "faults/unattended"))
-from lib import PREFIX, alerts, eventually, metric, status, values  # noqa: E402
-from machines import TWIN, Hub, Member, Skipped, encode, free_address, happens, require, run_all  # noqa: E402
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
+from checks import Skipped, eventually, happens, require  # noqa: E402
+from machines import PREFIX, TWIN, Hub, Member, alerts, encode, metric, run_all, status, values  # noqa: E402
+from ports import free_address  # noqa: E402
 
 SECONDS = 60 * float(os.environ.get("MINUTES", 10))
 OTHER_HUB = os.environ.get("HUB_KEDGE")
