@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* version.h - what kedge is and which etcd it answers like.
  *
- * KEDGE_VERSION is that of the next release; tests/deploy/upgrade.sh names the commit of the last.
+ * KEDGE_VERSION is that of the next release; tests/upgrade/build.sh names the commit of the last.
  * ETCD_API_VERSION is what /version and Status tell clients: kube-apiserver and kubeadm parse it,
  * so it stays plain semver and names the etcd release that kedge is compared with in its tests. */
 #ifndef SHIM_BASE_VERSION_H

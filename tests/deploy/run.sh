@@ -7,11 +7,9 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/parts.sh
 
-wanted=${*:-upgrade package unedited dist image image_etcd kubeadm arm64 bundle page}
+wanted=${*:-package unedited dist image image_etcd kubeadm arm64 bundle page}
 for name in $wanted; do
 	part "deploy-$name" "tests/deploy/$name.sh"
-	[ "$name" != upgrade ] || part deploy-upgrade-0.3.0 tests/deploy/upgrade.sh 0.3.0
-	[ "$name" != upgrade ] || part deploy-upgrade-0.2.0 tests/deploy/upgrade.sh 0.2.0
 done
 
 parts_end

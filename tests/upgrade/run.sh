@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# run.sh [VERSION] : upgrades from a release, by default the last one, and downgrades to it again. It runs scenarios.py,
+# and those scenarios of other tests that need this particular release.
+# Ends with "N passed, N failed"; exit status 77 means that the release cannot be built here.
+set -u
+cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
+OLD_KEDGE=$(tests/upgrade/build.sh "$@") || exit
+export OLD_KEDGE
+version=$("$OLD_KEDGE" version | sed -n 's/^kedge Version: //p')
+unset TEST_PARTS # it names the caller's parts
+part_seconds=800 part_jobs=2
+. tests/lib/parts.sh
+
+part "from_$version" tests/upgrade/scenarios.py build/kedge
+case $version in
+0.4.0)
+	part "from_${version}_decisions" tests/sync/hub/decisions.sh older
+	;;
+0.3.0)
+	part "from_${version}_site_owned" tests/sync/hub/releases.sh "$OLD_KEDGE"
+	part "from_${version}_light_writes" tests/pair/lineage.py build/kedge deferred_with_old_peer:{new,old}
+	part "from_${version}_witness" tests/pair/witness.py build/kedge releases
+	part "from_${version}_hubs_as_one" tests/sync/hub/as_one.sh
+	part "from_${version}_proxies" tests/sync/hub/routes.sh build/kedge "$OLD_KEDGE"
+	;;
+esac
+parts_end
