@@ -32,7 +32,7 @@ check() { # NAME COMMAND...
 
 load() {
 	"$out/load" "$@" seconds=1 warmup_ms=0 keys=1000 | tee "$work/line" &&
-		jq -e '.requests > 0 and .errors == 0' "$work/line" >/dev/null
+		jq -en 'input | .requests > 0 and .errors == 0' "$work/line" >/dev/null
 }
 
 refused() { # TEXT ARGUMENTS... : the run must fail, and say why
@@ -65,7 +65,7 @@ check watch load watch port="$port" conns=4 slots=2 watchers=20 idle_watchers=3
 check mix load mix port="$port" conns=4 streams=4 limit=100 watchers=4 idle_watchers=10
 check paced load update port="$port" conns=4 streams=4 rate=200 compact=1
 check "what a server costs" load put port="$port" pid=$kedge_pid
-check "... is known" jq -e '.rss_kib > 0 and .cpu_us > 0 and .written_bytes > 0' "$work/line"
+check "... is known" jq -en 'input | .rss_kib > 0 and .cpu_us > 0 and .written_bytes > 0' "$work/line"
 
 check "a value of the wrong size" refused 'wrong size' get port="$port" keys=1000 value=10
 check "a key that is not there" refused 'number of keys' get port="$port" keys=2000

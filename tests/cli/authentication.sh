@@ -106,7 +106,7 @@ if [ "$owner" = 0 ]; then
 	chown -R "$owner" data
 fi
 ok "a password from a Windows editor is accepted" reset '\xef\xbb\xbfnew one\r\n'
-ok "all files belong to the owner of the data" [ -z "$(find data ! -uid "$owner")" ]
+ok "all files belong to the owner of the data" prints_nothing find data ! -uid "$owner"
 start data "${flags[@]}"
 ok "the reset is in the audit trail" until_true 10 grep "audit.*auth reset-root-password.*uid $(id -u)" log
 ok "the old password is invalid" not login lost

@@ -95,11 +95,11 @@ ok "with the flags of DAEMON_ARGS" says "^trusted-ca-file: '/etc/etcd/the ca.crt
 ok "and with a long value in full" says ',last  *#' shown.yaml
 ok "show prints warnings" says 'warning: etcd, line 3: ETCD_OPTS: these flags are ignored' out
 ok "and names the options that it leaves out" says 'left out: peer-auto-tls,heartbeat-interval' out
-values() { "$kedge" config show "$@" --output json 2>/dev/null | jq -c 'map_values(.value)'; }
-ok "the converted file has the same values" [ "$(values etcd)" = "$(values shown.yaml)" ]
+values() { "$kedge" config show "$@" --output json 2>/dev/null | jq -cn 'input | map_values(.value)'; }
+ok "the converted file has the same values" prints "$(values etcd)" values shown.yaml
 own=(--cert-dir tls --cert-file c --key-file k --trusted-ca-file ca)
 "$kedge" config show "${own[@]}" >shown.yaml 2>out
-ok "and keeps the client-cert-auth that cert-dir implies" [ "$(values "${own[@]}")" = "$(values shown.yaml)" ]
+ok "and keeps the client-cert-auth that cert-dir implies" prints "$(values "${own[@]}")" values shown.yaml
 refuses() { "$kedge" config show bad >out 2>&1; [ $? = 2 ] && says "$1" out; }
 iconv -t UTF-16 etcd >bad
 ok "an environment file in UTF-16 is refused as such" refuses 'is UTF-16.*save the file as UTF-8'
@@ -150,7 +150,7 @@ for at in "$url" "http://$http"; do
 	ok "one that is listed is served" [ "$(code -H 'Host: good.example' -H 'Origin: http://page.example' "$at/health")" = 200 ]
 	ok "and a listed page may read it" says '^Access-Control-Allow-Origin: http://page.example' headers
 	code -H 'Host: good.example' -H 'Origin: http://other.example' "$at/health" >/dev/null
-	ok "but no other" eval '! grep -i access-control headers'
+	ok "but no other" eval 'grep -q ^HTTP headers && ! grep -i access-control headers'
 done
 put
 ok "gRPC has no such names" has_data
@@ -180,6 +180,6 @@ pids+=("$pid")
 get() { curl -s -m 5 --cacert ca.crt --cert "$1.crt" --key "$1.key" "$secure/livez"; }
 for _ in $(seq 100); do [ "$(get apiserver)" = ok ] && break; sleep 0.1; done
 ok "allowed-cn lets a client in by its name" [ "$(get apiserver)" = ok ]
-ok "and no other" [ "$(get stranger)" = "" ]
+ok "and no other" eval 'fails get stranger && prints ok get apiserver'
 stop
 count_end

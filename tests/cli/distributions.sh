@@ -119,8 +119,7 @@ ok "the import says so too" says '"notes".*/var/lib/rancher/k3s/server/db/etcd e
 ok "without an endpoint, it is a warning" finds '^warning: k3s uses its embedded etcd'
 ok "except on a hub" is_quiet --sync-listen "127.0.0.1:$(free_port)"
 mv /var/lib/rancher/k3s /var/lib/elsewhere
-"$kedge" import --endpoints "$url" --data-dir imported-again >out 2>err
-ok "no directory, no note" eval '! grep NOTE out'
+ok "no directory, no note" omits NOTE "$kedge" import --endpoints "$url" --data-dir imported-again
 echo 'data-dir: /var/lib/elsewhere' >$config
 ok "another data-dir is followed" finds ' /var/lib/elsewhere/server/db/etcd exists'
 stop

@@ -9,8 +9,8 @@ cd "$work" || exit 1
 doctor() { "$kedge" doctor --output json "$@" >out 2>err; }
 flags=(--data-dir="$work/data" --listen-client-urls="$url" --advertise-client-urls="$url")
 has_finding() { # LEVEL SUBJECT [TEXT [REMEDY]]: the last two are regular expressions
-	jq -e --arg level "$1" --arg subject "$2" --arg text "${3:-}" --arg remedy "${4:-}" \
-		'any(.findings[]; .level == $level and (.subject // .where) == $subject
+	jq -en --arg level "$1" --arg subject "$2" --arg text "${3:-}" --arg remedy "${4:-}" \
+		'input | any(.findings[]; .level == $level and (.subject // .where) == $subject
 			and (.text | test($text)) and (.mend // "" | test($remedy)))' out >/dev/null
 }
 passes() { ok "$1" has_finding ok "${@:2}"; } # NAME SUBJECT [TEXT [REMEDY]]
@@ -30,7 +30,7 @@ doctor "${flags[@]}"
 ok "a server that runs is well" [ $? = 0 ]
 passes "and answers" server 'revision 2\b'
 passes "the folder is its owner's alone" 'data folder'
-ok "nothing is left of the measurement" [ -z "$(find data -name '*doctor*')" ]
+ok "nothing is left of the measurement" prints_nothing find data -name '*doctor*'
 ok "the summary agrees" [ "$(jq -r .well out)" = true ]
 
 # --- what is wrong ------------------------------------------------------------------------------------------

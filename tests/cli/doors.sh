@@ -40,15 +40,19 @@ ok "a client with the certificate that was made writes" [ -n "$(
 ok "and reads" grep -q needle <(range | call friend --http2 "https://localhost:$port$key/Range")
 ok "so does root through the unix socket" grep -q needle \
 	<(range | call curl -s -m 5 --http2-prior-knowledge --unix-socket "$work/kedge.sock" "http://x$key/Range")
-ok "without a certificate nobody does" eval '! range | call curl -sk -m 5 --http2 "https://127.0.0.1:$port$key/Range" | grep -a needle'
-ok "nor in the clear" eval '! range | call curl -s -m 5 --http2-prior-knowledge "http://127.0.0.1:$port$key/Range" | grep -a needle'
+is_turned_away() { # CURL-ARGUMENT...: by a server that still answers others
+	range | call curl -s -m 5 "$@" >refusal
+	! grep -a needle refusal && friend -f "https://127.0.0.1:$port/health" >/dev/null
+}
+ok "without a certificate nobody does" is_turned_away -k --http2 "https://127.0.0.1:$port$key/Range"
+ok "nor in the clear" is_turned_away --http2-prior-knowledge "http://127.0.0.1:$port$key/Range"
 if [ "$(id -u)" = 0 ]; then
 	stranger() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	ok "the files are for root" eval '! stranger cat "$tls/client.key" 2>/dev/null'
 	ok "and so is the socket" eval '! stranger curl -s -m 5 --unix-socket "$work/kedge.sock" http://x/health'
 fi
 ok "probes need no certificate" [ "$(curl -s -m 5 "http://127.0.0.1:$probe/health")" = '{"health":"true","reason":""}' ]
-ok "the log warns of nothing" eval '! grep -E "warn.*(certificate|client-cert-auth)|discouraged" log | grep -v "rejected connection"'
+ok "the log warns of nothing" omits "warn.*(certificate|client-cert-auth)|discouraged" grep -v "rejected connection" log
 stop
 before=$(cat $tls/*)
 ok "it starts again" as_installed

@@ -10,7 +10,7 @@ set -u
 b64() { printf %s "$1" | base64 -w0; }
 ask() { curl -s -m 10 "$url/v3/$1" -d "$2"; } # PATH JSON
 write() { ask kv/put "{\"key\":\"$(b64 "$1")\",\"value\":\"$(b64 "$2")\",\"lease\":${3:-0}}" | grep '"revision"' >/dev/null; }
-value() { ask kv/range "{\"key\":\"$(b64 "$1")\"}" | jq -r '.kvs[0].value // "" | @base64d'; }
+value() { ask kv/range "{\"key\":\"$(b64 "$1")\"}" | jq -ern 'input | select(.header) | .kvs[0].value // "" | @base64d'; }
 restart() { # The first write after a start is always committed, so this function makes that write.
 	start "$work/data" --light-writes && write /first x
 }
@@ -19,7 +19,7 @@ crash() {
 	restart || die "the server does not start after a kill"
 }
 survives() { write "$@" && crash && [ "$(value "$1")" = "$2" ]; } # KEY VALUE [LEASE]
-is_lost() { write "$@" && crash && [ "$(value "$1")" != "$2" ]; }
+is_lost() { local found && write "$@" && crash && found=$(value "$1") && [ "$found" != "$2" ]; }
 object() { printf '{"kind":"%s","apiVersion":"%s","metadata":{"name":"x","uid":"1"},"spec":{%s}}' "$2" "$1" "${3:-}"; }
 lease() { # HOLDER SECONDS TIME
 	object coordination.k8s.io/v1 Lease "\"holderIdentity\":\"$1\",\"leaseDurationSeconds\":$2,\"renewTime\":\"$3\""

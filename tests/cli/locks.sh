@@ -13,7 +13,7 @@ b64() { printf %s "$1" | base64 -w0; }
 ask() { curl -s -m 20 ${token:+-H "Authorization: $token"} "$url/v3/$1" -d "$2"; } # PATH JSON
 login() { token='' ask auth/authenticate "{\"name\":\"$1\",\"password\":\"pw\"}" | jq -r .token; }
 grant() { for id; do token=$root ask lease/grant "{\"TTL\":600,\"ID\":$id}" >/dev/null; done; }
-key_field() { token=$root ask kv/range "{\"key\":\"$(b64 "$1")\"}" | jq -er "select(.header) | .kvs[0].$2 // 0"; }
+key_field() { token=$root ask kv/range "{\"key\":\"$(b64 "$1")\"}" | jq -ern "input | select(.header) | .kvs[0].$2 // 0"; }
 has_version() { [ "$(key_field "$1" version)" = "$2" ]; } # KEY VERSION; a missing key has version 0
 unlock() { token=$root ask lock/unlock "{\"key\":\"$(b64 "$1")\"}" >/dev/null; }
 begin() { # lock/lock|election/campaign NAME LEASE : leaves the process in $client, and its answer in NAME-LEASE

@@ -54,8 +54,7 @@ ok "a key is explained by a file" says '^rule *configmaps/payments (line 6 of th
 ok "and by the built-in table, by the name that people know" says '^rule *minions (built in, profile twin)' "$work/out"
 "$kedge" rules explain secrets/kube-system/k3s-serving >"$work/out"
 ok "a credential that new sites keep is explained as an exception" says '^exception .*not replicated' "$work/out"
-"$kedge" rules explain secrets/shop/k3s-serving >"$work/out"
-ok "another Secret is not" [ "$(grep -c '^exception' "$work/out")" = 0 ]
+ok "another Secret is not" omits '^exception' "$kedge" rules explain secrets/shop/k3s-serving
 "$kedge" rules show --profile shared --output json >"$work/out"
 ok "the table comes as JSON" [ "$(jq -r .profile "$work/out")" = shared ]
 ok "with all its rows" [ "$(jq '.rules | length' "$work/out")" -gt 50 ]
@@ -96,12 +95,13 @@ call_early etcdserverpb.KV/Put text/plain
 ok "a wrong content type is refused" says '415' "$work/headers"
 
 # --- automatic compaction -------------------------------------------------------------------------------
-compacted() { curl -s "$url/metrics" | awk '/^etcd_debugging_mvcc_compact_revision/ { exit !($2 >= 3) }'; }
+is_compacted() { curl -s "$url/metrics" | awk '/^etcd_debugging_mvcc_compact_revision/ { print ($2 >= 3 ? "yes" : "no") }'; }
+compacted() { [ "$(is_compacted)" = yes ]; }
 stop
 start "$work/compacting" --auto-compaction-retention 1s
 put
 put
-ok "history within the retention stays" eval '! compacted'
+ok "history within the retention stays" prints no is_compacted
 sleep 2.6
 ok "history older than the retention goes" compacted
 ok "and the newest version stays" has_data
@@ -243,7 +243,8 @@ ok "serves TLS and a unix socket" start "$work/tls" --listen-client-urls "$url,u
 ends=$(date +%s -d "$(openssl x509 -in "$work/server.crt" -noout -enddate | cut -d= -f2)")
 curl -s --unix-socket "$sock" http://localhost/metrics >"$work/out"
 ok "a metric has the end of its certificate" says "^kedge_certificate_expiry_timestamp_seconds{file=.cert-file.} $ends" "$work/out"
-ok "refuses a client without certificate" [ "$(curl -s $tls $url/livez 2>/dev/null)" != ok ]
+ok "refuses a client without certificate" fails curl -s $tls $url/livez
+ok "and goes on serving" prints ok curl -s --unix-socket "$sock" http://localhost/livez
 ok "HTTP/1.1 over TLS" [ "$(curl -s --http1.1 $tls --cert $work/client.crt --key $work/client.key $url/livez)" = ok ]
 ok "HTTP/2 over TLS" [ "$(curl -s --http2 $tls --cert $work/client.crt --key $work/client.key $url/livez)" = ok ]
 exec 7<>/dev/tcp/127.0.0.1/$port; printf '\x16\x03\x01\x02' >&7 # half a hello, left hanging

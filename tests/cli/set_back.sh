@@ -39,7 +39,7 @@ rm "$data"/kedge.db-wal "$data"/kedge.db-shm
 ok "without its WAL it starts" start "$data"
 ok "and says what is lost" warned 'older than the revision that clients have seen.*"revision-seen":6'
 ok "at a revision that nobody has seen" [ "$(revision)" -gt 1000000000 ]
-ok "as another cluster" [ "$(cluster)" != "$before" ]
+ok "as another cluster" prints_other "$before" cluster
 ok "a watch from before lists anew" until_true 20 compacted 7
 stop
 start "$data"

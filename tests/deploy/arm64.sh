@@ -11,7 +11,7 @@ need_tool qemu-aarch64-static qemu-user-static
 deploy/dist.sh "$VERSION" arm64 >/dev/null || skip "the cross build fails: is Debian's archive reachable?"
 kedge=build/dist/$VERSION/arm64/kedge
 ok "it is of arm64" grep -q AArch64 <(readelf -h "$kedge")
-ok "it needs no loader and no library" eval '! readelf -l -d "$kedge" | grep -E "INTERP|NEEDED" >/dev/null'
+ok "it needs no loader and no library" omits 'INTERP|NEEDED' readelf -l -d "$kedge"
 ok "it has 20 MB at most: $(stat -c %s "$kedge")" [ "$(stat -c %s "$kedge")" -le 20000000 ]
 ok "it says what it is" grep -q 'aarch64' <(qemu-aarch64-static "$kedge" version)
 ok "its bill of materials is of the other architecture's libraries" [ "$(jq '.packages | length' "build/dist/$VERSION/arm64/kedge.spdx.json")" -gt 8 ]

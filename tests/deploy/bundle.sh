@@ -26,7 +26,7 @@ dead_links() {
 	done
 }
 ok "the README has pages to lead to" [ "$(grep -c 'docs/' common/README.md)" -gt 5 ]
-ok "and all of them are there" [ -z "$(dead_links)" ]
+ok "and all of them are there" prints '' dead_links
 ok "every checksum is right" sha256sum --quiet -c SHA256SUMS
 ok "every file has one" [ "$(find . -type f ! -name 'SHA256SUMS*' | wc -l)" = "$(wc -l <SHA256SUMS)" ]
 verify() { openssl pkeyutl -verify -pubin -inkey ../public -rawin -in SHA256SUMS -sigfile SHA256SUMS.sig >/dev/null 2>&1; }

@@ -12,8 +12,8 @@ kedge=build/dist/$VERSION/$arch/kedge
 file_type=$(LC_ALL=C readelf -h -l "$kedge")
 ok "it needs no loader" eval '! grep -q INTERP <<<"$file_type"'
 ok "it is position independent" grep -q 'Type: *DYN' <<<"$file_type"
-ok "it names no library" eval '! readelf -d "$kedge" | grep NEEDED >/dev/null'
-ok "it is stripped" eval '! readelf -S "$kedge" | grep symtab >/dev/null'
+ok "it names no library" omits NEEDED readelf -d "$kedge"
+ok "it is stripped" omits symtab readelf -S "$kedge"
 ok "it has 20 MB at most: $(stat -c %s "$kedge")" [ "$(stat -c %s "$kedge")" -le 20000000 ]
 ok "no folder of this machine is in it" eval '! grep -qF "$PWD" "$kedge"'
 ok "all of the command line's tests pass with it" tests/cli/run.sh "$kedge"

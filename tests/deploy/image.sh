@@ -63,7 +63,7 @@ ok "who has no capability" grep -q '^CapEff:\s*0*$' "/proc/$(docker inspect -f '
 ok "it gives the files of a client" docker cp "$container:/var/lib/kedge/tls/." "$tls" >/dev/null
 ok "with them it takes a write" put
 ok "without, nobody gets in" eval '! curl -sk -m 5 "https://$address:2379/livez"'
-ok "and not in the clear" eval '! curl -s -m 5 "http://$address:2379/livez" | grep ok'
+ok "and not in the clear" eval 'fails curl -sf -m 5 "http://$address:2379/livez" && put'
 ok "it stops with status 0" end
 ok "it needs no capability to begin with" begin --user 65532 --cap-drop ALL --
 ok "and has what was written before" [ "$(keys)" = 1 ]

@@ -51,7 +51,7 @@ ok "the unix socket is of the group" [ "$(stat -c '%U %G %a' /run/kedge/kedge.so
 ok "a write is answered" puts
 stranger() { runuser -u nobody -- curl -s -m 5 "$@"; }
 ok "another user of the machine is not let in" eval '! stranger -k $url/livez'
-ok "nor in the clear" eval '! stranger http://127.0.0.1:2379/livez | grep ok'
+ok "nor in the clear" eval '! stranger -f http://127.0.0.1:2379/livez && lives'
 ok "nor through the unix socket" eval '! stranger --unix-socket /run/kedge/kedge.sock http://x/livez'
 ok "nor to the keys" eval '! runuser -u nobody -- cat $tls/client.key 2>/dev/null'
 ok "he sees how it is" [ "$(stranger http://127.0.0.1:2381/health)" = '{"health":"true","reason":""}' ]
@@ -147,7 +147,7 @@ clients_stop
 ok "no connection is refused over three restarts and a kill: $(wc -l </tmp/answered) answered" none_refused
 ok "after the kill it is active again" eventually is ActiveState active
 ok "by itself" [ "$(property NRestarts)" -ge 1 ]
-ok "the kill did not reach the target for failures" eval '! journalctl -u kedge-failed.target --no-pager -o cat | grep Reached'
+ok "the kill did not reach the target for failures" eval 'journal=$(journalctl -u kedge-failed.target --no-pager -o cat) && [[ $journal != *Reached* ]]'
 ok "a large value is read back from the disk" grep -qF "$large" <(ask $url/v3/kv/range -d '{"key":"bGFyZ2U="}')
 
 # --- sync, and what people ask --------------------------------------------------------------------------
@@ -198,7 +198,7 @@ ok "an upgrade goes through" install /packages/new.deb
 sleep 1
 clients_stop
 ok "no connection is refused over an upgrade: $(wc -l </tmp/answered) answered" none_refused
-ok "another process serves" [ "$(property MainPID)" != "$before" ]
+ok "another process serves" eval 'is ActiveState active && ! is MainPID "$before"'
 ok "it has the data" [ "$(revision)" -ge "$had" ]
 for unit in "${optional[@]}"; do
 	ok "the upgrade restarts $unit" has_new_process "$unit"

@@ -46,7 +46,7 @@ manifest=$root/etc/kubernetes/manifests/etcd.yaml
 mapfile -t command < <(sed -n '/^  - command:/,/^    image:/{s/^    - //p}' "$manifest")
 ok "kubeadm's manifest runs etcd: ${#command[@]} words" [ "${command[0]:-}" = etcd ]
 
-! grep -q "^${subnet%.*}." <(ip route) || skip "this machine has a network $subnet of its own"
+omits "^${subnet%.*}." ip route || skip "this machine has a network $subnet of its own"
 docker network create --subnet "$subnet" "$container" >/dev/null || skip "the engine makes no network $subnet"
 docker run -d --name "$container" --network "$container" --ip "$address" -v "$root/var/lib/etcd:/var/lib/etcd" \
 	-v "$root/etc/kubernetes/pki/etcd:/etc/kubernetes/pki/etcd:ro" "kedge:$VERSION" "${command[@]}" >/dev/null

@@ -14,7 +14,6 @@ cd "$work/tree" || exit 1
 
 # run_make [VARIABLE=VALUE...] make ARGUMENT... : without the settings of the make that runs this test.
 run_make() { env -i "PATH=$PATH" "$@" >"$work/out" 2>&1; }
-fails() { ! "$@"; }
 printed() { grep -E -- "$1" "$work/out" >/dev/null; }
 
 # --- missing dependencies -------------------------------------------------------------------------------

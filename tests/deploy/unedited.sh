@@ -53,7 +53,7 @@ at_node dpkg -P kedge >"$work/dpkg.log" 2>&1
 
 # --- a new installation ---------------------------------------------------------------------------------
 ok "the package installs anew" install new
-ok "with another configuration" [ "$(settings)" != "$before" ]
+ok "with another configuration" prints_other "$before" settings
 ok "an apiserver of root's gets in by the unix socket" cluster apiserver unix:///run/kedge/kedge.sock
 ok "and writes" writes socket
 cluster stop

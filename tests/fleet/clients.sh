@@ -20,9 +20,8 @@ image() { field deployment/web '.spec.template.spec.containers[0].image'; }
 is_absent() { prints '' site get "$1" --ignore-not-found -o name; }
 approve() { "$kedge" fleet approve "$app"; }
 
-site_keys() { # PATTERN
-	"$ETCD_BIN/etcdctl" --endpoints "$(endpoint_of "$work/berlin")" get --prefix /registry/ --keys-only >"$work/keys" &&
-		grep -E "$1" "$work/keys"
+site_keys() {
+	"$ETCD_BIN/etcdctl" --endpoints "$(endpoint_of "$work/berlin")" get --prefix /registry/ --keys-only
 }
 
 # The second stage holds each rollout after the site has become ready, until the test approves it.
@@ -75,7 +74,7 @@ test_helm_install() {
 	check "the site has the upgrade" is_held_with_tag 2
 	helm_passes_after_approval "helm upgrade"
 	check "the fleet has the release Secrets" fleet -n shop get secret sh.helm.release.v1.shop.v{1,2}
-	check "the site has no release Secret" ends_with 1 '' site_keys 'sh\.helm\.release'
+	check "the site has no release Secret" omits 'sh\.helm\.release' site_keys
 }
 
 test_helm_halt() {
@@ -226,7 +225,7 @@ test_flux_delivery() {
 	publish_app --set tag=2
 	check "the site has the second commit" is_held_with_tag 2
 	flux_passes_after_approval "the second commit"
-	check "the site has none of Flux's objects" ends_with 1 '' site_keys 'fluxcd\.io|flux-system'
+	check "the site has none of Flux's objects" omits 'fluxcd\.io|flux-system' site_keys
 }
 
 # Flux retries only after an hour, so it must not fail in between. The service is frozen while Flux applies the commit and

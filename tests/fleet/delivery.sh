@@ -145,7 +145,7 @@ test_deletions() {
 	check "the finalizer is respected" test -n "$(field secret/pin .metadata.deletionTimestamp)"
 	check "the site finishes the deletion" site patch secret pin --type merge -p '{"metadata": {"finalizers": null}}'
 	check "the Secret is gone" is_absent secret/pin
-	check "the Job is a new object" test "$(field job/setup .metadata.uid)" != "$uid"
+	check "the Job is a new object" prints_other "$uid" field job/setup .metadata.uid
 	check "only the new Job has a pod" eventually prints none.invalid/app:2 site get pods -l job-name=setup -o 'jsonpath={..spec..image}'
 
 	check "a selected site cannot be removed" ends_with 1 'selects the site' "$kedge" fleet remove shop --site berlin

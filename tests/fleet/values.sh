@@ -12,7 +12,7 @@ need_tool curl curl
 metrics_url=http://127.0.0.1:$(free_port)
 exports() { curl -sf -m 10 "$metrics_url/metrics" | grep -x "kedge_fleet_$1"; }
 set_value() { fleet annotate --overwrite site "$1" "values.kedge.dev/$2" >/dev/null; } # SITE NAME=TEXT
-twin_field() { "$kedge" get "$2" -A --sites "$1" -o json | jq -r ".object$3"; }         # SITE RESOURCE FILTER
+twin_field() (set -o pipefail && "$kedge" get "$2" -A --sites "$1" -o json | jq -r ".object$3") # SITE RESOURCE FILTER
 has_host() { prints "$2" twin_field "$1" ingresses '.spec.rules[0].host'; }            # SITE HOST
 is_blocked_by() { ends_with 0 "$3" placement_site_field "$1" "$2" 'select(.state == "Blocked").message'; }
 uses() { echo "annotations: {kedge.dev/site-fields: '{\"$1\": \"$2\"}'}"; } # POINTER NAME
@@ -109,7 +109,7 @@ test_missing_and_invalid_values
 test_stages
 test_jobs_and_custom_resources
 fleet delete placement shop >/dev/null
-check "a deleted Placement has no metrics" eventually ends_with 1 '' exports '.*"shop".*'
+check "a deleted Placement has no metrics" eventually omits '^kedge_fleet_.*"shop"' curl -sf -m 10 "$metrics_url/metrics"
 kill "$(cat "$work/fleet/kedge.pid")"
 check "the service stops cleanly" exits_with 0 fleet
 finish

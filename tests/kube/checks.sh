@@ -122,11 +122,7 @@ widgets_are() {
 
 # Gone from the apiserver, and with every key from the store.
 doomed_gone() {
-	local left
-	left=$(list_of namespaces -- '{.metadata.name}' | grep ^doomed-) || true
-	same "namespaces left" "" "$left" || return 1
-	left=$(etcdctl get /registry/ --prefix --keys-only | grep /doomed-) || true
-	same "keys left" "" "$left"
+	omits ^doomed- list_of namespaces -- '{.metadata.name}' && omits /doomed- etcdctl get /registry/ --prefix --keys-only
 }
 
 quota_used() {
@@ -183,7 +179,8 @@ expired() {
 		echo "there were no $1 to expire"
 		return 1
 	}
-	left=$("$2" | comm -12 - "$work/sample.$1" | wc -l)
+	left=$("$2") || return 1
+	left=$(comm -12 - "$work/sample.$1" <<<"$left" | wc -l)
 	same "$1 left of $(wc -l <"$work/sample.$1") that were there earlier" 0 "$left"
 }
 

@@ -14,7 +14,7 @@ need_tool jq jq
 need_go
 go_env readonly
 modules=$here/modules/kube-$("$KUBE_BIN/kube-apiserver" --version | awk '{ print $2 }')
-module() { (cd "$modules" && go mod download -json "$1" | jq -er .Dir); }
+module() { (cd "$modules" && go mod download -json "$1" | jq -ern 'input | .Dir'); }
 { api=$(module k8s.io/api) && kubernetes=$(module k8s.io/kubernetes); } || skip "the Kubernetes modules cannot be fetched"
 
 work=$(mktemp -d)

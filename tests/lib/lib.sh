@@ -141,3 +141,43 @@ until_true() {
 		sleep 0.2
 	done
 }
+
+# Conditions on the output of a command. Unlike a negated grep or a test for an empty string, they are false if the
+# command fails, so a server that is down does not pass for one that has deleted a key.
+
+# prints TEXT COMMAND... : the output is exactly TEXT.
+prints() {
+	local found
+	found=$("${@:2}") || return
+	[ "$found" = "$1" ] || { echo "found '$found' instead of '$1'" && false; }
+}
+
+# prints_other TEXT COMMAND... : there is output, and it is not TEXT.
+prints_other() {
+	local found
+	found=$(set -o pipefail && "${@:2}") && [ -n "$found" ] && [ "$found" != "$1" ]
+}
+
+# omits PATTERN COMMAND... : no line of the output matches the extended regular expression.
+omits() {
+	local found status=0
+	found=$(set -o pipefail && "${@:2}") || return
+	grep -aE -- "$1" <<<"$found" || status=$?
+	[ "$status" = 1 ]
+}
+
+prints_nothing() { omits . "$@"; }
+
+# ends_with STATUS TEXT COMMAND... : the command has this exit status, and its output or its errors contain TEXT.
+ends_with() {
+	local status=0 output
+	output=$("${@:3}" 2>&1) || status=$?
+	[[ $status == "$1" && $output == *"$2"* ]] || { echo "status $status: $output" && false; }
+}
+
+# fails COMMAND... : the command reports a failure. A command that does not exist or crashes does not count.
+fails() {
+	local status=0
+	"$@" || status=$?
+	[ "$status" -gt 0 ] && [ "$status" -lt 126 ]
+}

@@ -11,10 +11,10 @@ key=/registry/configmaps/default
 twin=/sites/oslo$key
 
 is_role() { # BOX ROLE
-	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>/dev/null | jq -e --arg role "$2" '.role == $role'
+	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>/dev/null | jq -en --arg role "$2" 'input | .role == $role'
 }
 is_pair() { is_role "$1" leads && is_role "$2" follows; }
-is_linked() { status_of "$work/$1" | jq -e '.hub == "linked" and .peers[0].state == "even"'; }
+is_linked() { status_of "$work/$1" | jq -en 'input | .hub == "linked" and .peers[0].state == "even"'; }
 go_on() { "$kedge" pair go-on --data-dir "$work/b/data"; }
 
 hub_start

@@ -25,7 +25,7 @@ key() { printf '"key":"%s"' "$(printf %s "$1" | base64 -w0)"; }
 write() { holds "$1" kv/put "{$(key "$2"),\"value\":\"$(printf %s "$3" | base64 -w0)\",\"lease\":${4:-0}}" .header; }
 has() { holds "$1" kv/range "{$(key "$2")}" '.kvs'; }
 lacks() { holds "$1" kv/range "{$(key "$2")}" '.header and (.kvs | not)'; }
-term() { ask "$1" maintenance/status | jq -r .header.raft_term; }
+term() { ask "$1" maintenance/status | jq -ern input.header.raft_term; }
 metric() { curl -s -m 10 "${urls[$1]}/metrics" | awk -v name="$2" '$1 == name { print $2 }'; }
 leader_metrics() { [ "$(metric "$1" etcd_server_has_leader) $(metric "$1" etcd_server_is_leader)" = "$2" ]; }
 mismatches() { # NAME SETTING... : exactly these differ
@@ -55,7 +55,7 @@ ok "a reload of the rules clears their mismatch at the other member" until_true 
 
 # --- one cluster --------------------------------------------------------------------------------
 ok "the process keeps its name after restarting itself" [ "$(cat "/proc/${members[b]}/comm")" = "$(cat "/proc/${members[a]}/comm")" ]
-ok "both members report the same term" [ "$(term a)" = "$(term b)" ]
+ok "both members report the same term" prints "$(term a)" term b
 ok "the leader's metrics say that it leads" leader_metrics a '1 1'
 ok "the follower's metrics say that it has a leader" leader_metrics b '1 0'
 for name in a b; do
@@ -148,7 +148,7 @@ for name in a c; do
 done
 until_true 30 is c follows
 ok "nor in its next pair" [ "$(term a)" -gt "$before" ]
-ok "whose new member reports the same term" [ "$(term a)" = "$(term c)" ]
+ok "whose new member reports the same term" prints "$(term a)" term c
 ok "different JWT keys are a mismatch" until_true 10 mismatches c auth-token-key
 end c TERM
 openssl pkey -in a.key -pubout -out a.pub

@@ -85,7 +85,7 @@ pair switch --data-dir a
 ok "the lead can be handed over" until_true 10 is b leads
 ok "and the other follows" until_true 10 is a follows
 ok "the audit trail has the switch" until_true 10 grep -q '"verb":"pair","object":"switch' a.log
-ok "and no look at the status" [ "$(grep -c '"verb":"pair","object":"status' a.log)" = 0 ]
+ok "and no look at the status" omits '"verb":"pair","object":"status' cat a.log
 
 pair join "$token" --data-dir c
 box c

@@ -18,9 +18,9 @@ is_role() { # BOX ROLE
 	}
 }
 is_pair() { is_role "$1" leads && is_role "$2" follows; }
-is_linked() { status_of "$work/$1" | jq -e '.hub == "linked" and .peers[0].state == "even"'; }
+is_linked() { status_of "$work/$1" | jq -en 'input | .hub == "linked" and .peers[0].state == "even"'; }
 hub_says() { # JQ: of the site
-	status_of "$work/hub" | jq -e "any(.sites[]; .site == \"oslo\" and $1)"
+	status_of "$work/hub" | jq -en "input | any(.sites[]; .site == \"oslo\" and $1)"
 }
 switch_to() { # BOX
 	is_role "$1" leads || { "$kedge" pair switch --data-dir "$work/$1/data" && until_true 20 is_role "$1" leads; }
@@ -46,7 +46,7 @@ again a
 kedge_start "$work/b"
 check "with another one it is a pair" soon is_pair a b
 check "... which is the site" soon is_linked a
-witness_knows() { "$kedge" pair status --data-dir "$work/$1/data" --output json | jq -e '."witness-state" == "available"'; }
+witness_knows() { "$kedge" pair status --data-dir "$work/$1/data" --output json | jq -en 'input | ."witness-state" == "available"'; }
 check "... whose hub is its witness" soon witness_knows b
 put "$work/b" $key/b 1
 check "what is written at one is at the hub" soon is_value "$work/hub" $twin/b 1

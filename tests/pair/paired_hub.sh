@@ -11,7 +11,7 @@ needs_own_database "hubs over one do not have to be a pair"
 key=/registry/configmaps/default
 
 is_role() { # BOX ROLE
-	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>/dev/null | jq -e --arg role "$2" '.role == $role'
+	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>/dev/null | jq -en --arg role "$2" 'input | .role == $role'
 }
 is_pair() { is_role "$1" leads && is_role "$2" follows; }
 switch_to() { # BOX
@@ -20,9 +20,9 @@ switch_to() { # BOX
 		until_true 20 is_role "$1" leads
 	}
 }
-is_linked() { status_of "$work/$1" | jq -e '.hub == "linked" and .peers[0].state == "even"'; }
+is_linked() { status_of "$work/$1" | jq -en 'input | .hub == "linked" and .peers[0].state == "even"'; }
 invite() { # BOX NAME
-	"$kedge" site add "$2" --data-dir "$work/$1/data" --address "$one" --address "$two" --output json | jq -er .token >"$work/$2.token"
+	"$kedge" site add "$2" --data-dir "$work/$1/data" --address "$one" --address "$two" --output json | jq -ern 'input | .token' >"$work/$2.token"
 }
 incarnations() { cat "$work"/*/kedge.*.log | grep -c incarnation; }
 

@@ -61,6 +61,19 @@ if [ -n "$piped" ]; then
 else
 	passed=$((passed + 1))
 fi
+seed=tests/tidy/seeded/blind_checks.sh
+if diff <(grep -n 'blind$' $seed | cut -d: -f1) <(tests/tidy/blind_checks.py $seed | cut -d: -f2 | sort -n); then
+	passed=$((passed + 1))
+else
+	echo "tidy no longer reports exactly the marked lines of $seed"
+	failed=$((failed + 1))
+fi
+if git ls-files -co --exclude-standard 'tests/*.sh' 'tests/*.steps' .ci/run | grep -v '^tests/tidy/' |
+	xargs tests/tidy/blind_checks.py; then
+	passed=$((passed + 1))
+else
+	failed=$((failed + 1))
+fi
 if [ "$(tests/tidy/links.py tests/tidy/seeded/links.md | wc -l)" = 2 ]; then
 	passed=$((passed + 1))
 else

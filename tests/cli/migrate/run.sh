@@ -159,13 +159,13 @@ scheduler=$!
 ok "import beside an apiserver" run 0 import --endpoints "$url" "${tls[@]}" --data-dir "$work/busy"
 kill $scheduler
 wait $scheduler 2>/dev/null
-ok "does not say that it has all" [ -z "$(sum)" ]
+ok "does not say that it has all" prints_nothing sum
 ok "but what is missing" says 'NOTE: .* still receiving writes'
 ctl old del $lock >/dev/null
 
 # --- users ---------------------------------------------------------------------------------------------
 # as_user NAME:PASSWORD DIR ARGS... : with no certificate that would name another
-as_user() { "$etcd_bin/etcdctl" --endpoints "$(endpoint "$2")" --user "$1" "${@:3}" 2>/dev/null; }
+as_user() { "$etcd_bin/etcdctl" --endpoints "$(endpoint "$2")" --user "$1" "${@:3}"; }
 own=apiserver-store-client # whom our certificate names
 for words in "user add root:secret" "user add amy:pw" "user add $own --no-password" "role add root" "role add reader" \
 	"role add all" "role grant-permission reader read /registry/ --prefix" "role grant-permission all readwrite / --prefix" \
@@ -179,7 +179,8 @@ ok "they come along" says 'Users and roles were imported'
 "$store" init "$work/guarded" kedge "$kedge" plain "$pki"
 "$store" start "$work/guarded" || die "kedge does not start on what was imported"
 ok "with their passwords and rights" [ "$(as_user amy:pw guarded get /registry/configmaps/default/c1 --print-value-only)" = changed ]
-ok "and no others" [ -z "$(as_user amy:other guarded get /registry/configmaps/default/c1; as_user amy:pw guarded get /other/big)" ]
+ok "and no other password" ends_with 1 'authentication failed' as_user amy:other guarded get /registry/configmaps/default/c1
+ok "and no other rights" ends_with 1 'permission denied' as_user amy:pw guarded get /other/big
 "$store" kill "$work/guarded"
 ctl old user grant-role $own all >/dev/null
 ctl old user revoke-role $own root >/dev/null
@@ -300,8 +301,8 @@ if [ -n "$kine" ]; then
 	ok "has all as well" says 'Imported 23 keys'
 	there=$(sum)
 	ok "and says so" [ -n "$there" ]
-	"$kedge" import "$work/bare/state.db" --data-dir "$work/from-bare" >"$work/out" 2>&1
-	ok "a copy without its WAL is not called whole" [ -z "$(sum)" ]
+	ok "a copy without its WAL is imported" run 0 import "$work/bare/state.db" --data-dir "$work/from-bare"
+	ok "a copy without its WAL is not called whole" prints_nothing sum
 
 	ok "export into the file of a kine" run 0 export "$work/k3s/state.db" --data-dir "$work/from-copy"
 	ok "is compared, and has what the first kine had" [ "$(sum)" = "$there" ]

@@ -32,7 +32,6 @@ etcd_ctl() { "$ETCD_BIN/etcdctl" --endpoints "$(etcd_endpoint)" "$@"; }
 tell() { # ENDPOINT FILE
 	"$told" "${1#http://}" >"$work/$2"
 }
-fails() { ! "$@"; }
 same() { # FILE FILE
 	[ -s "$work/$1" ] && diff "$work/$1" "$work/$2"
 }
@@ -184,6 +183,6 @@ kill -CONT $saving
 wait $saving
 check "a save whose server was killed fails" [ $? != 0 ]
 check "and leaves no file" [ ! -e "$work/server" ]
-check "nor has the server one in its folder" [ -z "$(find "$work/b/data" -name '*snapshot*' -o -name '*spool*')" ]
+check "nor has the server one in its folder" prints_nothing find "$work/b/data" -name '*snapshot*' -o -name '*spool*'
 
 checks_end

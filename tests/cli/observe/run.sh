@@ -11,7 +11,6 @@ need_tool curl curl
 pictures='' browser=${1:-}
 [ "$browser" != --pictures ] || pictures=$2
 skipped=0
-not() { ! "$@"; }
 
 hub_page=http://127.0.0.1:$(free_port) site_page=http://127.0.0.1:$(free_port)
 mkdir -p "$work/hub"
@@ -51,7 +50,7 @@ kedge_stop "$taken"
 # --- what it says -----------------------------------------------------------------------------------------------
 status() { curl -s -m 10 "$1/status.json"; }
 is() { # URL JQ-FILTER
-	status "$1" | jq -e "$2" >/dev/null || { echo "not so: $2"; status "$1" | jq -c 'del(.history)' | head -c 2000; return 1; }
+	status "$1" | jq -en "input | $2" >/dev/null || { echo "not so: $2"; status "$1" | jq -c 'del(.history)' | head -c 2000; return 1; }
 }
 key=/registry/secrets/shop
 put "$work/berlin" $key/first 1
@@ -66,10 +65,9 @@ check "the hub knows how its site is" soon is "$hub_page" \
 	'.sites[] | select(.site == "berlin") | .state == "even" and ."disk-free-bytes" > 0 and .keys >= 2'
 check "the site sees its hub" is "$site_page" '.role == "site" and .sites[0].site == "hub" and .sites[0].state == "even"'
 for url in "$hub_page/" "$hub_page/status.json" "$site_page/" "$site_page/status.json"; do
-	curl -s -m 10 "$url" >>"$work/all"
+	check "values are not on $url" omits 'the-value-of' curl -sf -m 10 "$url"
 done
-check "values are on no page" not grep -q 'the-value-of' "$work/all"
-check "what is in a name is no markup" not grep -q '<img' <(curl -s "$hub_page/")
+check "what is in a name is no markup" omits '<img' curl -sf "$hub_page/"
 check "no backup is a trouble" is "$hub_page" '.troubles[] | select(.alert == "KedgeBackupTooOld")'
 "$kedge" snapshot save "$work/backup" --data-dir "$work/hub/data" >/dev/null
 check "a backup is seen" soon is "$hub_page" '.backup and ([.troubles[].alert] | index("KedgeBackupTooOld") | not)'
@@ -108,7 +106,7 @@ check "the dashboards are what their program writes" python3 "$root/deploy/grafa
 find_promtool() {
 	local bin package=prometheus
 	command -v promtool && return
-	! apt-cache show promtool 2>/dev/null | grep '^Package:' >/dev/null || package=promtool # Debian 13
+	if apt-cache show promtool 2>/dev/null | grep '^Package:' >/dev/null; then package=promtool; fi # Debian 13
 	bin=$(cache_root)/promtool
 	[ -x "$bin/usr/bin/promtool" ] || {
 		mkdir -p "$bin" && (cd "$bin" && timeout 120 apt-get download "$package" && dpkg-deb -x "$package"_*.deb . &&
@@ -117,7 +115,9 @@ find_promtool() {
 	[ -x "$bin/usr/bin/promtool" ] && printf '%s\n' "$bin/usr/bin/promtool"
 }
 if promtool=$(find_promtool); then
-	metrics_are_sound() { "$promtool" check metrics <"$1" 2>&1 | grep -vE '^(etcd_|os_|process_|grpc_)' | grep -E 'error|parse' && return 1 || return 0; }
+	# Status 3 means that promtool has read the metrics, and has remarks on their style.
+	remarks() { { "$promtool" check metrics <"$1" 2>&1 || [ $? = 3 ]; } | sed -E '/^(etcd_|os_|process_|grpc_)/d'; }
+	metrics_are_sound() { [ -s "$1" ] && omits 'error|parse' remarks "$1"; }
 	for name in hub site pair fleet; do
 		check "promtool reads the metrics of the $name" metrics_are_sound "$work/$name.metrics"
 	done

@@ -138,7 +138,7 @@ ln -s "$kedge" "$work/bin/kedge"
 site_invite other
 page_suggests() {
 	curl -s -m 10 "$page/status.json" |
-		jq -er 'select(.sites[1]) | first(.conflicts[].explained.changes[0] | values) | .[index("kedge"):]' >"$work/at-hub"
+		jq -ern 'input | select(.sites[1]) | first(.conflicts[].explained.changes[0] | values) | .[index("kedge"):]' >"$work/at-hub"
 }
 soon page_suggests
 check "the status page's command works at a hub with several sites" \
@@ -156,7 +156,7 @@ path.write_bytes(path.read_bytes().replace(b'"huba', b'"huxa'))
 END
 see "check of damaged rows" "$kedge" check --data-dir "$odd/restored"
 check "damaged rows are named" grep -q 'key .*touch HACKED' "$seen"/*check\ of\ damaged*.text
-check "nothing else was run" [ -z "$(find "$work" -name 'HACKED*')" ]
+check "nothing else was run" prints_nothing find "$work" -name 'HACKED*'
 
 # --- all of it is text ---------------------------------------------------------------------------------------------
 cp "$work/hub/kedge.0.log" "$seen/hub.log"

@@ -454,7 +454,7 @@ case_mirror() {
 	ctl put src/4 v4 >/dev/null
 	ctl del src/1 >/dev/null
 	for _ in $(seq 100); do
-		[ -z "$(ctl get dst/1)" ] && break
+		prints_nothing ctl get dst/1 >/dev/null && break
 		sleep 0.05
 	done
 	stop "$pid"

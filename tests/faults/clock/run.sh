@@ -86,7 +86,7 @@ left() {
 	[ "$ttl" -ge "$2" ] && [ "$ttl" -le "$3" ]
 }
 has() { [ "$(ctl get --print-value-only "$1")" = "$2" ]; }
-gone() { [ -z "$(ctl get "$1")" ]; }
+gone() { prints_nothing ctl get "$1"; }
 put() { ctl put "$@" >/dev/null; }
 renews() { ctl lease keep-alive --once "$1" | grep 'keepalived with TTL' >/dev/null; }
 heard() { grep -qx -- "$1" "$dir/watch"; }
@@ -318,7 +318,7 @@ part_renewal() {
 }
 linked_since() { "$kedge" status --data-dir "$dir/data" --output json | grep "\"linked-since\": *\"$1"; }
 issued() { grep '^issued' "$dir/data/sync/site.pem"; }
-is_renewed() { [ "$(issued)" != "$(cat "$dir/issued")" ]; }
+is_renewed() { prints_other "$(cat "$dir/issued")" issued; }
 
 run() {
 	part=$1 dir=$work/$1

@@ -55,7 +55,7 @@ import @kine.db --data-dir @imported
 END
 doctor_says() { # FAULT LEVEL
 	env "LD_PRELOAD=$preloaded" "BAD_SQLITE=$1" "$kedge" doctor --output json --data-dir "$work/data" |
-		jq -e --arg level "$2" '.findings[] | select(.subject == "SQLite") | .level == $level'
+		jq -en --arg level "$2" 'input | .findings[] | select(.subject == "SQLite") | .level == $level'
 }
 check "doctor accepts a library that behaves" doctor_says none ok
 check "doctor reports a library that misbehaves" doctor_says no-sync wrong

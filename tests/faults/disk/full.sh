@@ -93,7 +93,7 @@ check "and takes writes again" ctl put small/6 6
 
 # An idle server clears the alarm too.
 alarms() { ctl alarm list | grep -c NOSPACE; }
-has_no_alarm() { [ "$(alarms)" = 0 ]; }
+has_no_alarm() { omits NOSPACE ctl alarm list; }
 cat /dev/zero >"$disk/others" 2>/dev/null
 check "a full disk refuses a large write" refused ctl put large <"$work/value"
 check "and raises the alarm" [ "$(alarms)" = 1 ]

@@ -34,8 +34,8 @@ stop() { end_process "$work/pid" "$1"; }
 b64() { printf %s "$1" | base64 -w 0; }
 ask() { curl -s -m 20 "$url/v3/$1" -d @-; } # PATH; the request comes from standard input
 put() { echo "{\"key\":\"$(b64 "$1")\",\"value\":\"$(b64 "$2")\"}" | ask kv/put | jq -en input.header; }
-get() { echo "{\"key\":\"$(b64 "$1")\"}" | ask kv/range | jq -r '.kvs[0].value // "" | @base64d'; }
-has() { [ "$(get "$1")" = "$2" ]; }
+get() { echo "{\"key\":\"$(b64 "$1")\"}" | ask kv/range | jq -ern 'input | select(.header) | .kvs[0].value // "" | @base64d'; }
+has() { prints "$2" get "$1"; }
 
 # preload NAME: compiles preload/NAME.c; sets preloaded, the path of the library.
 preload() {

@@ -151,7 +151,7 @@ YAML
 create_stored() { twin create -f - <<<$'---\n'"{apiVersion: shop.example/v1beta1, kind: $1, metadata: {name: milk}}"; } # KIND
 site_definition() {
 	ETCDCTL_ENDPOINTS=$(endpoint_of "$work/berlin") "$ETCD_BIN/etcdctl" get --print-value-only \
-		/registry/apiextensions.k8s.io/customresourcedefinitions/prices.shop.example | jq -ce .spec
+		/registry/apiextensions.k8s.io/customresourcedefinitions/prices.shop.example | jq -cen 'input | .spec'
 }
 
 test_helm() {

@@ -16,20 +16,6 @@ check() { # NAME COMMAND...
 
 eventually() { until_true 90 "$@" || "$@"; }
 
-prints() { # TEXT COMMAND...
-	local found
-	found=$("${@:2}") || return
-	echo "found: $found"
-	[ "$found" = "$1" ]
-}
-
-ends_with() { # STATUS PATTERN COMMAND...: the pattern must be in the output
-	local status=0 output
-	output=$("${@:3}" 2>&1) || status=$?
-	echo "status $status: $output"
-	[ "$status" = "$1" ] && [[ $output == *"$2"* ]]
-}
-
 background() { # NAME COMMAND...: the output goes to $work/NAME/log
 	mkdir -p "$work/$1"
 	"${@:2}" </dev/null >"$work/$1/log" 2>&1 &

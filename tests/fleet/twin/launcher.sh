@@ -34,7 +34,7 @@ export ETCDCTL_ENDPOINTS=$plain STUB_DIR=$work KEDGE_KUBE_APISERVER=$root/tests/
 b64() { printf %s "$1" | base64 -w0; }
 put() { curl -fs "$plain/v3/kv/put" -d "{\"key\": \"$(b64 "$1")\", \"value\": \"$(b64 "$2")\"}" >/dev/null; }
 range() { curl -fs "$plain/v3/kv/range" -d "{\"key\": \"$(b64 "$1")\", \"range_end\": \"$(b64 "$1~")\"}"; }
-count() { range "$1" | jq -r '.count // 0'; }
+count() { range "$1" | jq -r 'select(.header) | .count // 0'; }
 value() { range "$1" | jq -r ".kvs[0].value | @base64d | fromjson | $2"; }
 node() { put "/sites/$1/registry/minions/$2" "{\"status\": {\"nodeInfo\": {\"kubeletVersion\": \"$3\"}}}"; }
 service() { put "/sites/$1/registry/services/specs/$2" "{\"spec\": {\"clusterIP\": \"$3\"}}"; }
@@ -42,7 +42,7 @@ twin() { TMPDIR=$work/tmp "$kedge" twin "$@"; }
 start_twin() { rm -f "$work/pid" "$work/runs" && background "$1" env TMPDIR="$work/tmp" "$kedge" twin "${@:2}"; }
 has_flag() { grep -Fx -- "$1" "$work/flags"; }
 passes() { twin "${@:2}" -- true && has_flag "$1"; } # FLAG ARGUMENTS...
-is_clean() { ls -A "$work/tmp" && [ -z "$(ls -A "$work/tmp")" ] && ! alive_file "$work/pid"; }
+is_clean() { prints_nothing ls -A "$work/tmp" && ! alive_file "$work/pid"; }
 signal() { kill "-$1" "$(cat "$work/$2/kedge.pid")"; }
 
 # --- flags ---------------------------------------------------------------------------------------------------------------

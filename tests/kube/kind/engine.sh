@@ -13,7 +13,7 @@ ENGINE_PID=/var/run/docker.pid
 ENGINE_RUNTIME=kedge-kind
 
 engine_has_runtime() {
-	docker info --format '{{json .Runtimes}}' | jq -e --arg name $ENGINE_RUNTIME 'has($name)' >/dev/null
+	docker info --format '{{json .Runtimes}}' | jq -en --arg name $ENGINE_RUNTIME 'input | has($name)' >/dev/null
 }
 
 # engine_change FILTER... : the configuration through jq, and a reload.

@@ -103,7 +103,7 @@ if [ -n "$remove" ]; then
 	[[ $work != */kedge-kind.?????? ]] || rm -rf "$work"
 	exit
 fi
-[ -z "$(docker ps -aq --filter "name=^($SITE_NODE|$HUB_NODE)\$")" ] ||
+prints_nothing docker ps -aq --filter "name=^($SITE_NODE|$HUB_NODE)\$" ||
 	die "there are clusters of an earlier run; $0 --remove removes them"
 
 # --- what is run ----------------------------------------------------------------------------------------
@@ -222,8 +222,8 @@ kedge_at "$HUB_NODE" site add berlin --address "$hub:$SYNC_PORT" >"$work/token" 
 kedge_at "$SITE_NODE" join - <"$work/token" >"$work/join.log" 2>&1 || die "the site does not join: $(cat "$work/join.log")"
 docker exec "$SITE_NODE" systemctl restart kedge
 even() {
-	kedge_at "$SITE_NODE" status --output json | jq -e '.peers | length > 0 and all(.state == "even")' &&
-		kedge_at "$HUB_NODE" status --output json | jq -e '.sites | length > 0 and all(.state == "even")'
+	kedge_at "$SITE_NODE" status --output json | jq -en 'input | .peers | length > 0 and all(.state == "even")' &&
+		kedge_at "$HUB_NODE" status --output json | jq -en 'input | .sites | length > 0 and all(.state == "even")'
 }
 check "both say that they are even" within 120 even
 
@@ -255,7 +255,7 @@ check "kubectl shows the same objects on both sides" within 60 equal
 echo "             $compared objects are compared"
 token_stays_at_edge() {
 	local tokens=(get secrets -n kube-system --field-selector type=bootstrap.kubernetes.io/token -o name)
-	edge "${tokens[@]}" | grep '^secret/bootstrap-token-' && is '' twin "${tokens[@]}"
+	edge "${tokens[@]}" | grep '^secret/bootstrap-token-' && prints_nothing twin "${tokens[@]}"
 }
 check "kubeadm's bootstrap token exists only at the edge" token_stays_at_edge
 
@@ -265,7 +265,7 @@ tell "The network between them is cut."
 docker network disconnect $NETWORK "$SITE_NODE"
 cut_at=$SECONDS
 hub_says() { # STATE
-	kedge_at "$HUB_NODE" status --output json | jq -e --arg state "$1" '.sites[0].state == $state'
+	kedge_at "$HUB_NODE" status --output json | jq -en --arg state "$1" 'input | .sites[0].state == $state'
 }
 check "the hub says so" within 60 hub_says "not linked"
 

@@ -25,11 +25,10 @@ check() {
 	fi
 }
 soon() { until_true 45 "$@"; }
-not() { ! "$@"; }
 
 # ask NAME COMMAND... : the answer, or the error, is left in $work/answer.
 ask() { "$kedge" "${@:2}" --data-dir "$work/$1" --output json >"$work/answer" 2>&1; }
-answer_has() { jq -e "$1" "$work/answer" >/dev/null; }
+answer_has() { jq -en "input | $1" "$work/answer" >/dev/null; }
 # answers NAME FILTER COMMAND...
 answers() { ask "$1" "${@:3}" && answer_has "$2"; }
 # is_partial NAME FILTER COMMAND... : both forms fail, and the JSON is still on standard output.
@@ -54,8 +53,9 @@ site_has() { [ -n "$(at_site get "$key/$1" --keys-only)" ]; }
 cloud_has() { [ -n "$("${etcdctl[@]}" get "/sites/berlin$key/$1" --keys-only)" ]; }
 is_stored() { "${etcdctl[@]}" get /sites.hub/pauses --print-value-only | jq -en "input | $1"; }
 page_has() { curl -sf "${pages[$1]}/status.json" >"$work/answer" && answer_has "$2"; }
+output_of() { "$kedge" "${@:2}" --data-dir "$work/$1" 2>&1; } # HUB COMMAND...
 # warns HUB COMMAND... : the command succeeds and writes a warning.
-warns() { "$kedge" "${@:2}" --data-dir "$work/$1" >"$work/answer" 2>&1 && grep warning "$work/answer"; }
+warns() { output_of "$@" >"$work/answer" && grep warning "$work/answer"; }
 is_refused() { answers berlin '.hub | contains("paused")' status; }
 
 # Sets `serving` to the hub that berlin is in sync with, and `other` to the other hub.
@@ -97,7 +97,7 @@ check "an unknown site is a usage error" refuses $other 2 paris conflicts list -
 check "a decision needs --site, although the hub serves only one site" refuses $serving 2 --site pending approve --all
 check "status is complete" answers $other .complete status
 check "the status page counts a site at the other hub as connected" soon page_has $other '."sites-linked" == 1'
-check "a change of a site gives no warning" not warns $other site set oslo --namespaces changed
+check "a change of a site gives no warning" omits warning output_of $other site set oslo --namespaces changed
 "${etcdctl[@]}" get /sites.hub/list --print-value-only >"$work/answer"
 check "the change is in the etcd when the command returns" grep changed "$work/answer"
 
@@ -111,8 +111,8 @@ check "the site is refused" soon is_refused
 for hub in hub0 hub1; do
 	check "$hub shows the pause" soon row $hub berlin '.paused and .status == "paused" and .state == "not linked"'
 done
-check "nothing has reached the site" not site_has risky
-check "nothing has reached the cloud" not cloud_has local
+check "nothing has reached the site" prints_nothing at_site get "$key/risky"
+check "nothing has reached the cloud" prints_nothing "${etcdctl[@]}" get "/sites/berlin$key/local"
 
 "${etcdctl[@]}" del /sites.hub/pauses >/dev/null
 check "the hubs write back a pause that the etcd has lost" soon is_stored '.berlin > 0'
@@ -125,7 +125,7 @@ check "a hub learns of the pause from the etcd" soon row $serving berlin .paused
 check "resume --hold works at a hub that does not serve the site" ask $serving resume --hold --site berlin
 end_process "$work/$serving.pid" KILL
 check "the hold binds the other hub" soon answers $other '.pending[0].key == "configmaps/shop/local"' pending list --site berlin
-check "the held change is not in the cloud" not cloud_has local
+check "the held change is not in the cloud" prints_nothing "${etcdctl[@]}" get "/sites/berlin$key/local"
 check "the cloud's change reaches the site" soon site_has risky
 check "the pause has ended" row $other berlin '.paused | not'
 check "--hold needs a pause" refuses $other 1 --hold resume --hold --site berlin

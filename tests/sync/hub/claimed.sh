@@ -21,7 +21,7 @@ site_add berlin
 site_start berlin
 
 is_even_at() {
-	"$kedge" status --data-dir "$work/hub$1" --output json | jq -e '.sites[] | select(.state == "even")' >/dev/null
+	"$kedge" status --data-dir "$work/hub$1" --output json | jq -en 'input | .sites[] | select(.state == "even")' >/dev/null
 }
 is_even() { is_even_at 0 || is_even_at 1; }
 until_true 20 is_even

@@ -13,7 +13,6 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 patience=${PATIENCE_S:-120}
 
 at() { "$kedge" "${@:2}" --data-dir "$work/$1"; } # SERVER COMMAND...
-fails() { ! "$@"; }
 prints() { at "$1" "${@:3}" 2>&1 | grep -F -e "$2" >/dev/null; } # SERVER TEXT COMMAND...
 stop() { for each; do end_process "$work/$each.pid" KILL; done; }
 has_keys() { ctl "${ports[$1]}" get --prefix "$2" --limit 1 -w json | holds "(.count // 0) == $3"; } # SERVER PREFIX COUNT
@@ -136,7 +135,7 @@ older() {
 	kedge=$OLD_KEDGE hub_start mixed
 	delete_namespace mixed yard
 	check "an older hub gets the count" metric_is mixed 'kedge_site_held{site="riga"}' 1
-	check "and no message that it cannot read" fails grep malformed "$work/mixed.log"
+	check "and no message that it cannot read" omits malformed cat "$work/mixed.log"
 	stop $name
 	kedge=$OLD_KEDGE serve $name
 	check "the site can be downgraded" ask $name '.peers[0] | .state == "even" and .held == 1' status

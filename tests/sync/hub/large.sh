@@ -47,8 +47,7 @@ check "of a long object both writes stay" both_have one "a=700000 b=cloud c=site
 check "many that do not fit into one transaction come" all_there
 cloud one a=short
 check "one that becomes short does" both_have one "a=short b=cloud c=site"
-left() { "${etcdctl[@]}" get --prefix /sites.sync/berlin/v --keys-only | grep -c .; }
-check "and leaves no copy" test "$(left)" = 0
+check "and leaves no copy" prints_nothing "${etcdctl[@]}" get --prefix /sites.sync/berlin/v --keys-only
 
 # Two objects of one name, at both ends. The one that is not shown goes into the journal, entry by entry.
 end_process "$work/hub0.pid" TERM

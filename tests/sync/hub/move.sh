@@ -33,8 +33,8 @@ site() { at "127.0.0.1:${site_ports[berlin]}" "$@"; }
 hub() { at "127.0.0.1:${client_ports[0]}" "$@"; }
 key=registry/configmaps/shop
 has() { [ "$("$1" get "$2" --print-value-only)" = "$(object "${2##*/}" "$3")" ]; }
-has_no() { [ -z "$("$1" get "$2" --keys-only)" ]; }
-is_paused() { "$kedge" status --data-dir "$work/hub0" --output json | jq -e '.sites[] | select(.site == "berlin") | .paused'; }
+has_no() { prints_nothing "$1" get "$2" --keys-only; }
+is_paused() { "$kedge" status --data-dir "$work/hub0" --output json | jq -en 'input | .sites[] | select(.site == "berlin") | .paused'; }
 resume() { "$kedge" resume --site berlin --data-dir "$work/hub0"; }
 own_hub() { serve hub0 "${client_ports[0]}" --sync-listen "127.0.0.1:${hub_ports[0]}"; }
 
@@ -102,7 +102,7 @@ seen() {
 	"$@" >/dev/null
 	until_true 40 moved_from "$before"
 }
-moved_from() { [ "$(head)" != "$1" ]; }
+moved_from() { prints_other "$1" head; }
 import() { "$kedge" import --sites --data-dir "$work/hub0" --endpoints "$(members_endpoints)" --sync-ca "$work/ca.pem"; }
 refused() { ! import >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q " /sites/berlin/$key/c2" "$work/refusal"; }
 

@@ -32,7 +32,6 @@ once() { # NAME COMMAND...
 	fi
 }
 check() { once "$1" until_true "${PATIENCE_S:-60}" "${@:2}"; }
-fails() { ! "$@"; }
 finish() {
 	echo "$passed passed, $failed failed"
 	[ "$failed" = 0 ]

@@ -12,12 +12,13 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/single.sh"
 
 both_have() { [ "$(cloud "$1")" = "$2" ] && [ "$(site "$1")" = "$2" ]; } # NAME ENTRIES
-is_identical() { cmp -s <(raw "$cloud_port" "/sites/$name$prefix/$1") <(raw "${ports[$name]}" "$prefix/$1"); }
+is_identical() { raw "${ports[$name]}" "$prefix/$1" >"$work/value" && raw "$cloud_port" "/sites/$name$prefix/$1" | cmp - "$work/value"; }
 has_pieces() { ctl "$cloud_port" get --prefix "/sites.sync/$name/p/" --keys-only | grep . >/dev/null; }
 has_no_unused_pieces() {
-	local stored used
-	stored=$(ctl "$cloud_port" get --prefix "/sites.sync/$name/p/" --keys-only | cut -s -d / -f 5 | sort -u)
-	used=$(ctl "$cloud_port" get --prefix "/sites.sync/$name/" | LC_ALL=C sed -n 's/^.kedge-pieces-1 \([0-9a-f]*\) .*/\1/p' | sort -u)
+	local - stored used
+	set -o pipefail
+	stored=$(ctl "$cloud_port" get --prefix "/sites.sync/$name/p/" --keys-only | cut -s -d / -f 5 | sort -u) || return
+	used=$(ctl "$cloud_port" get --prefix "/sites.sync/$name/" | LC_ALL=C sed -n 's/^.kedge-pieces-1 \([0-9a-f]*\) .*/\1/p' | sort -u) || return
 	[ "$stored" = "$used" ]
 }
 is_listed() { ask "$hub" "any(.$1[]; .key | endswith(\"/$2\"))" "$1" list --site "$name"; } # conflicts|pending NAME

@@ -12,7 +12,6 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 patience=${PATIENCE_S:-$patience}
 
 at() { "$kedge" "${@:2}" --data-dir "$work/$1"; } # SERVER COMMAND...
-fails() { ! "$@"; }
 is_even() { ask "$1" '.peers[0].state == "even"' status; }
 has_condition() { # SERVER CONDITION: in `status` and on the page
 	local filter="any(.. | objects; .condition == \"$2\" and (.do | contains(\"kedge \")))"
@@ -24,7 +23,8 @@ put() { # SITE NAMESPACE
 		"{\"kind\":\"ConfigMap\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"a\",\"uid\":\"$2\"}}" >/dev/null
 }
 excludes() { ask "$1" ".\"excluded-keys\" == $4" site set "$2" --namespaces "$3" --dry-run; } # HUB SITE LIST COUNT
-list_warns() { [ -n "$(at "$1" site list 2>&1 >/dev/null)" ]; }
+list_warnings() { { at "$1" site list >/dev/null; } 2>&1; }
+list_warns() { [ -n "$(list_warnings "$1")" ]; }
 prints() { at "$1" "${@:3}" | grep -F -e "$2" >/dev/null; } # SERVER TEXT COMMAND...
 etcd_is_empty() { ctl "${ports[etcd]}" get --prefix / -w json | holds '.header.revision == 1'; }
 
@@ -39,7 +39,7 @@ check "a dry run of site set counts the objects to delete" excludes own oslo sho
 check "and none for all namespaces" excludes own oslo '*' 0
 check "and changes nothing" ask own '.[0].namespaces == ""' site list
 check "and refuses an invalid list" fails at own site set oslo --namespaces 'a b' --dry-run
-check "the list of such a hub is never stale" fails list_warns own
+check "the list of such a hub is never stale" prints_nothing list_warnings own
 
 at own pause --site oslo >/dev/null
 check "a paused hub refuses the site" ask oslo '."failed-step" == "admission"' status
@@ -78,7 +78,7 @@ site_start rome one
 for namespace in shop bank; do put rome $namespace; done
 for hub in one two; do check "hub $hub has the Site object" site_state_is $hub rome InSync; done
 check "any hub counts the objects to delete" excludes two rome shop 1
-check "a current list has no warning" fails list_warns two
+check "a current list has no warning" prints_nothing list_warnings two
 check "the other hub takes the site over to pause it" at two pause --site rome
 for hub in one two; do check "hub $hub shows the pause" site_state_is $hub rome Paused; done
 check "the site is purged" at two site remove rome --purge
@@ -86,7 +86,7 @@ check "the other hub shows the removal" site_state_is one rome Removed
 check "the purge ends the pause" eval 'raw "${ports[etcd]}" /sites.hub/pauses | holds ".rome < 0"'
 at one site add paris --address 127.0.0.1:1 >/dev/null 2>&1
 check "a site that no hub serves has a Site object" site_state_is two paris Invited
-check "the purged object stays deleted" [ -z "$(raw "${ports[two]}" /registry/kedge.dev/sites/rome)" ]
+check "the purged object stays deleted" prints_nothing raw "${ports[two]}" /registry/kedge.dev/sites/rome
 end_process "$work/one.pid" TERM
 check "a stopped hub warns that its list may be stale" list_warns one
 end_process "$work/etcd.pid" KILL

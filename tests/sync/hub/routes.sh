@@ -29,7 +29,7 @@ end() { # NAME
 }
 listens() { grep -qE "^ *[0-9]+: 0100007F:$(printf %04X "$1") 0+:0000 0A" /proc/net/tcp; }
 status() { "$kedge" status --data-dir "$1" --output json; }
-has() { status "$1" | jq -e "$2" >/dev/null; } # NAME FILTER
+has() { status "$1" | jq -en "input | $2" >/dev/null; } # NAME FILTER
 soon() { until_true 30 has "$@" || { status "$1" | jq -c '{hub, "failed-step", proxy}'; return 1; }; }
 syncs() { soon "$1" '.peers[0].state == "even" and (has("failed-step") | not)'; }
 fails_at() { soon "$1" ".\"failed-step\" == \"$2\""; } # NAME STEP

@@ -32,7 +32,6 @@ pending_is() { ask "$machine" "[.pending[].key | sub(\".*/\"; \"\")] | sort | jo
 run() { "$kedge" "$@" --data-dir "$work/$machine"; }
 doctor_says() { [[ $(run doctor 2>&1) == *"$1"* ]]; }
 logged() { grep -F "$1" "$work/$machine.log"; }
-not() { ! "$@"; }
 stop() { end_process "$work/$1.pid" "${2:-TERM}"; }
 
 # When this returns, everything that was written before has arrived.
@@ -73,8 +72,8 @@ credentials() {
 	run pending reject --all >/dev/null
 	check "$hub: it can be rejected" pending_is ""
 	check "$hub: the rejection deletes it in the cloud" cloud_lacks "$key"
-	check "$hub: other Secrets are stored at the hub" not hub_never_stored data-of-other
-	check "$hub: the site and the hub have the same rules" not logged "different rules"
+	check "$hub: other Secrets are stored at the hub" fails hub_never_stored data-of-other
+	check "$hub: the site and the hub have the same rules" omits "different rules" cat "$work/$machine.log"
 }
 
 token_secret() { # NAME DATA [METADATA]
@@ -122,7 +121,7 @@ reconciled_objects() {
 	stop "$machine"
 	serve "$machine"
 	settle
-	check "$hub: the twin does not widen a built-in role" not site_has "$roles/system:node" new
+	check "$hub: the twin does not widen a built-in role" omits new raw "${ports[$machine]}" "$roles/system:node"
 	check "$hub: the twin does not add a built-in role" site_lacks "$roles/system:newer"
 	check "$hub: the twin does not delete a built-in role" site_has "$roles/view" old
 	check "$hub: the twin does not add a system PriorityClass" site_lacks /registry/priorityclasses/system-newer
@@ -223,7 +222,7 @@ early_site() {
 	settle
 	check "$hub: deleting an old credential from the twin is not pending" pending_is ""
 	check "$hub: the site keeps that credential" site_has "$password" first
-	check "$hub: opting in does not change the hash of the rules" not logged "different rules"
+	check "$hub: opting in does not change the hash of the rules" omits "different rules" cat "$work/$machine.log"
 	stop "$name"
 }
 

@@ -78,7 +78,7 @@ end_process "$work/stranger.pid" TERM
 
 # --- a wrong --etcd-prefix --------------------------------------------------------------------------------------------
 "$kedge" site add berlin --data-dir "$work/hub" --address 127.0.0.1:1 >/dev/null 2>&1
-is_silent() { ! says hub "stray-key"; }
+is_silent() { omits stray-key status hub; }
 for key in /sites/berln/registry/pods/a/b /sites/berlin/pods/a/b; do
 	etcdctl put "$key" x >/dev/null
 	check "that $key is no site's is said" says hub "stray-key: *$key"
@@ -93,10 +93,10 @@ old_port=$(free_port)
 python3 "$here/older.py" "$old_port" "$etcd_port" "$version" "3.4.${version##*.}" &
 echo $! >"$work/older.pid"
 disown
-before=$(etcdctl get --prefix /sites --keys-only | md5sum)
+before=$(etcdctl get --prefix /sites --keys-only)
 etcd_port=$old_port hub_start late --sync-ca "$work/hub/sync/ca.pem"
 check "an etcd that is too old is named" says late "version is 3.4.* needs 3.5 or newer"
-check "and nothing is written there" test "$before" = "$(etcdctl get --prefix /sites --keys-only | md5sum)"
+check "and nothing is written there" prints "$before" etcdctl get --prefix /sites --keys-only
 end_process "$work/late.pid" TERM
 end_process "$work/older.pid" TERM
 

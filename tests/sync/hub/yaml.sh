@@ -47,11 +47,13 @@ cd "$work" || exit 1
 check "the commands at its top work as typed" eval "$(cat "$work/commands")"
 check "every field is known" kubectl apply --dry-run=server --validate=strict -f "$root/deploy/hub.yaml"
 check "it is taken" kubectl apply -f "$root/deploy/hub.yaml"
-check "each Secret that it names is there" bash -c "
-	for name in \$('$KUBE_BIN/kubectl' --kubeconfig '$work/api/pki/admin.conf' -n kedge get deployment kedge-hub \
-		-o 'jsonpath={.spec.template.spec.volumes[*].secret.secretName}'); do
-		'$KUBE_BIN/kubectl' --kubeconfig '$work/api/pki/admin.conf' -n kedge get secret \"\$name\" || exit 1
-	done"
+has_secrets() {
+	local names
+	names=$(kubectl -n kedge get deployment kedge-hub -o 'jsonpath={.spec.template.spec.volumes[*].secret.secretName}')
+	# shellcheck disable=SC2086 # one word for each Secret
+	[ -n "$names" ] && kubectl -n kedge get secret $names
+}
+check "each Secret that it names is there" has_secrets
 
 # The same flags, with folders and ports of this test.
 kubectl -n kedge get deployment kedge-hub -o json |

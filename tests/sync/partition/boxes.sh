@@ -12,10 +12,10 @@ twin=/sites/rome$key
 other="another machine has been connected as site rome"
 
 has_other() { # DIR: it says that it is kept out
-	status_of "$work/$1" | jq -e --arg text "$other" '.hub | contains($text)'
+	status_of "$work/$1" | jq -en --arg text "$other" 'input | .hub | contains($text)'
 }
 is_linked() { # DIR
-	status_of "$work/$1" | jq -e '.hub == "linked" and .peers[0].state == "even"'
+	status_of "$work/$1" | jq -en 'input | .hub == "linked" and .peers[0].state == "even"'
 }
 copy_of() { # DIR COPY: its disk
 	mkdir "$work/$2" && cp -a "$work/$1/data" "$work/$2/data"
@@ -32,7 +32,7 @@ token_of() { # VERB NAME FLAGS...
 	"$kedge" site "$@" --data-dir "$work/hub/data" --output json | jq -r .token
 }
 is_not_at() { # DIR KEY
-	[ -z "$(value "$work/$1" "$2")" ]
+	prints_nothing value "$work/$1" "$2"
 }
 
 # --- two boxes at once --------------------------------------------------------------------------
@@ -146,7 +146,7 @@ issuer_of() { # FILE: who signed the certificate in it
 	openssl x509 -in "$1" -noout -issuer
 }
 is_by_another() { # DIR FILE ISSUER
-	[ "$(issuer_of "$work/$1/data/sync/$2")" != "$3" ]
+	prints_other "$3" issuer_of "$work/$1/data/sync/$2"
 }
 rotate() { # FLAGS...
 	"$kedge" site rotate-ca --data-dir "$work/hub/data" "$@"

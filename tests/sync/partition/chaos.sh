@@ -341,7 +341,7 @@ scenario_snapshot() {
 # --- 5: two of one ------------------------------------------------------------------------------
 
 is_kept_out() {
-	status_of "$work/copy" | jq -e '.hub | contains("another machine has been connected as site a")'
+	status_of "$work/copy" | jq -en 'input | .hub | contains("another machine has been connected as site a")'
 }
 scenario_clone() {
 	one_site a
@@ -583,7 +583,7 @@ scenario_parts() {
 # --- 11: a site that is two boxes ---------------------------------------------------------------
 
 role_is() { # BOX ROLE
-	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>>"$work/pair.log" | jq -e --arg role "$2" '.role == $role' >/dev/null
+	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>>"$work/pair.log" | jq -en --arg role "$2" 'input | .role == $role' >/dev/null
 }
 leads() {
 	if role_is a leads; then echo a; elif role_is b leads; then echo b; fi

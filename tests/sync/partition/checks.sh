@@ -52,7 +52,7 @@ value() { # DIR KEY
 }
 is_value() { # DIR KEY VALUE
 	local found
-	found=$(value "$1" "$2")
+	found=$(value "$1" "$2") || return 1
 	[ "$found" = "$3" ] || {
 		echo "$2 is '$found', not '$3'"
 		return 1

@@ -20,7 +20,7 @@ place() { # SITE: where what it writes is told to others; a part of one cluster 
 	esac
 }
 knows_all() { # SITE: by its own word; the hub has one line for all shared ones
-	status_of "$work/$1" | jq -e 'all(.peers[]; .state == "even")' >/dev/null
+	status_of "$work/$1" | jq -en 'input | all(.peers[]; .state == "even")' >/dev/null
 }
 failures() { # of the log
 	cat "$work"/hub/kedge.*.log | grep -c '"site":"berlin","error":".*witness'
@@ -29,8 +29,8 @@ has_failed() { # TIMES
 	[ "$(failures)" -ge "$1" ]
 }
 is_failed() { # SITE
-	status_of "$work/hub" | jq -e --arg site "$1" \
-		'.sites[] | select(.site == $site) | .engine == "failed" and (.failure | test("witness"))' >/dev/null
+	status_of "$work/hub" | jq -en --arg site "$1" \
+		'input | .sites[] | select(.site == $site) | .engine == "failed" and (.failure | test("witness"))' >/dev/null
 }
 
 hub_start
@@ -106,7 +106,7 @@ hub_start
 put "$work/hub" $busy past
 check "what is written below a removed site's name after a restart is stamped" [ "$(written 'AND meta IS NULL')" = 0 ]
 is_forgotten() {
-	! curl -s "$(endpoint_of "$work/hub")/metrics" | grep 'kedge_sync_connected{site="berlin"}' >/dev/null
+	omits 'kedge_sync_connected\{site="berlin"\}' curl -sf "$(endpoint_of "$work/hub")/metrics"
 }
 check "... and no figures are told of it" soon is_forgotten
 put "$work/hub" $busy "long past"

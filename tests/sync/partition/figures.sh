@@ -55,7 +55,7 @@ PYTHON
 # linked: the hub sees the site, so that a heal begins.
 linked() {
 	until "$kedge" status --data-dir "$work/hub/data" --output json |
-		jq -e '.sites[0].linked_since // .sites[0].link' >/dev/null; do
+		jq -en 'input | .sites[0].linked_since // .sites[0].link' >/dev/null; do
 		sleep 0.01
 	done
 }

@@ -132,8 +132,8 @@ write() { # DIR PREFIX KEY TEXT
 rome_says() { is_value "$work/rome" "/registry/configmaps/$1" "$(config_map "$1" "$2")"; }
 twin_says() { is_value "$work/hub" "/sites/rome/registry/configmaps/$1" "$(config_map "$1" "$2")"; }
 is_away() { # SITE: both sides know it
-	status_of "$work/hub" | jq -e --arg name "$1" 'any(.sites[]; .site == $name and .state == "not linked")' &&
-		status_of "$work/$1" | jq -e 'all(.peers[]; .state == "not linked")'
+	status_of "$work/hub" | jq -en --arg name "$1" 'input | any(.sites[]; .site == $name and .state == "not linked")' &&
+		status_of "$work/$1" | jq -en 'input | all(.peers[]; .state == "not linked")'
 }
 both_say() { rome_says "$@" && twin_says "$@"; }
 site_invite rome

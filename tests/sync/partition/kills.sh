@@ -23,7 +23,7 @@ hubs_start() { # FLAGS...
 # The one that has the site; the first where none has.
 kill_hub() {
 	local hub=$work/hub
-	! status_of "$work/hub2" | jq -e 'any(.sites[]; (.hub | not) and .state != "not linked")' >/dev/null || hub=$work/hub2
+	if status_of "$work/hub2" | jq -en 'input | any(.sites[]; (.hub | not) and .state != "not linked")' >/dev/null; then hub=$work/hub2; fi
 	kedge_kill "$hub"
 	echo "${hub##*/}" >>"$work/killed"
 	sleep 3

@@ -51,7 +51,7 @@ revision=$(header "$work/berlin" revision) cluster=$(header "$work/berlin" clust
 check "the site is restored" lose_and_restore "$work/berlin"
 kedge_start "$work/berlin"
 check "its clients see a higher revision" [ "$(header "$work/berlin" revision)" -gt "$revision" ]
-check "and another cluster" [ "$(header "$work/berlin" cluster_id)" != "$cluster" ]
+check "and another cluster" prints_other "$cluster" header "$work/berlin" cluster_id
 check "it has what the snapshot had" is_value "$work/berlin" $key/a before
 check "and takes from the hub what it had not" soon is_value "$work/berlin" $key/b after
 put "$work/berlin" $key/c again

@@ -156,9 +156,9 @@ status_of() { # DIR: of its server, as JSON
 # Both sides know all that the other knows, by their own word.
 is_even() {
 	local name=$1
-	status_of "$work/$name" | jq -e 'all(.peers[]; .state == "even")' >/dev/null &&
-		status_of "$work/hub" | jq -e --arg name "$name" \
-			'any(.sites[]; .site == $name and .state == "even")' >/dev/null
+	status_of "$work/$name" | jq -en 'input | all(.peers[]; .state == "even")' >/dev/null &&
+		status_of "$work/hub" | jq -en --arg name "$name" \
+			'input | any(.sites[]; .site == $name and .state == "even")' >/dev/null
 }
 
 # --- control planes -----------------------------------------------------------------------------

@@ -131,15 +131,15 @@ everywhere() { # KIND NAME JSONPATH VALUE
 is_gone() { # KIND NAME
 	local side
 	for side in site cloud; do
-		[ -z "$("at_$side" berlin get "$1" "$2" --ignore-not-found -o name)" ] || {
+		prints_nothing "at_$side" berlin get "$1" "$2" --ignore-not-found -o name || {
 			echo "$side still has $1/$2"
 			return 1
 		}
 	done
 }
 nodes_are() { # SITE STATUS REASON: in the cloud, all of them
-	at_cloud "$1" get nodes -o json | jq -e --arg status "$2" --arg reason "$3" \
-		'[.items[].status.conditions[] | select(.type == "Ready")] |
+	at_cloud "$1" get nodes -o json | jq -en --arg status "$2" --arg reason "$3" \
+		'input | [.items[].status.conditions[] | select(.type == "Ready")] |
 			length > 0 and all(.status == $status and .reason == $reason)'
 }
 shows_sites() { [ "${HUB:-}" != etcd ]; }
@@ -150,15 +150,15 @@ has_event() { # SIDE KIND NAME: kubectl describe shows the conflict
 	"at_$1" berlin describe "$2" "$3" | grep -E 'Warning +WrittenApart .*kedge conflicts show'
 }
 observed() { # SIDE: no controller waits for a spec that it has seen already
-	"at_$1" berlin get deployments -o json | jq -e \
-		'all(.items[]; .metadata.generation == .status.observedGeneration)'
+	"at_$1" berlin get deployments -o json | jq -en \
+		'input | all(.items[]; .metadata.generation == .status.observedGeneration)'
 }
-# Each apiserver compares its watch cache with what is stored, some minutes after its start.
+# Each apiserver compares its watch cache with what is stored, some minutes after its start. This test may end
+# before that; tests/kube/run.sh waits for the comparisons.
 caches_are_true() {
 	local side
 	for side in site cloud; do
-		! "at_$side" berlin get --raw /metrics |
-			grep 'storage_consistency_checks_total.*status="failure"' || return 1
+		omits 'storage_consistency_checks_total.*status="failure"' "at_$side" berlin get --raw /metrics || return 1
 	done
 	! grep -hE 'Cache consistency check failed|^panic:|Observed a panic' "$work"/berlin*/apiserver.log
 }
@@ -215,7 +215,7 @@ within 120 is_even berlin
 tell "A network partition separates the site from the hub."
 wire berlin cut >/dev/null
 cut_at=$SECONDS
-check "the hub reports the site as disconnected" within 120 bash -c "\"$kedge\" status --data-dir \"$work/hub/data\" --output json | jq -e '.sites[0].state == \"not linked\"'"
+check "the hub reports the site as disconnected" within 120 bash -c "\"$kedge\" status --data-dir \"$work/hub/data\" --output json | jq -en 'input | .sites[0].state == \"not linked\"'"
 if shows_sites; then
 	check "kubectl get sites in the cloud shows the site as Away" within 120 site_state Away
 	at_cloud berlin get sites | sed 's/^/       /'
@@ -288,10 +288,8 @@ check "the site's image for api wins, because the site created api" \
 	everywhere deployment api '.spec.template.spec.containers[0].image' none.invalid/main:edge
 check "controllers have seen the newest spec of each deployment" within 120 observed site
 ! shows_sites || check "kubectl get sites shows the site as InSync again" within 120 site_state InSync
-check "no unaffected pod was restarted" bash -c "
-	$(declare -f steady_pods at_site)
-	work='$work' KUBE_BIN='$KUBE_BIN'
-	comm -23 '$work/steady.before' <(steady_pods '$lost') | grep . && exit 1; exit 0"
+restarted_pods() { steady_pods "$lost" | comm -23 "$work/steady.before" -; }
+check "no unaffected pod was restarted" prints_nothing restarted_pods
 check "no apiserver or controller exited unexpectedly" test ! -e "$work/berlin/unexpected"
 
 if [ -n "$kills" ]; then
@@ -314,9 +312,11 @@ fi
 "$kedge" conflicts resolve deployments/default/api --take hub --data-dir "$work/berlin/data" | sed 's/^/       /'
 check "the cloud's image is now effective in both clusters" within 120 everywhere deployment api \
 	'.spec.template.spec.containers[0].image' none.invalid/main:cloud
-check "the conflict is resolved at the site and in the cloud" within 120 bash -c "
-	! '$kedge' conflicts list --data-dir '$work/berlin/data' | grep '^.*open.*deployments/default/api' >/dev/null &&
-	! '$kedge' conflicts list --site berlin --data-dir '$work/hub/data' | grep '^.*open.*deployments/default/api' >/dev/null"
+is_resolved() {
+	omits 'open.*deployments/default/api' "$kedge" conflicts list --data-dir "$work/berlin/data" &&
+		omits 'open.*deployments/default/api' "$kedge" conflicts list --site berlin --data-dir "$work/hub/data"
+}
+check "the conflict is resolved at the site and in the cloud" within 120 is_resolved
 # Who heard of the other first has it: one side, or both.
 for where in "$work/berlin/data" "$work/hub/data --site berlin"; do
 	# shellcheck disable=SC2086
@@ -330,7 +330,7 @@ check "the conflict journal has the edit that lost to the deletion" test -n "$id
 check "restoring the journal entry recreates the object with that edit" within 120 everywhere configmap doomed .data.text "written at the edge"
 check "the site and the cloud store identical objects" within 120 sides_are_equal berlin
 
-check "every apiserver's cache is consistent with its datastore" caches_are_true
+check "no apiserver reports an inconsistent cache or a panic" caches_are_true
 
 tell "Done."
 story_end
