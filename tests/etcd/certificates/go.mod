@@ -5,6 +5,6 @@ go 1.26.0
 // Keys of 1024 bits are made here to be shown to servers.
 godebug rsa1024min=0
 
-require kedge/tests/lib/ports v0.0.0
+require kedge/tests/lib v0.0.0
 
-replace kedge/tests/lib/ports => ../../lib/ports
+replace kedge/tests/lib => ../../lib

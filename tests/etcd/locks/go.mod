@@ -18,6 +18,6 @@ require (
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260803160001-6ac0973c030d // indirect
 )
 
-require kedge/tests/lib/ports v0.0.0
+require kedge/tests/lib v0.0.0
 
-replace kedge/tests/lib/ports => ../../lib/ports
+replace kedge/tests/lib => ../../lib

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kedge/tests/lib/launch"
 )
 
 const patience = 30 * time.Second // then something hangs
@@ -34,12 +36,7 @@ type asked struct {
 
 func say(format string, words ...any) { fmt.Printf(format+"\n", words...) }
 
-func must(err error) {
-	if err != nil {
-		fmt.Println("FAILED:", err)
-		os.Exit(1)
-	}
-}
+var must = launch.Must
 
 func failure(err error) string {
 	s := status.Convert(err)
@@ -142,8 +139,8 @@ func main() {
 	dir, err := os.MkdirTemp("", "kedge-locks-")
 	must(err)
 	defer os.RemoveAll(dir)
-	s, err := newServer(os.Args[1:], dir+"/data")
-	must(err)
+	s := &server{Server: launch.New(dir+"/data", os.Args[1:]...)}
+	must(s.start())
 	t := &story{s}
 	t.locks()
 	t.badLocks()

@@ -5,9 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"strings"
 	"syscall"
 	"time"
 
@@ -16,38 +13,20 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/lib/ports"
+	"kedge/tests/lib/launch"
 )
 
 // server is one that this program starts, and a connection to it.
 type server struct {
-	words []string
-	addr  string
-	cmd   *exec.Cmd
+	*launch.Server
 	conn  *grpc.ClientConn
 	kv    pb.KVClient
 	lease pb.LeaseClient
 }
 
-func newServer(words []string, dir string) (*server, error) {
-	addr := ports.Address()
-	peer := ports.Address()
-	r := strings.NewReplacer("{dir}", dir, "{url}", "http://"+addr, "{peer}", "http://"+peer)
-	s := &server{addr: addr}
-	for _, w := range words {
-		s.words = append(s.words, r.Replace(w))
-	}
-	return s, s.start()
-}
-
 func (s *server) start() error {
-	s.cmd = exec.Command(s.words[0], s.words[1:]...)
-	s.cmd.Stderr = os.Stderr
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := s.cmd.Start(); err != nil {
-		return err
-	}
-	conn, err := grpc.NewClient("passthrough:///"+s.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	s.Start()
+	conn, err := grpc.NewClient("passthrough:///"+s.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		return err
 	}
@@ -55,13 +34,12 @@ func (s *server) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if _, err := s.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")}, grpc.WaitForReady(true)); err != nil {
-		return fmt.Errorf("%s does not answer: %w", s.words[0], err)
+		return fmt.Errorf("%s does not answer: %w", s.Address, err)
 	}
 	return nil
 }
 
 func (s *server) stop(signal syscall.Signal) {
-	s.cmd.Process.Signal(signal)
-	s.cmd.Wait()
+	s.Stop(signal)
 	s.conn.Close()
 }

@@ -26,7 +26,7 @@ var own = regexp.MustCompile(`"(cluster_id|member_id|raft_term|token)":"[^"]*"`)
 
 // post asks the gateway, and says what came: status and body.
 func (t *story) post(as, path string, body []byte) (int, []byte) {
-	request, err := http.NewRequest(http.MethodPost, "http://"+t.addr+path, bytes.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, t.URL()+path, bytes.NewReader(body))
 	must(err)
 	if text := t.token(as); text != "" {
 		request.Header.Set("Authorization", text)
@@ -34,7 +34,7 @@ func (t *story) post(as, path string, body []byte) (int, []byte) {
 	client := http.Client{Timeout: patience}
 	answer, err := client.Do(request)
 	if err != nil {
-		return 0, []byte(strings.ReplaceAll(err.Error(), t.addr, ""))
+		return 0, []byte(strings.ReplaceAll(err.Error(), t.Address, ""))
 	}
 	defer answer.Body.Close()
 	said, err := io.ReadAll(answer.Body)

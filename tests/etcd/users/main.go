@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"time"
@@ -23,16 +22,14 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kedge/tests/lib/ports"
+	"kedge/tests/lib/launch"
 )
 
 const patience = 5 * time.Minute // then something hangs
 
 type story struct {
+	*launch.Server
 	rng    *rand.Rand
-	words  []string
-	addr   string
-	cmd    *exec.Cmd
 	conn   *grpc.ClientConn
 	tokens []token // the newest last
 	lease  int64
@@ -44,19 +41,11 @@ type token struct{ user, text string }
 
 func say(format string, words ...any) { fmt.Printf(format+"\n", words...) }
 
-func must(err error) {
-	if err != nil {
-		fmt.Println("FAILED:", err)
-		os.Exit(1)
-	}
-}
+var must = launch.Must
 
 func (t *story) start() {
-	t.cmd = exec.Command(t.words[0], t.words[1:]...)
-	t.cmd.Stderr = os.Stderr
-	t.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t.cmd.Start())
-	conn, err := grpc.NewClient("passthrough:///"+t.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	t.Start()
+	conn, err := grpc.NewClient("passthrough:///"+t.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must(err)
 	t.conn = conn
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -69,8 +58,7 @@ func (t *story) start() {
 }
 
 func (t *story) stop(signal syscall.Signal) {
-	t.cmd.Process.Signal(signal)
-	t.cmd.Wait()
+	t.Stop(signal)
 	t.conn.Close()
 }
 
@@ -123,11 +111,7 @@ func main() {
 	dir, err := os.MkdirTemp("", "kedge-users-")
 	must(err)
 	defer os.RemoveAll(dir)
-	t := &story{rng: rand.New(rand.NewSource(*seed)), addr: ports.Address()}
-	r := strings.NewReplacer("{dir}", dir+"/data", "{url}", "http://"+t.addr, "{peer}", "http://"+ports.Address())
-	for _, w := range flag.Args() {
-		t.words = append(t.words, r.Replace(w))
-	}
+	t := &story{rng: rand.New(rand.NewSource(*seed)), Server: launch.New(dir+"/data", flag.Args()...)}
 	t.start()
 	t.begin()
 	for i := 0; i < *steps; i++ {

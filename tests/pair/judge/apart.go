@@ -40,13 +40,13 @@ func (b *box) shows(key, value string) error {
 
 func unansweredAndShown(p *pair) error {
 	had, lacks := p.unanswered("shown/x")
-	had.start()
+	had.Start()
 	had.goOn()
 	check(had.shows("shown/x", "lost"))
 	had.kill()
-	lacks.start()
+	lacks.Start()
 	lacks.goOn()
-	had.start()
+	had.Start()
 	p.settled()
 	return lacks.shows("shown/x", "lost")
 }
@@ -58,7 +58,7 @@ func leaseUnderAlarm(p *pair) error {
 	check(err)
 	second.put("leased", "x", clientv3.WithLease(lease.ID))
 	second.kill()
-	first.start()
+	first.Start()
 	first.put("leased/not", "x")
 	time.Sleep(time.Second) // who takes over lowers the alarm once
 	c := first.client()
@@ -66,7 +66,7 @@ func leaseUnderAlarm(p *pair) error {
 		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
 	check(err)
 	defer c.AlarmDisarm(within(patience), &clientv3.AlarmMember{Alarm: pb.AlarmType_NOSPACE})
-	second.start()
+	second.Start()
 	p.settled()
 	check(first.shows("leased", "x"))
 	if _, err = c.Revoke(within(patience), lease.ID); err != nil {

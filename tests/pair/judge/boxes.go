@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"kedge/tests/lib/launch"
 	"kedge/tests/lib/ports"
 )
 
@@ -24,12 +25,11 @@ const patience = 60 * time.Second // of a busy machine
 
 // box is one `kedge serve` of a pair, and etcd's client at its port.
 type box struct {
+	*launch.Server
 	name    string
 	kedge   string
 	dir     string
-	port    int // of clients
 	line    int // of the other box
-	cmd     *exec.Cmd
 	clients []*clientv3.Client
 }
 
@@ -38,34 +38,27 @@ type pair struct {
 	boxes [2]*box
 }
 
-func (b *box) url() string { return fmt.Sprintf("http://127.0.0.1:%d", b.port) }
-
 // verb runs a verb of kedge on the box's folder.
 func (b *box) verb(words ...string) (string, error) {
 	out, err := exec.Command(b.kedge, append(words, "--data-dir", b.dir)...).CombinedOutput()
 	return string(out), err
 }
 
-func (b *box) start() {
-	log, err := os.OpenFile(b.dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+func newBox(kedge, name, dir string) *box {
+	server := launch.New(dir, kedge, "serve", "--data-dir={dir}", "--listen-client-urls={url}",
+		"--advertise-client-urls={url}", "--name", name)
+	log, err := os.OpenFile(dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	check(err)
-	defer log.Close()
-	b.cmd = exec.Command(b.kedge, "serve", "--data-dir", b.dir, "--listen-client-urls", b.url(),
-		"--advertise-client-urls", b.url(), "--name", b.name)
-	b.cmd.Stdout, b.cmd.Stderr = log, log
-	b.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(b.cmd.Start())
+	server.Log = log
+	return &box{Server: server, name: name, kedge: kedge, dir: dir, line: ports.Free()}
 }
 
 // kill ends the box as a power cut ends a process.
-func (b *box) kill() {
-	b.cmd.Process.Kill()
-	b.cmd.Wait()
-}
+func (b *box) kill() { b.Stop(syscall.SIGKILL) }
 
 // client connects anew: what one scenario does to a connection is nothing to the next.
 func (b *box) client() *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{b.url()}, DialTimeout: patience, Logger: zap.NewNop()})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{b.URL()}, DialTimeout: patience, Logger: zap.NewNop()})
 	check(err)
 	b.clients = append(b.clients, c)
 	return c
@@ -80,7 +73,7 @@ func (b *box) revision() int64 {
 func newPair(kedge, data string) *pair {
 	p := &pair{}
 	for i, name := range []string{"first", "second"} {
-		p.boxes[i] = &box{name: name, kedge: kedge, dir: filepath.Join(data, name), port: ports.Free(), line: ports.Free()}
+		p.boxes[i] = newBox(kedge, name, filepath.Join(data, name))
 	}
 	a, b := p.boxes[0], p.boxes[1]
 	out, err := a.verb("pair", "create", "--address", fmt.Sprintf("127.0.0.1:%d", a.line))
@@ -93,8 +86,8 @@ func newPair(kedge, data string) *pair {
 	if out, err := join.CombinedOutput(); err != nil {
 		die("kedge pair join: %v\n%s", err, out)
 	}
-	a.start()
-	b.start()
+	a.Start()
+	b.Start()
 	p.settled()
 	return p
 }
@@ -104,9 +97,7 @@ func (p *pair) stop() {
 		for _, c := range b.clients {
 			c.Close()
 		}
-		if b.cmd != nil {
-			b.kill()
-		}
+		b.kill()
 	}
 }
 

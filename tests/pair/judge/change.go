@@ -205,7 +205,7 @@ func deathOfLeader(p *pair) error {
 	if err := k.check(); err != nil {
 		return err
 	}
-	dead.start()
+	dead.Start()
 	p.settled()
 	_, err = dead.client().Put(within(patience), "dead/end", "")
 	check(err)
@@ -245,7 +245,7 @@ func shortSilence(p *pair) error {
 	})
 	go ask("grant", func() error { _, err := c.Grant(within(patience), 60); return err })
 	time.Sleep(3 * time.Second)
-	dead.start()
+	dead.Start()
 	return firstOf(errs, 4)
 }
 
@@ -276,7 +276,7 @@ func longSilence(p *pair) error {
 	if !errors.Is(last, rpctypes.ErrNoLeader) {
 		return fmt.Errorf("a watch that requires a leader ended with %v", last)
 	}
-	dead.start()
+	dead.Start()
 	p.settled()
 	_, err = c.Put(within(patience), "long", "2")
 	check(err)
@@ -289,7 +289,7 @@ func longSilence(p *pair) error {
 // unanswered makes a write that is on the leader's disk alone when both boxes die.
 func (p *pair) unanswered(key string) (had, lacks *box) {
 	had, lacks = p.lead(1)
-	check(lacks.cmd.Process.Signal(syscall.SIGSTOP))
+	check(lacks.Signal(syscall.SIGSTOP))
 	before := had.status()["revision"]
 	go had.client().Put(within(patience), key, "lost")
 	for end := time.Now().Add(patience); had.status()["revision"] == before; time.Sleep(10 * time.Millisecond) {
@@ -306,7 +306,7 @@ func unansweredWrite(p *pair) error {
 	leader, _ := p.lead(1)
 	from := leader.revision() + 1
 	had, lacks := p.unanswered("unanswered/x")
-	had.start()
+	had.Start()
 	c := had.client()
 	s := tell(c, "unanswered/", from)
 	got, err := c.Get(within(2*time.Second), "unanswered/x", clientv3.WithSerializable())
@@ -314,10 +314,10 @@ func unansweredWrite(p *pair) error {
 		return errors.New("a read before anybody leads shows a write that may not count")
 	}
 	had.kill()
-	lacks.start()
+	lacks.Start()
 	_, err = lacks.client().Put(within(patience), "unanswered/y", "kept")
 	check(err)
-	had.start()
+	had.Start()
 	p.settled()
 	_, err = had.client().Put(within(patience), "unanswered/end", "")
 	check(err)

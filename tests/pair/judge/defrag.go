@@ -11,7 +11,7 @@ import (
 )
 
 func (b *box) defragments() bool {
-	r, err := http.Get(b.url() + "/metrics")
+	r, err := http.Get(b.URL() + "/metrics")
 	check(err)
 	defer r.Body.Close()
 	page, err := io.ReadAll(r.Body)
@@ -23,7 +23,7 @@ func (b *box) defragments() bool {
 func (b *box) writesBeside(other *box) (seen bool) {
 	c, there := b.client(), other.client()
 	done := make(chan error)
-	go func() { _, err := c.Defragment(within(patience), b.url()); done <- err }()
+	go func() { _, err := c.Defragment(within(patience), b.URL()); done <- err }()
 	for {
 		select {
 		case err := <-done:

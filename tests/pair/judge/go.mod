@@ -24,6 +24,6 @@ require (
 	google.golang.org/protobuf v1.36.11 // indirect
 )
 
-require kedge/tests/lib/ports v0.0.0
+require kedge/tests/lib v0.0.0
 
-replace kedge/tests/lib/ports => ../../lib/ports
+replace kedge/tests/lib => ../../lib

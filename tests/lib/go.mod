@@ -1,0 +1,3 @@
+module kedge/tests/lib
+
+go 1.26.0

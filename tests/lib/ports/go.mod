@@ -1,3 +1,0 @@
-module kedge/tests/lib/ports
-
-go 1.26.0
