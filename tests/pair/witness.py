@@ -17,38 +17,21 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import urllib.error
 import urllib.request
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from ports import free_port  # noqa: E402
+from checks import check, finish, happens, results  # noqa: E402
+from ports import free_address  # noqa: E402
 
 KEDGE = os.path.abspath(sys.argv[1])
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 LOOK, ASK, TEACH = 0, 1, 2
-results = []
 processes = []
 
 
-def check(name, passed):
-    results.append(bool(passed))
-    if not passed:
-        print("FAILED:", name, flush=True)
-
-
 def until(condition, seconds=30):
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if condition():
-                return True
-        time.sleep(0.05)
-    return False
-
-
-def free_address():
-    return f"127.0.0.1:{free_port()}"
+    return happens(condition, seconds, pause_s=0.05)
 
 
 def connect(address):
@@ -393,8 +376,7 @@ def main():
                     processes.pop().wait()
         if not all(results):
             subprocess.run("tail -n 12 *.log", shell=True)
-    print(f"{sum(results)} passed, {len(results) - sum(results)} failed")
-    return not all(results)
+    finish()
 
 
-sys.exit(main())
+main()
