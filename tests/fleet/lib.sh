@@ -5,7 +5,7 @@
 # A hub, `kedge fleet serve`, and any number of sites with real control planes, all below $work. Source this file with
 # $root set to the repository; it makes $work and removes it at the exit, unless KEEP is set.
 # With HUB=etcd, the hub keeps its twins in an etcd. tests/sync/partition/sites.sh has `wire NAME cut|up` and `at_site`,
-# and tests/fleet/twin/checks.sh has `check`, `eventually`, `prints`, `ends_with` and `finish`.
+# and tests/lib/checks.sh provides `check`, `eventually`, `prints`, `ends_with` and `finish`.
 
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"

@@ -7,10 +7,8 @@ set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 kedge=$(realpath "${1:-$root/build/kedge}")
-# shellcheck source=tests/lib/lib.sh
-. "$root/tests/lib/lib.sh"
-# shellcheck source=tests/lib/counted.sh
-. "$root/tests/lib/counted.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$root/tests/lib/checks.sh"
 # shellcheck source=tests/faults/disk/server.sh
 . "$here/server.sh"
 

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 #
 # For tests that run one server in a scratch directory and talk JSON to it.
-# Sourced after lib.sh and counted.sh, with kedge and here set.
+# Sourced after tests/lib/checks.sh, with kedge and here set.
 # shellcheck disable=SC2154
 
 need_kedge
@@ -13,15 +13,6 @@ trap 'stop KILL; rm -rf "$work"' EXIT
 url=http://127.0.0.1:$(free_port)
 serve_flags=(--data-dir "$work/data" --listen-client-urls "$url" --advertise-client-urls "$url")
 wrap=() # the command that starts kedge, such as `env NAME=VALUE`
-
-check() { # NAME COMMAND...
-	if "${@:2}" >"$work/out" 2>&1; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED $1: $(tail -n 5 "$work/out" | cut -c 1-400)"
-	fi
-}
 
 start() {
 	"${wrap[@]}" "$kedge" serve "${serve_flags[@]}" 2>>"$work/log" &

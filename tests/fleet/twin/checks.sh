@@ -3,18 +3,9 @@
 # shellcheck disable=SC2154 # work and kedge are the caller's
 #
 # Helpers for the tests of `kedge twin` and `kedge fleet serve`. Sourced after tests/sync/partition/sites.sh.
-passed=0 failed=0
 
-check() { # NAME COMMAND...
-	if "${@:2}" >"$work/check.out" 2>&1; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $1: $(tail -n 8 "$work/check.out")"
-	fi
-}
-
-eventually() { until_true 90 "$@" || "$@"; }
+# shellcheck source=tests/lib/checks.sh
+. "$root/tests/lib/checks.sh"
 
 background() { # NAME COMMAND...: the output goes to $work/NAME/log
 	mkdir -p "$work/$1"
@@ -36,9 +27,4 @@ is_gone() { ! alive "$1"; }
 is_ready() { # NAME: of a background service
 	until_true 240 grep -s 'the API server is ready\|^kedge: cannot\|has exited' "$work/$1/log"
 	grep 'the API server is ready' "$work/$1/log" || { tail -n 8 "$work/$1/log" && false; }
-}
-
-finish() {
-	echo "$passed passed, $failed failed"
-	[ "$failed" = 0 ]
 }

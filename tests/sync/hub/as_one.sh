@@ -6,29 +6,18 @@
 # end. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$here/../../lib/checks.sh"
 # shellcheck source=tests/sync/hub/members.sh
 . "$here/members.sh"
 # shellcheck source=tests/sync/hub/sites.sh
 . "$here/sites.sh"
 
-passed=0 failed=0
-check() {
-	local what=$1
-	shift
-	if "$@" >/dev/null; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $what: $(cat "$work/answer")"
-	fi
-}
-soon() { until_true 45 "$@"; }
+soon() { within 45 "$@"; }
 
 # ask NAME COMMAND... : the answer, or the error, is left in $work/answer.
 ask() { "$kedge" "${@:2}" --data-dir "$work/$1" --output json >"$work/answer" 2>&1; }
-answer_has() { jq -en "input | $1" "$work/answer" >/dev/null; }
+answer_has() { jq -en "input | $1" "$work/answer" >/dev/null || { cat "$work/answer" && false; }; }
 # answers NAME FILTER COMMAND...
 answers() { ask "$1" "${@:3}" && answer_has "$2"; }
 # is_partial NAME FILTER COMMAND... : both forms fail, and the JSON is still on standard output.
@@ -158,5 +147,4 @@ check "without the etcd, a pause fails" refuses $other 1 "" pause --site berlin
 check "without the etcd, a removal warns that other hubs lack it" warns $other site remove oslo
 check "the failed pause is not in force" row $other berlin '.paused | not'
 
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+finish

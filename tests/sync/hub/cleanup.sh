@@ -5,18 +5,16 @@
 # Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/one_etcd.sh
 . "$here/one_etcd.sh"
 
 twin=/sites/rome/registry cloud=hub
 if [ "${HUB:-}" = etcd ]; then
 	cloud=etcd
-	etcd_start
+	etcd_start etcd "$etcd_bin"
 fi
-start_hub() { if [ "$cloud" = etcd ]; then hub_on_etcd; else serve hub --sync-listen "127.0.0.1:${port[link]}"; fi; }
-waiting() { tells rome "(.pending // []) | length == $1" pending list; }
+start_hub() { if [ "$cloud" = etcd ]; then hub_on_etcd; else serve hub --sync-listen "127.0.0.1:${ports[hub-sync]}"; fi; }
+waiting() { ask rome "(.pending // []) | length == $1" pending list; }
 # The hub's writes arrive in order, so this one shows that those before it have arrived.
 delivered() { put $cloud $twin/configmaps/shop/marker "$1" && until_true 60 shows rome /registry/configmaps/shop/marker "$1"; }
 
@@ -24,56 +22,56 @@ start_hub
 enrol rome
 serve rome
 for key in minions/till persistentvolumes/v{1,2,3} clusterroles/r{1,2,3,4} configmaps/shop/{a,b}; do put rome "/registry/$key"; done
-check "the twin has the site's objects" has $cloud $twin/configmaps/ 2
+check "the twin has the site's objects" has_keys $cloud $twin/configmaps/ 2
 
 # --- the operator deletes the keys of a removed site ---------------------------------------------------------------------
 at hub site remove rome >/dev/null
-check "the removed site is disconnected" tells rome '.peers[0].state == "not linked"' status
+check "the removed site is disconnected" ask rome '.peers[0].state == "not linked"' status
 stop rome
-ctl $cloud del --prefix /sites/rome/ >/dev/null
+ctl "${ports[$cloud]}" del --prefix /sites/rome/ >/dev/null
 enrol rome
 serve rome
 once "a site that joins again gets new writes" delivered again
-once "it keeps its objects" has rome /registry/ 11
+once "it keeps its objects" has_keys rome /registry/ 11
 once "no delete waits there" waiting 0
-check "the twin has them again" has $cloud $twin/persistentvolumes/ 3
+check "the twin has them again" has_keys $cloud $twin/persistentvolumes/ 3
 
 # --- the cloud deletes cluster-scoped objects ----------------------------------------------------------------------------
-ctl $cloud del $twin/clusterroles/r1 >/dev/null
-ctl $cloud del $twin/configmaps/shop/b >/dev/null
-check "single deletes pass" has rome /registry/ 9
+ctl "${ports[$cloud]}" del $twin/clusterroles/r1 >/dev/null
+ctl "${ports[$cloud]}" del $twin/configmaps/shop/b >/dev/null
+check "single deletes pass" has_keys rome /registry/ 9
 at rome pause >/dev/null
-check "the site is paused" tells rome '.peers[0].state == "not linked"' status
-ctl $cloud del $twin/persistentvolumes/v1 >/dev/null
-ctl $cloud del $twin/persistentvolumes/v2 >/dev/null
+check "the site is paused" ask rome '.peers[0].state == "not linked"' status
+ctl "${ports[$cloud]}" del $twin/persistentvolumes/v1 >/dev/null
+ctl "${ports[$cloud]}" del $twin/persistentvolumes/v2 >/dev/null
 put $cloud $twin/persistentvolumes/v3 "" '"deletionTimestamp":"2026-01-01T00:00:00Z","finalizers":["protection"],'
-ctl $cloud del $twin/minions/till >/dev/null
+ctl "${ports[$cloud]}" del $twin/minions/till >/dev/null
 at rome resume >/dev/null
 once "other writes pass the held deletes" delivered held
 once "all three volumes and the last node wait" waiting 4
-once "the site still has them" has rome /registry/ 9
+once "the site still has them" has_keys rome /registry/ 9
 once "the node's deletion is approved" at rome pending approve minions/till
-check "the node is deleted" has rome /registry/minions/ 0
+check "the node is deleted" has_keys rome /registry/minions/ 0
 for volume in v1 v2 v3; do at rome pending reject "persistentvolumes/$volume" >/dev/null; done
-check "rejected deletes are undone in the twin" has $cloud $twin/persistentvolumes/ 3
+check "rejected deletes are undone in the twin" has_keys $cloud $twin/persistentvolumes/ 3
 
 # --- purge ---------------------------------------------------------------------------------------------------------------
-python3 "$here/put.py" "${port[rome]}" 1 70 1
-check "the twin has more keys than one batch" has $cloud $twin/configmaps/ 72
+python3 "$here/put.py" "${ports[rome]}" 1 70 1
+check "the twin has more keys than one batch" has_keys $cloud $twin/configmaps/ 72
 put $cloud /sites/rome2/registry/configmaps/shop/a
-once "a dry run counts" tells hub '.["dry-run"] and .keys >= 78 and .records > 0' site remove rome --purge --dry-run
+once "a dry run counts" ask hub '.["dry-run"] and .keys >= 78 and .records > 0' site remove rome --purge --dry-run
 once "and removes nothing" delivered dry
-once "a connected site is purged" tells hub '(.["dry-run"] | not) and .keys >= 78' site remove rome --purge
-once "its keys are gone" has $cloud /sites/rome/ 0
-once "its Site object is gone" has hub /registry/kedge.dev/sites/rome 0
-once "the keys of a site with a longer name stay" has $cloud /sites/rome2/ 1
+once "a connected site is purged" ask hub '(.["dry-run"] | not) and .keys >= 78' site remove rome --purge
+once "its keys are gone" has_keys $cloud /sites/rome/ 0
+once "its Site object is gone" has_keys hub /registry/kedge.dev/sites/rome 0
+once "the keys of a site with a longer name stay" has_keys $cloud /sites/rome2/ 1
 stop hub rome
 start_hub
-once "after a restart nothing is left to purge" tells hub '.keys == 0 and .records == 0' site remove rome --purge
+once "after a restart nothing is left to purge" ask hub '.keys == 0 and .records == 0' site remove rome --purge
 once "an unknown site is an error" fails at hub site remove paris --purge
 enrol rome
 serve rome
-check "a purged site that joins again uploads its objects" has $cloud $twin/configmaps/ 72
+check "a purged site that joins again uploads its objects" has_keys $cloud $twin/configmaps/ 72
 once "it gets new writes" delivered purged
-once "and has lost nothing" has rome /registry/ 78
+once "and has lost nothing" has_keys rome /registry/ 78
 finish

@@ -6,16 +6,10 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
-patience=${PATIENCE_S:-120}
+patience=120
 
-at() { "$kedge" "${@:2}" --data-dir "$work/$1"; } # SERVER COMMAND...
-prints() { at "$1" "${@:3}" 2>&1 | grep -F -e "$2" >/dev/null; } # SERVER TEXT COMMAND...
-stop() { for each; do end_process "$work/$each.pid" KILL; done; }
-has_keys() { ctl "${ports[$1]}" get --prefix "$2" --limit 1 -w json | holds "(.count // 0) == $3"; } # SERVER PREFIX COUNT
 lists() { ask "$1" "any(.\"held-at-sites\"[]; $2)" pending list --site "$name"; }                   # HUB FILTER
 has_outcome() { ask "$1" "any(.decisions[]; .outcome == \"$2\" and .applied == $3)" pending list; } # HUB OUTCOME COUNT
 is_audited() { [ "$(grep -F "\"verb\":\"$2\"" "$work/$1.log" | grep -c '"result":"done"')" = 1 ]; } # SERVER VERB
@@ -46,8 +40,8 @@ decide_offline() { # HUB STORE: leaves two decisions for a stopped site
 	check "$name: the twin has all objects" has_keys "$2" "/sites/$name$prefix" 3000
 	ctl "${ports[$2]}" del --prefix "/sites/$name$prefix" >/dev/null
 	check "$name: a mass deletion is one entry" lists "$1" '.count == 2250 and .reason == "mass-deletion"'
-	check "$name: the status names the oldest change" prints "$1" namespaces/bank status
-	stop "$name"
+	check "$name: the status names the oldest change" mentions "$1" namespaces/bank status
+	crash "$name"
 	check "$name: the report is marked as stale" lists "$1" .stale
 	check "$name: an approval is stored" decide "$1" approve configmaps/shop/
 	check "$name: a rejection is stored" decide "$1" reject namespaces/bank
@@ -74,11 +68,11 @@ restart() {
 	hub_start own
 	site_start $name own --sync-hub-decisions
 	decide_offline own own
-	stop own
+	crash own
 	hub_start own
 	expect_delivery own own
 
-	stop $name
+	crash $name
 	serve $name
 	delete_namespace own $'<b>"\e[2J'
 	check "decisions are off by default" lists own '."hub-may-decide" == false and (.do | contains("sync-hub-decisions"))'
@@ -86,23 +80,23 @@ restart() {
 	check "a key cannot break a metric" metric_is own \
 		"kedge_site_pending_changes{site=\"oslo\",key=\"namespaces/<b>'?[2J\",reason=\"cascading-deletion\"}" 1
 	check "or the page" grep -F 'namespaces/&lt;b&gt;' <(curl -sf "http://127.0.0.1:${ports[own-page]}/")
-	stop own $name
+	crash own $name
 }
 
 failover() {
 	name=bern
-	at left pair create --address "127.0.0.1:$(free_port)" --output json | jq -r .token | at right pair join - >/dev/null
+	pair_create left right
 	hub_start left
 	hub_start right
 	check "the pair has formed" ask right '.role == "follows"' pair status
 	check "the site joins" join_both left right
 	serve $name --sync-hub-decisions
-	check "the second member leads" at right pair switchover # Without a witness, only the first one takes over.
+	check "the second member leads" at right pair switchover
 	check "the first member follows" ask left '.role == "follows"' pair status
 	decide_offline right right
-	stop right
+	crash right
 	expect_delivery left left
-	stop left $name
+	crash left $name
 }
 
 takeover() {
@@ -114,10 +108,10 @@ takeover() {
 	serve $name --sync-hub-decisions
 	decide_offline one etcd
 	hub_start two --sync-etcd "127.0.0.1:${ports[etcd]}"
-	check "the other hub names the change" prints two namespaces/bank status
-	stop one
+	check "the other hub names the change" mentions two namespaces/bank status
+	crash one
 	expect_delivery two etcd
-	stop two etcd $name
+	crash two etcd $name
 }
 
 older() {
@@ -127,22 +121,22 @@ older() {
 	delete_namespace mixed bank
 	check "an older site reports a count" lists mixed '.count == 1 and .reason == "unknown"'
 	check "which is a problem" has_trouble mixed KedgeSiteHoldsChanges
-	stop $name
+	crash $name
 	serve $name --sync-hub-decisions
 	check "the hub can decide after the upgrade" decide mixed approve namespaces/bank
 	check "and the site applies it" has_outcome mixed applied 1
-	stop mixed
+	crash mixed
 	kedge=$OLD_KEDGE hub_start mixed
 	delete_namespace mixed yard
 	check "an older hub gets the count" metric_is mixed 'kedge_site_held{site="riga"}' 1
 	check "and no message that it cannot read" omits malformed cat "$work/mixed.log"
-	stop $name
+	crash $name
 	kedge=$OLD_KEDGE serve $name
 	check "the site can be downgraded" ask $name '.peers[0] | .state == "even" and .held == 1' status
-	stop mixed $name
+	crash mixed $name
 }
 
-single_begin
+servers_begin
 [ $# -gt 0 ] || set -- restart failover takeover ${OLD_KEDGE:+older}
 for scenario; do "$scenario"; done
-single_end
+finish

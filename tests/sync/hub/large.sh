@@ -6,30 +6,20 @@
 # Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$here/../../lib/checks.sh"
 # shellcheck source=tests/sync/hub/members.sh
 . "$here/members.sh"
 # shellcheck source=tests/sync/hub/sites.sh
 . "$here/sites.sh"
-passed=0 failed=0
+patience=60
 
 cloud() { python3 "$here/large.py" "${members_ports[0]}" "/sites/berlin/registry/configmaps/shop/$1" "${@:2}"; }
 site() { python3 "$here/large.py" "${site_ports[berlin]}" "/registry/configmaps/shop/$1" "${@:2}"; }
 both_have() { # NAME ENTRIES
-	[ "$(cloud "$1")" = "$2" ] && [ "$(site "$1")" = "$2" ]
+	prints "$2" cloud "$1" && prints "$2" site "$1"
 }
 all_there() { for i in 1 2 3 4 5 6 7 8; do both_have "many$i" a=400000 || return 1; done; }
-check() { # NAME COMMAND...
-	local name=$1
-	shift
-	if until_true 60 "$@"; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $name; cloud: $(cloud one); site: $(site one)"
-	fi
-}
 
 hubs_begin
 hub_start 0
@@ -86,5 +76,4 @@ check "and a write of more bytes" cloud_has heavy 30
 site one c=later
 check "and what is written after them" both_have one "a=short b=cloud c=later"
 
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+finish

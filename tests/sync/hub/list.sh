@@ -5,25 +5,14 @@
 # another CA. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$here/../../lib/checks.sh"
 # shellcheck source=tests/sync/hub/members.sh
 . "$here/members.sh"
 # shellcheck source=tests/sync/hub/sites.sh
 . "$here/sites.sh"
-passed=0 failed=0
+patience=30
 
-once() { # NAME COMMAND...
-	local name=$1
-	shift
-	if "$@" >"$work/once" 2>&1; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $name: $(cat "$work/once")"
-	fi
-}
-check() { once "$1" until_true "${PATIENCE_S:-30}" "${@:2}"; }
 refuses() { # WORDS COMMAND...
 	! "${@:2}" >"$work/refusal" 2>&1 && cat "$work/refusal" && grep -q "$1" "$work/refusal"
 }
@@ -119,5 +108,4 @@ once "it syncs" travels second
 stop hub0
 once "at the other hub, too" travels third
 
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+finish

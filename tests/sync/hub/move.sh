@@ -5,25 +5,13 @@
 # and what both wrote apart, is there each time. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$here/../../lib/checks.sh"
 # shellcheck source=tests/sync/hub/members.sh
 . "$here/members.sh"
 # shellcheck source=tests/sync/hub/sites.sh
 . "$here/sites.sh"
-passed=0 failed=0
-
-check() { # NAME COMMAND...
-	local name=$1
-	shift
-	if until_true 40 "$@"; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $name"
-		grep -hv '"level":"info"' "$work"/[bh]*.log | tail -n 5 >&2
-	fi
-}
+patience=40
 
 object() { # NAME FIELD
 	printf '{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"%s","namespace":"shop","uid":"u%s"},"data":{"k":"%s"}}' "$1" "$1" "$2"
@@ -127,5 +115,4 @@ check "a delete, too" has_no site "/$key/c1"
 site put "/$key/c4" "$(object c4 last)" >/dev/null
 check "and the site goes on" has hub "/sites/berlin/$key/c4" last
 
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+finish

@@ -6,8 +6,6 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -75,7 +73,7 @@ huge_in_cloud() { # COMMAND that restarts the hub...
 }
 restart_own() { end_process "$work/own.pid" TERM && hub_start own --max-request-bytes 40000000; }
 
-single_begin
+servers_begin
 hub=own name=oslo
 hub_start own --max-request-bytes 40000000
 site_start oslo own
@@ -149,4 +147,4 @@ check "after the limit is raised, the object can be approved" \
 check "and replicates" is_identical new
 check "nothing is set aside any more" set_aside 0
 huge_in_cloud restart_hub
-single_end
+finish

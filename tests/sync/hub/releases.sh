@@ -6,8 +6,6 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -18,7 +16,6 @@ with() { # PROGRAM COMMAND...
 	local kedge=$1
 	"${@:2}"
 }
-stop() { end_process "$work/$1.pid" TERM; }
 at_site() { ctl "${ports[$machine]}" put "$1" "$2" >/dev/null; } # KEY VALUE
 in_cloud() { ctl "$cloud_port" put "/sites/$name$1" "$2" >/dev/null; }
 site_has() { [[ $(raw "${ports[$machine]}" "$1") == *"$2"* ]]; } # KEY TEXT
@@ -165,9 +162,9 @@ mixed_pair() {
 	stop hub
 }
 
-single_begin
-serial=0 patience=${PATIENCE:-40}
+servers_begin
+serial=0
 shift
 [ $# -gt 0 ] || set -- old_hub_sqlite old_hub_etcd rejected_backup old_site mixed_pair
 for part; do "$part"; done
-single_end
+finish

@@ -5,14 +5,9 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
-patience=${PATIENCE_S:-$patience}
 
-at() { "$kedge" "${@:2}" --data-dir "$work/$1"; } # SERVER COMMAND...
-is_even() { ask "$1" '.peers[0].state == "even"' status; }
 has_condition() { # SERVER CONDITION: in `status` and on the page
 	local filter="any(.. | objects; .condition == \"$2\" and (.do | contains(\"kedge \")))"
 	ask "$1" ".\"needs-operator\" and $filter" status && fails at "$1" status --check &&
@@ -25,10 +20,9 @@ put() { # SITE NAMESPACE
 excludes() { ask "$1" ".\"excluded-keys\" == $4" site set "$2" --namespaces "$3" --dry-run; } # HUB SITE LIST COUNT
 list_warnings() { { at "$1" site list >/dev/null; } 2>&1; }
 list_warns() { [ -n "$(list_warnings "$1")" ]; }
-prints() { at "$1" "${@:3}" | grep -F -e "$2" >/dev/null; } # SERVER TEXT COMMAND...
 etcd_is_empty() { ctl "${ports[etcd]}" get --prefix / -w json | holds '.header.revision == 1'; }
 
-single_begin
+servers_begin
 etcd_start etcd "$etcd_bin"
 
 # --- a hub with its own database -----------------------------------------------------------------------------------------
@@ -43,8 +37,8 @@ check "the list of such a hub is never stale" prints_nothing list_warnings own
 
 at own pause --site oslo >/dev/null
 check "a paused hub refuses the site" ask oslo '."failed-step" == "admission"' status
-check "diff at a hub advises --site" prints own 'kedge pause --site oslo' diff --site oslo
-check "diff at a site does not" prints oslo 'kedge pause`' diff
+check "diff at a hub advises --site" mentions own 'kedge pause --site oslo' diff --site oslo
+check "diff at a site does not" mentions oslo 'kedge pause`' diff
 ctl "${ports[oslo]}" put $prefix/plain site >/dev/null
 ctl "${ports[own]}" put /sites/oslo$prefix/plain hub >/dev/null
 check "a pause is no permanent refusal" ask oslo 'all(.problems[]; .condition == null)' status
@@ -92,4 +86,4 @@ check "a stopped hub warns that its list may be stale" list_warns one
 end_process "$work/etcd.pid" KILL
 check "so does a hub without its etcd" list_warns two
 check "and its Site objects say Unknown" site_state_is two paris Unknown
-single_end
+finish

@@ -14,17 +14,16 @@ etcdutl=$("$here/../../kube/build-etcdutl.sh" | tail -n 1)
 . "$here/one_etcd.sh"
 
 prices=/registry/configmaps/shop/prices
-listed() { tells hub "any(.. | objects; .name? == \"$1\" and $2)" site list; } # NAME CONDITION
-metric() { curl -sf "http://127.0.0.1:${port[hub]}/metrics" | grep -x "kedge_hub_etcd_restored $1" >/dev/null; }
-keeps_value() { tells oslo 'any(.closed[]?; tostring | contains("of-the-site"))' conflicts show "${prices#/registry/}" --full; }
+listed() { ask hub "any(.. | objects; .name? == \"$1\" and $2)" site list; } # NAME CONDITION
+keeps_value() { ask oslo 'any(.closed[]?; tostring | contains("of-the-site"))' conflicts show "${prices#/registry/}" --full; }
 
-etcd_start
+etcd_start etcd "$etcd_bin"
 hub_on_etcd
 enrol rome
 serve rome
-check "the first site syncs" in_sync rome
-check "an etcd that was not restored raises no alert" metric 0
-ctl etcd snapshot save "$work/snapshot" >/dev/null 2>&1 || die "cannot save a snapshot"
+check "the first site syncs" is_even rome
+check "an etcd that was not restored raises no alert" metric_is hub kedge_hub_etcd_restored 0
+ctl "${ports[etcd]}" snapshot save "$work/snapshot" >/dev/null 2>&1 || die "cannot save a snapshot"
 
 enrol oslo --namespaces shop
 serve oslo
@@ -35,30 +34,28 @@ check "the connected site stores the removal" test -s "$work/oslo/sync/revocatio
 
 # The site's value loses a conflict, and the cloud overwrites the winner.
 at oslo pause >/dev/null
-check "the site is paused" tells oslo '.peers[0].state == "not linked"' status
+check "the site is paused" ask oslo '.peers[0].state == "not linked"' status
 put oslo $prices of-the-site
 put etcd /sites/oslo$prices second
 at oslo resume >/dev/null
-check "there is a conflict" tells hub 'any(.conflicts[]; .state == "open")' conflicts list
+check "there is a conflict" ask hub 'any(.conflicts[]; .state == "open")' conflicts list
 put etcd /sites/oslo$prices third
 check "the site gets the last value" shows oslo $prices third
 
 stop hub rome oslo etcd
-rm -rf "$work/hub" "$work/etcd"
-"$etcdutl" snapshot restore "$work/snapshot" "${member[@]}" --bump-revision 1000000000 --mark-compacted >/dev/null 2>&1 ||
-	die "cannot restore the snapshot"
-etcd_start
+rm -rf "$work/hub"
+restore_etcd "$etcdutl" 1000000000
 put etcd /sites/rome/registry/secrets/shop/new
 hub_on_etcd
-check "the restore is noticed" tells hub '.["etcd-restored"]' status
-check "and raises the alert" metric 1
+check "the restore is noticed" ask hub '.["etcd-restored"]' status
+check "and raises the alert" metric_is hub kedge_hub_etcd_restored 1
 serve rome
 serve oslo
 check "the removed site is removed again" listed rome '.state == "removed"'
 check "the newer site syncs again" shows etcd /sites/oslo$prices third
 once "with the namespaces that it had" listed oslo '(.namespaces | tostring | contains("shop"))'
-once "the removed site did not get the new Secret" has rome /registry/secrets/ 0
+once "the removed site did not get the new Secret" has_keys rome /registry/secrets/ 0
 once "the overruled value is in its writer's journal" keeps_value
 once "the operator confirms the restore" at hub site confirm-restore
-check "that ends the alert" metric 0
+check "that ends the alert" metric_is hub kedge_hub_etcd_restored 0
 finish

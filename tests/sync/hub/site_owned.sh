@@ -6,8 +6,6 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -32,7 +30,6 @@ pending_is() { ask "$machine" "[.pending[].key | sub(\".*/\"; \"\")] | sort | jo
 run() { "$kedge" "$@" --data-dir "$work/$machine"; }
 doctor_says() { [[ $(run doctor 2>&1) == *"$1"* ]]; }
 logged() { grep -F "$1" "$work/$machine.log"; }
-stop() { end_process "$work/$1.pid" "${2:-TERM}"; }
 
 # When this returns, everything that was written before has arrived.
 settle() {
@@ -181,7 +178,7 @@ replacement() {
 	at_site put /registry/priorityclasses/system-node-critical "$(object PriorityClass critical '"value":1')"
 	check "$hub: an Event reaches the twin" cloud_has /registry/events/shop/earlier Event
 	settle
-	stop "$machine" KILL
+	crash "$machine"
 	machine=$name-new
 	"$kedge" site replace "$name" --data-dir "$work/$hub" >"$work/$machine.token" 2>/dev/null
 	until_true 30 site_join "$machine" "$hub" || die "$machine cannot join"
@@ -252,7 +249,7 @@ secrets_never() {
 	stop "$name"
 }
 
-single_begin
+servers_begin
 serial=0 patience=${PATIENCE:-40}
 [ $# -gt 0 ] || set -- sqlite etcd
 for kind; do
@@ -279,4 +276,4 @@ for kind; do
 	secrets_never
 	stop "$hub"
 done
-single_end
+finish

@@ -6,8 +6,6 @@
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built, or there are no mount namespaces.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -17,10 +15,9 @@ if [ "${1:-}" != --in-namespace ]; then # a small disk needs a mount namespace
 fi
 
 stall_is() { ask "$1" "any((.sites // .peers)[]; .site == \"$2\" and .link and .stalled == $3)" status; } # SERVER SITE CAUSE
-is_even() { ask "$1" '.peers[0].state == "even"' status; }
 root() { ctl "${ports[etcd]}" --user root:secret "$@" >/dev/null 2>&1 || die "etcdctl $* failed"; }
 
-single_begin
+servers_begin
 etcd_start etcd "$etcd_bin" --bcrypt-cost 4
 root user add root:secret
 root user grant-role root root
@@ -66,4 +63,4 @@ patience=90
 for name in oslo rome; do check "$name recovers" eval "is_even $name && stall_is $name $name null"; done
 check "the hub's report ends" metric_is hub 'kedge_sync_stalled{site="rome"}' 0
 check "the Site object recovers" site_state_is hub rome InSync
-single_end
+finish

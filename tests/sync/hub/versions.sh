@@ -6,8 +6,6 @@
 # Ends with "N passed, N failed"; exit 77 = an etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -60,7 +58,7 @@ with_role() {
 	patience=40
 }
 
-single_begin
+servers_begin
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$work/etcd.key" -out "$work/etcd.crt" \
 	-subj /CN=etcd -days 2 -addext subjectAltName=IP:127.0.0.1 2>/dev/null || die "cannot create a certificate"
 scheme=https
@@ -79,4 +77,4 @@ for version in v3.5.7 v3.6.5 current; do
 	for file in "$work"/*.pid; do end_process "$file" KILL; done
 	rm -rf "$work"/learner "$work"/role "$work"/*.token
 done
-single_end
+finish

@@ -5,11 +5,9 @@
 # what it names. The hub of its flags starts. Ends with "N passed, N failed"; exit 77 = there is no apiserver here.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-root=$here/../../..
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
+# shellcheck source=tests/lib/checks.sh
+. "$here/../../lib/checks.sh"
 kedge=${BUILD:-$root/build/release}/kedge
-passed=0 failed=0
 
 paths=$("$root/tests/kube/build.sh") || exit $?
 while IFS='=' read -r name value; do export "$name=$value"; done <<<"$paths"
@@ -21,16 +19,6 @@ stop_all() {
 	rm -rf "$work"
 }
 trap stop_all EXIT
-check() { # NAME COMMAND...
-	local name=$1
-	shift
-	if "$@" >"$work/out" 2>&1; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $name: $(tail -n 5 "$work/out")"
-	fi
-}
 
 store=$(free_port)
 "${bare[@]}" "$kedge" serve --data-dir "$work/data" --listen-client-urls "http://127.0.0.1:$store" \
@@ -67,5 +55,4 @@ mapfile -t flags <"$work/flags"
 echo $! >"$work/hub.pid"
 check "a hub starts with its flags" until_true 30 "$kedge" status --data-dir "$work/hub"
 
-echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+finish
