@@ -328,6 +328,13 @@ void fleet_tick(struct fleet *fleet)
 	fleet->ticks++;
 }
 
+void fleet_forget(struct fleet *fleet)
+{
+	fleet->count = 0;
+	fleet->ticks = 0;
+	fleet->slot = 0;
+}
+
 void fleet_date_set(struct fleet *fleet, int64_t by_ms)
 {
 	for (size_t i = 0; by_ms && i < fleet->count; i++) {

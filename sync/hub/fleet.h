@@ -70,6 +70,8 @@ struct fleet {
 
 /* Once a second. */
 void fleet_tick(struct fleet *fleet);
+/* Replaces the tick while this member of a pair does not lead: what it saw is out of date. */
+void fleet_forget(struct fleet *fleet);
 /* The date was set by so much (dates.h). */
 void fleet_date_set(struct fleet *fleet, int64_t by_ms);
 void fleet_fini(struct fleet *fleet);

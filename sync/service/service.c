@@ -110,6 +110,7 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	fleet_date_set(&service->fleet, dates_tick(daemon));
 	if (sync_daemon_is_elsewhere(daemon)) {
+		fleet_forget(&service->fleet);
 		metrics_make(daemon);
 		return;
 	}

@@ -478,6 +478,22 @@ def named(address):
     return address.replace("127.0.0.1", "nas.example")
 
 
+def former_leader(site):
+    """A problem of the connection to the hub does not stay with a member that has handed over."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    hub.stop()
+    site.stop()
+    site.start()
+    site.lead(a)
+    eventually("the leader reports that it is disconnected", lambda: "KedgeSiteAway" in alerts(a))
+    site.lead(b)
+    hub.start()
+    becomes_healthy(b, a)
+    site.lead(a)
+    becomes_healthy(a, b)
+
+
 QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write_nothing hub_compacts:default
     file_fault:single:kedge.db:missing:running file_fault:single:kedge.db-wal:zeroed:running
     file_fault:leader:kedge.db:zeroed:running file_fault:leader:pair/state:zeroed:running
@@ -488,7 +504,7 @@ QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write
     file_fault:single:kedge.db:read-only:running witness_cannot_store:read-only witness_cannot_store:full
     etcd_is_not_compacted hub_compacts:off wrong_clock:past wrong_clock:back wrong_clock:future no_inodes
     kept_files_grow missing_control_socket full_disk:running full_disk:reboot quota_alarm_stays
-    deleted_keys_are_forgotten first_address_is_silent:witness first_address_is_silent:etcd""".split()
+    deleted_keys_are_forgotten first_address_is_silent:witness first_address_is_silent:etcd former_leader""".split()
 
 
 def every_file_fault():
