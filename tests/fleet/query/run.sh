@@ -5,8 +5,6 @@
 # both kinds of hub. Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../../sync/hub
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
@@ -34,7 +32,7 @@ follows() {
 	[[ ${words[*]} == *--site* ]] && "$kedge" "${words[@]}" --data-dir "$work/$1"
 }
 
-single_begin
+servers_begin
 serve plain --max-txn-ops 20
 check "a server without sync has no list of peers" exits 1 peers --data-dir "$work/plain"
 check "site add warns on a server that is not a hub" add_warns plain 1
@@ -75,4 +73,4 @@ for name in oslo rome; do end_process "$work/$name.pid" KILL; done
 for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
 check "the advice of pause works with several sites" follows own pause --site oslo
 check "also on etcd" follows hosted pause --site rome
-single_end
+finish

@@ -5,8 +5,6 @@
 # release 0.4.0, which sends no code and searches the text. Exit status 77 means that a program cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/lib/lib.sh
-. "$here/../../lib/lib.sh"
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 patience=${PATIENCE_S:-$patience}
@@ -46,8 +44,8 @@ try_refusals() { # NAME HUB_PROGRAM SITE_PROGRAM
 	for each in "$work/$hub"*.pid; do end_process "$each" KILL; done
 }
 
-single_begin
+servers_begin
 try_refusals current "$new" "$new"
 try_refusals old-site "$new" "$old"
 try_refusals old-hub "$old" "$new"
-single_end
+finish
