@@ -10,12 +10,21 @@
 #include <stdio.h>
 #include <time.h>
 
+static void init(struct out *out, json_t *answer, bool is_compact)
+{
+	*out = (struct out){.open = {answer}, .depth = 1, .is_compact = is_compact};
+	if (!answer)
+		out->err = fault(ERR_NOMEM, "an answer");
+}
+
 void out_init(struct out *out)
 {
-	*out = (struct out){.depth = 1};
-	out->open[0] = json_object();
-	if (!out->open[0])
-		out->err = fault(ERR_NOMEM, "an answer");
+	init(out, json_object(), false);
+}
+
+void out_init_compact(struct out *out, json_t *answer)
+{
+	init(out, answer, true);
 }
 
 void out_fini(struct out *out)
@@ -143,18 +152,31 @@ static int append(const char *text, size_t size, void *context)
 	return plain_append(context, PLAIN_JSON, bytes_of(text, size)) ? 0 : -1;
 }
 
+static bool put_json(const json_t *value, size_t layout, struct buffer *buffer)
+{
+	bool ok;
+
+	if (!json_is_array(value))
+		return !json_dump_callback(value, append, buffer, layout | JSON_REAL_PRECISION(15));
+	ok = buffer_append(buffer, BYTES_LITERAL("["));
+	for (size_t i = 0; ok && i < json_array_size(value); i++)
+		ok = (!i || buffer_append(buffer, BYTES_LITERAL(",\n "))) &&
+		     put_json(json_array_get(value, i), layout, buffer);
+	return ok && buffer_append(buffer, BYTES_LITERAL("]"));
+}
+
 enum err out_print(const struct out *out, enum out_form form, struct buffer *buffer)
 {
 	bool ok;
 
 	if (out->err)
 		return out->err;
-	assert(out->depth == 1);
+	assert(out->depth == 1 && (form == OUT_JSON || !out->is_compact));
 	if (form == OUT_TEXT)
 		ok = print_text(out->open[0], buffer);
 	else
-		ok = !json_dump_callback(out->open[0], append, buffer,
-					 JSON_INDENT(2) | JSON_REAL_PRECISION(15)) &&
+		ok = put_json(out->open[0], out->is_compact ? JSON_COMPACT : JSON_INDENT(2),
+			      buffer) &&
 		     buffer_append(buffer, BYTES_LITERAL("\n"));
 	return ok ? ERR_OK : fault(ERR_NOMEM, "an answer of %zu bytes", out->bytes);
 }

@@ -33,10 +33,14 @@ struct out {
 	json_t *open[OUT_DEPTH_MAX]; /* the answer, and in it what is being filled */
 	size_t depth;
 	size_t bytes; /* of texts, to keep the bound */
+	bool is_compact;
 	enum err err;
 };
 
 void out_init(struct out *out);
+/* Takes over a finished object or list (NULL: no memory), which can be printed only as JSON.  It
+ * gets one line for the object, or for each element, because scripts may search such lines. */
+void out_init_compact(struct out *out, json_t *answer);
 void out_fini(struct out *out);
 
 void out_begin(struct out *out, const char *name); /* an object */

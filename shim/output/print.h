@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* print.h - the text form of an answer.  Internal to sync/inspect; out.h says what it looks like.
+/* print.h - the text form of an answer.  Internal to shim/output; out.h says what it looks like.
  */
 #ifndef SHIM_OUTPUT_PRINT_H
 #define SHIM_OUTPUT_PRINT_H

@@ -69,11 +69,12 @@ static enum err take_hubs(const struct hubs *hubs, struct token *token,
 static int move(const struct invocation *call, const struct hubs *hubs)
 {
 	const char *data_dir = call->location.data_dir, *first = hubs->addresses[0];
-	char problem[ENROL_PROBLEM_BYTES] = "", json[ENROL_ADDRESS_BYTES_MAX + 16];
+	char problem[ENROL_PROBLEM_BYTES] = "";
 	enum err e = enrol_move(data_dir, hubs->addresses, hubs->count, problem);
 	const struct audit_entry entry = {.verb = "join --hub",
 					  .object = bytes_of_string(first),
 					  .result = e ? problem : NULL};
+	struct out out;
 
 	audit_leave(data_dir, &entry);
 	if (e)
@@ -83,8 +84,8 @@ static int move(const struct invocation *call, const struct hubs *hubs)
 		verb_print_restart(&call->location);
 		return EXIT_OK;
 	}
-	snprintf(json, sizeof(json), "{\"hub\":\"%s\"}\n", first); /* an address needs no escapes */
-	return verb_print_json(call, bytes_of_string(json));
+	out_init_compact(&out, json_pack("{ss}", "hub", first));
+	return verb_print(call, &out);
 }
 
 static int print_preview(const struct invocation *call, const struct token *token,

@@ -35,12 +35,11 @@ static void print_membership(const struct invocation *call, const char *which)
 
 static int print_token(const struct invocation *call, struct bytes token)
 {
-	char json[INVITATION_BYTES_MAX + 16];
+	struct out out;
 
 	if (call->format != OUTPUT_TEXT) {
-		snprintf(json, sizeof(json), "{\"token\":\"%.*s\"}\n", (int)token.size,
-			 (const char *)token.data);
-		return verb_print_json(call, bytes_of_string(json));
+		out_init_compact(&out, json_pack("{so}", "token", out_json_text(token)));
+		return verb_print(call, &out);
 	}
 	print_membership(call, "first");
 	printf("On the second machine, run this command, then start its server:\n\n");

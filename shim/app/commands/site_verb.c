@@ -170,15 +170,13 @@ static enum err preview(struct site_task *task)
 static void print_token(struct site_task *task, struct bytes token, const char *valid,
 			int64_t valid_s)
 {
-	char json[ENROL_TOKEN_BYTES_MAX + ENROL_NAME_BYTES_MAX + 80];
+	struct out out;
 
 	if (task->call->format != OUTPUT_TEXT) {
-		snprintf(json, sizeof(json),
-			 "{\"name\":\"%s\",\"validSeconds\":%lld,\"token\":\"%.*s\"}\n",
-			 task->call->argument, (long long)valid_s, (int)token.size,
-			 (const char *)token.data);
-		task->print_status = verb_print_json(task->call, bytes_of_string(json));
-		OPENSSL_cleanse(json, sizeof(json));
+		out_init_compact(&out, json_pack("{ss sI so}", "name", task->call->argument,
+						 "validSeconds", (json_int_t)valid_s, "token",
+						 out_json_text(token)));
+		task->print_status = verb_print(task->call, &out);
 		return;
 	}
 	printf("%.*s\n", (int)token.size, (const char *)token.data);

@@ -277,9 +277,10 @@ int snapshot_restore_run(const struct invocation *call)
 
 int snapshot_status_run(const struct invocation *call)
 {
-	char problem[STORE_PROBLEM_BYTES] = "", json[160];
+	char problem[STORE_PROBLEM_BYTES] = "";
 	struct snapshot_status found;
 	struct input_file input;
+	struct out out;
 	enum err e;
 
 	activity_start("Verifying the snapshot");
@@ -297,9 +298,9 @@ int snapshot_status_run(const struct invocation *call)
 		       (long long)found.total_bytes);
 		return EXIT_OK;
 	}
-	snprintf(json, sizeof(json),
-		 "{\"hash\":%u,\"revision\":%lld,\"totalKey\":%lld,\"totalSize\":%lld}\n",
-		 found.hash, (long long)found.revision, (long long)found.total_keys,
-		 (long long)found.total_bytes);
-	return verb_print_json(call, bytes_of_string(json));
+	out_init_compact(&out, json_pack("{sI sI sI sI}", "hash", (json_int_t)found.hash,
+					 "revision", (json_int_t)found.revision, "totalKey",
+					 (json_int_t)found.total_keys, "totalSize",
+					 (json_int_t)found.total_bytes));
+	return verb_print(call, &out);
 }
