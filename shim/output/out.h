@@ -38,7 +38,7 @@ struct out {
 };
 
 void out_init(struct out *out);
-/* Takes over a finished object or list (NULL: no memory), which can be printed only as JSON.  It
+/* Takes over an object or a list (NULL: no memory), which can be printed only as JSON.  It
  * gets one line for the object, or for each element, because scripts may search such lines. */
 void out_init_compact(struct out *out, json_t *answer);
 void out_fini(struct out *out);

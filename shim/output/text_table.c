@@ -74,6 +74,14 @@ void text_table_end_row(struct text_table *table, bool keep)
 	table->row_start = table->block.size;
 }
 
+bool text_table_add_row(struct text_table *table, const char *const *cells)
+{
+	while (*cells && text_table_add(table, bytes_of_string(*cells)))
+		cells++;
+	text_table_end_row(table, !*cells);
+	return !*cells;
+}
+
 void text_table_fini(struct text_table *table)
 {
 	print_block(table);

@@ -27,6 +27,8 @@ void text_table_init(struct text_table *table, FILE *to);
 bool text_table_add(struct text_table *table, struct bytes cell);
 /* Keeps the cells that were added since the last row, or discards them. */
 void text_table_end_row(struct text_table *table, bool keep);
+/* Adds and ends a row.  NULL follows its last cell.  Returns false if there is no memory. */
+bool text_table_add_row(struct text_table *table, const char *const *cells);
 /* Prints the remaining rows. */
 void text_table_fini(struct text_table *table);
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* print.h - the list of sites as a table for people, or as JSON for programs.
- *
- * Pure.  Errors: NOMEM when the text does not fit into the buffer or into memory. */
+/* print.h - the list of sites as a table for people, or as JSON for programs. */
 #ifndef SYNC_ENROL_PRINT_H
 #define SYNC_ENROL_PRINT_H
 
+#include "shim/output/out.h"
 #include "sync/enrol/hub.h"
 
-enum err enrol_print_table(const struct enrol_site *sites, size_t count, struct buffer *text);
-/* One array; times as in 2026-11-26T09:52:24Z, bytes in hexadecimal. */
-enum err enrol_print_json(const struct enrol_site *sites, size_t count, struct buffer *text);
+/* Prints to standard output.  Errors: NOMEM. */
+enum err enrol_print_table(const struct enrol_site *sites, size_t count);
+/* Initializes the answer as one array; times as in 2026-11-26T09:52:24Z, bytes in hexadecimal. */
+void enrol_print_json(const struct enrol_site *sites, size_t count, struct out *out);
 
 #endif

@@ -21,7 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LIST_BYTES_MAX (8 * MIB)
 #define VALID_DEFAULT "24h"
 #define STATUS_TIMEOUT_S 3
 
@@ -291,19 +290,19 @@ static void warn_if_stale(const struct location *location)
 
 static enum err list(struct site_task *task)
 {
-	struct buffer text = BUFFER_INIT(LIST_BYTES_MAX);
 	struct enrol_site *sites = NULL;
 	size_t count = 0;
 	enum err e = enrol_hub_list(task->hub, &sites, &count);
+	struct out out;
 
 	warn_if_stale(&task->call->location);
-	if (!e)
-		e = task->call->format == OUTPUT_TEXT ? enrol_print_table(sites, count, &text)
-						      : enrol_print_json(sites, count, &text);
-	if (!e)
-		task->print_status = verb_print_json(task->call, buffer_bytes(&text));
+	if (!e && task->call->format == OUTPUT_TEXT) {
+		e = enrol_print_table(sites, count);
+	} else if (!e) {
+		enrol_print_json(sites, count, &out);
+		task->print_status = verb_print(task->call, &out);
+	}
 	free(sites);
-	buffer_fini(&text);
 	return e ? out_of_memory(task) : ERR_OK;
 }
 

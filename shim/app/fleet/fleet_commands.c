@@ -136,7 +136,8 @@ static int print_report(const struct fleet_session *session, const json_t *repor
 	int status;
 
 	if (call.format == OUTPUT_TEXT && !invocation_has(&call, "--replaced")) {
-		status_print(report);
+		if (!status_print(report))
+			return verb_cannot("out of memory", "print the status");
 		return fflush(stdout)
 			       ? verb_cannot("the output was not accepted", "print the status")
 			       : EXIT_OK;

@@ -2,9 +2,8 @@
 #include "shim/app/fleet/status_print.h"
 
 #include "shim/base/plain.h"
+#include "shim/output/text_table.h"
 #include "sync/object/object_json.h"
-
-#define COUNTS_HEADING "READY  PROGRESSING  WAITING  AWAY  MODIFIED  HELD  BLOCKED  FAILED"
 
 const char *status_message_of(const json_t *report)
 {
@@ -21,52 +20,54 @@ static const char *or_dash(const json_t *json, const char *name)
 	return text[0] ? text : "-";
 }
 
-static int width_of(const json_t *rows, const char *name, const char *heading)
+/* The members of `sites` are counts, and all others are texts. */
+static bool add_cell(struct text_table *table, const json_t *row, const char *path)
 {
-	size_t width = strlen(heading);
+	char count[24];
 
-	for (size_t i = 0; i < json_array_size(rows); i++) {
-		size_t size = strlen(object_json_text(json_array_get(rows, i), name));
-
-		width = size > width ? size : width;
-	}
-	return (int)width;
+	if (strncmp(path, "sites.", strlen("sites.")) != 0)
+		return text_table_add(table, bytes_of_string(or_dash(row, path)));
+	snprintf(count, sizeof(count), "%lld", (long long)object_json_integer(row, path));
+	return text_table_add(table, bytes_of_string(count));
 }
 
-static long long count_of(const json_t *row, const char *name)
+static bool print_table(const json_t *rows, const char *const *headings, const char *const *paths)
 {
-	return object_json_integer(json_object_get(row, "sites"), name);
+	struct text_table table;
+	bool ok;
+
+	text_table_init(&table, stdout);
+	ok = text_table_add_row(&table, headings);
+	for (size_t i = 0; ok && i < json_array_size(rows); i++) {
+		for (const char *const *path = paths; ok && *path; path++)
+			ok = add_cell(&table, json_array_get(rows, i), *path);
+		text_table_end_row(&table, ok);
+	}
+	text_table_fini(&table);
+	return ok;
 }
 
 /* Placements and stages have the same columns, except for the meaning of the revision. */
-static void print_counts(const json_t *rows, const char *heading, const char *revision_heading,
+static bool print_counts(const json_t *rows, const char *heading, const char *revision_heading,
 			 const char *revision)
 {
-	int name = width_of(rows, "name", heading), phase = width_of(rows, "phase", "PHASE");
-
-	plain_line(stdout, "%-*s  %-*s  %-11s  " COUNTS_HEADING, name, heading, phase, "PHASE",
-		   revision_heading);
-	for (size_t i = 0; i < json_array_size(rows); i++) {
-		const json_t *row = json_array_get(rows, i);
-
-		plain_line(stdout,
-			   "%-*s  %-*s  %-11s  %-5lld  %-11lld  %-7lld  %-4lld  %-8lld  %-4lld  "
-			   "%-7lld  %lld",
-			   name, or_dash(row, "name"), phase, or_dash(row, "phase"),
-			   or_dash(row, revision), count_of(row, "ready"),
-			   count_of(row, "progressing"), count_of(row, "waiting"),
-			   count_of(row, "away"), count_of(row, "modified"), count_of(row, "held"),
-			   count_of(row, "blocked"), count_of(row, "failed"));
-	}
+	return print_table(
+		rows,
+		(const char *[]){heading, "PHASE", revision_heading, "READY", "PROGRESSING",
+				 "WAITING", "AWAY", "MODIFIED", "HELD", "BLOCKED", "FAILED", NULL},
+		(const char *[]){"name", "phase", revision, "sites.ready", "sites.progressing",
+				 "sites.waiting", "sites.away", "sites.modified", "sites.held",
+				 "sites.blocked", "sites.failed", NULL});
 }
 
-static void print_placements(const json_t *rows)
+static bool print_placements(const json_t *rows)
 {
 	if (!json_array_size(rows)) {
 		plain_line(stdout, "There are no Placements.");
-		return;
+		return true;
 	}
-	print_counts(rows, "NAME", "REVISION", "revision");
+	if (!print_counts(rows, "NAME", "REVISION", "revision"))
+		return false;
 	for (size_t i = 0; i < json_array_size(rows); i++) {
 		const json_t *row = json_array_get(rows, i);
 
@@ -74,13 +75,14 @@ static void print_placements(const json_t *rows)
 		    !json_is_true(json_object_get(row, "upToDate")))
 			plain_line(stdout, "%s: %s.", or_dash(row, "name"), status_message_of(row));
 	}
+	return true;
 }
 
-static void print_placement(const json_t *report)
+static bool print_placement(const json_t *report)
 {
 	const json_t *stages = json_object_get(report, "stages"),
 		     *problems = json_object_get(report, "problems");
-	int site = width_of(problems, "site", "SITE"), state = width_of(problems, "state", "STATE");
+	bool ok = true;
 
 	plain_line(stdout, "Placement:  %s", or_dash(report, "name"));
 	plain_line(stdout, "Revision:   %s", or_dash(report, "revision"));
@@ -88,20 +90,18 @@ static void print_placement(const json_t *report)
 	plain_line(stdout, "%s.", status_message_of(report));
 	if (json_array_size(stages)) {
 		putchar('\n');
-		print_counts(stages, "STAGE", "LAST PASSED", "passedRevision");
+		ok = print_counts(stages, "STAGE", "LAST PASSED", "passedRevision");
 	}
-	for (size_t i = 0; i < json_array_size(problems); i++) {
-		const json_t *row = json_array_get(problems, i);
-
-		if (!i)
-			printf("\n%-*s  %-*s  MESSAGE\n", site, "SITE", state, "STATE");
-		plain_line(stdout, "%-*s  %-*s  %s", site, or_dash(row, "site"), state,
-			   or_dash(row, "state"), or_dash(row, "message"));
+	if (ok && json_array_size(problems)) {
+		putchar('\n');
+		ok = print_table(problems, (const char *[]){"SITE", "STATE", "MESSAGE", NULL},
+				 (const char *[]){"site", "state", "message", NULL});
 	}
 	if (object_json_text(report, "warning")[0]) {
 		putchar('\n');
 		plain_line(stdout, "Warning: %s.", object_json_text(report, "warning"));
 	}
+	return ok;
 }
 
 static void print_object(const json_t *object)
@@ -145,12 +145,12 @@ static void print_site(const json_t *report)
 	}
 }
 
-void status_print(const json_t *report)
+bool status_print(const json_t *report)
 {
 	if (json_object_get(report, "placements"))
-		print_placements(json_object_get(report, "placements"));
-	else if (json_object_get(report, "site"))
-		print_site(report);
-	else
-		print_placement(report);
+		return print_placements(json_object_get(report, "placements"));
+	if (!json_object_get(report, "site"))
+		return print_placement(report);
+	print_site(report);
+	return true;
 }

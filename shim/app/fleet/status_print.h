@@ -4,9 +4,10 @@
 #define SHIM_APP_FLEET_STATUS_PRINT_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
-/* The report of one site or one Placement, or an object with the list `placements`. */
-void status_print(const json_t *report);
+/* The report of one site or one Placement, or an object with the list `placements`.  Returns false if there is no memory. */
+bool status_print(const json_t *report);
 /* The report's message, unless it is out of date. */
 const char *status_message_of(const json_t *report);
 
