@@ -4,10 +4,10 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/hub_client.h"
 #include "shim/app/twin/child.h"
-#include "shim/app/twin/stored_field.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/etcd/keys.h"
+#include "sync/fleet/stored.h"
 #include "sync/limits.h"
 
 #include <ctype.h>
@@ -52,13 +52,12 @@ int kube_version_of_flag(const struct invocation *call, int *ret_minor)
 
 static enum err take_node(void *context, const struct kv *kv, char *problem)
 {
-	static const struct stored_step path[] = {
-		{"status", 3}, {"nodeInfo", 7}, {"kubeletVersion", 7}, {0}};
 	struct node_versions *versions = context;
-	char text[STORED_FIELD_BYTES];
-	int minor = stored_field(kv->value, path, text) ? kube_version_parse(text) : 0;
+	json_t *node = stored_json(kv->value);
+	int minor = kube_version_parse(object_json_text(node, "status.nodeInfo.kubeletVersion"));
 
 	(void)problem;
+	json_decref(node);
 	if (minor && (!versions->oldest || minor < versions->oldest))
 		versions->oldest = minor;
 	if (minor > versions->newest)

@@ -4,7 +4,9 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/stored_object.h"
 #include "shim/base/exit.h"
+#include "shim/base/slice.h"
 #include "sync/etcd/keys.h"
+#include "sync/fleet/stored.h"
 #include "sync/limits.h"
 
 #include <arpa/inet.h>
@@ -16,8 +18,6 @@
 #define GUESS_ANNOTATION "kedge.dev/guessed"
 #define KUBEADM_RANGE "10.96.0.0/25" /* in 10.96.0.0/12 */
 #define HOST_BITS_MIN 3		     /* an API server needs eight addresses */
-
-static const struct stored_step cidrs_path[] = {{"spec", 2}, {"cidrs", 1}, {0}};
 
 struct ip_address {
 	int family;
@@ -96,26 +96,24 @@ struct inference {
 /* Every distribution gives its DNS Service one of the first addresses of the range. */
 static bool is_cluster_dns(struct bytes name, const struct ip_address *address)
 {
-	static const char namespace[] = "kube-system/";
-
-	return name.size > strlen(namespace) && !memcmp(name.data, namespace, strlen(namespace)) &&
-	       memmem(name.data, name.size, "dns", 3) && address->bytes[address->size - 1] <= 16;
+	return slice_skip(&name, "kube-system/") && memmem(name.data, name.size, "dns", 3) &&
+	       address->bytes[address->size - 1] <= 16;
 }
 
 static enum err take_service(void *context, const struct kv *kv, char *problem)
 {
-	static const struct stored_step path[] = {{"spec", 2}, {"clusterIP", 3}, {0}};
 	const struct inference *inference = context;
 	struct bytes name = bytes_of(kv->key.data + inference->prefix_bytes,
 				     kv->key.size - inference->prefix_bytes);
 	struct service_range *range = inference->range;
-	char text[STORED_FIELD_BYTES];
+	json_t *service = range->is_guess ? stored_json(kv->value) : NULL;
 	struct ip_address address;
+	bool has_address = address_parse(object_json_text(service, "spec.clusterIP"), &address);
 	bool is_dns;
 
 	(void)problem;
-	if (!range->is_guess || bytes_equal(name, BYTES_LITERAL("default/kubernetes")) ||
-	    !stored_field(kv->value, path, text) || !address_parse(text, &address))
+	json_decref(service);
+	if (!has_address || slice_is(name, "default/kubernetes"))
 		return ERR_OK;
 	is_dns = is_cluster_dns(name, &address);
 	if (!is_dns && range->text[0])
@@ -131,6 +129,22 @@ static enum err take_service(void *context, const struct kv *kv, char *problem)
 	return ERR_OK;
 }
 
+/* The range of a ServiceCIDR.  Its text is empty if the value is missing or unreadable. */
+static struct service_range range_of_object(struct bytes value)
+{
+	json_t *object = stored_json(value), *cidrs = object_json_at(object, "spec.cidrs");
+	const json_t *annotations = object_json_at(object, "metadata.annotations");
+	struct service_range range = {.is_guess = json_object_get(annotations, GUESS_ANNOTATION)};
+	const char *first = json_string_value(json_array_get(cidrs, 0));
+	const char *second = json_string_value(json_array_get(cidrs, 1));
+
+	if (first && snprintf(range.text, sizeof(range.text), "%s%s%s", first, second ? "," : "",
+			      second ? second : "") >= (int)sizeof(range.text))
+		range.text[0] = 0;
+	json_decref(object);
+	return range;
+}
+
 enum err service_range_of_twin(struct etcd_client *etcd, const char *registry,
 			       struct service_range *range, char problem[STORE_PROBLEM_BYTES])
 {
@@ -144,8 +158,8 @@ enum err service_range_of_twin(struct etcd_client *etcd, const char *registry,
 	snprintf(key, sizeof(key), DEFAULT_KEY, registry);
 	if (keys_get(etcd, bytes_of_string(key), 0, &found, problem) != STATUS_OK)
 		return ERR_TIMEOUT;
-	if (stored_field(found.value, cidrs_path, range->text) &&
-	    !memmem(found.value.data, found.value.size, GUESS_ANNOTATION, strlen(GUESS_ANNOTATION)))
+	*range = range_of_object(found.value);
+	if (range->text[0] && !range->is_guess)
 		return ERR_OK;
 	*range = (struct service_range){.is_guess = true};
 	inference.prefix_bytes = (size_t)snprintf(key, sizeof(key), "%s/services/specs/", registry);
@@ -169,13 +183,12 @@ static enum err make_cidr(void *context, const struct kube_birth *birth, struct 
 			  struct buffer *value)
 {
 	const struct service_range *range = context;
-	char stored[STORED_FIELD_BYTES], now[KUBE_TIME_BYTES];
+	const struct service_range stored = range_of_object(old);
+	char now[KUBE_TIME_BYTES];
 	json_t *object;
 	enum err e;
 
-	if (stored_field(old, cidrs_path, stored) && !strcmp(stored, range->text) &&
-	    range->is_guess ==
-		    !!memmem(old.data, old.size, GUESS_ANNOTATION, strlen(GUESS_ANNOTATION)))
+	if (!strcmp(stored.text, range->text) && stored.is_guess == range->is_guess)
 		return ERR_OK;
 	kube_time(birth->now_ms, now);
 	object =

@@ -9,14 +9,13 @@
 #define SHIM_APP_TWIN_SERVICE_RANGE_H
 
 #include "shim/app/cli/invocation.h"
-#include "shim/app/twin/stored_field.h"
 #include "sync/etcd/client.h"
 
 #define TWIN_NODE_PORTS "30000-30042"
 #define FLEET_NODE_PORTS "30043-30085"
 
 struct service_range {
-	char text[STORED_FIELD_BYTES]; /* one CIDR, or two with a comma; "": none */
+	char text[128]; /* one CIDR, or two with a comma; "": none */
 	bool is_guess;
 };
 

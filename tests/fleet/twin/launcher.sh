@@ -36,8 +36,9 @@ put() { curl -fs "$plain/v3/kv/put" -d "{\"key\": \"$(b64 "$1")\", \"value\": \"
 range() { curl -fs "$plain/v3/kv/range" -d "{\"key\": \"$(b64 "$1")\", \"range_end\": \"$(b64 "$1~")\"}"; }
 count() { range "$1" | jq -r 'select(.header) | .count // 0'; }
 value() { range "$1" | jq -r ".kvs[0].value | @base64d | fromjson | $2"; }
-node() { put "/sites/$1/registry/minions/$2" "{\"status\": {\"nodeInfo\": {\"kubeletVersion\": \"$3\"}}}"; }
-service() { put "/sites/$1/registry/services/specs/$2" "{\"spec\": {\"clusterIP\": \"$3\"}}"; }
+object() { put "/sites/$1/registry/$2" "{\"apiVersion\": \"v1\", \"kind\": \"$3\", $4}"; }
+node() { object "$1" "minions/$2" Node "\"status\": {\"nodeInfo\": {\"kubeletVersion\": \"$3\"}}"; }
+service() { object "$1" "services/specs/$2" Service "\"spec\": {\"clusterIP\": \"$3\"}"; }
 twin() { TMPDIR=$work/tmp "$kedge" twin "$@"; }
 start_twin() { rm -f "$work/pid" "$work/runs" && background "$1" env TMPDIR="$work/tmp" "$kedge" twin "${@:2}"; }
 has_flag() { grep -Fx -- "$1" "$work/flags"; }
