@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/input_file.h"
 
+#include "shim/base/stream.h"
 #include "shim/snapshot/scratch.h"
-#include "shim/snapshot/stream.h"
 #include "shim/snapshot/unpack.h"
 #include "shim/store/db/schema.h"
 

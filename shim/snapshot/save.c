@@ -2,11 +2,11 @@
 #include "shim/snapshot/save.h"
 
 #include "shim/base/small_file.h"
+#include "shim/base/stream.h"
 #include "shim/snapshot/file_format.h"
 #include "shim/snapshot/part.h"
 #include "shim/snapshot/scratch.h"
 #include "shim/snapshot/shell.h"
-#include "shim/snapshot/stream.h"
 #include "shim/store/db/room.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/files/backup.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/snapshot/stream.h"
+#include "shim/base/stream.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -3,8 +3,8 @@
  *
  * The calls wait even if the descriptor was inherited in non-blocking mode.
  * Threads: any.  Errors: false or -1, with the cause in errno.  The caller ignores SIGPIPE. */
-#ifndef SHIM_SNAPSHOT_STREAM_H
-#define SHIM_SNAPSHOT_STREAM_H
+#ifndef SHIM_BASE_STREAM_H
+#define SHIM_BASE_STREAM_H
 
 #include "shim/base/bytes.h"
 
