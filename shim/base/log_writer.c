@@ -4,9 +4,9 @@
 #include "shim/base/clock.h"
 #include "shim/base/line_writer.h"
 #include "shim/base/log.h"
+#include "shim/base/stream.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -15,19 +15,7 @@
 static bool write_line(void *context, const char *line, size_t size)
 {
 	(void)context;
-	while (size) {
-		ssize_t written = write(STDERR_FILENO, line, size);
-
-		if (written >= 0) {
-			line += written;
-			size -= (size_t)written;
-		} else if (errno == EAGAIN) { /* another process made it so */
-			poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
-		} else if (errno != EINTR) {
-			return false;
-		}
-	}
-	return true;
+	return stream_write(STDERR_FILENO, bytes_of(line, size));
 }
 
 static struct line_writer writer;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/replace_file.h"
 
+#include "shim/base/stream.h"
 #include "shim/base/user_path.h"
 
 #include <errno.h>
@@ -8,19 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-static bool write_all(int fd, struct bytes contents)
-{
-	while (contents.size) {
-		ssize_t size = write(fd, contents.data, contents.size);
-
-		if (size < 0 && errno != EINTR)
-			return false;
-		if (size > 0)
-			contents = bytes_of(contents.data + size, contents.size - (size_t)size);
-	}
-	return true;
-}
 
 /* Closes the file, and keeps the errno of an earlier failure. */
 static bool close_after(int fd, bool ok)
@@ -48,7 +36,7 @@ static bool replace_through(const char *temporary, const struct file_replacement
 	fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file->mode);
 	if (fd < 0)
 		return false;
-	ok = (!file->owner || file_set_owner(fd, file->owner)) && write_all(fd, contents) &&
+	ok = (!file->owner || file_set_owner(fd, file->owner)) && stream_write(fd, contents) &&
 	     (file->skips_sync || !fsync(fd));
 	if (close_after(fd, ok) && !rename(temporary, file->path))
 		return true;

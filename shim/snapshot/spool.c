@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/spool.h"
 
+#include "shim/base/stream.h"
 #include "shim/store/files/trailer.h"
 
 #include <errno.h>
@@ -66,16 +67,10 @@ enum err spool_settle(struct spool *spool)
 		return ERR_OK;
 	if (spool->fd < 0)
 		e = file_open(spool);
-	while (!e && left.size) {
-		ssize_t written = pwrite(spool->fd, left.data, left.size, spool->filed_bytes);
-
-		if (written < 0 && errno != EINTR)
-			e = failed(spool, "write");
-		if (written <= 0)
-			continue;
-		spool->filed_bytes += written;
-		left = bytes_of(left.data + written, left.size - (size_t)written);
-	}
+	if (!e && !stream_write(spool->fd, left))
+		e = failed(spool, "write");
+	if (!e)
+		spool->filed_bytes += (int64_t)left.size;
 	spool->memory.size = 0;
 	return e;
 }

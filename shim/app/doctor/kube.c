@@ -4,11 +4,11 @@
 #include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
 
+#include "shim/base/stream.h"
 #include "shim/metrics/kube_certificates.h"
 
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #define READ_TIMEOUT_S 10
 #define SUBJECT "kubernetes"
@@ -16,18 +16,10 @@
 static int read_them(void *context, int out_fd)
 {
 	struct kube_certificates found;
-	const char *at = (const char *)&found, *end = at + sizeof(found);
 
 	(void)context;
 	kube_certificates_read("", &found);
-	while (at < end) {
-		ssize_t size = write(out_fd, at, (size_t)(end - at));
-
-		if (size <= 0)
-			return 1;
-		at += size;
-	}
-	return 0;
+	return !stream_write(out_fd, bytes_of(&found, sizeof(found)));
 }
 
 static void say_soon(struct doctor *doctor, const struct kube_certificates *found)
