@@ -122,3 +122,14 @@ bool reader_next(struct reader *reader, struct field *ret_field)
 	}
 	return true;
 }
+
+struct field reader_find(struct bytes message, uint32_t number, enum field_type type)
+{
+	struct reader reader = reader_of(message);
+	struct field field, found = {0};
+
+	while (reader_next(&reader, &field))
+		if (field.number == number && field.type == type)
+			found = field;
+	return found;
+}

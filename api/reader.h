@@ -42,5 +42,7 @@ static inline struct reader reader_of(struct bytes message)
 }
 
 bool reader_next(struct reader *reader, struct field *ret_field);
+/* Returns the last such field before the end or the first malformed byte, or all zeros. */
+struct field reader_find(struct bytes message, uint32_t number, enum field_type type);
 
 #endif

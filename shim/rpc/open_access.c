@@ -38,22 +38,11 @@ static bool end_if(const struct open_call *entry, bool is_denied)
 	return is_denied;
 }
 
-static struct bytes request_field(const struct open_call *entry, uint32_t number)
-{
-	struct reader reader = reader_of(entry->request);
-	struct bytes value = {0};
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == number && field.type == FIELD_BYTES)
-			value = field.bytes;
-	return value;
-}
-
 static bool enforce_range(struct open_call *entry, const struct permission *permissions,
 			  const struct asker *user)
 {
-	struct bytes key = request_field(entry, 1), end = request_field(entry, 2);
+	struct bytes key = reader_find(entry->request, 1, FIELD_BYTES).bytes;
+	struct bytes end = reader_find(entry->request, 2, FIELD_BYTES).bytes;
 
 	return end_if(entry, permission_check_range(permissions, user, MAY_READ, key, end));
 }

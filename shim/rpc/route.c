@@ -283,16 +283,14 @@ static enum err take_answer(struct pending_request *pending, int64_t *ret_revisi
 	struct reader reader = reader_of(pending->out.answer);
 	struct wire_header header = rpc_header(rpc_of(pending->call), 0);
 	struct buffer *out = &pending->answer;
-	struct field field, inner;
+	struct field field;
 	struct bytes rest;
 	size_t size;
 
 	if (!reader_next(&reader, &field) || field.number != 1 || field.type != FIELD_BYTES)
 		return fault(ERR_MALFORMED, "the leader's response has no header");
 	rest = bytes_of(reader.at, (size_t)(reader.end - reader.at));
-	for (reader = reader_of(field.bytes); reader_next(&reader, &inner);)
-		if (inner.number == 3)
-			header.revision = (int64_t)inner.value;
+	header.revision = (int64_t)reader_find(field.bytes, 3, FIELD_VARINT).value;
 	size = wire_header_size(&header);
 	if (!buffer_reserve(out, pb_message_size(1, size) + rest.size))
 		return fault(ERR_NOMEM, "a response from the leader");

@@ -50,32 +50,20 @@ static void visit_address(const struct allocation_visitor *visitor, struct bytes
 	visitor->fn(visitor->context, text);
 }
 
-/* A missing field is all zeros. */
-static struct field find_field(struct bytes message, uint32_t number, enum field_type type)
-{
-	struct reader reader = reader_of(message);
-	struct field field, found = {0};
-
-	while (reader_next(&reader, &field))
-		if (field.number == number && field.type == type)
-			found = field;
-	return found;
-}
-
 static void visit_proto(const struct allocation_visitor *visitor, struct bytes envelope)
 {
-	struct bytes service = find_field(envelope, UNKNOWN_RAW, FIELD_BYTES).bytes;
-	struct bytes spec = find_field(service, SERVICE_SPEC, FIELD_BYTES).bytes;
+	struct bytes service = reader_find(envelope, UNKNOWN_RAW, FIELD_BYTES).bytes;
+	struct bytes spec = reader_find(service, SERVICE_SPEC, FIELD_BYTES).bytes;
 	struct reader reader = reader_of(spec);
 	struct field field;
 
-	visit_port(visitor, find_field(spec, SPEC_HEALTH_CHECK_NODE_PORT, FIELD_VARINT).value);
+	visit_port(visitor, reader_find(spec, SPEC_HEALTH_CHECK_NODE_PORT, FIELD_VARINT).value);
 	while (reader_next(&reader, &field)) {
 		if (field.type != FIELD_BYTES)
 			continue;
 		if (field.number == SPEC_PORTS)
 			visit_port(visitor,
-				   find_field(field.bytes, PORT_NODE_PORT, FIELD_VARINT).value);
+				   reader_find(field.bytes, PORT_NODE_PORT, FIELD_VARINT).value);
 		else if (field.number == SPEC_CLUSTER_IP || field.number == SPEC_CLUSTER_IPS)
 			visit_address(visitor, field.bytes);
 	}

@@ -110,15 +110,11 @@ static enum err row_give(struct bolt_source *self, const struct row *row, char *
 static enum err on_lease(void *context, struct bytes key, struct bytes value, char *problem)
 {
 	struct bolt_source *self = context;
-	struct reader reader = reader_of(value);
-	int64_t numbers[4] = {0};
-	struct field field;
+	int64_t id = (int64_t)reader_find(value, 1, FIELD_VARINT).value;
+	int64_t ttl_s = (int64_t)reader_find(value, 2, FIELD_VARINT).value;
 
 	(void)key;
-	while (reader_next(&reader, &field))
-		if (field.number < 4 && field.type == FIELD_VARINT)
-			numbers[field.number] = (int64_t)field.value;
-	return self->sink->lease(self->sink->context, numbers[1], numbers[2], problem);
+	return self->sink->lease(self->sink->context, id, ttl_s, problem);
 }
 
 static enum err read_again(struct source *source, const struct sink *sink, char *problem)

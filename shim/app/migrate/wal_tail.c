@@ -18,30 +18,14 @@
 #define TYPE_ENTRY 2
 #define WAL_NAME_BYTES 64 /* SEQUENCE-INDEX.wal, in hex */
 
-static uint64_t number_of(struct bytes message, uint32_t wanted, struct bytes *ret_bytes,
-			  uint32_t wanted_bytes)
-{
-	struct reader reader = reader_of(message);
-	uint64_t number = 0;
-	struct field field;
-
-	while (reader_next(&reader, &field)) {
-		if (field.number == wanted && field.type == FIELD_VARINT)
-			number = field.value;
-		if (ret_bytes && field.number == wanted_bytes && field.type == FIELD_BYTES)
-			*ret_bytes = field.bytes;
-	}
-	return number;
-}
-
 /* raftpb.Entry: 3 index. */
 static int64_t entry_index(struct bytes record)
 {
-	struct bytes entry = {.size = 0};
+	struct bytes entry = reader_find(record, 3, FIELD_BYTES).bytes;
 
-	if (number_of(record, 1, &entry, 3) != TYPE_ENTRY)
+	if (reader_find(record, 1, FIELD_VARINT).value != TYPE_ENTRY)
 		return 0;
-	return (int64_t)number_of(entry, 3, NULL, 0);
+	return (int64_t)reader_find(entry, 3, FIELD_VARINT).value;
 }
 
 /* The record at a place; false at the end, or where it breaks off. */
