@@ -2,6 +2,8 @@
 /* config_names.c - which options there are, and which one was meant. */
 #include "shim/app/config/config_internal.h"
 
+#include "shim/app/config/config_values.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -67,29 +69,26 @@ static size_t least(size_t a, size_t b)
 	return a < b ? a : b;
 }
 
-/* Levenshtein's: letters to add, drop or change; "_" and capitals are as good as "-" and small. */
-static size_t distance(const char *a, const char *b)
+size_t config_name_distance(const char *a, const char *b)
 {
-	size_t row[NAME_BYTES_MAX + 1];
-	size_t columns = strlen(b);
+	size_t cost[NAME_BYTES_MAX + 1][NAME_BYTES_MAX + 1];
+	size_t rows = strlen(a), columns = strlen(b);
 
-	if (strlen(a) > NAME_BYTES_MAX || columns > NAME_BYTES_MAX)
-		return NAME_BYTES_MAX;
-	for (size_t j = 0; j <= columns; j++)
-		row[j] = j;
-	for (size_t i = 1; a[i - 1]; i++) {
-		char letter = a[i - 1] == '_' ? '-' : (char)tolower((unsigned char)a[i - 1]);
-		size_t diagonal = row[0];
+	if (rows > NAME_BYTES_MAX || columns > NAME_BYTES_MAX)
+		return SIZE_MAX;
+	for (size_t i = 0; i <= rows; i++)
+		for (size_t j = 0; j <= columns; j++) {
+			int letter = i ? tolower((unsigned char)a[i - 1]) : 0;
+			bool differs = j && (letter == '_' ? '-' : letter) != b[j - 1];
 
-		row[0] = i;
-		for (size_t j = 1; j <= columns; j++) {
-			size_t changed = diagonal + (letter != b[j - 1]);
-
-			diagonal = row[j];
-			row[j] = least(changed, least(row[j], row[j - 1]) + 1);
+			cost[i][j] = i + j;
+			if (i && j)
+				cost[i][j] = least(cost[i - 1][j - 1] + differs,
+						   least(cost[i - 1][j], cost[i][j - 1]) + 1);
+			if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+				cost[i][j] = least(cost[i][j], cost[i - 2][j - 2] + 1);
 		}
-	}
-	return row[columns];
+	return cost[rows][columns];
 }
 
 const char *config_nearest(const char *flag)
@@ -98,7 +97,7 @@ const char *config_nearest(const char *flag)
 	const char *found = NULL;
 
 	for (size_t i = 0; i < CONFIG_NAME_COUNT; i++) {
-		size_t far = distance(flag, config_names[i].flag);
+		size_t far = config_name_distance(flag, config_names[i].flag);
 
 		if (far < nearest) {
 			nearest = far;

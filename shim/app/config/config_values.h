@@ -5,6 +5,7 @@
 #define SHIM_APP_CONFIG_CONFIG_VALUES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* Go's duration syntax: "1h30m", "100ms", "0"; false when it is not one. */
@@ -24,5 +25,9 @@ bool text_oddity(const char *text, struct text_oddity *ret_oddity);
 
 /* A whole number: 8589934592, 8_589_934_592, 0x200000000, 8e9; 010 is octal. */
 bool int_parse(const char *text, int64_t least, int64_t most, int64_t *ret_value);
+
+/* The number of letters to add, drop, change or swap to turn the typed word `a` into the name `b`.
+ * Capitals and "_" count as small letters and "-".  SIZE_MAX: the word is too long for a name. */
+size_t config_name_distance(const char *a, const char *b);
 
 #endif
