@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/background.h"
 
+#include "shim/base/clock.h"
 #include "shim/base/log.h"
 
 #include <errno.h>
@@ -9,7 +10,6 @@
 #include <stdint.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 /* A third of a client's thread's share where both want all of the core: sync goes on, too. */
@@ -19,14 +19,6 @@
 static _Thread_local bool is_background;
 static _Thread_local int64_t turn_began_ns;
 static _Thread_local int64_t turn_ns = TURN_NS;
-
-static int64_t now_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * INT64_C(1000000000) + now.tv_nsec;
-}
 
 void background_begin(void)
 {
@@ -46,11 +38,11 @@ void background_give_way(void)
 
 	if (!is_background)
 		return;
-	now = now_ns();
+	now = clock_now_ns(&clock_system);
 	if (now - turn_began_ns < turn_ns)
 		return;
 	sched_yield();
-	turn_began_ns = now_ns();
+	turn_began_ns = clock_now_ns(&clock_system);
 	/* Where others than clients want the core for long, the next turn is longer, too: else a
 	 * merge of a second takes minutes on a machine that is busy. */
 	turn_ns = (turn_began_ns - now) / 2 > TURN_NS ? (turn_began_ns - now) / 2 : TURN_NS;

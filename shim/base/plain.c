@@ -203,6 +203,14 @@ size_t plain_copy(char *to, size_t to_bytes, enum plain_form form, struct bytes 
 	return used;
 }
 
+void plain_write(FILE *out, enum plain_form form, struct bytes text)
+{
+	char part[1024];
+
+	while (text.size)
+		fwrite(part, 1, plain_copy(part, sizeof(part), form, &text), out);
+}
+
 void plain_line(FILE *out, const char *format, ...)
 {
 	va_list args;
@@ -221,11 +229,7 @@ void plain_line_args(FILE *out, const char *format, va_list args)
 		fputs("out of memory\n", out);
 		return;
 	}
-	for (struct bytes rest = bytes_of(text, (size_t)size); rest.size;) {
-		char piece[PIECE_BYTES];
-
-		fwrite(piece, 1, next(&rest, PLAIN_TEXT, piece), out);
-	}
+	plain_write(out, PLAIN_TEXT, bytes_of(text, (size_t)size));
 	fputc('\n', out);
 	free(text);
 }

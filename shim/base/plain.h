@@ -9,7 +9,7 @@
  *	in JSON				\n  \u001b  \u202e, which a parser gives back; \\xff
  *	in a word of a shell		$'\033', which the shell gives back
  *
- * Pure, but for plain_line().  Errors: false: the buffer takes no more, and is as it was. */
+ * Pure, but for printing.  Errors: false: the buffer takes no more, and is as it was. */
 #ifndef SHIM_BASE_PLAIN_H
 #define SHIM_BASE_PLAIN_H
 
@@ -37,6 +37,8 @@ bool plain_append(struct buffer *buffer, enum plain_form form, struct bytes text
 /* For places of fixed size: as much as fits, taken off the text and ended with NUL; gives its
  * length.  Not for words: they are nothing in parts. */
 size_t plain_copy(char *to, size_t to_bytes, enum plain_form form, struct bytes *text);
+/* Writes the whole text to a stream.  It is not for words either. */
+void plain_write(FILE *out, enum plain_form form, struct bytes text);
 
 /* A word of a shell on the heap, for the caller to free; NULL: no memory. */
 char *plain_word(const char *text);

@@ -36,6 +36,15 @@ bool utf8_is_valid(struct bytes text)
 	return true;
 }
 
+size_t utf8_count(struct bytes text)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.size; i++)
+		count += (text.data[i] & 0xc0) != 0x80;
+	return count;
+}
+
 size_t utf8_fit(struct bytes text, size_t bytes_max)
 {
 	size_t size = bytes_max;

@@ -12,6 +12,8 @@
 size_t utf8_size(struct bytes text);
 /* Whether the text is what a proto3 string may hold. */
 bool utf8_is_valid(struct bytes text);
+/* The number of characters in a valid text. */
+size_t utf8_count(struct bytes text);
 /* How much of a text fits into `bytes_max` and does not end inside a character. */
 size_t utf8_fit(struct bytes text, size_t bytes_max);
 

@@ -3,6 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"
+#include "shim/base/utf8.h"
 #include "shim/output/out.h"
 
 #include <ctype.h>
@@ -48,16 +49,6 @@ static void put_indent(struct printing *printing, size_t indent)
 static bool is_plain(const json_t *value)
 {
 	return !json_is_object(value) && !json_is_array(value);
-}
-
-/* Columns of a terminal: bytes that do not continue a character. */
-static size_t width_of(struct bytes text)
-{
-	size_t width = 0;
-
-	for (size_t i = 0; i < text.size; i++)
-		width += (text.data[i] & 0xc0) != 0x80;
-	return width;
 }
 
 static bool put_plain(struct buffer *buffer, const json_t *value)
@@ -190,7 +181,7 @@ static bool measure(const json_t *list, struct table *table, struct buffer *cell
 
 			if (!cell_text(value, cell))
 				return false;
-			width = width_of(buffer_bytes(cell));
+			width = utf8_count(buffer_bytes(cell));
 			if (at < table->count && width > table->widths[at])
 				table->widths[at] = width;
 		}
@@ -208,7 +199,7 @@ static void put_row(struct printing *printing, const struct table *table, const 
 		size_t width;
 
 		printing->ok = printing->ok && cell_text(value, cell);
-		width = width_of(buffer_bytes(cell));
+		width = utf8_count(buffer_bytes(cell));
 		if (width) {
 			put_pad(printing, owed);
 			put(printing, buffer_bytes(cell));

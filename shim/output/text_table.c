@@ -3,6 +3,7 @@
 
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
+#include "shim/base/utf8.h"
 
 #define GAP 3
 #define ROW_BYTES_MAX (64 * 1024 * 1024)
@@ -21,19 +22,10 @@ bool text_table_add(struct text_table *table, struct bytes cell)
 	       buffer_append(&table->block, BYTES_LITERAL("\t"));
 }
 
-static size_t count_characters(struct bytes text)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < text.size; i++)
-		count += (text.data[i] & 0xc0) != 0x80;
-	return count;
-}
-
 static void measure_row(struct text_table *table, struct bytes row)
 {
 	for (size_t i = 0; row.size && i < TEXT_TABLE_COLUMNS_MAX; i++) {
-		size_t width = count_characters(slice_cut(&row, '\t'));
+		size_t width = utf8_count(slice_cut(&row, '\t'));
 
 		if (width > table->widths[i] && width <= TEXT_TABLE_WIDTH_MAX)
 			table->widths[i] = width;
@@ -44,7 +36,7 @@ static void print_row(const struct text_table *table, struct bytes row)
 {
 	for (size_t i = 0; row.size && i < TEXT_TABLE_COLUMNS_MAX; i++) {
 		struct bytes cell = slice_cut(&row, '\t');
-		size_t width = count_characters(cell);
+		size_t width = utf8_count(cell);
 		size_t padding = width < table->widths[i] ? table->widths[i] - width : 0;
 
 		fwrite(cell.data, 1, cell.size, table->to);

@@ -28,17 +28,12 @@ static bool needs_no_quotes(struct bytes text)
 /* The text is followed by a NUL.  Double-quoted YAML has the escapes of JSON. */
 static void print_string(struct bytes text, FILE *to)
 {
-	char escaped[1024];
-
 	if (needs_no_quotes(text)) {
 		fwrite(text.data, 1, text.size, to);
 		return;
 	}
 	fputc('"', to);
-	while (text.size) {
-		plain_copy(escaped, sizeof(escaped), PLAIN_STRING, &text);
-		fputs(escaped, to);
-	}
+	plain_write(to, PLAIN_STRING, text);
 	fputc('"', to);
 }
 

@@ -4,6 +4,7 @@
 #include "api/key_value.h"
 #include "api/reader.h"
 #include "api/writer.h"
+#include "shim/snapshot/bolt_format.h"
 
 #define TAG_FIXED64(field) ((uint8_t)((field) << 3 | 1))
 
@@ -85,9 +86,7 @@ enum numbers_field { NUMBERS_HEAD = 1, NUMBERS_SUMS };
 static uint8_t *put_fixed(uint8_t *to, unsigned field, uint64_t value)
 {
 	*to++ = TAG_FIXED64(field);
-	for (int i = 0; i < 8; i++)
-		*to++ = (uint8_t)(value >> (8 * i));
-	return to;
+	return bolt_put(to, value, 8);
 }
 
 void extra_numbers_write(const struct extra_numbers *numbers, uint8_t to[EXTRA_NUMBERS_BYTES])

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/zip.h"
 
+#include "shim/snapshot/bolt_format.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/files/trailer.h"
 
@@ -29,15 +30,6 @@ struct header {
 	uint64_t extra_offset, extra_bytes;
 	uint64_t next_offset;
 };
-
-static uint64_t number(const uint8_t *from, size_t size)
-{
-	uint64_t value = 0;
-
-	while (size--)
-		value = value << 8 | from[size];
-	return value;
-}
 
 static bool read_at(const struct zip_archive *archive, uint64_t offset, void *to, size_t size)
 {
@@ -73,7 +65,7 @@ static bool find_end(const struct zip_archive *archive, uint8_t end[END_BYTES],
 	for (uint64_t back = END_BYTES;
 	     back <= archive->bytes && back <= END_BYTES + FIELD_BYTES_MAX; back++) {
 		if (read_record(archive, archive->bytes - back, "PK\5\6", end, END_BYTES) &&
-		    END_BYTES + number(end + 20, 2) <= back) {
+		    END_BYTES + bolt_number(end + 20, 2) <= back) {
 			*ret_offset = archive->bytes - back;
 			return true;
 		}
@@ -95,12 +87,13 @@ static enum err find_directory(const struct zip_archive *archive, struct directo
 			archive->name);
 	if (offset < sizeof(locator) ||
 	    !read_record(archive, offset - sizeof(locator), "PK\6\7", locator, sizeof(locator))) {
-		*ret_directory = (struct directory){number(end + 16, 4), number(end + 10, 2)};
+		*ret_directory =
+			(struct directory){bolt_number(end + 16, 4), bolt_number(end + 10, 2)};
 		return ERR_OK;
 	}
-	if (!read_record(archive, number(locator + 8, 8), "PK\6\6", end64, sizeof(end64)))
+	if (!read_record(archive, bolt_number(locator + 8, 8), "PK\6\6", end64, sizeof(end64)))
 		return damaged(archive, problem);
-	*ret_directory = (struct directory){number(end64 + 48, 8), number(end64 + 32, 8)};
+	*ret_directory = (struct directory){bolt_number(end64 + 48, 8), bolt_number(end64 + 32, 8)};
 	return ERR_OK;
 }
 
@@ -111,11 +104,11 @@ static bool read_header(const struct zip_archive *archive, uint64_t offset, stru
 	*header = (struct header){.name = ""};
 	if (!read_record(archive, offset, "PK\1\2", header->fixed, CENTRAL_HEADER_BYTES))
 		return false;
-	name_bytes = number(header->fixed + 28, 2);
+	name_bytes = bolt_number(header->fixed + 28, 2);
 	header->extra_offset = offset + CENTRAL_HEADER_BYTES + name_bytes;
-	header->extra_bytes = number(header->fixed + 30, 2);
+	header->extra_bytes = bolt_number(header->fixed + 30, 2);
 	header->next_offset =
-		header->extra_offset + header->extra_bytes + number(header->fixed + 32, 2);
+		header->extra_offset + header->extra_bytes + bolt_number(header->fixed + 32, 2);
 	return read_at(archive, offset + CENTRAL_HEADER_BYTES, header->name,
 		       name_bytes < NAME_BYTES ? name_bytes : NAME_BYTES - 1);
 }
@@ -175,15 +168,15 @@ static bool read_zip64(const struct zip_archive *archive, const struct header *h
 	uint8_t bytes[8];
 
 	while (offset + 4 <= end && read_at(archive, offset, bytes, 4) &&
-	       number(bytes, 2) != EXTRA_ZIP64)
-		offset += 4 + number(bytes + 2, 2);
+	       bolt_number(bytes, 2) != EXTRA_ZIP64)
+		offset += 4 + bolt_number(bytes + 2, 2);
 	offset += 4;
 	for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
 		if (*fields[i] != UINT32_MAX)
 			continue;
 		if (offset + 8 > end || !read_at(archive, offset, bytes, 8))
 			return false;
-		*fields[i] = number(bytes, 8);
+		*fields[i] = bolt_number(bytes, 8);
 		offset += 8;
 	}
 	return true;
@@ -196,16 +189,17 @@ static bool locate(const struct zip_archive *archive, const struct header *heade
 	uint8_t local[LOCAL_HEADER_BYTES];
 
 	*entry = (struct zip_entry){
-		.is_deflated = number(header->fixed + 10, 2) == METHOD_DEFLATE,
-		.crc = (uint32_t)number(header->fixed + 16, 4),
-		.compressed_bytes = number(header->fixed + 20, 4),
-		.bytes = number(header->fixed + 24, 4),
-		.offset = number(header->fixed + 42, 4),
+		.is_deflated = bolt_number(header->fixed + 10, 2) == METHOD_DEFLATE,
+		.crc = (uint32_t)bolt_number(header->fixed + 16, 4),
+		.compressed_bytes = bolt_number(header->fixed + 20, 4),
+		.bytes = bolt_number(header->fixed + 24, 4),
+		.offset = bolt_number(header->fixed + 42, 4),
 	};
 	if (!read_zip64(archive, header, entry) ||
 	    !read_record(archive, entry->offset, "PK\3\4", local, sizeof(local)))
 		return false;
-	entry->offset += LOCAL_HEADER_BYTES + number(local + 26, 2) + number(local + 28, 2);
+	entry->offset +=
+		LOCAL_HEADER_BYTES + bolt_number(local + 26, 2) + bolt_number(local + 28, 2);
 	return entry->offset <= archive->bytes &&
 	       entry->compressed_bytes <= archive->bytes - entry->offset;
 }
@@ -215,11 +209,11 @@ enum err zip_find_only_file(const struct zip_archive *archive, struct zip_entry 
 {
 	struct header header = {.name = ""};
 	enum err e = find_only_header(archive, &header, problem);
-	unsigned method = (unsigned)number(header.fixed + 10, 2);
+	unsigned method = (unsigned)bolt_number(header.fixed + 10, 2);
 
 	if (e)
 		return e;
-	if (number(header.fixed + 8, 2) & FLAG_ENCRYPTED)
+	if (bolt_number(header.fixed + 8, 2) & FLAG_ENCRYPTED)
 		return problem_say(problem, ERR_STORAGE,
 				   "%s is an encrypted zip archive: " EXTRACT_FIRST, archive->name);
 	if (method != METHOD_STORED && method != METHOD_DEFLATE)

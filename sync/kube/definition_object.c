@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/kube/definition_object.h"
 
+#include "shim/base/slice.h"
 #include "sync/reconcile/digest.h"
 
 #include <stdio.h>
@@ -14,8 +15,7 @@ static void digest_text(struct bytes all, char text[2 * DIGEST_BYTES + 1])
 	uint8_t digest[DIGEST_BYTES];
 
 	digest_of(&all, 1, sizeof(digest), digest);
-	for (size_t i = 0; i < sizeof(digest); i++)
-		snprintf(text + 2 * i, 3, "%02x", digest[i]);
+	slice_hex(digest, sizeof(digest), text);
 }
 
 static bool is_of(const json_t *object, const char *digest)

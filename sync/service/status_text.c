@@ -5,22 +5,16 @@
 #include "shim/output/text_view.h"
 #include "sync/kube/site_card.h"
 #include "sync/limits.h"
+#include "sync/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* --- many sites ------------------------------------------------------------------------------- */
 
-static bool has_value(json_t *row, const char *name, const char *value)
-{
-	const char *text = json_string_value(json_object_get(row, name));
-
-	return text && !strcmp(text, value);
-}
-
 static bool is_linked(json_t *row)
 {
-	return !has_value(row, "state", "not linked");
+	return !object_json_is(row, "state", "not linked");
 }
 
 /* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
@@ -53,8 +47,8 @@ static bool has_problem(json_t *row)
 
 static bool needs_attention(json_t *row)
 {
-	return !is_linked(row) || has_problem(row) || has_value(row, "roots", "DIFFERENT") ||
-	       has_value(row, "status", "unknown") ||
+	return !is_linked(row) || has_problem(row) || object_json_is(row, "roots", "DIFFERENT") ||
+	       object_json_is(row, "status", "unknown") ||
 	       json_integer_value(json_object_get(row, "conflicts")) ||
 	       json_integer_value(json_object_get(row, "held")) ||
 	       json_object_get(row, "site-holds") ||
@@ -136,7 +130,7 @@ static void add_lag(json_t *row)
 	const json_t *ms = json_object_get(row, "lag-ms");
 	const json_t *revisions = json_object_get(row, "lag-revisions");
 
-	if (ms && !has_value(row, "status", "unknown"))
+	if (ms && !object_json_is(row, "status", "unknown"))
 		json_object_set_new(row, "lag",
 				    json_sprintf("%llds (%lld rev)",
 						 (long long)json_integer_value(ms) / 1000,
@@ -173,7 +167,7 @@ static void add_problems(json_t *row, json_t *problems)
 	json_t *value;
 
 	if (json_object_get(row, "paused") && is_linked(row) &&
-	    !has_value(row, "status", "unknown"))
+	    !object_json_is(row, "status", "unknown"))
 		json_array_append_new(
 			problems,
 			json_sprintf("%s: paused, but last reported as connected. If this lasts,"
@@ -200,7 +194,7 @@ static void add_problems(json_t *row, json_t *problems)
 void status_to_text(struct out *out)
 {
 	json_t *answer = out->open[0], *problems, *row;
-	bool is_hub = has_value(answer, "role", "hub");
+	bool is_hub = object_json_is(answer, "role", "hub");
 	const json_t *self = is_hub ? json_object_get(answer, "hub") : NULL;
 	const char *list = is_hub ? "sites" : "peers";
 	struct text_column columns[COLUMNS_MAX];

@@ -10,6 +10,7 @@
 #include "sync/hub/etcd/list_value.h"
 #include "sync/hub/etcd/pause_table.h"
 #include "sync/hub/etcd/reported_site.h"
+#include "sync/object/object_json.h"
 
 #define HUB_SITE_OBJECTS "/registry/" SITE_CARDS
 
@@ -55,11 +56,10 @@ static enum err take_report(void *context, const struct kv *kv, char *problem)
 	for (size_t i = 0; !e && i < json_array_size(rows); i++) {
 		json_t *row = json_array_get(rows, i);
 		const char *name = json_string_value(json_object_get(row, "site"));
-		const char *state = json_string_value(json_object_get(row, "state"));
 
 		if (name &&
 		    (!json_object_get(reports->rows, name) ||
-		     (state && !strcmp(state, "linked"))) &&
+		     object_json_is(row, "state", "linked")) &&
 		    json_object_set(reports->rows, name, row))
 			e = out_of_memory(problem);
 	}

@@ -81,16 +81,9 @@ static bool is_plain(const char *text)
 /* In double quotes YAML knows the escapes of JSON. */
 static void print_value(const char *text)
 {
-	bool acts = plain_acts(bytes_of_string(text));
-	struct bytes rest = bytes_of_string(text);
-	char escaped[4096 * PLAIN_GROWTH];
-
-	if (acts) {
+	if (plain_acts(bytes_of_string(text))) {
 		putchar('"');
-		while (rest.size) {
-			plain_copy(escaped, sizeof(escaped), PLAIN_STRING, &rest);
-			fputs(escaped, stdout);
-		}
+		plain_write(stdout, PLAIN_STRING, bytes_of_string(text));
 		putchar('"');
 		return;
 	}

@@ -2,6 +2,7 @@
 #include "shim/app/doctor/cluster_facts.h"
 
 #include "shim/app/doctor/bounded.h"
+#include "shim/base/slice.h"
 #include "shim/snapshot/live.h"
 #include "sync/codec/value.h"
 
@@ -14,7 +15,7 @@
 
 static bool begins_with(struct bytes bytes, const char *prefix)
 {
-	return bytes.size >= strlen(prefix) && !memcmp(bytes.data, prefix, strlen(prefix));
+	return slice_skip(&bytes, prefix);
 }
 
 /* Returns "pods/shop/web" for "/registry/pods/shop/web" and for "/k0s/pods/shop/web". */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/k3s.h"
 
+#include "shim/base/slice.h"
+
 #include <ctype.h>
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
@@ -121,7 +123,6 @@ enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash
 	password = password_of(token);
 	SHA256((const uint8_t *)password, strlen(password), digest);
 	OPENSSL_cleanse(token, sizeof(token));
-	for (size_t i = 0; i < sizeof(digest); i++)
-		snprintf(digits + 2 * i, 3, "%02x", digest[i]);
+	slice_hex(digest, sizeof(digest), digits);
 	return strncmp(digits, hash, strlen(hash)) ? K3S_TOKEN_DIFFERENT : K3S_TOKEN_MATCHES;
 }

@@ -5,13 +5,7 @@
 #include <string.h>
 
 #include "shim/pair/state.h"
-
-static const char *text_of(const json_t *object, const char *name)
-{
-	const char *text = json_string_value(json_object_get(object, name));
-
-	return text ? text : "";
-}
+#include "sync/object/object_json.h"
 
 /* Release 0.3.0 reports only the role, in these words. */
 static void check_old_server(struct doctor *doctor, const char *role)
@@ -31,17 +25,18 @@ void doctor_pair(struct doctor *doctor, const json_t *status)
 	size_t i;
 
 	if (!pair && json_object_get(status, "pair"))
-		check_old_server(doctor, text_of(status, "pair"));
-	if (!strcmp(text_of(pair, "replication"), "in sync"))
+		check_old_server(doctor, object_json_text(status, "pair"));
+	if (!strcmp(object_json_text(pair, "replication"), "in sync"))
 		findings_say(doctor->findings, FINDING_OK, "pair", NULL,
 			     "the members are in sync (role of this member: %s)",
-			     text_of(pair, "state"));
+			     object_json_text(pair, "state"));
 	json_array_foreach(json_object_get(pair, "conditions"), i, condition)
 	{
-		bool is_notice = !strcmp(text_of(condition, "severity"), "info");
+		bool is_notice = !strcmp(object_json_text(condition, "severity"), "info");
 
 		findings_say(doctor->findings, is_notice ? FINDING_OK : FINDING_WRONG, "pair",
-			     text_of(condition, "do"), "%s", text_of(condition, "says"));
+			     object_json_text(condition, "do"), "%s",
+			     object_json_text(condition, "says"));
 	}
 }
 

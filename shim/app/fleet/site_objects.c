@@ -8,6 +8,7 @@
 #include "sync/etcd/keys.h"
 #include "sync/kube/site_card.h"
 #include "sync/limits.h"
+#include "sync/object/object_json.h"
 
 #include <stdio.h>
 
@@ -62,9 +63,7 @@ static void keep_times(json_t *status, const json_t *old)
 
 static bool is_removed(const json_t *status)
 {
-	const char *state = json_string_value(json_object_get(status, "state"));
-
-	return state && !strcmp(state, card_states[CARD_REMOVED]);
+	return object_json_is(status, "state", card_states[CARD_REMOVED]);
 }
 
 static enum err make_site(void *context, const struct kube_birth *birth, struct bytes old,

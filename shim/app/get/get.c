@@ -6,6 +6,7 @@
 #include "shim/app/get/get_output.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/plural.h"
 #include "sync/etcd/ranges.h"
 #include "sync/object/object_display.h"
 #include "sync/object/object_json.h"
@@ -32,11 +33,6 @@ struct get_query {
 	size_t skipped;
 	size_t with_unknown_fields;
 };
-
-static const char *plural_s(size_t count)
-{
-	return count == 1 ? "" : "s";
-}
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -179,9 +175,9 @@ static void warn_of_fields(const struct get_query *query)
 				   (const char *)fields->terms[i].path_text.data);
 	if (query->with_unknown_fields)
 		plain_line(stderr,
-			   "kedge: fields that this release does not know were ignored in %zu "
-			   "object%s. Upgrade kedge to see them.",
-			   query->with_unknown_fields, plural_s(query->with_unknown_fields));
+			   "kedge: fields that this release does not know were ignored in %s. "
+			   "Upgrade kedge to see them.",
+			   COUNTED(query->with_unknown_fields, "object"));
 }
 
 static void warn_of_stale_sites(const struct get_query *query)
@@ -202,8 +198,8 @@ static void warn_of_stale_sites(const struct get_query *query)
 					 site->last_sync_s ? age : "");
 	}
 	if (count)
-		plain_line(stderr, "kedge: the data of %zu site%s may be out of date: %s%s.", count,
-			   plural_s(count), names,
+		plain_line(stderr, "kedge: the data of %s may be out of date: %s%s.",
+			   COUNTED(count, "site"), names,
 			   count > STALE_SITES_NAMED ? ", and others that `kedge get sites` lists"
 						     : "");
 }
@@ -224,10 +220,9 @@ static void print_count(const struct get_query *query)
 
 	for (size_t i = 0; i < query->sites.count; i++)
 		sites += query->sites.list[i].has_match;
-	plain_line(stderr, "%zu object%s%s%s at %zu of %zu site%s.", query->printed,
-		   plural_s(query->printed), namespace ? " in namespace " : "",
-		   namespace ? namespace : "", sites, query->sites.count,
-		   plural_s(query->sites.count));
+	plain_line(stderr, "%s%s%s at %zu of %s.", COUNTED(query->printed, "object"),
+		   namespace ? " in namespace " : "", namespace ? namespace : "", sites,
+		   COUNTED(query->sites.count, "site"));
 }
 
 static int report_missing(const struct get_query *query)
@@ -264,8 +259,8 @@ static int report(struct get_query *query)
 	}
 	warn_of_fields(query);
 	if (query->skipped)
-		plain_line(stderr, "kedge: the result is incomplete: skipped %zu object%s.",
-			   query->skipped, plural_s(query->skipped));
+		plain_line(stderr, "kedge: the result is incomplete: skipped %s.",
+			   COUNTED(query->skipped, "object"));
 	if (query->sites.is_incomplete)
 		plain_line(stderr,
 			   "kedge: the result may be incomplete, because the labels of some "
