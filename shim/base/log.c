@@ -23,8 +23,8 @@ struct line {
 };
 
 /* Adds all or nothing; false: the line is full. */
-__attribute__((format(printf, 2, 3))) static bool transport_add(struct line *line,
-								const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool line_add(struct line *line, const char *format,
+							   ...)
 {
 	size_t room = LOG_LINE_BYTES_MAX - 2 - line->size; /* keeps "}\n" possible */
 	va_list args;
@@ -45,13 +45,13 @@ static bool line_add_text(struct line *line, enum plain_form form, struct bytes 
 	size_t room = (LOG_LINE_BYTES_MAX - line->size) / 2;
 
 	line->size += plain_copy(line->text + line->size, room, form, &text);
-	return !text.size || transport_add(line, "...");
+	return !text.size || line_add(line, "...");
 }
 
 static bool line_add_quoted(struct line *line, struct bytes text)
 {
-	return transport_add(line, "\"") && line_add_text(line, PLAIN_STRING, text) &&
-	       transport_add(line, "\"");
+	return line_add(line, "\"") && line_add_text(line, PLAIN_STRING, text) &&
+	       line_add(line, "\"");
 }
 
 static struct bytes bytes_or_none(const char *text)
@@ -67,7 +67,7 @@ static bool line_add_value(struct line *line, const struct log_field *field)
 	case LOG_FIELD_BYTES:
 		return line_add_quoted(line, field->as.bytes);
 	case LOG_FIELD_INT:
-		return transport_add(line, "%lld", (long long)field->as.number);
+		return line_add(line, "%lld", (long long)field->as.number);
 	}
 	return false;
 }
@@ -77,7 +77,7 @@ static void line_add_field(struct line *line, const char *before, const struct l
 {
 	size_t size = line->size;
 
-	if (!transport_add(line, "%s\"%s\":", before, field->name) || !line_add_value(line, field))
+	if (!line_add(line, "%s\"%s\":", before, field->name) || !line_add_value(line, field))
 		line->size = size;
 }
 
@@ -90,7 +90,7 @@ static void line_add_time(struct line *line)
 	clock_gettime(CLOCK_REALTIME, &now);
 	gmtime_r(&now.tv_sec, &parts);
 	strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-	transport_add(line, "%s.%06ldZ", text, now.tv_nsec / 1000);
+	line_add(line, "%s.%06ldZ", text, now.tv_nsec / 1000);
 }
 
 /* etcd's caller is the last folder and the file: "store/writer.c:120". */
@@ -115,7 +115,7 @@ static size_t wait_queue_end(struct line *line, bool is_first, const struct log_
 
 static void line_begin_json(struct line *line, enum log_level level)
 {
-	transport_add(line, "{\"level\":\"%s\",\"ts\":\"", level_words[level]);
+	line_add(line, "{\"level\":\"%s\",\"ts\":\"", level_words[level]);
 	line_add_time(line);
 }
 
@@ -126,14 +126,13 @@ size_t log_format(char text[LOG_LINE_BYTES_MAX], enum log_level level, const cha
 
 	if (console_form) {
 		line_add_time(&line);
-		transport_add(&line, "\t%s\t%s:%d\t", level_words[level], short_place(file),
-			      line_number);
+		line_add(&line, "\t%s\t%s:%d\t", level_words[level], short_place(file),
+			 line_number);
 		line_add_text(&line, PLAIN_TEXT, bytes_of_string(message));
-		transport_add(&line, "\t{");
+		line_add(&line, "\t{");
 	} else {
 		line_begin_json(&line, level);
-		transport_add(&line, "\",\"caller\":\"%s:%d\",\"msg\":", short_place(file),
-			      line_number);
+		line_add(&line, "\",\"caller\":\"%s:%d\",\"msg\":", short_place(file), line_number);
 		line_add_quoted(&line, bytes_of_string(message));
 	}
 	return wait_queue_end(&line, console_form, fields);
@@ -145,7 +144,7 @@ size_t log_format_json(char text[LOG_LINE_BYTES_MAX], enum log_level level, cons
 	struct line line = {.text = text};
 
 	line_begin_json(&line, level);
-	transport_add(&line, "\",\"caller\":\"%s\",\"msg\":", caller);
+	line_add(&line, "\",\"caller\":\"%s\",\"msg\":", caller);
 	line_add_quoted(&line, bytes_of_string(message));
 	return wait_queue_end(&line, false, fields);
 }
