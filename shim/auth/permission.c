@@ -111,21 +111,6 @@ struct permission_role *permission_role_new(struct arena *arena, const Authpb__R
 	return ranges;
 }
 
-enum err permission_init(struct permission *permissions, const struct users *users)
-{
-	size_t count = users->record->n_roles, made = 0;
-	struct permission_role **roles =
-		arena_calloc(users->arena, count, sizeof(struct permission_role *));
-
-	while (roles && made < count &&
-	       (roles[made] = permission_role_new(users->arena, users->record->roles[made])))
-		made++;
-	if (!roles || made < count)
-		return fault(ERR_NOMEM, "the permissions of %zu roles", count);
-	*permissions = (struct permission){*users, roles};
-	return ERR_OK;
-}
-
 /* --- checks ----------------------------------------------------------------------------------- */
 
 /* Returns the interval that contains the key, or NULL.  The only candidate is the last interval

@@ -26,7 +26,6 @@ struct permission {
 	struct permission_role **roles; /* in the order of the record's roles */
 };
 
-enum err permission_init(struct permission *permissions, const struct users *users);
 /* The result points into the role.  NULL when out of memory. */
 struct permission_role *permission_role_new(struct arena *arena, const Authpb__Role *role);
 

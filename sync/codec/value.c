@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/codec/value.h"
 
-#include "api/reader.h"
 #include "sync/codec/type.h"
 #include "sync/limits.h"
 
 #define ENCRYPTED BYTES_LITERAL("k8s:enc:")
 #define NAME_BYTES_MAX 512 /* of a part of the prefix; key names are much shorter */
-#define KMS_KEY_ID 2	   /* keyID's field number in KMS v2's EncryptedObject */
 
 /* What stands before the next colon. */
 static bool take_part(struct bytes *left, struct bytes *ret_part)
@@ -51,34 +49,18 @@ static bool take_key(struct bytes *left, struct bytes *ret_key)
 	return true;
 }
 
-static struct bytes read_key_id(struct bytes encrypted)
-{
-	struct reader reader = reader_of(encrypted);
-	struct bytes key_id = {0};
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == KMS_KEY_ID && field.type == FIELD_BYTES)
-			key_id = field.bytes;
-	return reader.malformed ? bytes_of(NULL, 0) : key_id;
-}
-
 static void read_encrypted(struct bytes value, struct value_kind *kind)
 {
 	struct bytes left = bytes_of(value.data + ENCRYPTED.size, value.size - ENCRYPTED.size);
-	bool kms;
 
 	kind->form = VALUE_ENCRYPTED;
 	if (take_part(&left, &kind->provider) && take_part(&left, &kind->version) &&
 	    take_key(&left, &kind->key))
 		kind->key_name = bytes_of(kind->provider.data,
 					  (size_t)(left.data - 1 - kind->provider.data));
-	kms = bytes_equal(kind->provider, BYTES_LITERAL("kms"));
 	/* Of providers that nobody knows the worst is assumed. */
 	kind->binds_key = !bytes_equal(kind->provider, BYTES_LITERAL("aescbc")) &&
 			  !bytes_equal(kind->provider, BYTES_LITERAL("secretbox"));
-	if (kms && bytes_equal(kind->version, BYTES_LITERAL("v2")) && kind->key_name.size)
-		kind->key_id = read_key_id(left);
 }
 
 enum err value_kind(struct bytes value, struct arena *arena, struct value_kind *ret_kind)

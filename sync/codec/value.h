@@ -29,7 +29,6 @@ struct value_kind {
 	struct bytes version;  /* "v1" */
 	struct bytes key;      /* name of the key, or of the KMS plugin */
 	struct bytes key_name; /* these three as they stand there: "aescbc:v1:key1" */
-	struct bytes key_id;   /* KMS v2: which key the plugin used */
 	bool binds_key;	       /* to the etcd key */
 };
 

@@ -21,7 +21,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SECONDS_PER_DAY 86400
 #define DAYS_WARNING 14
 #define READ_TIMEOUT_S 5
 

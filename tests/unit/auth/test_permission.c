@@ -10,6 +10,7 @@
 #include "shim/auth/permission.h"
 #include "shim/base/limits.h"
 #include "tests/lib/store_rig.h"
+#include "tests/unit/auth/permission_rig.h"
 
 #define ROUNDS 2000
 #define QUESTIONS 60

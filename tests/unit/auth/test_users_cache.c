@@ -10,6 +10,7 @@
 #include "shim/auth/users_cache.h"
 #include "shim/base/limits.h"
 #include "tests/lib/store_rig.h"
+#include "tests/unit/auth/permission_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -425,7 +425,6 @@ static void test_encrypted_values_name_their_key(void **state)
 	assert_true(kind_of(scene, BYTES_LITERAL("k8s:enc:newer:v1:k:x")).binds_key);
 	kind = kind_of(scene, BYTES_LITERAL("k8s:enc:kms:v2:vault:\x0a\x01x\x12\x03id7\x1a\x01y"));
 	assert_text(kind.key_name, "kms:v2:vault");
-	assert_text(kind.key_id, "id7");
 	assert_true(kind.binds_key);
 	/* Cut short: encrypted all the same. */
 	kind = kind_of(scene, BYTES_LITERAL("k8s:enc:aescbc:v1:k-2026-12-27T01:12:34Z:12:34"));
