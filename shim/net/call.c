@@ -9,32 +9,42 @@
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-struct call *call_new(struct h2_session *session, int32_t stream_id)
+struct call *call_alloc(struct loop *loop, const struct server_config *server)
 {
-	struct call *call = block_cache_calloc(1, sizeof *call);
+	struct call *call = block_cache_calloc(1, sizeof(*call));
 
 	if (!call)
 		return NULL;
-	call->session = session;
-	call->loop = session->config.loop;
-	call->server = session->config.server;
-	call->memory = session->config.server->memory;
-	call->stream_id = stream_id;
+	call->loop = loop;
+	call->server = server;
+	call->memory = server->memory;
 	call->refs = 1;
 	call->headers = call->headers_inline;
 	call->header_capacity = CALL_HEADERS_INLINE;
 	call->out_last = &call->out_first;
+	call->status_text = "";
+	grpc_reader_init(&call->reader, server->message_bytes_max);
+	arena_init(&call->arena, CALL_ARENA_BYTES_MAX);
+	list_init(&call->node);
+	list_init(&call->due_node);
+	list_init(&call->ready_node);
+	list_init(&call->waiting_node);
+	return call;
+}
+
+struct call *call_new(struct h2_session *session, int32_t stream_id)
+{
+	struct call *call = call_alloc(session->config.loop, session->config.server);
+
+	if (!call)
+		return NULL;
+	call->session = session;
+	call->stream_id = stream_id;
 	call->window_bytes = session->config.server->stream_window_min;
 	call->window_at_ns = session->now_ns;
 	call->backlog = BUFFER_INIT(call->window_bytes ? session->config.server->stream_window_max
 						       : H2_STREAM_WINDOW_BYTES);
-	call->status_text = "";
-	grpc_reader_init(&call->reader, session->config.server->message_bytes_max);
-	arena_init(&call->arena, CALL_ARENA_BYTES_MAX);
 	list_append(&session->calls, &call->node);
-	list_init(&call->due_node);
-	list_init(&call->ready_node);
-	list_init(&call->waiting_node);
 	call->progress_ns = session->now_ns;
 	session->call_count++;
 	session->memory_count++;

@@ -148,6 +148,8 @@ struct call {
 
 /* A call in phase HEADERS with one reference, the session's; NULL when memory is out. */
 struct call *call_new(struct h2_session *session, int32_t stream_id);
+/* A call without a connection, which call_new() and call_relay() complete.  NULL: no memory. */
+struct call *call_alloc(struct loop *loop, const struct server_config *server);
 bool call_header_add(struct call *call, nghttp2_rcbuf *name, nghttp2_rcbuf *value);
 /* The end, whatever the reason: on_end becomes due.  Sends nothing. */
 void call_end(struct call *call, enum status status);

@@ -3,8 +3,6 @@
  * requests. */
 #include "shim/net/h2_internal.h"
 
-#include "shim/base/block_cache.h"
-
 #include <assert.h>
 #include <openssl/x509.h>
 #include <stdio.h>
@@ -206,37 +204,7 @@ void call_relay_source(struct call *call, uint64_t message_bytes, const struct c
 
 static char *copy_text(struct arena *arena, const char *text)
 {
-	size_t size = text ? strlen(text) + 1 : 0;
-	char *copy = size ? arena_alloc(arena, size) : NULL;
-
-	if (copy)
-		memcpy(copy, text, size);
-	return copy;
-}
-
-static struct call *relayed_new(struct loop *loop, const struct server_config *server)
-{
-	struct call *call = block_cache_calloc(1, sizeof(*call));
-
-	if (!call)
-		return NULL;
-	call->loop = loop;
-	call->server = server;
-	call->memory = server->memory;
-	call->refs = 1;
-	call->headers = call->headers_inline;
-	call->header_capacity = CALL_HEADERS_INLINE;
-	call->out_last = &call->out_first;
-	call->status_text = "";
-	call->phase = CALL_OPEN;
-	call->is_opened = true;
-	grpc_reader_init(&call->reader, server->message_bytes_max);
-	arena_init(&call->arena, CALL_ARENA_BYTES_MAX);
-	list_init(&call->node);
-	list_init(&call->due_node);
-	list_init(&call->ready_node);
-	list_init(&call->waiting_node);
-	return call;
+	return text ? arena_text(arena, bytes_of_string(text)) : NULL;
 }
 
 /* Returns false if there is not enough memory. */
@@ -287,10 +255,12 @@ static void report_start(struct call *call)
 
 enum err call_relay(struct loop *loop, const struct server_config *server, struct call_relay *relay)
 {
-	struct call *call = relayed_new(loop, server);
+	struct call *call = call_alloc(loop, server);
 
 	if (!call)
 		return fault(ERR_NOMEM, "a forwarded request");
+	call->phase = CALL_OPEN;
+	call->is_opened = true;
 	if (!relayed_fill(call, relay)) {
 		call->way = NULL;
 		call_release(call);
