@@ -7,7 +7,7 @@
 
 static void test_permanent_refusals_keep_the_phrases_that_older_sites_search_for(void **state)
 {
-	struct enrol_site site, found;
+	struct enrol_site site = {0}, found;
 	struct enrol_self *self;
 	struct enrol_rig rig;
 	struct token token;
