@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # run.sh [VERSION] : upgrades from a release, by default the last one, and downgrades to it again. It runs scenarios.py,
-# and those scenarios of other tests that need this particular release.
+# and those scenarios of other tests that need this particular release. Without VERSION, it runs a short selection.
 # Ends with "N passed, N failed"; exit status 77 means that the release cannot be built here.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
@@ -13,7 +13,7 @@ unset TEST_PARTS # it names the caller's parts
 part_seconds=800 part_jobs=2
 . tests/lib/parts.sh
 
-part "from_$version" tests/upgrade/scenarios.py build/kedge
+part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
 case $version in
 0.4.0)
 	part "from_${version}_decisions" tests/sync/hub/decisions.sh older

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scenarios.py KEDGE [SCENARIO...] : upgrades from the release in OLD_KEDGE, and downgrades to it again.
+"""scenarios.py KEDGE [--long | SCENARIO...] : upgrades from the release in OLD_KEDGE, and downgrades to it again.
 
 The scenarios check the promises of docs/how-to/upgrade.md. Those that also apply to release 0.2.0 use etcdctl, because
 that release has no JSON API. It has no users, pairs or hubs on etcd either.
@@ -351,9 +351,11 @@ def hub_and_site(site, kind, first):
         server.must("check")
 
 
-SCENARIOS = ["stored_data", "hub_and_site:sqlite:hub", "hub_and_site:sqlite:site"]
-if RELEASES[OLD] != "0.2.0":
-    SCENARIOS += ["hub_and_site:etcd:hub", "hub_and_site:etcd:site", "pair:follower,hub,leader,witness",
-                  "pair:witness,leader,follower,hub"]
+# The short scenarios mix the releases in both directions. The others change the machines in another order.
+SHORT = ["stored_data", "hub_and_site:sqlite:hub", "hub_and_site:etcd:site", "pair:follower,hub,leader,witness"]
+LONG = [*SHORT, "hub_and_site:sqlite:site", "hub_and_site:etcd:hub", "pair:witness,leader,follower,hub"]
 
-sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
+chosen = LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT
+if RELEASES[OLD] == "0.2.0":
+    chosen = [scenario for scenario in chosen if not re.search("etcd|pair", scenario)]
+sys.exit(run_all(globals(), chosen))
