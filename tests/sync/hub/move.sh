@@ -51,18 +51,6 @@ hub put "/sites.fleet/$key/f" "$(object f desired)" >/dev/null
 "$kedge" pause --site berlin --data-dir "$work/hub0" >/dev/null
 end_process "$work/hub0.pid" TERM
 
-# once NAME COMMAND...
-once() {
-	local name=$1
-	shift
-	if "$@" >"$work/once" 2>&1; then
-		passed=$((passed + 1))
-	else
-		failed=$((failed + 1))
-		say "FAILED: $name: $(cat "$work/once")"
-	fi
-}
-
 # --- into the etcd ----------------------------------------------------------------------------------------------------
 once "its sites go into the etcd" "$kedge" export --sites --data-dir "$work/hub0" --endpoints "$(members_endpoints)"
 cp -r "$work/hub0/sync/ca.pem" "$work/ca.pem"
