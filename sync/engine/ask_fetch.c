@@ -6,6 +6,7 @@
 #include "shim/base/grow.h"
 #include "sync/engine/rollback.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 static int compare_keys(const void *a, const void *b)
@@ -31,6 +32,9 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 {
 	struct message message = {.kind = MESSAGE_SESSION_FETCH};
 
+	assert(count > 0 && count <= PAGE_KEYS_MAX);
+	assert(asking->came <= first && first + count <= asking->asked);
+	assert(asking->asked <= asking->count);
 	message.as.session_fetch = (struct session_fetch){
 		.session = asking->answer,
 		.keys = asking->keys + first,
@@ -99,6 +103,7 @@ static void adapt_count(struct asking *asking, size_t received)
 
 enum err asking_note_page(struct asking *asking, const struct session_page *page)
 {
+	assert(page->entry_count > 0 && asking->came + page->entry_count <= asking->asked);
 	adapt_count(asking, page->entry_count);
 	for (size_t i = 0; i < page->entry_count; i++) {
 		if (!page->entries[i].is_deferred)
@@ -120,6 +125,7 @@ void asking_fetch_large(struct asking *asking)
 {
 	enum err e = ERR_OK;
 
+	assert(asking->is_compared && asking->asked == asking->count);
 	asking->fetches_large = true;
 	while (!e && asking->large_count)
 		e = asking_want(asking, asking->large[--asking->large_count]);

@@ -7,6 +7,8 @@
 #include "sync/ledger/key.h"
 #include "sync/ledger/unseen.h"
 
+#include <assert.h>
+
 #define SHORTENINGS_MAX 8 /* each one can uncover earlier versions of keys */
 
 void cutting_init(struct cutting *cutting, struct engine_peer *peer, enum group group)
@@ -183,6 +185,7 @@ static enum err add_entry(struct cutting *cutting, const struct touched_key *tou
 	entry->touches = touched->touches;
 	entry->touch_count = touched->count;
 	entry->revision = touched->revision;
+	assert(entry == cutting->window.entries || entry[-1].revision <= entry->revision);
 	cutting->window.entry_count++;
 	return ERR_OK;
 }
@@ -208,6 +211,7 @@ enum err cutting_add_entries(struct cutting *cutting)
 	struct touched_keys *keys = &cutting->touched;
 	enum err e = ERR_OK;
 
+	assert(!cutting->window.entry_count);
 	cutting->window.entries =
 		arena_calloc(&cutting->arena, keys->count + 1, sizeof(struct entry));
 	if (!cutting->window.entries)

@@ -13,6 +13,7 @@ static enum err run_part(struct merge_job *job, size_t begin, struct merge_part 
 	struct merge *merge = &job->merge;
 	enum err e = ERR_OK;
 
+	assert(begin < part->end && part->end < job->merged);
 	part->step.first = space_revision(merge->apply);
 	merge->last = part->step.first - 1;
 	for (size_t i = begin; !e && i < part->end; i++)
@@ -41,6 +42,7 @@ static enum err run_entries(struct merge_job *job)
 		e = rollback_write(merge, job->entries + job->merged,
 				   job->entry_count - job->merged);
 	job->step.last = merge->last;
+	assert(job->step.first >= merge->first && job->step.last >= job->step.first - 1);
 	return e;
 }
 
@@ -152,6 +154,8 @@ enum err merge_job_prepare(struct merge_job *job)
 	size_t count = job->entry_count;
 	enum err e = count ? store_room_check(peer->engine->store) : ERR_OK;
 
+	assert(!peer->engine->running); /* The vector and the claims cover all earlier jobs. */
+	assert(job->merged == count || (job->merged < count && !job->part_count));
 	if (!e)
 		e = collect_claims(job);
 	if (e)

@@ -4,6 +4,8 @@
 #include "sync/engine/cutting.h"
 #include "sync/rules/dependency.h"
 
+#include <assert.h>
+
 #define OVERTAKE_AFTER_MS 2000 /* a transfer on a good link ends before, so the order is kept */
 #define SEARCH_EVERY_MS 1000
 #define SEARCH_READS_MAX 64  /* each reads as much of the log as one window */
@@ -167,6 +169,10 @@ static enum err send_selected(struct overtaking *search)
 		e = clock_at(&engine->clock, cutting->group, cutting->to, &window->delta);
 	if (e)
 		return e;
+	/* The peer gains only the dots that the entries name, so each entry must name them all. */
+	assert(window->entry_count == cutting->touched.count);
+	for (size_t i = 0; i < window->entry_count; i++)
+		assert(!window->entries[i].wildcard && window->entries[i].touch_count);
 	window->overtakes = window->delta_is_whole = true;
 	window->group = cutting->group;
 	window->incarnation = engine->clock.self.incarnation;
@@ -205,6 +211,7 @@ void overtake_pump(struct engine_peer *peer, enum group group)
 	struct overtaking search = {.push = &peer->pushes[group]};
 	enum err e;
 
+	assert(search.push->on && transfer_is_sending(peer, group));
 	if (!is_due(peer, group))
 		return;
 	search.push->searched_ms = engine_now(peer->engine);

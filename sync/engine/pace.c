@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/pace.h"
 
+#include <assert.h>
+
 #define ROUND_TRIP_MS_MAX 3000 /* a longer time is caused by a queue, not by distance */
 #define FAST_MS 250	       /* including the round trip */
 #define GROW_MS 2000	       /* these two are in addition to the round trip */
@@ -8,6 +10,7 @@
 
 void pace_init(struct pace *pace, size_t size_first, size_t size_max)
 {
+	assert(size_first <= size_max);
 	*pace = (struct pace){
 		.size = size_first,
 		.size_min = (size_first + 1) / 2,
@@ -35,4 +38,5 @@ void pace_answered(struct pace *pace, struct timed_batch *batch, int64_t now_ms)
 		pace->size = pace->size / 2 > pace->size_min ? pace->size / 2 : pace->size_min;
 	else if (took_ms < pace->round_trip_ms + GROW_MS && proven > pace->size)
 		pace->size = proven < pace->size_max ? proven : pace->size_max;
+	assert(pace->size <= pace->size_max);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/parts.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct dot_entry { /* a dot, and an entry that names it */
@@ -59,6 +60,7 @@ enum err parts_split(const struct entry *entries, size_t count, struct arena *ar
 		fits &= i + 1 - (parts ? reaches[parts - 1] : 0) <= PART_KEYS_MAX;
 		reaches[parts++] = i + 1;
 	}
+	assert(parts ? reaches[parts - 1] == count : !count);
 	*ret_parts = (struct window_parts){reaches, parts, fits};
 	return ERR_OK;
 }

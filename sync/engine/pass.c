@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/pass.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct page {
@@ -14,6 +15,7 @@ struct page {
 
 static void pass_unref(struct pass *pass)
 {
+	assert(pass->owners > 0);
 	if (--pass->owners)
 		return;
 	scope_free(pass->spent);
@@ -50,6 +52,8 @@ static enum err run_page(struct job *base, struct space_apply *apply)
 	struct pass *pass = page->pass;
 	enum err e = ERR_OK;
 
+	/* The step `end` has its own op, which follows those of all keys. */
+	assert(!page->is_end || (page->is_last && !page->count));
 	for (size_t i = 0; !e && i < page->count; i++) {
 		struct open_key open;
 
@@ -82,6 +86,7 @@ static bool page_new(struct pass *pass)
 	static const struct job_steps steps = {
 		.prepare = prepare_page, .run = run_page, .done = page_done, .fini = page_fini};
 
+	assert(!pass->page);
 	pass->page = job_new(pass->engine, &steps, sizeof(*pass->page));
 	if (!pass->page)
 		return false;
@@ -111,6 +116,7 @@ bool pass_add(struct pass *pass, struct bytes key)
 	if (!pass->page && !page_new(pass))
 		return false;
 	page = pass->page;
+	assert(page->count < page_keys);
 	if (!page->keys)
 		page->keys = arena_calloc(&page->job.arena, page_keys, sizeof(*page->keys));
 	return page->keys && arena_copy(&page->job.arena, key, &page->keys[page->count++]);

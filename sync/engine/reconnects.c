@@ -3,6 +3,8 @@
 
 #include "sync/engine/internal.h"
 
+#include <assert.h>
+
 #define HALVINGS_MAX 3
 #define BATCH_GROWTH_MAX 32 /* from the default first batch to WINDOW_BYTES_DEFAULT */
 #define FRUITLESS_MAX 2
@@ -12,6 +14,7 @@ void reconnects_begin(struct engine_peer *peer)
 	const struct engine *engine = peer->engine;
 	size_t first = engine->config.batch_bytes_first;
 
+	assert(engine->reconnects.halvings <= HALVINGS_MAX);
 	peer->connection.opened_ms = engine_now(engine);
 	if (mistake(&engine->config.ledger, MISTAKE_FULL_BATCHES))
 		first = WINDOW_BYTES_DEFAULT;

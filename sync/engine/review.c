@@ -7,6 +7,7 @@
 #include "sync/engine/survey.h"
 #include "sync/rules/gates.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #define SITE_INTERVAL_MS 3000
@@ -57,6 +58,7 @@ static enum err take_key(struct review_job *job, struct bytes key)
 	struct bytes prefix = survey_resource_prefix(engine->stamper->scope, key);
 	enum err e = ERR_OK;
 
+	assert(job->count < REVIEWED_KEYS_MAX);
 	if (!bytes_equal(prefix, job->prefix)) {
 		if (!arena_copy(arena, prefix, &job->prefix))
 			return fault(ERR_NOMEM, "a key prefix");

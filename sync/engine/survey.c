@@ -8,6 +8,7 @@
 #include "sync/engine/internal.h"
 #include "sync/rules/site_secrets.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -121,6 +122,7 @@ static bool note_key_name(void *context, const struct keys_row *row)
 	usage->has_objects |= row->live;
 	if (!name.size || is_used(usage, name))
 		return true;
+	assert(usage->count < KEY_NAMES_MAX);
 	scan->lacks_memory = !arena_copy(scan->arena, name, &usage->names[usage->count++]);
 	usage->is_complete = !bytes_equal(name, scan->wanted);
 	return usage->is_complete && !scan->lacks_memory;

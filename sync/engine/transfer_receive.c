@@ -2,6 +2,8 @@
 /* transfer_receive.c - the receiving side of transfer.h. */
 #include "sync/engine/asking.h"
 
+#include <assert.h>
+
 static struct chunk_owner owner_of(const struct engine_peer *peer)
 {
 	return (struct chunk_owner){peer->engine->clock.self.site, peer->actor.site};
@@ -101,6 +103,7 @@ static struct inbound *complete(struct engine_peer *peer, unsigned lane)
 		value_digest(whole) == in->digest ? inbound_new(peer, whole) : NULL;
 	struct chunk_owner owner = owner_of(peer);
 
+	assert(whole.size == in->received.bytes_max);
 	chunk_cache_release(peer->engine->config.chunks, &owner, whole);
 	forget(in);
 	if (inbound && inbound->message.kind == MESSAGE_SEGMENT) { /* transfers do not nest */

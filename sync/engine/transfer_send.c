@@ -117,6 +117,8 @@ static void send_segment(struct engine_peer *peer, unsigned lane, size_t bytes_m
 	struct arena arena;
 	enum err e;
 
+	assert(out->acked <= offset && offset < out->sent && out->sent <= out->message.size);
+	assert(out->unacked < SEGMENTS_AHEAD_MAX);
 	arena_init(&arena, MESSAGE_BYTES_MAX);
 	e = delta_make(peer->engine->deltas, transfer_context(&out->message, out->sent - size),
 		       data, &arena, &delta);

@@ -13,6 +13,8 @@
 #include "sync/merge/behind.h"
 #include "sync/merge/shed.h"
 
+#include <assert.h>
+
 const struct rule *stamper_rule(const struct stamper *stamper, struct bytes key)
 {
 	uint8_t room[SPACE_NAME_BYTES];
@@ -136,6 +138,7 @@ static enum err write_behind(struct stamping *stamping, const struct policy *pol
 	struct visible visible;
 	enum err e = held_record_set_view(&stamping->held, &stamping->new, &stamper->arena);
 
+	assert(!stamping->closes); /* A decision applies to the full state. */
 	if (!e)
 		e = state_write_behind(&behind, &stamper->arena, &known);
 	if (!e)
@@ -258,6 +261,7 @@ static enum err set_aside(struct stamping *stamping, struct bytes *ret_meta)
 	const struct held_record held = {.cause = HELD_UNFIT, .why = UNSENDABLE_WHY};
 	enum err e = held_record_put(stamping->stamper, stamping->apply, stamping->row->key, &held);
 
+	assert(stamping->stamper->config.is_hub); /* A site refuses such a write. */
 	stamping->new = stamping->old;
 	return e ? e : encode_row(stamping, ret_meta);
 }
@@ -270,6 +274,8 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 		.stamper = stamper, .apply = apply, .row = row, .closes = closes};
 	enum err e;
 
+	/* The dot of a write is the revision of its row. */
+	assert(row->revision == space_revision(apply));
 	arena_reset(&stamper->arena);
 	scope_rule_policy(stamper->scope, row->key, row->rule, &stamping.policy);
 	atomic_store(&stamper->written[stamping.policy.subject.rule->group], row->revision);

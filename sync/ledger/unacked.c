@@ -3,6 +3,8 @@
 
 #include "sync/reconcile/digest.h"
 
+#include <assert.h>
+
 #define UNACKED_PREFIX "unacked/"
 #define UNACKED_END "unacked0"
 #define SLOT_OF_ALL (-1)
@@ -56,6 +58,7 @@ static enum err get(struct space_apply *apply, int32_t slot, struct unacked_dele
 
 static enum err put(struct space_apply *apply, int32_t slot, struct unacked_delete noted)
 {
+	assert(slot >= SLOT_OF_ALL && slot <= UINT16_MAX);
 	return space_set_state(apply, name_of(slot), bytes_of(&noted, sizeof(noted)));
 }
 
@@ -65,6 +68,7 @@ enum err unacked_put(struct space_apply *apply, struct bytes key, int64_t revisi
 	int32_t slot = slot_of(key, &new.digest);
 	enum err e = get(apply, slot, &old);
 
+	assert(revision > 0); /* 0 would mean that there is no record. */
 	if (e)
 		return e;
 	if (old.revision && old.digest != new.digest)
@@ -96,6 +100,7 @@ static bool add_if_obsolete(void *context, struct bytes name, struct bytes value
 	const size_t at = sizeof(UNACKED_PREFIX) - 1;
 	struct unacked_batch *batch = context;
 
+	assert(batch->count < UNACKED_BATCH_MAX);
 	if (decode(value).revision <= batch->acked)
 		batch->slots[batch->count++] =
 			name.size == at + 2 ? name.data[at] << 8 | name.data[at + 1] : SLOT_OF_ALL;

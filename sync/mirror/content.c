@@ -29,6 +29,9 @@ enum err content_gather(struct mirror_commit *commit)
 	const struct store_group *group = commit->group;
 	size_t count = commit->part.row_end - commit->part.row;
 
+	assert(commit->part.row_end <= group->row_count);
+	assert(commit->part.state <= commit->part.state_end);
+	assert(commit->part.state_end <= group->state_count);
 	commit->changes = arena_calloc(&commit->arena, count + 1, sizeof(*commit->changes));
 	if (!commit->changes)
 		return fault(ERR_NOMEM, "a commit of %zu rows", count);

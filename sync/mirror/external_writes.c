@@ -7,6 +7,7 @@
 #include "shim/store/sync.h"
 #include "sync/ledger/row_meta.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct external_write *external_write_new(struct bytes key, const struct bytes *value,
@@ -160,6 +161,8 @@ void external_submit(struct mirror *mirror)
 {
 	size_t bytes = 0, ops_max = mirror->is_batch_refused ? 1 : EXTERNAL_OPS_MAX;
 
+	/* No new group begins while etcd may or may not have the previous one. */
+	assert(mirror->is_running && !mirror->is_in_doubt);
 	for (size_t i = 0; i < ops_max && bytes < EXTERNAL_BYTES_MAX; i++) {
 		struct external_write *external =
 			next_of(mirror, i ? EXTERNAL_BYTES_MAX - bytes : SIZE_MAX);

@@ -344,6 +344,7 @@ enum mirror_status mirror_run(struct mirror *mirror, struct etcd_client *client)
 
 void mirror_suspend(struct mirror *mirror)
 {
+	assert(!mirror->is_running);
 	if (!mirror->is_in_doubt && store_reader_suspend(mirror->reader))
 		store_suspend(mirror->store);
 }
@@ -397,6 +398,7 @@ void mirror_close(struct mirror *mirror)
 {
 	if (!mirror)
 		return;
+	assert(!mirror->is_running);
 	store_reader_free(mirror->reader);
 	if (mirror->store) {
 		store_stop(mirror->store);

@@ -3,6 +3,8 @@
 
 #include "shim/base/clock.h"
 
+#include <assert.h>
+
 void open_stores_add(struct open_stores *stores)
 {
 	stores->count++;
@@ -10,6 +12,7 @@ void open_stores_add(struct open_stores *stores)
 
 void open_stores_remove(struct open_stores *stores, struct open_store *store)
 {
+	assert(stores->count > 0);
 	open_stores_update(stores, store, false, 0);
 	stores->count--;
 }
@@ -26,6 +29,7 @@ void open_stores_update(struct open_stores *stores, struct open_store *store, bo
 {
 	bool is_limited = is_open && stores->count > OPEN_STORES_MAX;
 
+	assert(!store->is_open || stores->open_count > 0);
 	if (is_open && !store->is_open)
 		stores->open_count++;
 	else if (!is_open && store->is_open)

@@ -15,6 +15,7 @@
 #include "shim/store/sync.h"
 #include "sync/ledger/records.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define PIPELINE_MAX 128 /* concurrent transactions; a window has no more parts */
@@ -169,6 +170,8 @@ static enum err add_part(struct txn_pipeline *pipeline, const struct store_group
 	struct mirror_commit *commit = &pipeline->commits[pipeline->count];
 	enum err e;
 
+	assert(pipeline->count < PIPELINE_MAX && !part->is_sequential);
+	assert(part->state < part->state_end); /* It ends with its clock step. */
 	*commit = (struct mirror_commit){.mirror = pipeline->mirror, .group = group, .part = *part};
 	arena_init(&commit->arena, CALL_ARENA_BYTES_MAX);
 	e = content_gather(commit);
@@ -240,6 +243,8 @@ static enum err send_parts(struct mirror *mirror, const struct store_group *grou
 	struct txn_pipeline *pipeline = malloc(sizeof(*pipeline));
 	enum err e = pipeline ? ERR_OK : fault(ERR_NOMEM, "the parts of a group");
 
+	/* The head already covers the group, so that no revision is reused after a crash. */
+	assert(mirror->progress.is_reserved && mirror->head.number >= group->head);
 	for (size_t i = 0; !e && i < count; i += PIPELINE_MAX) {
 		size_t left = count - i;
 
@@ -305,6 +310,8 @@ static enum err continue_group(struct mirror *mirror, const struct store_group *
 	struct pipeline_progress *progress = &mirror->progress;
 	enum err e = ERR_OK;
 
+	assert(count > 1 && parts[count - 1].is_sequential);
+	assert(!progress->passed || progress->are_parts_sent);
 	for (size_t i = 0; !e && !progress->is_reserved && i < count; i++)
 		e = check_size(mirror, group, &parts[i]);
 	if (!e && !progress->is_reserved)
