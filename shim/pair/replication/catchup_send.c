@@ -41,6 +41,8 @@ void catchup_offer(struct catchup *catchup)
 
 	if (!catchup->wants_moment || stream->role != PAIR_DEGRADED)
 		return;
+	/* The snapshot is taken once, between two groups, when the disk has all rows. */
+	pair_assert(!catchup->has_moment && stream->stage == STAGE_NONE && !stream->is_deferred);
 	catchup->wants_moment = false;
 	catchup->failed = replica_state_hold(catchup->reader);
 	catchup->has_moment = true;
@@ -167,6 +169,8 @@ static enum err begin(struct catchup *catchup)
 	uint8_t bytes[256];
 	enum err e = ERR_NOMEM;
 
+	/* Rows suffice only for a peer whose history is a prefix of this member's. */
+	pair_assert(catchup->is_copy || catchup->before >= catchup->head);
 	begin.is_copy = catchup->is_copy;
 	begin.before = catchup->is_copy ? 0 : catchup->before;
 	begin.head = numbers->head;
@@ -322,6 +326,7 @@ void catchup_start(struct replication *stream, uint64_t session,
 	catchup->part = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
 	terms_take(position->terms, &catchup->terms);
 	pthread_mutex_lock(&stream->lock);
+	pair_assert(!stream->catchup && !stream->waits);
 	stream->catchup = catchup;
 	if (stream->kept > store_swept(stream->store))
 		stream->kept = store_swept(stream->store); /* keeps all rows during the read */

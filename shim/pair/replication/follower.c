@@ -106,6 +106,7 @@ static void on_done(struct op *op)
 	bool was_large;
 
 	pthread_mutex_lock(&stream->lock);
+	pair_assert(stream->current == arrival);
 	stream->current = NULL;
 	if (arrival->is_void || atomic_load(&op->is_forsaken)) {
 		/* The leader has withdrawn the group, or its session has ended. */

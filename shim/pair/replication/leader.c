@@ -72,6 +72,7 @@ static void on_term_written(struct op *op)
 
 	free(order);
 	pthread_mutex_lock(&stream->lock);
+	pair_assert(stream->is_beginning);
 	stream->is_beginning = false;
 	if (e == ERR_NOT_LEADER)
 		leader_begin_term(stream);
@@ -215,6 +216,7 @@ void leader_keep_rows(struct replication *stream)
 {
 	int64_t least = stream->answered - KEPT_REVISIONS;
 
+	pair_assert(stream->waits || !stream->is_caught_up);
 	if (stream->catchup && catchup_reads(stream->catchup))
 		return;
 	if (stream->is_caught_up)
@@ -226,6 +228,7 @@ void leader_keep_rows(struct replication *stream)
 
 void leader_stored(struct replication *stream)
 {
+	pair_assert(replication_leads(stream) && stream->answered == stream->disk_head);
 	stream->settled_groups += stream->is_shipped;
 	if (stream->is_shipped && stream->shipped_in == stream->session)
 		stream->must_do = stream->shipped;

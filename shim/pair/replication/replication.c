@@ -135,6 +135,8 @@ static enum err before_commit(void *context, const struct store_group *group)
 	enum err e;
 
 	pthread_mutex_lock(&stream->lock);
+	pair_assert(stream->stage == STAGE_NONE || stream->stage == STAGE_ASKS);
+	pair_assert(group->head >= stream->disk_head);
 	stream->stage = STAGE_ASKS;
 	stream->is_shipped = false;
 	stream->doing = 0;
@@ -234,6 +236,7 @@ static enum err after_commit(void *context, enum err committed)
 
 	pthread_mutex_lock(&stream->lock);
 	is_first = stream->stage == STAGE_COMMITS;
+	pair_assert(is_first || stream->stage == STAGE_STORED);
 	if (is_first)
 		end_commit(stream, committed);
 	if (!committed) {

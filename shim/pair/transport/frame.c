@@ -65,6 +65,7 @@ static size_t put_frame(struct frame_conn *conn, unsigned kind, struct bytes mes
 	uint8_t frame[FRAME_CONN_HEAD_BYTES + FRAME_CONN_FRAME_BYTES];
 	size_t size = message.size - sent;
 
+	assert(sent < message.size || !message.size);
 	if (size > FRAME_CONN_FRAME_BYTES)
 		size = FRAME_CONN_FRAME_BYTES;
 	put_number(frame, size, 4);
@@ -91,6 +92,7 @@ static void drop_queued(struct frame_conn *conn, unsigned kind)
 {
 	struct frame_queued *queued = conn->waiting[kind].first;
 
+	assert(conn->waiting_bytes >= queued->size);
 	conn->waiting[kind].first = queued->next;
 	conn->waiting_bytes -= queued->size;
 	free(queued);
@@ -397,6 +399,7 @@ static void free_conn(uv_handle_t *handle)
 			drop_queued(conn, kind);
 		buffer_fini(&conn->message[kind].bytes);
 	}
+	assert(conn->is_closed && !conn->waiting_bytes);
 	tls_session_free(conn->tls);
 	buffer_fini(&conn->out);
 	close(conn->fd);

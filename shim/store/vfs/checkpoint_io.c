@@ -4,6 +4,7 @@
 #include "shim/store/vfs/page_sum.h"
 #include "shim/store/vfs/wal_format.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -64,6 +65,7 @@ bool checkpoint_io_read(struct checkpoint_io *run, sqlite3_file *wal, void *to, 
 		return false;
 	if ((frame < run->frame || frame >= run->frame + run->count) && !begin_run(run, wal, frame))
 		return false;
+	assert(frame >= run->frame && frame < run->frame + run->count);
 	run->asked++;
 	memcpy(to, page_at(run, frame - run->frame), DB_PAGE_BYTES);
 	return true;
@@ -79,6 +81,7 @@ int checkpoint_io_write(struct checkpoint_io *run, sqlite3_file *database, int *
 {
 	int code;
 
+	assert(run->count > 0 && run->count <= CHECKPOINT_IO_PAGES_MAX);
 	*ret_pages = run->is_written ? 0 : run->count;
 	if (run->is_written)
 		return SQLITE_OK;

@@ -3,6 +3,7 @@
 
 #include "shim/store/vfs/wal_format.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +42,8 @@ static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_
 		own->pages = pages;
 		wal_undo_note(&own->undo, from, offset);
 	}
+	/* A write never overtakes buffered frames. */
+	assert(!own->count || (own->gathers && follows(own, size, offset)));
 	if (!own->gathers || size > GATHER_BYTES_MAX)
 		return wal_stride_write(&own->stride, own->real, from, size, offset);
 	if (!own->count)

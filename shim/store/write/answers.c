@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/write/answers.h"
 
+#include <assert.h>
+
 void answers_one(struct op_answers *answers, struct op *op)
 {
-	atomic_fetch_sub_explicit(&answers->store->counters.pending_ops, 1, memory_order_relaxed);
+	uint64_t pending = atomic_fetch_sub_explicit(&answers->store->counters.pending_ops, 1,
+						     memory_order_relaxed);
+
+	assert(pending > 0); /* Each submitted op is answered once. */
 	answers->is_unreported = true;
 	op->on_done(op);
 }

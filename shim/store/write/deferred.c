@@ -167,6 +167,7 @@ bool deferred_stage(struct deferred *deferred, const struct deferred_group *grou
 	struct row *rows = &deferred->rows[deferred->count]; /* not visible until `count` grows */
 	size_t bytes;
 
+	assert(!deferred->staged_count && !deferred->staged_lease_count);
 	if (deferred->count + group->change_count > DEFERRED_ROWS_MAX ||
 	    deferred->lease_count + group->lease_count > DEFERRED_LEASES_MAX ||
 	    !copy_rows(group, rows, &bytes))
@@ -186,6 +187,15 @@ bool deferred_stage(struct deferred *deferred, const struct deferred_group *grou
 void deferred_add_staged(struct deferred *deferred, struct event_batch *const *events,
 			 size_t event_count, int64_t now_ns)
 {
+	assert(event_count <= deferred->staged_count);
+	for (size_t i = deferred->count; i < deferred->count + deferred->staged_count; i++) {
+		int64_t revision = row_main(deferred->rows[i].rev);
+
+		/* After a crash, the store continues above the reserved revisions. */
+		assert(revision > atomic_load(&deferred->settled) &&
+		       revision <= deferred->reserved);
+		assert(!i || deferred->rows[i - 1].rev < deferred->rows[i].rev);
+	}
 	if (deferred_is_empty(deferred))
 		deferred->due_ns = now_ns + DEFERRED_HOLD_NS;
 	pthread_rwlock_wrlock(&deferred->lock);
@@ -235,6 +245,7 @@ enum err deferred_insert(struct deferred *deferred, struct conn *conn)
 
 void deferred_note_commit(struct deferred *deferred)
 {
+	assert(!deferred->staged_count); /* A group is either deferred or committed. */
 	deferred->reserved = deferred->reserving;
 	pthread_rwlock_wrlock(&deferred->lock);
 	deferred->lease_count = 0;
@@ -246,6 +257,7 @@ void deferred_settle(struct deferred *deferred, int64_t head)
 	struct event_batch *events[DEFERRED_ROWS_MAX];
 	size_t event_count = deferred->event_count;
 
+	assert(head >= atomic_load(&deferred->settled));
 	atomic_store_explicit(&deferred->settled, head, memory_order_release);
 	if (!deferred->count)
 		return;
