@@ -34,7 +34,8 @@ struct range_result *control_read(struct fleet_controller *controller, struct wo
 	const struct fleet_store *store = controller->config.store;
 	struct range_result *results = workspace_array(work, count, sizeof(*results));
 
-	controller->has_failed |= work->failed;
+	if (work->failed || !ranges)
+		controller->has_failed = true;
 	for (size_t at = 0; at < count && !controller->has_failed; at += FLEET_READ_RANGES_MAX) {
 		size_t part =
 			count - at < FLEET_READ_RANGES_MAX ? count - at : FLEET_READ_RANGES_MAX;

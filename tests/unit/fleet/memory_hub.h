@@ -170,7 +170,8 @@ static inline void hub_answer(struct kv kv)
 	bool is_open;
 
 	workspace_init(&own);
-	is_open = receipt_read(&own, kv.value, &receipt) && receipt.observed < receipt.generation;
+	is_open = kv.key.data && receipt_read(&own, kv.value, &receipt) &&
+		  receipt.observed < receipt.generation;
 	workspace_fini(&own);
 	if (!is_open)
 		return;
