@@ -352,7 +352,8 @@ void ownership_tick(struct hub_etcd *etcd)
 			waiting_links_close(&twin->waiting, "this hub cannot use its etcd");
 		if (is_unavailable && twin->phase == TWIN_SERVING)
 			close_links(twin);
-		if (!twin->is_removed || twin->phase != TWIN_ELSEWHERE)
+		if (!twin->is_removed || twin->phase != TWIN_ELSEWHERE ||
+		    !list_is_empty(&twin->waiting))
 			continue;
 		list_remove(node);
 		list_remove(&twin->awaited);
