@@ -43,10 +43,6 @@ static inline bool key_starts_with(struct bytes key, const char *prefix)
 	return slice_skip(&key, prefix);
 }
 
-/* Only tests/sim/fleet uses these names. */
-#define key_skip slice_skip
-#define text_equals slice_is
-
 /* Copies a string into an array, and cuts it if necessary.  NULL is the empty string. */
 void text_set(char *to, size_t to_bytes, const char *text);
 #define TEXT_SET(array, text) text_set(array, sizeof(array), text)

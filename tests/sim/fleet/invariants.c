@@ -320,7 +320,7 @@ static bool is_labelled_ready(json_t *site, int placement)
 static void check_labels(const struct sim_controller *controller, struct kv write)
 {
 	EACH_SITE (site)
-		for (int i = 0; i < PLACEMENTS && text_equals(write.key, site->name); i++) {
+		for (int i = 0; i < PLACEMENTS && slice_is(write.key, site->name); i++) {
 			struct receipt receipt = end_receipt(&site->twin, i);
 
 			if (controller->is_informed && may_hold_delivery(site, i, &receipt) &&
@@ -620,7 +620,7 @@ static void check_twin_write(const struct delivery *delivery, struct kv write, b
 	const char *name;
 	struct kv stored;
 
-	if (!key_skip(&key, delivery->site->twin.prefix))
+	if (!slice_skip(&key, delivery->site->twin.prefix))
 		return;
 	workspace_init(&work);
 	name = (const char *)WORKSPACE_JOIN(&work, key).data;
@@ -647,9 +647,9 @@ static void find_receipt(struct delivery *delivery)
 			for (int placement = 0; placement < PLACEMENTS; placement++) {
 				struct kv write = write_at(txn, i);
 
-				if (!key_skip(&write.key, site->twin.prefix) ||
-				    !key_skip(&write.key, RECEIPT_KEYS) ||
-				    !text_equals(write.key, placement_names[placement]))
+				if (!slice_skip(&write.key, site->twin.prefix) ||
+				    !slice_skip(&write.key, RECEIPT_KEYS) ||
+				    !slice_is(write.key, placement_names[placement]))
 					continue;
 				delivery->site = site;
 				delivery->placement = placement;
@@ -723,17 +723,17 @@ void invariants_check_transaction(const struct sim_controller *controller,
 			check_delivery(controller, txn);
 			return;
 		}
-		if (key_skip(&write.key, FLEET_ROLLOUTS) && write.value.size)
-			check_rollout(controller, text_equals(write.key, placement_names[1]),
+		if (slice_skip(&write.key, FLEET_ROLLOUTS) && write.value.size)
+			check_rollout(controller, slice_is(write.key, placement_names[1]),
 				      write.value);
-		else if (key_skip(&write.key, FLEET_OBJECTS PLACEMENT_KEYS))
-			note_status(controller, text_equals(write.key, placement_names[1]),
+		else if (slice_skip(&write.key, FLEET_OBJECTS PLACEMENT_KEYS))
+			note_status(controller, slice_is(write.key, placement_names[1]),
 				    write.value);
-		else if (key_skip(&write.key, FLEET_OBJECTS SITE_CARDS))
+		else if (slice_skip(&write.key, FLEET_OBJECTS SITE_CARDS))
 			check_labels(controller, write);
-		else if (key_skip(&write.key, FLEET_OBJECTS) && object_index(write.key) >= 0)
+		else if (slice_skip(&write.key, FLEET_OBJECTS) && object_index(write.key) >= 0)
 			check_fleet_object(controller, object_index(write.key), write.value);
-		else if (key_skip(&write.key, FLEET_REVISIONS) && write.value.size > 1)
+		else if (slice_skip(&write.key, FLEET_REVISIONS) && write.value.size > 1)
 			learn_revision(write.value); /* The header has one digit. */
 	}
 }

@@ -31,7 +31,7 @@ const char *const placement_names[PLACEMENTS] = {"shop", "till"};
 int object_index(struct bytes key)
 {
 	for (int i = 0; i < OBJECTS; i++)
-		if (text_equals(key, catalog[i].key))
+		if (slice_is(key, catalog[i].key))
 			return i;
 	return -1;
 }
@@ -70,7 +70,7 @@ static struct bytes entry_in(struct bytes message, uint32_t number, const char *
 	struct field field;
 
 	while (reader_next(&reader, &field))
-		if (field.number == number && text_equals(part(field.bytes, 1), name))
+		if (field.number == number && slice_is(part(field.bytes, 1), name))
 			return part(field.bytes, 2);
 	return NOTHING;
 }
@@ -176,8 +176,7 @@ static struct bytes with_manager(struct workspace *work, struct bytes metadata, 
 	struct field field;
 
 	while (reader_next(&reader, &field))
-		if (field.number == METADATA_MANAGERS &&
-		    !text_equals(part(field.bytes, 1), manager))
+		if (field.number == METADATA_MANAGERS && !slice_is(part(field.bytes, 1), manager))
 			entries = WORKSPACE_JOIN(work, entries,
 						 workspace_field(work, field.number, field.bytes));
 	entry = WORKSPACE_JOIN(work, text(work, 1, manager), text(work, 2, "Update"),

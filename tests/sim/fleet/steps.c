@@ -426,7 +426,7 @@ void steps_interfere(const struct etcd_txn *txn)
 		EACH_SITE (target) {
 			struct bytes key = txn->puts[i].key;
 
-			if (!key_skip(&key, target->twin.prefix))
+			if (!slice_skip(&key, target->twin.prefix))
 				continue;
 			site = target;
 			index = object_index(key) < 0 ? index : object_index(key);
