@@ -38,18 +38,10 @@ int verb_usage_error(const struct invocation *call, const char *format, ...)
 }
 
 /* Keeps the lines and quotes.  jansson does not escape every control character. */
-static void print_escaped(struct bytes text)
-{
-	char part[4096];
-
-	while (text.size)
-		fwrite(part, 1, plain_copy(part, sizeof(part), PLAIN_JSON, &text), stdout);
-}
-
 int verb_print_json(const struct invocation *call, struct bytes json)
 {
 	if (call->format != OUTPUT_YAML)
-		print_escaped(json);
+		plain_write(stdout, PLAIN_JSON, json);
 	else if (!yaml_print(json, stdout))
 		return verb_cannot("the result is not valid JSON. Try --output json", "print YAML");
 	return EXIT_OK;
