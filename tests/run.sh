@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.." || exit 1
 . tests/lib/parts.sh
 part_seconds=900 # the longest takes about five minutes on two cores
 part_jobs=${TEST_JOBS:-$(nproc)}
+last_release=$(tests/upgrade/build.sh) # without it, the tests that need it are skipped
 
 # The longest parts start first, so that no core is idle at the end.
 part power_loss tests/faults/disk/power.sh
@@ -15,12 +16,15 @@ part unit tests/run-unit.sh build/release
 part simulator tests/sim.sh 400
 part differential tests/etcd/differential/run.sh --requests 10000 --no-control
 part manual tests/docs/pages/run.py
+part upgrade tests/upgrade/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
 part style tests/tidy/tidy.sh
 part commandline tests/cli/run.sh
 part commands tests/cli/commands.py
 part suggestions tests/cli/suggestions.py
+part control env OLD_KEDGE="$last_release" tests/cli/control.py build/kedge
+part tables tests/cli/tables.py build/kedge
 part config tests/cli/config.sh
 part config_agreement tests/cli/agreement.py
 part http2 tests/cli/http2.sh
@@ -77,6 +81,7 @@ part hub_reports tests/sync/hub/reports.sh
 part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh
 part fleet_gates env HUB=sqlite tests/fleet/gates.sh
+part hub_refusals tests/sync/hub/refusals.sh
 part queries tests/fleet/query/run.sh
 part monitoring tests/cli/observe/run.sh
 part untrusted_names tests/cli/observe/text.sh

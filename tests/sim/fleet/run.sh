@@ -24,6 +24,12 @@ flags=(--seed "$first" --runs "$runs" --shrink)
 simulate "${flags[@]}"
 for seed in 5004 9222; do simulate --seed $seed; done # Both restore a hub whose sites are ahead.
 simulate --find-mistakes --runs 100
+if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
+	passed=$((passed + 1))
+else
+	echo "the assertions of the controller do not detect the mistake no-cas"
+	failed=$((failed + 1))
+fi
 if cmp <("$program" --seed "$first" --trace) <("$program" --seed "$first" --trace); then
 	passed=$((passed + 1))
 else
