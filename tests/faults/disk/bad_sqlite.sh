@@ -16,7 +16,7 @@ ldd "$kedge" 2>/dev/null | grep libsqlite3 >/dev/null || finish "this kedge has 
 preload bad_sqlite
 value=$(seq 2000 | tr -d '\n')
 
-files() { (cd "$work" && find . -type f ! -name out ! -name said ! -name kedge.lock -exec md5sum {} + | sort); }
+files() { (cd "$work" && find . -type f ! -name check.out ! -name said ! -name kedge.lock -exec md5sum {} + | sort); }
 
 refuses() { # FAULT ARGUMENT...
 	local before status
