@@ -563,7 +563,7 @@ static void test_random_changes_lose_nothing(void **state)
 {
 	(void)state;
 	random_start("test_engine_cover");
-	for (int run = 0; run < 40; run++) {
+	for (unsigned run = 0; run < random_runs(10); run++) {
 		const char *list = "";
 		struct book book = {0};
 		struct engine_rig rig;

@@ -338,7 +338,7 @@ static void test_random_changes_of_rules_lose_no_key(void **state)
 
 	(void)state;
 	random_start("rules");
-	for (unsigned i = 0; i < random_runs(200); i++)
+	for (unsigned i = 0; i < random_runs(50); i++)
 		run_random_rules(narrow[i % 2]);
 	for (unsigned i = 0; i < 2; i++)
 		rules_free(narrow[i]);

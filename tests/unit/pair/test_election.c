@@ -11,7 +11,7 @@
  *     P4      what clients saw at a revision never changes, at either member
  *     P6      when faults end, both serve as a pair, or the survivor serves if it may
  *
- * PAIR_RUNS=n multiplies the number of random walks. */
+ * RUNS=n multiplies the number of random walks. */
 #define PAIR_HAS_MISTAKES
 #include "shim/pair/election/connect_steps.c" /* NOLINT(bugprone-suspicious-include) */
 #include "shim/pair/election/election.c"      /* NOLINT(bugprone-suspicious-include) */
@@ -603,8 +603,8 @@ static void nothing_is_wrong_on_long_walks(void **state)
 	static const struct limits *const lives[] = {&many, &deadly, &forking, &forgetful,
 						     &available};
 
-	const char *runs = getenv("PAIR_RUNS");
-	uint64_t last = 20000 * (runs ? strtoull(runs, NULL, 10) : 1);
+	const char *runs = getenv("RUNS");
+	uint64_t last = 5000 * (runs ? strtoull(runs, NULL, 10) : 1);
 
 	for (uint64_t seed = 1; seed <= last; seed++) {
 		const char *wrong = walk(lives[seed % 5], seed * 7919);

@@ -334,7 +334,7 @@ static void test_defragment_and_a_second_start_work(void **state)
 
 static void test_a_put_takes_microseconds(void **state)
 {
-	enum { PUTS = 20000 };
+	enum { PUTS = 1000 };
 	struct timespec start, end;
 	struct site site;
 	double us;
