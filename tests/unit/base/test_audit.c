@@ -3,6 +3,7 @@
 #include "shim/base/audit.h"
 
 #include "shim/base/audit_file.h"
+#include "tests/unit/base/patient_writer.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -204,11 +206,15 @@ static void test_a_file_that_is_moved_away_is_made_anew(void **state)
 static void test_a_full_disk_costs_lines_and_nothing_else(void **state)
 {
 	uint64_t lost = audit_file_lost();
+	struct rlimit before;
 
 	(void)state;
-	open_trail("/dev/full", 0, 0);
+	open_trail(trail, 0, 0);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, before.rlim_max}), 0);
 	put_numbers(10);
 	audit_file_close();
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
 	assert_int_equal(audit_file_lost() - lost, 10);
 }
 
@@ -256,5 +262,6 @@ int main(void)
 	};
 
 	signal(SIGPIPE, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

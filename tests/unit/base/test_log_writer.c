@@ -4,6 +4,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
+#include "tests/unit/base/patient_writer.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

@@ -7,6 +7,20 @@
 #include <openssl/err.h>
 #include <signal.h>
 
+/* If changed files cannot be read within 100 ms, a connection gets the old ones.  On a busy machine
+ * that would happen at random, so these tests allow more time. */
+#include "shim/base/aside.h"
+
+bool real_aside_run(struct aside *aside, int64_t wait_ms);
+#define aside_run real_aside_run
+#include "shim/base/aside.c" /* NOLINT(bugprone-suspicious-include) */
+#undef aside_run
+
+bool aside_run(struct aside *aside, int64_t wait_ms)
+{
+	return real_aside_run(aside, wait_ms + CLIENT_TIMEOUT_S * MS_PER_SECOND);
+}
+
 #define SERVER_NAMES "DNS:localhost,IP:127.0.0.1"
 
 /* A CA with a server and a client below it, as files in the fixture's folder. */

@@ -3,6 +3,7 @@
 #include "shim/pair/transport/transport.h"
 
 #include "tests/lib/pair_rig.h"
+#include "tests/unit/pair/idle_clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -498,5 +499,6 @@ int main(void)
 		cmocka_unit_test(test_a_member_is_no_pair_with_itself),
 	};
 
+	idle_clock_start();
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
