@@ -63,6 +63,14 @@ static bool read_name(struct bytes text, char *to)
 	return true;
 }
 
+/* Annotations that no apiserver wrote, such as unsorted ones, can be neither read nor edited. */
+static bool has_opaque_annotations(const struct stored_object *object)
+{
+	const struct column *column = stored_column(object, "metadata", "annotations");
+
+	return column && column->id.part != PART_ENTRY;
+}
+
 bool receipt_read(struct workspace *work, struct bytes value, struct receipt *ret_receipt)
 {
 	struct receipt receipt = {0};
@@ -73,7 +81,7 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 	*ret_receipt = receipt;
 	if (!value.size)
 		return true;
-	if (!stored_open(work, value, &object) ||
+	if (!stored_open(work, value, &object) || has_opaque_annotations(&object) ||
 	    !stored_entry(work, &object, "labels", RECEIPT_LABEL).size)
 		return false;
 	for (size_t i = 0; i < ANNOTATIONS; i++) {

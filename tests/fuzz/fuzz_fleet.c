@@ -6,13 +6,16 @@
  *
  * What must hold: no twin fails the workspace; edits of decodable objects are decodable; an object
  * that may own data is not recreated without permission; an orphaning deletion never deletes the
- * key; and a Job has the TTL that was set, with no other change. */
+ * key; a Job has the TTL that was set, with no other change; a receipt can be read after it was
+ * written; and the ConfigMap `site` is written only once. */
 #include "tests/fuzz/fuzz.h"
 
 #include "api/reader.h"
 #include "sync/fleet/object_merge.h"
 #include "sync/fleet/object_update.h"
+#include "sync/fleet/receipt.h"
 #include "sync/fleet/site_fields.h"
+#include "sync/fleet/site_values.h"
 #include "sync/fleet/status_copy.h"
 
 #define TTL "ttlSecondsAfterFinished"
@@ -26,6 +29,11 @@ static const char *const keys[] = {
 	"example.com/databases/a/x",
 	"apiextensions.k8s.io/customresourcedefinitions/x",
 	"validatingwebhookconfigurations/x",
+	"daemonsets/a/x",
+	"statefulsets/a/x",
+	"secrets/a/x",
+	"namespaces/x",
+	"persistentvolumeclaims/a/x",
 };
 static struct rules *rules;
 
@@ -84,12 +92,15 @@ static void check_merge(struct workspace *work, const struct merge_request *requ
 	struct stored_object before, after, twin, result;
 	struct merge_outcome outcome;
 	struct bytes copied;
+	json_t *fields;
 
 	if (!is_sound(work, request->before, &before) || !is_sound(work, request->after, &after))
 		return;
 	outcome = object_merge(work, request);
 	copied = status_copy(work, request->after, request->twin);
-	object_is_modified(work, request->key, request->after, request->twin, NULL);
+	fields = json_array();
+	object_is_modified(work, request->key, request->after, request->twin, fields);
+	json_decref(fields);
 	object_has_content(work, request->after, request->twin);
 	fuzz_must(!work->failed);
 	fuzz_must(outcome.action != MERGE_DELETE || (!request->orphans && !request->after.size));
@@ -141,6 +152,34 @@ static void check_fleet_edits(struct workspace *work, const struct merge_request
 	json_decref(values);
 }
 
+static void check_receipt(struct workspace *work, struct bytes twin)
+{
+	const struct receipt_origin origin = {.placement = "x", .now_ms = 1};
+	struct receipt receipt, again;
+
+	if (!receipt_read(work, twin, &receipt))
+		return;
+	if (twin.size)
+		receipt_write_check(work, &receipt, twin, true);
+	delivery_state_of(&(struct delivery_facts){.receipt = &receipt, .revision = "ab"});
+	receipt_ask(&receipt, origin.now_ms);
+	fuzz_must(receipt_read(work, receipt_write(work, &receipt, twin, &origin), &again));
+	fuzz_must(again.asked_ms == origin.now_ms && again.sequence == receipt.sequence);
+}
+
+static void check_site_values(struct workspace *work, struct merge_request request)
+{
+	const struct site_values values = site_values_of(work, request.site, NULL);
+	struct merge_outcome outcome;
+
+	request.key = BYTES_LITERAL("configmaps/a/site");
+	outcome = site_values_merge(work, &values, &request);
+	if (outcome.action != MERGE_PUT)
+		return;
+	request.twin = outcome.value;
+	fuzz_must(site_values_merge(work, &values, &request).action == MERGE_KEEP);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fuzz_input input = fuzz_input_of(data, size);
@@ -166,6 +205,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_merge(&work, &request);
 	check_ttl(&work, request.twin);
 	check_fleet_edits(&work, &request);
+	check_receipt(&work, request.twin);
+	check_site_values(&work, request);
 	fuzz_must(!work.failed);
 	workspace_fini(&work);
 	return 0;
