@@ -40,6 +40,7 @@ gateway@api/json_write.c@s/ \&\& c != '"'//@a quotation mark in a string is not 
 jwt@shim/auth/jwt_key.c@s/(own, signature.data, size)/(own + 1, signature.data + 1, size - 1)/@the first byte of a signature is not compared
 query@sync/query/json_print.c@s/ text\[simple\] != '"' \&\&//@a quotation mark in a string is not escaped
 fleet@sync/fleet/object_merge.c@s/if (request->may_recreate || /if (true || /@a database is recreated without approval
+transfer@sync/engine/transfer_receive.c@s/segment->reused.data + at/segment->reused.data/@the first chunk that was kept stands for all others
 TABLE
 }
 
