@@ -76,11 +76,13 @@ keep() {
 	mkdir -p "$merged" "$kept" "$work/$name"
 	find "$work/$name" -size +${CORPUS_FILE_BYTES}c -delete
 	mapfile -t options < <(options_of "$name")
-	"$out/tests/fuzz/fuzz_$name" "${options[@]}" -merge=1 "$merged" "$kept" "$work/$name" \
+	# Named inputs always stay. Any other input must add a branch, not just another number of iterations.
+	find "$kept" \( -name 'was-*' -o -name 'seed-*' \) -exec cp -t "$merged" {} +
+	"$out/tests/fuzz/fuzz_$name" "${options[@]}" -use_counters=0 -merge=1 "$merged" "$kept" "$work/$name" \
 		>"$logs/fuzz-merge-$name.log" 2>&1 || die "merging $name failed, see $logs/fuzz-merge-$name.log"
 	find "$kept" -type f ! -name 'was-*' ! -name 'seed-*' -delete
-	for file in "$merged"/*; do
-		[ -f "$file" ] && cp "$file" "$kept/$(basename "$file" | cut -c 1-16)"
+	for file in "$merged"/[0-9a-f]*; do
+		[ -f "$file" ] && cp "$file" "$kept/${file: -40:16}"
 	done
 	rm -rf "$merged"
 	echo "$name: $(find "$kept" -type f | wc -l) files, $(du -sb "$kept" | cut -f 1) bytes"
@@ -110,7 +112,7 @@ if ! have_runtime; then
 	[ $mode = build ] && exit 0
 	skip "clang or its fuzzer runtime is missing; try: apt-get install clang libclang-rt-dev"
 fi
-make --no-print-directory -s -j"$(nproc)" FUZZ=1 fuzz-programs >$logs/fuzz-build.log 2>&1 ||
+make --no-print-directory -s -j"$(nproc)" FUZZ=1 "${targets[@]/#/$out/tests/fuzz/fuzz_}" >$logs/fuzz-build.log 2>&1 ||
 	{ tail -n 30 $logs/fuzz-build.log && die "the fuzz targets do not build"; }
 [ $mode = build ] && exit 0
 if [ $mode = keep ]; then
