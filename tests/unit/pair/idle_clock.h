@@ -3,7 +3,7 @@
  *
  * It replaces clock_gettime() for the whole program, including libuv.  Each tick waits until every
  * other thread has been idle, so a busy machine does not make the product's timeouts expire.  The
- * main thread is exempt, because it only polls.  Do not pass this time to the kernel as a deadline. */
+ * main thread is exempt, because it only polls.  The kernel does not know this time. */
 #ifndef TESTS_UNIT_PAIR_IDLE_CLOCK_H
 #define TESTS_UNIT_PAIR_IDLE_CLOCK_H
 
