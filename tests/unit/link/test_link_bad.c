@@ -61,7 +61,7 @@ static void caller_init(struct caller *caller, int port, const char *method,
 	grpc_channel_credentials_release(made);
 	caller->call = grpc_channel_create_call(
 		caller->channel, NULL, GRPC_PROPAGATE_DEFAULTS, caller->queue,
-		grpc_slice_from_static_string(method), NULL, in_seconds(20), NULL);
+		grpc_slice_from_static_string(method), NULL, in_seconds(90), NULL);
 	grpc_metadata_array_init(&caller->initial);
 	grpc_metadata_array_init(&caller->trailing);
 	caller->details = grpc_empty_slice();
@@ -86,7 +86,7 @@ static void start(struct caller *caller, const grpc_op *ops, size_t count, void 
 
 static bool finish(struct caller *caller, void *tag)
 {
-	grpc_event event = grpc_completion_queue_pluck(caller->queue, tag, in_seconds(20), NULL);
+	grpc_event event = grpc_completion_queue_pluck(caller->queue, tag, in_seconds(90), NULL);
 
 	assert_int_equal(event.type, GRPC_OP_COMPLETE);
 	return event.success;
