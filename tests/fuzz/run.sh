@@ -74,7 +74,7 @@ keep() {
 	local name=$1 kept=tests/fuzz/corpus/$1 merged=$work/merged-$1
 	rm -rf "$merged"
 	mkdir -p "$merged" "$kept" "$work/$name"
-	find "$work/$name" -size +${CORPUS_FILE_BYTES}c -delete
+	find "$work/$name" -type f -size +${CORPUS_FILE_BYTES}c -delete
 	mapfile -t options < <(options_of "$name")
 	# Named inputs always stay. Any other input must add a branch, not just another number of iterations.
 	find "$kept" \( -name 'was-*' -o -name 'seed-*' \) -exec cp -t "$merged" {} +
