@@ -179,7 +179,7 @@ ok "they come along" says 'Users and roles were imported'
 "$store" init "$work/guarded" kedge "$kedge" plain "$pki"
 "$store" start "$work/guarded" || die "kedge does not start on what was imported"
 ok "with their passwords and rights" [ "$(as_user amy:pw guarded get /registry/configmaps/default/c1 --print-value-only)" = changed ]
-ok "and no other password" ends_with 1 'authentication failed' as_user amy:other guarded get /registry/configmaps/default/c1
+ok "and no other password" ends_with 2 'authentication failed' as_user amy:other guarded get /registry/configmaps/default/c1
 ok "and no other rights" ends_with 1 'permission denied' as_user amy:pw guarded get /other/big
 "$store" kill "$work/guarded"
 ctl old user grant-role $own all >/dev/null
@@ -301,8 +301,8 @@ if [ -n "$kine" ]; then
 	ok "has all as well" says 'Imported 23 keys'
 	there=$(sum)
 	ok "and says so" [ -n "$there" ]
-	ok "a copy without its WAL is imported" run 0 import "$work/bare/state.db" --data-dir "$work/from-bare"
-	ok "a copy without its WAL is not called whole" prints_nothing sum
+	ok "a copy without its WAL is refused" run 1 import "$work/bare/state.db" --data-dir "$work/from-bare"
+	ok "because all keys are in the WAL" says 'contains no keys'
 
 	ok "export into the file of a kine" run 0 export "$work/k3s/state.db" --data-dir "$work/from-copy"
 	ok "is compared, and has what the first kine had" [ "$(sum)" = "$there" ]
