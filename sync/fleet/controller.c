@@ -159,6 +159,7 @@ static bool decide(struct fleet_controller *controller, struct tracked_placement
 				rollout_write(&work, &placement->rollout)) ||
 		    control_save_rollout(controller, placement, &rollout,
 					 &(struct txn_draft){.work = &work});
+	is_stored &= !work.failed; /* Two failed writes are equal too. */
 	workspace_fini(&work);
 	return is_stored;
 }
