@@ -292,6 +292,7 @@ static void begin(struct replication *stream, struct bytes bytes)
 			stream->settled = begin->head;
 		stream->awaits_begin = false;
 		end_open(stream);
+		free_arrival(stream->catching_up); /* only if the leader repeats BEGIN */
 		stream->catching_up = arrival;
 		pthread_cond_broadcast(&stream->changed);
 		pthread_mutex_unlock(&stream->lock);
