@@ -73,7 +73,6 @@
 #define FORMER_RULES_MAX 512 /* tables replaced since the start, 2 for each change of the file */
 
 /* --- answers to people --- */
-#define INSPECT_WORDS_MAX 32		/* of one question */
 #define INSPECT_LIMIT_DEFAULT 100	/* entries of a list; --limit sets it */
 #define INSPECT_LIMIT_MAX 1000		/* some 50 ms of the sync loop */
 #define INSPECT_NAMES_MAX 25000		/* records looked at for one list: 50 ms of the sync loop */
