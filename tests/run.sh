@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# run.sh : the tests of `make test`, TEST_JOBS parts at a time (default: one for each core), and one closing line.
+# run.sh : the tests of `make test`, TEST_JOBS parts at a time (default: about one for each core).
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tests/lib/parts.sh
@@ -15,10 +15,14 @@ part lint tests/tidy/lint.sh
 part unit tests/run-unit.sh build/release
 part simulator tests/sim.sh 400
 part differential tests/etcd/differential/run.sh --requests 10000 --no-control
+part fleet_simulator tests/sim/fleet/run.sh 20
+part simulator_seeds tests/sim/seeds.sh
 part manual tests/docs/pages/run.py
 part upgrade tests/upgrade/run.sh
 part health tests/faults/unattended/health.py build/kedge
 
+# The remaining parts mostly wait for servers, so one more of them runs at a time.
+part_jobs=${TEST_JOBS:-$(($(nproc) + 1))}
 part style tests/tidy/tidy.sh
 part commandline tests/cli/run.sh
 part commands tests/cli/commands.py
@@ -90,8 +94,6 @@ part site_failure tests/sync/partition/failed.sh
 part site_restore tests/sync/partition/restore.sh
 part site_restore_etcd env HUB=etcd tests/sync/partition/restore.sh
 part site_small_disk tests/sync/partition/small.sh
-part fleet_simulator tests/sim/fleet/run.sh 20
-part simulator_seeds tests/sim/seeds.sh
 
 # This part measures memory and deadlines under load, so it has the machine to itself.
 parts_wait

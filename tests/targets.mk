@@ -52,12 +52,13 @@ fuzz:
 	@tests/fuzz/run.sh --seconds $(or $(SECONDS),60) --jobs $(JOBS) $(TARGETS)
 
 # Runs all unit tests, or those that TEST names: make unit TEST="store/test_txn lock".  A name that ends in a slash
-# selects a directory.
+# selects a directory.  EXCEPT names tests to leave out.
 unit_pattern = $(if $(notdir $(1)),%/$(patsubst ./%,%,$(dir $(1)))test_$(patsubst test_%,%,$(notdir $(1))),$(OUT)/tests/unit/$(1)%)
 unit_file = $(filter $(call unit_pattern,$(1)),$(UNIT))
 unit_named = $(or $(call unit_file,$(1)),$(error there is no unit test $(1); see tests/unit))
-UNIT_WANTED := $(if $(filter unit,$(MAKECMDGOALS)),$(foreach name,$(TEST),$(call unit_named,$(name))))
-unit: $(or $(UNIT_WANTED),$(UNIT))
+units = $(if $(filter unit,$(MAKECMDGOALS)),$(foreach name,$(1),$(call unit_named,$(name))))
+UNIT_WANTED := $(filter-out $(call units,$(EXCEPT)),$(or $(call units,$(TEST)),$(sort $(UNIT))))
+unit: $(UNIT_WANTED)
 	@tests/run-unit.sh $(OUT) $(UNIT_WANTED)
 
 bench: deps
