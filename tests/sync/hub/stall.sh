@@ -28,7 +28,7 @@ root user grant-role kedge hub
 root auth enable
 mkdir "$work/own"
 mount -t tmpfs -o size=64m,mode=700 none "$work/own" || skip "cannot mount a tmpfs"
-trap 'umount -l "$work/own"; single_stop' EXIT
+trap 'umount -l "$work/own"; servers_end' EXIT
 hub_start own
 with_password hub_start hub --sync-etcd "127.0.0.1:${ports[etcd]}"
 site_start oslo own
