@@ -297,8 +297,7 @@ static void begin(struct replication *stream, struct bytes bytes)
 		pthread_cond_broadcast(&stream->changed);
 		pthread_mutex_unlock(&stream->lock);
 	}
-	if (begin)
-		kedge__stream__pair_begin__free_unpacked(begin, NULL);
+	kedge__stream__pair_begin__free_unpacked(begin, NULL);
 }
 
 /* The group has all of the leader's leases and records.  Reduces them to those that differ here. */
