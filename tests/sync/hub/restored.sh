@@ -47,10 +47,11 @@ rm -rf "$work/hub"
 restore_etcd "$etcdutl" 1000000000
 put etcd /sites/rome/registry/secrets/shop/new
 hub_on_etcd
-check "the restore is noticed" ask hub '.["etcd-restored"]' status
-check "and raises the alert" metric_is hub kedge_hub_etcd_restored 1
+# The hub waits only briefly for the site that knows of the removal, so the sites start before any check.
 serve rome
 serve oslo
+check "the restore is noticed" ask hub '.["etcd-restored"]' status
+check "and raises the alert" metric_is hub kedge_hub_etcd_restored 1
 check "the removed site is removed again" listed rome '.state == "removed"'
 check "the newer site syncs again" shows etcd /sites/oslo$prices third
 once "with the namespaces that it had" listed oslo '(.namespaces | tostring | contains("shop"))'
