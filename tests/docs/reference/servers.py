@@ -117,7 +117,7 @@ class Servers:
             "status": {"sites": {"ready": 0}}}))
         self.spawn("fleet", "fleet", "serve", "--endpoints", self.url("single", "listen-client-urls"),
                    "--address", "127.0.0.1:" + self.free.pop(), "--service-cluster-ip-range", "10.96.0.128/25",
-                   "--kube-apiserver", LIB.parent / "observe/idle-apiserver.sh",
+                   "--kube-apiserver", LIB.parents[1] / "cli/observe/idle-apiserver.sh",
                    "--listen-metrics-urls", self.url("fleet", "listen-metrics-urls"), dir_flag="--dir")
         until("the fleet's metrics", lambda: self.metrics("fleet"))
 
