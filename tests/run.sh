@@ -95,8 +95,10 @@ part site_restore tests/sync/partition/restore.sh
 part site_restore_etcd env HUB=etcd tests/sync/partition/restore.sh
 part site_small_disk tests/sync/partition/small.sh
 
-# This part measures memory and deadlines under load, so it has the machine to itself.
+# These parts measure memory and deadlines, so each has the machine to itself.
 parts_wait
-part overload tests/faults/pressure/run.sh
+part_jobs=1
+part limits tests/faults/pressure/run.sh --only request-sizes,half-requests,deadlines,concurrent-streams,big-headers
+part overload tests/faults/pressure/run.sh --no-etcd
 
 parts_end
