@@ -36,6 +36,8 @@ int clock_gettime(clockid_t id, struct timespec *ret_time)
 	return 0;
 }
 
+/* The thread sanitizer does not see libuv close a descriptor, and would report its reuse by open()
+ * as a race.  It does not see these system calls either. */
 static bool thread_is_runnable(long id)
 {
 	char path[64], text[64] = "";
@@ -43,11 +45,11 @@ static bool thread_is_runnable(long id)
 	int fd;
 
 	snprintf(path, sizeof(path), "/proc/self/task/%ld/stat", id);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return false;
-	size = read(fd, text, sizeof(text) - 1);
-	close(fd);
+	size = syscall(SYS_read, fd, text, sizeof(text) - 1);
+	syscall(SYS_close, fd);
 	return size > 0 && strstr(text, ") R ");
 }
 
