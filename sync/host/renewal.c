@@ -25,7 +25,7 @@ static void take_words(struct renewal *renewal, const char *words)
 {
 	int64_t soon_ms = renewal->tried_ms + RENEWAL_PAUSE_MS_MIN;
 
-	if (!strcmp(renewal->words, words) || !strcmp(renewal->said, words))
+	if (!strcmp(renewal->words, words) || (words[0] && !strcmp(renewal->said, words)))
 		return;
 	snprintf(renewal->words, sizeof(renewal->words), "%s", words);
 	renewal->has_new_words = true;
@@ -41,6 +41,8 @@ bool renewal_is_wanted(struct renewal *renewal, const struct renewal_seen *seen,
 		renewal->linked_ms = seen->now_ms;
 	renewal->has_begun = true;
 	take_words(renewal, seen->words);
+	if (seen->is_linked) /* The same text is news when the connection fails again. */
+		renewal->said[0] = 0;
 	if (jumped)
 		renewal->from_ms = renewal->pause_ms = 0;
 	*ret_jumped = jumped;

@@ -152,9 +152,24 @@ static void test_a_site_that_the_hub_does_not_admit_asks_rarely(void **state)
 	assert_int_equal(wait_for_try(&fixture, ERR_OK), 9);
 }
 
+static void test_a_repeated_reason_is_reported_again(void **state)
+{
+	struct renewal renewal = {0};
+	bool jumped;
+
+	(void)state;
+	for (int outage = 0; outage < 2; outage++) {
+		renewal_is_wanted(&renewal, &(struct renewal_seen){.is_linked = true, .words = ""},
+				  &jumped);
+		renewal_is_wanted(&renewal, &(struct renewal_seen){.words = "no route"}, &jumped);
+		assert_string_equal(renewal_say(&renewal, 0, 1), "no route");
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_repeated_reason_is_reported_again),
 		cmocka_unit_test(test_one_that_is_due_is_asked_for_at_once_with_growing_pauses),
 		cmocka_unit_test(test_other_words_of_the_link_end_the_pause),
 		cmocka_unit_test(test_a_date_that_is_set_ends_the_pause),
