@@ -297,7 +297,6 @@ def pause(link):
 
 
 def finish_work(link, name):
-    link.require("the pause is kept", lambda: "paused" in status(link.site)["hub"])
     link.site.must("resume")
     link.require("the unsent writes arrive", lambda: set(link.differences()) <= {name + "-conflict"})
     link.has_conflicts(name + "-conflict")
@@ -344,6 +343,9 @@ def hub_and_site(site, kind, first):
         leave_work(link, f"step{step}")
         server.stop()
         start_other_release(server)
+        # Up to 0.4.0, a running site may omit the reason if it is disconnected for the same reason twice.
+        if server is link.site or link.site.program == KEDGE:
+            link.require("the pause is kept", lambda: "paused" in status(link.site)["hub"])
         finish_work(link, f"step{step}")
         if hub.program != link.site.program:
             check_new_site(Link(site, hub, store, f"new{step}", link.site.program))
