@@ -17,8 +17,8 @@ import threading
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import eventually, happens, require  # noqa: E402
-from machines import (KEDGE, PREFIX, TWIN, Etcd, Ledger, Member, becomes_healthy, encode, old_program,  # noqa: E402
-                      run_all, single, start_hub, status, values)
+from machines import (KEDGE, PREFIX, TWIN, Etcd, Ledger, Member, alerts, becomes_healthy, encode,  # noqa: E402
+                      old_program, run_all, single, start_hub, status, values)
 
 OLD = old_program()
 RELEASES = {program: re.search(r"kedge Version: (\S+)", subprocess.check_output([program, "version"], text=True))[1]
@@ -217,7 +217,11 @@ def pair(site, order):
             require(f"after the change of the {name}, no write is lost: {lost}", not lost)
             require(f"there is no incident: {member.incidents()}", not member.incidents())
             require("no database was set aside", not list(member.directory.glob("kedge.db.apart-*")))
-        becomes_healthy(*(server for server in (a, b, hub) if RELEASES[server.program] != "0.3.0"))
+        for server in a, b, hub:
+            if server is b and RELEASES[b.program] == "0.4.0":  # In that release, a former leader may keep this alert.
+                eventually("the follower has no other problem", lambda: status(b) and alerts(b) <= {"KedgeSiteAway"})
+            elif RELEASES[server.program] != "0.3.0":
+                becomes_healthy(server)
     require("the load has run", acknowledged)
     for server in a, b, hub:
         server.must("check")
