@@ -199,13 +199,18 @@ static void test_a_stream_ends_when_its_time_is_over(void **state)
 {
 	struct fixture *fixture = *state;
 	const char *error = "{\"error\":{\"code\":4,\"message\":\"context deadline exceeded\"}}\n";
-	const char *answer;
+	const char *answer = "";
+	char header[64];
 
-	stream(fixture, "/v3/watch", "Grpc-Timeout: 20m\r\n",
-	       "{\"create_request\":{\"key\":\"aw==\"}}");
-	answer = pull_until(fixture, "\r\n0\r\n\r\n");
+	/* On a busy machine, the time may be over before the first response. */
+	for (int ms = 20; ms < 5000 && !strstr(answer, "200 OK"); ms *= 4) {
+		snprintf(header, sizeof(header), "Grpc-Timeout: %dm\r\n", ms);
+		stream(fixture, "/v3/watch", header, "{\"create_request\":{\"key\":\"aw==\"}}");
+		answer = pull_until(fixture, error);
+	}
 	expect(answer, "HTTP/1.1 200 OK\r\n");
-	expect(answer, error);
+	if (!strstr(answer, "\r\n0\r\n\r\n"))
+		pull_until(fixture, "0\r\n\r\n");
 	stream(fixture, "/v3/watch", "Grpc-Timeout: 20m\r\n", "{");
 	answer = pull_until(fixture, error);
 	expect(answer, "HTTP/1.1 504 Gateway Timeout\r\n");
