@@ -6,7 +6,6 @@ cd "$(dirname "$0")/.." || exit 1
 . tests/lib/parts.sh
 part_seconds=900 # the longest takes about five minutes on two cores
 part_jobs=${TEST_JOBS:-$(nproc)}
-last_release=$(tests/upgrade/build.sh) # without it, the tests that need it are skipped
 
 # The longest parts start first, so that no core is idle at the end.
 part power_loss tests/faults/disk/power.sh
@@ -27,7 +26,7 @@ part style tests/tidy/tidy.sh
 part commandline tests/cli/run.sh
 part commands tests/cli/commands.py
 part suggestions tests/cli/suggestions.py
-part control env OLD_KEDGE="$last_release" tests/cli/control.py build/kedge
+part control bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/cli/control.py build/kedge'
 part tables tests/cli/tables.py build/kedge
 part config tests/cli/config.sh
 part config_agreement tests/cli/agreement.py
