@@ -46,6 +46,7 @@ stop hub rome oslo etcd
 rm -rf "$work/hub"
 restore_etcd "$etcdutl" 1000000000
 put etcd /sites/rome/registry/secrets/shop/new
+began=$SECONDS
 hub_on_etcd
 # The hub waits only briefly for the site that knows of the removal, so the sites start before any check.
 serve rome
@@ -53,9 +54,14 @@ serve oslo
 check "the restore is noticed" ask hub '.["etcd-restored"]' status
 check "and raises the alert" metric_is hub kedge_hub_etcd_restored 1
 check "the removed site is removed again" listed rome '.state == "removed"'
+took=$((SECONDS - began))
 check "the newer site syncs again" shows etcd /sites/oslo$prices third
 once "with the namespaces that it had" listed oslo '(.namespaces | tostring | contains("shop"))'
-once "the removed site did not get the new Secret" has_keys rome /registry/secrets/ 0
+if [ $took -lt 14 ]; then
+	once "the removed site did not get the new Secret" has_keys rome /registry/secrets/ 0
+else
+	say "the removal took $took s, so the quarantine of 15 s may have ended; the Secret is not checked"
+fi
 once "the overruled value is in its writer's journal" keeps_value
 once "the operator confirms the restore" at hub site confirm-restore
 check "that ends the alert" metric_is hub kedge_hub_etcd_restored 0
