@@ -37,7 +37,7 @@ bool plain_append(struct buffer *buffer, enum plain_form form, struct bytes text
 /* For places of fixed size: as much as fits, taken off the text and ended with NUL; gives its
  * length.  Not for words: they are nothing in parts. */
 size_t plain_copy(char *to, size_t to_bytes, enum plain_form form, struct bytes *text);
-/* Writes the whole text to a stream.  It is not for words either. */
+/* Writes the whole text to a stream.  The form must not be PLAIN_WORD. */
 void plain_write(FILE *out, enum plain_form form, struct bytes text);
 
 /* A word of a shell on the heap, for the caller to free; NULL: no memory. */

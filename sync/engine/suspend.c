@@ -83,7 +83,7 @@ void ask_resume(struct engine *engine)
 			continue_with(asking, peer);
 			return;
 		}
-		/* A peer that is away keeps others waiting only briefly. */
+		/* A disconnected peer keeps others waiting only briefly. */
 		ends |= !memcmp(&peer->actor.site, &asking->suspension.peer.site, SITE_BYTES);
 		for (int group = 0; group < GROUPS; group++)
 			ends |= yields && peer->pulls[group].wanted;

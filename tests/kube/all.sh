@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # all.sh [--short]: the cluster test on kedge in every mode, and then on etcd as its control; and what an apiserver
-# does when its store is set back. With --short one short run on kedge alone, and the latter. Ends with
+# does when its store is set back. With --short, the cluster test runs once, briefly, on kedge. Ends with
 # `N passed, N failed` (and `, N skipped`).
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
