@@ -111,6 +111,40 @@ for name in key-2026-12-27T01:12:34{Z,+02:00}; do
 	ok "the name of a rotated key has colons" finds "^ok: .* has the aescbc key .$name.,"
 done
 
+node() { # NAME ADDRESS
+	jq -nc --arg name "$1" --arg address "$2" '{apiVersion: "v1", kind: "Node",
+		metadata: {$name, labels: {"node-role.kubernetes.io/control-plane": "true"}},
+		status: {addresses: [{type: "ExternalIP", address: "203.0.113.1"}, {type: "InternalIP", $address}]}}' |
+		store "/registry/minions/$1"
+}
+settings() { printf '%b' "$1" | write $config.d/node.yaml; }
+own=${HOSTNAME,,}
+node old-till 203.0.113.7
+ok "a replacement with another name leaves a Node behind" finds "^warning: .*new Node $own, .*Node old-till "
+node "$own" 127.0.0.1
+ok "the address of another Node does not matter" is_quiet
+settings 'node-name: Old-Till'
+ok "node-name selects the Node" finds '^wrong: the Node old-till has the address 203.0.113.7.*cloud-provider='
+node "$own" 2001:db8::7
+for text in '# kubelet-arg: [cloud-provider=]' 'kubelet-arg: [cloud-provider=external]' 'disable-network-policy: false'; do
+	settings "$text"
+	ok "an old address stops k3s with $text" finds "^wrong: the Node $own has the address 2001:db8::7"
+done
+for text in 'disable-agent: true' 'disable-network-policy: true' 'kubelet-arg:\r\n- --cloud-provider=\r\n' \
+	'kubelet-arg: cloud-provider=' 'kubelet-arg+: ["cloud-provider="]'; do
+	settings "$text"
+	ok "but not with $text" is_quiet
+done
+echo schema | store /registry/flowschemas/exempt
+ok "a running k3s needs a restart for a new address" finds '^warning: .*2001:db8::7.*restart k3s'
+node "$own" 127.0.0.1
+settings 'kubelet-arg: [cloud-provider=]\nnode-external-ip:\n- 203.0.113.1'
+ok "an external address needs the cloud controller" finds '^warning: .*node-external-ip'
+settings 'node-ip: "203.0.113.7,2001:db8::7"'
+ok "a restored configuration has the old address" finds '^wrong: the node-ip of k3s is 203.0.113.7, which'
+settings 'node-ip: 127.0.0.1'
+ok "an address of this machine passes" is_quiet
+
 mkdir -p /var/lib/rancher/k3s/server/db/etcd/member/wal
 ok "an embedded etcd overrides the endpoint" finds '^wrong: k3s uses its embedded etcd.* mv /var/lib/rancher/k3s/server/db/etcd '
 "$kedge" import --endpoints "$url" --data-dir imported --output json >out 2>err

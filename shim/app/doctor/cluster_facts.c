@@ -5,6 +5,7 @@
 #include "shim/base/slice.h"
 #include "shim/snapshot/live.h"
 #include "sync/codec/value.h"
+#include "sync/object/object_json.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +13,13 @@
 
 #define READ_TIMEOUT_S 15
 #define BOOTSTRAP_PREFIX "/bootstrap/"
+#define CONTROL_PLANE_LABEL "node-role.kubernetes.io/control-plane"
+
+struct cluster_scan {
+	const char *data_dir;
+	const char *node_name;
+	struct cluster_facts facts;
+};
 
 static bool begins_with(struct bytes bytes, const char *prefix)
 {
@@ -60,10 +68,42 @@ static bool is_of_api_server(struct bytes object)
 	       begins_with(object, "masterleases/") || begins_with(object, "leases/kube-system/");
 }
 
+static const char *internal_address(const json_t *node)
+{
+	const json_t *addresses = object_json_at(node, "status.addresses");
+
+	for (size_t i = 0; i < json_array_size(addresses); i++)
+		if (object_json_is(json_array_get(addresses, i), "type", "InternalIP"))
+			return object_json_text(json_array_get(addresses, i), "address");
+	return "";
+}
+
+static void examine_node(struct cluster_scan *scan, struct bytes value)
+{
+	const struct object_json_options options = {.skip_managed_fields = true};
+	struct cluster_facts *facts = &scan->facts;
+	struct object_json node;
+
+	facts->has_nodes = true;
+	if (!scan->node_name || object_json_decode(value, &options, &node) != OBJECT_JSON_OK)
+		return;
+	if (object_json_is(node.json, "metadata.name", scan->node_name)) {
+		facts->has_own_node = true;
+		snprintf(facts->node_address, sizeof(facts->node_address), "%s",
+			 internal_address(node.json));
+	} else if (json_object_get(object_json_at(node.json, "metadata.labels"),
+				   CONTROL_PLANE_LABEL)) {
+		snprintf(facts->other_server, sizeof(facts->other_server), "%s",
+			 object_json_text(node.json, "metadata.name"));
+	}
+	json_decref(node.json);
+}
+
 static enum err examine_key(void *context, const struct kv *kv, char *problem)
 {
 	struct bytes object = without_prefix(kv->key);
-	struct cluster_facts *facts = context;
+	struct cluster_scan *scan = context;
+	struct cluster_facts *facts = &scan->facts;
 
 	(void)problem;
 	if (begins_with(kv->key, "/sites/"))
@@ -72,7 +112,8 @@ static enum err examine_key(void *context, const struct kv *kv, char *problem)
 	if (begins_with(kv->key, BOOTSTRAP_PREFIX) && object.size == K3S_TOKEN_HASH_DIGITS &&
 	    kv->value.size)
 		memcpy(facts->k3s_token_hash, object.data, object.size);
-	facts->has_nodes |= begins_with(object, "minions/");
+	if (begins_with(object, "minions/"))
+		examine_node(scan, kv->value);
 	facts->has_api_server |= is_of_api_server(object) && kv->mod_revision > facts->restored;
 	if (begins_with(kv->value, "k8s:enc:"))
 		count_encrypted(facts, kv->value);
@@ -81,26 +122,28 @@ static enum err examine_key(void *context, const struct kv *kv, char *problem)
 
 static int examine_store(void *context, int out_fd)
 {
-	const char *const *data_dir = context;
+	struct cluster_scan *scan = context;
 	char problem[STORE_PROBLEM_BYTES] = "";
-	struct cluster_facts facts;
+	struct cluster_facts *facts = &scan->facts;
 	struct live *live = NULL;
 	enum err e;
 
-	memset(&facts, 0, sizeof(facts));
-	e = live_open(*data_dir, &live, problem);
+	memset(facts, 0, sizeof(*facts));
+	e = live_open(scan->data_dir, &live, problem);
 	if (!e) {
-		facts.restored = live_restored(live);
-		e = live_keys(live, examine_key, &facts, problem);
+		facts->restored = live_restored(live);
+		e = live_keys(live, examine_key, scan, problem);
 	}
 	live_close(live);
-	return e || write(out_fd, &facts, sizeof(facts)) != (ssize_t)sizeof(facts);
+	return e || write(out_fd, facts, sizeof(*facts)) != (ssize_t)sizeof(*facts);
 }
 
-bool cluster_facts_read(const char *data_dir, struct cluster_facts *ret_facts)
+bool cluster_facts_read(const char *data_dir, const char *node_name,
+			struct cluster_facts *ret_facts)
 {
+	struct cluster_scan scan = {.data_dir = data_dir, .node_name = node_name};
 	struct buffer bytes = BUFFER_INIT(sizeof(*ret_facts));
-	bool ok = !bounded_run(READ_TIMEOUT_S, examine_store, &data_dir, &bytes) &&
+	bool ok = !bounded_run(READ_TIMEOUT_S, examine_store, &scan, &bytes) &&
 		  bytes.size == sizeof(*ret_facts);
 
 	if (ok)

@@ -30,9 +30,14 @@ struct cluster_facts {
 	char k3s_token_hash[K3S_TOKEN_HASH_DIGITS + 1]; /* of the key /bootstrap/HASH, or "" */
 	struct cluster_key keys[CLUSTER_KEYS_MAX];
 	size_t key_count;
+	bool has_own_node;
+	char node_address[64];	/* the first InternalIP of that Node, or "" */
+	char other_server[256]; /* the name of another Node of the control plane, or "" */
 };
 
-/* Returns false if the directory cannot be read, or not within 15 seconds. */
-bool cluster_facts_read(const char *data_dir, struct cluster_facts *ret_facts);
+/* `node_name` names the Node of this machine, and may be NULL.
+ * Returns false if the directory cannot be read, or not within 15 seconds. */
+bool cluster_facts_read(const char *data_dir, const char *node_name,
+			struct cluster_facts *ret_facts);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "shim/app/doctor/encryption_config.h"
 #include "shim/app/doctor/k3s.h"
+#include "shim/app/doctor/k3s_node.h"
 #include "shim/base/plural.h"
 
 #include <errno.h>
@@ -203,14 +204,18 @@ void doctor_distribution(struct doctor *doctor)
 	struct cluster_facts facts;
 	struct k3s_server k3s;
 	bool has_k3s = k3s_find(&k3s);
+	char node_name[HOST_VALUE_BYTES];
 
+	k3s_node_name(node_name);
 	if (has_k3s)
 		check_embedded_etcd(doctor, &k3s);
 	/* Opening the database of a stopped server would create files next to it.  A hub is left
 	 * out because reading all its twins would take long. */
 	if (!doctor->server || doctor->config->sync_listen[0] ||
-	    !cluster_facts_read(doctor->config->data_dir, &facts))
+	    !cluster_facts_read(doctor->config->data_dir, node_name, &facts))
 		return;
+	if (has_k3s && !strcmp(k3s.program, "k3s"))
+		k3s_node_check(doctor->findings, node_name, &facts);
 	if (facts.k3s_token_hash[0])
 		check_token(doctor, has_k3s ? &k3s : NULL, &facts);
 	if (has_k3s)

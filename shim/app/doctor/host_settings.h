@@ -24,4 +24,8 @@ const char *host_setting_next(const char *text, const char *name, char ret_value
 /* Finds the last setting with this name in the files that match a glob pattern. */
 bool host_setting_find(const char *pattern, const char *name, char ret_value[HOST_VALUE_BYTES]);
 
+/* Whether one of those files has this word.  It finds what has no value on its line: a flag, the
+ * name of a list, or an element of a list, such as `NAME=`. */
+bool host_word_find(const char *pattern, const char *word);
+
 #endif

@@ -14,22 +14,32 @@
 
 #define ETCD_DIR "/server/db/etcd"
 #define ETCD_DATABASE "/member/snap/db"
+#define UNIT_FILES(program) "/etc/{default/" program "{,-server},systemd/system/" program "{,-server}.service{,.env,.d/*.conf}}"
+#define CONFIG_FILES(program) "/etc/rancher/" program "/config.yaml{,.d/*.{yaml,yml}}"
 
 /* A flag in the unit overrides a variable, which overrides the configuration files. */
 static bool find_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES])
 {
 	char units[256], files[256], variable[64];
 
-	snprintf(units, sizeof(units),
-		 "/etc/{default/%s{,-server},systemd/system/%s{,-server}.service{,.env,.d/*.conf}}",
-		 program, program);
-	snprintf(files, sizeof(files), "/etc/rancher/%s/config.yaml{,.d/*.{yaml,yml}}", program);
+	snprintf(units, sizeof(units), UNIT_FILES("%s"), program, program);
+	snprintf(files, sizeof(files), CONFIG_FILES("%s"), program);
 	snprintf(variable, sizeof(variable), "%s_%s", program, name);
 	for (char *at = variable; *at; at++)
 		*at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
 	return host_setting_find(units, name, ret_value) ||
 	       host_setting_find(units, variable, ret_value) ||
 	       host_setting_find(files, name, ret_value);
+}
+
+bool k3s_setting(const char *name, char ret_value[HOST_VALUE_BYTES])
+{
+	return find_setting("k3s", name, ret_value);
+}
+
+bool k3s_mentions(const char *word)
+{
+	return host_word_find(UNIT_FILES("k3s"), word) || host_word_find(CONFIG_FILES("k3s"), word);
 }
 
 static bool exists(const char *dir, const char *name)

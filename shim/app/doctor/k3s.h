@@ -22,6 +22,11 @@ bool k3s_find(struct k3s_server *ret_server);
 /* Whether the configuration file or the systemd unit sets datastore-endpoint. */
 bool k3s_has_endpoint(const struct k3s_server *server);
 
+/* The value of a setting of k3s itself, from its unit or its configuration files. */
+bool k3s_setting(const char *name, char ret_value[HOST_VALUE_BYTES]);
+/* Whether those files have this word; see host_word_find(). */
+bool k3s_mentions(const char *word);
+
 /* Whether the directory of an embedded etcd exists.  If so, the server ignores its endpoint. */
 bool k3s_embedded_etcd(const struct k3s_server *server, char ret_dir[PATH_MAX]);
 /* The same for an import: the directory that has `file` (may be NULL), or that of k3s_find(). */
