@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # deb.sh VERSION : builds the Debian package from the committed files, in build/deb.
 # DEB_VERSION names another version, for tests of upgrades.
+# PREBUILT=DIRECTORY packages the program of that build directory instead of compiling one, for development.
 set -eu
 cd "$(dirname "$0")/.."
 deploy/deps.sh deb
@@ -29,8 +30,13 @@ TEXT
 command -v ccache >/dev/null && CCACHE_DIR=${CCACHE_DIR:-$(ccache -k cache_dir)} && export CCACHE_DIR
 KEDGE_BUILD=$(git describe --tags --always --dirty)
 export KEDGE_BUILD SOURCE_DATE_EPOCH=$epoch
+if [ -n "${PREBUILT:-}" ]; then
+	install -D "$PREBUILT/kedge" "$tree/build/kedge"
+	install -D "$PREBUILT/release/kedge.map" "$tree/build/release/kedge.map"
+	export MAKE='make --old-file=all'
+fi
 log=build/deb/build.log
-if ! (cd "$tree" && dpkg-buildpackage -b -us -uc -j"${JOBS:-$(nproc)}") >"$log" 2>&1; then
+if ! (cd "$tree" && dpkg-buildpackage -b -us -uc ${PREBUILT:+-nc} -j"${JOBS:-$(nproc)}") >"$log" 2>&1; then
 	tail -n 30 "$log" >&2
 	echo "deb.sh: cannot build the package. The full log is in $log" >&2
 	exit 1

@@ -5,7 +5,8 @@
 #   deps.sh [test]     installs what the build and the tests need
 #   deps.sh build      installs what the build needs
 #   deps.sh deb        installs what the build and the Debian package need
-#   deps.sh dist       installs everything but the browser
+#   deps.sh shop       installs what the tests, the Debian package and the machines of tests/shop need
+#   deps.sh dist       installs what the tests and all release files need
 #   deps.sh browser    installs what the tests need, and a browser for the test of the status page
 #   deps.sh check      installs nothing; names what the build lacks, and exits with 1 if anything is missing
 #   deps.sh libraries  prints the Debian packages of the linked libraries, separated by commas
@@ -86,10 +87,11 @@ libraries)
 	;;
 check | build) groups=(build) ;;
 test | deb) groups=(build "${1:-test}") ;;
+shop) groups=(build test deb shop) ;;
 dist) groups=(build test deb dist) ;;
 browser) groups=(build test browser) ;;
 *)
-	echo "usage: deps.sh [test|build|deb|dist|browser|check|libraries]" >&2
+	echo "usage: deps.sh [test|build|deb|shop|dist|browser|check|libraries]" >&2
 	exit 2
 	;;
 esac

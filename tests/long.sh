@@ -67,6 +67,7 @@ part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
 part hub_mirrors tests/sync/hub/mirrors.sh 30
 part bench_tools tests/bench/selftest.sh
 part k3s tests/kube/k3s/run.sh
+part shop tests/shop/run.sh
 part etcd_upstream tests/etcd/upstream/run.sh
 part tenants tests/etcd/tenants/run.sh
 part slow_link tests/sync/partition/slow.sh

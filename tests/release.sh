@@ -16,6 +16,7 @@ suite ci .ci/run
 suite deploy make test-deploy
 suite migrate make test-migrate
 suite kind make test-kind
+suite shop make test-shop
 suite partition make test-partition
 suite partition_etcd make test-partition HUB=etcd
 suite fleet make test-fleet
@@ -27,6 +28,6 @@ done
 suite address_sanitizer make test-san SAN=address,undefined
 suite thread_sanitizer make test-san SAN=thread
 suite kube_upstream make test-kube-upstream
-suite long make test-long
+suite long make test-long EXCEPT_PARTS=shop
 
 parts_end parts_table

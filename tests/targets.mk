@@ -123,6 +123,10 @@ test-k3s: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
 	@tests/kube/k3s/run.sh $(ONLY)
 
+.PHONY: test-shop
+test-shop:
+	@tests/shop/run.sh $(ONLY)
+
 .PHONY: test-kube-upstream
 test-kube-upstream: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
