@@ -26,7 +26,7 @@ if [ "$arch" = "$(dpkg --print-architecture)" ]; then
 	rm -rf "$common"
 	mkdir -p "$common"
 	deploy/man/pages.py "$out/kedge" "$common/pages"
-	cp -r deploy/systemd deploy/kind deploy/kedge.yaml README.md docs LICENSE "$common/"
+	cp -r deploy/systemd deploy/kind deploy/kedge.yaml deploy/pod-access.yaml README.md docs LICENSE "$common/"
 	mkdir -p "$common"/deploy/{prometheus,grafana} # as the pages name them
 	cp deploy/hub.yaml deploy/fleet.yaml "$common/deploy/"
 	cp deploy/prometheus/*.rules.yaml "$common/deploy/prometheus/"

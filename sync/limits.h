@@ -140,6 +140,21 @@
 #define LINK_ENROL_MS 30000		/* a request that is not answered by then is refused */
 #define LINK_LOG_LINES_PER_MINUTE 20	/* of gRPC's own; anybody can cause them */
 
+/* --- pod access ------------------------------------------------------------------------------- */
+
+#define ACCESS_SESSIONS_MAX 8		     /* open at one site */
+#define ACCESS_REQUEST_BYTES_MAX (16 * KIB)  /* the names, parameters and headers together */
+#define ACCESS_RESPONSE_BYTES_MAX (16 * KIB) /* read to find the status and an error message */
+#define ACCESS_TOKEN_BYTES_MAX (16 * KIB)    /* A service account's token has about 1 KiB. */
+#define ACCESS_CREDIT_BYTES (64 * KIB)	     /* of a session, each way; part of the protocol */
+#define ACCESS_SOCKET_BYTES (32 * KIB)	     /* for a client of the hub; the kernel doubles it */
+#define ACCESS_DATA_BYTES_MAX 4000	     /* in a message; too small for link_quiet_ms() */
+#define ACCESS_WINDOW_BYTES_FIRST (4 * KIB)  /* in flight on a link: 0.5 s at 64 kbit/s */
+#define ACCESS_WINDOW_BYTES_MAX (128 * KIB)  /* what sync waits for if a link slows down */
+#define ACCESS_RESPONSE_MS 40000	     /* An API server gives up on a kubelet after 30 s. */
+#define ACCESS_OPEN_MS 60000		     /* for the site's answer, over a slow link */
+#define ACCESS_LINGER_MS 10000		     /* to deliver the input of a client that has left */
+
 /* --- identities of sites ---------------------------------------------------------------------- */
 #define ENROL_SITES_MAX PEERS_MAX	   /* of one hub, removed ones that are still listed too */
 #define ENROL_NAME_BYTES_MAX 63		   /* a DNS label */

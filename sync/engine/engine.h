@@ -107,6 +107,9 @@ struct engine_host {
 	/* A hub's decision has an outcome.  If NULL, the engine exchanges no reports of held
 	 * changes (site_holds.h, held_reporter.h). */
 	void (*hub_decided)(void *context, const struct held_decision *decision);
+	/* Receives the messages of pod access (sync/access).  If NULL, peers send none. */
+	void (*access)(void *context, struct engine_peer *peer,
+		       const struct access_message *message);
 };
 
 struct engine_config {
@@ -256,6 +259,7 @@ struct peer_status {
 	bool ready;
 	bool is_comparing;
 	bool checks_receipts;	/* as its hello says */
+	bool supports_access;	/* as its hello says */
 	bool is_outdated;	/* the link is to be closed and made anew */
 	bool is_displaced;	/* ... or for good: another server has the peer's identity now */
 	bool has_more;		/* it has told of writes that are not here yet */

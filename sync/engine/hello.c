@@ -76,6 +76,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.takes_health = engine->config.host.health != NULL,
 		.tells_gated = true,
 		.takes_segments = true,
+		.supports_access = engine->config.host.access != NULL,
 		.checks_receipts = engine->config.checks_receipts,
 		.run = engine->config.run,
 		.run_before = engine->config.run_before,
@@ -413,6 +414,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->tells_gated |= hello->tells_gated;
 	site_holds_read_hello(peer, hello);
 	peer->status.checks_receipts |= hello->checks_receipts;
+	peer->status.supports_access |= hello->supports_access;
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);

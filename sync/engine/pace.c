@@ -16,6 +16,8 @@ void pace_init(struct pace *pace, size_t size_first, size_t size_max)
 		.size_min = (size_first + 1) / 2,
 		.size_max = size_max,
 		.round_trip_ms = ROUND_TRIP_MS_MAX,
+		.grow_ms = GROW_MS,
+		.shrink_ms = SHRINK_MS,
 	};
 }
 
@@ -34,9 +36,9 @@ void pace_answered(struct pace *pace, struct timed_batch *batch, int64_t now_ms)
 		return;
 	batch->size = 0;
 	pace_note_round_trip(pace, took_ms);
-	if (took_ms > pace->round_trip_ms + SHRINK_MS)
+	if (took_ms > pace->round_trip_ms + pace->shrink_ms)
 		pace->size = pace->size / 2 > pace->size_min ? pace->size / 2 : pace->size_min;
-	else if (took_ms < pace->round_trip_ms + GROW_MS && proven > pace->size)
+	else if (took_ms < pace->round_trip_ms + pace->grow_ms && proven > pace->size)
 		pace->size = proven < pace->size_max ? proven : pace->size_max;
 	assert(pace->size <= pace->size_max);
 }

@@ -19,6 +19,10 @@ struct pace {
 	size_t size_min;
 	size_t size_max;
 	int64_t round_trip_ms; /* the shortest time in which anything was answered */
+	/* The delays, beyond the round trip, below which the size grows and above which it shrinks.
+	 * pace_init() sets those of sync. */
+	int64_t grow_ms;
+	int64_t shrink_ms;
 };
 
 /* A batch that is being timed.  Zeroed memory is none. */

@@ -72,6 +72,14 @@ static void receive_held(struct engine_peer *peer, const struct message *message
 		held_reporter_receive(peer, &message->as.held_decision);
 }
 
+static void receive_access(struct engine_peer *peer, const struct access_message *message)
+{
+	const struct engine_host *host = &peer->engine->config.host;
+
+	if (host->access && peer->status.supports_access)
+		host->access(host->context, peer, message);
+}
+
 void receive_message(struct engine_peer *peer, struct inbound *inbound)
 {
 	struct message *message = &inbound->message;
@@ -125,6 +133,9 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 	case MESSAGE_HELD_REPORT:
 	case MESSAGE_HELD_DECISION:
 		receive_held(peer, message);
+		break;
+	case MESSAGE_ACCESS:
+		receive_access(peer, &message->as.access);
 		break;
 	case MESSAGE_KINDS:
 		break;

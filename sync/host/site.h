@@ -89,6 +89,7 @@ struct sync_conn {
 	uint64_t checks;	   /* peer_status.check that were taken over */
 	struct held_reports held_reports;
 	struct health_pace health_pace;
+	struct access_channel *access; /* NULL until pod access is used on this link */
 };
 
 /* root_watch.h */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_links.c - the connections of a site to its peers, from link up to link down. */
 #include "shim/base/log.h"
+#include "sync/access/channel.h"
 #include "sync/host/dates.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/site.h"
@@ -74,6 +75,9 @@ void sync_site_down(struct link *link)
 	if (!conn)
 		return;
 	link_set_context(link, NULL);
+	if (conn->access)
+		access_channel_fini(conn->access);
+	free(conn->access);
 	sync_site_stir(conn->site);
 	peer_history_detach(conn);
 	/* The engine still needs the peer's name. */

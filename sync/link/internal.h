@@ -119,6 +119,7 @@ struct link {
 	/* The lock's, to "io's". */
 	struct list queues[LINK_PRIORITIES];
 	size_t queued_bytes;	      /* until gRPC has taken them */
+	_Atomic size_t urgent_bytes;  /* the part of them that is not LINK_BULK */
 	bool is_pumping;	      /* io knows that there is something to send */
 	bool is_closed;		      /* nothing is taken to be sent any more */
 	char why[LINK_PROBLEM_BYTES]; /* the first reason to close, from either side */

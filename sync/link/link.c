@@ -99,6 +99,8 @@ enum err link_send(struct link *link, enum link_priority priority, struct bytes 
 	if (!is_full && !link->is_closed) {
 		list_append(&link->queues[priority], &outgoing->node);
 		link->queued_bytes += message.size;
+		if (priority == LINK_URGENT)
+			link->urgent_bytes += message.size;
 		outgoing = NULL;
 		must_pump = !link->is_pumping;
 		link->is_pumping = true;
@@ -129,6 +131,8 @@ void link_is_sent(struct link *link, size_t size)
 {
 	pthread_mutex_lock(&link->lock);
 	link->queued_bytes -= size;
+	if (link->stream.sending == LINK_URGENT)
+		link->urgent_bytes -= size;
 	pthread_mutex_unlock(&link->lock);
 }
 
@@ -152,6 +156,7 @@ void link_drop_queue(struct link *link)
 	pthread_mutex_lock(&link->lock);
 	link->is_closed = true;
 	link->queued_bytes = 0;
+	link->urgent_bytes = 0;
 	pthread_mutex_unlock(&link->lock);
 	for (int i = 0; i < LINK_PRIORITIES; i++)
 		while ((message = link_take_outgoing(link, (enum link_priority)i)))
@@ -179,7 +184,7 @@ int64_t link_quiet_ms(const struct link *link)
 {
 	int64_t quiet_ms = clock_now_ns(&clock_system) / NS_PER_MS - link->busy_ms - SLOW_LINE_MS;
 
-	return quiet_ms < 0 || link_queued(link) >= BIG_FRAME_BYTES ? 0 : quiet_ms;
+	return quiet_ms < 0 || link->urgent_bytes >= BIG_FRAME_BYTES ? 0 : quiet_ms;
 }
 
 /* --- closing ---------------------------------------------------------------------------------- */

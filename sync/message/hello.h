@@ -72,6 +72,7 @@ struct hello {
 	bool takes_segments;
 	bool shares_held;     /* The sender supports held_report and held_decision. */
 	uint64_t held_digest; /* From a hub: the digest of the report that it has. */
+	bool supports_access; /* The sender understands MESSAGE_ACCESS. */
 };
 
 #endif

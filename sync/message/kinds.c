@@ -106,6 +106,7 @@ static const struct message_field hello[] = {
 	[28] = PART(BOOL, hello, takes_segments),
 	[34] = PART(BOOL, hello, shares_held),
 	[35] = PART(FIXED64, hello, held_digest),
+	[36] = PART(BOOL, hello, supports_access),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */
@@ -285,6 +286,25 @@ static const struct message_field held_decision[] = {
 	[7] = PART(FIXED64, held_decision, applied_id),
 };
 
+static const struct message_field access_request_parts[] = {
+	[1] = PART_TO(ENUM_OPEN, access_request, verb, ACCESS_VERB_UNKNOWN),
+	[2] = PART(BYTES, access_request, namespace),
+	[3] = PART(BYTES, access_request, pod),
+	[4] = PART(BYTES, access_request, container),
+	[5] = PART(BYTES, access_request, query),
+	[6] = PART(BYTES, access_request, headers),
+};
+
+static const struct message_field access_parts[] = {
+	[1] = PART(U64, access_message, session),
+	[2] = PART_TO(ENUM_OPEN, access_message, step, ACCESS_STEP_UNKNOWN),
+	[3] = PART(BYTES, access_message, data),
+	[4] = PART(U32, access_message, received),
+	[5] = PART(U32, access_message, credit),
+	[6] = PART(U32, access_message, status),
+	[7] = TABLE(AT(access_message, request), access_request_parts),
+};
+
 /* --- the envelope ----------------------------------------------------------------------------- */
 
 static const struct message_field kinds[MESSAGE_KINDS] = {
@@ -305,6 +325,7 @@ static const struct message_field kinds[MESSAGE_KINDS] = {
 	[MESSAGE_SEGMENT_ACK] = TABLE(0, segment_ack),
 	[MESSAGE_HELD_REPORT] = TABLE(0, held_report),
 	[MESSAGE_HELD_DECISION] = TABLE(0, held_decision),
+	[MESSAGE_ACCESS] = TABLE(0, access_parts),
 };
 
 enum err message_encode(const struct message *message, struct buffer *buffer)

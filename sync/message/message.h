@@ -23,6 +23,7 @@
 #include "shim/base/health.h"
 #include "sync/causal/vector.h"
 #include "sync/group.h"
+#include "sync/message/access.h"
 #include "sync/message/held.h"
 #include "sync/message/hello.h"
 #include "sync/message/protocol.h"
@@ -200,6 +201,7 @@ enum message_kind {
 	MESSAGE_SEGMENT_ACK,
 	MESSAGE_HELD_REPORT = 17,
 	MESSAGE_HELD_DECISION,
+	MESSAGE_ACCESS,
 	MESSAGE_KINDS
 };
 
@@ -223,6 +225,7 @@ struct message {
 		struct segment_ack segment_ack;
 		struct held_report held_report;
 		struct held_decision held_decision;
+		struct access_message access;
 	} as;
 };
 

@@ -9,8 +9,11 @@ bool rules_covers(const struct rules *rules, struct bytes namespaces, struct byt
 	if (!namespaces.size)
 		return true;
 	namespace = rules_key_of(rules, key).namespace;
-	if (!namespace.size)
-		return true;
+	return !namespace.size || rules_lists_namespace(namespaces, namespace);
+}
+
+bool rules_lists_namespace(struct bytes namespaces, struct bytes namespace)
+{
 	while (namespaces.size)
 		if (glob_match(slice_cut(&namespaces, ','), namespace))
 			return true;

@@ -155,6 +155,8 @@ struct rules_view {
 /* Whether the key is of one of the namespaces, or of none.  Namespaces: "shop,team-*", the same for
  * the Namespace objects; empty: all. */
 bool rules_covers(const struct rules *rules, struct bytes namespaces, struct bytes key);
+/* Whether such a list has a pattern that matches the namespace. */
+bool rules_lists_namespace(struct bytes namespaces, struct bytes namespace);
 /* Whether that is such a list; COVER_BYTES_MAX at most. */
 bool rules_is_cover(struct bytes namespaces);
 

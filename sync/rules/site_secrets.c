@@ -21,6 +21,14 @@ static const struct rule credential_rule = {
 	.why = TEXT("Only the site needs this credential (`credentials: keep` under `gates:`)."),
 };
 
+static const struct rule pod_access_rule = {
+	.pattern = TEXT("pod-access"),
+	.flow = FLOW_NEVER,
+	.columns = site_wins,
+	.column_count = 1,
+	.why = TEXT("The token for pod access never leaves the site."),
+};
+
 static const struct rule bootstrap_rule = {
 	.pattern = TEXT("k3s-bootstrap"),
 	.flow = FLOW_UP,
@@ -77,7 +85,7 @@ bool rules_replicate_bootstrap(const struct rules *rules)
 
 bool rule_is_credential(const struct rule *rule)
 {
-	return rule == &credential_rule;
+	return rule == &credential_rule || rule == &pod_access_rule;
 }
 
 bool rule_is_bootstrap(const struct rule *rule)
@@ -106,10 +114,13 @@ bool rules_depend_on_credentials_default(const struct rules *rules, struct bytes
 const struct rule *site_secrets_refine(const struct rules *rules, const struct rule *row,
 				       const struct bytes *components, size_t count)
 {
+	if (count != 3 || row->flow == FLOW_NEVER || !slice_is(components[0], "secrets") ||
+	    !slice_is(components[1], "kube-system"))
+		return row;
+	if (slice_is(components[2], POD_ACCESS_SECRET))
+		return &pod_access_rule;
 	/* A rule of the file that selects Secrets by name takes precedence. */
-	if (count != 3 || row->flow == FLOW_NEVER || row->component_count == 3 ||
-	    !slice_is(components[0], "secrets") || !slice_is(components[1], "kube-system") ||
-	    !rules_keep_credentials(rules))
+	if (row->component_count == 3 || !rules_keep_credentials(rules))
 		return row;
 	return is_credential_name(components[2]) ? &credential_rule : row;
 }

@@ -13,6 +13,8 @@
 
 /* k3s stores its CAs and encryption keys below this prefix, encrypted with its token. */
 #define K3S_BOOTSTRAP_PREFIX "/bootstrap/"
+/* The Secret in kube-system with the token for pod access.  No rule makes it replicate. */
+#define POD_ACCESS_SECRET "kedge-pod-access"
 
 enum rules_role {
 	RULES_ROLE_NONE, /* No server uses the rules. */

@@ -13,6 +13,8 @@
 #ifndef SYNC_SERVICE_INTERNAL_H
 #define SYNC_SERVICE_INTERNAL_H
 
+#include "sync/access/settings.h"
+#include "sync/access/usage.h"
 #include "sync/hub/hub.h"
 #include "sync/service/service.h"
 
@@ -23,6 +25,8 @@ struct sync_service {
 	struct hub_etcd etcd;
 	struct fleet fleet;
 	struct sync_hub hub;
+	struct access_settings access;
+	struct access_counters access_counters;
 
 	struct loop_timer timer;
 	bool is_running;	    /* the loop's thread has started */

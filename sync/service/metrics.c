@@ -6,6 +6,7 @@
 #include "sync/host/site_metric.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
+#include "sync/service/pod_access.h"
 
 #include "sync/engine/review_twin.h"
 
@@ -268,7 +269,7 @@ void metrics_make(struct sync_daemon *daemon)
 	if (service_of(daemon)->fleet.ticks %
 	    (1 + service_of(daemon)->fleet.count / METRICS_SITES_PER_TICK))
 		return;
-	fits = write_links(daemon, &text);
+	fits = write_links(daemon, &text) && pod_access_write_metrics(daemon, &text);
 	for (size_t i = 0; fits && i < sizeof(metrics) / sizeof(*metrics); i++)
 		fits = write_metric(daemon, &metrics[i], &text);
 	if (fits && daemon->is_hub)

@@ -8,6 +8,7 @@
 #include "sync/hub/recovery.h"
 #include "sync/message/delta.h"
 #include "sync/service/internal.h"
+#include "sync/service/pod_access.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -73,6 +74,7 @@ static void extend_host(struct engine_host *host)
 {
 	host->say_revocations = send_revocations;
 	host->hear_revocations = on_revocations;
+	host->access = pod_access_receive;
 }
 
 static void configure_site(struct sync_daemon *daemon, struct daemon_site *site,

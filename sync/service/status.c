@@ -4,6 +4,7 @@
 #include "sync/host/rule_warnings.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/service/internal.h"
+#include "sync/service/pod_access.h"
 
 void status_put_role(struct sync_daemon *daemon, struct out *out)
 {
@@ -16,6 +17,7 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 {
 	status_put_role(daemon, out);
 	rule_warnings_put(daemon, out);
+	pod_access_put_status(daemon, out);
 	out_begin_list(out, daemon->is_hub ? "sites" : "peers");
 	status_put_site_rows(daemon, out);
 	hub_peers_put(etcd_of(daemon), out);

@@ -9,7 +9,7 @@ BEGIN {
 	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/rpc shim/metrics" \
 	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
 	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
-	      " sync/host sync/hub/etcd sync/hub sync/service" \
+	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client shim/app/doctor" \
 	      " shim/app/migrate shim/app/pair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
 	      " shim/app/commands shim/app", modules)

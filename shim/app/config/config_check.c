@@ -9,7 +9,9 @@
 #include "shim/base/log.h"
 #include "shim/net/subnet.h"
 #include "shim/net/url.h"
+#include "sync/access/settings.h"
 #include "sync/link/proxy.h"
+#include "sync/rules/rules.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +35,7 @@ static const struct {
 	{CONFIG_auto_compaction_mode, {"periodic", "revision"}, "use periodic or revision"},
 	{CONFIG_log_format, {"json", "console"}, "use json or console"},
 	{CONFIG_metrics, {"basic", "extensive"}, "use basic or extensive"},
+	{CONFIG_pod_access, {"off", "logs", "all"}, "use off, logs or all"},
 	{CONFIG_tls_min_version, {"TLS1.2", "TLS1.3", ""}, "use TLS1.2 or TLS1.3"},
 	{CONFIG_tls_max_version, {"TLS1.2", "TLS1.3", ""}, "use TLS1.2 or TLS1.3"},
 };
@@ -254,6 +257,27 @@ static void check_proxies(const struct config *config, struct findings *findings
 			 "the value is not a list of IP addresses and subnets");
 }
 
+static void check_pod_access(const struct config *config, struct findings *findings)
+{
+	const struct written written = {config_flag(CONFIG_pod_access), NULL,
+					config->origins[CONFIG_pod_access]};
+	const char *namespaces = config->pod_access_namespaces;
+	struct access_server server;
+
+	if (!namespaces[0] || !rules_is_cover(bytes_of_string(namespaces)))
+		complain(config, CONFIG_pod_access_namespaces, findings,
+			 "use a list without spaces, such as shop,team-*, or \"*\" for all",
+			 "\"%.100s\" is not a list of namespaces of at most %d bytes", namespaces,
+			 COVER_BYTES_MAX);
+	if (!access_server_parse(config->pod_access_server, &server))
+		complain(config, CONFIG_pod_access_server, findings,
+			 "use a URL such as https://127.0.0.1:6443",
+			 "the value is not an https URL with an IP address and a port");
+	if (config->sync_listen[0] && access_level_parse(config->pod_access) != ACCESS_LEVEL_OFF)
+		config_warn(config, &written, findings, "set it at each site instead",
+			    "has no effect at a hub");
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 void config_check(const struct config *config, struct findings *findings)
@@ -296,4 +320,5 @@ void config_check(const struct config *config, struct findings *findings)
 			config->initial_advertise_peer_urls, findings);
 	check_data_dir(config, findings);
 	check_proxies(config, findings);
+	check_pod_access(config, findings);
 }

@@ -149,6 +149,16 @@
 	  " deletions that the built-in guards hold.")                                             \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
+	X("pod-access", pod_access, STRING, "off",                                                 \
+	  "On a site, what kubectl may do with Pods through the hub: off, logs, or all, which"     \
+	  " adds exec, attach, cp and port-forward.")                                              \
+	X("pod-access-namespaces", pod_access_namespaces, STRING, "*",                             \
+	  "Namespaces to which --pod-access applies, such as shop,team-*.")                        \
+	X("pod-access-server", pod_access_server, STRING, "https://127.0.0.1:6443",                \
+	  "The site's own API server for --pod-access, as https://IP:PORT.")                       \
+	X("pod-access-token-dir", pod_access_token_dir, STRING, "",                                \
+	  "Directory with the files token and ca.crt for --pod-access. By default, kedge reads"    \
+	  " the Secret kube-system/kedge-pod-access, which must not be encrypted.")                \
 	X("commit-delay", commit_delay_ns, DURATION, "0",                                          \
 	  "Time that a write waits so that later writes can share its fsync. The maximum is 1s.")  \
 	X("light-writes", light_writes, BOOL, "false",                                             \

@@ -137,6 +137,21 @@ static void judge_authentication(struct doctor *doctor, const json_t *status)
 			     "enabled, and no client is known to be locked out");
 }
 
+/* The problem has the form "CAUSE. REMEDY". */
+static void judge_pod_access(struct doctor *doctor, const json_t *status)
+{
+	const char *level = json_string_value(json_object_get(status, "pod-access"));
+	const char *problem = json_string_value(json_object_get(status, "pod-access-problem"));
+	const char *remedy = problem ? strstr(problem, ". ") : NULL;
+
+	if (remedy)
+		findings_say(doctor->findings, FINDING_WARNING, "pod-access", remedy + strlen(". "),
+			     "%.*s", (int)(remedy - problem), problem);
+	else if (level && !problem)
+		findings_say(doctor->findings, FINDING_OK, "pod-access", NULL,
+			     "set to %s, and the site has a token for its API server", level);
+}
+
 /* The doctor's own checks cover the server's other problems. */
 static void judge_problems(struct doctor *doctor, const json_t *status)
 {
@@ -190,6 +205,7 @@ void doctor_server(struct doctor *doctor)
 				(int)doctor->server);
 		judge_problems(doctor, status);
 		judge_authentication(doctor, status);
+		judge_pod_access(doctor, status);
 		doctor_pair(doctor, status);
 	}
 	json_decref(status);

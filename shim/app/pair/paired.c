@@ -68,6 +68,7 @@ void paired_reload(struct program *program)
 	if (!program->pair)
 		return;
 	divergence_merge_reload(program);
+	pair_settings_reload(&program->member->settings, &program->config);
 	pair_settings_set_rules(&program->member->settings,
 				divergence_merge_rules_hash(program->merge));
 }

@@ -32,7 +32,7 @@ static void add_switch(struct pair_settings *settings, const char *name, bool is
 }
 
 /* The order of a comma-separated list does not matter. */
-static void add_list(struct pair_settings *settings, const char *name, const char *list)
+static const char *describe_list(const char *list, char text[SETTING_VALUE_BYTES])
 {
 	uint32_t sum = 0;
 	size_t count = 0;
@@ -45,10 +45,15 @@ static void add_list(struct pair_settings *settings, const char *name, const cha
 		count += size > 0;
 		list += size + (list[size] == ',');
 	}
-	if (count)
-		add(settings, name, "list of %zu, checksum %08" PRIx32, count, sum);
-	else
-		add(settings, name, "none");
+	snprintf(text, SETTING_VALUE_BYTES, "list of %zu, checksum %08" PRIx32, count, sum);
+	return count ? text : "none";
+}
+
+static void add_list(struct pair_settings *settings, const char *name, const char *list)
+{
+	char text[SETTING_VALUE_BYTES];
+
+	add(settings, name, "%s", describe_list(list, text));
 }
 
 static void add_tokens(struct pair_settings *settings, const struct config *config)
@@ -104,5 +109,16 @@ void pair_settings_load(struct pair_settings *settings, const struct config *con
 	add_switch(settings, "sync-listen", config->sync_listen[0]);
 	add_switch(settings, "sync-etcd", config->sync_etcd[0]);
 	add_switch(settings, "sync-events", config->sync_events);
+	add(settings, "pod-access", "%s", config->pod_access);
+	add_list(settings, "pod-access-namespaces", config->pod_access_namespaces);
 	add(settings, SETTING_RULES, "%s", "");
+}
+
+void pair_settings_reload(struct pair_settings *settings, const struct config *config)
+{
+	char text[SETTING_VALUE_BYTES];
+
+	pair_settings_set(settings, "pod-access", config->pod_access);
+	pair_settings_set(settings, "pod-access-namespaces",
+			  describe_list(config->pod_access_namespaces, text));
 }

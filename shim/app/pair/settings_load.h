@@ -11,5 +11,7 @@
 
 /* Call it once, before other threads use the settings. */
 void pair_settings_load(struct pair_settings *settings, const struct config *config);
+/* Updates the options that a reload can change. */
+void pair_settings_reload(struct pair_settings *settings, const struct config *config);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -158,6 +159,17 @@ void control_answer(struct control_call *call, int exit_status, struct bytes tex
 		write_answer(call);
 	else
 		hang_up(call);
+}
+
+int control_take_socket(struct control_call *call)
+{
+	uv_os_fd_t fd;
+
+	if (uv_fileno((uv_handle_t *)&call->pipe, &fd) || (fd = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
+		return -1;
+	call->answered = true;
+	hang_up(call);
+	return fd;
 }
 
 void control_on_gone(struct control_call *call, void (*on_gone)(void *context), void *context)

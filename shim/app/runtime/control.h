@@ -58,6 +58,9 @@ void control_answer(struct control_call *call, int exit_status, struct bytes tex
 /* Before that, of an answer that goes on until the client hangs up: what it prints next.  false: it
  * does not take what was said before, and this is left out. */
 bool control_say(struct control_call *call, struct bytes text);
+/* Ends the call without an answer, and returns its non-blocking socket.  The words remain valid
+ * until the handler returns.  After -1, the call is still to be answered. */
+int control_take_socket(struct control_call *call);
 struct control_peer control_peer(const struct control_call *call);
 /* Called once, from control_answer(), with what that was given. */
 typedef void control_answered_fn(void *context, int exit_status, struct bytes text);

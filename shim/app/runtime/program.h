@@ -65,6 +65,7 @@ struct program {
 	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
 	struct server_config port; /* of the clients */
 	struct control *control;
+	struct control *pod_socket;   /* NULL unless this server is a hub */
 	struct audit_left audit_left; /* on the control socket's loop */
 	struct admin *admin;	      /* NULL: no --listen-admin-urls */
 	struct systemd systemd;

@@ -48,6 +48,8 @@ static void tick(struct ticker *ticker)
 	if (report.files.is_database_in_place) {
 		report.read_error = store_probe(sources->store);
 		control_check(sources->control);
+		if (sources->pod_socket)
+			control_check(sources->pod_socket);
 	}
 	pthread_mutex_lock(&check->lock);
 	check->report = report;

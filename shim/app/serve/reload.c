@@ -3,6 +3,7 @@
  * of this: they are read whenever their files change. */
 #include "shim/app/pair/paired.h"
 #include "shim/app/serve/internal.h"
+#include "shim/app/serve/pods.h"
 #include "shim/base/log.h"
 
 #include <stdio.h>
@@ -23,19 +24,41 @@ static void log_mistakes(const struct findings *findings)
 	}
 }
 
+/* Returns whether the option has changed. */
+static bool take_text(char **option, const char *fresh)
+{
+	char *copy = strcmp(*option, fresh) != 0 ? strdup(fresh) : NULL;
+
+	if (!copy)
+		return false;
+	free(*option);
+	*option = copy;
+	return true;
+}
+
+static void take_pod_access(struct program *program, const struct config *fresh)
+{
+	struct config *config = &program->config;
+	bool has_changed;
+
+	if (pods_configure(program, fresh))
+		return;
+	has_changed = take_text(&config->pod_access, fresh->pod_access);
+	has_changed |= take_text(&config->pod_access_namespaces, fresh->pod_access_namespaces);
+	has_changed |= take_text(&config->pod_access_server, fresh->pod_access_server);
+	has_changed |= take_text(&config->pod_access_token_dir, fresh->pod_access_token_dir);
+	if (has_changed)
+		log_info("changed pod access", LOG_STRING("pod-access", fresh->pod_access),
+			 LOG_STRING("namespaces", fresh->pod_access_namespaces));
+}
+
 static void take_log_level(struct program *program, const struct config *fresh)
 {
 	enum log_level level = LOG_INFO;
-	char *former = program->config.log_level;
 
-	if (!strcmp(former, fresh->log_level) || !log_level_parse(fresh->log_level, &level))
+	if (!log_level_parse(fresh->log_level, &level) ||
+	    !take_text(&program->config.log_level, fresh->log_level))
 		return;
-	program->config.log_level = strdup(fresh->log_level);
-	if (!program->config.log_level) {
-		program->config.log_level = former;
-		return;
-	}
-	free(former);
 	log_set_level(level);
 	log_info("changed the log level", LOG_STRING("log-level", fresh->log_level));
 }
@@ -68,6 +91,7 @@ void program_reload(struct program *program)
 		return;
 	if (config_load(&fresh, program->arg_count, program->args, environ, &findings)) {
 		take_log_level(program, &fresh);
+		take_pod_access(program, &fresh);
 		name_the_rest(&program->config, &fresh);
 		if (program->sync)
 			sync_daemon_reload(program->sync);

@@ -56,6 +56,7 @@ static void stop_control(struct loop_task *task)
 	struct program *program = container_of(task, struct program, stop_control);
 
 	control_stop(program->control);
+	control_stop(program->pod_socket);
 	audit_left_stop(&program->audit_left);
 }
 
@@ -110,6 +111,7 @@ static void stop_all(struct program *program)
 	sync_daemon_free(program->sync);
 	hosting_close(program);
 	control_free(program->control);
+	control_free(program->pod_socket);
 	hub_free(program->hub);
 	pair_close(program->pair);
 	forward_free(program->forward);

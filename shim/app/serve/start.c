@@ -8,6 +8,7 @@
 #include "shim/app/serve/answers.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
+#include "shim/app/serve/pods.h"
 #include "shim/app/status/admin.h"
 #include "shim/app/status/own_troubles.h"
 #include "shim/base/container.h"
@@ -85,6 +86,8 @@ static bool open_sync(struct program *program)
 			      : fault(ERR_NOMEM, "the database's path");
 
 	free(database);
+	if (!e)
+		e = pods_configure(program, config);
 	return e ? fail_with(program, err_text(e)) : true;
 }
 
@@ -257,6 +260,8 @@ static bool open_control(struct program *program)
 	enum err e = path ? control_new(&config, &program->control, program->problem)
 			  : fault(ERR_NOMEM, "the control socket's path");
 
+	if ((!e || e == ERR_NO_SPACE) && program->config.sync_listen[0])
+		pods_listen(program, path);
 	free(path);
 	/* A full disk must not stop the cluster just because the control socket cannot be
 	 * created. */
@@ -293,6 +298,7 @@ static enum err start_self_check(struct program *program)
 		.has_auto_tls = program->config.auto_tls && !program->config.cert_file[0],
 		.store = program->store,
 		.control = program->control,
+		.pod_socket = program->pod_socket,
 		.summarize = own_troubles_summarize,
 		.context = program,
 	};

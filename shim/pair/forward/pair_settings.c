@@ -61,17 +61,25 @@ static void compare(struct pair_settings *settings, size_t i)
 	settings->other[i].differs = differs;
 }
 
-void pair_settings_set_rules(struct pair_settings *settings, struct bytes rules_hash)
+void pair_settings_set(struct pair_settings *settings, const char *name, const char *value)
 {
 	pthread_mutex_lock(&settings->lock);
 	for (size_t i = 0; i < settings->count; i++) {
-		if (strcmp(settings->own[i].name, SETTING_RULES) != 0)
+		if (strcmp(settings->own[i].name, name) != 0)
 			continue;
-		pair_settings_digest(rules_hash, settings->own[i].value);
+		snprintf(settings->own[i].value, SETTING_VALUE_BYTES, "%s", value);
 		compare(settings, i);
 	}
 	settings->version++;
 	pthread_mutex_unlock(&settings->lock);
+}
+
+void pair_settings_set_rules(struct pair_settings *settings, struct bytes rules_hash)
+{
+	char value[SETTING_VALUE_BYTES];
+
+	pair_settings_digest(rules_hash, value);
+	pair_settings_set(settings, SETTING_RULES, value);
 }
 
 void pair_settings_receive(struct pair_settings *settings, const struct pair_setting *other,

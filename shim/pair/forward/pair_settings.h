@@ -45,6 +45,7 @@ void pair_settings_init(struct pair_settings *settings);
 void pair_settings_fini(struct pair_settings *settings);
 /* Formats the first bytes of a hash as the value of a setting. */
 void pair_settings_digest(struct bytes hash, char value[SETTING_VALUE_BYTES]);
+void pair_settings_set(struct pair_settings *settings, const char *name, const char *value);
 void pair_settings_set_rules(struct pair_settings *settings, struct bytes rules_hash);
 
 uint64_t pair_settings_version(struct pair_settings *settings);

@@ -28,7 +28,7 @@ static bool may_remain(const char *name, bool is_member)
 	static const char *const names[] = {
 		".",	   "..",	   "lost+found",  STORE_LOCK_NAME,
 		SEEN_NAME, PEER_URLS_NAME, "last-backup", "kedge.sock",
-		"pair",	   LOSS_NOTE_NAME,
+		"pair",	   LOSS_NOTE_NAME, "kedge.sock.pods",
 	};
 
 	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))

@@ -140,6 +140,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->tells_gated = random_below(2);
 	hello->takes_segments = random_below(2);
 	hello->shares_held = random_below(2);
+	hello->supports_access = random_below(2);
 	hello->held_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
 	hello->run = random_number(64);
@@ -320,6 +321,22 @@ static inline void random_segment(struct arena *arena, struct segment *segment)
 	segment->is_delta = random_below(2);
 }
 
+static inline void random_access(struct arena *arena, struct access_message *access)
+{
+	access->session = random_number(64);
+	access->step = (enum access_step)random_below(ACCESS_STEP_UNKNOWN + 1);
+	access->data = random_run(arena, 0, 300);
+	access->received = (uint32_t)random_number(32);
+	access->credit = (uint32_t)random_number(32);
+	access->status = (uint32_t)random_number(10);
+	access->request.verb = (enum access_verb)random_below(ACCESS_VERB_UNKNOWN + 1);
+	access->request.namespace = random_run(arena, 0, 20);
+	access->request.pod = random_run(arena, 0, 20);
+	access->request.container = random_run(arena, 0, 20);
+	access->request.query = random_run(arena, 0, 80);
+	access->request.headers = random_run(arena, 0, 80);
+}
+
 static inline void random_message(struct arena *arena, enum message_kind kind,
 				  struct message *message)
 {
@@ -400,6 +417,9 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 		break;
 	case MESSAGE_HELD_DECISION:
 		random_held_decision(arena, &message->as.held_decision);
+		break;
+	case MESSAGE_ACCESS:
+		random_access(arena, &message->as.access);
 		break;
 	case MESSAGE_KINDS:
 		assert(!"a kind");
@@ -484,7 +504,19 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
 	       a->takes_segments == b->takes_segments && a->shares_held == b->shares_held &&
 	       a->held_digest == b->held_digest && a->run == b->run &&
-	       a->run_before == b->run_before;
+	       a->run_before == b->run_before && a->supports_access == b->supports_access;
+}
+
+static inline bool same_access(const struct access_message *a, const struct access_message *b)
+{
+	return a->session == b->session && a->step == b->step && bytes_equal(a->data, b->data) &&
+	       a->received == b->received && a->credit == b->credit && a->status == b->status &&
+	       a->request.verb == b->request.verb &&
+	       bytes_equal(a->request.namespace, b->request.namespace) &&
+	       bytes_equal(a->request.pod, b->request.pod) &&
+	       bytes_equal(a->request.container, b->request.container) &&
+	       bytes_equal(a->request.query, b->request.query) &&
+	       bytes_equal(a->request.headers, b->request.headers);
 }
 
 static inline bool same_claims(const struct claim *a, const struct claim *b, size_t count)
@@ -641,6 +673,8 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return same_held_report(&a->as.held_report, &b->as.held_report);
 	case MESSAGE_HELD_DECISION:
 		return same_held_decision(&a->as.held_decision, &b->as.held_decision);
+	case MESSAGE_ACCESS:
+		return same_access(&a->as.access, &b->as.access);
 	case MESSAGE_KINDS:
 		break;
 	}
