@@ -125,4 +125,9 @@ enum err hub_see_ca(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PRO
 /* The same, and ends a rotation that nobody waits for.  Under change. */
 enum err hub_turn(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 
+/* hub_invite.c */
+enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile,
+			      char problem[ENROL_PROBLEM_BYTES]);
+enum err hub_no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES]);
+
 #endif

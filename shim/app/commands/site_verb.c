@@ -2,9 +2,8 @@
 /* site_verb.c - `kedge site`: the hub's list of sites and its certificate authority. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/commands/server_status.h"
 #include "shim/app/config/config_values.h"
-#include "shim/app/doctor/bounded.h"
-#include "shim/app/runtime/control.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
@@ -22,7 +21,6 @@
 #include <string.h>
 
 #define VALID_DEFAULT "24h"
-#define STATUS_TIMEOUT_S 3
 
 /* --- what all subcommands share --------------------------------------------------------------- */
 
@@ -101,27 +99,6 @@ static enum err out_of_memory(struct site_task *task)
 	return ERR_NOMEM;
 }
 
-/* NULL: the server is not running or does not answer. */
-static json_t *read_status(const struct location *location)
-{
-	const char *const words[] = {"/proc/self/exe",
-				     "status",
-				     "--control-socket",
-				     location->control_socket,
-				     "--data-dir",
-				     location->data_dir,
-				     "--output",
-				     "json",
-				     NULL};
-	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
-	json_t *status = NULL;
-
-	if (!bounded_command(STATUS_TIMEOUT_S, words, &answer))
-		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
-	buffer_fini(&answer);
-	return status;
-}
-
 /* --- dry runs --------------------------------------------------------------------------------- */
 
 static void print_preview(struct site_task *task, const struct enrol_site *site)
@@ -195,7 +172,7 @@ static void print_token(struct site_task *task, struct bytes token, const char *
 
 static void warn_if_no_hub(const struct location *location)
 {
-	json_t *status = read_status(location);
+	json_t *status = server_status_read(location);
 
 	if (!status)
 		plain_line(
@@ -272,7 +249,7 @@ int site_replace_run(const struct invocation *call)
 /* Only a running hub that reaches its etcd keeps the local list current. */
 static void warn_if_stale(const struct location *location)
 {
-	json_t *status = read_status(location);
+	json_t *status = server_status_read(location);
 	const char *etcd, *cause = NULL;
 
 	etcd = json_string_value(json_object_get(status, "etcd"));

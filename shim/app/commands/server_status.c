@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/commands/server_status.h"
+
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/runtime/control.h"
+
+#define STATUS_TIMEOUT_S 3
+
+json_t *server_status_read(const struct location *location)
+{
+	const char *const words[] = {"/proc/self/exe",
+				     "status",
+				     "--control-socket",
+				     location->control_socket,
+				     "--data-dir",
+				     location->data_dir,
+				     "--output",
+				     "json",
+				     NULL};
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+	json_t *status = NULL;
+
+	if (!bounded_command(STATUS_TIMEOUT_S, words, &answer))
+		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
+	buffer_fini(&answer);
+	return status;
+}

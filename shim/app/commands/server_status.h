@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* server_status.h - `kedge status`, for commands that otherwise work on files. */
+#ifndef SHIM_APP_COMMANDS_SERVER_STATUS_H
+#define SHIM_APP_COMMANDS_SERVER_STATUS_H
+
+#include "shim/app/cli/invocation.h"
+
+#include <jansson.h>
+
+/* The caller releases the result.  NULL: the server is not running or does not answer. */
+json_t *server_status_read(const struct location *location);
+
+#endif

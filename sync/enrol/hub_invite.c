@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* hub_invite.c - adds sites to the hub's list, and creates their tokens. */
+#include "sync/enrol/hub_internal.h"
+
+#include "sync/enrol/list_merge.h"
+#include "sync/enrol/problem.h"
+
+#include <assert.h>
+#include <openssl/crypto.h>
+#include <openssl/rand.h>
+#include <stdio.h>
+
+enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile,
+			      char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!rules_is_cover(bytes_of_string(namespaces)))
+		return problem_say(
+			problem, ERR_MALFORMED,
+			"invalid namespace list \"%.100s\". Separate the names with commas and no "
+			"spaces; `*` matches any characters. Example: shop,team-*",
+			namespaces);
+	if (namespaces[0] && profile == PROFILE_SHARED)
+		return problem_say(problem, ERR_MALFORMED,
+				   "cannot limit the namespaces of a site with profile shared. Use "
+				   "the rule file to choose what all shared sites replicate");
+	return ERR_OK;
+}
+
+static enum err check_invitation(const struct enrol_invitation *invitation,
+				 char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!site_name_is_valid(bytes_of_string(invitation->name), problem))
+		return ERR_MALFORMED;
+	if (invitation->address_count > ENROL_ADDRESSES_MAX)
+		return problem_say(problem, ERR_MALFORMED,
+				   "cannot put %zu addresses into a token: the limit is %d",
+				   invitation->address_count, ENROL_ADDRESSES_MAX);
+	for (size_t i = 0; i < invitation->address_count; i++)
+		if (!hub_address_is_valid(bytes_of_string(invitation->addresses[i]), problem))
+			return ERR_MALFORMED;
+	if (invitation->valid_s < 1 || invitation->valid_s > ENROL_TOKEN_VALID_S_MAX)
+		return problem_say(
+			problem, ERR_MALFORMED,
+			"invalid token lifetime. Use a duration from one second to one year");
+	if (invitation->namespaces &&
+	    hub_check_namespaces(invitation->namespaces, invitation->profile, problem))
+		return ERR_MALFORMED;
+	return hub_check_clock(invitation->now_s, problem);
+}
+
+/* Those that are given, and they are kept for the next token. */
+static enum err take_addresses(const struct enrol_invitation *invitation, struct site_list *list,
+			       char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!invitation->address_count && !list->address_count)
+		return problem_say(problem, ERR_MALFORMED,
+				   "cannot create a token: the hub's address is not known. Pass "
+				   "--address HOST:PORT, at which sites reach this hub. Later "
+				   "tokens reuse that address");
+	if (invitation->address_count)
+		list->address_count = 0;
+	for (size_t i = 0; i < invitation->address_count; i++)
+		snprintf(list->addresses[list->address_count++], ENROL_ADDRESS_BYTES_MAX + 1, "%s",
+			 invitation->addresses[i]);
+	return ERR_OK;
+}
+
+enum err hub_no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES])
+{
+	return problem_say(problem, ERR_MEMBER_NOT_FOUND,
+			   "this hub has no site %.70s. `kedge site list` shows its sites", name);
+}
+
+/* The same cluster, so that the hub's engine goes on with all that it knows of the site.  A removed
+ * twin gets a new one, as with `add`, because its keys may have been deleted meanwhile. */
+static enum err vacate(struct enrol_site *site, const char *name, struct enrol_site **ret_site,
+		       char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!site)
+		return hub_no_such_site(name, problem);
+	if (site->state == SITE_REMOVED && site->profile == PROFILE_TWIN &&
+	    RAND_bytes(site->cluster.bytes, SITE_BYTES) != 1)
+		return problem_of_openssl(problem, "generate random numbers");
+	site->state = SITE_INVITED;
+	site->joined_s = site->expires_s = site->removed_s = 0;
+	site->serial[0] = 0;
+	memset(site->key, 0, sizeof(site->key));
+	*ret_site = site;
+	return ERR_OK;
+}
+
+/* A place in the list for a site that has not joined; one that was removed begins anew. */
+static enum err place_for(const struct enrol_invitation *invitation, struct site_list *list,
+			  struct enrol_site **ret_site, char problem[ENROL_PROBLEM_BYTES])
+{
+	const char *name = invitation->name;
+	struct enrol_site *site = list_find(list, bytes_of_string(name));
+
+	if (invitation->replace)
+		return vacate(site, name, ret_site, problem);
+	if (site && site->state == SITE_JOINED)
+		return problem_say(problem, ERR_PEER_URL_EXISTS,
+				   "site %s has already joined. To move it to another machine, run "
+				   "`kedge site replace %s`",
+				   name, name);
+	if (site && (site->state == SITE_REMOVED || site->profile != invitation->profile)) {
+		list_remove(list, site);
+		site = NULL;
+	}
+	if (!site && list->count == ENROL_SITES_MAX)
+		return problem_say(problem, ERR_TOO_MANY_REQUESTS,
+				   "cannot add the site: the hub has reached its limit of %d "
+				   "sites. Remove a site first",
+				   ENROL_SITES_MAX);
+	*ret_site = site ? site : list_insert(list, name);
+	return *ret_site ? ERR_OK : problem_no_memory(problem);
+}
+
+static enum err fill_in(const struct enrol_invitation *invitation, const struct site_list *list,
+			struct enrol_site *site, int64_t decided_s,
+			char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!site->added_s) {
+		site->profile = invitation->profile;
+		if (site->profile == PROFILE_SHARED)
+			site->cluster = list->shared_cluster;
+		else if (RAND_bytes(site->cluster.bytes, SITE_BYTES) != 1)
+			return problem_of_openssl(problem, "generate random numbers");
+	}
+	if (invitation->namespaces)
+		snprintf(site->namespaces, sizeof(site->namespaces), "%s", invitation->namespaces);
+	/* Later than the token or removal before, whatever the clock says: other hubs go by it. */
+	site->added_s = invitation->now_s > decided_s ? invitation->now_s : decided_s + 1;
+	site->token_expires_s = invitation->now_s + invitation->valid_s;
+	return ERR_OK;
+}
+
+static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
+			   struct enrol_site *site, bool is_replacement, struct buffer *text,
+			   char problem[ENROL_PROBLEM_BYTES])
+{
+	struct token token = {.is_replacement = is_replacement,
+			      .expires_s = site->token_expires_s,
+			      .address_count = list->address_count};
+	struct buffer ca = BUFFER_INIT(sizeof(token.ca));
+	enum err e = ERR_OK;
+
+	memcpy(token.name, site->name, sizeof(token.name));
+	memcpy(token.addresses, list->addresses, sizeof(token.addresses));
+	if (!secret_make(token.secret) || !secret_verifier(token.secret, site->verifier) ||
+	    !certificate_der(hub->ca.certificate, &ca))
+		e = problem_of_openssl(problem, "create a token");
+	if (!e) {
+		token.ca_bytes = ca.size;
+		memcpy(token.ca, buffer_bytes(&ca).data, ca.size);
+		if (token_print(&token, text))
+			e = problem_no_memory(problem);
+	}
+	OPENSSL_cleanse(&token, sizeof(token));
+	buffer_fini(&ca);
+	return e;
+}
+
+/* A site that an earlier release has listed keeps its name. */
+static enum err check_new_name(const char *name, char problem[ENROL_PROBLEM_BYTES])
+{
+	if (!site_name_is_reserved(name))
+		return ERR_OK;
+	return problem_say(problem, ERR_MALFORMED,
+			   "invalid site name \"%s\": the hub's database uses the name "
+			   "for its own records. Choose another name, such as %s-1",
+			   name, name);
+}
+
+static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *invitation,
+		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct enrol_site *site = NULL;
+	struct hub_change change;
+	enum err e = hub_change_begin(hub, &change, problem);
+	const struct enrol_site *before =
+		list_find(&change.draft, bytes_of_string(invitation->name));
+	bool is_new = !before;
+	int64_t decided_s = before ? list_decided_s(before) : 0;
+
+	if (!e)
+		e = take_addresses(invitation, &change.draft, problem);
+	if (!e)
+		e = place_for(invitation, &change.draft, &site, problem);
+	assert(e || site);
+	if (!e && is_new)
+		e = check_new_name(invitation->name, problem);
+	if (!e)
+		e = fill_in(invitation, &change.draft, site, decided_s, problem);
+	if (!e)
+		e = make_token(hub, &change.draft, site, invitation->replace, token, problem);
+	return hub_change_end(&change, e, invitation->now_s, problem);
+}
+
+enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *invitation,
+		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
+	enum err e = check_invitation(invitation, problem);
+
+	if (e)
+		return e;
+	pthread_mutex_lock(&hub->change);
+	e = invite(hub, invitation, &text, problem);
+	pthread_mutex_unlock(&hub->change);
+	if (!e && !buffer_append(token, buffer_bytes(&text)))
+		e = problem_no_memory(problem);
+	secret_fini(&text);
+	return e;
+}
