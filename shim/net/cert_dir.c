@@ -19,6 +19,8 @@
 #include <unistd.h>
 
 #define OPTION "--cert-dir"
+#define CA_NAME "kedge client port CA"
+#define SERVER_NAME "kedge"
 #define NEVER "99991231235959Z" /* X509_NO_EXPIRY_S as a certificate has it */
 #define OWN_HOSTS 4
 
@@ -258,14 +260,9 @@ static bool is_right(const struct pair *server, const struct pair *ca, const cha
 static enum err load_ca(const char *folder, struct cert_dir_plan *plan, struct pair *ca,
 			char *problem)
 {
-	const struct order order = {"ca",
-				    "kedge client port CA",
-				    "critical,CA:TRUE,pathlen:0",
-				    "critical,keyCertSign,cRLSign",
-				    NULL,
-				    NULL,
-				    plan ? &plan->ca : NULL,
-				    NULL};
+	const struct order order = {
+		"ca", CA_NAME, "critical,CA:TRUE,pathlen:0", "critical,keyCertSign,cRLSign",
+		NULL, NULL,    plan ? &plan->ca : NULL,	     NULL};
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/%s", folder, CERT_DIR_CA);
@@ -309,8 +306,8 @@ static enum err make_missing(const char *folder, const char *const *hosts, const
 {
 	static const struct cert_dir_client client = {"client", "client", NULL};
 	const struct order server_order = {
-		"server",     "kedge", "critical,CA:FALSE",	    "critical,digitalSignature",
-		"serverAuth", hosts,   plan ? &plan->server : NULL, NULL};
+		"server",     SERVER_NAME, "critical,CA:FALSE",		"critical,digitalSignature",
+		"serverAuth", hosts,	   plan ? &plan->server : NULL, NULL};
 	struct pair ca;
 	struct pair server = load(folder, server_order.name);
 	enum err e = load_ca(folder, plan, &ca, problem);
@@ -367,6 +364,21 @@ enum err cert_dir_prepare(const char *folder, const char *const *hosts, struct c
 		e = make_missing(folder, names, machine, plan, problem);
 	free(names);
 	return e;
+}
+
+bool cert_dir_is_generated(const char *folder, const char *name)
+{
+	struct order order = {.common_name = name};
+	struct pair pair = load(folder, name);
+	bool is_generated;
+
+	if (!strcmp(name, "ca"))
+		order.common_name = CA_NAME;
+	else if (!strcmp(name, "server"))
+		order.common_name = SERVER_NAME;
+	is_generated = pair.certificate && is_issued_by_kedge(pair.certificate, &order);
+	pair_fini(&pair);
+	return is_generated;
 }
 
 bool cert_dir_has_lost_ca(const char *folder)

@@ -26,6 +26,9 @@ enum err cert_dir_make(const char *folder, const char *const *hosts,
 /* Whether ca.crt is missing although the certificates that it signed are still there. */
 bool cert_dir_has_lost_ca(const char *folder);
 
+/* Whether kedge generated NAME.crt.  The name is "ca", "server" or "client". */
+bool cert_dir_is_generated(const char *folder, const char *name);
+
 /* A client certificate besides client.crt. */
 struct cert_dir_client {
 	const char *name; /* of its files; NULL ends a list */

@@ -30,7 +30,7 @@
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
 #include "sync/causal/dot.h"
-#include "sync/enrol/name.h"
+#include "sync/enrol/batch.h"
 #include "sync/rules/rules.h"
 
 /* 2026-01-01: before this program was.  A clock that says so was not set. */
@@ -89,6 +89,7 @@ struct site enrol_hub_shared_cluster(struct enrol_hub *hub);
 
 struct enrol_invitation {
 	const char *name;
+	struct enrol_batch *batch; /* instead of a name; it receives the outcome of each entry */
 	bool replace; /* the site is there, and another box becomes it: profile does not count */
 	enum rules_profile profile;
 	const char *namespaces;	      /* that the hub is to have of it; NULL or empty: all */
@@ -106,6 +107,13 @@ enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *inv
 /* Its certificates and tokens are void from now on. */
 enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s,
 			  char problem[ENROL_PROBLEM_BYTES]);
+/* Removes the sites that have the same token as the named site and have not joined, and lists them
+ * in `unused`, which is empty at first. */
+enum err enrol_hub_remove_unused(struct enrol_hub *hub, const char *name, int64_t now_s,
+				 struct enrol_batch *unused, char problem[ENROL_PROBLEM_BYTES]);
+/* Only lists them. */
+enum err enrol_hub_list_unused(struct enrol_hub *hub, const char *name, struct enrol_batch *unused,
+			       char problem[ENROL_PROBLEM_BYTES]);
 /* While the data of a removed site is deleted, enrol_hub_refresh() does not report that its name
  * was added again.  False: another purge is under way. */
 bool enrol_hub_begin_purge(struct enrol_hub *hub, const char *name);

@@ -62,8 +62,9 @@ static enum err refuse_unknown(const struct asking *asking)
 		return problem_say(
 			asking->problem, ERR_MEMBER_NOT_FOUND,
 			"the hub does not know this token for site %s: the site was removed, a "
-			"newer token replaced this one, or another hub issued it. Run `kedge site "
-			"add %s` at the hub to get a new token",
+			"newer token replaced this one, the name is not in the token's list, or "
+			"another hub issued it. Run `kedge site add %s` at the hub to get a new "
+			"token",
 			name, name);
 	return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
 			   "the hub does not know this key for site %s; another machine may have "
@@ -103,9 +104,9 @@ static enum err judge_token(const struct asking *asking, const struct enrol_site
 
 	if (site->state == SITE_JOINED)
 		return problem_say(asking->problem, ERR_MEMBER_NOT_FOUND,
-				   "this token was already used with another key. If you did not "
-				   "use it, find out who did. To get a new token, run `kedge site "
-				   "remove %s` and `kedge site add %s` at the hub",
+				   "this token was already used with another key for site %s. If "
+				   "you did not use it, find out who did. To move the site to this "
+				   "machine, run `kedge site replace %s` at the hub",
 				   site->name, site->name);
 	if (asking->now_s <= site->token_expires_s)
 		return ERR_OK;

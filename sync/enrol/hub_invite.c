@@ -29,7 +29,7 @@ enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile
 static enum err check_invitation(const struct enrol_invitation *invitation,
 				 char problem[ENROL_PROBLEM_BYTES])
 {
-	if (!site_name_is_valid(bytes_of_string(invitation->name), problem))
+	if (!invitation->batch && !site_name_is_valid(bytes_of_string(invitation->name), problem))
 		return ERR_MALFORMED;
 	if (invitation->address_count > ENROL_ADDRESSES_MAX)
 		return problem_say(problem, ERR_MALFORMED,
@@ -135,20 +135,87 @@ static enum err fill_in(const struct enrol_invitation *invitation, const struct 
 	return ERR_OK;
 }
 
-static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
-			   struct enrol_site *site, bool is_replacement, struct buffer *text,
-			   char problem[ENROL_PROBLEM_BYTES])
+/* A site that an earlier release has listed keeps its name. */
+static enum err check_new_name(const char *name, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct token token = {.is_replacement = is_replacement,
-			      .expires_s = site->token_expires_s,
-			      .address_count = list->address_count};
+	if (!site_name_is_reserved(name))
+		return ERR_OK;
+	return problem_say(problem, ERR_MALFORMED,
+			   "invalid site name \"%s\": the hub's database uses the name "
+			   "for its own records. Choose another name, such as %s-1",
+			   name, name);
+}
+
+static enum err add_site(const struct enrol_invitation *invitation, struct site_list *list,
+			 const uint8_t *verifier, char problem[ENROL_PROBLEM_BYTES])
+{
+	const struct enrol_site *before = list_find(list, bytes_of_string(invitation->name));
+	int64_t decided_s = before ? list_decided_s(before) : 0;
+	bool is_new = !before;
+	struct enrol_site *site = NULL;
+	enum err e = place_for(invitation, list, &site, problem);
+
+	if (!e && is_new)
+		e = check_new_name(invitation->name, problem);
+	if (e)
+		return e;
+	assert(site);
+	memcpy(site->verifier, verifier, sizeof(site->verifier));
+	return fill_in(invitation, list, site, decided_s, problem);
+}
+
+/* A token for one site may be from `kedge site replace`.  A batch token must not take its place,
+ * because every copy of the image could then download that site's data. */
+static enum batch_outcome outcome_of(const struct site_list *list, const char *name)
+{
+	const struct enrol_site *site = list_find(list, bytes_of_string(name));
+
+	if (!site || site->state == SITE_REMOVED)
+		return BATCH_ADDED;
+	for (size_t i = 0; site->state == SITE_INVITED && i < list->count; i++)
+		if (&list->sites[i] != site && list_is_same_token(&list->sites[i], site))
+			return BATCH_REISSUED;
+	return BATCH_SKIPPED;
+}
+
+static enum err add_batch(const struct enrol_invitation *invitation, struct site_list *list,
+			  const uint8_t *verifier, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct enrol_batch *batch = invitation->batch;
+	struct enrol_invitation single = *invitation;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; i < batch->count; i++)
+		batch->entries[i].outcome = outcome_of(list, batch->entries[i].name.text);
+	if (enrol_batch_count(batch, BATCH_SKIPPED) == batch->count)
+		return problem_say(problem, ERR_PEER_URL_EXISTS,
+				   "every site in the list has joined or has a token of its own. "
+				   "To use a name again, run `kedge site remove NAME` first");
+	for (size_t i = 0; !e && i < batch->count; i++) {
+		single.name = batch->entries[i].name.text;
+		if (batch->entries[i].outcome != BATCH_SKIPPED)
+			e = add_site(&single, list, verifier, problem);
+	}
+	return e;
+}
+
+static enum err make_token(const struct hub_change *change,
+			   const struct enrol_invitation *invitation, uint8_t *ret_verifier,
+			   struct buffer *text, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct token token = {.is_replacement = invitation->replace,
+			      .expires_s = invitation->now_s + invitation->valid_s,
+			      .address_count = change->draft.address_count};
 	struct buffer ca = BUFFER_INIT(sizeof(token.ca));
 	enum err e = ERR_OK;
 
-	memcpy(token.name, site->name, sizeof(token.name));
-	memcpy(token.addresses, list->addresses, sizeof(token.addresses));
-	if (!secret_make(token.secret) || !secret_verifier(token.secret, site->verifier) ||
-	    !certificate_der(hub->ca.certificate, &ca))
+	if (invitation->batch)
+		token.name_from = invitation->batch->name_from;
+	else
+		snprintf(token.name, sizeof(token.name), "%s", invitation->name);
+	memcpy(token.addresses, change->draft.addresses, sizeof(token.addresses));
+	if (!secret_make(token.secret) || !secret_verifier(token.secret, ret_verifier) ||
+	    !certificate_der(change->hub->ca.certificate, &ca))
 		e = problem_of_openssl(problem, "create a token");
 	if (!e) {
 		token.ca_bytes = ca.size;
@@ -161,39 +228,20 @@ static enum err make_token(struct enrol_hub *hub, const struct site_list *list,
 	return e;
 }
 
-/* A site that an earlier release has listed keeps its name. */
-static enum err check_new_name(const char *name, char problem[ENROL_PROBLEM_BYTES])
-{
-	if (!site_name_is_reserved(name))
-		return ERR_OK;
-	return problem_say(problem, ERR_MALFORMED,
-			   "invalid site name \"%s\": the hub's database uses the name "
-			   "for its own records. Choose another name, such as %s-1",
-			   name, name);
-}
-
 static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *invitation,
 		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct enrol_site *site = NULL;
 	struct hub_change change;
+	uint8_t verifier[sizeof(change.draft.sites->verifier)] = {0};
 	enum err e = hub_change_begin(hub, &change, problem);
-	const struct enrol_site *before =
-		list_find(&change.draft, bytes_of_string(invitation->name));
-	bool is_new = !before;
-	int64_t decided_s = before ? list_decided_s(before) : 0;
 
 	if (!e)
 		e = take_addresses(invitation, &change.draft, problem);
 	if (!e)
-		e = place_for(invitation, &change.draft, &site, problem);
-	assert(e || site);
-	if (!e && is_new)
-		e = check_new_name(invitation->name, problem);
+		e = make_token(&change, invitation, verifier, token, problem);
 	if (!e)
-		e = fill_in(invitation, &change.draft, site, decided_s, problem);
-	if (!e)
-		e = make_token(hub, &change.draft, site, invitation->replace, token, problem);
+		e = (invitation->batch ? add_batch : add_site)(invitation, &change.draft, verifier,
+							       problem);
 	return hub_change_end(&change, e, invitation->now_s, problem);
 }
 

@@ -19,6 +19,15 @@ static struct enrol_site *find_present(const struct site_list *list, const char 
 	return site && site->state != SITE_REMOVED ? site : NULL;
 }
 
+static void revoke_site(struct site_list *list, struct enrol_site *site, bool is_shared,
+			int64_t now_s)
+{
+	if (site->state == SITE_INVITED && !is_shared)
+		list_remove(list, site);
+	else /* a shared list may be restored with the token, or with a replaced key */
+		list_mark_removed(site, now_s);
+}
+
 enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s,
 			  char problem[ENROL_PROBLEM_BYTES])
 {
@@ -29,13 +38,64 @@ enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s
 	pthread_mutex_lock(&hub->change);
 	e = hub_change_begin(hub, &change, problem);
 	site = find_present(&change.draft, name);
-	if (!site) {
-		e = e ? e : hub_no_such_site(name, problem);
-	} else if (site->state == SITE_INVITED && !hub_is_shared(hub)) {
-		list_remove(&change.draft, site);
-	} else { /* a shared list may be restored with the token, or with a replaced key */
-		list_mark_removed(site, now_s);
+	if (site)
+		revoke_site(&change.draft, site, hub_is_shared(hub), now_s);
+	else if (!e)
+		e = hub_no_such_site(name, problem);
+	e = hub_change_end(&change, e, now_s, problem);
+	pthread_mutex_unlock(&hub->change);
+	return e;
+}
+
+static enum err find_unused(const struct site_list *list, const char *name,
+			    struct enrol_batch *unused, char problem[ENROL_PROBLEM_BYTES])
+{
+	const struct enrol_site *named = list_find(list, bytes_of_string(name));
+
+	if (!named)
+		return hub_no_such_site(name, problem);
+	unused->entries = calloc(list->count, sizeof(*unused->entries));
+	if (!unused->entries)
+		return problem_no_memory(problem);
+	for (size_t i = 0; i < list->count; i++) {
+		const struct enrol_site *site = &list->sites[i];
+
+		if (site->state != SITE_INVITED || !list_is_same_token(site, named))
+			continue;
+		memcpy(unused->entries[unused->count].name.text, site->name, sizeof(site->name));
+		unused->entries[unused->count++].outcome = BATCH_REMOVED;
 	}
+	return ERR_OK;
+}
+
+enum err enrol_hub_list_unused(struct enrol_hub *hub, const char *name, struct enrol_batch *unused,
+			       char problem[ENROL_PROBLEM_BYTES])
+{
+	enum err e;
+
+	pthread_mutex_lock(&hub->lock);
+	e = find_unused(&hub->list, name, unused, problem);
+	pthread_mutex_unlock(&hub->lock);
+	return e;
+}
+
+enum err enrol_hub_remove_unused(struct enrol_hub *hub, const char *name, int64_t now_s,
+				 struct enrol_batch *unused, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct hub_change change;
+	bool is_shared;
+	enum err e;
+
+	pthread_mutex_lock(&hub->change);
+	e = hub_change_begin(hub, &change, problem);
+	is_shared = hub_is_shared(hub);
+	if (!e)
+		e = find_unused(&change.draft, name, unused, problem);
+	/* In reverse order, fewer entries of the sorted list have to move. */
+	for (size_t i = unused->count; !e && i--;)
+		revoke_site(&change.draft,
+			    list_find(&change.draft, bytes_of_string(unused->entries[i].name.text)),
+			    is_shared, now_s);
 	e = hub_change_end(&change, e, now_s, problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;

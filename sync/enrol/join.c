@@ -3,9 +3,11 @@
  * on the disk then lets the same command go on. */
 #include "sync/enrol/join.h"
 
+#include "shim/store/files/datadir.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
+#include "sync/enrol/join_failure.h"
 #include "sync/enrol/markers.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
@@ -148,6 +150,7 @@ static enum err call(const struct joining *joining, struct buffer *answer)
 	struct buffer request = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
 	struct buffer ca = BUFFER_INIT(JOINING_BYTES_MAX);
 	enum err e = make_request(joining, &request);
+	bool is_refused = false;
 
 	if (!e && !certificate_print(joining->ca, &ca))
 		e = problem_of_openssl(joining->problem, "encode a certificate");
@@ -158,16 +161,31 @@ static enum err call(const struct joining *joining, struct buffer *answer)
 	for (size_t i = 0; e == ERR_STORAGE && i < joining->token->address_count; i++) {
 		answer->size = 0;
 		e = call_one(joining, joining->token->addresses[i], buffer_bytes(&ca),
-			     buffer_bytes(&request), answer)
-			    ? ERR_STORAGE
-			    : ERR_OK;
+			     buffer_bytes(&request), answer);
+		is_refused |= e == ERR_MEMBER_NOT_FOUND;
+		e = e ? ERR_STORAGE : ERR_OK;
 	}
 	buffer_fini(&request);
 	buffer_fini(&ca);
-	return e;
+	return e && is_refused ? ERR_MEMBER_NOT_FOUND : e;
 }
 
 /* --- the end ---------------------------------------------------------------------------------- */
+
+static enum err remove_leftovers(const char *folder, char problem[ENROL_PROBLEM_BYTES])
+{
+	enum err e = file_remove(folder, JOINING_FILE, problem);
+
+	return e ? e : file_remove(folder, JOIN_FAILURE_FILE, problem);
+}
+
+enum err enrol_join_clean_up(const char *data_dir, char problem[ENROL_PROBLEM_BYTES])
+{
+	char folder[PATH_BYTES];
+	enum err e = datadir_sync(folder_of(data_dir, folder), problem);
+
+	return e ? e : remove_leftovers(folder, problem);
+}
 
 static enum err save(const struct joining *joining, const struct identity_file *identity)
 {
@@ -182,7 +200,7 @@ static enum err save(const struct joining *joining, const struct identity_file *
 	if (!e)
 		e = identity_save(joining->folder, identity, joining->problem);
 	if (!e)
-		e = file_remove(joining->folder, JOINING_FILE, joining->problem);
+		e = remove_leftovers(joining->folder, joining->problem);
 	if (!e)
 		e = file_remove(joining->folder, HUB_SEEN_FILE, joining->problem);
 	if (!e)

@@ -40,9 +40,11 @@ struct join_options {
 	enrol_call_fn *call; /* tried with each address of the token until one answers */
 };
 
-/* Blocks for as long as the calls do. */
+/* Blocks for as long as the calls do.  MEMBER_NOT_FOUND: the hub has refused the token. */
 enum err enrol_join(const struct join_options *options, const struct token *token,
 		    char problem[ENROL_PROBLEM_BYTES]);
+/* Completes a join that was interrupted after it had saved the identity. */
+enum err enrol_join_clean_up(const char *data_dir, char problem[ENROL_PROBLEM_BYTES]);
 
 /* A site whose hub has moved: where it is reached now, by preference; certificates stay. */
 enum err enrol_move(const char *data_dir, const char *const *addresses, size_t count,

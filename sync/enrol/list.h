@@ -30,6 +30,11 @@ struct enrol_site *list_find(const struct site_list *list, struct bytes name); /
 struct enrol_site *list_insert(struct site_list *list, const char *name);
 void list_remove(struct site_list *list, struct enrol_site *site);
 
+static inline bool list_is_same_token(const struct enrol_site *a, const struct enrol_site *b)
+{
+	return !memcmp(a->verifier, b->verifier, sizeof(a->verifier));
+}
+
 /* Fills in what the entry of a removed site needs, also if the site has never joined. */
 void list_mark_removed(struct enrol_site *site, int64_t removed_s);
 /* Whether the site is removed, and could not come back even if the list lacked it. */

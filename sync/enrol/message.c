@@ -111,6 +111,7 @@ struct wire_token {
 	struct bytes *addresses;
 	size_t count;
 	bool is_replacement;
+	enum name_source name_from;
 };
 
 static const struct message_field token_parts[] = {
@@ -120,6 +121,7 @@ static const struct message_field token_parts[] = {
 	[4] = PART_TO(I64, wire_token, expires_s, ENROL_TIME_S_MAX),
 	[5] = LIST(wire_token, addresses, count, ENROL_ADDRESSES_MAX, run),
 	[6] = PART(BOOL, wire_token, is_replacement),
+	[7] = PART_TO(ENUM, wire_token, name_from, NAME_FROM_MAC),
 };
 
 enum err token_encode(const struct token *token, struct buffer *buffer)
@@ -130,7 +132,8 @@ enum err token_encode(const struct token *token, struct buffer *buffer)
 				  .expires_s = token->expires_s,
 				  .addresses = addresses,
 				  .count = token->address_count,
-				  .is_replacement = token->is_replacement};
+				  .is_replacement = token->is_replacement,
+				  .name_from = token->name_from};
 
 	assert(wire.count <= ENROL_ADDRESSES_MAX);
 	/* All room at once: a buffer that grows leaves the secret where it was before. */
@@ -146,15 +149,18 @@ static bool take_token(const struct wire_token *wire, struct token *token)
 {
 	static const uint8_t no_secret[TOKEN_SECRET_BYTES];
 	char problem[ENROL_PROBLEM_BYTES];
+	bool has_valid_name =
+		wire->name_from ? !wire->name.size : site_name_is_valid(wire->name, problem);
 
-	if (!site_name_is_valid(wire->name, problem) || !wire->ca.size ||
-	    wire->ca.size > ENROL_CERTIFICATE_BYTES_MAX || !wire->expires_s || !wire->count ||
-	    !memcmp(wire->secret, no_secret, sizeof(no_secret)))
+	if (!has_valid_name || !wire->ca.size || wire->ca.size > ENROL_CERTIFICATE_BYTES_MAX ||
+	    !wire->expires_s || !wire->count || !memcmp(wire->secret, no_secret, sizeof(no_secret)))
 		return false;
 	*token = (struct token){.ca_bytes = wire->ca.size,
 				.expires_s = wire->expires_s,
-				.is_replacement = wire->is_replacement};
-	take_text(wire->name, token->name, sizeof(token->name));
+				.is_replacement = wire->is_replacement,
+				.name_from = wire->name_from};
+	if (wire->name.size)
+		take_text(wire->name, token->name, sizeof(token->name));
 	memcpy(token->ca, wire->ca.data, wire->ca.size);
 	memcpy(token->secret, wire->secret, sizeof(wire->secret));
 	for (size_t i = 0; i < wire->count; i++) {

@@ -57,6 +57,9 @@ static enum err refuse(struct bytes text, char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!text.size)
 		return problem_say(problem, ERR_MALFORMED, "the token is empty" TOKEN_WORDS);
+	if (memchr(text.data, 0, text.size))
+		return problem_say(problem, ERR_MALFORMED,
+				   "the token contains NUL bytes. Save it in UTF-8, not in UTF-16");
 	if (memmem(text.data, text.size, "kedgepair1.", 11))
 		return problem_say(problem, ERR_MALFORMED,
 				   "this token is for the second member of a pair. Use it with "

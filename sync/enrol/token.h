@@ -13,7 +13,7 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
-#include "sync/enrol/name.h"
+#include "sync/enrol/machine_name.h"
 
 #define TOKEN_PREFIX "kedge1."
 #define TOKEN_SECRET_BYTES 32
@@ -27,6 +27,8 @@ struct token {
 	char addresses[ENROL_ADDRESSES_MAX][ENROL_ADDRESS_BYTES_MAX + 1]; /* by preference */
 	size_t address_count;						  /* 1 at least */
 	bool is_replacement; /* The token is from `kedge site replace`. */
+	/* Not NAME_FROM_TOKEN: a batch token, whose name is empty until the machine fills it in. */
+	enum name_source name_from;
 };
 
 /* Without a newline. */

@@ -86,9 +86,8 @@ struct failure_cause {
 #define UNTRUSTED "the server's certificate is not trusted (certificate verify failed)"
 #define CHECK_TRUST                                                                                \
 	"Check the address and this machine's clock, and that no proxy or ingress terminates "     \
-	"TLS. If the hub was reinstalled, run `kedge site add NAME --address" \
-	" HOST:PORT` at the hub and `kedge join "        \
-	"--replace -` at this site"
+	"TLS. If the hub was reinstalled, or another hub issued the token, run `kedge site add " \
+	"NAME --address HOST:PORT` at the hub and `kedge join --replace -` at this site"
 #define REJECTED "the hub does not trust this site's certificate"
 #define CHECK_SITE "Check that the certificate has not expired and that the site joined this hub"
 #define CLOSED "the server, or a proxy on the way, closed the connection"

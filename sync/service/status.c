@@ -13,6 +13,21 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 		hub_peers_put_etcd(etcd_of(daemon), out);
 }
 
+static void mark_invited(struct sync_daemon *daemon, json_t *rows)
+{
+	struct enrol_site site;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row)
+	{
+		const char *name = json_string_value(json_object_get(row, "site"));
+
+		if (name && enrol_hub_find(daemon->hub, name, &site) && site.state == SITE_INVITED)
+			json_object_set_new(row, "invited", json_true());
+	}
+}
+
 void status_put(struct sync_daemon *daemon, struct out *out)
 {
 	status_put_role(daemon, out);
@@ -22,6 +37,8 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 	status_put_site_rows(daemon, out);
 	hub_peers_put(etcd_of(daemon), out);
 	out_end(out);
+	if (daemon->is_hub && !out->err)
+		mark_invited(daemon, json_object_get(out->open[0], "sites"));
 	hub_peers_put_freshness(etcd_of(daemon), out);
 }
 

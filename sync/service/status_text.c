@@ -21,7 +21,7 @@ static bool is_linked(json_t *row)
 static const char *const routine[] = {
 	"peer",	 "site",     "hub",	  "engine",	   "state",	   "status",	 "paused",
 	"link",	 "lag",	     "lag-ms",	  "lag-revisions", "linked-since", "conflicts",	 "held",
-	"roots", "compared", "last-even", "stalled-ms",	   "stalled-why",  "site-holds",
+	"roots", "compared", "last-even", "stalled-ms",	   "stalled-why",  "site-holds", "invited",
 };
 
 static bool is_routine(const char *name)
@@ -53,6 +53,39 @@ static bool needs_attention(json_t *row)
 	       json_integer_value(json_object_get(row, "held")) ||
 	       json_object_get(row, "site-holds") ||
 	       json_integer_value(json_object_get(row, "lag-ms")) > CARD_LAG_MS;
+}
+
+#define INVITED_LINES_MAX 10
+
+/* A site that waits for a replacement is invited too, but it may have something to report. */
+static bool is_unused(json_t *row)
+{
+	return json_object_get(row, "invited") && !has_problem(row) &&
+	       !json_is_string(json_object_get(row, "last-even")) &&
+	       !json_integer_value(json_object_get(row, "conflicts")) &&
+	       !json_integer_value(json_object_get(row, "held"));
+}
+
+/* The unused names of a batch token would hide the sites that are really disconnected. */
+static void summarize_invited(struct out *out)
+{
+	json_t *rows = out->err ? NULL : json_object_get(out->open[0], "sites"), *row;
+	size_t i, count = 0;
+
+	json_array_foreach(rows, i, row)
+	{
+		count += is_unused(row);
+		if (json_object_get(row, "invited") &&
+		    object_json_is(row, "status", "disconnected"))
+			json_object_set_new(row, "status", json_string("invited"));
+	}
+	if (count <= INVITED_LINES_MAX)
+		return;
+	for (i = json_array_size(rows); i--;)
+		if (is_unused(json_array_get(rows, i)))
+			json_array_remove(rows, i);
+	out_format(out, "invited", "%zu sites have not joined yet; `kedge site list` shows them",
+		   count);
 }
 
 /* The totals follow the table, because the end of the output is seen first. */
@@ -201,6 +234,7 @@ void status_to_text(struct out *out)
 	const struct text_view_table tables[] = {{list, columns}, {0}};
 	size_t i;
 
+	summarize_invited(out);
 	status_shorten(out);
 	if (out->err)
 		return;

@@ -18,6 +18,7 @@
 
 #define DEFAULT_DATA_DIR "default.kedge" /* if neither --name nor --data-dir is set */
 #define SERVICE_CONFIG_FILE "/etc/kedge/kedge.yaml"
+#define SERVICE_TOKEN_FILE "/etc/kedge/join-token" /* of kedge-join.service */
 #define SERVICE_DATA_DIR "/var/lib/kedge/data"
 
 /* NULL: the flag was not given. */

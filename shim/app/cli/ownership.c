@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -39,6 +40,14 @@ void ownership_note(struct ownership *ownership, const char *data_dir)
 	ownership->user = found.st_uid;
 	ownership->group = found.st_gid;
 	clock_gettime(CLOCK_REALTIME_COARSE, &ownership->since); /* the clock of file times */
+}
+
+bool ownership_assume(const char *data_dir)
+{
+	struct ownership owner;
+
+	ownership_note(&owner, data_dir);
+	return !owner.user || (!setgroups(0, NULL) && !setgid(owner.group) && !setuid(owner.user));
 }
 
 /* Some file systems have no creation time, and some keep only whole seconds. */

@@ -26,4 +26,7 @@ void ownership_note(struct ownership *ownership, const char *data_dir);
 /* Call afterwards.  False: a file still belongs to root; the error is on stderr. */
 bool ownership_restore(const struct ownership *ownership);
 
+/* Makes root the directory's owner for the rest of the process.  False: errno has the cause. */
+bool ownership_assume(const char *data_dir);
+
 #endif

@@ -29,6 +29,7 @@ int repair_run(const struct invocation *call);
 int config_check_run(const struct invocation *call);
 int config_show_run(const struct invocation *call);
 int doctor_run(const struct invocation *call);
+int image_prepare_run(const struct invocation *call);
 int import_command_run(const struct invocation *call);
 int export_command_run(const struct invocation *call);
 int join_run(const struct invocation *call);

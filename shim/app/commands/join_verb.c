@@ -3,10 +3,10 @@
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/cli/location.h"
-#include "shim/app/cli/paste.h"
+#include "shim/app/commands/join_token.h"
+#include "shim/app/commands/join_wait.h"
 #include "shim/app/runtime/join_proxy.h"
 #include "shim/base/audit.h"
-#include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/host/join_call.h"
@@ -14,23 +14,14 @@
 #include <stdio.h>
 #include <string.h>
 
-struct hubs {
-	const char *addresses[ENROL_ADDRESSES_MAX];
-	size_t count;
-};
-
-static bool is_whole(struct bytes text)
-{
-	char problem[ENROL_PROBLEM_BYTES];
-	struct token token;
-
-	return !token_parse(text, &token, problem);
-}
-
-static int report_joined(const struct invocation *call, const char *name)
+static int report_joined(const struct invocation *call, const char *name, bool needs_restart)
 {
 	struct out out;
 
+	if (call->format == OUTPUT_TEXT && !needs_restart) {
+		plain_line(stdout, "%s is now the site %s.", call->location.data_dir, name);
+		return EXIT_OK;
+	}
 	if (call->format == OUTPUT_TEXT) {
 		plain_line(stdout, "%s is now the site %s. Start or restart the server:",
 			   call->location.data_dir, name);
@@ -43,34 +34,13 @@ static int report_joined(const struct invocation *call, const char *name)
 	return verb_print(call, &out);
 }
 
-static void leave_entry(const struct join_options *options, const struct token *token,
-			const char *problem)
+static int move(const struct invocation *call)
 {
-	const struct audit_entry entry = {.verb = options->replace ? "join --replace" : "join",
-					  .object = bytes_of_string(token->name),
-					  .result = problem};
-
-	audit_leave(options->data_dir, &entry);
-}
-
-static enum err take_hubs(const struct hubs *hubs, struct token *token,
-			  char problem[ENROL_PROBLEM_BYTES])
-{
-	for (size_t i = 0; i < hubs->count; i++) {
-		if (!hub_address_is_valid(bytes_of_string(hubs->addresses[i]), problem))
-			return ERR_MALFORMED;
-		snprintf(token->addresses[i], sizeof(token->addresses[i]), "%s",
-			 hubs->addresses[i]);
-		token->address_count = i + 1;
-	}
-	return ERR_OK;
-}
-
-static int move(const struct invocation *call, const struct hubs *hubs)
-{
-	const char *data_dir = call->location.data_dir, *first = hubs->addresses[0];
+	const char *addresses[ENROL_ADDRESSES_MAX];
+	size_t count = invocation_list(call, "--hub", addresses, ENROL_ADDRESSES_MAX);
+	const char *data_dir = call->location.data_dir, *first = addresses[0];
 	char problem[ENROL_PROBLEM_BYTES] = "";
-	enum err e = enrol_move(data_dir, hubs->addresses, hubs->count, problem);
+	enum err e = enrol_move(data_dir, addresses, count, problem);
 	const struct audit_entry entry = {.verb = "join --hub",
 					  .object = bytes_of_string(first),
 					  .result = e ? problem : NULL};
@@ -137,45 +107,62 @@ static int preview(const struct invocation *call, const struct token *token)
 	return print_preview(call, token, former.name);
 }
 
-int join_run(const struct invocation *call)
+/* Returns what is wrong, or NULL. */
+static const char *check_usage(const struct invocation *call)
 {
-	struct join_options options = {
-		.call = join_call,
-		.data_dir = call->location.data_dir,
-		.replace = invocation_has(call, "--replace"),
-		.now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND,
-	};
+	bool has_file = invocation_has(call, "--token-file"),
+	     waits = invocation_has(call, "--wait");
+	int names = invocation_has(call, "--name") + invocation_has(call, "--name-from");
+
+	if (call->argument && has_file)
+		return "specify either a token or --token-file, not both.";
+	if (names > 1)
+		return "specify either --name or --name-from, not both.";
+	if (waits && !has_file)
+		return "--wait needs --token-file.";
+	if (waits && (invocation_has(call, "--replace") || invocation_has(call, "--dry-run")))
+		return "--wait cannot be combined with --replace or --dry-run.";
+	if (call->argument || has_file)
+		return NULL;
+	if (names || !invocation_has(call, "--hub"))
+		return "a token is required. Run `kedge site add NAME --address HOST:PORT` on the"
+		       " hub to get one.";
+	return invocation_has(call, "--dry-run") ? "--dry-run needs a token." : NULL;
+}
+
+static int join_once(const struct invocation *call)
+{
 	char problem[ENROL_PROBLEM_BYTES] = "";
 	struct token token;
-	struct hubs hubs;
-	enum err e;
 
-	hubs.count = invocation_list(call, "--hub", hubs.addresses, ENROL_ADDRESSES_MAX);
-	if (!call->argument && !hubs.count)
-		return verb_usage_error(
-			call,
-			"a token is required. Run `kedge site add NAME --address HOST:PORT` on the"
-			" hub to get one.");
-	if (!call->argument && invocation_has(call, "--dry-run"))
-		return verb_usage_error(call, "--dry-run needs a token.");
-	if (!call->argument)
-		return move(call, &hubs);
+	if (join_token_load(call, &token, problem))
+		return verb_cannot(problem, "join the hub");
+	if (invocation_has(call, "--dry-run"))
+		return preview(call, &token);
+	if (join_token_use(call, &token, problem))
+		return verb_cannot(problem, "join the hub");
+	if (join_proxy_reminder(token.addresses[0], problem))
+		plain_line(stderr, "%s", problem);
+	return report_joined(call, token.name, true);
+}
+
+int join_run(const struct invocation *call)
+{
+	const char *mistake = check_usage(call);
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	struct joined_site site;
+	int status;
+
+	if (mistake)
+		return verb_usage_error(call, "%s", mistake);
+	if (!call->argument && !invocation_has(call, "--token-file"))
+		return move(call);
 	if (!join_proxy_configure(invocation_text(call, "--sync-proxy"),
 				  invocation_text(call, "--sync-proxy-credentials-file"),
 				  SERVICE_CONFIG_FILE, problem))
 		return verb_cannot(problem, "join the hub");
-	e = token_parse(paste_read(call->argument, "kedge site add", is_whole), &token, problem);
-	if (!e)
-		e = take_hubs(&hubs, &token, problem);
-	if (!e && invocation_has(call, "--dry-run"))
-		return preview(call, &token);
-	if (!e) {
-		e = enrol_join(&options, &token, problem);
-		leave_entry(&options, &token, e ? problem : NULL);
-	}
-	if (e)
-		return verb_cannot(problem, "join the hub");
-	if (join_proxy_reminder(token.addresses[0], problem))
-		plain_line(stderr, "%s", problem);
-	return report_joined(call, token.name);
+	if (!invocation_has(call, "--wait"))
+		return join_once(call);
+	status = join_wait(call, &site);
+	return status ? status : report_joined(call, site.identity.name, site.needs_restart);
 }

@@ -3,6 +3,7 @@
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/commands/server_status.h"
+#include "shim/app/commands/site_batch.h"
 #include "shim/app/config/config_values.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
@@ -27,6 +28,7 @@
 struct site_task {
 	const struct invocation *call;
 	struct enrol_hub *hub;
+	struct enrol_batch batch; /* of --from or --unused */
 	char problem[ENROL_PROBLEM_BYTES];
 	int print_status;
 };
@@ -69,16 +71,25 @@ static enum err open_hub(struct site_task *task)
 
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
 {
-	const char *name = call->argument ? call->argument : "";
+	const char *from = invocation_text(call, "--from");
+	const char *name = call->argument ? call->argument : from ? from : "";
 	struct site_task task = {.call = call};
 	struct audit_entry entry = {.verb = call->command,
 				    .object = bytes_of_string(name),
 				    .detail = namespaces_of(call)};
-	enum err e = open_hub(&task);
+	enum err e;
 
+	if (from && site_batch_read(call, &task.batch)) {
+		enrol_batch_fini(&task.batch);
+		return EXIT_FAILED;
+	}
+	if (from || invocation_has(call, "--unused"))
+		entry.verb = from ? "site add --from" : "site remove --unused";
+	e = open_hub(&task);
 	if (!e)
 		e = fn(&task);
 	enrol_hub_close(task.hub);
+	enrol_batch_fini(&task.batch);
 	/* A new site needs no wait: its join is confirmed by the etcd. */
 	if (!e && is_audited && strcmp(call->command, "site add") != 0 &&
 	    !shared_list_wait(call->location.data_dir))
@@ -201,6 +212,7 @@ static enum err invite(struct site_task *task)
 	const char *addresses[ENROL_ADDRESSES_MAX];
 	struct enrol_invitation invitation = {
 		.name = call->argument,
+		.batch = task->batch.count ? &task->batch : NULL,
 		.replace = !strcmp(call->command, "site replace"),
 		.profile = profile && !strcmp(profile, "shared") ? PROFILE_SHARED : PROFILE_TWIN,
 		.namespaces = namespaces_of(call),
@@ -217,7 +229,10 @@ static enum err invite(struct site_task *task)
 	duration_parse(valid, &valid_ns);
 	invitation.valid_s = valid_ns / NS_PER_SECOND;
 	e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
-	if (!e)
+	if (!e && invitation.batch)
+		task->print_status =
+			site_batch_print_token(call, &invitation, buffer_bytes(&token), valid);
+	else if (!e)
 		print_token(task, buffer_bytes(&token), valid, invitation.valid_s);
 	if (!e)
 		warn_if_no_hub(&call->location);
@@ -234,7 +249,18 @@ static enum err invite(struct site_task *task)
 
 int site_add_run(const struct invocation *call)
 {
-	return run(call, invite, "add the site", true);
+	const char *profile = invocation_text(call, "--profile");
+	bool is_batch = invocation_has(call, "--from");
+
+	if (!is_batch && !call->argument)
+		return verb_usage_error(call, "the argument NAME is required, or --from FILE.");
+	if (is_batch && call->argument)
+		return verb_usage_error(call, "specify either NAME or --from, not both.");
+	if (!is_batch && invocation_has(call, "--name-from"))
+		return verb_usage_error(call, "--name-from needs --from.");
+	if (is_batch && profile && !strcmp(profile, "shared"))
+		return verb_usage_error(call, "--from cannot be combined with --profile shared.");
+	return run(call, invite, is_batch ? "add the sites in" : "add the site", true);
 }
 
 int site_replace_run(const struct invocation *call)
@@ -332,10 +358,28 @@ static int purge(const struct invocation *call, bool is_dry_run)
 	return status ? status : ask_server(&request);
 }
 
+static enum err remove_unused(struct site_task *task)
+{
+	const char *name = task->call->argument;
+	enum err e;
+
+	if (invocation_has(task->call, "--dry-run"))
+		e = enrol_hub_list_unused(task->hub, name, &task->batch, task->problem);
+	else
+		e = enrol_hub_remove_unused(task->hub, name, wall_s(), &task->batch, task->problem);
+	if (!e)
+		task->print_status = site_batch_print_removed(task->call, &task->batch);
+	return e;
+}
+
 int site_remove_run(const struct invocation *call)
 {
 	bool is_dry_run = invocation_has(call, "--dry-run");
 
+	if (invocation_has(call, "--unused") && invocation_has(call, "--purge"))
+		return verb_usage_error(call, "specify either --unused or --purge, not both.");
+	if (invocation_has(call, "--unused"))
+		return run(call, remove_unused, "revoke the token of", !is_dry_run);
 	if (invocation_has(call, "--purge"))
 		return purge(call, is_dry_run);
 	return run(call, is_dry_run ? preview : remove_site, "remove the site", !is_dry_run);

@@ -3,6 +3,7 @@
 #include "shim/app/commands/command.h"
 
 #include "shim/app/cli/verb.h"
+#include "sync/enrol/machine_name.h"
 #include "sync/limits.h"
 
 #define SITE FLAG("--site", "NAME", "On a hub with several sites, the site to act on.")
@@ -31,15 +32,27 @@ const struct command site_commands[] = {
 	},
 	{
 		.name = "site add",
-		.argument = "NAME",
+		.argument = "[NAME]",
 		.summary = "Add a site and print its join token",
 		.details =
 			"Use the token with `kedge join` on the site. It works once. Treat it as a"
 			" password, because anyone who has it can join as that site. If the site"
-			" has not joined yet, the new token revokes the previous one.",
-		.examples = "kedge site add berlin --address hub.example.com:2390",
+			" has not joined yet, the new token revokes the previous one.\n"
+			"With --from, the command prints one batch token for a disk image. It "
+			"works once for each name in the list. Sites that have joined or have a "
+			"token of their own are skipped.",
+		.examples = "kedge site add berlin --address hub.example.com:2390\n"
+			    "kedge site add --from serials.txt --name-from serial --valid 2160h",
 		.flags = FLAGS(
 			TOKEN_FLAGS,
+			FLAG("--from", "FILE",
+			     "Add the sites in this file, which has one name on each line. Pass - "
+			     "for standard input.",
+			     .kind = FLAG_PATH),
+			FLAG("--name-from", NAME_SOURCE_CHOICES,
+			     "What the names in --from are. Each machine reads its own name from "
+			     "this source. Default: hostname.",
+			     .kind = FLAG_CHOICE),
 			FLAG("--profile", "twin|shared",
 			     "With twin (the default), the site is a separate cluster that the hub"
 			     " replicates under /sites/NAME/. With shared (deprecated), all"
@@ -94,6 +107,8 @@ const struct command site_commands[] = {
 		.flags =
 			FLAGS(SWITCH("--purge", "Also delete the site's data at the hub, which must"
 						" be running. The site keeps its own objects."),
+			      SWITCH("--unused", "Revoke the batch token of NAME: remove all of "
+						 "its sites that have not joined, and no others."),
 			      DRY_RUN),
 		.traits = USES_DATA_DIR | ASKS_SERVER | REPORTS,
 		.run = site_remove_run,
@@ -153,11 +168,43 @@ const struct command site_commands[] = {
 			FLAG("--sync-proxy-credentials-file", "FILE",
 			     "A file that contains USER:PASSWORD for the HTTP proxy.",
 			     .kind = FLAG_PATH),
+			FLAG("--token-file", "FILE", "Read the token from this file.",
+			     .kind = FLAG_PATH),
+			FLAG("--name", "NAME",
+			     "With a batch token, join under this name from its list."),
+			FLAG("--name-from", NAME_SOURCE_CHOICES,
+			     "With a batch token, read the name from this source. Default: the "
+			     "source that the token names.",
+			     .kind = FLAG_CHOICE),
+			SWITCH("--wait", "Retry until this server is a site. Then restart the "
+					 "installed service, and delete the token file. "
+					 "kedge-join.service uses this flag."),
 			SWITCH("--replace", "Join even though this server is already a site."),
 			SWITCH("--dry-run", "Show which identity the token would replace. The hub "
 					    "is not contacted, and the token stays unused.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = join_run,
+	},
+	{
+		.name = "image",
+		.summary = "Prepare a disk image for many machines",
+	},
+	{
+		.name = "image prepare",
+		.summary = "Delete the state that copies of this machine must not share",
+		.details = "Run this command as the last step of an image build, on a running "
+			   "machine or in a chroot. It stops the installed service, and deletes "
+			   "its database and its generated certificates. Each copy creates its own "
+			   "at the first boot. The configuration and the token file stay.\n"
+			   "The command refuses a hub, a member of a pair, and a machine on which "
+			   "k3s has started.",
+		.examples = "kedge image prepare --dry-run",
+		.flags = FLAGS(SWITCH("--discard-data",
+				      "Continue even if the database has keys or this server is a "
+				      "site. The keys and the identity are lost."),
+			       DRY_RUN),
+		.traits = REPORTS,
+		.run = image_prepare_run,
 	},
 	{
 		.name = "peers",

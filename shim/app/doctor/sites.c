@@ -4,11 +4,13 @@
 #include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
 
+#include "shim/app/cli/location.h"
 #include "shim/base/slice.h"
 #include "shim/base/small_file.h"
 #include "shim/net/connect.h"
 #include "shim/net/host_port.h"
 #include "sync/enrol/box.h"
+#include "sync/enrol/join_failure.h"
 #include "sync/host/join_call.h"
 #include "sync/link/proxy.h"
 
@@ -176,6 +178,25 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 	enrol_credentials_fini(&pem);
 }
 
+static void look_at_join(struct doctor *doctor, bool is_site)
+{
+	const char *data_dir = doctor->config->data_dir;
+	struct join_failure failure;
+
+	if (!is_site && join_failure_load(data_dir, (int64_t)time(NULL), &failure))
+		findings_say(doctor->findings, failure.is_refused ? FINDING_WRONG : FINDING_WARNING,
+			     "join", failure.remedy, "this server has not joined its hub yet: %s",
+			     failure.cause);
+	else if (!access(SERVICE_TOKEN_FILE, F_OK) && location_is_of_service(data_dir))
+		findings_say(doctor->findings, FINDING_WARNING, "join",
+			     is_site ? "Delete the file"
+				     : "Unless this machine is an image, run `systemctl enable "
+				       "--now kedge-join`",
+			     SERVICE_TOKEN_FILE " exists, but %s",
+			     is_site ? "this server is already a site"
+				     : "no attempt to join has been recorded");
+}
+
 /* --- the hub's port --------------------------------------------------------------------------- */
 
 /* Runs in a child process, and writes the cause of a failure to out_fd. */
@@ -229,6 +250,7 @@ void doctor_sites(struct doctor *doctor)
 			     "%s", problem);
 	else if (self)
 		look_at_site(doctor, self);
+	look_at_join(doctor, self != NULL);
 	enrol_self_close(self);
 	if (config->sync_listen[0] && doctor->server)
 		look_at_port(doctor);

@@ -7,6 +7,7 @@
 #include "shim/pair/pair.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/hub.h"
+#include "sync/enrol/join_failure.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -81,6 +82,22 @@ static void put_clock(struct program *program, int64_t now_s, struct out *out)
 			    "valid yet.");
 }
 
+static void put_join(struct program *program, int64_t now_s, struct out *out)
+{
+	struct join_failure failure;
+
+	if (program->sync || !join_failure_load(program->config.data_dir, now_s, &failure))
+		return;
+	out_begin(out, NULL);
+	out_format(out, "alert", "%s", "");
+	out_format(out, "condition", "%s", failure.is_refused ? "join-refused" : "join-waiting");
+	out_format(out, "severity", "%s", failure.is_refused ? "critical" : "warning");
+	out_format(out, "says", "This server has not joined its hub yet: %s.", failure.cause);
+	out_format(out, "do", "%s. The server keeps serving, and the join is retried.",
+		   failure.remedy);
+	out_end(out);
+}
+
 void own_troubles_put(struct program *program, struct out *out)
 {
 	int64_t now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
@@ -96,6 +113,7 @@ void own_troubles_put(struct program *program, struct out *out)
 	put_commits(program, &report, out);
 	put_files(&report, out);
 	put_clock(program, now_s, out);
+	put_join(program, now_s, out);
 	vitals_kube(&program->vitals, &kube);
 	trouble_put_kube(out, &kube, now_s);
 }

@@ -20,7 +20,7 @@ from machine import Machine, shell_word
 from steps import Step, read_pages, read_steps
 
 JOURNEYS = Path("tests/docs/pages/journeys")
-GROUPS = ("auth", "config", "conflicts", "fleet", "pair", "pending", "rules", "site", "snapshot")  # of commands
+GROUPS = ("auth", "config", "conflicts", "fleet", "image", "pair", "pending", "rules", "site", "snapshot")  # of commands
 PATIENCE_S = 20.0
 COMPILES_S = 600.0  # `make run`, where something has changed
 LONG_S = 3600.0

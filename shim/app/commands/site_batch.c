@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/commands/site_batch.h"
+
+#include "shim/app/cli/location.h"
+#include "shim/app/cli/verb.h"
+#include "shim/base/exit.h"
+#include "shim/base/input.h"
+#include "shim/base/small_file.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define LIST_BYTES_MAX (8 * MIB) /* ENROL_SITES_MAX lines with domains and comments */
+#define NAMES_SHOWN_MAX 5	 /* in text; JSON has all */
+
+int site_batch_read(const struct invocation *call, struct enrol_batch *batch)
+{
+	const char *path = invocation_text(call, "--from");
+	struct buffer text = BUFFER_INIT(LIST_BYTES_MAX);
+	char problem[ENROL_PROBLEM_BYTES];
+	int fd = strcmp(path, "-") != 0 ? input_open(path, INPUT_WAIT_MS) : dup(STDIN_FILENO);
+	int error = small_file_take(fd, &text), status = EXIT_OK;
+
+	batch->name_from =
+		name_source_parse(invocation_text(call, "--name-from"), NAME_FROM_HOSTNAME);
+	if (error || enrol_batch_parse(buffer_bytes(&text), batch, problem))
+		status = verb_cannot(error ? strerror(error) : problem, "read the names in %s",
+				     path);
+	buffer_fini(&text);
+	return status;
+}
+
+static void put_names(struct out *out, const char *field, const struct enrol_batch *batch,
+		      enum batch_outcome outcome)
+{
+	out_begin_list(out, field);
+	for (size_t i = 0; i < batch->count; i++)
+		if (batch->entries[i].outcome == outcome)
+			out_format(out, NULL, "%s", batch->entries[i].name.text);
+	out_end(out);
+}
+
+static void print_names(FILE *to, const char *title, const struct enrol_batch *batch,
+			enum batch_outcome outcome)
+{
+	size_t count = enrol_batch_count(batch, outcome), shown = 0;
+
+	if (!count)
+		return;
+	fprintf(to, "%s (%zu)", title, count);
+	for (size_t i = 0; i < batch->count && shown < NAMES_SHOWN_MAX; i++)
+		if (batch->entries[i].outcome == outcome)
+			fprintf(to, "%s %s", shown++ ? "," : ":", batch->entries[i].name.text);
+	fputs(shown < count ? ", ...\n" : "\n", to);
+}
+
+int site_batch_print_token(const struct invocation *call, const struct enrol_invitation *invitation,
+			   struct bytes token, const char *valid)
+{
+	const struct enrol_batch *batch = invitation->batch;
+	struct out out;
+
+	if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		put_names(&out, "added", batch, BATCH_ADDED);
+		put_names(&out, "reissued", batch, BATCH_REISSUED);
+		put_names(&out, "skipped", batch, BATCH_SKIPPED);
+		out_format(&out, "name-from", "%s", name_source_word(batch->name_from));
+		out_number(&out, "validSeconds", invitation->valid_s);
+		out_bytes(&out, "token", token);
+		return verb_print(call, &out);
+	}
+	printf("%.*s\n", (int)token.size, (const char *)token.data);
+	fflush(stdout);
+	print_names(stderr, "Added", batch, BATCH_ADDED);
+	print_names(stderr, "Their earlier token no longer works", batch, BATCH_REISSUED);
+	print_names(stderr, "Skipped, because they have joined or have their own token", batch,
+		    BATCH_SKIPPED);
+	fprintf(stderr,
+		"This token is valid for %s and works once for each name (--name-from %s).\n"
+		"Save it in the image as " SERVICE_TOKEN_FILE " with mode 0600, and run there:\n\n"
+		"    systemctl enable kedge-join\n    kedge image prepare\n",
+		valid, name_source_word(batch->name_from));
+	return EXIT_OK;
+}
+
+int site_batch_print_removed(const struct invocation *call, const struct enrol_batch *batch)
+{
+	bool is_dry_run = invocation_has(call, "--dry-run");
+	struct out out;
+
+	if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_truth(&out, "dry-run", is_dry_run);
+		put_names(&out, "unused", batch, BATCH_REMOVED);
+		return verb_print(call, &out);
+	}
+	if (!batch->count)
+		puts("The token of this site has no unused names.");
+	print_names(stdout,
+		    is_dry_run ? "Dry run: these unused names would be removed"
+			       : "Removed the unused names",
+		    batch, BATCH_REMOVED);
+	return EXIT_OK;
+}
