@@ -60,7 +60,7 @@ static int run_attempt(void *context, int out_fd)
 	return e == ERR_MEMBER_NOT_FOUND ? ATTEMPT_REFUSED : ATTEMPT_FAILED;
 }
 
-/* Reads the token and the name each time: the file may be replaced, and DHCP may set a host name. */
+/* Reads the token and the name each time: the file may change, and DHCP may set a host name. */
 static enum attempt_result try_to_join(const struct invocation *call)
 {
 	struct buffer report = BUFFER_INIT(ENROL_PROBLEM_BYTES);

@@ -42,7 +42,7 @@ def batch(hub, names, *flags):
 
 
 def named(hub, state):
-    return [row["name"] for row in hub.ask("site", "list")["sites"] if row["state"] == state]
+    return [row["name"] for row in hub.ask("site", "list") if row["state"] == state]
 
 
 def refuses(done, words, exit_status=1):
@@ -177,7 +177,7 @@ def waits(site, obstacle):
         token = batch(other, tills(2))["token"]
     path.write_text(token[:-9] if obstacle == "incomplete" else token + "\r\n", encoding="utf-8-sig")
     join = Machine(site, "join")
-    join.directory = till.directory
+    join.directory, join.launcher = till.directory, ["sh", "-c", 'exec "$@" >&2', "sh"]
     join.spawn("join", "--token-file", path, "--wait", "--name", "till-00")
 
     condition = "join-waiting" if obstacle in ("unreachable", "foreign") else "join-refused"
@@ -204,7 +204,8 @@ def waits(site, obstacle):
 def is_killed(command, trace):
     """When strace has killed one of the command's processes, the others are killed too."""
     trace.write_text("")
-    with subprocess.Popen(command, start_new_session=True, stdout=subprocess.DEVNULL) as process:
+    with subprocess.Popen(command, start_new_session=True, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.DEVNULL) as process:
         try:
             eventually("the command ends", lambda: process.poll() is not None or "SIGKILL" in trace.read_text())
         finally:
