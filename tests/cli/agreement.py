@@ -99,6 +99,10 @@ CASES = [
     *values("sync-etcd-cacert", ["{pki}/a.crt"], BAD_FILES, ETCD),
     *values("sync-etcd-cert", ["{pki}/a.crt"], ["file", ""], ETCD + "--sync-etcd-key={pki}/a.key "),
     *values("sync-etcd-key", [], ["missing", "{pki}/b.key"], ETCD + "--sync-etcd-cert={pki}/a.crt "),
+    *values("pod-access", ["logs", "all"], ["true", ""]),
+    *values("pod-access-namespaces", ["shop,team-*"], ["", "Shop", "shop,"]),
+    *values("pod-access-server", ["https://localhost:{b}"], ["http://127.0.0.1:{b}", "https://127.0.0.1"]),
+    *values("pod-access-token-dir", ["dir", "missing"], []),  # read for each session, not at the start
     *values("log-level", ["debug"], ["loud"]),
     *values("log-format", ["console"], ["xml"]),
     *values("log-outputs", ["stderr", "missing/log"], []),
@@ -188,7 +192,7 @@ def compare(case, is_good, pki, directory):
     (directory / "file").write_text("not: [what it should be\n")
     (directory / "dangling").symlink_to("missing/target")
     if "=hub" in case:
-        shutil.copytree(pki / "hub", directory / "hub", ignore=shutil.ignore_patterns("*.sock"))
+        shutil.copytree(pki / "hub", directory / "hub", ignore=shutil.ignore_patterns("*.sock*"))
     flags = command_line(case, pki)
     before = contents(directory)
     status, said = check(flags, directory)

@@ -322,13 +322,15 @@ def figures(site):
         Session(hub).file.readline()
         times.append(1000 * (time.monotonic() - began))
     print(f"first line: median {statistics.median(times):.1f} ms, maximum {max(times):.1f} ms")
-    before = [memory_kib(hub), memory_kib(shop)]
-    sessions = [Session(hub, "endless", "exec") for _ in range(8)]
-    for session in sessions:
-        in_background(session.socket.sendall, os.urandom(8 << 20))
-    time.sleep(10)
-    for member, kib in zip((hub, shop), before):
-        print(f"{member.directory.name}: {(memory_kib(member) - kib) // 8} KiB for a session that is stalled both ways")
+    sessions = []
+    for count in 1, 7:
+        before = {member: memory_kib(member) for member in (hub, shop)}
+        for _ in range(count):
+            sessions.append(Session(hub, "endless", "exec"))
+            in_background(sessions[-1].socket.sendall, os.urandom(8 << 20))
+        time.sleep(8)
+        print(f"KiB for each of {count} more sessions that are stalled both ways:",
+              {member.directory.name: (memory_kib(member) - kib) // count for member, kib in before.items()})
     began = time.monotonic()
     sessions[0].file.read(50_000_000)
     print(f"50 MB: {time.monotonic() - began:.1f} s")
