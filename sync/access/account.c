@@ -3,13 +3,12 @@
 
 #include "shim/base/base64.h"
 #include "shim/base/slice.h"
-#include "shim/base/small_file.h"
 #include "sync/object/object_json.h"
 #include "sync/rules/site_secrets.h"
 
 #include <ctype.h>
-#include <fcntl.h>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #define SECRET "Secret kube-system/" POD_ACCESS_SECRET
 
@@ -23,6 +22,17 @@ static bool take_token(struct access_account *account, struct bytes text)
 			return false;
 	account->token = BUFFER_INIT(ACCESS_TOKEN_BYTES_MAX);
 	return text.size && buffer_append(&account->token, text);
+}
+
+/* Not every API server has its loopback address in its certificate, but all have this name. */
+static int verify_server(int is_valid, X509_STORE_CTX *chain)
+{
+	if (is_valid || X509_STORE_CTX_get_error(chain) != X509_V_ERR_IP_ADDRESS_MISMATCH ||
+	    X509_check_host(X509_STORE_CTX_get0_cert(chain), "kubernetes.default.svc", 0, 0,
+			    NULL) != 1)
+		return is_valid;
+	X509_STORE_CTX_set_error(chain, X509_V_OK);
+	return 1;
 }
 
 static bool take_ca(struct access_account *account, struct bytes pem)
@@ -41,7 +51,7 @@ static bool take_ca(struct access_account *account, struct bytes pem)
 	ERR_clear_error();
 	if (!has_any)
 		return false;
-	SSL_CTX_set_verify(account->tls, SSL_VERIFY_PEER, NULL);
+	SSL_CTX_set_verify(account->tls, SSL_VERIFY_PEER, verify_server);
 	/* As in Kubernetes' own clients, the cluster's CA may be an intermediate one. */
 	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(account->tls), X509_V_FLAG_PARTIAL_CHAIN);
 	return SSL_CTX_set_min_proto_version(account->tls, TLS1_2_VERSION) == 1;
@@ -92,31 +102,30 @@ bool access_account_from_secret(struct access_account *account, struct bytes sec
 						"kube-controller-manager runs at the site");
 }
 
-static bool take_file(struct access_account *account, const char *directory, const char *name,
-		      take_fn *take, struct access_error *error)
+bool access_account_from_directory(struct access_account *account, struct token_files **files,
+				   const char *directory, struct access_error *error)
 {
-	struct buffer text = BUFFER_INIT(LINK_CREDENTIAL_BYTES_MAX);
-	char path[PATH_MAX + NAME_MAX];
-	bool is_taken;
-	int reason;
+	static const struct {
+		const char *name;
+		take_fn *take;
+	} entries[] = {{"token", take_token}, {"ca.crt", take_ca}};
 
-	snprintf(path, sizeof(path), "%s/%s", directory, name);
-	reason = small_file_take(open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), &text);
-	is_taken = !reason && take(account, buffer_bytes(&text));
-	buffer_fini(&text);
-	return is_taken ||
-	       access_fail(
-		       error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-		       "the site cannot use %.200s: %s. Save the decoded entry %s of the " SECRET
-		       " there as ASCII text that kedge may read",
-		       path, reason ? strerror(reason) : "its content is not valid", name);
-}
+	for (size_t i = 0; i < sizeof(entries) / sizeof(*entries); i++) {
+		char path[PATH_MAX + NAME_MAX];
+		struct bytes text;
+		int reason;
 
-bool access_account_from_directory(struct access_account *account, const char *directory,
-				   struct access_error *error)
-{
-	return take_file(account, directory, "token", take_token, error) &&
-	       take_file(account, directory, "ca.crt", take_ca, error);
+		snprintf(path, sizeof(path), "%s/%s", directory, entries[i].name);
+		reason = token_files_read(files, path, &text);
+		if (reason || !entries[i].take(account, text))
+			return access_fail(
+				error, HTTP_STATUS_SERVICE_UNAVAILABLE,
+				"the site cannot use %.200s: %s. Save the decoded entry %s of "
+				"the " SECRET " there as ASCII text that kedge may read",
+				path, reason ? strerror(reason) : "its content is not valid",
+				entries[i].name);
+	}
+	return true;
 }
 
 void access_account_fini(struct access_account *account)

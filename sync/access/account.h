@@ -9,6 +9,7 @@
 #define SYNC_ACCESS_ACCOUNT_H
 
 #include "sync/access/request.h"
+#include "sync/access/token_files.h"
 
 #include <openssl/ssl.h>
 
@@ -21,8 +22,8 @@ struct access_account {
 bool access_account_from_secret(struct access_account *account, struct bytes secret,
 				struct access_error *error);
 /* Reads the files token and ca.crt. */
-bool access_account_from_directory(struct access_account *account, const char *directory,
-				   struct access_error *error);
+bool access_account_from_directory(struct access_account *account, struct token_files **files,
+				   const char *directory, struct access_error *error);
 void access_account_fini(struct access_account *account);
 
 #endif

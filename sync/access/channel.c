@@ -37,9 +37,10 @@ static void close_session(struct access_session *session, const struct access_er
 
 void access_channel_fini(struct access_channel *channel)
 {
-	static const struct access_error broken = {HTTP_STATUS_SERVICE_UNAVAILABLE,
-						   "the connection between the site and the hub "
-						   "ended. Try again when the site is connected"};
+	static const struct access_error broken = {
+		HTTP_STATUS_SERVICE_UNAVAILABLE,
+		"the connection between the site and the hub ended. The command may have started, "
+		"so check its effect before you repeat it"};
 
 	list_for_each_safe (node, next, &channel->sessions)
 		close_session(container_of(node, struct access_session, node), &broken);

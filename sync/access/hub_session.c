@@ -67,8 +67,9 @@ static ssize_t write_client(struct access_session *session, struct bytes data)
 static void on_timeout(struct loop_timer *timer)
 {
 	static const struct access_error silent = {
-		HTTP_STATUS_GATEWAY_TIMEOUT, "the site did not answer in time. Its connection may "
-					     "be busy with sync; check `kedge status`"};
+		HTTP_STATUS_GATEWAY_TIMEOUT,
+		"the site did not answer in time, but the command may still start. Its connection "
+		"may be busy with sync; check `kedge status`"};
 	static const struct access_error unsent = {HTTP_STATUS_GATEWAY_TIMEOUT,
 						   "the client left before all its input was sent"};
 	struct access_session *session = &container_of(timer, struct hub_session, timer)->session;

@@ -102,13 +102,14 @@ bool access_policy_allows(const struct access_policy *policy, enum access_verb v
 		return access_fail(
 			error, HTTP_STATUS_FORBIDDEN,
 			"the site does not allow %s, because it has `pod-access: %s`. Set "
-			"`pod-access: %s` in the site's configuration file, and reload kedge there",
+			"`pod-access: %s` and `pod-access-namespaces` in the site's configuration "
+			"(see `kedge config show`), and reload kedge there",
 			verb_names[verb], level_names[policy->level], level_names[needed]);
 	if (!rules_lists_namespace(bytes_of_string(policy->namespaces), namespace))
 		return access_fail(error, HTTP_STATUS_FORBIDDEN,
 				   "the site does not allow access to Pods in the namespace %.*s. "
 				   "Add it to `pod-access-namespaces` in the site's configuration "
-				   "file, and reload kedge there",
+				   "(see `kedge config show`), and reload kedge there",
 				   QUOTED(namespace));
 	return true;
 }

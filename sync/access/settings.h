@@ -10,7 +10,7 @@
 
 struct access_server {
 	struct sockaddr_storage address;
-	char ip[INET6_ADDRSTRLEN]; /* The server's certificate must have it. */
+	char ip[INET6_ADDRSTRLEN];
 	char host_port[HOST_PORT_BYTES];
 };
 

@@ -117,11 +117,10 @@ static bool fail_to_connect(const struct site_session *site, struct access_error
 
 	if (site->tls && SSL_get_verify_result(site->tls) != X509_V_OK)
 		cause = X509_verify_cert_error_string(SSL_get_verify_result(site->tls));
-	return access_fail(
-		error, HTTP_STATUS_BAD_GATEWAY,
-		"the site cannot connect to its API server at %s: %s. Check that Kubernetes runs "
-		"there, and that `pod-access-server` is an address in its certificate",
-		site->server.host_port, cause);
+	return access_fail(error, HTTP_STATUS_BAD_GATEWAY,
+			   "the site cannot connect to its API server at %s: %s. Check that "
+			   "Kubernetes runs there, and that `pod-access-server` is its address",
+			   site->server.host_port, cause);
 }
 
 /* The first write performs the handshake, so the token is sent only to a verified server. */

@@ -42,9 +42,7 @@ static void put_entry(const struct access_usage *usage, const char *suffix, cons
 		      const struct access_error *error)
 {
 	char verb[32];
-
-	snprintf(verb, sizeof(verb), "pod %s%s", access_verb_name(usage->verb), suffix);
-	audit_put(&(struct audit_entry){
+	const struct audit_entry entry = {
 		.verb = verb,
 		.object = bytes_of_string(usage->object),
 		.user = usage->user,
@@ -53,7 +51,13 @@ static void put_entry(const struct access_usage *usage, const char *suffix, cons
 		.process = usage->process,
 		.result = error ? error->text : NULL,
 		.detail = detail,
-	});
+	};
+
+	snprintf(verb, sizeof(verb), "pod %s%s", access_verb_name(usage->verb), suffix);
+	if (error && usage->summarizes_refusals)
+		audit_refuse(&entry);
+	else
+		audit_put(&entry);
 }
 
 void access_usage_refused(const struct access_usage *usage, const struct access_error *error)

@@ -14,6 +14,7 @@
 #define SYNC_SERVICE_INTERNAL_H
 
 #include "sync/access/settings.h"
+#include "sync/access/token_files.h"
 #include "sync/access/usage.h"
 #include "sync/hub/hub.h"
 #include "sync/service/service.h"
@@ -27,6 +28,7 @@ struct sync_service {
 	struct sync_hub hub;
 	struct access_settings access;
 	struct access_counters access_counters;
+	struct token_files *token_files; /* NULL until pod-access-token-dir is read */
 
 	struct loop_timer timer;
 	bool is_running;	    /* the loop's thread has started */

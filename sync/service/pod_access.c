@@ -150,7 +150,8 @@ static bool read_account(struct daemon_site *site, struct access_account *accoun
 	bool is_read;
 
 	if (directory[0])
-		return access_account_from_directory(account, directory, error);
+		return access_account_from_directory(
+			account, &service_of(site->daemon)->token_files, directory, error);
 	arena_init(&arena, 2 * KUBE_OBJECT_BYTES_MAX);
 	if (!slice_join(&arena, parts, sizeof(parts) / sizeof(*parts), &op.key) ||
 	    store_range(site->daemon->reader, &op, &arena, &found))
@@ -179,6 +180,7 @@ static void receive_open(struct daemon_site *site, struct sync_conn *conn,
 						   .usage = &usage};
 	struct access_error error;
 
+	usage.summarizes_refusals = service->access.policy.level == ACCESS_LEVEL_OFF;
 	snprintf(usage.source, sizeof(usage.source), "%s", link_peer(conn->link)->address);
 	access_usage_describe(&usage, site->site->name, &open->request);
 	if (!access_policy_allows(&service->access.policy, open->request.verb,

@@ -409,6 +409,7 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	cards_fini(&service->hub.cards);
 	events_fini(&daemon->events);
 	fleet_fini(&service->fleet);
+	token_files_free(service->token_files);
 	buffer_fini(&service->metrics);
 	rules_close(daemon);
 	enrol_hub_close(daemon->hub);

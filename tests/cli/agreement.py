@@ -100,7 +100,7 @@ CASES = [
     *values("sync-etcd-cert", ["{pki}/a.crt"], ["file", ""], ETCD + "--sync-etcd-key={pki}/a.key "),
     *values("sync-etcd-key", [], ["missing", "{pki}/b.key"], ETCD + "--sync-etcd-cert={pki}/a.crt "),
     *values("pod-access", ["logs", "all"], ["true", ""]),
-    *values("pod-access-namespaces", ["shop,team-*"], ["", "Shop", "shop,"]),
+    *values("pod-access-namespaces", ["shop,team-*", ""], ["Shop", "shop,"]),
     *values("pod-access-server", ["https://localhost:{b}"], ["http://127.0.0.1:{b}", "https://127.0.0.1"]),
     *values("pod-access-token-dir", ["dir", "missing"], []),  # read for each session, not at the start
     *values("log-level", ["debug"], ["loud"]),

@@ -264,7 +264,7 @@ static void check_pod_access(const struct config *config, struct findings *findi
 	const char *namespaces = config->pod_access_namespaces;
 	struct access_server server;
 
-	if (!namespaces[0] || !rules_is_cover(bytes_of_string(namespaces)))
+	if (!rules_is_cover(bytes_of_string(namespaces)))
 		complain(config, CONFIG_pod_access_namespaces, findings,
 			 "use a list without spaces, such as shop,team-*, or \"*\" for all",
 			 "\"%.100s\" is not a list of namespaces of at most %d bytes", namespaces,
@@ -273,9 +273,15 @@ static void check_pod_access(const struct config *config, struct findings *findi
 		complain(config, CONFIG_pod_access_server, findings,
 			 "use a URL such as https://127.0.0.1:6443",
 			 "the value is not an https URL with an IP address and a port");
-	if (config->sync_listen[0] && access_level_parse(config->pod_access) != ACCESS_LEVEL_OFF)
+	if (access_level_parse(config->pod_access) == ACCESS_LEVEL_OFF)
+		return;
+	if (config->sync_listen[0])
 		config_warn(config, &written, findings, "set it at each site instead",
 			    "has no effect at a hub");
+	else if (!namespaces[0])
+		config_warn(config, &written, findings,
+			    "set pod-access-namespaces to a list, or to \"*\" for all",
+			    "allows nothing, because no namespace is listed");
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */

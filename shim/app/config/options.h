@@ -152,8 +152,9 @@
 	X("pod-access", pod_access, STRING, "off",                                                 \
 	  "On a site, what kubectl may do with Pods through the hub: off, logs, or all, which"     \
 	  " adds exec, attach, cp and port-forward.")                                              \
-	X("pod-access-namespaces", pod_access_namespaces, STRING, "*",                             \
-	  "Namespaces to which --pod-access applies, such as shop,team-*.")                        \
+	X("pod-access-namespaces", pod_access_namespaces, STRING, "",                              \
+	  "Namespaces to which --pod-access applies, such as `shop,team-*`, or `*` for all. By"    \
+	  " default, it applies to none.")                                                         \
 	X("pod-access-server", pod_access_server, STRING, "https://127.0.0.1:6443",                \
 	  "The site's own API server for --pod-access, as https://IP:PORT.")                       \
 	X("pod-access-token-dir", pod_access_token_dir, STRING, "",                                \

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import threading
 
-from checks import PATIENCE_S, soon
+from checks import PATIENCE_S, require, soon
 from machines import ROOT, Machine, encode
 from ports import free_address
 
@@ -28,11 +28,11 @@ def read_head(file):
 class ApiServer:
     """Answers by the name of the Pod, and records the requests."""
 
-    def __init__(self, directory, certified="127.0.0.1"):
+    def __init__(self, directory, certified="IP:127.0.0.1"):
         self.address, self.requests, self.open, self.after_logs = free_address(), [], set(), []
         self.ca, key = directory / (self.address + ".crt"), directory / (self.address + ".key")
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=api", "-addext", "subjectAltName=IP:" + certified, "-keyout", key,
+                        "-subj", "/CN=api", "-addext", "subjectAltName=" + certified, "-keyout", key,
                         "-out", self.ca], check=True, capture_output=True)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(self.ca, key)
@@ -117,6 +117,7 @@ class Session:
     def drain(self):
         while data := self.file.read1():
             self.count += len(data)
+            require("the session ends", self.count < 50 << 20)
 
     def close(self):
         self.file.close()

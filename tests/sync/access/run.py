@@ -38,7 +38,8 @@ class Shop(Member):
         self.api, self.wire = ApiServer(site.directory), Wire(site, *(hub.sync_address for hub in hubs))
         self.file, url = site.directory / "shop.yaml", "http://" + self.address
         self.options = {"data_dir": self.directory, "listen_client_urls": url, "advertise_client_urls": url}
-        self.configure(pod_access="all", pod_access_server="https://" + self.api.address, **options)
+        self.configure(pod_access="all", pod_access_namespaces='"*"', pod_access_server="https://" + self.api.address,
+                       **options)
         self.must("join", hubs[0].ask("site", "add", "shop", "--address", self.wire.address)["token"])
         self.spawn("serve", "--config-file", self.file)
         self.put(SECRET, self.api.secret())
@@ -206,8 +207,10 @@ def refusals(site):
         refused(Session(hub, verb=verb), 403, "pod-access: all")
     refused(Session(hub, namespace="bank"), 403, "pod-access-namespaces")
     require("the status has the level", status(shop)["pod-access"] == "logs")
-    shop.reload(pod_access="off")
+    shop.reload(pod_access_namespaces="")
+    refused(Session(hub), 403, "pod-access-namespaces")
     log.drain()
+    shop.reload(pod_access="off", pod_access_namespaces="shop")
     refused(Session(hub), 403, "pod-access: logs")
     require("no refused request reached the API server", len(shop.api.requests) == count)
     for member in hub, shop:
@@ -223,16 +226,16 @@ def credentials(site):
     shop.put(SECRET + "-other", shop.api.secret("another"))
     eventually("the rules let tokens replicate", lambda: encode("another") in str(values(hub, TWIN + SECRET)))
     require("the token of pod access stays", TWIN + SECRET not in hub.keys())
-    stranger = ApiServer(site.directory, "127.0.0.2")
-    impostor = ApiServer(site.directory)
+    stranger = ApiServer(site.directory, "IP:127.0.0.2")
+    impostor = ApiServer(site.directory, "DNS:kubernetes.default.svc")
     for secret, word in (shop.api.secret("old"), "401"), (impostor.secret(), "self-signed"):
         shop.put(SECRET, secret)
         refused(Session(hub), 502, word)
     shop.put(SECRET, stranger.secret())
-    for address, word in (stranger.address, "mismatch"), (free_address(), "refused"):
+    for address, word in (stranger.address, "mismatch"), (impostor.address, "self-signed"), (free_address(), "refused"):
         shop.reload(pod_access_server="https://" + address)
         refused(Session(hub), 502, word)
-    require("an unverified server gets no token", not stranger.requests)
+    require("an unverified server gets no token", not stranger.requests + impostor.requests)
     for secret, word in (shop.api.secret(""), "lacks"), ("k8s:enc:aescbc:v1:key:x", "pod-access-token-dir"):
         shop.put(SECRET, secret)
         refused(Session(hub), 503, word)
@@ -263,8 +266,9 @@ def hub_pair(site):
 
 
 def site_pair(site):
-    hub, api = start_hub(site), ApiServer(site.directory)
-    site.flags = {name: ["--pod-access", level, "--pod-access-server", "https://" + api.address]
+    hub, api = start_hub(site), ApiServer(site.directory, "DNS:kubernetes.default.svc")
+    site.flags = {name: ["--pod-access", level, "--pod-access-namespaces=shop",
+                         "--pod-access-server", "https://" + api.address]
                   for name, level in (("a", "all"), ("b", "logs"))}
     a, b = site.create(hub=hub)
     a.put(SECRET, api.secret())
