@@ -7,10 +7,10 @@
  *    | <-- DATA and ACK --------> |
  *    | <-- END, from either ----> |   The receiver delivers what it has buffered, and closes.
  *
- * Two limits apply to a sender.  A session's credit is the free space in the receiver's buffer, so a
- * reader that stops affects only its own session.  The channel's window limits what all sessions
- * have in the network's queues, where sync cannot overtake it.  The window shrinks at a much shorter
- * delay than the batches of sync do, so the sessions yield to sync.
+ * Two limits apply to a sender.  A session's credit is the free space in the receiver's buffer, so
+ * a reader that stops affects only its own session.  The channel's window limits what all sessions
+ * have in the network's queues, where sync cannot overtake it.  The window shrinks at a much
+ * shorter delay than the batches of sync do, so the sessions yield to sync.
  *
  * Ownership: a session is embedded in its owner, which gets it back through `close`.  Any function
  * that takes a channel or a session may close sessions.  Pure: all I/O goes through callbacks. */

@@ -23,7 +23,7 @@ struct access_usage {
 	char user[AUDIT_USER_BYTES];
 	char source[LINK_ADDRESS_BYTES];
 	const char *authenticated_by;
-	bool summarizes_refusals; /* A hub must not flood the trail of a site that allows nothing. */
+	bool summarizes_refusals; /* while access is off, so that no hub floods the trail */
 	pid_t process;
 	enum access_verb verb;
 	char object[400];  /* SITE/NAMESPACE/POD */
