@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/pasted.h"
 
+#include "shim/base/base64.h"
+#include "shim/base/crc32c.h"
+
 #include <string.h>
 
 static bool is_letter(uint8_t byte)
@@ -40,4 +43,41 @@ enum pasted pasted_find(struct bytes text, const char *prefix, pasted_fn *fn, vo
 	return is_whole(bytes_of(text.data + before, text.size - before), fn, context)
 		       ? PASTED_WHOLE
 		       : PASTED_TORN;
+}
+
+bool pasted_encode(struct buffer *text, const char *prefix, struct bytes payload)
+{
+	const uint32_t sum = crc32c(0, payload);
+	const size_t size = payload.size + sizeof(sum);
+	uint8_t whole[PASTED_BYTES_MAX];
+
+	if (BASE64_BYTES(size) > PASTED_BYTES_MAX ||
+	    !buffer_append(text, bytes_of_string(prefix)) ||
+	    !buffer_reserve(text, BASE64_BYTES(size)))
+		return false;
+	memcpy(whole, payload.data, payload.size);
+	memcpy(whole + payload.size, &sum, sizeof(sum));
+	text->size +=
+		base64_encode((char *)buffer_end(text), bytes_of(whole, size), BASE64_STANDARD);
+	explicit_bzero(whole, size);
+	return true;
+}
+
+static bool take_payload(void *context, struct bytes letters)
+{
+	struct pasted_payload *payload = context;
+	size_t count;
+	uint32_t sum;
+
+	if (letters.size > sizeof(payload->data) ||
+	    !base64_decode(payload->data, letters, BASE64_STANDARD, &count) || count <= sizeof(sum))
+		return false;
+	payload->size = count - sizeof(sum);
+	memcpy(&sum, payload->data + payload->size, sizeof(sum));
+	return sum == crc32c(0, bytes_of(payload->data, payload->size));
+}
+
+enum pasted pasted_decode(struct bytes text, const char *prefix, struct pasted_payload *ret_payload)
+{
+	return pasted_find(text, prefix, take_payload, ret_payload);
 }

@@ -9,7 +9,7 @@
 #ifndef SHIM_BASE_PASTED_H
 #define SHIM_BASE_PASTED_H
 
-#include "shim/base/bytes.h"
+#include "shim/base/buffer.h"
 
 #include <stdbool.h>
 
@@ -26,5 +26,17 @@ enum pasted {
 };
 
 enum pasted pasted_find(struct bytes text, const char *prefix, pasted_fn *fn, void *context);
+
+/* The next two functions handle tokens that are the standard base64 of a payload and its CRC-32C.
+ */
+struct pasted_payload {
+	uint8_t data[PASTED_BYTES_MAX];
+	size_t size;
+};
+
+/* Appends the token, without a newline.  Returns false if it is too long. */
+bool pasted_encode(struct buffer *text, const char *prefix, struct bytes payload);
+enum pasted pasted_decode(struct bytes text, const char *prefix,
+			  struct pasted_payload *ret_payload);
 
 #endif

@@ -2,30 +2,21 @@
 /* invitation.c - the join token, which an operator carries to a new member.  It is "kedgepair1."
  * followed by the Base64 encoding of the member's record and its CRC-32C. The checksum
  * distinguishes a damaged token from a token of another pair. */
-#include "shim/base/base64.h"
-#include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
 #include "shim/pair/record.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define SUM_BYTES 4
 #define COPY_IT ". Copy the whole line that `kedge pair create` or `kedge pair replace` printed"
 
 enum err invitation_print(const struct member_record *member, struct buffer *text)
 {
 	struct buffer whole = BUFFER_INIT(SLOT_BYTES);
 	enum err e = member_record_encode(member, &whole);
-	uint32_t sum = crc32c(0, buffer_bytes(&whole));
 
-	if (!e && (!buffer_append(&whole, bytes_of(&sum, SUM_BYTES)) ||
-		   !buffer_append(text, BYTES_LITERAL(INVITATION_PREFIX)) ||
-		   !buffer_reserve(text, BASE64_BYTES(whole.size))))
+	if (!e && !pasted_encode(text, INVITATION_PREFIX, buffer_bytes(&whole)))
 		e = fault(ERR_NOMEM, "an invitation");
-	if (!e)
-		text->size += base64_encode((char *)buffer_end(text), buffer_bytes(&whole),
-					    BASE64_STANDARD);
 	if (whole.data)
 		explicit_bzero(whole.data, whole.capacity);
 	buffer_fini(&whole);
@@ -38,30 +29,11 @@ static enum err refuse(char *problem, const char *why)
 	return ERR_MALFORMED;
 }
 
-struct decoded_invitation {
-	uint8_t data[INVITATION_BYTES_MAX];
-	size_t size;
-};
-
-static bool take_whole(void *context, struct bytes letters)
-{
-	struct decoded_invitation *whole = context;
-	size_t count;
-	uint32_t sum;
-
-	if (letters.size > sizeof(whole->data) ||
-	    !base64_decode(whole->data, letters, BASE64_STANDARD, &count) || count <= SUM_BYTES)
-		return false;
-	whole->size = count - SUM_BYTES;
-	memcpy(&sum, whole->data + whole->size, SUM_BYTES);
-	return sum == crc32c(0, bytes_of(whole->data, whole->size));
-}
-
 enum err invitation_parse(struct bytes text, struct member_record *ret_member,
 			  char problem[PAIR_PROBLEM_BYTES])
 {
-	struct decoded_invitation whole = {.size = 0};
-	enum pasted found = pasted_find(text, INVITATION_PREFIX, take_whole, &whole);
+	struct pasted_payload whole = {.size = 0};
+	enum pasted found = pasted_decode(text, INVITATION_PREFIX, &whole);
 	uint32_t version;
 	enum err e = ERR_OK;
 
