@@ -15,6 +15,15 @@
 
 /* --- where ------------------------------------------------------------------------------------ */
 
+static const char *file_of(const struct config *config, const struct config_origin *origin)
+{
+	if (config->reading)
+		return config->reading;
+	if (origin->drop_in)
+		return origin->drop_in;
+	return config->file ? config->file : "";
+}
+
 static void name_place(const struct config *config, const char *flag, struct config_origin origin,
 		       char *where, size_t where_bytes)
 {
@@ -29,7 +38,7 @@ static void name_place(const struct config *config, const char *flag, struct con
 		config_variable(flag, where, where_bytes);
 		break;
 	case CONFIG_FROM_FILE:
-		snprintf(where, where_bytes, "%s, line %zu", config->file ? config->file : "",
+		snprintf(where, where_bytes, "%s, line %zu", file_of(config, &origin),
 			 origin.line);
 		break;
 	}
@@ -192,7 +201,11 @@ void config_warn_of_second(const struct config *config, const struct written *wr
 
 	if (!before || before->from != CONFIG_FROM_FILE)
 		return;
-	if (before->old_name)
+	if (before->drop_in != config->reading)
+		config_warn(config, written, findings, "keep one of them",
+			    "overrides the value in %.400s, line %zu",
+			    before->drop_in ? before->drop_in : config->file, before->line);
+	else if (before->old_name)
 		config_warn(config, written, findings, "keep one of them",
 			    "overrides its former name %s on line %zu", before->old_name,
 			    before->line);
@@ -326,6 +339,8 @@ void config_fini(struct config *config)
 	}
 	free(config->file);
 	config->file = NULL;
+	globfree(&config->drop_ins);
+	config->drop_ins = (glob_t){0};
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */

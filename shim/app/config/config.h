@@ -14,6 +14,7 @@
 #include "shim/app/config/findings.h"
 #include "shim/app/config/options.h"
 
+#include <glob.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -37,6 +38,7 @@ enum config_from { CONFIG_FROM_DEFAULT, CONFIG_FROM_FLAG, CONFIG_FROM_VARIABLE, 
 struct config_origin {
 	enum config_from from;
 	size_t line;	      /* of the file */
+	const char *drop_in;  /* the file that has the line; NULL: the main file */
 	const char *old_name; /* that was used for it, see RENAMED_OPTIONS; NULL: its own */
 };
 
@@ -49,6 +51,8 @@ struct config {
 #undef CONFIG_FIELD
 	struct config_origin origins[CONFIG_OPTION_COUNT];
 	char *file; /* that counts; NULL: none */
+	glob_t drop_ins;     /* the files FILE.d/NAME.yaml, which are read after it */
+	const char *reading; /* the drop-in file that is being read, or NULL */
 	bool show_help;
 	bool show_version;
 	bool watch_progress_raised; /* --watch-progress-notify-interval was below the minimum */

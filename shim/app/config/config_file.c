@@ -8,10 +8,23 @@
 #include "shim/base/yaml_text.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-bool config_load_file(struct config *config, const char *path, struct findings *findings)
+static bool cannot_read(const char *path, int error, struct findings *findings)
+{
+	findings_add(findings, &(struct finding){
+				       .level = FINDING_WRONG,
+				       .where = path,
+				       .subject = "cannot read the configuration file",
+				       .text = strerror(error),
+				       .mend = "check the file's path, owner and permissions",
+			       });
+	return false;
+}
+
+static bool read_file(struct config *config, const char *path, struct findings *findings)
 {
 	/* One byte more than is allowed tells the readers that it is too long. */
 	struct buffer text = BUFFER_INIT(YAML_TEXT_BYTES_MAX + 1);
@@ -20,20 +33,51 @@ bool config_load_file(struct config *config, const char *path, struct findings *
 
 	if (error == EFBIG)
 		error = 0;
-	config->file = strdup(path);
-	if (error || !config->file)
-		findings_add(findings,
-			     &(struct finding){
-				     .level = FINDING_WRONG,
-				     .where = path,
-				     .subject = "cannot read the configuration file",
-				     .text = strerror(error ? error : ENOMEM),
-				     .mend = "check the file's path, owner and permissions",
-			     });
-	else if (config_is_variables(buffer_bytes(&text)))
+	if (error)
+		cannot_read(path, error, findings);
+	else if (!config->reading && config_is_variables(buffer_bytes(&text)))
 		ok = config_read_variables(config, buffer_bytes(&text), findings);
 	else
 		ok = config_read_yaml(config, buffer_bytes(&text), findings);
 	buffer_fini(&text);
 	return ok;
+}
+
+static int is_fatal(const char *directory, int error)
+{
+	(void)directory;
+	return error != ENOENT && error != ENOTDIR && error != ENAMETOOLONG;
+}
+
+/* Reads FILE.d/NAME.yaml in the order of the names. */
+static bool read_drop_ins(struct config *config, struct findings *findings)
+{
+	char pattern[2 * PATH_MAX + 16];
+	size_t size = 0;
+	bool ok = true;
+	int result;
+
+	for (size_t i = 0; config->file[i] && i < PATH_MAX; i++) {
+		if (strchr("*?[\\", config->file[i]))
+			pattern[size++] = '\\';
+		pattern[size++] = config->file[i];
+	}
+	snprintf(pattern + size, sizeof(pattern) - size, ".d/*.yaml");
+	result = glob(pattern, 0, is_fatal, &config->drop_ins);
+	if (result && result != GLOB_NOMATCH)
+		return cannot_read(pattern, errno, findings);
+	for (size_t i = 0; ok && i < config->drop_ins.gl_pathc; i++) {
+		config->reading = config->drop_ins.gl_pathv[i];
+		ok = read_file(config, config->reading, findings);
+	}
+	config->reading = NULL;
+	return ok;
+}
+
+bool config_load_file(struct config *config, const char *path, struct findings *findings)
+{
+	config->file = strdup(path);
+	if (!config->file)
+		return cannot_read(path, ENOMEM, findings);
+	return read_file(config, path, findings) && read_drop_ins(config, findings);
 }

@@ -86,7 +86,9 @@ static void read_pair(struct reader *reader, const char *name, const yaml_node_t
 	struct buffer text = BUFFER_INIT(YAML_TEXT_BYTES_MAX);
 	struct written written = {
 		.name = name,
-		.origin = {.from = CONFIG_FROM_FILE, .line = key->start_mark.line + 1},
+		.origin = {.from = CONFIG_FROM_FILE,
+			   .line = key->start_mark.line + 1,
+			   .drop_in = reader->config->reading},
 	};
 
 	config_warn_of_second(reader->config, &written, reader->findings);
