@@ -18,7 +18,7 @@
 #define CONFIG_FILES(program) "/etc/rancher/" program "/config.yaml{,.d/*.{yaml,yml}}"
 
 /* A flag in the unit overrides a variable, which overrides the configuration files. */
-static bool find_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES])
+bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES])
 {
 	char units[256], files[256], variable[64];
 
@@ -54,7 +54,16 @@ bool k3s_has_endpoint(const struct k3s_server *server)
 {
 	char endpoint[HOST_VALUE_BYTES];
 
-	return find_setting(server->program, "datastore-endpoint", endpoint);
+	return k3s_setting(server->program, "datastore-endpoint", endpoint);
+}
+
+struct k3s_server k3s_server_of(const char *program)
+{
+	struct k3s_server server = {.program = program};
+
+	if (!k3s_setting(program, "data-dir", server.data_dir))
+		snprintf(server.data_dir, sizeof(server.data_dir), "/var/lib/rancher/%s", program);
+	return server;
 }
 
 bool k3s_find(struct k3s_server *ret_server)
@@ -62,11 +71,8 @@ bool k3s_find(struct k3s_server *ret_server)
 	static const char *const programs[] = {"k3s", "rke2"};
 
 	for (size_t i = 0; i < sizeof(programs) / sizeof(*programs); i++) {
-		struct k3s_server server = {.program = programs[i]};
+		struct k3s_server server = k3s_server_of(programs[i]);
 
-		if (!find_setting(server.program, "data-dir", server.data_dir))
-			snprintf(server.data_dir, sizeof(server.data_dir), "/var/lib/rancher/%s",
-				 server.program);
 		if (exists(server.data_dir, "/server") || k3s_has_endpoint(&server)) {
 			*ret_server = server;
 			return true;
@@ -99,12 +105,12 @@ bool k3s_embedded_etcd_of_import(const char *file, char ret_dir[PATH_MAX])
 	return is_initialized(ret_dir);
 }
 
-static bool read_token(const struct k3s_server *server, char ret_token[HOST_VALUE_BYTES])
+bool k3s_read_token(const struct k3s_server *server, char ret_token[HOST_VALUE_BYTES])
 {
 	char path[K3S_PATH_BYTES], text[HOST_FILE_BYTES];
-	bool has_file = find_setting(server->program, "token-file", path), ok;
+	bool has_file = k3s_setting(server->program, "token-file", path), ok;
 
-	if (!has_file && find_setting(server->program, "token", ret_token))
+	if (!has_file && k3s_setting(server->program, "token", ret_token))
 		return true;
 	if (!has_file)
 		snprintf(path, sizeof(path), "%s/server/token", server->data_dir);
@@ -128,7 +134,7 @@ enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	const char *password;
 
-	if (!read_token(server, token))
+	if (!k3s_read_token(server, token))
 		return K3S_TOKEN_UNSET;
 	password = password_of(token);
 	SHA256((const uint8_t *)password, strlen(password), digest);

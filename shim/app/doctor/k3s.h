@@ -16,6 +16,11 @@ struct k3s_server {
 	char data_dir[HOST_VALUE_BYTES];
 };
 
+/* Finds a setting in the program's unit, environment or configuration files. */
+bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES]);
+
+/* The server need not be installed yet. */
+struct k3s_server k3s_server_of(const char *program);
 /* Returns false if neither program has a configuration or a server directory here. */
 bool k3s_find(struct k3s_server *ret_server);
 
@@ -31,6 +36,9 @@ bool k3s_mentions(const char *word);
 bool k3s_embedded_etcd(const struct k3s_server *server, char ret_dir[PATH_MAX]);
 /* The same for an import: the directory that has `file` (may be NULL), or that of k3s_find(). */
 bool k3s_embedded_etcd_of_import(const char *file, char ret_dir[PATH_MAX]);
+
+/* Returns the configured token, or else the one that the server has generated. */
+bool k3s_read_token(const struct k3s_server *server, char ret_token[HOST_VALUE_BYTES]);
 
 enum k3s_token { K3S_TOKEN_UNSET, K3S_TOKEN_DIFFERENT, K3S_TOKEN_MATCHES };
 
