@@ -12,7 +12,7 @@ BEGIN {
 	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client shim/app/doctor" \
 	      " shim/app/migrate shim/app/pair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
-	      " shim/app/commands shim/app", modules)
+	      " shim/app/setup shim/app/commands shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0
 }

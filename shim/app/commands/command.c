@@ -6,6 +6,7 @@
 #include <string.h>
 
 const struct command_area command_areas[] = {
+	{"Set up a machine", setup_commands},
 	{"Run and inspect a server", server_commands},
 	{"Back up, repair and migrate data", data_commands},
 	{"Run a high-availability pair", pair_commands},

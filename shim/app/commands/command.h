@@ -73,7 +73,7 @@ struct command {
 
 /* Each ends with an empty row. */
 extern const struct command server_commands[], data_commands[], pair_commands[], site_commands[],
-	twin_commands[], conflict_commands[], other_commands[];
+	twin_commands[], conflict_commands[], other_commands[], setup_commands[];
 
 /* A heading of the main help. */
 struct command_area {

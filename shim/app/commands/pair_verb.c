@@ -2,7 +2,9 @@
 /* pair_verb.c - `kedge pair create`, `join` and `leave`, which change the data directory. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/cli/location.h"
 #include "shim/app/cli/paste.h"
+#include "shim/app/setup/k3s_config.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/pair/membership/membership.h"
@@ -61,6 +63,8 @@ int pair_create_run(const struct invocation *call)
 	struct pair_plan plan = plan_of(call);
 	int status;
 
+	if (k3s_lacks_elections(problem) && location_is_of_service(plan.data_dir))
+		return verb_cannot(problem, "create a pair");
 	signal(SIGPIPE, SIG_IGN);
 	plan.witness_token = token_file ? secret : NULL;
 	if ((token_file && !witness_token_read(token_file, secret, problem)) ||

@@ -32,11 +32,6 @@ bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALU
 	       host_setting_find(files, name, ret_value);
 }
 
-bool k3s_setting(const char *name, char ret_value[HOST_VALUE_BYTES])
-{
-	return find_setting("k3s", name, ret_value);
-}
-
 bool k3s_mentions(const char *word)
 {
 	return host_word_find(UNIT_FILES("k3s"), word) || host_word_find(CONFIG_FILES("k3s"), word);
@@ -128,17 +123,25 @@ static const char *password_of(const char *token)
 	return colon ? colon + 1 : token;
 }
 
+bool k3s_token_has_hash(const char *token, const char *hash)
+{
+	const char *password = password_of(token);
+	char digits[2 * SHA256_DIGEST_LENGTH + 1];
+	uint8_t digest[SHA256_DIGEST_LENGTH];
+
+	SHA256((const uint8_t *)password, strlen(password), digest);
+	slice_hex(digest, sizeof(digest), digits);
+	return !strncmp(digits, hash, strlen(hash));
+}
+
 enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash)
 {
-	char token[HOST_VALUE_BYTES], digits[2 * SHA256_DIGEST_LENGTH + 1];
-	uint8_t digest[SHA256_DIGEST_LENGTH];
-	const char *password;
+	char token[HOST_VALUE_BYTES];
+	bool matches;
 
 	if (!k3s_read_token(server, token))
 		return K3S_TOKEN_UNSET;
-	password = password_of(token);
-	SHA256((const uint8_t *)password, strlen(password), digest);
+	matches = k3s_token_has_hash(token, hash);
 	OPENSSL_cleanse(token, sizeof(token));
-	slice_hex(digest, sizeof(digest), digits);
-	return strncmp(digits, hash, strlen(hash)) ? K3S_TOKEN_DIFFERENT : K3S_TOKEN_MATCHES;
+	return matches ? K3S_TOKEN_MATCHES : K3S_TOKEN_DIFFERENT;
 }

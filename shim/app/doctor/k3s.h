@@ -27,8 +27,6 @@ bool k3s_find(struct k3s_server *ret_server);
 /* Whether the configuration file or the systemd unit sets datastore-endpoint. */
 bool k3s_has_endpoint(const struct k3s_server *server);
 
-/* The value of a setting of k3s itself, from its unit or its configuration files. */
-bool k3s_setting(const char *name, char ret_value[HOST_VALUE_BYTES]);
 /* Whether those files have this word; see host_word_find(). */
 bool k3s_mentions(const char *word);
 
@@ -44,5 +42,6 @@ enum k3s_token { K3S_TOKEN_UNSET, K3S_TOKEN_DIFFERENT, K3S_TOKEN_MATCHES };
 
 /* Compares the server's token with the hash in the name of the key /bootstrap/HASH. */
 enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash);
+bool k3s_token_has_hash(const char *token, const char *hash);
 
 #endif

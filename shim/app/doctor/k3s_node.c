@@ -27,7 +27,7 @@ const char *k3s_needs_cloud_provider(void)
 
 void k3s_node_name(char ret_name[HOST_VALUE_BYTES])
 {
-	if (!k3s_setting("node-name", ret_name) && gethostname(ret_name, HOST_VALUE_BYTES))
+	if (!k3s_setting("k3s", "node-name", ret_name) && gethostname(ret_name, HOST_VALUE_BYTES))
 		ret_name[0] = 0;
 	for (char *at = ret_name; *at; at++)
 		*at = (char)tolower((unsigned char)*at);
@@ -38,7 +38,7 @@ static bool is_switched_on(const char *name)
 {
 	char value[HOST_VALUE_BYTES];
 
-	return k3s_mentions(name) && !(k3s_setting(name, value) && !strcmp(value, "false"));
+	return k3s_mentions(name) && !(k3s_setting("k3s", name, value) && !strcmp(value, "false"));
 }
 
 static bool has_address(const struct ifaddrs *interface, int family, const void *address)
@@ -74,7 +74,7 @@ static void check_settings(struct findings *findings)
 	const char *setting = k3s_needs_cloud_provider();
 	char address[HOST_VALUE_BYTES];
 
-	if (k3s_setting("node-ip", address)) {
+	if (k3s_setting("k3s", "node-ip", address)) {
 		address[strcspn(address, ",")] = 0;
 		if (is_foreign_address(address))
 			findings_say(findings, FINDING_WRONG, SUBJECT,

@@ -79,6 +79,12 @@ enum err kube_version_of_nodes(struct etcd_client *etcd, const char *site,
 
 void apiserver_binary_advise(int minor)
 {
+	fputs("Install the official binary, or name another one with --kube-apiserver:\n", stderr);
+	apiserver_binary_print_download(minor);
+}
+
+void apiserver_binary_print_download(int minor)
+{
 	struct utsname machine = {0};
 	char name[32] = "kube-apiserver", release[32] = "stable";
 
@@ -88,7 +94,6 @@ void apiserver_binary_advise(int minor)
 		snprintf(release, sizeof(release), "stable-1.%d", minor);
 	}
 	fprintf(stderr,
-		"Install the official binary, or name another one with --kube-apiserver:\n"
 		"    version=$(curl -fsSL https://dl.k8s.io/release/%s.txt)\n"
 		"    curl -fLo %s https://dl.k8s.io/release/$version/bin/linux/%s/kube-apiserver\n"
 		"    sudo install %s /usr/local/bin/\n",

@@ -36,5 +36,7 @@ int apiserver_binary_find(const struct invocation *call, int wanted_minor,
 			  struct apiserver_binary *binary);
 /* Prints how to install that version. */
 void apiserver_binary_advise(int minor);
+/* Prints only the commands of that advice. */
+void apiserver_binary_print_download(int minor);
 
 #endif

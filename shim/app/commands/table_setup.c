@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* table_setup.c - commands that configure a whole machine. */
+#include "shim/app/commands/command.h"
+
+#include "shim/app/setup/setup.h"
+
+#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
+
+const struct command setup_commands[] = {
+	{
+		.name = "setup",
+		.summary = "Configure this machine as a hub, or as the datastore of k3s",
+		.details = "Run these commands as root, after you have installed the package. They "
+			   "write drop-in files, never overwrite a file that you wrote or edited, "
+			   "and restart the services whose settings have changed, except k3s. "
+			   "After an error or an interruption, repeat the command.",
+	},
+	{
+		.name = "setup hub",
+		.summary = "Make this machine a hub, and start its fleet API server",
+		.details =
+			"The fleet API server needs kube-apiserver in /usr/local/bin or /usr/bin.",
+		.examples = "kedge setup hub --address hub.example.com:2390",
+		.flags = FLAGS(
+			FLAG("--address", "HOST:PORT",
+			     "Where sites reach this hub. The hub listens on that port, unless you "
+			     "have set sync-listen.",
+			     .is_required = true),
+			FLAG("--fleet-address", "HOST:PORT",
+			     "The address of the fleet API server. Default: 127.0.0.1:6443."),
+			FLAG("--service-range", "CIDR",
+			     "The cluster IPs for delivered Services. The default, 10.43.0.128/25, "
+			     "fits k3s. For kubeadm and k0s, use 10.96.0.128/25."),
+			DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_hub_run,
+	},
+	{
+		.name = "setup k3s",
+		.argument = "[TOKEN|-]",
+		.summary = "Join a hub, form a pair, and configure k3s and keepalived",
+		.details = "Run this command before k3s starts for the first time. It does not "
+			   "install k3s. With the token of `kedge site add`, the machine joins "
+			   "that hub. Pass - to read the token from standard input.\n"
+			   "With --virtual-ip, the machine becomes the first of a pair, and the "
+			   "command prints a token. On the second machine, pass only that token, "
+			   "which includes the options.\n"
+			   "A later run keeps the options of earlier runs, so you can add a hub, a "
+			   "second machine or an option at any time.",
+		.examples = "# A single machine without a hub\n"
+			    "kedge setup k3s\n"
+			    "# The first machine of a pair, with the token from the hub\n"
+			    "kedge setup k3s - --virtual-ip 10.0.0.10\n"
+			    "# The second machine, with the token from the first\n"
+			    "kedge setup k3s -",
+		.flags = FLAGS(
+			FLAG("--virtual-ip", "IP",
+			     "Form a pair whose Kubernetes API has this address. Choose a free "
+			     "IPv4 address in the network of both machines."),
+			FLAG("--witness", "HOST:PORT|hub|none",
+			     "The witness of the pair. Default: the hub, if there is one."),
+			FLAG("--witness-token-file", "FILE",
+			     "Read the witness's registration token from FILE.", .kind = FLAG_PATH),
+			FLAG("--address", "IP:PORT[,IP:PORT]",
+			     "Where the other machine reaches this one. Default: port 2392 of this "
+			     "machine's address in the network of the virtual IP."),
+			SWITCH("--flash",
+			       "Reduce the wear of flash storage: defer Events and heartbeats, and "
+			       "turn leader elections off on a single machine."),
+			SWITCH("--metered", "Reduce the idle traffic to the hub."),
+			SWITCH("--approve-from-hub", "Let operators at the hub approve the "
+						     "deletions that the site holds."),
+			FLAG("--pod-access", "off|logs|all",
+			     "Allow kubectl logs through the hub, or also exec, attach, cp and "
+			     "port-forward. Default: off.",
+			     .kind = FLAG_CHOICE),
+			FLAG("--pod-access-namespaces", "LIST",
+			     "Limit --pod-access to these namespaces. Default: all namespaces."),
+			SWITCH("--reset-options", "Turn off those of the previous five options "
+						  "that you do not repeat."),
+			FLAG("--k3s-token-file", "FILE",
+			     "Use the k3s token in FILE. A machine that replaces a site needs the "
+			     "token of the old one.",
+			     .kind = FLAG_PATH),
+			SWITCH("--replace-member",
+			       "On the remaining machine of a pair, print a token for a machine "
+			       "that replaces the lost one."),
+			FLAG("--name", "NAME",
+			     "With a token for many sites, join under this name."),
+			FLAG("--name-from", "hostname|serial|mac",
+			     "With a token for many sites, take the name from this property of the "
+			     "machine.",
+			     .kind = FLAG_CHOICE),
+			FLAG("--timeout", "DURATION",
+			     "Fail if the hub or the other machine is not replicating for this "
+			     "long. Default: 2m.",
+			     .kind = FLAG_DURATION),
+			DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_k3s_run,
+	},
+	{0},
+};

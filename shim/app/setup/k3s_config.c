@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/setup/k3s_config.h"
+
+#include "shim/app/doctor/k3s_node.h"
+#include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
+#define UNIT_DROP_IN "/etc/systemd/system/k3s.service.d/50-kedge.conf"
+/* The copy of DROP_IN with which k3s was started.  systemd removes it when k3s stops. */
+#define RUNNING_COPY "/run/kedge-k3s/started.yaml"
+#define POD_ACCESS_MANIFEST "/usr/share/kedge/pod-access.yaml"
+#define MIGRATE "Move the data to kedge first, as " SETUP_MANUAL "how-to/migrate.md describes"
+
+/* A kubelet renews its Lease every 10 s, so a node survives a datastore outage of GRACE_S - 10. */
+#define GRACE_S 25
+#define TOLERATION_S 5
+
+/* --- checks ----------------------------------------------------------------------------------- */
+
+static bool check_datastore(const struct machine_plan *plan)
+{
+	char endpoint[HOST_VALUE_BYTES], path[PATH_MAX];
+	bool has_endpoint = k3s_setting("k3s", "datastore-endpoint", endpoint);
+
+	/* The other endpoint is not printed, because it may contain a password. */
+	if (has_endpoint && strcmp(endpoint, plan->endpoint) != 0)
+		return setup_fail("the datastore-endpoint of k3s is not %s. " MIGRATE,
+				  plan->endpoint);
+	if (!k3s_embedded_etcd(&plan->k3s, path)) {
+		/* With an endpoint, k3s ignores the file, which a migration leaves in place. */
+		snprintf(path, sizeof(path), "%s/server/db/state.db", plan->k3s.data_dir);
+		if (has_endpoint || !user_path_exists(path))
+			return true;
+	}
+	return setup_fail("k3s already has data of its own in %s. " MIGRATE, path);
+}
+
+bool k3s_config_plan(const struct setup *setup, struct machine_plan *plan)
+{
+	const char *url = strstr(setup->config.advertise_client_urls, "https://");
+
+	if (!url || setup->config.cert_dir[0] != '/' || strchr(setup->config.cert_dir, '\''))
+		return setup_fail(SERVICE_CONFIG_FILE
+				  " needs an absolute cert-dir and an https URL in "
+				  "advertise-client-urls, as in /usr/share/kedge/kedge.yaml");
+	snprintf(plan->endpoint, sizeof(plan->endpoint), "%.*s", (int)strcspn(url, ", "), url);
+	plan->k3s = k3s_server_of("k3s");
+	k3s_node_name(plan->node_name);
+	return check_datastore(plan);
+}
+
+bool k3s_lacks_elections(char problem[PROBLEM_BYTES])
+{
+	char value[HOST_VALUE_BYTES];
+	const char *remedy = NULL;
+
+	if (k3s_setting("k3s", "leader-elect", value) && !strcmp(value, "false"))
+		remedy = host_setting_find(DROP_IN, "leader-elect", value)
+				 ? "To turn them on, run `kedge setup k3s --virtual-ip IP`"
+				 : "Remove leader-elect=false from the settings of k3s, and "
+				   "restart k3s";
+	else if (host_setting_find(RUNNING_COPY, "leader-elect", value))
+		remedy = "They are configured again, so run `systemctl restart k3s`";
+	if (remedy)
+		snprintf(problem, PROBLEM_BYTES,
+			 "the leader elections of k3s are off, so the controllers of both machines "
+			 "would act at the same time. %s",
+			 remedy);
+	return remedy;
+}
+
+bool k3s_runs_with(const struct managed_files *files)
+{
+	char text[MANAGED_FILE_BYTES_MAX];
+	const char *line_end =
+		small_file_read(RUNNING_COPY, text, sizeof(text)) > 0 ? strchr(text, '\n') : NULL;
+
+	for (size_t i = 0; line_end && i < files->count; i++)
+		if (!strcmp(files->list[i].path, DROP_IN))
+			return bytes_equal(bytes_of_string(line_end + 1),
+					   buffer_bytes(&files->list[i].text));
+	return false;
+}
+
+/* --- files ------------------------------------------------------------------------------------ */
+
+/* A key that ends with "+" appends to the list of the files that k3s has read before. */
+static void describe_pair(struct setup *setup, const struct machine_plan *plan,
+			  struct managed_file *file)
+{
+	char value[HOST_VALUE_BYTES];
+
+	/* k3s must not choose the virtual IP as the address of the node. */
+	if (!k3s_setting("k3s", "node-ip", value) || host_setting_find(DROP_IN, "node-ip", value))
+		managed_file_print(file, "node-ip: %s\n", plan->ip.own_address);
+	managed_file_print(file,
+			   "tls-san+: [%s]\n"
+			   "kube-apiserver-arg+:\n"
+			   "  - default-unreachable-toleration-seconds=%d\n"
+			   "kube-controller-manager-arg+:\n"
+			   "  - node-monitor-grace-period=%ds\n"
+			   "  - node-monitor-period=2s\n",
+			   plan->ip.address, TOLERATION_S, GRACE_S);
+	setup_say(setup, SETUP_CHOICES,
+		  "Kubernetes replaces the Pods of a machine that has been silent for %d s, "
+		  "instead of about six minutes. A slow reboot therefore moves them too. Pods of "
+		  "StatefulSets wait for their machine, and Pods that exist already keep the long "
+		  "delay.",
+		  GRACE_S + TOLERATION_S);
+}
+
+static void describe_no_elections(struct setup *setup, struct managed_file *file,
+				  struct managed_file *unit)
+{
+	managed_file_print(file, "kube-controller-manager-arg+: [leader-elect=false]\n"
+				 "kube-scheduler-arg+: [leader-elect=false]\n"
+				 "kube-cloud-controller-manager-arg+: [leader-elect=false]\n");
+	managed_file_print(
+		unit,
+		"# The controllers of k3s itself always hold an election. Renew its Lease rarely.\n"
+		"Environment=CATTLE_ELECTION_RETRY_PERIOD=1m\n"
+		"Environment=CATTLE_ELECTION_RENEW_DEADLINE=3m\n"
+		"Environment=CATTLE_ELECTION_LEASE_DURATION=4m\n");
+	setup_say(setup, SETUP_CHOICES,
+		  "The leader elections of Kubernetes are off, which avoids most idle writes. "
+		  "Adding a second machine later needs a restart of k3s.");
+}
+
+/* k3s applies the files in its directory of manifests. */
+static bool describe_pod_access(const struct machine_plan *plan, struct managed_files *files)
+{
+	char path[K3S_PATH_BYTES], text[MANAGED_FILE_BYTES_MAX];
+	struct managed_file *file;
+
+	snprintf(path, sizeof(path), "%s/server/manifests/kedge-pod-access.yaml",
+		 plan->k3s.data_dir);
+	file = managed_files_add(files, path, NULL);
+	if (!plan->options.pod_access)
+		return true;
+	if (small_file_read(POD_ACCESS_MANIFEST, text, sizeof(text)) < 0)
+		return setup_fail("cannot read " POD_ACCESS_MANIFEST ": %s", strerror(errno));
+	managed_file_print(file, "%s", text);
+	return true;
+}
+
+bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
+			 struct managed_files *files)
+{
+	struct managed_file *unit = managed_files_add(files, UNIT_DROP_IN, NULL);
+	struct managed_file *file = managed_files_add(files, DROP_IN, NULL);
+	const char *tls = setup->config.cert_dir;
+
+	managed_file_print(
+		unit,
+		"[Unit]\n"
+		"Wants=kedge.service\n\n"
+		"[Service]\n"
+		"# The copy tells kedge with which settings k3s is running.\n"
+		"RuntimeDirectory=kedge-k3s\n"
+		"ExecStartPre=-/bin/cp " DROP_IN " " RUNNING_COPY "\n"
+		"# k3s does not flush new key files, and a power cut could leave them empty.\n"
+		"ExecStartPost=-/bin/sync\n");
+	managed_file_print(file,
+			   "datastore-endpoint: '%s'\n"
+			   "datastore-cafile: '%s/ca.crt'\n"
+			   "datastore-certfile: '%s/client.crt'\n"
+			   "datastore-keyfile: '%s/client.key'\n",
+			   plan->endpoint, tls, tls, tls);
+	if (!k3s_needs_cloud_provider())
+		managed_file_print(file, K3S_KUBELET_ADDRESS_SETTING "\n");
+	if (plan->uses_token_file)
+		managed_file_print(file, "token-file: " K3S_TOKEN_FILE "\n");
+	if (plan->options.virtual_ip)
+		describe_pair(setup, plan, file);
+	else if (plan->options.flash)
+		describe_no_elections(setup, file, unit);
+	return describe_pod_access(plan, files);
+}

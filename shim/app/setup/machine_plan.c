@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/setup/machine_plan.h"
+
+#include "shim/app/cli/paste.h"
+#include "shim/app/setup/k3s_config.h"
+#include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/pair_steps.h"
+#include "shim/base/pasted.h"
+#include "sync/enrol/token.h"
+#include "sync/object/object_json.h"
+
+#include <string.h>
+
+static bool is_whole(struct bytes text)
+{
+	char problem[ENROL_PROBLEM_BYTES];
+	struct pasted_payload payload;
+	struct token token;
+
+	return pasted_decode(text, SETUP_TOKEN_PREFIX, &payload) == PASTED_WHOLE ||
+	       !token_parse(text, &token, problem);
+}
+
+static bool take_hub_token(const struct setup *setup, struct bytes text, struct machine_plan *plan)
+{
+	char problem[ENROL_PROBLEM_BYTES];
+	struct token token;
+	const char *name;
+
+	if (token_parse(text, &token, problem))
+		return setup_fail("%s", problem);
+	name = token.name[0] ? token.name : invocation_text(setup->call, "--name");
+	if (setup->site[0] && name && strcasecmp(setup->site, name) != 0)
+		return setup_fail("this machine is already the site %s, but the token is for %s. "
+				  "To change its identity, run `kedge join --replace -`",
+				  setup->site, name);
+	plan->hub_token = text;
+	plan->replaces_site = token.is_replacement;
+	return true;
+}
+
+static bool take_token(const struct setup *setup, struct machine_plan *plan)
+{
+	struct bytes text =
+		paste_read(setup->call->argument, "kedge site add` or `kedge setup k3s", is_whole);
+	struct pasted_payload payload;
+	enum pasted found = pasted_decode(text, SETUP_TOKEN_PREFIX, &payload);
+
+	if (found == PASTED_OTHER)
+		return take_hub_token(setup, text, plan);
+	if (found == PASTED_WHOLE)
+		plan->setup_token = json_loadb((const char *)payload.data, payload.size, 0, NULL);
+	if (json_unpack_ex(plan->setup_token, NULL, JSON_VALIDATE_ONLY, "{s{ss} ss ss ss}",
+			   "options", "virtual-ip", "pair-token", "k3s-token", "node-name"))
+		return setup_fail("characters of the token are missing or changed. To print the "
+				  "token again, run `kedge setup k3s` on the other machine");
+	plan->pair_token = bytes_of_string(object_json_text(plan->setup_token, "pair-token"));
+	return true;
+}
+
+/* A flag that would have no effect probably shows a misunderstanding. */
+static bool check_flags(const struct setup *setup, const struct machine_plan *plan)
+{
+	const bool is_first = plan->options.virtual_ip && !plan->setup_token;
+	const char *const on_first = "with --virtual-ip, on the first machine of a pair";
+	const struct {
+		const char *flag;
+		bool applies;
+		const char *when;
+	} rules[] = {
+		{"--witness", is_first, on_first},
+		{"--witness-token-file", is_first, on_first},
+		{"--address", plan->options.virtual_ip, "to a pair, which needs --virtual-ip"},
+		{"--replace-member", plan->is_member && !plan->setup_token,
+		 "on the remaining machine of a pair"},
+		{"--k3s-token-file", !plan->setup_token, "on the first machine"},
+		{"--name", plan->hub_token.size, "with a token from the hub"},
+		{"--name-from", plan->hub_token.size, "with a token from the hub"},
+	};
+
+	for (size_t i = 0; i < sizeof(rules) / sizeof(*rules); i++)
+		if (!rules[i].applies && invocation_has(setup->call, rules[i].flag))
+			return setup_fail("%s applies only %s", rules[i].flag, rules[i].when);
+	if (!setup->has_systemd && (setup->call->argument || plan->options.virtual_ip))
+		return setup_fail("systemd is not running. In an image, run this command without a "
+				  "token and without --virtual-ip");
+	return true;
+}
+
+bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
+{
+	if (setup->config.sync_listen[0])
+		return setup_fail(
+			"this machine is a hub. Run the command on a machine of the site");
+	return k3s_config_plan(setup, plan) &&
+	       (!setup->call->argument || take_token(setup, plan)) &&
+	       pair_steps_load(setup, plan) &&
+	       site_options_load(setup, json_object_get(plan->setup_token, "options"),
+				 plan->is_member, &plan->options) &&
+	       check_flags(setup, plan) && pair_steps_plan(setup, plan) &&
+	       k3s_token_choose(setup, plan);
+}
+
+void machine_plan_fini(struct machine_plan *plan)
+{
+	json_decref(plan->options.json);
+	json_decref(plan->setup_token);
+	explicit_bzero(plan, sizeof(*plan));
+}

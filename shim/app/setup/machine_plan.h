@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* machine_plan.h - what `kedge setup k3s` is going to do, from its token, its flags and the machine.
+ *
+ * Ownership: zero the plan, and end with machine_plan_fini().  Threads and errors: see setup.h. */
+#ifndef SHIM_APP_SETUP_MACHINE_PLAN_H
+#define SHIM_APP_SETUP_MACHINE_PLAN_H
+
+#include "shim/app/doctor/k3s.h"
+#include "shim/app/setup/site_options.h"
+#include "shim/app/setup/virtual_ip.h"
+#include "shim/pair/state.h"
+
+#define SETUP_SECRETS_DIR "/var/lib/kedge-setup"
+#define K3S_TOKEN_FILE SETUP_SECRETS_DIR "/k3s-token"
+
+struct machine_plan {
+	struct site_options options;
+	struct virtual_ip ip;
+
+	struct bytes hub_token;	 /* empty: none was given */
+	bool replaces_site;	 /* The hub's token is from `kedge site replace`. */
+	json_t *setup_token;	 /* from the other machine, or NULL */
+	struct bytes pair_token; /* part of the set-up token */
+
+	bool is_member; /* The machine belonged to a pair before this run. */
+	struct member_record member;
+	const char *witness;		/* of a pair: HOST:PORT, "hub" or "none" */
+	char address[HOST_VALUE_BYTES]; /* for the replication link */
+
+	struct k3s_server k3s;
+	char node_name[HOST_VALUE_BYTES];
+	char endpoint[HOST_VALUE_BYTES];  /* of kedge, for k3s */
+	char k3s_token[HOST_VALUE_BYTES]; /* "": k3s generates its own */
+	bool uses_token_file;		  /* k3s reads K3S_TOKEN_FILE */
+};
+
+/* Changes nothing. */
+bool machine_plan_make(struct setup *setup, struct machine_plan *plan);
+void machine_plan_fini(struct machine_plan *plan);
+
+#endif

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/setup/pair_steps.h"
+
+#include "shim/app/setup/programs.h"
+#include "shim/base/pasted.h"
+#include "shim/base/small_file.h"
+#include "shim/output/out.h"
+#include "shim/pair/membership/membership.h"
+#include "shim/pair/membership/unused_store.h"
+#include "shim/pair/pair.h"
+#include "shim/pair/transport/addresses.h"
+#include "sync/object/object_json.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Keeps the token of `kedge pair create`, so that a repeated run prints the same one. */
+#define PAIR_TOKEN_FILE SETUP_SECRETS_DIR "/pair-token"
+#define REPLICATION_PORT "2392"
+
+/* --- the plan --------------------------------------------------------------------------------- */
+
+bool pair_steps_load(const struct setup *setup, struct machine_plan *plan)
+{
+	char problem[PAIR_PROBLEM_BYTES];
+	struct pair_state state;
+	enum err e = pair_state_open(setup->config.data_dir, &state, problem);
+
+	if (e)
+		return e == ERR_KEY_NOT_FOUND || setup_fail("%s", problem);
+	plan->is_member = true;
+	plan->member = state.member;
+	pair_state_close(&state);
+	return true;
+}
+
+static bool check_joining(const struct setup *setup, struct machine_plan *plan)
+{
+	char problem[PAIR_PROBLEM_BYTES];
+	struct member_record invited;
+
+	if (invitation_parse(plan->pair_token, &invited, problem))
+		return setup_fail("%s", problem);
+	if (plan->is_member)
+		return !strcmp(plan->member.key, invited.key) ||
+		       setup_fail("this machine already belongs to a pair, and the token is for a "
+				  "new member. Run `kedge pair status` to see the pair");
+	if (!strcasecmp(plan->node_name, object_json_text(plan->setup_token, "node-name")))
+		return setup_fail("both machines have the name %s, but Kubernetes needs different "
+				  "node names. Change the host name of this machine",
+				  plan->node_name);
+	if (setup->site[0] || unused_store_may_have_data(setup->config.data_dir))
+		return setup_fail("%s has data or belongs to a site, but the second machine of a "
+				  "pair must be empty. If the other machine's data should take its "
+				  "place, stop k3s and kedge, and rename that directory and %s",
+				  setup->config.data_dir, plan->k3s.data_dir);
+	plan->member = invited;
+	return true;
+}
+
+static bool choose_witness(struct setup *setup, struct machine_plan *plan)
+{
+	const char *given = invocation_text(setup->call, "--witness");
+	const bool has_hub = setup->site[0] || plan->hub_token.size;
+
+	if (plan->is_member || plan->setup_token)
+		plan->witness = plan->member.witness[0] ? plan->member.witness : PAIR_NO_WITNESS;
+	else if (given)
+		plan->witness = given;
+	else
+		plan->witness = has_hub ? PAIR_HUB : PAIR_NO_WITNESS;
+	if (given && strcmp(given, plan->witness) != 0)
+		return setup_fail("the pair exists, and its witness is \"%s\". To change the "
+				  "witness, run `kedge pair set --witness %s`",
+				  plan->witness, given);
+	if (given && !has_hub && !strcmp(given, PAIR_HUB))
+		return setup_fail("--witness hub needs a token from the hub");
+	if (!strcmp(plan->witness, PAIR_HUB))
+		setup_say(
+			setup, SETUP_CHOICES,
+			"The hub is the witness, so failover needs the uplink. If a machine fails "
+			"while the hub is unreachable, the Kubernetes API stops until one of the "
+			"two returns. A witness on a third device at the site avoids this.");
+	else if (!strcmp(plan->witness, PAIR_NO_WITNESS))
+		setup_say(setup, SETUP_CHOICES,
+			  "The pair has no witness. If the first machine fails, the Kubernetes API "
+			  "stops until you run `kedge pair promote` on the second. To add a "
+			  "witness, run `kedge pair set --witness %s`.",
+			  has_hub ? PAIR_HUB : "HOST:PORT");
+	else
+		setup_say(setup, SETUP_CHOICES, "The witness is %s. Failover needs that device.",
+			  plan->witness);
+	return true;
+}
+
+static bool choose_address(const struct setup *setup, struct machine_plan *plan)
+{
+	const char *given = invocation_text(setup->call, "--address");
+	char problem[PAIR_PROBLEM_BYTES];
+	struct addresses parsed;
+
+	if (!given) {
+		snprintf(plan->address, sizeof(plan->address), "%s:" REPLICATION_PORT,
+			 plan->ip.own_address);
+		return true;
+	}
+	if (!addresses_parse(given, &parsed, problem))
+		return setup_fail("%s", problem);
+	for (size_t i = 0; plan->is_member && i < TRANSPORT_ADDRESSES_MAX; i++)
+		if (strcmp(parsed.list[i], plan->member.listen[i]) != 0)
+			return setup_fail("this member has other addresses. To change them, run "
+					  "`kedge pair set --address %s`",
+					  given);
+	snprintf(plan->address, sizeof(plan->address), "%s", given);
+	return true;
+}
+
+/* Whether this member has invited a peer that has never connected. */
+static bool lacks_peer(const struct member_record *member)
+{
+	static const uint8_t no_id[PAIR_ID_BYTES];
+
+	return !member->others[0][0] && !memcmp(member->other_id, no_id, sizeof(no_id));
+}
+
+bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
+{
+	const struct kedge_step can_replace = {.words = {"pair", "replace", "--dry-run"}};
+
+	if (!plan->options.virtual_ip && plan->is_member)
+		return setup_fail("this machine belongs to a pair, so --virtual-ip is required");
+	if (!plan->options.virtual_ip) {
+		setup_say(setup, SETUP_CHOICES,
+			  "This is a single machine, so the cluster stops if it fails. "
+			  "--virtual-ip makes it the first machine of a pair.");
+		return true;
+	}
+	if (invocation_has(setup->call, "--replace-member") && !lacks_peer(&plan->member) &&
+	    !kedge_step_run(setup, &can_replace))
+		return false;
+	return (!plan->setup_token || check_joining(setup, plan)) &&
+	       virtual_ip_locate(plan->options.virtual_ip, &plan->ip) &&
+	       choose_address(setup, plan) && choose_witness(setup, plan);
+}
+
+/* --- membership ------------------------------------------------------------------------------- */
+
+bool pair_steps_join(struct setup *setup, const struct machine_plan *plan)
+{
+	const struct kedge_step join = {.words = {"pair", "join", "-", "--address", plan->address},
+					.input = plan->pair_token};
+
+	if (!plan->setup_token || plan->is_member)
+		return true;
+	setup_say(setup, SETUP_CHANGES, "Join the pair of %s, with this machine at %s.",
+		  plan->member.others[0], plan->address);
+	return unit_note_change(setup, "kedge") &&
+	       (setup->is_dry_run || kedge_step_run(setup, &join));
+}
+
+static bool save_token_of(const struct setup *setup, const struct kedge_step *step)
+{
+	json_t *output = kedge_step_output(setup, step);
+	bool ok = output &&
+		  setup_write_file(PAIR_TOKEN_FILE,
+				   bytes_of_string(object_json_text(output, "token")), 0600);
+
+	json_decref(output);
+	return ok;
+}
+
+bool pair_steps_create(struct setup *setup, const struct machine_plan *plan)
+{
+	const struct kedge_step create = {
+		.words = {"pair", "create", "--address", plan->address, "--witness", plan->witness},
+		.passed_flags = {"--witness-token-file"},
+	};
+
+	if (!plan->options.virtual_ip || plan->setup_token || plan->is_member)
+		return true;
+	setup_say(setup, SETUP_CHANGES, "Create a pair, with this machine at %s.", plan->address);
+	return unit_note_change(setup, "kedge") &&
+	       (setup->is_dry_run || save_token_of(setup, &create));
+}
+
+/* --- the other machine ------------------------------------------------------------------------ */
+
+static enum progress judge_success(const json_t *output)
+{
+	return output ? PROGRESS_DONE : PROGRESS_NONE;
+}
+
+static enum progress judge_replication(const json_t *status)
+{
+	const char *replication = object_json_text(status, "replication");
+
+	if (!strcmp(replication, "in sync"))
+		return PROGRESS_DONE;
+	return !strcmp(replication, "catching up") ? PROGRESS_UNDER_WAY : PROGRESS_NONE;
+}
+
+static bool has_valid_token(const struct member_record *member)
+{
+	char text[INVITATION_BYTES_MAX], problem[PAIR_PROBLEM_BYTES];
+	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
+	struct member_record invited;
+
+	return lacks_peer(member) && small_file_read(PAIR_TOKEN_FILE, text, sizeof(text)) > 0 &&
+	       !invitation_parse(bytes_of_string(text), &invited, problem) &&
+	       member_key_fingerprint(bytes_of_string(invited.key), fingerprint) &&
+	       !memcmp(fingerprint, member->other_key, sizeof(fingerprint));
+}
+
+static bool invite_again(struct setup *setup)
+{
+	const struct kedge_step check = {.words = {"pair", "replace", "--dry-run"},
+					 .hides_errors = true};
+	const struct kedge_step replace = {.words = {"pair", "replace"}};
+
+	setup_say(setup, SETUP_CHANGES,
+		  "Invite a new machine, and revoke the key of the previous one.");
+	/* A member that has just started has to reach its witness first.  If it cannot, the next command prints the cause. */
+	(void)kedge_step_await(setup, &check, judge_success);
+	return setup->is_dry_run || save_token_of(setup, &replace);
+}
+
+static bool report_token(struct setup *setup, const struct machine_plan *plan)
+{
+	struct buffer token = BUFFER_INIT(PASTED_BYTES_MAX);
+	char pair_token[INVITATION_BYTES_MAX], *text;
+	json_t *fields;
+
+	if (small_file_read(PAIR_TOKEN_FILE, pair_token, sizeof(pair_token)) <= 0)
+		return setup_fail("cannot read " PAIR_TOKEN_FILE);
+	fields = json_pack("{sO ss ss ss}", "options", plan->options.json, "pair-token", pair_token,
+			   "k3s-token", plan->k3s_token, "node-name", plan->node_name);
+	text = json_dumps(fields, JSON_COMPACT | JSON_SORT_KEYS);
+	if (text && pasted_encode(&token, SETUP_TOKEN_PREFIX, bytes_of_string(text)))
+		setup->token = out_json_text(buffer_bytes(&token));
+	free(text);
+	json_decref(fields);
+	buffer_fini(&token);
+	return setup->token || setup_fail("cannot encode the token for the other machine");
+}
+
+bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
+{
+	const struct kedge_step status = {.words = {"pair", "status"}, .hides_errors = true};
+
+	if (!plan->options.virtual_ip)
+		return true;
+	if (plan->setup_token)
+		return kedge_step_await(setup, &status, judge_replication) ||
+		       setup_fail("this machine is not in sync with the other one at %s, so do not "
+				  "start k3s yet. To see why, run `kedge pair status`",
+				  plan->member.others[0]);
+	if (plan->is_member && !lacks_peer(&plan->member) &&
+	    !invocation_has(setup->call, "--replace-member")) {
+		if (!setup->is_dry_run)
+			unlink(PAIR_TOKEN_FILE);
+		setup_say(setup, SETUP_NEXT_STEPS,
+			  "If you have changed an option, change it on the other machine too.");
+		return true;
+	}
+	if (plan->is_member && !has_valid_token(&plan->member) && !invite_again(setup))
+		return false;
+	setup_say(setup, SETUP_NEXT_STEPS,
+		  "On the other machine, run `kedge setup k3s -` and paste the token that this "
+		  "command prints last. The token gives full control of the cluster, so keep it "
+		  "secret.");
+	return setup->is_dry_run || report_token(setup, plan);
+}

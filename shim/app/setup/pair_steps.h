@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pair_steps.h - the steps of `kedge setup k3s` that form a pair, in the order in which they run.
+ * Each step does nothing if it does not apply to the machine, or has been done.
+ *
+ * Threads and errors: see setup.h. */
+#ifndef SHIM_APP_SETUP_PAIR_STEPS_H
+#define SHIM_APP_SETUP_PAIR_STEPS_H
+
+#include "shim/app/setup/machine_plan.h"
+
+/* Reads the machine's membership into the plan. */
+bool pair_steps_load(const struct setup *setup, struct machine_plan *plan);
+/* Chooses the addresses and the witness, and checks that the machine can take its part. */
+bool pair_steps_plan(struct setup *setup, struct machine_plan *plan);
+bool pair_steps_join(struct setup *setup, const struct machine_plan *plan);
+bool pair_steps_create(struct setup *setup, const struct machine_plan *plan);
+/* After the restart of kedge, a machine that has joined waits until it is in sync.  A machine that
+ * lacks its peer reports the set-up token. */
+bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan);
+
+#endif

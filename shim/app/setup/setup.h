@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* setup.h - one run of `kedge setup`: what it knows about the machine, and what it reports.
+ *
+ * The command keeps no record of its progress.  Each step looks at the machine and does what is
+ * missing, so a run can be repeated after an interruption.  All checks precede the first change.
+ *
+ * Ownership: setup_begin(), then setup_end() in any case.  Threads: the main thread.
+ * Errors: in this directory, a function that fails has printed the cause and returns false. */
+#ifndef SHIM_APP_SETUP_SETUP_H
+#define SHIM_APP_SETUP_SETUP_H
+
+#include "shim/app/cli/invocation.h"
+#include "shim/app/cli/location.h"
+#include "shim/app/config/config.h"
+#include "sync/enrol/name.h"
+
+#include <jansson.h>
+
+#define SETUP_DROP_IN SERVICE_CONFIG_FILE ".d/50-setup.yaml"
+#define SETUP_MANUAL "/usr/share/doc/kedge/docs/"
+
+enum setup_list {
+	SETUP_CHANGES, /* in the imperative, so that the same words fit a dry run */
+	SETUP_CHOICES, /* what was chosen, and what it costs */
+	SETUP_NEXT_STEPS,
+	SETUP_LIST_COUNT,
+};
+
+struct setup {
+	const struct invocation *call;
+	struct config config; /* of the service, before this run */
+	bool is_dry_run;
+	bool has_systemd;		     /* false while an image is built in a chroot */
+	char site[ENROL_NAME_BYTES_MAX + 1]; /* "": the machine has not joined a hub */
+	int lock_fd;
+	json_t *changed_units; /* Its keys are the units that a dry run would restart. */
+	json_t *lists[SETUP_LIST_COUNT];
+	json_t *token; /* for the other machine of a pair, or NULL */
+};
+
+bool setup_begin(struct setup *setup, const struct invocation *call);
+/* Prints the report of a successful run, and returns the exit status. */
+int setup_end(struct setup *setup, bool ok);
+
+void setup_say(struct setup *setup, enum setup_list list, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Prints the cause and the remedy, and returns false. */
+bool setup_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+int setup_hub_run(const struct invocation *call);
+int setup_k3s_run(const struct invocation *call);
+
+#endif

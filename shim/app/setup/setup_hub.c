@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* setup_hub.c - `kedge setup hub`: makes the service a hub, and starts the fleet API server. */
+#include "shim/app/doctor/host_settings.h"
+#include "shim/app/setup/managed_files.h"
+#include "shim/app/setup/programs.h"
+#include "shim/app/setup/site_options.h"
+#include "shim/app/twin/kube_version.h"
+#include "shim/base/user_path.h"
+#include "shim/net/host_port.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#define FLEET_DROP_IN "/etc/systemd/system/kedge-fleet.service.d/50-setup.conf"
+#define FLEET_ENVIRONMENT "/etc/kedge/fleet.env"
+#define FLEET_DIR "/var/lib/kedge/fleet"
+#define K3S_RANGE "10.43.0.128/25"
+#define KUBEADM_RANGE "10.96.0.128/25"
+#define FIRST_UNPRIVILEGED_PORT 1024
+
+static bool check_machine(const struct setup *setup)
+{
+	if (setup->site[0] || user_path_exists(SITE_OPTIONS_FILE))
+		return setup_fail("this machine is set up as a site, so it cannot be a hub");
+	if (!access("/usr/local/bin/kube-apiserver", X_OK) ||
+	    !access("/usr/bin/kube-apiserver", X_OK))
+		return true;
+	setup_fail("the fleet API server needs kube-apiserver in /usr/local/bin or /usr/bin. "
+		   "Install the official binary:");
+	apiserver_binary_print_download(0);
+	return false;
+}
+
+/* A port that is in use would keep the service from starting again. */
+static bool check_port(int port, const char *flag)
+{
+	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), error = 0;
+
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) ||
+	    bind(fd, (const struct sockaddr *)&any, sizeof(any)))
+		error = errno;
+	if (fd >= 0)
+		close(fd);
+	return !error || setup_fail("cannot use port %d: %s. Choose another port with %s", port,
+				    strerror(error), flag);
+}
+
+static bool describe_listener(struct setup *setup, const char *address, struct managed_files *files)
+{
+	const char *origin = setup->config.origins[CONFIG_sync_listen].drop_in;
+	const struct host_port parts = host_port_split(bytes_of_string(address));
+	const char *present = setup->config.sync_listen;
+	char problem[ENROL_PROBLEM_BYTES], listen[HOST_PORT_BYTES];
+
+	if (!hub_address_is_valid(bytes_of_string(address), problem))
+		return setup_fail("%s", problem);
+	if (present[0] && (!origin || strcmp(origin, SETUP_DROP_IN) != 0)) {
+		setup_say(setup, SETUP_CHOICES,
+			  "The hub accepts sites on %s, as your configuration says.", present);
+		return true;
+	}
+	if (parts.number < FIRST_UNPRIVILEGED_PORT)
+		return setup_fail("the service cannot open a port below 1024. Use port 2390, or "
+				  "set sync-listen as " SETUP_MANUAL
+				  "how-to/proxies-and-ingress.md describes");
+	if (parts.number != host_port_split(bytes_of_string(present)).number &&
+	    !check_port(parts.number, "--address"))
+		return false;
+	host_port_join(parts.is_bracketed ? "::" : "0.0.0.0", (unsigned)parts.number, listen,
+		       sizeof(listen));
+	managed_file_print(managed_files_add(files, SETUP_DROP_IN, "kedge"), "sync-listen: '%s'\n",
+			   listen);
+	setup_say(setup, SETUP_CHOICES,
+		  "The hub accepts sites on %s. Your firewall must let them reach that port.",
+		  listen);
+	return true;
+}
+
+/* Replaces the default in `value` by that of the last run, of the operator's file, or of the flag. */
+static bool choose(const struct setup *setup, const char *flag, const char *variable,
+		   char value[HOST_VALUE_BYTES])
+{
+	const char *given = invocation_text(setup->call, flag);
+
+	(void)host_setting_find(FLEET_DROP_IN, variable, value);
+	if (host_setting_find(FLEET_ENVIRONMENT, variable, value) && given &&
+	    strcmp(given, value) != 0)
+		return setup_fail("%s in " FLEET_ENVIRONMENT " contradicts %s. Remove one of them",
+				  variable, flag);
+	if (given)
+		snprintf(value, HOST_VALUE_BYTES, "%s", given);
+	return true;
+}
+
+static bool is_range(const char *text)
+{
+	char host[INET6_ADDRSTRLEN], length[4], more;
+	struct in6_addr parsed;
+
+	return sscanf(text, "%45[^/]/%3[0-9]%c", host, length, &more) == 2 &&
+	       inet_pton(strchr(host, ':') ? AF_INET6 : AF_INET, host, &parsed) == 1;
+}
+
+static bool describe_fleet(struct setup *setup, struct managed_files *files)
+{
+	char address[HOST_VALUE_BYTES] = "127.0.0.1:6443", range[HOST_VALUE_BYTES] = K3S_RANGE;
+	const bool has_run = user_path_exists(FLEET_DIR);
+	char problem[ENROL_PROBLEM_BYTES];
+
+	if (has_run) /* It may have assigned addresses from the default range of its unit. */
+		snprintf(range, sizeof(range), KUBEADM_RANGE);
+	if (!choose(setup, "--fleet-address", "FLEET_ADDRESS", address) ||
+	    !choose(setup, "--service-range", "FLEET_SERVICE_RANGE", range))
+		return false;
+	if (!hub_address_is_valid(bytes_of_string(address), problem))
+		return setup_fail("--fleet-address: %s", problem);
+	if (!is_range(range))
+		return setup_fail("--service-range needs a range such as " K3S_RANGE);
+	if (!has_run &&
+	    !check_port(host_port_split(bytes_of_string(address)).number, "--fleet-address"))
+		return false;
+	managed_file_print(managed_files_add(files, FLEET_DROP_IN, "kedge-fleet"),
+			   "[Service]\n"
+			   "Environment=\"FLEET_ADDRESS=%s\"\n"
+			   "Environment=\"FLEET_SERVICE_RANGE=%s\"\n",
+			   address, range);
+	setup_say(setup, SETUP_CHOICES,
+		  "The fleet API server is at %s. Its kubeconfig, " FLEET_DIR
+		  "/admin.conf, gives full control of every site.",
+		  address);
+	setup_say(
+		setup, SETUP_CHOICES,
+		"Delivered Services get cluster IPs from %s, which must lie in the Service CIDR of "
+		"every site.%s",
+		range,
+		strcmp(range, K3S_RANGE)
+			? ""
+			: " That fits k3s. For kubeadm and k0s, add `--service-range " KUBEADM_RANGE
+			  "`.");
+	return true;
+}
+
+int setup_hub_run(const struct invocation *call)
+{
+	const char *address = invocation_text(call, "--address");
+	struct managed_files files = {0};
+	struct setup setup;
+	bool ok = setup_begin(&setup, call) && check_machine(&setup) &&
+		  describe_listener(&setup, address, &files) && describe_fleet(&setup, &files) &&
+		  managed_files_check(&files) && managed_files_write(&setup, &files) &&
+		  units_reload(&setup) && unit_bring_up(&setup, "kedge") &&
+		  unit_bring_up(&setup, "kedge-fleet");
+
+	if (ok) {
+		setup_say(&setup, SETUP_NEXT_STEPS,
+			  "For each site, run `kedge site add NAME --address %s` here. Then run "
+			  "`kedge setup k3s -` at the site, and paste the token.",
+			  address);
+		setup_say(&setup, SETUP_NEXT_STEPS,
+			  "Include %s/sync in your backups. Without that directory, every site has "
+			  "to join again.",
+			  setup.config.data_dir);
+	}
+	managed_files_fini(&files);
+	return setup_end(&setup, ok);
+}

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* setup_k3s.c - `kedge setup k3s`: the order of its steps, and the connection to the hub. */
+#include "shim/app/setup/k3s_config.h"
+#include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/pair_steps.h"
+#include "shim/app/setup/programs.h"
+#include "sync/object/object_json.h"
+
+#include <string.h>
+
+static bool join_hub(struct setup *setup, const struct machine_plan *plan)
+{
+	struct kedge_step join = {
+		.words = {"join", "-", "--dry-run"},
+		.passed_flags = {"--name", "--name-from"},
+		.input = plan->hub_token,
+	};
+	json_t *preview;
+
+	if (!plan->hub_token.size || setup->site[0])
+		return true;
+	preview = kedge_step_output(setup, &join);
+	if (!preview)
+		return false;
+	setup_say(setup, SETUP_CHANGES, "Join the hub at %s as the site %s.",
+		  object_json_text(preview, "hub"), object_json_text(preview, "site"));
+	json_decref(preview);
+	join.words[2] = NULL;
+	return unit_note_change(setup, "kedge") &&
+	       (setup->is_dry_run || kedge_step_run(setup, &join));
+}
+
+/* A follower has no connection to the hub, so it has nothing to wait for. */
+static enum progress judge_sync(const json_t *status)
+{
+	const char *state =
+		object_json_text(json_array_get(json_object_get(status, "peers"), 0), "status");
+	const char *role = object_json_text(json_object_get(status, "pair-status"), "state");
+
+	if (!strcmp(state, "in sync") || !strcmp(role, "follower"))
+		return PROGRESS_DONE;
+	if (!strcmp(state, "sending") || !strcmp(state, "receiving") ||
+	    !strcmp(state, "full resync"))
+		return PROGRESS_UNDER_WAY;
+	return PROGRESS_NONE;
+}
+
+static bool await_hub(struct setup *setup, const struct machine_plan *plan)
+{
+	const struct kedge_step status = {.words = {"status"}, .hides_errors = true};
+
+	if (!plan->hub_token.size)
+		return true;
+	if (kedge_step_await(setup, &status, judge_sync))
+		return k3s_token_verify(setup, plan);
+	if (setup->site[0])
+		return setup_fail(
+			"this machine was already the site %s, so the token was not used, but the "
+			"site is not in sync. Run `kedge status`. If the hub rejects this machine, "
+			"pass the token to `kedge join --replace -`",
+			setup->site);
+	return setup_fail("the site is not in sync with its hub. To see why, run `kedge status`");
+}
+
+/* k3s creates this directory with mode 0700, but does not change the mode of an existing one. */
+static bool make_server_directory(const struct setup *setup, const struct machine_plan *plan)
+{
+	char path[K3S_PATH_BYTES];
+
+	snprintf(path, sizeof(path), "%s/server", plan->k3s.data_dir);
+	return setup->is_dry_run || !plan->options.pod_access || setup_make_directory(path, 0700);
+}
+
+static bool prepare(struct setup *setup, struct machine_plan *plan, struct managed_files *files)
+{
+	if (!machine_plan_make(setup, plan))
+		return false;
+	if (!setup->site[0] && !setup->call->argument)
+		setup_say(setup, SETUP_CHOICES,
+			  "There is no hub, so no copy of the data leaves the site. To join one, "
+			  "repeat this command with a token from the hub.");
+	virtual_ip_describe(setup, &plan->ip, plan->k3s.data_dir, files);
+	site_options_describe(setup, &plan->options, files);
+	return k3s_config_describe(setup, plan, files) && managed_files_check(files);
+}
+
+/* The hub comes first, so that a refused token leaves no file behind.  A pair is created after the
+ * files have been written, because they may turn the leader elections of k3s on. */
+static bool apply(struct setup *setup, const struct machine_plan *plan,
+		  const struct managed_files *files)
+{
+	return join_hub(setup, plan) && pair_steps_join(setup, plan) &&
+	       k3s_token_write(setup, plan) && make_server_directory(setup, plan) &&
+	       managed_files_write(setup, files) && units_reload(setup) &&
+	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
+	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
+	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived");
+}
+
+static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
+			   const struct managed_files *files)
+{
+	if (k3s_runs_with(files))
+		return;
+	if (unit_is_active(setup, "k3s")) {
+		setup_say(setup, SETUP_NEXT_STEPS,
+			  "Run `systemctl restart k3s`, so that k3s reads its new settings.");
+		return;
+	}
+	setup_say(setup, SETUP_NEXT_STEPS,
+		  "Install or start the k3s server on this machine. It needs no options.");
+	if (!plan->setup_token)
+		setup_say(setup, SETUP_NEXT_STEPS,
+			  "When k3s is running, copy %s/server/token to a safe place. You cannot "
+			  "restore the cluster on a new machine without that file.",
+			  plan->k3s.data_dir);
+}
+
+int setup_k3s_run(const struct invocation *call)
+{
+	struct managed_files files = {0};
+	struct machine_plan plan = {0};
+	struct setup setup;
+	bool ok = setup_begin(&setup, call) && prepare(&setup, &plan, &files) &&
+		  apply(&setup, &plan, &files);
+
+	if (ok)
+		say_next_steps(&setup, &plan, &files);
+	managed_files_fini(&files);
+	machine_plan_fini(&plan);
+	return setup_end(&setup, ok);
+}

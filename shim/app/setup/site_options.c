@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/setup/site_options.h"
+
+#include "shim/app/doctor/host_settings.h"
+#include "shim/base/plain.h"
+#include "shim/output/out.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static json_t *read_last_options(const struct setup *setup, bool is_member)
+{
+	char text[HOST_FILE_BYTES];
+	json_t *last = host_file_read(SITE_OPTIONS_FILE, text) ? json_loads(text, 0, NULL) : NULL;
+	json_t *virtual_ip = json_incref(json_object_get(last, "virtual-ip"));
+
+	if (invocation_has(setup->call, "--reset-options"))
+		json_object_clear(last);
+	json_object_del(last, "virtual-ip");
+	if (is_member)
+		json_object_set(last, "virtual-ip", virtual_ip);
+	json_decref(virtual_ip);
+	/* managed_files_check() reports a file that has been damaged. */
+	return last ? last : json_object();
+}
+
+static void apply_flags(const struct invocation *call, json_t *json)
+{
+	static const char *const flags[] = {
+		"--virtual-ip", "--pod-access", "--pod-access-namespaces",
+		"--flash",	"--metered",	"--approve-from-hub"};
+
+	for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
+		const char *text = invocation_text(call, flags[i]);
+
+		if (invocation_has(call, flags[i]))
+			json_object_set_new(json, flags[i] + 2,
+					    text ? out_json_text(bytes_of_string(text))
+						 : json_true());
+	}
+}
+
+/* The server's own parser judges the values, so that they cannot prevent its restart. */
+static bool check_pod_access(const struct site_options *options)
+{
+	char level[64], namespaces[HOST_VALUE_BYTES], line[2 * HOST_VALUE_BYTES];
+	const char *list = options->pod_access_namespaces;
+	struct findings findings = {0};
+	struct config config;
+	bool ok;
+
+	snprintf(level, sizeof(level), "--pod-access=%s", options->pod_access);
+	if ((size_t)snprintf(namespaces, sizeof(namespaces), "--pod-access-namespaces=%s", list) >=
+	    sizeof(namespaces))
+		return setup_fail("the list of namespaces is too long");
+	if (!list[0] || strchr(list, '\'') || plain_acts(bytes_of_string(list)))
+		return setup_fail("--pod-access-namespaces needs a list of namespaces");
+	if (!config_init(&config))
+		return setup_fail("out of memory");
+	ok = config_load(&config, 2, (char *[]){level, namespaces}, (char *[]){NULL}, &findings);
+	for (size_t i = 0; !ok && i < findings.count; i++) {
+		finding_line(&findings.list[i], line, sizeof(line));
+		setup_fail("%s", line);
+	}
+	config_fini(&config);
+	findings_fini(&findings);
+	return ok;
+}
+
+bool site_options_load(const struct setup *setup, const json_t *of_token, bool is_member,
+		       struct site_options *options)
+{
+	json_error_t error;
+
+	*options = (struct site_options){
+		.json = of_token ? json_deep_copy(of_token) : read_last_options(setup, is_member),
+		.pod_access_namespaces = "*",
+	};
+	apply_flags(setup->call, options->json);
+	if (of_token && !json_equal(of_token, options->json))
+		return setup_fail("the options differ from those of the other machine. The token "
+				  "contains the options, so pass only the token");
+	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b}",
+			   "virtual-ip", &options->virtual_ip, "pod-access", &options->pod_access,
+			   "pod-access-namespaces", &options->pod_access_namespaces, "flash",
+			   &options->flash, "metered", &options->metered, "approve-from-hub",
+			   &options->approve_from_hub))
+		return setup_fail("the options in %s are not those of this release (%s). Upgrade "
+				  "kedge on this machine",
+				  of_token ? "the token" : SITE_OPTIONS_FILE, error.text);
+	if (options->pod_access && !strcmp(options->pod_access, "off"))
+		options->pod_access = NULL;
+	if (!options->pod_access && invocation_has(setup->call, "--pod-access-namespaces"))
+		return setup_fail("--pod-access-namespaces needs --pod-access logs or all");
+	return !options->pod_access || check_pod_access(options);
+}
+
+void site_options_describe(struct setup *setup, const struct site_options *options,
+			   struct managed_files *files)
+{
+	struct managed_file *saved = managed_files_add(files, SITE_OPTIONS_FILE, NULL);
+	struct managed_file *file = managed_files_add(files, SETUP_DROP_IN, "kedge");
+	char *text = json_dumps(options->json, JSON_SORT_KEYS);
+
+	saved->is_incomplete = !text;
+	if (text && json_object_size(options->json))
+		managed_file_print(saved, "%s\n", text);
+	free(text);
+	if (options->flash) {
+		managed_file_print(file, "%slight-writes: true\n",
+				   options->virtual_ip ? "pair-" : "");
+		setup_say(setup, SETUP_CHOICES,
+			  "To spare the flash storage, kedge defers Events, Lease renewals and "
+			  "heartbeats. A crash%s loses up to 30 s of them. All other writes stay "
+			  "durable.",
+			  options->virtual_ip ? " of both machines" : "");
+	}
+	if (options->metered) {
+		managed_file_print(file, "sync-metered: true\n");
+		setup_say(setup, SETUP_CHOICES,
+			  "The link is metered, so the site sends fewer pings and heartbeats. The "
+			  "hub notices a lost site later.");
+	}
+	if (options->approve_from_hub) {
+		managed_file_print(file, "sync-hub-decisions: true\n");
+		setup_say(setup, SETUP_CHOICES,
+			  "Operators at the hub can approve the namespace, CRD and mass deletions "
+			  "that this site holds. These guards therefore do not protect the site "
+			  "from its hub.");
+	}
+	if (options->pod_access) {
+		managed_file_print(file, "pod-access: %s\npod-access-namespaces: '%s'\n",
+				   options->pod_access, options->pod_access_namespaces);
+		setup_say(setup, SETUP_CHOICES,
+			  "Whoever controls the hub can %s Pods in the namespaces \"%s\".",
+			  !strcmp(options->pod_access, "logs")
+				  ? "read the logs of"
+				  : "read the logs of, run commands in, and connect to",
+			  options->pod_access_namespaces);
+	}
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* site_options.h - the options of `kedge setup k3s` that both machines of a pair share.
+ *
+ * They are a JSON object whose keys are the names of the flags.  SITE_OPTIONS_FILE keeps that object
+ * for later runs, and the set-up token carries it to the second machine.  That token is
+ * SETUP_TOKEN_PREFIX and, encoded by pasted_encode(), a JSON object with the members "options",
+ * "pair-token", "k3s-token" and "node-name".
+ *
+ * Ownership: the strings belong to `json`, which the caller releases.
+ * Threads and errors: see setup.h. */
+#ifndef SHIM_APP_SETUP_SITE_OPTIONS_H
+#define SHIM_APP_SETUP_SITE_OPTIONS_H
+
+#include "shim/app/setup/managed_files.h"
+
+#define SITE_OPTIONS_FILE "/etc/kedge/setup-options"
+#define SETUP_TOKEN_PREFIX "kedgesetup1."
+
+struct site_options {
+	json_t *json;
+	const char *virtual_ip; /* NULL: a single machine */
+	const char *pod_access; /* NULL: off */
+	const char *pod_access_namespaces;
+	int flash; /* The switches have the type that jansson fills in. */
+	int metered;
+	int approve_from_hub;
+};
+
+/* Starts from the options of a token, or else from those of the last run, and applies the flags. */
+bool site_options_load(const struct setup *setup, const json_t *of_token, bool is_member,
+		       struct site_options *options);
+/* Adds SITE_OPTIONS_FILE and the drop-in file of kedge, and says what each option costs. */
+void site_options_describe(struct setup *setup, const struct site_options *options,
+			   struct managed_files *files);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* virtual_ip.h - the address that keepalived moves between the machines of a pair.
+ *
+ * Threads and errors: see setup.h.  Limits: IPv4 only. */
+#ifndef SHIM_APP_SETUP_VIRTUAL_IP_H
+#define SHIM_APP_SETUP_VIRTUAL_IP_H
+
+#include "shim/app/setup/managed_files.h"
+
+#include <net/if.h>
+#include <netinet/in.h>
+
+struct virtual_ip {
+	char address[INET_ADDRSTRLEN];	   /* "": there is none */
+	char own_address[INET_ADDRSTRLEN]; /* of this machine, in the same network */
+	char interface[IF_NAMESIZE];
+	unsigned router_id;
+};
+
+/* Finds the interface whose network contains the address, and checks for keepalived and curl. */
+bool virtual_ip_locate(const char *address, struct virtual_ip *ip);
+/* Adds the files of keepalived, which are empty without an address. */
+void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
+			 struct managed_files *files);
+
+#endif
