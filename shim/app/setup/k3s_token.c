@@ -84,7 +84,10 @@ bool k3s_token_write(struct setup *setup, const struct machine_plan *plan)
 	if (!plan->uses_token_file ||
 	    (small_file_read(K3S_TOKEN_FILE, old, sizeof(old)) > 0 && !strcmp(old, line)))
 		return true;
-	setup_say(setup, SETUP_CHANGES, "Write " K3S_TOKEN_FILE ".");
+	setup_say(setup, SETUP_CHANGES, "Write " K3S_TOKEN_FILE "%s.",
+		  user_path_exists(K3S_TOKEN_FILE)
+			  ? ", and keep the old file as k3s-token.replaced-N"
+			  : "");
 	if (setup->is_dry_run)
 		return true;
 	if (user_path_exists(K3S_TOKEN_FILE) && !user_path_set_aside(K3S_TOKEN_FILE))

@@ -116,12 +116,17 @@ static bool choose_address(const struct setup *setup, struct machine_plan *plan)
 	return true;
 }
 
-/* Whether this member has invited a peer that has never connected. */
-static bool lacks_peer(const struct member_record *member)
+static bool has_met_peer(const struct member_record *member)
 {
 	static const uint8_t no_id[PAIR_ID_BYTES];
 
-	return !member->others[0][0] && !memcmp(member->other_id, no_id, sizeof(no_id));
+	return memcmp(member->other_id, no_id, sizeof(no_id)) != 0;
+}
+
+/* Whether this member has invited a peer that has never connected. */
+static bool lacks_peer(const struct member_record *member)
+{
+	return !member->others[0][0] && !has_met_peer(member);
 }
 
 bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
@@ -250,7 +255,7 @@ bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 
 	if (!plan->options.virtual_ip)
 		return true;
-	if (plan->setup_token)
+	if (plan->setup_token || (plan->member.others[0][0] && !has_met_peer(&plan->member)))
 		return kedge_step_await(setup, &status, judge_replication) ||
 		       setup_fail("this machine is not in sync with the other one at %s, so do not "
 				  "start k3s yet. To see why, run `kedge pair status`",

@@ -3,6 +3,7 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/log.h"
 #include "shim/base/plain.h"
 #include "sync/host/join_call.h"
 
@@ -150,6 +151,7 @@ bool setup_begin(struct setup *setup, const struct invocation *call)
 	};
 	if (geteuid())
 		return setup_fail("this command must run as root");
+	log_set_level(LOG_ERROR);
 	umask(022); /* The service has to read its drop-in file. */
 	setup->lock_fd = open(SERVICE_CONFIG_FILE, O_RDONLY | O_CLOEXEC);
 	if (setup->lock_fd < 0)

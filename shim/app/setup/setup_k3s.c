@@ -75,7 +75,8 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 {
 	if (!machine_plan_make(setup, plan))
 		return false;
-	if (!setup->site[0] && !setup->call->argument)
+	/* A new member learns about the hub only from its peer. */
+	if (!setup->site[0] && !setup->call->argument && !plan->member.others[0][0])
 		setup_say(setup, SETUP_CHOICES,
 			  "There is no hub, so no copy of the data leaves the site. To join one, "
 			  "repeat this command with a token from the hub.");

@@ -1,0 +1,251 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""`kedge setup` on machines that run systemd and kedge's units: its refusals, interruptions and repetitions.
+
+k3s, keepalived and the fleet API server are units that only sleep. `make test-shop` runs the real programs.
+"""
+import base64
+import contextlib
+import hashlib
+import json
+import os
+import subprocess
+import sys
+
+sys.path[:0] = ["tests/lib", "tests/docs/pages"]
+from checks import PATIENCE_S, check, finish, happens  # noqa: E402
+from machine import Machine  # noqa: E402
+
+K3S = "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
+DROP_IN = "/etc/kedge/kedge.yaml.d/50-setup.yaml"
+KEEPALIVED = "/etc/keepalived/keepalived.conf"
+K3S_TOKEN = "/var/lib/kedge-setup/k3s-token"
+HUB = "10.0.0.9:2390"
+PAIR = "k3s --virtual-ip 10.0.0.10"
+STAND_INS = r"""
+rm -rf /etc/rancher /var/lib/rancher /etc/keepalived /usr/sbin/keepalived /usr/{local/,}bin/kube-apiserver
+install -D deploy/pod-access.yaml /usr/share/kedge/pod-access.yaml
+for unit in k3s keepalived kedge-fleet; do
+    printf '[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n' \
+        >/etc/systemd/system/$unit.service
+done
+install -D /dev/fd/0 /opt/interrupt/systemctl <<'END'
+#!/bin/sh
+[ "$1" = restart ] && exec kill -KILL $PPID
+exec /bin/systemctl "$@"
+END
+"""
+FINGERPRINT = """find /etc/{kedge,rancher,keepalived,systemd/system} /var/lib/{kedge-setup,kedge/data/pair} \
+    /var/lib/kedge/data/sync/site.pem -printf '%p %i\n' 2>/dev/null || true
+systemctl show -p InvocationID kedge k3s keepalived kedge-fleet"""
+
+
+class Host(Machine):
+    def attempt(self, command, given=""):
+        result = self.run(command, 2 * PATIENCE_S, given.encode())
+        return result.returncode, result.stdout.decode()
+
+    def sh(self, command, given=""):
+        status, output = self.attempt(f"set -e; {command}", given)
+        assert status == 0, f"{self.name}: {command}: {output}"
+        return output
+
+    def write(self, path, text):
+        self.sh(f"mkdir -p $(dirname {path}); cat >{path}", text)
+
+    def setup(self, words, token=""):
+        return json.loads(self.sh(f"kedge setup {words} --output json", token))
+
+    def fails(self, command, message, token=""):
+        status, output = self.attempt(command, token)
+        check(f"{command} fails with: {message}", status == 1 and message in output, output)
+
+    @contextlib.contextmanager
+    def unchanged(self, what):
+        before = self.sh(FINGERPRINT)
+        yield
+        check(f"{what} changes nothing", self.sh(FINGERPRINT) == before)
+
+    def refuses(self, words, message, token=""):
+        with self.unchanged(f"the refused `{words}`"):
+            self.fails(f"kedge setup {words}", message, token)
+
+    def interrupt(self, words, token=""):
+        status, output = self.attempt(f"PATH=/opt/interrupt:$PATH kedge setup {words}; exit $?", token)
+        check(f"`{words}` is killed before its restart", status == 137, output)
+
+    def site_token(self, verb, name):
+        return json.loads(self.sh(f"kedge site {verb} {name} --address {HUB} --output json"))["token"]
+
+
+def boot(stack, name, number, hub=None):
+    host = Host(name)
+    stack.callback(host.stop)
+    if problem := host.wait():
+        print(f"skipped: {problem}")
+        sys.exit(77)
+    host.sh(f"cd {os.getcwd()}; hostname {name}; tests/docs/pages/install.sh; {STAND_INS}")
+    if hub:
+        subprocess.run(f"nsenter -t {hub.init} -n ip link add {name} up master eth0 type veth peer name eth0 "
+                       f"netns {host.init}".split(), check=True)
+    else:
+        host.sh("ip link add eth0 address 02:00:00:00:00:09 type bridge")
+    host.sh(f"ip address add 10.0.0.{number}/24 dev eth0; ip link set eth0 up")
+    return host
+
+
+def set_up_hub(hub):
+    words = f"hub --address {HUB}"
+    hub.refuses(words, "curl -fLo kube-apiserver")
+    hub.sh("ln -s /bin/true /usr/local/bin/kube-apiserver")
+    hub.refuses("hub --address 10.0.0.9:2379", "Address already in use")
+    hub.refuses("hub --address 10.0.0.9:443", "below 1024")
+    hub.refuses(f"{words} --service-range $'10.0.0.0/8\\nUser=root'", "needs a range")
+    hub.interrupt(f"{words} --service-range 10.50.0.128/25")
+    hub.setup(words)
+    check("a repeated run does the missed restart", json.loads(hub.sh("kedge status --output json"))["role"] == "hub")
+    check("the fleet keeps its range", "10.50.0.128/25" in hub.sh("systemctl show -p Environment kedge-fleet"))
+    check("a finished hub needs no change", hub.setup(words)["changes"] == [])
+    hub.refuses("k3s", "this machine is a hub")
+
+
+def refusals(host):
+    for path in ("state.db", "etcd/member/wal/0.wal"):
+        host.write(f"/var/lib/rancher/k3s/server/db/{path}", "data")
+        host.refuses("k3s", "migrate.md")
+        host.sh("rm -r /var/lib/rancher")
+    host.write("/etc/rancher/k3s/config.yaml", "\ufeffdatastore-endpoint: mysql://db\r\n")
+    host.refuses("k3s", "migrate.md")
+    host.sh("rm -r /etc/rancher")
+    host.refuses(PAIR, "apt-get install keepalived")
+    host.sh("ln -s /bin/true /usr/sbin/keepalived")
+    for address in ("10.0.0.1", "10.0.0.255", "10.0.1.10"):
+        host.refuses(f"k3s --virtual-ip {address}", "not a free address")
+    host.refuses(f"{PAIR}/24", "without a prefix length")
+    host.refuses(f"{PAIR} --witness hub", "needs a token from the hub")
+    host.refuses("k3s --witness none", "applies only with --virtual-ip")
+    host.refuses("k3s --pod-access all --pod-access-namespaces $'a\\nname: b'", "list of namespaces")
+    host.refuses("k3s -", "token", "nonsense")
+    host.write(KEEPALIVED, "mine")
+    host.refuses(PAIR, "does not overwrite")
+
+
+def single_machine(host):
+    words = "k3s --flash --metered --approve-from-hub --pod-access logs"
+    with host.unchanged("a dry run"):
+        planned = host.setup(f"{words} --dry-run")
+    check("a dry run predicts the changes", host.setup(words)["changes"] == planned["changes"] != [])
+    check("an unneeded foreign file stays", host.sh(f"cat {KEEPALIVED}; rm {KEEPALIVED}") == "mine")
+    shown = host.sh("kedge config show /etc/kedge/kedge.yaml").splitlines()
+    for option in ("light-writes", "sync-metered", "sync-hub-decisions", "pod-access"):
+        check(f"{option} is from the drop-in", any(s.startswith(f"{option}:") and DROP_IN in s for s in shown), shown)
+    check("the directory of k3s is private", host.sh("stat -c %a /var/lib/rancher/k3s/server") == "700\n")
+    with host.unchanged("a run without the options"):
+        host.setup("k3s")
+    host.sh(f"echo 'log-level: warn' >>{DROP_IN}")
+    host.refuses("k3s --reset-options", "does not overwrite")
+    host.sh(f"sed -i '$d' {DROP_IN}")
+    host.setup("k3s --reset-options --flash")
+    check("options can be turned off", host.sh(f"sed 1d {DROP_IN}") == "light-writes: true\n")
+
+
+def drop_in_files(host):
+    main = "'/root/a[1].yaml'"
+    host.write(main, "name: one\n")
+    host.write(f"{main}.d/2.yaml", "\ufeff\r\nname: three")
+    host.write(f"{main}.d/1.yaml", "name: two\n")
+    host.write(f"{main}.d/3.yaml.bak", "name: four\n")
+    shown = host.sh(f"kedge config show {main}")
+    check("the last drop-in wins", "three" in shown and "2.yaml, line 2" in shown and "four" not in shown, shown)
+    host.write(f"{main}.d/3.yaml", "\n\nnmae: x\n")
+    status, output = host.attempt(f"kedge config check {main}")
+    check("an error names the drop-in", status == 2 and "3.yaml, line 3" in output, output)
+    check("an override is reported", "overrides the value in /root/a[1].yaml, line 1" in output, output)
+
+
+def grow_to_a_pair(first, hub):
+    create = "kedge pair create --address 10.0.0.1:2392"
+    first.sh("systemctl start k3s")
+    first.fails(create, "kedge setup k3s --virtual-ip")
+    revoked = hub.site_token("add", "gone")
+    hub.sh("kedge site remove gone")
+    first.refuses(f"{PAIR} -", "join", revoked)
+    hub_token = hub.site_token("add", "berlin")
+    for path in (K3S_TOKEN, KEEPALIVED, DROP_IN, K3S):
+        first.sh(f"mkdir -p {path}.kedge.part")
+        first.fails(f"kedge setup {PAIR} -", f"cannot write {path}", hub_token)
+        first.sh(f"rmdir {path}.kedge.part")
+    first.fails(f"kedge setup {PAIR} -", "systemctl restart k3s", hub_token)
+    first.fails(create, "systemctl restart k3s")
+    first.sh("systemctl restart k3s")
+    first.interrupt(f"{PAIR} -", hub_token)
+    first.sh("rm /var/lib/kedge-setup/pair-token")  # as after a kill before the token was saved
+    report = first.setup(f"{PAIR} -", hub_token)
+    check("the report names the cost of the witness", "needs the uplink" in " ".join(report["choices"]), report)
+    check("a repeated run prints the same token", first.setup("k3s")["token"] == report["token"])
+    first.refuses("k3s -", "already the site berlin", hub.site_token("add", "oslo"))
+    first.refuses("k3s -", "already belongs to a pair", report["token"])
+    first.refuses("k3s --witness none", "kedge pair set")
+    return report["token"]
+
+
+def join(second, first, token):
+    second.sh(f"ln -s /bin/true /usr/sbin/keepalived; hostname {first.name}")
+    second.refuses("k3s -", "different node names", token)
+    second.sh(f"hostname {second.name}")
+    second.refuses("k3s -", "missing or changed", token[:-20])
+    second.refuses("k3s - --metered", "options differ", token)
+    with second.unchanged("a dry run"):
+        second.setup("k3s - --dry-run", token)
+    second.interrupt("k3s -", token)
+    second.sh("ip route add unreachable 10.0.0.0/29")
+    second.fails("kedge setup k3s --timeout 1s", "do not start k3s yet")
+    second.sh("ip route del unreachable 10.0.0.0/29")
+    second.setup("k3s -", f"> {token[:70]}\r\n> {token[70:]}\r\n")
+    check("the pair is healthy", happens(lambda: first.attempt("kedge status --check")[0] == 0))
+    for path in (K3S_TOKEN, KEEPALIVED, DROP_IN):
+        check(f"both have the same {path}", first.sh(f"cat {path}") == second.sh(f"cat {path}"))
+    check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
+    check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
+    check("a complete pair prints no token", "token" not in first.setup("k3s"))
+
+
+def replace_site(spare, old, hub):
+    secret = old.sh(f"cat {K3S_TOKEN}").strip()
+    key = f"/bootstrap/{hashlib.sha256(secret.encode()).hexdigest()[:12]}"
+    old.sh("cd /var/lib/kedge/tls; curl -fsS --retry 5 --retry-all-errors --cacert ca.crt --cert client.crt "
+           "--key client.key https://127.0.0.1:2379/v3/kv/put -d @-",
+           json.dumps({"key": base64.b64encode(key.encode()).decode(), "value": "a2V5cw=="}))
+    check("the hub gets the keys", happens(lambda: old.attempt(f"kedge wait {key}")[0] == 0))
+    token = hub.site_token("replace", "berlin")
+    words = f"{PAIR} - --k3s-token-file"
+    spare.sh("ln -s /bin/true /usr/sbin/keepalived")
+    spare.refuses("k3s -", "--k3s-token-file", token)
+    spare.refuses(f"{words} <(echo token: secret)", "only the k3s token", token)
+    spare.fails(f"kedge setup {words} <(echo wrong)", "another k3s token", token)
+    spare.write("/root/token", f"\ufeffK10ab::server:{secret}\r\n")
+    output = spare.sh(f"kedge setup {words} /root/token", token)
+    check("the text ends with the token", output.splitlines()[-1].startswith("kedgesetup1."), output)
+    check("k3s gets the clean token", spare.sh(f"cat {K3S_TOKEN}") == f"K10ab::server:{secret}\n")
+    check("the other token is kept", spare.sh(f"cat {K3S_TOKEN}.replaced-1") == "wrong\n")
+
+
+def main():
+    with contextlib.ExitStack() as stack:
+        hub = boot(stack, "hub", 9)
+        set_up_hub(hub)
+        first, second = boot(stack, "first", 1, hub), boot(stack, "second", 2, hub)
+        refusals(first)
+        single_machine(first)
+        drop_in_files(first)
+        join(second, first, grow_to_a_pair(first, hub))
+        second.refuses("k3s --replace-member", "still connected")
+        first.sh("systemctl stop kedge.socket kedge.service")
+        check("the second takes over", happens(lambda: second.attempt("kedge pair replace --dry-run")[0] == 0))
+        token = second.setup("k3s --replace-member")["token"]
+        join(boot(stack, "third", 3, hub), second, token)
+        replace_site(boot(stack, "spare", 4, hub), second, hub)
+    finish()
+
+
+main()
