@@ -10,9 +10,9 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from checks import eventually, require
-from machines import KEDGE, Member, becomes_healthy, in_namespaces, run_all, start_hub, status
-from ports import free_address
+from checks import eventually, require  # noqa: E402
+from machines import KEDGE, Member, becomes_healthy, in_namespaces, run_all, start_hub, status  # noqa: E402
+from ports import free_address  # noqa: E402
 
 
 class Image(Member):

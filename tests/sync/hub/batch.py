@@ -18,9 +18,9 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
-from checks import Skipped, eventually, require
-from machines import (KEDGE, PREFIX, Etcd, Hub, Machine, Member, becomes_healthy, in_namespaces, is_healthy,
-                      old_program, run_all, single, start_hub, status)
+from checks import Skipped, eventually, require  # noqa: E402
+from machines import (KEDGE, PREFIX, Etcd, Hub, Machine, Member, becomes_healthy, in_namespaces,  # noqa: E402
+                      is_healthy, old_program, run_all, single, start_hub, status, values)
 
 NOBODY = 65534
 
@@ -109,9 +109,8 @@ def many_machines(site, kind):
     for machine, name in zip(machines[:2], names):
         machine.start()
         machine.put(PREFIX + name)
-    store = site.machines[0]
-    eventually("each site has its own twin", lambda: {f"/sites/{name}{PREFIX}{name}" for name in names[:2]} == {
-        key for key in store.keys() if key.startswith("/sites/") and PREFIX in key})
+        store = site.machines[0]  # the hub, or its etcd
+        eventually("the site has its own twin", lambda: list(values(store, f"/sites/{name}{PREFIX}")) == [name])
 
 
 def lists(site):
