@@ -14,10 +14,11 @@ static enum err add_line(struct enrol_batch *batch, struct bytes line, size_t nu
 	struct batch_entry entry = {.line = number};
 	char cause[ENROL_PROBLEM_BYTES];
 
-	if (batch->count == ENROL_SITES_MAX)
+	if (batch->count == BATCH_NAMES_MAX)
 		return problem_say(problem, ERR_MALFORMED,
-				   "the list has more than %d names, which is the limit of a hub",
-				   ENROL_SITES_MAX);
+				   "the list has more than %d names. Split it, and create a token "
+				   "for each part",
+				   BATCH_NAMES_MAX);
 	if (lookalike_in(line))
 		return problem_say(problem, ERR_MALFORMED, "line %zu contains %s; " LOOKALIKE_MEND,
 				   number, lookalike_in(line));
@@ -66,7 +67,7 @@ enum err enrol_batch_parse(struct bytes text, struct enrol_batch *batch,
 		return problem_say(problem, ERR_MALFORMED,
 				   "the list contains NUL bytes. Save it as plain text in UTF-8, "
 				   "not in UTF-16");
-	batch->entries = calloc(ENROL_SITES_MAX, sizeof(*batch->entries));
+	batch->entries = calloc(BATCH_NAMES_MAX, sizeof(*batch->entries));
 	if (!batch->entries)
 		return problem_no_memory(problem);
 	for (size_t number = 1; !e && line_next(&text, &line); number++) {

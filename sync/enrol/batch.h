@@ -4,11 +4,14 @@
  * A batch is a set of ordinary invitations that have the same token key, so neither sites.txt nor
  * the request of a join has a field for it.
  * Ownership: zeroed memory is an empty batch; enrol_batch_fini().  Errors: in problem[].
- * Limits: ENROL_SITES_MAX names. */
+ * Limits: BATCH_NAMES_MAX. */
 #ifndef SYNC_ENROL_BATCH_H
 #define SYNC_ENROL_BATCH_H
 
 #include "sync/enrol/machine_name.h"
+
+/* A hub starts an engine for each new name at once, and its other writes wait behind theirs. */
+#define BATCH_NAMES_MAX 2000
 
 enum batch_outcome {
 	BATCH_ADDED,

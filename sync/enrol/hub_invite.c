@@ -172,9 +172,8 @@ static enum batch_outcome outcome_of(const struct site_list *list, const char *n
 
 	if (!site || site->state == SITE_REMOVED)
 		return BATCH_ADDED;
-	for (size_t i = 0; site->state == SITE_INVITED && i < list->count; i++)
-		if (&list->sites[i] != site && list_is_same_token(&list->sites[i], site))
-			return BATCH_REISSUED;
+	if (site->state == SITE_INVITED && list_is_in_batch(list, site))
+		return BATCH_REISSUED;
 	return BATCH_SKIPPED;
 }
 

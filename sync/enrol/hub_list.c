@@ -54,6 +54,10 @@ static enum err find_unused(const struct site_list *list, const char *name,
 
 	if (!named)
 		return hub_no_such_site(name, problem);
+	if (named->state == SITE_INVITED && !list_is_in_batch(list, named))
+		return problem_say(problem, ERR_MALFORMED,
+				   "this site has a token of its own. Name another site of the "
+				   "batch, or leave out --unused to remove this site");
 	unused->entries = calloc(list->count, sizeof(*unused->entries));
 	if (!unused->entries)
 		return problem_no_memory(problem);

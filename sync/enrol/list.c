@@ -93,6 +93,14 @@ struct enrol_site *list_insert(struct site_list *list, const char *name)
 	return site;
 }
 
+bool list_is_in_batch(const struct site_list *list, const struct enrol_site *site)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (&list->sites[i] != site && list_is_same_token(&list->sites[i], site))
+			return true;
+	return false;
+}
+
 void list_remove(struct site_list *list, struct enrol_site *site)
 {
 	size_t place = (size_t)(site - list->sites);

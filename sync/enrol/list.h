@@ -35,6 +35,9 @@ static inline bool list_is_same_token(const struct enrol_site *a, const struct e
 	return !memcmp(a->verifier, b->verifier, sizeof(a->verifier));
 }
 
+/* Whether another site has the same token. */
+bool list_is_in_batch(const struct site_list *list, const struct enrol_site *site);
+
 /* Fills in what the entry of a removed site needs, also if the site has never joined. */
 void list_mark_removed(struct enrol_site *site, int64_t removed_s);
 /* Whether the site is removed, and could not come back even if the list lacked it. */

@@ -4,6 +4,7 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/join_token.h"
 #include "shim/app/doctor/k3s.h"
+#include "shim/app/setup/machine_plan.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/pair/state.h"
@@ -18,7 +19,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SETUP_SECRETS "/var/lib/kedge-setup"
 #define SNAPSHOTS "/var/lib/kedge/snapshots"
 #define START_AGAIN ". Build the image from a fresh installation"
 #define DISCARD ". If you do not need this data, add --discard-data"
@@ -78,9 +78,9 @@ enum err image_check_machine(const struct config *config, char problem[PROBLEM_B
 	if (file_exists(config->data_dir, PAIR_DIRECTORY "/state"))
 		return problem_say(problem, ERR_MALFORMED,
 				   "this machine is a member of a pair" START_AGAIN);
-	if (has_match(SETUP_SECRETS "/{*,.[!.]*}"))
+	if (has_match(SETUP_SECRETS_DIR "/{*,.[!.]*}"))
 		return problem_say(problem, ERR_MALFORMED,
-				   SETUP_SECRETS " contains the secrets of a pair" START_AGAIN);
+				   SETUP_SECRETS_DIR " contains the secrets of a pair" START_AGAIN);
 	if (enrol_hub_exists(config->data_dir))
 		return problem_say(
 			problem, ERR_MALFORMED,

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define LIST_BYTES_MAX (8 * MIB) /* ENROL_SITES_MAX lines with domains and comments */
+#define LIST_BYTES_MAX MIB /* BATCH_NAMES_MAX lines with domains and comments */
 #define NAMES_SHOWN_MAX 5	 /* in text; JSON has all */
 
 int site_batch_read(const struct invocation *call, struct enrol_batch *batch)

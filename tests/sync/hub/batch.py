@@ -98,6 +98,7 @@ def many_machines(site, kind):
     again = batch(hub, [names[0], names[3], names[8], "zurich"])
     require(f"a new batch spares joined and replaced sites: {again}",
             (again["skipped"], again["reissued"], again["added"]) == ([names[0], names[3]], [names[8]], ["zurich"]))
+    refuses(hub.command("site", "remove", "--unused", names[3]), "token of its own")
     for flags in ["--dry-run"], []:
         require("the unused names are listed",
                 hub.ask("site", "remove", "--unused", names[0], *flags)["unused"] == names[9:])
@@ -118,7 +119,7 @@ def lists(site):
     for text, words in [(b"", "empty"), (b"a\nb\nA.example.com", "lines 1 and 3"), (b"a\nb_c", "line 2"),
                         ("a\nb".encode("utf-16"), "UTF-16"), (b"a;Berlin", "columns"), (b"a\njournal", "journal"),
                         (b"localhost", "placeholder"), ("a\u00a0".encode(), "no-break"), (b"x" * 999, "63"),
-                        (tills(16385), "16384")]:
+                        (tills(2001), "2000")]:
         refuses(add(hub, text), words)
     refuses(add(hub, b"00:1a:2b:3c:4d", "--name-from", "mac"), "MAC address")
     refuses(add(hub, b"a", "berlin"), "not both", 2)
