@@ -17,6 +17,7 @@ KEY = "configmaps/shop/a"
 VALUES = {"--site": "shop", "--peer": "shop", "--kind": "configmaps", "--limit": "5", "--timeout": "1s",
           "--address": "127.0.0.1:1", "--witness": "127.0.0.1:1", "--witness-token-file": "token", "--output": "json"}
 LOCATION_FLAGS = {"--data-dir", "--config-file", "--control-socket"}
+OFFLINE_FLAGS = {"--unused"}  # With these, the command only works on files.
 UNLISTED_FLAGS = {"status": "--site", "peers": "--site", "trace": "--site", "pending list": "--all"}
 # The words without which a command does not reach the server.
 NEEDS = {"conflicts resolve": [KEY, "--take", "shop"], "pair set": ["--witness", "127.0.0.1:1"],
@@ -78,7 +79,7 @@ def command_lines(program):
             flags.append({"name": unlisted, "value": unlisted in VALUES, "choices": None})
         for flag in flags:
             value = VALUES.get(flag["name"], (flag["choices"] or ["x"])[-1])
-            if flag["name"] not in LOCATION_FLAGS:
+            if flag["name"] not in LOCATION_FLAGS | OFFLINE_FLAGS:
                 lines[name, flag["name"]] = words + [flag["name"]] + ([value] if flag["value"] else [])
     return lines
 

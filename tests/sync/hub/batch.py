@@ -253,8 +253,8 @@ def previous_release(site):
     require("the old hub admits a name of the batch", named(hub, "joined") == ["till-01"])
 
 
-SCENARIOS = """many_machines:etcd many_machines:sqlite killed:attempt:fsync killed:attempt:rename killed:command:unlink
-    killed:command:fsync waits:unreachable waits:expired waits:used waits:foreign waits:incomplete lists hardware_names
-    previous_release""".split()
+SCENARIOS = """many_machines:etcd many_machines:sqlite killed:attempt:fsync killed:attempt:(rename|fchown)
+    killed:command:unlink killed:command:fsync waits:unreachable waits:expired waits:used waits:foreign waits:incomplete
+    lists hardware_names previous_release""".split()
 
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
