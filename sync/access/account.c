@@ -99,7 +99,7 @@ bool access_account_from_secret(struct access_account *account, struct bytes sec
 	return is_complete ||
 	       access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
 			   "the site's " SECRET " lacks a valid token or ca.crt. Check that "
-						"kube-controller-manager runs at the site");
+			   "kube-controller-manager runs at the site");
 }
 
 bool access_account_from_directory(struct access_account *account, struct token_files **files,

@@ -101,7 +101,7 @@ static struct access_channel *find_channel(struct sync_daemon *daemon,
 	if (sync_daemon_is_elsewhere(daemon) || !daemon->hub) {
 		access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
 			    "this hub is not the leader of its pair, and sites connect only to the "
-			    "leader. Run `kedge twin` on the other member%s%.*s",
+			    "leader. Run `kedge twin SITE` on the other member%s%.*s",
 			    client->other_member.size ? ", " : "", (int)client->other_member.size,
 			    (const char *)client->other_member.data);
 		return NULL;

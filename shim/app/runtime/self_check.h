@@ -33,7 +33,7 @@ struct self_check_sources {
 	const char *cert_dir; /* NULL: the option is not set */
 	bool has_auto_tls;
 	struct store *store;
-	struct control *control; /* its socket is created again if it is missing */
+	struct control *control;    /* its socket is created again if it is missing */
 	struct control *pod_socket; /* likewise; may be NULL */
 	/* Lists all problems of the server.  It is called on the check's thread. */
 	struct problem_list (*summarize)(void *context);

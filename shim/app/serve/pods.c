@@ -30,7 +30,7 @@ static void on_call(void *context, struct control_call *call, char **words, int 
 
 	if (!pod_socket_parse(words, word_count, &client.site, &client.request)) {
 		control_answer(call, EXIT_USAGE,
-			       BYTES_LITERAL("kedge: this socket serves only `kedge twin`\n"));
+			       BYTES_LITERAL("kedge: this socket serves only `kedge twin SITE`\n"));
 		return;
 	}
 	if (program->pair)

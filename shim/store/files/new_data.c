@@ -26,8 +26,8 @@
 static bool may_remain(const char *name, bool is_member)
 {
 	static const char *const names[] = {
-		".",	   "..",	   "lost+found",  STORE_LOCK_NAME,
-		SEEN_NAME, PEER_URLS_NAME, "last-backup", "kedge.sock",
+		".",	   "..",	   "lost+found",      STORE_LOCK_NAME,
+		SEEN_NAME, PEER_URLS_NAME, "last-backup",     "kedge.sock",
 		"pair",	   LOSS_NOTE_NAME, "kedge.sock.pods",
 	};
 

@@ -15,10 +15,11 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
-from checks import eventually, happens, require
-from machines import PREFIX, TWIN, Member, encode, metric, old_program, run_all, single, start_hub, status, values
-from peers import LOG, SPDY, TOKEN, ApiServer, Session, Wire, in_background
-from ports import free_address
+from checks import eventually, happens, require  # noqa: E402
+from machines import (PREFIX, TWIN, Member, encode, metric, old_program, run_all, single, start_hub,  # noqa: E402
+                      status, values)
+from peers import LOG, SPDY, TOKEN, ApiServer, Session, Wire, in_background  # noqa: E402
+from ports import free_address  # noqa: E402
 
 SECRET = "/registry/secrets/kube-system/kedge-pod-access"
 SESSIONS = "kedge_sync_pod_access_sessions"
