@@ -190,8 +190,8 @@ static void look_at_join(struct doctor *doctor, bool is_site)
 	else if (!access(SERVICE_TOKEN_FILE, F_OK) && location_is_of_service(data_dir))
 		findings_say(doctor->findings, FINDING_WARNING, "join",
 			     is_site ? "Delete the file"
-				     : "Unless this machine is an image, run `systemctl enable "
-				       "--now kedge-join`",
+				     : "Unless this machine is an image, run `systemctl start "
+				       "kedge-join`",
 			     SERVICE_TOKEN_FILE " exists, but %s",
 			     is_site ? "this server is already a site"
 				     : "no attempt to join has been recorded");
