@@ -125,13 +125,14 @@ def refusals(host):
     host.refuses(f"{PAIR} --witness hub", "needs a token from the hub")
     host.refuses("k3s --witness none", "applies only with --virtual-ip")
     host.refuses("k3s --pod-access all --pod-access-namespaces $'a\\nname: b'", "list of namespaces")
+    host.refuses("k3s --pod-access all", "list of namespaces")
     host.refuses("k3s -", "token", "nonsense")
     host.write(KEEPALIVED, "mine")
     host.refuses(PAIR, "does not overwrite")
 
 
 def single_machine(host):
-    words = "k3s --flash --metered --approve-from-hub --pod-access logs"
+    words = "k3s --flash --metered --approve-from-hub --pod-access logs --pod-access-namespaces '*'"
     with host.unchanged("a dry run"):
         planned = host.setup(f"{words} --dry-run")
     check("a dry run predicts the changes", host.setup(words)["changes"] == planned["changes"] != [])

@@ -75,7 +75,7 @@ const struct command setup_commands[] = {
 			     "port-forward. Default: off.",
 			     .kind = FLAG_CHOICE),
 			FLAG("--pod-access-namespaces", "LIST",
-			     "Limit --pod-access to these namespaces. Default: all namespaces."),
+			     "The namespaces that --pod-access opens, or * for all."),
 			SWITCH("--reset-options", "Turn off those of the previous five options "
 						  "that you do not repeat."),
 			FLAG("--k3s-token-file", "FILE",

@@ -14,7 +14,9 @@
 
 #define ETCD_DIR "/server/db/etcd"
 #define ETCD_DATABASE "/member/snap/db"
-#define UNIT_FILES(program) "/etc/{default/" program "{,-server},systemd/system/" program "{,-server}.service{,.env,.d/*.conf}}"
+#define UNIT_FILES(program) \
+	"/etc/{default/" program "{,-server},systemd/system/" program \
+	"{,-server}.service{,.env,.d/*.conf}}"
 #define CONFIG_FILES(program) "/etc/rancher/" program "/config.yaml{,.d/*.{yaml,yml}}"
 
 /* A flag in the unit overrides a variable, which overrides the configuration files. */

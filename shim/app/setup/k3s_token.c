@@ -14,7 +14,9 @@
 #include <string.h>
 
 #define RANDOM_BYTES 32
-#define PASS_IT "Pass your copy of the cluster's file /var/lib/rancher/k3s/server/token with --k3s-token-file"
+#define PASS_IT \
+	"Pass your copy of the cluster's file /var/lib/rancher/k3s/server/token with " \
+	"--k3s-token-file"
 
 /* Accepts a byte order mark and white space around the token. */
 static bool read_token(const char *path, char token[HOST_VALUE_BYTES])

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* k3s_token.h - the token with which k3s encrypts the cluster's keys in the datastore.  Both machines
- * of a pair need the same one, and so does a machine that replaces a site.
+/* k3s_token.h - the token with which k3s encrypts the cluster's keys in the datastore.  Both
+ * machines of a pair need the same one, and so does a machine that replaces a site.
  *
  * Threads and errors: see setup.h. */
 #ifndef SHIM_APP_SETUP_K3S_TOKEN_H

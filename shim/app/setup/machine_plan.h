@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* machine_plan.h - what `kedge setup k3s` is going to do, from its token, its flags and the machine.
+/* machine_plan.h - what `kedge setup k3s` will do, from its token, its flags and the machine.
  *
  * Ownership: zero the plan, and end with machine_plan_fini().  Threads and errors: see setup.h. */
 #ifndef SHIM_APP_SETUP_MACHINE_PLAN_H

@@ -225,7 +225,8 @@ static bool invite_again(struct setup *setup)
 
 	setup_say(setup, SETUP_CHANGES,
 		  "Invite a new machine, and revoke the key of the previous one.");
-	/* A member that has just started has to reach its witness first.  If it cannot, the next command prints the cause. */
+	/* A member that has just started has to reach its witness first.  If it cannot, the next
+	 * command prints the cause. */
 	(void)kedge_step_await(setup, &check, judge_success);
 	return setup->is_dry_run || save_token_of(setup, &replace);
 }

@@ -79,7 +79,7 @@ static bool describe_listener(struct setup *setup, const char *address, struct m
 	return true;
 }
 
-/* Replaces the default in `value` by that of the last run, of the operator's file, or of the flag. */
+/* The last run, the operator's file or the flag can replace the default in `value`. */
 static bool choose(const struct setup *setup, const char *flag, const char *variable,
 		   char value[HOST_VALUE_BYTES])
 {

@@ -54,7 +54,8 @@ static bool check_pod_access(const struct site_options *options)
 	    sizeof(namespaces))
 		return setup_fail("the list of namespaces is too long");
 	if (!list[0] || strchr(list, '\'') || plain_acts(bytes_of_string(list)))
-		return setup_fail("--pod-access-namespaces needs a list of namespaces");
+		return setup_fail("--pod-access needs --pod-access-namespaces with a list of "
+				  "namespaces, or with '*' for all");
 	if (!config_init(&config))
 		return setup_fail("out of memory");
 	ok = config_load(&config, 2, (char *[]){level, namespaces}, (char *[]){NULL}, &findings);
@@ -74,7 +75,7 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 
 	*options = (struct site_options){
 		.json = of_token ? json_deep_copy(of_token) : read_last_options(setup, is_member),
-		.pod_access_namespaces = "*",
+		.pod_access_namespaces = "",
 	};
 	apply_flags(setup->call, options->json);
 	if (of_token && !json_equal(of_token, options->json))

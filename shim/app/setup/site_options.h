@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_options.h - the options of `kedge setup k3s` that both machines of a pair share.
  *
- * They are a JSON object whose keys are the names of the flags.  SITE_OPTIONS_FILE keeps that object
- * for later runs, and the set-up token carries it to the second machine.  That token is
+ * They are a JSON object whose keys are the names of the flags.  SITE_OPTIONS_FILE keeps that
+ * object for later runs, and the set-up token carries it to the second machine.  That token is
  * SETUP_TOKEN_PREFIX and, encoded by pasted_encode(), a JSON object with the members "options",
  * "pair-token", "k3s-token" and "node-name".
  *

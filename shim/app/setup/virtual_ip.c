@@ -89,8 +89,8 @@ static void print_check(struct managed_file *file, const char *name, const char 
 			   name, arguments, weight);
 }
 
-/* docs/how-to/virtual-ip.md explains the checks.  The address is a /32, so that it never becomes the
- * source address of this machine's own connections. */
+/* docs/how-to/virtual-ip.md explains the checks.  The address is a /32, so that it never becomes
+ * the source address of this machine's own connections. */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
 			 struct managed_files *files)
 {
@@ -112,7 +112,7 @@ void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const
 				 "    script_user root\n"
 				 "    enable_script_security\n"
 				 "}\n");
-	print_check(file, "api", "-fsk -m 2 --config " API_CHECK_FILE, -50);
+	print_check(file, "api", "-fsk -m 2 -K " API_CHECK_FILE, -50);
 	if (metrics) {
 		snprintf(arguments, sizeof(arguments), "-fs -m 1 %.*s/readyz/disk",
 			 (int)strcspn(metrics, ", "), metrics);
