@@ -10,6 +10,13 @@
 #define MESSAGE_REQUEST 1
 #define MESSAGE_IDENTITY 2
 
+/* For how long the pair must have been in sync before a member restarts for a new identity. */
+#define OPERATOR_WAIT_S 60 /* the operator is about to restart the member that has joined */
+#define RECOVERY_WAIT_S 5  /* that has happened, and clients are renewing their leader leases */
+#define LEADER_EXTRA_S 3   /* if both members must restart, the follower is first */
+/* An identity that arrives earlier than this came with the connection, so the peer uses it. */
+#define CONNECTED_S 2
+
 struct identity_sync {
 	const char *data_dir;
 	struct transport *transport;
@@ -17,11 +24,23 @@ struct identity_sync {
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
 	bool must_restart; /* the stored identity differs from that of the running server */
+	bool awaits_operator;
+	bool has_served;    /* this process may have clients */
+	uint64_t settled_s; /* time in sync since the latest change of the role or the identity */
 };
 
 static bool leads(enum pair_role role)
 {
 	return role == PAIR_DEGRADED || role == PAIR_LEADER || role == PAIR_HANDING_OVER;
+}
+
+static void plan_restart(struct identity_sync *sync)
+{
+	if (sync->must_restart)
+		return;
+	sync->must_restart = true;
+	sync->awaits_operator = sync->settled_s >= CONNECTED_S;
+	sync->settled_s = 0;
 }
 
 static enum err send_message(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
@@ -82,7 +101,8 @@ static void send_identity(struct identity_sync *sync)
 		identity_bundle_fini(&bundle);
 		return;
 	}
-	sync->must_restart |= !is_leader;
+	if (!is_leader)
+		plan_restart(sync);
 	agree(sync, session, &bundle);
 }
 
@@ -109,10 +129,11 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 			  LOG_STRING("error", problem));
 	if (!leads(sync->role)) /* the directory may be new */
 		identity_bundle_follow(sync->data_dir, true);
-	if (is_another)
+	if (is_another) {
 		log_info("pair: the pair's sync identity has changed; this member will restart to "
 			 "use it");
-	sync->must_restart |= is_another;
+		plan_restart(sync);
+	}
 	if (gather(sync, &ours))
 		agree(sync, session, &ours);
 }
@@ -141,6 +162,11 @@ struct transport_receiver identity_sync_receiver(struct identity_sync *sync)
 
 void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 {
+	if (role != sync->role) {
+		sync->settled_s = 0;
+		sync->awaits_operator = false;
+	}
+	sync->has_served |= leads(role);
 	sync->role = role;
 	if (leads(role) || role == PAIR_CATCHING_UP)
 		identity_bundle_follow(sync->data_dir, !leads(role));
@@ -153,8 +179,19 @@ void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 /* The restart waits until the pair is in sync, so that the peer can take over. */
 bool identity_sync_tick(struct identity_sync *sync)
 {
+	uint64_t wait_s;
+
 	send_identity(sync);
-	return sync->must_restart && (sync->role == PAIR_LEADER || sync->role == PAIR_FOLLOWER);
+	if (sync->role != PAIR_LEADER && sync->role != PAIR_FOLLOWER)
+		return false;
+	if (sync->must_restart && !sync->has_served)
+		return true;
+	sync->has_served = true;
+	sync->settled_s++;
+	wait_s = sync->awaits_operator ? OPERATOR_WAIT_S : RECOVERY_WAIT_S;
+	if (sync->role == PAIR_LEADER)
+		wait_s += LEADER_EXTRA_S;
+	return sync->must_restart && sync->settled_s > wait_s;
 }
 
 enum err identity_sync_new(const char *data_dir, struct identity_sync **ret_sync)

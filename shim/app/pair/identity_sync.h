@@ -9,6 +9,9 @@
  * A change at the leader is sent before a switchover completes.  If the identities differ when the
  * members connect, the leader's wins, unless the leader has none.
  *
+ * A member restarts to use a new identity.  If it has clients, it first lets its peer restart and
+ * catch up, because Kubernetes exits if outages in a row keep it from renewing a leader lease.
+ *
  * Threads: the pair's.
  * Errors: are logged.  The follower repeats its request the next time that it catches up. */
 #ifndef SHIM_APP_PAIR_IDENTITY_SYNC_H
