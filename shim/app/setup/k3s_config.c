@@ -17,7 +17,13 @@
 
 /* A kubelet renews its Lease every 10 s, so a node survives a datastore outage of GRACE_S - 10. */
 #define GRACE_S 25
-#define TOLERATION_S 5
+#define TOLERATION_S 1
+/* k3s exits if it cannot renew a leader lease in time.  The default is 10 s, which an overloaded
+ * API server can need to reconnect after a restart of kedge.  If the holder dies, GRACE_S starts
+ * only when the lease has expired, so the two add up to the time until its Pods return. */
+#define LEADER_LEASE \
+	"  - leader-elect-renew-deadline=15s\n" \
+	"  - leader-elect-lease-duration=18s\n"
 
 /* --- checks ----------------------------------------------------------------------------------- */
 
@@ -101,9 +107,11 @@ static void describe_pair(struct setup *setup, const struct machine_plan *plan,
 			   "tls-san+: [%s]\n"
 			   "kube-apiserver-arg+:\n"
 			   "  - default-unreachable-toleration-seconds=%d\n"
-			   "kube-controller-manager-arg+:\n"
+			   "kube-scheduler-arg+:\n" LEADER_LEASE
+			   "kube-cloud-controller-manager-arg+:\n" LEADER_LEASE
+			   "kube-controller-manager-arg+:\n" LEADER_LEASE
 			   "  - node-monitor-grace-period=%ds\n"
-			   "  - node-monitor-period=2s\n",
+			   "  - node-monitor-period=1s\n",
 			   plan->ip.address, TOLERATION_S, GRACE_S);
 	setup_say(setup, SETUP_CHOICES,
 		  "Kubernetes replaces the Pods of a machine that has been silent for %d s, "
