@@ -19,6 +19,7 @@ from commands import Command, commands_of
 from machine import Machine, shell_word
 from steps import Step, read_pages, read_steps
 
+RUN_ELSEWHERE = {"docs/tutorials/shop.md"}  # by tests/shop/scenarios/tutorial.sh
 JOURNEYS = Path("tests/docs/pages/journeys")
 GROUPS = ("auth", "config", "conflicts", "fleet", "image", "pair", "pending", "rules", "site", "snapshot")  # of commands
 PATIENCE_S = 20.0
@@ -192,6 +193,7 @@ def forgotten() -> list[str]:
     pages = {"README.md", "docs/alerts.md"}
     for directory in ("tutorials", "how-to", "reference", "concepts"):
         pages |= {str(page) for page in Path("docs", directory).glob("*.md")}
+    pages -= RUN_ELSEWHERE
     return sorted(pages - {page for journey in JOURNEYS.glob("*.steps") for page in read_pages(journey)})
 
 

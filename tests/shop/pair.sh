@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154
+#
+# For scenarios with k3s on a pair of the machines "first" and "second": conditions, and a client that keeps writing.
+
+other() { if [ "$1" = first ]; then echo second; else echo first; fi; }
+leads() { on "$1" kedge pair status --output json | holds '.role | startswith("leads")'; }
+leader() { if leads first >/dev/null; then echo first; else echo second; fi; }
+both_in_sync() { pair_in_sync first && pair_in_sync second; }
+k3s_invocations() { invocation first k3s && invocation second k3s; }
+site_in_sync() { hub_in_sync "$(leader)"; }
+
+# api ADDRESS PATH [CURL-OPTION...] : a request from the router to a Kubernetes API server. Call start_client first.
+api() {
+	router curl --fail --silent --show-error --noproxy '*' --max-time 20 --cacert "$work/server-ca.crt" \
+		--cert "$work/client-admin.crt" --key "$work/client-admin.key" "https://$1:6443$2" "${@:3}"
+}
+
+# write_once ADDRESS : creates a ConfigMap, and records its name if the API server acknowledges it.
+write_once() {
+	local name
+	name=write-$(date +%s%N)
+	api "$1" /api/v1/namespaces/default/configmaps --connect-timeout 1 --max-time 3 --output /dev/null \
+		--json "{\"metadata\": {\"name\": \"$name\"}}" && echo "$name" >>"$work/acknowledged"
+}
+
+# Writes at the virtual IP twice a second, until the scenario ends, and for at most an hour.
+start_client() {
+	local scenario=$BASHPID deadline=$((SECONDS + 3600))
+	on first tar -C /var/lib/rancher/k3s/server/tls -c server-ca.crt client-admin.{crt,key} | tar -x -C "$work"
+	: >"$work/acknowledged"
+	retry 60 write_once "$VIRTUAL_IP" || return
+	while alive "$scenario" && [ $SECONDS -lt $deadline ]; do
+		write_once "$VIRTUAL_IP"
+		sleep 0.5
+	done >/dev/null 2>&1 &
+}
+
+has_all_writes() { # NAME
+	sort "$work/acknowledged" >"$work/expected"
+	api "$(address_of "$1")" /api/v1/namespaces/default/configmaps | jq -r '.items[].metadata.name' | sort >"$work/found"
+	[ -s "$work/expected" ] && prints_nothing comm -23 "$work/expected" "$work/found"
+}
