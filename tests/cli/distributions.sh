@@ -144,6 +144,14 @@ settings 'node-ip: "203.0.113.7,2001:db8::7"'
 ok "a restored configuration has the old address" finds '^wrong: the node-ip of k3s is 203.0.113.7, which'
 settings 'node-ip: 127.0.0.1'
 ok "an address of this machine passes" is_quiet
+password_event() { # NODE RESULT
+	jq -nc --arg name "$1" --arg reason "NodePasswordValidation$2" \
+		'{apiVersion: "v1", kind: "Event", involvedObject: {$name}, $reason}' | store "/registry/events/default/$1.$2"
+}
+password_event "$own" Failed && password_event old-till Complete
+ok "the node password of the old machine is reported" finds "^warning: .*delete secret $own.node-password.k3s"
+password_event "$own" Complete
+ok "until k3s has stored the new one" is_quiet
 
 mkdir -p /var/lib/rancher/k3s/server/db/etcd/member/wal
 ok "an embedded etcd overrides the endpoint" finds '^wrong: k3s uses its embedded etcd.* mv /var/lib/rancher/k3s/server/db/etcd '

@@ -18,6 +18,7 @@
 struct cluster_scan {
 	const char *data_dir;
 	const char *node_name;
+	int64_t password_event_revision;
 	struct cluster_facts facts;
 };
 
@@ -99,6 +100,24 @@ static void examine_node(struct cluster_scan *scan, struct bytes value)
 	json_decref(node.json);
 }
 
+/* The Secret with the password's hash may be encrypted, so this relies on the verdict of k3s. */
+static void examine_event(struct cluster_scan *scan, const struct kv *kv)
+{
+	struct object_json event;
+	struct bytes reason;
+
+	if (kv->mod_revision < scan->password_event_revision ||
+	    object_json_decode(kv->value, NULL, &event) != OBJECT_JSON_OK)
+		return;
+	reason = bytes_of_string(object_json_text(event.json, "reason"));
+	if (slice_skip(&reason, "NodePasswordValidation") &&
+	    object_json_is(event.json, "involvedObject.name", scan->node_name)) {
+		scan->password_event_revision = kv->mod_revision;
+		scan->facts.has_wrong_password = begins_with(reason, "Failed");
+	}
+	json_decref(event.json);
+}
+
 static enum err examine_key(void *context, const struct kv *kv, char *problem)
 {
 	struct bytes object = without_prefix(kv->key);
@@ -114,6 +133,8 @@ static enum err examine_key(void *context, const struct kv *kv, char *problem)
 		memcpy(facts->k3s_token_hash, object.data, object.size);
 	if (begins_with(object, "minions/"))
 		examine_node(scan, kv->value);
+	if (scan->node_name && begins_with(object, "events/default/"))
+		examine_event(scan, kv);
 	facts->has_api_server |= is_of_api_server(object) && kv->mod_revision > facts->restored;
 	if (begins_with(kv->value, "k8s:enc:"))
 		count_encrypted(facts, kv->value);

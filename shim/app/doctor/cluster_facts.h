@@ -31,8 +31,9 @@ struct cluster_facts {
 	struct cluster_key keys[CLUSTER_KEYS_MAX];
 	size_t key_count;
 	bool has_own_node;
-	char node_address[64];	/* the first InternalIP of that Node, or "" */
-	char other_server[256]; /* the name of another Node of the control plane, or "" */
+	char node_address[64];	 /* the first InternalIP of that Node, or "" */
+	bool has_wrong_password; /* according to the newest Event about its k3s node password */
+	char other_server[256];	 /* the name of another Node of the control plane, or "" */
 };
 
 /* `node_name` names the Node of this machine, and may be NULL.

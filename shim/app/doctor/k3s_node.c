@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <ifaddrs.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -110,6 +111,21 @@ static void report_old_address(struct findings *findings, const char *name,
 			     name, facts->node_address);
 }
 
+/* A server verifies its own password locally, so it runs despite the old Secret. */
+static void report_old_password(struct findings *findings, const char *name)
+{
+	char *remedy =
+		findings_command("if this machine has replaced that one, run `kubectl "
+				 "--namespace kube-system delete secret ",
+				 name, ".node-password.k3s`, and restart k3s when convenient");
+
+	findings_say(findings, FINDING_WARNING, SUBJECT, remedy,
+		     "k3s warns at each start that the stored password of the Node %s is that of "
+		     "another machine",
+		     name);
+	free(remedy);
+}
+
 void k3s_node_check(struct findings *findings, const char *name, const struct cluster_facts *facts)
 {
 	if (is_switched_on("disable-agent"))
@@ -117,6 +133,8 @@ void k3s_node_check(struct findings *findings, const char *name, const struct cl
 	check_settings(findings);
 	if (is_foreign_address(facts->node_address))
 		report_old_address(findings, name, facts);
+	if (facts->has_wrong_password)
+		report_old_password(findings, name);
 	if (!facts->has_api_server && !facts->has_own_node && facts->other_server[0])
 		findings_say(findings, FINDING_WARNING, SUBJECT,
 			     "to take over that Node, set `node-name` in the config.yaml of k3s "
