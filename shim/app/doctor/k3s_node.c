@@ -107,7 +107,7 @@ static void report_old_address(struct findings *findings, const char *name,
 				     "that file and restart k3s again"
 							: ADD_SETTING,
 			     "the Node %s has the address %s, which this machine does not have, so "
-			     "k3s exits shortly after it starts",
+			     "k3s is likely to exit at every start",
 			     name, facts->node_address);
 }
 
