@@ -31,7 +31,7 @@ for unit in k3s keepalived kedge-fleet; do
 done
 install -D /dev/fd/0 /opt/interrupt/systemctl <<'END'
 #!/bin/sh
-[ "$1" = restart ] && exec kill -KILL $PPID
+[ "$1" = restart ] && exec kill -KILL "$(cat /run/setup.pid)"
 exec /bin/systemctl "$@"
 END
 """
@@ -71,7 +71,8 @@ class Host(Machine):
             self.fails(f"kedge setup {words}", message, token)
 
     def interrupt(self, words, token=""):
-        status, output = self.attempt(f"PATH=/opt/interrupt:$PATH kedge setup {words}; exit $?", token)
+        status, output = self.attempt("(echo $BASHPID >/run/setup.pid; "
+                                      f"PATH=/opt/interrupt:$PATH exec kedge setup {words}); exit $?", token)
         check(f"`{words}` is killed before its restart", status == 137, output)
 
     def site_token(self, verb, name):
@@ -231,6 +232,16 @@ def replace_site(spare, old, hub):
     check("the other token is kept", spare.sh(f"cat {K3S_TOKEN}.replaced-1") == "wrong\n")
 
 
+def image(host, hub, pair_token):
+    without_systemd = "unshare -m sh -c 'mount -t tmpfs tmpfs /run && umount -l /proc && kedge setup {}'"
+    host.fails(without_systemd.format(PAIR), "systemd is not running")
+    host.sh(without_systemd.format("k3s --flash"))
+    check("an image gets the settings", "leader-elect=false" in host.sh(f"cat {K3S}"))
+    token = hub.sh(f"kedge site add --from <(echo till-7) --address {HUB}")
+    check("a batch token takes a name", "site till-7" in host.setup("k3s - --name till-7", token)["changes"][0])
+    host.refuses("k3s -", "must be empty", pair_token)
+
+
 def main():
     with contextlib.ExitStack() as stack:
         hub = boot(stack, "hub", 9)
@@ -246,6 +257,7 @@ def main():
         token = second.setup("k3s --replace-member")["token"]
         join(boot(stack, "third", 3, hub), second, token)
         replace_site(boot(stack, "spare", 4, hub), second, hub)
+        image(boot(stack, "image", 5, hub), hub, token)
     finish()
 
 

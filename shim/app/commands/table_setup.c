@@ -3,6 +3,7 @@
 #include "shim/app/commands/command.h"
 
 #include "shim/app/setup/setup.h"
+#include "sync/enrol/machine_name.h"
 
 #define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 
@@ -87,7 +88,7 @@ const struct command setup_commands[] = {
 			       "that replaces the lost one."),
 			FLAG("--name", "NAME",
 			     "With a token for many sites, join under this name."),
-			FLAG("--name-from", "hostname|serial|mac",
+			FLAG("--name-from", NAME_SOURCE_CHOICES,
 			     "With a token for many sites, take the name from this property of the "
 			     "machine.",
 			     .kind = FLAG_CHOICE),

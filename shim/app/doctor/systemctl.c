@@ -22,8 +22,9 @@ bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTE
 					: BYTES_LITERAL("it gave no reason");
 
 	if (!ok)
-		problem_say(problem, ERR_STORAGE, "`systemctl %s %s` failed: %.*s", verb, unit,
-			    (int)line.size, (const char *)line.data);
+		problem_say(problem, ERR_STORAGE, "`systemctl %s%s%s` failed: %.*s", verb,
+			    unit ? " " : "", unit ? unit : "", (int)line.size,
+			    (const char *)line.data);
 	buffer_fini(&output);
 	return ok;
 }

@@ -11,7 +11,7 @@
 
 /* Whether systemd is running.  It is not while an image is built in a chroot. */
 bool systemctl_is_available(void);
-/* Runs `systemctl VERB UNIT`, and waits for the result. */
+/* Runs `systemctl VERB UNIT`, and waits for the result.  `unit` may be NULL. */
 bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTES]);
 
 #endif

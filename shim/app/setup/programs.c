@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/programs.h"
 
+#include "shim/app/doctor/systemctl.h"
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"
 
@@ -17,7 +18,7 @@
 #define NOTE_PATH_BYTES 64
 
 /* `streams` has the program's three standard streams, where -1 stands for /dev/null. */
-static bool run(const char *program, const char *const *words, const int streams[3])
+static bool run_self(const char *const *words, const int streams[3])
 {
 	posix_spawn_file_actions_t actions;
 	int error = posix_spawn_file_actions_init(&actions), status = 0;
@@ -31,7 +32,7 @@ static bool run(const char *program, const char *const *words, const int streams
 								   O_RDWR, 0)
 				: posix_spawn_file_actions_adddup2(&actions, streams[fd], fd);
 	if (!error)
-		error = posix_spawnp(&pid, program, &actions, NULL, arguments, environ);
+		error = posix_spawn(&pid, "/proc/self/exe", &actions, NULL, arguments, environ);
 	posix_spawn_file_actions_destroy(&actions);
 	if (error || waitpid(pid, &status, 0) < 0)
 		return setup_fail("cannot run %s: %s", words[0], strerror(error ? error : errno));
@@ -65,7 +66,7 @@ static bool run_kedge(const struct setup *setup, const struct kedge_step *step, 
 	    (step->input.size && pwrite(input, step->input.data, step->input.size, 0) < 0))
 		ok = setup_fail("cannot create a file in memory: %s", strerror(errno));
 	else
-		ok = run("/proc/self/exe", words, streams);
+		ok = run_self(words, streams);
 	if (input >= 0)
 		close(input);
 	return ok;
@@ -116,23 +117,23 @@ bool kedge_step_await(const struct setup *setup, const struct kedge_step *step,
 
 /* --- systemd ---------------------------------------------------------------------------------- */
 
-static bool systemctl(const char *verb, const char *unit)
+static bool query_unit(const char *verb, const char *unit)
 {
-	const int streams[3] = {-1, -1, -1};
+	char ignored[PROBLEM_BYTES];
 
-	return run("systemctl", (const char *[]){"systemctl", verb, unit, NULL}, streams);
+	return systemctl_run(verb, unit, ignored);
 }
 
 static bool change_unit(const struct setup *setup, const char *verb, const char *unit)
 {
-	return setup->is_dry_run || systemctl(verb, unit) ||
-	       setup_fail("`systemctl %s %s` failed. To see why, run `systemctl status %s`", verb,
-			  unit, unit);
+	char problem[PROBLEM_BYTES];
+
+	return setup->is_dry_run || systemctl_run(verb, unit, problem) || setup_fail("%s", problem);
 }
 
 bool unit_is_active(const struct setup *setup, const char *unit)
 {
-	return setup->has_systemd && systemctl("is-active", unit);
+	return setup->has_systemd && query_unit("is-active", unit);
 }
 
 static const char *note_path(const char *unit, char path[NOTE_PATH_BYTES])
@@ -173,7 +174,7 @@ bool unit_bring_up(struct setup *setup, const char *unit)
 {
 	bool is_active = unit_is_active(setup, unit);
 
-	if (!systemctl("is-enabled", unit)) {
+	if (!query_unit("is-enabled", unit)) {
 		setup_say(setup, SETUP_CHANGES, "Enable %s.service.", unit);
 		if (!change_unit(setup, "enable", unit))
 			return false;
@@ -194,7 +195,5 @@ bool unit_retire(struct setup *setup, const char *unit)
 
 bool units_reload(const struct setup *setup)
 {
-	if (setup->has_systemd && !setup->is_dry_run && !systemctl("daemon-reload", NULL))
-		return setup_fail("`systemctl daemon-reload` failed");
-	return true;
+	return !setup->has_systemd || change_unit(setup, "daemon-reload", NULL);
 }

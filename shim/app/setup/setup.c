@@ -2,6 +2,7 @@
 #include "shim/app/setup/setup.h"
 
 #include "shim/app/cli/verb.h"
+#include "shim/app/doctor/systemctl.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
@@ -144,7 +145,7 @@ bool setup_begin(struct setup *setup, const struct invocation *call)
 	*setup = (struct setup){
 		.call = call,
 		.is_dry_run = invocation_has(call, "--dry-run"),
-		.has_systemd = !access("/run/systemd/system", F_OK),
+		.has_systemd = systemctl_is_available(),
 		.lock_fd = -1,
 		.changed_units = json_object(),
 		.lists = {json_array(), json_array(), json_array()},
