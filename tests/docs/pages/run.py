@@ -128,7 +128,7 @@ class Walk:
         words = command.text.split()
         if words[0] != "kedge" or words[1] in ("...", "help"):
             return
-        has_subcommand = len(words) > 2 and words[1] in GROUPS and re.fullmatch("[a-z][a-z-]*", words[2])
+        has_subcommand = len(words) > 2 and words[1] in GROUPS and re.fullmatch("[a-z][a-z0-9-]*", words[2])
         name = " ".join(words[1:3] if has_subcommand else words[1:2])
         status, known = self.help_of(name)
         wanted = [word.split("=")[0] for word in words[2:] if word.startswith("--") and word != "--help"]
