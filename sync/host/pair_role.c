@@ -107,6 +107,7 @@ static void open_hub(struct sync_daemon *daemon)
 	assert(daemon->is_hub && list_is_empty(&daemon->sites));
 	leading->is_handed_over = !watermark_change(daemon->data_dir, ALL_SITES, check_yielded);
 	e = daemon->hooks.open_hub(daemon, problem);
+	atomic_store(&leading->is_hub_open, daemon->hub != NULL);
 	if (!e)
 		e = daemon_start_links(daemon, problem);
 	if (e)
@@ -165,7 +166,7 @@ static void look(struct sync_daemon *daemon)
 		loop_timer_start(daemon->loop, &daemon->leading.again, AGAIN_MS, 0);
 		return;
 	}
-	if (sync_daemon_is_elsewhere(daemon))
+	if (atomic_load(&daemon->leading.part) != SYNC_LEADS)
 		daemon_close_links(daemon, PAIR_DUTY_ELSEWHERE);
 	else
 		lead(daemon);
@@ -193,6 +194,8 @@ bool pair_duty_defers_open(const struct sync_daemon *daemon)
 
 bool sync_daemon_is_elsewhere(struct sync_daemon *daemon)
 {
+	if (pair_duty_defers_open(daemon) && !atomic_load(&daemon->leading.is_hub_open))
+		return true;
 	return daemon->leading.pair.number && atomic_load(&daemon->leading.part) != SYNC_LEADS;
 }
 

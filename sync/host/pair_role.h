@@ -23,6 +23,7 @@
 struct pair_duty {
 	struct sync_pair pair; /* number is 0 if this server is not in a pair */
 	atomic_int part;
+	atomic_bool is_hub_open; /* `part` changes before the loop has opened the hub */
 	struct loop_task look;
 	struct loop_timer again;
 	uint64_t turn;	     /* the loop's copy of next_turn */

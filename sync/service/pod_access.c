@@ -98,7 +98,7 @@ static struct access_channel *find_channel(struct sync_daemon *daemon,
 {
 	struct sync_conn *conn;
 
-	if (sync_daemon_is_elsewhere(daemon) || !daemon->hub) {
+	if (sync_daemon_is_elsewhere(daemon)) {
 		access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
 			    "this hub is not the leader of its pair, and sites connect only to the "
 			    "leader. Run `kedge twin SITE` on the other member%s%.*s",
