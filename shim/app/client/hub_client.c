@@ -142,6 +142,7 @@ static int find_access(struct hub_client *hub, const struct invocation *call)
 	int status = EXIT_OK;
 
 	hub->access.endpoints = hub->endpoints;
+	hub->config_file = path;
 	if (path)
 		status = use_config(hub, path);
 	else if (invocation_has(call, "--endpoints"))

@@ -27,7 +27,8 @@
 struct hub_client {
 	struct etcd_client *etcd;
 	struct etcd_access access;
-	int64_t revision; /* of the store, when it was opened */
+	int64_t revision;	 /* of the store, when it was opened */
+	const char *config_file; /* that provided the endpoints, or NULL */
 	/* The texts that `access` refers to. */
 	char endpoints[HUB_ENDPOINTS_BYTES];
 	char ca_file[PATH_MAX];

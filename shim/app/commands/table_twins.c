@@ -106,6 +106,11 @@ const struct command twin_commands[] = {
 			     "The cluster IPs that this API server allocates. Default: the range "
 			     "used last time, or else the first 128 addresses of the site's "
 			     "range."),
+			FLAG("--control-socket", "FILE",
+			     "The control socket of the hub on this machine, for logs, exec and "
+			     "port-forward. Default: $KEDGE_CONTROL_SOCKET, then that of the hub's "
+			     "configuration.",
+			     .kind = FLAG_PATH),
 			APISERVER_FLAGS(TWIN_NODE_PORTS)),
 		.traits = CONNECTS_TO_HUB | RUNS_PROGRAM,
 		.run = twin_command_run,

@@ -124,32 +124,34 @@ static bool may_block_urls(const struct invocation *call)
 	return true;
 }
 
-/* The socket cannot exist, because its parent is a file.  Clients see its path in the error, so its
- * name is the reason.  A path has at most 107 bytes. */
-static bool block_route(int fd, const char *route)
+static bool write_route(int fd, const char *route, const char *socket_name)
 {
 	return dprintf(fd,
 		       "- name: %s\n"
 		       "  connection:\n"
 		       "    proxyProtocol: HTTPConnect\n"
-		       "    transport: {uds: {udsName: \"/proc/self/fd/%d/ (kedge blocks "
-		       "connections"
-		       " from the hub to webhooks, Services, Pods and nodes of sites)\"}}\n",
-		       route, fd) > 0;
+		       "    transport: {uds: {udsName: \"%s\"}}\n",
+		       route, socket_name) > 0;
 }
 
 /* The addresses that objects name are at the sites, so the API server must not connect to them from
  * the hub's network.  The directory may be read-only, so the child inherits the configuration as a
  * file in memory.  Returns its descriptor, or -1. */
-static int add_egress(struct apiserver_words *words, bool blocks_urls)
+static int add_egress(struct apiserver_words *words, const struct kubelet_socket *kubelet,
+		      bool blocks_urls)
 {
 	int fd = memfd_create("egress", 0);
+	char blocked[128];
 
+	/* This socket cannot exist, because its parent is a file.  Clients see its path in the
+	 * error, so its name is the reason.  A path has at most 107 bytes. */
+	snprintf(blocked, sizeof(blocked), "/proc/self/fd/%d/ (" KUBELET_BLOCKED ")", fd);
 	if (fd < 0 ||
 	    dprintf(fd, "apiVersion: apiserver.k8s.io/v1beta1\n"
 			"kind: EgressSelectorConfiguration\n"
 			"egressSelections:\n") < 0 ||
-	    !block_route(fd, "cluster") || (blocks_urls && !block_route(fd, "controlplane")))
+	    !write_route(fd, "cluster", kubelet ? kubelet_socket_name(kubelet) : blocked) ||
+	    (blocks_urls && !write_route(fd, "controlplane", blocked)))
 		words->is_incomplete = true;
 	add(words, "--egress-selector-config-file=/proc/self/fd/%d", fd);
 	return fd;
@@ -182,6 +184,22 @@ static void add_all(struct apiserver_words *words, const struct apiserver *serve
 		add(words, "--watch-cache=false");
 	for (size_t i = 0; i < count; i++)
 		add(words, "--%s", extra[i] + strspn(extra[i], "-"));
+}
+
+/* These flags come last, because the user's values would be meant for the real kubelets. */
+static void add_kubelet_client(struct apiserver_words *words, const char *dir)
+{
+	add(words, "--kubelet-client-certificate=%s/" APISERVER_KUBELET_CLIENT ".crt", dir);
+	add(words, "--kubelet-client-key=%s/" APISERVER_KUBELET_CLIENT ".key", dir);
+	add(words, "--kubelet-certificate-authority=");
+}
+
+/* A kubelet that translates WebSocket sends pings of its own, which can cut off the output on a
+ * slow link (ping_filter.h).  Later versions may lock the gate, and would then refuse to start. */
+static void add_translation(struct apiserver_words *words, const struct invocation *call, int minor)
+{
+	if ((minor == 36 || minor == 37) && !has_extra_flag(call, "feature-gates"))
+		add(words, "--feature-gates=ExtendWebSocketsToKubelet=false");
 }
 
 /* kedge must know the values of these flags. */
@@ -246,8 +264,13 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	int status = EXIT_OK, egress_fd;
 
 	add(&words, "%s", settings->binary.path);
-	egress_fd = add_egress(&words, settings->is_twin && may_block_urls(server->call));
+	egress_fd = add_egress(&words, server->kubelet,
+			       settings->is_twin && may_block_urls(server->call));
 	add_all(&words, server, settings);
+	if (server->kubelet) {
+		add_kubelet_client(&words, server->files.dir);
+		add_translation(&words, server->call, settings->emulated_minor);
+	}
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
 				       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -298,6 +321,10 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 	if (!status && service_range_store(server->hub.etcd, settings->registry,
 					   &settings->service_range, problem))
 		status = verb_cannot(problem, "store the range of cluster IPs");
+	if (!status && settings->kubelet_route &&
+	    !has_extra_flag(server->call, "egress-selector-config-file"))
+		status = kubelet_socket_start(settings->kubelet_route, &server->files,
+					      &server->kubelet);
 	if (!status)
 		status = launch(server, settings);
 	if (!status)
@@ -333,6 +360,8 @@ bool apiserver_keep_running(struct apiserver *server, int64_t duration_ms, int *
 void apiserver_stop(struct apiserver *server)
 {
 	child_stop(&server->child, server->is_service ? STOP_GRACE_MS : 0);
+	kubelet_socket_stop(server->kubelet);
+	server->kubelet = NULL;
 }
 
 int apiserver_open(struct apiserver *server, const struct invocation *call, bool is_service)

@@ -26,6 +26,7 @@ struct twin_session {
 	int given_minor;
 	struct apiserver_settings settings;
 	struct apiserver server;
+	struct kubelet_route kubelet_route;
 	char problem[STORE_PROBLEM_BYTES];
 };
 
@@ -161,6 +162,8 @@ static int start(struct twin_session *twin)
 		status = check_encryption(twin);
 	if (!status)
 		status = choose_range(twin);
+	if (!status)
+		kubelet_route_read_ports(&twin->kubelet_route, twin->server.hub.etcd);
 	return status ? status : apiserver_start(&twin->server, &twin->settings);
 }
 
@@ -171,6 +174,7 @@ static int serve(struct twin_session *twin)
 	int status = start(twin), minor;
 
 	while (!status && apiserver_keep_running(&twin->server, VERSION_CHECK_MS, &status)) {
+		kubelet_route_read_ports(&twin->kubelet_route, twin->server.hub.etcd);
 		if (site_minor(twin, &minor) || !minor || minor == twin->settings.emulated_minor)
 			continue;
 		plain_line(stderr, "kedge: %s now runs Kubernetes 1.%d. Restarting the API server.",
@@ -283,6 +287,7 @@ static int read_flags(struct twin_session *twin)
 		.registry = twin->registry,
 		.node_ports = TWIN_NODE_PORTS,
 		.is_twin = true,
+		.kubelet_route = &twin->kubelet_route,
 		/* The site's webhooks cannot be reached from the cloud. */
 		.disabled_admission_plugins = "ValidatingAdmissionWebhook,MutatingAdmissionWebhook",
 	};
@@ -299,8 +304,10 @@ int twin_command_run(const struct invocation *call)
 	if (status)
 		return status;
 	status = apiserver_open(&twin.server, call, is_service);
-	if (!status)
+	if (!status) {
+		kubelet_route_init(&twin.kubelet_route, call, &twin.server.hub);
 		status = is_service ? serve(&twin) : run_once(&twin);
+	}
 	apiserver_close(&twin.server);
 	return status;
 }

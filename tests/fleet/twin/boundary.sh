@@ -10,20 +10,8 @@
 # With HELM, that program also installs a chart. Accepts HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
-# An API server does not proxy to loopback addresses, so the test has a network of its own.
-address=192.0.2.7
-if [ -z "${HAS_OWN_NETWORK:-}" ]; then
-	# shellcheck source=tests/lib/lib.sh
-	. "$root/tests/lib/lib.sh"
-	need_tool ip iproute2
-	unshare -rn true || skip "cannot create a network namespace"
-	if [ -z "${KUBE_BIN:-}" ]; then
-		paths=$("$root/tests/kube/build.sh") || exit $?
-		while IFS='=' read -r name value; do export "$name=$value"; done <<<"$paths"
-	fi
-	HAS_OWN_NETWORK=1 exec unshare -rn "$0" "$@"
-fi
-{ ip link set lo up && ip address add $address dev lo; } || exit 1
+# shellcheck source=tests/fleet/twin/own_network.sh
+. "$root/tests/fleet/twin/own_network.sh"
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
 export HELM_CACHE_HOME=$work/helm HELM_CONFIG_HOME=$work/helm
@@ -132,7 +120,7 @@ $(definition offers Offer '{service: {namespace: shop, name: web, port: 8443}}')
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}
 ---
 {apiVersion: v1, kind: Node, metadata: {name: till},
- status: {addresses: [{type: InternalIP, address: $address}], daemonEndpoints: {kubeletEndpoint: {Port: 8443}}}}
+ status: {addresses: [{type: InternalIP, address: $address}], daemonEndpoints: {kubeletEndpoint: {Port: 10250}}}}
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {nodeName: till, containers: [{name: web, image: web}]}}
 ---
@@ -171,11 +159,11 @@ test_connections() {
 	spec=$(site_definition)
 	"$root/tests/kube/cluster.sh" apiserver-stop "$work/berlin" KILL # Each connection is now the twin's.
 	background listener python3 -uc '
-import socket, sys
-server = socket.create_server((sys.argv[1], 8443))
+import select, socket, sys
+servers = [socket.create_server((sys.argv[1], port)) for port in (8443, 10250)]
 print("listening")
 while True:
-    server.accept()[0].close()
+    select.select(servers, [], [])[0][0].accept()[0].close()
     print("connected")' $address
 	check "the listener runs" eventually grep listening "$work/listener/log"
 
@@ -193,8 +181,8 @@ while True:
 	check "a conversion by Service fails" ends_with 1 "$blocked" twin get offers milk
 	check "the client is not asked to retry" ends_with 1 '500 Internal' twin get prices -l '!a' -v 6
 	check "kubectl get all lists the other objects" ends_with 1 pod/web twin get all -l '!a'
-	check "logs fail" ends_with 1 "$blocked" twin logs web
-	check "exec fails" ends_with 1 "$blocked" twin exec web -- true
+	check "logs need the hub's socket" ends_with 1 --control-socket twin logs web
+	check "exec needs it too" ends_with 1 --control-socket twin exec web -- true
 	for path in nodes/till namespaces/shop/pods/web:8443 namespaces/shop/services/web; do
 		check "the proxy to $path fails" ends_with 1 "$blocked" twin get --raw "/api/v1/$path/proxy/"
 	done
