@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# shellcheck disable=SC2154,SC2016 # run.sh sets work; single quotes are for other shells
+# kubectl logs, exec, attach, cp and port-forward give the same output and exit status at the twin as at the site.
+
+websockets=true
+with_kubectl() { # till|hub SCRIPT
+	local config=/etc/rancher/k3s/k3s.yaml
+	[ "$1" = till ] || config=/var/lib/kedge/twins/berlin/admin.conf
+	on "$1" env KUBECONFIG=$config KUBECTL_REMOTE_COMMAND_WEBSOCKETS="$websockets" \
+		KUBECTL_PORT_FORWARD_WEBSOCKETS="$websockets" timeout 600 bash -o pipefail -c "$2" </dev/null
+}
+
+# same STATUS TEXT SCRIPT : both sides give this status, the same output with TEXT in it, and the same errors.
+same() {
+	local side
+	for side in till hub; do
+		with_kubectl $side "$3" >"$work/$side.out" 2>"$work/$side.err"
+		prints "$1" echo $? || { echo "at $side:" && cat "$work/$side.err" && return 1; }
+	done
+	diff "$work"/{till,hub}.out && diff "$work"/{till,hub}.err && ends_with 0 "$2" cat "$work/hub.out"
+}
+
+set_up_site() { site_token add berlin | on till kedge setup k3s - --pod-access all --pod-access-namespaces default && start_k3s till; }
+run_pod() { kube till run "$1" --image kedge.invalid/box:1 "${@:2}"; }
+start_pods() {
+	run_pod web && run_pod talker --command -- sh -c 'seq 3; exec sleep 9999' &&
+		run_pod finished --restart Never --command -- seq 5000
+}
+
+compare_streams() { # PROTOCOL
+	verify "$1: output, errors and exit status" same 7 'a b&ü' \
+		'kubectl exec web -- sh -c "echo \"a b&ü\"; echo error >&2; exit 7"'
+	verify "$1: the end of standard input" same 0 100000 'seq 100000 | kubectl exec -i web -- wc -l'
+	verify "$1: a terminal with its size" same 3 '33 111' 'coproc sleep 600; trap "kill $!" EXIT
+		echo "until stty size 2>/dev/null | grep 111; do sleep 1; done; exit 3" | kubectl exec -i web -- tee /tmp/size >size
+		script -qec "stty rows 33 cols 111; kubectl exec -it web -- sh /tmp/size" typescript <&"${COPROC[0]}"'
+	verify "$1: attach" same 0 'got hello' 'name=reader-$RANDOM
+		kubectl run $name --image kedge.invalid/box:1 --restart Never --stdin --attach=false \
+			--command -- sh -c "read line; echo got \$line" >created &&
+			kubectl wait --for condition=Ready pod/$name --timeout 300s >created &&
+			kubectl attach -qi $name < <(echo hello; sleep 20)'
+	verify "$1: 50 MB are copied in both directions" same 0 50000000 'head -c 50000000 /dev/urandom >sent &&
+		kubectl cp sent web:tmp/file && kubectl cp web:tmp/file received && cmp sent received && wc -c received'
+	verify "$1: port-forward" same 0 web 'coproc kubectl port-forward web 8080:80; trap "kill $!" EXIT
+		read -r <&"${COPROC[0]}" && curl -fsS http://127.0.0.1:8080 http://127.0.0.1:8080'
+}
+
+# The command ends at the site long before its output has crossed the link.
+copy_slowly() {
+	local status=0
+	on till tc qdisc add dev eth0 root tbf rate 1mbit burst 16k latency 200ms || return
+	prints 3000000 with_kubectl hub 'kubectl exec web -- head -c 3000000 /dev/urandom | wc -c' || status=1
+	on till tc qdisc del dev eth0 root
+	return $status
+}
+
+verify "the hub starts" start_hub || return
+verify "the shop machine starts" machine till 10.0.0.21 || return
+verify "the site is set up" set_up_site || return
+await "its node is ready" node_ready till || return
+await "it has a default account" kube till get serviceaccount default || return
+verify "Pods are created" start_pods || return
+await "they run" kube till wait --for condition=Ready pod/web pod/talker --timeout 10s || return
+await "the site is in sync" hub_in_sync till || return
+verify "the twin's unit starts" start_twin berlin 6444 || return
+await "it gets logs" shows 5000 twin berlin logs finished --tail 1 || return
+verify "kedge twin returns the command's status" ends_with 5 web \
+	on hub kedge twin berlin -- kubectl exec web -- sh -c 'hostname; exit 5'
+
+verify "logs with options" same 0 'Z 3' 'kubectl logs talker --tail 2 --timestamps --since 24h'
+verify "logs -f ends with its container" same 0 5000 'kubectl logs -f finished'
+verify "logs -f shows new lines" same 0 new 'coproc kubectl logs -f talker --tail 1; trap "kill $!" EXIT
+	read -r <&"${COPROC[0]}" && kubectl exec talker -- sh -c "echo new >/proc/1/fd/1" && head -n 1 <&"${COPROC[0]}"'
+verify "the kubelet's errors are shown" ends_with 1 'previous terminated container' twin berlin logs web --previous
+for protocol in WebSocket SPDY; do
+	compare_streams $protocol
+	verify "$protocol: a slow link delivers the end of the output" copy_slowly
+	websockets=false
+done
+for side in till hub; do
+	verify "the audit trail of $side has the command" shows 'pod exec.*default/web.*hostname' on $side journalctl -u kedge
+done
