@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #define AGAIN_MS 10 /* an engine ends with the writer's next group */
+#define LISTEN_RETRY_MS 1000
 
 /* --- stopping the engines --------------------------------------------------------------------- */
 
@@ -97,6 +98,28 @@ void pair_duty_ready(struct sync_daemon *daemon)
 		leading->pair.ready(leading->pair.context, leading->turn);
 }
 
+static void on_listen_timer(struct loop_timer *timer)
+{
+	char problem[SYNC_PROBLEM_BYTES];
+
+	if (!daemon_start_links(container_of(timer, struct sync_daemon, leading.listen), problem))
+		loop_timer_stop(timer);
+}
+
+/* A follower does not hold the port, so the port may be in use at a failover.  Its address may also
+ * be a virtual IP that has not moved here yet, or this member may briefly have lost its role. */
+static void listen_for_sites(struct sync_daemon *daemon)
+{
+	char problem[SYNC_PROBLEM_BYTES] = "";
+	enum err e = daemon_start_links(daemon, problem);
+
+	if (!e)
+		return;
+	log_error("sync: cannot open the port for sites; trying again every second",
+		  LOG_STRING("error", problem[0] ? problem : err_text(e)));
+	loop_timer_start(daemon->loop, &daemon->leading.listen, LISTEN_RETRY_MS, LISTEN_RETRY_MS);
+}
+
 /* The list of sites comes from the member that was the leader before. */
 static void open_hub(struct sync_daemon *daemon)
 {
@@ -109,8 +132,8 @@ static void open_hub(struct sync_daemon *daemon)
 	e = daemon->hooks.open_hub(daemon, problem);
 	atomic_store(&leading->is_hub_open, daemon->hub != NULL);
 	if (!e)
-		e = daemon_start_links(daemon, problem);
-	if (e)
+		listen_for_sites(daemon);
+	else
 		log_error("sync: cannot start serving sites. Fix the error, then restart kedge",
 			  LOG_STRING("error", problem[0] ? problem : err_text(e)));
 	if (!e && leading->is_handed_over)
@@ -206,6 +229,7 @@ void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair)
 	leading->pair = *pair;
 	leading->look.fn = on_look;
 	leading->again.fn = on_again;
+	leading->listen.fn = on_listen_timer;
 }
 
 bool sync_daemon_take_part(struct sync_daemon *daemon, enum sync_part part, uint64_t turn)

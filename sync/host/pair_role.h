@@ -26,6 +26,7 @@ struct pair_duty {
 	atomic_bool is_hub_open; /* `part` changes before the loop has opened the hub */
 	struct loop_task look;
 	struct loop_timer again;
+	struct loop_timer listen; /* runs while the hub cannot open its port */
 	uint64_t turn;	     /* the loop's copy of next_turn */
 	bool is_handed_over; /* the hub's new engines continue the other member's identities */
 

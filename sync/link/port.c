@@ -121,6 +121,7 @@ enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES])
 	if (e) {
 		snprintf(problem, LINK_PROBLEM_BYTES,
 			 "cannot listen for sites (sync-listen): %.400s", cause);
+		port_free(links); /* so that the caller can try again */
 		return e;
 	}
 	links->port.number =

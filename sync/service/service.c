@@ -345,6 +345,7 @@ static void on_stop(struct loop_task *task)
 	daemon->is_stopping = true;
 	loop_timer_stop(&service->pause);
 	loop_timer_stop(&daemon->leading.again);
+	loop_timer_stop(&daemon->leading.listen);
 	hub_etcd_stop(&service->etcd);
 	list_for_each (node, &daemon->sites)
 		sync_site_stop(container_of(node, struct daemon_site, node)->site);

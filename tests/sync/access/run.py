@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import statistics
 import subprocess
 import sys
@@ -261,7 +262,9 @@ def hub_pair(site):
     serves_logs(a)
     refused(Session(b), 503, "other member, 127.0.0.1")
     session = Session(a, "echo", "exec")
-    site.lead(b)
+    with socket.create_server(("127.0.0.1", int(b.sync_address.split(":")[1]))):
+        site.lead(b)
+        eventually("the new leader finds its port in use", lambda: "cannot listen for sites" in b.log.read_text())
     session.drain()
     serves_logs(b)
 
