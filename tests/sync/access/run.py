@@ -263,7 +263,7 @@ def hub_pair(site):
     refused(Session(b), 503, "other member, 127.0.0.1")
     session = Session(a, "echo", "exec")
     with socket.create_server(("127.0.0.1", int(b.sync_address.split(":")[1]))):
-        site.lead(b)
+        a.stop()  # After a switchover, a would restart and could become the leader again.
         eventually("the new leader finds its port in use", lambda: "cannot listen for sites" in b.log.read_text())
     session.drain()
     serves_logs(b)
