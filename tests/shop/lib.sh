@@ -11,6 +11,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/machines.sh"
 
 HUB_ADDRESS=hub.example.com:2390
+# shellcheck disable=SC2034 # for the scenarios
 VIRTUAL_IP=10.0.0.10
 
 # --- checks ---

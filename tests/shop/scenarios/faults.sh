@@ -55,7 +55,7 @@ hub_outage() {
 	local pods
 	pods=$(pod_states)
 	verify "the hub loses its power" cut_power hub || return
-	await "the site notices" omits '^ *hub +in sync' on "$(leader)" kedge status
+	await "the site notices" shows '^ *hub +disconnected' on "$(leader)" kedge status
 	verify "the shop works without the hub" retry 20 is_whole
 	verify "a switchover needs no hub" switch_over
 	await "the shop recovers" is_whole
