@@ -3,13 +3,14 @@
 #
 # run.sh : all tests of the fleet with real control planes. `make test-fleet` runs it; TEST_PARTS="NAME..." selects
 # parts. The demo and the gates run on both kinds of hub, and the other parts on the one that HUB names.
-# SHORT=1 runs only a short delivery, which needs neither Helm nor Flux.
+# SHORT=1 runs only a short delivery and the access to Pods, which need neither Helm nor Flux.
 # Ends with "N passed, N failed[, N skipped]".
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/parts.sh
 
 part fleet_delivery tests/fleet/delivery.sh ${SHORT:+--short}
+part twin_pod_access tests/fleet/twin/pod_access.sh
 if [ -n "${SHORT:-}" ]; then
 	parts_end
 	exit
