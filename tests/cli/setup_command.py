@@ -120,7 +120,7 @@ def refusals(host):
     host.sh("rm -r /etc/rancher")
     host.refuses(PAIR, "apt-get install keepalived")
     host.sh("ln -s /bin/true /usr/sbin/keepalived")
-    for address in ("10.0.0.1", "10.0.0.255", "10.0.1.10"):
+    for address in ("10.0.0.1", "10.0.0.9", "10.0.0.255", "10.0.1.10"):
         host.refuses(f"k3s --virtual-ip {address}", "not a free address")
     host.refuses(f"{PAIR}/24", "without a prefix length")
     host.refuses(f"{PAIR} --witness hub", "needs a token from the hub")
@@ -168,6 +168,7 @@ def drop_in_files(host):
 def grow_to_a_pair(first, hub):
     create = "kedge pair create --address 10.0.0.1:2392"
     first.sh("systemctl start k3s")
+    check("a dry run announces the stop", "Stop here" in first.sh(f"kedge setup {PAIR} --dry-run"))
     first.fails(create, "kedge setup k3s --virtual-ip")
     revoked = hub.site_token("add", "gone")
     hub.sh("kedge site remove gone")
@@ -188,11 +189,16 @@ def grow_to_a_pair(first, hub):
     first.refuses("k3s -", "already the site berlin", hub.site_token("add", "oslo"))
     first.refuses("k3s -", "already belongs to a pair", report["token"])
     first.refuses("k3s --witness none", "kedge pair set")
+    other_hub = hub.sh("mkdir /root/other; kedge site add berlin --data-dir /root/other --address 10.0.0.9:2400")
+    first.refuses("k3s -", "another site or hub", other_hub)
+    first.sh("ip address flush eth0; ip address add 10.0.0.77/24 dev eth0")
+    first.refuses("k3s", "does not have that address")
+    first.sh("ip address flush eth0; ip address add 10.0.0.1/24 dev eth0")
     return report["token"]
 
 
 def join(second, first, token):
-    second.sh(f"ln -s /bin/true /usr/sbin/keepalived; hostname {first.name}")
+    second.sh(f"ln -sf /bin/true /usr/sbin/keepalived; hostname {first.name}")
     second.refuses("k3s -", "different node names", token)
     second.sh(f"hostname {second.name}")
     second.refuses("k3s -", "missing or changed", token[:-20])
@@ -210,6 +216,16 @@ def join(second, first, token):
     check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
     check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
     check("a complete pair prints no token", "token" not in first.setup("k3s"))
+
+
+def stale_token(host, stale, fresh):
+    host.sh(f"ln -s /bin/true /usr/sbin/keepalived; mkdir -p {K3S_TOKEN}.kedge.part")
+    host.fails("kedge setup k3s -", "cannot write", stale)
+    host.refuses(PAIR, "needs the k3s token of the first")
+    host.sh(f"rmdir {K3S_TOKEN}.kedge.part")
+    host.fails("kedge setup k3s - --timeout 1s", "not in sync", stale)
+    host.refuses("k3s -", "kedge pair leave", fresh)
+    host.sh("systemctl stop kedge.socket kedge.service; kedge pair leave")
 
 
 def replace_site(spare, old, hub):
@@ -250,12 +266,15 @@ def main():
         refusals(first)
         single_machine(first)
         drop_in_files(first)
-        join(second, first, grow_to_a_pair(first, hub))
+        first_token = grow_to_a_pair(first, hub)
+        join(second, first, first_token)
         second.refuses("k3s --replace-member", "still connected")
         first.sh("systemctl stop kedge.socket kedge.service")
         check("the second takes over", happens(lambda: second.attempt("kedge pair replace --dry-run")[0] == 0))
         token = second.setup("k3s --replace-member")["token"]
-        join(boot(stack, "third", 3, hub), second, token)
+        third = boot(stack, "third", 3, hub)
+        stale_token(third, first_token, token)
+        join(third, second, token)
         replace_site(boot(stack, "spare", 4, hub), second, hub)
         image(boot(stack, "image", 5, hub), hub, token)
     finish()

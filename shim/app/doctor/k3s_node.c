@@ -53,8 +53,7 @@ static bool has_address(const struct ifaddrs *interface, int family, const void 
 				 : !memcmp(&ipv6->sin6_addr, address, sizeof(ipv6->sin6_addr));
 }
 
-/* Whether the text is an IP address that is known to be on no interface of this machine. */
-static bool is_foreign_address(const char *text)
+bool is_foreign_address(const char *text)
 {
 	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
 	struct in6_addr address = {0};

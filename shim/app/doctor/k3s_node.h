@@ -24,6 +24,9 @@ const char *k3s_needs_cloud_provider(void);
 /* The name with which k3s registers this machine. */
 void k3s_node_name(char ret_name[HOST_VALUE_BYTES]);
 
+/* Whether the text is an IP address that is known to be on no interface of this machine. */
+bool is_foreign_address(const char *text);
+
 /* `facts` must have been read for the Node `name`. */
 void k3s_node_check(struct findings *findings, const char *name, const struct cluster_facts *facts);
 

@@ -57,6 +57,10 @@ bool k3s_token_choose(const struct setup *setup, struct machine_plan *plan)
 	if (!plan->k3s_token[0] && plan->replaces_site)
 		return setup_fail(
 			"a machine that replaces a site needs the site's k3s token. " PASS_IT);
+	if (!plan->k3s_token[0] && plan->member.index)
+		return setup_fail(
+			"the second machine of a pair needs the k3s token of the first. Repeat the "
+			"command with the token from that machine, or with --k3s-token-file");
 	if (!plan->k3s_token[0] && plan->options.virtual_ip) {
 		if (RAND_bytes(random, sizeof(random)) != 1)
 			return setup_fail("cannot generate a random number");

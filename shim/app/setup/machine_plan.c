@@ -30,10 +30,12 @@ static bool take_hub_token(const struct setup *setup, struct bytes text, struct 
 	if (token_parse(text, &token, problem))
 		return setup_fail("%s", problem);
 	name = token.name[0] ? token.name : invocation_text(setup->call, "--name");
-	if (setup->site[0] && name && strcasecmp(setup->site, name) != 0)
-		return setup_fail("this machine is already the site %s, but the token is for %s. "
-				  "To change its identity, run `kedge join --replace -`",
-				  setup->site, name);
+	if (setup->site[0] && ((name && strcasecmp(setup->site, name) != 0) ||
+			       strcmp(setup->hub, token.addresses[0]) != 0))
+		return setup_fail("this machine is already the site %s of the hub at %s, but the "
+				  "token is for another site or hub. To change the machine's "
+				  "identity, run `kedge join --replace -`",
+				  setup->site, setup->hub);
 	plan->hub_token = text;
 	plan->replaces_site = token.is_replacement;
 	return true;

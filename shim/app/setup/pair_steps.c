@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/pair_steps.h"
 
+#include "shim/app/doctor/k3s_node.h"
+#include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/programs.h"
 #include "shim/base/pasted.h"
 #include "shim/base/small_file.h"
+#include "shim/net/host_port.h"
 #include "shim/output/out.h"
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/membership/unused_store.h"
@@ -18,6 +21,9 @@
 /* Keeps the token of `kedge pair create`, so that a repeated run prints the same one. */
 #define PAIR_TOKEN_FILE SETUP_SECRETS_DIR "/pair-token"
 #define REPLICATION_PORT "2392"
+#define START_OVER \
+	"To start over, run `systemctl stop kedge.socket kedge.service` and `kedge pair leave`, " \
+	"and then repeat this command"
 
 /* --- the plan --------------------------------------------------------------------------------- */
 
@@ -35,6 +41,19 @@ bool pair_steps_load(const struct setup *setup, struct machine_plan *plan)
 	return true;
 }
 
+static bool has_met_peer(const struct member_record *member)
+{
+	static const uint8_t no_id[PAIR_ID_BYTES];
+
+	return memcmp(member->other_id, no_id, sizeof(no_id)) != 0;
+}
+
+/* Whether this member has invited a peer that has never connected. */
+static bool lacks_peer(const struct member_record *member)
+{
+	return !member->others[0][0] && !has_met_peer(member);
+}
+
 static bool check_joining(const struct setup *setup, struct machine_plan *plan)
 {
 	char problem[PAIR_PROBLEM_BYTES];
@@ -42,6 +61,10 @@ static bool check_joining(const struct setup *setup, struct machine_plan *plan)
 
 	if (invitation_parse(plan->pair_token, &invited, problem))
 		return setup_fail("%s", problem);
+	if (plan->is_member && !lacks_peer(&plan->member) && !has_met_peer(&plan->member) &&
+	    strcmp(plan->member.key, invited.key) != 0)
+		return setup_fail("this machine has joined with another token, and has never "
+				  "reached its peer. " START_OVER);
 	if (plan->is_member)
 		return !strcmp(plan->member.key, invited.key) ||
 		       setup_fail("this machine already belongs to a pair, and the token is for a "
@@ -94,12 +117,31 @@ static bool choose_witness(struct setup *setup, struct machine_plan *plan)
 	return true;
 }
 
+static bool check_member_address(const struct member_record *member)
+{
+	struct bytes host = host_port_split(bytes_of_string(member->listen[0])).host;
+	char text[PAIR_ADDRESS_BYTES];
+
+	snprintf(text, sizeof(text), "%.*s", (int)host.size,
+		 host.size ? (const char *)host.data : "");
+	if (!is_foreign_address(text))
+		return true;
+	return setup_fail("the pair expects this machine at %s, but the machine does not have that "
+			  "address. %s",
+			  text,
+			  lacks_peer(member) ? START_OVER
+					     : "Restore the address, and use `kedge pair set "
+					       "--address IP:PORT` to change it");
+}
+
 static bool choose_address(const struct setup *setup, struct machine_plan *plan)
 {
 	const char *given = invocation_text(setup->call, "--address");
 	char problem[PAIR_PROBLEM_BYTES];
 	struct addresses parsed;
 
+	if (plan->is_member && !check_member_address(&plan->member))
+		return false;
 	if (!given) {
 		snprintf(plan->address, sizeof(plan->address), "%s:" REPLICATION_PORT,
 			 plan->ip.own_address);
@@ -116,25 +158,13 @@ static bool choose_address(const struct setup *setup, struct machine_plan *plan)
 	return true;
 }
 
-static bool has_met_peer(const struct member_record *member)
-{
-	static const uint8_t no_id[PAIR_ID_BYTES];
-
-	return memcmp(member->other_id, no_id, sizeof(no_id)) != 0;
-}
-
-/* Whether this member has invited a peer that has never connected. */
-static bool lacks_peer(const struct member_record *member)
-{
-	return !member->others[0][0] && !has_met_peer(member);
-}
-
 bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
 {
 	const struct kedge_step can_replace = {.words = {"pair", "replace", "--dry-run"}};
 
 	if (!plan->options.virtual_ip && plan->is_member)
-		return setup_fail("this machine belongs to a pair, so --virtual-ip is required");
+		return setup_fail("this machine belongs to a pair, so the command needs "
+				  "--virtual-ip, or the token from the other machine");
 	if (!plan->options.virtual_ip) {
 		setup_say(setup, SETUP_CHOICES,
 			  "This is a single machine, so the cluster stops if it fails. "
@@ -146,6 +176,8 @@ bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
 		return false;
 	return (!plan->setup_token || check_joining(setup, plan)) &&
 	       virtual_ip_locate(plan->options.virtual_ip, &plan->ip) &&
+	       (plan->is_member || plan->setup_token || setup->is_dry_run ||
+		virtual_ip_check_unused(&plan->ip)) &&
 	       choose_address(setup, plan) && choose_witness(setup, plan);
 }
 
@@ -181,9 +213,14 @@ bool pair_steps_create(struct setup *setup, const struct machine_plan *plan)
 		.words = {"pair", "create", "--address", plan->address, "--witness", plan->witness},
 		.passed_flags = {"--witness-token-file"},
 	};
+	char problem[PROBLEM_BYTES];
 
 	if (!plan->options.virtual_ip || plan->setup_token || plan->is_member)
 		return true;
+	if (setup->is_dry_run && k3s_lacks_elections(problem) && unit_is_active(setup, "k3s"))
+		setup_say(setup, SETUP_CHANGES,
+			  "Stop here, until you have restarted k3s with leader elections and "
+			  "repeated the command.");
 	setup_say(setup, SETUP_CHANGES, "Create a pair, with this machine at %s.", plan->address);
 	return unit_note_change(setup, "kedge") &&
 	       (setup->is_dry_run || save_token_of(setup, &create));

@@ -136,6 +136,7 @@ static bool load_site(struct setup *setup)
 	if (self)
 		enrol_self_identity(self, &identity);
 	snprintf(setup->site, sizeof(setup->site), "%s", identity.name);
+	snprintf(setup->hub, sizeof(setup->hub), "%s", identity.hubs[0]);
 	enrol_self_close(self);
 	return true;
 }

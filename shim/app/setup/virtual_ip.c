@@ -2,6 +2,7 @@
 #include "shim/app/setup/virtual_ip.h"
 
 #include "shim/app/doctor/k3s.h"
+#include "shim/app/doctor/k3s_node.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -11,6 +12,7 @@
 
 #define CURL "/usr/bin/curl"
 #define API_CHECK_FILE "/etc/keepalived/api.curl"
+#define API_PORT 6443
 #define ROUTER_ID_MAX 255U
 
 static uint32_t number_of(const struct sockaddr *address)
@@ -72,6 +74,26 @@ bool virtual_ip_locate(const char *address, struct virtual_ip *ip)
 		return setup_fail("a pair needs keepalived and curl for its virtual IP. Run "
 				  "`apt-get install keepalived curl`");
 	return true;
+}
+
+bool virtual_ip_check_unused(const struct virtual_ip *ip)
+{
+	struct sockaddr_in target = {.sin_family = AF_INET, .sin_port = htons(API_PORT)};
+	const struct timeval patience = {.tv_sec = 1};
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool answers;
+
+	if (fd < 0)
+		return setup_fail("cannot create a socket: %s", strerror(errno));
+	inet_pton(AF_INET, ip->address, &target.sin_addr);
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	answers = is_foreign_address(ip->address) &&
+		  (!connect(fd, (const struct sockaddr *)&target, sizeof(target)) ||
+		   errno == ECONNREFUSED);
+	close(fd);
+	return !answers || setup_fail("the virtual IP %s is not a free address, because another "
+				      "device answers there",
+				      ip->address);
 }
 
 static void print_check(struct managed_file *file, const char *name, const char *arguments,

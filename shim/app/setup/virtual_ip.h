@@ -19,6 +19,8 @@ struct virtual_ip {
 
 /* Finds the interface whose network contains the address, and checks for keepalived and curl. */
 bool virtual_ip_locate(const char *address, struct virtual_ip *ip);
+/* Fails if another device answers at the address.  A firewall can hide such a device. */
+bool virtual_ip_check_unused(const struct virtual_ip *ip);
 /* Adds the files of keepalived, which are empty without an address. */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
 			 struct managed_files *files);
