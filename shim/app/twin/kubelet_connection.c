@@ -129,7 +129,8 @@ static void forward(struct kubelet_connection *connection, const struct access_r
 {
 	const struct kubelet_route *route = connection->route;
 	char problem[PROBLEM_BYTES] =
-		"cannot reach the site's Pods through the hub's endpoints alone. Run `kedge twin` "
+		"cannot reach the site's Pods through the hub's endpoints alone. Run `kedge twin "
+		"SITE` "
 		"on"
 		" the hub that serves the site, with its --config-file or --control-socket.";
 	int hub_fd = -1;
