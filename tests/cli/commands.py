@@ -171,7 +171,9 @@ def check_examples(commands, recorder):
         ok(f"{command['name']} has an example", command["group"] or command["examples"])
         ok(f"{command['name']} has --output", "--output" in names or command["group"]
            or command["name"] in ("serve", "witness", "completion", "twin", "fleet serve", "fleet init"))
-        for line in command["examples"].splitlines() if "--control-socket" in names else []:
+        # `kedge twin` uses the flag only to find the socket for Pod access.
+        asks_server = "--control-socket" in names and command["name"] != "twin"
+        for line in command["examples"].splitlines() if asks_server else []:
             ok(f"the example `{line}` is accepted",
                line[0] == "#" or recorder.sent(line.removeprefix("kedge ")) or recorder.last.returncode == 0)
 
