@@ -27,8 +27,8 @@ struct pair_duty {
 	struct loop_task look;
 	struct loop_timer again;
 	struct loop_timer listen; /* runs while the hub cannot open its port */
-	uint64_t turn;	     /* the loop's copy of next_turn */
-	bool is_handed_over; /* the hub's new engines continue the other member's identities */
+	uint64_t turn;		  /* the loop's copy of next_turn */
+	bool is_handed_over;	  /* the hub's new engines continue the other member's identities */
 
 	/* Guarded by the daemon's lock. */
 	uint64_t next_turn;

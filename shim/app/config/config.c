@@ -38,8 +38,7 @@ static void name_place(const struct config *config, const char *flag, struct con
 		config_variable(flag, where, where_bytes);
 		break;
 	case CONFIG_FROM_FILE:
-		snprintf(where, where_bytes, "%s, line %zu", file_of(config, &origin),
-			 origin.line);
+		snprintf(where, where_bytes, "%s, line %zu", file_of(config, &origin), origin.line);
 		break;
 	}
 }

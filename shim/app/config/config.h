@@ -50,7 +50,7 @@ struct config {
 	SERVE_OPTIONS(CONFIG_FIELD)
 #undef CONFIG_FIELD
 	struct config_origin origins[CONFIG_OPTION_COUNT];
-	char *file; /* that counts; NULL: none */
+	char *file;	     /* that counts; NULL: none */
 	glob_t drop_ins;     /* the files FILE.d/NAME.yaml, which are read after it */
 	const char *reading; /* the drop-in file that is being read, or NULL */
 	bool show_help;
