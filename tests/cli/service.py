@@ -96,8 +96,13 @@ class Manager:
         return self.server.wait(PATIENCE_S)
 
     def said(self, text):
-        with open(self.folder + "/log") as log:
-            return text in log.read()
+        deadline = time.monotonic() + PATIENCE_S
+        while time.monotonic() < deadline:
+            with open(self.folder + "/log") as log:
+                if text in log.read():
+                    return True
+            time.sleep(0.05)
+        return False
 
 
 def get(port):
