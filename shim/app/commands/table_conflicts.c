@@ -12,7 +12,6 @@
 #define SITE                                                                                       \
 	FLAG("--site", "NAME", "On a hub, the site to act on. Without it, lists cover all sites.")
 #define FULL SWITCH("--full", "Print complete values, including those of Secrets.")
-#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 #define FILTERS                                                                                    \
 	FLAG("--namespace", "NAME", "Only objects in this namespace.", .aliases = "-n"),           \
 		FLAG("--kind", "RESOURCE", "Only objects of this resource, such as deployments.")

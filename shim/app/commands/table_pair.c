@@ -4,7 +4,6 @@
 
 #include "shim/app/cli/verb.h"
 
-#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 #define WITNESS_TOKEN_FILE \
 	FLAG("--witness-token-file", "FILE", \
 	     "Read the witness's registration token from FILE, or from standard input for -.", \

@@ -5,8 +5,6 @@
 #include "shim/app/setup/setup.h"
 #include "sync/enrol/machine_name.h"
 
-#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
-
 const struct command setup_commands[] = {
 	{
 		.name = "setup",

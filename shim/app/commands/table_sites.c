@@ -7,7 +7,6 @@
 #include "sync/limits.h"
 
 #define SITE FLAG("--site", "NAME", "On a hub with several sites, the site to act on.")
-#define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
 
 #define TOKEN_FLAGS                                                                                \
 	FLAG("--address", "HOST:PORT",                                                             \
