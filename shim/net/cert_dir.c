@@ -366,10 +366,10 @@ enum err cert_dir_prepare(const char *folder, const char *const *hosts, struct c
 	return e;
 }
 
-bool cert_dir_is_generated(const char *folder, const char *name)
+bool cert_dir_is_generated(const char *directory, const char *name)
 {
 	struct order order = {.common_name = name};
-	struct pair pair = load(folder, name);
+	struct pair pair = load(directory, name);
 	bool is_generated;
 
 	if (!strcmp(name, "ca"))

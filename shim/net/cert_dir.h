@@ -27,7 +27,7 @@ enum err cert_dir_make(const char *folder, const char *const *hosts,
 bool cert_dir_has_lost_ca(const char *folder);
 
 /* Whether kedge generated NAME.crt.  The name is "ca", "server" or "client". */
-bool cert_dir_is_generated(const char *folder, const char *name);
+bool cert_dir_is_generated(const char *directory, const char *name);
 
 /* A client certificate besides client.crt. */
 struct cert_dir_client {

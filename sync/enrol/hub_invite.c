@@ -71,8 +71,8 @@ enum err hub_no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES])
 			   "this hub has no site %.70s. `kedge site list` shows its sites", name);
 }
 
-/* The same cluster, so that the hub's engine goes on with all that it knows of the site.  A removed
- * twin gets a new one, as with `add`, because its keys may have been deleted meanwhile. */
+/* A replacement keeps the site's cluster ID, so that the hub's engine keeps its state.  A removed
+ * twin gets a new ID, as with `add`, because its keys may have been deleted meanwhile. */
 static enum err vacate(struct enrol_site *site, const char *name, struct enrol_site **ret_site,
 		       char problem[ENROL_PROBLEM_BYTES])
 {
@@ -89,7 +89,7 @@ static enum err vacate(struct enrol_site *site, const char *name, struct enrol_s
 	return ERR_OK;
 }
 
-/* A place in the list for a site that has not joined; one that was removed begins anew. */
+/* Finds or adds the entry of a site that has not joined.  A removed site is treated as new. */
 static enum err place_for(const struct enrol_invitation *invitation, struct site_list *list,
 			  struct enrol_site **ret_site, char problem[ENROL_PROBLEM_BYTES])
 {

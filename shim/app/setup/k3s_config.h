@@ -14,7 +14,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 			 struct managed_files *files);
 /* Whether k3s is running, and was started with the settings that are among these files. */
 bool k3s_runs_with(const struct managed_files *files);
-/* Whether k3s is configured or running without leader elections.  It prints nothing. */
+/* Whether leader elections are off in k3s's files or in the running k3s.  It prints nothing. */
 bool k3s_lacks_elections(char problem[PROBLEM_BYTES]);
 
 #endif

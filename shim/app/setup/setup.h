@@ -2,7 +2,7 @@
 /* setup.h - one run of `kedge setup`: what it knows about the machine, and what it reports.
  *
  * The command keeps no record of its progress.  Each step looks at the machine and does what is
- * missing, so a run can be repeated after an interruption.  All checks precede the first change.
+ * missing, so a run can be repeated after an interruption.  Most checks precede any change.
  *
  * Ownership: setup_begin(), then setup_end() in any case.  Threads: the main thread.
  * Errors: in this directory, a function that fails has printed the cause and returns false. */
