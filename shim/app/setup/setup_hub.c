@@ -65,7 +65,7 @@ static bool describe_listener(struct setup *setup, const char *address, struct m
 	if (parts.number < FIRST_UNPRIVILEGED_PORT)
 		return setup_fail("the service cannot open a port below 1024. Use port 2390, or "
 				  "set sync-listen as " SETUP_MANUAL
-				  "how-to/proxies-and-ingress.md describes");
+				  "how-to/manage-sites.md describes");
 	if (parts.number != host_port_split(bytes_of_string(present)).number &&
 	    !check_port(parts.number, "--address"))
 		return false;
