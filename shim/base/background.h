@@ -3,7 +3,7 @@
  *
  * On a small machine they share a core with the threads that answer clients.  The kernel lets a
  * thread run for some milliseconds once it has the core, ten times what an answer takes otherwise.
- * So such a thread weighs less, and gives way often: docs/reference/performance.md has figures.
+ * So such a thread weighs less, and gives way often: tests/bench/README.md has figures.
  *
  * Threads: each call is about the thread that makes it.  No errors: where the kernel refuses,
  * clients wait a little longer. */

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the results of a run into the marked tables of docs/reference/performance.md."""
-import os
-import shutil
+"""Writes the results of a run into the marked tables of the manual and of README.md in this directory."""
+import re
+from pathlib import Path
 
 import card
 import extra
 import rows as plan
-from report import markdown, number
+import svg
+from report import Results, markdown, number
 
 SERVERS = ("kedge", "etcd", "kine")
 MIB = 1024 * 1024
+CHARTS = {"kube": "Requests per second (more is better; each group has its own scale)",
+          "memory": "Resident memory (less is better; each group has its own scale)"}
 
 
 class Page:
@@ -22,10 +25,9 @@ class Page:
         found = [self.results.median(row, server, metric) for server in servers]
         return [number(value if value is None else value / divided_by) for value in found]
 
-    def loads(self):
+    def rates(self, rows: list[tuple[str, str, str]]) -> str:
         lines = []
-        every = [(row.name, row.title, row.metric) for row in plan.ROWS]
-        for name, title, metric in every + [(row, title, "rate") for row, title in plan.KUBE]:
+        for name, title, metric in rows:
             own, other = (self.results.median(name, server, metric) for server in ("kedge", "etcd"))
             if own is None:
                 continue
@@ -35,7 +37,7 @@ class Page:
         return markdown(["Requests per second", "kedge", "etcd", "kine", "kedge / etcd", "p99, ms (kedge; etcd; kine)"],
                         lines)
 
-    def process(self):
+    def process(self, is_memory: bool) -> str:
         written = [(name, f"{title}: {row.title}", metric, "B")
                    for _, title, metric, names, _, _ in plan.SHARES if metric == "written_bytes"
                    for name in names for row in plan.ROWS if row.name == name]
@@ -43,7 +45,7 @@ class Page:
         return markdown(["Measurement", "kedge", "etcd", "kine"],
                         [[f"{title}, {unit}", *self.of(row, metric)]
                          for row, title, metric, unit in [*single, *written]
-                         if self.results.median(row, "kedge", metric) is not None])
+                         if (unit == "MiB") == is_memory and self.results.median(row, "kedge", metric) is not None])
 
     def sites(self):
         lines = [[f"{title}, {unit}", *self.of(row, metric, ("kedge",))]
@@ -82,20 +84,47 @@ class Page:
         return markdown(["Puts per second", "Load", "Single server", "Pair", "etcd, 3 members", "Pair / single"], lines)
 
 
-def publish(out, docs, results):
-    """Puts the tables between their marks in docs/reference/performance.md, and the pictures into docs/img."""
-    path = os.path.join(docs, "reference", "performance.md")
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
-    page = Page(results)
-    for name, table in (("loads", page.loads()), ("process", page.process()), ("sites", page.sites()),
-                        ("growth", page.growth()), ("steady", page.steady()), ("pair", page.pair()),
-                        ("card", card.table(results, markdown, number))):
-        head, _, rest = text.partition(f"<!-- {name} -->\n")
-        _, mark, tail = rest.partition(f"<!-- end of {name} -->\n")
-        if not mark:
+def cells(line: str) -> list[str]:
+    return line[2:-2].split(" | ")
+
+
+def label(line: str, columns: int) -> tuple[str, ...]:
+    return tuple(cells(line)[:columns])
+
+
+def merge(old: list[str], new: list[str], label_columns: int) -> list[str]:
+    """Replaces the rows that a run has measured, and keeps the others."""
+    measured = [line for line in new[2:] if set(cells(line)[label_columns:]) != {"-"}]
+    rows = {label(line, label_columns): line for line in old[2:] + measured}
+    return (new or old)[:2] + list(rows.values())
+
+
+def draw(path: Path, title: str, table: list[str]) -> None:
+    """Draws a chart from the published table, so that the two always agree."""
+    bars = [(name, {server: (float(text.replace(",", "")),) * 3 for server, text in zip(SERVERS, rest) if text != "-"})
+            for name, *rest in map(cells, table[2:])]
+    svg.bars(path, title, bars, SERVERS)
+
+
+def update(path: Path, tables: dict[str, str], images: Path) -> None:
+    text = path.read_text(encoding="utf-8")
+    for name, table in tables.items():
+        place = re.search(f"<!-- {name} -->\n(.*)<!-- end of {name} -->", text, re.DOTALL)
+        if not place:
             raise ValueError(f"{path} has no place for the table {name}")
-        text = f"{head}<!-- {name} -->\n{table}<!-- end of {name} -->\n{tail}"
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
-    shutil.copytree(os.path.join(out, "img"), os.path.join(docs, "img"), dirs_exist_ok=True)
+        lines = merge(place[1].splitlines(), table.splitlines(), 2 if name in ("pair", "card") else 1)
+        text = text[:place.start(1)] + "\n".join(lines) + "\n" + text[place.end(1):]
+        if name in CHARTS:
+            draw(images / f"{name}.svg", CHARTS[name], lines)
+    path.write_text(text, encoding="utf-8")
+
+
+def publish(root: str, results: Results) -> None:
+    page, images = Page(results), Path(root, "docs/img")
+    update(Path(root, "docs/reference/performance.md"),
+           {"kube": page.rates([(row, title, "rate") for row, title in plan.KUBE]),
+            "memory": page.process(is_memory=True)}, images)
+    update(Path(root, "tests/bench/README.md"),
+           {"loads": page.rates([(row.name, row.title, row.metric) for row in plan.ROWS]),
+            "process": page.process(is_memory=False), "growth": page.growth(), "steady": page.steady(),
+            "card": card.table(results, markdown, number), "pair": page.pair(), "sites": page.sites()}, images)

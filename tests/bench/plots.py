@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pictures of docs/reference/performance.md, from the results."""
+"""Draws the charts of a run into build/bench/img."""
 import os
 from statistics import median
 

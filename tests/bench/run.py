@@ -49,7 +49,7 @@ def parse_arguments():
     parser.add_argument("--minutes", type=int, default=int(env.get("MINUTES", "10")),
                         help="of the steady load")
     parser.add_argument("--docs", action="store_true", default=env.get("DOCS", "") == "1",
-                        help="put table and pictures into docs/")
+                        help="update the measured rows in the manual and in README.md")
     parser.add_argument("--report-only", action="store_true")
     return parser.parse_args()
 
@@ -239,7 +239,7 @@ def main():
     missed = report.write(OUT, bench.results_file)
     plots.draw(report.Results(bench.results_file), os.path.join(OUT, "img"))
     if arguments.docs:
-        page.publish(OUT, os.path.join(ROOT, "docs"), report.Results(bench.results_file))
+        page.publish(ROOT, report.Results(bench.results_file))
     if bench.failures:
         sys.exit(f"{bench.failures} runs on kedge failed")
     sys.exit(1 if missed else 0)

@@ -87,7 +87,7 @@ else
 	echo "the check of the source tree in docs/internals/architecture.md failed"
 	failed=$((failed + 1))
 fi
-if tests/tidy/links.py README.md docs/*.md docs/*/*.md; then
+if tests/tidy/links.py README.md docs/*.md docs/*/*.md tests/bench/README.md; then
 	passed=$((passed + 1))
 else
 	failed=$((failed + 1))

@@ -191,7 +191,7 @@ def wire(site: Machine, hub: Machine) -> None:
 
 def forgotten() -> list[str]:
     """User pages that are part of no journey."""
-    pages = {"README.md", "docs/alerts.md"}
+    pages = {"README.md", "docs/alerts.md", "tests/bench/README.md"}
     for directory in ("tutorials", "how-to", "reference", "concepts"):
         pages |= {str(page) for page in Path("docs", directory).glob("*.md")}
     pages -= RUN_ELSEWHERE
