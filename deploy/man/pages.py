@@ -41,8 +41,12 @@ def item(label: str, text: str) -> str:
 
 
 def option_list(dashes: str) -> str:
-    return "\n".join(item(dashes + flag, text + (f" (default {default})" if default and kind != "BOOL" else ""))
-                     for flag, kind, default, text in table.serve_options())
+    lines = []
+    for title, options in table.option_groups().items():
+        lines.append(f".SS {title}")
+        lines += [item(dashes + flag, text + (f" (default {default})" if default and kind != "BOOL" else ""))
+                  for flag, kind, default, text in options]
+    return "\n".join(lines)
 
 
 def description(command: table.Command) -> list[str]:

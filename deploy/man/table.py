@@ -10,10 +10,12 @@ TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 KINDS = ("STRING", "BOOL", "INT", "UINT", "DURATION")
 ROWS = """#include "shim/app/config/options.h"
 #define ROW(flag, field, kind, fallback, help) @ flag #kind fallback help
-SERVE_OPTIONS(ROW)
+#define GROUP(title, options, X) @@ title options(X)
+OPTION_GROUPS(GROUP, ROW)
 """
 
 Command = dict[str, Any]
+Option = tuple[str, str, str, str]  # flag, kind, default, help
 
 
 def output(*command: str, stdin: str = "") -> str:
@@ -28,9 +30,17 @@ def commands(kedge: str) -> list[Command]:
     return list(json.loads(output(kedge, "help", "--output", "json"))["commands"])
 
 
-def serve_options() -> list[tuple[str, str, str, str]]:
-    """Returns the flag, kind, default and help of each option of `kedge serve`."""
+def option_groups() -> dict[str, list[Option]]:
+    """Returns the options of `kedge serve` by the title of their group."""
     text = output(os.environ.get("CPP", "cpp"), "-P", "-I", TOP, "-", stdin=ROWS)
+    return {group.split('"')[1]: parse_options(group) for group in text.split("@@")[1:]}
+
+
+def serve_options() -> list[Option]:
+    return [option for group in option_groups().values() for option in group]
+
+
+def parse_options(text: str) -> list[Option]:
     found = []
     for row in text.split("@")[1:]:
         # Adjacent literals are one string, as in C. The kind separates the flag from the rest.

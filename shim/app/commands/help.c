@@ -5,37 +5,14 @@
 #include "shim/app/commands/parse.h"
 #include "shim/app/config/config.h"
 #include "shim/base/exit.h"
+#include "shim/output/paragraph.h"
 
 #include <string.h>
 
-#define WIDTH 80
 #define LINE_BYTES 256
 #define HELP_COLUMN 30 /* where the description of a flag begins */
 
 /* --- text ------------------------------------------------------------------------------------- */
-
-/* The cursor is at column `indent` already.  A newline in the text begins a new paragraph. */
-static void print_wrapped(FILE *to, const char *text, int indent)
-{
-	int column = indent;
-
-	while (*text) {
-		int size = (int)strcspn(text, " \n");
-
-		if (column > indent && column + 1 + size > WIDTH) {
-			fprintf(to, "\n%*s", indent, "");
-			column = indent;
-		}
-		column += fprintf(to, "%s%.*s", column > indent ? " " : "", size, text);
-		text += size;
-		if (*text == '\n') {
-			fprintf(to, "\n\n%*s", indent, "");
-			column = indent;
-		}
-		text += *text != 0;
-	}
-	fputc('\n', to);
-}
 
 static void print_entry(FILE *to, const char *name, const char *text, int column)
 {
@@ -46,7 +23,7 @@ static void print_entry(FILE *to, const char *name, const char *text, int column
 		used = 0;
 	}
 	fprintf(to, "%*s", column - used, "");
-	print_wrapped(to, text, column);
+	paragraph_print(to, text, column);
 }
 
 __attribute__((format(printf, 2, 3))) static void append(char line[LINE_BYTES], const char *format,
@@ -135,7 +112,7 @@ void help_print(const struct command *command, FILE *to)
 	fprintf(to, "%s.\n\nUsage:\n  %s\n", command->summary, synopsis(command, line));
 	if (command->details) {
 		fputc('\n', to);
-		print_wrapped(to, command->details, 0);
+		paragraph_print(to, command->details, 0);
 	}
 	print_lists(command, to);
 	if (command->examples)

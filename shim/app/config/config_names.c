@@ -106,30 +106,3 @@ const char *config_nearest(const char *flag)
 	}
 	return found;
 }
-
-/* --- all of them ------------------------------------------------------------------------------ */
-
-void config_print_help(void)
-{
-	const struct config_name *end = config_names + CONFIG_NAME_COUNT;
-
-	printf("Usage:\n"
-	       "  kedge serve [flags]\n\n"
-	       "Serve the etcd v3 API from a data directory on this machine.\n"
-	       "Every flag has an environment variable: for --data-dir it is ETCD_DATA_DIR.\n\n"
-	       "Flags:\n");
-	for (size_t i = 0; i < CONFIG_OPTION_COUNT; i++)
-		printf("  --%s '%s'\n    %s\n", config_options[i].flag, config_options[i].fallback,
-		       config_options[i].help);
-	printf("\nFlag names from older etcd versions:\n");
-	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
-	     name++)
-		if (name->successor)
-			printf("  --%s: --%s%s%s\n", name->flag, name->successor,
-			       name->value ? "=" : "", name->value ? name->value : "");
-	printf("\nAccepted for compatibility with etcd and ignored (kedge does not use Raft):\n");
-	for (const struct config_name *name = config_names + CONFIG_OPTION_COUNT; name < end;
-	     name++)
-		if (!name->successor)
-			printf("  --%s\n", name->flag);
-}

@@ -65,7 +65,7 @@ class Tree:
 def type_flag(tree: Tree, example: str) -> None:
     options = "shim/app/config/options.h"
     tree.change("shim/app/config/etcd_options.h", 'X("warning-unary-request-duration", false)', "/* removed */")
-    head = "#define SERVE_OPTIONS(X)"
+    head = "#define LOG_OPTIONS(X)"
     line = next(line for line in Path(options).read_text(encoding="utf-8").splitlines() if line.startswith(head))
     tree.change(options, line, line + "\n" + between(example, 'X("warning', "\n\n"))
     hooks = "shim/app/serve/hooks.c"

@@ -13,16 +13,6 @@ import table  # noqa: E402
 
 KINDS = {"STRING": "string", "BOOL": "boolean", "INT": "integer", "UINT": "integer", "DURATION": "duration"}
 # A name belongs to the first group that matches it.
-OPTION_GROUPS = [
-    ("Identity and storage", "name$|data-dir|quota|auto-compaction|commit|light|unsafe|run-as|config-file"),
-    ("Addresses", "listen|advertise|control|enable-grpc|host-white|cors"),
-    ("TLS", "cert|key-file|client-c|trusted|auto-tls|self-signed|cipher|tls"),
-    ("Authentication", "auth|bcrypt"),
-    ("Requests and connections", "max|request|grpc|watch|election"),
-    ("Sync", "sync"),
-    ("Logs and metrics", "log|audit|metrics"),
-    ("Other etcd options", ""),
-]
 METRIC_GROUPS = [("pair", "kedge_pair_"), ("witness", "kedge_witness_"), ("sync", "kedge_sync_"),
                  ("hub", "kedge_(site|hub)_"), ("fleet", "kedge_fleet_"), ("server", "kedge_"), ("etcd", "")]
 
@@ -44,10 +34,11 @@ def filled(name, blocks):
 
 
 def configuration():
-    options = [[f"`{flag}`", KINDS[kind], f"`{default}`" if default else "", reference.escaped(text)]
-               for flag, kind, default, text in table.serve_options()]
-    tables = [f"### {title}\n\n" + reference.rows(["Option", "Type", "Default", "Description"], rows)
-              for title, rows in grouped(OPTION_GROUPS, options).items() if rows]
+    tables = []
+    for title, options in table.option_groups().items():
+        rows = [[f"`{flag}`", KINDS[kind], f"`{default}`" if default else "", reference.escaped(text)]
+                for flag, kind, default, text in options]
+        tables.append(f"### {title}\n\n" + reference.rows(["Option", "Type", "Default", "Description"], rows))
     renamed = [[f"`{old}`", f"`{': '.join(new)}`"] for old, *new in table.other_options("RENAMED_OPTIONS")]
     ignored = ", ".join(f"`{flag}`" for flag, in sorted(table.other_options("IGNORED_OPTIONS")))
     return filled("configuration.md", {"options": "\n\n".join(tables),

@@ -39,7 +39,8 @@ def main():
         try:
             servers.start()
             for what, faults in itertools.chain(generated_pages(servers, args.write), written.ports(servers),
-                                                written.json_output(servers), written.alerts()):
+                                                written.json_output(servers), written.alerts(),
+                                                written.serve_help(servers.kedge)):
                 if faults:
                     print(f"FAILED: {what}", *faults, sep="\n    ", flush=True)
                 passed, failed = passed + (not faults), failed + bool(faults)

@@ -3,6 +3,7 @@
 import json
 import re
 import stat
+from collections.abc import Iterator
 from pathlib import Path
 
 from generated import PAGES, ROOT, table
@@ -82,6 +83,14 @@ def ports(servers):
     mode = stat.S_IMODE(Path(servers.work, "single/kedge.sock").stat().st_mode)
     yield "ports.md has the mode of the control socket", (
         {f"{mode:04o}"} ^ set(re.findall(r"`--control-socket` \| (\d+)", page)))
+
+
+def serve_help(kedge: str) -> Iterator[tuple[str, list[str]]]:
+    sections = re.findall(r"^(\w.*):\n((?:  .*\n)+)", table.output(kedge, "serve", "--help"), re.M)
+    printed = {title: flags for title, text in sections if (flags := re.findall(r"^  --(\S+) '", text, re.M))}
+    yield "`kedge serve --help` has the groups of configuration.md", [
+        title for title, options in table.option_groups().items() if printed.get(title) != [row[0] for row in options]]
+    yield "`kedge serve --help` begins with at most ten options", next(iter(printed.values()))[10:]
 
 
 def alerts():
