@@ -27,8 +27,9 @@ if [ "$arch" = "$(dpkg --print-architecture)" ]; then
 	mkdir -p "$common"
 	deploy/man/pages.py "$out/kedge" "$common/pages"
 	cp -r deploy/systemd deploy/kind deploy/kedge.yaml deploy/pod-access.yaml README.md docs LICENSE "$common/"
-	mkdir -p "$common"/deploy/{prometheus,grafana} # as the pages name them
-	cp deploy/hub.yaml deploy/fleet.yaml "$common/deploy/"
+	mkdir -p "$common"/deploy/{prometheus,grafana,kind} # as the pages name them
+	cp deploy/kind/README.md "$common/deploy/kind/"
+	cp deploy/distributions.md deploy/hub.yaml deploy/fleet.yaml "$common/deploy/"
 	cp --parents tests/bench/README.md "$common/"
 	cp deploy/prometheus/*.rules.yaml "$common/deploy/prometheus/"
 	cp deploy/grafana/*.json "$common/deploy/grafana/"
