@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# How kedge is compiled and linked.  Included by the Makefile; docs/how-to/install.md describes the variables for users.
+# How kedge is compiled and linked.  Included by the Makefile; `make help` lists the variables for users.
 #
 # CC, CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS belong to the user.  They come after the project's own flags, so they win.
 
