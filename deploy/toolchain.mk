@@ -2,6 +2,7 @@
 # How kedge is compiled and linked.  Included by the Makefile; `make help` lists the variables for users.
 #
 # CC, CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS belong to the user.  They come after the project's own flags, so they win.
+# Run `make clean` after you change one of them, or GRPC_LINK.
 
 # A newer compiler may warn about more, and that must not stop a user's build.  Only tests treat warnings as errors.
 WERROR ?= $(if $(filter quick test test-% unit sim fuzz check,$(MAKECMDGOALS)),1,0)

@@ -111,8 +111,8 @@ static void print_check(struct managed_file *file, const char *name, const char 
 			   name, arguments, weight);
 }
 
-/* docs/how-to/set-up-high-availability.md explains the checks.  The address is a /32, so that it never becomes
- * the source address of this machine's own connections. */
+/* docs/how-to/set-up-high-availability.md explains the checks.  The address is a /32, so that it
+ * never becomes the source address of this machine's own connections. */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
 			 struct managed_files *files)
 {

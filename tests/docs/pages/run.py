@@ -29,6 +29,10 @@ LONG_S = 3600.0
 SKIPPED = 77
 
 
+def patience(step: Step) -> float:
+    return float(step.get("within") or PATIENCE_S)
+
+
 class Walk:
     """Through the pages, with what was found on the way."""
 
@@ -60,7 +64,7 @@ class Walk:
         """What the list asks for around a command; tried until it succeeds."""
         end = time.monotonic() + patience_s
         while True:
-            status, said = self.on(machine, text, PATIENCE_S)
+            status, said = self.on(machine, text, patience_s)
             if not status:
                 return True
             if time.monotonic() > end:
@@ -82,9 +86,9 @@ class Walk:
         given = self.on(machine, step.get("typed"), PATIENCE_S)[1] if step.has("typed") else ""
         if step.has("into"):
             text = f"{{ {text}\n}} >{step.get('into')}"
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + patience(step)
         while True:
-            status, said = self.on(machine, text, LONG_S if self.is_long else PATIENCE_S, given.encode())
+            status, said = self.on(machine, text, LONG_S if self.is_long else patience(step), given.encode())
             is_good = status == wanted and (not says or re.search(says, said, re.MULTILINE) is not None)
             is_good = is_good and (not step.has("as shown") or said.strip() == shown)
             if is_good or not step.has("until so") or time.monotonic() > end:
@@ -117,10 +121,10 @@ class Walk:
             text = f"cat >{step.get('file')} <<'END'\n{command.rest}\nEND"
         if step.has("added to"):
             text = f"cat >>{step.get('added to')} <<'END'\n{command.rest}\nEND"
-        if not all(self.must(command, machine, first) for first in step.all("first")):
+        if not all(self.must(command, machine, first, patience(step)) for first in step.all("first")):
             return
         is_good = (self.serve if step.has("serves") else self.execute)(command, step, machine, text)
-        if is_good and all(self.must(command, machine, then) for then in step.all("then")):
+        if is_good and all(self.must(command, machine, then, patience(step)) for then in step.all("then")):
             self.passed += 1
 
     def look_up(self, command: Command) -> None:

@@ -11,6 +11,7 @@ A command without an entry runs as it is printed, and must exit with status 0 wi
         says TEXT         a regular expression for the output
         as shown          the output must equal the rest of the page's block
         until so          repeat the command for up to 20 s, until its output matches
+        within N          allow N seconds instead of 20, also for each "first" and "then"
         status N          the expected exit status
         typed COMMAND     the output of COMMAND is the standard input
         into FILE         write the output to FILE
@@ -24,7 +25,7 @@ A command without an entry runs as it is printed, and must exit with status 0 wi
 from pathlib import Path
 
 WORDS = ("on", "first", "then", "says", "as shown", "until so", "status", "typed", "into", "serves", "file", "added to",
-         "text", "not here", "long", "short", "with")
+         "text", "not here", "long", "short", "with", "within")
 
 
 class Step:
