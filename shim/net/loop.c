@@ -7,6 +7,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/net/loop_cache.h"
+#include "shim/net/wakeup.h"
 
 #include <assert.h>
 #include <malloc.h>
@@ -27,7 +28,7 @@ struct task_queue {
 
 struct loop {
 	uv_loop_t uv;
-	uv_async_t wake; /* posted tasks wait in the inbox */
+	struct wakeup wake; /* posted tasks wait in the inbox */
 	uv_idle_t turn; /* runs while `soon` or `later` has tasks, so that polling does not block */
 	uv_timer_t clock; /* set to the first due timer */
 	struct loop_task cache_start;
@@ -227,9 +228,9 @@ static void queue_run(struct task_queue *queue, uint64_t end_ns)
 
 /* Answers and events go out ahead of what sockets have brought meanwhile: those who get them have
  * waited for a commit already. */
-static void on_wake(uv_async_t *wake)
+static void on_wake(struct wakeup *wake)
 {
-	struct loop *loop = wake->data;
+	struct loop *loop = container_of(wake, struct loop, wake);
 
 	run_tasks(inbox_take(&loop->inbox));
 	queue_run(&loop->soon, UINT64_MAX);
@@ -256,7 +257,7 @@ void loop_post_chain(struct loop *loop, struct inbox_chain *tasks)
 
 	assert(e == ERR_OK);
 	if (was_empty)
-		uv_async_send(&loop->wake);
+		wakeup_send(&loop->wake);
 }
 
 void loop_post(struct loop *loop, struct loop_task *task)
@@ -381,6 +382,7 @@ bool loop_is_current(const struct loop *loop)
 enum err loop_new(struct loop **ret_loop)
 {
 	struct loop *loop = calloc(1, sizeof(*loop));
+	enum err e;
 	int result;
 
 	if (!loop)
@@ -390,18 +392,15 @@ enum err loop_new(struct loop **ret_loop)
 		free(loop);
 		return fault(ERR_NOMEM, "cannot create an event loop: %s", uv_strerror(result));
 	}
-	result = uv_async_init(&loop->uv, &loop->wake, on_wake);
-	if (result) {
+	e = wakeup_open(&loop->wake, &loop->uv, on_wake);
+	if (e) {
 		uv_loop_close(&loop->uv);
 		free(loop);
-		return fault(ERR_NOMEM, "cannot create a wake-up handle: %s", uv_strerror(result));
+		return e;
 	}
 	uv_idle_init(&loop->uv, &loop->turn);
 	uv_timer_init(&loop->uv, &loop->clock);
-	loop->wake.data = loop->turn.data = loop->clock.data = loop;
-	/* Being reachable is no reason to live: the loop ends when sockets, timers and tasks have.
-	 */
-	uv_unref((uv_handle_t *)&loop->wake);
+	loop->turn.data = loop->clock.data = loop;
 	inbox_init(&loop->inbox, LOOP_INBOX_TASKS_MAX);
 	queue_init(&loop->soon);
 	queue_init(&loop->later);
@@ -480,7 +479,7 @@ void loop_free(struct loop *loop)
 		return;
 	while (loop_turn(loop))
 		continue;
-	uv_close((uv_handle_t *)&loop->wake, NULL);
+	wakeup_close(&loop->wake);
 	uv_close((uv_handle_t *)&loop->turn, NULL);
 	uv_close((uv_handle_t *)&loop->clock, NULL);
 	if (loop->uses_block_cache) {

@@ -7,6 +7,7 @@
 #include "shim/net/loop_cache.h"
 
 #include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -81,6 +82,31 @@ static void test_every_post_runs_on_the_loop(void **state)
 	loop_join(posts.loop);
 	assert_int_equal(posts.came, POSTERS * POSTS);
 	loop_free(posts.loop);
+}
+
+static _Atomic int yields;
+
+/* Replaces the C library's function, also for libuv. */
+__attribute__((visibility("default"))) int sched_yield(void)
+{
+	yields++;
+	return 0;
+}
+
+/* On one core, the woken loop preempts the thread that wakes it. */
+static void test_the_loop_never_yields_to_a_thread_that_posts(void **state)
+{
+	cpu_set_t all, one;
+
+	CPU_ZERO(&one);
+	CPU_SET((size_t)sched_getcpu(), &one);
+	assert_int_equal(sched_getaffinity(0, sizeof(all), &all), 0);
+	assert_int_equal(sched_setaffinity(0, sizeof(one), &one), 0);
+	yields = 0;
+	for (int i = 0; i < 10 && !yields; i++)
+		test_every_post_runs_on_the_loop(state);
+	assert_int_equal(sched_setaffinity(0, sizeof(all), &all), 0);
+	assert_int_equal(yields, 0);
 }
 
 struct flagged_task {
@@ -451,6 +477,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_post_runs_on_the_loop),
+		cmocka_unit_test(test_the_loop_never_yields_to_a_thread_that_posts),
 		cmocka_unit_test(test_post_after_the_end_runs_at_free),
 		cmocka_unit_test(test_later_tasks_take_turns),
 		cmocka_unit_test(test_what_is_due_soon_does_not_wait_for_slices),
