@@ -43,6 +43,8 @@ def run_round(bench, round_number):
     if bench.wants("pair", True):
         with card.disks_of_machines(bench, 3) as disks:
             run_pair(bench, disks, round_number)
+    if bench.wants("steady"):
+        steady(bench, round_number)
 
 
 def run_disk(bench, round_number):
@@ -156,6 +158,34 @@ def run_pair(bench, disks, round_number):
             server.remove()
 
 
+def steady(bench, round_number):
+    """The same load for minutes, with a compaction each minute, or four in a shorter run: nothing may drift."""
+    compact_s = min(STEADY_COMPACT_S, bench.minutes * 60 // 4)
+    for kind in bench.kinds(round_number, with_echo=False):
+        if kind == "kine" and round_number > 1:
+            continue  # No floor depends on kine.
+        server = bench.server(kind, "steady", keys=10000, value=256)
+        begun = time.monotonic()
+
+        def note(figures, kind=kind, server=server, begun=begun):
+            if figures["seconds"] != STEADY_INTERVAL_S:
+                return  # the summary at the end
+            figures["at_s"] = round(time.monotonic() - begun)
+            figures["data_bytes"] = server.data_bytes()
+            bench.record("steady", kind, round_number, figures)
+
+        try:
+            bench.fill(server.start())
+            bench.wait_for_gate()
+            figures = bench.load(server, "update", on_line=note, conns=10, streams=10,
+                                 rate=STEADY_RATE, seconds=bench.minutes * 60,
+                                 interval=STEADY_INTERVAL_S, compact=compact_s)
+            bench.record("steady_whole", kind, round_number, figures)
+            bench.say(f"round {round_number} steady {kind}: p99.9 {figures.get('p999_us', 0):.0f} us")
+        finally:
+            server.remove()
+
+
 # --- once ----------------------------------------------------------------------------------
 
 def run_once(bench):
@@ -167,8 +197,6 @@ def run_once(bench):
         grow_watchers(bench)
     if bench.wants("grow_values"):
         grow_values(bench)
-    if bench.wants("steady"):
-        steady(bench)
 
 
 def run_sites(bench):
@@ -241,27 +269,3 @@ def grow_values(bench):
                 grow(bench, "grow_values_get", value, server, "get", conns=10)
             finally:
                 server.remove()
-
-
-def steady(bench):
-    """The same load for minutes, with a compaction each minute: nothing may drift."""
-    for kind in bench.kinds(0, with_echo=False):
-        server = bench.server(kind, "steady", keys=10000, value=256)
-        begun = time.monotonic()
-
-        def note(figures, kind=kind, server=server, begun=begun):
-            if figures["seconds"] != STEADY_INTERVAL_S:
-                return  # the summary at the end
-            figures["at_s"] = round(time.monotonic() - begun)
-            figures["data_bytes"] = server.data_bytes()
-            bench.record("steady", kind, 1, figures)
-
-        try:
-            bench.fill(server.start())
-            bench.wait_for_gate()
-            figures = bench.load(server, "update", on_line=note, conns=10, streams=10,
-                                 rate=STEADY_RATE, seconds=bench.minutes * 60,
-                                 interval=STEADY_INTERVAL_S, compact=STEADY_COMPACT_S)
-            bench.record("steady_whole", kind, 1, figures)
-        finally:
-            server.remove()

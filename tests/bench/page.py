@@ -41,7 +41,7 @@ class Page:
         written = [(name, f"{title}: {row.title}", metric, "B")
                    for _, title, metric, names, _, _ in plan.SHARES if metric == "written_bytes"
                    for name in names for row in plan.ROWS if row.name == name]
-        single = [figure[:4] for figure in plan.FIGURES if not figure[0].startswith(("sync", "sites", "pair"))]
+        single = [figure[:4] for figure in plan.FIGURES if figure[0].startswith(("start", "idle", "peak"))]
         return markdown(["Measurement", "kedge", "etcd", "kine"],
                         [[f"{title}, {unit}", *self.of(row, metric)]
                          for row, title, metric, unit in [*single, *written]
@@ -69,6 +69,10 @@ class Page:
                  ("Server CPU per update, us", "cpu_us", 1), ("Disk writes per update, kB", "written_bytes", 1000))
         last = (("Memory at the end, MiB", "rss_kib", 1024), ("Files at the end, MiB", "data_bytes", MIB))
         lines = [[title, *self.of("steady_whole", metric, divided_by=unit)] for title, metric, unit in whole]
+        rounds = ([number(line["p999_us"] / 1000) for line in self.results.lines
+                   if line["row"] == "steady_whole" and line["server"] == server and "p999_us" in line]
+                  for server in SERVERS)
+        lines.append(["p99.9 of each round, ms", *("; ".join(figures) or "-" for figures in rounds)])
         lines += [[title, *(self.last_sample(server, metric, unit) for server in SERVERS)]
                   for title, metric, unit in last]
         return markdown(["Measurement", *SERVERS], lines)

@@ -71,10 +71,10 @@ def draw(results, folder):
         series = {}
         for kind in KINDS:
             points = [(line["at_s"], line[metric] / divisor) for line in results.lines
-                      if line["row"] == "steady" and line["server"] == kind and metric in line]
+                      if line["row"] == "steady" and line["server"] == kind and line["round"] == 1 and metric in line]
             if points:
                 series[kind] = points
         if series:
             svg.lines(os.path.join(folder, f"steady_{metric}.svg"),
-                      f"{title}: 1,000 updates/s, compaction each minute", "seconds", unit, series,
+                      f"{title}: 1,000 updates/s, with compactions", "seconds", unit, series,
                       (False, is_log))

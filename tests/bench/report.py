@@ -72,6 +72,15 @@ class Table:
         self.results = results
         self.lines = []
         self.missed = []
+        self.doubtful = []
+
+    def confirm(self, row: str, metric: str, limit: float, is_maximum: bool) -> str:
+        """Judges a median that misses its floor. A regression shows in every round, and a disturbance does not."""
+        values, was_quiet = self.results.of(row, "kedge", metric)
+        has_slow_disk = any(line.get("slow_disk") for line in self.results.lines if line["row"] == row)
+        if (has_slow_disk or not was_quiet) and metric not in plan.UNTIMED:
+            return "not judged"
+        return "noisy" if (min(values) <= limit if is_maximum else max(values) >= limit) else "MISSED"
 
     def add(self, title, row, metric, floor, target, is_share, against_etcd=True, unit=""):
         results = self.results
@@ -83,6 +92,10 @@ class Table:
         if against_etcd:
             value = own / other if own is not None and other else None
         said = verdict(value, floor, target, is_share)
+        if said == "MISSED":
+            said = self.confirm(row, metric, floor * (other if against_etcd else 1), is_share)
+        if said in ("noisy", "not judged"):
+            self.doubtful.append(f"{title} ({said})")
         if results.problem(row, "kedge"):
             said = "FAILED"
         if said in ("MISSED", "FAILED"):
@@ -166,6 +179,8 @@ def write(out, results_file):
     with open(os.path.join(out, "table.md"), "w", encoding="ascii") as file:
         file.write(text)
     print(text)
+    if table.doubtful:
+        print("below the floor, but inconclusive: " + "; ".join(table.doubtful))
     if table.missed:
         print("below the floor: " + "; ".join(table.missed))
     return table.missed

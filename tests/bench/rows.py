@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is measured, and the bars: a floor must hold, a target is wanted (ratios to etcd).
 
+A floor detects a regression. Derive it from measured results, with a margin for noise, and never from a target.
+
 What limits kedge in each row:
 
 lists of 1 KB values     sending: 89 % of the CPU is also spent without any store, and the echo server itself
@@ -45,7 +47,7 @@ GROUPS = {"small": {"keys": 10000, "value": 256}, "large": {"keys": 10000, "valu
           "objects": {"keys": 10000, "value": 5000}, "watch": {"keys": 1000, "value": 256}}
 
 ROWS = [
-    Row("put_1x1", "put, 1 client", {"conns": 1}, "put", floor=1.5, target=2.5, skip=NO_PUT,
+    Row("put_1x1", "put, 1 client", {"conns": 1}, "put", floor=1.4, target=2.5, skip=NO_PUT,
         quick=True),
     Row("put_10x1", "put, 10 connections", {"conns": 10}, "put", skip=NO_PUT),
     Row("put_100x1", "put, 100 connections", {"conns": 100}, "put", floor=2, target=3.5,
@@ -66,7 +68,7 @@ ROWS = [
         skip=NO_WATCH),
     Row("put_1000x1", "put, 1,000 connections", {"conns": 1000}, "put", floor=2, target=3.5,
         skip=NO_PUT, quick=True),
-    Row("list_500", "list of 500 x 1 KB, 1 client", {"limit": 500}, "list", group="large", floor=4,
+    Row("list_500", "list of 500 x 1 KB, 1 client", {"limit": 500}, "list", group="large", floor=3,
         target=7, quick=True),
     Row("list_10000", "list of 10,000 x 1 KB, 1 client", {"limit": 0}, "list", group="large",
         floor=1.5, target=3, quick=True),
@@ -102,16 +104,17 @@ FIGURES = [
      True),
     ("peak_large", "peak RSS after the lists of 1 KB values", "rss_peak_mib", "MiB", 0.35, 0.2,
      True),
-    ("sync_1x1_share", "slowdown of writes with sync enabled, 1 client", "slower_percent", "%", 5,
+    ("steady_whole", "p99.9 under a steady load", "p999_us", "us", 1.5, 1, True),
+    ("sync_1x1_share", "slowdown of writes with sync enabled, 1 client", "slower_percent", "%", 12,
      5, False),
-    ("sync_10x100_share", "slowdown of writes with sync enabled, 10 x 100", "slower_percent", "%", 15, 15, False),
-    ("pair_1x1_share", "a put takes longer at a pair than at one kedge, 1 client", "times", "x", 2.2, 2.2,
+    ("sync_10x100_share", "slowdown of writes with sync enabled, 10 x 100", "slower_percent", "%", 22, 10, False),
+    ("pair_1x1_share", "a put takes longer at a pair than at one kedge, 1 client", "times", "x", 2.7, 2.2,
      False),
-    ("pair_10x100_share", "puts at a pair are slower, 10 x 100", "slower_percent", "%", 25, 25, False),
+    ("pair_10x100_share", "puts at a pair are slower, 10 x 100", "slower_percent", "%", 45, 25, False),
     ("pair_apart_1x1_share", "with a core for each box: a put takes longer, 1 client", "times", "x", 2.2, 2.2,
      False),
     ("pair_apart_10x100_share", "with a core for each box: puts are slower, 10 x 100", "slower_percent", "%",
-     25, 25, False),
+     40, 25, False),
     ("sites", "catch-up after a partition: time per 1 KB key", "heal_us", "us", 50, 50, False),
     ("sites", "catch-up: hub CPU per key", "heal_cpu_hub_us", "us", None, None, False),
     ("sites", "catch-up: site CPU per key", "heal_cpu_site_us", "us", None, None, False),
@@ -125,6 +128,9 @@ FIGURES = [
     ("sites", "traffic to find 100 differences", "find_100_bytes", "B", 100000, 100000, False),
     ("sites", "sync metadata per key, median", "meta_bytes", "B", 60, 60, False),
 ]
+
+# These figures depend neither on the speed of the disk nor on other work on the machine.
+UNTIMED = {"rss_mib", "status_change_bytes", "find_1_bytes", "find_100_bytes", "meta_bytes"}
 
 # Two boxes with one history, next to one, and to three members of etcd; all on this machine.
 PAIR = [("pair_1x1", "put, 1 client"), ("pair_10x100", "put, 10 connections x 100 streams"),

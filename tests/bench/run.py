@@ -46,8 +46,8 @@ def parse_arguments():
     parser.add_argument("--rounds", type=int, default=int(env.get("ROUNDS", "3")))
     parser.add_argument("--quick", action="store_true", default=env.get("QUICK", "") == "1")
     parser.add_argument("--keep", action="store_true", default=env.get("KEEP", "") == "1")
-    parser.add_argument("--minutes", type=int, default=int(env.get("MINUTES", "10")),
-                        help="of the steady load")
+    parser.add_argument("--minutes", type=int, default=int(env.get("MINUTES", "4")),
+                        help="of the steady load in each round")
     parser.add_argument("--docs", action="store_true", default=env.get("DOCS", "") == "1",
                         help="update the measured rows in the manual and in README.md")
     parser.add_argument("--report-only", action="store_true")
@@ -98,6 +98,8 @@ class Bench:
                 self.say(f"skipped: {value}")
 
     def wait_for_gate(self):
+        # The write-back of what earlier rows or the build left in the page cache would delay this row's fsyncs.
+        subprocess.run(["sync", "--file-system", self.own_data], check=True)
         for attempt in range(self.gate_tries):
             answer = subprocess.run([self.machine_program, "spin"], stdout=subprocess.PIPE,
                                     text=True, check=True)
@@ -109,7 +111,7 @@ class Bench:
 
     def record(self, row, server, round_number, figures):
         line = {"row": row, "server": server, "round": round_number, "gate": self.gate[0],
-                "gated": self.gate[1], "quick": self.quick, **figures}
+                "gated": self.gate[1], "quick": self.quick, "slow_disk": bool(os.environ.get("DISK")), **figures}
         with open(self.results_file, "a", encoding="ascii") as out:
             out.write(json.dumps(line) + "\n")
         if line.get("problem"):

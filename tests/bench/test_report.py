@@ -1,0 +1,46 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Checks which results make the benchmark fail."""
+import unittest
+from pathlib import Path
+
+import page
+import report
+import rows as plan
+
+
+def fails(row: str, metric: str, rounds: list[float], etcd: float = 1, **conditions: object) -> bool:
+    results = report.Results("")
+    results.lines = [{"row": row, "server": server, "gated": True, metric: value, **conditions}
+                     for server, values in (("kedge", rounds), ("etcd", [etcd])) for value in values]
+    return bool(report.Table(results).build().missed)
+
+
+class Verdicts(unittest.TestCase):
+    def test_a_regression_in_every_round_fails(self) -> None:
+        self.assertTrue(fails("put_1x1", "rate", [900, 1000, 1100], etcd=1000))
+        self.assertTrue(fails("sync_1x1_share", "slower_percent", [30, 31, 32]))
+
+    def test_disturbed_rounds_do_not_fail(self) -> None:
+        self.assertFalse(fails("put_1x1", "rate", [900, 1000, 2000], etcd=1000))
+        self.assertFalse(fails("sync_1x1_share", "slower_percent", [30, 31, 5]))
+
+    def test_other_conditions_excuse_only_timed_figures(self) -> None:
+        for conditions in ({"gated": False}, {"slow_disk": True}):
+            self.assertFalse(fails("put_1x1", "rate", [1], **conditions))
+            self.assertTrue(fails("sites", "meta_bytes", [1000], **conditions))
+            self.assertTrue(fails("put_1x1", "rate", [9], problem="a wrong response", **conditions))
+
+    def test_the_published_results_pass_with_a_margin(self) -> None:
+        lines = Path(__file__).with_name("README.md").read_text(encoding="utf-8").splitlines()
+        published = {name: [text.replace(",", "") for text in rest] for name, *rest in map(page.cells, lines)}
+        for row in plan.ROWS:
+            own, etcd = map(float, published[row.title][:2])
+            self.assertFalse(fails(row.name, row.metric, [own / 1.1], etcd), row.title)
+        for name, title, metric, unit, *_ in plan.FIGURES:
+            if name.startswith(("sync", "sites", "start")):
+                self.assertFalse(fails(name, metric, [float(published[f"{title}, {unit}"][0]) * 1.1]), title)
+
+
+if __name__ == "__main__":
+    unittest.main()
