@@ -56,6 +56,12 @@ bool wire_put_number(struct buffer *buffer, uint64_t number)
 	uint8_t bytes[PB_VARINT_BYTES_MAX];
 	size_t size = (size_t)(pb_put_varint(bytes, number) - bytes);
 
+	/* Most numbers have one byte, which is not worth a call of memcpy(). */
+	if (size == 1 && buffer->size < buffer->capacity && buffer->size < buffer->bytes_max) {
+		*buffer_end(buffer) = bytes[0];
+		buffer->size++;
+		return true;
+	}
 	return buffer_append(buffer, bytes_of(bytes, size));
 }
 

@@ -16,28 +16,42 @@ static bool take_byte(struct wire *wire, uint8_t byte)
 
 typedef uint8_t block __attribute__((vector_size(16)));
 
-/* The first byte of the block that means something in a string; 16: none. */
-static inline size_t find_mark(const uint8_t *at)
+/* Sets the bytes of a block that are control characters, quotes or backslashes. */
+static inline block marks_at(const uint8_t *at)
 {
 	block text;
-	uint64_t halves[2];
 
 	memcpy(&text, at, sizeof(text));
-	text = (block)(text < 0x20) | (block)(text == '"') | (block)(text == '\\');
-	memcpy(halves, &text, sizeof(halves));
+	return (block)(text < 0x20) | (block)(text == '"') | (block)(text == '\\');
+}
+
+/* Returns the index of the first byte that is set, or 16. */
+static inline size_t find_mark(block marks)
+{
+	uint64_t halves[2];
+
+	memcpy(halves, &marks, sizeof(halves));
 	if (halves[0])
 		return (size_t)__builtin_ctzll(le64toh(halves[0])) / 8;
-	return halves[1] ? 8 + (size_t)__builtin_ctzll(le64toh(halves[1])) / 8 : sizeof(text);
+	return halves[1] ? 8 + (size_t)__builtin_ctzll(le64toh(halves[1])) / 8 : sizeof(marks);
 }
 
 /* To the next byte that means something in a string, or to the last fifteen: most of a value is
  * such text, so it is looked at many bytes at a time. */
 static inline const uint8_t *after_text(const uint8_t *at, const uint8_t *end)
 {
-	size_t plain = sizeof(block);
+	while ((size_t)(end - at) >= sizeof(block)) {
+		size_t plain = find_mark(marks_at(at));
 
-	for (; plain == sizeof(block) && (size_t)(end - at) >= sizeof(block); at += plain)
-		plain = find_mark(at);
+		if (plain < sizeof(block))
+			return at + plain;
+		at += sizeof(block);
+		/* A long string needs only one test for four blocks. */
+		while (end - at >= 64 &&
+		       find_mark(marks_at(at) | marks_at(at + 16) | marks_at(at + 32) |
+				 marks_at(at + 48)) == sizeof(block))
+			at += 64;
+	}
 	return at;
 }
 
@@ -57,7 +71,7 @@ static bool take_character(struct wire *wire)
 }
 
 /* Between the quotes, as written. */
-static bool take_string(struct wire *wire, struct bytes *ret_text)
+static inline bool take_string(struct wire *wire, struct bytes *ret_text)
 {
 	const uint8_t *start;
 
@@ -168,9 +182,10 @@ static bool take_after(struct wire *wire, struct nest *nest)
 static bool take_value(struct wire *wire, struct bytes *ret_value)
 {
 	const uint8_t *start = wire->at;
-	struct nest nest = {.depth = 0};
+	struct nest nest; /* zeroing all of it would cost more than a short value */
 	bool closed;
 
+	nest.depth = 0;
 	do {
 		if (!take_begin(wire, &nest, &closed))
 			return false;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stamping.c - the store's stamping hook, which computes the sync metadata of each client write. */
+#include "shim/base/prefetch.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
@@ -52,12 +53,21 @@ struct stamping {
 	bool was_there;	  /* the key existed, and peers could know it */
 };
 
+/* Another core wrote the new value, and splitting begins at both of its ends. */
+static void prefetch_ends(struct bytes value)
+{
+	prefetch_bytes(value.data, value.size);
+	if (value.size > PREFETCH_BYTES_MAX)
+		prefetch_bytes(value.data + value.size - PREFETCH_BYTES_MAX, PREFETCH_BYTES_MAX);
+}
+
 static enum err split_values(struct stamping *stamping)
 {
 	const struct stamp_row *row = stamping->row;
 	struct arena *arena = &stamping->stamper->arena;
 	enum err e = ERR_OK;
 
+	prefetch_ends(row->value);
 	if (row->old_present)
 		e = object_split(row->old_value, arena, &stamping->old_object);
 	if (!e && !row->tombstone)

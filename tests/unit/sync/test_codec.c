@@ -353,6 +353,26 @@ static void test_foreign_values_are_one_opaque_column(void **state)
 	free(deep);
 }
 
+static void test_a_bad_character_is_found_anywhere_in_a_long_string(void **state)
+{
+	char text[400] =
+		"{\"apiVersion\":\"v1\",\"kind\":\"A\",\"metadata\":{\"uid\":\"u\"},\"spec\":\"";
+	size_t begin = strlen(text), end = sizeof(text) - 2;
+	struct bytes value = bytes_of(text, sizeof(text));
+
+	memset(text + begin, 'x', end - begin);
+	text[end] = '"';
+	text[end + 1] = '}';
+	assert_int_equal(split(*state, value).format, OBJECT_JSON);
+	for (size_t at = begin; at < end; at++) {
+		for (const char *bad = "\"\\\n"; *bad; bad++) {
+			text[at] = *bad;
+			assert_opaque(*state, value);
+		}
+		text[at] = 'x';
+	}
+}
+
 /* Well-formed, but not as anybody writes it: what would not come back is not cut. */
 static void test_unusual_encodings_are_opaque(void **state)
 {
@@ -577,6 +597,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_changed_bytes_come_back_too, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_the_next_number_is_read_to_its_end, setup,
 						teardown),
+		cmocka_unit_test_setup_teardown(
+			test_a_bad_character_is_found_anywhere_in_a_long_string, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_the_next_value_is_cut_as_if_alone, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(test_columns_of_no_object_are_refused, setup,
