@@ -137,6 +137,8 @@ const struct method rpc_methods[] = {
 	 ROUTE(election_observe, ANSWERS_THIS),
 	 .on_writable = election_observe_writable,
 	 .on_end = election_observe_end},
+	UNARY_FOR(NEEDS_USER, "kedge.Hub", "ReportedSites", reported_sites, ANSWERS_LEADER, 0,
+		  NULL),
 };
 
 const size_t rpc_method_count = sizeof(rpc_methods) / sizeof(rpc_methods[0]);

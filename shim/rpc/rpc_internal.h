@@ -236,5 +236,6 @@ void auth_authenticate(struct call *call, struct bytes message);
 void health_check(struct call *call, struct bytes message);
 void health_watch(struct call *call, struct bytes message);
 void health_list(struct call *call, struct bytes message);
+void reported_sites(struct call *call, struct bytes message);
 
 #endif

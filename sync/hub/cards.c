@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/cards.h"
 
+#include "api/writer.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
@@ -308,6 +309,33 @@ void cards_tick(struct sync_hub *hub)
 		return;
 	hub->cards.is_reported = false; /* each round begins with the sites of this hub */
 	write_next(hub);
+}
+
+/* Without memory, the name is left out, and clients treat the site's state as unknown. */
+static void list_if_written(const char *name, const struct card_record *record,
+			    struct buffer *names)
+{
+	uint8_t field[ENROL_NAME_BYTES_MAX + 2];
+	const uint8_t *end = pb_put_bytes(field, 1, bytes_of_string(name));
+
+	if (record->is_written)
+		(void)buffer_append(names, bytes_of(field, (size_t)(end - field)));
+}
+
+void cards_list_current(struct sync_hub *hub, struct buffer *names)
+{
+	list_for_each (node, &hub->daemon->sites) {
+		const struct daemon_site *site = container_of(node, struct daemon_site, node);
+
+		if (site->space[0] && engine_is_ready(site->site->engine))
+			list_if_written(site->site->name, &site->cards[PLACE_HUB], names);
+	}
+	for (size_t i = 0; i < hub->fleet->count; i++) {
+		const struct fleet_site *site = &hub->fleet->sites[i];
+
+		if (site->reported.is_valid)
+			list_if_written(site->enrolled.name, &site->reported.record, names);
+	}
 }
 
 void cards_note_removal(struct sync_hub *hub, const char *name)

@@ -22,6 +22,7 @@
 #include <jansson.h>
 
 #define CARD_KEY_BYTES (2 * SPACE_BYTES_MAX + RULES_TEXT_BYTES_MAX)
+#define CARDS_LIST_BYTES_MAX (4 * MIB) /* a full list of sites with the longest names has 1 MiB */
 
 struct sync_hub;
 
@@ -44,6 +45,9 @@ struct cards {
 };
 
 void cards_tick(struct sync_hub *hub);
+/* Appends, as the repeated protobuf field 1, the name of each site whose object in the hub's
+ * registry this process has written, unless the last write failed. */
+void cards_list_current(struct sync_hub *hub, struct buffer *names);
 /* At a hub on an etcd, where a removed site has no engine that could report the removal. */
 void cards_note_removal(struct sync_hub *hub, const char *name);
 void cards_fini(struct cards *cards);

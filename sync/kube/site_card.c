@@ -33,8 +33,8 @@ static const struct {
 			 "gives the cause",
 			 NULL},
 	[CARD_REMOVED] = {"The site was removed from the hub. You can delete this object", NULL},
-	[CARD_UNKNOWN] = {"This hub does not serve the site and has no current report about it. "
-			  "Run kedge status at the hubs",
+	[CARD_UNKNOWN] = {"No running hub has a current report about this site. Run kedge status "
+			  "at the hubs",
 			  NULL},
 	[CARD_STALLED] = {"The site connects, but replication has made no progress for at "
 			  "least a minute",
@@ -162,6 +162,18 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 		return status;
 	json_decref(status);
 	return NULL;
+}
+
+bool site_card_set_unknown(json_t *status, int64_t now_ms)
+{
+	const struct site_card card = {.state = CARD_UNKNOWN};
+	char message[MESSAGE_BYTES];
+
+	say(&card, message);
+	json_object_del(status, "linkedSince");
+	return !json_object_set_new(status, "state", json_string(card_states[card.state])) &&
+	       !json_object_set_new(status, "message", json_string(message)) &&
+	       !json_object_set_new(status, "conditions", make_conditions(&card, status, now_ms));
 }
 
 enum err site_card_write(const struct site_card *card, const struct kube_birth *birth,

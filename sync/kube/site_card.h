@@ -33,7 +33,7 @@ enum card_state {
 	CARD_REMOVED,
 	CARD_STALLED,		/* it connects, but replication makes no progress */
 	CARD_OBJECTS_TOO_LARGE, /* for the hub's etcd; all others replicate */
-	CARD_UNKNOWN,		/* this hub has no current report from the hub that serves it */
+	CARD_UNKNOWN,		/* there is no current report from a hub that serves it */
 	CARD_STATES
 };
 
@@ -74,6 +74,8 @@ struct card_record { /* of one site in one place */
 /* old: what is stored under the key; empty: nothing.  An empty value: it says so already. */
 enum err site_card_write(const struct site_card *card, const struct kube_birth *birth,
 			 struct bytes old, struct buffer *value);
+/* Withdraws what a status says about the connection, and keeps the rest.  False: no memory. */
+bool site_card_set_unknown(json_t *status, int64_t now_ms);
 enum err site_definition_write(const struct kube_birth *birth, struct bytes old,
 			       struct buffer *value);
 

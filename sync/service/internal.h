@@ -44,6 +44,7 @@ struct sync_service {
 	bool is_ready;
 	bool links_are_down;
 	struct buffer metrics;
+	struct buffer reported_sites;
 	char summary[SUMMARY_BYTES_MAX];
 };
 

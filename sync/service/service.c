@@ -101,6 +101,29 @@ static bool is_peer_full(struct sync_daemon *daemon, const struct sync_conn *con
 	return site && site->health.nospace_alarm;
 }
 
+static void publish_reported_sites(struct sync_service *service)
+{
+	struct buffer sites = BUFFER_INIT(CARDS_LIST_BYTES_MAX);
+
+	if (service->daemon.hub && !sync_daemon_is_elsewhere(&service->daemon))
+		cards_list_current(&service->hub, &sites);
+	pthread_mutex_lock(&service->lock);
+	buffer_fini(&service->reported_sites);
+	service->reported_sites = sites;
+	pthread_mutex_unlock(&service->lock);
+}
+
+bool sync_daemon_append_reported_sites(struct sync_daemon *daemon, struct buffer *out)
+{
+	struct sync_service *service = service_of(daemon);
+	bool fits;
+
+	pthread_mutex_lock(&service->lock);
+	fits = buffer_append(out, buffer_bytes(&service->reported_sites));
+	pthread_mutex_unlock(&service->lock);
+	return fits;
+}
+
 /* --- the loop's work -------------------------------------------------------------------------- */
 
 static void on_timer(struct loop_timer *timer)
@@ -111,6 +134,7 @@ static void on_timer(struct loop_timer *timer)
 	if (daemon->is_stopping)
 		return;
 	fleet_date_set(&service->fleet, dates_tick(daemon));
+	publish_reported_sites(service);
 	if (sync_daemon_is_elsewhere(daemon)) {
 		fleet_forget(&service->fleet);
 		metrics_make(daemon);
@@ -412,6 +436,7 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	fleet_fini(&service->fleet);
 	token_files_free(service->token_files);
 	buffer_fini(&service->metrics);
+	buffer_fini(&service->reported_sites);
 	rules_close(daemon);
 	enrol_hub_close(daemon->hub);
 	enrol_self_close(daemon->self);

@@ -43,6 +43,8 @@ bool sync_daemon_write_metrics(struct sync_daemon *daemon, struct buffer *out);
 /* Appends a summary of the links as of the last second, such as ", 2 of 3 sites linked, the slowest
  * 14 s behind".  Any thread. */
 bool sync_daemon_summarize(struct sync_daemon *daemon, struct buffer *out);
+/* Appends the result of cards_list_current() as of the last second.  Any thread. */
+bool sync_daemon_append_reported_sites(struct sync_daemon *daemon, struct buffer *out);
 
 /* Finds the site with this name, or the only site if name is NULL.  Returns NULL if there is no
  * such site, or if there are several. */

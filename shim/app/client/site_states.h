@@ -3,6 +3,11 @@
  *
  * A hub with its own database keeps these objects in its /registry.  Hubs on an etcd do not, so the
  * objects are derived from the list of sites and the reports that those hubs share.
+ *
+ * A stored record can outlive its hub, as in a restored snapshot.  A site is therefore InSync or
+ * CatchingUp only if the server confirms its object, or if its report has a lease in the cluster to
+ * which the hub wrote it.  Otherwise its state is Unknown.
+ *
  * Threads: the client's. */
 #ifndef SHIM_APP_CLIENT_SITE_STATES_H
 #define SHIM_APP_CLIENT_SITE_STATES_H

@@ -40,9 +40,9 @@ enum err site_objects_define(struct etcd_client *etcd, char problem[STORE_PROBLE
 
 /* --- one object ------------------------------------------------------------------------------- */
 
-static json_t *ready_condition(const json_t *status)
+static json_t *condition_at(const json_t *status, size_t index)
 {
-	return json_array_get(json_object_get(status, "conditions"), 0);
+	return json_array_get(json_object_get(status, "conditions"), index);
 }
 
 static void copy_member(json_t *to, const json_t *from, const char *name)
@@ -56,9 +56,11 @@ static void keep_times(json_t *status, const json_t *old)
 {
 	if (!json_object_get(status, "lastSyncTime"))
 		copy_member(status, old, "lastSyncTime");
-	if (json_equal(json_object_get(ready_condition(status), "status"),
-		       json_object_get(ready_condition(old), "status")))
-		copy_member(ready_condition(status), ready_condition(old), "lastTransitionTime");
+	for (size_t i = 0; condition_at(status, i); i++)
+		if (json_equal(json_object_get(condition_at(status, i), "status"),
+			       json_object_get(condition_at(old, i), "status")))
+			copy_member(condition_at(status, i), condition_at(old, i),
+				    "lastTransitionTime");
 }
 
 static bool is_removed(const json_t *status)

@@ -104,7 +104,7 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 	columns_read_time(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
 	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
 				 site->state == CARD_OBJECTS_TOO_LARGE;
-	/* A hub that runs without sync does not correct its Site objects. */
+	/* This covers a hub whose writes hang, and the unconfirmed objects of release 0.4.0. */
 	if (site->state == CARD_IN_SYNC && site->last_sync_s &&
 	    now_s - site->last_sync_s > STALE_OBJECT_S)
 		site->state = CARD_UNKNOWN;
@@ -203,6 +203,13 @@ json_t *get_sites_object(const struct get_sites *sites, const struct get_site *s
 		json_object_get(reported, "spec"), "status", json_object_get(reported, "status"));
 
 	json_decref(reported);
+	if (site->state == CARD_UNKNOWN &&
+	    object_json_is(object, "status.state", card_states[CARD_IN_SYNC]) &&
+	    !site_card_set_unknown(json_object_get(object, "status"),
+				   (site->last_sync_s + STALE_OBJECT_S) * 1000)) {
+		json_decref(object);
+		return NULL;
+	}
 	return object;
 }
 

@@ -32,6 +32,13 @@ static const char *why_incomplete(void *context, struct bytes key)
 	return program->sync ? replacement_why_incomplete(program->sync, key) : NULL;
 }
 
+static bool append_reported_sites(void *context, struct buffer *out)
+{
+	const struct program *program = context;
+
+	return !program->sync || sync_daemon_append_reported_sites(program->sync, out);
+}
+
 static bool fail_with(struct program *program, const char *text)
 {
 	if (!program->problem[0])
@@ -166,6 +173,7 @@ static bool open_rpc(struct program *program)
 		.may_pause = paired_may_pause,
 		.pause_context = program,
 		.why_incomplete = why_incomplete,
+		.append_reported_sites = append_reported_sites,
 	};
 	enum err e;
 

@@ -67,6 +67,22 @@ static enum err read_marker(struct etcd_client *client, struct epoch_marker *ret
 	return status == STATUS_OK ? ERR_OK : ERR_TIMEOUT;
 }
 
+static bool is_other_cluster(const struct epoch_marker *marker)
+{
+	return marker->epoch && marker->cluster != marker->etcd_cluster;
+}
+
+enum err restore_is_copy(struct etcd_client *client, bool *ret_is_copy,
+			 char problem[STORE_PROBLEM_BYTES])
+{
+	struct epoch_marker marker;
+	enum err e = read_marker(client, &marker, problem);
+
+	if (!e)
+		*ret_is_copy = is_other_cluster(&marker);
+	return e;
+}
+
 /* AGAIN: another hub has written the key since it was read. */
 static enum err write_marker(struct etcd_client *client, const struct epoch_marker *marker,
 			     char *problem)
@@ -94,7 +110,7 @@ static const char *find_restore(const struct epoch_marker *marker,
 
 	if (marker->epoch && marker->etcd_revision - marker->mod_revision >= BUMP_REVISIONS_MIN)
 		return "the revision of the etcd has jumped";
-	if (marker->epoch && marker->cluster != marker->etcd_cluster)
+	if (is_other_cluster(marker))
 		return "the cluster id of the etcd has changed";
 	if (marker->epoch < memory->epoch || (!is_noticed && list_revision < memory->revision))
 		return "the etcd has an older list of sites than this hub";

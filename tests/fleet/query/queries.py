@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""queries.py KEDGE PORT : writes twins into the empty store on PORT, and checks what `kedge get` says about them."""
+"""queries.py KEDGE PORT LINK : writes twins into the empty store on PORT, and checks what `kedge get` says about them.
+
+The Site objects are like those of release 0.4.0. LINK is the state that is expected for those that say InSync."""
 import json
 import re
 import shlex
@@ -10,6 +12,7 @@ import sys
 from store import ENV, Store, ago, check, envelope, finish, message, site_object
 
 store = Store(*sys.argv[1:3])
+LINK = sys.argv[3]
 DEFINITIONS = "apiextensions.k8s.io/customresourcedefinitions"
 
 
@@ -41,7 +44,7 @@ def run(line):
 
 
 def rows(line):
-    return [re.split(r" {3,}", row) for row in run(line).stdout.splitlines()]
+    return [re.split(r" {3,}", re.sub(r"Unknown \w+", "Unknown", row)) for row in run(line).stdout.splitlines()]
 
 
 def names(line):
@@ -115,7 +118,7 @@ def check_selection():
 def check_formats():
     check("a table", rows("pods -n shop --sites berlin,oslo -l 'app in (db,web),!tier'"), [
         ["SITE", "LINK", "NAME", "READY", "STATUS", "RESTARTS", "AGE"],
-        ["berlin", "InSync", "db", "0/1", "CrashLoopBackOff", "4", "3d"],
+        ["berlin", LINK, "db", "0/1", "CrashLoopBackOff", "4", "3d"],
         ["oslo", "Away 9d", "web", "1/1", "Running", "4", "3d"]])
     check("a wide table", rows("po web -A -owide --sites oslo --show-labels --no-headers")[0][2:],
           ["shop", "web", "1/1", "Running", "4", "3d", "<none>", "n1", "app=web"])
@@ -124,12 +127,13 @@ def check_formats():
     check("a table for each resource", [row[2:3] for row in rows("no,wd -n shop")],
           [["NAME"], ["node/n1"], [], ["NAME"], ["widget.example.com/w"]])
     check("an outdated Site object is not trusted", rows("nodes")[1][1].split()[0], "Unknown")
+    check("nor is its status", store.objects("site", "rome")[0]["status"]["state"], "Unknown")
     check("stale sites are named even without a match", "oslo (Away 9d)" in run("nodes -o json").stderr)
     check("sites in sync cause no warning", run("pods -o json --sites berlin").stderr, "")
     check("a misspelled field is named", "spec.nodename" in run("pods --field-selector spec.nodename=n1").stderr)
     check("a resource that is not replicated is named", "leases" in run("leases --sites berlin -o name").stderr)
     check("custom columns", rows("pods -o custom-columns=N:.metadata.name,I:{.spec.containers[*].image},X:x"),
-          [["SITE", "LINK", "N", "I", "X"], ["berlin", "InSync", "plain", "a,b", "<none>"]])
+          [["SITE", "LINK", "N", "I", "X"], ["berlin", LINK, "plain", "a,b", "<none>"]])
     line = json.loads(run("pod web -A --sites oslo -o json").stdout)
     check("JSON", (line["site"], line["link"], line["last-sync"][:4].isdigit(), line["object"]["spec"]["nodeName"]),
           ("oslo", "Away", True, "n1"))

@@ -8,9 +8,9 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../../sync/hub
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
-queries() { # SERVER
+queries() { # SERVER LINK
 	local good bad
-	"$here/../../fleet/query/queries.py" "$kedge" "${ports[$1]}" >"$work/queries" 2>&1
+	"$here/../../fleet/query/queries.py" "$kedge" "${ports[$1]}" "$2" >"$work/queries" 2>&1
 	read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$work/queries")
 	[ "${bad:-1}" = 0 ] || { say "on $1:" && cat "$work/queries" >&2; }
 	passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-1}))
@@ -18,6 +18,17 @@ queries() { # SERVER
 }
 shows() { # STORE FILTER
 	"${bare[@]}" "$kedge" get configmaps -n shop --endpoints "127.0.0.1:${ports[$1]}" -o json | holds "$2"
+}
+site_is() { # STORE STATE READY
+	"${bare[@]}" "$kedge" get sites --endpoints "127.0.0.1:${ports[$1]}" -o json |
+		holds "[.link, (.object.status | .state, .conditions[0].status)] == [\"$2\", \"$2\", \"$3\"]"
+}
+restore() { "$kedge" snapshot restore "$work/$1.snapshot" --data-dir "$work/$2" >/dev/null; } # STORE COPY
+# check_copy COPY: does not retry, because the first answer must be right. Stops the server.
+check_copy() {
+	once "$1 has the objects, but not in sync" shows "$1" '.link == "Unknown" and .object.metadata.name == "a"'
+	once "the Site object of $1 is not ready" site_is "$1" Unknown False
+	end_process "$work/$1.pid" KILL
 }
 exits() { # STATUS COMMAND...
 	"${bare[@]}" "$kedge" "${@:2}"
@@ -39,9 +50,9 @@ check "site add warns on a server that is not a hub" add_warns plain 1
 ctl "${ports[plain]}" put /sites.fleet/rules 'profile: twin' >/dev/null
 check "an empty fleet has a status" exits 0 fleet status --endpoints "127.0.0.1:${ports[plain]}"
 check "but no saved copies for unknown names" exits 1 fleet status a --site b --replaced --endpoints "127.0.0.1:${ports[plain]}"
-queries plain
+queries plain Unknown
 etcd_start stock "$etcd_bin"
-queries stock
+queries stock InSync
 
 etcd_start etcd "$etcd_bin"
 printf 'profile: twin\ngates:\n  secrets: never\n' >"$work/rules.yaml"
@@ -55,7 +66,19 @@ for name in oslo rome; do
 done
 check "a hub shows its site's object" shows own '.site == "oslo" and .link == "InSync" and .object.metadata.name == "a"'
 check "so does a hub's etcd" shows etcd '.site == "rome" and .link == "InSync" and .object.metadata.name == "a"'
-check "the client port of a hub on etcd lists the sites" get_exits 0 hosted sites
+for store in own etcd; do
+	ctl "${ports[$store]}" snapshot save "$work/$store.snapshot" &>/dev/null
+	restore $store $store-in-kedge
+	serve $store-in-kedge
+	check_copy $store-in-kedge
+	"$etcd_bin/etcdutl" snapshot restore "$work/$store.snapshot" --data-dir "$work/$store-in-etcd" &>/dev/null
+	etcd_start $store-in-etcd "$etcd_bin"
+	check_copy $store-in-etcd
+done
+restore own other-hub
+hub_start other-hub
+check_copy other-hub
+check "the client port of a hub on etcd lists the sites" site_is hosted InSync True
 check "but a query of objects fails there" get_exits 1 hosted configmaps -n shop
 for store in own etcd; do
 	check "$store has no Pods" get_exits 0 $store pods -A

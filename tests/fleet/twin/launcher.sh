@@ -158,7 +158,8 @@ background fleet "$kedge" fleet serve "${fleet[@]}" --service-cluster-ip-range 1
 check "the fleet gets ready without the CA's key" is_ready fleet
 check "and writes no file" prints "$files" stat -c '%n %i' "$work"/fleet-pki/*
 check "the oldest node sets its version" has_flag --emulated-version=1.34
-check "a Site keeps its labels" prints 'InSync canary' value "$sites/berlin" '"\(.status.state) \(.metadata.labels.ring)"'
+check "a Site keeps its labels, and is not in sync without a hub" \
+	prints 'Unknown canary' value "$sites/berlin" '"\(.status.state) \(.metadata.labels.ring)"'
 check "so does a purged one" prints 'Removed last' value "$sites/purged" '"\(.status.state) \(.metadata.labels.ring)"'
 check "a Site that a user created is left alone" prints null value "$sites/planned" .status
 check "a removed site gets no object" prints 0 count "$sites/gone"
