@@ -5,16 +5,24 @@ import sys
 import textwrap
 from pathlib import Path
 
+import yaml
+
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = ROOT / "docs/reference"
 sys.path.insert(0, str(ROOT / "deploy/man"))
 import reference  # noqa: E402
 import table  # noqa: E402
 
+JSON_FIELDS = yaml.safe_load((ROOT / "api/json-fields.yaml").read_text(encoding="utf-8"))
 KINDS = {"STRING": "string", "BOOL": "boolean", "INT": "integer", "UINT": "integer", "DURATION": "duration"}
 # A name belongs to the first group that matches it.
 METRIC_GROUPS = [("pair", "kedge_pair_"), ("witness", "kedge_witness_"), ("sync", "kedge_sync_"),
                  ("hub", "kedge_(site|hub)_"), ("fleet", "kedge_fleet_"), ("server", "kedge_"), ("etcd", "")]
+
+
+def c_sources() -> dict[str, str]:
+    return {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
+            for top in ("shim", "sync") for path in (ROOT / top).rglob("*.c")}
 
 
 def grouped(groups, rows):
@@ -65,8 +73,17 @@ def metrics(exported):
                                  for title, group in grouped(METRIC_GROUPS, rows).items()})
 
 
+def json_output() -> str:
+    blocks = {}
+    for output in JSON_FIELDS["outputs"].values():
+        for name, rows in output["tables"].items():
+            head = ["Command", "Fields"] if name == "other commands" else ["Field", "Meaning"]
+            blocks[name] = reference.rows(head, [[f"`{key.replace(', ', '`, `')}`", rows[key]] for key in rows])
+    return filled("json-output.md", blocks)
+
+
 def pages(servers):
     """Returns the text that each generated page should have."""
     exported = "".join(servers.metrics(name) for name in servers.processes)
     return {"commands.md": reference.reference(servers.kedge), "configuration.md": configuration(),
-            "metrics.md": metrics(exported)}
+            "metrics.md": metrics(exported), "json-output.md": json_output()}

@@ -11,6 +11,7 @@ import tempfile
 
 sys.dont_write_bytecode = True
 import generated  # noqa: E402
+import json_fields  # noqa: E402
 import written  # noqa: E402
 from servers import Servers  # noqa: E402
 
@@ -39,7 +40,8 @@ def main():
         try:
             servers.start()
             for what, faults in itertools.chain(generated_pages(servers, args.write), written.ports(servers),
-                                                written.json_output(servers), written.alerts(),
+                                                json_fields.against_sources(), json_fields.against_output(servers),
+                                                written.metric_names(), written.alerts(),
                                                 written.serve_help(servers.kedge)):
                 if faults:
                     print(f"FAILED: {what}", *faults, sep="\n    ", flush=True)

@@ -1,67 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the reference pages that are written by hand with the program. Each check yields (what, faults)."""
-import json
 import re
 import stat
 from collections.abc import Iterator
 from pathlib import Path
 
-from generated import PAGES, ROOT, table
-from servers import get
-
-KEY = "/registry/configmaps/shop/prices"
-# The server, the command as the page names it, and further arguments.
-COMMANDS = [
-    *((name, "status") for name in ("single", "first", "hub", "site", "etcd-hub")),
-    ("first", "pair status"), ("second", "pair status"), ("first", "pair acknowledge"),
-    ("hub", "peers"), ("hub", "site list"), ("hub", "site rotate-ca"),
-    ("hub", "site add", "rome", "--address", "127.0.0.1:2390"),
-    ("site", "conflicts list"), ("site", "conflicts show", KEY), ("site", "conflicts explain", KEY),
-    ("site", "conflicts resolve", KEY, "--take", "hub", "--dry-run"),
-    ("site", "pending list"), ("site", "pending approve", "--all", "--dry-run"),
-    ("site", "diff"), ("site", "position"), ("site", "wait", KEY),
-    ("single", "doctor"), ("single", "check"), ("single", "snapshot save", "backup"),
-    ("", "snapshot status", "backup"), ("", "version"), ("", "config check"),
-]
-DESCRIBED_ELSEWHERE = {"pair-status", "explained", "slowest-requests"}
-
-
-def field_names(value):
-    if isinstance(value, list):
-        return set().union(*map(field_names, value))
-    if isinstance(value, dict):
-        return set(value).union(*(field_names(item) for name, item in value.items() if name not in DESCRIBED_ELSEWHERE))
-    return set()
-
-
-def quoted(text):
-    return set(re.findall(r"`([^`]+)`", text))
-
-
-def described(page, title):
-    """Returns the quoted words in the section, or else in the table row, that has this title."""
-    if section := re.search(rf"^## {re.escape(title)}\n(.*?)(?=^## |\Z)", page, re.M | re.S):
-        return quoted(section[1])
-    return quoted("".join(re.findall(rf"^\| `{re.escape(title)}` \|.*", page, re.M))) | {"dry-run", "text"}
-
-
-def json_output(servers):
-    page = (PAGES / "json-output.md").read_text(encoding="utf-8")
-    servers.make_conflict(KEY)
-    for name, command, *arguments in COMMANDS:
-        printed = field_names(servers.run(name, *command.split(), *arguments))
-        yield (f"json-output.md has every field of `kedge {command}` ({name or 'no server'})",
-               printed - described(page, "kedge " + command))
-    served = field_names(json.loads(get(servers.url("hub", "listen-admin-urls") + "/status.json")))
-    yield ("json-output.md has every field of /status.json",
-           served - described(page, "/status.json") - described(page, "kedge conflicts list"))
-    # Many fields appear only after a fault, so this check looks for their names in the sources.
-    files = [path for top in ("shim", "sync") for path in (ROOT / top).rglob("*.c")]
-    sources = "".join(path.read_text(encoding="utf-8") for path in files)
-    literals = set(re.findall(r'(?<=")[\w ()-]+(?=\\?")', sources))
-    cells = re.findall(r"^\| `kedge [^|]*\|(.*)|^\| (`[^|]*)\|", page, re.M)
-    listed = {word for cell in cells for word in quoted("".join(cell)) if not word.startswith("--")}
-    yield "every field in json-output.md is in the sources", listed - literals
+from generated import PAGES, ROOT, c_sources, table
 
 
 def ports(servers):
@@ -91,6 +35,14 @@ def serve_help(kedge: str) -> Iterator[tuple[str, list[str]]]:
     yield "`kedge serve --help` has the groups of configuration.md", [
         title for title, options in table.option_groups().items() if printed.get(title) != [row[0] for row in options]]
     yield "`kedge serve --help` begins with at most ten options", next(iter(printed.values()))[10:]
+
+
+def metric_names() -> Iterator[tuple[str, set[str]]]:
+    """metrics.md is generated from running servers, which would miss a metric that only a fault brings out."""
+    page = (PAGES / "metrics.md").read_text(encoding="utf-8")
+    named = re.findall(r'(?:"|# HELP )((?:kedge|etcd|grpc_server|process)_[a-z_]+)', "".join(c_sources().values()))
+    yield "metrics.md has the metrics that the sources name", {
+        name for name in named if "| `" + name.removesuffix("_sum") not in page}
 
 
 def alerts():
