@@ -54,7 +54,10 @@ outputs:
           `info`, `warning` or `critical`
         says, do: The description and the remedy
         site: The site that the problem concerns, if any
-        condition: For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions)
+        condition: >-
+          For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). For a problem
+          without an alert, `refused` (the hub refuses this site), `join-waiting`, `join-refused`, `duplicate` (a second
+          machine has a site's identity) or `not-replicated`.
       fields at a site:
         site, profile: The site's name and profile
         hub: >-

@@ -28,7 +28,7 @@ tell() { # who, command...
 tell etcd "$bin/etcd" --listen-peer-urls="{peer}" --initial-advertise-peer-urls="{peer}" \
 	--initial-cluster="default={peer}"
 tell kedge "$kedge" serve
-# A deliberate difference (docs/reference/etcd-compatibility.md): etcd tells the candidate whose lease has ended that it leads.
+# A deliberate difference (tests/etcd/README.md): etcd tells the candidate whose lease has ended that it leads.
 sed -i 's/^campaign 24: revision .*/campaign 24: Unknown "election: session is expired"/' "$data/etcd"
 if [ "$(grep -c '^---' "$data/etcd")" -eq 8 ] && diff "$data/etcd" "$data/kedge"; then
 	passed=1

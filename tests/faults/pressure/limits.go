@@ -159,7 +159,7 @@ func deadlines(r *run) {
 }
 
 // concurrentStreams opens more than --max-concurrent-streams allows, as a client may that has not acknowledged the
-// limit. From then on kedge ends the whole connection: docs/reference/etcd-compatibility.md.
+// limit. From then on kedge ends the whole connection: tests/etcd/README.md.
 func concurrentStreams(r *run) {
 	c := r.rude(endless)
 	c.unsure = true

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command pressure is a rude client, and many of them: it runs the same cases on kedge and on etcd,
-// compares what can be seen from outside, measures memory against the bounds that docs/reference/limits.md
+// compares what can be seen from outside, measures memory against the bounds that docs/internals/bounds.md
 // states, and watches through a probe whether others are held up.
 package main
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Rude clients, many clients and big requests on kedge and on a real etcd: what can be seen from outside
-# is compared, kedge's memory is held to the bounds of docs/reference/limits.md, and a probe shows that nobody else
+# is compared, kedge's memory is held to the bounds of docs/internals/bounds.md, and a probe shows that nobody else
 # is held up. Ends with "N passed, N failed"; exit 77 = nothing could be tested.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

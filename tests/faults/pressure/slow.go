@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// The bounds of docs/reference/limits.md that the cases below hold kedge to.
+// The bounds of docs/internals/bounds.md that the cases below hold kedge to.
 const (
 	callsBytes     = 256 * mib // --request-memory-bytes, where a case sets it
 	connBytes      = 16 * mib  // H2_UNSENT_BYTES_MAX
