@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* reported_sites.c - kedge.Hub/ReportedSites names the sites whose Site objects this server keeps up
- * to date.  Stored data cannot prove that, because a snapshot would contain the proof too.
+/* reported_sites.c - kedge.Hub/ReportedSites names the sites whose Site objects this server keeps
+ * up to date.  Stored data cannot prove that, because a snapshot would contain the proof too.
  *
  * The request has no fields, and the response is `repeated string sites = 1`. */
 #include "shim/rpc/rpc_internal.h"

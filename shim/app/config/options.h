@@ -8,8 +8,8 @@
 
 #include "shim/app/config/etcd_options.h"
 
-/* The groups of the help, the manual pages and the reference.  MAIN_OPTIONS has the ten options that
- * a new user needs first. */
+/* The groups of the help, the manual pages and the reference.  MAIN_OPTIONS has the ten options
+ * that a new user needs first. */
 #define OPTION_GROUPS(GROUP, X)                                                                    \
 	GROUP("Main options", MAIN_OPTIONS, X)                                                     \
 	GROUP("Storage", STORAGE_OPTIONS, X)                                                       \

@@ -41,7 +41,7 @@ struct enrol_place restore_watch_place(struct restore_watch *watch);
 enum err restore_watch_confirm(struct restore_watch *watch, bool *ret_was_open,
 			       char problem[STORE_PROBLEM_BYTES]);
 
-/* For a client that is not a hub: finds out whether the hubs wrote their keys to another cluster. */
+/* Finds out whether the hubs wrote their keys to another cluster. */
 enum err restore_is_copy(struct etcd_client *client, bool *ret_is_copy,
 			 char problem[STORE_PROBLEM_BYTES]);
 bool restore_is_quarantine(const struct restore_state *state, int64_t now_s);

@@ -129,7 +129,7 @@ def check_formats():
     check("an outdated Site object is not trusted", rows("nodes")[1][1].split()[0], "Unknown")
     check("nor is its status", store.objects("site", "rome")[0]["status"]["state"], "Unknown")
     check("stale sites are named even without a match", "oslo (Away 9d)" in run("nodes -o json").stderr)
-    check("sites in sync cause no warning", run("pods -o json --sites berlin").stderr, "")
+    check("only sites in sync cause no warning", not run("pods -o json --sites berlin").stderr, LINK == "InSync")
     check("a misspelled field is named", "spec.nodename" in run("pods --field-selector spec.nodename=n1").stderr)
     check("a resource that is not replicated is named", "leases" in run("leases --sites berlin -o name").stderr)
     check("custom columns", rows("pods -o custom-columns=N:.metadata.name,I:{.spec.containers[*].image},X:x"),

@@ -44,6 +44,7 @@ follows() {
 }
 
 servers_begin
+etcdutl=$("$root/tests/kube/build-etcdutl.sh") || exit
 serve plain --max-txn-ops 20
 check "a server without sync has no list of peers" exits 1 peers --data-dir "$work/plain"
 check "site add warns on a server that is not a hub" add_warns plain 1
@@ -71,7 +72,7 @@ for store in own etcd; do
 	restore $store $store-in-kedge
 	serve $store-in-kedge
 	check_copy $store-in-kedge
-	"$etcd_bin/etcdutl" snapshot restore "$work/$store.snapshot" --data-dir "$work/$store-in-etcd" &>/dev/null
+	"$etcdutl" snapshot restore "$work/$store.snapshot" --data-dir "$work/$store-in-etcd" &>/dev/null
 	etcd_start $store-in-etcd "$etcd_bin"
 	check_copy $store-in-etcd
 done
