@@ -147,7 +147,8 @@ report() { put "/registry/kedge.dev/sites/$1" "{\"kind\": \"Site\", \"status\": 
 sites=/sites.fleet/registry/kedge.dev/sites
 report berlin InSync
 report gone Removed
-put "$sites/berlin" '{"metadata": {"uid": "1", "labels": {"ring": "canary"}}}'
+put "$sites/berlin" '{"metadata": {"uid": "1", "labels": {"ring": "canary"}},
+	"status": {"conditions": [{}, {"status": "Unknown", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}}'
 put "$sites/purged" '{"metadata": {"uid": "2", "labels": {"ring": "last"}}, "status": {"state": "Away"}}'
 put "$sites/planned" '{"metadata": {"uid": "3"}}'
 fleet=(--dir "$work/fleet-pki" --address "127.0.0.1:$(free_port)")
@@ -160,7 +161,9 @@ check "and writes no file" prints "$files" stat -c '%n %i' "$work"/fleet-pki/*
 check "the oldest node sets its version" has_flag --emulated-version=1.34
 check "a Site keeps its labels, and is not in sync without a hub" \
 	prints 'Unknown canary' value "$sites/berlin" '"\(.status.state) \(.metadata.labels.ring)"'
-check "so does a purged one" prints 'Removed last' value "$sites/purged" '"\(.status.state) \(.metadata.labels.ring)"'
+check "an unchanged condition keeps its time" \
+	prints 2026-01-01T00:00:00Z value "$sites/berlin" '.status.conditions[1].lastTransitionTime'
+check "a purged Site keeps its labels" prints 'Removed last' value "$sites/purged" '"\(.status.state) \(.metadata.labels.ring)"'
 check "a Site that a user created is left alone" prints null value "$sites/planned" .status
 check "a removed site gets no object" prints 0 count "$sites/gone"
 report berlin Away
