@@ -30,7 +30,7 @@ if [ "$arch" = "$(dpkg --print-architecture)" ]; then
 	mkdir -p "$common"/deploy/{prometheus,grafana,kind} # as the pages name them
 	cp deploy/kind/README.md "$common/deploy/kind/"
 	cp deploy/distributions.md deploy/hub.yaml deploy/fleet.yaml "$common/deploy/"
-	cp --parents tests/bench/README.md "$common/"
+	cp --parents tests/bench/README.md tests/etcd/README.md "$common/"
 	cp deploy/prometheus/*.rules.yaml "$common/deploy/prometheus/"
 	cp deploy/grafana/*.json "$common/deploy/grafana/"
 fi
