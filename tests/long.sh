@@ -43,6 +43,7 @@ part hub_claimed tests/sync/hub/claimed.sh
 part hubs_as_one tests/sync/hub/as_one.sh
 part hub_oversize tests/sync/hub/oversize.sh
 part hub_restored_twice tests/sync/hub/restored_twice.sh
+part hub_admission tests/sync/hub/admission.sh
 part hub_stall tests/sync/hub/stall.sh
 part hub_decisions tests/sync/hub/decisions.sh
 part hub_etcd_versions tests/sync/hub/versions.sh

@@ -173,6 +173,8 @@ void sync_site_close_links(struct sync_site *site, const char *why);
 void conn_close_superseded(const struct sync_conn *conn);
 /* Whether a peer is linked that is a box of this pair (engine_config.run). */
 bool sync_site_has_pair(const struct sync_site *site, uint64_t number);
+/* Whether a peer is connected that is not in sync. */
+bool sync_site_is_catching_up(const struct sync_site *site);
 
 /* --- what it knows ---------------------------------------------------------------------------- */
 

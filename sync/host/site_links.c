@@ -100,6 +100,18 @@ bool sync_site_has_pair(const struct sync_site *site, uint64_t number)
 	return false;
 }
 
+bool sync_site_is_catching_up(const struct sync_site *site)
+{
+	list_for_each (node, &site->conns) {
+		struct peer_status status;
+
+		engine_peer_status(container_of(node, struct sync_conn, node)->peer, &status);
+		if (!status.is_even)
+			return true;
+	}
+	return false;
+}
+
 void sync_site_close_links(struct sync_site *site, const char *why)
 {
 	peer_histories_excuse(site);

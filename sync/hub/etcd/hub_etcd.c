@@ -16,6 +16,7 @@ void hub_etcd_init(struct hub_etcd *etcd, struct sync_daemon *daemon)
 	list_init(&etcd->twins);
 	list_init(&etcd->awaited);
 	reader_pool_init(&etcd->readers, OPEN_STORES_MAX);
+	admission_init(&etcd->admission, &ownership_admission_hooks);
 }
 
 static bool has_pause(void *context, const char *site)
@@ -56,6 +57,7 @@ void hub_etcd_tick(struct hub_etcd *etcd, unsigned ticks, size_t site_count)
 
 void hub_etcd_stop(struct hub_etcd *etcd)
 {
+	admission_stop(&etcd->admission);
 	pauses_stop(etcd->pauses);
 }
 

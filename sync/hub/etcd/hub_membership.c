@@ -28,6 +28,7 @@
 #define SEARCH_MS 500 /* of such a search in one poll; a long poll would let the lease expire */
 #define UNAVAILABLE_MS 10000
 #define HEADS_MAX 100 /* heads read in one request */
+#define FOUND_BYTES_MAX (4 * 1024 * 1024) /* several searches of the longest list of sites */
 
 static const struct etcd_patience timeouts = {.call_ms = 3000, .again_ms = 1000};
 
@@ -61,8 +62,7 @@ struct hub_membership {
 	atomic_uint
 		report_number; /* increases when the report changes; also read without the lock */
 	struct buffer reports; /* the reports of the other hubs */
-	char (*orphans)[ENROL_NAME_BYTES_MAX + 1];
-	size_t orphan_count;
+	struct buffer found;   /* an array of struct found_site */
 };
 
 /* --- the list of sites ------------------------------------------------------------------------ */
@@ -225,18 +225,14 @@ static bool is_alive(const struct hub_membership *membership, const char *leader
 	return false;
 }
 
-static void note_orphan(struct hub_membership *membership, const char *name)
+/* If the buffer is full, a later search reports the site. */
+static void note_found(struct hub_membership *membership, const char *name, const char *leader)
 {
-	void *grown;
+	struct found_site site = {.is_orphan = !is_alive(membership, leader)};
 
+	snprintf(site.name, sizeof(site.name), "%s", name);
 	pthread_mutex_lock(&membership->lock);
-	grown = reallocarray(membership->orphans, membership->orphan_count + 1,
-			     sizeof(*membership->orphans));
-	if (grown) {
-		membership->orphans = grown;
-		snprintf(membership->orphans[membership->orphan_count++], ENROL_NAME_BYTES_MAX + 1,
-			 "%s", name);
-	}
+	(void)buffer_append(&membership->found, bytes_of(&site, sizeof(site)));
 	pthread_mutex_unlock(&membership->lock);
 }
 
@@ -258,9 +254,8 @@ static enum status check_heads(struct hub_membership *membership, const struct e
 	for (size_t i = 0; status == STATUS_OK && i < count; i++) {
 		struct site_head head;
 
-		if (found[i].mod_revision && head_decode(found[i].value, &head) &&
-		    !is_alive(membership, head.leader))
-			note_orphan(membership, sites[i].name);
+		if (found[i].mod_revision && head_decode(found[i].value, &head))
+			note_found(membership, sites[i].name, head.leader);
 	}
 	return status;
 }
@@ -372,6 +367,7 @@ enum err hub_membership_open(const struct mirrors_config *config, struct enrol_h
 	membership->hub = hub;
 	membership->report = BUFFER_INIT(HUB_PEERS_BYTES_MAX);
 	membership->reports = membership->incoming_reports = BUFFER_INIT(HUB_PEERS_ALL_BYTES_MAX);
+	membership->found = BUFFER_INIT(FOUND_BYTES_MAX);
 	membership->succeeded_ms = daemon_now_ms();
 	published_rules_init(&membership->rules);
 	pthread_mutex_init(&membership->lock, NULL);
@@ -410,21 +406,21 @@ void hub_membership_close(struct hub_membership *membership)
 	buffer_fini(&membership->report);
 	buffer_fini(&membership->reports);
 	buffer_fini(&membership->incoming_reports);
-	free(membership->orphans);
+	buffer_fini(&membership->found);
 	free(membership->live);
 	free(membership);
 }
 
-bool hub_membership_next_orphan(struct hub_membership *membership,
-				char ret_name[ENROL_NAME_BYTES_MAX + 1])
+bool hub_membership_next_found(struct hub_membership *membership, struct found_site *ret_site)
 {
 	bool found;
 
 	pthread_mutex_lock(&membership->lock);
-	found = membership->orphan_count > 0;
-	if (found)
-		memcpy(ret_name, membership->orphans[--membership->orphan_count],
-		       ENROL_NAME_BYTES_MAX + 1);
+	found = membership->found.size > 0;
+	if (found) {
+		membership->found.size -= sizeof(*ret_site);
+		memcpy(ret_site, buffer_end(&membership->found), sizeof(*ret_site));
+	}
 	pthread_mutex_unlock(&membership->lock);
 	return found;
 }

@@ -35,10 +35,14 @@ enum err hub_membership_open(const struct mirrors_config *config, struct enrol_h
 			     char problem[STORE_PROBLEM_BYTES]);
 void hub_membership_close(struct hub_membership *membership);
 
-/* Returns the next site that no live hub serves.  Each search reports a site once.  Returns false
- * if there are no more. */
-bool hub_membership_next_orphan(struct hub_membership *membership,
-				char ret_name[ENROL_NAME_BYTES_MAX + 1]);
+/* A site that has a head in etcd, because some hub has served it. */
+struct found_site {
+	char name[ENROL_NAME_BYTES_MAX + 1];
+	bool is_orphan; /* no live hub serves it */
+};
+
+/* Each search reports a site once.  Returns false if there are no more. */
+bool hub_membership_next_found(struct hub_membership *membership, struct found_site *ret_site);
 
 struct membership_status {
 	char problem[STORE_PROBLEM_BYTES]; /* "": none */

@@ -388,6 +388,8 @@ bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)
 		 view.is_not_compacted},
 		{"restored", "1 from a restore of the etcd until `kedge site confirm-restore`.",
 		 view.restore.noticed_s != 0},
+		{"queued_sites", "New sites that wait for this hub to begin their first sync.",
+		 (int64_t)etcd->admission.queued_count},
 	};
 
 	return metric_rows(out, "kedge_hub_etcd_", rows, sizeof(rows) / sizeof(*rows));

@@ -26,6 +26,8 @@ struct owned_twin {
 	struct enrol_site enrolled;
 	enum ownership_phase phase;
 	bool is_removed;
+	bool was_served; /* by any hub, so the site does not queue with the new ones */
+	struct admission_ticket ticket;
 	int64_t retry_ms;      /* no new attempt before this time */
 	uint64_t pause_ticket; /* SERVING: links wait for this read of the pauses */
 	struct stampers *stampers;
@@ -125,6 +127,7 @@ static void on_acquired(struct loop_task *task)
 	e = twin->mirror ? open_site(twin) : ERR_STOPPED;
 	if (!e) {
 		twin->phase = TWIN_SERVING;
+		twin->was_served = true;
 		twin->pause_ticket = pauses_read(twin->etcd->pauses);
 		log_info("hub: now serving the site", LOG_STRING("site", twin->enrolled.name));
 		return;
@@ -150,6 +153,7 @@ static void on_moved(struct loop_task *task)
 	struct owned_twin *twin = container_of(task, struct owned_twin, moved);
 
 	atomic_store(&twin->is_moved_posted, false);
+	twin->ticket.commits++;
 	if (twin->phase == TWIN_SERVING)
 		sync_site_head_moved(twin->site->site);
 }
@@ -200,6 +204,36 @@ static void acquire(struct owned_twin *twin)
 
 /* --- links that wait -------------------------------------------------------------------------- */
 
+static bool start_first_sync(struct admission_ticket *ticket)
+{
+	struct owned_twin *twin = container_of(ticket, struct owned_twin, ticket);
+
+	if (!list_is_empty(&twin->waiting))
+		acquire(twin);
+	return twin->phase == TWIN_ACQUIRING;
+}
+
+static enum first_sync check_first_sync(struct admission_ticket *ticket)
+{
+	const struct owned_twin *twin = container_of(ticket, struct owned_twin, ticket);
+
+	if (twin->phase != TWIN_SERVING)
+		return twin->phase == TWIN_ACQUIRING ? FIRST_SYNC_BUSY : FIRST_SYNC_ENDED;
+	if (twin->site->site->op || !list_is_empty(&twin->waiting))
+		return FIRST_SYNC_BUSY;
+	return sync_site_is_catching_up(twin->site->site) ? FIRST_SYNC_IDLE : FIRST_SYNC_ENDED;
+}
+
+const struct admission_hooks ownership_admission_hooks = {start_first_sync, check_first_sync};
+
+static void acquire_or_queue(struct owned_twin *twin)
+{
+	if (twin->was_served)
+		acquire(twin);
+	else
+		admission_request(&twin->etcd->admission, &twin->ticket, twin->etcd->daemon->loop);
+}
+
 bool ownership_admits(struct hub_etcd *etcd, char why[LINK_PROBLEM_BYTES])
 {
 	if (!hub_membership_status(etcd->membership).is_unavailable)
@@ -223,7 +257,9 @@ bool ownership_up(struct hub_etcd *etcd, struct link *link)
 	waiting_links_add(&twin->waiting, link);
 	if (list_is_empty(&twin->awaited))
 		list_append(&etcd->awaited, &twin->awaited);
-	acquire(twin);
+	acquire_or_queue(twin);
+	if (twin->ticket.state == ADMISSION_QUEUED)
+		log_info("hub: the new site is queued", LOG_STRING("site", twin->enrolled.name));
 	return true;
 }
 
@@ -306,7 +342,7 @@ static void step(struct owned_twin *twin)
 {
 	assert(!twin->site == (twin->phase == TWIN_ELSEWHERE || twin->phase == TWIN_ACQUIRING));
 	if (twin->phase == TWIN_ELSEWHERE && !list_is_empty(&twin->waiting))
-		acquire(twin);
+		acquire_or_queue(twin);
 	if (twin->phase == TWIN_SERVING && must_leave(twin))
 		twin->phase = TWIN_LEAVING;
 	if (twin->phase != TWIN_LEAVING && twin->phase != TWIN_DRAINING)
@@ -329,13 +365,15 @@ static void step(struct owned_twin *twin)
  * a random half of these sites for the next search. */
 void ownership_take_orphans(struct hub_etcd *etcd)
 {
-	char name[ENROL_NAME_BYTES_MAX + 1];
+	struct found_site found;
 
-	while (hub_membership_next_orphan(etcd->membership, name)) {
-		struct owned_twin *twin = find(etcd, name);
+	while (hub_membership_next_found(etcd->membership, &found)) {
+		struct owned_twin *twin = find(etcd, found.name);
 		uint8_t chance = 0;
 
-		if (twin && getrandom(&chance, 1, 0) == 1 && chance % 2)
+		if (twin)
+			twin->was_served = true;
+		if (twin && found.is_orphan && getrandom(&chance, 1, 0) == 1 && chance % 2)
 			acquire(twin);
 	}
 }
@@ -357,6 +395,7 @@ void ownership_tick(struct hub_etcd *etcd)
 			continue;
 		list_remove(node);
 		list_remove(&twin->awaited);
+		admission_withdraw(&etcd->admission, &twin->ticket);
 		table_remove(&etcd->twins_by_name, &twin->by_name);
 		free(twin);
 	}

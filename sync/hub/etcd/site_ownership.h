@@ -8,6 +8,7 @@
  *
  * Any number of hubs may share one etcd.  One hub at a time serves a site: the hub to which the
  * site connected last.  Only a site in the state SERVING has a working engine in the daemon's list.
+ * A site that no hub has served yet stays ELSEWHERE until it gets a slot (admission.h).
  *
  * Threads: the daemon's loop, or the caller's thread before the loop runs. */
 #ifndef SYNC_HUB_ETCD_SITE_OWNERSHIP_H
@@ -16,6 +17,8 @@
 #include "sync/hub/etcd/state.h"
 
 #include <jansson.h>
+
+extern const struct admission_hooks ownership_admission_hooks;
 
 /* Call when a twin was added to the list of sites, or its entry has changed. */
 void ownership_add(struct hub_etcd *etcd, const struct enrol_site *enrolled);
@@ -38,7 +41,7 @@ void ownership_admit_checked(struct hub_etcd *etcd);
 /* Starts to take the site over from the hub that serves it.  Call again until this hub serves
  * it. */
 void ownership_take_over(struct hub_etcd *etcd, const char *name);
-/* Takes over sites whose hub has disappeared. */
+/* Takes over sites whose hub has disappeared, and notes which sites are not new. */
 void ownership_take_orphans(struct hub_etcd *etcd);
 void ownership_tick(struct hub_etcd *etcd);
 /* Call after the loop has ended.  Completes the ops that engines are waiting for. */

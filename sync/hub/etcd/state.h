@@ -8,6 +8,7 @@
 #include "shim/base/table.h"
 #include "shim/store/scratch.h"
 #include "sync/host/internal.h"
+#include "sync/hub/etcd/admission.h"
 
 struct hub_etcd {
 	struct sync_daemon *daemon;
@@ -19,6 +20,7 @@ struct hub_etcd {
 	struct table twins_by_name;
 	struct list awaited;	    /* the twins that may have waiting links */
 	struct reader_pool readers; /* of the engines of those twins */
+	struct admission admission;
 };
 
 #endif

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# fleet.sh [SITES] : connects many simulated sites (tests/bench/fleet.c) to two hubs over one etcd, and measures how long
-# a write in the cloud takes to reach an idle site. Then one hub is killed, and all sites must get in sync at the other
-# hub. Each phase prints its CPU times. A missed target for time or memory is reported and does not fail the test; a
-# phase that takes more than PHASE_SECONDS (default 900) does. Each site has OBJECTS objects of 2 kB (default 20).
-# DIALS sites connect at a time (default 512); on a busy machine, fewer avoid timeouts.
+# many_sites.sh [SITES] : connects many simulated sites (tests/bench/fleet.c) to two hubs over one etcd. Every
+# REPORT_SECONDS (default 60), it prints how many are in sync. It measures how long a write in the cloud takes to reach
+# a site that is in sync, during the first sync of the others and afterwards. Then one hub is killed, and all sites must
+# get in sync at the other hub. Each phase prints its CPU times. A missed target for time or memory is reported and does
+# not fail the test; a phase that takes more than PHASE_SECONDS (default 900) does. Each site has OBJECTS objects of 2
+# kB (default 20). DIALS sites connect at a time (default 512); on a busy machine, fewer avoid timeouts.
 # Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -19,6 +20,7 @@ sites=${1:-100}
 
 objects=${OBJECTS:-20}
 phase_seconds=${PHASE_SECONDS:-900}
+report_seconds=${REPORT_SECONDS:-60}
 failover_target_seconds=120
 memory_target_kb=250
 cloud_writes_max=1000
@@ -69,17 +71,31 @@ ask() { # COMMAND...: of the sites
 	read -r answer <&"${fleet[0]}" || die "the sites have ended: $(tail -n 1 "$work/fleet.log")"
 	printf '%s\n' "$answer"
 }
-all_even() { [ "$(ask state)" = "linked $sites even $sites" ]; }
-until_even() { # WHAT
-	if until_true "$phase_seconds" all_even; then
-		phase_end "$1"
-		return
-	fi
+
+until_even() { # WHAT [COMMAND]: the command runs after each report
+	local state seconds=0 next_report=$report_seconds
+	while [ "$seconds" -lt "$phase_seconds" ]; do
+		state=$(ask state) || exit
+		if [ "$state" = "linked $sites even $sites" ]; then
+			phase_end "$1"
+			return
+		fi
+		seconds=$((($(now_ms) - phase_begin) / 1000))
+		if [ "$seconds" -ge "$next_report" ]; then
+			say "after $seconds s: ${state##* } in sync"
+			next_report=$((next_report + report_seconds))
+			"${@:2}"
+		fi
+		sleep 0.5
+	done
 	phase_end "$1 (not finished: $(ask state) of $sites)"
 	grep -hv '"level":"info"' "$work"/hub?.log | tail -n 10 >&2
 	echo "0 passed, 1 failed"
 	exit 1
 }
+
+# The first sites connect first, so they are in sync while the others still wait.
+write_to_first_sites() { python3 "$here/cloud.py" "${members_ports[0]}" 20 20 20 >/dev/null; }
 
 ulimit -n "$(ulimit -Hn)"
 hubs_begin
@@ -100,7 +116,10 @@ say "the list of $sites sites has $("${etcdctl[@]}" get /sites.hub/list --print-
 ask put "$objects" 2000 >/dev/null
 phase_end
 ask dial "${DIALS:-512}" >/dev/null
-until_even "first sync of $sites sites with $objects objects each"
+until_even "first sync of $sites sites with $objects objects each" write_to_first_sites
+say "from a write in the cloud to one of the first sites, meanwhile: $(ask delays)"
+say "etcd: $("${etcdctl[@]}" endpoint status -w json |
+	jq -r '.[0].Status | "\(.header.revision) revisions, \(.dbSize / 1e6 | floor) MB"')"
 report_memory $(((sites + 1) / 2))
 
 sleep 10
