@@ -288,7 +288,7 @@ static enum err take_answer(struct pending_request *pending, int64_t *ret_revisi
 	size_t size;
 
 	if (!reader_next(&reader, &field) || field.number != 1 || field.type != FIELD_BYTES)
-		return fault(ERR_MALFORMED, "the leader's response has no header");
+		return ERR_MALFORMED; /* The response has no header. */
 	rest = bytes_of(reader.at, (size_t)(reader.end - reader.at));
 	header.revision = (int64_t)reader_find(field.bytes, 3, FIELD_VARINT).value;
 	size = wire_header_size(&header);

@@ -51,7 +51,7 @@ struct rpc_config {
 	/* Why a Range from this key must fail instead of finding nothing, or NULL.  The function
 	 * is optional, and gets pause_context. */
 	const char *(*why_incomplete)(void *context, struct bytes key);
-	/* Appends the response of reported_sites.c.  It is optional too, with the same context. */
+	/* Appends the sites of reported_sites.c.  It is optional too, with the same context. */
 	bool (*append_reported_sites)(void *context, struct buffer *out);
 	/* For who is a user of etcd. */
 	struct jwt *jwt;	      /* taken; NULL: tokens are simple */

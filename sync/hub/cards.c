@@ -316,7 +316,7 @@ static void list_if_written(const char *name, const struct card_record *record,
 			    struct buffer *names)
 {
 	uint8_t field[ENROL_NAME_BYTES_MAX + 2];
-	const uint8_t *end = pb_put_bytes(field, 1, bytes_of_string(name));
+	const uint8_t *end = pb_put_bytes(field, 2, bytes_of_string(name));
 
 	if (record->is_written)
 		(void)buffer_append(names, bytes_of(field, (size_t)(end - field)));

@@ -45,7 +45,7 @@ struct cards {
 };
 
 void cards_tick(struct sync_hub *hub);
-/* Appends, as the repeated protobuf field 1, the name of each site whose object in the hub's
+/* Appends, as the repeated protobuf field 2, the name of each site whose object in the hub's
  * registry this process has written, unless the last write failed. */
 void cards_list_current(struct sync_hub *hub, struct buffer *names);
 /* At a hub on an etcd, where a removed site has no engine that could report the removal. */

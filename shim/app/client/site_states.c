@@ -45,7 +45,7 @@ static enum err read_reported(struct etcd_client *etcd, struct stored_sites *sit
 	if (status && !sites->lacks_rpc)
 		return ERR_TIMEOUT;
 	while (reader_next(&reader, &name))
-		if (name.number == 1 && name.type == FIELD_BYTES &&
+		if (name.number == 2 && name.type == FIELD_BYTES &&
 		    json_object_setn_new_nocheck(sites->reported, (const char *)name.bytes.data,
 						 name.bytes.size, json_true()))
 			return out_of_memory(problem);

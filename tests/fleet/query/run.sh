@@ -97,4 +97,9 @@ for name in oslo rome; do end_process "$work/$name.pid" KILL; done
 for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
 check "the advice of pause works with several sites" follows own pause --site oslo
 check "also on etcd" follows hosted pause --site rome
+
+pair_create first second
+for member in first second; do hub_start $member; done
+site_start paris first
+for member in first second; do check "the $member member of a hub confirms its site" site_is $member InSync True; done
 finish
