@@ -7,7 +7,7 @@
  *
  * Ownership: the caller's memory, which must stay until the loop has run once after wakeup_close().
  * A wakeup does not keep its loop alive.
- * Threads: wakeup_send() from any thread; all else on the loop's.  Several sends may cause one call.
+ * Threads: wakeup_send() from any thread; all else on the loop's.  Sends may be coalesced.
  * Errors: wakeup_open() returns a fault. */
 #ifndef SHIM_NET_WAKEUP_H
 #define SHIM_NET_WAKEUP_H
