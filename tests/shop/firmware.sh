@@ -39,6 +39,15 @@ mount_disk() {
 	echo "nameserver ${address%.*}.254" >"$root/etc/resolv.conf"
 }
 
+mount_data_disk() {
+	local item
+	mount -o loop "$dir/data.img" "$root/mnt"
+	for item in kedge rancher/k3s/server/db; do
+		mkdir -p "$root/mnt/$item" "$root/var/lib/$item"
+		mount --bind "$root/mnt/$item" "$root/var/lib/$item"
+	done
+}
+
 # A machine has only harmless devices. The kubelet requires /dev/kmsg, so that is a null device.
 mount_devices() {
 	local item name major minor
@@ -93,6 +102,7 @@ mount_cgroups() {
 umask 022
 connect
 mount_disk
+[ ! -f "$dir/data.img" ] || mount_data_disk
 mount_devices
 mount_proc
 mount_cgroups

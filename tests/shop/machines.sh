@@ -37,10 +37,13 @@ register_machine() {
 	mkdir -p "$work/machines" && mkdir "$dir" "$dir/mnt" && echo "$2" >"$dir/address" && echo "${3:-$1}" >"$dir/hostname"
 }
 
+create_disk() { truncate -s 20G "$1" && mkfs.ext4 -q -b 4096 -J size=64 -N 65536 -E lazy_itable_init=0,lazy_journal_init=0 "$1"; }
+
 # create NAME ADDRESS [HOSTNAME] : a machine with a bare Debian. NAME has at most 13 characters.
+# With DATA_DISK=1, the datastore gets a disk of its own for measurements. Power cuts and clones ignore that disk.
 create() {
-	register_machine "$@" && truncate -s 20G "$work/machines/$1/disk.img" &&
-		mkfs.ext4 -q -b 4096 -J size=64 -N 65536 -E lazy_itable_init=0,lazy_journal_init=0 "$work/machines/$1/disk.img"
+	register_machine "$@" && create_disk "$work/machines/$1/disk.img" || return
+	[ "${DATA_DISK:-}" != 1 ] || create_disk "$work/machines/$1/data.img"
 }
 
 # clone SOURCE NAME ADDRESS [HOSTNAME] : a machine with a copy of the disk of SOURCE, which must be off.

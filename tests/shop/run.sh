@@ -72,7 +72,7 @@ run_scenario() {
 }
 
 scenarios=("$@")
-[ $# -gt 0 ] || mapfile -t scenarios < <(basename --suffix .sh "$here"/scenarios/*.sh)
+[ $# -gt 0 ] || mapfile -t scenarios < <(basename --suffix .sh "$here"/scenarios/*.sh | grep -vx wear)
 for scenario in "${scenarios[@]}"; do
 	[ -f "$here/scenarios/$scenario.sh" ] ||
 		die "there is no scenario $scenario. The scenarios are: $(basename --suffix .sh "$here"/scenarios/*.sh | xargs)"
