@@ -44,6 +44,9 @@ listen-admin-urls: http://127.0.0.1:2391
 # The same for an HA pair, on both members. The deferred writes are lost if both members crash.
 #pair-light-writes: true
 
+# With either of the two, also defer the short etcd leases that the apiserver requests for its heartbeats.
+#light-leases: true
+
 # Sync between sites. sync-listen makes this server a hub. Run `kedge site add NAME` on the hub to invite a
 # site, and `kedge join -` on the site to accept the invitation.
 #sync-listen: 0.0.0.0:2390

@@ -115,7 +115,7 @@ static void renew_again(struct call *call, const struct op *op)
 }
 
 /* As in etcd a renewal that comes too late is answered when the lease and its keys are gone: its
- * client may register again at once. */
+ * client may register again at once.  The renewal of a deferred lease waits for its commit. */
 static void await_end(struct call *call)
 {
 	const struct keep_alive *state = call_state(call);

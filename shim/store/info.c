@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* info.c - leases as clients ask for them, identity, figures. */
 #include "shim/store/internal.h"
+#include "shim/store/write/deferred.h"
 
 void store_lead(struct store *store)
 {
@@ -19,6 +20,8 @@ enum err store_lease_renew(struct store *store, int64_t id, int64_t *ret_ttl_sec
 	pthread_mutex_lock(&store->lease_lock);
 	e = lessor_renew(store->lessor, id, now_ns, ret_ttl_seconds);
 	pthread_mutex_unlock(&store->lease_lock);
+	if (!e && deferred_has_grant(store->light, id))
+		return ERR_AGAIN;
 	if (!e)
 		count_up(&store->counters.leases_renewed, 1);
 	return e;

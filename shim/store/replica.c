@@ -98,14 +98,36 @@ static enum err read_numbers(struct conn *conn, struct replica_state *replica)
 	return e;
 }
 
-static void remove_lease(struct replica_state *replica, int64_t id)
+/* Keeps the list sorted by ID.  The list has room for one more lease. */
+static void change_lease(struct replica_state *replica, struct group_lease change)
 {
+	struct group_lease *leases = replica->leases;
 	size_t count = 0;
 
 	for (size_t i = 0; i < replica->lease_count; i++)
-		if (replica->leases[i].id != id)
-			replica->leases[count++] = replica->leases[i];
+		if (leases[i].id != change.id)
+			leases[count++] = leases[i];
 	replica->lease_count = count;
+	if (!change.ttl_seconds)
+		return;
+	for (; count && leases[count - 1].id > change.id; count--)
+		leases[count] = leases[count - 1];
+	leases[count] = change;
+	replica->lease_count++;
+}
+
+static enum err change_leases(struct replica_state *replica, const struct group_lease *changes,
+			      size_t count)
+{
+	struct group_lease *leases =
+		reallocarray(replica->leases, replica->lease_count + count, sizeof(*leases));
+
+	if (!leases)
+		return fault(ERR_NOMEM, "a list of %zu leases", replica->lease_count);
+	replica->leases = leases;
+	for (size_t i = 0; i < count; i++)
+		change_lease(replica, changes[i]);
+	return ERR_OK;
 }
 
 enum err replica_state_read(struct store_reader *reader, struct replica_state *ret_replica)
@@ -113,9 +135,9 @@ enum err replica_state_read(struct store_reader *reader, struct replica_state *r
 	struct conn *conn = &reader->conn;
 	struct replica_state replica = {.leases = NULL};
 	struct deferred *deferred = conn_in_transaction(conn) ? NULL : reader->store->light;
-	struct group_lease expired[DEFERRED_LEASES_MAX];
-	/* The expiries are read first, because a commit may move them to the disk at any time. */
-	size_t expired_count = deferred ? deferred_expiries(deferred, expired) : 0;
+	struct group_lease changes[DEFERRED_LEASES_MAX];
+	/* The changes are read first, because a commit may move them to the disk at any time. */
+	size_t change_count = deferred ? deferred_leases(deferred, changes) : 0;
 	enum err end, e = conn_in_transaction(conn) ? ERR_OK : conn_do(conn, STMT_READ_BEGIN);
 
 	arena_init(&replica.arena, SIZE_MAX);
@@ -123,6 +145,8 @@ enum err replica_state_read(struct store_reader *reader, struct replica_state *r
 		e = read_numbers(conn, &replica);
 	if (!e)
 		e = read_leases(conn, &replica);
+	if (!e && change_count)
+		e = change_leases(&replica, changes, change_count);
 	if (!e)
 		e = read_states(conn, &replica);
 	end = conn_in_transaction(conn) ? conn_do(conn, STMT_COMMIT) : ERR_OK;
@@ -130,8 +154,6 @@ enum err replica_state_read(struct store_reader *reader, struct replica_state *r
 		replica_state_fini(&replica);
 		return e ? e : end;
 	}
-	for (size_t i = 0; i < expired_count; i++)
-		remove_lease(&replica, expired[i].id);
 	*ret_replica = replica;
 	return ERR_OK;
 }

@@ -25,8 +25,8 @@ struct replica_state {
  * transaction blocks WAL checkpoints. */
 enum err replica_state_hold(struct store_reader *reader);
 /* Reads everything except rows, and ends the read transaction.  Without an earlier
- * replica_state_hold(), it reads the newest stored state, in which deferred expiries have taken
- * effect.  No group may be replayed during such a call. */
+ * replica_state_hold(), it reads the newest stored state, in which deferred grants and expiries
+ * have taken effect.  No group may be replayed during such a call. */
 enum err replica_state_read(struct store_reader *reader, struct replica_state *ret_replica);
 void replica_state_fini(struct replica_state *replica);
 

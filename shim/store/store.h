@@ -60,6 +60,7 @@ struct store_config {
 	struct store_stamp stamp; /* zeroed where sync is off */
 	struct store_consent consent;
 	deferred_judge_fn *light; /* NULL: every write is durable first */
+	bool defers_grants;	  /* with `light`: the grants of short leases are deferred too */
 };
 
 #define STORE_PROBLEM_BYTES 512
@@ -181,7 +182,8 @@ enum err store_history(struct store_reader *reader, const struct history_op *op,
  * ends: how long a start took is not taken from those who could not renew. */
 void store_lead(struct store *store);
 /* Remaining time back to the full granted TTL; LEASE_NOT_FOUND for an unknown one.  AGAIN: its time
- * is over and its keys are still there; OP_LEASE_EXPIRE is done when they are gone. */
+ * is over and its keys are still there, or its grant is still deferred.  Call again after
+ * OP_LEASE_EXPIRE, which removes those keys or commits that grant. */
 enum err store_lease_renew(struct store *store, int64_t id, int64_t *ret_ttl_seconds);
 
 struct lease_info {

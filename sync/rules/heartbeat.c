@@ -11,11 +11,12 @@
 #define JUDGING_BYTES_MAX (512 * JUDGED_BYTES_MAX)
 
 static enum deferred_answer judge(struct bytes path, struct bytes value, const struct bytes *old,
-				  struct arena *arena)
+				  bool with_peers, struct arena *arena)
 {
 	if (slice_skip(&path, "events/"))
 		return classify_has_type(value, "v1", "Event", arena) ? DEFERRED_YES : DEFERRED_NO;
-	if (slice_skip(&path, "masterleases/"))
+	if (slice_skip(&path, "masterleases/") ||
+	    (with_peers && slice_skip(&path, "peerserverleases/")))
 		return classify_has_type(value, "v1", "Endpoints", arena) ? DEFERRED_YES_WITH_LEASE
 									  : DEFERRED_NO;
 	if (!slice_skip(&path, "leases/"))
@@ -27,7 +28,8 @@ static enum deferred_answer judge(struct bytes path, struct bytes value, const s
 	return classify_is_lease_renewal(*old, value, arena) ? DEFERRED_YES : DEFERRED_NO;
 }
 
-enum deferred_answer heartbeat_judge(struct bytes key, struct bytes value, const struct bytes *old)
+static enum deferred_answer judge_key(struct bytes key, struct bytes value, const struct bytes *old,
+				      bool with_peers)
 {
 	size_t prefix_bytes = rules_find_registry(key);
 	enum deferred_answer answer;
@@ -37,7 +39,18 @@ enum deferred_answer heartbeat_judge(struct bytes key, struct bytes value, const
 		return DEFERRED_NO;
 	arena_init(&arena, JUDGING_BYTES_MAX);
 	answer = judge(bytes_of(key.data + prefix_bytes, key.size - prefix_bytes), value, old,
-		       &arena);
+		       with_peers, &arena);
 	arena_fini(&arena);
 	return answer;
+}
+
+enum deferred_answer heartbeat_judge(struct bytes key, struct bytes value, const struct bytes *old)
+{
+	return judge_key(key, value, old, false);
+}
+
+enum deferred_answer heartbeat_judge_with_peers(struct bytes key, struct bytes value,
+						const struct bytes *old)
+{
+	return judge_key(key, value, old, true);
 }

@@ -7,6 +7,10 @@
  *	PREFIX/leases/NAMESPACE/NAME   a renewal of a coordination.k8s.io/v1 Lease
  *	PREFIX/masterleases/ADDRESS    v1 Endpoints: the endpoint heartbeat of a kube-apiserver
  *
+ * With `light-leases`, that includes the second endpoint heartbeat of kube-apiserver v1.36 and later:
+ *
+ *	PREFIX/peerserverleases/ID     v1 Endpoints
+ *
  * PREFIX is an --etcd-prefix with one path component.  An encrypted value has no readable type and
  * is never deferred.
  * Threads: any; the function keeps no state. */
@@ -16,5 +20,6 @@
 #include "shim/store/deferred_rule.h"
 
 deferred_judge_fn heartbeat_judge;
+deferred_judge_fn heartbeat_judge_with_peers; /* for `light-leases` */
 
 #endif

@@ -237,7 +237,7 @@ class Hub(Host):
 
 class Hosts:
     """Both boxes, the witness and the switch; `witness` is "witness", or "first" for the first box.  On the third
-    host there may be a hub.  With PAIR_LIGHT_WRITES=1 in the environment, both members have that option."""
+    host there may be a hub.  With PAIR_LIGHT_WRITES=1 in the environment, both members defer writes and leases."""
 
     def __init__(self, work, kedge, witness, policy="safe", has_hub=False, both_listen=False):
         self.policy = policy
@@ -277,7 +277,7 @@ class Hosts:
         second.verb("pair", "join", "-", "--data-dir", second.data, *address, input=token)
         for box in self.boxes:
             if os.environ.get("PAIR_LIGHT_WRITES"):
-                box.flags.append("--pair-light-writes")
+                box.flags += ["--pair-light-writes", "--light-leases"]
             box.start_kedge()
         self.settled()
 

@@ -17,6 +17,7 @@ part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
 case $version in
 0.4.0)
 	part "from_${version}_decisions" tests/sync/hub/decisions.sh older
+	part "from_${version}_light_leases" tests/pair/deferred_leases.py build/kedge peer_without_option:old
 	;;
 0.3.0)
 	part "from_${version}_site_owned" tests/sync/hub/releases.sh "$OLD_KEDGE"

@@ -59,6 +59,9 @@
 	X("pair-light-writes", pair_light_writes, BOOL, "false",                                   \
 	  "In an HA pair, acknowledge the writes that light-writes defers from the memory of both" \
 	  " members. Set it on both members.")                                                     \
+	X("light-leases", light_leases, BOOL, "false",                                             \
+	  "With light-writes or pair-light-writes, also defer the grant of an etcd lease of up"    \
+	  " to 15 s, until a client renews it or attaches an ordinary key to it.")                 \
 	X("commit-delay", commit_delay_ns, DURATION, "0",                                          \
 	  "Time that a write waits so that later writes can share its fsync. The maximum is 1s.")  \
 	X("auto-compaction-retention", auto_compaction_retention, STRING, "0",                     \

@@ -105,6 +105,7 @@ static bool open_store(struct program *program)
 		.quota_bytes = program->config.quota_backend_bytes,
 		.memory_bytes = usable_memory_bytes(""),
 		.no_fsync = program->config.unsafe_no_fsync,
+		.defers_grants = program->config.light_leases,
 		.commit_delay_ns = program->config.commit_delay_ns,
 		.clock = &clock_system,
 		.listener = program_listener(program),
@@ -116,9 +117,12 @@ static bool open_store(struct program *program)
 	if (members_refuse(&program->config, why, sizeof(why)))
 		config.refuses_new = why;
 	if (program->pair ? program->config.pair_light_writes : program->config.light_writes)
-		config.light = heartbeat_judge;
+		config.light =
+			program->config.light_leases ? heartbeat_judge_with_peers : heartbeat_judge;
 	else if (program->config.light_writes)
 		log_info("light-writes has no effect in an HA pair; see pair-light-writes");
+	else if (program->config.light_leases)
+		log_info("light-leases has no effect without light-writes or pair-light-writes");
 	if (program->sync)
 		config.stamp = sync_daemon_stamp(program->sync);
 	config.stamp = divergence_merge_stamp(program, config.stamp);

@@ -84,16 +84,29 @@ size_t deferred_events(struct deferred *deferred, int64_t from, int64_t to,
 	return count;
 }
 
-size_t deferred_expiries(struct deferred *deferred,
-			 struct group_lease ret_leases[DEFERRED_LEASES_MAX])
+size_t deferred_leases(struct deferred *deferred,
+		       struct group_lease ret_leases[DEFERRED_LEASES_MAX])
 {
 	size_t count;
 
 	pthread_rwlock_rdlock(&deferred->lock);
-	count = deferred->lease_count;
+	count = deferred->are_leases_stored ? 0 : deferred->lease_count;
 	memcpy(ret_leases, deferred->leases, count * sizeof(*ret_leases));
 	pthread_rwlock_unlock(&deferred->lock);
 	return count;
+}
+
+bool deferred_has_grant(struct deferred *deferred, int64_t id)
+{
+	bool is_found = false;
+
+	if (!deferred)
+		return false;
+	pthread_rwlock_rdlock(&deferred->lock);
+	for (size_t i = 0; i < deferred->lease_count && !is_found; i++)
+		is_found = deferred->leases[i].id == id && deferred->leases[i].ttl_seconds;
+	pthread_rwlock_unlock(&deferred->lock);
+	return is_found;
 }
 
 /* --- the writer ------------------------------------------------------------------------------ */
@@ -248,7 +261,7 @@ void deferred_note_commit(struct deferred *deferred)
 	assert(!deferred->staged_count); /* A group is either deferred or committed. */
 	deferred->reserved = deferred->reserving;
 	pthread_rwlock_wrlock(&deferred->lock);
-	deferred->lease_count = 0;
+	deferred->are_leases_stored = deferred->lease_count > 0;
 	pthread_rwlock_unlock(&deferred->lock);
 }
 
@@ -259,12 +272,13 @@ void deferred_settle(struct deferred *deferred, int64_t head)
 
 	assert(head >= atomic_load(&deferred->settled));
 	atomic_store_explicit(&deferred->settled, head, memory_order_release);
-	if (!deferred->count)
+	if (deferred_is_empty(deferred))
 		return;
 	pthread_rwlock_wrlock(&deferred->lock);
 	free_rows(deferred->rows, deferred->count);
 	memcpy(events, deferred->events, event_count * sizeof(*events));
-	deferred->count = deferred->event_count = 0;
+	deferred->count = deferred->event_count = deferred->lease_count = 0;
+	deferred->are_leases_stored = false;
 	pthread_rwlock_unlock(&deferred->lock);
 	deferred->bytes = 0;
 	for (size_t i = 0; i < event_count; i++)

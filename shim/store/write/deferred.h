@@ -7,10 +7,13 @@
  * get their answers.  The next commit writes these rows before its own.  If there is no other
  * commit, one is made DEFERRED_HOLD_NS after the oldest deferred write.
  *
- * A lease grant is never deferred: the request has only a TTL and an ID, so the grant of a
- * kube-apiserver cannot be told from that of another client.  A lease is known to belong to an
- * endpoint heartbeat once that heartbeat is attached to it.  The next heartbeat moves the key to a
- * new lease, and the expiry of the old, empty lease is deferred.
+ * A lease is known to belong to an endpoint heartbeat once that heartbeat is attached to it.  The
+ * next heartbeat moves the key to a new lease, and the expiry of the old, empty lease is deferred.
+ *
+ * A lease grant has only a TTL and an ID, so the grant of a kube-apiserver cannot be told from that
+ * of another client.  Grants are therefore deferred only with `light-leases`, and only for short
+ * leases.  A durable key commits the buffer, and so does the first renewal of such a lease.  A
+ * crash thus loses only leases that no client has renewed or used for an ordinary key.
  *
  *     revisions   1 ........ settled ........ head ............ reserved
  *                     durable          deferred       not yet allocated
@@ -43,7 +46,10 @@
 #define DEFERRED_AGAIN_NS NS_PER_SECOND /* the delay before a failed commit is retried */
 #define DEFERRED_ROWS_MAX 256
 #define DEFERRED_LEASES_MAX 64
-/* A kube-apiserver has two such leases at a time.  The expiry of a forgotten one is committed. */
+/* The TTL of the endpoint heartbeats.  A kube-apiserver reuses a lease for 5% of its TTL, in whole
+ * seconds, so it never reuses a lease this short, and does not miss one that a crash has lost. */
+#define DEFERRED_GRANT_SECONDS_MAX 15
+/* A kube-apiserver has up to four heartbeat leases.  The expiry of a forgotten one is committed. */
 #define DEFERRED_HEARTBEAT_LEASES_MAX 16
 #define DEFERRED_BYTES_MAX ((size_t)512 * 1024)
 #define DEFERRED_RESERVE 1000000 /* revisions; renewed when half are used */
@@ -56,7 +62,8 @@ struct deferred {
 	size_t event_count;
 	struct event_batch *events[DEFERRED_ROWS_MAX]; /* one for each revision, ascending */
 	size_t lease_count;
-	struct group_lease leases[DEFERRED_LEASES_MAX]; /* deferred expiries, in order */
+	struct group_lease leases[DEFERRED_LEASES_MAX]; /* grants and expiries, in order */
+	bool are_leases_stored; /* they are committed here, but perhaps not yet at the peer */
 
 	_Atomic int64_t settled;  /* the newest durable revision */
 	_Atomic int64_t required; /* see store_required() */
@@ -87,16 +94,18 @@ struct uncommitted_rows deferred_rows(struct deferred *deferred);
  * caller.  A result of 0 means that those revisions are in the database. */
 size_t deferred_events(struct deferred *deferred, int64_t from, int64_t to,
 		       struct event_batch **batches, size_t max);
-/* Copies the expiries that are not committed yet, and returns their number. */
-size_t deferred_expiries(struct deferred *deferred,
-			 struct group_lease ret_leases[DEFERRED_LEASES_MAX]);
+/* Copies the grants and expiries that are not committed yet, and returns their number. */
+size_t deferred_leases(struct deferred *deferred,
+		       struct group_lease ret_leases[DEFERRED_LEASES_MAX]);
+/* Whether a grant of this lease is not durable yet.  Accepts NULL. */
+bool deferred_has_grant(struct deferred *deferred, int64_t id);
 
 /* --- the writer ------------------------------------------------------------------------------- */
 
 struct batch;
 struct change;
 
-/* The rows and lease expiries of a batch. */
+/* The rows and lease changes of a batch. */
 struct deferred_group {
 	const struct change *changes;
 	size_t change_count;
@@ -120,7 +129,7 @@ int64_t deferred_due_ns(const struct deferred *deferred);
 /* Delays the next timed commit after a commit has failed.  Accepts NULL. */
 void deferred_postpone(struct deferred *deferred, int64_t now_ns);
 
-/* Inserts the buffered rows and lease expiries into the transaction of a new batch. */
+/* Inserts the buffered rows and lease changes into the transaction of a new batch. */
 enum err deferred_insert(struct deferred *deferred, struct conn *conn);
 /* Call for every batch.  Returns true if `may_defer` is set and the batch needs no commit, because
  * it is empty or has only heartbeats.  The batch is then staged. */

@@ -34,14 +34,19 @@ static bool forget_heartbeat_lease(struct deferred *deferred, int64_t id)
 
 /* Returns whether all changes of leases may be deferred.  It must see every group, because any
  * client may reuse the ID of a lease that has ended. */
-static bool note_lease_changes(struct deferred *deferred, const struct group_lease *leases,
-			       size_t count)
+static bool note_lease_changes(struct deferred *deferred, const struct deferred_group *group,
+			       const struct store_config *config)
 {
+	int64_t ttl_seconds_max = config->defers_grants ? DEFERRED_GRANT_SECONDS_MAX : 0;
 	bool may_defer = true;
 
-	for (size_t i = 0; i < count; i++)
-		if (!forget_heartbeat_lease(deferred, leases[i].id) || leases[i].ttl_seconds)
-			may_defer = false;
+	for (size_t i = 0; i < group->lease_count; i++) {
+		const struct group_lease *lease = &group->leases[i];
+		bool had_heartbeat = forget_heartbeat_lease(deferred, lease->id);
+
+		may_defer &=
+			lease->ttl_seconds ? lease->ttl_seconds <= ttl_seconds_max : had_heartbeat;
+	}
 	return may_defer;
 }
 
@@ -90,7 +95,7 @@ bool deferred_takes(struct deferred *deferred, struct batch *batch, bool may_def
 				       .change_count = batch->change_count};
 
 	if (lease_group_list(&batch->leases, &batch->scratch, &group.leases, &group.lease_count) ||
-	    !note_lease_changes(deferred, group.leases, group.lease_count) || !may_defer ||
+	    !note_lease_changes(deferred, &group, &batch->store->config) || !may_defer ||
 	    has_more_than_rows(batch) || now_ns >= deferred_due_ns(deferred))
 		return false;
 	/* An empty batch is no reason to commit the buffer. */

@@ -3,6 +3,8 @@
  * its kind, and undoes its writes if it fails. */
 #include "shim/store/write/batch.h"
 
+#include "shim/store/write/deferred.h"
+
 #include <assert.h>
 
 enum err batch_expire(struct batch *batch, int64_t lease)
@@ -44,6 +46,7 @@ static enum err run(struct batch *batch, struct op *op)
 		return e;
 	}
 	case OP_LEASE_EXPIRE:
+		batch->settles |= deferred_has_grant(batch->store->light, op->in.lease_revoke.id);
 		return batch_expire_if_due(batch, op->in.lease_revoke.id);
 	case OP_ALARM_SET:
 		return batch_change_alarm(batch, op->in.alarm, true, &op->out.alarm_changed);
@@ -51,10 +54,12 @@ static enum err run(struct batch *batch, struct op *op)
 		return batch_change_alarm(batch, op->in.alarm, false, &op->out.alarm_changed);
 	case OP_APPLY: {
 		size_t changes = batch->change_count;
+		size_t lease_steps = batch->leases.count;
 		enum err e = batch_apply(batch, op->in.apply.fn, op->in.apply.context);
 
 		/* The rows must be durable before they are sent to other sites. */
-		batch->settles |= batch->change_count > changes;
+		batch->settles |=
+			batch->change_count > changes || batch->leases.count > lease_steps;
 		return e;
 	}
 	case OP_JUMP:

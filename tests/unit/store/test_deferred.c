@@ -2,6 +2,7 @@
 /* test_deferred.c - heartbeats that clients see before the disk has them: what a crash takes,
  * and that nothing else notices. */
 #include "shim/store/internal.h"
+#include "shim/store/replica.h"
 #include "shim/store/sync.h"
 #include "tests/lib/store_rig.h"
 
@@ -267,6 +268,52 @@ static void test_a_put_with_an_unexpected_lease_is_committed(void **state)
 	assert_int_equal(unsettled(rig), 0);
 }
 
+static void defer_grants(struct rig *rig)
+{
+	rig->config.defers_grants = true;
+	rig_reopen(rig);
+	rig_put(rig, "pod", "here");
+}
+
+static void test_only_the_first_renewal_waits_for_a_deferred_grant(void **state)
+{
+	struct rig *rig = *state;
+	struct op wait = {.kind = OP_LEASE_EXPIRE, .in.lease_revoke.id = 7};
+	int64_t ttl_seconds;
+
+	defer_grants(rig);
+	assert_int_equal(rig_grant(rig, 7, 15), ERR_OK);
+	assert_int_equal(store_lease_renew(rig->store, 7, &ttl_seconds), ERR_AGAIN);
+	assert_int_equal(rig_do(rig, &wait), ERR_OK);
+	assert_int_equal(rig_grant(rig, 8, 15), ERR_OK);
+	assert_int_equal(store_lease_renew(rig->store, 7, &ttl_seconds), ERR_OK);
+	crash(rig);
+	assert_int_equal(store_lease_renew(rig->store, 7, &ttl_seconds), ERR_OK);
+	assert_int_equal(store_lease_renew(rig->store, 8, &ttl_seconds), ERR_LEASE_NOT_FOUND);
+}
+
+/* A follower that catches up compares this list with the leader's. */
+static void test_the_replica_state_has_deferred_grants_in_order(void **state)
+{
+	struct rig *rig = *state;
+	const struct group_lease wanted[] = {{3, 15}, {5, 600}, {9, 15}};
+	struct replica_state replica;
+
+	defer_grants(rig);
+	assert_int_equal(rig_grant(rig, 5, 600), ERR_OK);
+	assert_int_equal(rig_grant(rig, 7, 5), ERR_OK);
+	put_with_lease(rig, "endpoint", "first", 7);
+	assert_int_equal(rig_grant(rig, 9, 15), ERR_OK);
+	put_with_lease(rig, "endpoint", "second", 9);
+	assert_int_equal(rig_grant(rig, 3, 15), ERR_OK);
+	rig_advance(rig, 6 * NS_PER_SECOND);
+	assert_int_equal(unsettled(rig), 2);
+	assert_int_equal(replica_state_read(rig->reader, &replica), ERR_OK);
+	assert_int_equal(replica.lease_count, 3);
+	assert_memory_equal(replica.leases, wanted, sizeof(wanted));
+	replica_state_fini(&replica);
+}
+
 /* An apiserver hangs all Events of a minute on it. */
 static void test_a_lease_that_is_used_again_is_on_the_disk_at_once(void **state)
 {
@@ -415,6 +462,8 @@ int main(void)
 		TEST(test_a_reused_lease_id_does_not_belong_to_the_heartbeat),
 		TEST(test_an_expiry_that_deletes_a_key_is_committed),
 		TEST(test_a_put_with_an_unexpected_lease_is_committed),
+		TEST(test_only_the_first_renewal_waits_for_a_deferred_grant),
+		TEST(test_the_replica_state_has_deferred_grants_in_order),
 		TEST(test_a_lease_that_is_used_again_is_on_the_disk_at_once),
 		TEST(test_a_delete_a_revocation_and_a_mixed_transaction_are_no_heartbeats),
 		TEST(test_values_are_read_without_the_cache),

@@ -350,6 +350,10 @@ static void step_time(struct world *world)
 	if (chance(world, 50) &&
 	    model_lease_at(world->model, pick(world, model_lease_count(world->model) + 1), &id)) {
 		e = model_renew(world->model, id, atomic_load(&world->rig.now_ns), &model_ttl);
+		if (world->rig.config.defers_grants &&
+		    store_lease_renew(world->rig.store, id, &ttl) == ERR_AGAIN)
+			rig_do(&world->rig,
+			       &(struct op){.kind = OP_LEASE_EXPIRE, .in.lease_revoke.id = id});
 		assert_int_equal(store_lease_renew(world->rig.store, id, &ttl), e);
 		assert_int_equal(ttl, model_ttl);
 	}
@@ -435,6 +439,7 @@ static void test_random_programs_match_the_model(void **state)
 			world.rig.config.consent = shadow_consent(&shadow);
 		} else if (program % 4) {
 			world.rig.config.light = judge;
+			world.rig.config.defers_grants = true;
 		}
 		rig_open(&world.rig);
 		for (int i = 0; i < STEPS; i++)
