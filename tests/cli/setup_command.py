@@ -148,7 +148,7 @@ def single_machine(host):
     host.refuses("k3s --reset-options", "does not overwrite")
     host.sh(f"sed -i '$d' {DROP_IN}")
     host.setup("k3s --reset-options --flash")
-    check("options can be turned off", host.sh(f"sed 1d {DROP_IN}") == "light-writes: true\n")
+    check("options can be turned off", host.sh(f"sed 1d {DROP_IN}") == "light-writes: true\nlight-leases: true\n")
 
 
 def drop_in_files(host):
@@ -251,7 +251,7 @@ def replace_site(spare, old, hub):
 def image(host, hub, pair_token):
     without_systemd = "unshare -m sh -c 'mount -t tmpfs tmpfs /run && umount -l /proc && kedge setup {}'"
     host.fails(without_systemd.format(PAIR), "systemd is not running")
-    host.sh(without_systemd.format("k3s --flash"))
+    host.sh(without_systemd.format("k3s"))
     check("an image gets the settings", "leader-elect=false" in host.sh(f"cat {K3S}"))
     token = hub.sh(f"kedge site add --from <(echo till-7) --address {HUB}")
     check("a batch token takes a name", "site till-7" in host.setup("k3s - --name till-7", token)["changes"][0])

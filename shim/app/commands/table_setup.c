@@ -64,8 +64,7 @@ const struct command setup_commands[] = {
 			     "Where the other machine reaches this one. Default: port 2392 of this "
 			     "machine's address in the network of the virtual IP."),
 			SWITCH("--flash",
-			       "Reduce the wear of flash storage: defer Events and heartbeats, and "
-			       "turn leader elections off on a single machine."),
+			       "Reduce the wear of flash storage: defer Events and heartbeats."),
 			SWITCH("--metered", "Reduce the idle traffic to the hub."),
 			SWITCH("--approve-from-hub", "Let operators at the hub approve the "
 						     "deletions that the site holds."),

@@ -134,8 +134,9 @@ static void describe_no_elections(struct setup *setup, struct managed_file *file
 		"Environment=CATTLE_ELECTION_RENEW_DEADLINE=3m\n"
 		"Environment=CATTLE_ELECTION_LEASE_DURATION=4m\n");
 	setup_say(setup, SETUP_CHOICES,
-		  "The leader elections of Kubernetes are off, which avoids most idle writes. "
-		  "Adding a second machine later needs a restart of k3s.");
+		  "The leader elections of Kubernetes are off, as with the SQLite of k3s, which "
+		  "avoids most idle writes. This must therefore be the only k3s server, until you "
+		  "repeat the command with --virtual-ip and restart k3s.");
 }
 
 /* k3s applies the files in its directory of manifests. */
@@ -184,7 +185,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		managed_file_print(file, "token-file: " K3S_TOKEN_FILE "\n");
 	if (plan->options.virtual_ip)
 		describe_pair(setup, plan, file);
-	else if (plan->options.flash)
+	else
 		describe_no_elections(setup, file, unit);
 	return describe_pod_access(plan, files);
 }

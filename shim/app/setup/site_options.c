@@ -108,12 +108,12 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 		managed_file_print(saved, "%s\n", text);
 	free(text);
 	if (options->flash) {
-		managed_file_print(file, "%slight-writes: true\n",
+		managed_file_print(file, "%slight-writes: true\nlight-leases: true\n",
 				   options->virtual_ip ? "pair-" : "");
 		setup_say(setup, SETUP_CHOICES,
-			  "To spare the flash storage, kedge defers Events, Lease renewals and "
-			  "heartbeats. A crash%s loses up to 30 s of them. All other writes stay "
-			  "durable.",
+			  "To spare the flash storage, kedge defers Events, Lease renewals, "
+			  "heartbeats and grants of short etcd leases. A crash%s loses up to 30 s "
+			  "of them. All other writes stay durable.",
 			  options->virtual_ip ? " of both machines" : "");
 	}
 	if (options->metered) {
