@@ -6,10 +6,8 @@ import shutil
 import sys
 import tempfile
 import time
-from concurrent import futures
 
 import kube
-import wear
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../faults/disk/slow"))
 from slowdisk import SlowDisk, is_possible  # noqa: E402
@@ -88,7 +86,6 @@ ROWS = [
     ("pod", "time until a Pod runs, us (median; p99)", ("p50_us", "p99_us"), ("own", "card"), pod),
     ("restart", "start after a power failure, ms", ("ms",), ("card",), restart),
 ]
-DAY = "disk writes per day of an idle one-node cluster, MB"
 SERVERS = {"kedge": "kedge", "light": "with `light-writes`", "etcd": "etcd"}
 
 
@@ -97,8 +94,6 @@ def run_round(bench, round_number):
     if chosen and not is_possible():
         bench.say("skipped: no slow disk without /dev/fuse")
         return
-    if round_number == 1 and bench.wants("card_day"):
-        run_days(bench)
     for name, _, _, disks, measure in chosen:
         for where in disks:
             with Disk(bench, CARD if where == "card" else None) as disk:
@@ -121,21 +116,6 @@ def run_row(bench, disk, name, measure, round_number):
         bench.say(f"round {round_number} {name} {kind}: {said} ({time.monotonic() - begun:.0f} s)")
 
 
-def run_days(bench):
-    """They take their time, so all at once."""
-    flags = {"light": ["--light-writes"]}
-    days = {}
-    with futures.ThreadPoolExecutor() as pool:
-        for kind in SERVERS:
-            program = bench.programs.get("kedge" if kind == "light" else kind)
-            if program:
-                days[kind] = pool.submit(wear.day, program, flags.get(kind, ()))
-    for kind, result in days.items():
-        handed, reached, _ = result.result()
-        bench.record("card_day", kind, 1, {"mb": (reached or handed) / 1e6})
-        bench.say(f"card_day {kind}: {handed / 1e6:.0f} MB handed to the kernel, {reached / 1e6:.0f} on the disk")
-
-
 def table(results, markdown, number):
     """A line for each row and disk; nothing where none was measured."""
     lines = []
@@ -145,7 +125,4 @@ def table(results, markdown, number):
             if found[0][0] is not None:
                 lines.append([title, {"own": "virtual disk", "card": "card"}[where],
                               *("; ".join(map(number, figures)) for figures in found)])
-    days = [results.median("card_day", kind, "mb") for kind in SERVERS]
-    if days[0] is not None:
-        lines.append([DAY, "any", *map(number, days)])
     return markdown(["Measurement", "Disk", *SERVERS.values()], lines) if lines else ""

@@ -1,18 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""wear.py [--nodes N] [--minutes M] [--speed X] [--program PATH] [--pair] [--mount OPTIONS] [-- FLAG...] : how many bytes
-a day a quiet cluster writes to the disk:
-what the server gives to the kernel, by /proc/PID/io, and for root also what reaches the disk, with all that
-ext4 adds, for which the data lies on a disk of its own, in a file. PATH is build/kedge, or an etcd to compare with.
-With --pair, the server is an HA pair, and each member has its own disk.
+"""Estimates how many bytes an idle k3s cluster writes to the disk each day, without running Kubernetes.
 
-A quiet cluster writes, all of it one client's transaction after the other's: leader leases of controller manager and
-scheduler each 2 s, the API server's own lease and its endpoint each 10 s, of each node its lease each 10 s and its status
-each 5 min, and a compaction each 5 min. Time goes X times as fast, for a quick look: ext4 writes its journal each 5 s, and
-etcd and kedge's --light-writes count seconds, too."""
+Use it to try a change, or to estimate more nodes. `make test-shop ONLY=wear` measures the real k3s.
+The script reports the bytes that the server passes to the kernel. As root, it also reports those that reach a separate
+ext4 disk. The program is kedge or an etcd. With --pair, each member has its own disk.
+
+The load renews four leader leases every 2 s. The API server's lease, its endpoint heartbeat and the lease of each node
+follow every 10 s. The status of each node and a compaction follow every 5 minutes. --speed distorts the result, because
+the journal of ext4 and deferred writes depend on real time."""
 import argparse
 import contextlib
-import ctypes
 import heapq
 import json
 import os
@@ -25,10 +23,11 @@ import tempfile
 import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+import disk_writes  # noqa: E402
 from ports import free_port  # noqa: E402
 
 FIRST_S = 3600  # of the cluster's time, before it is measured: files have grown to their sizes
-WRITE_BACK_S = 30  # the age at which Linux writes a dirty page by default
+ELECTIONS = {"kube-controller-manager": 450, "kube-scheduler": 440, "k3s-cloud-controller-manager": 480}  # bytes
 KV, LEASE = "/etcdserverpb.KV/", "/etcdserverpb.Lease/"
 
 
@@ -92,13 +91,17 @@ class Client:
 
 
 class Cluster:
-	def __init__(self, client, nodes, write_back):
+	def __init__(self, client, options, write_back):
 		self.client, self.writes = client, 0
-		self.due = [(0, 2, self.object("leases/kube-system/kube-controller-manager", 450)),
-			(0.5, 2, self.object("leases/kube-system/kube-scheduler", 440)),
+		self.due = [(1.7, 60 if options.no_elections else 2, self.object("leases/kube-system/k3s", 400)),
 			(1, 10, self.object("leases/kube-system/apiserver-x", 600)), (3, 10, self.endpoint), (299, 300, self.compact),
-			(5.3, WRITE_BACK_S, write_back)]
-		for node in range(nodes):
+			(5.3, disk_writes.WRITE_BACK_S, write_back)]
+		if not options.no_elections:
+			self.due += [(number * 0.4 + 0.3, 2, self.object(f"leases/kube-system/{name}", size))
+				for number, (name, size) in enumerate(ELECTIONS.items())]
+		if options.peer_leases:
+			self.due.append((3.2, 10, lambda: self.endpoint(b"peerserverleases/apiserver-x")))
+		for node in range(options.nodes):
 			self.due += [(node % 10, 10, self.object(f"leases/kube-node-lease/node-{node}", 480)),
 				(node % 300, 300, self.object(f"minions/node-{node}", 7000))]
 		self.due = [(at, number, every, write) for number, (at, every, write) in enumerate(self.due)]
@@ -120,12 +123,12 @@ class Cluster:
 			self.put(f"/registry/{name}".encode(), value.encode() + b"\n")
 		return write
 
-	def endpoint(self):
+	def endpoint(self, name=b"masterleases/10.0.0.1"):
 		lease = int(time.time_ns())
 		self.writes += 1
 		self.client.call(LEASE + "LeaseGrant", field(1, 15) + field(2, lease))
 		value = b"k8s\0" + field(1, field(1, b"v1") + field(2, b"Endpoints")) + field(2, field(1, b"x" * 95))
-		self.put(b"/registry/masterleases/10.0.0.1", value, lease)
+		self.put(b"/registry/" + name, value, lease)
 
 	def compact(self):
 		answer = self.client.call(KV + "Range", field(1, b"a"))
@@ -155,13 +158,8 @@ def written(pid):
 
 
 def write_back(disks):
-	"""Writes dirty pages as Linux does by default, on a machine that is set to keep them longer."""
-	if int(pathlib.Path("/proc/sys/vm/dirty_expire_centisecs").read_text()) <= WRITE_BACK_S * 100:
-		return
-	for path in [path for disk in disks for path in pathlib.Path(disk.path).rglob("*") if path.is_file()]:
-		with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
-			# Unlike fsync, this call does not commit the journal. 7: write, and wait before and after.
-			ctypes.CDLL(None).sync_file_range(file.fileno(), ctypes.c_int64(0), ctypes.c_int64(0), 7)
+	for disk in disks:
+		disk_writes.write_back(disk.path)
 
 
 class Disk:
@@ -174,12 +172,10 @@ class Disk:
 			file.truncate(1 << 30)
 		subprocess.run(["mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image], check=True)
 		subprocess.run(["mount", "-o", f"loop,{options}", image, self.path], check=True)
-		device = os.stat(self.path).st_dev
-		self.stat = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
 
 	def written(self):
 		subprocess.run(["sync", "-f", self.path], check=True)
-		return int(self.stat.read_text().split()[6]) * 512
+		return disk_writes.written_bytes(self.path)
 
 	def close(self):
 		subprocess.run(["umount", self.path], check=True)
@@ -226,32 +222,29 @@ def connect(program, disks, port):
 	raise TimeoutError("the server does not start")
 
 
-def days(program, flags=(), nodes=1, minutes=15, speed=1, members=1, mount="defaults"):
+def days(options):
 	"""For each member: bytes a day that it hands to the kernel, those that reach the disk (0: unknown), and writes a second."""
+	program, minutes, members = options.program, options.minutes, 1 + options.pair
 	ports = [free_port() for _ in range(2 * members)]
 	with contextlib.ExitStack() as stack:
 		disks, servers = [], []
 		for _ in range(members):
 			folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kedge-wear.", dir=os.environ.get("WEAR_DIR")))
-			disks.append((NoDisk if os.getuid() else Disk)(folder, mount))
+			disks.append((NoDisk if os.getuid() else Disk)(folder, options.mount))
 			stack.callback(disks[-1].close)
 		if members > 1:
 			make_pair(program, disks, ports[members:])
 		for disk, port, peer in zip(disks, ports, ports[members:]):
-			servers.append(stack.enter_context(start(program, disk, port, peer, flags)))
+			servers.append(stack.enter_context(start(program, disk, port, peer, options.flags)))
 			stack.callback(servers[-1].terminate)
-		cluster = Cluster(connect(program, disks, ports[0]), nodes, lambda: write_back(disks))
+		cluster = Cluster(connect(program, disks, ports[0]), options, lambda: write_back(disks))
 		cluster.run(FIRST_S, FIRST_S)  # as fast as it can
 		cluster.due = [(at - FIRST_S, *rest) for at, *rest in cluster.due]
 		cluster.writes = 0
 		before = [(written(server.pid), disk.written()) for server, disk in zip(servers, disks)]
-		cluster.run(minutes * 60, speed)
+		cluster.run(minutes * 60, options.speed)
 		return [((written(server.pid) - handed) * 1440 / minutes, (disk.written() - reached) * 1440 / minutes,
 			cluster.writes / minutes / 60) for server, disk, (handed, reached) in zip(servers, disks, before)]
-
-
-def day(program, flags=()):
-	return days(program, flags)[0]
 
 
 def main():
@@ -261,11 +254,12 @@ def main():
 	options.add_argument("--speed", type=float, default=1)
 	options.add_argument("--program", default="build/kedge")
 	options.add_argument("--pair", action="store_true", help="measure both members of an HA pair")
+	options.add_argument("--no-elections", action="store_true", help="as `kedge setup k3s` configures a single machine")
+	options.add_argument("--peer-leases", action="store_true", help="add the second heartbeat of Kubernetes v1.36")
 	options.add_argument("--mount", default="defaults", help="mount options of the disk, such as lazytime")
 	options.add_argument("flags", nargs="*", help="for the server")
 	options = options.parse_args()
-	for handed, reached, writes in days(options.program, options.flags, options.nodes, options.minutes, options.speed,
-			1 + options.pair, options.mount):
+	for handed, reached, writes in days(options):
 		print(f"{options.nodes} nodes, {writes:.2f} writes a second: {handed / 1e6:,.0f} MB a day, "
 			f"and {reached / 1e6:,.0f} MB on the disk")
 
