@@ -124,6 +124,10 @@ static void tell_candidates(const struct candidates *candidates)
 			   "--take %s is ambiguous, because two incarnations of that site wrote "
 			   "the key",
 			   candidates->wanted);
+	else if (!names[0])
+		reply_fail(candidates->reply, "`kedge conflicts show KEY` lists the versions",
+			   "%s has no conflicting version of this key, nor has any other site",
+			   candidates->wanted);
 	else
 		reply_fail(
 			candidates->reply, "`kedge conflicts show KEY` lists the versions",
