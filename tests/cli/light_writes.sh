@@ -7,6 +7,7 @@ set -u
 # shellcheck source=tests/cli/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
+holds() { jq -en "input | $1" >/dev/null; }
 b64() { printf %s "$1" | base64 -w0; }
 ask() { curl -s -m 10 "$url/v3/$1" -d "$2"; } # PATH JSON
 write() { ask kv/put "{\"key\":\"$(b64 "$1")\",\"value\":\"$(b64 "$2")\",\"lease\":${3:-0}}" | grep '"revision"' >/dev/null; }
