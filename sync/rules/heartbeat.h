@@ -7,7 +7,7 @@
  *	PREFIX/leases/NAMESPACE/NAME   a renewal of a coordination.k8s.io/v1 Lease
  *	PREFIX/masterleases/ADDRESS    v1 Endpoints: the endpoint heartbeat of a kube-apiserver
  *
- * With `light-leases`, that includes the second endpoint heartbeat of kube-apiserver v1.36 and later:
+ * With `light-leases`, so may the second endpoint heartbeat of kube-apiserver v1.36 and later:
  *
  *	PREFIX/peerserverleases/ID     v1 Endpoints
  *
