@@ -47,7 +47,8 @@ GROUPS = {"small": {"keys": 10000, "value": 256}, "large": {"keys": 10000, "valu
           "objects": {"keys": 10000, "value": 5000}, "watch": {"keys": 1000, "value": 256}}
 
 ROWS = [
-    Row("put_1x1", "put, 1 client", {"conns": 1}, "put", floor=1.4, target=2.5, skip=NO_PUT,
+    # The first 3,000 puts also fill the new WAL with zeros, so even a quick run needs a long warm-up.
+    Row("put_1x1", "put, 1 client", {"conns": 1, "warmup_ms": 3000}, "put", floor=1.4, target=2.5, skip=NO_PUT,
         quick=True),
     Row("put_10x1", "put, 10 connections", {"conns": 10}, "put", skip=NO_PUT),
     Row("put_100x1", "put, 100 connections", {"conns": 100}, "put", floor=2, target=3.5,
