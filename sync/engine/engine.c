@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/store/replica.h"
 #include "sync/engine/after_cut.h"
 #include "sync/engine/attach.h"
 #include "sync/engine/cover.h"
@@ -257,6 +258,7 @@ static enum err load(struct engine *engine)
 	for (int group = 0; !e && group < GROUPS; group++)
 		e = record_get_number(reader, record_barrier(group), &engine->barriers[group]);
 	hlc_init(&engine->stamper->hlc, ceiling_ms);
+	engine->stamper->defers = store_defers(engine->store);
 	if (!e)
 		e = upkeep_load(engine);
 	if (!e)

@@ -104,6 +104,10 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
+/* A new ceiling forces a commit, so it should last as long as the store defers heartbeats.  The time
+ * counts from the wall clock, so that quick restarts do not add it up. */
+#define DEFERRED_CEILING_MS 30000
+
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp)
 {
 	int64_t wall_ms = ledger_wall_ms(&stamper->config);
@@ -115,6 +119,8 @@ enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_s
 		return e;
 	while (!hlc_next(&stamper->hlc, wall_ms, ret_stamp)) {
 		ceiling_ms = hlc_ceiling_wanted(&stamper->hlc, wall_ms);
+		if (stamper->defers && ceiling_ms < wall_ms + DEFERRED_CEILING_MS)
+			ceiling_ms = wall_ms + DEFERRED_CEILING_MS;
 		e = record_put_number(apply, record_named("stamp"), ceiling_ms);
 		if (e)
 			return e;

@@ -54,6 +54,7 @@ struct stamper {
 	_Atomic int64_t doubt_from;
 	struct stamper_undo undo;
 	struct hlc hlc;
+	bool defers;	       /* the store defers heartbeats */
 	uint64_t tag;	       /* of the newest row in scope */
 	int64_t reserved_from; /* by the watermark */
 	int64_t reserved_end;  /* 0: nothing; taken anew before the next row */

@@ -171,6 +171,10 @@ static void open_store(struct rig_site *site)
 	};
 	char problem[STORE_PROBLEM_BYTES];
 
+	if (site->light) {
+		config.light = site->light;
+		config.consent = (struct store_consent){0};
+	}
 	config.stamp = stamper_hook(site->stamper);
 	config.stamp = divergence_log_hook(&site->fork, &config.stamp);
 	if (store_open(&config, &site->store, problem))

@@ -30,7 +30,8 @@ struct rig_site {
 	size_t number;
 	char dir[256];
 	bool is_synced;
-	int64_t quota_bytes; /* of its store; 0: the default */
+	int64_t quota_bytes;	  /* of its store; 0: the default */
+	deferred_judge_fn *light; /* makes its store defer writes */
 	struct engine_config config;
 	struct store *store;
 	struct store_reader *reader;
