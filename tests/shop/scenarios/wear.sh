@@ -9,7 +9,7 @@ SETTLE_MINUTES=${SETTLE_MINUTES:-11}
 nodes=()
 
 add_node() { nodes+=("$1") && machine "$1" "10.0.0.$((20 + ${#nodes[@]}))"; }
-without_kedge() { add_node "$1" && on "$1" systemctl disable --now kedge.service; }
+without_kedge() { add_node "$1" && on "$1" systemctl disable --now kedge.socket kedge.service; }
 site() { add_node "$1" && site_token add "$1" | on "$1" kedge setup k3s - "${@:2}"; } # NAME OPTION...
 pair() { # NAME VIRTUAL-IP OPTION...
 	site "$1-1" --virtual-ip "${@:2}" && start_k3s "$1-1" && add_node "$1-2" &&
@@ -28,6 +28,14 @@ set_up_elections() {
 		/etc/rancher/k3s/config.yaml.d/50-kedge.yaml /etc/systemd/system/k3s.service.d/50-kedge.conf && start_k3s elections
 }
 
+# A new WAL is first filled with zeros, which would double its writes for some hours. 10 MB bring it to its full size.
+fill_wal() {
+	for _ in {1..10}; do
+		printf '{"key": "AQ==", "value": "%s"}' "$(head -c 1M /dev/zero | base64 -w0)" |
+			on "$1" curl -fsS --unix-socket /run/kedge/kedge.sock http://localhost/v3/kv/put -d @- || return
+	done
+}
+
 measure() {
 	local name disks=()
 	for name in "${nodes[@]}"; do disks+=("$name=/proc/$(cat "$work/machines/$name/pid")/root/mnt"); done
@@ -40,6 +48,9 @@ k3s_invocations() { local name && for name in "${nodes[@]}"; do invocation "$nam
 verify "a hub starts" start_hub || return
 for setup in ${SETUPS:-sqlite etcd elections durable flash pair flashpair}; do
 	verify "the cluster $setup starts" "set_up_$setup" || return
+done
+for node in "${nodes[@]}"; do
+	[[ $node =~ ^(sqlite|etcd|.*-2)$ ]] || verify "the WAL of $node has its full size" fill_wal "$node"
 done
 sleep $((SETTLE_MINUTES * 60))
 started=$(k3s_invocations)
