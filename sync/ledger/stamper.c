@@ -104,8 +104,8 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
-/* A new ceiling forces a commit, so it should last as long as the store defers heartbeats.  The time
- * counts from the wall clock, so that quick restarts do not add it up. */
+/* A new ceiling forces a commit, so it should last as long as the store defers heartbeats.  That
+ * time counts from the wall clock, so that quick restarts do not add it up. */
 #define DEFERRED_CEILING_MS 30000
 
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp)
