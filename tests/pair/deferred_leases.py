@@ -60,9 +60,13 @@ def switchover(site):
 
 
 def peer_without_option(site, release="new"):
-    if release == "old":
-        site.b.program = old_program()
     a, b = create(site, FLAGS[:1])
+    if release == "old":
+        b.stop()
+        b.program = old_program()
+        b.start()
+        site.lead(a)
+        a.put("old")  # The pair defers nothing before its first commit.
     a.call("lease/grant", ID=1, TTL=15)
     require("the peer has committed the lease", leases_on_disk(site, b) == {1})
     a.start()
