@@ -116,7 +116,7 @@ static void renew_again(struct call *call, const struct op *op)
 
 /* As in etcd a renewal that comes too late is answered when the lease and its keys are gone: its
  * client may register again at once.  The renewal of a deferred lease waits for its commit. */
-static void await_end(struct call *call)
+static void renew_after_writer(struct call *call)
 {
 	const struct keep_alive *state = call_state(call);
 
@@ -135,7 +135,7 @@ static void renew(struct call *call)
 	if (!e)
 		e = store_lease_renew(rpc_of(call)->config.store, answer.id, &answer.ttl_seconds);
 	if (e == ERR_AGAIN) {
-		await_end(call);
+		renew_after_writer(call);
 		return;
 	}
 	if (e == ERR_LEASE_NOT_FOUND)
