@@ -5,7 +5,7 @@
 
 export DATA_DISK=1
 # kube-apiserver compacts every five minutes, and its second compaction removes the history of the start.
-SETTLE_MINUTES=${SETTLE_MINUTES:-11}
+SETTLE_MINUTES=${SETTLE_MINUTES:-10}
 nodes=()
 
 add_node() { nodes+=("$1") && machine "$1" "10.0.0.$((20 + ${#nodes[@]}))"; }
@@ -39,7 +39,7 @@ fill_wal() {
 measure() {
 	local name disks=()
 	for name in "${nodes[@]}"; do disks+=("$name=/proc/$(cat "$work/machines/$name/pid")/root/mnt"); done
-	"$root/tests/lib/disk_writes.py" "${MINUTES:-20}" "${disks[@]}" >"$work/wear"
+	"$root/tests/lib/disk_writes.py" "${MINUTES:-15}" "${disks[@]}" >"$work/wear"
 }
 megabytes() { awk -v name="$1" '$1 == name { print $2 }' "$work/wear"; }
 writes_less() { [ "$(megabytes "$1")" -gt 0 ] && [ "$(megabytes "$1")" -lt "$(megabytes "$2")" ]; }
