@@ -104,8 +104,9 @@ enum err stamper_become(struct stamper *stamper, struct space_apply *apply,
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
-/* A new ceiling forces a commit, so it should last as long as the store defers heartbeats.  That
- * time counts from the wall clock, so that quick restarts do not add it up. */
+/* A new ceiling forces a commit, so it should last as long as the store defers heartbeats.  After
+ * a restart, stamps continue at the stored ceiling.  This time is therefore added to the wall clock
+ * instead of the last stamp, or each quick restart would move the stamps 30 s further ahead. */
 #define DEFERRED_CEILING_MS 30000
 
 enum err stamper_stamp(struct stamper *stamper, struct space_apply *apply, hlc_stamp *ret_stamp)
