@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 suite=${1:-} keep=${2:-}
 [[ $suite =~ ^(bookworm|trixie)$ && $keep =~ ^(--keep)?$ ]] || die "usage: bare.sh bookworm|trixie [--keep]"
 [ "$(id -u)" = 0 ] || skip "only root makes a Debian to try this in"
-need_tool mmdebstrap mmdebstrap
+need_mmdebstrap
 
 work=$(mktemp -d)
 root=$work/root

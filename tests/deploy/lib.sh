@@ -37,6 +37,10 @@ need_engine() {
 	docker info >/dev/null 2>&1 || skip "no container engine answers here (docker info)"
 }
 
+need_mmdebstrap() {
+	command -v mmdebstrap >/dev/null || deploy/deps.sh shop >&2 || skip "mmdebstrap cannot be installed here"
+}
+
 # deb_as DEB VERSION NEW-DEB : the same package under another version.
 deb_as() {
 	local tree
@@ -51,7 +55,7 @@ deb_as() {
 debian_image() {
 	IMAGE=$1:$(md5sum <<<"$SUITE $2" | cut -c1-12)
 	docker image inspect "$IMAGE" >/dev/null 2>&1 && return
-	need_tool mmdebstrap mmdebstrap
+	need_mmdebstrap
 	[ "$(id -u)" = 0 ] || skip "only root makes the image of a Debian with systemd"
 	say "making $IMAGE from Debian's archive"
 	mmdebstrap --quiet --dpkgopt=force-unsafe-io --variant=minbase --components=main --include="$2" "$SUITE" - |
