@@ -359,7 +359,7 @@ static bool is_the_peer(struct ha_pair *pair, const struct peer_state_message *m
 	uint8_t *other = pair->core.state.member.other_id;
 
 	/* The transport still accepts the replaced member's key. */
-	if (pair->reconfigure.replacing.loop)
+	if (pair->reconfigure.has_invited)
 		return false;
 	if (!memcmp(other, message->id, PAIR_ID_BYTES))
 		return true;

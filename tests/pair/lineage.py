@@ -15,7 +15,7 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import Failed, Skipped, happens, require, soon  # noqa: E402
-from machines import EVENT, KEDGE, Hub, encode, old_program, run_all  # noqa: E402
+from machines import EVENT, KEDGE, Hub, Member, encode, old_program, run_all  # noqa: E402
 
 SCRIPT = os.path.abspath(__file__)
 BULK_MB = 12
@@ -214,6 +214,28 @@ def restored_witness(site):
     site.witness.start()
     site.reports("witness-restored")
     site.fail_over()
+    site.serves("old")
+
+
+def old_member_returns_during_replacement(site):
+    """The leader accepts the old member's key until it has restarted, but must keep the place for the new member."""
+    a, b = site.create()
+    b.kill()
+    a.becomes("leads alone")
+    a.stop()
+    # The main thread is late for the signal that starts the restart, while the other threads keep running.
+    a.launcher = ["strace", "--daemonize", "--output", site.directory / "strace.log", "--trace=rt_sigtimedwait",
+                  "--inject=rt_sigtimedwait:delay_exit=5s"]
+    a.start()
+    a.becomes("leads alone")
+    token = a.ask("pair", "replace")["token"]
+    soon("the leader begins to restart", lambda: "a new member was invited" in a.log.read_text())
+    b.start()
+    soon("the old member is rejected", lambda: "does not know this member" in b.log.read_text())
+    b.kill()
+    site.b = Member(site, "new")
+    site.b.must("pair", "join", token)
+    site.b.start()
     site.serves("old")
 
 
@@ -490,7 +512,8 @@ QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale
     deferred_and_one_stops:leader deferred_and_one_stops:follower deferred_and_one_stops:clean deferred_and_live_image
     deferred_and_stop_while_waiting deferred_and_leader_returns_alone deferred_then_switched_off
     deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
-    deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover""".split()
+    deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover
+    old_member_returns_during_replacement""".split()
 LONG = "many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -315,7 +315,7 @@ void reconfigure_stop(struct reconfigure *change)
 /* A clone or a replaced member has the other member's key, but must not change any setting. */
 static bool is_from_other(const struct reconfigure *change, const struct settings_message *message)
 {
-	return !change->replacing.loop &&
+	return !change->has_invited &&
 	       !memcmp(message->member, change->core->state.member.other_id, PAIR_ID_BYTES);
 }
 

@@ -75,6 +75,7 @@ struct reconfigure {
 	struct pair_core *core;
 	struct pair_witness *witness;
 	struct loop_timer replacing; /* runs between `kedge pair replace` and the restart */
+	bool has_invited;	     /* from `kedge pair replace` until this process ends */
 
 	/* As the coordinator. */
 	enum reconfigure_stage stage;

@@ -35,7 +35,7 @@ static const char *find_obstacle(struct reconfigure *change, bool has_address)
 		return CANNOT
 			"this member has no address that a new member could connect to. Repeat"
 			" the command with --address IP:PORT, an address of this machine";
-	if (change->replacing.loop)
+	if (change->has_invited)
 		return CANNOT "a new member was invited a moment ago. Use that token";
 	if (!change->witness->client ||
 	    change->witness->epoch >= change->core->election.facts.epoch)
@@ -91,6 +91,7 @@ const char *replace_member(struct reconfigure *change, const struct addresses *a
 		change->core->hooks.on_fault(change->core->hooks.context, ERR_STORAGE);
 		return problem;
 	}
+	change->has_invited = true;
 	change->replacing.fn = on_token_sent;
 	loop_timer_start(change->core->loop, &change->replacing, ANSWER_MS, 0);
 	return NULL;
