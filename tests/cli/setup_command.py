@@ -31,7 +31,7 @@ for unit in k3s keepalived kedge-fleet; do
 done
 install -D /dev/fd/0 /opt/interrupt/systemctl <<'END'
 #!/bin/sh
-[ "$1" = restart ] && exec kill -KILL "$(cat /run/setup.pid)"
+[ "$1" = restart ] && kill -KILL "$(cat /run/setup.pid)" && exit
 exec /bin/systemctl "$@"
 END
 """

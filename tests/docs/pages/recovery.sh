@@ -9,7 +9,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 new_machine() {
 	"$here/pair.sh" crash
 	systemctl disable --now keepalived kedge-fleet
-	rm -rf /var/lib/kedge{,-setup} /etc/{kedge,rancher,keepalived/*} /etc/systemd/system/{kedge,k3s,keepalived}*.d
+	rm -rf /var/lib/kedge{,-setup} /etc/{kedge,rancher} /etc/systemd/system/{kedge,k3s,keepalived}*.d
+	rm -f /etc/keepalived/{keepalived.conf,api.curl}
 	"$here/install.sh"
 }
 

@@ -446,7 +446,8 @@ def first_address_is_silent(site, service):
     """The name has IPv6 addresses that drop all packets, before the IPv4 address that works."""
     hosts = site.directory / "hosts"
     silent = ["2001:db8::2", "2001:db8::3"] if service == "hub" else ["2001:db8::2"]  # a retry gets past one
-    hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{ip} nas.example\n" for ip in [*silent, "127.0.0.1"]))
+    # The c-ares of Debian 13 would not return 127.0.0.1 for this name if an earlier line gave it to localhost.
+    hosts.write_text("".join(f"{ip} nas.example\n" for ip in [*silent, "127.0.0.1"]))
     shell("mount", "--bind", hosts, "/etc/hosts")
     for command in ("link add here type veth peer name there", "link set here up", "link set there up",
                     "address add 2001:db8::1/64 dev here nodad",
@@ -488,6 +489,7 @@ def former_leader(site):
     site.lead(a)
     eventually("the leader reports that it is disconnected", lambda: "KedgeSiteAway" in alerts(a))
     site.lead(b)
+    eventually("the new leader reports it too", lambda: "KedgeSiteAway" in alerts(b))
     hub.start()
     becomes_healthy(b, a)
     site.lead(a)
