@@ -146,8 +146,8 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 		message_set(
 			message,
 			"The site has revision %s, which the hub does not know. The hub may "
-			"have been restored from a backup. Apply the manifests of that revision, "
-			"or run: kedge fleet reset %s --site %s",
+			"have been restored from a backup. Repeat the changes that it has lost. "
+			"If the site stays blocked, run: kedge fleet reset %s --site %s",
 			delivery->base ? delivery->revision : receipt->revision,
 			delivery->placement, delivery->site);
 		return false;
