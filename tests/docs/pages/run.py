@@ -203,8 +203,9 @@ def forgotten() -> list[str]:
 
 
 def find_programs(is_long: bool) -> bool:
-    """Those of etcd, kine and Kubernetes that are built for all tests."""
-    for name in ["kube/build-etcd", "kube/build-etcdutl"] + ["kube/build", "bench/build"] * is_long:
+    """Those of etcd, kine, Kubernetes and Helm that are built for all tests."""
+    slow_builds = ["kube/build", "bench/build", "fleet/clients/build"] if is_long else []
+    for name in ["kube/build-etcd", "kube/build-etcdutl", *slow_builds]:
         built = subprocess.run([f"tests/{name}.sh"], stdout=subprocess.PIPE, text=True, check=False)
         if built.returncode:
             return False
