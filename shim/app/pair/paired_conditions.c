@@ -8,6 +8,8 @@
 #include "shim/app/pair/repair_conditions.h"
 
 #define NOT_SERVING "This member is not serving: "
+#define REPLACE_IT \
+	"run `kedge pair replace`, or `kedge setup k3s --replace-member` if kedge has set up k3s."
 #define DEGRADED "The pair is degraded, and new writes are on one disk only: "
 #define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
 #define THEN_ACKNOWLEDGE " Then run `kedge pair acknowledge`."
@@ -223,7 +225,7 @@ static void add_alone(const struct condition_listing *list)
 	else if (!peer->number)
 		add(list, CONDITION_DEGRADED,
 		    "Start the other member, or repair the network between the members. If that"
-		    " member is lost for good, run `kedge pair replace`.",
+		    " member is lost for good, " REPLACE_IT,
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
 	else if (peer->role == PAIR_WAITING)
 		add(list, CONDITION_DEGRADED,
@@ -235,7 +237,7 @@ static void add_alone(const struct condition_listing *list)
 	if (list->status->facts.unfenced && !peer->number)
 		add(list, CONDITION_LEADING_WITHOUT_QUORUM,
 		    "Reconnect the members, so that their writes are merged. If the other member is"
-		    " lost for good, run `kedge pair replace`.",
+		    " lost for good, " REPLACE_IT,
 		    "This member leads without quorum. If the other member is also leading, the"
 		    " pair has a split brain. Until the members merge, the database grows by a"
 		    " record for each key that is written.");
