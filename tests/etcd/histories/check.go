@@ -100,7 +100,7 @@ func (c *checker) orphan(rev int64, told []*mvccpb.Event) ([]change, bool) {
 		if k.owned || !k.unknown && !(isRevoke && k.code == codes.OK && k.rev == rev) {
 			continue
 		}
-		if _, changes := c.m.run(k.req, rev-1); len(changes) > 0 && sameEvents(changes, told) {
+		if _, changes := c.m.run(k.req, rev-1); len(changes) > 0 && sameEvents(changes, told) && !c.knownBefore(rev, k.sent) {
 			k.owned, k.rev = true, rev
 			c.counts["writes without an answer"]++
 			return changes, true
@@ -118,6 +118,17 @@ func (c *checker) orphan(rev int64, told []*mvccpb.Event) ([]change, bool) {
 	}
 	c.fault("nobody can have written revision %d: %s", rev, eventsText(told))
 	return nil, false
+}
+
+// knownBefore reports whether a client had seen the revision before a time. A request that was sent at that time
+// cannot have written the revision, even if it would have made the same changes.
+func (c *checker) knownBefore(rev, at int64) bool {
+	for _, k := range c.calls {
+		if !k.unknown && k.code == codes.OK && k.rev >= rev && k.came < at {
+			return true
+		}
+	}
+	return c.firstSight(rev).Before(c.start.Add(time.Duration(at)))
 }
 
 // firstSight is when a watcher was first told of a revision.
