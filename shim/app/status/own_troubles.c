@@ -157,18 +157,30 @@ struct problem_list own_troubles_summarize(void *context)
 	return list;
 }
 
+static void add_except_role(struct problem_list *list, const struct problem_list *summary)
+{
+	struct listed_problem problem;
+
+	for (size_t at = 0; problem_list_next(summary, &at, &problem);)
+		if (strcmp(problem.name, "KedgePairWaits") != 0 &&
+		    strcmp(problem.name, "KedgePairAlone") != 0)
+			problem_list_add(list, problem.name, problem.is_critical);
+}
+
 struct problem_list own_troubles_of_site(struct program *program)
 {
-	struct problem_list list = self_check_problems(&program->self_check);
-	struct listed_problem problem;
+	const struct problem_list own = self_check_problems(&program->self_check);
+	struct problem_list list = own.text[0] ? PROBLEM_LIST_NONE : own;
 	struct pair_status status;
 
 	if (!program->pair)
-		return list;
+		return own;
+	/* A new leader reports at once, while both summaries still describe the previous roles.
+	 * Only the current role counts, and a member that waits has no connection to the hub. */
 	pair_get_status(program->pair, &status);
-	/* The site serves, or it could not report.  A peer that waits shows as KedgePairAlone. */
-	for (size_t at = 0; problem_list_next(&status.peer_problems, &at, &problem);)
-		if (strcmp(problem.name, "KedgePairWaits") != 0)
-			problem_list_add(&list, problem.name, problem.is_critical);
+	add_except_role(&list, &own);
+	add_except_role(&list, &status.peer_problems);
+	if (status.role == PAIR_DEGRADED)
+		problem_list_add(&list, "KedgePairAlone", false);
 	return list;
 }

@@ -496,6 +496,24 @@ def former_leader(site):
     becomes_healthy(a, b)
 
 
+def first_report_of_new_leader(site):
+    """The report describes the member's new role, although its last self-check ran while it was waiting."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    a.kill()
+    eventually("the follower waits", lambda: metric(b, 'kedge_problem{problem="KedgePairWaits",severity="critical"}'))
+    eventually("the hub has lost the site", lambda: status(hub)["sites"][0]["state"] == "not linked")
+    time.sleep(1)  # the time of a report has whole seconds
+    promoted = int(time.time())
+    b.must("pair", "promote")
+    eventually("the new leader reports",
+               lambda: (metric(hub, 'kedge_site_told_timestamp_seconds{site="shop"}') or 0) >= promoted)
+    reported = alerts(hub) & {"KedgePairAlone", "KedgePairWaits"}
+    require(f"the hub knows that the site serves with one member: {reported}", reported == {"KedgePairAlone"})
+    a.start()
+    becomes_healthy(hub)
+
+
 QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write_nothing hub_compacts:default
     file_fault:single:kedge.db:missing:running file_fault:single:kedge.db-wal:zeroed:running
     file_fault:leader:kedge.db:zeroed:running file_fault:leader:pair/state:zeroed:running
@@ -506,7 +524,8 @@ QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write
     file_fault:single:kedge.db:read-only:running witness_cannot_store:read-only witness_cannot_store:full
     etcd_is_not_compacted hub_compacts:off wrong_clock:past wrong_clock:back wrong_clock:future no_inodes
     kept_files_grow missing_control_socket full_disk:running full_disk:reboot quota_alarm_stays
-    deleted_keys_are_forgotten first_address_is_silent:witness first_address_is_silent:etcd former_leader""".split()
+    deleted_keys_are_forgotten first_address_is_silent:witness first_address_is_silent:etcd former_leader
+    first_report_of_new_leader""".split()
 
 
 def every_file_fault():
