@@ -307,9 +307,9 @@ def is_healthy(member):
 
 
 def becomes_healthy(*members):
-    happens(lambda: all(map(is_healthy, members)))
-    for member in members:
-        require(f"{member.directory.name} becomes healthy: {status(member).get('problems')}", is_healthy(member))
+    if not happens(lambda: all(map(is_healthy, members))):
+        problems = {member.directory.name: status(member).get("problems") for member in members}
+        raise Failed(f"the servers become healthy: {problems}")
 
 
 def get(member, path):
