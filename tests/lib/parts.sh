@@ -61,6 +61,12 @@ parts_wait() {
 	done
 }
 
+# show_failure NAME : the end of a part's log, and then its failed checks, which the logs of servers may have displaced.
+show_failure() {
+	tail -n 60 "$logs/$1.log"
+	head -n -60 "$logs/$1.log" | grep -aE 'FAILED|WRONG|^not ok' | tail -n 10
+}
+
 # count_part NAME STATUS SECONDS LIMIT : the part's last "N passed, N failed[, N skipped]" line counts.
 count_part() {
 	local name=$1 code=$2 seconds=$3 line p f s result=passed
@@ -81,7 +87,7 @@ count_part() {
 	[ "$s" -eq 0 ] || result=skipped
 	if [ "$f" -gt 0 ]; then
 		result=FAILED
-		tail -n 60 "$logs/$name.log"
+		show_failure "$name"
 		broken+=("$name")
 	fi
 	grep -i 'skip' "$logs/$name.log" | head -n 3
@@ -117,7 +123,7 @@ parts_end() {
 	for name in "${broken[@]}"; do
 		echo
 		echo "== $name failed; $logs/$name.log ends so:"
-		tail -n 60 "$logs/$name.log"
+		show_failure "$name"
 	done
 	echo
 	"${1:-parts_slowest}"
