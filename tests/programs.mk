@@ -23,7 +23,7 @@ SLOWDISK := $(OUT)/tests/faults/disk/slow/slowdisk
 SIM_DISK := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/disk*.c))
 # The simulator has its own build of the ledger and the engine, in which the mistakes of sync/ledger/mistakes.h exist.
 SIM := $(OUT)/tests/sim/sim
-SIM_ENGINE := $(patsubst %.c,$(OUT)/mistakes/%.o,$(wildcard sync/ledger/*.c sync/engine/*.c))
+SIM_ENGINE := $(patsubst %.c,$(OUT)/mistakes/%.o,$(filter sync/ledger/% sync/engine/%,$(SRC)))
 SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/*.c))
 # The mirror is built against a simulated etcd.
 SIM_MIRROR := $(patsubst %.c,$(OUT)/etcd/%.o,$(filter-out sync/mirror/mirrors.c,$(wildcard sync/mirror/*.c)))

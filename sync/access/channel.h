@@ -19,7 +19,7 @@
 
 #include "shim/base/list.h"
 #include "sync/access/request.h"
-#include "sync/engine/pace.h"
+#include "sync/engine/peer/pace.h"
 
 #include <sys/types.h>
 

@@ -8,8 +8,8 @@
  * identity, without which nothing can be stamped (heal.c). */
 #include "sync/engine/attach.h"
 
-#include "sync/engine/horizon.h"
-#include "sync/engine/readmit.h"
+#include "sync/engine/incarnation/horizon.h"
+#include "sync/engine/resync/readmit.h"
 #include "sync/engine/succession.h"
 
 /* What the watermark has reserved goes on, unless a former one knows better. */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/replica.h"
-#include "sync/engine/after_cut.h"
+#include "sync/engine/apply/overlay.h"
 #include "sync/engine/attach.h"
-#include "sync/engine/cover.h"
-#include "sync/engine/held_reporter.h"
-#include "sync/engine/overlay.h"
-#include "sync/engine/readmit.h"
-#include "sync/engine/reads.h"
-#include "sync/engine/rollback.h"
-#include "sync/engine/site_holds.h"
+#include "sync/engine/decision/held_reporter.h"
+#include "sync/engine/decision/site_holds.h"
+#include "sync/engine/gate/after_cut.h"
+#include "sync/engine/gate/reads.h"
+#include "sync/engine/resync/cover.h"
+#include "sync/engine/resync/readmit.h"
+#include "sync/engine/resync/rollback.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* host.c - the engine's calls to its host: time, random numbers, notices and messages. */
-#include "sync/engine/heartbeat_delay.h"
 #include "sync/engine/internal.h"
+#include "sync/engine/window/heartbeat_delay.h"
 
 #include <stdlib.h>
 

@@ -12,15 +12,15 @@
 #ifndef SYNC_ENGINE_INTERNAL_H
 #define SYNC_ENGINE_INTERNAL_H
 
+#include "sync/engine/apply/overlay.h"
 #include "sync/engine/engine.h"
 #include "sync/engine/entry.h"
 #include "sync/engine/job.h"
 #include "sync/engine/life.h"
-#include "sync/engine/overlay.h"
-#include "sync/engine/reconnects.h"
-#include "sync/engine/review.h"
-#include "sync/engine/transfer.h"
-#include "sync/engine/windows.h"
+#include "sync/engine/peer/reconnects.h"
+#include "sync/engine/peer/transfer.h"
+#include "sync/engine/review/review.h"
+#include "sync/engine/window/windows.h"
 #include "sync/ledger/breaker.h"
 #include "sync/ledger/claims.h"
 #include "sync/ledger/clock.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/key_report.h"
 
-#include "sync/engine/ignore.h"
+#include "sync/engine/apply/oversize.h"
+#include "sync/engine/gate/ignore.h"
 #include "sync/engine/internal.h"
-#include "sync/engine/oversize.h"
 #include "sync/ledger/siblings.h"
 #include "sync/ledger/unsendable.h"
 

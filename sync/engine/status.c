@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status.c - what an engine knows, for its host. */
-#include "sync/engine/asking.h"
-#include "sync/engine/peer_lag.h"
+#include "sync/engine/peer/peer_lag.h"
+#include "sync/engine/resync/asking.h"
 
 #define TICK_GRACE_MS 2000 /* a heartbeat that is due is sent with the next tick */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* upkeep.c - what the engine keeps within bounds: steps of the clock, rows held back from the
  * sweep, the journal of closed siblings. */
-#include "sync/engine/readmit.h"
+#include "sync/engine/resync/readmit.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 

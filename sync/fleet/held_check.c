@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/held_check.h"
 
-#include "sync/engine/decide.h"
-#include "sync/engine/ignore.h"
+#include "sync/engine/apply/decide.h"
+#include "sync/engine/gate/ignore.h"
 #include "sync/engine/key_report.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/receipt.h"

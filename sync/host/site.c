@@ -2,7 +2,7 @@
 #include "sync/host/site.h"
 
 #include "shim/base/log.h"
-#include "sync/engine/held_reporter.h"
+#include "sync/engine/decision/held_reporter.h"
 #include "sync/engine/succession.h"
 #include "sync/enrol/hub.h"
 #include "sync/host/dates.h"

@@ -2,7 +2,7 @@
 #include "sync/host/site_status.h"
 
 #include "sync/engine/key_report.h"
-#include "sync/engine/review_twin.h"
+#include "sync/engine/review/review_twin.h"
 #include "sync/host/held_summary.h"
 #include "sync/host/internal.h"
 #include "sync/host/peer_history.h"

@@ -9,7 +9,7 @@
 #ifndef SYNC_HOST_STALL_H
 #define SYNC_HOST_STALL_H
 
-#include "sync/engine/progress.h"
+#include "sync/engine/peer/progress.h"
 
 #define STALL_MS 60000
 

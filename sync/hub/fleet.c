@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/fleet.h"
 
-#include "sync/engine/review_twin.h"
+#include "sync/engine/review/review_twin.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/refusal.h"
 #include "sync/hub/etcd/hub_peers.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_list.c - which keys have siblings, which are held, which siblings were closed: from the
  * records, so that it costs what it shows. */
-#include "sync/engine/ignore.h"
+#include "sync/engine/gate/ignore.h"
 #include "sync/inspect/internal.h"
 
 #include "sync/inspect/pending_at_site.h"

@@ -4,8 +4,8 @@
  * there: what was written here since the peer acknowledged something last; the log has it, also
  * while there is no link.  here: what has come and waits.  What the peer has written and could not
  * tell is not known, and the answer says so. */
-#include "sync/engine/ignore.h"
-#include "sync/engine/peer_lag.h"
+#include "sync/engine/gate/ignore.h"
+#include "sync/engine/peer/peer_lag.h"
 #include "sync/inspect/internal.h"
 
 struct comparing {

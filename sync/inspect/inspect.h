@@ -14,7 +14,7 @@
 #ifndef SYNC_INSPECT_INSPECT_H
 #define SYNC_INSPECT_INSPECT_H
 
-#include "sync/engine/decide.h"
+#include "sync/engine/apply/decide.h"
 #include "sync/engine/engine.h"
 #include "sync/inspect/question.h"
 

@@ -4,7 +4,7 @@
 #define SYNC_INSPECT_INTERNAL_H
 
 #include "shim/base/plain.h"
-#include "sync/engine/decide.h"
+#include "sync/engine/apply/decide.h"
 #include "sync/engine/key_report.h"
 #include "sync/inspect/advice.h"
 #include "sync/inspect/decode.h"

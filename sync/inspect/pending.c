@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
-#include "sync/engine/ignore.h"
-#include "sync/engine/verdict.h"
+#include "sync/engine/gate/ignore.h"
+#include "sync/engine/gate/verdict.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/pending_at_site.h"
 #include "sync/ledger/unsendable.h"

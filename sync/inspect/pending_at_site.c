@@ -3,7 +3,7 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/plural.h"
-#include "sync/engine/site_holds.h"
+#include "sync/engine/decision/site_holds.h"
 #include "sync/ledger/breaker.h"
 
 #include <inttypes.h>

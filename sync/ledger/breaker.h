@@ -19,7 +19,7 @@
 
 #include <stdint.h>
 
-/* The stricter count for the folder of a cluster-scoped kind (sync/engine/gate_cluster.c). */
+/* The stricter count for the folder of a cluster-scoped kind (sync/engine/gate/gate_cluster.c). */
 struct breaker_kind {
 	int64_t objects;     /* before the operation under way */
 	int64_t objects_max; /* in this period */

@@ -39,9 +39,9 @@ void claims_move(struct claims *from, struct claims *to); /* in the place of wha
  * vector any more: rows there name claims that are gone. */
 bool claims_prune(struct claims *claims, enum group group, const struct vector *vector);
 
-/* A row that gets other names (sync/engine/heal.c) lacks the old ones: a claim that has them would
- * say that they were superseded.  So each claim of `from` that has any is added to `into` once
- * more, under another number, without what the actors wrote above the revision. */
+/* A row that gets other names (sync/engine/incarnation/heal.c) lacks the old ones: a claim that has
+ * them would say that they were superseded.  So each claim of `from` that has any is added to
+ * `into` once more, under another number, without what the actors wrote above the revision. */
 enum err claims_forget(const struct claims *from, const struct actor *actors, size_t count,
 		       int64_t after, const struct actor *self, struct claims *into);
 /* The claim that such a row has in place of another: itself where it has no old name; 0: none, for

@@ -2,9 +2,9 @@
 /* key.h - decodes the newest row of a key, and writes the next row.
  *
  * A row may show a field with another value than its state has.  A hub uses such an overlay for the
- * Nodes of a disconnected site (sync/engine/overlay.h).  The row's metadata records the overlay
- * (row_meta.h).  Readers remove it first, before they send the value to a peer, compare a client's
- * write with it, or compute a delta against it.
+ * Nodes of a disconnected site (sync/engine/apply/overlay.h).  The row's metadata records the
+ * overlay (row_meta.h).  Readers remove it first, before they send the value to a peer, compare a
+ * client's write with it, or compute a delta against it.
  *
  * Results are in the arena.
  * Threads: the writer.  Any thread that may use the stamper's scope may call the functions that

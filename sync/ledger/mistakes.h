@@ -23,7 +23,7 @@
 	X(FULL_BATCHES, "full-batches", "batches have the same size on every link")                \
 	X(NO_RESUME, "no-resume", "an interrupted transfer starts from the beginning")             \
 	X(SPLIT_TXN, "split-txn", "one key of a transaction overtakes the others")                 \
-	/* Of windows in parts (sync/engine/parts.h). */                                           \
+	/* Of windows in parts (sync/engine/window/parts.h). */                                    \
 	X(ALL_FIRST, "all-first", "the vector grows by the whole window with its first part")      \
 	X(ALL_LAST, "all-last", "... with its last part")                                          \
 	X(APART, "apart", "keys that one write touched are parts of their own")                    \

@@ -3,7 +3,7 @@
  *
  * No stamper may own the space meanwhile, so the deletes are not stamped and never replicate.  The
  * keys are deleted first, in batches, and the records last.  If a purge is interrupted, the
- * remaining records make a returning site restore the missing keys (sync/engine/readmit.h).
+ * remaining records make a returning site restore the missing keys (sync/engine/resync/readmit.h).
  *
  * Ownership: a batch is in the arena.  Threads: functions that take a space_apply run on the
  * writer; the others on the reader's thread. */

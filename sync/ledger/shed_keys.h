@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shed_keys.h - the newest keys whose conflicting versions a merge moved to the conflict journal
- * (sync/engine/overflow.h), for `kedge status`.
+ * (sync/engine/apply/overflow.h), for `kedge status`.
  *
  *   shed   for each key, newest first: the time in Unix milliseconds | the beginning of the key
  *

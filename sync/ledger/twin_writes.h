@@ -2,7 +2,7 @@
 /* twin_writes.h - records the writes of users in a twin that replication will not apply.
  *
  * The stamping hook of a hub calls this module, also for objects that do not replicate.  It keeps
- * at most one record for each object, and sync/engine/review_twin.h acts on the records:
+ * at most one record for each object, and sync/engine/review/review_twin.h acts on the records:
  *
  *   local/KEY     a user wrote an object that may never reach the site
  *   deliver/KEY   a user created, changed or deleted an APIService; the value is one byte

@@ -2,9 +2,9 @@
 /* unacked.h - the deletes in a twin that its site has not acknowledged yet.
  *
  * A vector says that an object was deleted, but not when or by whom, and compaction removes the row
- * of the delete.  The hub needs both facts when a removed site returns (sync/engine/readmit.h).  So
- * each write of a hub's client that ends an object of the core group leaves a record with its
- * revision, until the site has acknowledged that revision.
+ * of the delete.  The hub needs both facts when a removed site returns
+ * (sync/engine/resync/readmit.h).  So each write of a hub's client that ends an object of the core
+ * group leaves a record with its revision, until the site has acknowledged that revision.
  *
  *   unacked/SLOT   revision (8 bytes) | digest of the key (8); SLOT is 2 more bytes of the digest
  *   unacked/       the same for all keys, where the hub cannot tell which ones it has lost

@@ -4,7 +4,7 @@
  * Only versions that are not effective are removed, in the order of their dots, so that two sites
  * with the same state and rules remove the same ones.  The birth and the sibling with the highest
  * dot always stay.  Sites with different rules therefore cannot remove all versions between them.
- * The caller keeps what was removed (sync/engine/overflow.h).
+ * The caller keeps what was removed (sync/engine/apply/overflow.h).
  *
  * Ownership: as in state.h.  Pure; any thread.  Errors: NOMEM (a fault). */
 #ifndef SYNC_MERGE_SHED_H

@@ -86,7 +86,7 @@ struct window {
 	int64_t chain_revision;
 	uint32_t chain_incarnation; /* that wrote it; 0: `incarnation` */
 	int64_t barrier;	    /* cursors below it are invalid */
-	bool overtakes;		    /* sync/engine/overtake.h */
+	bool overtakes;		    /* sync/engine/window/overtake.h */
 	struct entry *entries;
 	size_t entry_count;
 	struct claim *claims;

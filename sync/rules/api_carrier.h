@@ -4,7 +4,7 @@
  * Every apiserver overwrites the condition Available of each APIService that it sees.  If an
  * APIService replicated, a twin's apiserver would keep switching off that API at the site.  So the
  * keys of APIServices do not replicate.  A delivered one is stored in a carrier, a key that no
- * apiserver reads, and the site copies between the two (sync/engine/review.h).
+ * apiserver reads, and the site copies between the two (sync/engine/review/review.h).
  * Pure; any thread. */
 #ifndef SYNC_RULES_API_CARRIER_H
 #define SYNC_RULES_API_CARRIER_H

@@ -8,7 +8,7 @@
 #include "sync/service/internal.h"
 #include "sync/service/pod_access.h"
 
-#include "sync/engine/review_twin.h"
+#include "sync/engine/review/review_twin.h"
 
 #include <inttypes.h>
 #include <stdio.h>

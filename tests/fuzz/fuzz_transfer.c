@@ -6,7 +6,7 @@
  * before, a new and faultless connection delivers exactly the message that was sent. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/engine/asking.h"
+#include "sync/engine/resync/asking.h"
 
 #define QUEUE_MAX 16 /* further messages are lost */
 #define STEPS_MAX 256

@@ -2,8 +2,8 @@
 #include "tests/sim/site.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/engine/gate/verdict.h"
 #include "sync/engine/key_report.h"
-#include "sync/engine/verdict.h"
 #include "sync/ledger/mistakes.h"
 #include "sync/ledger/stamper.h"
 #include "tests/sim/clients.h"

@@ -3,7 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
-#include "sync/engine/after_cut.h"
+#include "sync/engine/gate/after_cut.h"
 #include "sync/engine/key_report.h"
 #include "sync/etcd/keys.h"
 #include "sync/hub/etcd/hub_membership.h"

@@ -3,8 +3,8 @@
 
 #include "shim/store/db/conn.h"
 #include "shim/store/db/sql.h"
+#include "sync/engine/gate/verdict.h"
 #include "sync/engine/key_report.h"
-#include "sync/engine/verdict.h"
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/rules/gates.h"

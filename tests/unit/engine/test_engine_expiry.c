@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_expiry.c - the Events and heartbeats of a machine that was replaced. */
-#include "sync/engine/review.h"
+#include "sync/engine/review/review.h"
 #include "sync/rules/site_secrets.h"
 #include "tests/unit/engine/engine_rig.h"
 

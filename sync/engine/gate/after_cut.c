@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/gate/after_cut.h"
+
+#include "shim/base/plural.h"
+#include "sync/engine/apply/oversize.h"
+#include "sync/engine/gate/gate.h"
+#include "sync/engine/key_report.h"
+#include "sync/engine/pass.h"
+#include "sync/engine/succession.h"
+#include "sync/rules/gates.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct number_job { /* puts a record */
+	struct job job;
+	struct record_name name;
+	int64_t number;
+};
+
+static enum err put_number(struct job *base, struct space_apply *apply)
+{
+	const struct number_job *job = container_of(base, struct number_job, job);
+
+	return record_put_number(apply, job->name, job->number);
+}
+
+/* --- for how long ----------------------------------------------------------------------------- */
+
+/* Later again; of a link that is gone the note before this one has to do, and the cut counts for
+ * longer than it was. */
+static void linked_done(struct job *base, enum err e)
+{
+	if (e && base->peer)
+		base->peer->linked_noted_ms = 0;
+}
+
+/* Only where gates ask for it: it is a write to the disk each few minutes. */
+static bool asks_how_long(const struct engine *engine)
+{
+	const struct gates *gates = engine->config.ledger.gates;
+
+	return gates && gates->on_reconnect == RECONNECT_HOLD_IF &&
+	       gates->hold_if.away_ms != GATES_OFF;
+}
+
+static void note_linked(struct engine_peer *peer, bool is_up)
+{
+	static const struct job_steps steps = {.run = put_number, .done = linked_done};
+	struct engine *engine = peer->engine;
+	struct number_job *job;
+
+	if (!asks_how_long(engine) || !peer->is_ready || engine_is_over(engine) ||
+	    !ledger_wall_ms(&engine->config.ledger))
+		return;
+	job = job_new(engine, &steps, sizeof(*job));
+	if (!job)
+		return;
+	job->job.peer = is_up ? peer : NULL;
+	job->name = record_linked(&peer->actor.site);
+	job->number = ledger_wall_ms(&engine->config.ledger);
+	peer->linked_noted_ms = engine_now(engine);
+	job_add(&job->job);
+}
+
+/* Where that is not known it may have been long. */
+static enum err was_away_long(struct engine_peer *peer, const struct site *site, bool *ret_was)
+{
+	struct engine *engine = peer->engine;
+	int64_t now_ms = ledger_wall_ms(&engine->config.ledger), linked_ms = 0;
+	enum err e = record_get_number(&engine->reader, record_linked(site), &linked_ms);
+
+	/* Noted by a date that was ahead: how long it was nobody knows. */
+	*ret_was = !now_ms || !linked_ms ||
+		   llabs(now_ms - linked_ms) > engine->config.ledger.gates->hold_if.away_ms;
+	return e;
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+static const char *const holds_texts[] = {
+	[HOLDS_LONG_CUT] = "written while the peer was disconnected for longer than "
+			   "away-longer-than in the rule file",
+	[HOLDS_ASKED] = "written before `kedge resume --hold`",
+	[HOLDS_RESTORED] =
+		"written at a site that was restored or copied since the last connection",
+};
+
+/* The number may be of a newer release that was rolled back. */
+static const char *holds_text(int64_t holds)
+{
+	bool is_known =
+		holds > HOLDS_NOT && holds < (int64_t)(sizeof(holds_texts) / sizeof(*holds_texts));
+
+	return is_known ? holds_texts[holds] : "written while the peer was disconnected";
+}
+
+static enum err prepare_holds(struct job *base)
+{
+	struct number_job *job = container_of(base, struct number_job, job);
+
+	job->name = record_named("holds");
+	job->number = base->engine->holds;
+	return ERR_OK;
+}
+
+/* What a restart does not know it would let through. */
+static void set_holds(struct engine *engine, enum holds holds)
+{
+	static const struct job_steps steps = {
+		.prepare = prepare_holds, .run = put_number, .is_due = true};
+	struct job *job = job_new(engine, &steps, sizeof(struct number_job));
+
+	engine->holds = holds;
+	if (job)
+		job_add(job);
+}
+
+void engine_hold_next(struct engine *engine)
+{
+	set_holds(engine, HOLDS_ASKED);
+}
+
+void engine_take_over(struct engine *engine, const struct engine *former)
+{
+	if (former->holds && !engine->holds)
+		set_holds(engine, (enum holds)former->holds);
+}
+
+/* --- the backlog ------------------------------------------------------------------------------ */
+
+static void forget(struct engine_peer *peer)
+{
+	for (int group = 0; group < GROUPS; group++)
+		vector_fini(&peer->backlog[group]);
+	peer->after_cut = NULL;
+}
+
+/* The condition of hold-if that holds all of it, if one does. */
+static enum err find_holds(struct engine_peer *peer, const struct hello *hello, uint32_t known,
+			   enum holds *ret_holds)
+{
+	const struct gates *gates = peer->engine->config.ledger.gates;
+	bool was_long = false;
+	enum err e = ERR_OK;
+
+	*ret_holds = HOLDS_NOT;
+	if (gates->on_reconnect != RECONNECT_HOLD_IF)
+		return ERR_OK;
+	if (gates->hold_if.restored && hello->self.incarnation != known)
+		*ret_holds = HOLDS_RESTORED;
+	else if (asks_how_long(peer->engine))
+		e = was_away_long(peer, &hello->self.site, &was_long);
+	if (was_long)
+		*ret_holds = HOLDS_LONG_CUT;
+	return e;
+}
+
+enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, uint32_t known)
+{
+	const struct gates *gates = peer->engine->config.ledger.gates;
+	enum holds holds = HOLDS_NOT;
+	enum err e = ERR_OK;
+
+	forget(peer);
+	if (!gates || (!peer->engine->holds && (gates->on_reconnect == RECONNECT_AUTO || !known)))
+		return ERR_OK;
+	for (int group = 0; !e && group < GROUPS; group++)
+		e = engine_gain(peer->engine, group, &hello->vectors[group], &peer->backlog[group]);
+	if (!e && !peer->engine->holds)
+		e = find_holds(peer, hello, known, &holds);
+	if (holds)
+		set_holds(peer->engine, holds);
+	if (peer->engine->holds)
+		peer->after_cut = holds_text(peer->engine->holds);
+	return e;
+}
+
+enum err after_cut_left(struct engine_peer *peer, enum group group, struct vector *ret_left)
+{
+	struct vector left = {0};
+	enum err e;
+
+	if (!peer->backlog[group].count)
+		return ERR_OK;
+	e = engine_gain(peer->engine, group, &peer->backlog[group], &left);
+	if (e)
+		return e;
+	/* What has come is news no more: it may be written again. */
+	vector_fini(&peer->backlog[group]);
+	peer->backlog[group] = left;
+	return vector_copy(&left, ret_left);
+}
+
+void after_cut_end(struct engine_peer *peer)
+{
+	note_linked(peer, false);
+	forget(peer);
+}
+
+/* Whether all is here that the peer had when it linked. */
+static bool is_whole(struct engine_peer *peer)
+{
+	bool is_whole = peer->is_ready;
+
+	for (int group = 0; is_whole && group < GROUPS; group++) {
+		struct vector left = {0};
+
+		is_whole = !after_cut_left(peer, group, &left) && !left.count &&
+			   !peer->pulls[group].wanted;
+		vector_fini(&left);
+	}
+	return is_whole;
+}
+
+/* --- what is staged --------------------------------------------------------------------------- */
+
+struct staged {
+	struct pass pass;
+	char why[128]; /* they wait on; empty: they are shown */
+	int64_t changes;
+	int64_t deletes;
+};
+
+static bool count_staged(void *context, struct bytes name, struct bytes value)
+{
+	struct staged *staged = context;
+	struct held_record held;
+
+	(void)name;
+	if (held_record_decode(value, &held) && held.cause == HELD_STAGED) {
+		staged->changes++;
+		staged->deletes += held.deletes;
+	}
+	return true;
+}
+
+static bool take_staged(void *context, struct bytes key, struct bytes value)
+{
+	struct staged *staged = context;
+	struct held_record held;
+
+	return !held_record_decode(value, &held) || held.cause != HELD_STAGED ||
+	       pass_add(&staged->pass, key);
+}
+
+static enum err leave(struct bytes why, struct open_key *open)
+{
+	struct held_record held;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
+
+	if (e || held.cause != HELD_STAGED)
+		return e;
+	held.cause = HELD_AFTER_CUT;
+	held.why = why;
+	return held_record_put(open->stamper, open->apply, open->key, &held);
+}
+
+/* What no apiserver here could read goes on being held. */
+static enum err settle_key(struct pass *pass, struct open_key *open)
+{
+	const struct staged *staged = container_of(pass, struct staged, pass);
+	enum err e;
+
+	if (pass->engine->running->was_too_large)
+		return leave(OVERSIZE_WHY, open);
+	e = staged->why[0] ? ERR_MALFORMED : show_key(pass->engine, open, true);
+	return e == ERR_MALFORMED ? leave(bytes_of_string(staged->why), open) : e;
+}
+
+static void settled(struct pass *pass, enum err e)
+{
+	if (e)
+		pass->engine->stamper->staged = true; /* a full disk: later again */
+	else
+		engine_notice(
+			pass->engine, NOTICE_AFTER_CUT, NULL, bytes_of(NULL, 0),
+			container_of(pass, struct staged, pass)->why[0]
+				? "the changes exceed a hold-if limit and are pending approval"
+				: "the changes were applied");
+}
+
+/* Where nobody speaks of it any more nothing is. */
+static void say_too_much(struct staged *staged, const struct gates *gates)
+{
+	const struct gates_hold_if *hold_if = gates ? &gates->hold_if : NULL;
+
+	if (hold_if && hold_if->changes != GATES_OFF && staged->changes > hold_if->changes)
+		snprintf(staged->why, sizeof(staged->why),
+			 "%s changed while the peer was disconnected; the limit is %" PRId64,
+			 COUNTED(staged->changes, "object"), hold_if->changes);
+	else if (hold_if && hold_if->deletes != GATES_OFF && staged->deletes > hold_if->deletes)
+		snprintf(staged->why, sizeof(staged->why),
+			 "the peer deleted %s while it was disconnected; the "
+			 "limit is %" PRId64,
+			 COUNTED(staged->deletes, "object"), hold_if->deletes);
+}
+
+/* Also where the gates have changed since. */
+static void settle(struct engine *engine)
+{
+	static const struct pass_steps steps = {.key = settle_key, .done = settled};
+	struct staged *staged = pass_new(engine, &steps, sizeof(*staged));
+	enum err e;
+
+	if (!staged)
+		return;
+	engine->stamper->staged = false;
+	e = records_scan(&engine->reader, RECORD_HELD, count_staged, staged);
+	say_too_much(staged, engine->config.ledger.gates);
+	if (!e)
+		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_staged,
+				   staged);
+	pass_end(&staged->pass, e);
+}
+
+void after_cut_tick(struct engine *engine)
+{
+	bool are_whole = !list_is_empty(&engine->peers), is_over = false;
+
+	list_for_each (node, &engine->peers) {
+		struct engine_peer *peer = container_of(node, struct engine_peer, node);
+		bool whole = is_whole(peer);
+
+		if (!peer->linked_noted_ms ||
+		    engine_now(engine) - peer->linked_noted_ms > LINKED_NOTE_MS)
+			note_linked(peer, true);
+		are_whole &= whole;
+		is_over |= whole && peer->after_cut;
+	}
+	if (is_over && engine->holds) {
+		list_for_each (node, &engine->peers)
+			container_of(node, struct engine_peer, node)->after_cut = NULL;
+		set_holds(engine, HOLDS_NOT);
+	}
+	if (!engine_has_jobs(engine) && engine->stamper->staged && are_whole)
+		settle(engine);
+}

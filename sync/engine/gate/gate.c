@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* gate.c - what the gate must know of other keys before a merge runs: the writer sees one
+ * key at a time, and counting takes a reader.
+ *
+ * Counting is asked of the index, and only where something may depend on it: a folder once it loses
+ * many keys, a namespace or a definition that is here and of which the message speaks. */
+#include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/after_cut.h"
+
+#include "shim/base/grow.h"
+#include "shim/base/slice.h"
+#include "sync/rules/gates.h"
+#include "sync/rules/site_secrets.h"
+
+struct preparing {
+	struct gating *gating;
+	struct engine *engine;
+	struct arena *arena;
+	struct breaker_bounds bounds;
+};
+
+/* --- counting --------------------------------------------------------------------------------- */
+
+enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
+			   int64_t *ret_count)
+{
+	uint8_t *end = arena_alloc(arena, folder.size + 1);
+
+	if (!end)
+		return fault(ERR_NOMEM, "the end of a range");
+	memcpy(end, folder.data, folder.size);
+	end[folder.size - 1]++;
+	return space_count(&engine->reader, folder, bytes_of(end, folder.size), arena, ret_count);
+}
+
+/* example.com/widgets/ for the definition widgets.example.com */
+static enum err count_instances(struct preparing *preparing, struct bytes registry,
+				struct bytes name, int64_t *ret_count)
+{
+	const uint8_t *dot = name.size ? memchr(name.data, '.', name.size) : NULL;
+	size_t plural = dot ? (size_t)(dot - name.data) : 0;
+	struct bytes folder;
+
+	if (!plural)
+		return ERR_OK;
+	if (!join_in_arena(preparing->arena,
+			   (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
+					    BYTES_LITERAL("/"), bytes_of(name.data, plural),
+					    BYTES_LITERAL("/")},
+			   5, &folder))
+		return fault(ERR_NOMEM, "a key prefix");
+	return gate_count_folder(preparing->engine, folder, preparing->arena, ret_count);
+}
+
+/* Every namespace gets these without anybody's doing. */
+static enum err count_made(struct preparing *preparing, struct bytes folder, struct bytes resource,
+			   int64_t *ret_count)
+{
+	struct bytes name = bytes_equal(resource, BYTES_LITERAL("serviceaccounts"))
+				    ? BYTES_LITERAL("default")
+			    : bytes_equal(resource, BYTES_LITERAL("configmaps"))
+				    ? BYTES_LITERAL("kube-root-ca.crt")
+				    : bytes_of(NULL, 0);
+	struct bytes key, end;
+
+	if (!name.size)
+		return ERR_OK;
+	if (!join_in_arena(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
+	    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
+		return fault(ERR_NOMEM, "a key");
+	return space_count(&preparing->engine->reader, key, end, preparing->arena, ret_count);
+}
+
+/* From resource to resource, and of each those of the namespace. */
+static enum err count_namespace(struct preparing *preparing, struct bytes registry,
+				struct bytes name, int64_t *ret_count)
+{
+	const struct rules_view *view = &preparing->engine->stamper->scope->view;
+	struct bytes from = registry, key, folder;
+	bool found = true;
+	enum err e = ERR_OK;
+
+	while (!e && found) {
+		struct rules_subject subject;
+		int64_t count = 0, made = 0;
+
+		e = space_find(&preparing->engine->reader, from, BYTES_LITERAL("0"),
+			       preparing->arena, &key);
+		found = key.size > registry.size && !memcmp(key.data, registry.data, registry.size);
+		if (e || !found)
+			break;
+		rules_subject_of(view, key, &subject);
+		if (!join_in_arena(preparing->arena,
+				   (struct bytes[]){registry, subject.key.resource,
+						    BYTES_LITERAL("/"), name, BYTES_LITERAL("/")},
+				   5, &folder) ||
+		    !join_in_arena(
+			    preparing->arena,
+			    (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")}, 3,
+			    &from))
+			return fault(ERR_NOMEM, "a key prefix");
+		if (bytes_compare(from, key) <= 0 &&
+		    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
+				   &from))
+			return fault(ERR_NOMEM, "a key");
+		if (subject.rule->group != GROUP_EVENTS)
+			e = gate_count_folder(preparing->engine, folder, preparing->arena, &count);
+		if (!e)
+			e = count_made(preparing, folder, subject.key.resource, &made);
+		*ret_count += count - made;
+	}
+	return e;
+}
+
+enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
+			     int64_t *ret_count)
+{
+	struct preparing preparing = {.engine = engine, .arena = arena};
+	const struct scope *scope = engine->stamper->scope;
+	struct bytes registry = rules_registry(scope->view.rules);
+	struct rules_key parts = scope_key(scope, key);
+
+	*ret_count = 0;
+	return slice_is(parts.resource, "namespaces")
+		       ? count_namespace(&preparing, registry, parts.name, ret_count)
+		       : count_instances(&preparing, registry, parts.name, ret_count);
+}
+
+/* --- what takes others along ------------------------------------------------------------------ */
+
+static enum err look_at_guarded(struct preparing *preparing, const struct entry *entry)
+{
+	struct engine *engine = preparing->engine;
+	struct gating *gating = preparing->gating;
+	struct apply_row row;
+	int64_t inside = 0;
+	enum err e = space_key_at(&engine->reader, entry->key, store_settled(engine->store),
+				  preparing->arena, &row);
+
+	if (e || !row.live)
+		return e;
+	e = gate_count_contents(engine, entry->key, preparing->arena, &inside);
+	if (!e && inside)
+		gating->guarded[gating->guarded_count++] = (struct guarded_key){entry->key, inside};
+	return e;
+}
+
+static bool is_guarded(const struct gating *gating, struct bytes key)
+{
+	for (size_t i = 0; i < gating->guarded_count; i++)
+		if (bytes_equal(gating->guarded[i].key, key))
+			return true;
+	return false;
+}
+
+/* What is in them is looked at when it is known what becomes of them. */
+static enum err move_guarded(struct preparing *preparing, struct entry *entries, size_t count)
+{
+	struct entry *sorted = arena_calloc(preparing->arena, count, sizeof(*sorted));
+	size_t at = 0;
+
+	if (!sorted)
+		return fault(ERR_NOMEM, "%zu entries", count);
+	for (int rest = 0; rest < 2; rest++)
+		for (size_t i = 0; i < count; i++)
+			if (is_guarded(preparing->gating, entries[i].key) == !rest)
+				sorted[at++] = entries[i];
+	memcpy(entries, sorted, count * sizeof(*sorted));
+	return ERR_OK;
+}
+
+static enum err find_guarded(struct preparing *preparing, struct entry *entries, size_t count)
+{
+	const struct engine *engine = preparing->engine;
+	struct gating *gating = preparing->gating;
+	size_t wanted = 0;
+	enum err e = ERR_OK;
+
+	/* A hub's twin has no controllers: there nothing is taken along. */
+	if (engine->config.ledger.space.size)
+		return ERR_OK;
+	for (size_t i = 0; i < count; i++)
+		wanted += rules_find(engine->config.ledger.rules, entries[i].key)->guarded;
+	if (!wanted)
+		return ERR_OK;
+	gating->guarded = arena_calloc(preparing->arena, wanted, sizeof(*gating->guarded));
+	if (!gating->guarded)
+		return fault(ERR_NOMEM, "%zu keys", wanted);
+	for (size_t i = 0; !e && i < count; i++)
+		if (rules_find(engine->config.ledger.rules, entries[i].key)->guarded)
+			e = look_at_guarded(preparing, &entries[i]);
+	return e || !gating->guarded_count ? e : move_guarded(preparing, entries, count);
+}
+
+/* --- deletes ---------------------------------------------------------------------------------- */
+
+static enum err expect_deletes(struct preparing *preparing, const struct entry *entries,
+			       size_t count)
+{
+	struct breaker *breaker = &preparing->engine->breaker;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < count; i++) {
+		struct bytes folder = breaker_folder_of(entries[i].key);
+		int64_t keys = 0;
+		bool counts = false;
+
+		if (!entries[i].live && folder.size)
+			e = breaker_expect(breaker, folder, preparing->gating->now_ms,
+					   &preparing->bounds, &counts);
+		if (!e && counts)
+			e = gate_count_folder(preparing->engine, folder, preparing->arena, &keys);
+		if (!e && counts)
+			breaker_set_keys(breaker, folder, keys, &preparing->bounds);
+	}
+	return e;
+}
+
+/* --- the bootstrap data of k3s ---------------------------------------------------------------- */
+
+static enum err find_bootstrap(struct preparing *preparing, const struct entry *entries,
+			       size_t count)
+{
+	int64_t keys = 0;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && !keys && i < count; i++) {
+		struct bytes key = entries[i].key;
+
+		if (slice_skip(&key, K3S_BOOTSTRAP_PREFIX))
+			e = gate_count_folder(preparing->engine,
+					      BYTES_LITERAL(K3S_BOOTSTRAP_PREFIX), preparing->arena,
+					      &keys);
+	}
+	preparing->gating->has_bootstrap = keys > 0;
+	return e;
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
+		      struct entry *entries, size_t count, struct arena *arena)
+{
+	struct engine *engine = peer->engine;
+	const struct gates *gates = engine->config.ledger.gates;
+	struct preparing preparing = {.gating = gating, .engine = engine, .arena = arena};
+	enum err e;
+
+	if (!gates)
+		return ERR_OK;
+	preparing.bounds = (struct breaker_bounds){gates->breaker_deletes, gates->breaker_permille};
+	gating->now_ms = engine_now(engine);
+	gating->after_cut = peer->after_cut;
+	e = after_cut_left(peer, group, &gating->backlog);
+	if (!e)
+		e = expect_deletes(&preparing, entries, count);
+	if (!e)
+		e = find_bootstrap(&preparing, entries, count);
+	if (!e)
+		e = survey_for_entries(&gating->survey, engine, entries, count, arena);
+	if (!e)
+		e = gate_count_kinds(gating, peer, entries, count, arena);
+	return e ? e : find_guarded(&preparing, entries, count);
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* gate.h - whether what a merge gives may be shown to this site's clients.
+ *
+ * What may not is merged all the same, for a state that some sites have and others refuse would
+ * never come to rest; it is held: clients go on seeing what they saw, and held/KEY says why
+ * (held_record.h).  Two sorts:
+ *
+ * - unfit: what makes no object, what this site's apiserver could not read, what came the wrong way
+ *   by this site's rules, what others may not write here.  Until a client writes the key, rules
+ *   change or a person lets it in.
+ * - waiting: what this side's gates (sync/rules/gates.h) leave to a person: what was written while
+ *   the link was cut, one delete too many, a deletion that takes much along, Secrets.  Until a
+ *   person approves or rejects it, or nothing is left that differs.
+ *
+ * Some unfit changes need no operator, and are ignored (ignore.h).
+ *
+ * The direction of a rule is heeded here, by who receives.  A row that only goes up is sent down
+ * all the same, and held: a vector that counted what was kept back would say of it, once the rules
+ * change, that it was seen and deleted.  So a site also holds what its own rules never let travel,
+ * and tells a row that was stamped whatever the rules are since.  A key that begins to travel gets
+ * a new dot.  A site that was restored is shown what it wrote itself, whoever brings it; a delete
+ * of its own that it has forgotten is held.
+ *
+ * What stays at home (flow: never) is not stamped, told or counted.  Where it travelled before, the
+ * other side has a state of it: a comparison answers that key as private, and the asker keeps what
+ * it has; one of an older release gets the value.
+ *
+ * Deleting a namespace or a CustomResourceDefinition takes along what is in it.  It waits wherever
+ * that is something and controllers would do it; and what is in it waits with it, for an apiserver
+ * deletes custom resources before their definition.
+ *
+ * Threads: the writer's, but for gate_prepare(). */
+#ifndef SYNC_ENGINE_GATE_H
+#define SYNC_ENGINE_GATE_H
+
+#include "sync/engine/apply/merge.h"
+#include "sync/engine/gate/survey.h"
+#include "sync/ledger/held_record.h"
+
+/* --- on the engine's thread ------------------------------------------------------------------- */
+
+/* A key of the message whose deletion would take others along. */
+struct guarded_key {
+	struct bytes key;
+	int64_t inside; /* live objects here */
+};
+
+/* What the gate is told before a merge runs. */
+struct gating {
+	int64_t now_ms;
+	struct vector backlog; /* what the peer had when it linked, and this site has not yet */
+	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
+	struct guarded_key *guarded;
+	size_t guarded_count;
+	struct survey survey;
+	bool has_bootstrap; /* The site has bootstrap data of k3s. */
+	bool is_oversized;  /* the one key of the message is too large (oversize.h) */
+};
+
+/* Entries whose deletion takes others along are moved before the rest.  After the merge the caller
+ * ends the backlog, and settles the breaker. */
+enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
+		      struct entry *entries, size_t count, struct arena *arena);
+
+/* gate_cluster.c: counts the cluster-scoped kinds that a message of the hub may delete from. */
+enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
+			  const struct entry *entries, size_t count, struct arena *arena);
+/* Live keys in a folder, whose name ends with a slash. */
+enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
+			   int64_t *ret_count);
+/* Counts the objects that the deletion of a namespace or of a definition would delete too. */
+enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
+			     int64_t *ret_count);
+
+/* --- on the writer ---------------------------------------------------------------------------- */
+
+/* A merged key on its way to clients. */
+struct passing {
+	const struct entry *entry;
+	const struct apply_row *row;
+	const struct state *old;
+	const struct state *merged;
+	const struct visible *visible;
+	const struct dot *unknown; /* touches that this site had not heard of */
+	size_t unknown_count;
+};
+
+/* ret_held->why: empty to show it. */
+enum err gate_decide(struct merge *merge, const struct passing *passing,
+		     struct held_record *ret_held);
+
+/* Whether the object goes, or gets a deletionTimestamp, which cannot be taken back.  An object that
+ * has a deletionTimestamp already is `ret_was_begun`. */
+enum err gate_find_deletion(struct merge *merge, const struct passing *passing, bool *ret_deletes,
+			    bool *ret_was_begun);
+/* gate_cluster.c: holds a deletion of too much of a cluster-scoped kind, or of the last Node.
+ * OVERTAKEN: the merge has let some of them pass, and must run again to hold those too. */
+enum err gate_hold_cluster_scoped(struct merge *merge, const struct passing *passing,
+				  struct held_record *held);
+
+/* Columns that a peer made up may splice to something that no apiserver wrote. */
+enum err gate_is_forged(const struct apply_row *row, const struct visible *visible,
+			struct arena *arena, bool *ret_forged);
+
+/* show_write.c: shows one key by the state that it has, and ends that it is held.
+ * What makes no object stays as it is; asked: is then MALFORMED.  One that begins to travel
+ * (stamper_begins()) is a write of now. */
+enum err show_key(struct engine *engine, struct open_key *open, bool asked);
+
+/* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
+ * write it, or it came against the direction in which the rules still let it travel alone. */
+enum err gate_keeps(const struct open_key *open, bool *ret_keeps);
+
+/* Gives a reason where a change that only other rules make would show what others may not write. */
+void gate_refuse(const struct open_key *open, struct held_record *held);
+
+#endif

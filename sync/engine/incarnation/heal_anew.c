@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* heal_anew.c - the last part of a new incarnation: rows that the old one wrote and that are told
+ * anew as the new one's (heal.c tells the whole). */
+#include "sync/engine/apply/merge.h"
+#include "sync/engine/pass.h"
+#include "sync/ledger/held_record.h"
+#include "sync/merge/rename.h"
+
+struct anew {
+	struct pass pass;
+	int64_t last; /* revision, when all are told */
+};
+
+/* --- it is whole ------------------------------------------------------------------------------ */
+
+/* Only now is it certain who this site is. */
+void heal_ready(struct engine *engine)
+{
+	bool grew = false;
+	enum err e = ERR_OK;
+
+	if (engine->config.ledger.is_hub)
+		e = hubs_add(engine, &engine->clock.self.site, &grew);
+	if (!e && (grew || engine->show == SHOW_DUE))
+		e = show_all(engine);
+	if (e) {
+		engine_die(engine, e);
+		return;
+	}
+	engine_enter(engine, PHASE_RUNNING);
+	complete_noted(engine);
+	list_for_each (node, &engine->peers)
+		container_of(node, struct engine_peer, node)->owes_introduction = true;
+}
+
+/* --- rows anew -------------------------------------------------------------------------------- */
+
+/* The site's vector must name them. */
+static void count_written(struct stamper *stamper, struct bytes key, int64_t revision)
+{
+	enum group group;
+
+	if (scope_has(stamper->scope, key, &group) &&
+	    atomic_load(&stamper->written[group]) < revision)
+		atomic_store(&stamper->written[group], revision);
+}
+
+/* What clients were shown of a key that is held (held_record.h), by the same names. */
+static enum err rename_view(struct open_key *open, struct renaming *renaming)
+{
+	struct held_record held;
+	struct state view;
+	bool any = false;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
+
+	if (e || held.cause == HELD_UNFIT)
+		return e;
+	e = held_record_view(&held, &open->arena, &view);
+	if (!e)
+		e = state_rename(renaming, &open->arena, &view, &any);
+	if (!e && any)
+		e = held_record_set_view(&held, &view, &open->arena);
+	return e || !any ? e : held_record_put(open->stamper, open->apply, open->key, &held);
+}
+
+/* They may name what the row has by another name now. */
+static void forget_claims(const struct engine *engine, struct row_meta *meta)
+{
+	struct actor self = identity_self(engine->stamper->identity);
+	size_t kept = 0;
+
+	for (size_t i = 0; i < meta->claim_count; i++) {
+		uint64_t id = claims_forgotten(&engine->claims, meta->claims[i], &self);
+
+		if (id)
+			meta->claims[kept++] = id;
+	}
+	meta->claim_count = kept;
+}
+
+/* A row of the former incarnation, told anew as this one's. */
+static enum err tell_anew(struct pass *pass, struct open_key *open)
+{
+	struct engine *engine = pass->engine;
+	struct stamper *stamper = engine->stamper;
+	struct actor old[INCARNATIONS_KEPT_MAX];
+	struct renaming renaming = {
+		.old = old,
+		.old_count = identity_since(stamper->identity, &engine->heal.old, old),
+		.new = identity_self(stamper->identity),
+		.after = engine->heal.common,
+		.end = engine->heal.end};
+	enum group group;
+	bool any = false;
+	enum err e;
+
+	/* Clients have written it since it no longer travels. */
+	if (!scope_tells(stamper->scope, open->key, open->row.meta, &group))
+		return ERR_OK;
+	e = key_read_state(open, NULL);
+	if (!e)
+		e = state_rename(&renaming, &open->arena, &open->state, &any);
+	if (!e)
+		e = rename_view(open, &renaming);
+	if (e || (!any && open->state.count))
+		return e;
+	count_written(stamper, open->key, renaming.last);
+	open->meta.wildcard = true;
+	if (any)
+		forget_claims(engine, &open->meta);
+	return key_rewrite(open, key_shown(&open->row), false);
+}
+
+static enum err end_anew(struct pass *pass, struct space_apply *apply)
+{
+	struct engine *engine = pass->engine;
+	int64_t *last = &container_of(pass, struct anew, pass)->last;
+	enum err e = stamper_reserve(engine->stamper, space_revision(apply));
+
+	*last = space_revision(apply) - 1;
+	for (int group = 0; !e && group < GROUPS; group++)
+		e = clock_put_base(apply, &engine->clock, group, *last, NULL);
+	return e ? e : identity_put(apply, engine->stamper->identity, NULL);
+}
+
+static void anew_done(struct pass *pass, enum err e)
+{
+	struct engine *engine = pass->engine;
+
+	for (int group = 0; !e && group < GROUPS; group++)
+		e = clock_fold(&engine->clock, group, container_of(pass, struct anew, pass)->last);
+	if (e) {
+		engine_die(engine, e);
+		return;
+	}
+	engine->heal = (struct healing){.common = 0};
+	heal_ready(engine);
+}
+
+/* --- gathering keys --------------------------------------------------------------------------- */
+
+/* Where the log is whole it names every key that the old incarnation wrote. */
+static enum err visit_log(void *context, const struct log_row *row)
+{
+	struct pass *pass = context;
+	enum group group;
+
+	if (row->merged ||
+	    !scope_tells(pass->engine->stamper->scope, row->key, row->meta, &group) ||
+	    pass_add(pass, row->key))
+		return ERR_OK;
+	return fault(ERR_NOMEM, "keys of an incarnation");
+}
+
+/* Else every key is looked at; deletes that nobody heard of are undone by the others' copies. */
+static bool is_told(const struct pass *pass, const struct keys_row *row)
+{
+	enum group group;
+
+	return scope_tells(pass->engine->stamper->scope, row->key, row->meta, &group);
+}
+
+void heal_go_on(struct engine *engine)
+{
+	static const struct pass_steps steps = {
+		.key = tell_anew, .end = end_anew, .done = anew_done};
+	struct pass *pass = pass_new(engine, &steps, sizeof(struct anew));
+	enum err e = ERR_OK;
+
+	if (!pass)
+		return;
+	if (engine->heal.common < engine->heal.end)
+		e = engine->heal.common < store_swept(engine->store)
+			    ? pass_add_range(pass, PASS_ALL, PASS_ALL, is_told)
+			    : space_log_all(&engine->reader, engine->heal.common, engine->heal.end,
+					    visit_log, pass, NULL);
+	pass_end(pass, e);
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* asking.c - the requesting side of the state comparison in progress: its shared state and its
+ * end. */
+#include "sync/engine/resync/asking.h"
+
+#include "shim/base/grow.h"
+
+#include <stdlib.h>
+
+bool ask_is_for(const struct engine *engine, const struct engine_peer *peer)
+{
+	return engine->asking && engine->asking->peer == peer;
+}
+
+bool ask_has(const struct engine *engine, uint64_t session)
+{
+	return engine->asking && engine->asking->session == session;
+}
+
+void asking_close(struct engine_peer *peer, uint64_t answer)
+{
+	struct message message = {.kind = MESSAGE_SESSION_CLOSE};
+
+	message.as.session_close.session = answer;
+	if (answer)
+		engine_send(peer, &message);
+}
+
+void asking_say_compare(struct asking *asking)
+{
+	struct message message = {.kind = MESSAGE_SESSION_COMPARE};
+	struct bytes body = buffer_bytes(&asking->next_compare);
+
+	message.as.session_compare = (struct session_compare){asking->answer, body};
+	asking->compared = (struct timed_batch){body.size, engine_now(asking->engine)};
+	asking->next_compare.size = 0;
+	engine_send(asking->peer, &message);
+}
+
+void ask_end(struct engine *engine)
+{
+	struct asking *asking = engine->asking;
+
+	engine->asking = NULL;
+	if (!asking)
+		return;
+	if (asking->done && !asking->is_over)
+		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0), "");
+	if (asking->peer) {
+		asking_close(asking->peer, asking->answer);
+		asking->peer->status.is_comparing = false;
+	}
+	snapshot_free(asking->mine);
+	vector_fini(&asking->theirs);
+	arena_fini(&asking->arena);
+	buffer_fini(&asking->pieces);
+	revset_fini(&asking->brought);
+	buffer_fini(&asking->next_compare);
+	free(asking->keys);
+	free(asking->undone);
+	free(asking);
+}
+
+/* Ends the comparison, which later starts again from the beginning.  A fault ends the engine. */
+void asking_abort(struct engine *engine, enum err e)
+{
+	if (e && err_is_fault(e))
+		engine_die(engine, e);
+	ask_end(engine);
+}
+
+void asking_judge(struct asking *asking, bool is_equal)
+{
+	struct root_check *check = asking->peer ? &asking->peer->status.check : NULL;
+
+	if (!asking->is_doubted || !check)
+		return;
+	asking->is_doubted = false;
+	check->count++;
+	check->is_equal = is_equal;
+	memcpy(check->root, asking->root, sizeof(check->root));
+}
+
+enum err asking_want(struct asking *asking, struct bytes key)
+{
+	if (asking->count == asking->capacity &&
+	    !grow_on_heap(&asking->keys, &asking->capacity, 256, sizeof(*asking->keys)))
+		return fault(ERR_NOMEM, "%zu keys that differ", asking->count + 1);
+	if (!arena_copy(&asking->arena, key, &asking->keys[asking->count]))
+		return fault(ERR_NOMEM, "keys that differ");
+	asking->count++;
+	return ERR_OK;
+}
+
+void ask_late(struct engine *engine, enum group group, struct bytes key)
+{
+	struct asking *asking = engine->asking;
+	enum err e;
+
+	/* The vector of one group says nothing about the keys of another group. */
+	if (!asking || !asking->mine || asking->group != group)
+		return;
+	if (++asking->late > SESSION_LATE_KEYS_MAX) {
+		/* Too many keys changed meanwhile; the comparison is repeated later. */
+		ask_end(engine);
+		return;
+	}
+	e = asking_want(asking, key);
+	if (e)
+		engine_die(engine, e);
+}

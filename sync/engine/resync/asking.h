@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* asking.h - a comparison that this site asks for, as its files know it: ask.c opens it and finds
+ * what differs, ask_pages.c fetches that and ends it. */
+#ifndef SYNC_ENGINE_ASKING_H
+#define SYNC_ENGINE_ASKING_H
+
+#include "sync/engine/resync/snapshot.h"
+#include "sync/engine/resync/suspend.h"
+
+struct asking {
+	struct engine *engine;
+	struct engine_peer *peer; /* NULL while it is suspended */
+	struct suspension suspension;
+	struct revset brought; /* the peer's, while it is suspended */
+	enum group group;
+	uint64_t session;
+	uint64_t answer; /* the peer's number for it; 0: not opened yet */
+	uint64_t nonce;
+	struct snapshot *mine;
+	struct vector theirs; /* pinned */
+	int64_t revision;     /* of the peer's log */
+	uint32_t incarnation;
+	struct chain_point chain;
+	/* Both sides have the same vector and other keys: asking_judge() says what that means. */
+	bool is_doubted;
+	uint8_t root[STATE_HASH_BYTES]; /* this side's */
+	bool is_compared;
+	bool is_ending;
+	bool is_rolling;    /* writes keys anew: rollback.h */
+	bool is_over;	    /* the vector was taken over */
+	struct arena arena; /* of the keys */
+	struct bytes *keys; /* to be fetched */
+	size_t count;
+	size_t capacity;
+	size_t asked; /* of them */
+	size_t came;  /* ... and of those */
+	size_t done;  /* ... and of those merged */
+	size_t late;
+	struct undone *undone; /* of a rollback: the keys that it writes anew, ascending */
+	size_t undone_count;
+	struct buffer pieces; /* of a page that no message holds */
+	int64_t moved_ms;
+	int64_t opened_ms;
+	int64_t resumed_ms; /* equals moved_ms until a resumed resync makes progress */
+	/* The next round of the comparison.  It waits while the keys found so far are fetched. */
+	struct buffer next_compare;
+	struct timed_batch compared;
+	struct pace fetch_pace; /* in keys */
+	struct timed_batch fetched;
+	bool may_have_guarded; /* among the keys to be fetched */
+	bool defers_large;     /* in the latest request */
+	bool fetches_large;    /* nothing else was left */
+	struct bytes *large;   /* keys that the peer has deferred; in the arena */
+	size_t large_count;
+	size_t large_capacity;
+};
+
+static inline size_t compare_bytes_max(const struct engine_peer *peer)
+{
+	size_t bytes = peer->transfers.pace.size;
+
+	return bytes < RECONCILE_MESSAGE_BYTES ? bytes : RECONCILE_MESSAGE_BYTES;
+}
+
+void ask_pump(struct engine *engine);
+void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
+void ask_compare(struct engine_peer *peer, const struct session_compare *compare);
+void ask_page(struct engine_peer *peer, struct inbound *inbound);
+void ask_end(struct engine *engine); /* lets go of it, whatever its state */
+/* A key that another merge wrote, maybe while a comparison of its group is under way. */
+void ask_late(struct engine *engine, enum group group, struct bytes key);
+bool ask_has(const struct engine *engine, uint64_t session);
+bool ask_is_for(const struct engine *engine, const struct engine_peer *peer);
+
+/* Fetches what is left, or ends the comparison. */
+void asking_go_on(struct asking *asking);
+/* The peer need not keep what it pinned for its answer. */
+void asking_close(struct engine_peer *peer, uint64_t answer);
+/* Lets go of it, to try again from the start; a fault ends the engine. */
+void asking_abort(struct engine *engine, enum err e);
+/* peer_status.check: what both had at a common moment. */
+void asking_judge(struct asking *asking, bool is_equal);
+enum err asking_want(struct asking *asking, struct bytes key);
+/* Sends next_compare. */
+void asking_say_compare(struct asking *asking);
+
+/* ask_fetch.c: these two request the next keys, and the keys that were deferred. */
+void asking_fetch(struct asking *asking);
+void asking_fetch_large(struct asking *asking);
+void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);
+/* Counts the page's keys as received.  MALFORMED: the peer deferred a key without permission. */
+enum err asking_note_page(struct asking *asking, const struct session_page *page);
+
+#endif

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rollback.h - a backup that was restored to undo what came after it.
+ *
+ * A site that was set back normally heals: what it has forgotten comes back from its peers.  Where
+ * the operator restored on purpose (`kedge snapshot restore --policy rollback`) the backup wins:
+ * the first comparison with a peer finds what differs, and this site writes each of those keys anew
+ * as it has it, or deletes it where it has none.  Then it takes over the peer's vector, so that
+ * these writes are later than all that the peer had.  The keys are fetched for their claims: what
+ * the peer has of them from a comparison that has not ended is in no vector yet.  What others write
+ * after that moment, or wrote without that peer having heard of it, is merged as ever.  So is a key
+ * that waited for a person when the backup was taken: what its clients saw is not all that the
+ * backup has of it, and the rest is not theirs to take away.
+ *
+ * From the first of these writes until the vector is taken over no window and no answer leaves: a
+ * write that is told without it would stand beside what it is to replace.  A comparison that breaks
+ * off begins anew; what it wrote stays untold meanwhile, also over a restart.  What travels towards
+ * this site alone, and events, heal.
+ *
+ * Threads: the engine's; rollback_write() and rollback_put() are the writer's. */
+#ifndef SYNC_ENGINE_ROLLBACK_H
+#define SYNC_ENGINE_ROLLBACK_H
+
+#include "sync/engine/apply/merge.h"
+#include "sync/engine/resync/asking.h"
+
+/* Whether the store was restored so, and no comparison has ended since.  An identity that began
+ * after the restore has nothing to undo. */
+enum err rollback_load(struct engine *engine);
+/* Each key as it is here, as if this site had created or deleted it now; whatever the peer knows of
+ * it is older. */
+enum err rollback_write(struct merge *merge, const struct entry *entries, size_t count);
+/* ROLLBACK_BEGUN, or ROLLBACK_NONE: there is nothing to undo, or no more. */
+enum err rollback_put(const struct engine *engine, struct space_apply *apply, enum rollback now);
+
+/* It is the original's to undo. */
+void rollback_cancel(struct engine *engine);
+
+bool rollback_is_due(const struct engine *engine, enum group group);
+/* Notes which of the keys that differ are to be written anew when they come. */
+enum err rollback_take(struct asking *asking);
+/* Puts them behind those that are merged, of which it returns the number. */
+size_t rollback_part(const struct asking *asking, struct entry *entries, size_t count);
+/* No window may leave now. */
+bool rollback_is_mute(const struct engine *engine);
+/* The same for answers; not for ever, as two sites that both undo would wait for each other. */
+bool rollback_holds_answers(const struct engine *engine);
+
+#endif

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/resync/snapshot.h"
+
+#include <stdlib.h>
+
+#define SNAPSHOT_BYTES_MAX (512 * MIB) /* of the keys alone */
+
+static void note_row(struct snapshot *snapshot, const struct keys_row *row, uint64_t tag)
+{
+	const struct identity *identity = snapshot->engine->stamper->identity;
+
+	if (!row->meta.size || row->newest_revision <= snapshot->chain.revision)
+		return;
+	snapshot->chain = (struct chain_point){
+		.revision = row->newest_revision,
+		.hash = tag,
+		.incarnation = identity_actor_at(identity, row->newest_revision).incarnation,
+	};
+}
+
+/* A row from before the log's beginning proves nothing later on, and at a hub over an etcd its
+ * revision is not the one that it was written at.  What the peer hears reaches up to that
+ * beginning: so this is its point, which the horizon judges (horizon.h). */
+static void note_beginning(struct snapshot *snapshot)
+{
+	const struct identity *identity = snapshot->engine->stamper->identity;
+	int64_t swept = store_swept(snapshot->engine->store);
+
+	if (!snapshot->chain.revision || snapshot->chain.revision >= swept ||
+	    swept > snapshot->revision)
+		return;
+	snapshot->chain = (struct chain_point){
+		.revision = swept,
+		.hash = CHAIN_OF_NO_ROW,
+		.incarnation = identity_actor_at(identity, swept).incarnation,
+	};
+}
+
+/* Neither a value nor a state, and no claim under which either is deleted.  Clients may still see a
+ * value whose deletion is held. */
+static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *row,
+		       const struct row_meta *meta)
+{
+	if ((row->live && !row->meta.size) || meta->state.size)
+		return false;
+	for (size_t i = 0; i < meta->claim_count; i++)
+		if (claims_find(&snapshot->counted, meta->claims[i]))
+			return false;
+	return true;
+}
+
+static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, struct arena *arena)
+{
+	const struct apply_row key = {
+		.kv = {.key = row->key, .value = row->value},
+		.meta = row->meta,
+		.newest_revision = row->newest_revision,
+		.live = row->live,
+	};
+	struct state_hash hash;
+	struct row_meta meta;
+	struct bytes kept;
+	enum group group;
+	enum err e;
+
+	if (!scope_tells(snapshot->engine->stamper->scope, row->key, row->meta, &group) ||
+	    group != snapshot->group)
+		return ERR_OK;
+	arena_reset(arena);
+	e = row_meta_decode(row->meta, arena, &meta);
+	if (e)
+		return e;
+	note_row(snapshot, row, meta.tag);
+	if (is_nothing(snapshot, row, &meta) ||
+	    !rules_covers(snapshot->engine->config.ledger.rules, snapshot->namespaces, row->key))
+		return ERR_OK;
+	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
+	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
+		e = fault(ERR_NOMEM, "the keys of a comparison");
+	return e ? e : sequence_add(&snapshot->sequence, kept, hash);
+}
+
+static enum err read_keys(struct snapshot *snapshot)
+{
+	struct keys_row row;
+	struct arena arena; /* of one key */
+	bool found = true;
+	enum err e = ERR_OK;
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	while (!e && found) {
+		e = space_keys_next(&snapshot->engine->reader, snapshot->pinned, &row, &found);
+		if (!e && found)
+			e = add_key(snapshot, &row, &arena);
+	}
+	arena_fini(&arena);
+	note_beginning(snapshot);
+	return e;
+}
+
+/* A claim that one side's vector covers tells that side nothing, and the other has it with the
+ * vector: if it made keys unequal, a comparison that breaks off would have to begin anew. */
+static enum err find_counted(struct snapshot *snapshot, const struct vector *other)
+{
+	struct vector both = {0};
+	enum err e = claims_copy(&snapshot->claims, &snapshot->counted);
+
+	if (e || !snapshot->counted.count)
+		return e;
+	e = vector_copy(&snapshot->vector, &both);
+	if (!e)
+		e = vector_merge(&both, other);
+	if (!e)
+		claims_prune(&snapshot->counted, snapshot->group, &both);
+	vector_fini(&both);
+	return e;
+}
+
+enum err snapshot_new(struct engine *engine, enum group group, const struct engine_peer *peer,
+		      const struct vector *other, struct snapshot **ret_snapshot)
+{
+	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
+	struct keys_op op = {.key = bytes_of("\0", 1), .end = bytes_of("\0", 1), .values = true};
+	enum err e;
+
+	if (!snapshot)
+		return fault(ERR_NOMEM, "a snapshot");
+	snapshot->engine = engine;
+	snapshot->group = group;
+	snapshot->namespaces = bytes_of_string(peer->namespaces);
+	arena_init(&snapshot->arena, SNAPSHOT_BYTES_MAX);
+	e = space_keys_open(&engine->reader, &op, &snapshot->pinned, &snapshot->revision);
+	if (!e)
+		e = clock_at(&engine->clock, group, snapshot->revision, &snapshot->vector);
+	if (!e)
+		e = claims_copy(&engine->claims, &snapshot->claims);
+	if (!e)
+		e = find_counted(snapshot, other);
+	if (!e)
+		e = read_keys(snapshot);
+	if (e)
+		snapshot_free(snapshot);
+	else
+		*ret_snapshot = snapshot;
+	return e;
+}
+
+void snapshot_free(struct snapshot *snapshot)
+{
+	if (!snapshot)
+		return;
+	store_keys_close(snapshot->pinned);
+	sequence_fini(&snapshot->sequence);
+	vector_fini(&snapshot->vector);
+	claims_fini(&snapshot->claims);
+	claims_fini(&snapshot->counted);
+	arena_fini(&snapshot->arena);
+	free(snapshot);
+}
+
+enum err snapshot_key(struct snapshot *snapshot, struct bytes key, struct arena *arena,
+		      struct apply_row *ret_row)
+{
+	struct keys_row row;
+	bool found = false;
+	enum err e = space_keys_get(&snapshot->engine->reader, snapshot->pinned, key, &row, &found);
+
+	if (e)
+		return e;
+	*ret_row = (struct apply_row){.kv.key = key};
+	if (!found)
+		return ERR_OK;
+	ret_row->newest_revision = row.newest_revision;
+	ret_row->live = row.live;
+	if (arena_copy(arena, row.meta, &ret_row->meta) &&
+	    (!row.live || arena_copy(arena, row.value, &ret_row->kv.value)))
+		return ERR_OK;
+	return fault(ERR_NOMEM, "a key of %zu bytes", row.value.size);
+}
