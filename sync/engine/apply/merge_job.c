@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/apply/merge_job.h"
 
+#include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/rollback.h"
@@ -170,7 +171,10 @@ enum err merge_job_prepare(struct merge_job *job)
 	if (!merge->written || !merge->due ||
 	    !arena_copy(arena, bytes_of_string(peer->namespaces), &merge->taken))
 		return fault(ERR_NOMEM, "a message of %zu entries", count);
-	return gate_prepare(&job->gating, peer, merge->group, job->entries, job->merged, arena);
+	job->gating.from_hub = peer->is_hub;
+	job->gating.after_cut = peer->after_cut;
+	e = after_cut_left(peer, merge->group, &job->gating.backlog);
+	return e ? e : gate_prepare(&job->gating, peer->engine, job->entries, job->merged, arena);
 }
 
 static void tell_note(struct engine *engine, struct engine_peer *peer,

@@ -5,7 +5,6 @@
  * Counting is asked of the index, and only where something may depend on it: a folder once it loses
  * many keys, a namespace or a definition that is here and of which the message speaks. */
 #include "sync/engine/gate/gate.h"
-#include "sync/engine/gate/after_cut.h"
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
@@ -238,10 +237,9 @@ static enum err find_bootstrap(struct preparing *preparing, const struct entry *
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
-		      struct entry *entries, size_t count, struct arena *arena)
+enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry *entries,
+		      size_t count, struct arena *arena)
 {
-	struct engine *engine = peer->engine;
 	const struct gates *gates = engine->config.ledger.gates;
 	struct preparing preparing = {.gating = gating, .engine = engine, .arena = arena};
 	enum err e;
@@ -250,15 +248,12 @@ enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum grou
 		return ERR_OK;
 	preparing.bounds = (struct breaker_bounds){gates->breaker_deletes, gates->breaker_permille};
 	gating->now_ms = engine_now(engine);
-	gating->after_cut = peer->after_cut;
-	e = after_cut_left(peer, group, &gating->backlog);
-	if (!e)
-		e = expect_deletes(&preparing, entries, count);
+	e = expect_deletes(&preparing, entries, count);
 	if (!e)
 		e = find_bootstrap(&preparing, entries, count);
 	if (!e)
 		e = survey_for_entries(&gating->survey, engine, entries, count, arena);
 	if (!e)
-		e = gate_count_kinds(gating, peer, entries, count, arena);
+		e = gate_count_kinds(gating, engine, entries, count, arena);
 	return e ? e : find_guarded(&preparing, entries, count);
 }

@@ -45,11 +45,13 @@ struct guarded_key {
 	int64_t inside; /* live objects here */
 };
 
-/* What the gate is told before a merge runs. */
+/* What the gate is told before a merge runs.  The caller sets the first three fields, because a
+ * merge can outlast the connection of its sender. */
 struct gating {
-	int64_t now_ms;
+	bool from_hub;
 	struct vector backlog; /* what the peer had when it linked, and this site has not yet */
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
+	int64_t now_ms;
 	struct guarded_key *guarded;
 	size_t guarded_count;
 	struct survey survey;
@@ -59,11 +61,11 @@ struct gating {
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller
  * ends the backlog, and settles the breaker. */
-enum err gate_prepare(struct gating *gating, struct engine_peer *peer, enum group group,
-		      struct entry *entries, size_t count, struct arena *arena);
+enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry *entries,
+		      size_t count, struct arena *arena);
 
 /* gate_cluster.c: counts the cluster-scoped kinds that a message of the hub may delete from. */
-enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
+enum err gate_count_kinds(const struct gating *gating, struct engine *engine,
 			  const struct entry *entries, size_t count, struct arena *arena);
 /* Live keys in a folder, whose name ends with a slash. */
 enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,

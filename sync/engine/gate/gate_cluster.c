@@ -42,13 +42,12 @@ static enum err count_kind(struct engine *engine, struct bytes folder, int64_t n
 	return e;
 }
 
-enum err gate_count_kinds(const struct gating *gating, struct engine_peer *peer,
+enum err gate_count_kinds(const struct gating *gating, struct engine *engine,
 			  const struct entry *entries, size_t count, struct arena *arena)
 {
-	struct engine *engine = peer->engine;
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; !e && applies(engine, peer->is_hub) && i < count; i++) {
+	for (size_t i = 0; !e && applies(engine, gating->from_hub) && i < count; i++) {
 		struct rules_key key = scope_key(engine->stamper->scope, entries[i].key);
 
 		if (is_cluster_scoped(&key))
