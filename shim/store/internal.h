@@ -18,6 +18,7 @@
 #include "shim/store/obstacle.h"
 #include "shim/store/read/pin.h"
 #include "shim/store/store.h"
+#include "shim/store/wait_mark.h"
 #include "shim/store/write/deferred.h"
 #include "shim/store/write/prev_kv_preload.h"
 
@@ -77,6 +78,10 @@ struct store {
 	struct counters counters;
 	struct meter events; /* of all batches that somebody holds */
 
+	_Atomic int64_t client_head; /* see client_wait.h */
+	_Atomic unsigned wait_causes;
+	struct wait_mark wait; /* as published; the writer's */
+
 	struct store_guard guard;
 	_Atomic uint64_t guard_published; /* see store_guard_version() */
 	uint64_t guard_written;		  /* the writer's, see apply_guard_version() */
@@ -89,6 +94,7 @@ struct store {
 struct store_reader {
 	struct store *store;
 	struct conn conn;
+	bool is_for_clients; /* see client_wait.h */
 	struct prev_kv_preload preload;
 	struct reader_pool *pool; /* NULL: none (scratch.h) */
 	struct list pool_node;	  /* in the pool while the connection is open */
@@ -131,6 +137,10 @@ static inline void count_up(_Atomic uint64_t *counter, uint64_t by)
 enum err store_hold_read(struct store *store, int64_t asked, struct pin *pin, int64_t *ret_revision,
 			 int64_t *ret_head);
 void store_release(struct store *store, struct pin *pin);
+
+/* client_wait.c: publishes both heads and the mark.  The writer holds lease_lock. */
+void store_publish_head(struct store *store, int64_t head, struct wait_mark mark);
+void client_wait_log(const struct store *store);
 
 /* scratch.c: these prepare the connections of a scratch store for suspension. */
 enum err scratch_writer_init(struct writer *writer);

@@ -13,7 +13,8 @@
 /* One group commit.  The listener takes its own lock, calls store_commit_publish() exactly once to
  * advance the head that readers see, distributes the batches, and unlocks.  So no watcher sees an
  * event before a read can see its revision, and a progress notification made under that lock covers
- * everything that was published. */
+ * everything that was published.  During a client wait (client_wait.h), commits without a new
+ * revision are reported too, because one of them may end the wait. */
 struct store_commit {
 	struct store *store;
 	struct event_batch *const *batches; /* ascending revisions, one per revision */

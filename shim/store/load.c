@@ -5,6 +5,7 @@
 #include "shim/store/db/schema.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #define SCAN_CACHE_KIB 128
 
@@ -162,5 +163,23 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 	if (e)
 		return problem_say(problem, e, "cannot load %s: %s. See the log for details",
 				   store->db_path, err_text(e));
+	return ERR_OK;
+}
+
+enum err load_head(struct store *store, struct conn *conn, const struct schema_numbers *numbers)
+{
+	/* The head never goes back, although the newest rows may have been swept. */
+	int64_t head = MAX(row_main(store->newest_row), MAX(numbers->head, numbers->compacted));
+	struct wait_mark mark = {0};
+	enum err e = wait_mark_read(conn, &mark);
+
+	/* An older version replicates the mark without changing its schema version. */
+	if (!e)
+		e = wait_mark_set_version(conn, mark);
+	if (e)
+		return e;
+	store_publish_head(store, head, mark);
+	if (mark.causes)
+		client_wait_log(store);
 	return ERR_OK;
 }

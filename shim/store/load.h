@@ -5,6 +5,7 @@
 #ifndef SHIM_STORE_LOAD_H
 #define SHIM_STORE_LOAD_H
 
+#include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
 
 /* Fills store->index, store->lessor and store->newest_row. */
@@ -17,5 +18,8 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 bool load_follows(const struct row *row, int64_t before, int64_t compacted);
 bool load_is_whole(int64_t newest, int64_t head, int64_t compacted);
 bool load_lease_is_sound(int64_t id, int64_t ttl_seconds);
+
+/* Publishes the head and the client wait of the loaded store. */
+enum err load_head(struct store *store, struct conn *conn, const struct schema_numbers *numbers);
 
 #endif

@@ -107,13 +107,6 @@ static enum err open_database(struct store *store, struct conn *conn,
 	return explain(store->db_path, e, problem);
 }
 
-static int64_t highest(int64_t a, int64_t b, int64_t c)
-{
-	int64_t ab = a > b ? a : b;
-
-	return ab > c ? ab : c;
-}
-
 /* A member that no longer has the option defers nothing, but must still end its reservation. */
 static enum err open_deferred(struct store *store, struct conn *conn)
 {
@@ -158,11 +151,10 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	atomic_store(&store->pins.swept,
 		     numbers.swept > numbers.sweeping ? numbers.swept : numbers.sweeping);
 	atomic_store(&store->alarms, numbers.alarms);
-	/* Never back, though the newest rows may have been swept. */
-	atomic_store(&store->head,
-		     highest(row_main(store->newest_row), numbers.head, numbers.compacted));
 	conn->values = store->values;
-	e = open_deferred(store, conn);
+	e = load_head(store, conn, &numbers);
+	if (!e)
+		e = open_deferred(store, conn);
 	if (!e)
 		e = writer_new(store, conn, numbers.swept, &store->writer);
 	if (!e && store->is_scratch)

@@ -4,6 +4,7 @@
 #include "shim/store/db/small_tables.h"
 #include "shim/store/read/pin.h"
 #include "shim/store/vfs/pages.h"
+#include "shim/store/wait_mark.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -62,12 +63,12 @@ static enum err probe_open(sqlite3 *db, const char *path, bool *ret_fresh, char 
 	    probe_number(db, "SELECT count(*) FROM sqlite_master", &tables) ||
 	    probe_number(db, "SELECT count(*) FROM sqlite_master WHERE name='kine'", &kine))
 		return probe_failed(db, path, problem);
-	if (application == SCHEMA_APPLICATION_ID && version > SCHEMA_VERSION)
+	if (application == SCHEMA_APPLICATION_ID && version > SCHEMA_VERSION_UNFINISHED)
 		return problem_say(problem, ERR_STORAGE,
 				   "cannot open %s: it was written by a newer kedge (schema "
 				   "%lld; this version supports %d). Run the newer version, or "
 				   "restore a snapshot that this version created",
-				   path, (long long)version, SCHEMA_VERSION);
+				   path, (long long)version, SCHEMA_VERSION_UNFINISHED);
 	if (application != SCHEMA_APPLICATION_ID && tables)
 		return problem_say(
 			problem, ERR_STORAGE,

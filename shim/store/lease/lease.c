@@ -268,9 +268,21 @@ void lessor_rest(struct lessor *lessor)
 	lessor->leads = false;
 }
 
+void lessor_pause(struct lessor *lessor, bool is_paused, int64_t now_ns)
+{
+	lessor->is_paused = is_paused;
+	if (!is_paused && lessor->leads)
+		lessor_lead(lessor, now_ns);
+}
+
+static bool can_expire(const struct lessor *lessor)
+{
+	return lessor->leads && !lessor->is_paused;
+}
+
 static bool is_due(const struct lessor *lessor, const struct lease *lease, int64_t now_ns)
 {
-	return lessor->leads && lease->expiry_ns <= now_ns;
+	return can_expire(lessor) && lease->expiry_ns <= now_ns;
 }
 
 bool lessor_is_due(const struct lessor *lessor, int64_t id, int64_t now_ns)
@@ -349,10 +361,10 @@ int64_t lessor_next_due_ns(const struct lessor *lessor)
 {
 	const struct heap_node *place = heap_first(&lessor->by_expiry);
 
-	return place && lessor->leads ? lease_at(place)->expiry_ns : INT64_MAX;
+	return place && can_expire(lessor) ? lease_at(place)->expiry_ns : INT64_MAX;
 }
 
 size_t lessor_due(const struct lessor *lessor, int64_t now_ns, int64_t *ids, size_t max)
 {
-	return lessor->leads ? list_upto(lessor, now_ns, ids, max) : 0;
+	return can_expire(lessor) ? list_upto(lessor, now_ns, ids, max) : 0;
 }

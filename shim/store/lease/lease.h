@@ -26,6 +26,8 @@ void lessor_free(struct lessor *lessor);
 void lessor_lead(struct lessor *lessor, int64_t now_ns);
 /* Back to how it began: no time passes. */
 void lessor_rest(struct lessor *lessor);
+/* No lease is due during a pause.  Afterwards every lease has its full TTL. */
+void lessor_pause(struct lessor *lessor, bool is_paused, int64_t now_ns);
 
 enum err lessor_grant(struct lessor *lessor, int64_t id, int64_t ttl_seconds, int64_t now_ns);
 /* Whether its time is over; false where there is none. */

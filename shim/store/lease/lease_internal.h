@@ -13,6 +13,7 @@ struct lessor {
 	struct table keys;   /* attachments by key */
 	struct heap by_expiry;
 	bool leads;	     /* time counts */
+	bool is_paused;	     /* no lease is due, even if time counts */
 	struct table coming; /* the writer's: leases that its group grants */
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cursor.c - reads of clients: small answers whole, big ones in slices. */
+#include "shim/store/client_wait.h"
 #include "shim/store/read/read.h"
 
 #include <assert.h>
@@ -32,6 +33,27 @@ void store_release(struct store *store, struct pin *pin)
 	pins_release(&store->pins, pin);
 }
 
+/* A merge can begin after the RPC layer has found the client wait off. */
+static enum err hold_range(struct store_reader *reader, int64_t asked, struct pin *pin,
+			   int64_t *ret_revision, int64_t *ret_head)
+{
+	struct store *store = reader->store;
+	int64_t head, newest;
+	enum err e;
+
+	if (!reader->is_for_clients)
+		return store_hold_read(store, asked, pin, ret_revision, ret_head);
+	do {
+		head = store_client_head(store);
+		if (asked > head)
+			return ERR_FUTURE_REVISION;
+		e = store_hold_read(store, asked > 0 ? asked : head, pin, ret_revision, &newest);
+	} while (e == ERR_COMPACTED && head != store_client_head(store));
+	if (!e)
+		*ret_head = head;
+	return e == ERR_COMPACTED && asked <= 0 ? ERR_TIMEOUT : e;
+}
+
 static struct range_source reader_source(struct store_reader *reader)
 {
 	struct store *store = reader->store;
@@ -47,8 +69,7 @@ enum err store_range(struct store_reader *reader, const struct range_op *op, str
 	struct range_set set;
 	struct pin pin;
 	int64_t revision;
-	enum err e =
-		store_hold_read(reader->store, op->revision, &pin, &revision, &result.revision);
+	enum err e = hold_range(reader, op->revision, &pin, &revision, &result.revision);
 
 	if (e)
 		return e;
@@ -93,8 +114,7 @@ enum err store_range_begin(struct store_reader *reader, const struct range_op *o
 
 	if (!cursor)
 		return fault(ERR_NOMEM, "a cursor");
-	e = store_hold_read(reader->store, op->revision, &cursor->pin, &revision,
-			    &cursor->head.revision);
+	e = hold_range(reader, op->revision, &cursor->pin, &revision, &cursor->head.revision);
 	if (e) {
 		free(cursor);
 		return e;

@@ -16,6 +16,7 @@ void batch_init(struct batch *batch, struct store *store, struct conn *conn)
 		.store = store,
 		.conn = conn,
 		.head = atomic_load(&store->head),
+		.wait = store->wait,
 		.compacted = NEVER_COMPACTED,
 	};
 	lease_group_init(&batch->leases, store->lessor, &store->lease_lock);
@@ -167,6 +168,7 @@ static void undo_op(struct batch *batch)
 
 	undo_beside(batch, batch->op.undos);
 	if (batch->op.has_savepoint) {
+		batch->wait = batch->op.wait;
 		if (batch->has_guarded)
 			batch_guarded(batch);
 		batch_broken(batch, conn_do(batch->conn, STMT_OP_UNDO));
@@ -223,6 +225,7 @@ enum err batch_savepoint(struct batch *batch)
 	if (batch->op.has_savepoint)
 		return ERR_OK;
 	batch->op.has_savepoint = batch->has_savepoint = true;
+	batch->op.wait = batch->wait;
 	return batch_broken(batch, conn_do(batch->conn, STMT_OP_BEGIN));
 }
 
@@ -240,6 +243,7 @@ enum err batch_abort(struct batch *batch)
 	while (batch->change_count)
 		undo_change(batch);
 	batch->head = atomic_load(&batch->store->head);
+	batch->wait = batch->store->wait;
 	batch_clear(batch);
 	return e;
 }

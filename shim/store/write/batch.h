@@ -30,6 +30,7 @@ struct op_start {
 	bool is_expiring;     /* ... because it expired, not because it was revoked */
 
 	bool has_savepoint;
+	struct wait_mark wait; /* at the savepoint */
 };
 
 /* What a function of sync holds (sync.h). */
@@ -42,6 +43,8 @@ struct batch {
 	struct store *store;
 	struct conn *conn;
 	int64_t head; /* newest revision, this batch's included */
+
+	struct wait_mark wait; /* as this batch leaves it */
 
 	struct change *changes;
 	size_t change_count;

@@ -83,12 +83,22 @@ static bool is_upkeep(const struct op *op)
 			      op->kind == OP_REPLAY || op->kind == OP_LEASE_EXPIRE);
 }
 
+/* See client_wait.h.  The merge itself may be unable to continue until an alarm is cleared. */
+static bool waits_for_merge(const struct op *op)
+{
+	if (op->kind == OP_ALARM_SET || op->kind == OP_ALARM_CLEAR || op->kind == OP_LEASE_EXPIRE)
+		return false;
+	return op->asker || op->kind == OP_COMPACT;
+}
+
 void batch_run(struct batch *batch, struct op *op)
 {
 	enum err e = atomic_load_explicit(&op->is_forsaken, memory_order_relaxed)
 			     ? ERR_TIMEOUT
 			     : batch_alarm_refuses(batch, op);
 
+	if (batch->wait.causes && !e && waits_for_merge(op))
+		e = ERR_NOT_LEADER;
 	batch->is_asked |= !is_upkeep(op);
 	batch_tell_rows(batch);
 	batch_begin_op(batch);

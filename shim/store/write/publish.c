@@ -10,7 +10,7 @@ void store_commit_publish(const struct store_commit *commit)
 
 	/* Whoever asks for a lease sees it go in the same moment as its keys. */
 	pthread_mutex_lock(&store->lease_lock);
-	atomic_store_explicit(&store->head, commit->head_revision, memory_order_release);
+	store_publish_head(store, commit->head_revision, store->writer->batch.wait);
 	lease_group_publish(&store->writer->batch.leases, clock_now_ns(store->config.clock));
 	pthread_mutex_unlock(&store->lease_lock);
 }
@@ -50,14 +50,17 @@ void writer_publish(struct writer *writer)
 		.batch_count = batch->event_count,
 		.head_revision = batch->head,
 	};
+	bool has_wait_changed = batch->wait.causes != store->wait.causes;
 
 	if (batch->has_guarded) /* who sees the revision sees what it permits */
 		atomic_fetch_add(&store->guard_published, 1);
-	if (batch->head > store_head(store) && listener->on_commit)
+	if ((batch->head > store_head(store) || store->wait.causes) && listener->on_commit)
 		listener->on_commit(listener->context, &commit);
 	else
 		store_commit_publish(&commit);
 	assert(store_head(store) == batch->head);
+	if (has_wait_changed)
+		client_wait_log(store);
 	atomic_fetch_or(&store->alarms, batch->alarms_raised);
 	atomic_fetch_and(&store->alarms, ~batch->alarms_cleared);
 	if (batch->alarms_cleared & 1u << ALARM_NOSPACE)

@@ -56,6 +56,15 @@ static void look_whether_guarded(struct batch *batch, struct bytes name)
 		batch_guarded(batch);
 }
 
+/* The mark is recognized by its name, because a follower gets it as an ordinary record. */
+static enum err note_wait_mark(struct batch *batch, struct bytes name, struct bytes value)
+{
+	if (!bytes_equal(name, WAIT_MARK_RECORD))
+		return ERR_OK;
+	batch->wait = wait_mark_decode(value);
+	return batch_broken(batch, wait_mark_set_version(batch->conn, batch->wait));
+}
+
 /* Records a change to a state record for batch_describe().  value: NULL for a delete. */
 static enum err note_state(struct batch *batch, struct bytes name, const struct bytes *value)
 {
@@ -97,6 +106,8 @@ enum err apply_set_state(struct apply *apply, struct bytes name, struct bytes va
 		bind_blob(stmt, 2, value);
 	}
 	e = batch_broken(batch, conn_run(batch->conn, stmt));
+	if (!e)
+		e = note_wait_mark(batch, name, value);
 	return e ? e : note_state(batch, name, &value);
 }
 
@@ -113,6 +124,8 @@ enum err apply_delete_state(struct apply *apply, struct bytes name)
 	if (stmt)
 		bind_blob(stmt, 1, name);
 	e = batch_broken(batch, conn_run(batch->conn, stmt));
+	if (!e)
+		e = note_wait_mark(batch, name, bytes_of(NULL, 0));
 	return e ? e : note_state(batch, name, NULL);
 }
 

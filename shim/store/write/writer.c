@@ -4,6 +4,7 @@
 #include "shim/store/write/writer.h"
 
 #include "shim/base/log.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/db/room.h"
 #include "shim/store/write/cut.h"
 
@@ -70,7 +71,7 @@ static void do_defragment(struct writer *writer, struct op *op)
 	if (!op->err)
 		op->err = usage_measure(&writer->usage);
 	atomic_store(&writer->store->defragment_from_ns, 0);
-	op->revision = store_head(writer->store);
+	op->revision = store_client_head(writer->store);
 	op->node.next = NULL;
 	answers_one(&writer->answers, op);
 }

@@ -517,7 +517,7 @@ static void other_databases_are_refused(void **state)
 	database_make(paths.other, "CREATE TABLE kine(id INTEGER)");
 	refuse(&paths, paths.other, "another program");
 	database_make(paths.other, "CREATE TABLE t(id INTEGER); PRAGMA application_id=0x6b656467;"
-				   "PRAGMA user_version=2;");
+				   "PRAGMA user_version=3;");
 	refuse(&paths, paths.other, "newer kedge");
 	database_copy(fixture, paths.other);
 	refuse(&paths, paths.other, "not a snapshot");

@@ -116,7 +116,7 @@ static void test_a_newer_schema_is_refused(void **state)
 	struct rig *rig = *state;
 
 	rig_down(rig);
-	run_sql(rig, "PRAGMA user_version=2");
+	run_sql(rig, "PRAGMA user_version=3");
 	refused(rig, "newer kedge");
 	run_sql(rig, "PRAGMA user_version=1");
 	rig_reopen(rig);

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/store/client_wait.h"
+
+#include "shim/base/log.h"
+#include "shim/store/db/room.h"
+#include "shim/store/write/batch.h"
+
+#include <sys/param.h>
+
+#define MERGE_WAL_BYTES_MAX (48 * (int64_t)MIB) /* a full WAL, a commit, and its freed pages */
+
+static enum err set_causes(struct apply *apply, unsigned causes)
+{
+	struct wait_mark old = apply->batch->wait;
+	struct wait_mark mark = {causes, old.causes ? old.revision : apply->batch->head};
+	uint8_t room[WAIT_MARK_BYTES];
+
+	if (causes == old.causes)
+		return ERR_OK;
+	return causes ? apply_set_state(apply, WAIT_MARK_RECORD, wait_mark_encode(mark, room))
+		      : apply_delete_state(apply, WAIT_MARK_RECORD);
+}
+
+enum err client_wait_begin(struct apply *apply, enum client_wait_cause cause)
+{
+	return set_causes(apply, apply->batch->wait.causes | 1u << cause);
+}
+
+enum err client_wait_end(struct apply *apply, enum client_wait_cause cause)
+{
+	return set_causes(apply, apply->batch->wait.causes & ~(1u << cause));
+}
+
+bool client_wait_is_on(const struct store *store)
+{
+	return atomic_load_explicit(&store->wait_causes, memory_order_acquire);
+}
+
+bool client_wait_has(const struct store *store, enum client_wait_cause cause)
+{
+	return atomic_load(&store->wait_causes) & 1u << cause;
+}
+
+int64_t store_client_head(const struct store *store)
+{
+	return atomic_load_explicit(&store->client_head, memory_order_acquire);
+}
+
+void store_reader_for_clients(struct store_reader *reader)
+{
+	reader->is_for_clients = true;
+}
+
+/* A thread that finds the wait off after it has read the head has read no unfinished revision of a
+ * merge that is still under way.  A thread that finds it off first then reads a current head. */
+void store_publish_head(struct store *store, int64_t head, struct wait_mark mark)
+{
+	bool has_changed = mark.causes != store->wait.causes;
+	int64_t visible = mark.causes ? MAX(mark.revision, store_client_head(store)) : head;
+
+	if (mark.causes)
+		atomic_store(&store->wait_causes, mark.causes);
+	atomic_store_explicit(&store->head, head, memory_order_release);
+	atomic_store_explicit(&store->client_head, MIN(visible, head), memory_order_release);
+	store->wait = mark;
+	if (!has_changed)
+		return;
+	atomic_store(&store->wait_causes, mark.causes);
+	lessor_pause(store->lessor, mark.causes, clock_now_ns(store->config.clock));
+}
+
+void client_wait_log(const struct store *store)
+{
+	if (!client_wait_is_on(store))
+		log_info("the merge is complete, and clients no longer wait",
+			 LOG_INT("revision", store_head(store)));
+	else
+		log_info("clients wait until a large merge is complete",
+			 LOG_STRING("cause", client_wait_has(store, CLIENT_WAIT_RESYNC)
+						     ? "full resync"
+						     : "split brain"),
+			 LOG_INT("revision", store_client_head(store)));
+}
+
+enum err store_room_for(struct store *store, int64_t bytes)
+{
+	enum err e = store_room_check(store);
+
+	if (e)
+		return e;
+	return room_bytes(store, ROOM_FOR_SITES) - MIN(bytes, MERGE_WAL_BYTES_MAX) > bytes
+		       ? ERR_OK
+		       : ERR_NO_SPACE;
+}
