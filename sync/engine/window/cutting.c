@@ -10,6 +10,9 @@
 #include <assert.h>
 
 #define SHORTENINGS_MAX 8 /* each one can uncover earlier versions of keys */
+/* Of the touched keys, and again of the entries.  A window spans a whole merge, and a full resync
+ * is one merge of any size. */
+#define MEMORY_BYTES_MAX (32 * MIB)
 
 void cutting_init(struct cutting *cutting, struct engine_peer *peer, enum group group)
 {
@@ -55,6 +58,8 @@ static enum err visit_row(void *context, const struct log_row *row)
 
 	if (!scope_tells(stamper->scope, row->key, row->meta, &group) || group != cutting->group)
 		return ERR_OK;
+	if (cutting->touched.arena.used_bytes + cutting->arena.used_bytes > MEMORY_BYTES_MAX)
+		return ERR_REQUEST_TOO_LARGE;
 	e = row_meta_decode(row->meta, &cutting->arena, &meta);
 	/* Told to every peer, but for the one that it came from. */
 	if (!e && meta.wildcard &&
@@ -206,21 +211,45 @@ static enum err add_unseen(struct cutting *cutting)
 	return e;
 }
 
+static enum err add_missing_keys(struct cutting *cutting)
+{
+	const struct touched_keys *keys = &cutting->touched;
+	const struct window *window = &cutting->window;
+	size_t bytes = 0, used_before = cutting->arena.used_bytes;
+
+	for (size_t i = 0; i < keys->count; i++) {
+		enum err e;
+
+		if (cutting_is_known(cutting, keys->keys[i]))
+			continue;
+		cutting->is_overfull = bytes > MESSAGE_BYTES_MAX ||
+				       window->entry_count == MESSAGE_ENTRIES_MAX ||
+				       cutting->arena.used_bytes - used_before > MEMORY_BYTES_MAX;
+		if (cutting->is_overfull)
+			break;
+		e = add_entry(cutting, keys->keys[i]);
+		if (e)
+			return e;
+		bytes += entry_bytes(&window->entries[window->entry_count - 1]);
+	}
+	return ERR_OK;
+}
+
 enum err cutting_add_entries(struct cutting *cutting)
 {
 	struct touched_keys *keys = &cutting->touched;
-	enum err e = ERR_OK;
+	size_t count = keys->count < MESSAGE_ENTRIES_MAX ? keys->count : MESSAGE_ENTRIES_MAX;
+	enum err e;
 
 	assert(!cutting->window.entry_count);
-	cutting->window.entries =
-		arena_calloc(&cutting->arena, keys->count + 1, sizeof(struct entry));
+	cutting->window.entries = arena_calloc(&cutting->arena, count + 1, sizeof(struct entry));
 	if (!cutting->window.entries)
 		return fault(ERR_NOMEM, "%zu entries of a window", keys->count);
 	touched_keys_sort(keys);
-	for (size_t i = 0; !e && i < keys->count; i++)
-		if (!cutting_is_known(cutting, keys->keys[i]))
-			e = add_entry(cutting, keys->keys[i]);
-	if (!e && cutting->window.entry_count)
+	e = add_missing_keys(cutting);
+	if (e || cutting->is_overfull)
+		return e;
+	if (cutting->window.entry_count)
 		e = add_unseen(cutting);
 	if (!e)
 		e = entry_claims(&cutting->engine->claims, cutting->window.entries,
@@ -242,10 +271,10 @@ static int64_t fitting_end(const struct cutting *cutting)
 		int64_t revision = window->entries[i].revision;
 
 		bytes += entry_bytes(&window->entries[i]);
-		if (bytes <= bytes_max)
+		if (bytes <= bytes_max && !(cutting->is_overfull && i + 1 == window->entry_count))
 			continue;
-		if (window->entries[0].revision ==
-		    window->entries[window->entry_count - 1].revision)
+		if (!cutting->is_overfull &&
+		    window->entries[0].revision == window->entries[window->entry_count - 1].revision)
 			break;
 		return revision > window->entries[0].revision ? revision - 1 : revision;
 	}
@@ -269,5 +298,5 @@ enum err cutting_shorten(struct cutting *cutting)
 		if (!e)
 			e = cutting_add_entries(cutting);
 	}
-	return e;
+	return !e && cutting->is_overfull ? ERR_REQUEST_TOO_LARGE : e;
 }

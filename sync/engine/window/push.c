@@ -208,7 +208,7 @@ static void push_one(struct engine_peer *peer, enum group group)
 
 	cutting_init(&cutting, peer, group);
 	e = cut(&cutting);
-	if (e == ERR_COMPACTED)
+	if (e == ERR_COMPACTED || e == ERR_REQUEST_TOO_LARGE)
 		push_barrier(peer, group);
 	else if (e)
 		engine_die(peer->engine, e);
