@@ -22,7 +22,7 @@
 	X(OLD_DELETES, "old-deletes", "a site that is added again gets the deletes from before")   \
 	X(FULL_BATCHES, "full-batches", "batches have the same size on every link")                \
 	X(NO_RESUME, "no-resume", "an interrupted transfer starts from the beginning")             \
-	X(SPLIT_TXN, "split-txn", "one key of a transaction overtakes the others")                 \
+	X(ANY_OVERTAKES, "any-overtakes", "any small put may overtake a large window")             \
 	/* Of windows in parts (sync/engine/window/parts.h). */                                    \
 	X(ALL_FIRST, "all-first", "the vector grows by the whole window with its first part")      \
 	X(ALL_LAST, "all-last", "... with its last part")                                          \

@@ -12,7 +12,7 @@
  * I6   a dot is given out once
  * I7   revisions grow, are durable before they are sent, and survive a crash
  * I8   one event for each visible change, in order; a watch resumes from any revision
- * I10  what a writer knew is known wherever the write is, unless it overtook a large window
+ * I10  what a writer knew is known wherever the write is
  * I11  a cursor is true
  * I13  silence after a bounded number of messages; then no row and no message
  * I14  a merge makes no event without a change
@@ -31,7 +31,6 @@
 #include "sync/ledger/claims.h"
 #include "sync/message/describe.h"
 #include "tests/sim/removal.h"
-#include "tests/sim/slow_links.h"
 #include "tests/sim/undo.h"
 
 #include <assert.h>
@@ -163,7 +162,7 @@ static void note_known(struct sim_site *site, unsigned number)
 		world_fail(world, "I20", "%s: after a restart it knows more: %s", site_name(site),
 			   words_of(world, number, words[0]));
 	if (missing != WRITES_MAX && !world->oracle.writes[missing].lost &&
-	    !site_changes_alone(site) && !write->may_overtake)
+	    !site_changes_alone(site))
 		world_fail(world, "I10", "%s knows the %s without the %s before it",
 			   site_name(site), words_of(world, number, words[0]),
 			   words_of(world, missing, words[1]));
@@ -745,8 +744,6 @@ void site_check_sent(struct sim_site *site, struct bytes bytes)
 		const struct window *window = &message.as.window;
 
 		check_entries(site, window->entries, window->entry_count);
-		if (window->overtakes)
-			slow_link_note_overtaking(site, window);
 		if (window->to > site->now.head)
 			world_fail(site->world, "I7", "%s ships up to %lld, durable is %lld",
 				   site_name(site), (long long)window->to,

@@ -47,7 +47,7 @@ must_fail old-deletes 300 --topology twin
 must_fail old-deletes 600 --topology etcd
 must_fail full-batches 50 --slow-links --topology twin
 must_fail no-resume 50 --slow-links --topology twin
-must_fail split-txn 300 --slow-links --topology twin
+must_fail any-overtakes 100 --slow-links --topology twin
 
 # Of hubs over an etcd.
 for word in no-cas no-fence two-txns echo hole no-audit told-early no-reload counted all-first all-last apart anew; do

@@ -73,7 +73,6 @@ struct sim_write {
 	struct actor actor;
 	int64_t revision;
 	bool deleted;
-	bool may_overtake;
 	/* Done at a site that was set back without knowing it: its dot may have been
    * given out before, until the site and its peer have found out. */
 	bool provisional;

@@ -52,24 +52,6 @@ int64_t slow_link_quiet_ms(void *site, struct engine_peer *peer)
 	return INT64_MAX;
 }
 
-void slow_link_note_overtaking(struct sim_site *site, const struct window *window)
-{
-	struct oracle *oracle = &site->world->oracle;
-
-	world_count(site->world, SEEN_OVERTAKING);
-	for (size_t i = 0; i < window->entry_count; i++) {
-		const struct entry *entry = &window->entries[i];
-		unsigned key = site_key_of(site, entry->key);
-
-		for (size_t j = 0; j < entry->touch_count; j++) {
-			unsigned write = oracle_find(oracle, site->number, key, &entry->touches[j]);
-
-			if (write != WRITES_MAX && !oracle->writes[write].deleted)
-				oracle->writes[write].may_overtake = true;
-		}
-	}
-}
-
 /* Counts each write once for each site that lacks it. */
 static unsigned count_backlog(const struct world *world)
 {

@@ -17,8 +17,6 @@ int64_t slow_link_occupy(struct world *world, struct link *link, unsigned end,
 			 struct bytes message);
 /* For engine_host.quiet_ms. */
 int64_t slow_link_quiet_ms(void *site, struct engine_peer *peer);
-/* Exempts the writes of an overtaking window from I10. */
-void slow_link_note_overtaking(struct sim_site *site, const struct window *window);
 /* Checks I24 until every site has every write, and then makes the links fast. */
 void slow_links_drain(struct world *world);
 

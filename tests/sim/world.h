@@ -61,7 +61,6 @@
 	X(PIECES, "page in pieces", true)                                                          \
 	X(SEGMENTS, "segment of a large message", false)                                           \
 	X(RESUMED, "segment that reuses chunks", false)                                            \
-	X(OVERTAKING, "overtaking window", false)                                                  \
 	X(DEFERRED, "large key fetched last", false)                                               \
 	X(BASE_UNKNOWN, "delta without its base", true)                                            \
 	X(BAD_MESSAGE, "message that is none", false)                                              \

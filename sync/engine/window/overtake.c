@@ -1,23 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/window/overtake.h"
 
+#include "sync/codec/classify.h"
 #include "sync/engine/window/cutting.h"
-#include "sync/rules/dependency.h"
 
 #include <assert.h>
 
 #define OVERTAKE_AFTER_MS 2000 /* a transfer on a good link ends before, so the order is kept */
 #define SEARCH_EVERY_MS 1000
-#define SEARCH_READS_MAX 64  /* each reads as much of the log as one window */
-#define WAITING_KEYS_MAX 128 /* the search ends here, because it compares each key with all */
-
-struct missing_key { /* a key with changes that the peer lacks */
-	struct touched_key *touched;
-	struct rules_key name;
-	int64_t first; /* no such change is older than this revision */
-	bool is_ordered;
-	bool overtakes;
-};
+#define SEARCH_READS_MAX 64 /* each reads as much of the log as one window */
+#define LEASE_BYTES_MAX (16 * KIB) /* a kubelet's Lease has about 500 bytes */
 
 struct overtaking {
 	struct cutting cutting;
@@ -25,17 +17,31 @@ struct overtaking {
 	struct revset free_puts; /* revisions that consist of one put by a client */
 	struct revset shared;	 /* revisions with several rows */
 	int64_t last_revision;
-	struct missing_key *keys;
-	size_t count;
 };
 
-static size_t count_missing(const struct cutting *cutting)
+static bool may_be_heartbeat(const struct engine *engine, struct bytes key)
 {
-	size_t count = 0;
+	const struct rule *rule = rules_find(engine->config.ledger.rules, key);
 
-	for (size_t i = 0; i < cutting->touched.count; i++)
-		count += !cutting_is_known(cutting, cutting->touched.keys[i]);
-	return count;
+	return (rule->home == HOME_NODE && rule->flow == FLOW_UP) ||
+	       mistake(&engine->config.ledger, MISTAKE_ANY_OVERTAKES);
+}
+
+bool overtake_is_allowed(struct engine *engine, const struct entry *entry, int64_t revision)
+{
+	struct apply_row row;
+	struct arena arena;
+	bool is_renewal;
+
+	if (!entry->live || entry->is_delta || entry->claim_count ||
+	    entry_bytes(entry) > LEASE_BYTES_MAX || !may_be_heartbeat(engine, entry->key))
+		return false;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	is_renewal = !space_key_at(&engine->reader, entry->key, revision, &arena, &row) &&
+		     row.live && row.kv.value.size <= LEASE_BYTES_MAX &&
+		     classify_is_lease_renewal(row.kv.value, entry->value, &arena);
+	arena_fini(&arena);
+	return is_renewal || mistake(&engine->config.ledger, MISTAKE_ANY_OVERTAKES);
 }
 
 static enum err note_row(void *context, const struct log_row *row)
@@ -44,7 +50,7 @@ static enum err note_row(void *context, const struct log_row *row)
 	bool is_shared = row->revision == search->last_revision;
 
 	search->last_revision = row->revision;
-	if (is_shared && !mistake(&search->cutting.engine->config.ledger, MISTAKE_SPLIT_TXN))
+	if (is_shared)
 		return revset_add(&search->shared, row->revision, row->revision);
 	if (row->merged || row->tombstone)
 		return ERR_OK;
@@ -60,8 +66,7 @@ static enum err read_ahead(struct overtaking *search)
 	for (int i = 0; !e && i < SEARCH_READS_MAX; i++) {
 		e = cutting_read(cutting);
 		cutting->scanned = cutting->to;
-		if (cutting->to >= cut_head(cutting->engine) ||
-		    count_missing(cutting) > WAITING_KEYS_MAX)
+		if (cutting->to >= cut_head(cutting->engine))
 			break;
 	}
 	if (e || cutting->to <= search->push->sent)
@@ -70,89 +75,57 @@ static enum err read_ahead(struct overtaking *search)
 			     search, NULL);
 }
 
-static struct missing_key describe(const struct overtaking *search, struct touched_key *touched)
+/* Whether each change that the peer lacks is a local put in a transaction of its own. */
+static bool has_only_free_puts(const struct overtaking *search, const struct touched_key *touched)
 {
-	const struct engine *engine = search->cutting.engine;
-	struct missing_key key = {
-		.touched = touched,
-		.name = scope_key(engine->stamper->scope, touched->key),
-		.first = touched->wildcard ? 0 : touched->revision,
-		.is_ordered = touched->wildcard,
-	};
-
 	for (size_t i = 0; i < touched->count; i++) {
 		const struct dot *dot = &touched->touches[i];
-		int64_t at = actor_compare(&dot->actor, &engine->clock.self) ? 0 : dot->revision;
 
 		if (vector_has(&search->push->has, dot))
 			continue;
-		key.first = at < key.first ? at : key.first;
-		key.is_ordered |= !revset_contains(&search->free_puts, at) ||
-				  revset_contains(&search->shared, at);
+		if (actor_compare(&dot->actor, &search->cutting.engine->clock.self) ||
+		    !revset_contains(&search->free_puts, dot->revision) ||
+		    revset_contains(&search->shared, dot->revision))
+			return false;
 	}
-	return key;
+	return !touched->wildcard;
 }
 
-static bool must_wait(const struct overtaking *search, const struct missing_key *key,
-		      struct bytes value)
+static bool overtakes(const struct overtaking *search, const struct touched_key *touched)
 {
-	for (size_t i = 0; i < search->count; i++) {
-		const struct missing_key *other = &search->keys[i];
-
-		if (other != key && !other->overtakes && other->first < key->touched->revision &&
-		    dependency_may_exist(&key->name, value, &other->name))
-			return true;
-	}
-	return false;
-}
-
-/* Adds the key's size to `bytes` if the key overtakes. */
-static enum err decide(struct overtaking *search, struct missing_key *key, size_t *bytes)
-{
-	struct cutting *cutting = &search->cutting;
-	struct engine *engine = cutting->engine;
+	struct engine *engine = search->cutting.engine;
 	struct apply_row row;
 	struct entry entry;
+	struct arena arena;
+	bool is_allowed;
 	enum err e;
 
-	if (key->is_ordered || transfer_is_needed(cutting->peer, key->touched->bytes))
-		return ERR_OK;
-	e = space_key_at(&engine->reader, key->touched->key, key->touched->revision,
-			 &cutting->arena, &row);
-	row.kv.key = key->touched->key;
-	if (!e)
-		e = entry_make(engine, &engine->claims, &row, &cutting->arena, &entry);
-	if (e || !entry.live || entry.claim_count ||
-	    transfer_is_needed(cutting->peer, entry_bytes(&entry)) ||
-	    must_wait(search, key, entry.value))
-		return e;
-	key->overtakes = true;
-	*bytes += entry_bytes(&entry);
-	return ERR_OK;
+	if (!may_be_heartbeat(engine, touched->key) ||
+	    cutting_is_known(&search->cutting, touched) || !has_only_free_puts(search, touched))
+		return false;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = space_key_at(&engine->reader, touched->key, touched->revision, &arena, &row);
+	row.kv.key = touched->key;
+	is_allowed = !e && !entry_make(engine, &engine->claims, &row, &arena, &entry) &&
+		     overtake_is_allowed(engine, &entry, search->push->acked);
+	arena_fini(&arena);
+	return is_allowed;
 }
 
 /* Leaves only the keys that overtake in `touched`. */
-static enum err select_keys(struct overtaking *search)
+static void select_keys(struct overtaking *search)
 {
-	struct cutting *cutting = &search->cutting;
-	struct touched_keys *touched = &cutting->touched;
-	size_t bytes = 0, bytes_max = cutting->peer->transfers.pace.size;
-	enum err e = ERR_OK;
+	struct touched_keys *touched = &search->cutting.touched;
+	size_t count = 0, bytes = 0, bytes_max = search->cutting.peer->transfers.pace.size;
 
-	search->keys = arena_calloc(&cutting->arena, touched->count + 1, sizeof(*search->keys));
-	if (!search->keys)
-		return fault(ERR_NOMEM, "%zu keys behind a large object", touched->count);
 	touched_keys_sort(touched);
-	for (size_t i = 0; i < touched->count; i++)
-		if (!cutting_is_known(cutting, touched->keys[i]))
-			search->keys[search->count++] = describe(search, touched->keys[i]);
-	touched->count = 0;
-	for (size_t i = 0; !e && i < search->count && bytes < bytes_max; i++) {
-		e = decide(search, &search->keys[i], &bytes);
-		if (search->keys[i].overtakes)
-			touched->keys[touched->count++] = search->keys[i].touched;
+	for (size_t i = 0; i < touched->count && bytes < bytes_max; i++) {
+		if (!overtakes(search, touched->keys[i]))
+			continue;
+		bytes += touched->keys[i]->bytes;
+		touched->keys[count++] = touched->keys[i];
 	}
-	return e;
+	touched->count = count;
 }
 
 /* The chain point lets this site notice a restore to a time before these changes. */
@@ -167,7 +140,7 @@ static enum err send_selected(struct overtaking *search)
 
 	if (!e)
 		e = clock_at(&engine->clock, cutting->group, cutting->to, &window->delta);
-	if (e)
+	if (e || cutting->is_overfull)
 		return e;
 	/* The peer gains only the dots that the entries name, so each entry must name them all. */
 	assert(window->entry_count == cutting->touched.count);
@@ -197,6 +170,8 @@ static bool is_due(const struct engine_peer *peer, enum group group)
 	const struct engine *engine = peer->engine;
 	int64_t now_ms = engine_now(engine), newest = atomic_load(&engine->stamper->newest);
 
+	if (engine->config.ledger.is_hub) /* Heartbeats replicate only towards a hub. */
+		return false;
 	/* One overtaking window is under way at a time, so the transfer keeps most of the link. */
 	if (push->overtook.revision && !vector_has(&push->has, &push->overtook))
 		return false;
@@ -220,10 +195,10 @@ void overtake_pump(struct engine_peer *peer, enum group group)
 	search.cutting.no_deltas = true; /* a missing base would restart the transfer */
 	e = read_ahead(&search);
 	if (!e)
-		e = select_keys(&search);
+		select_keys(&search);
 	if (!e && search.cutting.touched.count)
 		e = send_selected(&search);
-	if (e && e != ERR_COMPACTED)
+	if (e && e != ERR_COMPACTED && e != ERR_REQUEST_TOO_LARGE)
 		engine_die(peer->engine, e);
 	revset_fini(&search.free_puts);
 	revset_fini(&search.shared);

@@ -5,6 +5,7 @@
  * transaction; or several, as parts.h says.  What arrives out of order is asked for again; what
  * was merged already changes nothing. */
 #include "sync/engine/apply/merge_job.h"
+#include "sync/engine/window/overtake.h"
 #include "sync/engine/window/parts.h"
 
 #define PROGRESS_MS 1000
@@ -282,9 +283,15 @@ static void add_window(struct engine_peer *peer, struct inbound *inbound)
 /* No two entries of an overtaking window share a write, so each can be a part. */
 static void add_overtaking(struct engine_peer *peer, struct inbound *inbound)
 {
-	const struct window *window = &inbound->message.as.window;
-	size_t each = peer->engine->config.one_change ? 1 : window->entry_count;
+	struct window *window = &inbound->message.as.window;
+	struct engine *engine = peer->engine;
+	size_t count = 0, each;
 
+	for (size_t i = 0; i < window->entry_count; i++)
+		if (overtake_is_allowed(engine, &window->entries[i], store_settled(engine->store)))
+			window->entries[count++] = window->entries[i];
+	window->entry_count = count;
+	each = engine->config.one_change ? 1 : count;
 	for (size_t i = 0; i < window->entry_count; i += each)
 		if (!add_job(peer, window, new_job(peer, inbound, i, i + each)))
 			return;

@@ -6,7 +6,7 @@
  * log is a causal cut, so the receiver's state is always one that this site had.
  *
  * - Its size follows the connection (pace.h).  A large one goes in segments (transfer.h), and only
- *   then may later changes arrive before it (overtake.h).
+ *   then may later heartbeats arrive before it (overtake.h).
  * - It never ends inside a merge, whose rows mean something only together.
  * - Instead of one that no message can hold, states are compared.  A key that no message can hold
  *   comes in pieces there (ask_pages.c).  To a peer of a release that does not take pieces, that

@@ -7,7 +7,7 @@ the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a 
 
   backlog:WAY   Objects of 8 kB, at 64 kbit/s with cuts.
   first:WAY     The same as the site's first sync, which is a full resync.
-  large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later arrive first.
+  large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later wait for it.
   loss:WAY      A third as many objects of 8 kB, at 256 kbit/s with 5% packet loss in each direction.
   saturated:WAY 40 objects of 8 kB, at 16 kbit/s. Pings that wait behind them must not end the connection.
   silent:WAY    A third as many objects of 8 kB, at 64 kbit/s. After 20 s, each connection goes silent.
@@ -262,10 +262,9 @@ def large(site, way):
     link.write("large", os.urandom(1400000), 1400000)
     link.write_small(5)
     link.connect(256, "cut")
-    link.until("the small objects arrive", lambda: link.missing() <= {"large"})
-    were_first = bool(link.missing())
-    link.deliver(0.5, 3 * PATIENCE_S)
-    require("the small objects arrive before the large one", were_first or IS_MIXED)
+    link.until("an object arrives", lambda: link.has_advanced(set(link.written) - {"early"}), 3 * PATIENCE_S)
+    require("the large object arrives first", "large" not in link.missing())
+    link.deliver(0.5)
 
 
 def loss(site, way):

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #define FOLDER "/registry/example.com/widgets/shop/"
+#define LEASES "/registry/leases/kube-node-lease/"
 #define STEP_MS 400
 #define STEP_BYTES 3200
 #define LARGE_BYTES ((size_t)700000)
@@ -24,6 +25,7 @@ static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[SI
 static size_t carried;
 static int64_t outage_ms;
 static bool hides_segments; /* each side takes the other for release 0.4.0 */
+static bool all_overtake;   /* any put arrives in an overtaking window, as from release 0.5.0 */
 
 static void deliver(struct rig_link *link, struct bytes bytes)
 {
@@ -35,6 +37,14 @@ static void deliver(struct rig_link *link, struct bytes bytes)
 	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
 	if (hides_segments && message.kind == MESSAGE_HELLO)
 		message.as.hello.takes_segments = false;
+	if (message.kind == MESSAGE_WINDOW) {
+		struct window *window = &message.as.window;
+
+		for (size_t i = 0; window->overtakes && i < window->entry_count; i++)
+			assert_true(bytes_equal(window->entries[i].key,
+						BYTES_LITERAL(LEASES "renewed")));
+		window->overtakes |= all_overtake;
+	}
 	assert_false(hides_segments && message.kind == MESSAGE_SEGMENT);
 	assert_int_equal(message_encode(&message, &changed), ERR_OK);
 	rig_deliver(link, buffer_bytes(&changed));
@@ -151,7 +161,7 @@ static int start_new(void **state)
 	rig_new(&rig, 2, true);
 	carried = 0;
 	outage_ms = 0;
-	hides_segments = false;
+	hides_segments = all_overtake = false;
 	return 0;
 }
 
@@ -213,36 +223,60 @@ static void test_a_large_object_resumes_although_it_changes(void **state)
 
 	(void)state;
 	rig_put(site, FOLDER "large", value);
-	rig_put(site, FOLDER "small", "small");
 	for (size_t i = 1; !HAS("large"); i++) {
 		connect_briefly();
-		assert_true(HAS("small"));
 		assert_in_range(carried, 0, LARGE_BYTES * 3 / 2);
 		rig_put(site, FOLDER "large", value + i);
 	}
 	test_free(value);
 }
 
-static void test_only_independent_changes_overtake(void **state)
-{
-	static const char receipt[] = "/registry/example.com/widgets/kedge-system/receipt";
+#define LEASE(owner, time) \
+	"{\"apiVersion\":\"coordination.k8s.io/v1\",\"kind\":\"Lease\",\"metadata\":{" \
+	"\"ownerReferences\":[{\"uid\":\"" owner "\"}],\"uid\":\"u\"}," \
+	"\"spec\":{\"holderIdentity\":\"n\",\"renewTime\":\"" time "\"}}\n"
 
+static void expect_only_renewals_to_overtake(void)
+{
+	rig_put(site, LEASES "renewed", LEASE("a", "1"));
+	rig_put(site, LEASES "adopted", LEASE("a", "1"));
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	cut();
+	site->engine->reconnects.no_deltas_from[GROUP_CORE] =
+		hub->engine->records[0].cursors[GROUP_CORE];
+	put_random(FOLDER "large", all_overtake ? 1 : LARGE_BYTES);
+	rig_put(site, FOLDER "small", "small");
+	rig_put(site, LEASES "new", LEASE("b", "1"));
+	rig_put(site, LEASES "new", LEASE("b", "2"));
+	rig_put(site, LEASES "renewed", LEASE("a", "2"));
+	rig_put(site, LEASES "adopted", LEASE("b", "2"));
+	connect_briefly();
+	assert_false(HAS("large") || HAS("small"));
+	assert_null(rig_get(hub, LEASES "new"));
+	assert_string_equal(rig_get(hub, LEASES "adopted"), LEASE("a", "1"));
+	assert_string_equal(rig_get(hub, LEASES "renewed"), LEASE("a", "2"));
+	rig_put(site, LEASES "renewed", LEASE("a", "3"));
+	connect_briefly();
+	assert_string_equal(rig_get(hub, LEASES "renewed"), LEASE("a", "3"));
+	all_overtake = false;
+	while (!HAS("small")) {
+		connect_briefly();
+		assert_in_range(carried, 0, LARGE_BYTES * 3 / 2);
+	}
+}
+
+static void test_only_renewals_of_heartbeats_overtake(void **state)
+{
 	(void)state;
-	rig_put(site, FOLDER "before", "\"large\"");
-	put_random(FOLDER "large", LARGE_BYTES);
-	rig_put(site, FOLDER "user", "\"large\"");
-	rig_put(site, FOLDER "indirect", "\"user\"");
-	rig_put(site, receipt, "1");
-	rig_delete(site, FOLDER "old");
-	rig_put(site, FOLDER "free", "\"larger\"");
-	rig_put(site, FOLDER "follower", "\"free\"");
-	connect_briefly();
-	assert_true(HAS("before") && HAS("free") && HAS("follower") && HAS("old"));
-	assert_false(HAS("large") || HAS("user") || HAS("indirect"));
-	assert_null(rig_get(hub, receipt));
-	rig_put(site, FOLDER "free", "again");
-	connect_briefly();
-	assert_string_equal(rig_get(hub, FOLDER "free"), "again");
+	expect_only_renewals_to_overtake();
+}
+
+static void test_a_receiver_ignores_other_changes_that_overtake(void **state)
+{
+	(void)state;
+	all_overtake = true;
+	expect_only_renewals_to_overtake();
 }
 
 static void test_an_older_receiver_gets_small_batches(void **state)
@@ -301,7 +335,8 @@ int main(void)
 		IN_RESYNC(test_a_list_of_keys_may_be_longer_than_a_connection),
 		IN_WINDOWS(test_a_large_object_resumes_although_it_changes),
 		IN_RESYNC(test_a_large_object_resumes_although_it_changes),
-		IN_WINDOWS(test_only_independent_changes_overtake),
+		IN_WINDOWS(test_only_renewals_of_heartbeats_overtake),
+		IN_WINDOWS(test_a_receiver_ignores_other_changes_that_overtake),
 		IN_WINDOWS(test_an_older_receiver_gets_small_batches),
 		IN_RESYNC(test_an_older_receiver_gets_small_batches),
 		IN_WINDOWS(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
