@@ -2,6 +2,7 @@
 #include "shim/pair/core.h"
 
 #include "shim/base/log.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/replica.h"
 
 #include <stdio.h>
@@ -45,6 +46,13 @@ void core_publish_status(struct pair_core *core)
 	if (core->is_free)
 		pthread_cond_broadcast(&core->left);
 	pthread_mutex_unlock(&core->lock);
+}
+
+int64_t core_stalled_ms(const struct pair_core *core)
+{
+	int64_t stalled_ms = replication_stalled_ms(core->stream);
+
+	return stalled_ms && store_is_writing_merge(core->store) ? 0 : stalled_ms;
 }
 
 void core_update_divergence_log(struct pair_core *core)

@@ -61,6 +61,8 @@ static inline void core_decide(struct pair_core *core)
 
 /* Makes the election facts durable.  False: the write failed, and the process is about to end. */
 bool core_write_facts(struct pair_core *core);
+/* How long the current commit has been overdue.  Any thread may call it. */
+int64_t core_stalled_ms(const struct pair_core *core);
 /* Turns the divergence log on while the peer may also accept writes, and off otherwise. */
 void core_update_divergence_log(struct pair_core *core);
 void core_set_incidents(struct pair_core *core, unsigned incidents);

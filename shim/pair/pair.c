@@ -90,7 +90,7 @@ static int64_t stalled_ms(void *context)
 {
 	struct ha_pair *pair = context;
 
-	return replication_stalled_ms(pair->core.stream);
+	return core_stalled_ms(&pair->core);
 }
 
 /* --- starting --------------------------------------------------------------------------------- */
@@ -398,7 +398,7 @@ bool pair_is_readable(const struct ha_pair *pair)
 
 bool pair_is_stalled(const struct ha_pair *pair)
 {
-	return replication_stalled_ms(pair->core.stream) >= PAIR_STALLED_MS;
+	return core_stalled_ms(&pair->core) >= PAIR_STALLED_MS;
 }
 
 void pair_ready(struct ha_pair *pair, uint64_t epoch)

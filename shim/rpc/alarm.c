@@ -145,7 +145,7 @@ static void reply_alarms(struct call *call, const struct rpc_alarm *list, size_t
 {
 	struct rpc_server *server = rpc_of(call);
 	Etcdserverpb__ResponseHeader header =
-		rpc_pb_header(server, store_head(server->config.store));
+		rpc_pb_header(server, store_client_head(server->config.store));
 	Etcdserverpb__AlarmResponse response = ETCDSERVERPB__ALARM_RESPONSE__INIT;
 	Etcdserverpb__AlarmMember members[RPC_ALARMS_MAX], *pointers[RPC_ALARMS_MAX];
 

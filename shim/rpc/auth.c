@@ -30,7 +30,7 @@ static void *begin(struct call *call, const ProtobufCMessageDescriptor *type, st
 
 static Etcdserverpb__ResponseHeader header_of(struct call *call)
 {
-	return rpc_pb_header(rpc_of(call), store_head(rpc_of(call)->config.store));
+	return rpc_pb_header(rpc_of(call), store_client_head(rpc_of(call)->config.store));
 }
 
 void auth_status(struct call *call, struct bytes message)

@@ -54,7 +54,7 @@ static void issue_token(struct call *call, const struct permission *permissions)
 	Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
 	struct rpc_server *server = rpc_of(call);
 	const struct login *login = call_state(call);
-	int64_t head = store_head(server->config.store);
+	int64_t head = store_client_head(server->config.store);
 	Etcdserverpb__ResponseHeader header = rpc_pb_header(server, head);
 	const char *token;
 	const struct token_request request = {login->request->name, (uint64_t)head};

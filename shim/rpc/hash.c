@@ -25,11 +25,13 @@ static void work(struct loop_job *job) /* pool thread */
 	hash->err = store_reader_new(store, &reader);
 	if (!hash->err && hash->is_kv) {
 		hash->err = store_hash_kv(reader, hash->revision, &hash->result);
-		hash->head = store_head(store);
+		hash->head = store_client_head(store);
 	} else if (!hash->err) {
-		hash->head = store_head(store);
+		hash->head = store_client_head(store);
 		hash->err = store_hash(reader, &hash->result.hash);
 	}
+	if (!hash->err && client_wait_is_on(store))
+		hash->err = ERR_TIMEOUT;
 	store_reader_free(reader);
 }
 

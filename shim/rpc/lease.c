@@ -158,7 +158,7 @@ void lease_keep_alive(struct call *call, struct bytes message)
 	state->id = (int64_t)id;
 	/* The revision from before the renewal: a client that sees it knows the lease lived then.
 	 */
-	state->revision = store_head(rpc_of(call)->config.store);
+	state->revision = store_client_head(rpc_of(call)->config.store);
 	renew(call);
 }
 
@@ -205,12 +205,16 @@ void lease_time_to_live(struct call *call, struct bytes message)
 	e = numbers[1] ? principal_may_leases(call, MAY_READ, &id, 1) : ERR_OK;
 	if (!e)
 		e = store_lease_info(store, id, numbers[1], call_arena(call), &info);
+	if (client_wait_is_on(store)) { /* it has just begun, and leases have no history */
+		rpc_serve_again(call);
+		return;
+	}
 	if (e == ERR_LEASE_NOT_FOUND) {
 		info = (struct lease_info){.remaining_seconds = -1};
 		e = ERR_OK;
 	}
 	answer = (struct lease_answer){
-		.revision = store_head(store),
+		.revision = store_client_head(store),
 		.id = id,
 		.ttl_seconds = info.remaining_seconds,
 		.granted_seconds = info.granted_seconds,
@@ -228,7 +232,7 @@ void lease_time_to_live(struct call *call, struct bytes message)
 void lease_leases(struct call *call, struct bytes message)
 {
 	struct store *store = rpc_of(call)->config.store;
-	struct lease_answer answer = {.revision = store_head(store)};
+	struct lease_answer answer = {.revision = store_client_head(store)};
 	struct buffer out;
 	int64_t *ids = NULL;
 	size_t count = 0, size = 0;

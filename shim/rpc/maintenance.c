@@ -39,7 +39,7 @@ static bool fill_errors(struct call *call, Etcdserverpb__StatusResponse *respons
 void maintenance_status(struct call *call, struct bytes message)
 {
 	struct rpc_server *server = rpc_of(call);
-	int64_t head = store_head(server->config.store);
+	int64_t head = store_client_head(server->config.store);
 	Etcdserverpb__ResponseHeader header = rpc_pb_header(server, head);
 	Etcdserverpb__StatusResponse response;
 	Etcdserverpb__DowngradeInfo downgrade;

@@ -9,7 +9,7 @@
 static bool append_response(struct rpc_server *server, struct buffer *out)
 {
 	const struct rpc_config *config = &server->config;
-	struct wire_header header = rpc_header(server, store_head(config->store));
+	struct wire_header header = rpc_header(server, store_client_head(config->store));
 	size_t size = wire_header_size(&header);
 
 	if (!buffer_reserve(out, pb_message_size(1, size)))

@@ -3,7 +3,7 @@
  *
  * Most requests go straight to the handler.  The others wait in one of these queues:
  *
- *   HELD            there is no leader, or a write is stalled
+ *   HELD            there is no leader, a write is stalled, or a merge is unfinished
  *   AWAY            the request was forwarded to the leader
  *   ASKING, ASKED   the read waits for confirmation that the leader still leads
  *   EARLY           the request waits until a revision is visible on this member
@@ -16,6 +16,7 @@
 #include "shim/rpc/dispatch.h"
 #include "shim/rpc/loopback_client.h"
 #include "shim/rpc/readers.h"
+#include "shim/rpc/way.h"
 
 #include "api/reader.h"
 #include "shim/base/utf8.h"
@@ -360,38 +361,6 @@ static void forward(struct pending_request *pending)
 
 /* --- routing ---------------------------------------------------------------------------------- */
 
-/* A malformed request counts as serializable, so that the local handler rejects it. */
-static bool is_serializable(struct bytes message)
-{
-	struct reader reader = reader_of(message);
-	bool is_serializable = false;
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == 7 && field.type == FIELD_VARINT)
-			is_serializable = field.value;
-	return is_serializable || reader.malformed;
-}
-
-enum way { WAY_RUN, WAY_HOLD, WAY_ASK, WAY_FORWARD };
-
-static inline enum way choose_way(const struct rpc_server *server, enum rpc_answers answers)
-{
-	const struct lead_port *lead = &server->config.lead;
-	enum lead who;
-
-	if (answers == ANSWERS_THIS)
-		return WAY_RUN;
-	who = lead->who ? lead->who(lead->context) : LEAD_ALONE;
-	if (answers == ANSWERS_SHOWN)
-		return who == LEAD_UNSURE ? WAY_HOLD : WAY_RUN;
-	if (who >= LEAD_NOBODY || (answers == ANSWERS_LEVEL && server->is_hanging))
-		return WAY_HOLD;
-	if (who == LEAD_THERE && answers != ANSWERS_LEVEL)
-		return WAY_FORWARD;
-	return who == LEAD_ALONE || answers == ANSWERS_WRITE ? WAY_RUN : WAY_ASK;
-}
-
 static void take(struct pending_request *pending, enum way way)
 {
 	switch (way) {
@@ -413,7 +382,7 @@ static void take(struct pending_request *pending, enum way way)
 
 static void decide(struct pending_request *pending)
 {
-	take(pending, choose_way(rpc_of(pending->call), pending->answers));
+	take(pending, way_choose(pending->call, pending->answers));
 }
 
 void rpc_lead_changed(struct rpc_server *server)
@@ -450,7 +419,6 @@ static void serve_later(struct call *call, struct bytes message, enum rpc_answer
 void rpc_serve(struct call *call, struct bytes message)
 {
 	const struct rpc_route *route = call_method(call)->about;
-	const struct rpc_server *server = rpc_of(call);
 	const char *version = call_metadata(call, "client-api-version");
 	enum rpc_answers answers = route->answers;
 	enum err e = readers_check(call, message);
@@ -465,10 +433,10 @@ void rpc_serve(struct call *call, struct bytes message)
 		dispatch_refuse(call, message, e);
 		return;
 	}
-	way = choose_way(server, answers);
-	if (way != WAY_RUN && answers == ANSWERS_LEVEL && is_serializable(message)) {
+	way = way_choose(call, answers);
+	if (way != WAY_RUN && answers == ANSWERS_LEVEL && way_is_serializable(message)) {
 		answers = ANSWERS_SHOWN;
-		way = choose_way(server, answers);
+		way = way_choose(call, answers);
 	}
 	if (way == WAY_RUN)
 		dispatch_run(call, message);

@@ -406,6 +406,7 @@ enum err rpc_server_init(struct rpc_server *server, const struct rpc_config *con
 		.patience = {.fn = on_patience_over},
 		.leader_look = {.fn = watch_look_for_leader},
 	};
+	store_reader_for_clients(reader);
 	auth_cache_init(&server->users);
 	auth_cache_init(&server->writer_users);
 	auth_cache_guard_store(&server->writer_users, config->store, CLUSTER_RECORD);

@@ -12,6 +12,7 @@
 #include "shim/rpc/wire.h"
 
 #include "api/proto/rpc.pb-c.h"
+#include "shim/store/client_wait.h"
 
 /* An answer is bounded by what one gRPC message can hold. */
 #define ANSWER_BYTES_MAX ((size_t)INT32_MAX)
@@ -104,7 +105,7 @@ struct rpc_route {
 
 /* on_message of every row. */
 void rpc_serve(struct call *call, struct bytes message);
-/* For a write that was taken back, for another server leads now. */
+/* Queues a request again that did nothing, because the leader changed or a client wait began. */
 void rpc_serve_again(struct call *call);
 
 void rpc_route_init(struct rpc_errands *errands);

@@ -186,12 +186,17 @@ static enum err copy_small(struct etcd_image *image, struct bolt_pages *pages)
 		.pages = pages,
 		.spool = &image->small,
 	};
+	struct wait_mark wait = {0};
 	enum err end, e = conn_do(conn, STMT_READ_BEGIN);
 
 	if (e)
 		return e;
 	e = backup_moment(conn, store_settled(image->reader->store), &numbers, &image->head);
 	small.head = image->head;
+	if (!e)
+		e = wait_mark_read(conn, &wait);
+	if (wait.causes)
+		e = ERR_TIMEOUT; /* clients retry after this error */
 	if (!e)
 		e = etcd_small_write(&small, image->roots, image->numbers.sums);
 	end = conn_do(conn, STMT_COMMIT);

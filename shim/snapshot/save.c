@@ -145,11 +145,13 @@ static enum err explain(enum err e, const char *data_dir, const char *path, char
 			   path, words);
 }
 
+/* A member of a pair that must give up its database cannot wait for the end of a merge. */
 static enum err write_part(const char *data_dir, const char *path, struct part_file *part,
-			   char *problem)
+			   bool is_backup, char *problem)
 {
 	struct shell shell;
-	enum err e = shell_open(&shell, data_dir, problem);
+	enum err e = is_backup ? shell_open(&shell, data_dir, problem)
+			       : shell_open_unfinished(&shell, data_dir, problem);
 
 	if (!e && (e = part_open(part, path)) == ERR_BUSY)
 		problem_say(problem, e,
@@ -176,7 +178,7 @@ static enum err read_back(const struct part_file *part, const char *path,
 		 : ERR_OK;
 }
 
-static enum err save_file(const char *data_dir, const char *path,
+static enum err save_file(const char *data_dir, const char *path, bool is_backup,
 			  struct snapshot_status *ret_status, char problem[STORE_PROBLEM_BYTES])
 {
 	struct part_file part = {.path = NULL};
@@ -190,7 +192,7 @@ static enum err save_file(const char *data_dir, const char *path,
 		return e;
 	path = target;
 	part_remove_left(user_path_directory(path, room), "*" PART_ENDING);
-	e = write_part(data_dir, path, &part, problem);
+	e = write_part(data_dir, path, &part, is_backup, problem);
 	if (!e)
 		e = read_back(&part, path, &found, problem);
 	if (!e)
@@ -205,7 +207,7 @@ static enum err save_file(const char *data_dir, const char *path,
 enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_status *ret_status,
 		       char problem[STORE_PROBLEM_BYTES])
 {
-	enum err e = save_file(data_dir, path, ret_status, problem);
+	enum err e = save_file(data_dir, path, true, ret_status, problem);
 
 	if (!e)
 		datadir_mark_backup(data_dir);
@@ -217,7 +219,7 @@ enum err store_snapshot_save(const char *data_dir, const char *path,
 {
 	struct snapshot_status found;
 
-	return save_file(data_dir, path, &found, problem);
+	return save_file(data_dir, path, false, &found, problem);
 }
 
 /* --- saving to a stream ----------------------------------------------------------------------- */

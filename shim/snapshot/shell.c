@@ -26,6 +26,8 @@ static enum err load(struct shell *shell, char *problem)
 	if (!e)
 		e = schema_numbers_read(&shell->conn, &numbers);
 	if (!e)
+		e = wait_mark_read(&shell->conn, &store->wait);
+	if (!e)
 		e = load_all(store, &shell->conn, problem);
 	if (e)
 		return e;
@@ -52,7 +54,8 @@ static enum err open_foreign(struct shell *shell, char *problem)
 	return e;
 }
 
-enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
+enum err shell_open_unfinished(struct shell *shell, const char *data_dir,
+			       char problem[STORE_PROBLEM_BYTES])
 {
 	bool fresh = false;
 	enum err e;
@@ -76,6 +79,20 @@ enum err shell_open(struct shell *shell, const char *data_dir, char problem[STOR
 	if (e)
 		shell_close(shell);
 	return e;
+}
+
+enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
+{
+	enum err e = shell_open_unfinished(shell, data_dir, problem);
+
+	if (e || !shell->store.wait.causes)
+		return e;
+	shell_close(shell);
+	return problem_say(problem, ERR_TIMEOUT,
+			   "cannot read %s: a large merge is only partly written. Start the server"
+			   " if it is stopped, and try again when `kedge status` no longer reports"
+			   " that clients wait",
+			   data_dir);
 }
 
 void shell_close(struct shell *shell)

@@ -19,7 +19,10 @@ struct shell {
 	bool is_open;
 };
 
+/* Fails during a client wait (client_wait.h). */
 enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
+enum err shell_open_unfinished(struct shell *shell, const char *data_dir,
+			       char problem[STORE_PROBLEM_BYTES]);
 void shell_close(struct shell *shell);
 
 #endif

@@ -82,6 +82,30 @@ void client_wait_log(const struct store *store)
 			 LOG_INT("revision", store_client_head(store)));
 }
 
+/* Unlike ordinary writes, a merge always changes state records. */
+void batch_allow_for_merge(const struct batch *batch)
+{
+	struct store *store = batch->store;
+	size_t bytes = 0;
+	int64_t until_ns;
+
+	for (size_t i = 0; batch->has_savepoint && i < batch->change_count; i++) {
+		const struct change *change = &batch->changes[i];
+
+		bytes += change->event.kv.key.size + change->event.kv.value.size + change->meta.size;
+	}
+	if (bytes < MIB)
+		return;
+	until_ns = clock_now_ns(store->config.clock) + (int64_t)(bytes / MIB) * NS_PER_SECOND;
+	if (until_ns > atomic_load(&store->merge_until_ns))
+		atomic_store(&store->merge_until_ns, until_ns);
+}
+
+bool store_is_writing_merge(const struct store *store)
+{
+	return clock_now_ns(store->config.clock) < atomic_load(&store->merge_until_ns);
+}
+
 enum err store_room_for(struct store *store, int64_t bytes)
 {
 	enum err e = store_room_check(store);

@@ -8,6 +8,7 @@
  * - Ops with an asker, and compactions, get NOT_LEADER and do nothing.  The RPC layer queues such
  *   requests, as it does during a failover.  Alarms and lease renewals are exempt.
  * - No lease expires.  When the wait ends, every lease gets its full TTL again.
+ * - No rows are swept, so the state before the merge stays on the disk.
  * - The database has SCHEMA_VERSION_UNFINISHED, which 0.5.0 and older versions refuse to open.
  *
  * Threads: a function that takes a struct apply runs on the writer, the others on any thread. */
@@ -32,6 +33,10 @@ int64_t store_client_head(const struct store *store);
 /* From now on, the reader's ranges treat store_client_head() as the head.  They fail with TIMEOUT
  * if a jump of the head has compacted that revision. */
 void store_reader_for_clients(struct store_reader *reader);
+
+/* Whether a large merge has just been written, or is being written, so that a slow commit is no
+ * evidence of a hung disk.  It is true for one second per MiB, with or without the mark. */
+bool store_is_writing_merge(const struct store *store);
 
 /* Like store_room_check(), for a merge that will write `bytes` and their WAL.  If only the merge
  * does not fit, the result is NO_SPACE without an alarm, so the caller has to report it. */

@@ -175,7 +175,7 @@ enum err load_head(struct store *store, struct conn *conn, const struct schema_n
 
 	/* An older version replicates the mark without changing its schema version. */
 	if (!e)
-		e = wait_mark_set_version(conn, mark);
+		e = wait_mark_set_version(conn, store->config.consent.before_commit);
 	if (e)
 		return e;
 	store_publish_head(store, head, mark);

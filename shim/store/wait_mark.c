@@ -23,10 +23,11 @@ struct wait_mark wait_mark_decode(struct bytes value)
 	return (struct wait_mark){value.data[0], (int64_t)be64toh(revision)};
 }
 
-enum err wait_mark_read(struct conn *conn, struct wait_mark *ret_mark)
+static enum err read_record(struct conn *conn, struct bytes name, bool *ret_found,
+			    struct wait_mark *ret_mark)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_GET);
-	struct bytes name = WAIT_MARK_RECORD, value = {0};
+	struct bytes value = {0};
 	bool found = false;
 	enum err e;
 
@@ -39,14 +40,22 @@ enum err wait_mark_read(struct conn *conn, struct wait_mark *ret_mark)
 		value.size = (size_t)sqlite3_column_bytes(stmt, 0);
 	}
 	if (!e)
+		*ret_found = found;
+	if (!e && ret_mark)
 		*ret_mark = wait_mark_decode(value);
 	sqlite3_reset(stmt);
 	return e;
 }
 
-enum err wait_mark_set_version(struct conn *conn, struct wait_mark mark)
+enum err wait_mark_read(struct conn *conn, struct wait_mark *ret_mark)
 {
-	int wanted = mark.causes ? SCHEMA_VERSION_UNFINISHED : SCHEMA_VERSION;
+	bool found;
+
+	return read_record(conn, WAIT_MARK_RECORD, &found, ret_mark);
+}
+
+static enum err set_version(struct conn *conn, int wanted)
+{
 	sqlite3_stmt *stmt = NULL;
 	int code = sqlite3_prepare_v2(conn->db, "PRAGMA user_version", -1, &stmt, NULL);
 	int64_t version = 0;
@@ -59,4 +68,14 @@ enum err wait_mark_set_version(struct conn *conn, struct wait_mark mark)
 		return e;
 	snprintf(sql, sizeof(sql), "PRAGMA user_version=%d", wanted);
 	return conn_exec(conn, sql);
+}
+
+enum err wait_mark_set_version(struct conn *conn, bool is_paired)
+{
+	bool found = false;
+	enum err e = read_record(conn, WAIT_MARK_RECORD, &found, NULL);
+
+	if (!e && !found && is_paired)
+		e = read_record(conn, STAGED_MERGE_RECORD, &found, NULL);
+	return e ? e : set_version(conn, found ? SCHEMA_VERSION_UNFINISHED : SCHEMA_VERSION);
 }

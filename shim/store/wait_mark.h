@@ -9,8 +9,11 @@
 #include "shim/store/db/conn.h"
 
 #define WAIT_MARK_RECORD BYTES_LITERAL("client-wait")
+/* While this record exists, clients do not wait, but a pair's member has confirmed changes that it
+ * has only staged.  An older version would lose them, so it must not open the database either. */
+#define STAGED_MERGE_RECORD BYTES_LITERAL("pair/merge")
 #define WAIT_MARK_BYTES 9
-#define SCHEMA_VERSION_UNFINISHED 2 /* SCHEMA_VERSION with a mark */
+#define SCHEMA_VERSION_UNFINISHED 2 /* SCHEMA_VERSION with one of these records */
 
 struct wait_mark {
 	unsigned causes;  /* bits 1 << enum client_wait_cause; 0: there is no mark */
@@ -21,7 +24,8 @@ struct bytes wait_mark_encode(struct wait_mark mark, uint8_t room[WAIT_MARK_BYTE
 /* An empty value means that there is no mark. */
 struct wait_mark wait_mark_decode(struct bytes value);
 enum err wait_mark_read(struct conn *conn, struct wait_mark *ret_mark);
-/* Gives the database the schema version that belongs to the mark, unless it has that version. */
-enum err wait_mark_set_version(struct conn *conn, struct wait_mark mark);
+/* Gives the database the schema version that its records call for.  STAGED_MERGE_RECORD counts only
+ * in a pair. */
+enum err wait_mark_set_version(struct conn *conn, bool is_paired);
 
 #endif

@@ -7,6 +7,7 @@
 #include "shim/watch/hub_internal.h"
 
 #include "shim/base/limits.h"
+#include "shim/store/client_wait.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -28,7 +29,8 @@ enum err hub_new(struct store *store, struct hub **ret_hub)
 	pthread_mutex_init(&hub->lock, NULL);
 	list_init(&hub->streams);
 	hub->store = store;
-	hub->published = store_head(store);
+	hub->published = store_client_head(store);
+	hub->has_withheld = client_wait_is_on(store);
 	*ret_hub = hub;
 	return ERR_OK;
 }
@@ -164,7 +166,7 @@ bool hub_is_watched(struct hub *hub)
 	return is_watched;
 }
 
-/* Who has come since a commit without events began. */
+/* For revisions without events: those of a commit that nobody watched, or of a client wait. */
 static void send_to_history(struct hub_stream *stream, int64_t from, int64_t to)
 {
 	list_for_each (node, &stream->watchers) {
@@ -179,16 +181,20 @@ void hub_on_commit(void *context, const struct store_commit *commit)
 {
 	struct hub *hub = context;
 	int64_t now_ns = clock_now_ns(hub->clock);
+	int64_t head;
 
 	pthread_mutex_lock(&hub->lock);
 	store_commit_publish(commit);
-	assert(commit->head_revision >= hub->published);
-	if (!commit->batch_count)
+	head = store_client_head(hub->store);
+	assert(head >= hub->published);
+	if (head > hub->published && (!commit->batch_count || hub->has_withheld))
 		list_for_each (node, &hub->streams)
 			send_to_history(container_of(node, struct hub_stream, link),
-					hub->published + 1, commit->head_revision);
-	hub->published = commit->head_revision;
-	for (size_t i = 0; i < commit->batch_count; i++)
+					hub->published + 1, head);
+	hub->published = head;
+	hub->has_withheld = head < commit->head_revision;
+	for (size_t i = 0;
+	     i < commit->batch_count && event_batch_revision(commit->batches[i]) <= head; i++)
 		hub_publish(hub, commit->batches[i], now_ns);
 	pthread_mutex_unlock(&hub->lock);
 }

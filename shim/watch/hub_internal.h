@@ -94,7 +94,8 @@ struct hub {
 	const struct clock *clock;
 	struct match match; /* of LIVE watchers */
 	struct list streams;
-	int64_t published;
+	int64_t published; /* store_client_head() */
+	bool has_withheld; /* the store has newer revisions, whose events were not kept */
 	struct hub_stats stats;
 };
 

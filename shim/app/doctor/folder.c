@@ -7,6 +7,7 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
 #include "shim/store/vfs/seal.h"
+#include "shim/store/wait_mark.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -86,13 +87,13 @@ static void look_at_database(struct doctor *doctor, const char *path)
 		findings_say(doctor->findings, FINDING_WRONG, "database",
 			     "choose another data-dir, or restore a snapshot into a new one",
 			     "%s is corrupt or is not a kedge database", path);
-	} else if (size >= HEADER_BYTES && schema > SCHEMA_VERSION) {
+	} else if (size >= HEADER_BYTES && schema > SCHEMA_VERSION_UNFINISHED) {
 		findings_say(
 			doctor->findings, FINDING_WRONG, "database",
 			"reinstall the newer version, or restore a snapshot that this version "
 			"created",
 			"%s was written by a newer kedge (schema %u; this version supports %d)",
-			path, (unsigned)schema, SCHEMA_VERSION);
+			path, (unsigned)schema, SCHEMA_VERSION_UNFINISHED);
 	} else if (size >= 0) {
 		say_ours(doctor, path, true);
 	}

@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
 #include "shim/base/plural.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
 
 #include <stdio.h>
@@ -31,6 +32,8 @@ static void describe_store(const struct watchdog *watchdog, struct buffer *out)
 			     COUNTED(stats.key_count, "key"), (double)stats.file_bytes / MIB);
 	if (stats.defragment_ns)
 		buffer_append_format(out, ", defragmenting");
+	if (client_wait_is_on(watchdog->store))
+		buffer_append_format(out, ", clients wait for a merge");
 	if (store_refuses(watchdog->store, &obstacle))
 		buffer_append_format(out, ", writes are refused: %s", obstacle.text);
 }
@@ -109,7 +112,7 @@ static void on_patience_over(struct loop_timer *timer)
 
 	answer_waiting(watchdog,
 		       clock_now_ns(&clock_system) - watchdog->request_timeout_ms * NS_PER_MS,
-		       ERR_TIMEOUT);
+		       store_is_writing_merge(watchdog->store) ? ERR_OK : ERR_TIMEOUT);
 	wait_on(watchdog);
 }
 
@@ -192,7 +195,8 @@ static void on_tick(struct loop_timer *timer)
 		return;
 	}
 	store_stats(watchdog->store, &stats);
-	if (is_defragmenting(&stats) || is_held(watchdog))
+	if (is_defragmenting(&stats) || is_held(watchdog) ||
+	    store_is_writing_merge(watchdog->store))
 		tell(watchdog);
 	else if (!stats.defragment_ns)
 		warn(watchdog);
@@ -204,7 +208,7 @@ bool watchdog_is_content(const struct watchdog *watchdog)
 
 	store_stats(watchdog->store, &stats);
 	return (!stats.pending_ops && !is_held(watchdog)) || is_defragmenting(&stats) ||
-	       !watchdog->timer.loop;
+	       store_is_writing_merge(watchdog->store) || !watchdog->timer.loop;
 }
 
 void watchdog_ask(struct watchdog *watchdog, struct watchdog_wait *wait)

@@ -3,12 +3,14 @@
 
 #include "shim/app/pair/paired.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/unfinished_merge.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/metrics/vars_page.h"
 #include "shim/pair/pair.h"
 #include "shim/rpc/downgrade.h"
 #include "shim/rpc/http.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
 
 #include <stdlib.h>
@@ -129,6 +131,10 @@ static enum err read_one(void *context, bool is_serializable)
 	if (!is_serializable && store_refuses(asking->program->store, &obstacle) &&
 	    obstacle.err != ERR_NO_SPACE && obstacle.err != ERR_CORRUPT)
 		return obstacle.err;
+	/* A restart would only delay the merge, and /health is often a liveness probe. */
+	if (client_wait_is_on(asking->program->store))
+		return is_serializable || !unfinished_merge_remedy(asking->program) ? ERR_OK
+										    : ERR_TIMEOUT;
 	arena_init(&arena, REQUEST_BYTES_DEFAULT + REQUEST_OVERHEAD_BYTES);
 	e = store_range(asking->program->rpc.reader, &op, &arena, &result);
 	arena_fini(&arena);

@@ -6,6 +6,7 @@
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/unfinished_merge.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/owner.h"
@@ -142,6 +143,7 @@ static void log_ready(const struct program *program)
 
 	store_stats(program->store, &stats);
 	members_warn(&program->config);
+	unfinished_merge_log(program);
 	log_info("serving", LOG_STRING("version", KEDGE_VERSION),
 		 LOG_STRING("git-sha", version_build()),
 		 LOG_STRING("etcd-version", ETCD_API_VERSION),

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/status/own_troubles.h"
 
+#include "shim/app/runtime/unfinished_merge.h"
 #include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/plural.h"
 #include "shim/pair/pair.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/join_failure.h"
@@ -35,6 +37,29 @@ static void put_commits(struct program *program, const struct self_report *repor
 		kind.todo = "Fix the cause that the server's log names.";
 		trouble_say(out, &kind, "The database cannot be read: %s.",
 			    err_text(report->read_error));
+	}
+}
+
+static void put_client_wait(struct program *program, struct out *out)
+{
+	const struct trouble_kind stuck = {"KedgeCannotCommit", "critical",
+					   unfinished_merge_remedy(program)};
+	const char *merge = client_wait_has(program->store, CLIENT_WAIT_RESYNC)
+				    ? "a large resync"
+				    : "the merge after a split brain";
+
+	if (stuck.todo) {
+		trouble_say(out, &stuck, "Clients wait for %s, which this server cannot finish.",
+			    merge);
+	} else if (client_wait_is_on(program->store)) {
+		out_begin(out, NULL);
+		out_format(out, "alert", "%s", "");
+		out_format(out, "condition", "%s", "clients-wait");
+		out_format(out, "severity", "%s", "warning");
+		out_format(out, "says", "Clients wait until %s is complete.", merge);
+		out_format(out, "do", "%s",
+			   "No action is needed. If the revision stops rising, see the log.");
+		out_end(out);
 	}
 }
 
@@ -111,6 +136,7 @@ void own_troubles_put(struct program *program, struct out *out)
 	vitals_health(&program->vitals, &health);
 	trouble_put(out, &health, now_s);
 	put_commits(program, &report, out);
+	put_client_wait(program, out);
 	put_files(&report, out);
 	put_clock(program, now_s, out);
 	put_join(program, now_s, out);

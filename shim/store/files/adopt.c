@@ -6,6 +6,7 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/vfs/seal.h"
+#include "shim/store/wait_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +63,8 @@ static bool is_kedges(struct conn *conn, struct shape *ret_shape)
 		return false;
 	*ret_shape = shape;
 	return tables == 5 &&
-	       ((shape.application == SCHEMA_APPLICATION_ID && shape.version == SCHEMA_VERSION) ||
+	       ((shape.application == SCHEMA_APPLICATION_ID && shape.version &&
+		 shape.version <= SCHEMA_VERSION_UNFINISHED) ||
 		(!shape.application && !shape.version));
 }
 

@@ -4,6 +4,7 @@
 #include "shim/store/internal.h"
 #include "shim/store/read/walk.h"
 #include "shim/store/vfs/pages.h"
+#include "shim/store/wait_mark.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -150,8 +151,10 @@ enum err part_finish(const char *part_path, const char *path)
 
 enum err fresh_finish(struct fresh_file *fresh)
 {
-	enum err e = conn_do(&fresh->conn, STMT_COMMIT);
+	enum err e = wait_mark_set_version(&fresh->conn, false);
 
+	if (!e)
+		e = conn_do(&fresh->conn, STMT_COMMIT);
 	if (e)
 		return e;
 	conn_close(&fresh->conn);
@@ -218,6 +221,16 @@ static enum err contents_state(struct contents *contents, sqlite3_stmt *source, 
 	return conn_run(target, stmt);
 }
 
+static enum err contents_users(struct contents *contents, sqlite3_stmt *source, struct conn *target)
+{
+	const void *name = sqlite3_column_blob(source, 0);
+
+	if (!bytes_equal(bytes_of(name, (size_t)sqlite3_column_bytes(source, 0)),
+			 BYTES_LITERAL("users"))) /* USERS_RECORD of shim/auth/users.h */
+		return ERR_OK;
+	return contents_state(contents, source, target);
+}
+
 typedef enum err small_fn(struct contents *contents, sqlite3_stmt *source, struct conn *target);
 
 static enum err contents_table(struct contents *contents, struct conn *source, enum stmt scan,
@@ -255,6 +268,7 @@ struct backup {
 	struct conn target;
 	struct contents contents;
 	int64_t head;
+	struct wait_mark wait;
 };
 
 static enum err backup_row(void *context, struct conn *conn, sqlite3_stmt *stmt,
@@ -268,6 +282,8 @@ static enum err backup_row(void *context, struct conn *conn, sqlite3_stmt *stmt,
 	if (!backup_needs(&pair, row))
 		return ERR_OK;
 	e = conn_row_read(conn, stmt, true, &full);
+	if (backup->wait.causes)
+		full.meta = bytes_of(NULL, 0);
 	return e ? e : contents_row(&backup->contents, &full, &backup->target);
 }
 
@@ -323,9 +339,18 @@ static enum err backup_begin(struct backup *backup, const char *path)
 	enum err e = backup_moment(backup->source, 0, &numbers, &backup->head);
 
 	if (!e)
+		e = wait_mark_read(backup->source, &backup->wait);
+	if (backup->wait.causes)
+		backup->head = backup->wait.revision;
+	if (!e)
 		e = part_begin(&backup->target, path, &numbers.identity);
 	if (!e)
-		e = contents_small(&backup->contents, backup->source, &backup->target);
+		e = contents_table(&backup->contents, backup->source, STMT_LEASE_SCAN,
+				   &backup->target, contents_lease);
+	if (!e)
+		e = contents_table(&backup->contents, backup->source, STMT_STATE_SCAN,
+				   &backup->target,
+				   backup->wait.causes ? contents_users : contents_state);
 	if (!e)
 		e = backup_alarms(&backup->target, numbers.alarms);
 	return e;

@@ -71,7 +71,9 @@ enum err backup_moment(struct conn *source, int64_t published, struct schema_num
 		       int64_t *ret_head);
 
 /* Writes all that `source` sees in its open read transaction, whose keys are in the index, into an
- * empty file that is there.  Syncs nothing. */
+ * empty file that is there.  Syncs nothing.
+ * During a client wait, it writes the keys from before the merge.  State records have no history,
+ * so that file has only the users, and nothing that sync knew. */
 enum err backup_write(struct index *index, struct conn *source, const char *path);
 
 enum err folder_sync(const char *path); /* of the folder itself */

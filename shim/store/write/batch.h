@@ -104,6 +104,8 @@ enum err batch_describe(struct batch *batch, struct store_group *ret_group);
 enum err batch_mark_group(struct batch *batch);
 /* Before the next op runs: others may take what those before it did. */
 void batch_tell_rows(struct batch *batch);
+/* Before the COMMIT; see store_is_writing_merge(). */
+void batch_allow_for_merge(const struct batch *batch);
 /* COMMIT alone: publishing is the writer's. */
 enum err batch_commit(struct batch *batch);
 /* Takes everything back: SQLite, index, leases. */

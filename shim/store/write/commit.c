@@ -196,6 +196,7 @@ static void commit(struct writer *writer)
 		defer(writer);
 		return;
 	}
+	batch_allow_for_merge(&writer->batch);
 	e = timed_commit(writer);
 	if (e && !err_is_passing(e)) {
 		end_broken(writer, FAILED_WRITE, e);

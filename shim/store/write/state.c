@@ -59,10 +59,13 @@ static void look_whether_guarded(struct batch *batch, struct bytes name)
 /* The mark is recognized by its name, because a follower gets it as an ordinary record. */
 static enum err note_wait_mark(struct batch *batch, struct bytes name, struct bytes value)
 {
-	if (!bytes_equal(name, WAIT_MARK_RECORD))
+	bool is_paired = batch->store->config.consent.before_commit;
+
+	if (bytes_equal(name, WAIT_MARK_RECORD))
+		batch->wait = wait_mark_decode(value);
+	else if (!bytes_equal(name, STAGED_MERGE_RECORD))
 		return ERR_OK;
-	batch->wait = wait_mark_decode(value);
-	return batch_broken(batch, wait_mark_set_version(batch->conn, batch->wait));
+	return batch_broken(batch, wait_mark_set_version(batch->conn, is_paired));
 }
 
 /* Records a change to a state record for batch_describe().  value: NULL for a delete. */

@@ -128,12 +128,17 @@ static void give_up_physical(struct writer *writer, enum err e)
 	answers_physical(&writer->answers, ERR_TIMEOUT);
 }
 
+static bool may_sweep(struct writer *writer)
+{
+	return sweeper_pending(&writer->sweeper) && !writer->store->wait.causes;
+}
+
 static void do_sweep(struct writer *writer)
 {
 	bool worked = false;
 	enum err e;
 
-	if (atomic_load(&writer->store->stopped) || !sweeper_pending(&writer->sweeper) ||
+	if (atomic_load(&writer->store->stopped) || !may_sweep(writer) ||
 	    now_ns(writer) < writer->sweep_from_ns)
 		return;
 	e = is_held(writer) ? ERR_HELD : sweeper_step(&writer->sweeper, &worked);
@@ -169,7 +174,7 @@ static int64_t wait_ns(struct writer *writer)
 		if (next < writer->expire_from_ns)
 			next = writer->expire_from_ns;
 	}
-	if (sweeper_pending(&writer->sweeper) && writer->sweep_from_ns < next)
+	if (may_sweep(writer) && writer->sweep_from_ns < next)
 		next = writer->sweep_from_ns;
 	if (light_due(writer) < next)
 		next = light_due(writer);

@@ -8,6 +8,8 @@
 #define TESTS_UNIT_WATCH_FAKE_HISTORY_H
 
 #define store_head fake_store_head
+#define store_client_head fake_store_head
+#define client_wait_is_on fake_client_wait_is_on
 #define store_compacted fake_store_compacted
 #define store_history fake_store_history
 #define store_commit_publish fake_store_commit_publish
@@ -122,6 +124,12 @@ void store_commit_publish(const struct store_commit *commit)
 int64_t store_head(const struct store *store)
 {
 	return store->head;
+}
+
+bool client_wait_is_on(const struct store *store)
+{
+	(void)store;
+	return false;
 }
 
 int64_t store_compacted(const struct store *store)
