@@ -8,6 +8,7 @@
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
+#include "sync/engine/resync/reveal.h"
 #include "sync/engine/resync/rollback.h"
 
 #include <stdlib.h>
@@ -19,13 +20,16 @@
 
 static void engine_pump(struct engine *engine)
 {
-	if (!engine_is_up(engine))
+	if (engine->reveal)
+		jobs_pump(engine);
+	if (!engine_is_up(engine) || engine->reveal)
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
 
 		hello_pump(peer);
 		answer_pump(peer);
+		reveal_recall(peer);
 		for (int group = 0; peer->is_ready && peer->is_answered && group < GROUPS; group++)
 			push_pump(peer, group);
 		site_holds_pump(peer);
@@ -112,6 +116,10 @@ void engine_tick(struct engine *engine)
 		return;
 	tell_closed(engine);
 	jobs_tick(engine);
+	if (engine->reveal) { /* All other work would read a half-merged state. */
+		engine_pump(engine);
+		return;
+	}
 	upkeep_tick(engine);
 	answer_tick(engine);
 	cover_tick(engine);
@@ -205,10 +213,11 @@ static bool load_peer(void *context, struct bytes name, struct bytes value)
 {
 	struct loading *loading = context;
 	struct engine *engine = loading->engine;
-	struct peer_record *grown =
-		reallocarray(engine->records, engine->record_count + 1, sizeof(*grown));
+	struct peer_record *grown;
 
-	(void)name;
+	if (record_is_of_resync(name))
+		return true;
+	grown = reallocarray(engine->records, engine->record_count + 1, sizeof(*grown));
 	if (grown)
 		engine->records = grown;
 	loading->is_damaged = !grown || !peer_record_decode(value, &grown[engine->record_count]);
@@ -269,6 +278,8 @@ static enum err load(struct engine *engine)
 		e = readmit_load(engine);
 	if (!e)
 		e = site_holds_load(engine);
+	if (!e)
+		e = reveal_load(engine);
 	return e ? e : shown_load(engine);
 }
 
@@ -283,6 +294,8 @@ static void configure(struct engine *engine, const struct engine_config *config)
 		engine->config.hold_revisions = LOG_HOLD_REVISIONS_MAX;
 	if (!engine->config.page_keys || engine->config.page_keys > PAGE_KEYS_MAX)
 		engine->config.page_keys = PAGE_KEYS_MAX;
+	if (!engine->config.reveal_keys)
+		engine->config.reveal_keys = REVEAL_KEYS_MAX;
 	if (!engine->config.page_bytes || engine->config.page_bytes > MESSAGE_BYTES_MAX)
 		engine->config.page_bytes = MESSAGE_BYTES_MAX;
 	if (!engine->config.batch_bytes_first)
@@ -345,6 +358,8 @@ void engine_close(struct engine *engine)
 	jobs_drop(engine);
 	clock_fini(&engine->clock);
 	claims_fini(&engine->claims);
+	for (int group = 0; group < GROUPS; group++)
+		revset_fini(&engine->revealed[group].revisions);
 	breaker_fini(&engine->breaker);
 	chunk_cache_fini(&engine->own_chunks);
 	review_twin_fini(&engine->review.twin);

@@ -45,7 +45,7 @@ enum notice_kind {
 	NOTICE_INCARNATION, /* this site began a new one; text says why */
 	NOTICE_CLOCK_AHEAD, /* the peer's clock is wrong */
 	NOTICE_SESSION_DONE,
-	NOTICE_SESSION_BROKEN, /* a comparison broke off when some keys were taken over */
+	NOTICE_SESSION_BROKEN, /* a comparison broke off when some keys were staged */
 	NOTICE_BARRIER,
 	NOTICE_WILDCARD_RELAYED,
 	NOTICE_SIBLINGS, /* a merge left siblings */
@@ -135,6 +135,7 @@ struct engine_config {
 	bool one_change;
 	size_t page_keys;  /* asked for, or gone through, at a time; 0: PAGE_KEYS_MAX, the most */
 	size_t page_bytes; /* of a page in one message; 0: MESSAGE_BYTES_MAX, the most */
+	size_t reveal_keys;	/* of a full resync, in one commit; 0: REVEAL_KEYS_MAX */
 	int64_t hold_revisions; /* kept for a peer that is away; 0: LOG_HOLD_REVISIONS_MAX */
 	/* The hook that its stamper shares with others (stampers.h); NULL where the store is the
 	 * site's alone. */

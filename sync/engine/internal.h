@@ -19,6 +19,7 @@
 #include "sync/engine/life.h"
 #include "sync/engine/peer/reconnects.h"
 #include "sync/engine/peer/transfer.h"
+#include "sync/engine/resync/suspend.h"
 #include "sync/engine/review/review.h"
 #include "sync/engine/window/windows.h"
 #include "sync/ledger/breaker.h"
@@ -37,7 +38,7 @@
 enum rollback {
 	ROLLBACK_NONE,
 	ROLLBACK_DUE,
-	ROLLBACK_BEGUN, /* rows were written anew, and the peer's vector is not taken over */
+	ROLLBACK_BEGUN, /* A release up to 0.5.0 has rewritten some of the rows. */
 };
 
 /* What is visible is made by the rules and hubs of now. */
@@ -46,6 +47,11 @@ enum show {
 	SHOW_DUE, /* with the next tick */
 	SHOW_UNDER_WAY,
 	SHOW_AGAIN, /* the same, and once more after it */
+};
+
+struct revealed_rows { /* of the last reveal that merged keys */
+	struct suspension source;
+	struct revset revisions;
 };
 
 struct engine {
@@ -85,6 +91,11 @@ struct engine {
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking; /* one comparison at a time */
+	int64_t ask_from_ms;   /* the earliest start of the next one */
+	unsigned stage_jobs;   /* jobs with changes_stage */
+	struct job *reveal;    /* A full resync is being merged in several commits (reveal.h). */
+	bool reveal_has_failed; /* Its commit is repeated at the next tick. */
+	struct revealed_rows revealed[GROUPS];
 	struct answering *suspended_answer;
 	struct list waiters;
 	size_t waiter_count;
@@ -152,7 +163,7 @@ static inline bool engine_is_over(const struct engine *engine)
 /* A job is under way, or waits for its turn. */
 static inline bool engine_has_jobs(const struct engine *engine)
 {
-	return engine->running || !list_is_empty(&engine->jobs);
+	return engine->running || engine->reveal || !list_is_empty(&engine->jobs);
 }
 
 static inline struct peer_record *peer_record_of(const struct engine *engine,

@@ -14,6 +14,7 @@ void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 	}
 	job->engine = engine;
 	job->steps = *steps;
+	engine->stage_jobs += steps->changes_stage;
 	job->op.kind = OP_APPLY;
 	job->op.arena = &job->arena;
 	arena_init(&job->arena, KEY_ARENA_BYTES);
@@ -23,6 +24,7 @@ void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 
 void job_free(struct job *job)
 {
+	job->engine->stage_jobs -= job->steps.changes_stage;
 	if (job->steps.fini)
 		job->steps.fini(job);
 	arena_fini(&job->arena);
@@ -88,18 +90,34 @@ static void finish(struct job *job, enum err e)
 	}
 	if (may_run(job) && job->steps.done)
 		job->steps.done(job, e);
-	job_free(job);
+	if (job != job->engine->reveal) {
+		job_free(job);
+		return;
+	}
+	job->was_too_large = false;
+	job->engine->reveal_has_failed = e != ERR_OK;
+}
+
+/* A reveal that an earlier engine began waits until this one has established its identity. */
+static struct job *next_job(struct engine *engine)
+{
+	if (engine->reveal && engine_is_up(engine))
+		return engine->reveal_has_failed ? NULL : engine->reveal;
+	return list_is_empty(&engine->jobs) ? NULL
+					    : container_of(engine->jobs.next, struct job, node);
 }
 
 static void next(struct engine *engine)
 {
-	while (!engine->running && !list_is_empty(&engine->jobs)) {
-		struct job *job = container_of(engine->jobs.next, struct job, node);
+	struct job *job;
+
+	while (!engine->running && (job = next_job(engine))) {
 		enum err e;
 
 		if (!may_run(job))
 			return;
-		list_remove(&job->node);
+		if (job != engine->reveal)
+			list_remove(&job->node);
 		e = submit(job);
 		if (!e)
 			return;
@@ -107,10 +125,16 @@ static void next(struct engine *engine)
 	}
 }
 
+void jobs_pump(struct engine *engine)
+{
+	next(engine);
+}
+
 void job_add(struct job *job)
 {
 	list_append(&job->engine->jobs, &job->node);
-	next(job->engine);
+	if (!job->engine->reveal || !engine_is_up(job->engine)) /* The caller may be its `done`. */
+		next(job->engine);
 }
 
 /* Nothing of it is there, and what overtook it is in the log by now. */
@@ -118,7 +142,8 @@ static void run_again(struct job *job)
 {
 	if (job->steps.overtaken)
 		job->steps.overtaken(job);
-	list_append(job->engine->jobs.next, &job->node); /* before the first */
+	if (job != job->engine->reveal)
+		list_append(job->engine->jobs.next, &job->node); /* before the first */
 }
 
 void job_returned(struct engine *engine, struct op *op)
@@ -151,6 +176,7 @@ void jobs_tick(struct engine *engine)
 {
 	struct list due;
 
+	engine->reveal_has_failed = false;
 	list_init(&due);
 	list_for_each_safe (node, next, &engine->later) { /* what fails at once comes back */
 		list_remove(node);
@@ -176,6 +202,9 @@ static void drop_all(struct list *jobs)
 
 void jobs_drop(struct engine *engine)
 {
+	if (engine->reveal && engine->reveal != engine->running)
+		job_free(engine->reveal);
+	engine->reveal = NULL;
 	drop_all(&engine->jobs);
 	drop_all(&engine->later);
 }
@@ -194,6 +223,8 @@ void jobs_forget_peer(struct engine *engine, const struct engine_peer *peer)
 {
 	if (engine->running && engine->running->peer == peer)
 		engine->running->peer = NULL;
+	if (engine->reveal && engine->reveal->peer == peer)
+		engine->reveal->peer = NULL;
 	forget_peer(&engine->jobs, peer);
 	forget_peer(&engine->later, peer);
 }

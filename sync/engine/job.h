@@ -3,6 +3,8 @@
  *
  * Ownership: job_new .. job_add, which gives it away; it is freed when it is done.  A job is the
  * first field of a struct of its file's own, which is allocated with it.
+ * The job in engine->reveal is the exception: it runs again and again, and before all others,
+ * until its `done` clears that field.
  * Threads: the engine's, but for `run`. */
 #ifndef SYNC_ENGINE_JOB_H
 #define SYNC_ENGINE_JOB_H
@@ -28,6 +30,7 @@ struct job_steps { /* each may be NULL */
 	bool is_last; /* it is done also when the engine is over */
 	bool is_due;  /* nobody asks for it again: what a full disk or a busy store keeps off comes
 		       * again with the next tick */
+	bool changes_stage; /* No full resync begins while the job exists (stage.h). */
 };
 
 struct job {
@@ -45,6 +48,7 @@ struct job {
 void *job_new(struct engine *engine, const struct job_steps *steps, size_t size);
 void job_add(struct job *job);	 /* gives it away */
 void job_later(struct job *job); /* as job_add(), at the next tick */
+void jobs_pump(struct engine *engine); /* starts the next job, if one may run */
 void jobs_tick(struct engine *engine);
 void job_returned(struct engine *engine, struct op *op); /* the host's, done */
 void job_free(struct job *job);

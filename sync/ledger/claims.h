@@ -1,15 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* claims.h - vectors that count for some keys before they count for the site.
  *
- * A comparison of states takes over keys one after the other, each in the state that the other side
- * had at its pinned vector.  That vector is the site's only when all keys are in; until then the
- * keys that are in carry its number, their claim, and in merges it counts as the site's own vector
- * does.  Without it a third site could bring back what the compared one had superseded.  A claim
- * that the site's vector covers is no longer needed; a number that nobody knows is such a one.
- *
- * So windows flow on meanwhile, and a comparison that breaks off needs no undoing, for 8 bytes a
- * row.  A position up to which the new vector counts would not do: the next site does not know it,
- * and a key that another peer brings behind it would never be looked at.
+ * Releases up to 0.5.0 merged a full resync key by key.  Until its end, each merged key carried the
+ * number of the peer's pinned vector, its claim, which counts in merges as the site's own vector
+ * does.  This release stages a resync and creates no claims.  It still honors and forwards those in
+ * stored rows and in the messages of older peers.  A claim that the site's vector covers is no
+ * longer needed; a number that nobody knows is such a one.
  *
  * Ownership: zeroed memory .. claims_fini.  The engine's; read by the writer while an op is under
  * way.  Limits: CLAIMS_MAX; beyond, the oldest goes.  A third site can then bring back a value

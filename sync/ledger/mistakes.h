@@ -14,8 +14,7 @@
 	X(NO_BUMP, "no-bump", "a restored or copied site keeps its incarnation")                   \
 	X(LIVE_DOTS, "live-dots", "what a row touched is taken for the dots that live in it")      \
 	X(NOT_DURABLE, "not-durable", "windows are cut before the disk has them")                  \
-	X(NO_SESSION_CONTEXT, "no-session-context",                                                \
-	  "what a session took over is forgotten until the session ends")                          \
+	X(STALE_STAGE, "stale-stage", "a resync merges staged states without confirming them")     \
 	X(CUT_INSIDE, "cut-inside", "windows are cut between the rows of one merge")               \
 	X(SEES_ALL, "sees-all", "a local write supersedes a change that is pending approval")      \
 	X(ONE_JOURNAL, "one-journal", "a value that is superseded unseen is in one journal only")  \

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/records.h"
 
+#include "shim/base/slice.h"
 #include "sync/limits.h"
 #include "sync/reconcile/digest.h"
 
@@ -9,9 +10,9 @@
 #include <stdio.h>
 
 static const char *const prefixes[] = {
-	[RECORD_PEERS] = "peer/",      [RECORD_HELD] = "held/", [RECORD_SIBLINGS] = "siblings/",
-	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",	[RECORD_LOCAL] = "local/",
-	[RECORD_DELIVER] = "deliver/",
+	[RECORD_PEERS] = "peer/",      [RECORD_HELD] = "held/",	    [RECORD_SIBLINGS] = "siblings/",
+	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",	    [RECORD_LOCAL] = "local/",
+	[RECORD_DELIVER] = "deliver/", [RECORD_STAGED] = "staged/",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)
@@ -117,6 +118,28 @@ struct record_name record_of_key(enum record_kind kind, struct bytes key)
 	if (name.is_cut)
 		digest_of(&key, 1, sizeof(name.digest), name.digest);
 	return name;
+}
+
+struct record_name record_staged(const struct site *peer, enum group group, struct bytes key)
+{
+	struct record_name name = record_of_key(RECORD_STAGED, key);
+
+	add(&name, peer->bytes, SITE_BYTES);
+	add(&name, &(uint8_t){(uint8_t)('0' + group)}, 1);
+	return name;
+}
+
+struct record_name record_reveal(void)
+{
+	return record_named("peer/reveal");
+}
+
+bool record_is_of_resync(struct bytes name)
+{
+	struct record_name reveal = record_reveal();
+
+	return bytes_equal(name, record_bytes(&reveal)) ||
+	       slice_skip(&name, prefixes[RECORD_STAGED]);
 }
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end)

@@ -14,6 +14,8 @@
  *   shown                       the hash of the rules and the hubs by which things are shown
  *   stamp                       the ceiling of the hybrid clock
  *   peer/SITE                   cursors, acknowledged revisions, remembered points of its log
+ *   peer/reveal                 a full resync is partly merged (reveal_record.h)
+ *   staged/SITE GROUP KEY       a state that a full resync has fetched and not merged (stage.h)
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      vectors that count for some keys (claims.h)
@@ -49,6 +51,11 @@ struct record_name record_barrier(enum group group);
 struct record_name record_cluster(enum group group);
 struct record_name record_journal(int64_t revision, uint32_t number);
 bool record_is_journal(struct bytes name);
+/* The name borrows the key. */
+struct record_name record_staged(const struct site *peer, enum group group, struct bytes key);
+struct record_name record_reveal(void);
+/* Whether one of those two functions made the name. */
+bool record_is_of_resync(struct bytes name);
 
 /* All records of a kind are in [from, end). */
 enum record_kind {
@@ -58,7 +65,8 @@ enum record_kind {
 	RECORD_JOURNAL,
 	RECORD_DUE,
 	RECORD_LOCAL,
-	RECORD_DELIVER
+	RECORD_DELIVER,
+	RECORD_STAGED
 };
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end);

@@ -193,6 +193,14 @@ static int compare_states(const void *a, const void *b)
 	return order ? order : (x->number > y->number) - (x->number < y->number);
 }
 
+/* A leftover record of a full resync would be merged a second time. */
+static bool is_of_resync(const struct mirror *mirror, struct bytes record)
+{
+	size_t prefix = strlen(mirror->records);
+
+	return record_is_of_resync(bytes_of(record.data + prefix, record.size - prefix));
+}
+
 static enum err add_state(struct mirror_commit *commit, const struct group_state *state)
 {
 	struct bytes name;
@@ -203,6 +211,7 @@ static enum err add_state(struct mirror_commit *commit, const struct group_state
 	if (!state->is_deleted)
 		commit->puts[commit->put_count++] = (struct kv){.key = name, .value = state->value};
 	else if (commit->put_count + commit->delete_count < TXN_OPS_MAX / 2 ||
+		 is_of_resync(commit->mirror, state->name) ||
 		 pieces_has(commit->mirror, name)) /* a record must not outlive its pieces */
 		commit->deletes[commit->delete_count++] = name;
 	else

@@ -28,7 +28,8 @@
  * So also hold I9, transactions arrive whole; I12, messages that come again change nothing; I19,
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"
-#include "sync/ledger/claims.h"
+#include "sync/ledger/clock.h"
+#include "sync/ledger/reveal_record.h"
 #include "sync/message/describe.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
@@ -84,7 +85,7 @@ static void add_known(const struct sim_site *site, const struct vector *vector, 
 	}
 }
 
-/* Of a claim only what it says of its key. */
+/* Adds only the writes of one key. */
 static void add_claimed(const struct sim_site *site, const struct vector *vector, unsigned key,
 			struct known *known)
 {
@@ -254,68 +255,65 @@ static void fail_state(struct sim_site *site, unsigned key, const struct fact_se
 		   words_of(site->world, more->birth, words[1]), taken_by(site, key, more));
 }
 
-static void add_claims(const struct sim_site *site, unsigned key, const struct claims *claims,
-		       const uint64_t *ids, size_t count, struct known *known)
-{
-	for (size_t i = 0; i < count; i++) {
-		const struct claim *claim = claims_find(claims, ids[i]);
-
-		if (claim)
-			add_claimed(site, &claim->vector, key, known);
-	}
-}
-
-/* What counts for the key: the site's vector and the key's claims. */
-static void known_of_key(const struct sim_site *site, unsigned key, const struct claims *claims,
-			 struct known *ret_known)
-{
-	const struct held_key *held = &site->now.held[key];
-
-	*ret_known = site->now.known;
-	add_claims(site, key, claims, held->claims, held->claim_count, ret_known);
-}
-
-static void load_claims(const struct sim_site *site, struct claims *ret_claims)
+/* While a resync is merged in several commits, the peer's vector counts for the keys that are no
+ * longer staged. */
+static void add_revealed(const struct sim_site *site, unsigned key, struct known *known)
 {
 	struct space_reader reader = site_reader(site);
-	enum err e = claims_load(ret_claims, &reader);
+	const struct sim_key *about = &site->world->keys[key];
+	struct reveal_record record = {0};
+	bool found = false, is_staged = false;
+	enum err e = reveal_record_load(&record, &reader, &found);
+	struct arena arena;
+	struct bytes value;
 
+	found &= about->is_event == (record.group == GROUP_EVENTS);
+	arena_init(&arena, KEY_ARENA_BYTES);
+	if (!e && found)
+		e = space_state_get(&reader,
+				    record_staged(&record.peer.site, record.group,
+						  bytes_of_string(about->text)),
+				    &arena, &is_staged, &value);
 	if (e)
-		world_fail(site->world, "I20", "%s: claims: %s", site_name(site), err_name(e));
+		world_fail(site->world, "I20", "%s: reveal: %s", site_name(site), err_name(e));
+	if (found && !is_staged) {
+		add_claimed(site, &record.vector, key, known);
+		world_count(site->world, SEEN_HALF_REVEALED);
+	}
+	arena_fini(&arena);
+	reveal_record_fini(&record);
 }
 
-void site_add_claimed(const struct sim_site *site, unsigned key, const uint64_t *ids, size_t count,
-		      struct known *known)
+void site_add_stored(const struct sim_site *site, unsigned key, struct known *known)
 {
-	struct claims claims = {0};
+	struct space_reader reader = site_reader(site);
+	struct node_clock clock = {0};
+	enum err e = clock_load(&clock, &reader);
 
-	load_claims(site, &claims);
-	add_claims(site, key, &claims, ids, count, known);
-	claims_fini(&claims);
+	if (e)
+		world_fail(site->world, "I20", "%s: clock: %s", site_name(site), err_name(e));
+	add_claimed(site, &clock.groups[GROUP_CORE].now, key, known);
+	clock_fini(&clock);
+	add_revealed(site, key, known);
 }
 
 bool site_has_heard(const struct sim_site *site, unsigned number)
 {
-	unsigned key = site->world->oracle.writes[number].key;
-	struct claims claims = {0};
-	struct known known;
+	struct known known = site->now.known;
 
-	if (known_has(&site->now.known, number))
-		return true;
-	load_claims(site, &claims);
-	known_of_key(site, key, &claims, &known);
-	claims_fini(&claims);
+	if (!known_has(&known, number))
+		add_revealed(site, site->world->oracle.writes[number].key, &known);
 	return known_has(&known, number);
 }
 
-static void check_key(struct sim_site *site, unsigned key, const struct claims *claims)
+static void check_key(struct sim_site *site, unsigned key)
 {
 	struct held_key *held = &site->now.held[key];
-	struct known known;
+	struct known known = site->now.known;
 	struct fact_set expected;
 
 	held->due = false;
-	known_of_key(site, key, claims, &known);
+	add_revealed(site, key, &known);
 	world_count(site->world, SEEN_CHECKS);
 	oracle_expect(&site->world->oracle, key, &known, &expected);
 	if (!facts_equal(&expected, &held->facts))
@@ -325,13 +323,9 @@ static void check_key(struct sim_site *site, unsigned key, const struct claims *
 
 static void check_states(struct sim_site *site)
 {
-	struct claims claims = {0};
-
-	load_claims(site, &claims);
 	for (unsigned key = 0; key < site->world->key_count; key++)
 		if (site->now.held[key].due && site->world->keys[key].travels)
-			check_key(site, key, &claims);
-	claims_fini(&claims);
+			check_key(site, key);
 }
 
 /* --- cursors

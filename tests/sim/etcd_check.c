@@ -396,7 +396,6 @@ static unsigned touched_key(const struct sim_etcd *etcd, struct bytes name, bool
 static void check_revision(const struct sim_etcd *etcd, const struct etcd_txn *txn)
 {
 	const struct world *world = etcd->world;
-	const struct held_key *held = world->sites[etcd->site]->now.held;
 	bool seen[KEYS_MAX] = {false}, touched[KEYS_MAX] = {false};
 	bool alike = false, shared = false, is_value;
 
@@ -413,11 +412,7 @@ static void check_revision(const struct sim_etcd *etcd, const struct etcd_txn *t
 	for (unsigned i = 0; i < world->key_count; i++)
 		for (unsigned j = 0; j < i; j++) {
 			alike |= seen[i] && seen[j] && world->keys[i].kind == world->keys[j].kind;
-			/* A key that an unfinished resync has brought needs no write any more. */
-			shared |= (touched[i] || touched[j]) &&
-				  (touched[i] || held[i].claim_count) &&
-				  (touched[j] || held[j].claim_count) &&
-				  share_write(&world->oracle, i, j);
+			shared |= touched[i] && touched[j] && share_write(&world->oracle, i, j);
 		}
 	if (alike && !shared)
 		world_fail(etcd->world, "B7", "etcd:%lld changes several objects of one resource",

@@ -6,7 +6,7 @@
 #include "tests/sim/topology.h"
 
 /* What the site's hub has committed counts, once it was looked at: not while the etcd may have a
- * commit of which the hub got no answer.  What claims say, the hub alone can tell. */
+ * commit of which the hub got no answer.  How far a reveal is, the hub alone can tell. */
 static void save(struct sim_site *site)
 {
 	if ((site->hold && site->hold->is_in_doubt) || !site->running || site_may_hold_more(site) ||

@@ -59,8 +59,6 @@ static void hold(struct held_key *held, const struct log_row *row, const struct 
 	}
 	facts_fini(&held->facts);
 	held->facts = reading->facts;
-	memcpy(held->claims, reading->claims, sizeof held->claims);
-	held->claim_count = reading->claim_count;
 }
 
 static void observe(struct sim_site *site, const struct log_row *row)

@@ -186,8 +186,6 @@ static void hold(struct held_key *held, const struct log_row *row, const struct 
 	}
 	facts_fini(&held->facts);
 	held->facts = reading->facts;
-	memcpy(held->claims, reading->claims, sizeof held->claims);
-	held->claim_count = reading->claim_count;
 }
 
 static void check_order(struct observing *observing, const struct log_row *row)
@@ -223,7 +221,7 @@ static void tell_seen(const struct sim_site *site, unsigned key, const struct lo
 	}
 	if (shown)
 		thing_read(world->keys[key].kind, *shown, &thing);
-	describe_row(row, reading->claim_count > 0, how);
+	describe_row(row, false, how);
 	world_tell(world, "      %s:%lld %s %s holds %s; shows uid %u, spec %u, status %u",
 		   site_name(site), (long long)row->revision, world->keys[key].text, how, text,
 		   thing.uid, thing.spec, thing.status);
@@ -249,7 +247,7 @@ static void observe_write(struct sim_site *site, unsigned key, const struct log_
 	if (is_reject)
 		site->now.held[key].rejected = false;
 	if (is_undo)
-		undo_note(site, key, reading);
+		undo_note(site, key);
 }
 
 /* Whether what others write of the key is held at this site. */
@@ -308,8 +306,6 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 	if (!row->merged)
 		observe_write(site, key, row, &reading);
 	tell_seen(site, key, row, &reading, shown);
-	if (reading.claim_count)
-		world_count(site->world, SEEN_CLAIMED);
 	/* What is held leaves clients with what they saw. */
 	if ((row->invisible && is_gated(site, key)) || site->waits)
 		shown = NULL;

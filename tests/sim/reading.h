@@ -11,8 +11,6 @@
 
 struct reading {
 	struct fact_set facts;
-	uint64_t claims[CLAIMS_SEEN_MAX];
-	size_t claim_count;
 	size_t state_bytes;
 	struct actor writer; /* of the row's own dot, if a value has it */
 };

@@ -361,6 +361,7 @@ static struct engine_config config_of(struct sim_site *site)
 		.window_bytes = site->window_bytes,
 		.batch_bytes_first = site->world->plan->slow_links ? 8192 / SLOW_SCALE : 0,
 		.page_keys = site->page_keys,
+		.reveal_keys = site->page_keys,
 		.page_bytes = site->page_bytes,
 		.hold_revisions = site->hold_revisions,
 		.stampers = site->host->stampers,

@@ -21,7 +21,6 @@ struct sim_etcd;
 struct hold;
 
 #define WRITE_KEYS_MAX 4 /* of one transaction */
-#define CLAIMS_SEEN_MAX CLAIMS_MAX
 
 struct client_op { /* a write on its way, or one whose answer never came */
 	struct op op;
@@ -60,8 +59,6 @@ struct held_key { /* what the newest row of a key says */
 	size_t meta_bytes;
 	size_t state_bytes; /* of it, what is the state's */
 	struct fact_set facts;
-	uint64_t claims[CLAIMS_SEEN_MAX];
-	size_t claim_count;
 	struct view view;
 	bool rejected; /* by a person; the row that comes of it was not seen yet */
 	bool due;      /* a new row, or a newly known write: to be compared */
@@ -239,12 +236,10 @@ void site_note_events(struct sim_site *host, const struct store_commit *commit);
 void site_observe(struct sim_site *site);
 
 void site_check(struct sim_site *site);
-/* Whether the write counts for its key: one that its own site forgot lives on in other sites'
- * claims, if a comparison with that site was not over by then. */
+/* Whether the site's vector has the write, or an unfinished reveal has merged it. */
 bool site_has_heard(const struct sim_site *site, unsigned number);
-/* Adds the writes of the key that claims of its row name. */
-void site_add_claimed(const struct sim_site *site, unsigned key, const uint64_t *ids, size_t count,
-		      struct known *known);
+/* Adds the writes of the key that the site's stored vector or its unfinished reveal has. */
+void site_add_stored(const struct sim_site *site, unsigned key, struct known *known);
 /* Whether all writes that the token names are in the site's vector now. */
 bool site_has_taken_in(const struct sim_site *site, enum group group, const struct vector *token);
 /* After a start: the store holds what it had acknowledged. */

@@ -42,13 +42,13 @@ bool undo_is(const struct sim_site *site, unsigned key, const struct log_row *ro
 	return row->tombstone || bytes_equal(row->value, held->value);
 }
 
-void undo_note(struct sim_site *site, unsigned key, const struct reading *reading)
+void undo_note(struct sim_site *site, unsigned key)
 {
 	struct oracle *oracle = &site->world->oracle;
 	struct known known = site->now.known;
 
 	site->world->keys[key].is_undone = true;
-	site_add_claimed(site, key, reading->claims, reading->claim_count, &known);
+	site_add_stored(site, key, &known);
 	oracle_take_all(oracle, oracle->count - 1, &known);
 }
 

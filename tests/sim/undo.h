@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undo.h - sites that are set back in order to undo what came after
  * (sync/engine/resync/rollback.h), and what the oracle must know of it: such a site writes keys
- * anew, and each of these writes takes away all that the peer it met had taken in of the key, which
- * the row's claims name. */
+ * anew, and each of these writes takes away all that the peer it met had taken in of the key. */
 #ifndef TESTS_SIM_UNDO_H
 #define TESTS_SIM_UNDO_H
 
@@ -16,7 +15,7 @@ void undo_begins(struct sim_site *site);
 bool undo_is(const struct sim_site *site, unsigned key, const struct log_row *row,
 	     const struct reading *reading);
 /* The newest write of the oracle is one. */
-void undo_note(struct sim_site *site, unsigned key, const struct reading *reading);
+void undo_note(struct sim_site *site, unsigned key);
 /* Looks whether it has ended. */
 void undo_look(struct sim_site *site);
 

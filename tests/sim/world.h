@@ -57,7 +57,7 @@
 	X(WILDCARD, "wildcard relayed", true)                                                      \
 	X(SESSION, "state session", true)                                                          \
 	X(SESSION_BROKEN, "state session broken off", true)                                        \
-	X(CLAIMED, "keys with a claim", true)                                                      \
+	X(HALF_REVEALED, "keys of an unfinished reveal", true)                                     \
 	X(PIECES, "page in pieces", true)                                                          \
 	X(SEGMENTS, "segment of a large message", false)                                           \
 	X(RESUMED, "segment that reuses chunks", false)                                            \

@@ -46,7 +46,7 @@ struct merge {
 	const struct claim *claims;  /* ... and the claims that they name */
 	size_t claim_count;
 	const struct claims *known; /* this site's, those included */
-	uint64_t session;	    /* the claim that rows get; 0: not a comparison */
+	uint64_t session;	    /* the number of the full resync; 0 for a window */
 	struct bytes taken; /* namespaces that the peer takes; of others it has nothing to say */
 	struct readmission readmission;
 	bool from_hub;

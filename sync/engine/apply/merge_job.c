@@ -3,8 +3,8 @@
 
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/readmit.h"
-#include "sync/engine/resync/rollback.h"
 
 #include <assert.h>
 
@@ -39,9 +39,6 @@ static enum err run_entries(struct merge_job *job)
 	merge->last = job->step.first - 1;
 	for (size_t i = begin; !e && i < job->merged; i++)
 		e = merge_entry(merge, &job->entries[i]);
-	if (!e && job->merged < job->entry_count)
-		e = rollback_write(merge, job->entries + job->merged,
-				   job->entry_count - job->merged);
 	job->step.last = merge->last;
 	assert(job->step.first >= merge->first && job->step.last >= job->step.first - 1);
 	return e;
@@ -74,7 +71,7 @@ static void forget(struct merge_job *job)
 	vector_fini(&job->gating.backlog);
 }
 
-static void overtaken(struct job *base)
+void merge_job_reset(struct job *base)
 {
 	struct merge_job *job = container_of(base, struct merge_job, job);
 
@@ -87,7 +84,7 @@ static void overtaken(struct job *base)
 	job->merge.written_count = job->merge.due_count = 0;
 }
 
-static void fini_merge(struct job *base)
+void merge_job_fini(struct job *base)
 {
 	struct merge_job *job = container_of(base, struct merge_job, job);
 
@@ -96,11 +93,23 @@ static void fini_merge(struct job *base)
 	forget(job);
 }
 
+void merge_job_init(struct merge_job *job, enum group group, const struct vector *sender)
+{
+	job->merge = (struct merge){
+		.engine = job->job.engine,
+		.group = group,
+		.sender = sender,
+		.known = &job->known,
+		.gating = &job->gating,
+		.job_arena = &job->job.arena,
+	};
+}
+
 struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inbound, enum group group,
 				const struct vector *sender)
 {
 	static const struct job_steps steps = {
-		.run = run_merge, .overtaken = overtaken, .fini = fini_merge};
+		.run = run_merge, .overtaken = merge_job_reset, .fini = merge_job_fini};
 	struct merge_job *job = job_new(peer->engine, &steps, sizeof(*job));
 	enum err e;
 
@@ -110,14 +119,7 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 	job->inbound = inbound;
 	inbound->owners++;
 	job->record.site = peer->actor.site;
-	job->merge = (struct merge){
-		.engine = peer->engine,
-		.group = group,
-		.sender = &job->sender,
-		.known = &job->known,
-		.gating = &job->gating,
-		.job_arena = &job->job.arena,
-	};
+	merge_job_init(job, group, &job->sender);
 	e = vector_copy(sender, &job->sender);
 	if (!e)
 		return job;
@@ -125,8 +127,7 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 	return NULL;
 }
 
-/* Collects the claims to keep.  From a window, these are the claims that this site's vector does
- * not cover.  From a comparison, they are all claims and the comparison's own. */
+/* Collects the claims to keep, which are those that this site's vector does not cover. */
 static enum err collect_claims(struct merge_job *job)
 {
 	const struct merge *merge = &job->merge;
@@ -136,45 +137,50 @@ static enum err collect_claims(struct merge_job *job)
 		const struct claim *claim = &merge->claims[i];
 
 		if (claims_find(&job->known, claim->id) ||
-		    (!merge->session && engine_has(merge->engine, merge->group, &claim->vector)))
+		    engine_has(merge->engine, merge->group, &claim->vector))
 			continue;
 		job->gains_claims = true;
 		e = claims_add(&job->known, claim->id, &claim->vector);
 	}
-	if (e || !merge->session)
+	return e;
+}
+
+enum err merge_job_prepare_entries(struct merge_job *job)
+{
+	struct arena *arena = &job->job.arena;
+	struct merge *merge = &job->merge;
+	size_t count = job->entry_count;
+	enum err e = collect_claims(job);
+
+	assert(!merge->engine->running); /* The vector and the claims cover all earlier jobs. */
+	if (e)
 		return e;
-	job->gains_claims = true;
-	return claims_add(&job->known, merge->session, &job->sender);
+	job->gating.is_oversized = job->job.was_too_large && count == 1;
+	job->gating.from_hub = merge->from_hub;
+	merge->grew = job->step.delta.count || job->gains_claims;
+	merge->written = arena_calloc(arena, count + 1, sizeof(*merge->written));
+	merge->due = arena_calloc(arena, count + 1, sizeof(*merge->due));
+	if (!merge->written || !merge->due)
+		return fault(ERR_NOMEM, "a message of %zu entries", count);
+	return gate_prepare(&job->gating, merge->engine, job->entries, job->merged, arena);
 }
 
 enum err merge_job_prepare(struct merge_job *job)
 {
-	struct arena *arena = &job->job.arena;
 	struct engine_peer *peer = job->job.peer;
 	struct merge *merge = &job->merge;
-	size_t count = job->entry_count;
-	enum err e = count ? store_room_check(peer->engine->store) : ERR_OK;
+	enum err e = job->entry_count ? store_room_check(peer->engine->store) : ERR_OK;
 
-	assert(!peer->engine->running); /* The vector and the claims cover all earlier jobs. */
-	assert(job->merged == count || (job->merged < count && !job->part_count));
-	if (!e)
-		e = collect_claims(job);
 	if (e)
 		return e;
-	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	merge->peer = peer->actor;
 	merge->readmission = readmit_prepare(peer, merge->group);
 	merge->from_hub = peer->is_hub;
-	merge->grew = job->step.delta.count || job->gains_claims;
-	merge->written = arena_calloc(arena, count + 1, sizeof(*merge->written));
-	merge->due = arena_calloc(arena, count + 1, sizeof(*merge->due));
-	if (!merge->written || !merge->due ||
-	    !arena_copy(arena, bytes_of_string(peer->namespaces), &merge->taken))
-		return fault(ERR_NOMEM, "a message of %zu entries", count);
-	job->gating.from_hub = peer->is_hub;
+	if (!arena_copy(&job->job.arena, bytes_of_string(peer->namespaces), &merge->taken))
+		return fault(ERR_NOMEM, "a list of namespaces");
 	job->gating.after_cut = peer->after_cut;
 	e = after_cut_left(peer, merge->group, &job->gating.backlog);
-	return e ? e : gate_prepare(&job->gating, peer->engine, job->entries, job->merged, arena);
+	return e ? e : merge_job_prepare_entries(job);
 }
 
 static void tell_note(struct engine *engine, struct engine_peer *peer,
@@ -216,12 +222,11 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	peer_record_take(record, &job->record);
 	if (job->gains_claims)
 		claims_move(&job->known, &engine->claims);
-	/* If the writer was merging a page when its comparison was interrupted, the page reflects
-	 * what the peer knew then.  The next comparison may already have passed these keys, so it
-	 * must fetch them. */
-	for (size_t i = 0; !ask_has(engine, merge->session) && i < merge->written_count; i++)
-		ask_late(engine, merge->group, merge->written[i]);
 	report_notices(engine, job->job.peer, merge);
+	if (merge->session) /* A reveal completes deletions after its last commit. */
+		return ERR_OK;
+	for (size_t i = 0; i < merge->written_count; i++)
+		ask_late(engine, merge->group, merge->written[i]);
 	complete_due(engine, merge);
 	return ERR_OK;
 }

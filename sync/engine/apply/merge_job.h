@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* merge_job.h - the job that merges a received message in one transaction: the entries of a window
- * (pull.c) or of a page (ask_pages.c), with their vector, claims and cursor.
+/* merge_job.h - the job that merges received entries in one transaction: those of a window
+ * (pull.c) or of a full resync (reveal.c), with their vector, claims and cursor.
  *
- * The creator of a job sets the entries, the claims that they refer to (merge.claims),
- * merge.session for a comparison, and the job's `prepare` and `done`.  Threads: the engine's
- * thread. */
+ * The creator of a job sets the entries, the claims that they refer to (merge.claims), and the
+ * job's `prepare` and `done`.  Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_MERGE_JOB_H
 #define SYNC_ENGINE_MERGE_JOB_H
 
@@ -42,5 +41,13 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 enum err merge_job_prepare(struct merge_job *job);
 /* Call at the start of the job's `done`.  Updates the engine with what is now durable. */
 enum err merge_job_finish(struct merge_job *job, enum err e);
+
+/* These are for a job that has its own `run` and no connection.  Its creator describes the sender
+ * in `merge` and `gating`, and then calls merge_job_prepare_entries().  The vector is borrowed. */
+void merge_job_init(struct merge_job *job, enum group group, const struct vector *sender);
+enum err merge_job_prepare_entries(struct merge_job *job);
+/* Forgets the last run, so that the job can be prepared again. */
+void merge_job_reset(struct job *base);
+void merge_job_fini(struct job *base);
 
 #endif

@@ -260,7 +260,9 @@ static bool is_wildcard(const struct one *one)
 
 static void add_row_claim(const struct merge *merge, struct row_meta *meta, uint64_t id)
 {
-	if (claims_find(merge->known, id))
+	const struct claim *claim = claims_find(merge->known, id);
+
+	if (claim && !(merge->session && vector_covers(merge->sender, &claim->vector)))
 		row_meta_claim(meta, id);
 }
 
@@ -290,8 +292,6 @@ static enum err row_claims(struct one *one, struct row_meta *meta)
 		add_row_claim(merge, meta, one->old_meta.claims[i]);
 	for (size_t i = 0; i < one->entry->claim_count; i++)
 		add_row_claim(merge, meta, one->entry->claims[i]);
-	if (merge->session && !mistake(&merge->engine->config.ledger, MISTAKE_NO_SESSION_CONTEXT))
-		add_row_claim(merge, meta, merge->session);
 	return ERR_OK;
 }
 

@@ -346,7 +346,7 @@ enum err survey_for_entries(struct survey *survey, struct engine *engine,
 {
 	enum err e = ERR_OK;
 
-	survey->is_resync = engine->asking != NULL;
+	survey->is_resync = engine->asking || engine->reveal;
 	for (size_t i = 0; !e && survey_applies(engine) && i < count; i++)
 		if (entries[i].live)
 			e = survey_for_entry(survey, engine, &entries[i], arena);

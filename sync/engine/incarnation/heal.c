@@ -161,7 +161,7 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 	if (!e && !job->is_first)
 		e = claims_put(apply, &job->known);
 	if (!e && (job->is_first || job->is_clone))
-		e = rollback_put(base->engine, apply, ROLLBACK_NONE);
+		e = rollback_put_done(base->engine, apply);
 	if (!e)
 		e = readmit_put_missing(base->engine, apply);
 	if (!e)

@@ -131,7 +131,7 @@ void hello_pump(struct engine_peer *peer)
 {
 	if (peer->owes_introduction)
 		hello_introduce(peer);
-	if (peer->engine->running || !engine_is_ready(peer->engine))
+	if (peer->engine->running || peer->engine->reveal || !engine_is_ready(peer->engine))
 		return;
 	if (peer->is_copy)
 		refuse_copy(peer);

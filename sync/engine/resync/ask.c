@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ask.c - a comparison of states that this site asks a peer for.
  *
- *   pin both sides -> compare ranges -> fetch what differs, page by page -> take over the vector
+ *   pin both sides -> compare ranges -> stage what differs, page by page -> reveal it
  *
- * Each page is a job whose rows carry the comparison's claim.  Keys that other merges write
- * meanwhile are fetched too, at the peer's pinned moment, before the vector is taken over: else a
- * key that the peer had deleted could have come in unseen.  One comparison at a time; one that
- * breaks off leaves nothing to undo, and the next finds only what is left. */
+ * Keys that other merges write meanwhile are fetched too, at the peer's pinned moment, before the
+ * reveal: else a key that the peer had deleted could have come in unseen.  One comparison at a
+ * time; one that breaks off leaves nothing to undo, and the next finds only what is left. */
+#include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
-#include "sync/engine/resync/rollback.h"
 
 #include <stdlib.h>
 
@@ -42,7 +41,8 @@ static void start(struct engine_peer *peer, enum group group)
 		.engine = engine,
 		.peer = peer,
 		.group = group,
-		.session = claim_number(engine_random(engine), group),
+		.stage = {engine, peer->actor.site, group},
+		.session = (engine_random(engine) & ~UINT64_C(1)) | 2,
 		.nonce = engine_random(engine),
 		.pieces = BUFFER_INIT(PAGE_BYTES_MAX),
 		.next_compare = BUFFER_INIT(2 * MIB),
@@ -70,6 +70,9 @@ void ask_pump(struct engine *engine)
 		ask_end(engine);
 	if (engine->asking || !engine_is_ready(engine) || cover_is_changing(engine))
 		return;
+	/* The new resync reads the stage, so an earlier one must have finished writing it. */
+	if (engine->stage_jobs || engine_now(engine) < engine->ask_from_ms)
+		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
 
@@ -90,7 +93,6 @@ static void on_difference(void *context, struct bytes key, enum difference diffe
 	enum err e = asking_want(asking, key);
 
 	(void)difference;
-	asking->may_have_guarded = true;
 	if (e)
 		engine_die(asking->engine, e);
 }
@@ -108,25 +110,16 @@ static struct reconcile compare_as_asker(struct asking *asking)
 	};
 }
 
-/* On a slow link, the list of all differences may take longer than a connection lasts.  A rollback
- * needs the whole list first. */
+/* On a slow link, the list of all differences may take longer than a connection lasts. */
 static bool fetches_early(const struct asking *asking)
 {
-	return engine_now(asking->engine) - asking->opened_ms >= FETCH_EARLY_AFTER_MS &&
-	       !rollback_is_due(asking->engine, asking->group);
+	return engine_now(asking->engine) - asking->opened_ms >= FETCH_EARLY_AFTER_MS;
 }
 
 static void compared(struct asking *asking)
 {
-	enum err e = ERR_OK;
-
 	asking->is_compared = true;
-	if (rollback_is_due(asking->engine, asking->group))
-		e = rollback_take(asking);
-	if (e)
-		asking_abort(asking->engine, e);
-	else
-		asking_go_on(asking);
+	asking_go_on(asking);
 }
 
 void ask_compare(struct engine_peer *peer, const struct session_compare *compare)
@@ -172,16 +165,18 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 {
 	uint8_t root[STATE_HASH_BYTES];
 	struct reconcile reconcile;
-	bool is_equal;
 	enum err e = snapshot_new(asking->engine, asking->group, asking->peer, &asking->theirs,
 				  &asking->mine);
 
 	if (e)
 		return e;
 	sequence_root(&asking->mine->sequence, root);
-	is_equal = !memcmp(root, opened->root, sizeof(root));
-	note_root(asking, root, is_equal);
-	if (is_equal) {
+	note_root(asking, root, !memcmp(root, opened->root, sizeof(root)));
+	e = asking_reuse(asking);
+	if (e)
+		return e;
+	sequence_root(&asking->mine->sequence, root);
+	if (!memcmp(root, opened->root, sizeof(root))) {
 		compared(asking);
 		return ERR_OK;
 	}

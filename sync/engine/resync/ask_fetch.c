@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ask_fetch.c - which of the keys that differ a full resync fetches next.
- *
- * Namespaces and definitions that exist here come first, because their contents are held if their
- * deletion is held (gate.h).  Large objects come last, so that small ones do not wait for them. */
-#include "shim/base/grow.h"
-#include "sync/engine/resync/rollback.h"
+/* ask_fetch.c - which of the keys that differ a full resync fetches next. */
+#include "sync/engine/resync/asking.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -41,49 +37,19 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 		.key_count = count,
 		.takes_pieces = true,
 		.takes_private = true,
-		.defers_large = asking->defers_large,
 		.from = from_byte,
 	};
 	engine_send(asking->peer, &message);
 }
 
-static bool is_guarded(const struct asking *asking, struct bytes key)
-{
-	const struct ledger_config *config = &asking->engine->config.ledger;
-	const struct sequence *mine = &asking->mine->sequence;
-	size_t at = sequence_find(mine, key);
-
-	return !config->space.size && at < mine->count && bytes_equal(mine->keys[at], key) &&
-	       rules_find(config->rules, key)->guarded;
-}
-
-/* Returns their number.  If there are any, only they are still in order afterwards. */
-static size_t move_guarded_first(struct asking *asking)
-{
-	size_t end = asking->asked;
-
-	for (size_t i = end; asking->may_have_guarded && i < asking->count; i++) {
-		struct bytes key = asking->keys[i];
-
-		if (!is_guarded(asking, key))
-			continue;
-		asking->keys[i] = asking->keys[end];
-		asking->keys[end++] = key;
-	}
-	asking->may_have_guarded = end > asking->asked;
-	return end - asking->asked;
-}
-
 void asking_fetch(struct asking *asking)
 {
-	size_t first = asking->asked, guarded, count;
+	size_t first = asking->asked, count;
 
 	sort_left(asking);
-	guarded = move_guarded_first(asking);
-	count = guarded ? guarded : asking->count - first;
+	count = asking->count - first;
 	if (count > asking->fetch_pace.size)
 		count = asking->fetch_pace.size;
-	asking->defers_large = !guarded && !asking->fetches_large && !asking->is_rolling;
 	asking->fetched = (struct timed_batch){count, engine_now(asking->engine)};
 	asking->asked += count;
 	asking_say_fetch(asking, first, count, 0);
@@ -101,36 +67,10 @@ static void adapt_count(struct asking *asking, size_t received)
 		pace->size = 4 * received;
 }
 
-enum err asking_note_page(struct asking *asking, const struct session_page *page)
+void asking_note_page(struct asking *asking, const struct session_page *page)
 {
 	assert(page->entry_count > 0 && asking->came + page->entry_count <= asking->asked);
 	adapt_count(asking, page->entry_count);
-	for (size_t i = 0; i < page->entry_count; i++) {
-		if (!page->entries[i].is_deferred)
-			continue;
-		if (!asking->defers_large)
-			return ERR_MALFORMED;
-		if (asking->large_count == asking->large_capacity &&
-		    !grow_in_arena(&asking->arena, &asking->large, &asking->large_capacity, 16,
-				   sizeof(*asking->large)))
-			return fault(ERR_NOMEM, "%zu large keys", asking->large_count + 1);
-		asking->large[asking->large_count++] = asking->keys[asking->came + i];
-	}
 	asking->came += page->entry_count;
 	asking->asked = asking->came;
-	return ERR_OK;
-}
-
-void asking_fetch_large(struct asking *asking)
-{
-	enum err e = ERR_OK;
-
-	assert(asking->is_compared && asking->asked == asking->count);
-	asking->fetches_large = true;
-	while (!e && asking->large_count)
-		e = asking_want(asking, asking->large[--asking->large_count]);
-	if (e)
-		asking_abort(asking->engine, e);
-	else
-		asking_fetch(asking);
 }

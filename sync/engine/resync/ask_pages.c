@@ -1,56 +1,147 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ask_pages.c - the second half of a comparison: pages of keys, and the vector at the end. */
-#include "sync/engine/apply/merge_job.h"
+/* ask_pages.c - receives the pages of a full resync, and stages their keys. */
 #include "sync/engine/resync/asking.h"
-#include "sync/engine/resync/cover.h"
-#include "sync/engine/resync/readmit.h"
-#include "sync/engine/resync/rollback.h"
+#include "sync/engine/resync/reveal.h"
 
-/* --- pages ------------------------------------------------------------------------------------ */
+/* --- staging ---------------------------------------------------------------------------------- */
+
+struct stage_job { /* for one page, or for a part of it */
+	struct job job;
+	struct stage stage;
+	uint64_t session;
+	struct inbound *inbound;
+	size_t first;
+	size_t count;
+	struct bytes *values; /* of the records; empty for a key that the peer keeps private */
+	size_t bytes;
+	struct peer_record record;
+};
+
+static void stage_entries(struct asking *asking, struct inbound *inbound, size_t first,
+			  size_t count_max);
+
+static const struct session_page *page_of(const struct stage_job *job)
+{
+	return &job->inbound->message.as.session_page;
+}
+
+/* A malformed entry must be refused now, because a reveal cannot stop halfway. */
+static enum err encode_entry(struct stage_job *job, size_t index, struct arena *scratch)
+{
+	struct engine *engine = job->job.engine;
+	struct staged_key staged = {.entry = page_of(job)->entries[job->first + index],
+				    .fetched_ms = ledger_wall_ms(&engine->config.ledger)};
+	struct state state;
+	enum err e;
+
+	if (staged.entry.is_private)
+		return staged.entry.is_deferred ? ERR_MALFORMED : ERR_OK;
+	job->bytes += entry_bytes(&staged.entry);
+	arena_reset(scratch);
+	e = stage_state(&staged.entry, scratch, &state);
+	if (!e)
+		e = asking_overlap(engine->asking, staged.entry.key, scratch, &staged.overlap);
+	return e ? e : stage_encode(&staged, page_of(job), &job->job.arena, &job->values[index]);
+}
 
 static enum err prepare_page(struct job *base)
 {
-	struct merge_job *job = container_of(base, struct merge_job, job);
-	struct peer_record *record = &job->record;
+	struct stage_job *job = container_of(base, struct stage_job, job);
 	const struct asking *asking = base->engine->asking;
+	struct arena scratch;
+	enum err e = ERR_OK;
 
-	if (!ask_has(base->engine, job->merge.session) || !base->peer)
+	if (!ask_has(base->engine, job->session))
 		return ERR_BUSY;
 	/* Should the comparison break off, this tells a peer that was set back since. */
-	*record = *peer_record_of(base->engine, &record->site);
+	job->record = *peer_record_of(base->engine, &job->stage.peer);
 	if (asking->chain.revision)
-		peer_record_point(record, asking->chain);
-	job->merged = rollback_part(asking, job->entries, job->entry_count);
-	return merge_job_prepare(job);
+		peer_record_point(&job->record, asking->chain);
+	job->bytes = 0;
+	arena_reset(&base->arena);
+	job->values = arena_calloc(&base->arena, job->count, sizeof(*job->values));
+	if (!job->values)
+		return fault(ERR_NOMEM, "a page of %zu keys", job->count);
+	arena_init(&scratch, 2 * KEY_ARENA_BYTES);
+	for (size_t i = 0; !e && i < job->count; i++)
+		e = encode_entry(job, i, &scratch);
+	arena_fini(&scratch);
+	return e ? e : stage_check_room(base->engine, asking->staged_bytes + job->bytes);
+}
+
+static enum err write_page(struct job *base, struct space_apply *apply)
+{
+	const struct stage_job *job = container_of(base, struct stage_job, job);
+	enum err e = peer_record_put(apply, &job->record);
+
+	for (size_t i = 0; !e && i < job->count; i++) {
+		struct bytes key = page_of(job)->entries[job->first + i].key;
+		struct record_name name = stage_record(&job->stage, key);
+
+		e = job->values[i].size ? space_set_state(apply, name, job->values[i])
+					: space_delete_state(apply, name);
+	}
+	return e;
 }
 
 static void page_done(struct job *base, enum err e)
 {
-	struct merge_job *job = container_of(base, struct merge_job, job);
-	const struct merge *merge = &job->merge;
+	struct stage_job *job = container_of(base, struct stage_job, job);
 	struct engine *engine = base->engine;
-	struct asking *asking;
+	struct asking *asking = engine->asking;
 
-	e = merge_job_finish(job, e);
-	if (!e && base->peer && merge->first <= merge->last)
+	if (!e)
+		peer_record_take(peer_record_of(engine, &job->stage.peer), &job->record);
+	if (!e && base->peer && job->bytes)
 		base->peer->connection.pages_merged++;
-	/* Without memory it is told again, which only costs time. */
-	if (!e && base->peer && merge->first <= merge->last && job->merged == job->entry_count &&
-	    !merge->counts.overflows)
-		(void)revset_add(&base->peer->brought[merge->group], merge->first, merge->last);
-	if (!ask_has(engine, merge->session))
+	if (!ask_has(engine, job->session))
 		return;
-	asking = engine->asking;
-	asking->moved_ms = engine_now(engine);
-	asking->done += job->entry_count;
-	asking->is_doubted &= !asking->late; /* those need not have differed */
-	if (!e && merge->counts.private < job->entry_count)
-		asking_judge(asking, false);
-	if (e)
+	if (e == ERR_REQUEST_TOO_LARGE && job->count > 1) { /* The hub's etcd has low limits. */
+		stage_entries(asking, job->inbound, job->first, job->count / 2);
+		return;
+	}
+	if (e) {
 		asking_abort(engine, e);
+		return;
+	}
+	asking->moved_ms = engine_now(engine);
+	asking->done += job->count;
+	asking->staged_bytes += job->bytes;
+	if (job->first + job->count < page_of(job)->entry_count)
+		stage_entries(asking, job->inbound, job->first + job->count, job->count);
 	else
 		asking_go_on(asking);
 }
+
+static void page_fini(struct job *base)
+{
+	inbound_free(container_of(base, struct stage_job, job)->inbound);
+}
+
+static void stage_entries(struct asking *asking, struct inbound *inbound, size_t first,
+			  size_t count_max)
+{
+	static const struct job_steps steps = {.prepare = prepare_page,
+					       .run = write_page,
+					       .done = page_done,
+					       .fini = page_fini,
+					       .changes_stage = true};
+	struct stage_job *job = job_new(asking->engine, &steps, sizeof(*job));
+	size_t left = inbound->message.as.session_page.entry_count - first;
+
+	if (!job)
+		return;
+	job->job.peer = asking->peer;
+	job->stage = asking->stage;
+	job->session = asking->session;
+	job->inbound = inbound;
+	inbound->owners++;
+	job->first = first;
+	job->count = left < count_max ? left : count_max;
+	job_add(&job->job);
+}
+
+/* --- pages ------------------------------------------------------------------------------------ */
 
 /* What is no page is dropped, as any message that does not fit: the comparison starts over when
  * nothing comes any more.  The peer makes the page anew for each piece; if that was not the same
@@ -102,36 +193,12 @@ static bool fits(const struct asking *asking, const struct session_page *page)
 	return true;
 }
 
-static bool add_page(const struct asking *asking, struct inbound *inbound, size_t from,
-		     size_t count)
-{
-	const struct session_page *page = &inbound->message.as.session_page;
-	struct merge_job *job =
-		merge_job_new(asking->peer, inbound, asking->group, &asking->theirs);
-
-	if (!job)
-		return false;
-	job->entries = page->entries + from;
-	job->entry_count = count;
-	job->merge.claims = page->claims;
-	job->merge.claim_count = page->claim_count;
-	job->merge.session = asking->session;
-	job->job.steps.prepare = prepare_page;
-	job->job.steps.done = page_done;
-	job_add(&job->job);
-	return true;
-}
-
-/* Each key has claims of its own, so it means something without the others. */
 void ask_page(struct engine_peer *peer, struct inbound *inbound)
 {
 	struct engine *engine = peer->engine;
 	struct asking *asking = engine->asking;
 	const struct session_page *page = &inbound->message.as.session_page;
-	size_t each = engine->config.one_change ? 1 : page->entry_count;
 	struct inbound *whole;
-	size_t large_before;
-	enum err e;
 
 	if (!ask_is_for(engine, peer) || asking->session != page->session || !fits(asking, page))
 		return;
@@ -142,238 +209,8 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 		inbound_free(whole);
 		return;
 	}
-	large_before = asking->large_count;
-	e = asking_note_page(asking, page);
-	if (e) {
-		asking_abort(engine, e);
-		return;
-	}
-	if (asking->large_count - large_before == page->entry_count) { /* nothing to merge */
-		asking->moved_ms = engine_now(engine);
-		asking->done += page->entry_count;
-		asking_go_on(asking);
-		return;
-	}
-	/* A job that fails at once, as on a full disk, ends the whole comparison. */
-	for (size_t i = 0; i < page->entry_count && ask_has(engine, page->session); i += each)
-		if (!add_page(asking, inbound, i, each))
-			return;
-}
-
-/* --- the end ---------------------------------------------------------------------------------- */
-
-struct end_job {
-	struct job job;
-	uint64_t session;
-	enum group group;
-	struct clock_step step;
-	struct claims known;
-	struct peer_record record;
-	int64_t barrier; /* 0: none */
-	bool prunes;	 /* claims go, and with them steps of the clock */
-	bool is_late;	 /* keys came while it waited */
-	bool rolls_back; /* it ends a rollback */
-};
-
-static enum err put_end(struct end_job *job, struct space_apply *apply)
-{
-	enum err e = peer_record_put(apply, &job->record);
-
-	if (!e && job->barrier)
-		e = record_put_number(apply, record_barrier(job->group), job->barrier);
-	if (!e && job->rolls_back)
-		e = rollback_put(job->job.engine, apply, ROLLBACK_NONE);
-	if (!e)
-		e = cover_put_compared(job->job.engine, apply, job->group);
-	if (!e)
-		e = readmit_put_compared(job->job.engine, apply, job->group);
-	return e ? e : claims_put(apply, &job->known);
-}
-
-static enum err run_end(struct job *base, struct space_apply *apply)
-{
-	struct end_job *job = container_of(base, struct end_job, job);
-	/* Of a key in nobody's scope. */
-	const struct space_row nothing = {.kv.key = bytes_of("\0", 1), .is_deleted = true};
-	enum err e = ERR_OK;
-
-	/* A revision of its own, which nobody can have read: a cursor at the head is void, too. */
-	if (job->barrier)
-		e = space_write(apply, &nothing);
-	if (e)
-		return e;
-	job->step.last = space_revision(apply) - !job->barrier;
-	job->step.first = job->step.last + 1;
-	if (job->barrier)
-		job->barrier = job->step.last;
-	e = job->prunes ? clock_put_base(apply, &base->engine->clock, job->group, job->step.last,
-					 &job->step.delta)
-			: clock_put_step(apply, job->group, &job->step);
-	return e ? e : put_end(job, apply);
-}
-
-/* Whether the gain holds dots that no row here tells of, of keys that this site never had.  A third
- * site that heard of them here would skip the window in which somebody else tells of them, and keep
- * a deleted key for ever.  So cursors from before are void, and those peers compare once.  Where
- * several sites all talk to each other under steady writes, one barrier calls for the next; that
- * ends with the writes.
- *
- * In a star the dots of the compared site itself need none: all hear of them through one hub.  But
- * a hub that was set back may have told others what it has forgotten itself, and what one of two
- * copies wrote may concern keys that the other has.  tests/sim/models/log.pml has the proof. */
-static bool needs_barrier(const struct asking *asking, const struct vector *gain)
-{
-	const struct engine *engine = asking->engine;
-	bool was_set_back = engine->config.ledger.is_hub && engine->stamper->identity->count > 1;
-
-	if (mistake(&engine->config.ledger, MISTAKE_NO_BARRIER))
-		return false;
-	if (engine->cover.is_stale[asking->group])
-		return true;
-	for (size_t i = 0; i < gain->count; i++)
-		if (!engine->config.star || was_set_back || asking->peer->has_copy ||
-		    memcmp(&gain->entries[i].actor.site, &asking->peer->actor.site, SITE_BYTES) !=
-			    0)
-			return true;
-	return false;
-}
-
-static enum err prepare_end(struct job *base)
-{
-	struct end_job *job = container_of(base, struct end_job, job);
-	struct engine *engine = base->engine;
-	struct asking *asking = engine->asking;
-	struct vector now = {0};
-	enum err e;
-
-	if (!ask_has(engine, job->session))
-		return ERR_BUSY;
-	if (asking->asked < asking->count) {
-		job->is_late = true;
-		return ERR_BUSY;
-	}
-	job->record = *peer_record_of(engine, &asking->peer->actor.site);
-	/* Where windows come, they go on from where they are. */
-	if (!asking->peer->pulls[asking->group].on)
-		peer_record_read(&job->record, asking->group, asking->incarnation,
-				 asking->revision);
-	if (asking->chain.revision)
-		peer_record_point(&job->record, asking->chain);
-	e = engine_gain(engine, asking->group, &asking->theirs, &job->step.delta);
-	job->barrier = !e && needs_barrier(asking, &job->step.delta);
-	if (!e)
-		e = claims_copy(&engine->claims, &job->known);
-	if (!e)
-		e = engine_vector(engine, asking->group, &now);
-	if (!e)
-		e = vector_merge(&now, &job->step.delta);
-	if (!e)
-		job->prunes = claims_prune(&job->known, asking->group, &now);
-	/* What was written anew is told beside the whole of the vector. */
-	job->rolls_back = asking->is_rolling;
-	job->prunes |= job->rolls_back;
-	vector_fini(&now);
-	return e;
-}
-
-/* The comparison may have broken off since, and another may be under way. */
-static enum err end_now(struct end_job *job)
-{
-	struct engine *engine = job->job.engine;
-	bool is_current = ask_has(engine, job->session);
-	const struct asking *asking = is_current ? engine->asking : NULL;
-	struct peer_record *record = peer_record_of(engine, &job->record.site);
-	struct engine_peer *peer = asking ? asking->peer : NULL;
-	struct pull *pull;
-	enum err e = clock_step(&engine->clock, job->group, &job->step);
-
-	if (!e && job->prunes)
-		e = clock_fold(&engine->clock, job->group, job->step.last);
-	engine->clock_versions[job->group]++;
-	/* One that began meanwhile would go on, and undo what others write from now on. */
-	if (job->rolls_back && !is_current)
-		rollback_cancel(engine);
-	else if (job->rolls_back)
-		engine->rollback = ROLLBACK_NONE;
-	engine->cover.is_stale[job->group] = false;
-	if (peer && peer->nonce == engine->reconnects.nonce)
-		engine->reconnects.needs_resync[job->group] = false;
-	engine->cover.is_readmitted[job->group] = false;
-	if (record)
-		peer_record_take(record, &job->record);
-	claims_move(&job->known, &engine->claims);
-	if (job->barrier) {
-		engine->barriers[job->group] = job->barrier;
-		engine_notice(engine, NOTICE_BARRIER, peer, bytes_of(NULL, 0), "");
-	}
-	if (e || !peer)
-		return e;
-	pull = &peer->pulls[job->group];
-	pull->is_periodic = false;
-	pull->wanted = !pull->on && asking->revision < pull->barrier;
-	peer->compared_ms = engine_now(engine);
-	if (pull->on || pull->wanted)
-		return ERR_OK;
-	pull->on = true;
-	pull->retrying = pull->is_told = false;
-	pull->next = asking->revision;
-	peer->status.cursor[job->group] = asking->revision;
-	vector_fini(&pull->told);
-	return ERR_OK;
-}
-
-static void end_done(struct job *base, enum err e)
-{
-	struct end_job *job = container_of(base, struct end_job, job);
-	struct engine *engine = base->engine;
-	struct engine_peer *peer = engine->asking ? engine->asking->peer : NULL;
-
-	if (!engine->asking || engine->asking->session != job->session) {
-		if (!e)
-			e = end_now(job);
-		if (e && err_is_fault(e))
-			engine_die(engine, e);
-		return;
-	}
-	engine->asking->is_ending = false;
-	if (job->is_late) {
-		asking_go_on(engine->asking);
-		return;
-	}
-	if (!e)
-		e = end_now(job);
-	engine->asking->is_over = !e;
-	if (!e)
-		asking_judge(engine->asking, true);
-	asking_abort(engine, e);
-	if (e || !peer)
-		return;
-	engine_notice(engine, NOTICE_SESSION_DONE, peer, bytes_of(NULL, 0), "");
-	pull_ack(peer, job->group);
-	list_for_each (node, &engine->peers)
-		push_check(container_of(node, struct engine_peer, node), job->group);
-}
-
-static void end_fini(struct job *base)
-{
-	struct end_job *job = container_of(base, struct end_job, job);
-
-	vector_fini(&job->step.delta);
-	claims_fini(&job->known);
-}
-
-static void end(struct asking *asking)
-{
-	static const struct job_steps steps = {
-		.prepare = prepare_end, .run = run_end, .done = end_done, .fini = end_fini};
-	struct end_job *job = job_new(asking->engine, &steps, sizeof(*job));
-
-	if (!job)
-		return;
-	job->session = asking->session;
-	job->group = asking->group;
-	asking->is_ending = true;
-	job_add(&job->job);
+	asking_note_page(asking, page);
+	stage_entries(asking, inbound, 0, stage_records_max(engine));
 }
 
 void asking_go_on(struct asking *asking)
@@ -387,8 +224,6 @@ void asking_go_on(struct asking *asking)
 		asking_fetch(asking);
 	else if (!asking->is_compared)
 		asking_say_compare(asking);
-	else if (asking->large_count)
-		asking_fetch_large(asking);
 	else
-		end(asking);
+		reveal_begin(asking);
 }

@@ -54,10 +54,8 @@ void ask_end(struct engine *engine)
 	vector_fini(&asking->theirs);
 	arena_fini(&asking->arena);
 	buffer_fini(&asking->pieces);
-	revset_fini(&asking->brought);
 	buffer_fini(&asking->next_compare);
 	free(asking->keys);
-	free(asking->undone);
 	free(asking);
 }
 
@@ -95,17 +93,24 @@ enum err asking_want(struct asking *asking, struct bytes key)
 void ask_late(struct engine *engine, enum group group, struct bytes key)
 {
 	struct asking *asking = engine->asking;
+	bool is_staged = false;
 	enum err e;
 
 	/* The vector of one group says nothing about the keys of another group. */
 	if (!asking || !asking->mine || asking->group != group)
+		return;
+	asking->is_doubted = false; /* The key need not have differed. */
+	/* A key is fetched only once, however often others write it. */
+	e = stage_has(&asking->stage, key, &is_staged);
+	if (!e && is_staged)
 		return;
 	if (++asking->late > SESSION_LATE_KEYS_MAX) {
 		/* Too many keys changed meanwhile; the comparison is repeated later. */
 		ask_end(engine);
 		return;
 	}
-	e = asking_want(asking, key);
+	if (!e)
+		e = asking_want(asking, key);
 	if (e)
 		engine_die(engine, e);
 }

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* asking.h - a comparison that this site asks for, as its files know it: ask.c opens it and finds
- * what differs, ask_pages.c fetches that and ends it. */
+ * what differs, ask_pages.c stages that, and reveal.h ends it. */
 #ifndef SYNC_ENGINE_ASKING_H
 #define SYNC_ENGINE_ASKING_H
 
 #include "sync/engine/resync/snapshot.h"
+#include "sync/engine/resync/stage.h"
 #include "sync/engine/resync/suspend.h"
 
 struct asking {
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL while it is suspended */
 	struct suspension suspension;
-	struct revset brought; /* the peer's, while it is suspended */
+	struct stage stage;
+	size_t staged_bytes;
 	enum group group;
 	uint64_t session;
 	uint64_t answer; /* the peer's number for it; 0: not opened yet */
@@ -26,7 +28,6 @@ struct asking {
 	uint8_t root[STATE_HASH_BYTES]; /* this side's */
 	bool is_compared;
 	bool is_ending;
-	bool is_rolling;    /* writes keys anew: rollback.h */
 	bool is_over;	    /* the vector was taken over */
 	struct arena arena; /* of the keys */
 	struct bytes *keys; /* to be fetched */
@@ -34,10 +35,8 @@ struct asking {
 	size_t capacity;
 	size_t asked; /* of them */
 	size_t came;  /* ... and of those */
-	size_t done;  /* ... and of those merged */
+	size_t done;  /* ... and of those staged */
 	size_t late;
-	struct undone *undone; /* of a rollback: the keys that it writes anew, ascending */
-	size_t undone_count;
 	struct buffer pieces; /* of a page that no message holds */
 	int64_t moved_ms;
 	int64_t opened_ms;
@@ -47,12 +46,6 @@ struct asking {
 	struct timed_batch compared;
 	struct pace fetch_pace; /* in keys */
 	struct timed_batch fetched;
-	bool may_have_guarded; /* among the keys to be fetched */
-	bool defers_large;     /* in the latest request */
-	bool fetches_large;    /* nothing else was left */
-	struct bytes *large;   /* keys that the peer has deferred; in the arena */
-	size_t large_count;
-	size_t large_capacity;
 };
 
 static inline size_t compare_bytes_max(const struct engine_peer *peer)
@@ -84,11 +77,16 @@ enum err asking_want(struct asking *asking, struct bytes key);
 /* Sends next_compare. */
 void asking_say_compare(struct asking *asking);
 
-/* ask_fetch.c: these two request the next keys, and the keys that were deferred. */
+/* ask_fetch.c: requests the next keys. */
 void asking_fetch(struct asking *asking);
-void asking_fetch_large(struct asking *asking);
 void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);
-/* Counts the page's keys as received.  MALFORMED: the peer deferred a key without permission. */
-enum err asking_note_page(struct asking *asking, const struct session_page *page);
+/* Counts the page's keys as received. */
+void asking_note_page(struct asking *asking, const struct session_page *page);
+
+/* ask_reuse.c: call before the comparison begins. */
+enum err asking_reuse(struct asking *asking);
+/* Computes stage_overlap() for the key at both pinned revisions. */
+enum err asking_overlap(struct asking *asking, struct bytes key, struct arena *scratch,
+			uint64_t *ret_overlap);
 
 #endif

@@ -11,12 +11,12 @@
  * that waited for a person when the backup was taken: what its clients saw is not all that the
  * backup has of it, and the rest is not theirs to take away.
  *
- * From the first of these writes until the vector is taken over no window and no answer leaves: a
- * write that is told without it would stand beside what it is to replace.  A comparison that breaks
- * off begins anew; what it wrote stays untold meanwhile, also over a restart.  What travels towards
- * this site alone, and events, heal.
+ * These writes are part of the reveal (reveal.h), so no peer receives one without the vector.
+ * Releases up to 0.5.0 wrote them page by page.  If such a release has left a rollback unfinished,
+ * no window and no answer leaves until it is done.  What travels towards this site alone, and
+ * events, heal.
  *
- * Threads: the engine's; rollback_write() and rollback_put() are the writer's. */
+ * Threads: the engine's; rollback_write() and rollback_put_done() are the writer's. */
 #ifndef SYNC_ENGINE_ROLLBACK_H
 #define SYNC_ENGINE_ROLLBACK_H
 
@@ -26,20 +26,19 @@
 /* Whether the store was restored so, and no comparison has ended since.  An identity that began
  * after the restore has nothing to undo. */
 enum err rollback_load(struct engine *engine);
-/* Each key as it is here, as if this site had created or deleted it now; whatever the peer knows of
+/* The key as it is here, as if this site had created or deleted it now; whatever the peer knows of
  * it is older. */
-enum err rollback_write(struct merge *merge, const struct entry *entries, size_t count);
-/* ROLLBACK_BEGUN, or ROLLBACK_NONE: there is nothing to undo, or no more. */
-enum err rollback_put(const struct engine *engine, struct space_apply *apply, enum rollback now);
+enum err rollback_write(struct merge *merge, const struct entry *entry);
+/* There is nothing to undo, or no more. */
+enum err rollback_put_done(const struct engine *engine, struct space_apply *apply);
 
 /* It is the original's to undo. */
 void rollback_cancel(struct engine *engine);
 
 bool rollback_is_due(const struct engine *engine, enum group group);
-/* Notes which of the keys that differ are to be written anew when they come. */
-enum err rollback_take(struct asking *asking);
-/* Puts them behind those that are merged, of which it returns the number. */
-size_t rollback_part(const struct asking *asking, struct entry *entries, size_t count);
+/* Decides whether a key that differs is written anew instead of being merged. */
+enum err rollback_rewrites(struct engine *engine, struct bytes key, bool from_hub,
+			   bool *ret_rewrites);
 /* No window may leave now. */
 bool rollback_is_mute(const struct engine *engine);
 /* The same for answers; not for ever, as two sites that both undo would wait for each other. */

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/resync/suspend.h"
 
-#include "sync/engine/resync/rollback.h"
+#include "sync/engine/resync/asking.h"
+
+struct suspension suspension_of(const struct engine_peer *peer)
+{
+	return (struct suspension){peer->engine->clock.self, peer->actor, peer->nonce,
+				   engine_now(peer->engine)};
+}
 
 bool suspension_begin(const struct engine_peer *peer, int64_t opened_ms,
 		      struct suspension *ret_suspension)
@@ -12,8 +18,7 @@ bool suspension_begin(const struct engine_peer *peer, int64_t opened_ms,
 	    peer->status.is_outdated || peer->has_copy ||
 	    engine_now(engine) - opened_ms < SUSPEND_AFTER_MS)
 		return false;
-	*ret_suspension = (struct suspension){engine->clock.self, peer->actor, peer->nonce,
-					      engine_now(engine)};
+	*ret_suspension = suspension_of(peer);
 	return true;
 }
 
@@ -42,8 +47,6 @@ void ask_suspend(struct engine_peer *peer)
 		ask_end(peer->engine);
 		return;
 	}
-	asking->brought = peer->brought[asking->group];
-	peer->brought[asking->group] = (struct revset){0};
 	asking->is_doubted = false;
 	asking->asked = asking->came;
 	asking->pieces.size = 0;
@@ -57,13 +60,7 @@ static void continue_with(struct asking *asking, struct engine_peer *peer)
 	asking->peer = peer;
 	asking->moved_ms = asking->resumed_ms = engine_now(peer->engine);
 	peer->status.is_comparing = true;
-	revset_fini(&peer->brought[asking->group]);
-	peer->brought[asking->group] = asking->brought;
-	asking->brought = (struct revset){0};
-	if (!asking->is_compared && rollback_is_due(peer->engine, asking->group))
-		asking_say_compare(asking);
-	else
-		asking_go_on(asking);
+	asking_go_on(asking);
 }
 
 void ask_resume(struct engine *engine)

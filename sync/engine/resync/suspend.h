@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* suspend.h - keeps a full resync while its connection is down.
  *
- * A new resync would repeat the comparison, fetch the keys that have changed meanwhile, and use up
- * a claim.  A rollback would even start from its first key.  On short connections, both sides
+ * A new resync would repeat the comparison, and fetch the keys that have changed meanwhile, so it
+ * might never finish while the peer keeps writing.  On short connections, both sides
  * therefore keep their pinned revisions for a while.  If the same two processes connect again, the
  * requesting side repeats its last request.  A peer that has kept nothing refuses that request, and
  * a new resync begins.
@@ -16,7 +16,7 @@
 #define SUSPEND_AFTER_MS 1000 /* a younger resync is cheap to repeat */
 #define SUSPEND_MS_MAX 600000 /* the pinned revision delays compaction */
 /* How long other peers wait for a resync that made progress on its last connection.  Without this,
- * two peers with short connections would end each other's resyncs until the claims run out. */
+ * two peers with short connections would end each other's resyncs again and again. */
 #define SUSPEND_YIELD_MS 15000
 
 struct suspension {
@@ -26,6 +26,7 @@ struct suspension {
 	int64_t since_ms;
 };
 
+struct suspension suspension_of(const struct engine_peer *peer);
 /* The connection ends.  Returns false if a resync that was opened at that time is not kept. */
 bool suspension_begin(const struct engine_peer *peer, int64_t opened_ms,
 		      struct suspension *ret_suspension);

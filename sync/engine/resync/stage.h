@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stage.h - the states that a full resync has fetched and not merged yet.
+ *
+ * Each peer and group has its own *stage*, with one durable record for each key.  Neither clients
+ * nor peers see these records, and the vector does not count them.  They outlast an interrupted
+ * resync, and the next resync fetches only those again that are outdated (ask_reuse.c).
+ *
+ * Threads: the engine's thread.  Errors: DAMAGED (a fault) for a record that cannot be decoded,
+ * and those of the store. */
+#ifndef SYNC_ENGINE_RESYNC_STAGE_H
+#define SYNC_ENGINE_RESYNC_STAGE_H
+
+#include "sync/engine/internal.h"
+
+#define STAGE_KEPT_MS (30LL * 86400 * 1000) /* for a peer that does not return */
+
+struct stage {
+	struct engine *engine;
+	struct site peer;
+	enum group group;
+};
+
+struct staged_key {
+	struct entry entry;
+	struct claims claims; /* that the entry names */
+	uint64_t overlap;     /* stage_overlap(), when the entry was fetched */
+	int64_t fetched_ms;   /* the date of that */
+};
+
+static inline struct record_name stage_record(const struct stage *stage, struct bytes key)
+{
+	return record_staged(&stage->peer, stage->group, key);
+}
+
+/* Returns how many records one commit may write or delete. */
+size_t stage_records_max(const struct engine *engine);
+/* Returns NO_SPACE unless the disk has room for the merge of a stage with that many bytes.  The
+ * next resync then waits for a few seconds. */
+enum err stage_check_room(struct engine *engine, size_t bytes);
+
+/* Encodes the record for one entry of a page, into the arena. */
+enum err stage_encode(const struct staged_key *staged, const struct session_page *page,
+		      struct arena *arena, struct bytes *ret_value);
+/* The entry is in the arena, and the caller ends the claims. */
+enum err stage_get(const struct stage *stage, struct bytes key, struct arena *arena,
+		   struct staged_key *ret_staged);
+enum err stage_has(const struct stage *stage, struct bytes key, bool *ret_has);
+/* The key and the scratch memory are valid during the call.  An error ends the scan. */
+typedef enum err stage_visit_fn(void *context, const struct staged_key *staged,
+				struct arena *scratch);
+enum err stage_scan(const struct stage *stage, stage_visit_fn *fn, void *context);
+
+/* Decodes the state of an entry in a page.  MALFORMED: a merge would refuse the entry. */
+enum err stage_state(const struct entry *entry, struct arena *arena, struct state *ret_state);
+/* Computes a digest of those dots of a local row that the peer's vector contains.  It is 0 if the
+ * peer has seen nothing of the row. */
+enum err stage_overlap(const struct engine *engine, const struct apply_row *row,
+		       const struct vector *theirs, struct arena *arena, uint64_t *ret_overlap);
+
+/* Deletes the stages that are older than STAGE_KEPT_MS, unless a resync is under way. */
+void stage_expire(struct engine *engine);
+
+#endif
