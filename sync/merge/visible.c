@@ -110,10 +110,11 @@ static bool deletion_due(const struct view *view)
 		struct bytes text;
 		int64_t number;
 
-		if (!is(id->field, "metadata"))
-			continue;
+		/* This includes spec.finalizers, which only a Namespace has as a column. */
 		if (is(id->sub, "finalizers") && (id->part == PART_ENTRY || id->part == PART_WHOLE))
 			return false;
+		if (!is(id->field, "metadata"))
+			continue;
 		if (is(id->sub, "deletionGracePeriodSeconds") &&
 		    scalar_read(id, view->columns[i].bytes, &number, &text) && number != 0)
 			return false;
