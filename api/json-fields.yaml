@@ -386,12 +386,13 @@ outputs:
         kedge pending diff: >-
           `key`, why it is `held`, the effects of `approve` and `reject`, and the `differences`
         kedge pending approve: >-
-          `approved`, `still-held`, and a `note` if the site holds further changes.
+          `approved`, `still-held`, the number of `dependent` changes that still wait for others,
+          and a `note` if the site holds further changes.
           In a dry run: `would-approve`, and the first 100 `keys`.
         kedge pending approve --id, kedge pending reject --id: >-
           `key`, `count`, `outcome`
         kedge pending reject: >-
-          `rejected`. In a dry run: `would-reject`, and the first 100 `keys`.
+          `rejected`, `dependent`. In a dry run: `would-reject`, and the first 100 `keys`.
 
   /status.json:
     sources: [shim/app/status/status.c, shim/app/status/trouble.c, shim/app/status/own_troubles.c,

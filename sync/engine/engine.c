@@ -6,6 +6,7 @@
 #include "sync/engine/decision/site_holds.h"
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/reads.h"
+#include "sync/engine/gate/release.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/reveal.h"
@@ -123,6 +124,7 @@ void engine_tick(struct engine *engine)
 	upkeep_tick(engine);
 	answer_tick(engine);
 	cover_tick(engine);
+	release_tick(engine);
 	after_cut_tick(engine);
 	show_tick(engine);
 	overlay_tick(engine);
@@ -361,6 +363,7 @@ void engine_close(struct engine *engine)
 	for (int group = 0; group < GROUPS; group++)
 		revset_fini(&engine->revealed[group].revisions);
 	breaker_fini(&engine->breaker);
+	held_index_free(engine->held_index);
 	chunk_cache_fini(&engine->own_chunks);
 	review_twin_fini(&engine->review.twin);
 	if (!engine->config.deltas)

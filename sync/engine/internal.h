@@ -90,10 +90,10 @@ struct engine {
 	struct cover cover;
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
-	struct asking *asking; /* one comparison at a time */
-	int64_t ask_from_ms;   /* the earliest start of the next one */
-	unsigned stage_jobs;   /* jobs with changes_stage */
-	struct job *reveal;    /* A full resync is being merged in several commits (reveal.h). */
+	struct asking *asking;	/* one comparison at a time */
+	int64_t ask_from_ms;	/* the earliest start of the next one */
+	unsigned stage_jobs;	/* jobs with changes_stage */
+	struct job *reveal;	/* A full resync is being merged in several commits (reveal.h). */
 	bool reveal_has_failed; /* Its commit is repeated at the next tick. */
 	struct revealed_rows revealed[GROUPS];
 	struct answering *suspended_answer;
@@ -102,6 +102,8 @@ struct engine {
 	uint64_t closed_told;
 	struct breaker breaker; /* while a job runs the writer's */
 	int64_t holds;		/* enum holds: after_cut.h */
+	unsigned gate_reruns;	/* from gate_conclude() to the next gate_prepare() */
+	struct held_index *held_index;
 	bool has_counts;
 	uint64_t counts_at;  /* the stamper's notes_changed, before it was counted ... */
 	int64_t counts_lack; /* ... and a client's write that noted some, not readable then; or 0 */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/pass.h"
 
+#include "sync/engine/gate/held_index.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -43,7 +45,7 @@ static enum err prepare_page(struct job *base)
 
 	if (pass->steps->prepare)
 		pass->steps->prepare(pass);
-	return page->is_end ? pass->failed : ERR_OK;
+	return page->is_end ? pass->failed : held_index_load(pass->engine);
 }
 
 static enum err run_page(struct job *base, struct space_apply *apply)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
+#include "shim/base/grow.h"
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/gate/release.h"
 #include "sync/engine/gate/verdict.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/pending_at_site.h"
@@ -46,9 +48,12 @@ void pending_diff(struct reply *reply)
 struct judging {
 	enum verdict verdict;
 	struct bytes only; /* this key, and what goes with it; empty: all that are wanted */
-	struct bytes keys[PAGE_KEYS_MAX];
+	struct bytes *keys;
 	size_t count;
-	struct bytes after; /* the last one that was looked at */
+	size_t capacity;
+	size_t next; /* the first key of the current page */
+	bool has_released;
+	size_t dependents; /* changes that still wait for other changes */
 	size_t done;
 	json_t *left; /* what stays held, and why */
 };
@@ -69,34 +74,28 @@ static bool gather(void *context, struct bytes key, struct bytes record)
 	struct judging *judging = reply->judging;
 	struct held_record held;
 
-	if (judging->count == PAGE_KEYS_MAX)
-		return false;
-	if (!arena_copy(&reply->arena, key, &judging->after) ||
-	    !held_record_decode(record, &held)) {
-		reply_error(reply, fault(ERR_NOMEM, "a key that is held"));
+	if (!held_record_decode(record, &held)) {
+		reply_error(reply, fault(ERR_DAMAGED, "the record of a key that is held"));
 		return false;
 	}
 	if (judging->only.size
-		    ? bytes_equal(key, judging->only) || bytes_equal(held.with, judging->only)
-		    : reply_wants(reply, key) && !needs_its_key(reply, key, &held))
-		judging->keys[judging->count++] = judging->after;
-	return true;
+		    ? !bytes_equal(key, judging->only) && !bytes_equal(held.with, judging->only)
+		    : !reply_wants(reply, key) || needs_its_key(reply, key, &held))
+		return true;
+	if ((judging->count < judging->capacity ||
+	     grow_in_arena(&reply->arena, &judging->keys, &judging->capacity, PAGE_KEYS_MAX,
+			   sizeof(*judging->keys))) &&
+	    arena_copy(&reply->arena, key, &judging->keys[judging->count++]))
+		return true;
+	reply_error(reply, fault(ERR_NOMEM, "a key that is held"));
+	return false;
 }
 
-/* The next page; false: there is none. */
-static bool turn_page(struct reply *reply)
+static size_t page_count(const struct judging *judging)
 {
-	struct judging *judging = reply->judging;
-	struct buffer from = BUFFER_INIT(STATE_NAME_BYTES_MAX);
-	bool fits = buffer_append(&from, judging->after) &&
-		    (!judging->after.size || buffer_append(&from, BYTES_LITERAL("\0")));
+	size_t left = judging->count - judging->next;
 
-	judging->count = 0;
-	reply_error(reply, !fits ? fault(ERR_NOMEM, "a key")
-				 : engine_records(&reply->inspect->reader, RECORD_HELD,
-						  buffer_bytes(&from), gather, reply));
-	buffer_fini(&from);
-	return !reply_failed(reply) && judging->count;
+	return left < PAGE_KEYS_MAX ? left : PAGE_KEYS_MAX;
 }
 
 static void tell_verdict(struct reply *reply)
@@ -115,7 +114,12 @@ static void tell_verdict(struct reply *reply)
 	else
 		json_decref(judging->left);
 	pending_at_site_note(reply);
-	if (judging->done)
+	if (judging->dependents) {
+		out_number(out, "dependent", (int64_t)judging->dependents);
+		out_bytes(out, "text",
+			  BYTES_LITERAL("Some changes are still pending because they depend on "
+					"others. `kedge pending list` shows them."));
+	} else if (judging->done)
 		out_bytes(
 			out, "text",
 			approves ? BYTES_LITERAL(
@@ -133,13 +137,26 @@ static void judged(void *context, enum err e, const enum err *results)
 
 	reply->waits = false;
 	reply_error(reply, e);
-	for (size_t i = 0; !e && i < judging->count; i++) {
-		struct bytes key = reply_key_text(reply, judging->keys[i]);
+	for (size_t i = 0; !e && i < page_count(judging); i++) {
+		struct bytes key = reply_key_text(reply, judging->keys[judging->next + i]);
 
 		judging->done += !results[i];
 		if (results[i] && json_array_append_new(judging->left, out_json_text(key)))
 			reply_error(reply, fault(ERR_NOMEM, "a key"));
 	}
+	judging->next += page_count(judging);
+	if (!reply->is_asking)
+		judge_next(reply);
+}
+
+static void released(void *context, enum err e, size_t waiting)
+{
+	struct reply *reply = context;
+
+	reply->waits = false;
+	reply->judging->has_released = true;
+	reply->judging->dependents = waiting;
+	reply_error(reply, e);
 	if (!reply->is_asking)
 		judge_next(reply);
 }
@@ -151,14 +168,19 @@ static void judge_next(struct reply *reply)
 	bool asking = reply->is_asking;
 
 	reply->is_asking = true;
-	while (!reply->waits && turn_page(reply)) {
+	while (!reply->waits && !reply_failed(reply) && page_count(judging)) {
 		enum err e;
 
 		reply->waits = true;
 		e = engine_give_verdict(reply->inspect->config.engine, judging->verdict,
-					judging->keys, judging->count, judged, reply);
+					judging->keys + judging->next, page_count(judging), judged,
+					reply);
 		if (reply_error(reply, e))
 			reply->waits = false;
+	}
+	if (!reply->waits && !reply_failed(reply) && judging->done && !judging->has_released) {
+		reply->waits = true;
+		release_dependents(reply->inspect->config.engine, released, reply);
 	}
 	reply->is_asking = asking;
 	if (reply->waits)
@@ -176,10 +198,9 @@ static void preview(struct reply *reply)
 
 	out_truth(out, "dry-run", true);
 	out_begin_list(out, "keys");
-	while (turn_page(reply))
-		for (size_t i = 0; i < judging->count; i++)
-			if (judging->done++ < reply->question.limit)
-				out_bytes(out, NULL, reply_key_text(reply, judging->keys[i]));
+	for (size_t i = 0; i < judging->count; i++)
+		if (judging->done++ < reply->question.limit)
+			out_bytes(out, NULL, reply_key_text(reply, judging->keys[i]));
 	out_end(out);
 	out_number(out, judging->verdict == VERDICT_APPROVE ? "would-approve" : "would-reject",
 		   (int64_t)judging->done);
@@ -209,6 +230,13 @@ static void judge(struct reply *reply, enum verdict verdict)
 			   "a KEY or --all is required");
 		return;
 	}
+	reply_error(reply, engine_records(&reply->inspect->reader, RECORD_HELD, bytes_of(NULL, 0),
+					  gather, reply));
+	if (!reply_failed(reply) && verdict == VERDICT_REJECT)
+		reply_error(reply, verdict_sort_rejections(reply->inspect->config.engine,
+							   judging->keys, judging->count));
+	if (reply_failed(reply))
+		return;
 	if (reply->question.is_dry_run) {
 		preview(reply);
 		return;

@@ -39,8 +39,7 @@ static struct breaker_folder *oldest(const struct breaker *breaker)
 	return oldest;
 }
 
-/* The folder in its period of now; NULL: no memory. */
-static struct breaker_folder *look(struct breaker *breaker, struct bytes name, int64_t now_ms)
+struct breaker_folder *breaker_track(struct breaker *breaker, struct bytes name, int64_t now_ms)
 {
 	uint64_t digest;
 	struct breaker_folder *folder = find(breaker, name, &digest);
@@ -58,64 +57,26 @@ static struct breaker_folder *look(struct breaker *breaker, struct bytes name, i
 	return folder;
 }
 
-enum err breaker_expect(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			const struct breaker_bounds *bounds, bool *ret_counts)
-{
-	struct breaker_folder *found = look(breaker, folder, now_ms);
-
-	if (!found)
-		return fault(ERR_NOMEM, "the breaker");
-	found->expected++;
-	*ret_counts = found->keys_max < 0 ||
-		      found->deletes + found->expected == bounds->deletes_min + 1 ||
-		      (found->expected == 1 && found->deletes > bounds->deletes_min);
-	return ERR_OK;
-}
-
-void breaker_set_keys(struct breaker *breaker, struct bytes folder, int64_t keys,
-		      const struct breaker_bounds *bounds)
+struct breaker_folder *breaker_find(const struct breaker *breaker, struct bytes folder)
 {
 	uint64_t name;
-	struct breaker_folder *found = find(breaker, folder, &name);
+
+	return find(breaker, folder, &name);
+}
+
+void breaker_set_keys(struct breaker_folder *folder, int64_t keys,
+		      const struct breaker_bounds *bounds)
+{
 	int64_t bound;
 
-	if (!found)
-		return;
-	if (keys > found->keys_max)
-		found->keys_max = keys;
-	bound = found->keys_max * bounds->permille / 1000;
+	if (keys > folder->keys_max)
+		folder->keys_max = keys;
+	bound = folder->keys_max * bounds->permille / 1000;
 	if (bound < bounds->deletes_min)
 		bound = bounds->deletes_min;
-	found->left = bound - (found->keys_max - keys);
-}
-
-enum err breaker_passes(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			const struct breaker_bounds *bounds, bool *ret_passes)
-{
-	struct breaker_folder *found = look(breaker, folder, now_ms);
-
-	if (!found)
-		return fault(ERR_NOMEM, "the breaker");
-	*ret_passes =
-		found->deletes + found->tried < bounds->deletes_min || found->tried < found->left;
-	found->tried += *ret_passes;
-	return ERR_OK;
-}
-
-enum err breaker_kind_of(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			 struct breaker_kind **ret_kind)
-{
-	struct breaker_folder *found = look(breaker, folder, now_ms);
-
-	if (!found)
-		return fault(ERR_NOMEM, "the breaker");
-	/* Every change of the kind is counted here, but only a delete begins a period. */
-	if (!found->deletes && !found->kind.deletes && !found->kind.is_open) {
-		found->begin_ms = now_ms;
-		found->kind.objects_max = found->kind.is_counted ? found->kind.objects : 0;
-	}
-	*ret_kind = &found->kind;
-	return ERR_OK;
+	folder->left = bound - (folder->keys_max - keys);
+	folder->keys = keys;
+	folder->is_counted = true;
 }
 
 void breaker_settle(struct breaker *breaker, bool is_durable)
@@ -123,11 +84,13 @@ void breaker_settle(struct breaker *breaker, bool is_durable)
 	for (size_t i = 0; i < breaker->count; i++) {
 		struct breaker_folder *folder = &breaker->folders[i];
 
-		folder->deletes += is_durable ? folder->tried : 0;
-		folder->tried = folder->expected = folder->left = 0;
-		folder->kind.deletes += is_durable ? folder->kind.tried : 0;
-		folder->kind.tried = 0;
-		folder->kind.is_counted = false;
+		if (is_durable) {
+			folder->deletes += folder->tried;
+			folder->left -= folder->tried;
+			folder->wants_count = false;
+		}
+		folder->tried = 0;
+		folder->is_counted = false;
 	}
 }
 

@@ -6,8 +6,7 @@
  * goes, as pods of a rollout do, leaves it as large as it was.  A new period begins with the first
  * delete after the last one is over.
  *
- * Counting what a folder holds is left to the caller: once in a period, and before each operation
- * when more than `deletes_min` went (breaker_expect()).
+ * The caller counts the folders and applies the limits (sync/engine/gate/gate_breaker.c).
  *
  * Ownership: zeroed memory .. breaker_fini.  Threads: one at a time.
  * Limits: BREAKER_FOLDERS_MAX folders; the one with the oldest period goes for another. */
@@ -19,25 +18,17 @@
 
 #include <stdint.h>
 
-/* The stricter count for the folder of a cluster-scoped kind (sync/engine/gate/gate_cluster.c). */
-struct breaker_kind {
-	int64_t objects;     /* before the operation under way */
-	int64_t objects_max; /* in this period */
-	int64_t deletes;     /* in this period */
-	int64_t tried;	     /* more of them, by an operation that is not durable yet */
-	bool is_counted;     /* `objects` is of the operation under way */
-	bool is_open;	     /* all deletes wait, until an approval or the end of the period */
-};
-
 struct breaker_folder {
 	uint64_t name; /* a digest */
 	int64_t begin_ms;
 	int64_t deletes;
 	int64_t tried;	  /* more of them, by an operation that is not durable yet */
-	int64_t expected; /* of the operation that is prepared */
-	int64_t keys_max; /* that were seen in it in this period; < 0: not counted yet */
-	int64_t left;	  /* that may go in this operation */
-	struct breaker_kind kind;
+	int64_t keys;	  /* at the last count */
+	int64_t keys_max; /* the highest count in this period; < 0: not counted yet */
+	int64_t left;	  /* deletes that may pass before the next count */
+	bool wants_count;
+	bool is_counted; /* `keys` was counted for the operation under way */
+	bool is_open;	 /* All deletes of this cluster-scoped kind are held in this period. */
 };
 
 struct breaker {
@@ -55,18 +46,13 @@ void breaker_fini(struct breaker *breaker);
 /* /registry/pods/shop/ of /registry/pods/shop/web */
 struct bytes breaker_folder_of(struct bytes key);
 
-/* Before an operation: one more delete is to come.  ret_counts: breaker_set_keys() is wanted. */
-enum err breaker_expect(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			const struct breaker_bounds *bounds, bool *ret_counts);
-void breaker_set_keys(struct breaker *breaker, struct bytes folder, int64_t keys,
+/* Returns NULL if the folder is not tracked. */
+struct breaker_folder *breaker_find(const struct breaker *breaker, struct bytes folder);
+/* Returns the folder in its current period, valid until the next call; NULL if memory runs out. */
+struct breaker_folder *breaker_track(struct breaker *breaker, struct bytes name, int64_t now_ms);
+void breaker_set_keys(struct breaker_folder *folder, int64_t keys,
 		      const struct breaker_bounds *bounds);
-/* During it: whether one more may pass. */
-enum err breaker_passes(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			const struct breaker_bounds *bounds, bool *ret_passes);
-/* The count of a cluster-scoped kind in the current period; valid until the next call. */
-enum err breaker_kind_of(struct breaker *breaker, struct bytes folder, int64_t now_ms,
-			 struct breaker_kind **ret_kind);
-/* After it: what it did counts, if it is durable. */
+/* After an operation: its deletes count if it is durable. */
 void breaker_settle(struct breaker *breaker, bool is_durable);
 /* A person has let them go: the folder's next period begins. */
 void breaker_reset(struct breaker *breaker, struct bytes folder);

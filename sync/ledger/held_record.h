@@ -26,13 +26,14 @@ enum held_cause {
 
 struct held_record {
 	enum held_cause cause;
-	bool deletes;	  /* letting it through deletes the object */
+	bool deletes;	  /* letting it through removes the object, or begins its deletion */
 	int64_t since_ms; /* wall; 0: not known */
 	int64_t revision; /* of this store, when it began: later writes of this site are in the view
 			     alone */
 	struct bytes why; /* for people; empty: it is not held */
-	struct bytes with; /* GUARDED: the key whose deletion it goes with; UNFIT: the definition
-			    * that lacks its version (reads.h) */
+	/* GUARDED: the key whose deletion it goes with.  UNFIT: the definition that lacks its
+	 * version (reads.h).  A dependent change: its prerequisites (dependent.h). */
+	struct bytes with;
 	struct bytes view; /* sync/merge/meta.h, beside no value */
 };
 

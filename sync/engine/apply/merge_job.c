@@ -41,7 +41,7 @@ static enum err run_entries(struct merge_job *job)
 		e = merge_entry(merge, &job->entries[i]);
 	job->step.last = merge->last;
 	assert(job->step.first >= merge->first && job->step.last >= job->step.first - 1);
-	return e;
+	return e ? e : gate_conclude(merge);
 }
 
 static enum err run_merge(struct job *base, struct space_apply *apply)

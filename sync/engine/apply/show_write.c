@@ -2,6 +2,7 @@
 /* show_write.c - makes a key's effective value visible to clients, according to its state and the
  * current rules. */
 #include "sync/engine/apply/oversize.h"
+#include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/gate/reads.h"
@@ -100,12 +101,30 @@ static enum err apply_state(struct engine *engine, struct open_key *open,
 		e = siblings_note(open->stamper, open->apply, &change, &open->arena);
 	if (!e && is_changed && visible->deletion_due)
 		e = complete_note_shown(engine, open);
-	if (!e && asked)
-		breaker_reset(&engine->breaker, breaker_folder_of(open->key));
 	return e;
 }
 
-enum err show_key(struct engine *engine, struct open_key *open, bool asked)
+/* Holds the change if `held` has a reason, or gets one because the change has prerequisites. */
+static enum err hold_change(struct engine *engine, struct open_key *open,
+			    const struct visible *visible, struct held_record *held)
+{
+	const struct checked_change change = {
+		.key = open->key, .before = key_shown(&open->row), .after = visible_shown(visible)};
+	struct held_record record = *held;
+	enum err e = dependent_check(engine, &change, &open->arena, held);
+
+	if (e || !held->why.size)
+		return e;
+	if (dependent_is_held(held)) {
+		e = held_record_get(open->stamper, open->apply, open->key, &record);
+		record.cause = record.cause == HELD_UNFIT ? HELD_UNFIT : HELD_AFTER_CUT;
+		record.why = held->why;
+		record.with = held->with;
+	}
+	return e ? e : held_record_put(open->stamper, open->apply, open->key, &record);
+}
+
+static enum err show(struct engine *engine, struct open_key *open, bool asked, bool is_released)
 {
 	struct visible visible;
 	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
@@ -140,9 +159,24 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked)
 		gate_refuse(open, &unfit);
 	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)
 		unfit.why = OVERSIZE_WHY;
-	if (unfit.why.size) /* clients keep seeing the old value */
-		return is_changed ? held_record_put(open->stamper, open->apply, open->key, &unfit)
-				  : ERR_OK;
+	if (is_changed && !is_released)
+		e = hold_change(engine, open, &visible, &unfit);
+	if (e || unfit.why.size) /* clients keep seeing the old value */
+		return e;
 	open->meta.overlaid = has_token;
 	return apply_state(engine, open, &visible, asked);
+}
+
+enum err show_key(struct engine *engine, struct open_key *open, bool asked)
+{
+	enum err e = show(engine, open, asked, false);
+
+	if (!e && asked)
+		breaker_reset(&engine->breaker, breaker_folder_of(open->key));
+	return e;
+}
+
+enum err show_dependent(struct engine *engine, struct open_key *open)
+{
+	return show(engine, open, true, true);
 }

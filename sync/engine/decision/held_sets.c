@@ -65,7 +65,7 @@ uint64_t held_fingerprint(const struct stamper *stamper, struct bytes key,
 	struct site self = identity_self(stamper->identity).site;
 	uint64_t digest = hash(key, (uint64_t)held->revision, (uint64_t)held->since_ms);
 
-	for (size_t i = 0; !held->deletes && i < state->count; i++)
+	for (size_t i = 0; i < state->count; i++)
 		for (size_t j = 0; j < state->births[i].count; j++)
 			digest = hash_peer_writes(&state->births[i].cells[j], &self, digest);
 	return hash(held->why, digest, held->deletes);
@@ -119,8 +119,7 @@ static enum err classify(struct held_scan *scan, struct held_change *change)
 {
 	const struct held_record *held = &change->held;
 	struct state state = {0};
-	enum err e = scan->wants_guards && !held->deletes ? read_state(scan, change->key, &state)
-							  : ERR_OK;
+	enum err e = scan->wants_guards ? read_state(scan, change->key, &state) : ERR_OK;
 
 	if (e)
 		return e;

@@ -12,7 +12,7 @@
 #include "sync/engine/internal.h"
 #include "sync/ledger/held_record.h"
 
-/* Identifies the peer's change to a key.  `state` is ignored if the change removes the key. */
+/* Identifies the peer's change to a key. */
 uint64_t held_fingerprint(const struct stamper *stamper, struct bytes key,
 			  const struct held_record *held, const struct state *state);
 

@@ -2,6 +2,7 @@
 #include "sync/engine/decision/hub_decision.h"
 
 #include "sync/engine/decision/held_sets.h"
+#include "sync/engine/gate/held_index.h"
 #include "sync/engine/gate/verdict.h"
 #include "sync/ledger/key.h"
 
@@ -114,8 +115,10 @@ static void page_fini(struct job *base)
 static void add_job(struct engine *engine, struct arena *arena, const struct held_members *members,
 		    const struct held_decision *decision)
 {
-	static const struct job_steps steps = {
-		.run = run_page, .done = page_done, .fini = page_fini};
+	static const struct job_steps steps = {.prepare = held_index_prepare,
+					       .run = run_page,
+					       .done = page_done,
+					       .fini = page_fini};
 	struct decision_job *job = job_new(engine, &steps, sizeof(*job));
 
 	if (!job) {

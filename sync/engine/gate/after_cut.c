@@ -4,6 +4,7 @@
 #include "shim/base/plural.h"
 #include "sync/engine/apply/oversize.h"
 #include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/release.h"
 #include "sync/engine/key_report.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/succession.h"
@@ -221,19 +222,28 @@ struct staged {
 	char why[128]; /* they wait on; empty: they are shown */
 	int64_t changes;
 	int64_t deletes;
+	enum err e;
 };
 
-static bool count_staged(void *context, struct bytes name, struct bytes value)
+/* The removal of a terminating object completes a deletion that has been counted before. */
+static bool count_staged(void *context, struct bytes key, struct bytes value)
 {
+	enum deletion_step step = DELETION_NONE;
 	struct staged *staged = context;
 	struct held_record held;
+	struct shown values[2];
+	struct arena arena;
 
-	(void)name;
-	if (held_record_decode(value, &held) && held.cause == HELD_STAGED) {
-		staged->changes++;
-		staged->deletes += held.deletes;
-	}
-	return true;
+	if (!held_record_decode(value, &held) || held.cause != HELD_STAGED)
+		return true;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	staged->e = held_values_read(staged->pass.engine, key, &arena, values);
+	if (!staged->e)
+		staged->e = effect_find_deletion(values[0], values[1], &arena, &step);
+	arena_fini(&arena);
+	staged->changes++;
+	staged->deletes += step == DELETION_BEGINS;
+	return !staged->e;
 }
 
 static bool take_staged(void *context, struct bytes key, struct bytes value)
@@ -279,6 +289,7 @@ static void settled(struct pass *pass, enum err e)
 			container_of(pass, struct staged, pass)->why[0]
 				? "the changes exceed a hold-if limit and are pending approval"
 				: "the changes were applied");
+	release_dependents(pass->engine, NULL, NULL);
 }
 
 /* Where nobody speaks of it any more nothing is. */
@@ -307,7 +318,9 @@ static void settle(struct engine *engine)
 	if (!staged)
 		return;
 	engine->stamper->staged = false;
-	e = records_scan(&engine->reader, RECORD_HELD, count_staged, staged);
+	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), count_staged, staged);
+	if (!e)
+		e = staged->e;
 	say_too_much(staged, engine->config.ledger.gates);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_staged,

@@ -2,21 +2,37 @@
 /* gate.c - what the gate must know of other keys before a merge runs: the writer sees one
  * key at a time, and counting takes a reader.
  *
- * Counting is asked of the index, and only where something may depend on it: a folder once it loses
- * many keys, a namespace or a definition that is here and of which the message speaks. */
+ * Counting is asked of the index, and only where something may depend on it: a namespace or a
+ * definition that is here and of which the message speaks. */
 #include "sync/engine/gate/gate.h"
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "sync/engine/gate/held_index.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/site_secrets.h"
+
+#include <stdlib.h>
 
 struct preparing {
 	struct gating *gating;
 	struct engine *engine;
 	struct arena *arena;
-	struct breaker_bounds bounds;
 };
+
+/* A compaction can pass the revision between the two calls. */
+enum err gate_read_row(struct engine *engine, struct bytes key, struct arena *arena,
+		       struct apply_row *ret_row)
+{
+	int64_t revision;
+	enum err e;
+
+	do {
+		revision = store_settled(engine->store);
+		e = space_key_at(&engine->reader, key, revision, arena, ret_row);
+	} while (e == ERR_COMPACTED && revision < store_settled(engine->store));
+	return e;
+}
 
 /* --- counting --------------------------------------------------------------------------------- */
 
@@ -133,8 +149,7 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 	struct gating *gating = preparing->gating;
 	struct apply_row row;
 	int64_t inside = 0;
-	enum err e = space_key_at(&engine->reader, entry->key, store_settled(engine->store),
-				  preparing->arena, &row);
+	enum err e = gate_read_row(engine, entry->key, preparing->arena, &row);
 
 	if (e || !row.live)
 		return e;
@@ -144,12 +159,21 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 	return e;
 }
 
-static bool is_guarded(const struct gating *gating, struct bytes key)
+static int compare_guarded(const void *left, const void *right)
 {
-	for (size_t i = 0; i < gating->guarded_count; i++)
-		if (bytes_equal(gating->guarded[i].key, key))
-			return true;
-	return false;
+	const struct guarded_key *a = left, *b = right;
+
+	return bytes_compare(a->key, b->key);
+}
+
+const struct guarded_key *gate_find_guarded(const struct gating *gating, struct bytes key)
+{
+	const struct guarded_key wanted = {.key = key};
+
+	if (!gating->guarded_count)
+		return NULL;
+	return bsearch(&wanted, gating->guarded, gating->guarded_count, sizeof(wanted),
+		       compare_guarded);
 }
 
 /* What is in them is looked at when it is known what becomes of them. */
@@ -162,7 +186,7 @@ static enum err move_guarded(struct preparing *preparing, struct entry *entries,
 		return fault(ERR_NOMEM, "%zu entries", count);
 	for (int rest = 0; rest < 2; rest++)
 		for (size_t i = 0; i < count; i++)
-			if (is_guarded(preparing->gating, entries[i].key) == !rest)
+			if ((gate_find_guarded(preparing->gating, entries[i].key) == NULL) == rest)
 				sorted[at++] = entries[i];
 	memcpy(entries, sorted, count * sizeof(*sorted));
 	return ERR_OK;
@@ -188,31 +212,8 @@ static enum err find_guarded(struct preparing *preparing, struct entry *entries,
 	for (size_t i = 0; !e && i < count; i++)
 		if (rules_find(engine->config.ledger.rules, entries[i].key)->guarded)
 			e = look_at_guarded(preparing, &entries[i]);
+	qsort(gating->guarded, gating->guarded_count, sizeof(*gating->guarded), compare_guarded);
 	return e || !gating->guarded_count ? e : move_guarded(preparing, entries, count);
-}
-
-/* --- deletes ---------------------------------------------------------------------------------- */
-
-static enum err expect_deletes(struct preparing *preparing, const struct entry *entries,
-			       size_t count)
-{
-	struct breaker *breaker = &preparing->engine->breaker;
-	enum err e = ERR_OK;
-
-	for (size_t i = 0; !e && i < count; i++) {
-		struct bytes folder = breaker_folder_of(entries[i].key);
-		int64_t keys = 0;
-		bool counts = false;
-
-		if (!entries[i].live && folder.size)
-			e = breaker_expect(breaker, folder, preparing->gating->now_ms,
-					   &preparing->bounds, &counts);
-		if (!e && counts)
-			e = gate_count_folder(preparing->engine, folder, preparing->arena, &keys);
-		if (!e && counts)
-			breaker_set_keys(breaker, folder, keys, &preparing->bounds);
-	}
-	return e;
 }
 
 /* --- the bootstrap data of k3s ---------------------------------------------------------------- */
@@ -244,16 +245,20 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 	struct preparing preparing = {.gating = gating, .engine = engine, .arena = arena};
 	enum err e;
 
-	if (!gates)
-		return ERR_OK;
-	preparing.bounds = (struct breaker_bounds){gates->breaker_deletes, gates->breaker_permille};
+	gating->run = arena_new(arena, struct gate_run);
+	if (!gating->run)
+		return fault(ERR_NOMEM, "the state of the gates");
+	gating->run->reruns = engine->gate_reruns;
+	engine->gate_reruns = 0;
+	e = held_index_load(engine);
+	if (e || !gates)
+		return e;
 	gating->now_ms = engine_now(engine);
-	e = expect_deletes(&preparing, entries, count);
+	if (gating->run->reruns)
+		e = gate_count_for_breaker(engine, entries, count);
 	if (!e)
 		e = find_bootstrap(&preparing, entries, count);
 	if (!e)
 		e = survey_for_entries(&gating->survey, engine, entries, count, arena);
-	if (!e)
-		e = gate_count_kinds(gating, engine, entries, count, arena);
 	return e ? e : find_guarded(&preparing, entries, count);
 }

@@ -29,6 +29,8 @@
  * that is something and controllers would do it; and what is in it waits with it, for an apiserver
  * deletes custom resources before their definition.
  *
+ * A change that needs a held change is held with it, whatever the gates say (dependent.h).
+ *
  * Threads: the writer's, but for gate_prepare(). */
 #ifndef SYNC_ENGINE_GATE_H
 #define SYNC_ENGINE_GATE_H
@@ -45,6 +47,13 @@ struct guarded_key {
 	int64_t inside; /* live objects here */
 };
 
+/* What the writer finds out during one run of a merge. */
+struct gate_run {
+	unsigned reruns; /* that the gates have asked for so far */
+	bool has_passed; /* An entry has passed the gates. */
+	bool must_rerun;
+};
+
 /* What the gate is told before a merge runs.  The caller sets the first three fields, because a
  * merge can outlast the connection of its sender. */
 struct gating {
@@ -52,7 +61,8 @@ struct gating {
 	struct vector backlog; /* what the peer had when it linked, and this site has not yet */
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
 	int64_t now_ms;
-	struct guarded_key *guarded;
+	struct gate_run *run;
+	struct guarded_key *guarded; /* ascending */
 	size_t guarded_count;
 	struct survey survey;
 	bool has_bootstrap; /* The site has bootstrap data of k3s. */
@@ -64,9 +74,15 @@ struct gating {
 enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry *entries,
 		      size_t count, struct arena *arena);
 
-/* gate_cluster.c: counts the cluster-scoped kinds that a message of the hub may delete from. */
-enum err gate_count_kinds(const struct gating *gating, struct engine *engine,
-			  const struct entry *entries, size_t count, struct arena *arena);
+/* gate_breaker.c: counts the folders that the previous run of the merge asked for. */
+enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count);
+/* Whether a hub's deletion of the key falls under the limits for cluster-scoped kinds. */
+bool gate_has_cluster_limit(const struct engine *engine, const struct rules_key *key);
+/* Returns NULL unless deleting the key would delete other objects.  Also on the writer. */
+const struct guarded_key *gate_find_guarded(const struct gating *gating, struct bytes key);
+/* Reads the newest row of a key. */
+enum err gate_read_row(struct engine *engine, struct bytes key, struct arena *arena,
+		       struct apply_row *ret_row);
 /* Live keys in a folder, whose name ends with a slash. */
 enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
 			   int64_t *ret_count);
@@ -91,14 +107,13 @@ struct passing {
 enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held);
 
-/* Whether the object goes, or gets a deletionTimestamp, which cannot be taken back.  An object that
- * has a deletionTimestamp already is `ret_was_begun`. */
-enum err gate_find_deletion(struct merge *merge, const struct passing *passing, bool *ret_deletes,
-			    bool *ret_was_begun);
-/* gate_cluster.c: holds a deletion of too much of a cluster-scoped kind, or of the last Node.
- * OVERTAKEN: the merge has let some of them pass, and must run again to hold those too. */
-enum err gate_hold_cluster_scoped(struct merge *merge, const struct passing *passing,
-				  struct held_record *held);
+/* Call this after the last entry.  OVERTAKEN: the gates have learned something that may affect
+ * earlier entries, so the merge must be undone, prepared and run again, at most five times. */
+enum err gate_conclude(struct merge *merge);
+
+/* gate_breaker.c: counts a change that begins a deletion, or holds it. */
+enum err gate_check_breaker(struct merge *merge, const struct passing *passing,
+			    struct held_record *held);
 
 /* Columns that a peer made up may splice to something that no apiserver wrote. */
 enum err gate_is_forged(const struct apply_row *row, const struct visible *visible,
@@ -106,8 +121,12 @@ enum err gate_is_forged(const struct apply_row *row, const struct visible *visib
 
 /* show_write.c: shows one key by the state that it has, and ends that it is held.
  * What makes no object stays as it is; asked: is then MALFORMED.  One that begins to travel
- * (stamper_begins()) is a write of now. */
+ * (stamper_begins()) is a write of now.  A change with held prerequisites becomes a dependent
+ * change instead.  The job must have called held_index_load(). */
 enum err show_key(struct engine *engine, struct open_key *open, bool asked);
+
+/* The same with `asked`, for a dependent change whose prerequisites are met. */
+enum err show_dependent(struct engine *engine, struct open_key *open);
 
 /* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
  * write it, or it came against the direction in which the rules still let it travel alone. */

@@ -4,6 +4,7 @@
 #include "shim/base/grow.h"
 #include "sync/engine/apply/oversize.h"
 #include "sync/engine/decision/hub_authority.h"
+#include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/gate/reads.h"
 #include "sync/ledger/definition.h"
@@ -13,6 +14,9 @@
 
 #include <stdio.h>
 
+/* Each rerun finds at least one more link of a chain of dependent changes.  This rerun assumes that
+ * every change is held, which ends the search; release.h then applies what was held in vain. */
+#define RERUN_HOLDING_ALL 4
 #define WHY_BYTES 256
 #define WHY_FORBIDDEN                                                                              \
 	BYTES_LITERAL("peers may not write this object (others-may-write in the rule file)")
@@ -161,52 +165,20 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 
 /* --- deletions -------------------------------------------------------------------------------- */
 
-static enum err has_deletion(struct bytes value, struct arena *arena, bool *ret_has)
-{
-	struct object object;
-	enum err e = object_split(value, arena, &object);
-
-	*ret_has = false;
-	for (size_t i = 0; !e && i < object.count; i++)
-		*ret_has |=
-			bytes_equal(object.columns[i].id.field, BYTES_LITERAL("metadata")) &&
-			bytes_equal(object.columns[i].id.sub, BYTES_LITERAL("deletionTimestamp"));
-	return e;
-}
-
-enum err gate_find_deletion(struct merge *merge, const struct passing *passing, bool *ret_deletes,
-			    bool *ret_was_begun)
-{
-	enum err e = has_deletion(passing->row->kv.value, &merge->arena, ret_was_begun);
-
-	*ret_deletes = !passing->visible->present;
-	if (e || *ret_deletes || *ret_was_begun)
-		return e;
-	return has_deletion(passing->visible->value, &merge->arena, ret_deletes);
-}
-
 static enum err guard(struct merge *merge, const struct passing *passing, struct held_record *held)
 {
-	const struct gating *gating = merge->gating;
+	const struct guarded_key *guarded = gate_find_guarded(merge->gating, passing->entry->key);
 	char why[WHY_BYTES];
-	bool does, was_begun;
-	enum err e;
 
-	for (size_t i = 0; i < gating->guarded_count; i++) {
-		if (!bytes_equal(gating->guarded[i].key, passing->entry->key))
-			continue;
-		e = gate_find_deletion(merge, passing, &does, &was_begun);
-		if (e || !does)
-			return e;
-		held->cause = HELD_GUARDED;
-		snprintf(why, sizeof(why),
-			 "deleting this object also deletes the objects that it contains (%lld)",
-			 (long long)gating->guarded[i].inside);
-		return arena_copy(&merge->arena, bytes_of_string(why), &held->why)
-			       ? ERR_OK
-			       : fault(ERR_NOMEM, "a reason");
-	}
-	return ERR_OK;
+	if (!guarded)
+		return ERR_OK;
+	held->cause = HELD_GUARDED;
+	snprintf(why, sizeof(why),
+		 "deleting this object also deletes the objects that it contains (%lld)",
+		 (long long)guarded->inside);
+	return arena_copy(&merge->arena, bytes_of_string(why), &held->why)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "a reason");
 }
 
 /* Returns the key whose deletion would also delete this key: its namespace or its
@@ -236,7 +208,7 @@ static enum err hold_with_parent(struct merge *merge, const struct passing *pass
 	struct bytes parent = {0};
 	enum err e = ERR_OK;
 
-	if (!stamper->has_held || passing->visible->present)
+	if (!stamper->has_held)
 		return ERR_OK;
 	for (int definition = 0; !e && !held->why.size && definition < 2; definition++) {
 		e = parent_key(merge, &key, definition, &parent);
@@ -253,34 +225,21 @@ static enum err hold_with_parent(struct merge *merge, const struct passing *pass
 	return e;
 }
 
-/* At a hub, a site may delete the objects that it created itself, because the hub only mirrors
- * them. */
-static bool is_created_by_sender(const struct merge *merge, const struct state *old)
+static bool is_deletion(enum deletion_step step)
 {
-	for (size_t i = 0; i < old->count; i++)
-		if (memcmp(&old->births[i].dot.actor.site, &merge->peer.site, SITE_BYTES) != 0)
-			return false;
-	return merge->engine->config.ledger.is_hub;
+	return step == DELETION_BEGINS || step == DELETION_COMPLETES;
 }
 
-static enum err check_breaker(struct merge *merge, const struct passing *passing,
-			      struct held_record *held)
+/* A deletionTimestamp in an encrypted value is invisible, so any new ciphertext may have one. */
+static enum err check_guards(struct merge *merge, const struct passing *passing,
+			     enum deletion_step step, struct held_record *held)
 {
-	const struct gates *gates = merge->engine->config.ledger.gates;
-	struct breaker_bounds bounds = {gates->breaker_deletes, gates->breaker_permille};
-	bool passes = true;
-	enum err e = ERR_OK;
+	struct bytes value = passing->visible->value;
+	bool may_delete =
+		step != DELETION_NONE || (passing->row->live && slice_skip(&value, "k8s:enc:"));
+	enum err e = is_deletion(step) ? guard(merge, passing, held) : ERR_OK;
 
-	if (passing->visible->present || is_created_by_sender(merge, passing->old))
-		return ERR_OK;
-	e = breaker_passes(&merge->engine->breaker, breaker_folder_of(passing->entry->key),
-			   merge->gating->now_ms, &bounds, &passes);
-	if (e || passes)
-		return e;
-	held->cause = HELD_BREAKER;
-	held->why = BYTES_LITERAL("mass-deletion breaker: peers deleted too many objects of this "
-				  "kind and namespace within ten minutes");
-	return ERR_OK;
+	return e || held->why.size || !may_delete ? e : hold_with_parent(merge, passing, held);
 }
 
 /* --- changes made while disconnected ---------------------------------------------------------- */
@@ -344,24 +303,20 @@ static void hold_secret(struct merge *merge, const struct passing *passing,
 /* --- the decision ----------------------------------------------------------------------------- */
 
 static enum err find_wait(struct merge *merge, const struct passing *passing,
-			  struct held_record *held)
+			  enum deletion_step step, struct held_record *held)
 {
 	const struct rules *rules = merge->engine->stamper->scope->view.rules;
 	enum err e;
 
 	if (ignore_is_transient(rules_find(rules, passing->entry->key)))
 		return ERR_OK;
-	e = passing->row->live ? guard(merge, passing, held) : ERR_OK;
-	if (!e && !held->why.size)
-		e = hold_with_parent(merge, passing, held);
+	e = check_guards(merge, passing, step, held);
 	if (!e && !held->why.size)
 		hold_after_cut(merge, passing, held);
 	if (!e && !held->why.size)
 		hold_secret(merge, passing, held);
-	if (!e && !held->why.size)
-		e = gate_hold_cluster_scoped(merge, passing, held);
-	if (!e && !held->why.size)
-		e = check_breaker(merge, passing, held);
+	if (!e && !held->why.size && step == DELETION_BEGINS)
+		e = gate_check_breaker(merge, passing, held);
 	return e;
 }
 
@@ -370,7 +325,6 @@ static enum err begin_wait(struct merge *merge, const struct passing *passing,
 {
 	int64_t wall_ms = ledger_wall_ms(&merge->engine->config.ledger);
 
-	held->deletes = !passing->visible->present;
 	held->since_ms = wall_ms > 0 ? wall_ms : 0;
 	held->revision = space_revision(merge->apply);
 	return held_record_set_view(held, passing->old, &merge->arena);
@@ -394,30 +348,104 @@ static enum err note_other_causes(struct merge *merge, const struct passing *pas
 	return was_held ? ERR_OK : hub_authority_note_ungated(config->gates, held, &merge->arena);
 }
 
+/* A change that already waits can become a deletion, which the guards must see. */
+static enum err keep_waiting(struct merge *merge, const struct passing *passing,
+			     enum deletion_step step, struct held_record *held)
+{
+	struct held_record guarded = *held;
+	enum err e = ERR_OK;
+
+	guarded.why = bytes_of(NULL, 0);
+	if (!hub_authority_has_cause(held))
+		e = check_guards(merge, passing, step, &guarded);
+	if (e || !guarded.why.size)
+		return e ? e : note_other_causes(merge, passing, true, held);
+	*held = guarded;
+	return hub_authority_note_gated(held, &merge->arena);
+}
+
+/* A dependent change has passed the gates, but what the peer has added to it has not. */
+static enum err check_gates(struct merge *merge, const struct passing *passing,
+			    enum deletion_step step, const struct held_record *former,
+			    struct held_record *held)
+{
+	enum err e;
+
+	if (former->cause != HELD_UNFIT && !dependent_is_held(former) && !shows_the_same(passing)) {
+		*held = *former;
+		return keep_waiting(merge, passing, step, held);
+	}
+	e = find_unfit(merge, passing, former->why.size, held);
+	ignore_unfit(merge->engine->stamper->scope, passing->entry->key, passing->merged,
+		     shows_the_same(passing), held);
+	if (e || held->why.size || !merge->engine->config.ledger.gates || shows_the_same(passing) ||
+	    has_only_own_writes(merge, passing))
+		return e;
+	e = find_wait(merge, passing, former->deletes ? DELETION_NONE : step, held);
+	return e ? e : note_other_causes(merge, passing, false, held);
+}
+
+static enum err check_prerequisites(struct merge *merge, const struct passing *passing,
+				    const struct held_record *former, struct held_record *held)
+{
+	const struct held_index *index = merge->engine->held_index;
+	struct gate_run *run = merge->gating->run;
+	const struct checked_change change = {
+		.key = passing->entry->key,
+		.before = key_shown(passing->row),
+		.after = visible_shown(passing->visible),
+		.prerequisites = dependent_is_held(former) ? former->with : bytes_of(NULL, 0),
+		.may_be_held = run->reruns == RERUN_HOLDING_ALL,
+	};
+	size_t known = index->by_effect.count;
+	bool passes = !held->why.size;
+	enum err e = dependent_check(merge->engine, &change, &merge->arena, held);
+
+	if (passes)
+		held->cause = former->why.size && former->cause == HELD_UNFIT ? HELD_UNFIT
+									      : HELD_AFTER_CUT;
+	run->must_rerun |= run->has_passed && index->by_effect.count > known;
+	run->has_passed |= passes;
+	return e;
+}
+
 enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held)
 {
-	enum err e = held_record_get(merge->engine->stamper, merge->apply, passing->entry->key,
-				     ret_held);
-	bool is_held = !e && ret_held->why.size;
+	struct held_record former;
+	enum deletion_step step;
+	enum err e =
+		held_record_get(merge->engine->stamper, merge->apply, passing->entry->key, &former);
 
-	if (e || unsendable_is_held(ret_held))
+	*ret_held =
+		unsendable_is_held(&former) ? former : (struct held_record){.cause = HELD_UNFIT};
+	if (e || ret_held->why.size)
 		return e;
-	if (ret_held->cause != HELD_UNFIT && !shows_the_same(passing)) {
-		ret_held->deletes = !passing->visible->present;
-		return note_other_causes(merge, passing, true, ret_held);
-	}
-	*ret_held = (struct held_record){.cause = HELD_UNFIT};
-	e = find_unfit(merge, passing, is_held, ret_held);
-	ignore_unfit(merge->engine->stamper->scope, passing->entry->key, passing->merged,
-		     shows_the_same(passing), ret_held);
-	if (e || ret_held->why.size || !merge->engine->config.ledger.gates ||
-	    shows_the_same(passing) || has_only_own_writes(merge, passing))
-		return e;
-	e = find_wait(merge, passing, ret_held);
+	e = effect_find_deletion(key_shown(passing->row), visible_shown(passing->visible),
+				 &merge->arena, &step);
 	if (!e)
-		e = note_other_causes(merge, passing, false, ret_held);
-	return e || !ret_held->why.size ? e : begin_wait(merge, passing, ret_held);
+		e = check_gates(merge, passing, step, &former, ret_held);
+	if (!e && held_index_applies(merge->engine))
+		e = check_prerequisites(merge, passing, &former, ret_held);
+	if (e || !ret_held->why.size || ret_held->cause == HELD_UNFIT)
+		return e;
+	ret_held->deletes = is_deletion(step);
+	if (former.cause == HELD_UNFIT)
+		return begin_wait(merge, passing, ret_held);
+	ret_held->since_ms = former.since_ms;
+	ret_held->revision = former.revision;
+	ret_held->view = former.view;
+	return ERR_OK;
+}
+
+enum err gate_conclude(struct merge *merge)
+{
+	const struct gate_run *run = merge->gating->run;
+
+	if (!run || !run->must_rerun || run->reruns > RERUN_HOLDING_ALL)
+		return ERR_OK;
+	merge->engine->gate_reruns = run->reruns + 1;
+	return ERR_OVERTAKEN;
 }
 
 enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
@@ -427,8 +455,8 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	struct held_record held;
 	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
-	*ret_keeps = false;
-	if (e || !held.why.size)
+	*ret_keeps = dependent_is_held(&held);
+	if (e || !held.why.size || *ret_keeps)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
 	*ret_keeps |= held.cause != HELD_UNFIT || oversize_is_held(&held) ||

@@ -62,7 +62,7 @@ static enum err prepare_first(struct revealing *reveal)
 static size_t choose_keys(struct revealing *reveal)
 {
 	const struct engine *engine = reveal->stage.engine;
-	const struct reveal_key *keys = reveal->order.keys;
+	const struct ordered_change *keys = reveal->order.keys;
 	bool is_twin = !has_controllers(engine);
 	size_t bytes_max = is_twin ? TWIN_BYTES_MAX : REVEAL_BYTES_MAX;
 	size_t count_max = is_twin ? engine->config.page_keys : engine->config.reveal_keys;
@@ -71,11 +71,14 @@ static size_t choose_keys(struct revealing *reveal)
 	if (engine->config.one_change)
 		count_max = 1;
 	for (reveal->end = reveal->begin; !revealing_is_last(reveal); reveal->end++) {
+		bool is_grouped = !is_twin && count && bytes < 2 * bytes_max &&
+				  keys[reveal->end].group == keys[reveal->end - 1].group;
+
 		bytes += keys[reveal->end].bytes;
 		if (keys[reveal->end].rank == RANK_LOCAL_ONLY) {
 			if (reveal->end - reveal->begin == stage_records_max(engine))
 				break;
-		} else if (count == count_max || (count && bytes > bytes_max)) {
+		} else if (!is_grouped && (count >= count_max || (count && bytes > bytes_max))) {
 			break;
 		} else {
 			count++;
@@ -208,6 +211,8 @@ static enum err merge_entries(struct merge_job *batch, struct space_apply *apply
 	for (size_t i = 0; !e && i < batch->entry_count; i++)
 		e = i < batch->merged ? merge_entry(merge, &batch->entries[i])
 				      : rollback_write(merge, &batch->entries[i]);
+	if (!e)
+		e = gate_conclude(merge);
 	merge_fini(merge);
 	if (!e && batch->gains_claims)
 		e = claims_put(apply, &batch->known);

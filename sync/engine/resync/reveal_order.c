@@ -3,6 +3,8 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/held_index.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -15,28 +17,60 @@ struct order_loading {
 	const struct reveal_record *record;
 };
 
-static enum reveal_rank rank_of(const struct engine *engine, struct bytes key)
+static enum reveal_rank rank_of(const struct engine *engine, struct bytes key, bool deletes)
 {
 	struct rules_key parts = scope_key(engine->stamper->scope, key);
 
 	if (slice_is(parts.resource, "namespaces") ||
 	    slice_is(parts.resource, "apiextensions.k8s.io/customresourcedefinitions"))
-		return RANK_CONTAINER;
+		return deletes ? RANK_CONTAINER_DELETION : RANK_CONTAINER;
+	if (deletes)
+		return RANK_DELETION;
 	return parts.namespace.size ? RANK_OTHER : RANK_CLUSTER_SCOPED;
 }
 
-/* A compaction can pass the revision between the two calls. */
-static enum err read_row(struct engine *engine, struct bytes key, struct arena *arena,
-			 struct apply_row *ret_row)
+/* The limit for a cluster-scoped kind holds all deletions of a commit, so they form one group. */
+static enum err join_kind(struct effects *effects, struct bytes key, struct arena *arena)
 {
-	int64_t revision;
-	enum err e;
+	size_t capacity = effects->count;
 
-	do {
-		revision = store_settled(engine->store);
-		e = space_key_at(&engine->reader, key, revision, arena, ret_row);
-	} while (e == ERR_COMPACTED && revision < store_settled(engine->store));
-	return e;
+	if (!grow_in_arena(arena, &effects->list, &capacity, 1, sizeof(*effects->list)))
+		return fault(ERR_NOMEM, "the effects of a change");
+	effects->list[effects->count++] = effect_of_name(UINT64_MAX, breaker_folder_of(key));
+	return ERR_OK;
+}
+
+/* The peer's state stands in for the merged one.  A rollback sends the peer the reverse change. */
+static enum err classify(const struct order_loading *loading, const struct entry *entry,
+			 struct shown local, struct arena *scratch, struct ordered_change *change)
+{
+	const struct engine *engine = loading->engine;
+	struct rules_key parts = scope_key(engine->stamper->scope, entry->key);
+	bool is_reversed = loading->record->rolls_back;
+	struct shown values[2] = {local, local};
+	enum deletion_step step;
+	struct visible visible;
+	struct state state;
+	enum err e = stage_state(entry, scratch, &state);
+
+	if (!e)
+		e = key_visible(engine->stamper, entry->key, &state, scratch, &visible);
+	if (e)
+		return e;
+	values[!is_reversed] = visible_shown(&visible);
+	e = effect_find_deletion(values[0], values[1], scratch, &step);
+	if (e)
+		return e;
+	change->rank = rank_of(engine, entry->key, step == DELETION_BEGINS);
+	if (!held_index_applies(engine) && !is_reversed)
+		return ERR_OK;
+	e = effects_of_change(values[0], values[1], scratch, &change->effects);
+	if (!e && step == DELETION_BEGINS && gate_has_cluster_limit(engine, &parts)) {
+		e = join_kind(&change->effects.provides, entry->key, scratch);
+		if (!e)
+			e = join_kind(&change->effects.needs, entry->key, scratch);
+	}
+	return e ? e : effects_keep(&change->effects, &loading->order->arena);
 }
 
 static enum err add_key(void *context, const struct staged_key *staged, struct arena *scratch)
@@ -45,17 +79,18 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	const struct reveal_record *record = loading->record;
 	struct reveal_order *order = loading->order;
 	const struct entry *entry = &staged->entry;
-	struct reveal_key key = {.rank = RANK_LOCAL_ONLY};
+	struct ordered_change key = {.rank = RANK_LOCAL_ONLY};
 	struct apply_row row;
 	uint64_t overlap = 1;
-	enum err e = read_row(loading->engine, entry->key, scratch, &row);
+	enum err e = gate_read_row(loading->engine, entry->key, scratch, &row);
 
 	if (!e && !entry->meta.size && !entry->claim_count && !record->rolls_back)
 		e = stage_overlap(loading->engine, &row, &record->vector, scratch, &overlap);
+	if (!e && overlap)
+		e = classify(loading, entry, key_shown(&row), scratch, &key);
 	if (e)
 		return e;
 	if (overlap) {
-		key.rank = rank_of(loading->engine, entry->key);
 		key.bytes = MAX(entry_bytes(entry), row.meta.size + row.kv.value.size);
 		order->staged_bytes += entry_bytes(entry);
 	}
@@ -69,9 +104,9 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 
 static int compare_keys(const void *a, const void *b)
 {
-	const struct reveal_key *x = a, *y = b;
+	const struct ordered_change *x = a, *y = b;
 
-	return x->rank != y->rank ? (int)x->rank - (int)y->rank : bytes_compare(x->key, y->key);
+	return x->rank != y->rank ? x->rank - y->rank : bytes_compare(x->key, y->key);
 }
 
 enum err reveal_order_load(struct reveal_order *order, const struct stage *stage,
@@ -85,7 +120,7 @@ enum err reveal_order_load(struct reveal_order *order, const struct stage *stage
 	e = stage_scan(stage, add_key, &loading);
 	if (!e && order->count)
 		qsort(order->keys, order->count, sizeof(*order->keys), compare_keys);
-	return e;
+	return e ? e : change_order_sort(order->keys, order->count);
 }
 
 void reveal_order_fini(struct reveal_order *order)

@@ -2,7 +2,8 @@
 /* reveal_order.h - lists the keys of a stage in the order in which they are merged.
  *
  * Clients do not depend on this order, but gates do.  A merge of several commits must decide on a
- * key before it reaches the keys that are held with it.
+ * key before it reaches the keys that are held with it.  The keys are sorted by rank, and then by
+ * their dependencies.  At a site, the keys of one group belong in one commit.
  *
  * Ownership: zeroed memory .. reveal_order_fini().  Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_RESYNC_REVEAL_ORDER_H
@@ -10,22 +11,20 @@
 
 #include "sync/engine/resync/stage.h"
 #include "sync/ledger/reveal_record.h"
+#include "sync/merge/change_order.h"
 
 enum reveal_rank {
 	RANK_LOCAL_ONLY, /* The peer has never seen the key, so there is nothing to merge. */
-	RANK_CONTAINER,	 /* namespaces and definitions */
+	RANK_CONTAINER_DELETION,
+	RANK_CONTAINER, /* namespaces and definitions */
+	RANK_DELETION,	/* The breaker must count a folder before the reveal adds objects to it. */
 	RANK_CLUSTER_SCOPED,
 	RANK_OTHER,
 };
 
-struct reveal_key {
-	struct bytes key;
-	size_t bytes; /* of the staged state or of the local row, whichever is larger */
-	enum reveal_rank rank;
-};
-
 struct reveal_order {
-	struct reveal_key *keys;
+	/* `bytes` is the size of the staged state or of the local row, whichever is larger. */
+	struct ordered_change *keys;
 	size_t count;
 	size_t capacity;
 	size_t staged_bytes; /* of the keys that need a merge */

@@ -3,6 +3,7 @@
 
 #include "shim/base/slice.h"
 #include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/held_index.h"
 #include "sync/engine/gate/survey.h"
 #include "sync/engine/key_report.h"
 #include "sync/rules/gates.h"
@@ -142,7 +143,8 @@ static void review_done(struct job *base, enum err e)
 
 static void review_held(struct engine *engine)
 {
-	static const struct job_steps steps = {.run = run_review, .done = review_done};
+	static const struct job_steps steps = {
+		.prepare = held_index_prepare, .run = run_review, .done = review_done};
 	struct review_job *job = job_new(engine, &steps, sizeof(*job));
 	enum err e;
 
