@@ -3,6 +3,8 @@
 
 #include "sync/engine/internal.h"
 #include "tests/unit/sync/random.h"
+#include "sync/engine/apply/merge_job.h"
+#include "sync/engine/resync/asking.h"
 
 #include <ftw.h>
 #include <setjmp.h>
@@ -694,4 +696,59 @@ void rig_expect_equal(struct engine_rig *rig)
 {
 	for (size_t i = 1; i < rig->site_count; i++)
 		rig_expect_same(&rig->sites[0], &rig->sites[i]);
+}
+
+/* --- full resyncs ----------------------------------------------------------------------------- */
+
+static bool count_record(void *context, struct bytes name, struct bytes value)
+{
+	(void)name;
+	(void)value;
+	++*(int64_t *)context;
+	return true;
+}
+
+int64_t rig_count_staged(struct rig_site *site)
+{
+	int64_t count = 0;
+
+	assert_int_equal(records_scan(&site->engine->reader, RECORD_STAGED, count_record, &count),
+			 ERR_OK);
+	return count;
+}
+
+static enum err prepare_claimed(struct job *base)
+{
+	struct merge_job *job = container_of(base, struct merge_job, job);
+
+	job->record = *peer_record_of(base->engine, &job->record.site);
+	return merge_job_prepare(job);
+}
+
+static void claimed_done(struct job *base, enum err e)
+{
+	assert_int_equal(merge_job_finish(container_of(base, struct merge_job, job), e), ERR_OK);
+}
+
+void rig_merge_with_claim(struct rig_link *link, struct bytes message)
+{
+	struct engine_peer *peer = link->back->peer;
+	struct inbound *inbound = inbound_new(peer, message);
+	struct session_page *page = &inbound->message.as.session_page;
+	struct claim claim = {claim_number(page->session, GROUP_CORE), peer->engine->asking->theirs};
+	struct merge_job *job = merge_job_new(peer, inbound, GROUP_CORE, &(struct vector){0});
+
+	for (size_t i = 0; i < page->entry_count; i++) {
+		page->entries[i].claims = &claim.id;
+		page->entries[i].claim_count = 1;
+	}
+	job->entries = page->entries;
+	job->entry_count = job->merged = page->entry_count;
+	job->merge.claims = &claim;
+	job->merge.claim_count = 1;
+	job->job.steps.prepare = prepare_claimed;
+	job->job.steps.done = claimed_done;
+	job_add(&job->job);
+	turn(link->to);
+	inbound_free(inbound);
 }

@@ -390,22 +390,23 @@ static void test_a_delta_builds_on_the_window_before_it(void **state)
 	"{\"apiVersion\":\"example.com/v1\",\"kind\":\"Widget\",\"metadata\":{\"name\":\"w\","     \
 	"\"namespace\":\"default\",\"uid\":\"v\"},\"spec\":{\"text\":\"-\"}}\n"
 
-/* With a slow store: the page becomes a job, and then the link is gone. */
-static bool break_off(struct rig_link *link, struct bytes message, size_t asker)
+/* The page is delivered, and then the link is gone. */
+static bool break_off(struct rig_link *link, struct bytes message, size_t asker,
+		      void (*deliver)(struct rig_link *link, struct bytes message))
 {
 	struct engine_rig *rig = link->from->rig;
 
 	if (link->to->number != asker || kind_of(message) != MESSAGE_SESSION_PAGE)
 		return false;
 	rig->spy = NULL;
-	rig_deliver(link, message);
+	deliver(link, message);
 	rig_disconnect(rig, link->from->number, link->to->number);
 	return true;
 }
 
 static bool break_off_after_a_page(struct rig_link *link, struct bytes message)
 {
-	return break_off(link, message, 1);
+	return break_off(link, message, 1, rig_merge_with_claim);
 }
 
 /* Site 3 creates an object, deletes it, creates it anew and deletes it again.  Site 1 hears of the
@@ -738,7 +739,7 @@ static void test_pruning_does_not_hide_that_a_machine_was_set_back(void **state)
 
 static bool break_off_after_the_hubs_page(struct rig_link *link, struct bytes message)
 {
-	return break_off(link, message, 0);
+	return break_off(link, message, 0, rig_deliver);
 }
 
 /* The same, and the hub has what was forgotten from a comparison that broke off: its vector does
@@ -762,7 +763,7 @@ static void test_half_a_comparison_shows_that_a_machine_was_set_back(void **stat
 	rig_settle(&rig);
 	assert_null(rig.spy);
 	rig.is_slow = false;
-	assert_non_null(rig_get(&rig.sites[0], KEY));
+	assert_int_equal(rig_count_staged(&rig.sites[0]), 1);
 	rig_stop(site);
 	rig_copy_folder(folder, site->dir);
 	rig_start(site);

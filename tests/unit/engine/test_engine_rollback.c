@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_rollback.c - a snapshot that is restored to undo what came after it. */
+#include "sync/engine/internal.h"
 #include "sync/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 
@@ -238,47 +239,43 @@ static enum message_kind kind_of(struct bytes bytes)
 	return kind;
 }
 
-static bool lose_what_is_opened_for_site_1(struct rig_link *link, struct bytes message)
+static void fail_next_commit_of_reveal(struct rig_site *site)
 {
-	return link->to->number == 1 && kind_of(message) == MESSAGE_SESSION_OPENED;
+	site->refused = site->engine->reveal && site->engine->running;
 }
 
-/* The link breaks when keys were written anew and the hub's vector was not taken over.  Until a
- * comparison has ended the hub hears of none of them, also after a restart. */
+/* The second commit of the rollback fails.  The hub receives nothing of the first one. */
 static void test_nobody_hears_of_half_a_rollback(void **state)
 {
 	struct engine_rig rig;
+	struct rig_site *site = &rig.sites[1];
 
 	(void)state;
 	for (int restarts = 0; restarts < 2; restarts++) {
 		set_back(&rig, 1, true);
-		rig.is_slow = true;
-		rig_connect(&rig, 0, 1);
-		while (!rig.sites[1].notices[NOTICE_ROLLBACK])
-			rig_step(&rig);
-		rig_disconnect(&rig, 0, 1);
-		rig.is_slow = false;
-		rig_put(&rig.sites[1], KEY("other"), WIDGET("other", "-")); /* its store turns */
-		if (restarts) {
-			rig_stop(&rig.sites[1]);
-			rig_start(&rig.sites[1]);
-		}
-		rig.spy = lose_what_is_opened_for_site_1;
+		site->engine->config.reveal_keys = 1;
+		site->beside = fail_next_commit_of_reveal;
 		rig_connect(&rig, 0, 1);
 		while (rig_step(&rig))
 			;
+		site->beside = NULL;
+		assert_int_equal(rig_count_staged(site), 2);
 		expect(&rig.sites[0], KEY("changed"), WIDGET("changed", "new"));
 		expect(&rig.sites[0], KEY("created"), WIDGET("created", "new"));
 		expect(&rig.sites[0], KEY("deleted"), NULL);
-		rig.spy = NULL;
+		assert_int_equal(rig.sites[0].notices[NOTICE_SIBLINGS], 0);
 		rig_disconnect(&rig, 0, 1);
+		if (restarts) {
+			rig_stop(site);
+			rig_start(site);
+		}
 		meet(&rig);
 		expect_old(&rig);
 		rig_free(&rig);
 	}
 }
 
-/* With a slow store: the page becomes a job, and then the link is gone. */
+/* An older release merges the page, and then the link is gone. */
 static bool break_off_after_a_page(struct rig_link *link, struct bytes message)
 {
 	struct engine_rig *rig = link->from->rig;
@@ -286,7 +283,7 @@ static bool break_off_after_a_page(struct rig_link *link, struct bytes message)
 	if (link->to->number != 0 || kind_of(message) != MESSAGE_SESSION_PAGE)
 		return false;
 	rig->spy = NULL;
-	rig_deliver(link, message);
+	rig_merge_with_claim(link, message);
 	rig_disconnect(rig, link->from->number, link->to->number);
 	return true;
 }

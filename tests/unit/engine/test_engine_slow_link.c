@@ -147,11 +147,19 @@ static int64_t count_at_hub(const char *key, const char *end)
 
 #define HAS(name) (count_at_hub(FOLDER name, FOLDER name "\1") == 1)
 
+static int64_t count_arrived(void)
+{
+	return count_at_hub(FOLDER "0", FOLDER ":") + rig_count_staged(hub);
+}
+
 static void expect_progress_in_each_connection(int64_t total)
 {
-	for (int64_t before; (before = count_at_hub(FOLDER "0", FOLDER ":")) < total;) {
+	while (count_at_hub(FOLDER "0", FOLDER ":") < total) {
+		int64_t before = count_arrived();
+
 		connect_briefly();
-		assert_true(count_at_hub(FOLDER "0", FOLDER ":") > before);
+		assert_true(count_arrived() > before ||
+			    count_at_hub(FOLDER "0", FOLDER ":") == total);
 	}
 }
 
