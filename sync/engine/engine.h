@@ -258,7 +258,8 @@ struct peer_status {
 	uint64_t run_before;
 	uint64_t turn;
 	bool ready;
-	bool is_comparing;
+	bool is_comparing;	/* a full resync in either direction, other than a mere check */
+	bool is_transferring;	/* such a resync, or a window in segments */
 	bool checks_receipts;	/* as its hello says */
 	bool supports_access;	/* as its hello says */
 	bool is_outdated;	/* the link is to be closed and made anew */

@@ -24,12 +24,35 @@ bool engine_has(const struct engine *engine, enum group group, const struct vect
 	return has;
 }
 
+/* A periodic comparison is only a check, until it finds that the states differ. */
+static bool needs_resync(const struct pull *pull)
+{
+	return pull->wanted && !(pull->is_periodic && pull->on);
+}
+
+static bool is_resyncing(const struct engine_peer *peer)
+{
+	const struct engine *engine = peer->engine;
+
+	if (ask_is_for(engine, peer) && (needs_resync(&peer->pulls[engine->asking->group]) ||
+					 ask_has(engine, peer->transfers.differing_ask)))
+		return true;
+	return engine->reveal ||
+	       (peer->answering && peer->open.session == peer->transfers.differing_answer);
+}
+
+static bool has_segments(const struct engine_peer *peer, enum group group)
+{
+	return transfer_is_receiving(peer, group) || transfer_is_sending(peer, group) ||
+	       (peer->transfers.out[group].unacked && engine_peer_is_behind(peer, group));
+}
+
 /* Nothing is to come from the peer that it has told of. */
 static bool is_heard(const struct engine_peer *peer, enum group group)
 {
 	const struct pull *pull = &peer->pulls[group];
 
-	return peer->is_ready && !pull->pending && !pull->wanted && peer->pushes[group].on;
+	return peer->is_ready && !pull->pending && !needs_resync(pull) && peer->pushes[group].on;
 }
 
 /* Where only others wrote since, there is nothing either: push.c passes over it when it looks. */
@@ -43,7 +66,8 @@ static bool group_rests(const struct engine_peer *peer, enum group group)
 {
 	const struct push *push = &peer->pushes[group];
 
-	return is_heard(peer, group) && push->acked >= push->sent && is_read(peer, push);
+	return is_heard(peer, group) && !peer->pulls[group].wanted && push->acked >= push->sent &&
+	       is_read(peer, push);
 }
 
 static bool is_at_rest(const struct engine_peer *peer)
@@ -108,14 +132,18 @@ static bool lacks_nothing(const struct engine_peer *peer)
 
 void engine_peer_status(const struct engine_peer *peer, struct peer_status *ret_status)
 {
-	bool rests = lacks_nothing(peer) && !ask_is_for(peer->engine, peer);
+	bool rests = lacks_nothing(peer);
 
 	*ret_status = peer->status;
 	ret_status->actor = peer->actor;
 	ret_status->ready = peer->is_ready;
-	for (int group = 0; !ret_status->has_more && group < GROUPS; group++)
-		ret_status->has_more = !engine_has(peer->engine, group, &peer->pushes[group].has);
-	ret_status->is_even = rests && !ret_status->has_more;
+	ret_status->is_transferring = ret_status->is_comparing = is_resyncing(peer);
+	for (int group = 0; group < GROUPS; group++) {
+		ret_status->is_transferring |= has_segments(peer, group);
+		ret_status->has_more |= transfer_is_receiving(peer, group) ||
+					!engine_has(peer->engine, group, &peer->pushes[group].has);
+	}
+	ret_status->is_even = rests && !ret_status->has_more && !ret_status->is_transferring;
 	for (int group = 0; !rests && group < GROUPS; group++) {
 		int64_t lag = newest_replicated(peer->engine) - peer->pushes[group].acked;
 

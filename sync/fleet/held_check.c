@@ -120,7 +120,7 @@ void held_check_at_site(struct held_check *check, struct engine *engine,
 	struct check_pass pass = {check, engine, .covered = engine_revision(engine)};
 	struct peer_status status;
 
-	/* A full resync merges keys by name, so a receipt can arrive before its objects. */
+	/* During a full resync, the changes that will be held are not all known yet. */
 	engine_peer_status(hub, &status);
 	if (status.ready && !status.is_comparing && !status.has_more && begin_pass(&pass) &&
 	    !engine_records(engine_own_reader(engine), RECORD_HELD, BYTES_LITERAL(""), note_held,

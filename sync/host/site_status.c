@@ -266,7 +266,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 
 static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 {
-	bool is_in_sync = conn->was_even && conn->history->lag_ms < BRIEF_LAG_MS;
+	bool is_in_sync = conn->was_even && !conn->status.is_transferring &&
+			  conn->history->lag_ms < BRIEF_LAG_MS;
 
 	out_format(out, "link", "%s", link_peer(conn->link)->address);
 	out_time(out, "linked-since", conn->since_ms);

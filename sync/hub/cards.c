@@ -34,6 +34,8 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 		return CARD_DELETES_HELD;
 	if (site->site->counters.conflicts.oversized)
 		return CARD_OBJECTS_TOO_LARGE;
+	if (conn->status.is_transferring)
+		return CARD_CATCHING_UP;
 	return conn->was_even && conn->history->lag_ms < CARD_LAG_MS ? CARD_IN_SYNC
 								     : CARD_CATCHING_UP;
 }

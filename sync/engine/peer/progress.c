@@ -13,6 +13,7 @@ static void read_inbound(const struct engine_peer *peer, struct direction_progre
 		const struct pull *pull = &peer->pulls[group];
 
 		in->is_pending[group] = pull->pending || pull->wanted ||
+					transfer_is_receiving(peer, group) ||
 					!engine_has(engine, group, &peer->pushes[group].has);
 		in->position[group] = record ? record->cursors[group] : 0;
 		in->partial_bytes[group] = peer->transfers.in[group].received.size;

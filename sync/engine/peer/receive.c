@@ -52,10 +52,19 @@ static void receive_segment(struct engine_peer *peer, const struct segment *segm
 
 static void receive_compare(struct engine_peer *peer, const struct session_compare *compare)
 {
-	if (ask_is_for(peer->engine, peer) && ask_has(peer->engine, compare->session))
+	if (ask_is_for(peer->engine, peer) && ask_has(peer->engine, compare->session)) {
+		peer->transfers.differing_ask = compare->session;
 		ask_compare(peer, compare);
-	else
+	} else {
 		answer_compare(peer, compare);
+		peer->transfers.differing_answer = peer->open.session;
+	}
+}
+
+static void receive_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
+{
+	answer_fetch(peer, fetch);
+	peer->transfers.differing_answer = peer->open.session;
 }
 
 static void receive_held(struct engine_peer *peer, const struct message *message)
@@ -109,7 +118,7 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		receive_compare(peer, &message->as.session_compare);
 		break;
 	case MESSAGE_SESSION_FETCH:
-		answer_fetch(peer, &message->as.session_fetch);
+		receive_fetch(peer, &message->as.session_fetch);
 		break;
 	case MESSAGE_SESSION_PAGE:
 		ask_page(peer, inbound);

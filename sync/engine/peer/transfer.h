@@ -39,6 +39,10 @@ struct transfer_out {
 struct transfer_in {
 	struct buffer received; /* bytes_max is the size of the whole message */
 	uint64_t digest;
+	/* A sender does not announce that it cancels a transfer.  A later window shows it, or
+	 * silence. */
+	bool is_abandoned;
+	int64_t segment_ms;
 };
 
 struct transfers {	     /* of one connection */
@@ -46,6 +50,8 @@ struct transfers {	     /* of one connection */
 	bool takes_segments; /* as the peer's hello says */
 	struct transfer_out out[LANES];
 	struct transfer_in in[LANES];
+	/* The sessions of the latest resyncs in which the two states differed. */
+	uint64_t differing_ask, differing_answer;
 };
 
 static inline struct bytes transfer_context(const struct buffer *message, size_t offset)
@@ -74,6 +80,7 @@ void transfer_receive_ack(struct engine_peer *peer, const struct segment_ack *ac
 
 /* Returns the message that the segment completes, or NULL.  The caller frees it. */
 struct inbound *transfer_receive(struct engine_peer *peer, const struct segment *segment);
+bool transfer_is_receiving(const struct engine_peer *peer, unsigned lane);
 /* Drops the peer's chunks once nothing is missing. */
 void transfers_tick(struct engine_peer *peer);
 /* The connection has ended. */

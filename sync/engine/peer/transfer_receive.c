@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#define ABANDONED_MS 15000 /* A sender that still waits has started again by then. */
+
 static struct chunk_owner owner_of(const struct engine_peer *peer)
 {
 	return (struct chunk_owner){peer->engine->clock.self.site, peer->actor.site};
@@ -127,15 +129,26 @@ struct inbound *transfer_receive(struct engine_peer *peer, const struct segment 
 		interrupt(peer, segment->lane);
 		return NULL;
 	}
+	in->is_abandoned = false;
+	in->segment_ms = engine_now(peer->engine);
 	postpone_timeout(peer, segment->lane);
 	acknowledge(peer, segment);
 	return in->received.size == in->received.bytes_max ? complete(peer, segment->lane) : NULL;
+}
+
+bool transfer_is_receiving(const struct engine_peer *peer, unsigned lane)
+{
+	return peer->transfers.in[lane].received.size && !peer->transfers.in[lane].is_abandoned;
 }
 
 void transfers_tick(struct engine_peer *peer)
 {
 	struct chunk_owner owner = owner_of(peer);
 
+	for (int group = 0; group < GROUPS; group++)
+		if (transfer_is_receiving(peer, group) &&
+		    engine_waited_ms(peer, peer->transfers.in[group].segment_ms) > ABANDONED_MS)
+			peer->transfers.in[group].is_abandoned = true;
 	if (peer->connection.has_no_chunks || !peer->is_ready)
 		return;
 	for (int group = 0; group < GROUPS; group++)

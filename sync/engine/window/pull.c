@@ -331,6 +331,7 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 
 	if (window->incarnation != peer->actor.incarnation)
 		return;
+	peer->transfers.in[window->group].is_abandoned |= !window->overtakes;
 	/* A cursor is no good.  Told once, maybe before the peer's answer came: what it is about
 	 * stands all the same. */
 	if (window->barrier > window->to) {

@@ -24,6 +24,7 @@ static struct engine_rig rig;
 static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[SITE];
 static size_t carried;
 static int64_t outage_ms;
+static void (*after_message)(void);
 static bool hides_segments; /* each side takes the other for release 0.4.0 */
 static bool all_overtake;   /* any put arrives in an overtaking window, as from release 0.5.0 */
 
@@ -67,6 +68,8 @@ static void carry(struct rig_link *link, size_t bytes, size_t *done)
 		*done -= message->size;
 		deliver(link, bytes_of(message->bytes, message->size));
 		free(message);
+		if (after_message)
+			after_message();
 	}
 }
 
@@ -76,13 +79,11 @@ static void cut(void)
 	rig.link_count = 0;
 }
 
-/* 17 seconds remain of a connection of 20 after the TLS handshake. */
-static void connect_briefly(void)
+static void pass_time(int duration_ms)
 {
 	size_t done[2] = {0};
 
-	rig_connect(&rig, HUB, SITE);
-	for (int ms = 0; ms < 17000; ms += STEP_MS) {
+	for (int ms = 0; ms < duration_ms; ms += STEP_MS) {
 		size_t queued[2] = {0};
 
 		rig.now_ms += STEP_MS;
@@ -96,6 +97,13 @@ static void connect_briefly(void)
 			carry(&rig.links[i], queued[i] < STEP_BYTES ? queued[i] : STEP_BYTES,
 			      &done[i]);
 	}
+}
+
+/* 17 seconds remain of a connection of 20 after the TLS handshake. */
+static void connect_briefly(void)
+{
+	rig_connect(&rig, HUB, SITE);
+	pass_time(17000);
 	cut();
 	rig.now_ms += outage_ms;
 	for (int i = 0; outage_ms && i < 2; i++) {
@@ -169,6 +177,7 @@ static int start_new(void **state)
 	rig_new(&rig, 2, true);
 	carried = 0;
 	outage_ms = 0;
+	after_message = NULL;
 	hides_segments = all_overtake = false;
 	return 0;
 }
@@ -287,6 +296,81 @@ static void test_a_receiver_ignores_other_changes_that_overtake(void **state)
 	expect_only_renewals_to_overtake();
 }
 
+static int count_in_sync(void)
+{
+	struct peer_status status[2];
+
+	for (int i = 0; i < 2; i++)
+		engine_peer_status(rig.links[i].peer, &status[i]);
+	return status[0].is_even + status[1].is_even;
+}
+
+static void expect_both_in_sync(void)
+{
+	assert_int_equal(count_in_sync(), 2);
+}
+
+static void expect_none_in_sync_before_the_last(void)
+{
+	assert_true(HAS("last") || !count_in_sync());
+}
+
+static int start_connected(void **state)
+{
+	start_synced(state);
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	return 0;
+}
+
+static void watch_messages(void (*check)(void))
+{
+	after_message = check;
+	pass_time(60000);
+	expect_both_in_sync();
+	cut();
+}
+
+static void test_no_side_is_in_sync_during_segments(void **state)
+{
+	(void)state;
+	put_random(FOLDER "last", 100000);
+	watch_messages(expect_none_in_sync_before_the_last);
+}
+
+static void test_no_side_is_in_sync_between_the_windows_of_a_backlog(void **state)
+{
+	(void)state;
+	fill(50, 2000);
+	put_random(FOLDER "last", 1);
+	pass_time(4000); /* The first windows were sent before there was a backlog. */
+	assert_false(HAS("last"));
+	watch_messages(expect_none_in_sync_before_the_last);
+}
+
+static void test_a_check_of_equal_states_leaves_both_sides_in_sync(void **state)
+{
+	(void)state;
+	engine_check(hub->engine, rig.links[0].peer);
+	watch_messages(expect_both_in_sync);
+}
+
+static void test_both_sides_report_a_resync(void **state)
+{
+	struct peer_status status;
+
+	(void)state;
+	fill(50, 8000);
+	rig_connect(&rig, HUB, SITE);
+	pass_time(30000);
+	assert_null(site->engine->asking);
+	for (int i = 0; i < 2; i++) {
+		engine_peer_status(rig.links[i].peer, &status);
+		assert_true(status.is_comparing && status.is_transferring && !status.is_even);
+	}
+	cut();
+}
+
 static void test_an_older_receiver_gets_small_batches(void **state)
 {
 	hides_segments = true;
@@ -331,6 +415,7 @@ static void test_the_cache_is_bounded_and_keeps_owners_apart(void **state)
 }
 
 #define IN_WINDOWS(test) cmocka_unit_test_setup_teardown(test, start_synced, finish)
+#define CONNECTED(test) cmocka_unit_test_setup_teardown(test, start_connected, finish)
 #define IN_RESYNC(test) {#test " (full resync)", test, start_with_long_outages, finish, NULL}
 
 int main(void)
@@ -345,6 +430,10 @@ int main(void)
 		IN_RESYNC(test_a_large_object_resumes_although_it_changes),
 		IN_WINDOWS(test_only_renewals_of_heartbeats_overtake),
 		IN_WINDOWS(test_a_receiver_ignores_other_changes_that_overtake),
+		CONNECTED(test_no_side_is_in_sync_during_segments),
+		CONNECTED(test_no_side_is_in_sync_between_the_windows_of_a_backlog),
+		CONNECTED(test_a_check_of_equal_states_leaves_both_sides_in_sync),
+		IN_RESYNC(test_both_sides_report_a_resync),
 		IN_WINDOWS(test_an_older_receiver_gets_small_batches),
 		IN_RESYNC(test_an_older_receiver_gets_small_batches),
 		IN_WINDOWS(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
