@@ -67,6 +67,7 @@ struct tracked_site {
 	struct tracked_site *next_queued;
 	bool is_queued;
 	bool is_disconnected;
+	bool has_partial_twin;
 	bool has_held_changes;
 	bool has_held_at_hub;
 	bool allows_unencrypted;

@@ -96,7 +96,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 	const struct receipt *receipt = &slot->receipt;
 	struct rollout_target target;
 
-	if (!control_is_due(controller, slot->retry_ms))
+	if (!control_is_due(controller, slot->retry_ms) || slot->site->has_partial_twin)
 		return ACTION_NONE;
 	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;

@@ -162,6 +162,7 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.deadline_ms = slot->placement->spec.deadline_ms,
 		.now_ms = controller->now_ms,
 		.is_disconnected = slot->site->is_disconnected,
+		.has_partial_twin = slot->site->has_partial_twin,
 		.has_held_changes = slot->site->has_held_changes,
 		.is_blocked = slot->blocked != NULL,
 		.is_excluded = slot->is_excluded,
@@ -273,6 +274,9 @@ void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSA
 	if (slot->state == DELIVERY_MODIFIED)
 		message_set(ret_message, "%.*s has a local change%s", BYTES_ARGS(key),
 			    slot->receipt.kept ? ", and a local value won over the revision" : "");
+	else if (slot->site->has_partial_twin &&
+		 (slot->state == DELIVERY_AWAY || slot->state == DELIVERY_WAITING))
+		message_set(ret_message, "The hub has only a part of the site's last changes");
 	else if (slot->state == DELIVERY_AWAY && slot->site->is_disconnected)
 		message_set(ret_message, "The site is disconnected");
 	else if (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED)

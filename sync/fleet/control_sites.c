@@ -173,10 +173,12 @@ static bool take_site(struct workspace *work, struct site_view *view)
 	json_decref(site->namespaces);
 	site->namespaces = json_incref(object_json_at(object, "status.namespaces"));
 	site->needs_labels = true;
+	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->is_disconnected =
 		has_state(object, CARD_AWAY) || has_state(object, CARD_PAUSED) ||
 		has_state(object, CARD_FAILED) ||
-		(has_state(object, CARD_STALLED) && !object_json_at(object, "status.linkedSince"));
+		(has_state(object, CARD_STALLED) &&
+		 (site->has_partial_twin || !object_json_at(object, "status.linkedSince")));
 	site->has_held_changes = object_json_integer(object, "status.heldAtSite") > 0;
 	site->has_held_at_hub = object_json_integer(object, "status.held") > 0;
 	site->allows_unencrypted = unencrypted && !strcmp(unencrypted, "allow");

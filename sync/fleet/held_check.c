@@ -4,6 +4,7 @@
 #include "sync/engine/apply/decide.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/key_report.h"
+#include "sync/engine/peer/twin_state.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/receipt.h"
 
@@ -138,6 +139,6 @@ void held_check_at_hub(struct held_check *check, struct engine *engine,
 	reports->revision = engine_revision(engine);
 	if (fleet_mistake(OLD_COUNT))
 		pass.covered = reports->revision;
-	if (pass.covered && begin_pass(&pass))
+	if (pass.covered && twin_state_of(engine) != TWIN_PARTIAL && begin_pass(&pass))
 		check_receipts(&pass);
 }

@@ -277,7 +277,8 @@ enum delivery_state delivery_state_of(const struct delivery_facts *facts)
 							    : DELIVERY_PROGRESSING;
 	if (!receipt_is_checked(receipt) && !facts->has_held_changes && !fleet_mistake(NO_CHECK))
 		return is_late ? DELIVERY_FAILED : DELIVERY_PROGRESSING;
-	if (facts->needs_refresh)
+	/* A partial twin does not prove success.  A failure stays, so that no halt ends. */
+	if (facts->needs_refresh || facts->has_partial_twin)
 		return state_before_delivery(facts);
 	if (facts->has_held_changes || receipt->has_held)
 		return DELIVERY_HELD;

@@ -104,6 +104,7 @@ struct delivery_facts {
 	int64_t deadline_ms;
 	int64_t now_ms;
 	bool is_disconnected;  /* according to the Site object */
+	bool has_partial_twin; /* likewise */
 	bool has_held_changes; /* the same; false proves nothing, because that object lags */
 	bool is_blocked;
 	bool is_excluded;    /* it is blocked even if it has the revision */

@@ -2,6 +2,7 @@
 #include "sync/host/site_status.h"
 
 #include "sync/engine/key_report.h"
+#include "sync/engine/peer/twin_state.h"
 #include "sync/engine/review/review_twin.h"
 #include "sync/host/held_summary.h"
 #include "sync/host/internal.h"
@@ -127,6 +128,14 @@ static void put_unreplicated(struct out *out, const struct engine *engine)
 	out_end(out);
 }
 
+static void put_twin_state(struct out *out, const struct engine *engine)
+{
+	enum twin_state state = twin_state_of(engine);
+
+	if (state != TWIN_WHOLE)
+		out_truth(out, state == TWIN_PARTIAL ? "partial-twin" : "never-synced", true);
+}
+
 static void put_root(struct out *out, const struct root_watch *root)
 {
 	if (!root->wall_ms)
@@ -215,6 +224,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 		put_conn(site->daemon, out, conn);
 	put_idle(out, site, conn != NULL);
 	put_other_box(out, &site->site->boxes);
+	put_twin_state(out, site->site->engine);
 	put_conflicts(out, site);
 	held_summary_put(site->site->engine, out);
 	put_unreplicated(out, site->site->engine);
@@ -295,6 +305,7 @@ static void put_brief(struct out *out, struct daemon_site *site)
 		out_time(out, "last-even", counters->even_ms);
 	put_idle(out, site, conn != NULL);
 	put_other_box(out, &site->site->boxes);
+	put_twin_state(out, site->site->engine);
 	out_number(out, "conflicts", counters->conflicts.open);
 	out_number(out, "held", counters->conflicts.held);
 	if (counters->held_at_peer)

@@ -5,6 +5,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
+#include "sync/engine/peer/twin_state.h"
 #include "sync/host/peer_history.h"
 #include "sync/hub/etcd/published_rules.h"
 #include "sync/hub/etcd/site_ownership.h"
@@ -63,6 +64,7 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.held_at_site = counters->held_at_peer,
 		.problems = counters->problems_at_peer,
 		.namespaces = engine_namespaces(site->site->engine),
+		.is_partial = twin_state_of(site->site->engine) == TWIN_PARTIAL,
 		.root_ms = counters->root.wall_ms,
 		.root_is_equal = counters->root.is_equal,
 	};
@@ -77,7 +79,7 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 
 static bool is_other_state(const struct site_card *a, const struct site_card *b)
 {
-	return a->state != b->state || a->cause != b->cause ||
+	return a->state != b->state || a->cause != b->cause || a->is_partial != b->is_partial ||
 	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms ||
 	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
 	       a->namespaces_sum != b->namespaces_sum ||

@@ -144,6 +144,8 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 	failed = !status;
 	failed |= set_time(status, "linkedSince", card->linked_since_ms);
 	failed |= set_time(status, "lastSyncTime", card->last_sync_ms);
+	if (card->is_partial)
+		failed |= json_object_set_new(status, "partialTwin", json_true());
 	if (card->held_at_site)
 		failed |=
 			json_object_set_new(status, "heldAtSite", json_integer(card->held_at_site));

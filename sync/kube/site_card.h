@@ -6,8 +6,8 @@
  *   kind: Site, metadata.name: berlin
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
- *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems; the
- *	     conditions Ready and Healthy
+ *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems,
+ *	     partialTwin; the conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -57,6 +57,7 @@ struct site_card {
 	const char *namespaces;	      /* that the hub replicates now; NULL or "": all */
 	uint32_t namespaces_sum;      /* to compare with a card whose text is gone */
 	int64_t root_ms;	      /* when the sites last compared; 0: did not */
+	bool is_partial;	      /* sync/engine/peer/twin_state.h */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 };

@@ -2,6 +2,7 @@
 /* site_verb.c - `kedge site`: the hub's list of sites and its certificate authority. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/commands/replace_check.h"
 #include "shim/app/commands/server_status.h"
 #include "shim/app/commands/site_batch.h"
 #include "shim/app/config/config_values.h"
@@ -264,11 +265,19 @@ int site_add_run(const struct invocation *call)
 	return run(call, invite, is_batch ? "add the sites in" : "add the site", true);
 }
 
+static enum err replace(struct site_task *task)
+{
+	const char *problem = replace_check(task->call);
+
+	if (!problem)
+		return invocation_has(task->call, "--dry-run") ? preview(task) : invite(task);
+	snprintf(task->problem, ENROL_PROBLEM_BYTES, "%s", problem);
+	return ERR_BUSY;
+}
+
 int site_replace_run(const struct invocation *call)
 {
-	bool is_dry_run = invocation_has(call, "--dry-run");
-
-	return run(call, is_dry_run ? preview : invite, "replace the site", !is_dry_run);
+	return run(call, replace, "replace the site", !invocation_has(call, "--dry-run"));
 }
 
 /* --- list, remove, set ------------------------------------------------------------------------ */

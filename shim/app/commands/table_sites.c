@@ -90,7 +90,11 @@ const struct command site_commands[] = {
 			" rejects the previous machine from now on, so writes that it has not"
 			" sent yet do not arrive.",
 		.examples = "kedge site replace berlin",
-		.flags = FLAGS(TOKEN_FLAGS, DRY_RUN),
+		.flags =
+			FLAGS(TOKEN_FLAGS,
+			      SWITCH("--accept-partial-twin", "Continue even if the hub has only a "
+							      "part of the site's last changes."),
+			      DRY_RUN),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = site_replace_run,
 	},

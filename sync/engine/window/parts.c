@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/window/parts.h"
 
+#include "shim/base/slice.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -62,6 +64,48 @@ enum err parts_split(const struct entry *entries, size_t count, struct arena *ar
 	}
 	assert(parts ? reaches[parts - 1] == count : !count);
 	*ret_parts = (struct window_parts){reaches, parts, fits};
+	return ERR_OK;
+}
+
+bool parts_is_receipt(struct bytes key)
+{
+	return slice_skip(&key, "/registry/replicasets/kedge-system/");
+}
+
+static bool has_receipt(const struct entry *entries, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (parts_is_receipt(entries[i].key))
+			return true;
+	return false;
+}
+
+enum err parts_defer_receipts(struct entry *entries, struct window_parts *parts,
+			      struct arena *arena, size_t *ret_others)
+{
+	size_t total = parts->count ? parts->ends[parts->count - 1] : 0, placed = 0, count = 0;
+	struct entry *sorted = calloc(total + 1, sizeof(*sorted));
+	size_t *ends = arena_calloc(arena, parts->count + 1, sizeof(*ends));
+
+	if (!sorted || !ends) {
+		free(sorted);
+		return fault(ERR_NOMEM, "the parts of a window");
+	}
+	for (int takes_receipts = 0; takes_receipts <= 1; takes_receipts++) {
+		*ret_others = count;
+		for (size_t i = 0, begin = 0; i < parts->count; begin = parts->ends[i++]) {
+			size_t size = parts->ends[i] - begin;
+
+			if (has_receipt(entries + begin, size) != takes_receipts)
+				continue;
+			memcpy(sorted + placed, entries + begin, size * sizeof(*sorted));
+			placed += size;
+			ends[count++] = placed;
+		}
+	}
+	memcpy(entries, sorted, total * sizeof(*sorted));
+	free(sorted);
+	parts->ends = ends;
 	return ERR_OK;
 }
 

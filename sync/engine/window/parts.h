@@ -32,6 +32,12 @@ struct window_parts {
 
 enum err parts_split(const struct entry *entries, size_t count, struct arena *arena,
 		     struct window_parts *ret_parts);
+/* Whether the key is a receipt of fleet delivery.  The fleet controller takes a site's answer in a
+ * receipt as proof that the twin has all earlier changes, so receipts are committed last. */
+bool parts_is_receipt(struct bytes key);
+/* Moves the parts with a receipt to the end, and returns the number of other parts. */
+enum err parts_defer_receipts(struct entry *entries, struct window_parts *parts,
+			      struct arena *arena, size_t *ret_others);
 /* Returns the dots that the entries name.  The caller calls vector_fini(). */
 enum err parts_dots(const struct entry *entries, size_t count, struct vector *ret_dots);
 

@@ -136,7 +136,8 @@ static enum err gain_of(const struct merge_job *job, size_t begin, size_t end,
 /* ... and the cursor stays. */
 static enum err prepare_part(struct merge_job *job)
 {
-	enum err e = gain_of(job, 0, job->entry_count, &job->step.delta);
+	size_t begin = job->part_count ? job->parts[job->part_count - 1].end : 0;
+	enum err e = gain_of(job, begin, job->entry_count, &job->step.delta);
 
 	return e ? e : merge_job_prepare(job);
 }
@@ -169,15 +170,14 @@ static enum err prepare(struct job *base)
 		return ERR_BUSY;
 	if (window->overtakes && window->chain_revision)
 		peer_record_point(record, point_of(window));
-	if (job->is_part)
-		return prepare_part(job);
+	e = prepare_parts(job);
+	if (e || job->is_part)
+		return e ? e : prepare_part(job);
 	peer_record_read(record, window->group, window->incarnation,
 			 window->to > cursor ? window->to : cursor);
 	if (window->chain_revision)
 		peer_record_point(record, point_of(window));
-	e = prepare_parts(job);
-	if (!e)
-		e = engine_gain(base->engine, window->group, &job->sender, &job->step.delta);
+	e = engine_gain(base->engine, window->group, &job->sender, &job->step.delta);
 	return e ? e : merge_job_prepare(job);
 }
 
@@ -239,10 +239,11 @@ static void add_parts(struct engine_peer *peer, struct inbound *inbound)
 	const struct window *window = &inbound->message.as.window;
 	struct pull *pull = &peer->pulls[window->group];
 	struct window_parts parts;
-	size_t begin = 0;
-	struct merge_job *job;
+	size_t others = 0, added = 0;
 	enum err e = parts_split(window->entries, window->entry_count, &inbound->arena, &parts);
 
+	if (!e)
+		e = parts_defer_receipts(window->entries, &parts, &inbound->arena, &others);
 	if (e) {
 		engine_die(peer->engine, e);
 		return;
@@ -254,17 +255,17 @@ static void add_parts(struct engine_peer *peer, struct inbound *inbound)
 		compare_instead(pull);
 		return;
 	}
-	if (parts.count > PARTS_ALONE_MAX) {
-		job = new_job(peer, inbound, 0, window->entry_count);
-		if (job)
-			name_parts(job, parts.ends, parts.count);
-		add_job(peer, window, job);
-		return;
+	while (added < parts.count) {
+		size_t count = !added && others > PARTS_ALONE_MAX ? others : 1;
+		struct merge_job *job = new_job(peer, inbound, added ? parts.ends[added - 1] : 0,
+						parts.ends[added + count - 1]);
+
+		if (job && count > 1)
+			name_parts(job, parts.ends, count);
+		if (!add_job(peer, window, job))
+			return;
+		added += count;
 	}
-	for (size_t i = 0;
-	     i < parts.count && add_job(peer, window, new_job(peer, inbound, begin, parts.ends[i]));
-	     i++)
-		begin = parts.ends[i];
 }
 
 static void add_window(struct engine_peer *peer, struct inbound *inbound)

@@ -64,6 +64,7 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->conflicts = object_json_integer(row, "conflicts");
 	card->held = object_json_integer(row, "held");
 	card->held_at_site = object_json_integer(row, "held-at-site");
+	card->is_partial = json_object_get(row, "partial-twin");
 	if (problems)
 		card->problems = problem_list_parse(bytes_of_string(problems));
 }
