@@ -56,6 +56,7 @@ void net_try(struct world *world, unsigned number)
 	if (link->up || !is_open(world, link))
 		return;
 	link->up = true;
+	link->is_garbled = false;
 	link->life++;
 	link->under_way = 0;
 	link->last_ms[0] = link->last_ms[1] = world->now_ms;
@@ -88,7 +89,7 @@ void net_break(struct world *world, unsigned number)
 
 void net_expire(struct world *world, unsigned number, uint64_t life)
 {
-	if (world->links[number].life == life)
+	if (world->links[number].life == life && world->links[number].lifetime_ms)
 		net_break(world, number);
 }
 
@@ -239,6 +240,7 @@ void net_send(struct world *world, unsigned number, unsigned end, struct bytes m
 		return;
 	world_count(world, SEEN_MESSAGES);
 	keep(world, link, end, message);
+	link->is_garbled |= link->wild;
 	if (link->wild && chance_one_in(&world->chance, 12)) {
 		world_count(world, SEEN_DROPPED);
 		return;
@@ -256,6 +258,7 @@ static void hold(struct world *world, struct link *link, const struct sim_event 
 	const struct parcel *parcel = event->data;
 	struct sim_event later = *event;
 
+	link->is_garbled = true; /* Each message waits by itself, so their order can change. */
 	later.at_ms = world->now_ms + HOLD_MS;
 	if (link->last_ms[parcel->from] < later.at_ms)
 		link->last_ms[parcel->from] = later.at_ms;
@@ -288,6 +291,7 @@ void net_replay(struct world *world, unsigned number, unsigned end, unsigned whi
 	if (!link->up || !link->kept_count[end])
 		return;
 	parcel = link->kept[end][which % link->kept_count[end]];
+	link->is_garbled = true;
 	world_count(world, SEEN_REPLAYS);
 	put_under_way(world, number, end, bytes_of(parcel->bytes, parcel->size));
 }

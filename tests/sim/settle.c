@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/settle.h"
 
+#include "sync/engine/internal.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
@@ -33,19 +34,23 @@ static bool is_silent(const struct world *world)
 	return true;
 }
 
+/* A new connection or a periodic comparison would hide a stall. */
 static void stop_faults(struct world *world)
 {
 	world->settling = true;
 	for (unsigned i = 0; i < world->link_count; i++) {
 		struct link *link = &world->links[i];
 
-		net_break(world, i);
+		if (link->is_garbled)
+			net_break(world, i);
 		link->cut = link->blocked[0] = link->blocked[1] = link->wild = false;
 	}
 	for (unsigned i = 0; i < world->site_count; i++) {
 		struct sim_site *site = world->sites[i];
 
-		site->slow_ms = 0;
+		site->slow_ms = site->compare_every_ms = 0;
+		if (site->running)
+			site->engine->config.compare_every_ms = 0;
 		site->rule_set = 0;
 		sim_disk_kill_after(site->disk, 0);
 		if (site->full)

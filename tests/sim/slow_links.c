@@ -86,9 +86,6 @@ void slow_links_drain(struct world *world)
 		if (world->now_ms - shrank_ms > PROGRESS_WITHIN_MS)
 			world_fail(world, "I24", "a backlog of %u writes does not shrink", backlog);
 	}
-	for (unsigned i = 0; i < world->link_count; i++) {
-		if (world->plan->slow_links) /* This also postpones the periodic comparisons. */
-			net_break(world, i);
+	for (unsigned i = 0; i < world->link_count; i++)
 		world->links[i].bytes_per_s = world->links[i].lifetime_ms = 0;
-	}
 }
