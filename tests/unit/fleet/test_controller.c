@@ -60,6 +60,25 @@ static void a_site_that_does_not_answer_gets_no_objects(void **state)
 	assert_string_equal(setting_at(FLEET_TWINS "silent/registry/"), "");
 }
 
+static void a_partial_twin_is_not_ready_and_gets_no_objects(void **state)
+{
+	(void)state;
+	begin_delivered();
+	put_berlin("'state':'CatchingUp','partialTwin':true");
+	settle();
+	assert_string_equal(status("sites.ready"), "1");
+	put_setting(FLEET_OBJECTS, "settings", "2");
+	assert_string_equal(settle(), "Progressing");
+	assert_string_equal(setting_at(OSLO), "2");
+	assert_string_equal(setting_at(BERLIN), "1");
+	put_berlin("'state':'Stalled','linkedSince':'x','partialTwin':true");
+	assert_string_equal(settle(), "Complete");
+	put_berlin("'state':'InSync'");
+	settle();
+	assert_string_equal(setting_at(BERLIN), "2");
+	assert_string_equal(status("sites.ready"), "2");
+}
+
 static void a_shared_site_is_not_selected(void **state)
 {
 	(void)state;
@@ -505,6 +524,7 @@ int main(void)
 		cmocka_unit_test(an_older_site_gets_one_object_of_a_resource_in_each_transaction),
 		cmocka_unit_test(a_second_controller_finds_nothing_to_write),
 		cmocka_unit_test(a_site_that_does_not_answer_gets_no_objects),
+		cmocka_unit_test(a_partial_twin_is_not_ready_and_gets_no_objects),
 		cmocka_unit_test(a_shared_site_is_not_selected),
 		cmocka_unit_test(a_replaced_local_change_is_reported_and_can_be_recovered),
 		cmocka_unit_test(deleting_many_objects_needs_approval),
