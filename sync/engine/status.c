@@ -24,21 +24,27 @@ bool engine_has(const struct engine *engine, enum group group, const struct vect
 	return has;
 }
 
-/* A periodic comparison is only a check, until it finds that the states differ. */
+/* A periodic comparison is only a check: it runs when this server has all of the peer's writes. */
 static bool needs_resync(const struct pull *pull)
 {
 	return pull->wanted && !(pull->is_periodic && pull->on);
+}
+
+/* A peer does not say why it compares.  The check of a site also finds differences while its
+ * heartbeats wait for their turn.  Only a hub fetches keys although it has acknowledged all
+ * changes, as it does for a new list of namespaces. */
+static bool answers_resync(const struct engine_peer *peer)
+{
+	return peer->answering && peer->open.session == peer->transfers.differing_answer &&
+	       (peer->is_hub || engine_peer_is_behind(peer, peer->open.group));
 }
 
 static bool is_resyncing(const struct engine_peer *peer)
 {
 	const struct engine *engine = peer->engine;
 
-	if (ask_is_for(engine, peer) && (needs_resync(&peer->pulls[engine->asking->group]) ||
-					 ask_has(engine, peer->transfers.differing_ask)))
-		return true;
-	return engine->reveal ||
-	       (peer->answering && peer->open.session == peer->transfers.differing_answer);
+	return engine->reveal || answers_resync(peer) ||
+	       (ask_is_for(engine, peer) && needs_resync(&peer->pulls[engine->asking->group]));
 }
 
 static bool has_segments(const struct engine_peer *peer, enum group group)

@@ -53,7 +53,6 @@ static void receive_segment(struct engine_peer *peer, const struct segment *segm
 static void receive_compare(struct engine_peer *peer, const struct session_compare *compare)
 {
 	if (ask_is_for(peer->engine, peer) && ask_has(peer->engine, compare->session)) {
-		peer->transfers.differing_ask = compare->session;
 		ask_compare(peer, compare);
 	} else {
 		answer_compare(peer, compare);

@@ -50,8 +50,8 @@ struct transfers {	     /* of one connection */
 	bool takes_segments; /* as the peer's hello says */
 	struct transfer_out out[LANES];
 	struct transfer_in in[LANES];
-	/* The sessions of the latest resyncs in which the two states differed. */
-	uint64_t differing_ask, differing_answer;
+	/* The latest session that the peer has opened and in which the two states differed. */
+	uint64_t differing_answer;
 };
 
 static inline struct bytes transfer_context(const struct buffer *message, size_t offset)

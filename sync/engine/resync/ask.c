@@ -54,7 +54,6 @@ static void start(struct engine_peer *peer, enum group group)
 	pace_note_round_trip(&asking->fetch_pace, peer->transfers.pace.round_trip_ms);
 	arena_init(&asking->arena, RECONCILE_KEYS_MAX * (size_t)16);
 	engine->asking = asking;
-	peer->status.is_comparing = true;
 	peer->status.sessions++;
 	say_open(asking);
 }

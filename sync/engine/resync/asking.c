@@ -46,10 +46,8 @@ void ask_end(struct engine *engine)
 		return;
 	if (asking->done && !asking->is_over)
 		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0), "");
-	if (asking->peer) {
+	if (asking->peer)
 		asking_close(asking->peer, asking->answer);
-		asking->peer->status.is_comparing = false;
-	}
 	snapshot_free(asking->mine);
 	vector_fini(&asking->theirs);
 	arena_fini(&asking->arena);

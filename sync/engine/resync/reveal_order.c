@@ -5,6 +5,7 @@
 #include "shim/base/slice.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/held_index.h"
+#include "sync/engine/window/parts.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -21,6 +22,8 @@ static enum reveal_rank rank_of(const struct engine *engine, struct bytes key, b
 {
 	struct rules_key parts = scope_key(engine->stamper->scope, key);
 
+	if (parts_is_receipt(key))
+		return RANK_RECEIPT;
 	if (slice_is(parts.resource, "namespaces") ||
 	    slice_is(parts.resource, "apiextensions.k8s.io/customresourcedefinitions"))
 		return deletes ? RANK_CONTAINER_DELETION : RANK_CONTAINER;

@@ -20,6 +20,7 @@ enum reveal_rank {
 	RANK_DELETION,	/* The breaker must count a folder before the reveal adds objects to it. */
 	RANK_CLUSTER_SCOPED,
 	RANK_OTHER,
+	RANK_RECEIPT, /* parts_is_receipt() */
 };
 
 struct reveal_order {

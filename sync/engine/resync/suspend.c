@@ -59,7 +59,6 @@ static void continue_with(struct asking *asking, struct engine_peer *peer)
 {
 	asking->peer = peer;
 	asking->moved_ms = asking->resumed_ms = engine_now(peer->engine);
-	peer->status.is_comparing = true;
 	asking_go_on(asking);
 }
 

@@ -355,6 +355,21 @@ static void test_a_check_of_equal_states_leaves_both_sides_in_sync(void **state)
 	watch_messages(expect_both_in_sync);
 }
 
+static void test_a_check_ignores_heartbeats_that_wait(void **state)
+{
+	(void)state;
+	site->engine->config.heartbeat_s = 120;
+	rig_put(site, LEASES "renewed", LEASE("a", "1"));
+	rig_put(site, FOLDER "small", "small");
+	rig_settle(&rig);
+	rig_put(site, LEASES "renewed", LEASE("a", "2"));
+	engine_check(site->engine, rig.links[1].peer);
+	after_message = expect_both_in_sync;
+	pass_time(8000);
+	assert_null(site->engine->asking);
+	cut();
+}
+
 static void test_both_sides_report_a_resync(void **state)
 {
 	struct peer_status status;
@@ -433,6 +448,7 @@ int main(void)
 		CONNECTED(test_no_side_is_in_sync_during_segments),
 		CONNECTED(test_no_side_is_in_sync_between_the_windows_of_a_backlog),
 		CONNECTED(test_a_check_of_equal_states_leaves_both_sides_in_sync),
+		CONNECTED(test_a_check_ignores_heartbeats_that_wait),
 		IN_RESYNC(test_both_sides_report_a_resync),
 		IN_WINDOWS(test_an_older_receiver_gets_small_batches),
 		IN_RESYNC(test_an_older_receiver_gets_small_batches),

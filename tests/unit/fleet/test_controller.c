@@ -67,7 +67,7 @@ static void a_partial_twin_is_not_ready_and_gets_no_objects(void **state)
 	put_berlin("'state':'CatchingUp','partialTwin':true");
 	settle();
 	assert_string_equal(status("sites.ready"), "1");
-	put_setting(FLEET_OBJECTS, "settings", "2");
+	put_setting(FLEET_OBJECTS, "a", "2");
 	assert_string_equal(settle(), "Progressing");
 	assert_string_equal(setting_at(OSLO), "2");
 	assert_string_equal(setting_at(BERLIN), "1");
