@@ -15,6 +15,7 @@
 	X(LIVE_DOTS, "live-dots", "what a row touched is taken for the dots that live in it")      \
 	X(NOT_DURABLE, "not-durable", "windows are cut before the disk has them")                  \
 	X(STALE_STAGE, "stale-stage", "a resync merges staged states without confirming them")     \
+	X(SHOW_EARLY, "show-early", "clients see each commit of a full resync") \
 	X(CUT_INSIDE, "cut-inside", "windows are cut between the rows of one merge")               \
 	X(SEES_ALL, "sees-all", "a local write supersedes a change that is pending approval")      \
 	X(ONE_JOURNAL, "one-journal", "a value that is superseded unseen is in one journal only")  \

@@ -25,9 +25,13 @@
  * I22  a written value is in the state, was overwritten knowingly, or is in a journal (kept.h)
  * I23  a site that joins its hub again loses no object that the hub lacks (removal.h)
  * I24  a backlog shrinks even on slow links with short connections (slow_links.h)
+ * I25  clients see a whole prefix of each peer's log, unless they wait or a twin is marked partial
  * So also hold I9, transactions arrive whole; I12, messages that come again change nothing; I19,
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"
+#include "shim/store/client_wait.h"
+#include "sync/engine/internal.h"
+#include "sync/engine/peer/twin_state.h"
 #include "sync/ledger/clock.h"
 #include "sync/ledger/reveal_record.h"
 #include "sync/message/describe.h"
@@ -306,6 +310,51 @@ bool site_has_heard(const struct sim_site *site, unsigned number)
 	return known_has(&known, number);
 }
 
+static bool may_be_partial(const struct sim_site *site)
+{
+	return client_wait_is_on(site->store) || twin_state_of(site->engine) == TWIN_PARTIAL;
+}
+
+/* By I10, the writes of the vector are a whole prefix.  The key must have the effect of no other. */
+static void check_prefix(struct sim_site *site, unsigned key)
+{
+	struct fact_set expected;
+
+	oracle_expect(&site->world->oracle, key, &site->now.known, &expected);
+	if (!facts_equal(&expected, &site->now.held[key].facts))
+		world_fail(site->world, "I25", "%s shows %s before the rest of its resync",
+			   site_name(site), site->world->keys[key].text);
+	facts_fini(&expected);
+}
+
+/* I10 does not hold between the parts of a window.  If the parts stop, the hub must notice the gap
+ * in the writes of the site's current incarnation. */
+static void check_gaps(struct sim_site *twin)
+{
+	struct world *world = twin->world;
+	unsigned missing = WRITES_MAX;
+	char words[2][128];
+
+	if (!site_changes_alone(twin) || engine_has_jobs(twin->engine) || may_be_partial(twin))
+		return;
+	for (unsigned i = 0; i < world->oracle.count; i++) {
+		const struct sim_write *write = &world->oracle.writes[i];
+		const struct sim_site *writer = world->sites[write->site];
+
+		if (writer->is_hub || writer->circle != twin->circle || write->lost ||
+		    world->keys[write->key].is_event || actor_compare(&write->actor, &writer->self))
+			continue;
+		if (!known_has(&twin->now.known, i) && missing == WRITES_MAX)
+			missing = i;
+		else if (known_has(&twin->now.known, i) && missing != WRITES_MAX &&
+			 known_has(&write->context, missing))
+			world_fail(world, "I25",
+				   "%s is not marked partial, but has the %s without the %s",
+				   site_name(twin), words_of(world, i, words[0]),
+				   words_of(world, missing, words[1]));
+	}
+}
+
 static void check_key(struct sim_site *site, unsigned key)
 {
 	struct held_key *held = &site->now.held[key];
@@ -319,6 +368,11 @@ static void check_key(struct sim_site *site, unsigned key)
 	if (!facts_equal(&expected, &held->facts))
 		fail_state(site, key, &expected);
 	facts_fini(&expected);
+	if (known_equal(&known, &site->now.known))
+		return;
+	held->due = may_be_partial(site); /* The wait must not end before the resync does. */
+	if (!held->due)
+		check_prefix(site, key);
 }
 
 static void check_states(struct sim_site *site)
@@ -574,6 +628,7 @@ void site_check(struct sim_site *site)
 	removal_look(site);
 	check_known(site);
 	check_states(site);
+	check_gaps(site);
 	check_cursors(site);
 }
 

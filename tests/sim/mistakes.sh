@@ -40,6 +40,7 @@ must_fail no-bump 20
 must_fail live-dots 20
 must_fail not-durable 20
 must_fail stale-stage 300
+must_fail show-early 50
 must_fail cut-inside 50
 must_fail sees-all 200
 must_fail one-journal 300 --topology etcd

@@ -2,6 +2,7 @@
 #include "tests/sim/settle.h"
 
 #include "sync/engine/internal.h"
+#include "sync/engine/peer/twin_state.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
@@ -235,6 +236,22 @@ static void check_quiet(struct world *world)
 			   (unsigned long long)(messages(world) - before), QUIET_MS / 1000);
 }
 
+static void check_reports(struct world *world)
+{
+	for (unsigned i = 0; i < 2 * world->link_count; i++) {
+		const struct link *link = &world->links[i / 2];
+		const struct sim_site *site = world->sites[link->ends[i % 2]];
+		struct peer_status status;
+
+		engine_peer_status(link->peers[i % 2], &status);
+		if (!status.is_even || twin_state_of(site->engine) != TWIN_WHOLE)
+			world_fail(world, "I13", "silent, but %s reports %s", site_name(site),
+				   status.is_even	    ? "an incomplete twin"
+				   : status.is_transferring ? "a transfer"
+							    : "a backlog");
+	}
+}
+
 /* Equal sites find nothing, and say little. */
 static void check_comparing(struct world *world)
 {
@@ -283,6 +300,7 @@ void world_settle(struct world *world)
 	kept_check(world);
 	tokens_check(world);
 	check_quiet(world);
+	check_reports(world);
 	check_comparing(world);
 	check_restarts(world);
 	check_equal(world);

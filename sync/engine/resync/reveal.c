@@ -189,7 +189,8 @@ static enum err mark_unfinished(struct revealing *reveal, struct space_apply *ap
 {
 	enum err e = reveal_record_put(apply, &reveal->record);
 
-	if (e || !has_controllers(reveal->stage.engine))
+	if (e || !has_controllers(reveal->stage.engine) ||
+	    mistake(&reveal->stage.engine->config.ledger, MISTAKE_SHOW_EARLY))
 		return e;
 	return client_wait_begin(apply->store, CLIENT_WAIT_RESYNC);
 }
