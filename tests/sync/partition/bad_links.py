@@ -6,7 +6,8 @@ Each scenario has two network namespaces of its own, joined by line.py, and all 
 the site to the hub, or "down". The round trip takes 800 ms, and a cut resets a connection when it is 20 s old.
 
   backlog:WAY   Objects of 8 kB, at 64 kbit/s with cuts.
-  first:WAY     The same as the site's first sync, which is a full resync.
+  first:WAY     The same as the site's first sync, which is a full resync. The objects appear only at its end.
+  busy:WAY      A first sync of a third as many objects, while both sides keep writing.
   large:WAY     An incompressible object of 1.4 MB, at 256 kbit/s with cuts. Small objects written later wait for it.
   loss:WAY      A third as many objects of 8 kB, at 256 kbit/s with 5% packet loss in each direction.
   saturated:WAY 40 objects of 8 kB, at 16 kbit/s. Pings that wait behind them must not end the connection.
@@ -46,6 +47,7 @@ DELAY_MS = 400  # in each direction
 QUEUE_BYTES = 16000
 CUT_S = 20
 PATIENCE_S = 240
+RESYNC_S = PATIENCE_S + 4 * OBJECTS
 RULES = """table ip faults {
     set cut { type inet_service; }
     set silent { type inet_service; }
@@ -209,10 +211,9 @@ class Link:
     def is_in_sync(self):
         return all(side.row().get("state") == "even" for side in self.sides)
 
-    def write(self, name, content, random_bytes):
-        value = config_map(name, content)
-        self.sender.enter().store.call("kv/put", key=encode(self.sender.prefix + name),
-                                       value=base64.b64encode(value).decode())
+    def write(self, name, content, random_bytes, side=None):
+        value, side = config_map(name, content), side or self.sender
+        side.enter().store.call("kv/put", key=encode(side.prefix + name), value=base64.b64encode(value).decode())
         self.written[name] = value.decode("latin-1")
         self.random_bytes += random_bytes
 
@@ -246,15 +247,39 @@ class Link:
             require(f"at least {share_min:.0%} of the bytes are progress", share >= share_min)
 
 
-def backlog(site, way, is_first=False):
-    link = Link(site, way, is_first)
+def backlog(site, way):
+    link = Link(site, way)
     link.write_small(OBJECTS)
     link.connect(64, "cut")
     link.deliver(0.5)
 
 
 def first(site, way):
-    backlog(site, way, True)
+    link = Link(site, way, True)
+    link.write_small(OBJECTS)
+    link.connect(64, "cut")
+    link.until("the resync ends", lambda: link.has_advanced(set(link.written)), RESYNC_S)
+    require("a site shows all objects at once", way == "up" or IS_MIXED or not link.missing())
+    link.deliver(0.5)
+
+
+def busy(site, way):
+    link = Link(site, way, True)
+    link.write_small(OBJECTS // 3)
+    backlog_names = set(link.written)
+
+    def writes_until_done():
+        link.write("small-0", os.urandom(100), 100)
+        for side in link.sides:
+            link.write(f"new-{len(link.written)}", os.urandom(100), 100, side)
+        states = [side.row().get("state") for side in link.sides]
+        is_done = not backlog_names & link.missing()
+        require(f"no side is in sync during the resync: {states}", is_done or IS_MIXED or "even" not in states)
+        return is_done
+
+    link.connect(64, "cut")
+    link.until("the resync ends", writes_until_done, RESYNC_S)
+    link.deliver()
 
 
 def large(site, way):
@@ -335,7 +360,8 @@ def main():
     if "BAD_LINKS_ISOLATED" not in os.environ:
         isolate()
     subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "none", "/run/netns"], check=True)
-    functions = {function.__name__: function for function in (backlog, first, large, loss, saturated, silent, stalled)}
+    functions = {function.__name__: function
+                 for function in (backlog, first, busy, large, loss, saturated, silent, stalled)}
     scenarios = sys.argv[2:] or [f"{name}:{way}" for name in functions for way in ("up", "down")]
     sys.exit(run_all(functions, scenarios, len(scenarios)))
 
