@@ -4,16 +4,28 @@
 #include "sync/engine/internal.h"
 #include "sync/engine/peer/peer_lag.h"
 
-/* Earlier machines and incarnations do not count, because the rest of their writes is lost. */
-static bool has_writes_after(const struct vector *vector, const struct peer_record *record,
-			     int64_t revision)
+/* Earlier machines and incarnations do not count, because the rest of their writes is lost.  After
+ * a restore, one of them may have the highest number, so a connected site is believed instead. */
+static bool is_current(const struct engine *engine, const struct peer_record *record,
+		       const struct actor *actor)
+{
+	const struct engine_peer *peer = peer_of_site(engine, &record->site);
+
+	if (memcmp(&actor->site, &record->site, SITE_BYTES) != 0)
+		return false;
+	if (actor->incarnation == record->incarnation)
+		return true;
+	return peer ? actor->incarnation == peer->actor.incarnation
+		    : actor->incarnation > record->incarnation;
+}
+
+static bool has_writes_after(const struct engine *engine, const struct vector *vector,
+			     const struct peer_record *record, int64_t revision)
 {
 	for (size_t i = 0; i < vector->count; i++) {
 		const struct actor *actor = &vector->entries[i].actor;
 
-		if (!memcmp(&actor->site, &record->site, SITE_BYTES) &&
-		    actor->incarnation >= record->incarnation &&
-		    vector_last(vector, actor) > revision)
+		if (is_current(engine, record, actor) && vector_last(vector, actor) > revision)
 			return true;
 	}
 	return false;
@@ -25,7 +37,7 @@ static bool has_unfinished_resync(const struct engine *engine, const struct peer
 		const struct claim *claim = &engine->claims.list[i];
 
 		if (claim->id == claim_number(claim->id, GROUP_CORE) &&
-		    has_writes_after(&claim->vector, record, record->cursors[GROUP_CORE]) &&
+		    has_writes_after(engine, &claim->vector, record, record->cursors[GROUP_CORE]) &&
 		    !engine_has(engine, GROUP_CORE, &claim->vector))
 			return true;
 	}
@@ -46,7 +58,7 @@ static bool has_interrupted_window(const struct engine *engine, const struct pee
 	if (!engine->config.one_change && record->point_count &&
 	    record->points[0].revision > whole_to)
 		whole_to = record->points[0].revision;
-	return has_writes_after(&engine->clock.groups[GROUP_CORE].now, record, whole_to);
+	return has_writes_after(engine, &engine->clock.groups[GROUP_CORE].now, record, whole_to);
 }
 
 enum twin_state twin_state_of(const struct engine *engine)
