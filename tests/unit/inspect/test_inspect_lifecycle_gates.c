@@ -18,6 +18,8 @@
 #define CLAIM CLAIMS "0"
 #define VOLUME "/registry/persistentvolumes/disk"
 #define SECRET "/registry/secrets/shop/owner"
+#define WIDGETS "/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.acme.io"
+#define WIDGET "/registry/acme.io/widgets/shop/widget"
 #define MAPS "/registry/configmaps/shop/map-"
 #define NODES "/registry/minions/node-"
 
@@ -216,6 +218,22 @@ static void test_rejecting_a_namespace_deletion_keeps_claims_and_volumes(void **
 	assert_true(is_intact(hub, SHOP) && is_intact(hub, CLAIM) && is_intact(hub, VOLUME));
 	assert_non_null(strstr(rig_get(hub, SET), "\"uid\":\"db\""));
 	end();
+}
+
+static void test_a_rejection_restores_a_definition_before_its_objects(void **state)
+{
+	(void)state;
+	start("{}");
+	put(WIDGETS, "");
+	put(WIDGET, "");
+	deliver();
+	put(WIDGET, DELETING);
+	put(WIDGETS, DELETING);
+	deliver();
+	decide("pending reject " WIDGETS);
+	assert_true(revision_of(WIDGETS) < revision_of(WIDGET));
+	assert_true(is_intact(site, WIDGETS) && is_intact(site, WIDGET));
+	finish();
 }
 
 static void test_the_guard_sees_a_held_edit_become_a_deletion(void **state)
@@ -501,6 +519,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_namespace_stays_until_its_spec_has_no_finalizers),
 		cmocka_unit_test(test_rejecting_a_namespace_deletion_keeps_claims_and_volumes),
+		cmocka_unit_test(test_a_rejection_restores_a_definition_before_its_objects),
 		cmocka_unit_test(test_the_guard_sees_a_held_edit_become_a_deletion),
 		cmocka_unit_test(test_the_breaker_counts_each_deletion_once),
 		cmocka_unit_test(test_only_earlier_creations_offset_deletions),
