@@ -5,6 +5,7 @@
  * twice; any mixture of the columns of two objects of one layout is an object with just these. */
 #include "tests/fuzz/fuzz.h"
 
+#include "sync/codec/lifecycle.h"
 #include "sync/codec/object.h"
 #include "sync/limits.h"
 
@@ -20,9 +21,11 @@ int LLVMFuzzerInitialize(int *arg_count, char ***args)
 
 static struct object split(struct arena *arena, struct bytes value)
 {
+	struct lifecycle lifecycle;
 	struct object object;
 	struct bytes back;
 
+	fuzz_must(!lifecycle_read(value, arena, &lifecycle));
 	fuzz_must(!object_split(value, arena, &object));
 	for (size_t i = 1; i < object.count; i++)
 		fuzz_must(column_id_compare(&object.columns[i - 1].id, &object.columns[i].id) < 0);
