@@ -20,7 +20,7 @@ spec:
       securityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
       containers:
       - name: kedge
-        image: kedge:0.5.0
+        image: kedge:0.6.0
         command: [kedge, fleet, serve]
         args:
         - --dir=/fleet

@@ -17,7 +17,7 @@ spec:
       securityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
       containers:
       - name: kedge
-        image: kedge:0.5.0
+        image: kedge:0.6.0
         command: [kedge, serve]
         args:
         - --data-dir=/data/kedge

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pod access between real hubs and sites, with a mock API server: run.py KEDGE [SCENARIO...]
 
-OLD_KEDGE names release 0.4.0. The scenario `figures` runs only on request, and prints measurements.
+tests/upgrade/run.sh runs `plain_site:old` and `old_hub`, with release 0.4.0 in OLD_KEDGE.
+The scenario `figures` runs only on request, and prints measurements.
 """
 import json
 import os
@@ -345,5 +346,5 @@ def figures(site):
 
 
 SCENARIOS = ["sync_comes_first", "stalled_pod", "hubs_on_etcd", "hub_pair", "site_pair", "stalled_reader", "requests",
-             "broken_link", "refusals", "credentials", "plain_site:current", "plain_site:old", "old_hub"]
+             "broken_link", "refusals", "credentials", "plain_site:current"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # refusals.sh [OLD_KEDGE] : a site distinguishes permanent from temporary refusals, also if the site or its hub runs
-# release 0.4.0, which sends no code and searches the text. Exit status 77 means that a program cannot be built.
+# an older release, by default the last. Release 0.4.0 sends no code and searches the text.
+# Exit status 77 means that a program cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/sync/hub/single.sh
@@ -10,7 +11,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 patience=${PATIENCE_S:-$patience}
 
 new=$kedge
-old=${1:-$("$here/../../upgrade/build.sh" 0.4.0)} || exit
+old=${1:-$("$here/../../upgrade/build.sh")} || exit
 
 is_in_sync() { ask "$1" '.peers[0].state == "even"' status; }
 needs_token() { ask "$1" 'any(.problems[]; .condition == "refused")' status; }
