@@ -50,14 +50,15 @@ static enum err decide_write(struct engine *engine, struct space_apply *apply,
 		.is_deleted = deleted,
 		.is_visible = row->live,
 		.is_own = true};
+	const struct write_closes *closes = decision->is_automatic ? NULL : &decision->closes;
 	enum group group;
 	/* A value that does not replicate is never stamped, because it would be sent.  The deletion
 	 * of a state that peers have is stamped, whatever the rules say. */
 	bool is_stamped = scope_tells(engine->stamper->scope, decision->key,
 				      deleted ? row->meta : bytes_of(NULL, 0), &group);
-	enum err e = is_stamped ? stamper_decide(engine->stamper, apply, &stamped,
-						 &decision->closes, &made.meta)
-				: held_record_drop(engine->stamper, apply, decision->key);
+	enum err e = is_stamped
+			     ? stamper_decide(engine->stamper, apply, &stamped, closes, &made.meta)
+			     : held_record_drop(engine->stamper, apply, decision->key);
 
 	if (!e && decision->claim_count)
 		e = add_claims(decision, &engine->stamper->arena, &made.meta);
@@ -95,7 +96,7 @@ enum err decide_anew(struct engine *engine, struct space_apply *apply, struct de
 
 enum err decide_delete(struct engine *engine, struct space_apply *apply, struct bytes key)
 {
-	const struct decision decision = {.key = key, .closes = {.all = true}};
+	const struct decision decision = {.key = key, .is_automatic = true};
 	struct apply_row row;
 	enum err e = space_next_revision(apply);
 

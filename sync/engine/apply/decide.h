@@ -28,7 +28,7 @@ struct decision {
 	/* Claims that count for the key from now on, beside those that it has (claims.h). */
 	const uint64_t *claims;
 	size_t claim_count;
-	bool is_automatic; /* No person made it, so there is no notice. */
+	bool is_automatic; /* It counts as a client's write: no notice, and nothing to undo. */
 };
 
 typedef void decided_fn(void *context, enum err e);
