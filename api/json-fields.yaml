@@ -224,6 +224,7 @@ outputs:
         value, bytes: The value and its size. The values of Secrets require `--full`.
         absent: True if this version of an object that wins as a whole lacks the field. There is no `value` then.
         held: Why a change of the object is pending, if one is
+        resent: A note that a write to the object may be from before a rollback
         more: A note that a list was cut off
         quiet: Fields that were written concurrently but need no decision
         note: Why a value conflicts as a whole instead of field by field

@@ -90,7 +90,8 @@ part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh
 part fleet_gates env HUB=sqlite tests/fleet/gates.sh
 part hub_refusals tests/sync/hub/refusals.sh
-part pod_access bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/access/run.py build/kedge'
+part pod_access tests/sync/access/run.py build/kedge
+part disclosure tests/sync/hub/disclosure.py build/kedge
 part queries tests/fleet/query/run.sh
 part monitoring tests/cli/observe/run.sh
 part untrusted_names tests/cli/observe/text.sh

@@ -196,6 +196,20 @@ groups:
           summary: "the data of {{ $labels.site }} on {{ $labels.instance }} was rolled back"
           description: "The site started a new incarnation. Possible causes are a restored backup, a copied data directory, or a disk that lost writes."
           runbook_url: "docs/alerts.md#kedgeincarnationchanged"
+      - alert: KedgeWritesResent
+        expr: increase(kedge_resent_reports_total[1h]) > 0 or (kedge_resent_reports_total > 0 unless kedge_resent_reports_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: "a rollback may have brought deleted objects back on {{ $labels.instance }}"
+          description: "Check the entries with the state resent in `kedge conflicts list`."
+          runbook_url: "docs/alerts.md#kedgewritesresent"
+      - alert: KedgeConflictJournalFull
+        expr: kedge_problem{problem="KedgeConflictJournalFull"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "a conflict journal on {{ $labels.instance }} has dropped values"
+          description: "Run `kedge conflicts list`, and restore the values that you need before they are dropped too."
+          runbook_url: "docs/alerts.md#kedgeconflictjournalfull"
       - alert: KedgeConflictsPileUp
         expr: kedge_sync_conflicts > 20 and on (job, instance, site) kedge_sync_connected == 1 and on (job, instance, site) delta(kedge_sync_conflicts[1h]) > 0
         for: 30m

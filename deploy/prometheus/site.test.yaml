@@ -272,6 +272,9 @@ tests:
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeStateFileInvalid"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeInodesLow"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeKeptFilesLarge"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeConflictJournalFull"}', values: '1x90'}
+      - {series: 'kedge_resent_reports_total{job="kedge",instance="a"}', values: '0x60 2x30'}
+      - {series: 'kedge_resent_reports_total{job="kedge",instance="long-ago"}', values: '2x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeClockWrong"}', values: '1x90'}
       - {series: 'kedge_corrupt_alarm{job="kedge",instance="a"}', values: '0x90'}
       - {series: 'kedge_pair_condition{job="kedge",instance="a",condition="repairing"}', values: '1x90'}
@@ -285,6 +288,8 @@ tests:
           - {labels: '{alertname="KedgeStateFileInvalid"}', value: 1}
           - {labels: '{alertname="KedgeInodesLow"}', value: 1}
           - {labels: '{alertname="KedgeKeptFilesLarge"}', value: 1}
+          - {labels: '{alertname="KedgeConflictJournalFull"}', value: 1}
+          - {labels: '{alertname="KedgeWritesResent"}', value: 1}
           - {labels: '{alertname="KedgeClockWrong"}', value: 1}
           - {labels: '{alertname="KedgeDataDamaged"}', value: 1}
           - {labels: '{alertname="KedgePairFailoverBlocked"}', value: 1}

@@ -64,6 +64,8 @@ enum notice_kind {
 	NOTICE_TOO_LARGE, /* what is known of the key cannot be told to the peer: text says why */
 	NOTICE_IGNORED,	  /* A change is not applied and needs no operator (ignore.h). */
 	NOTICE_ALLOCATED_TWICE, /* Two Services have the same node port or cluster IP. */
+	NOTICE_RESENT,		/* A write may be from before a rollback (resent.h). */
+	NOTICE_JOURNAL_FULL,	/* The conflict journal has dropped its oldest values. */
 	NOTICE_KINDS
 };
 
@@ -208,8 +210,8 @@ void engine_hold_next(struct engine *engine);
 void engine_compare(struct engine *engine, struct engine_peer *peer);
 /* The same for GROUP_CORE, for peer_status.check; not while the peer has more to tell. */
 void engine_check(struct engine *engine, struct engine_peer *peer);
-/* The host has new revocations: sends them to all peers. */
-void engine_tell_revocations(struct engine *engine);
+/* The host has new revocations or rules: sends them to all peers. */
+void engine_repeat_hello(struct engine *engine);
 
 /* --- what it knows -------------------------------------------------------------------------- */
 

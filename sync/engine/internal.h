@@ -148,6 +148,12 @@ struct engine_peer {
 	bool has_open;
 	int64_t compared_ms;
 	int64_t opening_ms; /* horizon.c has it under way */
+	/* proofs.h: the value in the peer's hello, and this store's head at the handshake. */
+	int64_t proofs_from, backlog_end;
+	struct { /* site_rules.h */
+		struct buffer text;
+		bool is_due, is_saving;
+	} local_rules;
 	struct peer_status status;
 };
 

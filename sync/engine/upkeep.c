@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* upkeep.c - what the engine keeps within bounds: steps of the clock, rows held back from the
  * sweep, the journal of closed siblings. */
+#include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
+
+#include <stdio.h>
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
@@ -130,10 +133,14 @@ static enum err run_prune(struct job *base, struct space_apply *apply)
 static void prune_done(struct job *base, enum err e)
 {
 	const struct prune_job *job = container_of(base, struct prune_job, job);
+	char text[64];
 
-	if (!e)
-		atomic_fetch_sub(&base->engine->stamper->journal_bytes,
-				 job->counted - job->excess.left);
+	if (e)
+		return;
+	atomic_fetch_sub(&base->engine->stamper->journal_bytes, job->counted - job->excess.left);
+	snprintf(text, sizeof(text), "values dropped: %zu", job->excess.count);
+	if (job->excess.count)
+		engine_notice(base->engine, NOTICE_JOURNAL_FULL, NULL, bytes_of(NULL, 0), text);
 }
 
 static void prune(struct engine *engine)
@@ -194,6 +201,7 @@ void upkeep_tick(struct engine *engine)
 {
 	hold(engine);
 	readmit_tick(engine);
+	site_rules_tick(engine);
 	if (engine_has_jobs(engine))
 		return;
 	fold(engine);

@@ -2,6 +2,7 @@
 #include "sync/host/notice.h"
 
 #include "shim/base/log.h"
+#include "sync/host/journal_events.h"
 
 /* Neither switch has a default: a new kind does not compile before it has its words. */
 static const char *text_of(enum notice_kind kind)
@@ -58,6 +59,10 @@ static const char *text_of(enum notice_kind kind)
 	case NOTICE_ALLOCATED_TWICE:
 		return "sync: two Services have the same node port or cluster IP; change or delete "
 		       "one of them";
+	case NOTICE_RESENT:
+		return "sync: a rollback may have undone a deletion; see `kedge conflicts list`";
+	case NOTICE_JOURNAL_FULL:
+		return "sync: the conflict journal is full; dropped its oldest values";
 	case NOTICE_KINDS:
 		break;
 	}
@@ -93,6 +98,8 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_ROLLBACK:
 	case NOTICE_TOO_LARGE:
 	case NOTICE_ALLOCATED_TWICE:
+	case NOTICE_RESENT:
+	case NOTICE_JOURNAL_FULL:
 		return LOG_WARN;
 	case NOTICE_BAD_MESSAGE:
 		return LOG_ERROR;
@@ -102,6 +109,10 @@ static enum log_level level_of(enum notice_kind kind)
 
 void notice_log(const struct notice *notice, const char *site, const char *peer)
 {
+	if (notice->kind == NOTICE_RESENT)
+		journal_events_count(JOURNAL_RESENT);
+	if (notice->kind == NOTICE_JOURNAL_FULL)
+		journal_events_count(JOURNAL_OVERFLOW);
 	log_at(level_of(notice->kind), text_of(notice->kind), LOG_STRING("site", site),
 	       LOG_STRING("peer", peer), LOG_BYTES("key", notice->key),
 	       LOG_STRING("why", notice->text ? notice->text : ""));

@@ -217,6 +217,8 @@ static void show_anew(struct sync_daemon *daemon)
 		struct daemon_site *site = container_of(node, struct daemon_site, node);
 
 		engine_set_rules(site->site->engine, rules_of_site(daemon, site));
+		if (!daemon->is_hub)
+			engine_repeat_hello(site->site->engine);
 	}
 }
 

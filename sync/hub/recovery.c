@@ -77,7 +77,7 @@ void recovery_tick(struct sync_hub *hub)
 	if (!enrol_hub_has_new_revocations(hub->daemon->hub))
 		return;
 	list_for_each (node, &hub->daemon->sites)
-		engine_tell_revocations(container_of(node, struct daemon_site, node)->site->engine);
+		engine_repeat_hello(container_of(node, struct daemon_site, node)->site->engine);
 }
 
 /* --- sites that joined after the snapshot ----------------------------------------------------- */

@@ -195,13 +195,12 @@ static bool is_told(const struct listing *listing, struct bytes name,
 		    const struct journal_entry *closed)
 {
 	return listing->ended.size && !listing->reply->question.all &&
-	       bytes_equal(listing->ended, closed->key) &&
+	       !journal_entry_is_resent(closed) && bytes_equal(listing->ended, closed->key) &&
 	       !memcmp(listing->ended_at, name.data, REVISION_BYTES);
 }
 
 static bool note_end(struct listing *listing, struct bytes name, const struct journal_entry *closed)
 {
-	listing->ended = bytes_of(NULL, 0);
 	if (closed->id.part != PART_TYPE || listing->reply->question.all ||
 	    !arena_copy(&listing->arena, closed->key, &listing->ended))
 		return false;
@@ -214,12 +213,14 @@ static void tell_closed(struct listing *listing, struct bytes name, const char *
 {
 	struct reply *reply = listing->reply;
 	struct out *out = &reply->out;
+	bool is_resent = journal_entry_is_resent(closed);
 
 	begin_entry(listing);
-	out_bytes(out, "state", BYTES_LITERAL("closed"));
+	listing->ended = bytes_of(NULL, 0);
+	out_bytes(out, "state", bytes_of_string(is_resent ? "resent" : "closed"));
 	out_bytes(out, "key", reply_key_text(reply, closed->key));
 	out_begin_list(out, "columns");
-	if (note_end(listing, name, closed))
+	if (is_resent ? closed->id.part == PART_TYPE : note_end(listing, name, closed))
 		out_bytes(out, NULL, BYTES_LITERAL("the object"));
 	else
 		reply_out_column(reply, NULL, &closed->id);
@@ -228,9 +229,13 @@ static void tell_closed(struct listing *listing, struct bytes name, const char *
 	out_bytes(out, NULL, bytes_of_string(reply_actor(reply, &closed->sibling.dot.actor)));
 	out_end(out);
 	out_time(out, "written", hlc_wall_ms(closed->sibling.stamp));
-	out_bytes(out, "id", bytes_of_string(id));
-	out_bytes(out, "by", bytes_of_string(reply_actor(reply, &closed->by.actor)));
-	out_time(out, "closed", hlc_wall_ms(closed->at));
+	if (is_resent) {
+		out_time(out, "since", hlc_wall_ms(closed->at));
+	} else {
+		out_bytes(out, "id", bytes_of_string(id));
+		out_bytes(out, "by", bytes_of_string(reply_actor(reply, &closed->by.actor)));
+		out_time(out, "closed", hlc_wall_ms(closed->at));
+	}
 	out_end(out);
 }
 

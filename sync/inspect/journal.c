@@ -58,6 +58,7 @@ struct listing {
 	const struct state *state;
 	size_t told;
 	bool is_full;
+	bool is_resent;
 };
 
 static void tell(struct listing *listing, const char *id, const struct journal_entry *closed)
@@ -95,6 +96,10 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	if (!bytes_equal(closed.key, listing->key) || journal_entry_is_void(&closed) ||
 	    (column_is_account(&closed.id) && !listing->reply->question.full))
 		return true;
+	if (journal_entry_is_resent(&closed)) {
+		listing->is_resent = true;
+		return true;
+	}
 	if (listing->told == listing->reply->question.limit) {
 		out_end(&listing->reply->out);
 		out_format(&listing->reply->out, "more",
@@ -115,6 +120,10 @@ size_t journal_entry_list(struct reply *reply, struct bytes key, const struct st
 
 	if (listing.told && !listing.is_full)
 		out_end(&reply->out);
+	if (listing.is_resent)
+		out_format(&reply->out, "resent",
+			   "a machine that was rolled back sent a write to this object that may be "
+			   "old. If you had deleted the object or a field, delete it again");
 	reply_error(reply, e);
-	return listing.told;
+	return listing.told + listing.is_resent;
 }

@@ -43,7 +43,7 @@ static bool find_entry(struct restoring *restoring)
 
 	reply_error(reply, engine_records(&reply->inspect->reader, RECORD_JOURNAL, restoring->name,
 					  visit_first, restoring));
-	if (!restoring->found)
+	if (!restoring->found || journal_entry_is_resent(&restoring->closed))
 		reply_fail(reply,
 			   "`kedge conflicts list` shows the entries. The oldest are dropped when "
 			   "the journal is full",

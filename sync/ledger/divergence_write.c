@@ -233,12 +233,17 @@ enum err divergence_write_decide(struct divergence_write *merger, struct apply *
 
 /* --- the size of the journal ------------------------------------------------------------------ */
 
-enum err divergence_write_trim(struct store_reader *reader, struct apply *apply)
+enum err divergence_write_trim(struct store_reader *reader, struct apply *apply,
+			       size_t *ret_dropped)
 {
 	struct space_apply space = {&all, apply};
 	struct space_reader records = {.space = &all, .store = reader};
 	struct journal_excess excess;
 	enum err e = journal_find_excess(&records, &excess);
 
-	return e ? e : journal_trim(&space, &excess);
+	if (!e)
+		e = journal_trim(&space, &excess);
+	if (!e)
+		*ret_dropped = excess.count;
+	return e;
 }

@@ -48,7 +48,8 @@ enum err divergence_write_decide(struct divergence_write *merger, struct apply *
 
 /* Deletes the oldest entries that the reader finds until the journal fits JOURNAL_BYTES_MAX.  It
  * reads the whole journal. */
-enum err divergence_write_trim(struct store_reader *reader, struct apply *apply);
+enum err divergence_write_trim(struct store_reader *reader, struct apply *apply,
+			       size_t *ret_dropped);
 
 /* Returns the name of the pair member that a site ID in the journal stands for, or NULL. */
 const char *divergence_write_box_name(const struct site *site);

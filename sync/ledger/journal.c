@@ -4,6 +4,8 @@
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/unseen.h"
 
+#define RESENT_REVISION REV_MAIN_MAX /* No write has it. */
+
 struct closing {
 	struct stamper *stamper;
 	struct space_apply *apply;
@@ -69,8 +71,13 @@ bool journal_entry_is_void(const struct journal_entry *closed)
 {
 	struct object_type type;
 
-	return closed->id.part == PART_TYPE && object_type_read(closed->sibling.value, &type) &&
-	       type.format == OBJECT_OPAQUE;
+	return !journal_entry_is_resent(closed) && closed->id.part == PART_TYPE &&
+	       object_type_read(closed->sibling.value, &type) && type.format == OBJECT_OPAQUE;
+}
+
+bool journal_entry_is_resent(const struct journal_entry *entry)
+{
+	return entry->by.revision == RESENT_REVISION;
 }
 
 static enum err note(struct stamper *stamper, struct space_apply *apply, int64_t revision,
@@ -83,7 +90,7 @@ static enum err note(struct stamper *stamper, struct space_apply *apply, int64_t
 		return ERR_OK;
 	fits = put_closed(&buffer, closed);
 	atomic_fetch_add(&stamper->journal_bytes, buffer.size);
-	atomic_fetch_add(&stamper->closed_siblings, 1);
+	atomic_fetch_add(&stamper->closed_siblings, !journal_entry_is_resent(closed));
 	return record_put(apply, record_journal(revision, stamper->journal_number++), &buffer,
 			  fits);
 }
@@ -178,6 +185,16 @@ static enum err note_sibling(const struct ending *ending, const struct birth *bi
 	};
 
 	return note(ending->stamper, ending->apply, space_revision(ending->apply), &closed);
+}
+
+enum err journal_resent(const struct ending *ending, struct bytes uid, const struct column_id *id,
+			const struct sibling *sibling)
+{
+	struct ending marked = *ending;
+
+	marked.by = (struct dot){sibling->dot.actor, RESENT_REVISION};
+	return note_sibling(&marked, &(struct birth){.uid = uid}, &(struct cell){.id = *id},
+			    sibling);
 }
 
 static enum err note_birth(const struct ending *ending, const struct birth *birth)
@@ -348,6 +365,7 @@ enum err journal_superseded(const struct ending *ending, const struct site *send
 
 struct measuring {
 	size_t bytes; /* of the entries that were passed */
+	size_t count;
 	size_t until; /* so many of them go; SIZE_MAX: all are passed */
 	struct record_name *end;
 };
@@ -361,6 +379,7 @@ static bool measure(void *context, struct bytes name, struct bytes value)
 		measuring->end->size = name.size;
 		return false;
 	}
+	measuring->count++;
 	measuring->bytes += name.size + value.size;
 	return true;
 }
@@ -375,6 +394,7 @@ enum err journal_find_excess(struct space_reader *reader, struct journal_excess 
 		old.until = all.bytes - JOURNAL_BYTES_MAX / 8 * 7;
 		e = records_scan(reader, RECORD_JOURNAL, measure, &old);
 	}
+	excess.count = old.count;
 	excess.left = all.bytes - old.bytes;
 	if (!e)
 		*ret_excess = excess;

@@ -50,6 +50,11 @@ enum err journal_superseded(const struct ending *ending, const struct site *send
 			    struct bytes unseen, const struct state *old,
 			    const struct state *merged);
 
+/* Reports a value that is still in the state, but may be from before a rollback.  An empty type
+ * stands for the whole object.  `by` is not used. */
+enum err journal_resent(const struct ending *ending, struct bytes uid, const struct column_id *id,
+			const struct sibling *sibling);
+
 /* One closed sibling, as listed.  All of a write that have the same uid belong together. */
 struct journal_entry {
 	struct bytes key;
@@ -61,6 +66,7 @@ struct journal_entry {
 };
 
 bool journal_decode(struct bytes value, struct journal_entry *ret_closed);
+bool journal_entry_is_resent(const struct journal_entry *entry);
 /* Of a value that is no object its type, which is none.  No longer noted, but may be there. */
 bool journal_entry_is_void(const struct journal_entry *closed);
 
@@ -71,6 +77,7 @@ enum err journal_add(struct space_apply *apply, int64_t revision,
 /* The oldest entries, where there are more than JOURNAL_BYTES_MAX: some room is made with them. */
 struct journal_excess {
 	struct record_name end; /* the first entry that stays */
+	size_t count;		/* of the entries before it */
 	size_t left;		/* bytes of those that stay */
 };
 

@@ -83,6 +83,14 @@ struct record_name record_peer(const struct site *site)
 	return name;
 }
 
+struct record_name record_proofs(const struct site *site)
+{
+	struct record_name name = record_named("proofs/");
+
+	add(&name, site->bytes, SITE_BYTES);
+	return name;
+}
+
 struct record_name record_linked(const struct site *site)
 {
 	struct record_name name = record_named("linked/");

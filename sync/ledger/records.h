@@ -8,6 +8,9 @@
  *   clock/GROUP/cluster         a twin's cluster id at its last comparison (readmit.h)
  *   identity                    site, incarnation and where it began
  *   healing                     an incarnation that began and is not whole yet
+ *   healing-seen                the newest revision of the old incarnation that a peer knew
+ *   proofs/SITE                 tags of the rows in its backlogs (proofs.h)
+ *   local-rules                 at a hub: what the site keeps local (site_rules.h)
  *   doubt                       clients wrote while one was due, from which revision on
  *   rollback                    the restore whose undoing is done, or began (rollback.h)
  *   cover                       which namespaces this site takes (cover.h)
@@ -46,6 +49,7 @@ bool record_step_revision(struct bytes name, int64_t *ret_revision);
 
 struct record_name record_named(const char *text); /* of those that there are once */
 struct record_name record_peer(const struct site *site);
+struct record_name record_proofs(const struct site *site);
 struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
 struct record_name record_cluster(enum group group);

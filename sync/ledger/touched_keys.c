@@ -66,6 +66,10 @@ enum err touched_keys_add(struct touched_keys *keys, const struct log_row *row,
 		touched->tag = meta->tag;
 		touched->bytes = row->value.size + row->meta.size;
 		touched->wildcard |= meta->wildcard;
+		if (!row->merged && !touched->first_write) {
+			touched->first_write = row->revision;
+			touched->first_tag = meta->tag;
+		}
 		if (!row->merged)
 			fits = add_touch(keys, touched, own);
 	}

@@ -23,7 +23,9 @@ struct touched_key {
 	bool wildcard;
 	int64_t revision; /* of the newest row */
 	uint64_t tag;
-	size_t bytes; /* of that row's value and meta */
+	int64_t first_write; /* the revision of the oldest row that a client wrote, or 0 */
+	uint64_t first_tag;
+	size_t bytes; /* of the newest row's value and meta */
 };
 
 struct touched_keys {

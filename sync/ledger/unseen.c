@@ -36,7 +36,7 @@ static bool add_mark(void *context, struct bytes name, struct bytes value)
 	struct unseen_mark *mark;
 
 	(void)name;
-	if (!journal_decode(value, &closed))
+	if (!journal_decode(value, &closed) || journal_entry_is_resent(&closed))
 		return true;
 	loading->is_out_of_memory =
 		index->count == index->capacity &&

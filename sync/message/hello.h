@@ -73,6 +73,12 @@ struct hello {
 	bool shares_held;     /* The sender supports held_report and held_decision. */
 	uint64_t held_digest; /* From a hub: the digest of the report that it has. */
 	bool supports_access; /* The sender understands MESSAGE_ACCESS. */
+	/* sync/engine/incarnation/proofs.h: the first revision of the sender that no peer has
+	 * acknowledged, or 0 without support; and in an answer, the proofs for the receiver. */
+	int64_t proofs_from;
+	struct bytes proofs;
+	bool has_local_rules; /* sync/engine/peer/site_rules.h */
+	struct bytes local_rules;
 };
 
 #endif

@@ -107,6 +107,10 @@ static const struct message_field hello[] = {
 	[34] = PART(BOOL, hello, shares_held),
 	[35] = PART(FIXED64, hello, held_digest),
 	[36] = PART(BOOL, hello, supports_access),
+	[40] = PART(REVISION, hello, proofs_from),
+	[41] = PART(BYTES, hello, proofs),
+	[42] = PART(BOOL, hello, has_local_rules),
+	[43] = PART(BYTES, hello, local_rules),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */
@@ -155,6 +159,7 @@ static const struct message_field window[] = {
 	[16] = PART(U32, window, number),
 	[17] = PART(REVISION, window, chain_revision),
 	[18] = PART(BOOL, window, overtakes),
+	[30] = PART(BYTES, window, proofs),
 };
 
 static const struct message_field session_page[] = {

@@ -85,6 +85,7 @@ struct window {
 	uint64_t chain;
 	int64_t chain_revision;
 	uint32_t chain_incarnation; /* that wrote it; 0: `incarnation` */
+	struct bytes proofs;	    /* sync/engine/incarnation/proofs.h */
 	int64_t barrier;	    /* cursors below it are invalid */
 	bool overtakes;		    /* sync/engine/window/overtake.h */
 	struct entry *entries;

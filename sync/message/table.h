@@ -27,7 +27,7 @@ struct coding {		     /* the state of encoding or decoding one message */
 bool coding_failed(struct coding *coding, enum err e); /* always returns false */
 bool coding_malformed(struct coding *coding);
 
-#define NUMBERS_MAX 40 /* the limit for field numbers in a table */
+#define NUMBERS_MAX 48 /* the limit for field numbers in a table */
 
 struct runs { /* the length-delimited fields of a message that is being decoded */
 	struct bytes whole;

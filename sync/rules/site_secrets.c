@@ -93,7 +93,7 @@ bool rule_is_bootstrap(const struct rule *rule)
 	return rule == &bootstrap_rule;
 }
 
-static bool is_credential_name(struct bytes name)
+bool site_secrets_is_credential(struct bytes name)
 {
 	for (size_t i = 0; i < sizeof(credential_names) / sizeof(*credential_names); i++)
 		if (glob_match(bytes_of_string(credential_names[i]), name))
@@ -108,7 +108,7 @@ bool rules_depend_on_credentials_default(const struct rules *rules, struct bytes
 
 	return rules->keeps_credentials == SITE_SETTING_DEFAULT && row->flow != FLOW_NEVER &&
 	       row->component_count != 3 && slice_is(parts.resource, "secrets") &&
-	       slice_is(parts.namespace, "kube-system") && is_credential_name(parts.name);
+	       slice_is(parts.namespace, "kube-system") && site_secrets_is_credential(parts.name);
 }
 
 const struct rule *site_secrets_refine(const struct rules *rules, const struct rule *row,
@@ -122,7 +122,7 @@ const struct rule *site_secrets_refine(const struct rules *rules, const struct r
 	/* A rule of the file that selects Secrets by name takes precedence. */
 	if (row->component_count == 3 || !rules_keep_credentials(rules))
 		return row;
-	return is_credential_name(components[2]) ? &credential_rule : row;
+	return site_secrets_is_credential(components[2]) ? &credential_rule : row;
 }
 
 const struct rule *site_secrets_find_bootstrap(const struct rules *rules, struct bytes key)

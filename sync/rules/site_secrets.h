@@ -35,6 +35,9 @@ bool rules_replicate_secrets(const struct rules *rules);
 /* Whether the key's rule applies only to sites whose default is `credentials: sync`. */
 bool rules_depend_on_credentials_default(const struct rules *rules, struct bytes key);
 
+/* Whether `credentials: keep` covers the Secret of this name in kube-system. */
+bool site_secrets_is_credential(struct bytes name);
+
 /* For a rule that rules_find() returned. */
 bool rule_is_credential(const struct rule *rule);
 bool rule_is_bootstrap(const struct rule *rule);

@@ -54,7 +54,7 @@ static size_t put_list(struct out *out, struct daemon_site *site, size_t max)
 	{
 		json_t *why;
 
-		if (is_state(conflict, "closed"))
+		if (is_state(conflict, "closed") || is_state(conflict, "resent"))
 			continue;
 		why = is_state(conflict, "open") ? explain(inspect, conflict) : NULL;
 		if (why)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/kept.h"
 
+#include "sync/ledger/journal.h"
 #include "tests/sim/reading.h"
 #include "tests/sim/topology.h"
 
@@ -36,6 +37,42 @@ void kept_note_set_back(const struct sim_site *site)
 		if (world->oracle.writes[i].site == site->number ||
 		    !topology_has_twins(world->plan->topology))
 			known_add(&world->set_back, i);
+}
+
+/* Clears the key if the entry reports it. */
+static bool find_report(void *context, struct bytes name, struct bytes value)
+{
+	struct journal_entry entry;
+	struct bytes *key = context;
+
+	(void)name;
+	if (journal_decode(value, &entry) && journal_entry_is_resent(&entry) &&
+	    bytes_equal(entry.key, *key))
+		key->size = 0;
+	return key->size;
+}
+
+void kept_check_return(const struct sim_site *site, unsigned key, const struct fact_set *merged)
+{
+	const struct oracle *oracle = &site->world->oracle;
+	struct bytes name = bytes_of_string(site->world->keys[key].text);
+	struct space_reader reader = site_reader(site);
+
+	if (site->now.held[key].facts.count || site->world->keys[key].is_event)
+		return;
+	for (unsigned i = 0; name.size && i < oracle->count; i++) {
+		const struct sim_write *write = &oracle->writes[i];
+
+		if (!write->alias || !facts_have_birth(merged, write->alias - 1) ||
+		    !known_has(&site->now.known, i) ||
+		    known_has(&site->now.known, write->alias - 1) ||
+		    memcmp(&write->actor.site, &oracle->writes[write->alias - 1].actor.site,
+			   SITE_BYTES) != 0)
+			continue;
+		if (records_scan(&reader, RECORD_JOURNAL, find_report, &name) || name.size)
+			world_fail(site->world, "I4", "%s: %s is back without a report",
+				   site_name(site), site->world->keys[key].text);
+	}
 }
 
 static void check_write_is_kept(struct world *world, const struct sim_write *write,

@@ -18,5 +18,7 @@ void kept_note_write(const struct sim_site *site, unsigned key, const struct log
 void kept_note_set_back(const struct sim_site *site);
 /* When all sites are equal. */
 void kept_check(struct world *world);
+/* A deleted object that a merge brings back under a later incarnation must be reported. */
+void kept_check_return(const struct sim_site *site, unsigned key, const struct fact_set *merged);
 
 #endif

@@ -301,8 +301,10 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 
 	read_state(site, key, row, shown, !row->merged, &reading);
 	removal_note_row(site, key, row, &reading);
-	if (row->merged)
+	if (row->merged) {
+		kept_check_return(site, key, &reading.facts);
 		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
+	}
 	if (!row->merged)
 		observe_write(site, key, row, &reading);
 	tell_seen(site, key, row, &reading, shown);

@@ -239,7 +239,7 @@ static bool read_closed(void *context, struct bytes name, struct bytes value)
 	(void)name;
 	if (!journal_decode(value, &closed))
 		abort();
-	if (bytes_equal(closed.key, reading->key))
+	if (bytes_equal(closed.key, reading->key) && !journal_entry_is_resent(&closed))
 		facts_put(reading->facts,
 			  &(struct fact){.column = column_hash(&closed.id),
 					 .value = value_hash(closed.sibling.value)});

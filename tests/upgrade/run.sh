@@ -15,7 +15,14 @@ part_seconds=800 part_jobs=2
 
 part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
 case $version in
+0.5.0)
+	part "from_${version}_disclosure" tests/sync/hub/disclosure.py build/kedge rollback:old local_rules:sqlite:old
+	;;
 0.4.0)
+	part "from_${version}_pod_access" tests/sync/access/run.py build/kedge plain_site:old old_hub
+	part "from_${version}_batch_join" tests/sync/hub/batch.py build/kedge previous_release
+	part "from_${version}_control" tests/cli/control.py build/kedge
+	part "from_${version}_refusals" tests/sync/hub/refusals.sh "$OLD_KEDGE"
 	part "from_${version}_decisions" tests/sync/hub/decisions.sh older
 	part "from_${version}_light_leases" tests/pair/deferred_leases.py build/kedge peer_without_option:old
 	;;

@@ -8,20 +8,35 @@
 #include "sync/etcd/keys.h"
 #include "sync/etcd/ranges.h"
 #include "sync/hub/etcd/published_rules.h"
-#include "sync/rules/rules.h"
+#include "sync/mirror/key_layout.h"
+#include "sync/rules/local_rules.h"
+#include "sync/rules/site_secrets.h"
 
 #include <stdlib.h>
 
 #define SITES_NAMED 5 /* in one message */
-#define ANY "?"	      /* a name that only a wildcard matches */
 
-enum site_gap { GAP_NONE, GAP_INVITED, GAP_EMPTY, GAP_FILTER, GAP_HELD, GAP_SOME_HELD, GAPS };
+enum site_gap {
+	GAP_NONE,
+	GAP_INVITED,
+	GAP_EMPTY,
+	GAP_FILTER,
+	GAP_SITE_RULES,
+	GAP_HELD,
+	GAP_SOME_HELD,
+	GAP_UNKNOWN_RULES,
+	GAPS
+};
 
 static const char *const gap_texts[GAPS] = {
 	[GAP_INVITED] = "A site has no data at the hub until it has joined.",
 	[GAP_EMPTY] = "This store has no Kubernetes objects from there. Run `kedge status` at the "
 		      "site. If the hub uses --sync-etcd, specify the --endpoints of that etcd.",
 	[GAP_FILTER] = "The hub replicates only the namespaces that `kedge site list` shows.",
+	[GAP_SITE_RULES] = "The site's own rule file keeps such objects local. Use kubectl at the "
+			   "site.",
+	[GAP_UNKNOWN_RULES] = "The site has other sync rules than the hub, and may keep such "
+			      "objects local. Releases up to 0.5.0 do not report their rules.",
 	[GAP_HELD] =
 		"The objects may be among the changes that the hub holds, which `kedge pending "
 		"list` shows.",
@@ -33,6 +48,7 @@ struct coverage_check {
 	const struct get_resources *resources;
 	struct get_sites *sites;
 	struct rules *rules;
+	struct buffer summary; /* of those rules */
 	size_t *unseen; /* indexes of the sites that have shown no key yet */
 	size_t range;	/* in `site_ranges` */
 };
@@ -116,10 +132,9 @@ static bool load_rules(struct coverage_check *check, struct hub_client *hub, cha
 	return !rules_builtin(PROFILE_TWIN, &check->rules);
 }
 
-/* The key of an object that the target selects.  `rest` is NAMESPACE/NAME or NAME, and supplies
- * the parts that the request leaves open. */
-static struct bytes sample_key(const struct coverage_check *check, size_t target, struct bytes rest,
-			       struct key_span *span)
+/* The key of the objects that the target selects, with LOCAL_RULES_ANY for each open part. */
+static struct bytes query_key(const struct coverage_check *check, size_t target,
+			      struct key_span *span)
 {
 	const struct get_resource *resource = &check->resources->list[target];
 	const char *given[] = {check->request->namespace, check->request->targets[target].name};
@@ -128,63 +143,113 @@ static struct bytes sample_key(const struct coverage_check *check, size_t target
 	key_span_format(span, "%.*s%s", (int)registry.size, (const char *)registry.data,
 			resource->stored);
 	for (size_t i = !resource->is_namespaced; i < 2; i++) {
-		struct bytes part = slice_cut(&rest, '/');
 		size_t used = strlen(span->key);
 
-		if (given[i] || !part.size)
-			part = bytes_of_string(given[i] ? given[i] : ANY);
-		snprintf(span->key + used, RANGE_KEY_BYTES - used, "/%.*s", (int)part.size,
-			 (const char *)part.data);
+		snprintf(span->key + used, RANGE_KEY_BYTES - used, "/%s",
+			 given[i] ? given[i] : LOCAL_RULES_ANY);
 	}
 	return bytes_of_string(span->key);
 }
 
-static bool stays_at_sites(const struct rule *rule)
-{
-	return rule->flow == FLOW_NEVER || rule->flow == FLOW_DOWN || rule->except_type_count;
-}
-
 /* Built-in rules for single objects, such as kube-root-ca.crt, count only if the request names
  * the object.  Otherwise no list of ConfigMaps or Services would ever be complete. */
-static const struct rule *find_hiding_rule(const struct coverage_check *check, size_t target)
+static bool find_hub_rule(const struct coverage_check *check, size_t target,
+			  struct local_rule *ret_rule)
 {
-	const char *stored = check->resources->list[target].stored;
-	const struct rule *rule, *row;
 	struct key_span span;
+	struct bytes query = query_key(check, target, &span);
+	const struct rule *rule = rules_find(check->rules, query);
 
-	rule = rules_find(check->rules, sample_key(check, target, BYTES_LITERAL(""), &span));
-	for (size_t i = 0; !stays_at_sites(rule) && (row = rules_row(check->rules, i)); i++) {
-		struct bytes rest = row->pattern;
+	if (!rule_stays_at_site(rule))
+		return local_rules_find(check->rules, buffer_bytes(&check->summary), query,
+					ret_rule);
+	*ret_rule = (struct local_rule){.pattern = rule->pattern};
+	return true;
+}
 
-		if (!row->line || !stays_at_sites(row))
-			continue;
-		for (struct bytes path = bytes_of_string(stored); path.size; slice_cut(&path, '/'))
-			slice_cut(&rest, '/');
-		if (rules_find(check->rules, sample_key(check, target, rest, &span)) == row)
-			rule = row;
-	}
-	return stays_at_sites(rule) ? rule : NULL;
+static bool selects_credentials(const struct coverage_check *check, size_t target)
+{
+	const char *namespace = check->request->namespace;
+	const char *name = check->request->targets[target].name;
+
+	return !strcmp(check->resources->list[target].stored, "secrets") &&
+	       (!namespace || !strcmp(namespace, "kube-system")) &&
+	       (!name || site_secrets_is_credential(bytes_of_string(name)));
 }
 
 static bool report_rules(const struct coverage_check *check)
 {
-	const struct rule *last = NULL;
+	bool is_hidden = false, has_credentials = false;
+	struct local_rule rule, last = {0};
 
 	for (size_t i = 0; i < check->request->target_count; i++) {
 		const struct get_resource *resource = &check->resources->list[i];
-		const struct rule *rule = resource->stored[0] ? find_hiding_rule(check, i) : NULL;
 
-		if (!rule || rule == last)
+		if (!resource->stored[0] || !find_hub_rule(check, i, &rule)) {
+			has_credentials |= selects_credentials(check, i);
 			continue;
+		}
+		if (!is_hidden || rule.pattern.data != last.pattern.data)
+			plain_line(stderr,
+				   "kedge: cannot see all %s: the sync rule %s\"%.*s\" does not "
+				   "replicate them to the hub. Use kubectl at the site.",
+				   resource->plural,
+				   slice_is(rule.kind, "namespace") ? "for the namespace " : "",
+				   (int)rule.pattern.size, (const char *)rule.pattern.data);
 		last = rule;
-		plain_line(
-			stderr,
-			"kedge: cannot see all %s: the sync rule \"%.*s\" does not replicate them "
-			"to the hub. Use kubectl at the site.",
-			resource->plural, (int)rule->pattern.size,
-			(const char *)rule->pattern.data);
+		is_hidden = true;
 	}
-	return last;
+	if (has_credentials)
+		plain_line(stderr, "kedge: warning: by default, sites do not replicate their own "
+				   "credentials in kube-system, such as bootstrap tokens. Use "
+				   "kubectl at the site to see them.");
+	return is_hidden;
+}
+
+/* --- the rules of the sites ------------------------------------------------------------------- */
+
+/* Each site has two keys (sync/engine/peer/site_rules.h).  The second takes precedence, because a
+ * twin that was moved to an etcd may still have the first. */
+static void describe_summary(void *context, size_t index, struct key_span *ret_span)
+{
+	const struct coverage_check *check = context;
+	const char *name = check->sites->list[index / 2].name;
+
+	if (index % 2)
+		key_span_format(ret_span, LAYOUT_STATES "%s/r/" LOCAL_RULES_RECORD, name);
+	else
+		key_span_format(ret_span, TWINS_PREFIX "%s" LOCAL_RULES_KEY, name);
+}
+
+static bool take_summary(void *context, size_t index, const struct kv *kv)
+{
+	const struct coverage_check *check = context;
+	struct get_site *site = &check->sites->list[index / 2];
+	struct local_rule rule;
+	struct key_span span;
+
+	site->has_unknown_rules = slice_is(kv->value, LOCAL_RULES_UNKNOWN);
+	site->keeps_objects = false;
+	if (bytes_equal(kv->value, buffer_bytes(&check->summary)))
+		return true; /* report_rules() covers it. */
+	for (size_t i = 0; i < check->request->target_count; i++)
+		if (check->resources->list[i].stored[0])
+			site->keeps_objects |= local_rules_find(check->rules, kv->value,
+								query_key(check, i, &span), &rule);
+	return true;
+}
+
+static bool read_summaries(struct coverage_check *check, struct hub_client *hub, char *problem)
+{
+	const struct ranges_job job = {.count = 2 * check->sites->count,
+				       .revision = hub->revision,
+				       .describe = describe_summary,
+				       .take = take_summary,
+				       .context = check};
+
+	check->summary = BUFFER_INIT(2 * RULES_FILE_BYTES_MAX);
+	return local_rules_write(check->rules, &check->summary) &&
+	       !ranges_read(hub->etcd, &job, problem);
 }
 
 /* --- sites ------------------------------------------------------------------------------------ */
@@ -196,7 +261,7 @@ static bool is_filtered(const struct coverage_check *check, const char *namespac
 	for (size_t i = 0; namespaces[0] && i < check->request->target_count; i++)
 		if (check->resources->list[i].stored[0] &&
 		    !rules_covers(check->rules, bytes_of_string(namespaces),
-				  sample_key(check, i, BYTES_LITERAL(""), &span)))
+				  query_key(check, i, &span)))
 			return true;
 	return false;
 }
@@ -210,9 +275,13 @@ static enum site_gap gap_of(const struct coverage_check *check, const struct get
 		return GAP_INVITED;
 	if (namespaces && is_filtered(check, namespaces))
 		return GAP_FILTER;
+	if (site->keeps_objects)
+		return GAP_SITE_RULES;
 	if (site->has_held_changes)
 		return site->has_key ? GAP_SOME_HELD : GAP_HELD;
-	return site->has_data ? GAP_NONE : GAP_EMPTY;
+	if (!site->has_data)
+		return GAP_EMPTY;
+	return site->has_unknown_rules ? GAP_UNKNOWN_RULES : GAP_NONE;
 }
 
 /* Returns the number of sites with this gap. */
@@ -243,7 +312,7 @@ static enum get_coverage report_gaps(const struct coverage_check *check)
 	if (counts[GAP_INVITED] + counts[GAP_EMPTY] == check->sites->count)
 		return COVERAGE_FAILED;
 	if (is_hidden || counts[GAP_EMPTY] || counts[GAP_FILTER] || counts[GAP_HELD] ||
-	    (counts[GAP_INVITED] && check->request->sites))
+	    counts[GAP_SITE_RULES] || (counts[GAP_INVITED] && check->request->sites))
 		return COVERAGE_PARTIAL;
 	return COVERAGE_COMPLETE;
 }
@@ -261,10 +330,12 @@ enum get_coverage get_coverage_report(struct hub_client *hub, const struct get_r
 		reads_twins |= resources->list[i].stored[0] != 0;
 	if (!reads_twins)
 		return COVERAGE_COMPLETE;
-	if (load_rules(&check, hub, problem) && !probe_twins(&check, hub, problem))
+	if (load_rules(&check, hub, problem) && read_summaries(&check, hub, problem) &&
+	    !probe_twins(&check, hub, problem))
 		coverage = report_gaps(&check);
 	else
 		verb_cannot(problem, "check whether the result is complete");
+	buffer_fini(&check.summary);
 	rules_free(check.rules);
 	return coverage;
 }

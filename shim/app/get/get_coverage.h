@@ -2,7 +2,7 @@
 /* get_coverage.h - finds out what a query could not see, because the twins lack it.
  *
  * A twin that lacks data looks like a site that has none, so the evidence comes from the Site
- * objects, the hub's rules, and the other keys of the twin. */
+ * objects, the rules of the hub and of each site, and the other keys of the twin. */
 #ifndef SHIM_APP_GET_GET_COVERAGE_H
 #define SHIM_APP_GET_GET_COVERAGE_H
 

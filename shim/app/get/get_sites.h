@@ -22,6 +22,8 @@ struct get_site {
 	bool has_held_changes; /* The hub holds changes from the site. */
 	bool has_data;	       /* The twin is known to have an object that the hub did not write. */
 	bool has_key;	       /* The query has read such an object. */
+	bool keeps_objects;    /* Its own rules keep objects of the query local. */
+	bool has_unknown_rules;
 	bool has_match;	       /* The command has printed one of its objects. */
 };
 

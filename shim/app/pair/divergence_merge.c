@@ -6,6 +6,7 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
+#include "sync/host/journal_events.h"
 #include "sync/inspect/inspect.h"
 #include "sync/ledger/divergence_write.h"
 #include "sync/ledger/stamper.h"
@@ -266,10 +267,19 @@ static void take_next_rules(struct divergence_merge *merge)
  * until its next start. */
 static enum err trim_journal(struct divergence_merge *merge, struct apply *apply)
 {
+	size_t dropped;
+	enum err e;
+
 	if (merge->writes.journaled < JOURNAL_BYTES_MAX / 16)
 		return ERR_OK;
 	merge->writes.journaled = 0;
-	return divergence_write_trim(merge->reader, apply);
+	e = divergence_write_trim(merge->reader, apply, &dropped);
+	if (e || !dropped)
+		return e;
+	journal_events_count(JOURNAL_OVERFLOW);
+	log_warn("pair: the conflict journal is full; dropped its oldest values",
+		 LOG_INT("values", (int64_t)dropped));
+	return ERR_OK;
 }
 
 enum err divergence_merge_merge(void *context, struct apply *apply,

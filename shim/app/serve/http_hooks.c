@@ -12,6 +12,7 @@
 #include "shim/rpc/http.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
+#include "sync/host/journal_events.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -96,6 +97,7 @@ static bool write_metrics(void *context, struct buffer *out)
 
 	return metrics_page_write(&sources, out) && write_lockout(program, out) &&
 	       write_problems(program, out) && paired_write_metrics(program, out) &&
+	       journal_events_write_metrics(out) &&
 	       (!program->sync || sync_daemon_write_metrics(program->sync, out));
 }
 

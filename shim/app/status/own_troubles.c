@@ -10,6 +10,7 @@
 #include "shim/store/obstacle.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/join_failure.h"
+#include "sync/host/journal_events.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -123,6 +124,25 @@ static void put_join(struct program *program, int64_t now_s, struct out *out)
 	out_end(out);
 }
 
+static void put_journal(struct out *out)
+{
+	static const struct trouble_kind full = {
+		"KedgeConflictJournalFull", "warning",
+		"Run `kedge conflicts list`, and restore the values that you need before they are "
+		"dropped too."};
+	static const struct trouble_kind resent = {
+		"KedgeWritesResent", "info",
+		"Check the entries with the state \"resent\" in `kedge conflicts list`, and delete "
+		"again what should not exist."};
+
+	if (journal_events_is_recent(JOURNAL_OVERFLOW))
+		trouble_say(out, &full,
+			    "A full conflict journal dropped values in the last 24 hours.");
+	if (journal_events_is_recent(JOURNAL_RESENT))
+		trouble_say(out, &resent,
+			    "A machine was rolled back, and its writes may have undone deletions.");
+}
+
 void own_troubles_put(struct program *program, struct out *out)
 {
 	int64_t now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND;
@@ -140,6 +160,7 @@ void own_troubles_put(struct program *program, struct out *out)
 	put_files(&report, out);
 	put_clock(program, now_s, out);
 	put_join(program, now_s, out);
+	put_journal(out);
 	vitals_kube(&program->vitals, &kube);
 	trouble_put_kube(out, &kube, now_s);
 }

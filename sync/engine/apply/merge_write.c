@@ -3,6 +3,7 @@
 
 #include "sync/engine/apply/overflow.h"
 #include "sync/engine/gate/gate.h"
+#include "sync/engine/incarnation/resent.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/journal.h"
@@ -227,6 +228,8 @@ static enum err merge_states(struct one *one)
 		e = note_touches(one);
 	if (!e)
 		e = note_ended(one, &theirs);
+	if (!e)
+		e = resent_note_merge(merge, one->entry->key, &one->here, &one->old, &one->merged);
 	if (e)
 		return e;
 	hear_stamps(merge, &theirs);

@@ -30,6 +30,7 @@ struct begin_job {
 	bool is_first;
 	bool is_clone;
 	bool voids_cursors; /* in peers' logs */
+	int64_t peer_seen;  /* 0: no peer has reported the rollback */
 	int64_t jump_to;    /* 0: not at all */
 };
 
@@ -156,6 +157,8 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 	}
 	if (!e)
 		e = identity_put(apply, &job->identity, job->is_first ? NULL : &job->heal);
+	if (!e && job->peer_seen)
+		e = record_put_number(apply, record_named("healing-seen"), job->peer_seen);
 	for (size_t i = 0; !e && i < job->record_count; i++)
 		e = peer_record_put(apply, &job->records[i]);
 	if (!e && !job->is_first)
@@ -259,6 +262,7 @@ static void begin(struct engine *engine, const struct actor *old, int64_t common
 		identity_begin_next(&job->identity, common, engine->heard_incarnation,
 				    engine_random(engine));
 	job->heal = (struct healing){.old = *old, .common = common};
+	job->peer_seen = engine->phase == PHASE_HEALING ? seen : 0;
 	job->jump_to = (seen > head ? seen : head) + INCARNATION_JUMP;
 	job_add(&job->job);
 }

@@ -2,6 +2,7 @@
 /* heal_anew.c - the last part of a new incarnation: rows that the old one wrote and that are told
  * anew as the new one's (heal.c tells the whole). */
 #include "sync/engine/apply/merge.h"
+#include "sync/engine/incarnation/resent.h"
 #include "sync/engine/pass.h"
 #include "sync/ledger/held_record.h"
 #include "sync/merge/rename.h"
@@ -9,6 +10,8 @@
 struct anew {
 	struct pass pass;
 	int64_t last; /* revision, when all are told */
+	int64_t seen; /* Writes above this revision are certainly new to the peer. */
+	size_t resent;
 };
 
 /* --- it is whole ------------------------------------------------------------------------------ */
@@ -78,6 +81,23 @@ static void forget_claims(const struct engine *engine, struct row_meta *meta)
 	meta->claim_count = kept;
 }
 
+/* The peer reports what really returns.  A hub reports every candidate too, because its operator
+ * does not see the journals of the sites. */
+static enum err report_resent(struct anew *anew, struct open_key *open)
+{
+	const struct engine *engine = anew->pass.engine;
+	struct vector doubted = {0};
+	enum err e;
+
+	if (!engine->config.ledger.is_hub || anew->seen <= engine->heal.common)
+		return ERR_OK;
+	e = vector_add(&doubted, &engine->heal.old, engine->heal.common + 1, anew->seen);
+	if (!e)
+		e = resent_note_own(open, &doubted, &anew->resent);
+	vector_fini(&doubted);
+	return e;
+}
+
 /* A row of the former incarnation, told anew as this one's. */
 static enum err tell_anew(struct pass *pass, struct open_key *open)
 {
@@ -98,6 +118,8 @@ static enum err tell_anew(struct pass *pass, struct open_key *open)
 	if (!scope_tells(stamper->scope, open->key, open->row.meta, &group))
 		return ERR_OK;
 	e = key_read_state(open, NULL);
+	if (!e && group == GROUP_CORE)
+		e = report_resent(container_of(pass, struct anew, pass), open);
 	if (!e)
 		e = state_rename(&renaming, &open->arena, &open->state, &any);
 	if (!e)
@@ -120,6 +142,8 @@ static enum err end_anew(struct pass *pass, struct space_apply *apply)
 	*last = space_revision(apply) - 1;
 	for (int group = 0; !e && group < GROUPS; group++)
 		e = clock_put_base(apply, &engine->clock, group, *last, NULL);
+	if (!e)
+		e = space_delete_state(apply, record_named("healing-seen"));
 	return e ? e : identity_put(apply, engine->stamper->identity, NULL);
 }
 
@@ -133,6 +157,8 @@ static void anew_done(struct pass *pass, enum err e)
 		engine_die(engine, e);
 		return;
 	}
+	if (container_of(pass, struct anew, pass)->resent)
+		engine_notice(engine, NOTICE_RESENT, NULL, bytes_of(NULL, 0), "");
 	engine->heal = (struct healing){.common = 0};
 	heal_ready(engine);
 }
@@ -165,11 +191,13 @@ void heal_go_on(struct engine *engine)
 	static const struct pass_steps steps = {
 		.key = tell_anew, .end = end_anew, .done = anew_done};
 	struct pass *pass = pass_new(engine, &steps, sizeof(struct anew));
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (!pass)
 		return;
-	if (engine->heal.common < engine->heal.end)
+	e = record_get_number(&engine->reader, record_named("healing-seen"),
+			      &container_of(pass, struct anew, pass)->seen);
+	if (!e && engine->heal.common < engine->heal.end)
 		e = engine->heal.common < store_swept(engine->store)
 			    ? pass_add_range(pass, PASS_ALL, PASS_ALL, is_told)
 			    : space_log_all(&engine->reader, engine->heal.common, engine->heal.end,

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/incarnation/memory.h"
 
+#include "sync/engine/incarnation/proofs.h"
+
 struct comparing {
 	struct engine *engine;
 	const struct hello *hello;
@@ -129,8 +131,7 @@ static int64_t own_last(const struct engine *engine, const struct hello *hello)
 	return last;
 }
 
-/* What a peer acknowledged it has, as this site wrote it. */
-static int64_t confirmed(const struct engine *engine)
+int64_t memory_confirmed(const struct engine *engine)
 {
 	int64_t revision = 0;
 
@@ -246,11 +247,35 @@ static bool has_from_copy(const struct comparing *comparing, int64_t common)
 	return false;
 }
 
+/* --- proofs ----------------------------------------------------------------------------------- */
+
+static bool is_usable(const struct engine *engine, const struct chain_point *proof, int64_t common)
+{
+	return proof->revision > common && proof->revision <= store_settled(engine->store);
+}
+
+static void raise_to_proofs(struct engine *engine, const struct hello *hello, int64_t *common)
+{
+	struct wire proofs = wire_of(hello->proofs);
+	struct chain_point proof;
+
+	for (size_t i = 0; i < PROOFS_MAX && proofs_next(&proofs, &proof); i++)
+		if (is_usable(engine, &proof, *common) && match_point(engine, &proof) == MATCH_YES)
+			*common = proof.revision;
+}
+
 /* --- points that the current rows prove ------------------------------------------------------- */
 
 static void raise_to_tag(const struct engine *engine, const struct hello *hello, uint64_t tag,
 			 int64_t *common)
 {
+	struct wire proofs = wire_of(hello->proofs);
+	struct chain_point proof;
+
+	for (size_t i = 0; i < PROOFS_MAX && proofs_next(&proofs, &proof); i++)
+		if (proof.hash == tag && tag > CHAIN_OF_NO_ROW &&
+		    is_usable(engine, &proof, *common))
+			*common = proof.revision;
 	for (size_t i = 0; i < hello->point_count; i++) {
 		const struct chain_point *point = &hello->points[i];
 
@@ -278,7 +303,8 @@ static void raise_to_rows(struct engine *engine, const struct hello *hello, int6
 	arena_init(&arena, KEY_ARENA_BYTES);
 	while (!e && !(e = space_keys_next(&engine->reader, keys, &row, &found)) && found) {
 		arena_reset(&arena);
-		if (row.meta.size && !row_meta_decode(row.meta, &arena, &meta))
+		if (row.meta.size && (engine->config.one_change || row.newest_revision > *common) &&
+		    !row_meta_decode(row.meta, &arena, &meta))
 			raise_to_tag(engine, hello, meta.tag, common);
 	}
 	arena_fini(&arena);
@@ -305,11 +331,14 @@ struct memory memory_compare(struct engine *engine, const struct hello *hello)
 			memory.common = point->revision;
 	}
 	/* Better to write some rows anew than to leave one that somebody knows otherwise. */
-	if (memory.common < confirmed(engine))
-		memory.common = confirmed(engine);
+	if (memory.common < memory_confirmed(engine))
+		memory.common = memory_confirmed(engine);
 	memory.is_lost = comparing.is_forgotten || is_doubted || doubts_cursors(&comparing) ||
 			 has_from_copy(&comparing, memory.common);
-	if (memory.is_lost && engine->config.one_change)
+	if (memory.is_lost)
+		raise_to_proofs(engine, hello, &memory.common);
+	if (memory.is_lost &&
+	    (engine->config.one_change || memory.common < store_swept(engine->store)))
 		raise_to_rows(engine, hello, &memory.common);
 	if (memory.common > head)
 		memory.common = head;

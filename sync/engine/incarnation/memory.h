@@ -13,7 +13,8 @@
  * acknowledgement counts as written twice, whether the peer's vector names it or not: keys of a
  * comparison that broke off are in no vector.
  *
- * Threads: the engine's.  Reads the log for each point, some 32 rows at most. */
+ * Threads: the engine's.  Reads the log for each point, some 32 rows at most.  After a rollback,
+ * it also reads a row for each proof (proofs.h), and may read all keys. */
 #ifndef SYNC_ENGINE_MEMORY_H
 #define SYNC_ENGINE_MEMORY_H
 
@@ -26,6 +27,9 @@ struct memory {
 };
 
 struct memory memory_compare(struct engine *engine, const struct hello *hello);
+
+/* The newest revision that a peer has acknowledged, and therefore has as this site wrote it. */
+int64_t memory_confirmed(const struct engine *engine);
 
 /* A cursor that was taken while the log was this incarnation's is one in this site's log up to
  * here: above it the site has forgotten what was read.  0: it was another's log, as a copy's is. */

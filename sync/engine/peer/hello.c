@@ -13,6 +13,8 @@
 #include "sync/engine/gate/gated.h"
 #include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/memory.h"
+#include "sync/engine/incarnation/proofs.h"
+#include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/rollback.h"
 
 #include <stdlib.h>
@@ -54,6 +56,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	struct hello *hello = &message.as.hello;
 	struct protocols said = protocols_said(engine->config.ledger.namespaces.size > 0);
 	struct buffer revocations = BUFFER_INIT(MESSAGE_BYTES_MAX);
+	struct arena arena;
 	enum err e;
 
 	*hello = (struct hello){
@@ -81,6 +84,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.run = engine->config.run,
 		.run_before = engine->config.run_before,
 		.turn = engine->config.turn,
+		.proofs_from = memory_confirmed(engine) + 1,
 	};
 	rules_hash(engine->config.ledger.rules, hello->rules_hash);
 	if (is_answer)
@@ -90,15 +94,20 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	hello->revocations = buffer_bytes(&revocations);
 	site_holds_write_hello(engine, hello);
 	peer->is_answered |= is_answer;
-	e = say_vectors(engine, peer, hello);
+	arena_init(&arena, KEY_ARENA_BYTES);
+	site_rules_write_hello(engine, &arena, hello);
+	e = is_answer ? proofs_load(peer, &arena, &hello->proofs) : ERR_OK;
+	if (!e)
+		e = say_vectors(engine, peer, hello);
 	if (e)
 		engine_die(engine, e);
 	else
 		engine_send(peer, &message);
 	buffer_fini(&revocations);
+	arena_fini(&arena);
 }
 
-void engine_tell_revocations(struct engine *engine)
+void engine_repeat_hello(struct engine *engine)
 {
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
@@ -268,6 +277,7 @@ static void hear_identity(struct engine_peer *peer, const struct hello *hello)
 	peer->status.run = hello->run;
 	peer->status.run_before = hello->run_before;
 	peer->status.turn = hello->turn;
+	peer->proofs_from = hello->proofs_from;
 	peer->transfers.takes_segments = hello->takes_segments;
 }
 
@@ -360,6 +370,7 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 		return;
 	}
 	peer->is_ready = true;
+	peer->backlog_end = store_settled(engine->store);
 	pace_note_round_trip(&peer->transfers.pace,
 			     engine_now(engine) - peer->connection.opened_ms);
 	for (int group = 0; group < GROUPS; group++) {
@@ -413,6 +424,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->takes_health = hello->takes_health;
 	peer->tells_gated |= hello->tells_gated;
 	site_holds_read_hello(peer, hello);
+	site_rules_read_hello(peer, hello);
 	peer->status.checks_receipts |= hello->checks_receipts;
 	peer->status.supports_access |= hello->supports_access;
 	peer->is_known = true;
@@ -472,6 +484,7 @@ void peer_end(struct engine_peer *peer)
 	}
 	after_cut_end(peer);
 	gated_end(peer);
+	buffer_fini(&peer->local_rules.text);
 	free(peer);
 }
 

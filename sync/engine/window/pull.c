@@ -5,6 +5,7 @@
  * transaction; or several, as parts.h says.  What arrives out of order is asked for again; what
  * was merged already changes nothing. */
 #include "sync/engine/apply/merge_job.h"
+#include "sync/engine/incarnation/proofs.h"
 #include "sync/engine/window/overtake.h"
 #include "sync/engine/window/parts.h"
 
@@ -91,6 +92,8 @@ static void window_done(struct job *base, enum err e)
 	}
 	engine->clock_versions[window->group]++;
 	waiters_look(engine);
+	if (!job->is_part)
+		proofs_store(engine, &job->record.site, window->proofs);
 	if (peer && window->overtakes)
 		pull_ack(peer, window->group);
 	else if (peer && job->is_part)

@@ -16,6 +16,7 @@
  * - Where others write in the same store, an empty one now and then moves the peer's cursor, which
  *   would hold back the sweep for all. */
 #include "sync/engine/incarnation/horizon.h"
+#include "sync/engine/incarnation/proofs.h"
 #include "sync/engine/window/cutting.h"
 #include "sync/engine/window/heartbeat_delay.h"
 #include "sync/engine/window/overtake.h"
@@ -210,6 +211,8 @@ static enum err cut(struct cutting *cutting)
 		announce_backlog(cutting, head);
 		e = add_vector(cutting);
 	}
+	if (!e)
+		e = proofs_attach(cutting);
 	if (!e && is_worth_it(cutting))
 		send_window(cutting);
 	else if (!e)

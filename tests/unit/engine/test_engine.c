@@ -425,6 +425,7 @@ static void test_of_a_full_journal_the_oldest_entries_go(void **state)
 	assert_int_equal(store_state_scan(site->reader, record_bytes(&from), record_bytes(&end),
 					  visit_journal, &journaled),
 			 ERR_OK);
+	assert_int_equal(site->notices[NOTICE_JOURNAL_FULL], 1);
 	assert_true(journaled.bytes <= JOURNAL_BYTES_MAX);
 	assert_true(journaled.bytes > JOURNAL_BYTES_MAX / 4 * 3);
 	assert_true(bytes_equal(record_bytes(&journaled.last), record_bytes(&newest)));

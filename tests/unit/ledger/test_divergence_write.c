@@ -99,7 +99,7 @@ static enum err trim(struct apply *apply, void *context)
 	enum err e = store_reader_new(rig->store, &reader);
 
 	if (!e)
-		e = divergence_write_trim(reader, apply);
+		e = divergence_write_trim(reader, apply, &(size_t){0});
 	store_reader_free(reader);
 	return e;
 }

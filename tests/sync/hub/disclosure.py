@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""disclosure.py KEDGE [SCENARIO...] : kedge reports what it drops, what it may have brought back, and what it cannot see.
+
+tests/upgrade/run.sh runs the scenarios that end with `:old`, with release 0.5.0 in OLD_KEDGE.
+"""
+import json
+import pathlib
+import signal
+import subprocess
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
+from checks import eventually, require  # noqa: E402
+from machines import (KEDGE, PREFIX, TWIN, Etcd, Member, alerts, encode, metric, old_program, run_all,  # noqa: E402
+                      start_hub, status)
+
+RULES = """
+rules:
+  - {key: configmaps, flow: never}
+  - {key: configmaps/shop, flow: both}
+namespaces:
+  - {namespace: "pay*", flow: never}
+  - {namespace: pay-public, flow: both}
+  - {namespace: inbound, flow: down}
+gates:
+  secrets: never
+"""
+HIDDEN = ["pods -A", "pods -n pay", "pods -n payroll", "namespaces", "configmaps -n other", "secrets -n shop",
+          "deployments -n inbound"]
+VISIBLE = ["pods -n shop", "pods -n pay-public", "pods -n inbound", "configmaps -n shop", "nodes"]
+
+
+def config_map(text):
+    return json.dumps({"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "a", "uid": "1"},
+                       "data": {"x": text}}, separators=(",", ":"))
+
+
+def in_sync(shop):
+    eventually("the site is in sync", lambda: [row["state"] for row in status(shop).get("peers", [])] == ["even"])
+
+
+def connect(site, hub, age="new", *flags):
+    shop = Member(site, "shop")
+    shop.program, shop.flags = KEDGE if age == "new" else old_program(), flags
+    hub.invite(shop)
+    shop.start()
+    shop.put(PREFIX + "first", config_map(""))
+    in_sync(shop)
+    return shop
+
+
+def pause(shop):
+    shop.must("pause")
+    eventually("the site disconnects", lambda: status(shop)["peers"][0]["state"] == "not linked")
+
+
+def resume(shop):
+    shop.must("resume")
+    in_sync(shop)
+
+
+def rollback(site, age):
+    """Release 0.5.0 has no proofs, so its old write returns. A new write looks the same to the hub."""
+    hub = start_hub(site)
+    shop = connect(site, hub, age)
+    pause(shop)
+    shop.put(PREFIX + "revoked", config_map(""))
+    shop.kill()
+    image = shop.image()
+    shop.start()
+    for name in "abc":
+        shop.put(PREFIX + name, config_map(""))
+    resume(shop)
+    eventually("the hub deletes the object",
+               lambda: hub.call("kv/deleterange", key=encode(TWIN + PREFIX + "revoked")).get("deleted"))
+    shop.kill()
+    shop.restore(image)
+    shop.start()
+    shop.put(PREFIX + "new", config_map(""))
+    resume(shop)
+    eventually("the new write arrives", lambda: TWIN + PREFIX + "new" in hub.keys())
+    require("only an unproven write returns", (TWIN + PREFIX + "revoked" in hub.keys()) == (age == "old"))
+    listed = {row["key"].split("/")[-1] for row in hub.ask("conflicts", "list")["conflicts"] if row["state"] == "resent"}
+    require(f"the hub lists the unproven writes: {listed}", listed == ({"new", "revoked"} if age == "old" else {"new"}))
+    require("the hub explains one", "resent" in hub.ask("conflicts", "show", "configmaps/shop/new"))
+    eventually("the metric counts them", lambda: metric(hub, "kedge_resent_reports_total") == len(listed))
+    require("the status has a notice", "KedgeWritesResent" in {row["alert"] for row in status(hub)["problems"]})
+
+
+def write_large(member, letter, size=1000000):
+    for number in range(20):
+        member.put(f"{PREFIX}{number}", config_map(letter * size))
+
+
+def reports_overflow(member):
+    return "KedgeConflictJournalFull" in alerts(member) and metric(member, "kedge_conflict_journal_overflows_total")
+
+
+def full_journal(site):
+    hub = start_hub(site)
+    shop = connect(site, hub)
+    write_large(shop, "a", 1)
+    eventually("the objects arrive", lambda: TWIN + PREFIX + "19" in hub.keys())
+    pause(shop)
+    write_large(shop, "b")
+    hub.call("kv/deleterange", key=encode(TWIN + PREFIX + "0"), range_end=encode(TWIN + PREFIX + ":"))
+    require("nothing is reported yet", "KedgeConflictJournalFull" not in alerts(hub) | alerts(shop))
+    resume(shop)
+    eventually("the site reports the overflow", lambda: reports_overflow(shop))
+
+
+def full_journal_of_pair(site):
+    a, b = site.create()
+    b.stop()
+    write_large(a, "a")
+    a.stop()
+    b.start()
+    b.becomes("waits")
+    b.must("pair", "promote", "--force")
+    write_large(b, "b")
+    a.start()
+    eventually("a member reports the overflow", lambda: reports_overflow(a) or reports_overflow(b))
+
+
+def query(store, words):
+    return subprocess.run([KEDGE, "get", *words.split(), "--endpoints", store.address, "-o", "json"], text=True,
+                          capture_output=True, timeout=60)
+
+
+def local_rules(site, kind, age="new"):
+    if kind == "etcd":
+        store = Etcd(site, "etcd")
+        store.start()
+        hub = start_hub(site, "--sync-etcd", store.address)
+        eventually("the hub can use etcd", lambda: status(hub).get("etcd") == "good")
+    else:
+        store = hub = start_hub(site)
+    rules = site.directory / "rules.yaml"
+    rules.write_text(RULES)
+    shop = connect(site, hub, age, "--sync-rules", rules)
+    eventually("the twin has data", lambda: query(store, "nodes").returncode == 0)
+    if age == "old":
+        eventually("the query warns of unknown rules", lambda: "rules" in query(store, "pods -A").stderr)
+        return
+    shop.stop()
+    hub.stop()
+    hub.start()
+    eventually("the hub is back", lambda: status(hub) and query(store, "nodes").returncode == 0)
+    for words in HIDDEN + VISIBLE:
+        done = query(store, words)
+        require(f"get {words} exits with {done.returncode}: {done.stderr}", done.returncode == (words in HIDDEN))
+    require("a partial result can be allowed", query(store, "pods -A --allow-partial").returncode == 0)
+    shop.start()
+    in_sync(shop)
+    rules.write_text("profile: twin\n")
+    shop.process.send_signal(signal.SIGHUP)
+    eventually("the hub learns of a reload", lambda: query(store, "pods -A").returncode == 0)
+    for words, warns in ("secrets -A", True), ("secrets -n kube-system", True), ("secrets -n shop", False):
+        done = query(store, words)
+        require(f"get {words} succeeds: {done.stderr}", not done.returncode and ("credentials" in done.stderr) == warns)
+
+
+SCENARIOS = ["local_rules:etcd", "local_rules:sqlite", "full_journal", "full_journal_of_pair", "rollback:new"]
+sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
