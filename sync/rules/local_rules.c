@@ -17,30 +17,44 @@ static bool put_line(struct buffer *summary, const char *kind, enum rules_flow f
 				    TEXT_OF(pattern));
 }
 
-/* The rule that `secrets: never` adds has no line. */
-static bool is_local_by_file(const struct rule *rule)
+/* Only the receiver enforces a direction, so a site's own `flow: down` keeps nothing local. */
+static enum rules_flow effective_flow(const struct rules *rules, enum rules_flow flow)
 {
-	return rule->line ? rule_stays_at_site(rule)
+	return flow == FLOW_DOWN && rules_are_of_site(rules) ? FLOW_BOTH : flow;
+}
+
+static bool is_local(const struct rules *rules, const struct rule *rule)
+{
+	return rule->except_type_count ||
+	       (rule_stays_at_site(rule) && effective_flow(rules, rule->flow) != FLOW_BOTH);
+}
+
+/* The rule that `secrets: never` adds has no line. */
+static bool is_local_by_file(const struct rules *rules, const struct rule *rule)
+{
+	return rule->line ? is_local(rules, rule)
 			  : rule->flow == FLOW_NEVER && slice_is(rule->pattern, "secrets");
 }
 
 static bool is_exception(const struct rules *rules, const struct rule *rule)
 {
 	for (const struct rule *later = rule + 1; later < rules->rows + rules->row_count; later++)
-		if (is_local_by_file(later) && rule_overlaps(rule, later))
-			return !rule_stays_at_site(rule);
+		if (is_local_by_file(rules, later) && rule_overlaps(rule, later))
+			return !is_local(rules, rule);
 	return false;
 }
 
-static enum rules_flow flow_of(const struct rules_namespace *namespace)
+static enum rules_flow flow_of(const struct rules *rules, size_t at)
 {
-	return namespace->has_flow ? namespace->flow : FLOW_BOTH;
+	const struct rules_namespace *namespace = &rules->namespaces[at];
+
+	return namespace->has_flow ? effective_flow(rules, namespace->flow) : FLOW_BOTH;
 }
 
 static bool is_namespace_needed(const struct rules *rules, size_t at)
 {
 	for (size_t i = at; i < rules->namespace_count; i++) {
-		enum rules_flow flow = flow_of(&rules->namespaces[i]);
+		enum rules_flow flow = flow_of(rules, i);
 
 		if ((flow == FLOW_NEVER || flow == FLOW_DOWN) &&
 		    (i == at || i >= rules->namespace_plain))
@@ -56,14 +70,14 @@ bool local_rules_write(const struct rules *rules, struct buffer *summary)
 	for (size_t i = 0; fits && i < rules->row_count; i++) {
 		const struct rule *rule = &rules->rows[i];
 
-		if (is_local_by_file(rule))
+		if (is_local_by_file(rules, rule))
 			fits = put_line(summary, "rule", FLOW_NEVER, rule->pattern);
 		else if (is_exception(rules, rule))
-			fits = put_line(summary, "rule", rule->flow, rule->pattern);
+			fits = put_line(summary, "rule", FLOW_BOTH, rule->pattern);
 	}
 	for (size_t i = 0; fits && i < rules->namespace_count; i++)
 		if (is_namespace_needed(rules, i))
-			fits = put_line(summary, "namespace", flow_of(&rules->namespaces[i]),
+			fits = put_line(summary, "namespace", flow_of(rules, i),
 					rules->namespaces[i].pattern);
 	return fits;
 }

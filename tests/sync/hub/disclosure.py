@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""disclosure.py KEDGE [SCENARIO...] : kedge reports what it drops, what it may have brought back, and what it cannot see.
+"""disclosure.py KEDGE [SCENARIO...] : kedge reports what it drops, may have brought back, or cannot see.
 
 tests/upgrade/run.sh runs the scenarios that end with `:old`, with release 0.5.0 in OLD_KEDGE.
 """
@@ -26,9 +26,9 @@ namespaces:
 gates:
   secrets: never
 """
-HIDDEN = ["pods -A", "pods -n pay", "pods -n payroll", "namespaces", "configmaps -n other", "secrets -n shop",
-          "deployments -n inbound"]
-VISIBLE = ["pods -n shop", "pods -n pay-public", "pods -n inbound", "configmaps -n shop", "nodes"]
+HIDDEN = ["events -A", "pods -n pay", "pods -n payroll", "namespaces pay", "configmaps -n other", "secrets -n shop",
+          "pods -n outbound"]
+VISIBLE = ["pods -n shop", "pods -n pay-public", "pods -n inbound", "configmaps -n shop", "nodes", "events -n outbound"]
 
 
 def config_map(text):
@@ -81,7 +81,8 @@ def rollback(site, age):
     resume(shop)
     eventually("the new write arrives", lambda: TWIN + PREFIX + "new" in hub.keys())
     require("only an unproven write returns", (TWIN + PREFIX + "revoked" in hub.keys()) == (age == "old"))
-    listed = {row["key"].split("/")[-1] for row in hub.ask("conflicts", "list")["conflicts"] if row["state"] == "resent"}
+    rows = hub.ask("conflicts", "list")["conflicts"]
+    listed = {row["key"].split("/")[-1] for row in rows if row["state"] == "resent"}
     require(f"the hub lists the unproven writes: {listed}", listed == ({"new", "revoked"} if age == "old" else {"new"}))
     require("the hub explains one", "resent" in hub.ask("conflicts", "show", "configmaps/shop/new"))
     eventually("the metric counts them", lambda: metric(hub, "kedge_resent_reports_total") == len(listed))
@@ -129,13 +130,15 @@ def query(store, words):
 
 
 def local_rules(site, kind, age="new"):
+    hub_rules = site.directory / "hub.yaml"
+    hub_rules.write_text("namespaces: [{namespace: outbound, flow: down}]" if age == "new" else "profile: twin")
     if kind == "etcd":
         store = Etcd(site, "etcd")
         store.start()
-        hub = start_hub(site, "--sync-etcd", store.address)
+        hub = start_hub(site, "--sync-etcd", store.address, "--sync-rules", hub_rules)
         eventually("the hub can use etcd", lambda: status(hub).get("etcd") == "good")
     else:
-        store = hub = start_hub(site)
+        store = hub = start_hub(site, "--sync-rules", hub_rules)
     rules = site.directory / "rules.yaml"
     rules.write_text(RULES)
     shop = connect(site, hub, age, "--sync-rules", rules)
@@ -155,8 +158,8 @@ def local_rules(site, kind, age="new"):
     in_sync(shop)
     rules.write_text("profile: twin\n")
     shop.process.send_signal(signal.SIGHUP)
-    eventually("the hub learns of a reload", lambda: query(store, "pods -A").returncode == 0)
-    for words, warns in ("secrets -A", True), ("secrets -n kube-system", True), ("secrets -n shop", False):
+    eventually("the hub learns of a reload", lambda: query(store, "pods -n pay").returncode == 0)
+    for words, warns in ("secrets -n kube-system", True), ("secrets -n shop", False):
         done = query(store, words)
         require(f"get {words} succeeds: {done.stderr}", not done.returncode and ("credentials" in done.stderr) == warns)
 
