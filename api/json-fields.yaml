@@ -101,6 +101,8 @@ outputs:
         lag-revisions: The number of this server's revisions that the peer has not acknowledged
         lag-ms: The age of the backlog of a connected or stalled peer, across reconnects
         last-even: When both sides were last in sync
+        partial-twin: At a hub, true while the twin may have only a part of the site's last changes
+        never-synced: At a hub, true until the site has completed its first sync
         conflicts: The number of keys with open conflicts
         held: The number of keys with changes that are pending approval or cannot be applied
         site-holds: >-

@@ -74,6 +74,7 @@ part etcd_upstream tests/etcd/upstream/run.sh
 part tenants tests/etcd/tenants/run.sh
 part slow_link tests/sync/partition/slow.sh
 part idle_links tests/sync/partition/idle_links.py build/kedge
+part partial_twin tests/sync/hub/partial_twin.py build/kedge
 part bad_links tests/sync/partition/bad_links.py build/kedge
 part bad_links_etcd env HUB=etcd tests/sync/partition/bad_links.py build/kedge
 part manual tests/docs/pages/run.py --long

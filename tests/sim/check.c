@@ -315,7 +315,7 @@ static bool may_be_partial(const struct sim_site *site)
 	return client_wait_is_on(site->store) || twin_state_of(site->engine) == TWIN_PARTIAL;
 }
 
-/* By I10, the writes of the vector are a whole prefix.  The key must have the effect of no other. */
+/* By I10, the writes of the vector are a whole prefix.  No other write may affect the key. */
 static void check_prefix(struct sim_site *site, unsigned key)
 {
 	struct fact_set expected;

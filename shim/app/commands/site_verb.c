@@ -2,9 +2,9 @@
 /* site_verb.c - `kedge site`: the hub's list of sites and its certificate authority. */
 #include "shim/app/cli/verb.h"
 
-#include "shim/app/commands/replace_check.h"
 #include "shim/app/commands/server_status.h"
 #include "shim/app/commands/site_batch.h"
+#include "shim/app/commands/twin_check.h"
 #include "shim/app/config/config_values.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
@@ -267,7 +267,7 @@ int site_add_run(const struct invocation *call)
 
 static enum err replace(struct site_task *task)
 {
-	const char *problem = replace_check(task->call);
+	const char *problem = twin_check_for_replacement(task->call);
 
 	if (!problem)
 		return invocation_has(task->call, "--dry-run") ? preview(task) : invite(task);

@@ -274,7 +274,8 @@ static int64_t fitting_end(const struct cutting *cutting)
 		if (bytes <= bytes_max && !(cutting->is_overfull && i + 1 == window->entry_count))
 			continue;
 		if (!cutting->is_overfull &&
-		    window->entries[0].revision == window->entries[window->entry_count - 1].revision)
+		    window->entries[0].revision ==
+			    window->entries[window->entry_count - 1].revision)
 			break;
 		return revision > window->entries[0].revision ? revision - 1 : revision;
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/commands/replace_check.h"
+#include "shim/app/commands/twin_check.h"
 
 #include "shim/app/commands/server_status.h"
 #include "shim/base/plain.h"
@@ -34,7 +34,7 @@ static const char *warning_for(const json_t *status, const json_t *row)
 	return NULL;
 }
 
-const char *replace_check(const struct invocation *call)
+const char *twin_check_for_replacement(const struct invocation *call)
 {
 	json_t *status = server_status_read(&call->location);
 	const json_t *row = find_row(status, call->argument);
