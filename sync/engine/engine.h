@@ -66,6 +66,7 @@ enum notice_kind {
 	NOTICE_ALLOCATED_TWICE, /* Two Services have the same node port or cluster IP. */
 	NOTICE_RESENT,		/* A write may be from before a rollback (resent.h). */
 	NOTICE_JOURNAL_FULL,	/* The conflict journal has dropped its oldest values. */
+	NOTICE_NO_ROOM,		/* A full resync does not fit on the disk. */
 	NOTICE_KINDS
 };
 
@@ -135,9 +136,9 @@ struct engine_config {
 	/* Each change that clients see is a commit of its own, for what others make of a commit
 	 * is one revision (sync/mirror/mirror.h). */
 	bool one_change;
-	size_t page_keys;  /* asked for, or gone through, at a time; 0: PAGE_KEYS_MAX, the most */
-	size_t page_bytes; /* of a page in one message; 0: MESSAGE_BYTES_MAX, the most */
-	size_t reveal_keys;	/* of a full resync, in one commit; 0: REVEAL_KEYS_MAX */
+	size_t page_keys;   /* asked for, or gone through, at a time; 0: PAGE_KEYS_MAX, the most */
+	size_t page_bytes;  /* of a page in one message; 0: MESSAGE_BYTES_MAX, the most */
+	size_t reveal_keys; /* of a full resync, in one commit; 0: REVEAL_KEYS_MAX */
 	int64_t hold_revisions; /* kept for a peer that is away; 0: LOG_HOLD_REVISIONS_MAX */
 	/* The hook that its stamper shares with others (stampers.h); NULL where the store is the
 	 * site's alone. */

@@ -91,7 +91,6 @@ struct engine {
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking;	/* one comparison at a time */
-	int64_t ask_from_ms;	/* the earliest start of the next one */
 	unsigned stage_jobs;	/* jobs with changes_stage */
 	struct job *reveal;	/* A full resync is being merged in several commits (reveal.h). */
 	bool reveal_has_failed; /* Its commit is repeated at the next tick. */
@@ -110,6 +109,11 @@ struct engine {
 	struct conflict_counts counts;
 	struct site_holds *site_holds;	     /* at a hub, or NULL */
 	struct held_reporter *held_reporter; /* at a site, or NULL */
+};
+
+struct room_wait { /* of a full resync that does not fit on the disk (stage.h) */
+	int64_t bytes;
+	int64_t until_ms;
 };
 
 struct engine_peer {
@@ -143,6 +147,7 @@ struct engine_peer {
 	struct connection_facts connection;
 	/* Rows here that comparisons with it wrote, on this link: it has what they tell. */
 	struct revset brought[GROUPS];
+	struct room_wait room_waits[GROUPS];
 	struct answering *answering;
 	struct session_open open; /* waits for a moment without a job */
 	bool has_open;

@@ -20,6 +20,9 @@ static const char *text_of(enum notice_kind kind)
 		return "sync: full resync completed";
 	case NOTICE_SESSION_BROKEN:
 		return "sync: full resync was interrupted; the next one continues it";
+	case NOTICE_NO_ROOM:
+		return "sync: not enough disk space for the full resync. Nothing of it is applied "
+		       "yet, and it continues when there is room";
 	case NOTICE_BARRIER:
 		return "sync: the sync positions of other peers are invalid; each needs one full "
 		       "resync";
@@ -95,6 +98,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_CLOCK_AHEAD:
 	case NOTICE_HELD:
 	case NOTICE_RULES_DIFFER:
+	case NOTICE_NO_ROOM:
 	case NOTICE_ROLLBACK:
 	case NOTICE_TOO_LARGE:
 	case NOTICE_ALLOCATED_TWICE:

@@ -70,13 +70,14 @@ void ask_pump(struct engine *engine)
 	if (engine->asking || !engine_is_ready(engine) || cover_is_changing(engine))
 		return;
 	/* The new resync reads the stage, so an earlier one must have finished writing it. */
-	if (engine->stage_jobs || engine_now(engine) < engine->ask_from_ms)
+	if (engine->stage_jobs)
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
 
 		for (int group = 0; peer->is_ready && group < GROUPS; group++) {
-			if (peer->pulls[group].wanted && !peer->pulls[group].pending) {
+			if (peer->pulls[group].wanted && !peer->pulls[group].pending &&
+			    !stage_waits_for_room(peer, group)) {
 				start(peer, group);
 				return;
 			}

@@ -66,7 +66,7 @@ static enum err prepare_page(struct job *base)
 	for (size_t i = 0; !e && i < job->count; i++)
 		e = encode_entry(job, i, &scratch);
 	arena_fini(&scratch);
-	return e ? e : stage_check_room(base->engine, asking->staged_bytes + job->bytes);
+	return e ? e : stage_check_room(&job->stage, base->peer, asking->staged_bytes + job->bytes);
 }
 
 static enum err write_page(struct job *base, struct space_apply *apply)

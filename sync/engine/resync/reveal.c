@@ -46,7 +46,7 @@ static enum err prepare_first(struct revealing *reveal)
 	if (!e)
 		e = reveal_order_load(&reveal->order, &reveal->stage, &reveal->record);
 	if (!e && reveal->order.staged_bytes)
-		e = stage_check_room(engine, reveal->order.staged_bytes);
+		e = stage_check_room(&reveal->stage, asking->peer, reveal->order.staged_bytes);
 	if (e)
 		return e;
 	if (reveal->order.staged_bytes) {

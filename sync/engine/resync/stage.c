@@ -9,7 +9,7 @@
 
 #define RECORDS_MAX 16384   /* Deleting them takes the writer about 50 ms. */
 #define ETCD_RECORDS_MAX 48 /* They fit into one etcd transaction beside the merge of a key. */
-#define NO_ROOM_PAUSE_MS 5000
+#define NO_ROOM_PAUSE_MS 300000
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
 size_t stage_records_max(const struct engine *engine)
@@ -19,14 +19,30 @@ size_t stage_records_max(const struct engine *engine)
 
 /* Each commit of the merge frees the records that it has merged, so the disk never needs room for
  * a whole second copy.  The quarter is for journal entries and partly filled pages. */
-enum err stage_check_room(struct engine *engine, size_t bytes)
+enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes)
 {
-	size_t needed = MIN(bytes, (size_t)REVEAL_BYTES_MAX) + bytes / 4;
-	enum err e = store_room_for(engine->store, (int64_t)needed);
+	int64_t needed = (int64_t)(MIN(bytes, (size_t)REVEAL_BYTES_MAX) + bytes / 4);
+	enum err e = store_room_for(stage->engine->store, needed);
 
 	if (e)
-		engine->ask_from_ms = engine_now(engine) + NO_ROOM_PAUSE_MS;
+		engine_notice(stage->engine, NOTICE_NO_ROOM, peer, bytes_of(NULL, 0), "");
+	if (e && peer)
+		peer->room_waits[stage->group] =
+			(struct room_wait){needed, engine_now(stage->engine) + NO_ROOM_PAUSE_MS};
 	return e;
+}
+
+bool stage_waits_for_room(struct engine_peer *peer, enum group group)
+{
+	struct room_wait *wait = &peer->room_waits[group];
+
+	if (engine_now(peer->engine) < wait->until_ms &&
+	    store_room_for(peer->engine->store, wait->bytes)) {
+		peer->status.refusal = ERR_NO_SPACE;
+		return true;
+	}
+	wait->until_ms = 0;
+	return false;
 }
 
 /* --- records ---------------------------------------------------------------------------------- */

@@ -34,9 +34,12 @@ static inline struct record_name stage_record(const struct stage *stage, struct 
 
 /* Returns how many records one commit may write or delete. */
 size_t stage_records_max(const struct engine *engine);
-/* Returns NO_SPACE unless the disk has room for the merge of a stage with that many bytes.  The
- * next resync then waits for a few seconds. */
-enum err stage_check_room(struct engine *engine, size_t bytes);
+/* Returns NO_SPACE unless the disk has room for the merge of a stage with that many bytes.  `peer`
+ * is NULL while there is no connection. */
+enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes);
+/* After that error, the next attempt waits for room, because each attempt costs traffic.  It waits
+ * for a few minutes at most, because the peer may have deleted data. */
+bool stage_waits_for_room(struct engine_peer *peer, enum group group);
 
 /* Encodes the record for one entry of a page, into the arena. */
 enum err stage_encode(const struct staged_key *staged, const struct session_page *page,

@@ -14,7 +14,7 @@ if [ -z "${SMALL_INSIDE:-}" ]; then
 fi
 # shellcheck source=tests/sync/partition/checks.sh
 . "$(dirname "${BASH_SOURCE[0]}")/checks.sh" small
-trap 'sites_stop; umount "$work/berlin"; rm -rf "$work"' EXIT
+trap 'sites_stop; umount "$work/berlin" "$work/rome"; rm -rf "$work"' EXIT
 
 ctl() { # DIR ARGUMENTS...
 	"$ETCD_BIN/etcdctl" --endpoints "$(keys_endpoint "$1")" --command-timeout 20s "${@:2}"
@@ -47,4 +47,17 @@ check "and compact" ctl "$work/berlin" compact --physical "$(revision "$work/ber
 check "then it takes in the rest" soon is_even berlin
 check "the site has the 40 that are left" [ "$(count "$work/berlin" $key/)" -eq 40 ]
 check "and so has the hub" [ "$(count "$work/hub" $twin/)" -eq 40 ]
+
+# A full resync takes nothing until all of it fits, and leaves the site's clients their room.
+site_invite rome
+for i in $(seq 100 139); do ctl "$work/hub" put /sites/rome$key/$i <"$work/value" >/dev/null; done
+mkdir -p "$work/rome"
+mount -t tmpfs -o size=48m none "$work/rome"
+site_start rome
+check "a resync that does not fit is reported" soon grep -q "not enough disk space" "$work/rome/kedge.0.log"
+check "nothing of it is shown" [ "$(count "$work/rome" $key/)" -eq 0 ]
+check "the site still accepts writes" ctl "$work/rome" put $key/own value
+mount -o remount,size=160m "$work/rome"
+check "the resync continues when there is room" soon is_even rome
+check "the site has everything" [ "$(count "$work/rome" $key/)" -eq 41 ]
 checks_end

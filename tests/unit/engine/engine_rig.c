@@ -735,7 +735,8 @@ void rig_merge_with_claim(struct rig_link *link, struct bytes message)
 	struct engine_peer *peer = link->back->peer;
 	struct inbound *inbound = inbound_new(peer, message);
 	struct session_page *page = &inbound->message.as.session_page;
-	struct claim claim = {claim_number(page->session, GROUP_CORE), peer->engine->asking->theirs};
+	struct claim claim = {claim_number(page->session, GROUP_CORE),
+			      peer->engine->asking->theirs};
 	struct merge_job *job = merge_job_new(peer, inbound, GROUP_CORE, &(struct vector){0});
 
 	for (size_t i = 0; i < page->entry_count; i++) {
