@@ -34,6 +34,14 @@ static bool leads(enum pair_role role)
 	return role == PAIR_DEGRADED || role == PAIR_LEADER;
 }
 
+static void show_role(struct ha_pair *pair, enum pair_role role)
+{
+	atomic_store(&pair->published_role, (int)role);
+	pair->core.accepts_writes = leads(role);
+	pair->core.hooks.on_change(pair->core.hooks.context);
+	divergence_apply_continue(&pair->receiver);
+}
+
 /* Makes the role visible to clients.  A member that already leads does not wait for
  * pair_ready(). */
 static void publish_role(struct ha_pair *pair)
@@ -48,8 +56,7 @@ static void publish_role(struct ha_pair *pair)
 	if (election->role != PAIR_WAITING && election->role != PAIR_CATCHING_UP)
 		atomic_store(&pair->is_readable, true);
 	pair->is_preparing = must_wait;
-	atomic_store(&pair->published_role, (int)(must_wait ? PAIR_WAITING : election->role));
-	pair->core.hooks.on_change(pair->core.hooks.context);
+	show_role(pair, must_wait ? PAIR_WAITING : election->role);
 }
 
 void pair_on_ready(struct loop_task *task)
@@ -61,8 +68,7 @@ void pair_on_ready(struct loop_task *task)
 	    atomic_load(&pair->ready_epoch) != pair->core.election.facts.epoch)
 		return;
 	pair->is_preparing = false;
-	atomic_store(&pair->published_role, (int)pair->core.election.role);
-	pair->core.hooks.on_change(pair->core.hooks.context);
+	show_role(pair, pair->core.election.role);
 }
 
 static void on_jump_done(struct op *op)
@@ -307,6 +313,7 @@ void pair_decide(struct ha_pair *pair)
 		 execute(pair, &action));
 	pair->deciding = false;
 	core_publish_status(&pair->core);
+	divergence_apply_continue(&pair->receiver);
 	divergence_send_continue(&pair->sender);
 	demote_continue(&pair->demotion);
 }
@@ -323,6 +330,7 @@ void pair_acknowledge(struct ha_pair *pair)
 	pair->repair.accepts_loss |=
 		pair->core.status.is_replacing && (pair->core.status.repair == REPAIR_PEER_BEHIND ||
 						   pair->core.status.repair == REPAIR_PEER_TOO_OLD);
+	divergence_apply_acknowledge(&pair->receiver);
 	core_set_incidents(&pair->core, 0);
 	if (pair->core.election.connected && !pair->core.is_fatal)
 		send_state(pair, "", pair->core.peer_incidents);

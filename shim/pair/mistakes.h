@@ -29,6 +29,7 @@
 	X(HALF_TOLD, "half-told", "who stands aside does not tell the rest")                       \
 	X(ALL_COMMON, "all-common", "what was told counts as common, whatever was written since")  \
 	X(TOLD_TWICE, "told-twice", "a change whose answer was lost is taken in once more")        \
+	X(REVEAL_PIECES, "reveal-pieces", "clients do not wait between the commits of a merge")    \
 	X(NO_RELIST, "no-relist", "clients of who stood aside read on in the other's history")     \
 	X(WITNESS_FORGETS, "witness-forgets", "a witness says yes to a pair that it forgot")       \
 	X(PUBLISH_EARLY, "publish-early", "who follows shows what only it has")                    \

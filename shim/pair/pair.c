@@ -320,6 +320,7 @@ static void close_all(struct ha_pair *pair)
 	loop_timer_stop(&pair->wake);
 	loop_timer_stop(&pair->jump_again);
 	loop_timer_stop(&pair->demotion.retry);
+	loop_timer_stop(&pair->receiver.again);
 	loop_timer_stop(&pair->reconfigure.replacing);
 	repair_stop(&pair->repair);
 	low_disk_stop(&pair->disk);

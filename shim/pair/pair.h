@@ -62,6 +62,12 @@ struct pair_hooks {
 	/* Merges the change into this member's data, on the store's writer.  After an error, the
 	 * merge is rolled back and the change is delivered again. */
 	enum err (*merge)(void *context, struct apply *apply, const struct pair_change *change);
+	/* Describe what a member has received through sync, and whether this member has received at
+	 * least that.  They run on the reader's thread, and may be NULL. */
+	enum err (*sync_position_read)(struct store_reader *reader, struct arena *arena,
+				       struct bytes *ret_position);
+	enum err (*sync_position_is_reached)(struct store_reader *reader, struct bytes position,
+					     bool *ret_is_reached);
 	witness_route_fn *ask_hub; /* the route to the witness PAIR_HUB */
 	/* Set only if the link to the hub is metered.  Returns the number of sync connections that
 	 * this member has made to the hub. */

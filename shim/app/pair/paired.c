@@ -6,6 +6,7 @@
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired_report.h"
 #include "shim/app/pair/settings_load.h"
+#include "shim/app/pair/sync_position.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
@@ -251,6 +252,8 @@ bool paired_open(struct program *program)
 		.on_fault = on_fault,
 		.on_tick = on_tick,
 		.merge = divergence_merge_merge,
+		.sync_position_read = sync_position_read,
+		.sync_position_is_reached = program->sync ? sync_position_is_reached : NULL,
 		.ask_hub = hub_witness_ask,
 		.metered_connections = program->config.sync_metered ? count_connections : NULL,
 		.context = program,

@@ -2,50 +2,19 @@
 #include "shim/pair/divergence/divergence_log.h"
 
 #include "shim/base/limits.h"
+#include "shim/pair/divergence/change_record.h"
 #include "shim/pair/mistakes.h"
 #include "shim/store/apply_lease.h"
 
-#include <openssl/sha.h>
 #include <stdlib.h>
 
 #define PREFIX "pair/fork/"
-#define NAMED_BYTES_MAX 1024 /* a longer key is replaced by its digest in the record's name */
 #define CLEAN_RECORDS 1000
 #define UNREADABLE "cannot decode the record of a key's value before the split"
 
 static const char own_rule; /* marks keys for which sync has no rule */
 
 /* --- names and values ------------------------------------------------------------------------- */
-
-struct base_name {
-	uint8_t data[sizeof(PREFIX) + NAMED_BYTES_MAX];
-	size_t size;
-};
-
-static struct bytes name_of(struct bytes key, struct base_name *name)
-{
-	const size_t prefix = sizeof(PREFIX) - 1;
-
-	memcpy(name->data, PREFIX, prefix);
-	if (key.size <= NAMED_BYTES_MAX && key.size != SHA256_DIGEST_LENGTH) {
-		memcpy(name->data + prefix, key.data, key.size);
-		name->size = prefix + key.size;
-	} else {
-		SHA256(key.data, key.size, name->data + prefix);
-		name->size = prefix + SHA256_DIGEST_LENGTH;
-	}
-	return bytes_of(name->data, name->size);
-}
-
-static ProtobufCBinaryData data_of(struct bytes bytes)
-{
-	return (ProtobufCBinaryData){bytes.size, (uint8_t *)(uintptr_t)bytes.data};
-}
-
-static struct bytes bytes_in(ProtobufCBinaryData data)
-{
-	return bytes_of(data.data, data.len);
-}
 
 static struct divergence_log_base found_in(const struct apply_row *row)
 {
@@ -70,17 +39,10 @@ static Kedge__Stream__PairBase record_of(int64_t since, struct bytes key,
 
 static enum err put(struct apply *apply, const Kedge__Stream__PairBase *before)
 {
-	struct buffer record = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
-	struct base_name name;
-	enum err e = ERR_NOMEM;
+	uint8_t name[DIVERGENCE_NAME_BYTES];
 
-	if (buffer_reserve(&record, kedge__stream__pair_base__get_packed_size(before))) {
-		record.size = kedge__stream__pair_base__pack(before, buffer_end(&record));
-		e = apply_set_state(apply, name_of(bytes_in(before->key), &name),
-				    buffer_bytes(&record));
-	}
-	buffer_fini(&record);
-	return e == ERR_NOMEM ? fault(e, "the value of a key before the split") : e;
+	return change_record_put(apply, change_record_name(PREFIX, bytes_in(before->key), name),
+				 &before->base);
 }
 
 /* The caller frees the record.  It is NULL if the key has no record from the split `since`. */
@@ -89,9 +51,9 @@ static enum err find(struct apply *apply, int64_t since, struct bytes key,
 {
 	Kedge__Stream__PairBase *before;
 	struct bytes record;
-	struct base_name name;
+	uint8_t name[DIVERGENCE_NAME_BYTES];
 	bool found = false;
-	enum err e = apply_get_state(apply, name_of(key, &name), &found, &record);
+	enum err e = apply_get_state(apply, change_record_name(PREFIX, key, name), &found, &record);
 
 	*ret_before = NULL;
 	if (e || !found)
@@ -280,7 +242,7 @@ void divergence_log_set_split(struct divergence_log *log, int64_t since)
 
 struct change_scan {
 	struct store_reader *reader;
-	int64_t since;
+	struct divergence_cursor *cursor;
 	size_t bytes_max;
 	struct arena *arena;
 	struct divergence_log_changes changes;
@@ -382,29 +344,36 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	Kedge__Stream__PairBase *before =
 		kedge__stream__pair_base__unpack(NULL, value.size, value.data);
 
-	(void)name;
-	if (!before)
+	if (!before || name.size >= DIVERGENCE_NAME_BYTES)
 		reading->e = fault(ERR_DAMAGED, UNREADABLE);
-	else if (before->fork == reading->since)
+	else if (before->fork == reading->cursor->since)
 		reading->e = add(reading, before);
 	if (before)
 		kedge__stream__pair_base__free_unpacked(before, NULL);
 	reading->changes.is_all = reading->changes.bytes < reading->bytes_max;
-	return !reading->e && reading->changes.is_all;
+	if (reading->e || reading->changes.is_all)
+		return !reading->e;
+	memcpy(reading->cursor->name, name.data, name.size);
+	reading->cursor->name[name.size] = 0;
+	reading->cursor->size = name.size + 1;
+	return false;
 }
 
-enum err divergence_log_read(struct store_reader *reader, int64_t since, size_t bytes_max,
-			     struct arena *arena, struct divergence_log_changes *ret_changes)
+enum err divergence_log_read(struct store_reader *reader, struct divergence_cursor *cursor,
+			     size_t bytes_max, struct arena *arena,
+			     struct divergence_log_changes *ret_changes)
 {
 	struct change_scan reading = {.reader = reader,
-				      .since = since,
+				      .cursor = cursor,
 				      .bytes_max = bytes_max,
 				      .arena = arena,
 				      .changes.is_all = true};
+	struct bytes from =
+		cursor->size ? bytes_of(cursor->name, cursor->size) : BYTES_LITERAL(PREFIX);
 	enum err e;
 
-	e = store_state_scan(reader, BYTES_LITERAL(PREFIX), BYTES_LITERAL("pair/fork0"), visit,
-			     &reading);
+	cursor->size = 0;
+	e = store_state_scan(reader, from, BYTES_LITERAL("pair/fork0"), visit, &reading);
 	if (!e)
 		e = reading.e;
 	*ret_changes = reading.changes;
@@ -417,12 +386,12 @@ enum err divergence_log_shares_lease(struct store_reader *reader, int64_t since,
 	Kedge__Stream__PairBase *before = NULL;
 	struct bytes record;
 	struct arena arena;
-	struct base_name name;
+	uint8_t name[DIVERGENCE_NAME_BYTES];
 	bool found = false;
 	enum err e;
 
 	arena_init(&arena, 2 * STATE_VALUE_BYTES_MAX);
-	e = store_state_get(reader, name_of(key, &name), &arena, &found, &record);
+	e = store_state_get(reader, change_record_name(PREFIX, key, name), &arena, &found, &record);
 	if (!e && found) {
 		before = kedge__stream__pair_base__unpack(NULL, record.size, record.data);
 		e = before ? ERR_OK : fault(ERR_DAMAGED, UNREADABLE);
@@ -452,13 +421,13 @@ static enum err settle(struct apply *apply, int64_t since, const Kedge__Stream__
 						 .lease = change->lease};
 	Kedge__Stream__PairBase record = record_of(since, key, &sent), *noted;
 	struct apply_row row;
-	struct base_name name;
+	uint8_t name[DIVERGENCE_NAME_BYTES];
 	enum err e = apply_get(apply, key, &row);
 
 	if (e)
 		return e;
 	if (is_sent(&row, &sent) || has_mistake(ALL_COMMON))
-		return apply_delete_state(apply, name_of(key, &name));
+		return apply_delete_state(apply, change_record_name(PREFIX, key, name));
 	e = find(apply, since, key, &noted);
 	if (noted) {
 		record.deletion = noted->deletion;

@@ -13,7 +13,7 @@
  * Writes pass through this module on their way to sync's hook (store_stamp).  While the log is off,
  * that costs one atomic load.  While it is on, each write reads the old value and a record.  The
  * log omits etcd's users and roles, and changes from sync, whose peers also deliver them to the
- * other member.
+ * other member.  The merge waits for that (divergence_apply.c).
  *
  * Threads: the hook runs on the writer, divergence_log_read() on its reader's thread, and
  * divergence_log_set_split() on any. */
@@ -55,17 +55,27 @@ struct divergence_log_changes {
 	Kedge__Stream__PairChange **list; /* in the arena */
 	size_t count;
 	size_t bytes;
-	bool is_all;
+	bool is_all; /* the end of the log was reached */
 };
 
-/* Reads about bytes_max of the changes of the split `since` that are not settled yet. */
-enum err divergence_log_read(struct store_reader *reader, int64_t since, size_t bytes_max,
-			     struct arena *arena, struct divergence_log_changes *ret_changes);
+#define DIVERGENCE_NAME_BYTES 1056 /* more than the name of any record of a key */
+
+struct divergence_cursor {
+	int64_t since; /* identifies the split */
+	uint8_t name[DIVERGENCE_NAME_BYTES];
+	size_t size; /* 0: at the start of the log */
+};
+
+/* Reads about bytes_max of the changes that are not settled yet, and moves the cursor past them.
+ * At the end of the log, the cursor returns to the start. */
+enum err divergence_log_read(struct store_reader *reader, struct divergence_cursor *cursor,
+			     size_t bytes_max, struct arena *arena,
+			     struct divergence_log_changes *ret_changes);
 /* Whether the key, which is attached to the lease now, was also attached to it in the last state
  * that both members share. */
 enum err divergence_log_shares_lease(struct store_reader *reader, int64_t since, struct bytes key,
 				     int64_t lease, bool *ret_shares);
-/* On the writer: the peer has merged this batch.  Keys that were written again stay in the log. */
+/* On the writer: the peer has stored this batch.  Keys that were written again stay in the log. */
 enum err divergence_log_settle(struct apply *apply, int64_t since,
 			       const Kedge__Stream__PairMergeBatch *sent);
 

@@ -4,9 +4,12 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/pair/divergence/change_record.h"
+#include "shim/pair/divergence/divergence_stage.h"
 #include "shim/pair/divergence/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/replication/terms.h"
+#include "shim/store/client_wait.h"
 
 #include <openssl/rand.h>
 #include <stdlib.h>
@@ -15,7 +18,7 @@
 #define DIVERGENCE_BATCH_BYTES (256 * 1024)
 #endif
 #define LAST_BYTES (DIVERGENCE_BATCH_BYTES / 4) /* may remain when serving stops */
-#define ROUNDS_MAX 100000	       /* in case clients write faster than the merge proceeds */
+#define PASSES_MAX 8 /* over the log, in case clients write faster than their changes are sent */
 #define AGAIN_MS 1000
 
 /* --- whether a batch is due ------------------------------------------------------------------- */
@@ -56,6 +59,7 @@ static void on_again(struct loop_timer *timer)
 static void try_again(struct divergence_send *sender)
 {
 	end_batch(sender);
+	sender->cursor.size = 0;
 	sender->again.fn = on_again;
 	if (!sender->core->is_stopping)
 		loop_timer_start(sender->core->loop, &sender->again, AGAIN_MS, 0);
@@ -63,10 +67,17 @@ static void try_again(struct divergence_send *sender)
 
 /* --- sending a batch -------------------------------------------------------------------------- */
 
+static bool is_last(const struct divergence_send *sender)
+{
+	return sender->is_final && !sender->cursor.size;
+}
+
 static void read_changes(struct loop_job *job)
 {
 	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
 	Kedge__Stream__PairMergeBatch *batch = &sender->batch;
+	const struct pair_hooks *hooks = &sender->core->hooks;
+	struct bytes position = {0};
 	bool found;
 
 	sender->e =
@@ -74,12 +85,15 @@ static void read_changes(struct loop_job *job)
 	if (!sender->e)
 		sender->e = store_state_get(sender->reader, TERMS_NAME, &sender->arena, &found,
 					    &sender->terms);
-	if (!sender->e && sender->fork && !(sender->is_last && has_mistake(HALF_TOLD)))
-		sender->e = divergence_log_read(sender->reader, sender->fork,
-						sender->is_last ? SIZE_MAX : DIVERGENCE_BATCH_BYTES,
-						&sender->arena, &sender->changes);
+	if (!sender->e && sender->cursor.since && !(sender->is_final && has_mistake(HALF_TOLD)))
+		sender->e =
+			divergence_log_read(sender->reader, &sender->cursor, DIVERGENCE_BATCH_BYTES,
+					    &sender->arena, &sender->changes);
+	if (!sender->e && is_last(sender) && hooks->sync_position_read)
+		sender->e = hooks->sync_position_read(sender->reader, &sender->arena, &position);
 	kedge__stream__pair_merge_batch__init(batch);
-	batch->fork = sender->fork;
+	batch->sync_position = data_of(position);
+	batch->fork = sender->cursor.since;
 	batch->changes = sender->changes.list;
 	batch->n_changes = sender->changes.count;
 	if (!sender->e)
@@ -95,27 +109,42 @@ static void send_batch(struct divergence_send *sender)
 		RAND_bytes((uint8_t *)&sender->number, sizeof(sender->number) / 2);
 	batch->number = ++sender->number;
 	batch->settled = sender->noted;
-	batch->head = sender->is_last ? sender->core->election.head : 0;
-	batch->terms.data = (uint8_t *)(uintptr_t)sender->terms.data;
-	batch->terms.len = sender->terms.size;
+	batch->is_final = sender->is_final;
+	batch->head = is_last(sender) ? sender->core->election.head : 0;
+	batch->terms = data_of(sender->terms);
 	pair_assert(sender->stage == SEND_READING); /* one batch at a time */
-	sender->session = transport_session(sender->core->transport);
 	sender->stage = SEND_WAITING;
 	if (divergence_message_send(sender->core, sender->session, batch))
 		try_again(sender);
 }
 
+/* Clients can make a single pass endless, so the bytes are limited too. */
+static bool must_stop_serving(struct divergence_send *sender)
+{
+	const struct divergence_log_changes *changes = &sender->changes;
+	struct store_stats stats;
+
+	if (!sender->bytes_max) {
+		store_stats(sender->core->store, &stats);
+		sender->bytes_max = 2 * (size_t)stats.in_use_bytes;
+	}
+	sender->bytes += changes->bytes;
+	sender->passes += changes->is_all;
+	return (sender->begins_pass && changes->is_all && changes->bytes <= LAST_BYTES) ||
+	       sender->passes > PASSES_MAX || sender->bytes > sender->bytes_max;
+}
+
 static void on_read(struct loop_job *job)
 {
 	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
-	bool is_late = !must_send(sender) || sender->is_last != is_demoted(&sender->core->election);
+	bool is_late =
+		!must_send(sender) || sender->is_final != is_demoted(&sender->core->election);
 
 	if (sender->core->is_stopping || sender->e || is_late) {
 		try_again(sender);
 		return;
 	}
-	if (!sender->is_last && ((sender->changes.is_all && sender->changes.bytes <= LAST_BYTES) ||
-				 sender->rounds >= ROUNDS_MAX)) {
+	if (!sender->is_final && must_stop_serving(sender)) {
 		end_batch(sender);
 		election_changes_sent(&sender->core->election);
 		core_decide(sender->core);
@@ -130,7 +159,7 @@ static enum err settle(struct apply *apply, void *context)
 {
 	const struct divergence_send *sender = context;
 
-	return divergence_log_settle(apply, sender->fork, &sender->batch);
+	return divergence_log_settle(apply, sender->cursor.since, &sender->batch);
 }
 
 static void on_settled(struct op *op)
@@ -144,7 +173,6 @@ static void after_settling(struct loop_task *task)
 {
 	struct divergence_send *sender = container_of(task, struct divergence_send, settled);
 
-	sender->rounds++;
 	if (sender->op.err) {
 		try_again(sender);
 		return;
@@ -167,12 +195,14 @@ static void handle_answer(struct divergence_send *sender, uint64_t session,
 	}
 	if (answer->err) {
 		try_again(sender);
-	} else if (sender->is_last) {
-		log_info("pair: the other member has merged this member's split-brain writes",
-			 LOG_INT("keys", (int64_t)sender->changes.count));
+	} else if (is_last(sender)) {
+		log_info("pair: the other member has merged this member's split-brain writes");
 		end_batch(sender);
 		sender->is_sent = true;
 		core_decide(sender->core);
+	} else if (sender->is_final) {
+		end_batch(sender);
+		divergence_send_continue(sender);
 	} else {
 		sender->settled.fn = after_settling;
 		sender->op = (struct op){.kind = OP_APPLY, .on_done = on_settled};
@@ -195,7 +225,9 @@ static enum err clean(struct apply *apply, void *context)
 	if (atomic_load(&sender->core->divergence_log.since))
 		return ERR_OK;
 	e = apply_delete_state(apply, LAST_BATCH_NAME);
-	return e ? e : divergence_log_clean(apply, &sender->must_clean);
+	if (!e)
+		e = divergence_stage_clean(apply, &sender->must_clean);
+	return e || sender->must_clean ? e : divergence_log_clean(apply, &sender->must_clean);
 }
 
 static void after_cleaning(struct loop_task *task)
@@ -204,6 +236,12 @@ static void after_cleaning(struct loop_task *task)
 
 	sender->stage = SEND_IDLE;
 	divergence_send_continue(sender);
+}
+
+static bool is_revealing(const struct divergence_send *sender)
+{
+	return sender->receiver->is_writing ||
+	       client_wait_has(sender->core->store, CLIENT_WAIT_SPLIT_BRAIN);
 }
 
 static void clean_up(struct divergence_send *sender)
@@ -227,16 +265,25 @@ void divergence_send_continue(struct divergence_send *sender)
 	if (sender->stage != SEND_IDLE || sender->again.loop || sender->core->is_stopping ||
 	    sender->core->is_fatal)
 		return;
-	sender->must_clean |= sender->core->election.facts.unfenced || sender->receiver->batch;
+	sender->must_clean |=
+		sender->core->election.facts.unfenced || sender->receiver->has_records;
+	sender->receiver->has_records = false;
 	if (!must_send(sender)) {
-		sender->rounds = 0;
+		sender->passes = 0;
+		sender->bytes = sender->bytes_max = sender->cursor.size = 0;
 		sender->is_sent &= sender->core->election.facts.diverged;
-		if (sender->must_clean && sender->core->election.role == PAIR_LEADER)
+		if (sender->must_clean && sender->core->election.role == PAIR_LEADER &&
+		    !is_revealing(sender))
 			clean_up(sender);
 		return;
 	}
-	sender->is_last = is_demoted(&sender->core->election);
-	sender->fork = sender->core->election.facts.fork;
+	if (sender->is_final != is_demoted(&sender->core->election) ||
+	    sender->session != transport_session(sender->core->transport))
+		sender->cursor.size = 0;
+	sender->begins_pass = !sender->cursor.size;
+	sender->session = transport_session(sender->core->transport);
+	sender->is_final = is_demoted(&sender->core->election);
+	sender->cursor.since = sender->core->election.facts.fork;
 	sender->stage = SEND_READING;
 	arena_init(&sender->arena, SIZE_MAX);
 	sender->reading.work = read_changes;

@@ -4,16 +4,15 @@
  *
  *     sender (divergence_send.c)                 receiver (divergence_apply.c)
  *       serves clients                             serves clients
- *       a batch of changes ----------------------> merges each one (pair_hooks.merge)
+ *       a batch of changes ----------------------> stages them (divergence_stage.h)
  *       marks the keys as common <---------------- answers when they are durable
  *       ... until almost nothing is left
  *       stops serving
  *       the rest, and its head ------------------> jumps beyond both heads, so that all
- *       starts to catch up <---------------------- clients relist; merges the rest
+ *       starts to catch up <---------------------- clients relist; merges everything
  *
  * A change has a key, its state at the split, and its current state (divergence_log.h).  An
- * interrupted merge continues where it stopped.  Only the outcome of the newest batch can be
- * unknown, so the receiver stores that batch and recognizes changes that arrive again.
+ * interrupted merge continues where it stopped.
  *
  * A sender without a divergence log saves its database to a file instead (demote.h).  That happens
  * if it led with a vote, or if either member ran an older release.
@@ -29,13 +28,15 @@ struct divergence_send {
 	struct divergence_apply *receiver;
 	enum { SEND_IDLE, SEND_READING, SEND_WAITING, SEND_SETTLING, SEND_CLEANING } stage;
 	bool must_clean; /* records of a finished split may remain */
-	bool is_last; /* this member has stopped serving, and the batch has all remaining changes */
+	bool is_final;	 /* this member has stopped serving, so it cannot settle its changes */
 	bool is_sent; /* the receiver has merged the last batch */
-	unsigned rounds;  /* batches since the merge began */
+	bool begins_pass;	 /* the batch starts at the beginning of the log */
+	unsigned passes;	 /* since the merge began */
+	size_t bytes, bytes_max; /* read, and allowed, while this member serves */
 	uint64_t session; /* in which the batch was sent */
 	uint64_t number;  /* of the batch; never reused */
 	uint64_t noted;	  /* the number of the newest batch that was settled locally */
-	int64_t fork;
+	struct divergence_cursor cursor;
 	struct store_reader *reader;
 	struct loop_job reading;
 	struct arena arena; /* holds the batch */

@@ -16,6 +16,7 @@
  *     P9  a member that lost its database does not lead unless an operator promotes it
  *     P10 after a restore, the history that descends from the other is served, in any boot order
  *     P11 a vote that a clone has used does not disable failover
+ *     P12 clients see all of a merge or none of it
  *
  * After the first restore of a run (restores.c), P7 replaces P1 to P4.  In one run of ten, the
  * members defer the puts of some keys.  Such a put may be lost, but its revision is never reused.
@@ -67,6 +68,7 @@
 	X(BEHIND, "... and lacked acknowledged writes", true)                                      \
 	X(MERGED, "split-brain changes merged", true)                                              \
 	X(JOURNAL, "... that are in the journal", true)                                            \
+	X(WAITED, "clients waited for the rest of a merge", true)                                  \
 	X(UNTOLD, "a merge batch or its answer was lost", true)                                    \
 	X(DIVERGED, "a database was saved to a file", true)                                        \
 	X(TWINS, "a clone of a degraded leader appeared", true)                                    \
@@ -307,6 +309,7 @@ void check_read(struct member *port, int64_t revision, unsigned key, uint32_t nu
 /* The member has become the follower, and so has its peer's history. */
 void check_in_sync(struct member *member);
 /* The writes in a saved database count as kept. */
+void check_reveal(struct member *member); /* when a commit is published */
 void check_kept_diverged(struct member *member);
 /* Of a member that is being merged, only the current values must be kept. */
 void check_overwritten(struct member *member);

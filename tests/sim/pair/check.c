@@ -6,6 +6,7 @@
 #include "tests/sim/pair/boxes.h"
 
 #include "shim/pair/pair_internal.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/sync.h"
 #include "sync/ledger/journal.h"
 #include "tests/sim/pair/restores.h"
@@ -296,6 +297,28 @@ void check_member(struct member *member)
 	if (!world->forked && leads_with_vote(world->members[0]) &&
 	    leads_with_vote(world->members[1]))
 		boxes_fail(world, "P2", "both boxes went on alone");
+}
+
+static bool see_staged(void *context, struct bytes name, struct bytes value)
+{
+	struct member *member = context;
+
+	(void)value;
+	if (!client_wait_is_on(member->store))
+		boxes_fail(member->world, "P12", "%s shows a merge that still lacks %.*s",
+			   name_of(member), (int)name.size, (const char *)name.data);
+	boxes_count(member->world, BOXES_WAITED);
+	return false;
+}
+
+void check_reveal(struct member *member)
+{
+	const struct divergence_apply *receiver = &member->pair->receiver;
+
+	if (receiver->is_writing && receiver->written == MERGE_REVEAL && receiver->op.revision &&
+	    !receiver->op.err)
+		store_state_scan(member->reader, BYTES_LITERAL("pair/merge/staged/"),
+				 BYTES_LITERAL("pair/merge/staged0"), see_staged, member);
 }
 
 /* --- responses to clients --------------------------------------------------------------------- */

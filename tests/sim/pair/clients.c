@@ -4,6 +4,7 @@
 #include "tests/sim/pair/boxes.h"
 
 #include "shim/base/list.h"
+#include "shim/store/client_wait.h"
 
 #include <stdlib.h>
 
@@ -53,6 +54,8 @@ struct envelope {
 	bool has_changed;
 	int64_t revision;
 };
+
+static const struct asker anyone = {.name = ""};
 
 const char *const test_keys[TEST_KEYS] = {"a", "b", "c", "d", "e", "f"};
 
@@ -111,7 +114,8 @@ static void make_op(struct request_of *request)
 
 	snprintf(request->value, sizeof(request->value), "%u", request->number);
 	put.value = bytes_of_string(request->value);
-	*op = (struct op){.owner = request, .arena = &request->arena, .on_done = on_done};
+	*op = (struct op){
+		.owner = request, .asker = &anyone, .arena = &request->arena, .on_done = on_done};
 	if (request->what == ASK_PUT) {
 		op->kind = OP_PUT;
 		op->in.put = put;
@@ -323,6 +327,8 @@ static void decide(struct request_of *request)
 	enum pair_role role = request->port->role;
 
 	if (role != PAIR_DEGRADED && role != PAIR_LEADER && role != PAIR_FOLLOWER)
+		return;
+	if (client_wait_is_on(request->port->store))
 		return;
 	if (writes(request) && role == PAIR_FOLLOWER)
 		send_away(request, envelope, AWAY);

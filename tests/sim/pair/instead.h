@@ -33,6 +33,7 @@ enum err boxes_store_log(struct store_reader *reader, const struct log_op *op, l
 
 #ifdef PAIR_HAS_MISTAKES
 #define DIVERGENCE_BATCH_BYTES 8 /* the simulated changes are a few bytes long */
+#define DIVERGENCE_REVEAL_BYTES 500 /* two changes */
 #define clock_system boxes_clock
 #define pthread_create boxes_thread_create
 #define pthread_join boxes_thread_join

@@ -188,8 +188,8 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 
 static void on_commit(void *context, const struct store_commit *commit)
 {
-	(void)context;
 	store_commit_publish(commit);
+	check_reveal(context);
 }
 
 /* --- the writer's consent --------------------------------------------------------------------- */

@@ -57,9 +57,10 @@ static void be_the_other_box(void)
 	struct rig_site *site = &rig.sites[BERLIN];
 
 	arena_init(&boxes.arena, MIB);
-	assert_int_equal(
-		divergence_log_read(site->reader, FORK, SIZE_MAX, &boxes.arena, &boxes.changes),
-		ERR_OK);
+	assert_int_equal(divergence_log_read(site->reader,
+					     &(struct divergence_cursor){.since = FORK}, SIZE_MAX,
+					     &boxes.arena, &boxes.changes),
+			 ERR_OK);
 	divergence_log_set_split(&site->fork, 0);
 	copy(boxes.saved, site->dir);
 	rig_remove_folder(boxes.saved);

@@ -67,7 +67,9 @@ static void test_a_decision_is_noted_for_the_other_box(void **state)
 	ask(BERLIN, "conflicts resolve deployments/shop/web --take berlin");
 	assert_int_equal(status, ANSWER_OK);
 	arena_init(&arena, MIB);
-	assert_int_equal(divergence_log_read(berlin->reader, 7, SIZE_MAX, &arena, &changes),
+	assert_int_equal(divergence_log_read(berlin->reader,
+					     &(struct divergence_cursor){.since = 7}, SIZE_MAX,
+					     &arena, &changes),
 			 ERR_OK);
 	assert_int_equal(changes.count, 1);
 	assert_non_null(

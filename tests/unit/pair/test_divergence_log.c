@@ -15,7 +15,9 @@ static struct divergence_log_changes read_changes(struct rig *rig)
 {
 	struct divergence_log_changes changes;
 
-	assert_int_equal(divergence_log_read(rig->reader, SINCE, SIZE_MAX, &rig->arena, &changes),
+	assert_int_equal(divergence_log_read(rig->reader,
+					     &(struct divergence_cursor){.since = SINCE}, SIZE_MAX,
+					     &rig->arena, &changes),
 			 ERR_OK);
 	assert_true(changes.is_all);
 	return changes;

@@ -88,7 +88,9 @@ static void read_batch(void)
 	struct rig *rig = &world.sender;
 	struct divergence_log_changes changes;
 
-	assert_int_equal(divergence_log_read(rig->reader, SINCE, SIZE_MAX, &rig->arena, &changes),
+	assert_int_equal(divergence_log_read(rig->reader,
+					     &(struct divergence_cursor){.since = SINCE}, SIZE_MAX,
+					     &rig->arena, &changes),
 			 ERR_OK);
 	kedge__stream__pair_merge_batch__init(&world.batch);
 	world.batch.fork = SINCE;
