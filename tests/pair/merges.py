@@ -1,0 +1,286 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""merges.py KEDGE [--long | SCENARIO...] : clients see all of a large resync or split-brain merge, or none of it.
+
+tests/upgrade/run.sh runs the scenarios whose names begin with `old_`, with kedge 0.5.0 in OLD_KEDGE.
+"""
+import contextlib
+import http.client
+import json
+import os
+import shutil
+import subprocess
+import sys
+import threading
+import time
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from checks import eventually, happens, require  # noqa: E402
+from machines import (HTTP, PREFIX, TWIN, alerts, encode, get, in_namespaces, old_program, run_all,  # noqa: E402
+                      start_hub, status, values)
+from ports import free_address  # noqa: E402
+
+BULK = PREFIX + "bulk-"
+LARGE = 70  # objects of half a MiB, which need three commits
+SLOW = "--commit-delay=150ms"  # leaves time to interrupt a merge between two commits
+WAITS = "clients wait until"
+
+
+def bulk_range():
+    return {"key": encode(BULK), "range_end": encode(BULK[:-1] + ".")}
+
+
+def write_bulk(member, objects=LARGE, prefix=""):
+    for number in range(objects):
+        member.put(f"{prefix}{BULK}{number}", "x" * 2**19)
+
+
+def count(member, **options):
+    return int(member.call("kv/range", **bulk_range(), count_only=True, **options).get("count", 0))
+
+
+def count_in_txn(member):
+    answer = member.call("kv/txn", success=[{"request_range": {**bulk_range(), "count_only": True}}])
+    return int(answer["responses"][0]["response_range"].get("count", 0))
+
+
+def count_at_event(member):
+    """Counts at the newest revision that a new watch is told about."""
+    request = json.dumps({"create_request": bulk_range()}).encode()
+    with HTTP.open(f"http://{member.address}/v3/watch", request, 10) as stream:
+        return count(member, revision=json.loads(stream.readline())["result"]["header"]["revision"])
+
+
+@contextlib.contextmanager
+def repeating(actions, pause_s=0.03):
+    """Repeats each action in a thread, and yields the set of their results."""
+    results, stop = set(), threading.Event()
+
+    def repeat(action):
+        while not stop.wait(pause_s):
+            with contextlib.suppress(OSError, http.client.HTTPException, ValueError, KeyError):
+                results.add(action())
+    threads = [threading.Thread(target=repeat, args=[action]) for action in actions]
+    for thread in threads:
+        thread.start()
+    try:
+        yield results
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+@contextlib.contextmanager
+def all_or_nothing(*members, objects=LARGE):
+    ways = count, count_in_txn, count_at_event, lambda member: count(member, serializable=True)
+    with repeating([lambda way=way, member=member: way(member) for way in ways for member in members]) as seen:
+        yield
+        eventually("the clients see every object", lambda: objects in seen)
+    require(f"no client sees a part of the objects: {sorted(seen)}", seen <= {0, objects})
+
+
+def logs(member, text):
+    require(f"the log has {text!r}", happens(lambda: text in member.log.read_text(), pause_s=0.005))
+
+
+def kill_during_wait(member):
+    logs(member, WAITS)
+    member.kill()
+    require("the merge is unfinished", member.command("snapshot", "save", f"{member.directory}.db").returncode)
+
+
+def split(site):
+    """Leaves b leading without a vote, and a stopped. When a starts, it remains the leader."""
+    site.b.kill()
+    site.a.becomes("leads alone")
+    site.a.stop()
+    site.b.start()
+    site.b.becomes("waits")
+    site.b.must("pair", "promote", "--force")
+    site.b.becomes("leads alone")
+
+
+def is_merged(site, objects=LARGE):
+    eventually("the members are a pair", lambda: {site.a.role(), site.b.role()} == {"leads", "follows"})
+    for member in site.in_sync():
+        pairs = member.call("kv/range", **bulk_range(), keys_only=True).get("kvs", [])
+        require("each object has its own revision", len({pair["mod_revision"] for pair in pairs}) == objects)
+        require("no database was saved", not list(member.directory.glob("kedge.db.apart-*")))
+
+
+def interrupt_merge(site):
+    a, b = site.create()
+    split(site)
+    write_bulk(b)
+    a.flags = [SLOW]
+    a.start()
+    kill_during_wait(a)
+    b.kill()
+    a.flags = []
+    return a, b
+
+
+def small_merge(site, old=None):
+    a, b = site.create()
+    if old:
+        getattr(site, old).program = old_program()
+    split(site)
+    write_bulk(b, 12)
+    with contextlib.nullcontext() if old == "a" else all_or_nothing(a, objects=12):
+        a.start()
+        is_merged(site, 12)
+    require("one commit is enough", WAITS not in a.log.read_text())
+
+
+def crash_in_merge(site):
+    """The leader finishes without its peer, which then sends its last batch again."""
+    a, b = interrupt_merge(site)
+    a.flags = [SLOW]
+    with all_or_nothing(a):
+        a.start()
+    b.start()
+    is_merged(site)
+
+
+def pair_is_gone(site):
+    a, _ = interrupt_merge(site)
+    a.must("pair", "leave")
+    a.start()
+    eventually("the status reports the wait", lambda: "KedgeCannotCommit" in alerts(a))
+    require("the server is alive", get(a, "livez"))
+    require("the server is not ready", not happens(lambda: get(a, "readyz"), 0.1))
+    a.stop()
+    a.must("pair", "create", "--address", free_address())
+    with all_or_nothing(a):
+        a.start()
+
+
+def busy_sender(site):
+    """Clients rewrite the first keys of the sender's log faster than the leader stages them."""
+    a, b = site.create()
+    split(site)
+    write_bulk(b, 4)
+    writes = [lambda member=member, key=key: bool(member.call(
+        "kv/put", key=encode(key), value=encode(f"{time.time()}" + "x" * 300000)))
+        for member, key in ((b, "!1"), (b, "!2"), (a, "!3"))]
+    a.flags = [SLOW]
+    with repeating(writes, 0.05), all_or_nothing(a, objects=4):
+        a.start()
+    is_merged(site, 4)
+
+
+@in_namespaces
+def no_space(site):
+    disk = site.directory / "a"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "none", disk], check=True)
+    a, b = site.create()
+    split(site)
+    write_bulk(b)
+    with open(disk / "filler", "wb") as filler:  # leaves enough space to stage, but not to merge
+        os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - 110 * 2**20)
+    a.start()
+    eventually("the leader reports the lack of space", lambda: "fault" in a.conditions())
+    a.put("served")
+    require("nothing is shown", count(a) == 0)
+    (disk / "filler").unlink()
+    is_merged(site)
+
+
+def owner_from_hub(site, ending):
+    """Only b has the owner, and the hub is down when the members reconnect."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    site.lead(b)  # The member has the site's identity once it has led.
+    site.lead(a)
+    split(site)
+    hub.put(TWIN + PREFIX + "owner")
+    eventually("b receives the owner", lambda: "owner" in values(b, PREFIX))
+    hub.stop()
+    b.put(PREFIX + "dependent")
+    with repeating([lambda: frozenset(values(a, PREFIX))]) as seen:
+        a.start()
+        logs(a, "the merge waits")
+        if ending == "hub":
+            hub.start()
+            is_merged(site, 0)
+        else:
+            eventually("the leader reports the wait", lambda: "fault" in a.conditions())
+    require("the dependent does not appear before its owner", seen and {"dependent"} not in seen)
+    if ending == "operator":
+        a.must("pair", "acknowledge")
+        is_merged(site, 0)
+    require("the dependent is merged", "dependent" in values(a, PREFIX))
+
+
+def prepare_resync(site):
+    """A restored hub has objects that the site lacks. The resync begins when the hub starts."""
+    hub = start_hub(site)
+    site.flags = {"a": [SLOW], "b": [SLOW]}
+    a, b = site.create(hub=hub, witness=True)
+    site.lead(b)
+    site.lead(a)
+    site.stop()
+    write_bulk(hub, prefix=TWIN)
+    hub.stop()
+    hub.must("snapshot", "save", site.directory / "hub.db")
+    hub.delete_database()
+    hub.must("snapshot", "restore", site.directory / "hub.db")
+    site.start()
+    site.lead(a)
+    return hub
+
+
+def resync_interrupted(site, survivor):
+    hub = prepare_resync(site)
+    a, b = site.a, site.b
+    with all_or_nothing(a, b):
+        hub.start()
+        logs(b, WAITS)
+        if survivor == "a":
+            b.kill()
+        kill_during_wait(a)
+        hub.kill()
+        if survivor == "a":
+            a.start()
+    (b if survivor == "a" else a).start()
+    is_merged(site)
+
+
+def resync_is_no_hang(site):
+    hub = prepare_resync(site)
+    a, b = site.a, site.b
+    epoch = a.status()["turn"]
+    reports = [lambda: any(problem.get("condition") == "clients-wait" for problem in status(a)["problems"])]
+    with all_or_nothing(a, b), repeating(reports) as reported:
+        hub.start()
+        logs(a, WAITS)
+        require("the probes pass", get(a, "livez") and get(a, "health"))
+    require("the status says why clients wait", True in reported)
+    require("there is no failover", a.status()["turn"] == epoch)
+
+
+def old_peer(site, member):
+    small_merge(site, member)
+
+
+def old_release_refuses(site):
+    old = old_program()
+    a, b = interrupt_merge(site)
+    a.program = old
+    a.start()
+    require("the old release refuses the database", a.process.wait(60))
+    a.program = site.program
+    site.start()
+    a.put("after the merge")
+    site.stop()
+    a.program = b.program = old
+    site.start()
+    is_merged(site)
+
+
+QUICK = "small_merge owner_from_hub:hub crash_in_merge".split()
+LONG = """pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
+          resync_interrupted:b resync_is_no_hang""".split()
+sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))
