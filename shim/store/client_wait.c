@@ -46,6 +46,13 @@ int64_t store_client_head(const struct store *store)
 	return atomic_load_explicit(&store->client_head, memory_order_acquire);
 }
 
+int64_t store_client_settled(const struct store *store)
+{
+	int64_t settled = store_settled(store), head = store_client_head(store);
+
+	return MIN(settled, head);
+}
+
 void store_reader_for_clients(struct store_reader *reader)
 {
 	reader->is_for_clients = true;

@@ -30,6 +30,8 @@ bool client_wait_is_on(const struct store *store);
 bool client_wait_has(const struct store *store, enum client_wait_cause cause);
 /* The newest revision that clients may see. */
 int64_t store_client_head(const struct store *store);
+/* The newest of those revisions that is durable, and so may be sent to other sites. */
+int64_t store_client_settled(const struct store *store);
 /* From now on, the reader's ranges treat store_client_head() as the head.  They fail with TIMEOUT
  * if a jump of the head has compacted that revision. */
 void store_reader_for_clients(struct store_reader *reader);

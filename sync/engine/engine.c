@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/store/client_wait.h"
 #include "shim/store/replica.h"
 #include "sync/engine/apply/overlay.h"
 #include "sync/engine/attach.h"
@@ -19,11 +20,16 @@
 
 /* --- what goes on ----------------------------------------------------------------------------- */
 
+static bool is_half_merged(const struct engine *engine)
+{
+	return engine->reveal || client_wait_has(engine->store, CLIENT_WAIT_SPLIT_BRAIN);
+}
+
 static void engine_pump(struct engine *engine)
 {
 	if (engine->reveal)
 		jobs_pump(engine);
-	if (!engine_is_up(engine) || engine->reveal)
+	if (!engine_is_up(engine) || is_half_merged(engine))
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
@@ -117,7 +123,7 @@ void engine_tick(struct engine *engine)
 		return;
 	tell_closed(engine);
 	jobs_tick(engine);
-	if (engine->reveal) { /* All other work would read a half-merged state. */
+	if (is_half_merged(engine)) { /* All other work would read a half-merged state. */
 		engine_pump(engine);
 		return;
 	}

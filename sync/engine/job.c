@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* job.c - one operation of the store at a time, in order. */
+#include "shim/store/client_wait.h"
 #include "sync/engine/internal.h"
 
 #include <stdlib.h>
@@ -64,7 +65,7 @@ static enum err submit(struct job *job)
 		job->op.in.apply.context = job;
 	}
 	engine->running = job;
-	engine->cut_max = store_settled(engine->store);
+	engine->cut_max = store_client_settled(engine->store);
 	job->notes_before = atomic_load(&engine->stamper->notes_changed);
 	e = engine->config.host.submit(engine->config.host.context, &job->op);
 	if (e)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/window/cutting.h"
 
+#include "shim/store/client_wait.h"
+#include "shim/store/merge_span.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/rollback.h"
 #include "sync/engine/window/heartbeat_delay.h"
@@ -42,7 +44,7 @@ int64_t cut_head(const struct engine *engine)
 {
 	if (!engine_is_ready(engine) || rollback_is_mute(engine) || cover_is_mute(engine))
 		return 0;
-	return engine->running ? engine->cut_max : store_settled(engine->store);
+	return engine->running ? engine->cut_max : store_client_settled(engine->store);
 }
 
 /* --- reading the log -------------------------------------------------------------------------- */
@@ -91,6 +93,20 @@ static enum err read_log(struct cutting *cutting, int64_t from, int64_t to, int6
 	return e;
 }
 
+/* A window must not end inside a merge, whether of this engine or after a split brain. */
+static enum err find_end(struct cutting *cutting, int64_t revision, int64_t *ret_end)
+{
+	struct engine *engine = cutting->engine;
+	int64_t head = cut_head(engine);
+	enum err e = revision < head ? merge_span_end(engine->reader.store, revision, &revision)
+				     : ERR_OK;
+
+	if (!e)
+		*ret_end = clock_cut(&engine->clock, cutting->group,
+				     revision < head ? revision : head);
+	return e;
+}
+
 /* Reads on to where a window may end.  Behind the newest row of this space only others wrote: a hub
  * has thousands of spaces in one log. */
 enum err cutting_read(struct cutting *cutting)
@@ -109,10 +125,10 @@ enum err cutting_read(struct cutting *cutting)
 	if (!e && cutting->to >= end)
 		cutting->to = head;
 	while (!e) {
-		end = clock_cut(&cutting->engine->clock, cutting->group, cutting->to);
-		if (mistake(&cutting->engine->config.ledger, MISTAKE_CUT_INSIDE) ||
+		e = find_end(cutting, cutting->to, &end);
+		if (e || mistake(&cutting->engine->config.ledger, MISTAKE_CUT_INSIDE) ||
 		    end <= cutting->to)
-			return ERR_OK;
+			return e;
 		e = read_log(cutting, cutting->to, end, &cutting->to);
 	}
 	return e;
@@ -287,10 +303,11 @@ enum err cutting_shorten(struct cutting *cutting)
 	enum err e = ERR_OK;
 
 	for (int i = 0; !e && i < SHORTENINGS_MAX; i++) {
-		int64_t end = fitting_end(cutting);
+		int64_t end = fitting_end(cutting), whole_end = end;
 
-		if (end == cutting->to ||
-		    clock_cut(&cutting->engine->clock, cutting->group, end) >= cutting->to)
+		if (end != cutting->to)
+			e = find_end(cutting, end, &whole_end);
+		if (e || whole_end >= cutting->to)
 			break;
 		cutting_fini(cutting);
 		cutting_init(cutting, cutting->peer, cutting->group);
