@@ -7,6 +7,7 @@
 #include "shim/pair/election/peer_state.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/pair_internal.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/replica.h"
 
 #include <stdio.h>
@@ -299,6 +300,16 @@ static void check_replication(struct ha_pair *pair)
 	election_peer_caught_up(&pair->core.election, stream.other >= 0);
 }
 
+/* A leader of an older release would never finish the merge for which clients wait. */
+static void claim_unfinished_merge(struct ha_pair *pair)
+{
+	struct election *election = &pair->core.election;
+
+	if (election->role == PAIR_FOLLOWER && election->intent == INTENT_NONE &&
+	    !pair->peer_knows_client_wait && client_wait_is_on(pair->core.store))
+		election_set_intent(election, INTENT_SWITCHOVER);
+}
+
 void pair_decide(struct ha_pair *pair)
 {
 	struct election_action action;
@@ -308,6 +319,7 @@ void pair_decide(struct ha_pair *pair)
 	pair->deciding = true;
 	do {
 		check_replication(pair);
+		claim_unfinished_merge(pair);
 		ancestry_compare(&pair->core);
 	} while (!repair_must_stop(&pair->repair) && election_step(&pair->core.election, &action) &&
 		 execute(pair, &action));
@@ -447,6 +459,7 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 	if (!pair->core.has_unrecorded && !pair->core.cannot_save)
 		core_set_problem(&pair->core, "");
 	pair->core.peer_incidents = heard.incidents;
+	pair->peer_knows_client_wait = heard.knows_client_wait;
 	core_set_incidents(&pair->core,
 			   pair->core.state.member.history.incidents & ~heard.acknowledges);
 	election_received(&pair->core.election, &heard.peer_state);

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 import time
+import types
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import eventually, happens, require  # noqa: E402
@@ -215,19 +216,16 @@ def owner_from_hub(site, ending):
 
 
 def prepare_resync(site):
-    """A restored hub has objects that the site lacks. The resync begins when the hub starts."""
+    """A site's first connection is a full resync. It begins when the hub starts."""
     hub = start_hub(site)
+
+    def invite(member):
+        hub.invite(member)
+        write_bulk(hub, prefix=TWIN)
+        hub.stop()
     site.flags = {"a": [SLOW], "b": [SLOW]}
-    a, b = site.create(hub=hub, witness=True)
+    a, b = site.create(hub=types.SimpleNamespace(invite=invite), witness=True)
     site.lead(b)
-    site.lead(a)
-    site.stop()
-    write_bulk(hub, prefix=TWIN)
-    hub.stop()
-    hub.must("snapshot", "save", site.directory / "hub.db")
-    hub.delete_database()
-    hub.must("snapshot", "restore", site.directory / "hub.db")
-    site.start()
     site.lead(a)
     return hub
 
@@ -263,6 +261,24 @@ def resync_is_no_hang(site):
 
 def old_peer(site, member):
     small_merge(site, member)
+
+
+def old_member_takes_over(site):
+    """The newer member takes the leadership back, and finishes the resync without the hub."""
+    old = old_program()
+    hub = prepare_resync(site)
+    a, b = site.a, site.b
+    b.stop()
+    b.program = old
+    b.start()
+    site.lead(a)
+    with all_or_nothing(a):
+        hub.start()
+        kill_during_wait(a)
+        hub.kill()
+        b.becomes("leads alone")
+        a.start()
+    is_merged(site)
 
 
 def old_release_refuses(site):

@@ -35,6 +35,7 @@ enum err peer_state_encode(const struct peer_state_message *message, struct buff
 	out.peer_restored = peer_state->peer_restored;
 	out.incidents = message->incidents;
 	out.acknowledges = message->acknowledges;
+	out.knows_client_wait = true;
 	out.integrity = message->integrity;
 	out.problems.data = (uint8_t *)(uintptr_t)message->problems.text;
 	out.problems.len = strlen(message->problems.text);
@@ -74,6 +75,7 @@ enum err peer_state_decode(struct bytes from, struct peer_state_message *ret_mes
 				},
 			.serial = in->serial,
 			.has_lineage = in->lineage.len != 0,
+			.knows_client_wait = in->knows_client_wait,
 			.incidents = in->incidents,
 			.acknowledges = in->acknowledges,
 			.integrity = in->integrity <= INTEGRITY_VERIFIED

@@ -31,6 +31,7 @@ struct peer_state_message {
 	unsigned incidents;    /* of the sender */
 	unsigned acknowledges; /* incidents of the receiver that an operator has acknowledged */
 	enum member_integrity integrity;
+	bool knows_client_wait;	      /* always sent; 0.5.0 and earlier releases do not */
 	struct problem_list problems; /* of the sender */
 	char refuses[200];	      /* why the sender refuses the receiver; "": it does not */
 };
