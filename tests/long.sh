@@ -29,6 +29,7 @@ part pair_available tests/pair/matrix.sh --fresh --policy available --faults "${
 part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_RESTORES:-300}"
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
 part pair_lineage tests/pair/lineage.py build/kedge --long
+part pair_merges tests/pair/merges.py build/kedge --long
 part pair_identity tests/pair/identity.py build/kedge --long
 part health tests/faults/unattended/health.py build/kedge --long
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long

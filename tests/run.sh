@@ -35,6 +35,7 @@ part client_access tests/cli/doors.sh
 part user_files tests/cli/files.py
 part pair_commands tests/pair/commands.sh
 part pair_lineage tests/pair/lineage.py build/kedge
+part pair_merges tests/pair/merges.py build/kedge
 part pair_leases tests/pair/deferred_leases.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge

@@ -110,8 +110,12 @@ def is_merged(site, objects=LARGE):
         require("no database was saved", not list(member.directory.glob("kedge.db.apart-*")))
 
 
-def interrupt_merge(site):
-    a, b = site.create()
+def interrupt_merge(site, hub=None):
+    a, b = site.create(hub=hub)
+    if hub:
+        site.lead(b)
+        site.lead(a)
+        hub.stop()
     split(site)
     write_bulk(b)
     a.flags = [SLOW]
@@ -134,14 +138,18 @@ def small_merge(site, old=None):
     require("one commit is enough", WAITS not in a.log.read_text())
 
 
-def crash_in_merge(site):
+def crash_in_merge(site, syncs=False):
     """The leader finishes without its peer, which then sends its last batch again."""
-    a, b = interrupt_merge(site)
+    hub = start_hub(site) if syncs else None
+    a, b = interrupt_merge(site, hub)
     a.flags = [SLOW]
     with all_or_nothing(a):
         a.start()
     b.start()
     is_merged(site)
+    if hub:
+        hub.start()
+        eventually("the hub receives every object", lambda: sum(BULK in key for key in hub.keys()) == LARGE)
 
 
 def pair_is_gone(site):
@@ -298,5 +306,5 @@ def old_release_refuses(site):
 
 QUICK = "small_merge owner_from_hub:hub crash_in_merge".split()
 LONG = """pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
-          resync_interrupted:b resync_is_no_hang""".split()
+          resync_interrupted:b resync_is_no_hang crash_in_merge:hub""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))

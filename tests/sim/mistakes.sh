@@ -67,6 +67,7 @@ discard 200
 witness-forgets 300
 half-told 400
 told-twice 300
+reveal-pieces 200
 no-relist 100
 publish-early 50
 not-synced 400
