@@ -99,7 +99,8 @@ void batch_allow_for_merge(const struct batch *batch)
 	for (size_t i = 0; batch->has_savepoint && i < batch->change_count; i++) {
 		const struct change *change = &batch->changes[i];
 
-		bytes += change->event.kv.key.size + change->event.kv.value.size + change->meta.size;
+		bytes +=
+			change->event.kv.key.size + change->event.kv.value.size + change->meta.size;
 	}
 	if (bytes < MIB)
 		return;
