@@ -361,7 +361,7 @@ static void check_key(struct sim_site *site, unsigned key)
 	struct known known = site->now.known;
 	struct fact_set expected;
 
-	held->due = false;
+	held->due = held->is_ahead = false;
 	add_revealed(site, key, &known);
 	world_count(site->world, SEEN_CHECKS);
 	oracle_expect(&site->world->oracle, key, &known, &expected);
@@ -370,15 +370,17 @@ static void check_key(struct sim_site *site, unsigned key)
 	facts_fini(&expected);
 	if (known_equal(&known, &site->now.known))
 		return;
-	held->due = may_be_partial(site); /* The wait must not end before the resync does. */
-	if (!held->due)
+	held->is_ahead = may_be_partial(site); /* The wait must not end before the resync does. */
+	if (!held->is_ahead)
 		check_prefix(site, key);
 }
 
 static void check_states(struct sim_site *site)
 {
 	for (unsigned key = 0; key < site->world->key_count; key++)
-		if (site->now.held[key].due && site->world->keys[key].travels)
+		if ((site->now.held[key].due ||
+		     (site->now.held[key].is_ahead && !may_be_partial(site))) &&
+		    site->world->keys[key].travels)
 			check_key(site, key);
 }
 

@@ -61,6 +61,7 @@ struct held_key { /* what the newest row of a key says */
 	struct fact_set facts;
 	struct view view;
 	bool rejected; /* by a person; the row that comes of it was not seen yet */
+	bool is_ahead; /* of the vector, because an unfinished reveal has merged it */
 	bool due;      /* a new row, or a newly known write: to be compared */
 };
 
