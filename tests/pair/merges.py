@@ -223,6 +223,23 @@ def owner_from_hub(site, ending):
     require("the dependent is merged", "dependent" in values(a, PREFIX))
 
 
+def both_reach_hub(site):
+    """The revisions that b skips are those of a's writes, which b must not claim to have seen."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    site.lead(b)
+    site.lead(a)
+    b.kill()
+    a.put(PREFIX + "a")
+    eventually("the hub has the write of a", lambda: "a" in values(hub, TWIN + PREFIX))
+    split(site)
+    b.put(PREFIX + "b")
+    eventually("the hub has the write of b", lambda: "b" in values(hub, TWIN + PREFIX))
+    require("the hub keeps the write of a", "a" in values(hub, TWIN + PREFIX))
+    a.start()
+    site.serves("old", PREFIX + "a", PREFIX + "b")
+
+
 def prepare_resync(site):
     """A site's first connection is a full resync. It begins when the hub starts."""
     hub = start_hub(site)
@@ -304,7 +321,7 @@ def old_release_refuses(site):
     is_merged(site)
 
 
-QUICK = "small_merge owner_from_hub:hub crash_in_merge".split()
-LONG = """pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
+QUICK = "small_merge owner_from_hub:hub both_reach_hub".split()
+LONG = """crash_in_merge pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
           resync_interrupted:b resync_is_no_hang crash_in_merge:hub""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))
