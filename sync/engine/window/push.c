@@ -174,20 +174,6 @@ static bool is_passed_over(const struct cutting *cutting)
 	       cutting->to - cutting->from <= EMPTY_WINDOW_REVISIONS;
 }
 
-/* A window does not say that more will follow, so the peer would report being in sync after each
- * one.  An acknowledgment carries this site's whole vector, and all releases understand it. */
-static void announce_backlog(const struct cutting *cutting, int64_t head)
-{
-	struct push *push = &cutting->peer->pushes[cutting->group];
-	const struct pull *pull = &cutting->peer->pulls[cutting->group];
-
-	/* During a full resync, it would make the peer send windows again. */
-	if (cutting->to >= head || cutting->to < push->announced || !pull->on)
-		return;
-	push->announced = head;
-	pull_ack(cutting->peer, cutting->group);
-}
-
 static enum err cut(struct cutting *cutting)
 {
 	uint64_t scope = atomic_load(&cutting->engine->stamper->scope_changes);
@@ -207,10 +193,8 @@ static enum err cut(struct cutting *cutting)
 		push->scanned = cutting->to;
 		return ERR_OK;
 	}
-	if (!e) {
-		announce_backlog(cutting, head);
+	if (!e)
 		e = add_vector(cutting);
-	}
 	if (!e)
 		e = proofs_attach(cutting);
 	if (!e && is_worth_it(cutting))

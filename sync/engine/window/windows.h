@@ -36,7 +36,6 @@ struct push { /* what the peer takes from ours */
 	int64_t sent;
 	int64_t scanned; /* up to here the log has nothing beyond `sent` to tell */
 	int64_t acked;
-	int64_t announced;	   /* the peer knows that there are changes up to here */
 	unsigned ahead;		   /* windows sent and not acknowledged */
 	uint64_t version;	   /* of the clock, as last told */
 	int64_t own;		   /* clock_own(), as last told */

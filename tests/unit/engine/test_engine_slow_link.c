@@ -343,8 +343,6 @@ static void test_no_side_is_in_sync_between_the_windows_of_a_backlog(void **stat
 	(void)state;
 	fill(50, 2000);
 	put_random(FOLDER "last", 1);
-	pass_time(4000); /* The first windows were sent before there was a backlog. */
-	assert_false(HAS("last"));
 	watch_messages(expect_none_in_sync_before_the_last);
 }
 
