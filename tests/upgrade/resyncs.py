@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""resyncs.py KEDGE [SCENARIO...] : changes the release of a server in the middle of a full resync.
+"""resyncs.py KEDGE [--long | SCENARIO...] : changes the release of a server in the middle of a full resync.
 
 OLD_KEDGE is release 0.5.0, which merges a resync page by page. The argument of each scenario names the receiver.
 """
@@ -165,5 +165,6 @@ def half_revealed(site, receiver):
     resync.converges()
 
 
-SCENARIOS = [f"{name}:{side}" for name in ("half_revealed", "staged", "half_merged") for side in ("site", "twin")]
-sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS, parallel=3))
+SHORT = ["half_revealed:site", "half_revealed:twin", "staged:twin", "half_merged:site"]
+LONG = [f"{name}:{side}" for name in ("half_revealed", "staged", "half_merged") for side in ("site", "twin")]
+sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT, parallel=4))

@@ -16,7 +16,7 @@ part_seconds=800 part_jobs=2
 part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
 case $version in
 0.5.0)
-	part "from_${version}_resyncs" tests/upgrade/resyncs.py build/kedge
+	part "from_${version}_resyncs" tests/upgrade/resyncs.py build/kedge ${1:+--long}
 	part "from_${version}_disclosure" tests/sync/hub/disclosure.py build/kedge rollback:old local_rules:sqlite:old
 	part "from_${version}_merges" tests/pair/merges.py build/kedge old_peer:{a,b} old_release_refuses old_member_takes_over
 	;;
