@@ -19,6 +19,7 @@ suite kind make test-kind
 suite shop make test-shop
 suite partition make test-partition
 suite partition_etcd make test-partition HUB=etcd
+suite controllers make test-controllers
 suite fleet make test-fleet
 suite pair make test-pair
 suite kube make test-kube

@@ -90,6 +90,13 @@ test-partition: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
 	@tests/sync/partition/run.sh $(if $(SHORT),--short)
 
+# A real kube-controller-manager runs at a site during FAULTS restores, resyncs and other faults, and must destroy nothing.
+.PHONY: test-controllers
+test-controllers: deps
+	@$(MAKE) --no-print-directory -j$(JOBS) all
+	@python3 -B tests/sync/controllers/run.py build/kedge $(if $(SHORT),--short) $(if $(FAULTS),--faults $(FAULTS)) \
+		$(if $(SEED),--seed $(SEED))
+
 # A fleet delivers Placements to real control planes.
 .PHONY: demo-fleet test-fleet
 demo-fleet: deps
