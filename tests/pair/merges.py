@@ -240,6 +240,29 @@ def both_reach_hub(site):
     site.serves("old", PREFIX + "a", PREFIX + "b")
 
 
+def journal_of_sender(site):
+    """A write of b loses against a deletion at the hub before the members reconnect."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    site.lead(b)
+    site.lead(a)
+    a.put(PREFIX + "x", "base")
+    eventually("the hub has the object", lambda: values(hub, TWIN + PREFIX))
+    b.kill()
+    hub.call("kv/deleterange", key=encode(TWIN + PREFIX + "x"))
+    eventually("a has the deletion", lambda: not values(a, PREFIX))
+    hub.stop()
+    split(site)
+    b.put(PREFIX + "x", "superseded-value")
+    hub.start()
+    eventually("b has the deletion", lambda: not values(b, PREFIX))
+    hub.stop()
+    a.start()
+    is_merged(site, 0)
+    require("the leader has the value",
+            "superseded-value" in a.must("conflicts", "show", "configmaps/shop/x", "--full"))
+
+
 def prepare_resync(site):
     """A site's first connection is a full resync. It begins when the hub starts."""
     hub = start_hub(site)
@@ -323,5 +346,5 @@ def old_release_refuses(site):
 
 QUICK = "small_merge owner_from_hub:hub both_reach_hub".split()
 LONG = """crash_in_merge pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
-          resync_interrupted:b resync_is_no_hang crash_in_merge:hub""".split()
+          resync_interrupted:b resync_is_no_hang crash_in_merge:hub journal_of_sender""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))

@@ -6,6 +6,7 @@
 #include "shim/base/log.h"
 #include "shim/pair/divergence/change_record.h"
 #include "shim/pair/divergence/divergence_stage.h"
+#include "shim/pair/divergence/journal_copy.h"
 #include "shim/pair/divergence/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/replication/terms.h"
@@ -16,9 +17,9 @@
 
 #ifndef DIVERGENCE_BATCH_BYTES
 #define DIVERGENCE_BATCH_BYTES (256 * 1024)
+#define DIVERGENCE_PASSES_MAX 8 /* over the log, in case clients write faster than it is sent */
 #endif
 #define LAST_BYTES (DIVERGENCE_BATCH_BYTES / 4) /* may remain when serving stops */
-#define PASSES_MAX 8 /* over the log, in case clients write faster than their changes are sent */
 #define AGAIN_MS 1000
 
 /* --- whether a batch is due ------------------------------------------------------------------- */
@@ -72,6 +73,20 @@ static bool is_last(const struct divergence_send *sender)
 	return sender->is_final && !sender->cursor.size;
 }
 
+static enum err read_next(struct divergence_send *sender)
+{
+	struct divergence_cursor *cursor = &sender->cursor;
+	enum err e = ERR_OK;
+
+	if (sender->is_final && (!cursor->size || journal_copy_is_under_way(cursor)))
+		e = journal_copy_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES,
+				      &sender->arena, &sender->batch);
+	if (e || journal_copy_is_under_way(cursor))
+		return e;
+	return divergence_log_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES, &sender->arena,
+				   &sender->changes);
+}
+
 static void read_changes(struct loop_job *job)
 {
 	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
@@ -80,18 +95,16 @@ static void read_changes(struct loop_job *job)
 	struct bytes position = {0};
 	bool found;
 
+	kedge__stream__pair_merge_batch__init(batch);
 	sender->e =
 		sender->reader ? ERR_OK : store_reader_new(sender->core->store, &sender->reader);
 	if (!sender->e)
 		sender->e = store_state_get(sender->reader, TERMS_NAME, &sender->arena, &found,
 					    &sender->terms);
 	if (!sender->e && sender->cursor.since && !(sender->is_final && has_mistake(HALF_TOLD)))
-		sender->e =
-			divergence_log_read(sender->reader, &sender->cursor, DIVERGENCE_BATCH_BYTES,
-					    &sender->arena, &sender->changes);
+		sender->e = read_next(sender);
 	if (!sender->e && is_last(sender) && hooks->sync_position_read)
 		sender->e = hooks->sync_position_read(sender->reader, &sender->arena, &position);
-	kedge__stream__pair_merge_batch__init(batch);
 	batch->sync_position = data_of(position);
 	batch->fork = sender->cursor.since;
 	batch->changes = sender->changes.list;
@@ -131,7 +144,7 @@ static bool must_stop_serving(struct divergence_send *sender)
 	sender->bytes += changes->bytes;
 	sender->passes += changes->is_all;
 	return (sender->begins_pass && changes->is_all && changes->bytes <= LAST_BYTES) ||
-	       sender->passes > PASSES_MAX || sender->bytes > sender->bytes_max;
+	       sender->passes > DIVERGENCE_PASSES_MAX || sender->bytes > sender->bytes_max;
 }
 
 static void on_read(struct loop_job *job)

@@ -4,6 +4,7 @@
 #include "api/reader.h"
 #include "shim/base/log.h"
 #include "shim/pair/divergence/change_record.h"
+#include "shim/pair/divergence/journal_copy.h"
 #include "shim/pair/divergence/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/store/apply_lease.h"
@@ -151,6 +152,8 @@ static enum err stage_batch(struct apply *apply, struct received_batch *received
 	for (size_t i = 0; i < batch->n_changes && !e; i++)
 		e = stage_change(apply, received, *batch->changes[i], &header->staged_bytes);
 	common_base_fini(received);
+	if (!e)
+		e = journal_copy_write(apply, batch);
 	if (!e && header->staged_bytes)
 		e = change_record_put(apply, STAGED_MERGE_RECORD, &header->base);
 	return e || !batch->n_changes ? e : take_revision(apply);

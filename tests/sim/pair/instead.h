@@ -30,10 +30,13 @@ enum err boxes_snapshot_save(const char *data_dir, const char *path,
 /* Sometimes fails while the writes that were in progress at a split are being recorded. */
 enum err boxes_store_log(struct store_reader *reader, const struct log_op *op, log_visit_fn *fn,
 			 void *context, int64_t *ret_to);
+/* Mostly 0, so that a member has changes left when it stops serving for a merge. */
+unsigned boxes_passes_max(void);
 
 #ifdef PAIR_HAS_MISTAKES
 #define DIVERGENCE_BATCH_BYTES 8 /* the simulated changes are a few bytes long */
 #define DIVERGENCE_REVEAL_BYTES 500 /* two changes */
+#define DIVERGENCE_PASSES_MAX boxes_passes_max()
 #define clock_system boxes_clock
 #define pthread_create boxes_thread_create
 #define pthread_join boxes_thread_join

@@ -186,6 +186,11 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 	return divergence_write_merge(&reunion, apply, &taken);
 }
 
+unsigned boxes_passes_max(void)
+{
+	return boxes_current->life % 4 == 3 ? 8 : 0;
+}
+
 static void on_commit(void *context, const struct store_commit *commit)
 {
 	store_commit_publish(commit);
