@@ -37,9 +37,9 @@ struct pair_core {
 	void (*decide)(struct pair_core *core);
 
 	bool is_stopping;
-	bool is_fatal;	  /* the process is about to end, and makes no more decisions */
-	bool must_listen; /* see election_listen_first() */
-	bool is_jumping;  /* the driver is moving the head to election_facts.floor */
+	bool is_fatal;	     /* the process is about to end, and makes no more decisions */
+	bool must_listen;    /* see election_listen_first() */
+	bool is_jumping;     /* the driver is moving the head to election_facts.floor */
 	bool accepts_writes; /* clients have been told that this member leads */
 	/* The divergence log lacks the writes that were in progress at the split.  The status
 	 * reports this until the members share one history again. */

@@ -81,7 +81,7 @@ struct store {
 	_Atomic int64_t client_head; /* see client_wait.h */
 	_Atomic unsigned wait_causes;
 	_Atomic int64_t merge_until_ns; /* see store_is_writing_merge() */
-	struct wait_mark wait; /* as published; the writer's */
+	struct wait_mark wait;		/* as published; the writer's */
 
 	struct store_guard guard;
 	_Atomic uint64_t guard_published; /* see store_guard_version() */

@@ -54,7 +54,7 @@ def put(box, name, uid, data, folder=FOLDER):
     value = {"apiVersion": "v1", "data": data, "kind": "ConfigMap",
              "metadata": {"name": name, "namespace": "shop", "uid": uid}}
     value = json.dumps(value, separators=(",", ":"), sort_keys=True)
-    return int(ask(box, "kv/put", {"key": text(folder + name), "value": text(value)})["header"]["revision"])
+    return ask(box, "kv/put", {"key": text(folder + name), "value": text(value), "prev_kv": True})
 
 
 def read(box, folder=FOLDER):
@@ -74,17 +74,26 @@ class Side:
         self.box, self.before = box, objects
         self.now = {name: (uid, dict(data)) for name, (uid, data) in objects.items()}
         self.revision = 0
+        self.replaced = set()  # A hub may have brought these values from the other box.
+
+    def note_replaced(self, name, pairs, data):
+        for pair in pairs:
+            old = json.loads(base64.b64decode(pair["value"]))["data"]
+            self.replaced |= {(name, field, value) for field, value in old.items() if data.get(field) != value}
 
     def write(self, chance, number):
         name = f"o{chance.randrange(OBJECTS)}"
         value = f"{self.box.name}{number}"
         if name in self.now and chance.random() < 0.1:
-            ask(self.box, "kv/deleterange", {"key": text(FOLDER + name)})
+            reply = ask(self.box, "kv/deleterange", {"key": text(FOLDER + name), "prev_kv": True})
+            self.note_replaced(name, reply.get("prev_kvs", []), {})
             del self.now[name]
             return
         uid, data = self.now.get(name, (value, {field: value for field in FIELDS}))
         data = {**data, chance.choice(FIELDS): value}
-        self.revision = put(self.box, name, uid, data)
+        reply = put(self.box, name, uid, data)
+        self.revision = int(reply["header"]["revision"])
+        self.note_replaced(name, [reply["prev_kv"]] if "prev_kv" in reply else [], data)
         self.now[name] = uid, data
 
     def changes(self):
@@ -107,8 +116,8 @@ def judge(sides, hosts):
     shown = read(leader)
     assert shown == read(follower), "the two boxes show different objects"
     first, second = sides
-    missing = [(name, field, value) for side in sides for name, field, value in side.changes()
-               if shown.get(name, ("", {}))[1].get(field) != value]
+    missing = [(name, field, value) for side, other in (sides, sides[::-1]) for name, field, value in side.changes()
+               if shown.get(name, ("", {}))[1].get(field) != value and (name, field, value) not in other.replaced]
     told = journal(leader, {f"configmaps/shop/{name}" for name, _, _ in missing})
     for name, field, value in missing:
         kept = json.dumps(told[f"configmaps/shop/{name}"])

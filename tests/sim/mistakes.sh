@@ -66,7 +66,7 @@ no-jump 100
 discard 200
 witness-forgets 300
 half-told 400
-told-twice 300
+told-twice 500
 reveal-pieces 200
 no-relist 100
 publish-early 50

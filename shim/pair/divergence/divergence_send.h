@@ -27,15 +27,15 @@ struct divergence_send {
 	struct pair_core *core;
 	struct divergence_apply *receiver;
 	enum { SEND_IDLE, SEND_READING, SEND_WAITING, SEND_SETTLING, SEND_CLEANING } stage;
-	bool must_clean; /* records of a finished split may remain */
-	bool is_final;	 /* this member has stopped serving, so it cannot settle its changes */
-	bool is_sent; /* the receiver has merged the last batch */
-	bool begins_pass;	 /* the batch starts at the beginning of the log */
-	unsigned passes;	 /* since the merge began */
+	bool must_clean;  /* records of a finished split may remain */
+	bool is_final;	  /* this member has stopped serving, so it cannot settle its changes */
+	bool is_sent;	  /* the receiver has merged the last batch */
+	bool begins_pass; /* the batch starts at the beginning of the log */
+	unsigned passes;  /* since the merge began */
 	size_t bytes, bytes_max; /* read, and allowed, while this member serves */
-	uint64_t session; /* in which the batch was sent */
-	uint64_t number;  /* of the batch; never reused */
-	uint64_t noted;	  /* the number of the newest batch that was settled locally */
+	uint64_t session;	 /* in which the batch was sent */
+	uint64_t number;	 /* of the batch; never reused */
+	uint64_t noted;		 /* the number of the newest batch that was settled locally */
 	struct divergence_cursor cursor;
 	struct store_reader *reader;
 	struct loop_job reading;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* divergence_stage.h - keeps the peer's split-brain changes on disk until all have arrived, and then
- * merges them so that clients see them in one step.
+/* divergence_stage.h - keeps the peer's split-brain changes on disk until all have arrived, and
+ * then merges them so that clients see them in one step.
  *
  *     pair/merge              the split, the sender's leases, and the size of the staged changes
  *     pair/merge/staged/KEY   a change, from the base that both members share to its newest state

@@ -62,10 +62,9 @@ static bool is_kedges(struct conn *conn, struct shape *ret_shape)
 				 &shape.reserved_bytes) != SQLITE_OK)
 		return false;
 	*ret_shape = shape;
-	return tables == 5 &&
-	       ((shape.application == SCHEMA_APPLICATION_ID && shape.version &&
-		 shape.version <= SCHEMA_VERSION_UNFINISHED) ||
-		(!shape.application && !shape.version));
+	return tables == 5 && ((shape.application == SCHEMA_APPLICATION_ID && shape.version &&
+				shape.version <= SCHEMA_VERSION_UNFINISHED) ||
+			       (!shape.application && !shape.version));
 }
 
 static bool has_our_shape(const struct shape *shape)
