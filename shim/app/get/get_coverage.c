@@ -49,8 +49,8 @@ struct coverage_check {
 	struct get_sites *sites;
 	struct rules *rules;
 	struct buffer summary; /* of those rules */
-	size_t *unseen; /* indexes of the sites that have shown no key yet */
-	size_t range;	/* in `site_ranges` */
+	size_t *unseen;	       /* indexes of the sites that have shown no key yet */
+	size_t range;	       /* in `site_ranges` */
 };
 
 /* --- twins without data ----------------------------------------------------------------------- */

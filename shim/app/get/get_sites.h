@@ -24,7 +24,7 @@ struct get_site {
 	bool has_key;	       /* The query has read such an object. */
 	bool keeps_objects;    /* Its own rules keep objects of the query local. */
 	bool has_unknown_rules;
-	bool has_match;	       /* The command has printed one of its objects. */
+	bool has_match; /* The command has printed one of its objects. */
 };
 
 struct get_sites {
