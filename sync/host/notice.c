@@ -21,11 +21,9 @@ static const char *text_of(enum notice_kind kind)
 	case NOTICE_SESSION_BROKEN:
 		return "sync: full resync was interrupted; the next one continues it";
 	case NOTICE_NO_ROOM:
-		return "sync: not enough disk space for the full resync. Nothing of it is applied "
-		       "yet, and it continues when there is room";
+		return "sync: not enough disk space or quota; the full resync waits for room";
 	case NOTICE_BARRIER:
-		return "sync: the sync positions of other peers are invalid; each needs one full "
-		       "resync";
+		return "sync: the positions of other peers are invalid; each needs a full resync";
 	case NOTICE_WILDCARD_RELAYED:
 		return "sync: forwarding the changes from a full resync to other peers";
 	case NOTICE_SIBLINGS:
@@ -60,8 +58,7 @@ static const char *text_of(enum notice_kind kind)
 	case NOTICE_IGNORED:
 		return "sync: a change from the peer is not applied";
 	case NOTICE_ALLOCATED_TWICE:
-		return "sync: two Services have the same node port or cluster IP; change or delete "
-		       "one of them";
+		return "sync: two Services have the same node port or cluster IP; change one";
 	case NOTICE_RESENT:
 		return "sync: a rollback may have undone a deletion; see `kedge conflicts list`";
 	case NOTICE_JOURNAL_FULL:

@@ -10,6 +10,7 @@
 #define RECORDS_MAX 16384   /* Deleting them takes the writer about 50 ms. */
 #define ETCD_RECORDS_MAX 48 /* They fit into one etcd transaction beside the merge of a key. */
 #define NO_ROOM_PAUSE_MS 300000
+#define QUOTA_EXEMPT_BYTES ((int64_t)MIB)
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
 size_t stage_records_max(const struct engine *engine)
@@ -19,10 +20,23 @@ size_t stage_records_max(const struct engine *engine)
 
 /* Each commit of the merge frees the records that it has merged, so the disk never needs room for
  * a whole second copy.  The quarter is for journal entries and partly filled pages. */
+static enum err check_room(struct store *store, int64_t bytes)
+{
+	struct store_stats stats;
+
+	store_stats(store, &stats);
+	/* A full database refuses the writes of clients.  A small resync passes anyway, because it
+	 * may bring the deletions that make room. */
+	if (bytes > QUOTA_EXEMPT_BYTES && stats.quota_bytes > 0 &&
+	    stats.in_use_bytes + bytes / 4 >= stats.quota_bytes)
+		return ERR_NO_SPACE;
+	return store_room_for(store, MIN(bytes, (int64_t)REVEAL_BYTES_MAX) + bytes / 4);
+}
+
 enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes)
 {
-	int64_t needed = (int64_t)(MIN(bytes, (size_t)REVEAL_BYTES_MAX) + bytes / 4);
-	enum err e = store_room_for(stage->engine->store, needed);
+	int64_t needed = (int64_t)bytes;
+	enum err e = check_room(stage->engine->store, needed);
 
 	if (e)
 		engine_notice(stage->engine, NOTICE_NO_ROOM, peer, bytes_of(NULL, 0), "");
@@ -37,7 +51,7 @@ bool stage_waits_for_room(struct engine_peer *peer, enum group group)
 	struct room_wait *wait = &peer->room_waits[group];
 
 	if (engine_now(peer->engine) < wait->until_ms &&
-	    store_room_for(peer->engine->store, wait->bytes)) {
+	    check_room(peer->engine->store, wait->bytes)) {
 		peer->status.refusal = ERR_NO_SPACE;
 		return true;
 	}

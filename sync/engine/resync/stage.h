@@ -34,8 +34,8 @@ static inline struct record_name stage_record(const struct stage *stage, struct 
 
 /* Returns how many records one commit may write or delete. */
 size_t stage_records_max(const struct engine *engine);
-/* Returns NO_SPACE unless the disk has room for the merge of a stage with that many bytes.  `peer`
- * is NULL while there is no connection. */
+/* Returns NO_SPACE unless the disk and the quota have room for the merge of a stage with that many
+ * bytes.  `peer` is NULL while there is no connection. */
 enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes);
 /* After that error, the next attempt waits for room, because each attempt costs traffic.  It waits
  * for a few minutes at most, because the peer may have deleted data. */

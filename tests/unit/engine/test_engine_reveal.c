@@ -293,6 +293,28 @@ static void test_the_stage_of_a_replaced_machine_expires(void **state)
 	rig_free(&rig);
 }
 
+static void test_a_resync_leaves_clients_room_in_the_quota(void **state)
+{
+	static char value[400 * KIB];
+
+	(void)state;
+	begin(false, 0, 0);
+	memset(value, 'x', sizeof(value) - 1);
+	for (int i = 0; i < KEYS; i++)
+		rig_put(sender, key_of(i), value);
+	receiver->quota_bytes = 4 * (int64_t)MIB;
+	restart();
+	connect_for(SIZE_MAX);
+	assert_int_equal(receiver->notices[NOTICE_NO_ROOM], 1);
+	assert_in_range(rig_count_staged(receiver), 1, KEYS - 1);
+	assert_int_equal(store_quota_check(receiver->store, KIB), ERR_OK);
+	cut();
+	receiver->quota_bytes = 0;
+	restart();
+	converge();
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -304,6 +326,7 @@ int main(void)
 		cmocka_unit_test(test_a_key_that_a_resync_deletes_leaves_no_row),
 		cmocka_unit_test(test_a_malformed_state_is_not_staged),
 		cmocka_unit_test(test_the_stage_of_a_replaced_machine_expires),
+		cmocka_unit_test(test_a_resync_leaves_clients_room_in_the_quota),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
