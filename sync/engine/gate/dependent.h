@@ -4,7 +4,7 @@
  * Such a dependent change has passed every gate, or has been approved.  Its record lists its
  * prerequisites in `with`, each as a key, a NUL and the effect in 8 little-endian bytes.  release.h
  * applies the change when clients see all these effects.  If a prerequisite is rejected or
- * overwritten instead, that never happens, and the change waits for an operator.
+ * overwritten instead, that never happens, and the change is rejected or waits for an operator.
  *
  * The record has the cause AFTER_CUT, or UNFIT if the key has no view.  Earlier releases therefore
  * read it as a change that needs approval.

@@ -4,6 +4,7 @@
 #include "shim/base/grow.h"
 #include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/verdict.h"
 #include "sync/engine/key_report.h"
 
 #define COMMIT_BYTES (8 * MIB)	    /* A commit ends with the group that reaches this size. */
@@ -19,6 +20,9 @@ struct release_job {
 	size_t capacity;
 	size_t selected;	 /* The commit applies the first changes. */
 	struct bytes unreadable; /* a key that the previous run could not apply */
+	struct bytes rejected[PAGE_KEYS_MAX];
+	size_t rejected_count;
+	size_t rejected_bytes;
 	enum err e;
 	released_fn *fn;
 	void *context;
@@ -52,11 +56,18 @@ static enum err add_change(struct release_job *job, struct bytes key,
 	struct prerequisite prerequisite;
 	struct bytes list = held->with;
 	struct shown values[2];
-	bool can = true;
+	bool is_destructive = false;
 	enum err e = ERR_OK;
 
-	while (!e && can && dependent_take(&list, &prerequisite))
+	while (!e && !is_destructive && dependent_take(&list, &prerequisite)) {
+		bool can = true;
+
 		e = can_be_met(job, &prerequisite, &can);
+		change.is_blocked |= !can;
+		is_destructive = !can && (prerequisite.effect & EFFECT_STRICT) &&
+				 !held_index_has(job->job.engine->held_index, prerequisite.key,
+						 prerequisite.effect);
+	}
 	if (!e)
 		e = held_values_read(job->job.engine, key, &job->scratch, values);
 	if (!e)
@@ -65,13 +76,17 @@ static enum err add_change(struct release_job *job, struct bytes key,
 		e = effects_keep(&change.effects, &job->plan);
 	if (e)
 		return e;
-	change.is_blocked = !can;
 	change.bytes = key.size + held->with.size + values[0].value.size + values[1].value.size;
 	if (!arena_copy(&job->plan, key, &change.key) ||
 	    (job->count == job->capacity &&
 	     !grow_in_arena(&job->plan, &job->changes, &job->capacity, 64, sizeof(change))))
 		return fault(ERR_NOMEM, "%zu dependent changes", job->count);
 	job->changes[job->count++] = change;
+	if (is_destructive && values[0].present && job->rejected_count < PAGE_KEYS_MAX &&
+	    job->rejected_bytes < COMMIT_BYTES) {
+		job->rejected[job->rejected_count++] = change.key;
+		job->rejected_bytes += change.bytes;
+	}
 	return ERR_OK;
 }
 
@@ -112,7 +127,7 @@ static enum err prepare_release(struct job *base)
 
 	if (job->unreadable.size)
 		return ERR_OK;
-	job->count = job->selected = 0;
+	job->count = job->selected = job->rejected_count = job->rejected_bytes = 0;
 	e = held_index_build(engine);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), visit_record,
@@ -122,6 +137,8 @@ static enum err prepare_release(struct job *base)
 	if (e)
 		return e;
 	select_changes(job);
+	if (job->rejected_count)
+		return ERR_OK;
 	/* A client's write that was not readable yet may have changed a record. */
 	engine->held_index->is_settled =
 		!job->selected && atomic_load(&engine->stamper->written[GROUP_CORE]) <= readable;
@@ -157,6 +174,21 @@ static enum err release_key(struct release_job *job, struct space_apply *apply, 
 	return ERR_OVERTAKEN;
 }
 
+static enum err reject_key(struct engine *engine, struct space_apply *apply, struct bytes key)
+{
+	struct held_record held;
+	struct open_key open;
+	enum err e = held_record_get(engine->stamper, apply, key, &held);
+
+	if (e || !dependent_is_held(&held))
+		return e ? e : ERR_AGAIN;
+	e = key_open(engine->stamper, apply, key, &open);
+	if (!e)
+		e = verdict_apply(engine, VERDICT_REJECT, &open);
+	key_close(&open);
+	return e;
+}
+
 static enum err run_release(struct job *base, struct space_apply *apply)
 {
 	struct release_job *job = container_of(base, struct release_job, job);
@@ -166,6 +198,8 @@ static enum err run_release(struct job *base, struct space_apply *apply)
 		return release_key(job, apply, job->unreadable);
 	for (size_t i = 0; !e && i < job->selected; i++)
 		e = release_key(job, apply, job->changes[i].key);
+	for (size_t i = 0; !e && i < job->rejected_count; i++)
+		e = reject_key(base->engine, apply, job->rejected[i]);
 	return e;
 }
 
@@ -177,6 +211,10 @@ static void release_done(struct job *base, enum err e)
 	released_fn *fn = job->fn;
 
 	job->fn = NULL;
+	for (size_t i = 0; !e && !job->unreadable.size && i < job->rejected_count; i++)
+		engine_notice(base->engine, NOTICE_DECIDED, NULL, job->rejected[i],
+			      "the pending change was rejected, because a change that it needs "
+			      "was rejected or replaced");
 	if (!e)
 		release_dependents(base->engine, fn, job->context);
 	else if (fn)

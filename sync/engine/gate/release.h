@@ -5,6 +5,9 @@
  * that effect.  Changes that need each other are applied in one commit.  Everything follows from
  * the held records, so a release continues after a crash.
  *
+ * If a strict prerequisite can no longer be met, a change to an existing object is rejected.  The
+ * peer would otherwise keep that change, and a restored or replaced site would apply it unasked.
+ *
  * Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_RELEASE_H
 #define SYNC_ENGINE_RELEASE_H

@@ -455,7 +455,23 @@ static void test_rejecting_an_owner_does_not_apply_an_adoption(void **state)
 	put_at(hub, CLAIM, "PersistentVolumeClaim", OWNER("owner"), "\"later\":1");
 	deliver();
 	assert_null(strstr(rig_get(site, CLAIM), "ownerReferences"));
-	decide("pending reject " CLAIM);
+	finish();
+}
+
+/* A site that is restored later must not find the adoption at the hub. */
+static void test_rejecting_an_owner_undoes_an_adoption_at_the_hub(void **state)
+{
+	(void)state;
+	start("{secrets: hold}");
+	put(CLAIM, "");
+	deliver();
+	put(SECRET, "");
+	put(CLAIM, OWNER("owner"));
+	deliver();
+	decide("pending reject " SECRET);
+	deliver();
+	assert_null(strstr(rig_get(hub, CLAIM), "ownerReferences"));
+	decide("conflicts show " CLAIM);
 	finish();
 }
 
@@ -533,6 +549,7 @@ int main(void)
 		cmocka_unit_test(test_an_approval_does_not_cover_later_changes),
 		cmocka_unit_test(test_hold_if_releases_owners_first),
 		cmocka_unit_test(test_rejecting_an_owner_does_not_apply_an_adoption),
+		cmocka_unit_test(test_rejecting_an_owner_undoes_an_adoption_at_the_hub),
 		cmocka_unit_test(test_an_owner_stays_until_all_its_dependents_are_orphaned),
 		cmocka_unit_test(test_a_claim_stays_until_its_volume_is_retained),
 		cmocka_unit_test(
