@@ -127,8 +127,9 @@ class Cluster:
     def settle(self, applications, api=None):
         """Waits until these applications are as expected. All their known objects must have reached that side."""
         api, deadline = api or self.at_site, time.monotonic() + PATIENCE_S
+        secrets = oracle.read_objects(api, ["Secret"])  # They are large, and no controller changes them.
         while True:
-            objects = oracle.read_objects(api)
+            objects = secrets | oracle.read_objects(api)
             if lost := oracle.losses(applications, objects):
                 self.fail(api, lost)
             waiting = [found for each in applications for found in oracle.differences(each, objects)]

@@ -2,11 +2,11 @@
 """Compares what an API server serves with what the users' acts call for."""
 from api import CLAIM, VOLUME
 
-KINDS = ("StatefulSet", "Deployment", "Job", "Widget", "ConfigMap", "Secret", CLAIM, VOLUME, "Pod")
+KINDS = ("StatefulSet", "Deployment", "Job", "Widget", "ConfigMap", CLAIM, VOLUME, "Pod")
 
 
-def read_objects(api):
-    return {(kind, item["metadata"]["name"]): item for kind in KINDS for item in api.list(kind)}
+def read_objects(api, kinds=KINDS):
+    return {(kind, item["metadata"]["name"]): item for kind in kinds for item in api.list(kind)}
 
 
 def damage(expected, found):

@@ -19,6 +19,8 @@ AUDIT_POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages":
     {"level": "None", "users": ["system:apiserver"]},
     {"level": "None", "resources": [{"group": group, "resources": ["events"]} for group in ("", "events.k8s.io")]},
     {"level": "Metadata", "verbs": ["create", "update", "patch", "delete"]}]}
+# The compactor of kube-apiserver panics if a restore removes its key.
+NO_COMPACTION = "etcd-compaction-interval=0"
 GO_ENVIRONMENT = {**os.environ, "GOGC": "200"}
 
 
@@ -81,7 +83,7 @@ class SiteApiServer(Machine):
         done = subprocess.run(
             [ROOT / "tests/kube/cluster.sh", "apiserver", self.directory, "http://" + store, "--v=0",
              "--watch-cache=false", "--disable-admission-plugins=ServiceAccount", f"--audit-policy-file={policy}",
-             f"--audit-log-path={self.directory}/audit.log"], capture_output=True, text=True,
+             f"--audit-log-path={self.directory}/audit.log", "--" + NO_COMPACTION], capture_output=True, text=True,
             env={**GO_ENVIRONMENT, "KUBE_BIN": kube_bin(), "KWOK_BIN": "unused", "API_PORT": port(self.address)})
         require(f"the site's API server starts: {done.stderr}", done.returncode == 0)
         return Api("site", self.address, self.directory / "pki")
@@ -106,7 +108,7 @@ class TwinApiServer(Program):
     def start(self, store):
         self.spawn(self.program, "twin", "shop", "--serve", "--dir", self.directory, "--address", self.address,
                    "--endpoints", "http://" + store, "--kube-apiserver", kube_bin() + "/kube-apiserver",
-                   "--service-cluster-ip-range", "10.0.0.0/25")
+                   "--service-cluster-ip-range", "10.0.0.0/25", "--kube-apiserver-arg", NO_COMPACTION)
         eventually("the twin's API server starts", lambda: "the API server is ready" in self.log.read_text())
         return Api("twin", self.address, self.directory)
 
