@@ -132,6 +132,20 @@ def restore_running_site(cluster):
     restore(cluster, cluster.site, SMALL, kills=False, stops_controllers=False)
 
 
+def restore_scaled_site(cluster):
+    """A controller that sees a Pod before the new size of its StatefulSet deletes that Pod and its claim."""
+    databases = [cluster.create(cluster.at_site, Database, whenScaled="Delete") for _ in range(3)]
+    cluster.judge()
+    cluster.site.save()
+    for database in databases:
+        cluster.record(cluster.at_site, database, database.scale(cluster.at_site, 3))
+    cluster.judge()
+    cluster.link.cut()
+    cluster.controllers.kill()
+    cluster.site.restore()
+    cluster.restart_controllers()
+
+
 def restore_hub(cluster, ballast=SMALL, kills=False):
     restore(cluster, cluster.hub, ballast, kills, stops_controllers=False)
 
@@ -202,5 +216,5 @@ def large_split_brain(cluster):
 
 # How often each fault occurs in one round.
 WEIGHTS = {slow_link: 3, cut_link: 3, crash_site: 3, force_resync: 4, restore_site: 3, restore_running_site: 1,
-           restore_hub: 3, kill_in_resync: 3, kill_in_large_resync: 1, replace_site: 1}
+           restore_hub: 3, kill_in_resync: 3, kill_in_large_resync: 1, replace_site: 1, restore_scaled_site: 1}
 PAIR_WEIGHTS = WEIGHTS | {split_brain: 4, large_split_brain: 1, replace_member: 1}
