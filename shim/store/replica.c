@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* --- leases, state records and settings ------------------------------------------------------- */
+/* --- leases and settings ---------------------------------------------------------------------- */
 
 enum err replica_state_hold(struct store_reader *reader)
 {
@@ -18,6 +18,11 @@ enum err replica_state_hold(struct store_reader *reader)
 
 	/* SQLite fixes a transaction's snapshot at its first read. */
 	return e ? e : conn_setting_get(&reader->conn, SETTING_HEAD, 1, &head);
+}
+
+enum err replica_state_release(struct store_reader *reader)
+{
+	return conn_in_transaction(&reader->conn) ? conn_do(&reader->conn, STMT_COMMIT) : ERR_OK;
 }
 
 static enum err read_leases(struct conn *conn, struct replica_state *replica)
@@ -37,39 +42,6 @@ static enum err read_leases(struct conn *conn, struct replica_state *replica)
 		}
 		replica->leases[replica->lease_count++] = (struct group_lease){
 			sqlite3_column_int64(stmt, 0), sqlite3_column_int64(stmt, 1)};
-	}
-	sqlite3_reset(stmt);
-	return e;
-}
-
-static bool copy_column(struct arena *arena, sqlite3_stmt *stmt, int index, struct bytes *ret_copy)
-{
-	const void *data = sqlite3_column_blob(stmt, index);
-
-	return arena_copy(arena, bytes_of(data, (size_t)sqlite3_column_bytes(stmt, index)),
-			  ret_copy);
-}
-
-static enum err read_states(struct conn *conn, struct replica_state *replica)
-{
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SCAN);
-	size_t capacity = 0;
-	bool found = false;
-	enum err e;
-
-	if (!stmt)
-		return ERR_STORAGE;
-	while (!(e = conn_step(conn, stmt, &found)) && found) {
-		struct group_state state = {0};
-
-		if ((replica->state_count == capacity &&
-		     !grow_on_heap(&replica->states, &capacity, 64, sizeof(*replica->states))) ||
-		    !copy_column(&replica->arena, stmt, 0, &state.name) ||
-		    !copy_column(&replica->arena, stmt, 1, &state.value)) {
-			e = fault(ERR_NOMEM, "a list of %zu records", replica->state_count);
-			break;
-		}
-		replica->states[replica->state_count++] = state;
 	}
 	sqlite3_reset(stmt);
 	return e;
@@ -134,22 +106,20 @@ enum err replica_state_read(struct store_reader *reader, struct replica_state *r
 {
 	struct conn *conn = &reader->conn;
 	struct replica_state replica = {.leases = NULL};
-	struct deferred *deferred = conn_in_transaction(conn) ? NULL : reader->store->light;
+	bool is_held = conn_in_transaction(conn);
+	struct deferred *deferred = is_held ? NULL : reader->store->light;
 	struct group_lease changes[DEFERRED_LEASES_MAX];
 	/* The changes are read first, because a commit may move them to the disk at any time. */
 	size_t change_count = deferred ? deferred_leases(deferred, changes) : 0;
-	enum err end, e = conn_in_transaction(conn) ? ERR_OK : conn_do(conn, STMT_READ_BEGIN);
+	enum err end, e = is_held ? ERR_OK : conn_do(conn, STMT_READ_BEGIN);
 
-	arena_init(&replica.arena, SIZE_MAX);
 	if (!e)
 		e = read_numbers(conn, &replica);
 	if (!e)
 		e = read_leases(conn, &replica);
 	if (!e && change_count)
 		e = change_leases(&replica, changes, change_count);
-	if (!e)
-		e = read_states(conn, &replica);
-	end = conn_in_transaction(conn) ? conn_do(conn, STMT_COMMIT) : ERR_OK;
+	end = is_held ? ERR_OK : replica_state_release(reader);
 	if (e || end) {
 		replica_state_fini(&replica);
 		return e ? e : end;
@@ -161,8 +131,6 @@ enum err replica_state_read(struct store_reader *reader, struct replica_state *r
 void replica_state_fini(struct replica_state *replica)
 {
 	free(replica->leases);
-	free(replica->states);
-	arena_fini(&replica->arena);
 	*replica = (struct replica_state){.leases = NULL};
 }
 

@@ -4,7 +4,7 @@
  *
  * Ownership: the caller releases a replica_state with replica_state_fini().
  * Threads: see each function.
- * Memory: a replica_state holds all leases and all state records, but no rows. */
+ * Memory: a replica_state holds all leases, but no state records and no rows. */
 #ifndef SHIM_STORE_REPLICA_H
 #define SHIM_STORE_REPLICA_H
 
@@ -15,18 +15,16 @@ struct replica_state {
 	struct schema_numbers numbers;
 	struct group_lease *leases;
 	size_t lease_count;
-	struct group_state *states; /* sorted by name */
-	size_t state_count;
-	struct arena arena;
 };
 
 /* Opens a read transaction, so that the reader sees exactly what is committed now.  Call it on the
  * writer's thread, inside after_commit().  Pass the reader to another thread soon, because the
  * transaction blocks WAL checkpoints. */
 enum err replica_state_hold(struct store_reader *reader);
-/* Reads everything except rows, and ends the read transaction.  Without an earlier
- * replica_state_hold(), it reads the newest stored state, in which deferred grants and expiries
- * have taken effect.  No group may be replayed during such a call. */
+/* Ends that transaction, if it is open. */
+enum err replica_state_release(struct store_reader *reader);
+/* Without an earlier replica_state_hold(), it reads the newest stored state, in which deferred
+ * grants and expiries have taken effect.  No group may be replayed during such a call. */
 enum err replica_state_read(struct store_reader *reader, struct replica_state *ret_replica);
 void replica_state_fini(struct replica_state *replica);
 

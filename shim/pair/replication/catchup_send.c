@@ -3,10 +3,13 @@
 
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
+#include "shim/snapshot/spool.h"
+#include "shim/store/client_wait.h"
 
 #include <stdlib.h>
 
 #define TRY_AGAIN_NS (10 * NS_PER_SECOND)
+#define SPOOL_MEMORY_BYTES (24 * 1024 * 1024) /* more than a full conflict journal */
 
 struct catchup {
 	struct replication *stream;
@@ -226,7 +229,7 @@ static enum err add_row(void *context, const struct row *row)
 		       : fault(ERR_NOMEM, "rows for the other member");
 }
 
-static enum err send_small(struct catchup *catchup)
+static enum err send_leases(struct catchup *catchup)
 {
 	const struct replica_state *moment = &catchup->moment;
 	enum err e = ERR_OK;
@@ -234,9 +237,90 @@ static enum err send_small(struct catchup *catchup)
 	for (size_t i = 0; i < moment->lease_count && !e; i++)
 		e = group_encode_lease(&catchup->part, &moment->leases[i]) ? send_full(catchup)
 									   : ERR_NOMEM;
-	for (size_t i = 0; i < moment->state_count && !e; i++)
-		e = group_encode_state(&catchup->part, &moment->states[i]) ? send_full(catchup)
-									   : ERR_NOMEM;
+	return e;
+}
+
+struct record_scan {
+	struct catchup *catchup;
+	struct spool spool; /* encoded records, each preceded by its size as a size_t */
+	enum err e;
+};
+
+/* Sends the records in the spool, and empties it. */
+static enum err send_spooled(struct catchup *catchup, struct spool *spool)
+{
+	struct buffer prefix = BUFFER_INIT(sizeof(size_t));
+	enum err e = ERR_OK;
+
+	while (!e && spool->read_bytes < spool->filed_bytes + (int64_t)spool->memory.size) {
+		size_t size;
+
+		prefix.size = 0;
+		e = spool_read(spool, sizeof(size), &prefix);
+		if (e)
+			break;
+		memcpy(&size, buffer_bytes(&prefix).data, sizeof(size));
+		e = spool_read(spool, size, &catchup->part);
+		if (!e)
+			e = send_full(catchup);
+	}
+	buffer_fini(&prefix);
+	spool_fini(spool);
+	spool_init(spool, spool->dir, SPOOL_MEMORY_BYTES);
+	return e;
+}
+
+/* If the disk has no room, the records are sent at once, although that pins the WAL for longer. */
+static enum err limit_spool(struct catchup *catchup, struct spool *spool)
+{
+	bool is_over;
+
+	if (spool->memory.size <= SPOOL_MEMORY_BYTES)
+		return ERR_OK;
+	pthread_mutex_lock(&catchup->stream->lock);
+	is_over = catchup->is_over;
+	pthread_mutex_unlock(&catchup->stream->lock);
+	if (is_over)
+		return ERR_STOPPED;
+	return store_room_for(catchup->stream->store, (int64_t)spool->memory.size)
+		       ? send_spooled(catchup, spool)
+		       : spool_settle(spool);
+}
+
+static bool spool_record(void *context, struct bytes name, struct bytes value)
+{
+	struct record_scan *scan = context;
+	struct buffer *memory = &scan->spool.memory;
+	size_t size = 0, start = memory->size + sizeof(size);
+
+	if (!buffer_append(memory, bytes_of(&size, sizeof(size))) ||
+	    !group_encode_state(memory, &(struct group_state){.name = name, .value = value})) {
+		scan->e = fault(ERR_NOMEM, "records for the other member");
+		return false;
+	}
+	size = memory->size - start;
+	memcpy(buffer_end(memory) - size - sizeof(size), &size, sizeof(size));
+	scan->e = limit_spool(scan->catchup, &scan->spool);
+	return !scan->e;
+}
+
+/* Records have no history, so they must be read in the transaction of the moment.  The spool lets
+ * that transaction end before the thread waits for the peer. */
+static enum err send_records(struct catchup *catchup)
+{
+	struct record_scan scan = {.catchup = catchup};
+	enum err e;
+
+	spool_init(&scan.spool, catchup->stream->config.data_dir, SPOOL_MEMORY_BYTES);
+	e = store_state_scan(catchup->reader, BYTES_LITERAL(""), BYTES_LITERAL(""), spool_record,
+			     &scan);
+	if (!e)
+		e = scan.e;
+	if (!e)
+		e = replica_state_release(catchup->reader);
+	if (!e)
+		e = send_spooled(catchup, &scan.spool);
+	spool_fini(&scan.spool);
 	return e;
 }
 
@@ -251,7 +335,9 @@ static enum err send_all(struct catchup *catchup)
 	if (!e && !encode_number_field(&catchup->part, STREAM_FIELD_PART, 1))
 		e = ERR_NOMEM;
 	if (!e)
-		e = send_small(catchup);
+		e = send_records(catchup);
+	if (!e)
+		e = send_leases(catchup);
 	while (!e && next < INT64_MAX) {
 		e = replica_rows(catchup->reader, &next, catchup->moment.numbers.head, add_row,
 				 catchup);
@@ -294,6 +380,7 @@ static void *catchup_main(void *context)
 			 LOG_INT("to", catchup->moment.numbers.head));
 	if (!e)
 		e = send_all(catchup);
+	(void)replica_state_release(catchup->reader); /* it is still held only after an error */
 	pthread_mutex_lock(&stream->lock);
 	catchup->has_read = true;
 	if (!e && catchup->is_copy)

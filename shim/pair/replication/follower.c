@@ -6,7 +6,6 @@
 #include "shim/base/log.h"
 #include "shim/pair/mistakes.h"
 
-#include <assert.h>
 #include <malloc.h>
 #include <stdlib.h>
 
@@ -22,6 +21,7 @@ static void free_arrival(struct incoming_group *arrival)
 	}
 	group_in_free(&arrival->in);
 	replica_state_fini(&arrival->own);
+	record_filter_fini(&arrival->filter);
 	free(arrival);
 }
 
@@ -300,20 +300,15 @@ static void begin(struct replication *stream, struct bytes bytes)
 	kedge__stream__pair_begin__free_unpacked(begin, NULL);
 }
 
-/* The group has all of the leader's leases and records.  Reduces them to those that differ here. */
+/* The group has all of the leader's leases.  Reduces them to those that differ here. */
 static bool differ(struct group_in *in, const struct replica_state *own)
 {
 	size_t leases_max = 2 * in->group.lease_count + own->lease_count + 1;
-	size_t states_max = in->group.state_count + own->state_count + 1;
 	struct group_lease *leases = calloc(leases_max, sizeof(*leases));
-	struct group_state *states = calloc(states_max, sizeof(*states));
-	size_t i, j, lease_count = 0, state_count = 0;
+	size_t i, j, lease_count = 0;
 
-	if (!leases || !states) {
-		free(leases);
-		free(states);
+	if (!leases)
 		return false;
-	}
 	for (i = j = 0; i < own->lease_count || j < in->group.lease_count;) {
 		const struct group_lease *here = i < own->lease_count ? &own->leases[i] : NULL;
 		const struct group_lease *there = j < in->group.lease_count ? &in->leases[j] : NULL;
@@ -327,26 +322,9 @@ static bool differ(struct group_in *in, const struct replica_state *own)
 		i += is_here;
 		j += is_there;
 	}
-	for (i = j = 0; i < own->state_count || j < in->group.state_count;) {
-		const struct group_state *here = i < own->state_count ? &own->states[i] : NULL;
-		const struct group_state *there = j < in->group.state_count ? &in->states[j] : NULL;
-		int order = !here ? 1 : !there ? -1 : bytes_compare(here->name, there->name);
-
-		assert(order < 0 || there);
-		if (order < 0)
-			states[state_count++] =
-				(struct group_state){.name = here->name, .is_deleted = true};
-		else if (order > 0 || !bytes_equal(here->value, there->value))
-			states[state_count++] = *there;
-		i += order <= 0;
-		j += order >= 0;
-	}
 	free(in->leases);
-	free(in->states);
 	in->group.leases = in->leases = leases;
-	in->group.states = in->states = states;
 	in->group.lease_count = lease_count;
-	in->group.state_count = state_count;
 	return true;
 }
 
@@ -361,8 +339,15 @@ static void take_part(struct replication *stream, uint64_t number, struct buffer
 	}
 	if (!arrival)
 		return;
-	if (!group_in_add(&arrival->in, message)) {
-		give_up(stream, ERR_NOMEM);
+	e = record_filter_part(&arrival->filter, stream->reader, message);
+	if (e == ERR_REQUEST_TOO_LARGE) {
+		stream->needs_copy = true;
+		follower_send_position(stream);
+		return;
+	}
+	if (e || !group_in_add(&arrival->in, message)) {
+		follower_stop(stream); /* the later parts are useless without this one */
+		give_up(stream, e ? e : ERR_NOMEM);
 		return;
 	}
 	replication_send_number(stream, stream->session, STREAM_FIELD_TAKEN, (int64_t)number);
@@ -449,7 +434,8 @@ static enum err send_position(struct replication *stream, struct bytes terms)
 	enum err e = ERR_NOMEM;
 
 	terms_take(list, &known);
-	position.cluster_id = store_identity(stream->store).cluster_id;
+	position.cluster_id = stream->needs_copy ? 0 : store_identity(stream->store).cluster_id;
+	stream->needs_copy = false;
 	position.head = stream->disk_head;
 	position.compacted = store_compacted(stream->store);
 	position.terms = terms_lack(&known, stream->foreign_from) ? NULL : list;

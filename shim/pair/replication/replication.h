@@ -27,7 +27,8 @@
  * REPLICATION_TERMS_MAX. If its history is a prefix of the leader's, and the leader still has the
  * missing rows, and these are at most REPLICATION_CATCH_UP_BYTES, the member gets them in one
  * transaction and then each group.  Otherwise it gets a full copy, which stays beside its database
- * until the process restarts (snapshot_install.h).
+ * until the process restarts (snapshot_install.h).  The same limit applies to the state records
+ * that differ (record_filter.h).
  *
  * Ownership: replication_new(); store_open() with replication_consent(); transport_new() with
  * replication_receiver(); replication_open(); store_start(); ... replication_detach();

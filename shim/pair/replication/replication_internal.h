@@ -11,6 +11,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/pair/replication/group_codec.h"
+#include "shim/pair/replication/record_filter.h"
 #include "shim/pair/replication/replication.h"
 #include "shim/pair/replication/terms.h"
 #include "shim/store/replica.h"
@@ -50,7 +51,8 @@ struct incoming_group {
 	struct incoming_group *next;
 	struct op op;
 	struct group_in in;
-	struct replica_state own; /* for a catch-up: the local leases and records before it */
+	struct replica_state own; /* for a catch-up: the local leases before it */
+	struct record_filter filter;
 	struct replication *stream;
 
 	/* For a group whose ops still run at the leader.  These fields are under the lock. */
@@ -139,6 +141,7 @@ struct replication {
 	bool awaits_begin; /* no group may be applied before the catch-up has begun */
 	struct incoming_group *catching_up; /* the catch-up whose parts are arriving */
 	struct snapshot_receiver *snapshot; /* used only on the loop */
+	bool needs_copy; /* the next position asks for a copy; only on the loop */
 	bool must_send_position;	    /* when the current group is done */
 	int64_t settled;		    /* the leader has published up to this revision */
 	int64_t copied_rows, copied_bytes;

@@ -218,6 +218,82 @@ static void test_nor_where_their_member_leads(void **state)
 	connect_after_foreign_writes(*state, 1);
 }
 
+#define RECORD_BYTES 100000
+#define MANY_RECORDS (REPLICATION_CATCH_UP_BYTES / RECORD_BYTES + 10)
+
+struct record_range {
+	int first, end;
+	char fill; /* 0 deletes the records */
+};
+
+static enum err write_range(struct apply *apply, void *context)
+{
+	static char value[RECORD_BYTES];
+	const struct record_range *range = context;
+	enum err e = ERR_OK;
+
+	memset(value, range->fill, sizeof(value));
+	for (int i = range->first; i < range->end && !e; i++) {
+		char name[32];
+
+		snprintf(name, sizeof(name), "staged/%04d", i);
+		e = range->fill ? apply_set_state(apply, bytes_of_string(name),
+						  bytes_of(value, sizeof(value)))
+				: apply_delete_state(apply, bytes_of_string(name));
+	}
+	return e;
+}
+
+static void write_records(struct twins *twins, struct record_range range)
+{
+	struct op op = {.kind = OP_APPLY, .in.apply = {.fn = write_range, .context = &range}};
+
+	assert_int_equal(rig_do(&twins->twin[0].rig, &op), ERR_OK);
+}
+
+static bool has_copy_or_caught_up(void *context)
+{
+	struct twins *twins = context;
+
+	return has_copy(&twins->twin[1]) || atomic_load(&twins->twin[0].in_steps);
+}
+
+/* Runs the follower until it has the leader's data.  Returns whether that took a full copy. */
+static bool rejoins_by_copy(struct twins *twins)
+{
+	struct twin *follower = &twins->twin[1];
+
+	atomic_store(&follower->copies, 0);
+	atomic_store(&twins->twin[0].in_steps, 0);
+	twin_start(follower);
+	rig_until(has_copy_or_caught_up, twins, "the follower did not get the data");
+	if (!has_copy(follower))
+		twins_compare(twins);
+	twin_stop(follower);
+	return has_copy(follower);
+}
+
+static void test_only_records_that_differ_count_for_the_limit(void **state)
+{
+	struct twins *twins = *state;
+
+	twin_stop(&twins->twin[1]);
+	write_records(twins, (struct record_range){5, MANY_RECORDS, 'a'});
+	assert_true(rejoins_by_copy(twins));
+
+	write_records(twins, (struct record_range){0, 10, 'b'});
+	write_records(twins, (struct record_range){100, 110, 0});
+	write_records(twins, (struct record_range){MANY_RECORDS - 2, MANY_RECORDS, 0});
+	assert_false(rejoins_by_copy(twins));
+
+	write_records(twins, (struct record_range){MANY_RECORDS, MANY_RECORDS + 10, 'c'});
+	assert_false(rejoins_by_copy(twins));
+
+	write_records(twins, (struct record_range){0, MANY_RECORDS + 10, 0});
+	assert_true(rejoins_by_copy(twins));
+	assert_false(rejoins_by_copy(twins));
+}
+
 static void test_a_transport_that_breaks_while_all_write(void **state)
 {
 	struct twins *twins = *state;
@@ -514,6 +590,7 @@ int main(void)
 		WITH_TWINS(test_a_follower_that_dies),
 		WITH_TWINS(test_rows_of_a_stranger_are_no_common_history),
 		WITH_TWINS(test_nor_where_their_member_leads),
+		WITH_TWINS(test_only_records_that_differ_count_for_the_limit),
 		WITH_TWINS(test_a_transport_that_breaks_while_all_write),
 		WITH_TWINS(test_many_puts_at_once),
 		WITH_TWINS(test_many_puts_on_a_slow_transport),

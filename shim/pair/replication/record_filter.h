@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* record_filter.h - reduces the state records of a catch-up to those that differ at the follower.
+ *
+ * The leader sends all its records, sorted by name.  They can include a staged resync or merge that
+ * does not fit into memory, so each part is compared when it arrives.
+ *
+ * Ownership: zeroed memory .. record_filter_fini().  Threads: the reader's. */
+#ifndef SHIM_PAIR_REPLICATION_RECORD_FILTER_H
+#define SHIM_PAIR_REPLICATION_RECORD_FILTER_H
+
+#include "shim/base/buffer.h"
+#include "shim/store/store.h"
+
+struct record_filter {
+	struct buffer next; /* the first name that has not been compared */
+	int64_t bytes;	    /* the size of the records that differ */
+};
+
+/* Rewrites the next part: it loses the records that this member has, and gains deletes for those
+ * that the leader lacks.  REQUEST_TOO_LARGE: the differences exceed REPLICATION_CATCH_UP_BYTES. */
+enum err record_filter_part(struct record_filter *filter, struct store_reader *reader,
+			    struct buffer *part);
+void record_filter_fini(struct record_filter *filter);
+
+#endif
