@@ -39,6 +39,7 @@ struct pair_change {
 	int64_t lease;
 	struct bytes before_meta; /* sync's metadata for the two values */
 	struct bytes after_meta;
+	struct bytes sync_writes; /* from the sender's sync_writes_read(); may be empty */
 };
 
 /* Called on the pair's own thread. */
@@ -68,6 +69,10 @@ struct pair_hooks {
 				       struct bytes *ret_position);
 	enum err (*sync_position_is_reached)(struct store_reader *reader, struct bytes position,
 					     bool *ret_is_reached);
+	/* Describes how sync identifies this member's writes in the revisions (after, last].  It
+	 * runs on the reader's thread, and may be NULL. */
+	enum err (*sync_writes_read)(struct store_reader *reader, int64_t after, int64_t last,
+				     struct arena *arena, struct bytes *ret_writes);
 	witness_route_fn *ask_hub; /* the route to the witness PAIR_HUB */
 	/* Set only if the link to the hub is metered.  Returns the number of sync connections that
 	 * this member has made to the hub. */

@@ -152,6 +152,29 @@ static const struct rule *rule_of(const struct divergence_write *merger, struct 
 	return rule ? rule : rules_find(merger->rules, key);
 }
 
+/* A hub may have delivered some of the other member's writes during the split. */
+static enum err advance_base(const struct pending_row *writing, struct three_way *input)
+{
+	struct wire wire = wire_of(writing->repeats->there_writes);
+	struct vector writes = {0};
+	struct row_meta meta;
+	struct state state;
+	enum err e;
+
+	if (!wire_left(&wire) || !input->here.present || shown_equal(input->here, input->there))
+		return ERR_OK;
+	e = row_meta_decode(writing->row.meta, writing->arena, &meta);
+	if (e || !meta.state.size)
+		return e;
+	e = meta_decode(meta.state, &input->here, NULL, writing->arena, &state);
+	if (!e)
+		e = vector_decode(&wire, &writes);
+	if (!e)
+		e = three_way_advance(input, &state, &writes, writing->arena);
+	vector_fini(&writes);
+	return e;
+}
+
 static enum err take(struct divergence_write *merger, struct apply *apply,
 		     const struct divergence_write_change *change, struct arena *arena)
 {
@@ -169,7 +192,9 @@ static enum err take(struct divergence_write *merger, struct apply *apply,
 	if (e)
 		return e;
 	input.here = key_shown(row);
-	e = three_way_merge(&input, &policy, arena, &merged);
+	e = advance_base(&writing, &input);
+	if (!e)
+		e = three_way_merge(&input, &policy, arena, &merged);
 	if (e)
 		return e;
 	writing.kv.value = merged.shown.value;

@@ -34,6 +34,9 @@ struct divergence_write_change {
 	 * (repeat.c). */
 	struct bytes before_meta;
 	struct bytes there_meta;
+	/* The dots of the other member's writes during the split, as an encoded vector, or
+	 * empty. */
+	struct bytes there_writes;
 };
 
 /* Merges one change.  Each key gets its own revision. */

@@ -148,6 +148,74 @@ enum err three_way_replaced(struct bytes old, struct bytes next, struct arena *a
 	return e;
 }
 
+/* --- the common ancestor ---------------------------------------------------------------------- */
+
+static bool is_written_by(const struct vector *writes, const struct state *state, struct bytes uid,
+			  const struct column *column)
+{
+	for (size_t i = 0; i < state->count; i++) {
+		const struct cell *cell = birth_cell(&state->births[i], &column->id);
+
+		if (!cell || !bytes_equal(state->births[i].uid, uid))
+			continue;
+		for (size_t j = 0; j < cell->count; j++)
+			if (vector_has(writes, &cell->siblings[j].dot) &&
+			    bytes_equal(cell->siblings[j].value, column->bytes))
+				return true;
+	}
+	return false;
+}
+
+/* The ancestor stays as it is if the fields do not form an object with the UID of `newer`. */
+static enum err replace_fields(struct shown *before, const struct object *newer,
+			       struct arena *arena)
+{
+	struct object old = {0}, result;
+	struct column *columns;
+	struct bytes value;
+	size_t count = 0;
+	enum err e = before->present ? object_split(before->value, arena, &old) : ERR_OK;
+
+	if (e)
+		return e;
+	if (old.format != newer->format || !bytes_equal(old.uid, newer->uid))
+		old.count = 0;
+	columns = arena_calloc(arena, old.count + newer->count, sizeof(*columns));
+	if (!columns)
+		return fault(ERR_NOMEM, "the fields of a common ancestor");
+	for (size_t i = 0, j = 0; i < old.count || j < newer->count;) {
+		int order = i < old.count ? -1 : 1;
+
+		if (i < old.count && j < newer->count)
+			order = column_id_compare(&old.columns[i].id, &newer->columns[j].id);
+		columns[count++] = order < 0 ? old.columns[i] : newer->columns[j];
+		i += order <= 0;
+		j += order >= 0;
+	}
+	e = object_splice(columns, count, arena, &value);
+	if (!e)
+		e = object_split(value, arena, &result);
+	if (!e && bytes_equal(result.uid, newer->uid))
+		*before = (struct shown){.present = true, .value = value};
+	return e == ERR_MALFORMED ? ERR_OK : e;
+}
+
+enum err three_way_advance(struct three_way *input, const struct state *state,
+			   const struct vector *there_writes, struct arena *arena)
+{
+	struct object common;
+	size_t count = 0;
+	enum err e = object_split(input->here.value, arena, &common);
+
+	if (e)
+		return e;
+	for (size_t i = 0; i < common.count; i++)
+		if (is_written_by(there_writes, state, common.uid, &common.columns[i]))
+			common.columns[count++] = common.columns[i];
+	common.count = count;
+	return count ? replace_fields(&input->before, &common, arena) : ERR_OK;
+}
+
 /* --- the merge -------------------------------------------------------------------------------- */
 
 enum err three_way_merge(const struct three_way *input, const struct policy *policy,

@@ -39,6 +39,12 @@ struct three_way_merged {
 enum err three_way_replaced(struct bytes old, struct bytes next, struct arena *arena,
 			    struct three_way_merged *ret_merged);
 
+/* Adds to the common ancestor the fields of `here` that the other server wrote itself, so that they
+ * do not conflict with its later writes.  `here` must be present, and `state` is its state.
+ * `there` must reflect all of `there_writes`. */
+enum err three_way_advance(struct three_way *input, const struct state *state,
+			   const struct vector *there_writes, struct arena *arena);
+
 enum err three_way_merge(const struct three_way *input, const struct policy *policy,
 			 struct arena *arena, struct three_way_merged *ret_merged);
 

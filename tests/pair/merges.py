@@ -240,6 +240,56 @@ def both_reach_hub(site):
     site.serves("old", PREFIX + "a", PREFIX + "b")
 
 
+def put_objects(member, **objects):
+    """Each object is a UID and the values of the fields x and y, or None for a delete."""
+    for name, fields in objects.items():
+        if not fields:
+            member.call("kv/deleterange", key=encode(PREFIX + name))
+            continue
+        uid, x, y = fields.split()
+        member.put(PREFIX + name, json.dumps({"apiVersion": "v1", "data": {"x": x, "y": y}, "kind": "ConfigMap",
+                                              "metadata": {"name": name, "uid": uid}}, separators=(",", ":")))
+
+
+def get_objects(member, twin=""):
+    objects = {name: json.loads(value) for name, value in values(member, twin + PREFIX).items()}
+    return {name: " ".join([value["metadata"]["uid"], *value["data"].values()]) for name, value in objects.items()}
+
+
+def delivered_by_hub(site):
+    """The hub brings the first writes of b to a, and only the merge brings the later ones."""
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    site.lead(b)
+    site.lead(a)
+    old = dict.fromkeys(["changed", "reverted", "shared", "contested"], "u 0 0")
+    put_objects(a, **old)
+    eventually("the hub has the objects", lambda: get_objects(hub, TWIN) == old)
+    split(site)
+    first = dict.fromkeys([*old, "created", "deleted", "replaced"], "u 1 0")
+    put_objects(b, **first)
+    eventually("the hub has the first writes", lambda: get_objects(hub, TWIN) == first)
+    hub.stop()
+    later = {**dict.fromkeys(first, "u 2 0"), "reverted": "u 0 0", "deleted": None, "replaced": "v 2 0"}
+    put_objects(b, **later)
+    b.stop()
+    hub.start()
+    a.start()
+    eventually("a has the first writes", lambda: get_objects(a) == first)
+    hub.stop()
+    put_objects(a, shared="u 1 a", contested="u a 0")
+    b.start()
+    is_merged(site, 0)
+    wanted = {**later, "shared": "u 2 a", "contested": "u a 0"}
+    del wanted["deleted"]
+    require(f"the later writes are served: {get_objects(a)}", get_objects(a) == wanted)
+    listed = a.must("conflicts", "list", "--all")
+    require(f"only one object has a conflict: {listed}",
+            [name for name in first if f"shop/{name}" in listed] == ["contested"])
+    hub.start()
+    eventually("the hub has the result", lambda: get_objects(hub, TWIN) == wanted)
+
+
 def journal_of_sender(site):
     """A write of b loses against a deletion at the hub before the members reconnect."""
     hub = start_hub(site)
@@ -263,13 +313,13 @@ def journal_of_sender(site):
             "superseded-value" in a.must("conflicts", "show", "configmaps/shop/x", "--full"))
 
 
-def prepare_resync(site):
+def prepare_resync(site, objects=LARGE):
     """A site's first connection is a full resync. It begins when the hub starts."""
     hub = start_hub(site)
 
     def invite(member):
         hub.invite(member)
-        write_bulk(hub, prefix=TWIN)
+        write_bulk(hub, objects, TWIN)
         hub.stop()
     site.flags = {"a": [SLOW], "b": [SLOW]}
     a, b = site.create(hub=types.SimpleNamespace(invite=invite), witness=True)
@@ -305,6 +355,38 @@ def resync_is_no_hang(site):
         require("the probes pass", get(a, "livez") and get(a, "health"))
     require("the status says why clients wait", True in reported)
     require("there is no failover", a.status()["turn"] == epoch)
+
+
+def peak_mib(member):
+    with open(f"/proc/{member.process.pid}/status", encoding="ascii") as lines:
+        return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM")) // 1024
+
+
+@in_namespaces
+def rejoin_while_staged(site, staged_mib=400):
+    """The follower lacks a staged resync, then has it, and then the leader has no room for a temporary file."""
+    disk = site.directory / "a"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1200m,mode=700", "none", disk], check=True)
+    hub = prepare_resync(site, 2 * staged_mib + 100)
+    a, b = site.a, site.b
+    site.stop()
+    a.flags = b.flags = []
+    a.start()
+    hub.start()
+    require("the resync is staged",
+            happens(lambda: (disk / "kedge.db").stat().st_size > staged_mib * 2**20, 300, pause_s=0.005))
+    hub.kill()
+    for is_full in False, True:
+        if is_full:
+            with open(disk / "filler", "wb") as filler:
+                os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - 200 * 2**20)
+        b.start()
+        is_merged(site, 0)
+        peaks = peak_mib(a), peak_mib(b)
+        require(f"the records are not in memory: {peaks} MiB", max(peaks) < staged_mib / 2)
+        require("the follower has the records", (b.directory / "kedge.db").stat().st_size > staged_mib * 2**20 * 0.9)
+        b.stop()
 
 
 def old_peer(site, member):
@@ -344,7 +426,7 @@ def old_release_refuses(site):
     is_merged(site)
 
 
-QUICK = "small_merge owner_from_hub:hub both_reach_hub".split()
+QUICK = "small_merge owner_from_hub:hub both_reach_hub delivered_by_hub".split()
 LONG = """crash_in_merge pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
-          resync_interrupted:b resync_is_no_hang crash_in_merge:hub journal_of_sender""".split()
+          resync_interrupted:b resync_is_no_hang crash_in_merge:hub journal_of_sender rejoin_while_staged""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))

@@ -293,6 +293,7 @@ enum err divergence_merge_merge(void *context, struct apply *apply,
 		.before_meta = change->before_meta,
 		.there = {.present = change->is, .value = change->after},
 		.there_meta = change->after_meta,
+		.there_writes = change->sync_writes,
 		.lease = change->lease,
 	};
 	enum err e = merge->reader ? ERR_OK : prepare_merging(program);

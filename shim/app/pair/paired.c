@@ -252,6 +252,7 @@ bool paired_open(struct program *program)
 		.on_fault = on_fault,
 		.on_tick = on_tick,
 		.merge = divergence_merge_merge,
+		.sync_writes_read = sync_writes_read,
 		.sync_position_read = sync_position_read,
 		.sync_position_is_reached = program->sync ? sync_position_is_reached : NULL,
 		.ask_hub = hub_witness_ask,

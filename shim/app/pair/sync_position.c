@@ -5,6 +5,8 @@
 #include "sync/ledger/identity.h"
 #include "sync/limits.h"
 
+#include <sys/param.h>
+
 static const struct space whole_store;
 
 static enum err load(struct store_reader *store, struct node_clock *clock)
@@ -32,21 +34,29 @@ static void remove_site(struct vector *vector, const struct site *site)
 	}
 }
 
+static enum err encode(const struct vector *vector, struct arena *arena, struct bytes *ret_bytes)
+{
+	struct buffer encoded = BUFFER_INIT(VECTOR_BYTES_MAX);
+	enum err e = ERR_OK;
+
+	*ret_bytes = bytes_of(NULL, 0);
+	if (vector->count && (!vector_encode(vector, &encoded) ||
+			      !arena_copy(arena, buffer_bytes(&encoded), ret_bytes)))
+		e = fault(ERR_NOMEM, "a version vector");
+	buffer_fini(&encoded);
+	return e;
+}
+
 enum err sync_position_read(struct store_reader *reader, struct arena *arena,
 			    struct bytes *ret_position)
 {
-	struct buffer encoded = BUFFER_INIT(VECTOR_BYTES_MAX);
 	struct node_clock clock = {0};
 	struct vector *known = &clock.groups[GROUP_CORE].now;
 	enum err e = load(reader, &clock);
 
 	remove_site(known, &clock.self.site);
-	*ret_position = bytes_of(NULL, 0);
-	if (!e && known->count &&
-	    (!vector_encode(known, &encoded) ||
-	     !arena_copy(arena, buffer_bytes(&encoded), ret_position)))
-		e = fault(ERR_NOMEM, "a version vector");
-	buffer_fini(&encoded);
+	if (!e)
+		e = encode(known, arena, ret_position);
 	clock_fini(&clock);
 	return e;
 }
@@ -66,5 +76,31 @@ enum err sync_position_is_reached(struct store_reader *reader, struct bytes posi
 		*ret_is_reached = vector_covers(&clock.groups[GROUP_CORE].now, &wanted);
 	vector_fini(&wanted);
 	clock_fini(&clock);
+	return e;
+}
+
+/* Each incarnation counts only until the next begins, because a restore may have lost the rest. */
+enum err sync_writes_read(struct store_reader *reader, int64_t after, int64_t last,
+			  struct arena *arena, struct bytes *ret_writes)
+{
+	struct space_reader records = {.space = &whole_store, .store = reader};
+	struct vector writes = {0};
+	struct identity identity;
+	struct healing healing;
+	bool found = false;
+	enum err e = identity_get(&records, &identity, &found, &healing);
+
+	for (size_t i = !e && found ? identity.count : 0; !e && i > 0; i--) {
+		const struct incarnation *own = &identity.incarnations[i - 1];
+		const struct actor actor = {own->site, own->number};
+		int64_t begin = MAX(own->begin, after);
+
+		if (begin < last)
+			e = vector_add(&writes, &actor, begin + 1, last);
+		last = MIN(last, begin);
+	}
+	if (!e)
+		e = encode(&writes, arena, ret_writes);
+	vector_fini(&writes);
 	return e;
 }

@@ -92,7 +92,7 @@ static void read_changes(struct loop_job *job)
 	struct divergence_send *sender = container_of(job, struct divergence_send, reading);
 	Kedge__Stream__PairMergeBatch *batch = &sender->batch;
 	const struct pair_hooks *hooks = &sender->core->hooks;
-	struct bytes position = {0};
+	struct bytes position = {0}, writes = {0};
 	bool found;
 
 	kedge__stream__pair_merge_batch__init(batch);
@@ -105,6 +105,11 @@ static void read_changes(struct loop_job *job)
 		sender->e = read_next(sender);
 	if (!sender->e && is_last(sender) && hooks->sync_position_read)
 		sender->e = hooks->sync_position_read(sender->reader, &sender->arena, &position);
+	if (!sender->e && is_last(sender) && hooks->sync_writes_read)
+		sender->e = hooks->sync_writes_read(sender->reader, sender->cursor.since,
+						    store_settled(sender->core->store),
+						    &sender->arena, &writes);
+	batch->sync_writes = data_of(writes);
 	batch->sync_position = data_of(position);
 	batch->fork = sender->cursor.since;
 	batch->changes = sender->changes.list;

@@ -169,6 +169,7 @@ enum err divergence_stage_add(struct apply *apply, struct received_batch *receiv
 	if (e)
 		return e;
 	header.fork = received->batch->fork;
+	header.sync_writes = received->batch->sync_writes;
 	header.leases = received->batch->leases;
 	header.n_leases = received->batch->n_leases;
 	header.staged_bytes = old ? old->staged_bytes : 0;
@@ -202,6 +203,7 @@ static enum err merge_change(const struct reveal_commit *commit, Kedge__Stream__
 		.lease = change->lease,
 		.before_meta = bytes_in(change->before_meta),
 		.after_meta = bytes_in(change->after_meta),
+		.sync_writes = bytes_in(batch.sync_writes),
 	};
 	struct ended_leases ended = {0};
 	bool is_ignored = false;
