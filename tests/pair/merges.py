@@ -387,6 +387,7 @@ def rejoin_while_staged(site, staged_mib=400):
         require(f"the records are not in memory: {peaks} MiB", max(peaks) < staged_mib / 2)
         require("the follower has the records", (b.directory / "kedge.db").stat().st_size > staged_mib * 2**20 * 0.9)
         b.stop()
+    require("the watchdog does not take the copy for a hang", "stuck in a commit" not in b.log.read_text())
 
 
 def old_peer(site, member):

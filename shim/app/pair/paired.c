@@ -291,12 +291,13 @@ bool paired_open(struct program *program)
 
 /* --- status and metrics ----------------------------------------------------------------------- */
 
+/* While a member receives a full copy, its writer waits for the leader too. */
 static bool is_held(void *context)
 {
 	const struct program *program = context;
 	enum pair_role role = pair_role(program->pair);
 
-	return role == PAIR_WAITING || role == PAIR_HANDING_OVER;
+	return role == PAIR_WAITING || role == PAIR_HANDING_OVER || role == PAIR_CATCHING_UP;
 }
 
 /* For `systemctl status`. */
