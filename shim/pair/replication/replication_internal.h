@@ -141,7 +141,7 @@ struct replication {
 	bool awaits_begin; /* no group may be applied before the catch-up has begun */
 	struct incoming_group *catching_up; /* the catch-up whose parts are arriving */
 	struct snapshot_receiver *snapshot; /* used only on the loop */
-	bool needs_copy; /* the next position asks for a copy; only on the loop */
+	bool needs_copy;		    /* for the next position; only on the loop */
 	bool must_send_position;	    /* when the current group is done */
 	int64_t settled;		    /* the leader has published up to this revision */
 	int64_t copied_rows, copied_bytes;
