@@ -306,8 +306,7 @@ def journal_of_sender(site):
     b.put(PREFIX + "x", "superseded-value")
     hub.start()
     eventually("b has the deletion", lambda: not values(b, PREFIX))
-    hub.stop()
-    a.start()
+    a.start()  # The merge may wait for the hub, whose restart can advance its vector.
     is_merged(site, 0)
     require("the leader has the value",
             "superseded-value" in a.must("conflicts", "show", "configmaps/shop/x", "--full"))
