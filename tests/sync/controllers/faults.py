@@ -101,7 +101,7 @@ def force_resync(cluster, ballast=SMALL, kills=False):
     if not kills:
         cluster.link.open()
         cluster.synchronize()
-        require("the changes arrive in a full resync", cluster.site.comparisons() > before)
+        eventually("the site counts a full resync", lambda: cluster.site.comparisons() > before)
 
 
 def restore(cluster, store, ballast, kills, stops_controllers):
