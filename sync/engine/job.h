@@ -46,8 +46,8 @@ struct job {
 
 /* size: of the struct that begins with the job.  NULL: the engine has ended of it. */
 void *job_new(struct engine *engine, const struct job_steps *steps, size_t size);
-void job_add(struct job *job);	 /* gives it away */
-void job_later(struct job *job); /* as job_add(), at the next tick */
+void job_add(struct job *job);	       /* gives it away */
+void job_later(struct job *job);       /* as job_add(), at the next tick */
 void jobs_pump(struct engine *engine); /* starts the next job, if one may run */
 void jobs_tick(struct engine *engine);
 void job_returned(struct engine *engine, struct op *op); /* the host's, done */

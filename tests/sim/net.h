@@ -41,7 +41,7 @@ struct link {
 	/* The connection. */
 	bool up;
 	bool is_garbled; /* it has lost, repeated or reordered messages, which no stream does */
-	uint64_t life; /* grows with each connection */
+	uint64_t life;	 /* grows with each connection */
 	struct engine_peer *peers[2];
 	int64_t last_ms[2]; /* when the newest message arrives */
 	unsigned under_way;
