@@ -56,7 +56,8 @@ outputs:
         site: The site that the problem concerns, if any
         condition: >-
           For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). For a problem
-          without an alert, `refused` (the hub refuses this site), `join-waiting`, `join-refused`, `duplicate` (a second
+          without an alert, `refused` (the hub refuses this site), `clients-wait` (a large merge is under way),
+          `join-waiting`, `join-refused`, `duplicate` (a second
           machine has a site's identity) or `not-replicated`.
       fields at a site:
         site, profile: The site's name and profile
