@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define PATIENCE_NS (20 * NS_PER_SECOND)
+#define PATIENCE_NS (120 * NS_PER_SECOND) /* A sanitizer makes a copy of 64 MiB slow. */
 
 static void must(bool holds, const char *what)
 {
