@@ -600,5 +600,9 @@ int main(void)
 		WITH_TWINS(test_a_slow_transport),
 	};
 
+#ifdef __SANITIZE_THREAD__
+	/* With this sanitizer, copying 64 MiB several times takes minutes. */
+	cmocka_set_skip_filter("*records_that_differ*");
+#endif
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
