@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/err.h"
 
+#include "shim/base/err_unlogged.h"
 #include "shim/base/log.h"
 
 #include <assert.h>
@@ -58,6 +59,13 @@ unsigned fault_count(enum err e)
 const char *fault_last(void)
 {
 	return reason;
+}
+
+void fault_unlogged(enum err e, const char *why)
+{
+	assert(err_is_fault(e));
+	atomic_fetch_add(&fault_counts[e], 1);
+	snprintf(reason, sizeof reason, "%s", why);
 }
 
 void fault_at(enum err e, const char *file, int line, const char *format, ...)

@@ -149,7 +149,10 @@ enum status {
 	X(DAMAGED, FAULT, STATUS_DATA_LOSS,                                                        \
 	  "kedge: stored data is corrupt (see the server log)")                                    \
 	X(AUTH_FULL, ANSWER, STATUS_INVALID_ARGUMENT,                                              \
-	  "kedge: users and roles would exceed their size limit of 4 MiB; delete unused ones")
+	  "kedge: users and roles would exceed their size limit of 4 MiB; delete unused ones") \
+	X(OUTDATED_OWNER, ANSWER, STATUS_ABORTED, \
+	  "kedge: the claim's new owner does not match the current StatefulSet, and Kubernetes" \
+	  " would delete the claim; read the StatefulSet again")
 
 enum err {
 #define ERR_ENUM(name, kind, status, text) ERR_##name,

@@ -11,8 +11,9 @@
 #include <string.h>
 
 #define NOTE_BYTES (4 * KIB)
+#define DETAIL_BYTES (3 * KIB)
 
-void loss_note_add(const char *data_dir, const char *line)
+static void add_line(const char *data_dir, const char *line, size_t used_max)
 {
 	char path[PATH_MAX], text[NOTE_BYTES];
 	size_t used;
@@ -20,11 +21,21 @@ void loss_note_add(const char *data_dir, const char *line)
 	snprintf(path, sizeof(path), "%s/" LOSS_NOTE_NAME, data_dir);
 	if (small_file_read(path, text, sizeof(text)) < 0)
 		text[0] = 0;
-	if (strstr(text, line))
-		return;
 	used = strlen(text);
+	if (used >= used_max || strstr(text, line))
+		return;
 	snprintf(text + used, sizeof(text) - used, "%s\n", line);
 	if (!small_file_replace(path, bytes_of_string(text), 0644))
 		log_error("cannot record that data is missing", LOG_STRING("file", path),
 			  LOG_STRING("error", strerror(errno)));
+}
+
+void loss_note_add(const char *data_dir, const char *line)
+{
+	add_line(data_dir, line, NOTE_BYTES - 1);
+}
+
+void loss_note_add_detail(const char *data_dir, const char *line)
+{
+	add_line(data_dir, line, DETAIL_BYTES);
 }

@@ -81,7 +81,7 @@ void client_wait_log(const struct store *store)
 	if (!client_wait_is_on(store))
 		log_info("the merge is complete, and clients no longer wait",
 			 LOG_INT("revision", store_head(store)));
-	else
+	else if (!client_wait_has(store, CLIENT_WAIT_RECOVERY)) /* The program logs its remedy. */
 		log_info("clients wait until a large merge is complete",
 			 LOG_STRING("cause", client_wait_has(store, CLIENT_WAIT_RESYNC)
 						     ? "full resync"

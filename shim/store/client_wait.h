@@ -18,7 +18,7 @@
 #include "shim/store/store.h"
 
 /* The numbers are stored.  Clients wait until every cause has ended. */
-enum client_wait_cause { CLIENT_WAIT_RESYNC, CLIENT_WAIT_SPLIT_BRAIN };
+enum client_wait_cause { CLIENT_WAIT_RESYNC, CLIENT_WAIT_SPLIT_BRAIN, CLIENT_WAIT_RECOVERY };
 
 /* Call it in the first commit, before its rows.  It does nothing if the cause has begun already. */
 enum err client_wait_begin(struct apply *apply, enum client_wait_cause cause);

@@ -66,6 +66,9 @@ struct store {
 	struct value_cache *values;
 	struct deferred *light; /* NULL: what readers see is on the disk */
 
+	int64_t opened_ns;
+	bool has_found_deferred_loss; /* see deferred_loss.h; only the writer uses it */
+
 	_Atomic int64_t head;	    /* newest published revision */
 	_Atomic int64_t lost_until; /* see store_lost_until() */
 	_Atomic unsigned alarms;

@@ -156,9 +156,8 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 	if (e == ERR_DAMAGED)
 		return problem_say(
 			problem, e,
-			"cannot load %s: the database is corrupt. Run `kedge check` for details, "
-			"then try `kedge repair --from SNAPSHOT`, or restore a snapshot into a new "
-			"--data-dir",
+			"cannot load %s: the database is corrupt. `kedge check` shows the details. "
+			"If no repair succeeds, restore a snapshot into a new --data-dir",
 			store->db_path);
 	if (e)
 		return problem_say(problem, e, "cannot load %s: %s. See the log for details",
@@ -182,4 +181,12 @@ enum err load_head(struct store *store, struct conn *conn, const struct schema_n
 	if (mark.causes)
 		client_wait_log(store);
 	return ERR_OK;
+}
+
+struct index *load_take_index(struct store *store)
+{
+	struct index *index = store->index;
+
+	store->index = NULL;
+	return index;
 }

@@ -22,4 +22,7 @@ bool load_lease_is_sound(int64_t id, int64_t ttl_seconds);
 /* Publishes the head and the client wait of the loaded store. */
 enum err load_head(struct store *store, struct conn *conn, const struct schema_numbers *numbers);
 
+/* Gives the index of a stopped store to the caller.  Only store_close() may follow. */
+struct index *load_take_index(struct store *store);
+
 #endif

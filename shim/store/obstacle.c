@@ -133,7 +133,7 @@ bool store_refuses(const struct store *store, struct store_obstacle *ret_obstacl
 		    "writes resume automatically",
 		    "the file system of %s is mounted read-only", store->data_dir);
 	else if (e == ERR_CORRUPT)
-		say(ret_obstacle, "damaged", "run kedge check, then kedge repair --from SNAPSHOT",
+		say(ret_obstacle, "damaged", "run kedge check, then kedge repair",
 		    "data corruption was detected");
 	else if (e)
 		say_no_space(store, ret_obstacle);

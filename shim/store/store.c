@@ -7,9 +7,11 @@
 #include "shim/store/db/room.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal.h"
+#include "shim/store/deferred_loss.h"
 #include "shim/store/files/adopt.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_back.h"
+#include "shim/store/files/users_copy.h"
 #include "shim/store/load.h"
 #include "shim/store/scratch.h"
 #include "shim/store/vfs/pages.h"
@@ -131,11 +133,12 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	place_note(&store->place, store->db_path);
 	if (!store->is_scratch)
 		seen_open(&store->seen, store->data_dir);
-	if (store->config.consent.before_commit) { /* the pair decides when the head moves */
-		atomic_store(&store->lost_until, numbers.light);
-		numbers.light = 0;
-	}
+	e = deferred_loss_find(store, conn, &numbers);
+	if (e)
+		return explain(store->db_path, e, problem);
 	e = set_back_mend(conn, &store->seen, row_main(store->newest_row), &numbers, problem);
+	if (!e && store->seen.loss && !store->config.consent.before_commit)
+		e = users_copy_restore(store->data_dir, conn);
 	if (e)
 		return e;
 	store->identity = numbers.identity;
@@ -248,6 +251,12 @@ enum err store_open_scratch(const struct store_config *config, struct store **re
 
 enum err store_start(struct store *store)
 {
+	/* A member of a pair that has lost its database may still need the users in the copy. */
+	bool is_lost =
+		store->config.consent.before_commit && store_moved(store) && !store->newest_row;
+
+	if (store->guard.record && !is_lost)
+		users_copy_update(store->data_dir, store->writer->batch.conn);
 	return writer_start(store->writer);
 }
 

@@ -61,6 +61,9 @@ struct store_config {
 	struct store_consent consent;
 	deferred_judge_fn *light; /* NULL: every write is durable first */
 	bool defers_grants;	  /* with `light`: the grants of short leases are deferred too */
+	/* Called on the writer before each put of a client, unless it is NULL.  It may read through
+	 * `apply`.  Its error fails the whole op. */
+	enum err (*check_put)(struct apply *apply, struct bytes key, struct bytes value);
 };
 
 #define STORE_PROBLEM_BYTES 512

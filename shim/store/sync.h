@@ -23,6 +23,7 @@ struct apply_row {
 	bool found;		  /* any row is there */
 	bool merged;		  /* the newest row was written by apply_put() or apply_delete() */
 	bool live;		  /* a visible version is there and is no deletion */
+	bool is_lost;		  /* that version is a placeholder, and kv.value is empty */
 	struct bytes meta;	  /* of the newest row of any kind */
 	int64_t newest_revision;  /* ... and its main revision */
 	int64_t visible_revision; /* of the newest visible row, a deletion too; 0: none is left */
@@ -31,6 +32,8 @@ struct apply_row {
 
 /* The newest state of the key. */
 enum err apply_get(struct apply *apply, struct bytes key, struct apply_row *ret_row);
+/* The same, but a placeholder sets is_lost instead of causing an error. */
+enum err apply_get_or_lost(struct apply *apply, struct bytes key, struct apply_row *ret_row);
 
 /* visible: takes effect for clients and watchers.  Not visible: the row takes a revision and keeps
  * meta, but no value, and clients see neither an event nor another mod_revision.  Of kv, key, value
@@ -143,6 +146,8 @@ enum err store_log(struct store_reader *reader, const struct log_op *op, log_vis
  * slices are in the arena. */
 enum err store_key_at(struct store_reader *reader, struct bytes key, int64_t revision,
 		      struct arena *arena, struct apply_row *ret_row);
+enum err store_key_at_or_lost(struct store_reader *reader, struct bytes key, int64_t revision,
+			      struct arena *arena, struct apply_row *ret_row);
 
 /* All rows whose main revision is above it are still in the log, whatever was compacted; 0: all
  * that ever were. */
@@ -162,7 +167,8 @@ void store_hold_close(struct log_hold *hold);
 struct keys_op {
 	struct bytes key; /* a range as everywhere: see range_contains() */
 	struct bytes end;
-	bool values; /* wanted; else value.data is NULL */
+	bool values;	  /* wanted; else value.data is NULL */
+	bool allows_lost; /* A placeholder sets is_lost instead of causing an error. */
 };
 
 /* One key that is visible and alive, or of which sync knows something. */
@@ -171,6 +177,7 @@ struct keys_row {
 	struct bytes meta;  /* of the newest row of any kind */
 	struct bytes value; /* of the visible version, when live */
 	bool live;
+	bool is_lost;
 	bool merged; /* the newest row is */
 	int64_t newest_revision;
 	int64_t visible_revision; /* of the newest visible row, a deletion too; 0: none is left */

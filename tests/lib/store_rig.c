@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/lib/store_rig.h"
 
+#include "shim/store/files/seen.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -359,4 +361,19 @@ uint64_t rig_seed(void)
 
 	fprintf(stderr, "KEDGE_SEED=%llu repeats this run\n", (unsigned long long)seed);
 	return seed;
+}
+
+void rig_crash(struct rig *rig)
+{
+	char left[160];
+
+	snprintf(left, sizeof(left), "%s-left", rig->dir);
+	rig_copy_file(rig->dir, left, STORE_DB_NAME);
+	rig_copy_file(rig->dir, left, STORE_DB_NAME "-wal");
+	rig_copy_file(rig->dir, left, SEEN_NAME);
+	rig_down(rig);
+	rig_remove_folder(rig->dir);
+	if (rename(left, rig->dir))
+		abort();
+	rig_reopen(rig);
 }

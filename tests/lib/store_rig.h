@@ -26,6 +26,8 @@ void rig_close(struct rig *rig);
 void rig_reopen(struct rig *rig);
 /* The two halves, for tests that change the configuration or the files in between. */
 void rig_down(struct rig *rig);
+/* Reopens the store with the files that a kill would leave. */
+void rig_crash(struct rig *rig);
 enum err rig_up(struct rig *rig, char problem[STORE_PROBLEM_BYTES]);
 void rig_forget(struct rig *rig);
 void rig_remove_folder(const char *path);

@@ -206,7 +206,9 @@ bool checkpoint_is_full(struct checkpoint *checkpoint)
 	checkpoint->retry_ns = now_ns + NS_PER_SECOND;
 	be_alone(checkpoint);
 	sqlite3_busy_timeout(checkpoint->conn->db, RESTART_WAIT_MS);
-	fold(checkpoint, SQLITE_CHECKPOINT_RESTART);
+	/* Each attempt on a full disk writes most of the pages again. */
+	if (!fold(checkpoint, SQLITE_CHECKPOINT_RESTART) && checkpoint->failed == ERR_NO_SPACE)
+		checkpoint->retry_ns = now_ns + 30 * NS_PER_SECOND;
 	sqlite3_busy_timeout(checkpoint->conn->db, WRITER_PATIENCE_MS);
 	return checkpoint->pages >= checkpoint->pages_max;
 }

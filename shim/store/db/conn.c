@@ -72,6 +72,9 @@ enum err conn_error(struct conn *conn, int code, const char *doing)
 {
 	if (code == SQLITE_IOERR_DATA) /* the page is named in the log */
 		return ERR_DAMAGED;
+	if (code == SQLITE_IOERR_CORRUPTFS)
+		return fault(ERR_DAMAGED, "the disk cannot read a part of the database (%s)",
+			     doing);
 	switch (code & 0xff) {
 	case SQLITE_FULL:
 		conn->is_over_quota = false;

@@ -84,6 +84,15 @@ enum err check_structure(struct examined *examined)
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
+static bool is_placeholder(sqlite3_stmt *stmt)
+{
+	const void *stored = sqlite3_column_blob(stmt, ROW_COLUMNS);
+	size_t size = (size_t)sqlite3_column_bytes(stmt, ROW_COLUMNS);
+
+	return size > ROW_VALUE_CRC_BYTES &&
+	       row_is_placeholder(sqlite3_column_int64(stmt, 0), bytes_of(stored, size));
+}
+
 enum err check_rows(struct examined *examined, check_row_fn *fn, void *context)
 {
 	struct conn *conn = &examined->conn;
@@ -103,7 +112,8 @@ enum err check_rows(struct examined *examined, check_row_fn *fn, void *context)
 
 		row.key.data = sqlite3_column_blob(stmt, 1);
 		row.key.size = (size_t)sqlite3_column_bytes(stmt, 1);
-		sound = !conn_row_read(conn, stmt, true, &row) && row.rev > previous;
+		sound = !conn_row_read(conn, stmt, !is_placeholder(stmt), &row) &&
+			row.rev > previous;
 		previous = row.rev;
 		e = fn(context, &row, sound);
 		if (e)

@@ -15,6 +15,7 @@ struct check_report {
 	int64_t rows;	  /* looked at */
 	int64_t rows_damaged;
 	int64_t rows_repaired;
+	int64_t placeholders; /* the damaged rows that are current placeholders */
 	/* Called often.  A result other than 0 ends the check and voids its findings.  May be
 	 * NULL. */
 	int (*should_stop)(void *context);
@@ -37,7 +38,8 @@ enum err check_structure(struct examined *examined);
 /* What stands beside the log: numbers, leases. */
 void check_small(struct examined *examined, struct schema_numbers *ret_numbers);
 
-/* Each row with its value; `sound` tells whether its checksums are right. */
+/* Each row with its value; `sound` tells whether its checksums are right.  A placeholder
+ * (row_format.h) is sound, and has a size but no data. */
 typedef enum err check_row_fn(void *context, const struct row *row, bool sound);
 enum err check_rows(struct examined *examined, check_row_fn *fn, void *context);
 

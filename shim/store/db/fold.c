@@ -2,6 +2,7 @@
 #include "shim/store/db/fold.h"
 
 #include "shim/base/foreground.h"
+#include "shim/base/pulse.h"
 #include "shim/store/vfs/pages.h"
 
 static void fold_once(struct fold *fold)
@@ -40,6 +41,7 @@ static void *fold_main(void *context)
 
 	pthread_setname_np(pthread_self(), "kedge-fold");
 	foreground_end(); /* nobody waits for it */
+	pulse_attach(fold->pulse);
 	while (wait_for_wish(fold))
 		fold_once(fold);
 	return NULL;

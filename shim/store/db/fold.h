@@ -12,10 +12,13 @@
 
 #include <pthread.h>
 
+struct pulse;
+
 struct fold {
 	struct conn conn;
 	pthread_t thread;
 	bool started;
+	struct pulse *pulse; /* of the writer, which may wait for this thread; or NULL */
 
 	pthread_mutex_t lock; /* guards all below; a leaf */
 	pthread_cond_t changed;

@@ -2,6 +2,8 @@
 /* row.c - reads rows and values of the log, and verifies their checksums (row_format.h). */
 #include "shim/store/db/conn.h"
 
+#include "shim/store/db/lost_value.h"
+
 #include <assert.h>
 #include <limits.h>
 #include <stdatomic.h>
@@ -65,9 +67,14 @@ enum err conn_row_read(struct conn *conn, sqlite3_stmt *stmt, bool with_value, s
 		return damaged(row.rev);
 	if (with_value && !(row.flags & ROW_TOMBSTONE)) {
 		row.value.data = sqlite3_column_blob(stmt, COLUMN_VALUE);
-		if (!row.value.data ||
-		    load_crc(row.value.data + row.value.size) != row_value_crc(row.rev, row.value))
+		if (!row.value.data)
 			return damaged(row.rev);
+		if (load_crc(row.value.data + row.value.size) !=
+		    row_value_crc(row.rev, row.value)) {
+			lost_value_report(&row, row_is_placeholder(
+							row.rev, column_bytes(stmt, COLUMN_VALUE)));
+			return ERR_DAMAGED;
+		}
 	}
 	*ret_row = row;
 	return ERR_OK;
@@ -105,6 +112,19 @@ enum err conn_row_at(struct conn *conn, int64_t number, bool with_value, struct 
 	return e;
 }
 
+/* Reads the whole row of a value that failed its checksum, so that the fault names the key. */
+static enum err damaged_value(struct conn *conn, int64_t number)
+{
+	struct arena arena;
+	struct row row;
+	enum err e;
+
+	arena_init(&arena, SIZE_MAX); /* bounded by one row */
+	e = conn_row_at(conn, number, true, &arena, &row);
+	arena_fini(&arena);
+	return e == ERR_DAMAGED ? e : damaged(number);
+}
+
 static bool cached(struct conn *conn, int64_t row, size_t value_bytes, uint8_t *room)
 {
 	if (conn->values && value_bytes && value_cache_get(conn->values, row, value_bytes, room))
@@ -135,7 +155,7 @@ static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes,
 		if (stored.size != value_bytes + ROW_VALUE_CRC_BYTES ||
 		    load_crc(stored.data + value_bytes) !=
 			    row_value_crc(row, bytes_of(stored.data, value_bytes)))
-			e = damaged(row);
+			e = damaged_value(conn, row);
 		else if (value_bytes)
 			memcpy(room, stored.data, value_bytes);
 	}
@@ -182,7 +202,7 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 		return conn_error(conn, code, "reading a value");
 	if (load_crc(conn->scratch + wish->value_bytes) !=
 	    row_value_crc(wish->row, bytes_of(conn->scratch, wish->value_bytes)))
-		return damaged(wish->row);
+		return damaged_value(conn, wish->row);
 	if (wish->value_bytes)
 		memcpy(room, conn->scratch, wish->value_bytes);
 	return ERR_OK;

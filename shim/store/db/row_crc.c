@@ -6,19 +6,29 @@
 #include <sqlite3.h>
 
 /* The type of a column counts, and where it ends. */
-static uint32_t add_value(uint32_t crc, sqlite3_value *value)
+uint32_t row_crc_add(uint32_t crc, const struct column *column)
 {
-	uint8_t head[9] = {(uint8_t)sqlite3_value_type(value)};
-	bool is_number = head[0] == SQLITE_INTEGER;
-	uint64_t number = is_number ? (uint64_t)sqlite3_value_int64(value)
-				    : (uint64_t)sqlite3_value_bytes(value);
+	uint8_t head[9] = {(uint8_t)column->type};
+	bool is_number = column->type == SQLITE_INTEGER;
+	uint64_t number = is_number ? (uint64_t)column->number : column->bytes.size;
 
 	for (int i = 0; i < 8; i++)
 		head[1 + i] = (uint8_t)(number >> (8 * i));
 	crc = crc32c(crc, bytes_of(head, sizeof(head)));
-	return is_number || !number
-		       ? crc
-		       : crc32c(crc, bytes_of(sqlite3_value_blob(value), (size_t)number));
+	return is_number || !number ? crc : crc32c(crc, column->bytes);
+}
+
+static uint32_t add_value(uint32_t crc, sqlite3_value *value)
+{
+	struct column column = {.type = sqlite3_value_type(value)};
+
+	if (column.type == SQLITE_INTEGER) {
+		column.number = sqlite3_value_int64(value);
+	} else {
+		column.bytes.size = (size_t)sqlite3_value_bytes(value);
+		column.bytes.data = sqlite3_value_blob(value);
+	}
+	return row_crc_add(crc, &column);
 }
 
 static void row_crc(sqlite3_context *context, int count, sqlite3_value **values)

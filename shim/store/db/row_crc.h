@@ -11,6 +11,16 @@
 #ifndef SHIM_STORE_DB_ROW_CRC_H
 #define SHIM_STORE_DB_ROW_CRC_H
 
+#include "shim/base/bytes.h"
+
+struct column {
+	int type; /* SQLITE_INTEGER, SQLITE_BLOB and so on */
+	int64_t number;
+	struct bytes bytes;
+};
+
 void row_crc_register(void);
+/* Adds one argument of row_crc() to a checksum, which begins at 0. */
+uint32_t row_crc_add(uint32_t crc, const struct column *column);
 
 #endif

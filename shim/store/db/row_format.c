@@ -40,6 +40,21 @@ uint32_t row_value_crc(int64_t rev, struct bytes value)
 	return crc32c(crc32c(0, bytes_of(number, 8)), value);
 }
 
+bool row_is_placeholder(int64_t rev, struct bytes stored_value)
+{
+	uint8_t crc[ROW_VALUE_CRC_BYTES];
+	struct bytes value;
+
+	if (stored_value.size < sizeof(crc))
+		return false;
+	value = bytes_of(stored_value.data, stored_value.size - sizeof(crc));
+	for (size_t i = 0; i < value.size; i++)
+		if (value.data[i])
+			return false;
+	put_number(crc, row_value_crc(rev, value), sizeof(crc));
+	return memcmp(crc, value.data + value.size, sizeof(crc)) != 0;
+}
+
 static void bind_bytes(sqlite3_stmt *stmt, int index, struct bytes bytes)
 {
 	/* A NULL pointer would bind NULL, which is not the empty blob. */

@@ -44,6 +44,10 @@ struct row {
 uint32_t row_header_crc(const struct row *row);
 uint32_t row_value_crc(int64_t rev, struct bytes value);
 
+/* A repair keeps the row of a lost value as a placeholder, so that its key does not look deleted.
+ * The column `value` then holds zeros, followed by a checksum that does not match them. */
+bool row_is_placeholder(int64_t rev, struct bytes stored_value);
+
 /* Binds the row to the ROW_COLUMNS parameters after parameter `before`.  The value and its checksum
  * are copied to `room`, which must stay valid until the statement has run.  Returns the address
  * after the copy. */

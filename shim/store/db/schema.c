@@ -41,7 +41,8 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 				   "cannot open %s for reading and writing: %s. Check the owner "
 				   "and permissions of the file and its directory",
 				   path, sqlite3_errmsg(db));
-	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA)
+	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA ||
+	    sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS) /* an unreadable sector */
 		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot open %s: the database is corrupt (%s). Run `kedge check` for "

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wal.h - SQLite's write-ahead log as an earlier process left it, looked at before SQLite does.
  *
- * SQLite reads a WAL up to the first frame that fails its checksum or is of page 0: after a power
- * cut that is the end of what was synced.  Where a commit and its successor follow such a frame it
- * is not: every commit was synced before the next one began, so something acknowledged is damaged.
+ * SQLite silently drops everything after the first bad frame.  wal_scan.h describes how damage is
+ * distinguished from a commit that a power cut interrupted.
  * Threads: before there are any others. */
 #ifndef SHIM_STORE_DB_WAL_H
 #define SHIM_STORE_DB_WAL_H
@@ -19,8 +18,8 @@ enum wal_sight {
 /* Of any program's database, whatever its size of pages. */
 enum wal_sight wal_look(const char *wal_path);
 
-/* For a database of kedge: DAMAGED, in words, when commits follow a damaged frame, or when the last
- * one speaks of more pages than the database and the WAL can have. */
+/* For a database of kedge that this process does not have open.  Returns DAMAGED if SQLite would
+ * drop a commit, or if the last commit expects more pages than the database and the WAL hold. */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 
 /* Writes the WAL, if there is one, over itself and syncs it.  After a sync that failed Linux takes

@@ -131,8 +131,8 @@ static enum err renew_sums(struct adoption *adoption)
 		seal_no_more(adoption->db_path);
 	else
 		seal_set(adoption->db_path);
-	log_warn("another program wrote to the database; verified the contents and restored the "
-		 "page checksums",
+	log_warn("another program wrote to the database, or the disk has changed it; verified the "
+		 "structure and restored the page checksums. Each row is verified when it is read",
 		 LOG_INT("pages", survey.foreign));
 	return ERR_OK;
 }

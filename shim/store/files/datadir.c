@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/files/datadir.h"
 
+#include "shim/base/replace_file.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
 
@@ -121,18 +122,43 @@ static enum err refuse_etcd(const char *data_dir, char *problem)
 		       : ERR_OK;
 }
 
-void datadir_mark_backup(const char *data_dir)
+void datadir_backup_places(const char *data_dir, char ret_places[BACKUP_PLACES_BYTES])
 {
 	char *path = datadir_path(data_dir, BACKUP_MARK_NAME);
+	int fd = path ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+	ssize_t size = fd < 0 ? 0 : read(fd, ret_places, BACKUP_PLACES_BYTES - 1);
+
+	ret_places[size > 0 ? size : 0] = 0;
+	if (fd >= 0)
+		close(fd);
+	free(path);
+}
+
+void datadir_mark_backup_at(const char *data_dir, const char *places)
+{
+	char *path = datadir_path(data_dir, BACKUP_MARK_NAME);
+	struct stat owner;
 	int fd;
 
 	if (!path)
 		return;
 	unlink(path); /* it may be another user's */
-	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (fd >= 0)
-		close(fd);
+	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	free(path);
+	if (fd < 0)
+		return;
+	if (!stat(data_dir, &owner))
+		file_set_owner(fd, &owner);
+	dprintf(fd, "%s", places);
+	close(fd);
+}
+
+void datadir_mark_backup(const char *data_dir)
+{
+	char places[BACKUP_PLACES_BYTES];
+
+	datadir_backup_places(data_dir, places);
+	datadir_mark_backup_at(data_dir, places);
 }
 
 int64_t datadir_backup_s(const char *data_dir)

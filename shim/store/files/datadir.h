@@ -22,9 +22,13 @@ enum err datadir_check_writable(const char *db_path, char problem[STORE_PROBLEM_
 /* data_dir/name in malloc'ed memory; NULL when memory is out. */
 char *datadir_path(const char *data_dir, const char *name);
 
-/* When a backup of the folder was last made, by whichever process: an empty file's time.  Marking
+/* When a backup of the folder was last made, by whichever process: a file's time.  Marking
  * is a help for people, so its failure is none of the backup's.  Unix time; 0: never. */
 void datadir_mark_backup(const char *data_dir);
 int64_t datadir_backup_s(const char *data_dir);
+/* The text of that file lists where snapshots were saved (shim/snapshot/local_snapshots.h). */
+#define BACKUP_PLACES_BYTES 8192
+void datadir_mark_backup_at(const char *data_dir, const char *places);
+void datadir_backup_places(const char *data_dir, char ret_places[BACKUP_PLACES_BYTES]);
 
 #endif

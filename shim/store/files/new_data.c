@@ -4,6 +4,7 @@
 #include "shim/base/loss_note.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
+#include "shim/store/files/users_copy.h"
 #include "shim/store/internal.h"
 
 #include <dirent.h>
@@ -26,9 +27,22 @@
 static bool may_remain(const char *name, bool is_member)
 {
 	static const char *const names[] = {
-		".",	   "..",	   "lost+found",      STORE_LOCK_NAME,
-		SEEN_NAME, PEER_URLS_NAME, "last-backup",     "kedge.sock",
-		"pair",	   LOSS_NOTE_NAME, "kedge.sock.pods",
+		".",
+		"..",
+		"lost+found",
+		STORE_LOCK_NAME,
+		SEEN_NAME,
+		PEER_URLS_NAME,
+		USERS_COPY_NAME,
+		"last-backup",
+		"kedge.sock",
+		"pair",
+		LOSS_NOTE_NAME,
+		"kedge.sock.pods",
+		"kedge.stand-in",
+		"kedge.donor",
+		"kedge.donor-wal",
+		"kedge.repairs",
 	};
 
 	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))

@@ -258,6 +258,7 @@ void lessor_lead(struct lessor *lessor, int64_t now_ns)
 		for (struct table_node *node = lessor->leases.buckets[i]; node; node = node->next) {
 			struct lease *lease = container_of(node, struct lease, node);
 
+			lease->is_postponed = false;
 			lease->expiry_ns = expiry_after(now_ns + LEAD_EXTRA_NS, lease->ttl_seconds);
 			heap_moved(&lessor->by_expiry, &lease->place);
 		}
@@ -282,7 +283,7 @@ static bool can_expire(const struct lessor *lessor)
 
 static bool is_due(const struct lessor *lessor, const struct lease *lease, int64_t now_ns)
 {
-	return can_expire(lessor) && lease->expiry_ns <= now_ns;
+	return can_expire(lessor) && (lease->is_postponed || lease->expiry_ns <= now_ns);
 }
 
 bool lessor_is_due(const struct lessor *lessor, int64_t id, int64_t now_ns)
@@ -290,6 +291,17 @@ bool lessor_is_due(const struct lessor *lessor, int64_t id, int64_t now_ns)
 	const struct lease *lease = lease_find(lessor, id);
 
 	return lease && is_due(lessor, lease, now_ns);
+}
+
+void lessor_postpone(struct lessor *lessor, int64_t id, int64_t now_ns, int64_t pause_ns)
+{
+	struct lease *lease = lease_find(lessor, id);
+
+	if (!lease || !is_due(lessor, lease, now_ns))
+		return;
+	lease->is_postponed = true;
+	lease->expiry_ns = now_ns + pause_ns;
+	heap_moved(&lessor->by_expiry, &lease->place);
 }
 
 enum err lessor_renew(struct lessor *lessor, int64_t id, int64_t now_ns, int64_t *ret_ttl_seconds)
@@ -301,6 +313,7 @@ enum err lessor_renew(struct lessor *lessor, int64_t id, int64_t now_ns, int64_t
 	/* Its keys are still there, and will go: neither "renewed" nor "gone" is true. */
 	if (is_due(lessor, lease, now_ns))
 		return ERR_AGAIN;
+	lease->is_postponed = false;
 	lease->expiry_ns = expiry_after(now_ns, lease->ttl_seconds);
 	heap_moved(&lessor->by_expiry, &lease->place);
 	*ret_ttl_seconds = lease->ttl_seconds;
@@ -315,7 +328,8 @@ enum err lessor_times(const struct lessor *lessor, int64_t id, int64_t now_ns,
 
 	if (!lease)
 		return ERR_LEASE_NOT_FOUND;
-	remaining_ns = lease->expiry_ns > now_ns ? lease->expiry_ns - now_ns : 0;
+	remaining_ns =
+		!lease->is_postponed && lease->expiry_ns > now_ns ? lease->expiry_ns - now_ns : 0;
 	*ret_granted_seconds = lease->ttl_seconds;
 	*ret_remaining_seconds = lessor->leads ? remaining_ns / NS_PER_SECOND : lease->ttl_seconds;
 	return ERR_OK;

@@ -57,5 +57,7 @@ size_t lessor_list(const struct lessor *lessor, int64_t *ids, size_t max);
 int64_t lessor_next_due_ns(const struct lessor *lessor);
 /* Ids that are due at now, at most max, soonest first; they stay until revoked. */
 size_t lessor_due(const struct lessor *lessor, int64_t now_ns, int64_t *ids, size_t max);
+/* Leaves a due lease out of lessor_due() for a while.  It stays expired and cannot be renewed. */
+void lessor_postpone(struct lessor *lessor, int64_t id, int64_t now_ns, int64_t pause_ns);
 
 #endif

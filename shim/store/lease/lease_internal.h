@@ -25,6 +25,7 @@ struct lease {
 	int64_t id;
 	int64_t ttl_seconds;
 	int64_t expiry_ns;
+	bool is_postponed; /* it has expired, and expiry_ns is the next attempt to revoke it */
 	/* The writer's, for the group in the making. */
 	struct list coming_keys;
 	bool is_ending;

@@ -59,3 +59,36 @@ enum err keyrow_read(struct conn *conn, const struct index_pair *pair, bool with
 		*ret_row = known;
 	return e;
 }
+
+static bool is_placeholder(struct conn *conn, int64_t row)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, STMT_VALUE_AT);
+	struct bytes stored = {0};
+	bool found = false;
+
+	if (!stmt)
+		return false;
+	sqlite3_bind_int64(stmt, 1, row);
+	if (!conn_step(conn, stmt, &found) && found) {
+		stored.data = sqlite3_column_blob(stmt, 0);
+		stored.size = (size_t)sqlite3_column_bytes(stmt, 0);
+	}
+	found = stored.size && row_is_placeholder(row, stored);
+	sqlite3_reset(stmt);
+	return found;
+}
+
+enum err keyrow_read_or_lost(struct conn *conn, const struct index_pair *pair, struct arena *arena,
+			     struct apply_row *ret_row)
+{
+	enum err e = keyrow_read(conn, pair, true, arena, ret_row);
+
+	if (!e || !pair_is_live(pair) || !is_placeholder(conn, pair->visible.row))
+		return e;
+	e = keyrow_read(conn, pair, false, arena, ret_row);
+	if (!e) {
+		ret_row->is_lost = true;
+		ret_row->kv.value = BYTES_LITERAL("");
+	}
+	return e;
+}

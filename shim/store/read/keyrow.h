@@ -12,5 +12,8 @@
 /* kv.key is left to the caller.  Without with_value kv.value has its size only. */
 enum err keyrow_read(struct conn *conn, const struct index_pair *pair, bool with_value,
 		     struct arena *arena, struct apply_row *ret_row);
+/* Reads the value too.  A placeholder sets is_lost instead of causing an error. */
+enum err keyrow_read_or_lost(struct conn *conn, const struct index_pair *pair, struct arena *arena,
+			     struct apply_row *ret_row);
 
 #endif

@@ -20,6 +20,7 @@ struct store_keys {
 	struct pin pin;
 	int64_t revision;
 	bool values;
+	bool allows_lost;
 	struct arena range; /* of end */
 	struct bytes end;
 
@@ -87,6 +88,7 @@ enum err store_keys_open(struct store_reader *reader, const struct keys_op *op,
 		return fault(ERR_NOMEM, "a scan of all keys");
 	keys->reader = reader;
 	keys->values = op->values;
+	keys->allows_lost = op->allows_lost;
 	arena_init(&keys->range, SIZE_MAX);
 	arena_init(&keys->slice, SIZE_MAX); /* KEYS_SLICE_BYTES and one row */
 	arena_init(&keys->one, SIZE_MAX);   /* one row */
@@ -151,7 +153,10 @@ static enum err read_key(struct store_keys *keys, const struct keys_item *item, 
 			 struct arena *arena, struct keys_row *ret_row)
 {
 	struct apply_row row;
-	enum err e = keyrow_read(&keys->reader->conn, &item->pair, with_value, arena, &row);
+	struct conn *conn = &keys->reader->conn;
+	enum err e = with_value && keys->allows_lost
+			     ? keyrow_read_or_lost(conn, &item->pair, arena, &row)
+			     : keyrow_read(conn, &item->pair, with_value, arena, &row);
 
 	if (e)
 		return e;
@@ -160,6 +165,7 @@ static enum err read_key(struct store_keys *keys, const struct keys_item *item, 
 		.meta = row.meta,
 		.value = row.kv.value,
 		.live = row.live,
+		.is_lost = row.is_lost,
 		.merged = row.merged,
 		.newest_revision = row.newest_revision,
 		.visible_revision = row.visible_revision,

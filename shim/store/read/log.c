@@ -261,8 +261,8 @@ enum err store_log(struct store_reader *reader, const struct log_op *op, log_vis
 
 /* --- one key --------------------------------------------------------------------------------- */
 
-enum err store_key_at(struct store_reader *reader, struct bytes key, int64_t revision,
-		      struct arena *arena, struct apply_row *ret_row)
+enum err store_key_at_or_lost(struct store_reader *reader, struct bytes key, int64_t revision,
+			      struct arena *arena, struct apply_row *ret_row)
 {
 	struct store *store = reader->store;
 	struct index_pair pair;
@@ -279,11 +279,19 @@ enum err store_key_at(struct store_reader *reader, struct bytes key, int64_t rev
 	pthread_rwlock_rdlock(&store->index_lock);
 	pair = index_pair(store->index, key, revision);
 	pthread_rwlock_unlock(&store->index_lock);
-	e = keyrow_read(&reader->conn, &pair, true, arena, &row);
+	e = keyrow_read_or_lost(&reader->conn, &pair, arena, &row);
 	pins_release(&store->pins, &pin);
 	if (!e && row.live && !arena_copy(arena, key, &row.kv.key))
 		e = fault(ERR_NOMEM, "a key of %zu bytes", key.size);
 	if (!e)
 		*ret_row = row;
 	return e;
+}
+
+enum err store_key_at(struct store_reader *reader, struct bytes key, int64_t revision,
+		      struct arena *arena, struct apply_row *ret_row)
+{
+	enum err e = store_key_at_or_lost(reader, key, revision, arena, ret_row);
+
+	return !e && ret_row->is_lost ? ERR_DAMAGED : e;
 }

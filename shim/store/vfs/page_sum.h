@@ -28,5 +28,9 @@ enum page_state {
 void page_sum_set(uint8_t *page, int64_t number);
 bool page_sum_fits(const uint8_t *page, int64_t number);
 enum page_state page_state(const uint8_t *page, int64_t number);
+/* The one page number for which the checksum would be right; 0 if the page has no checksum. */
+uint32_t page_sum_number(const uint8_t *page);
+/* Restores a page that is PAGE_FLIPPED.  Returns false and changes nothing for any other page. */
+bool page_sum_correct(uint8_t *page, int64_t number);
 
 #endif

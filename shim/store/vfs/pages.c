@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/vfs/pages.h"
 
+#include "shim/base/pulse.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/vfs/pages_file.h"
 #include "shim/store/vfs/seal.h"
 #include "shim/store/vfs/wal_format.h"
+#include "shim/store/vfs/wal_verify.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -40,8 +42,11 @@ static void seal(const struct pages_file *own)
 static int pages_sync(sqlite3_file *file, int flags)
 {
 	const struct pages_file *own = file_of(file);
-	int code = own->real->pMethods->xSync(own->real, flags);
+	int code;
 
+	pulse_sync_begin();
+	code = own->real->pMethods->xSync(own->real, flags);
+	pulse_sync_end();
 	seal(own);
 	return code;
 }
@@ -65,6 +70,7 @@ static int pages_write(sqlite3_file *file, const void *from, int size, sqlite3_i
 	uint8_t page[DB_PAGE_BYTES];
 	int code, pages = 1;
 
+	pulse_note_access(size);
 	ahead_forget(&own->ahead);
 	if (!own->ours || !is_page(size, offset))
 		return own->real->pMethods->xWrite(own->real, from, size, offset);
@@ -118,6 +124,7 @@ static int survey_all(struct pages_file *own, struct pages_survey *survey)
 		int64_t count = left < SURVEY_PAGES ? left : SURVEY_PAGES;
 
 		code = survey_some(own, survey, pages, number, count);
+		pulse_note_access(0);
 		number += count;
 		left -= count;
 	}
@@ -155,6 +162,11 @@ static int pages_control(sqlite3_file *file, int op, void *argument)
 		ahead_fini(&own->ahead);
 		return SQLITE_OK;
 	}
+	/* SQLite ignores the result of these two, so the checkpoint's first read fails instead. */
+	if (op == SQLITE_FCNTL_CKPT_START && own->ours && own->wal && own->lock.index)
+		own->wal->read_error = wal_verify(own->real, own->wal->real, own->lock.index);
+	if (op == SQLITE_FCNTL_CKPT_DONE && own->wal)
+		own->wal->read_error = SQLITE_OK;
 	if (op == SQLITE_FCNTL_CKPT_DONE)
 		seal(own);
 	return own->real->pMethods->xFileControl(own->real, op, argument);

@@ -3,6 +3,7 @@
 #include "shim/store/vfs/pages_file.h"
 
 #include "shim/base/err.h"
+#include "shim/base/pulse.h"
 #include "shim/store/vfs/seal.h"
 
 #include <string.h>
@@ -95,6 +96,7 @@ int pages_read(sqlite3_file *file, void *to, int size, sqlite3_int64 offset)
 	struct pages_file *own = file_of(file);
 	int code;
 
+	pulse_note_access(0);
 	/* SQLite reads the file header before it takes a lock or recovers the WAL.  At that time
 	 * the first page may be half written without being corrupt.  The bytes are only a hint:
 	 * SQLite reads the whole page before it relies on them, and that read is verified. */

@@ -7,7 +7,15 @@
 #include <stdint.h>
 
 #define WAL_HEADER_BYTES 32
+#define WAL_MAGIC 0x377f0682u /* the lowest bit is set if checksums use big-endian words */
+#define WAL_VERSION 3007000u
+#define WAL_SALT_OFFSET 16
+#define WAL_SALT_BYTES 8
+#define WAL_SUM_OFFSET 24
+
 #define FRAME_HEADER_BYTES 24
+#define FRAME_SALT_OFFSET 8
+#define FRAME_SUM_OFFSET 16
 
 /* All numbers in SQLite's files are big endian. */
 static inline uint32_t load_be32(const uint8_t *from)

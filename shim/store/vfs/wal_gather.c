@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/vfs/wal_gather.h"
 
+#include "shim/base/pulse.h"
 #include "shim/store/vfs/wal_format.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 static struct wal_gather *gather_of(sqlite3_file *file)
 {
@@ -38,6 +40,7 @@ static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_
 
 	if (code != SQLITE_OK)
 		return code;
+	pulse_note_access(size);
 	if (pages) {
 		own->pages = pages;
 		wal_undo_note(&own->undo, from, offset);
@@ -79,8 +82,9 @@ void wal_gather_end(struct wal_gather *own)
 static int gather_read(sqlite3_file *file, void *to, int size, sqlite3_int64 offset)
 {
 	struct wal_gather *own = gather_of(file);
-	int code = flush(own);
+	int code = own->read_error ? own->read_error : flush(own);
 
+	pulse_note_access(0);
 	if (code != SQLITE_OK ||
 	    (own->run && checkpoint_io_read(own->run, own->real, to, size, offset)))
 		return code;
@@ -92,6 +96,10 @@ static int gather_truncate(sqlite3_file *file, sqlite3_int64 size)
 	struct wal_gather *own = gather_of(file);
 	int code = flush(own);
 
+	/* After a power cut, an index that counts frames of an empty WAL would look like a loss
+	 * (wal_scan.h).  A failure risks only that false report. */
+	if (!size && own->is_durable && own->undo.index)
+		(void)msync((void *)(uintptr_t)own->undo.index, 1, MS_SYNC);
 	own->stride.length = 0;
 	return code == SQLITE_OK ? own->real->pMethods->xTruncate(own->real, size) : code;
 }
@@ -101,7 +109,13 @@ static int gather_sync(sqlite3_file *file, int flags)
 	struct wal_gather *own = gather_of(file);
 	int code = flush(own);
 
-	return code == SQLITE_OK ? own->real->pMethods->xSync(own->real, flags) : code;
+	if (code != SQLITE_OK)
+		return code;
+	own->is_durable = true;
+	pulse_sync_begin();
+	code = own->real->pMethods->xSync(own->real, flags);
+	pulse_sync_end();
+	return code;
 }
 
 static int gather_size(sqlite3_file *file, sqlite3_int64 *ret_size)

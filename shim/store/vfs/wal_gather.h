@@ -39,6 +39,8 @@ struct wal_gather {
 	struct wal_stride stride;
 	struct wal_undo undo;
 	struct checkpoint_io *run; /* set while this connection runs a checkpoint */
+	int read_error;		   /* set while a checkpoint must fail (wal_verify.h) */
+	bool is_durable;	   /* this connection has synced the WAL */
 	bool gathers;		   /* true from the write lock to the commit frame */
 	bool commits;		   /* the next page belongs to the commit frame */
 };

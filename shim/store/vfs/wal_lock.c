@@ -2,8 +2,15 @@
 #include "shim/store/vfs/wal_lock.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define POPULATE_WRITE 23 /* MADV_POPULATE_WRITE, since Linux 5.14 */
 
 /* As in SQLite's src/wal.c and https://www.sqlite.org/walformat.html. */
 #define LOCK_WRITE 0
@@ -45,11 +52,28 @@ static bool has_begun_anew(const struct wal_lock *own)
 
 /* --- the calls of a file ---------------------------------------------------------------------- */
 
+/* SQLite allocates the index by writing one byte in every 4 KiB.  With smaller blocks that leaves
+ * holes, and a write to one ends the process with SIGBUS if the disk is full. */
+static bool fill_holes(const struct wal_lock *own, volatile void *memory, int size)
+{
+	char path[PATH_MAX];
+	struct stat status;
+
+	snprintf(path, sizeof(path), "%s-shm", own->path);
+	return stat(path, &status) || status.st_blksize >= 4096 ||
+	       status.st_blocks * 512 >= status.st_size ||
+	       !syscall(SYS_madvise, memory, (size_t)size, POPULATE_WRITE) || errno != EFAULT;
+}
+
 int wal_lock_map(struct wal_lock *own, sqlite3_file *file, int region, int size, int extend,
 		 void volatile **ret_memory)
 {
 	int code = file->pMethods->xShmMap(file, region, size, extend, ret_memory);
 
+	if (code == SQLITE_OK && *ret_memory && !fill_holes(own, *ret_memory, size)) {
+		*ret_memory = NULL;
+		return SQLITE_FULL;
+	}
 	if (!region && code == SQLITE_OK)
 		own->index = *ret_memory;
 	/* The index grows with the WAL: where it cannot, the disk is as full as for the WAL. */

@@ -2,6 +2,7 @@
 #include "shim/store/vfs/wal_stride.h"
 
 #include "shim/base/limits.h"
+#include "shim/base/pulse.h"
 
 #define STRIDE_BYTES (256 * 1024)
 /* The WAL restarts at about this size. */
@@ -15,8 +16,10 @@ static void lengthen(struct wal_stride *stride, sqlite3_file *file)
 	sqlite3_int64 end = stride->length + STRIDE_BYTES;
 
 	while (stride->length < end &&
-	       file->pMethods->xWrite(file, zeros, sizeof(zeros), stride->length) == SQLITE_OK)
+	       file->pMethods->xWrite(file, zeros, sizeof(zeros), stride->length) == SQLITE_OK) {
 		stride->length += (sqlite3_int64)sizeof(zeros);
+		pulse_note_access(sizeof(zeros));
+	}
 }
 
 int wal_stride_write(struct wal_stride *stride, sqlite3_file *file, const void *from, int size,

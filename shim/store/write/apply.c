@@ -6,6 +6,13 @@
 
 enum err apply_get(struct apply *apply, struct bytes key, struct apply_row *ret_row)
 {
+	enum err e = batch_get(apply->batch, key, ret_row);
+
+	return !e && ret_row->is_lost ? ERR_DAMAGED : e;
+}
+
+enum err apply_get_or_lost(struct apply *apply, struct bytes key, struct apply_row *ret_row)
+{
 	return batch_get(apply->batch, key, ret_row);
 }
 

@@ -208,8 +208,16 @@ void batch_begin_op(struct batch *batch)
 	};
 }
 
+enum err batch_check_transaction(struct batch *batch, enum err e)
+{
+	if (e && !conn_in_transaction(batch->conn))
+		batch_broken(batch, e == ERR_DAMAGED ? e : ERR_STORAGE);
+	return e;
+}
+
 enum err batch_end_op(struct batch *batch, enum err e)
 {
+	batch_check_transaction(batch, e);
 	if (batch->failed)
 		return e;
 	if (e)
@@ -266,7 +274,7 @@ enum err batch_get(struct batch *batch, struct bytes key, struct apply_row *ret_
 {
 	struct index_pair pair = index_key_pair(batch_find(batch, key), INT64_MAX);
 	struct apply_row row;
-	enum err e = keyrow_read(batch->conn, &pair, true, &batch->reads, &row);
+	enum err e = keyrow_read_or_lost(batch->conn, &pair, &batch->reads, &row);
 
 	if (!e && row.live && !arena_copy(&batch->reads, key, &row.kv.key))
 		e = fault(ERR_NOMEM, "a key of %zu bytes", key.size);
@@ -295,12 +303,13 @@ static enum err stamp(struct batch *batch, const struct row_write *write, struct
 	if (!rule)
 		return ERR_OK;
 	e = batch_get(batch, write->key, &old);
-	if (!e) {
+	if (!e && !old.is_lost) { /* A write replaces a lost value as a whole. */
 		now.old_meta = old.meta;
 		now.old_present = old.live;
 		now.old_value = old.kv.value;
-		e = hook->stamp(hook->context, &apply, &now, &row->meta);
 	}
+	if (!e)
+		e = hook->stamp(hook->context, &apply, &now, &row->meta);
 	batch_forget_reads(batch);
 	return batch->failed ? batch->failed : e;
 }

@@ -115,7 +115,11 @@ void batch_clear(struct batch *batch);
 
 /* Runs one op and fills its err, revision and result; never OP_DEFRAGMENT. */
 void batch_run(struct batch *batch, struct op *op);
-/* Revokes a lease that is due: as OP_LEASE_EXPIRE, but nobody is told. */
+/* SQLite rolls the transaction back after some errors, even of a read.  This then fails the
+ * batch, because each later statement would commit by itself.  Returns e. */
+enum err batch_check_transaction(struct batch *batch, enum err e);
+/* Revokes a lease that is due, without a request.  If the stamping hook needs a value that cannot
+ * be read, that key and the lease stay until a later attempt, and the other keys are deleted. */
 enum err batch_expire(struct batch *batch, int64_t lease);
 
 /* --- for the files that implement ops -------------------------------------------------------- */
@@ -134,7 +138,7 @@ struct row_write {
 
 /* As index_find(); a compare, sync's hook and the write of one key share one search. */
 struct index_key *batch_find(struct batch *batch, struct bytes key);
-/* Reads the newest row of the key into batch->reads, as apply_get() describes. */
+/* Reads the newest row of the key into batch->reads, as apply_get_or_lost() describes. */
 enum err batch_get(struct batch *batch, struct bytes key, struct apply_row *ret_row);
 enum err batch_write(struct batch *batch, const struct row_write *write);
 /* Closes the revision in progress, if a row was written: one event batch, head + 1. */

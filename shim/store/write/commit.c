@@ -325,7 +325,7 @@ static enum err choose_durability(struct writer *writer)
 		return ERR_OK;
 	may = may_defer(writer->store);
 	writer->commit.group.is_deferred = deferred_takes(light, &writer->batch, may);
-	if (!writer->commit.group.is_deferred)
+	if (!writer->commit.group.is_deferred && !writer->batch.failed)
 		batch_broken(&writer->batch, deferred_reserve(light, &writer->batch, may));
 	return writer->batch.failed;
 }

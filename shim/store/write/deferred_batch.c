@@ -71,8 +71,8 @@ static bool is_heartbeat(struct deferred *deferred, struct batch *batch,
 	if (!event->has_prev || event->prev.lease != event->kv.lease)
 		return false;
 	room = arena_alloc(&batch->reads, event->prev.value.size + 1);
-	if (!room ||
-	    conn_value_read(batch->conn, event->prev_row, event->prev.value.size, room) != ERR_OK)
+	if (!room || batch_check_transaction(batch, conn_value_read(batch->conn, event->prev_row,
+								    event->prev.value.size, room)))
 		return false;
 	old = bytes_of(room, event->prev.value.size);
 	return judge(event->kv.key, event->kv.value, &old) == DEFERRED_YES;

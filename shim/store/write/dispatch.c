@@ -3,15 +3,10 @@
  * its kind, and undoes its writes if it fails. */
 #include "shim/store/write/batch.h"
 
+#include "shim/store/deferred_loss.h"
 #include "shim/store/write/deferred.h"
 
 #include <assert.h>
-
-enum err batch_expire(struct batch *batch, int64_t lease)
-{
-	batch_begin_op(batch);
-	return batch_end_op(batch, batch_expire_if_due(batch, lease));
-}
 
 static enum err compact(struct batch *batch, int64_t revision)
 {
@@ -63,7 +58,7 @@ static enum err run(struct batch *batch, struct op *op)
 		return e;
 	}
 	case OP_JUMP:
-		return batch_jump(batch, op->in.jump.revision);
+		return deferred_loss_jump(batch, op->in.jump.revision);
 	case OP_SETTLE:
 		batch->settles = true;
 		return ERR_OK;
@@ -109,9 +104,6 @@ void batch_run(struct batch *batch, struct op *op)
 	if (!e)
 		e = batch_end_revision(batch);
 	e = batch_end_op(batch, e);
-	/* SQLite ends a transaction by itself after some I/O errors. */
-	if (e && !batch->failed && !conn_in_transaction(batch->conn))
-		batch_broken(batch, ERR_STORAGE);
 	op->err = e;
 	op->revision = batch->head;
 }

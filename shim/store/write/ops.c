@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#define EXPIRY_RETRY_NS (60 * NS_PER_SECOND) /* for a lease with an unreadable value */
+
 /* --- reading inside the batch ---------------------------------------------------------------- */
 
 enum err batch_kv(struct batch *batch, struct bytes key, const struct version *version,
@@ -105,6 +107,18 @@ enum err batch_put_check(struct batch *batch, const struct put_op *put)
 	return ERR_OK;
 }
 
+static enum err check_value(struct batch *batch, const struct row_write *write)
+{
+	struct apply apply = {.batch = batch, .in_hook = true};
+	enum err e;
+
+	if (!batch->store->config.check_put)
+		return ERR_OK;
+	e = batch->store->config.check_put(&apply, write->key, write->value);
+	batch_forget_reads(batch);
+	return e;
+}
+
 enum err batch_put(struct batch *batch, const struct put_op *put, struct arena *arena,
 		   struct put_result *ret_result)
 {
@@ -128,7 +142,9 @@ enum err batch_put(struct batch *batch, const struct put_op *put, struct arena *
 	}
 	if (put->ignore_value)
 		write.value = result.prev.value;
-	e = batch_write(batch, &write);
+	e = check_value(batch, &write);
+	if (!e)
+		e = batch_write(batch, &write);
 	if (e)
 		return e;
 	batch->puts++;
@@ -275,31 +291,47 @@ static int key_order(const void *a, const void *b)
 	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
+static enum err list_lease_keys(struct batch *batch, int64_t id, struct key_list *list)
+{
+	lease_group_keys(&batch->leases, id, collect_lease_key, list);
+	if (list->failed)
+		return fault(ERR_NOMEM, "keys of a lease");
+	if (list->count)
+		qsort(list->keys, list->count, sizeof(*list->keys), key_order);
+	return ERR_OK;
+}
+
+/* Deletes the keys that are still attached to the lease, in one revision. */
+static enum err delete_attached(struct batch *batch, struct lease_end end, const struct bytes *keys,
+				size_t count)
+{
+	enum err e = ERR_OK;
+
+	batch->ending_lease = end.id;
+	batch->is_expiring = end.is_expired;
+	for (size_t i = 0; i < count && !e; i++) {
+		struct version room;
+		const struct version *version = live_version(batch, keys[i], &room);
+
+		if (version && version->lease == end.id)
+			e = delete_keys(batch, &keys[i], 1);
+	}
+	batch->ending_lease = 0;
+	return e ? e : batch_end_revision(batch);
+}
+
 /* All keys of the lease go in one revision, sorted; without keys there is no revision. */
 enum err batch_revoke(struct batch *batch, int64_t id, bool is_expiring)
 {
 	struct key_list list = {.arena = &batch->scratch};
-	const struct version *version;
-	struct version room;
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (!lease_group_has(&batch->leases, id))
 		return ERR_LEASE_NOT_FOUND;
-	lease_group_keys(&batch->leases, id, collect_lease_key, &list);
-	if (list.failed)
-		return fault(ERR_NOMEM, "keys of a lease");
-	if (list.count)
-		qsort(list.keys, list.count, sizeof(*list.keys), key_order);
-	batch->ending_lease = id;
-	batch->is_expiring = is_expiring;
-	for (size_t i = 0; i < list.count && !e; i++) {
-		version = live_version(batch, list.keys[i], &room);
-		if (version && version->lease == id)
-			e = delete_keys(batch, &list.keys[i], 1);
-	}
-	batch->ending_lease = 0;
+	e = list_lease_keys(batch, id, &list);
 	if (!e)
-		e = batch_end_revision(batch);
+		e = delete_attached(batch, (struct lease_end){id, is_expiring}, list.keys,
+				    list.count);
 	return e ? e : batch_lease_end(batch, id);
 }
 
@@ -338,5 +370,35 @@ enum err batch_expire_if_due(struct batch *batch, int64_t id)
 		return ERR_OK;
 	e = batch_revoke(batch, id, true);
 	batch->expired += !e;
+	return e;
+}
+
+/* Each key is an op of its own, so that a failure undoes no other deletion. */
+static void expire_readable_keys(struct batch *batch, int64_t id)
+{
+	struct key_list list = {.arena = &batch->scratch};
+
+	if (list_lease_keys(batch, id, &list))
+		return;
+	for (size_t i = 0; i < list.count && !batch->failed; i++) {
+		batch_begin_op(batch);
+		batch_end_op(batch, delete_attached(batch, (struct lease_end){id, true},
+						    &list.keys[i], 1));
+	}
+}
+
+enum err batch_expire(struct batch *batch, int64_t lease)
+{
+	struct store *store = batch->store;
+	enum err e;
+
+	batch_begin_op(batch);
+	e = batch_end_op(batch, batch_expire_if_due(batch, lease));
+	if (e != ERR_DAMAGED || batch->failed)
+		return e;
+	expire_readable_keys(batch, lease);
+	pthread_mutex_lock(&store->lease_lock);
+	lessor_postpone(store->lessor, lease, clock_now_ns(store->config.clock), EXPIRY_RETRY_NS);
+	pthread_mutex_unlock(&store->lease_lock);
 	return e;
 }

@@ -2,6 +2,8 @@
 /* publish.c - what follows a commit: the head moves, watchers and figures hear of it. */
 #include "shim/store/write/writer.h"
 
+#include "shim/store/files/users_copy.h"
+
 #include <assert.h>
 
 void store_commit_publish(const struct store_commit *commit)
@@ -52,6 +54,8 @@ void writer_publish(struct writer *writer)
 	};
 	bool has_wait_changed = batch->wait.causes != store->wait.causes;
 
+	if (batch->has_guarded)
+		users_copy_update(store->data_dir, batch->conn);
 	if (batch->has_guarded) /* who sees the revision sees what it permits */
 		atomic_fetch_add(&store->guard_published, 1);
 	if ((batch->head > store_head(store) || store->wait.causes) && listener->on_commit)

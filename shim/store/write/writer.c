@@ -4,9 +4,11 @@
 #include "shim/store/write/writer.h"
 
 #include "shim/base/log.h"
+#include "shim/base/retry_delay.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/db/room.h"
 #include "shim/store/write/cut.h"
+#include "shim/store/writer_pulse.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -47,10 +49,32 @@ static void tell_answered(struct writer *writer)
 
 /* --- the file -------------------------------------------------------------------------------- */
 
+/* A checkpoint that runs out of space has written much of the WAL in vain.  Until a commit or free
+ * space changes its chances, it is repeated less and less often. */
+static enum err checkpoint_with_backoff(struct writer *writer)
+{
+	int64_t pages = writer->checkpoint.pages;
+	enum err e;
+
+	if (pages != writer->failed_folds.pages ||
+	    !atomic_load(&writer->store->obstacle.is_disk_full))
+		writer->failed_folds.count = 0;
+	if (writer->failed_folds.count && now_ns(writer) < writer->failed_folds.retry_ns)
+		return ERR_OK;
+	e = checkpoint_turn(&writer->checkpoint);
+	if (e != ERR_NO_SPACE)
+		return e;
+	writer->failed_folds.pages = pages;
+	writer->failed_folds.retry_ns =
+		now_ns(writer) +
+		retry_delay_ms(++writer->failed_folds.count, pages * DB_PAGE_BYTES) * NS_PER_MS;
+	return e;
+}
+
 /* What was committed is durable in the WAL, whatever becomes of this. */
 static void fold_wal(struct writer *writer)
 {
-	enum err e = checkpoint_turn(&writer->checkpoint);
+	enum err e = checkpoint_with_backoff(writer);
 
 	if (err_is_passing(e))
 		obstacle_note(writer->store, e,
@@ -275,15 +299,24 @@ static void *writer_main(void *context)
 	pthread_setname_np(pthread_self(), "kedge-writer");
 	while (!closed) {
 		if (!writer->waiting && !commit_is_open(&writer->commit)) {
-			writer->waiting =
-				inbox_wait(&writer->store->inbox, wait_ns(writer), &closed);
+			int64_t timeout_ns = wait_ns(writer);
+
+			pulse_idle(&writer->pulse);
+			writer->waiting = inbox_wait(&writer->store->inbox, timeout_ns, &closed);
 			wait_for_company(writer);
 		}
+		pulse_beat(&writer->pulse);
 		turn(writer);
 	}
 	end_light_side(writer);
 	leave(writer);
+	pulse_idle(&writer->pulse);
 	return NULL;
+}
+
+struct pulse *store_writer_pulse(const struct store *store)
+{
+	return &store->writer->pulse;
 }
 
 void writer_turn(struct writer *writer)
@@ -311,6 +344,7 @@ enum err writer_new(struct store *store, struct conn *conn, int64_t swept,
 	writer->conn = *conn;
 	*conn = (struct conn){0};
 	checkpoint_init(&writer->checkpoint, &writer->conn);
+	writer->checkpoint.beside.pulse = &writer->pulse;
 	writer->answers = (struct op_answers){.store = store};
 	writer->usage = (struct disk_usage){
 		.store = store, .conn = &writer->conn, .checkpoint = &writer->checkpoint};

@@ -8,6 +8,7 @@
 #ifndef SHIM_STORE_WRITE_WRITER_H
 #define SHIM_STORE_WRITE_WRITER_H
 
+#include "shim/base/pulse.h"
 #include "shim/store/db/checkpoint.h"
 #include "shim/store/write/answers.h"
 #include "shim/store/write/batch.h"
@@ -27,12 +28,18 @@ struct writer {
 	struct op_answers answers;
 	struct disk_usage usage;
 	pthread_t thread;
+	struct pulse pulse;
 	bool started;
 	bool has_published; /* since the consent hooks were told */
 
 	struct inbox_node *waiting; /* taken from the inbox, not yet in a batch */
 	int64_t expire_from_ns; /* no expiry before: at most one tick of leases per LEASE_TICK_MS */
 	int64_t sweep_from_ns;
+	struct {
+		unsigned count; /* in a row */
+		int64_t pages;	/* of the WAL at the latest one */
+		int64_t retry_ns;
+	} failed_folds;
 	int64_t due[LEASE_EXPIRE_PER_TICK];
 };
 

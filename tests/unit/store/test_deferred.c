@@ -65,21 +65,6 @@ static void assert_value(struct rig *rig, const char *key, const char *value)
 
 /* --- a crash ---------------------------------------------------------------------------------- */
 
-/* The rig goes on with what a kill would have left now. */
-static void crash(struct rig *rig)
-{
-	char left[160];
-
-	snprintf(left, sizeof(left), "%s-left", rig->dir);
-	rig_copy_file(rig->dir, left, STORE_DB_NAME);
-	rig_copy_file(rig->dir, left, STORE_DB_NAME "-wal");
-	rig_copy_file(rig->dir, left, SEEN_NAME);
-	rig_down(rig);
-	rig_remove_folder(rig->dir);
-	assert_int_equal(rename(left, rig->dir), 0);
-	rig_reopen(rig);
-}
-
 static void test_a_crash_takes_heartbeats_and_no_revision_comes_again(void **state)
 {
 	struct rig *rig = *state;
@@ -89,7 +74,7 @@ static void test_a_crash_takes_heartbeats_and_no_revision_comes_again(void **sta
 	rig_put(rig, "beat/a", "new");
 	seen = rig_put(rig, "beat/b", "new");
 	assert_int_equal(unsettled(rig), 2);
-	crash(rig);
+	rig_crash(rig);
 	assert_value(rig, "pod", "here");
 	assert_value(rig, "beat/a", "old");
 	assert_null(rig_get(rig, "beat/b", 0));
@@ -118,7 +103,7 @@ static void test_whoever_switches_it_off_after_a_crash_loses_no_more(void **stat
 	int64_t seen = rig_put(rig, "beat/a", "new");
 
 	rig->config.light = NULL;
-	crash(rig);
+	rig_crash(rig);
 	assert_true(store_head(rig->store) > seen);
 	assert_value(rig, "beat/a", "old");
 }
@@ -133,7 +118,7 @@ static void test_the_next_commit_takes_them_along(void **state)
 	assert_int_equal(unsettled(rig), 1);
 	rig_put(rig, "pod", "here");
 	assert_int_equal(unsettled(rig), 0);
-	crash(rig);
+	rig_crash(rig);
 	assert_value(rig, "beat/a", "new");
 	assert_value(rig, "pod", "here");
 }
@@ -147,7 +132,7 @@ static void test_after_some_seconds_they_come_alone(void **state)
 	assert_int_equal(unsettled(rig), 1);
 	rig_advance(rig, NS_PER_SECOND);
 	assert_int_equal(unsettled(rig), 0);
-	crash(rig);
+	rig_crash(rig);
 	assert_value(rig, "beat/a", "new");
 }
 
@@ -193,7 +178,7 @@ static void test_a_short_lease_survives_a_crash(void **state)
 	struct rig *rig = *state;
 
 	assert_int_equal(rig_grant(rig, 7, 15), ERR_OK);
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(lease_count(rig), 1);
 }
 
@@ -216,7 +201,7 @@ static void test_the_expiry_of_an_endpoint_heartbeats_empty_lease_is_deferred(vo
 	assert_int_equal(lease_count(rig), 1);
 	assert_int_equal(unsettled(rig), 1);
 	rig_put(rig, "pod", "here");
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(lease_count(rig), 1);
 	assert_int_equal(rig_get(rig, "endpoint", 0)->lease, 8);
 }
@@ -228,7 +213,7 @@ static void test_another_expired_lease_does_not_return_after_a_crash(void **stat
 	assert_int_equal(rig_grant(rig, 7, 5), ERR_OK);
 	rig_put(rig, "pod", "here");
 	rig_advance(rig, 6 * NS_PER_SECOND);
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(lease_count(rig), 0);
 }
 
@@ -241,7 +226,7 @@ static void test_a_reused_lease_id_does_not_belong_to_the_heartbeat(void **state
 	assert_int_equal(rig_do(rig, &revoke), ERR_OK);
 	assert_int_equal(rig_grant(rig, 7, 5), ERR_OK);
 	rig_advance(rig, 6 * NS_PER_SECOND);
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(lease_count(rig), 1);
 }
 
@@ -287,7 +272,7 @@ static void test_only_the_first_renewal_waits_for_a_deferred_grant(void **state)
 	assert_int_equal(rig_do(rig, &wait), ERR_OK);
 	assert_int_equal(rig_grant(rig, 8, 15), ERR_OK);
 	assert_int_equal(store_lease_renew(rig->store, 7, &ttl_seconds), ERR_OK);
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(store_lease_renew(rig->store, 7, &ttl_seconds), ERR_OK);
 	assert_int_equal(store_lease_renew(rig->store, 8, &ttl_seconds), ERR_LEASE_NOT_FOUND);
 }
@@ -322,7 +307,7 @@ static void test_a_lease_that_is_used_again_is_on_the_disk_at_once(void **state)
 			 .in.put = {BYTES_LITERAL("beat/a"), BYTES_LITERAL("new"), .lease = 7}};
 
 	assert_int_equal(rig_grant(rig, 7, 3660), ERR_OK);
-	crash(rig);
+	rig_crash(rig);
 	assert_int_equal(rig_do(rig, &put), ERR_OK);
 }
 

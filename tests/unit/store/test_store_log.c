@@ -363,7 +363,7 @@ static enum err write_keys(struct apply *apply, void *context)
 
 static int scan(struct rig *rig, const char *from, const char *end, bool values)
 {
-	struct keys_op op = {bytes_of_string(from), bytes_of_string(end), values};
+	struct keys_op op = {bytes_of_string(from), bytes_of_string(end), values, false};
 	struct store_keys *keys;
 	struct keys_row row;
 	int64_t revision;
@@ -631,7 +631,7 @@ static void assert_meta(struct store_keys *keys, const char *key, const char *me
 
 static void assert_kinds(struct rig *rig)
 {
-	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true};
+	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true, false};
 	struct store_keys *keys;
 	int64_t revision;
 

@@ -159,6 +159,21 @@ static void test_the_last_commit_may_be_half_written(void **state)
 	assert_int_equal(check(log), ERR_OK);
 }
 
+/* The first eight bytes of some frames end a sector.  If that sector was not written, they can
+ * differ from the right ones in a single bit. */
+static void test_a_torn_frame_header_is_not_taken_for_a_flipped_bit(void **state)
+{
+	struct log *log = *state;
+	size_t number = 1;
+
+	while ((frame_at(log, number) + 8 - log->bytes) % 512)
+		number++;
+	commits(log, number - 1);
+	write_frame_of(log, number, 1, 2);
+	put32(frame_at(log, number) + 4, 0);
+	assert_int_equal(check(log), ERR_OK);
+}
+
 /* A cut leaves frames that no commit ended.  The next process writes over the first of them, and
  * the power fails again: some sectors are new, the others are old. */
 static void tear_over_remains(struct log *log, size_t number)
@@ -223,6 +238,7 @@ int main(void)
 		TEST(test_a_commit_before_others_is_missed),
 		TEST(test_a_frame_of_no_page_is_damage),
 		TEST(test_the_last_commit_may_be_half_written),
+		TEST(test_a_torn_frame_header_is_not_taken_for_a_flipped_bit),
 		TEST(test_a_commit_torn_over_remains_was_never_acknowledged),
 		TEST(test_a_commit_speaks_of_the_pages_there_are),
 		TEST(test_a_log_that_ends_within_a_frame_is_told),
