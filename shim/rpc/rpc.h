@@ -34,6 +34,7 @@ struct rpc_config {
 	const char *name;		/* --name: of the one member */
 	const char *const *client_urls; /* advertised; NULL-terminated */
 	const char *const *peer_urls;	/* as above; NULL: etcd's default.  Only ever told */
+	bool is_stand_in;		/* the store is empty, because the real one is corrupt */
 	const char *snapshot_dir;	/* where a snapshot is written before it is sent */
 	size_t request_bytes_max;	/* --max-request-bytes, without the overhead */
 	size_t txn_ops_max;		/* --max-txn-ops */

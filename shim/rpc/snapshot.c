@@ -305,6 +305,10 @@ void maintenance_snapshot(struct call *call, struct bytes message)
 
 	if (!rpc_take_numbers(call, message, NULL, 0))
 		return;
+	if (rpc_of(call)->config.is_stand_in) {
+		call_fail(call, ERR_DAMAGED);
+		return;
+	}
 	if (!rpc_job_take(rpc_of(call))) {
 		call_fail(call, ERR_TOO_MANY_REQUESTS);
 		return;

@@ -12,20 +12,53 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define KEY_SHOWN_BYTES 200
+#define KEY_SHOWN_BYTES 1024
 
 struct log_walk {
 	struct check_report *report;
 	int64_t before;
 	int64_t compacted;
+	struct index *lost; /* the keys whose current version is a placeholder */
 };
+
+static void report_row(struct check_report *report, int64_t number, struct bytes key,
+		       const char *what)
+{
+	char shown[KEY_SHOWN_BYTES];
+
+	report->rows_damaged++;
+	plain_copy(shown, sizeof(shown), PLAIN_TEXT, &key);
+	check_found(report, "log: revision %lld.%lld, key \"%s\": %s", (long long)row_main(number),
+		    (long long)(number & REV_SUB_MAX), shown, what);
+}
+
+static bool report_placeholder(void *context, struct bytes key, const struct version *version)
+{
+	struct check_report *report = context;
+
+	report->placeholders++;
+	report_row(report, version->row, key, "checksum mismatch; the value is lost");
+	return true;
+}
+
+/* A placeholder that a later write has replaced only waits for the next compaction. */
+static enum err track_placeholder(struct index *lost, const struct row *row)
+{
+	struct index_pair known = index_pair(lost, row->key, REV_MAIN_MAX);
+	struct version version = row_version(row);
+
+	if (version.invisible || known.newest.row >= row->rev)
+		return ERR_OK;
+	if (row->value.size && !row->value.data)
+		return index_add(lost, row->key, &version);
+	version = (struct version){.row = row->rev, .tombstone = true};
+	return pair_is_live(&known) ? index_add(lost, row->key, &version) : ERR_OK;
+}
 
 static enum err count_row(void *context, const struct row *row, bool sound)
 {
 	struct log_walk *walk = context;
 	struct check_report *report = walk->report;
-	char shown[KEY_SHOWN_BYTES];
-	struct bytes key = row->key;
 
 	report->rows++;
 	if (sound && !load_follows(row, walk->before, walk->compacted))
@@ -33,22 +66,19 @@ static enum err count_row(void *context, const struct row *row, bool sound)
 			    (long long)row_main(walk->before), (long long)row_main(row->rev));
 	walk->before = row->rev;
 	if (sound)
-		return ERR_OK;
-	report->rows_damaged++;
-	plain_copy(shown, sizeof(shown), PLAIN_TEXT, &key);
-	check_found(report, "log: revision %lld.%lld, key \"%s\": checksum mismatch",
-		    (long long)(row->rev >> REV_SUB_BITS), (long long)(row->rev & REV_SUB_MAX),
-		    shown);
+		return track_placeholder(walk->lost, row);
+	report_row(report, row->rev, row->key, "checksum mismatch");
 	return ERR_OK;
 }
 
 /* --- the whole database ----------------------------------------------------------------------- */
 
-/* A page that another program wrote has no checksum.  It counts as valid if all rows are valid. */
+/* A page that another program wrote has no checksum.  It counts as valid if all rows are valid,
+ * but not for a running server, which cannot read it. */
 static void note_pages(struct examined *examined)
 {
 	const struct pages_noted *noted = &examined->noted;
-	bool is_proven = !examined->report->findings;
+	bool is_proven = !examined->report->findings && !examined->report->should_stop;
 	size_t foreign = 0;
 
 	for (size_t i = 0; i < noted->count && i < PAGES_NOTED_MAX; i++)
@@ -70,14 +100,18 @@ static void note_pages(struct examined *examined)
 
 static void check_log(struct examined *examined, const struct schema_numbers *numbers)
 {
-	struct log_walk walk = {examined->report, 0, numbers->compacted};
+	struct log_walk walk = {examined->report, 0, numbers->compacted, NULL};
 
-	if (check_rows(examined, count_row, &walk))
+	if (index_new(&walk.lost) || check_rows(examined, count_row, &walk))
 		check_found(examined->report, "log: cannot read all rows");
 	else if (!load_is_whole(walk.before, numbers->head, numbers->compacted))
 		check_found(examined->report,
 			    "log: rows are missing after revision %lld, up to %lld",
 			    (long long)row_main(walk.before), (long long)numbers->head);
+	if (walk.lost)
+		index_scan(walk.lost, BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), REV_MAIN_MAX,
+			   report_placeholder, examined->report);
+	index_free(walk.lost);
 }
 
 static enum err examine(const char *db_path, struct check_report *report, char *problem)

@@ -296,15 +296,3 @@ enum err etcd_snapshot_copy(struct etcd_snapshot *snapshot, struct conn *target,
 	}
 	return e;
 }
-
-enum err etcd_snapshot_row(struct etcd_snapshot *snapshot, int64_t number, struct row *ret_row,
-			   char problem[STORE_PROBLEM_BYTES])
-{
-	enum err e = etcd_rows_seek(&snapshot->rows, number, problem);
-
-	if (!e)
-		e = etcd_rows_next(&snapshot->rows, ret_row, problem);
-	if (!e && ret_row->rev != number)
-		*ret_row = (struct row){.rev = 0};
-	return e;
-}

@@ -32,8 +32,4 @@ void etcd_snapshot_remark(const struct etcd_snapshot *snapshot, char problem[STO
 enum err etcd_snapshot_copy(struct etcd_snapshot *snapshot, struct conn *target, bool with_history,
 			    char problem[STORE_PROBLEM_BYTES]);
 
-/* Reads one row, which is valid until the next call.  If the row is missing, ret_row->rev is 0. */
-enum err etcd_snapshot_row(struct etcd_snapshot *snapshot, int64_t number, struct row *ret_row,
-			   char problem[STORE_PROBLEM_BYTES]);
-
 #endif

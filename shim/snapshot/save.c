@@ -4,7 +4,9 @@
 #include "shim/base/small_file.h"
 #include "shim/base/stream.h"
 #include "shim/snapshot/file_format.h"
+#include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/part.h"
+#include "shim/snapshot/save_space.h"
 #include "shim/snapshot/scratch.h"
 #include "shim/snapshot/shell.h"
 #include "shim/store/db/room.h"
@@ -12,6 +14,7 @@
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
+#include "shim/store/files/users_copy.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -41,11 +44,11 @@ static enum err check_folder(const char *path, char *problem)
 static bool is_server_file(const char *data_dir, const char *path)
 {
 	static const char *const names[] = {
-		STORE_DB_NAME,	       STORE_DB_NAME "-wal",
-		STORE_DB_NAME "-shm",  STORE_DB_NAME "-journal",
-		STORE_LOCK_NAME,       SEEN_NAME,
-		PEER_URLS_NAME,	       "last-backup",
-		STORE_DB_NAME ".copy",
+		STORE_DB_NAME,	      STORE_DB_NAME "-wal",
+		STORE_DB_NAME "-shm", STORE_DB_NAME "-journal",
+		STORE_LOCK_NAME,      SEEN_NAME,
+		PEER_URLS_NAME,	      USERS_COPY_NAME,
+		"last-backup",	      STORE_DB_NAME ".copy",
 	};
 	const char *slash = strrchr(path, '/');
 	struct stat data, directory;
@@ -125,6 +128,77 @@ static enum err find_target(const char *data_dir, const char *path, char ret_tar
 	return e || kind == USER_PATH_MISSING ? e : check_replaceable(ret_target, problem);
 }
 
+/* --- size and identity ------------------------------------------------------------------------ */
+
+#define CLUSTER_ID_SQL "SELECT value FROM settings WHERE name = '" SETTING_CLUSTER_ID "'"
+
+/* Returns 0 if the query fails. */
+static int64_t query_number(sqlite3 *db, const char *sql)
+{
+	sqlite3_stmt *stmt = NULL;
+	int64_t number = 0;
+
+	if (!sqlite3_prepare_v2(db, sql, -1, &stmt, NULL) && sqlite3_step(stmt) == SQLITE_ROW)
+		number = sqlite3_column_int64(stmt, 0);
+	sqlite3_finalize(stmt);
+	return number;
+}
+
+static int64_t bytes_in_use(const struct shell *shell)
+{
+	sqlite3 *db = shell->conn.db;
+
+	return (query_number(db, "PRAGMA page_count") - query_number(db, "PRAGMA freelist_count")) *
+	       query_number(db, "PRAGMA page_size");
+}
+
+enum err save_measure(const char *data_dir, struct save_source *ret_source,
+		      char problem[STORE_PROBLEM_BYTES])
+{
+	struct shell shell;
+	enum err e = shell_open(&shell, data_dir, problem);
+
+	if (!e)
+		*ret_source = (struct save_source){
+			.cluster_id = (uint64_t)query_number(shell.conn.db, CLUSTER_ID_SQL),
+			.bytes = bytes_in_use(&shell),
+		};
+	shell_close(&shell);
+	return e;
+}
+
+uint64_t save_cluster_id(const char *path)
+{
+	sqlite3 *db = NULL;
+	int64_t id = 0;
+
+	conn_configure_library();
+	if (!sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, "unix-none"))
+		id = query_number(db, CLUSTER_ID_SQL);
+	sqlite3_close(db);
+	return (uint64_t)id;
+}
+
+/* A scratch file exists only briefly, so it may use the space that is kept for a repair. */
+static enum err check_space(const struct shell *shell, const char *data_dir, const char *path,
+			    bool is_scratch, char *problem)
+{
+	char room[PATH_MAX];
+	const char *directory = user_path_directory(path, room);
+	int64_t bytes = bytes_in_use(shell);
+	struct save_space space = save_space_of(directory, data_dir, is_scratch ? 0 : bytes);
+
+	if (!space.required_bytes || space.free_bytes - bytes >= space.required_bytes)
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_COPY_SPACE,
+		"cannot write a snapshot of up to %lld MiB in %s: the disk has %lld MiB "
+		"free, and the server needs %lld MiB. Free some space, or %s another disk",
+		(long long)(bytes / MIB) + 1, directory, (long long)(space.free_bytes / MIB),
+		(long long)(space.required_bytes / MIB),
+		is_scratch ? "set TMPDIR to a directory on" : "save to");
+}
+
 /* --- saving to a file ------------------------------------------------------------------------- */
 
 static enum err explain(enum err e, const char *data_dir, const char *path, char *problem)
@@ -153,6 +227,8 @@ static enum err write_part(const char *data_dir, const char *path, struct part_f
 	enum err e = is_backup ? shell_open(&shell, data_dir, problem)
 			       : shell_open_unfinished(&shell, data_dir, problem);
 
+	if (!e && is_backup)
+		e = check_space(&shell, data_dir, path, false, problem);
 	if (!e && (e = part_open(part, path)) == ERR_BUSY)
 		problem_say(problem, e,
 			    "%s" PART_ENDING
@@ -210,7 +286,7 @@ enum err save_snapshot(const char *data_dir, const char *path, struct snapshot_s
 	enum err e = save_file(data_dir, path, true, ret_status, problem);
 
 	if (!e)
-		datadir_mark_backup(data_dir);
+		local_snapshots_remember(data_dir, path);
 	return e;
 }
 
@@ -231,6 +307,8 @@ static enum err write_scratch(const char *data_dir, struct part_file *scratch, c
 
 	if (!e)
 		e = scratch_open(scratch, data_dir, problem);
+	if (!e)
+		e = check_space(&shell, data_dir, scratch->path, true, problem);
 	if (!e)
 		e = backup_write(shell.store.index, &shell.conn, scratch->path);
 	shell_close(&shell);

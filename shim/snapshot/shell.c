@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/shell.h"
 
+#include "shim/store/client_wait.h"
 #include "shim/store/db/examine.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/files/adopt.h"
@@ -84,10 +85,17 @@ enum err shell_open_unfinished(struct shell *shell, const char *data_dir,
 enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
 {
 	enum err e = shell_open_unfinished(shell, data_dir, problem);
+	unsigned causes = e ? 0 : shell->store.wait.causes;
 
-	if (e || !shell->store.wait.causes)
+	if (!causes)
 		return e;
 	shell_close(shell);
+	if (causes & 1u << CLIENT_WAIT_RECOVERY)
+		return problem_say(problem, ERR_TIMEOUT,
+				   "cannot read %s: the site has lost data, and has not recovered "
+				   "it from its hub yet. To save what is left, stop the server and "
+				   "copy the data directory",
+				   data_dir);
 	return problem_say(problem, ERR_TIMEOUT,
 			   "cannot read %s: a large merge is only partly written. Start the server"
 			   " if it is stopped, and try again when `kedge status` no longer reports"

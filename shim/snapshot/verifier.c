@@ -8,6 +8,7 @@
 #include "shim/snapshot/check.h"
 #include "shim/snapshot/page_scan.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
 #include <stdlib.h>
@@ -37,6 +38,7 @@ struct verifier {
 	bool has_scan_found_decay, has_scan_asked; /* in the pass that is in progress */
 	bool is_decayed;			   /* by the latest pass */
 	bool has_check_failed;
+	bool has_new_damage; /* the check has found more than placeholders */
 	bool is_check_wanted;
 	bool was_interrupted;
 	int64_t check_due_ns, check_pause_ns;
@@ -57,6 +59,7 @@ static void publish(struct verifier *verifier, uint64_t passed, int64_t scanned_
 		log_info("the database is no longer corrupt");
 	pthread_mutex_lock(&verifier->lock);
 	verifier->state.is_confirmed = is_confirmed;
+	verifier->state.is_repairable = verifier->has_new_damage || verifier->is_decayed;
 	verifier->state.passed = MAX(verifier->state.passed, passed);
 	if (scanned_s)
 		verifier->state.scanned_s = scanned_s;
@@ -93,6 +96,7 @@ static enum err run_check(struct verifier *verifier)
 	if (verifier->was_interrupted ||
 	    (e && shortages != fault_count(ERR_NOMEM) + fault_count(ERR_FILES)))
 		return ERR_AGAIN;
+	verifier->has_new_damage = e == ERR_DAMAGED && report.findings > report.placeholders;
 	finding[strcspn(finding, "\n")] = 0;
 	if (e == ERR_DAMAGED && !verifier->has_check_failed)
 		log_error("the database is corrupt. Run `kedge status` for the remedy",
@@ -240,6 +244,8 @@ enum err verifier_start(struct store *store, const char *data_dir, struct verifi
 		return e;
 	}
 	pthread_mutex_init(&verifier->lock, NULL);
+	/* A repair may have left placeholders, which have to be reported at once. */
+	verifier->is_check_wanted = set_aside_usage(data_dir, "corrupt").count > 0;
 	verifier->scan_due_ns = clock_now_ns(&clock_system) + FIRST_SCAN_NS;
 	verifier->ticker = (struct ticker){
 		.name = "kedge-verify", .tick = tick, .period_ms = STEP_MS, .is_background = true};

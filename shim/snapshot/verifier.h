@@ -23,10 +23,11 @@ struct store;
 struct verifier;
 
 struct verifier_state {
-	bool is_damaged;   /* a read has found corruption, and no later check has cleared that */
-	bool is_confirmed; /* the verifier has found corruption itself */
-	uint64_t passed;   /* the newest request for which a check found nothing */
-	int64_t scanned_s; /* Unix time of the latest scan that found nothing; 0: none yet */
+	bool is_damaged;    /* a read has found corruption, and no later check has cleared that */
+	bool is_confirmed;  /* the verifier has found corruption itself */
+	bool is_repairable; /* ... other than the placeholders of an earlier repair */
+	uint64_t passed;    /* the newest request for which a check found nothing */
+	int64_t scanned_s;  /* Unix time of the latest scan that found nothing; 0: none yet */
 };
 
 enum err verifier_start(struct store *store, const char *data_dir, struct verifier **ret_verifier);

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/repair/install.h"
+
+#include "shim/base/small_file.h"
+#include "shim/store/files/backup.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LATEST STORE_DB_NAME ".repaired"
+#define NOTICE "A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
+/* The text lives until the enclosing block ends. */
+#define JOINED(first, second) joined((char[PATH_MAX]){0}, first, second)
+
+static const char *const suffixes[] = {"-shm", "-wal", "", NULL};
+static const char *const spare_files[] = {
+	"/" LATEST "/" STORE_DB_NAME,
+	"/" LATEST "/" STORE_DB_NAME "-wal",
+	"/" LATEST "/" STORE_DB_NAME "-shm",
+	"/" LATEST "/" INSTALL_REPORT_NAME,
+	"/" INSTALL_NEW_NAME,
+	"/" INSTALL_NEW_NAME FRESH_PART,
+	NULL,
+};
+
+/* A path that is too long becomes empty, and so names no file. */
+static const char *joined(char path[PATH_MAX], const char *first, const char *second)
+{
+	if (!first[0] || snprintf(path, PATH_MAX, "%s%s", first, second) >= PATH_MAX)
+		path[0] = 0;
+	return path;
+}
+
+static enum err cannot(const char *verb, const char *path, char *problem)
+{
+	return problem_say(problem, ERR_STORAGE, "cannot %s %s: %s", verb, path, strerror(errno));
+}
+
+/* --- keeping ---------------------------------------------------------------------------------- */
+
+static enum err transfer(int (*operation)(const char *, const char *), const char *from,
+			 const char *to, char *problem)
+{
+	for (const char *const *suffix = suffixes; *suffix; suffix++)
+		if (operation(JOINED(from, *suffix), JOINED(to, *suffix)) &&
+		    (errno != ENOENT || !**suffix))
+			return cannot("create", JOINED(to, *suffix), problem);
+	return ERR_OK;
+}
+
+static enum err free_manual_name(const char *data_dir, const char *kept, char *problem)
+{
+	char older[PATH_MAX];
+	enum err e;
+
+	if (access(kept, F_OK)) {
+		unlink(JOINED(kept, "-wal"));
+		unlink(JOINED(kept, "-shm"));
+		return ERR_OK;
+	}
+	e = set_aside_path(data_dir, "damaged", older, problem);
+	return e ? e : transfer(rename, kept, older, problem);
+}
+
+enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes report,
+		      char ret_kept[PATH_MAX], char problem[PROBLEM_BYTES])
+{
+	char directory[PATH_MAX];
+	enum err e = ERR_OK;
+
+	joined(directory, data_dir, keeping == KEEP_LATEST ? "/" LATEST : "");
+	if (keeping == KEEP_LOSSY)
+		e = set_aside_path(data_dir, INSTALL_LOSSY_KIND, directory, problem);
+	if (e)
+		return e;
+	joined(ret_kept, directory,
+	       keeping == KEEP_MANUAL ? "/" STORE_DB_NAME ".damaged" : "/" STORE_DB_NAME);
+	if (keeping == KEEP_MANUAL)
+		e = free_manual_name(data_dir, ret_kept, problem);
+	else if ((mkdir(directory, 0700) && errno != EEXIST) ||
+		 !small_file_replace(JOINED(directory, "/" INSTALL_REPORT_NAME), report, 0600))
+		e = cannot("write to", directory, problem);
+	if (!e)
+		e = transfer(link, JOINED(data_dir, "/" STORE_DB_NAME), ret_kept, problem);
+	return e ? e : datadir_sync(directory, problem);
+}
+
+int64_t install_spare_bytes(const char *data_dir)
+{
+	struct stat status;
+	int64_t bytes = 0;
+
+	for (const char *const *name = spare_files; *name; name++)
+		if (!stat(JOINED(data_dir, *name), &status) && status.st_nlink == 1)
+			bytes += status.st_size;
+	return bytes;
+}
+
+void install_remove_spare(const char *data_dir)
+{
+	for (const char *const *name = spare_files; *name; name++)
+		unlink(JOINED(data_dir, *name));
+	rmdir(JOINED(data_dir, "/" LATEST));
+}
+
+/* --- replacing -------------------------------------------------------------------------------- */
+
+bool install_has_reader(const char *data_dir)
+{
+	int fd = open(JOINED(data_dir, "/" STORE_DB_NAME), O_RDONLY | O_CLOEXEC);
+	struct flock lock = {.l_type = F_WRLCK};
+	bool is_locked = fd >= 0 && !fcntl(fd, F_GETLK, &lock) && lock.l_type != F_UNLCK;
+
+	if (fd >= 0)
+		close(fd);
+	return is_locked;
+}
+
+enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
+{
+	const char *database = JOINED(data_dir, "/" STORE_DB_NAME);
+	enum err e;
+
+	if (!small_file_replace(database, BYTES_LITERAL(NOTICE), 0600))
+		return cannot("replace", database, problem);
+	e = datadir_sync(data_dir, problem);
+	for (const char *const *suffix = suffixes; **suffix && !e; suffix++)
+		if (unlink(JOINED(database, *suffix)) && errno != ENOENT)
+			e = cannot("remove", JOINED(database, *suffix), problem);
+	if (!e)
+		e = datadir_sync(data_dir, problem);
+	if (!e && rename(JOINED(data_dir, "/" INSTALL_NEW_NAME), database))
+		e = cannot("replace", database, problem);
+	return e ? e : datadir_sync(data_dir, problem);
+}
+
+bool install_was_interrupted(const char *data_dir)
+{
+	char text[sizeof(NOTICE)];
+
+	return !access(JOINED(data_dir, "/" INSTALL_NEW_NAME), F_OK) &&
+	       small_file_read(JOINED(data_dir, "/" STORE_DB_NAME), text, sizeof(text)) > 0 &&
+	       !strcmp(text, NOTICE);
+}

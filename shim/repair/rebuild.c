@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/repair/rebuild.h"
+
+#include "shim/base/loss_note.h"
+#include "shim/base/small_file.h"
+#include "shim/repair/install.h"
+#include "shim/repair/repair_log.h"
+#include "shim/repair/row_plan.h"
+#include "shim/repair/small_copy.h"
+#include "shim/store/db/wal.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/new_data.h"
+#include "shim/store/files/seen.h"
+#include "shim/store/files/set_aside.h"
+#include "shim/store/wait_mark.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define SQLITE_MAGIC "SQLite format 3"
+#define READER_WAIT_S 60
+#define SPARE_BYTES ((int64_t)MIB) /* for the small files, and the first commits afterwards */
+
+struct rebuild {
+	struct row_plan plan;
+	char db_path[PATH_MAX];
+	char *findings; /* collected for the kept directory if the caller does not print them */
+	size_t findings_size;
+	char *problem;
+};
+
+/* The worst comes first. */
+static const struct {
+	enum rebuild_loss loss;
+	const char *text;
+} loss_texts[] = {
+	{LOSS_ROWS, "rows are destroyed, so keys may be missing, outdated, or back after a delete"},
+	{LOSS_RECORDS, "state records are destroyed, which hold the users and the state of sync"},
+	{LOSS_OUTDATED, "recent commits are destroyed, so changes may be missing"},
+	{LOSS_TAIL, "the newest writes are missing"},
+	{LOSS_GIVEN_UP, "keys whose values were lost are given up"},
+	{LOSS_VALUES, "the values of some keys are lost"},
+	{LOSS_SETTINGS, "the settings are destroyed, so the store has new IDs and revisions"},
+	{LOSS_LEASES, "leases are destroyed, so their keys get a TTL of one hour"},
+	{0},
+};
+
+bool rebuild_may_lack(const struct rebuild *rebuild, struct bytes prefix)
+{
+	return small_copy_may_lack(rebuild->plan.own, prefix);
+}
+
+/* --- limits ----------------------------------------------------------------------------------- */
+
+static enum err check_room(const char *data_dir, int64_t used_bytes, char *problem)
+{
+	int64_t lacking = used_bytes + SPARE_BYTES - install_spare_bytes(data_dir);
+	struct statvfs disk;
+
+	if (statvfs(data_dir, &disk) || !disk.f_blocks)
+		return ERR_OK;
+	if (disk.f_flag & ST_RDONLY)
+		return problem_say(problem, ERR_READ_ONLY,
+				   "the file system is read-only. Check `dmesg` for the cause");
+	lacking -= (int64_t)(disk.f_bavail * disk.f_frsize);
+	if (lacking <= 0)
+		return ERR_OK;
+	return problem_say(problem, ERR_NO_SPACE,
+			   "the disk has no space for a second copy of the database. Free %lld MiB",
+			   (long long)lacking / (long long)MIB + 1);
+}
+
+enum err rebuild_check_possible(const char *data_dir, int64_t used_bytes,
+				char problem[PROBLEM_BYTES])
+{
+	if (repair_log_count(data_dir, 1) < REPAIRS_PER_DAY_MAX)
+		return check_room(data_dir, used_bytes, problem);
+	return problem_say(problem, ERR_DAMAGED,
+			   "the database was repaired %d times within a day. Replace the disk. To "
+			   "repair it once more, stop the server and run `kedge repair`",
+			   REPAIRS_PER_DAY_MAX);
+}
+
+static enum err wait_for_readers(const struct rebuild *rebuild)
+{
+	const struct rebuild_options *options = rebuild->plan.options;
+
+	for (int waited_s = 0; install_has_reader(options->data_dir); waited_s++) {
+		if (!options->is_automatic || waited_s == READER_WAIT_S)
+			return problem_say(
+				rebuild->problem, ERR_LOCKED,
+				"another process is reading the database, so nothing was "
+				"changed. Wait for the running snapshot, check or export to "
+				"finish");
+		sleep(1);
+	}
+	return ERR_OK;
+}
+
+static enum keeping keeping_of(const struct row_plan *plan)
+{
+	if (!plan->options->is_automatic)
+		return KEEP_MANUAL;
+	return plan->newly_lost || plan->outcome->losses & ~LOSS_VALUES ? KEEP_LOSSY : KEEP_LATEST;
+}
+
+static enum err check_allowed(const struct row_plan *plan, char *problem)
+{
+	const struct rebuild_options *options = plan->options;
+	int64_t used_bytes = plan->own->small->used_pages * DB_PAGE_BYTES;
+
+	for (size_t i = 0; loss_texts[i].loss; i++)
+		if (plan->outcome->losses & ~options->accepted & loss_texts[i].loss)
+			return problem_say(
+				problem, ERR_DAMAGED,
+				"%s. Nothing was changed. To continue with all data that is "
+				"intact, run `kedge repair --accept-loss`. To return to a "
+				"backup instead, restore it into a new --data-dir",
+				loss_texts[i].text);
+	if (!options->is_automatic)
+		return check_room(options->data_dir, used_bytes, problem);
+	if (!options->is_confirmed && !plan->own->is_damaged && !plan->report->rows_repaired &&
+	    !plan->outcome->dropped_rows && !(plan->outcome->losses & LOSS_GIVEN_UP))
+		return problem_say(problem, ERR_DAMAGED, "a repair would not change the database");
+	if (keeping_of(plan) == KEEP_LOSSY &&
+	    set_aside_usage(options->data_dir, INSTALL_LOSSY_KIND).count >= INSTALL_LOSSY_MAX)
+		return problem_say(
+			problem, ERR_DAMAGED,
+			"this disk has destroyed data %d times before. Replace it, or move "
+			"the directories " STORE_DB_NAME "." INSTALL_LOSSY_KIND
+			"-N elsewhere. Then run `kedge repair`",
+			INSTALL_LOSSY_MAX);
+	return rebuild_check_possible(options->data_dir, used_bytes, problem);
+}
+
+/* --- planning --------------------------------------------------------------------------------- */
+
+/* The database of another program or a newer release would look destroyed. */
+static enum err check_format(const struct rebuild *rebuild)
+{
+	enum { VERSION_OFFSET = 60, APPLICATION_OFFSET = 68, RESERVED_OFFSET = 20 };
+	uint8_t page[DB_PAGE_BYTES];
+	bool is_intact =
+		image_read(rebuild->plan.own->image, IMAGE_NEWEST, 1, page) != QUALITY_DAMAGED;
+	bool is_foreign = !page[RESERVED_OFFSET] && !rebuild->plan.own->cluster_id &&
+			  !rebuild->plan.own->log->count;
+
+	if (memcmp(page, SQLITE_MAGIC, sizeof(SQLITE_MAGIC)) != 0)
+		return ERR_OK;
+	/* Until its first checkpoint, the file has one page with a checksum, but no schema. */
+	if (is_intact && !btree_link(page + APPLICATION_OFFSET) &&
+	    image_page_count(rebuild->plan.own->image, IMAGE_NEWEST) == 1)
+		return ERR_OK;
+	if (is_intact ? btree_link(page + APPLICATION_OFFSET) != SCHEMA_APPLICATION_ID ||
+				btree_link(page + VERSION_OFFSET) > SCHEMA_VERSION_UNFINISHED
+		      : is_foreign)
+		return problem_say(
+			rebuild->problem, ERR_DAMAGED,
+			"a newer kedge or another program has written %s, so this version "
+			"cannot repair it. Restore a snapshot into a new --data-dir",
+			rebuild->db_path);
+	return ERR_OK;
+}
+
+static bool has_served(const char *data_dir)
+{
+	char seen[PATH_MAX];
+
+	snprintf(seen, sizeof(seen), "%s/" SEEN_NAME, data_dir);
+	return !access(seen, W_OK);
+}
+
+static enum err make_plan(struct rebuild *rebuild)
+{
+	struct row_plan *plan = &rebuild->plan;
+	struct rebuild_outcome *outcome = plan->outcome;
+	struct remains *own = plan->own;
+	struct seen seen = {.fd = -1};
+	enum err e;
+
+	if (has_served(plan->options->data_dir))
+		seen_open(&seen, plan->options->data_dir);
+	plan->seen_revision = seen.revision;
+	if (!own->cluster_id)
+		own->cluster_id = seen.cluster_id;
+	own->head = MAX(own->head, plan->options->known_head);
+	e = row_plan_make(plan, rebuild->problem);
+	if (own->cluster_id == seen.cluster_id && own->head < seen.revision &&
+	    !catalog_has_gap(own->log, INT64_MAX, INT64_MAX) && !(own->losses & LOSS_SETTINGS))
+		own->losses |= LOSS_TAIL;
+	seen_close(&seen);
+	outcome->losses |= own->losses;
+	outcome->head = own->head;
+	outcome->corrected_pages =
+		own->small->corrected_pages + image_facts(own->image).corrected_frames;
+	if (!outcome->lost_from && own->losses & (LOSS_TAIL | LOSS_OUTDATED))
+		outcome->lost_from = own->head + 1;
+	for (size_t i = 0; loss_texts[i].loss; i++)
+		if (own->losses & loss_texts[i].loss)
+			check_found(plan->report, "%s", loss_texts[i].text);
+	return e;
+}
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+static enum err write_database(struct rebuild *rebuild, struct fresh_file *target)
+{
+	struct row_plan *plan = &rebuild->plan;
+	const struct rebuild_options *options = plan->options;
+	struct store_identity identity;
+	int64_t next_head = 0;
+	char path[PATH_MAX];
+	enum err e = schema_identity_new(&identity);
+
+	snprintf(path, sizeof(path), "%s/" INSTALL_NEW_NAME, options->data_dir);
+	if (!e && plan->outcome->losses & ~LOSSES_IN_PLACE)
+		e = new_data_head(MAX(plan->own->head, plan->seen_revision), 0, &next_head,
+				  rebuild->problem);
+	if (!e)
+		e = fresh_open(target, path, &identity);
+	if (!e)
+		e = row_plan_write(plan, &target->conn);
+	if (!e)
+		e = small_copy(plan->own, plan->outcome->losses, next_head, &target->conn);
+	return e;
+}
+
+/* The note precedes the replacement, so that no crash can leave a loss unreported. */
+static enum err replace(struct rebuild *rebuild)
+{
+	const struct row_plan *plan = &rebuild->plan;
+	const char *data_dir = plan->options->data_dir;
+	char line[PROBLEM_BYTES];
+	enum err e;
+
+	if (plan->report->out)
+		fflush(plan->report->out);
+	e = install_keep(data_dir, keeping_of(plan),
+			 bytes_of(rebuild->findings, rebuild->findings_size), plan->outcome->kept,
+			 rebuild->problem);
+	for (size_t i = 0; loss_texts[i].loss && !e; i++) {
+		if (!(plan->outcome->losses & ~LOSS_VALUES & loss_texts[i].loss))
+			continue;
+		snprintf(line, sizeof(line),
+			 "a repair found that %s. The damaged database is %.64s",
+			 loss_texts[i].text, plan->outcome->kept + strlen(data_dir) + 1);
+		loss_note_add(data_dir, line);
+	}
+	return e ? e : install_replace(data_dir, rebuild->problem);
+}
+
+/* A refusal by `finish` is the caller's decision, and does not count as a repair. */
+static enum err carry_out(struct rebuild *rebuild)
+{
+	const struct rebuild_options *options = rebuild->plan.options;
+	bool is_counted = options->is_automatic && !options->is_dry_run;
+	struct fresh_file target = {0};
+	enum err e = ERR_OK;
+
+	if (!options->is_dry_run)
+		install_remove_spare(options->data_dir);
+	if (is_counted)
+		e = repair_log_add(options->data_dir, rebuild->problem);
+	if (!e)
+		e = write_database(rebuild, &target);
+	if (!e && options->finish) {
+		e = options->finish(options->context, rebuild, &target.conn, rebuild->plan.outcome,
+				    rebuild->problem);
+		if (e == ERR_DAMAGED && is_counted)
+			repair_log_take_back(options->data_dir);
+	}
+	if (!e)
+		e = wait_for_readers(rebuild);
+	if (!e && !options->is_dry_run)
+		e = fresh_finish(&target);
+	fresh_fini(&target);
+	return e || options->is_dry_run ? e : replace(rebuild);
+}
+
+/* The database is missing from a directory that had one.  Its WAL may still hold rows. */
+static bool is_lost(const struct rebuild *rebuild)
+{
+	return access(rebuild->db_path, F_OK) && has_served(rebuild->plan.options->data_dir);
+}
+
+static enum err run(struct rebuild *rebuild)
+{
+	struct row_plan *plan = &rebuild->plan;
+	const struct rebuild_options *options = plan->options;
+	enum err e = ERR_OK;
+
+	if (install_was_interrupted(options->data_dir)) {
+		e = install_replace(options->data_dir, rebuild->problem);
+		if (e || (options->is_automatic && !options->is_dry_run))
+			return e;
+	}
+	/* The file is not empty, because SQLite would then delete the WAL. */
+	if (is_lost(rebuild) &&
+	    !small_file_replace(rebuild->db_path, BYTES_LITERAL("This file was missing.\n"), 0600))
+		return problem_say(rebuild->problem, ERR_STORAGE, "cannot create %s",
+				   rebuild->db_path);
+	e = wait_for_readers(rebuild);
+	/* A server has tried to adopt another program's pages at its start. */
+	if (!e && !options->is_automatic && !wal_check(rebuild->db_path, rebuild->problem))
+		e = adopt(rebuild->db_path, rebuild->problem);
+	if (e)
+		return e;
+	rebuild->problem[0] = 0;
+	e = remains_open(rebuild->db_path, &plan->own);
+	if (!e)
+		e = check_format(rebuild);
+	if (!e)
+		e = make_plan(rebuild);
+	if (!e)
+		e = check_allowed(plan, rebuild->problem);
+	return e ? e : carry_out(rebuild);
+}
+
+enum err rebuild_database(const struct rebuild_options *options, struct check_report *report,
+			  struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES])
+{
+	struct rebuild rebuild = {
+		.plan = {.options = options, .report = report, .outcome = ret_outcome},
+		.problem = problem};
+	FILE *given_out = report->out;
+	int lock_fd = -1;
+	enum err e;
+
+	conn_configure_library();
+	*ret_outcome = (struct rebuild_outcome){0};
+	problem[0] = 0;
+	snprintf(rebuild.db_path, PATH_MAX, "%s/" STORE_DB_NAME, options->data_dir);
+	if (access(rebuild.db_path, R_OK | W_OK) && !is_lost(&rebuild))
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s for reading and writing. Pass the --data-dir "
+				   "that `kedge serve` uses",
+				   rebuild.db_path);
+	if (!given_out)
+		report->out = open_memstream(&rebuild.findings, &rebuild.findings_size);
+	e = datadir_lock(options->data_dir, &lock_fd, problem);
+	if (!e)
+		e = run(&rebuild);
+	if (e && !problem[0])
+		problem_say(problem, e, "%s", e == ERR_NO_SPACE ? "the disk is full" : err_text(e));
+	row_plan_fini(&rebuild.plan);
+	remains_close(rebuild.plan.own);
+	datadir_unlock(lock_fd);
+	if (!given_out && report->out)
+		fclose(report->out);
+	report->out = given_out;
+	free(rebuild.findings);
+	return e;
+}
