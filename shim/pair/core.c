@@ -2,7 +2,6 @@
 #include "shim/pair/core.h"
 
 #include "shim/base/log.h"
-#include "shim/store/client_wait.h"
 #include "shim/store/replica.h"
 
 #include <stdio.h>
@@ -21,7 +20,7 @@ void core_set_problem(struct pair_core *core, const char *problem)
 static bool is_free(const struct election *election)
 {
 	if (election->role == PAIR_DEGRADED || election->role == PAIR_CATCHING_UP ||
-	    !election->connected)
+	    !election->connected || election->is_suspended)
 		return true;
 	return election->role == PAIR_WAITING &&
 	       (election->facts.in_sync || election->other.role == PAIR_DEGRADED);
@@ -50,9 +49,7 @@ void core_publish_status(struct pair_core *core)
 
 int64_t core_stalled_ms(const struct pair_core *core)
 {
-	int64_t stalled_ms = replication_stalled_ms(core->stream);
-
-	return stalled_ms && store_is_writing_merge(core->store) ? 0 : stalled_ms;
+	return core->hooks.stalled_ms ? core->hooks.stalled_ms(core->hooks.context) : 0;
 }
 
 void core_update_divergence_log(struct pair_core *core)
@@ -72,10 +69,12 @@ bool core_write_facts(struct pair_core *core)
 	/* The head jumps whenever the peer may have handed out revisions that this member lacks. */
 	if (facts->floor && facts->floor != before->floor && core->hooks.on_unfenced)
 		core->hooks.on_unfenced(core->hooks.context);
-	ancestry_record(core);
+	if (!core->is_suspended) {
+		ancestry_record(core);
+		pair_state_disk(core->data_dir, core->state.member.disk);
+	}
 	core->state.member.history.serial++;
 	core->state.member.facts = core->election.facts;
-	pair_state_disk(core->data_dir, core->state.member.disk);
 	e = pair_state_write(&core->state, problem);
 	if (!e) {
 		core_update_divergence_log(core);
@@ -114,10 +113,4 @@ void core_restart(struct pair_core *core, const char *why)
 	core->is_fatal = true;
 	core_publish_status(core);
 	core->hooks.on_restart(core->hooks.context, why);
-}
-
-void core_restart_for_repair(struct pair_core *core)
-{
-	core->hooks.on_repair(core->hooks.context);
-	core_restart(core, "replacing the corrupt database");
 }

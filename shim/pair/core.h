@@ -36,6 +36,7 @@ struct pair_core {
 	struct replication *stream;
 	void (*decide)(struct pair_core *core);
 
+	bool is_suspended; /* `store` is only a stand-in (repair.h) */
 	bool is_stopping;
 	bool is_fatal;	     /* the process is about to end, and makes no more decisions */
 	bool must_listen;    /* see election_listen_first() */
@@ -62,7 +63,7 @@ static inline void core_decide(struct pair_core *core)
 
 /* Makes the election facts durable.  False: the write failed, and the process is about to end. */
 bool core_write_facts(struct pair_core *core);
-/* How long the current commit has been overdue.  Any thread may call it. */
+/* See pair_hooks.stalled_ms. */
 int64_t core_stalled_ms(const struct pair_core *core);
 /* Turns the divergence log on while the peer may also accept writes, and off otherwise. */
 void core_update_divergence_log(struct pair_core *core);
@@ -73,7 +74,5 @@ void core_publish_status(struct pair_core *core);
 void core_set_problem(struct pair_core *core, const char *problem);
 /* Asks the process to restart. */
 void core_restart(struct pair_core *core, const char *why);
-/* The same, but the process first sets its corrupt database aside. */
-void core_restart_for_repair(struct pair_core *core);
 
 #endif

@@ -245,6 +245,7 @@ static void send_state(struct ha_pair *pair, const char *refuses, unsigned ackno
 	struct peer_state_message message = {.incidents = pair->core.state.member.history.incidents,
 					     .acknowledges = acknowledges,
 					     .integrity = pair->repair.own,
+					     .has_yielded = pair->repair.has_yielded,
 					     .problems = pair->problems};
 
 	election_own_state(&pair->core.election, &message.peer_state);
@@ -280,7 +281,9 @@ static bool execute(struct ha_pair *pair, const struct election_action *action)
 		pair->wake.fn = on_wake;
 		loop_timer_start(pair->core.loop, &pair->wake, action->timer_start_ms, 0);
 	}
-	if (action->request_vote)
+	/* A stuck member would take the vote from the peer that can use it.  The timer retries. */
+	if (action->request_vote && core_stalled_ms(&pair->core) < PAIR_STALLED_MS &&
+	    !repair_awaits_peer(&pair->repair))
 		pair_witness_request_vote(&pair->witness);
 	if (action->poll)
 		pair_witness_poll(&pair->witness);
@@ -325,6 +328,8 @@ void pair_decide(struct ha_pair *pair)
 		 execute(pair, &action));
 	pair->deciding = false;
 	core_publish_status(&pair->core);
+	if (pair->core.is_suspended)
+		return;
 	divergence_apply_continue(&pair->receiver);
 	divergence_send_continue(&pair->sender);
 	demote_continue(&pair->demotion);
@@ -339,9 +344,7 @@ void pair_acknowledge(struct ha_pair *pair)
 	/* A clone that is still running raises its problem again at its next connection. */
 	if (!strcmp(problem, PAIR_REFUSES) || !strcmp(problem, PAIR_COPIED))
 		core_set_problem(&pair->core, "");
-	pair->repair.accepts_loss |=
-		pair->core.status.is_replacing && (pair->core.status.repair == REPAIR_PEER_BEHIND ||
-						   pair->core.status.repair == REPAIR_PEER_TOO_OLD);
+	repair_acknowledge(&pair->repair);
 	divergence_apply_acknowledge(&pair->receiver);
 	core_set_incidents(&pair->core, 0);
 	if (pair->core.election.connected && !pair->core.is_fatal)
@@ -365,7 +368,7 @@ void pair_note_peer_health(struct ha_pair *pair, const struct peer_state_message
 	pthread_mutex_lock(&pair->core.lock);
 	pair->core.status.peer_problems = message ? message->problems : (struct problem_list){0};
 	pthread_mutex_unlock(&pair->core.lock);
-	repair_update(&pair->repair, message ? message->integrity : INTEGRITY_UNKNOWN);
+	repair_receive(&pair->repair, message);
 	if (pair->core.must_withdraw)
 		low_disk_withdraw(&pair->disk);
 }
@@ -433,6 +436,16 @@ static void note_unknown(struct ha_pair *pair, bool is_unknown)
 void pair_on_unknown(void *context)
 {
 	note_unknown(context, true);
+}
+
+/* If this member is the one that rejects the key, only the witness can show that it is outdated. */
+void pair_note_transport(struct ha_pair *pair, const struct transport_state *transport)
+{
+	const struct election *election = &pair->core.election;
+
+	if (transport->is_unrecognized && !election->other.number &&
+	    election->witness_epoch > election->facts.epoch)
+		note_unknown(pair, true);
 }
 
 void pair_on_control(void *context, uint64_t session, struct buffer *message)

@@ -44,6 +44,7 @@
 	X(TRUST_MERGE, "trust-merge", "merged data is dropped after the leader lost it") \
 	X(EMPTY_LEADS, "empty-leads", "a member that lost its database keeps its right to lead") \
 	X(USED_VOTE, "used-vote", "the members ignore a vote that a clone has used") \
+	X(COPY_UNCOMPARED, "copy-uncompared", "a corrupt member copies a peer that lacks writes") \
 	X(REUSE_DEFERRED, "reuse-deferred", "a member leads without passing lost deferred writes")
 
 enum pair_mistake {

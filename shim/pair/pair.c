@@ -18,8 +18,10 @@
 #include <unistd.h>
 
 #define TICK_MS 1000
+#define TRANSFER_STALLED_MS 60000
 
 const char pair_refusal_behind[] = "cannot promote this member: it is behind its peer";
+const char pair_restart_for_disk[] = "the disk refused a write that the peer may have stored";
 
 /* --- callbacks of the transport and of replication -------------------------------------------- */
 
@@ -83,14 +85,18 @@ static void on_doubt(void *context, enum err e)
 	struct ha_pair *pair = context;
 
 	(void)e;
-	core_restart(&pair->core, "the disk refused a write that the peer may have stored");
+	core_restart(&pair->core, pair_restart_for_disk);
 }
 
+/* No failover is possible during a transfer, and a new session would restart it. */
 static int64_t stalled_ms(void *context)
 {
 	struct ha_pair *pair = context;
+	int64_t ms = core_stalled_ms(&pair->core);
+	struct replication_status stream;
 
-	return core_stalled_ms(&pair->core);
+	replication_status(pair->core.stream, &stream);
+	return stream.is_transferring && ms < TRANSFER_STALLED_MS ? 0 : ms;
 }
 
 /* --- starting --------------------------------------------------------------------------------- */
@@ -169,6 +175,8 @@ enum err pair_open(const char *data_dir, const struct pair_hooks *hooks, struct 
 	if (!e)
 		e = snapshot_install(data_dir, has_data_from_before_join(&pair->core), problem);
 	if (!e)
+		e = repair_open(&pair->repair, problem);
+	if (!e)
 		e = replication_new(&stream, &pair->core.stream);
 	if (!e)
 		e = loop_new(&pair->core.loop);
@@ -230,13 +238,14 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 	transport.receivers[TRANSPORT_STREAM] = replication_receiver(pair->core.stream);
 	transport.receivers[TRANSPORT_DIVERGENCE] =
 		(struct transport_receiver){divergence_send_receive, &pair->sender};
+	transport.receivers[TRANSPORT_DONOR] =
+		(struct transport_receiver){donor_receive, &pair->repair.donor};
 	e = transport_new(&transport, &pair->core.transport, problem);
 	if (!e)
 		e = replication_open(pair->core.stream, store, pair->core.transport,
 				     pair->core.loop);
-	if (e)
-		return e;
-	e = ancestry_check_database(&pair->core, problem);
+	if (!e && !pair->core.is_suspended)
+		e = ancestry_check_database(&pair->core, problem);
 	if (e)
 		return e;
 	replication_status(pair->core.stream, &stream);
@@ -246,6 +255,8 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 		election_set_available(&pair->core.election);
 	if (pair->core.must_listen)
 		election_listen_first(&pair->core.election);
+	if (pair->core.is_suspended)
+		election_suspend(&pair->core.election);
 	core_update_divergence_log(&pair->core);
 	return ERR_OK;
 }
@@ -256,6 +267,7 @@ static void on_tick(struct loop_timer *timer)
 	struct transport_state transport;
 
 	transport_state(pair->core.transport, &transport);
+	pair_note_transport(pair, &transport);
 	pthread_mutex_lock(&pair->core.lock);
 	pair->core.status.transport = transport;
 	pthread_mutex_unlock(&pair->core.lock);
@@ -362,10 +374,10 @@ static void record_shutdown(struct ha_pair *pair)
 	char problem[PAIR_PROBLEM_BYTES];
 	struct replication_status stream;
 
-	if (!pair->core.store || !pair->is_started)
+	if (!pair->core.store || !pair->is_started || pair->core.is_suspended)
 		return;
 	replication_status(pair->core.stream, &stream);
-	ancestry_record(&pair->core);
+	ancestry_record_tip(&pair->core);
 	pair->core.state.member.left_at = stream.head;
 	pair_state_write(&pair->core.state, problem); /* on failure, the stop counts as a crash */
 }
@@ -380,6 +392,7 @@ void pair_close(struct ha_pair *pair)
 	loop_free(pair->core.loop);
 	divergence_send_free(&pair->sender);
 	divergence_apply_free(&pair->receiver);
+	repair_close(&pair->repair);
 	pair_state_close(&pair->core.state);
 	free(pair->core.data_dir);
 	free(pair);
@@ -395,11 +408,6 @@ enum pair_role pair_role(const struct ha_pair *pair)
 bool pair_is_readable(const struct ha_pair *pair)
 {
 	return atomic_load(&pair->is_readable);
-}
-
-bool pair_is_stalled(const struct ha_pair *pair)
-{
-	return core_stalled_ms(&pair->core) >= PAIR_STALLED_MS;
 }
 
 void pair_ready(struct ha_pair *pair, uint64_t epoch)
@@ -469,6 +477,7 @@ static void handle_request(struct loop_task *task)
 	pair_get_status(pair, &request->status);
 	if (pair->core.transport)
 		transport_state(pair->core.transport, &request->status.transport);
+	pair_note_transport(pair, &request->status.transport);
 	request->done(request, refusal);
 }
 

@@ -15,14 +15,14 @@
 #ifndef SHIM_PAIR_PAIR_H
 #define SHIM_PAIR_PAIR_H
 
-#include "shim/pair/repair.h"
+#include "shim/pair/repair/repair.h"
 #include "shim/pair/replication/replication.h"
 #include "shim/pair/state.h"
 #include "shim/pair/witness/witness.h"
 
 #define PAIR_LEAVE_MS 3000
 /* Half of TRANSPORT_STALLED_MS, because a virtual IP address needs time to move and should have
- * arrived when the peer takes over.  The election does not depend on this value. */
+ * arrived when the peer takes over.  A member that is stalled this long requests no vote. */
 #define PAIR_STALLED_MS 1000
 #define PAIR_HUB "hub" /* as the witness's address: the hub of which the pair is a site */
 
@@ -55,11 +55,14 @@ struct pair_hooks {
 	/* The process must restart, to recover from what is on the disk or to install a full
 	 * copy. */
 	void (*on_restart)(void *context, const char *why);
-	/* Precedes on_restart() if the process must call repair_set_aside() before it restarts. */
+	/* The process must call pair_leave(), stop, call repair_between_runs(), and restart. */
 	void (*on_repair)(void *context);
 	/* The state cannot be written: the process must end. */
 	void (*on_fault)(void *context, enum err e);
 	void (*on_tick)(void *context); /* called every second; may be NULL */
+	/* For how long a thread that clients need has been stuck.  It is called at least at every
+	 * heartbeat, and may be NULL. */
+	int64_t (*stalled_ms)(void *context);
 	/* Merges the change into this member's data, on the store's writer.  After an error, the
 	 * merge is rolled back and the change is delivered again. */
 	enum err (*merge)(void *context, struct apply *apply, const struct pair_change *change);
@@ -81,6 +84,8 @@ struct pair_hooks {
 	struct transport_receiver identity; /* for TRANSPORT_IDENTITY */
 	void *context;
 };
+
+extern const char pair_restart_for_disk[]; /* the `why` of a restart after a failed write */
 
 bool pair_is_configured(const char *data_dir); /* whether it is in a pair */
 /* Installs a pending full copy, and reads the state.  *ret_pair is NULL if there is no state. */
@@ -110,8 +115,6 @@ enum pair_role pair_role(const struct ha_pair *pair);
  * never acknowledged and that the peer lacks, so this is false until the member leads or
  * follows. */
 bool pair_is_readable(const struct ha_pair *pair);
-/* Whether the current commit has been waiting for this member's disk for PAIR_STALLED_MS. */
-bool pair_is_stalled(const struct ha_pair *pair);
 /* Defragmenting would block both members, so this member first hands its role to the peer.  Returns
  * true when it has done so, or if no peer can take over.  Call it every 50 ms until then.  The
  * member rejoins when the calls and the defragmentation have ended. */
@@ -146,6 +149,7 @@ struct pair_status {
 	unsigned peer_incidents; /* the same, as the peer last reported them */
 	enum repair_step repair;
 	bool is_replacing; /* the corrupt database was set aside, and the member is not in sync */
+	bool is_suspended; /* see repair.h */
 	bool is_peer_damaged;
 	struct problem_list peer_problems; /* not known while the peer is disconnected */
 	char problem[PAIR_PROBLEM_BYTES];  /* a problem that needs an operator; "": none */

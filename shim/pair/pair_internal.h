@@ -64,6 +64,8 @@ void pair_on_ready(struct loop_task *task);
 /* Takes note of what the peer has announced besides its election state.  NULL: the session has
  * changed. */
 void pair_note_peer_health(struct ha_pair *pair, const struct peer_state_message *message);
+/* Call it before the state of the transport is shown to an operator. */
+void pair_note_transport(struct ha_pair *pair, const struct transport_state *transport);
 /* Clears the incidents of this member and, if it is connected, of the peer. */
 void pair_acknowledge(struct ha_pair *pair);
 

@@ -3,12 +3,14 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/base/retry_delay.h"
 #include "shim/pair/divergence/kept_files.h"
 #include "shim/store/replica.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
-#define AGAIN_MS 10000
+#define AGAIN_MS_MIN 10000
 
 /* --- saving ----------------------------------------------------------------------------------- */
 
@@ -58,6 +60,16 @@ static void release(struct demotion *demotion, const struct lineage_release *how
 	core_decide(demotion->core);
 }
 
+static uint64_t next_delay_ms(struct demotion *demotion)
+{
+	struct store_stats stats;
+	int64_t delay_ms;
+
+	store_stats(demotion->core->store, &stats);
+	delay_ms = retry_delay_ms(++demotion->failures, stats.in_use_bytes);
+	return (uint64_t)MAX(delay_ms, AGAIN_MS_MIN);
+}
+
 static void on_saved(struct loop_job *job)
 {
 	struct demotion *demotion = container_of(job, struct demotion, job);
@@ -68,6 +80,7 @@ static void on_saved(struct loop_job *job)
 		return;
 	demotion->core->cannot_save = demotion->error != ERR_OK;
 	if (!demotion->error) {
+		demotion->failures = 0;
 		if (demotion->kind == KEPT_DIVERGED)
 			demotion->core->state.member.history.incidents |= INCIDENT_DATA_KEPT;
 		release(demotion, &(struct lineage_release){.at = demotion->head});
@@ -79,7 +92,7 @@ static void on_saved(struct loop_job *job)
 		 demotion->problem);
 	core_set_problem(demotion->core, problem);
 	demotion->retry.fn = on_again;
-	loop_timer_start(demotion->core->loop, &demotion->retry, AGAIN_MS, 0);
+	loop_timer_start(demotion->core->loop, &demotion->retry, next_delay_ms(demotion), 0);
 }
 
 static void start_saving(struct demotion *demotion, enum kept_kind kind)
@@ -122,7 +135,9 @@ void demote_continue(struct demotion *demotion)
 	    demotion->retry.loop)
 		return;
 	if (election_must_keep_tail(election)) {
-		start_saving(demotion, KEPT_UNCONFIRMED);
+		/* If the peer has a restored snapshot, the write was probably acknowledged. */
+		start_saving(demotion, election->comparison.other_is_chosen ? KEPT_DIVERGED
+									    : KEPT_UNCONFIRMED);
 		return;
 	}
 	if (!election->facts.diverged || election->is_secured || !is_sent(demotion))

@@ -16,6 +16,7 @@ struct demotion {
 	struct loop_job job;
 	struct loop_timer retry;
 	bool is_saving;
+	unsigned failures; /* in a row */
 	enum kept_kind kind;
 	int64_t head; /* of the database that is being saved */
 	enum err error;

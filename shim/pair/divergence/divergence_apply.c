@@ -5,6 +5,7 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/base/retry_delay.h"
 #include "shim/pair/divergence/change_record.h"
 #include "shim/pair/divergence/divergence_stage.h"
 #include "shim/pair/mistakes.h"
@@ -12,7 +13,7 @@
 
 #define JUMP_ROOM 10000 /* revisions left for local writes before the head jumps */
 #define AGAIN_MS 1000
-#define SYNC_PATIENCE_TRIES 15 /* a member needs some seconds to take over the link to the hub */
+#define SYNC_PATIENCE_TRIES 15 /* Taking over the link to the hub takes a few seconds. */
 
 #define CANNOT_MERGE "cannot merge the other member's split-brain writes yet: "
 #define NEEDS_SPACE CANNOT_MERGE "the disk is too full for them. Free some space"
@@ -90,11 +91,11 @@ static void on_again(struct loop_timer *timer)
 	divergence_apply_continue(container_of(timer, struct divergence_apply, again));
 }
 
-static void try_later(struct divergence_apply *receiver)
+static void try_later(struct divergence_apply *receiver, int64_t delay_ms)
 {
 	receiver->again.fn = on_again;
 	if (!receiver->core->is_stopping)
-		loop_timer_start(receiver->core->loop, &receiver->again, AGAIN_MS, 0);
+		loop_timer_start(receiver->core->loop, &receiver->again, (uint64_t)delay_ms, 0);
 }
 
 static void fail(struct divergence_apply *receiver, enum err e)
@@ -102,7 +103,7 @@ static void fail(struct divergence_apply *receiver, enum err e)
 	log_warn("pair: cannot merge the other member's split-brain writes; the merge will be"
 		 " retried",
 		 LOG_STRING("error", err_text(e)));
-	try_later(receiver);
+	try_later(receiver, retry_delay_ms(receiver->failures, 0));
 	if (receiver->batch)
 		finish(receiver, e);
 }
@@ -113,6 +114,7 @@ static void after_op(struct loop_task *task)
 	enum err e = receiver->core->is_stopping ? ERR_STOPPED : receiver->op.err;
 
 	receiver->is_writing = false;
+	receiver->failures = e && e != ERR_NOT_LEADER ? receiver->failures + 1 : 0;
 	if (e) {
 		fail(receiver, e);
 		return;
@@ -213,7 +215,7 @@ static void continue_batch(struct divergence_apply *receiver)
 		receiver->step++;
 	e = check_step(receiver);
 	if (e == ERR_AGAIN)
-		try_later(receiver);
+		try_later(receiver, AGAIN_MS);
 	else if (e)
 		fail(receiver, e);
 	else

@@ -25,6 +25,7 @@ struct divergence_apply {
 	int64_t diverged_from; /* a copy of election_diverged_from() for the writer */
 	struct op op;
 	struct loop_task done;
+	unsigned failures; /* writes in a row that the disk has refused */
 	struct loop_timer again;
 	struct buffer next; /* a batch that arrived during the merge of `batch` */
 	uint64_t next_session;

@@ -112,7 +112,7 @@ static enum err note_write(const struct divergence_log *log, struct apply *apply
 		kedge__stream__pair_base__free_unpacked(noted, NULL);
 		return e;
 	}
-	e = apply_get(apply, key, &row);
+	e = apply_get_or_lost(apply, key, &row); /* a lost base makes the write a conflict */
 	if (e)
 		return e;
 	before = found_in(&row);

@@ -4,6 +4,7 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/base/retry_delay.h"
 #include "shim/pair/divergence/change_record.h"
 #include "shim/pair/divergence/divergence_stage.h"
 #include "shim/pair/divergence/journal_copy.h"
@@ -20,7 +21,6 @@
 #define DIVERGENCE_PASSES_MAX 8 /* over the log, in case clients write faster than it is sent */
 #endif
 #define LAST_BYTES (DIVERGENCE_BATCH_BYTES / 4) /* may remain when serving stops */
-#define AGAIN_MS 1000
 
 /* --- whether a batch is due ------------------------------------------------------------------- */
 
@@ -63,7 +63,8 @@ static void try_again(struct divergence_send *sender)
 	sender->cursor.size = 0;
 	sender->again.fn = on_again;
 	if (!sender->core->is_stopping)
-		loop_timer_start(sender->core->loop, &sender->again, AGAIN_MS, 0);
+		loop_timer_start(sender->core->loop, &sender->again,
+				 (uint64_t)retry_delay_ms(sender->failures, 0), 0);
 }
 
 /* --- sending a batch -------------------------------------------------------------------------- */
@@ -211,6 +212,7 @@ static void handle_answer(struct divergence_send *sender, uint64_t session,
 		if (!core_write_facts(sender->core))
 			return;
 	}
+	sender->failures = answer->err && answer->err != ERR_NOT_LEADER ? sender->failures + 1 : 0;
 	if (answer->err) {
 		try_again(sender);
 	} else if (is_last(sender)) {

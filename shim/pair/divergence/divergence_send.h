@@ -47,6 +47,7 @@ struct divergence_send {
 	struct op op;
 	struct loop_task settled;
 	struct loop_timer again;
+	unsigned failures; /* batches in a row that the receiver could not store */
 };
 
 /* Call it after each decision.  Starts the next step of the merge if one is due. */

@@ -65,6 +65,27 @@ void election_listen_first(struct election *election)
 	election->is_listening = true;
 }
 
+void election_suspend(struct election *election)
+{
+	election->is_suspended = true;
+	election->head = -1;
+}
+
+void election_give_way(struct election *election, bool may_lose_writes)
+{
+	const struct election_facts *facts = &election->facts;
+
+	election->facts = (struct election_facts){
+		.epoch = facts->epoch,
+		.refused = facts->refused,
+		.foreign_from = facts->foreign_from,
+		.stale = facts->stale || may_lose_writes, /* the peer then skips those revisions */
+		.unreplicated = facts->unreplicated || facts->degraded || facts->diverged,
+		.peer_restored = facts->peer_restored,
+	};
+	announce(election);
+}
+
 bool election_is_behind(const struct election *election)
 {
 	uint64_t own_vote = election->granted == election->facts.epoch + 1;
@@ -126,7 +147,7 @@ void election_peer_restored(struct election *election)
 void election_quiesced(struct election *election, int64_t head)
 {
 	if ((election->role != PAIR_WAITING && election->role != PAIR_HANDING_OVER) ||
-	    election->head == head)
+	    election->head == head || election->is_suspended)
 		return;
 	election->head = head;
 	if (election->role == PAIR_WAITING)
@@ -196,6 +217,9 @@ void election_timer_fired(struct election *election)
 
 const char *election_promotion_refusal(const struct election *election)
 {
+	if (election->is_suspended)
+		return "cannot promote this member: its database is corrupt. Run `kedge pair "
+		       "status`";
 	if (election->role != PAIR_WAITING || election->facts.degraded)
 		return "cannot promote this member: it is not waiting for its peer";
 	if (election->connected && election->facts.diverged &&

@@ -146,6 +146,7 @@ struct election {
 	struct peer_state other; /* number 0: nothing was received in this session */
 	struct lineage_comparison comparison; /* see election_compared() */
 	bool is_listening;		      /* see election_listen_first() */
+	bool is_suspended;		      /* see election_suspend() */
 	bool saw_restored_peer;		      /* see election_peer_restored() */
 	uint64_t witness_epoch;		      /* from the witness's latest answer */
 };
@@ -171,6 +172,11 @@ void election_set_available(struct election *election);
 /* Makes a degraded member wait a moment before it leads again.  Call it right after
  * election_init(). */
 void election_listen_first(struct election *election);
+/* The member cannot open its database.  It keeps its rights, but does not use them.  Call it right
+ * after election_init(). */
+void election_suspend(struct election *election);
+/* A suspended member gives up its rights.  The caller writes the facts before the next step. */
+void election_give_way(struct election *election, bool may_lose_writes);
 
 /* A session has begun; this implies the end of the previous one.  `number` is the first state
  * number of the session.  Earlier states must not have used it or the numbers that follow it. */

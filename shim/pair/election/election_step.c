@@ -351,8 +351,11 @@ bool election_step(struct election *election, struct election_action *ret_action
 	const struct election before = *election;
 	bool is_due = false;
 
-	for (size_t i = 0; !is_due && i < sizeof(steps) / sizeof(*steps); i++)
-		is_due = steps[i](election, &action);
+	if (election->is_suspended)
+		is_due = step_note_restored_peer(election, &action);
+	else
+		for (size_t i = 0; !is_due && i < sizeof(steps) / sizeof(*steps); i++)
+			is_due = steps[i](election, &action);
 	action.send_state = election->must_announce && election->connected;
 	election->must_announce = false;
 	check_step(&before, election, &action);

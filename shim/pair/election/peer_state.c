@@ -36,6 +36,8 @@ enum err peer_state_encode(const struct peer_state_message *message, struct buff
 	out.incidents = message->incidents;
 	out.acknowledges = message->acknowledges;
 	out.knows_client_wait = true;
+	out.repairs_rows = true;
+	out.has_yielded = message->has_yielded;
 	out.integrity = message->integrity;
 	out.problems.data = (uint8_t *)(uintptr_t)message->problems.text;
 	out.problems.len = strlen(message->problems.text);
@@ -76,6 +78,8 @@ enum err peer_state_decode(struct bytes from, struct peer_state_message *ret_mes
 			.serial = in->serial,
 			.has_lineage = in->lineage.len != 0,
 			.knows_client_wait = in->knows_client_wait,
+			.repairs_rows = in->repairs_rows,
+			.has_yielded = in->has_yielded,
 			.incidents = in->incidents,
 			.acknowledges = in->acknowledges,
 			.integrity = in->integrity <= INTEGRITY_VERIFIED

@@ -31,7 +31,9 @@ struct peer_state_message {
 	unsigned incidents;    /* of the sender */
 	unsigned acknowledges; /* incidents of the receiver that an operator has acknowledged */
 	enum member_integrity integrity;
-	bool knows_client_wait;	      /* always sent; 0.5.0 and earlier releases do not */
+	bool knows_client_wait; /* always sent; 0.5.0 and earlier releases do not */
+	bool repairs_rows;	/* the same */
+	bool has_yielded;	/* the sender is suspended, and the receiver's data continues */
 	struct problem_list problems; /* of the sender */
 	char refuses[200];	      /* why the sender refuses the receiver; "": it does not */
 };

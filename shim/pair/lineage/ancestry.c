@@ -6,12 +6,11 @@
 #include "shim/base/log.h"
 #include "shim/pair/core.h"
 
-#define USERS_NAME BYTES_LITERAL("users") /* USERS_RECORD of shim/auth/users.h */
 #define USERS_REVISION_FIELD 2		  /* of api/proto/users.proto */
 
 /* --- the own database ------------------------------------------------------------------------- */
 
-static uint64_t users_revision_in(struct bytes record)
+uint64_t ancestry_users_revision(struct bytes record)
 {
 	struct reader reader = reader_of(record);
 	struct field field;
@@ -36,11 +35,11 @@ static void read_records(struct pair_core *core, struct lineage *lineage)
 	if (e || !found || !terms_read(record, &lineage->terms))
 		lineage->terms.count = 0;
 	core->ancestry.read_error = e;
-	e = store_state_get(reader, USERS_NAME, &arena, &found, &record);
+	e = store_state_get(reader, ANCESTRY_USERS_NAME, &arena, &found, &record);
 	if (e)
 		core->ancestry.read_error = e;
 	else if (found)
-		lineage->users_revision = users_revision_in(record);
+		lineage->users_revision = ancestry_users_revision(record);
 	arena_fini(&arena);
 }
 
@@ -127,8 +126,8 @@ void ancestry_note_peer(struct pair_core *core)
 	struct replication_status stream;
 
 	/* Such a member is in sync, or was in sync until it lost its peer or stopped. */
-	if (!facts->in_sync || facts->degraded || facts->foreign_from || facts->peer_restored ||
-	    core->election.facts.peer_restored)
+	if (core->is_suspended || !facts->in_sync || facts->degraded || facts->foreign_from ||
+	    facts->peer_restored || core->election.facts.peer_restored)
 		return;
 	replication_status(core->stream, &stream);
 	core->state.member.history.peer_had = head_of_data(core, stream.required);
@@ -162,9 +161,29 @@ void ancestry_record(struct pair_core *core)
 	}
 	ancestry_note_peer(core);
 	if (core->election.role == PAIR_LEADER || core->election.role == PAIR_FOLLOWER) {
+		struct lineage now = {0};
+
+		read_records(core, &now);
+		if (now.terms.count) /* the mark is needed just when the terms are unreadable */
+			history->shared_term = terms_mark_at(&now.terms, INT64_MAX);
 		history->release = (struct lineage_release){0};
 		history->skip = (struct history_skip){0};
 	}
+}
+
+void ancestry_record_tip(struct pair_core *core)
+{
+	struct lineage own;
+
+	ancestry_record(core);
+	ancestry_read(core, &own);
+	core->state.member.history.tip = (struct history_tip){
+		.head = own.head,
+		.settled = own.settled,
+		.term = terms_mark_at(&own.terms, own.head),
+		.users_revision = own.users_revision,
+		.is_exact = !core->ancestry.read_error,
+	};
 }
 
 /* --- the peer --------------------------------------------------------------------------------- */
@@ -198,6 +217,7 @@ void ancestry_receive(struct pair_core *core, const struct peer_state_message *m
 	ancestry->peer_number = message->has_lineage ? message->peer_state.number : 0;
 	if (message->has_lineage)
 		ancestry->peer = message->lineage;
+	ancestry->has_peer_yielded = message->has_yielded;
 	went_back = peer_went_back(core, message);
 	history->peer_serial = message->serial;
 	if (!went_back)
@@ -234,6 +254,8 @@ void ancestry_compare(struct pair_core *core)
 
 	if (other->number && !other->has_lineage)
 		comparison = compare_with_old_release(core);
+	else if (other->number && ancestry->has_peer_yielded && update_own(core))
+		comparison = (struct lineage_comparison){.is_known = true, .own = SURPLUS_DATA};
 	else if (other->number && other->number == ancestry->peer_number && update_own(core))
 		comparison = lineage_compare(&ancestry->own, &ancestry->peer);
 	comparison.own_is_larger &= head_without_skip(core) > ancestry->peer.head;

@@ -8,6 +8,8 @@
 
 #include "shim/pair/election/peer_state.h"
 
+#define ANCESTRY_USERS_NAME BYTES_LITERAL("users") /* USERS_RECORD of shim/auth/users.h */
+
 struct pair_core;
 
 struct ancestry {
@@ -16,6 +18,7 @@ struct ancestry {
 	uint64_t own_number; /* of the announced state that `own` belongs to; 0: there is none */
 	struct lineage peer;
 	uint64_t peer_number;
+	bool has_peer_yielded; /* see struct peer_state_message */
 	int64_t untermed_from; /* the revisions from this one on belong to no term; 0: none do */
 };
 
@@ -39,5 +42,9 @@ void ancestry_note_merge(struct pair_core *core, uint64_t term_mark, int64_t rev
 void ancestry_note_peer(struct pair_core *core);
 /* Before the state is written, while it still holds the previous facts. */
 void ancestry_record(struct pair_core *core);
+/* The same at a clean shutdown. */
+void ancestry_record_tip(struct pair_core *core);
+
+uint64_t ancestry_users_revision(struct bytes record);
 
 #endif

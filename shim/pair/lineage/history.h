@@ -8,6 +8,36 @@
 
 #include "shim/pair/lineage/lineage.h"
 
+/* The end of the history of a database that is not open.  It is recorded at a clean shutdown, or
+ * read from the corrupt file. */
+struct history_tip {
+	int64_t head, settled; /* see struct lineage, like users_revision */
+	uint64_t term;	       /* the mark of the term that contains `head`; 0: unknown */
+	uint64_t users_revision;
+	bool is_exact;	/* the database had no later write */
+	bool is_unread; /* the file could not be examined, so `head` may be far too low */
+};
+
+/* What a member with a corrupt database has last seen of its peer.  The values are stored. */
+enum repair_standing {
+	STANDING_UNKNOWN,
+	STANDING_BEST_COPY, /* neither member serves, and the peer's data is no better */
+	STANDING_PEER_LEADS,
+};
+
+/* What a repair carries across its restarts (shim/pair/repair/decision.h). */
+struct repair_notes {
+	unsigned action; /* the enum repair_action for which the process restarts */
+	int64_t common;	 /* the donor's history is identical up to this revision */
+	unsigned tried;	 /* enum repair_attempt */
+	enum repair_standing standing;
+	bool is_for_next_start; /* otherwise a start discards these notes */
+	bool is_suspended;	/* the next start uses the stand-in */
+	bool can_run;		/* a server has run on the corrupt database without a fault */
+	bool can_salvage;	/* ... or could, with placeholders for the lost values */
+	bool is_compared; /* before the database was set aside; release 0.5.0 does not compare */
+};
+
 struct pair_history {
 	/* The database. */
 	uint64_t cluster_id; /* 0: not recorded yet */
@@ -22,6 +52,10 @@ struct pair_history {
 	struct history_skip {
 		int64_t from, to;
 	} skip;
+	uint64_t shared_term; /* the mark of the newest term in which the member was in sync */
+	uint64_t chosen_id;   /* the cluster ID of a repaired database with which it is to lead */
+	struct history_tip tip;
+	struct repair_notes repair;
 
 	/* Counts changes of struct election_facts.  A peer whose count goes down was restored. */
 	uint64_t serial;

@@ -36,11 +36,13 @@ static bool has_met_peer(const struct member_record *member)
 	return memcmp(member->other_id, nobody, sizeof(nobody)) != 0;
 }
 
-/* `kedge snapshot restore` made the database, and no leader has used it yet. */
+/* `kedge snapshot restore` or `kedge repair` made the database, and no leader has used it yet. */
 static bool is_fresh_restore(const struct pair_core *core, const struct lineage *lineage)
 {
 	int64_t restored = store_restored(core->store);
 
+	if (core->state.member.history.chosen_id == lineage->cluster_id)
+		return true;
 	return restored && !store_moved(core->store) && !was_led_after(lineage, restored + 1);
 }
 
@@ -65,8 +67,8 @@ static bool was_replaced(const struct pair_core *core, const struct lineage *lin
 /* The operator chose this data, so the member leads as it does after a forced promotion. */
 static void lead_with_restore(struct member_record *member)
 {
-	log_warn("pair: the database was restored from a snapshot; this member leads, and its peer"
-		 " saves its own database to a file before it takes the restored one");
+	log_warn("pair: the database was restored or repaired; this member leads, and its peer"
+		 " saves its own database to a file before it takes this one");
 	member->facts = (struct election_facts){
 		.epoch = member->facts.epoch + 1,
 		.in_sync = true,
@@ -160,6 +162,8 @@ enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBL
 
 	replication_status(core->stream, &stream);
 	ancestry_read(core, &lineage);
+	if (core->ancestry.read_error == ERR_DAMAGED)
+		return problem_say(problem, ERR_DAMAGED, "the history of the pair is corrupt");
 	check_facts(core, &lineage, stream.head);
 	if (lost_until > stream.head)
 		member->history.skip = (struct history_skip){stream.head, lost_until};
@@ -171,6 +175,8 @@ enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBL
 	ancestry_note_peer(core);
 	member->history.cluster_id = lineage.cluster_id;
 	member->history.is_adopting = false;
+	member->history.chosen_id = 0;
+	member->history.tip = (struct history_tip){0};
 	member->left_at = 0;
 	core->must_listen = member->facts.degraded && has_met_peer(member);
 	return pair_state_write(&core->state, problem);

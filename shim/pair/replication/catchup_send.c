@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/replication/catchup_send.h"
 
+#include "shim/base/limits.h"
 #include "shim/base/log.h"
+#include "shim/base/retry_delay.h"
 #include "shim/pair/mistakes.h"
 #include "shim/snapshot/spool.h"
 #include "shim/store/client_wait.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
-#define TRY_AGAIN_NS (10 * NS_PER_SECOND)
+#define TRY_AGAIN_MS_MIN 10000
 #define SPOOL_MEMORY_BYTES (24 * 1024 * 1024) /* more than a full conflict journal */
 
 struct catchup {
@@ -22,7 +25,8 @@ struct catchup {
 	pthread_t thread;
 	bool has_thread;
 	bool is_copy;
-	int64_t before; /* the newest common revision */
+	int64_t before;	       /* the newest common revision */
+	int64_t missing_bytes; /* of the rows after `before` */
 	struct replica_state moment;
 	struct buffer part;
 	uint64_t number; /* of the current part */
@@ -121,10 +125,9 @@ static bool can_catch_up(struct catchup *catchup, int64_t from)
 			    .rows_max = 10000,
 			    .bytes_max = SIZE_MAX,
 			    .no_values = true};
-	int64_t bytes = 0;
 
 	while (op.from < store_settled(store))
-		if (store_log(catchup->reader, &op, count_bytes, &bytes, &op.from))
+		if (store_log(catchup->reader, &op, count_bytes, &catchup->missing_bytes, &op.from))
 			return false;
 	return true;
 }
@@ -164,6 +167,19 @@ static enum err compare(struct catchup *catchup)
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
+/* Rows that fit into a WAL of the usual size need no free space. */
+static int64_t needed_bytes(const struct catchup *catchup)
+{
+	struct store_stats stats;
+
+	store_stats(catchup->stream->store, &stats);
+	if (catchup->is_copy)
+		return stats.in_use_bytes;
+	return catchup->missing_bytes > (int64_t)WAL_FOLD_PAGES * DB_PAGE_BYTES
+		       ? catchup->missing_bytes
+		       : 0;
+}
+
 static enum err begin(struct catchup *catchup)
 {
 	const struct schema_numbers *numbers = &catchup->moment.numbers;
@@ -184,6 +200,7 @@ static enum err begin(struct catchup *catchup)
 	begin.restored = numbers->restored;
 	begin.rolls_back = numbers->rolls_back;
 	begin.moved = numbers->moved;
+	begin.needed_bytes = needed_bytes(catchup);
 	if (encode_bytes_field(&encoded, STREAM_FIELD_BEGIN,
 			       bytes_of(bytes, kedge__stream__pair_begin__pack(&begin, bytes))))
 		e = replication_send(catchup->stream, catchup->session, buffer_bytes(&encoded));
@@ -351,11 +368,15 @@ static enum err send_all(struct catchup *catchup)
 static void try_again(struct catchup *catchup)
 {
 	struct replication *stream = catchup->stream;
-	int64_t end_ns = clock_now_ns(&clock_system) + TRY_AGAIN_NS;
-	const struct timespec end = {end_ns / NS_PER_SECOND, end_ns % NS_PER_SECOND};
+	int64_t delay_ms, end_ns;
+	struct timespec end;
 	int late = 0;
 
 	pthread_mutex_lock(&stream->lock);
+	delay_ms = retry_delay_ms(++stream->failed_sends,
+				  (int64_t)catchup->number * CATCHUP_PART_BYTES);
+	end_ns = clock_now_ns(&clock_system) + MAX(delay_ms, TRY_AGAIN_MS_MIN) * NS_PER_MS;
+	end = (struct timespec){end_ns / NS_PER_SECOND, end_ns % NS_PER_SECOND};
 	while (!catchup->is_over && !late)
 		late = pthread_cond_timedwait(&stream->changed, &stream->lock, &end);
 	if (!catchup->is_over)

@@ -271,8 +271,13 @@ static void begin(struct replication *stream, struct bytes bytes)
 {
 	Kedge__Stream__PairBegin *begin =
 		kedge__stream__pair_begin__unpack(NULL, bytes.size, bytes.data);
-	struct incoming_group *arrival = begin && !begin->is_copy ? new_arrival(stream) : NULL;
+	struct incoming_group *arrival;
 
+	if (begin && !catchup_retry_accepts(stream, begin)) {
+		kedge__stream__pair_begin__free_unpacked(begin, NULL);
+		return;
+	}
+	arrival = begin && !begin->is_copy ? new_arrival(stream) : NULL;
 	if (begin && begin->is_copy) {
 		snapshot_receive_stop(stream->snapshot);
 		stream->snapshot = snapshot_receive_start(stream, begin);
@@ -461,6 +466,8 @@ void follower_send_position(struct replication *stream)
 	if (!replication_follows(stream) || !stream->transport)
 		return;
 	follower_stop(stream);
+	if (catchup_retry_postpones(stream))
+		return;
 	pthread_mutex_lock(&stream->lock);
 	stream->session = transport_session(stream->transport);
 	stream->settled = 0;
@@ -483,4 +490,5 @@ void follower_stop(struct replication *stream)
 	pthread_mutex_unlock(&stream->lock);
 	snapshot_receive_stop(stream->snapshot);
 	stream->snapshot = NULL;
+	catchup_retry_stop(stream);
 }

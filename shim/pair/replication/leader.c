@@ -162,7 +162,6 @@ void leader_ship_rows(struct replication *stream, const struct store_group *grou
 
 		stream->begun = may ? ++stream->shipped : 0;
 		stream->begun_in = stream->session;
-		stream->begun_bytes = 0;
 	} else if (!has_begun(stream, group)) {
 		stream->begun = 0;
 	}
@@ -173,7 +172,6 @@ void leader_ship_rows(struct replication *stream, const struct store_group *grou
 		stream->begun = 0;
 		return;
 	}
-	stream->begun_bytes += stream->out.size;
 	stream->owes_settled = false; /* the message's `before` implies it */
 }
 
@@ -207,8 +205,6 @@ enum err leader_ship(struct replication *stream, const struct store_group *group
 	stream->is_shipped = true;
 	stream->shipped_in = stream->session;
 	stream->owes_settled = false;
-	stream->group_bytes =
-		stream->out.size + (has_begun(stream, group) ? stream->begun_bytes : 0);
 	return ERR_OK;
 }
 
@@ -280,6 +276,15 @@ static void handle_position(struct replication *stream, uint64_t session, struct
 	kedge__stream__pair_position__free_unpacked(position, NULL);
 }
 
+/* Ends the transfer, which would keep old rows from being swept for as long as the peer waits. */
+static void handle_declined(struct replication *stream)
+{
+	leader_stop(stream);
+	pthread_mutex_lock(&stream->lock);
+	stream->is_declined = true;
+	pthread_mutex_unlock(&stream->lock);
+}
+
 void replication_handle_defers(struct replication *stream, uint64_t session)
 {
 	pthread_mutex_lock(&stream->lock);
@@ -298,6 +303,8 @@ void leader_handle(struct replication *stream, uint64_t session, const struct fi
 		catchup_taken(stream->catchup, field->value);
 	else if (field->number == STREAM_FIELD_POSITION)
 		handle_position(stream, session, field->bytes);
+	else if (field->number == STREAM_FIELD_DECLINED && stream->role == PAIR_DEGRADED)
+		handle_declined(stream);
 	else if (field->number == STREAM_FIELD_DEFERS)
 		replication_handle_defers(stream, session);
 }
@@ -312,6 +319,7 @@ void leader_stop(struct replication *stream)
 	stream->session = 0;
 	stream->waits = false;
 	stream->is_caught_up = false;
+	stream->is_declined = false;
 	stream->must_request_position = false;
 	stream->owes_settled = false;
 	stream->other_has = -1;

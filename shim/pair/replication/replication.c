@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define ALLOWED_BYTES_MS (16 * 1024) /* extra time for a large COMMIT, which is not a stall */
 /* The leader sends early rows in batches of this size.  Each message wakes two threads at the
  * follower, which costs more than a few dozen rows do. */
 #define ROWS_MIN 256
@@ -36,6 +35,8 @@ static void on_notify(struct loop_task *task)
 		replication_free(stream);
 		return;
 	}
+	if (events.copy_error)
+		catchup_retry_after_error(stream, events.copy_error);
 	if (events.must_send_position)
 		follower_send_position(stream);
 	if (events.is_quiesced)
@@ -155,9 +156,6 @@ static enum err before_commit(void *context, const struct store_group *group)
 	} else {
 		stream->stage = STAGE_COMMITS;
 		stream->group_head = group->head;
-		atomic_store(&stream->commit_from_ns,
-			     clock_now_ns(&clock_system) +
-				     (int64_t)(stream->group_bytes / ALLOWED_BYTES_MS) * NS_PER_MS);
 	}
 	pthread_mutex_unlock(&stream->lock);
 	return e;
@@ -201,7 +199,6 @@ static enum err may_publish(const struct replication *stream)
 /* Runs at the writer's first call after its COMMIT. */
 static void end_commit(struct replication *stream, enum err committed)
 {
-	atomic_store(&stream->commit_from_ns, 0);
 	stream->stage = committed ? STAGE_NONE : STAGE_STORED;
 	if (!committed) {
 		stream->disk_head = stream->group_head;
@@ -333,6 +330,8 @@ static void change_role(struct replication *stream, enum pair_role role, uint64_
 	stream->role = role;
 	stream->epoch = epoch;
 	stream->is_continuous |= role == PAIR_FOLLOWER;
+	if (role == PAIR_FOLLOWER || role == PAIR_LEADER)
+		stream->retry.failures = stream->failed_sends = 0;
 	stream->owes_quiesced = role == PAIR_WAITING || role == PAIR_HANDING_OVER;
 	stream->owes_term = is_new_term || (stream->owes_term && replication_leads(stream));
 	if (role == PAIR_WAITING || replication_follows(stream))
@@ -461,14 +460,6 @@ void replication_free(struct replication *stream)
 	free(stream);
 }
 
-int64_t replication_stalled_ms(const struct replication *stream)
-{
-	int64_t from_ns = atomic_load(&stream->commit_from_ns);
-	int64_t now_ns = clock_now_ns(&clock_system);
-
-	return from_ns && now_ns > from_ns ? (now_ns - from_ns) / NS_PER_MS : 0;
-}
-
 struct store_reader *replication_reader(struct replication *stream)
 {
 	return stream->reader;
@@ -489,6 +480,11 @@ void replication_status(struct replication *stream, struct replication_status *r
 		.common = stream->common,
 		.required = required_revision(stream),
 		.other = stream->is_caught_up ? stream->other_has : -1,
+		.is_transferring =
+			stream->retry.is_copying ||
+			(stream->catchup && stream->role == PAIR_DEGRADED && !stream->waits),
+		.is_declined = stream->is_declined,
+		.delay = stream->retry.delay,
 		.copied_rows = stream->copied_rows,
 		.copied_bytes = stream->copied_bytes,
 		.settle_seconds = (double)stream->settle_ns / NS_PER_SECOND,

@@ -93,8 +93,12 @@ void replication_session_ended(struct replication *stream);
  * are held. */
 void replication_detach(struct replication *stream);
 
-/* For how long the writer has been in a COMMIT; any thread. */
-int64_t replication_stalled_ms(const struct replication *stream);
+/* Why a member waits before it requests the leader's data again (catchup_retry.h). */
+struct catchup_delay {
+	int64_t ms;	      /* the length of the wait; 0: the member does not wait */
+	int64_t needed_bytes; /* not 0: the wait ends when the disk has this much free space */
+	enum err error;	      /* of the latest copy; ERR_OK: it was interrupted */
+};
 
 struct replication_status {
 	int64_t head; /* the newest revision on this disk, published or not */
@@ -108,6 +112,9 @@ struct replication_status {
 	/* This process has begun a term or has been in sync, so no restore can lie in between. */
 	bool is_continuous;
 	bool writes_newest_term; /* the member leads, and has stored the record of its term */
+	bool is_transferring;	 /* a catch-up is running, and no commit waits for the follower */
+	bool is_declined;	 /* at a leader: the peer has postponed its catch-up */
+	struct catchup_delay delay;
 };
 struct store_reader *
 replication_reader(struct replication *stream); /* for use on the transport's loop */

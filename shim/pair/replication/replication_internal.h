@@ -10,6 +10,7 @@
 #include "api/reader.h"
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
+#include "shim/pair/replication/catchup_retry.h"
 #include "shim/pair/replication/group_codec.h"
 #include "shim/pair/replication/record_filter.h"
 #include "shim/pair/replication/replication.h"
@@ -35,7 +36,8 @@ enum {
 	STREAM_FIELD_AGAIN = 16,
 	STREAM_FIELD_NUMBER = 17,
 	STREAM_FIELD_ROWS_BEFORE = 18,
-	STREAM_FIELD_DEFERS = 20
+	STREAM_FIELD_DEFERS = 20,
+	STREAM_FIELD_DECLINED = 30
 };
 
 /* The progress of the writer's current group. */
@@ -72,6 +74,7 @@ struct replication_events {
 	bool is_copied;
 	bool must_send_position; /* to the leader, again */
 	enum err doubt;
+	enum err copy_error;
 };
 
 struct replication {
@@ -79,10 +82,9 @@ struct replication {
 	struct store *store;
 	struct transport *transport; /* set to NULL under the lock, while unused */
 	struct loop *loop;
-	struct store_reader *reader;	/* for use on the loop */
-	struct log_hold *hold;		/* keeps the rows that the peer may need */
-	int64_t foreign_from;		/* see replication_set_foreign_from() */
-	_Atomic int64_t commit_from_ns; /* 0: no COMMIT is in progress */
+	struct store_reader *reader; /* for use on the loop */
+	struct log_hold *hold;	     /* keeps the rows that the peer may need */
+	int64_t foreign_from;	     /* see replication_set_foreign_from() */
 
 	pthread_mutex_t lock; /* guards all following fields */
 	pthread_cond_t changed;
@@ -93,7 +95,6 @@ struct replication {
 	bool is_led;	    /* the current group was begun in a leading role */
 	bool has_revisions; /* the current group assigns revisions */
 	bool is_deferred;   /* the current group stays in memory, which counts as the disk */
-	size_t group_bytes; /* approximate */
 	int64_t disk_head;  /* the newest revision on this disk */
 	int64_t answered;   /* the newest revision that may be published */
 	int64_t shown;	    /* the newest revision that readers see */
@@ -126,9 +127,10 @@ struct replication {
 	uint64_t defers_in;  /* the session in which the peer has `pair-light-writes` */
 	uint64_t begun;	     /* the number of the group whose rows were sent early; 0: none */
 	uint64_t begun_in;   /* the session of `begun` */
-	size_t begun_bytes;
 	struct buffer out;
 	struct catchup *catchup;
+	unsigned failed_sends; /* catch-ups in a row that this member could not send */
+	bool is_declined;      /* see struct replication_status */
 	uint64_t settled_groups;
 	int64_t settle_ns;
 
@@ -145,6 +147,7 @@ struct replication {
 	bool must_send_position;	    /* when the current group is done */
 	int64_t settled;		    /* the leader has published up to this revision */
 	int64_t copied_rows, copied_bytes;
+	struct catchup_retry retry;
 };
 
 /* --- replication_output.c; under the lock ----------------------------------------------------- */

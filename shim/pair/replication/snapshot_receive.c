@@ -6,6 +6,7 @@
 #include "shim/pair/replication/snapshot_install.h"
 #include "shim/snapshot/records.h"
 #include "shim/store/files/backup.h"
+#include "shim/store/vfs/pages.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,8 @@ struct snapshot_receiver {
 };
 
 #define PARTS_MAX 1024 /* the leader sends only a few parts ahead */
+/* A single sync at the end would occupy a slow card for minutes, without a sign of progress. */
+#define SYNC_PAGES 2048
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
@@ -87,10 +90,16 @@ static enum err finish(struct snapshot_receiver *snapshot)
 static void notify(struct snapshot_receiver *snapshot, enum err e)
 {
 	struct replication *stream = snapshot->stream;
+	bool is_named = snapshot_install_is_due(stream->config.data_dir);
 
 	pthread_mutex_lock(&stream->lock);
 	stream->events.is_copied = !e;
-	stream->events.doubt = e;
+	/* A copy that has its final name is installed at the next start, so the member must not
+	 * continue with its old database. */
+	if (is_named)
+		stream->events.doubt = e;
+	else
+		stream->events.copy_error = e;
 	replication_notify(stream);
 	pthread_mutex_unlock(&stream->lock);
 }
@@ -104,6 +113,8 @@ static void *snapshot_main(void *context)
 	pthread_setname_np(pthread_self(), "kedge-copying");
 	if (e)
 		notify(snapshot, e);
+	else
+		pages_sync_portions(snapshot->file.conn.db, SYNC_PAGES);
 	while (!is_closed) {
 		struct inbox_node *node = inbox_wait(&snapshot->parts, -1, &is_closed);
 

@@ -97,6 +97,14 @@ static bool is_same(const struct term *a, const struct term *b)
 	       a->member == b->member;
 }
 
+uint64_t terms_mark_at(const struct terms *terms, int64_t revision)
+{
+	for (size_t i = terms->count; i-- > 0;)
+		if (terms->list[i].began <= revision)
+			return terms->list[i].mark;
+	return 0;
+}
+
 int64_t terms_end(const struct terms *terms, size_t index, int64_t head)
 {
 	pair_assert(index < terms->count);

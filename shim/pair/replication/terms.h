@@ -39,6 +39,8 @@ void terms_add(struct terms *terms, const struct term *term);
  * counted to the last term. foreign_from is 0 if there are no such rows. */
 bool terms_lack(const struct terms *terms, int64_t foreign_from);
 
+/* The mark of the term that contains the revision; 0: there is none. */
+uint64_t terms_mark_at(const struct terms *terms, int64_t revision);
 /* The last revision of a term. */
 int64_t terms_end(const struct terms *terms, size_t index, int64_t head);
 /* Finds the newest term that both lists contain. */

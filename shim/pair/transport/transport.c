@@ -226,6 +226,7 @@ static void handle_beat(struct transport_conn *conn, const Kedge__Pair__PairBeat
 	if (conn->confirmed > transport->confirmed)
 		transport->confirmed = conn->confirmed;
 	conn->is_fit = beat->stalled_ms < TRANSPORT_STALLED_MS;
+	transport->is_peer_stalled = !conn->is_fit;
 	if (!conn->is_fit && transport->session)
 		declare_unreachable(transport, "its disk is not responding");
 	else
@@ -453,5 +454,6 @@ void transport_state(const struct transport *transport, struct transport_state *
 	}
 	snprintf(state.problem, sizeof(state.problem), "%s", transport->problem);
 	state.is_unrecognized = strstr(transport->problem, UNRECOGNIZED_CAUSE);
+	state.is_peer_stalled = transport->is_peer_stalled;
 	*ret_state = state;
 }

@@ -16,7 +16,7 @@
  * - It has not confirmed the last TRANSPORT_BEATS_MAX heartbeats.  They are counted instead of
  *   timed, so that a process that was paused reads its input first.
  * - All connections broke, and none came back within TRANSPORT_BROKEN_MS.
- * - Its writer has been waiting for the disk for TRANSPORT_STALLED_MS.
+ * - It reports that it has been stuck on its disk for TRANSPORT_STALLED_MS.
  *
  * Ownership: transport_new(), then transport_free().  The configuration is copied, except for the
  * loop.
@@ -53,6 +53,7 @@ enum transport_channel {
 	TRANSPORT_STREAM,     /* groups */
 	TRANSPORT_IDENTITY,   /* the sync identity; older releases drop this channel and the next */
 	TRANSPORT_DIVERGENCE, /* the merge after a split brain (divergence_send.h) */
+	TRANSPORT_DONOR,      /* rows for a repair (donor.h) */
 	TRANSPORT_CHANNELS
 };
 
@@ -79,8 +80,7 @@ struct transport_config {
 	void (*on_clone)(void *context, bool is_here);
 	/* The peer rejects this member's key.  May be called repeatedly; may be NULL. */
 	void (*on_unknown)(void *context);
-	/* For how long the writer has waited for the disk, see replication_stalled_ms(); or
-	 * NULL. */
+	/* For how long this member has been stuck on its disk; or NULL. */
 	int64_t (*stalled_ms)(void *context);
 	void *context;
 };
@@ -113,6 +113,7 @@ struct transport_state {
 	/* Why the latest attempt failed; "" after a success. */
 	char problem[TRANSPORT_PROBLEM_BYTES];
 	bool is_unrecognized; /* it failed because one side did not know the other's key */
+	bool is_peer_stalled; /* according to its latest heartbeat */
 };
 void transport_state(const struct transport *transport, struct transport_state *ret_state);
 

@@ -72,6 +72,7 @@ struct transport {
 	uint64_t duplicate_last; /* the heartbeat at the latest such report */
 	bool is_unreachable;
 	bool is_stalled;
+	bool is_peer_stalled;
 	char problem[TRANSPORT_PROBLEM_BYTES];
 
 	pthread_mutex_t lock; /* guards sending on all connections, and the following fields */

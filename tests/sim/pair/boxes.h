@@ -17,6 +17,7 @@
  *     P10 after a restore, the history that descends from the other is served, in any boot order
  *     P11 a vote that a clone has used does not disable failover
  *     P12 clients see all of a merge or none of it
+ *     P13 if each row has an intact copy, the pair repairs itself and loses no write
  *
  * After the first restore of a run (restores.c), P7 replaces P1 to P4.  In one run of ten, the
  * members defer the puts of some keys.  Such a put may be lost, but its revision is never reused.
@@ -79,6 +80,9 @@
 	X(MOVED, "both members were copied to new disks", true)                                    \
 	X(CLONED, "a clone used a vote", true)                                                     \
 	X(UNCONFIRMED, "a last group of unknown outcome was saved", false)                         \
+	X(REBUILT, "a corrupt database was rebuilt", true) \
+	X(DONATED, "... with the peer's rows", true) \
+	X(SET_ASIDE, "... was replaced with a copy", true) \
 	X(COMPACTED, "compactions", true)                                                          \
 	X(GRANTED, "leases", true)                                                                 \
 	X(PAIRED, "runs that ended as a pair", true)
@@ -126,6 +130,21 @@ struct thread;
 struct witness_client;
 struct request_of;
 
+enum damage_kind {
+	DAMAGE_NONE,
+	DAMAGE_BIT,	/* a local rebuild repairs it */
+	DAMAGE_ROW,	/* a donor with that row repairs it */
+	DAMAGE_RECORDS, /* the terms are unreadable, and only a copy helps */
+};
+
+struct damage {
+	enum damage_kind kind;
+	int64_t revision;
+	bool is_shared; /* later rows prove that the peer has the same row */
+	bool stops_start;
+	uint8_t file[PAIR_DISK_BYTES];
+};
+
 struct member {
 	struct boxes *world;
 	uint8_t number;
@@ -171,6 +190,11 @@ struct member {
 	bool must_not_lead; /* its database was deleted */
 	bool owes_incident; /* this process saved acknowledged writes to a file */
 
+	struct damage damage;
+	int64_t donor_gap;	   /* the revision that the received donor lacks */
+	struct sim_disk *stand_in; /* of the store, while the member is suspended */
+	bool repairs;		   /* when the process has ended */
+
 	struct request_of *requests;
 	bool clients_due;
 };
@@ -205,7 +229,8 @@ struct boxes {
 	uint64_t last_connection;
 	struct chance breaks; /* for spontaneous connection failures */
 
-	bool is_available; /* the policy */
+	bool is_unattended; /* no operator repairs corruption */
+	bool is_available;  /* the policy */
 	bool has_witness, witness_is_up;
 	struct sim_disk *witness_disk;
 	struct votes *votes;

@@ -276,7 +276,9 @@ void check_member(struct member *member)
 {
 	struct boxes *world = member->world;
 
-	if (!member->store)
+	if (member->stand_in && member->role != PAIR_WAITING)
+		boxes_fail(world, "P13", "a member serves from its stand-in");
+	if (!member->store || member->stand_in)
 		return;
 	if (member->pair->core.state.member.facts.diverged && !member->diverged) {
 		member->diverged = store_head(member->store);

@@ -3,6 +3,7 @@
 #include "tests/sim/pair/boxes.h"
 
 #include "shim/pair/pair_internal.h"
+#include "tests/sim/pair/corruption.h"
 #include "tests/sim/pair/restores.h"
 
 #include <stdlib.h>
@@ -43,6 +44,7 @@ enum restore_fault {
 	R_DELETE,
 	R_MOVE,
 	R_CLONE,
+	R_CORRUPT,
 };
 
 enum mood { CALM, CABLE, CRASHES, PEOPLE, ALL, MOODS };
@@ -93,6 +95,19 @@ static void plan_restores(struct plan *plan)
 	}
 }
 
+/* In every second run with restores. */
+static void plan_corruption(struct plan *plan)
+{
+	struct chance chance = chance_of(plan->seed, 7);
+
+	for (unsigned i = 0; plan->seed % 6 == 3 && i < plan->count; i++) {
+		if (!chance_one_in(&chance, 20))
+			continue;
+		plan->steps[i].kind = (enum step_kind)R_CORRUPT;
+		plan->steps[i].pause_ms = chance_between(&chance, 0, 10000);
+	}
+}
+
 bool boxes_has_restores(const struct plan *plan)
 {
 	return plan->seed % 3 == 0;
@@ -124,6 +139,7 @@ void boxes_plan(struct plan *plan, uint64_t seed)
 		plan->left_out[i] = false;
 	}
 	plan_restores(plan);
+	plan_corruption(plan);
 }
 
 /* --- clients ---------------------------------------------------------------------------------- */
@@ -278,6 +294,9 @@ static void do_restore_fault(struct boxes *world, enum restore_fault fault, stru
 		break;
 	case R_MOVE:
 		restores_move_both(world);
+		break;
+	case R_CORRUPT:
+		corruption_strike(member);
 		break;
 	case R_CLONE:
 		restores_boot_clone(member);

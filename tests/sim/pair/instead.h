@@ -9,6 +9,8 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/inbox.h"
+#include "shim/repair/rebuild.h"
+#include "shim/snapshot/verifier.h"
 #include "shim/store/sync.h"
 
 #include <openssl/rand.h>
@@ -32,6 +34,12 @@ enum err boxes_store_log(struct store_reader *reader, const struct log_op *op, l
 			 void *context, int64_t *ret_to);
 /* Mostly 0, so that a member has changes left when it stops serving for a merge. */
 unsigned boxes_passes_max(void);
+/* See corruption.c.  A member is its own verifier. */
+struct verifier_state boxes_verifier_state(struct verifier *verifier);
+uint64_t boxes_verifier_request(struct verifier *verifier);
+enum err boxes_rebuild(const struct rebuild_options *options, struct check_report *report,
+		       struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES]);
+bool boxes_may_lack(const struct rebuild *rebuild, struct bytes prefix);
 
 #ifdef PAIR_HAS_MISTAKES
 #define DIVERGENCE_BATCH_BYTES 8 /* the simulated changes are a few bytes long */
@@ -48,6 +56,10 @@ unsigned boxes_passes_max(void);
 #undef RAND_bytes
 #define RAND_bytes boxes_random_bytes
 #define store_snapshot_save boxes_snapshot_save
+#define verifier_state(verifier) boxes_verifier_state(verifier)
+#define verifier_request boxes_verifier_request
+#define rebuild_database boxes_rebuild
+#define rebuild_may_lack boxes_may_lack
 #define store_log boxes_store_log
 #endif
 

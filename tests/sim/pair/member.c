@@ -7,6 +7,7 @@
 #include "shim/base/problem.h"
 #include "shim/pair/pair_internal.h"
 #include "sync/ledger/divergence_write.h"
+#include "tests/sim/pair/corruption.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -123,6 +124,14 @@ static void on_restart(void *context, const char *why)
 		boxes_count(member->world, BOXES_COPIES);
 	boxes_count(member->world, BOXES_RESTARTS);
 	member->must_end = member->restarts = true;
+}
+
+static void on_repair(void *context)
+{
+	struct member *member = context;
+
+	member->repairs = true;
+	member_leave(member);
 }
 
 static void on_fault(void *context, enum err e)
@@ -259,6 +268,7 @@ static enum err open_all(struct member *member, char problem[PAIR_PROBLEM_BYTES]
 					 .on_unfenced = on_unfenced,
 					 .merge = merge,
 					 .on_restart = on_restart,
+					 .on_repair = on_repair,
 					 .on_fault = on_fault,
 					 .forward = {clients_hear, member},
 					 .context = member};
@@ -274,6 +284,12 @@ static enum err open_all(struct member *member, char problem[PAIR_PROBLEM_BYTES]
 	enum err e = pair_open(store.data_dir, &hooks, &member->pair, problem);
 
 	assert(e || member->pair);
+	if (!e && member->pair->core.is_suspended) {
+		member->stand_in = sim_disk_new(1);
+		store.data_dir = sim_disk_path(member->stand_in);
+	} else if (!e && corruption_of(member) && member->damage.stops_start) {
+		return problem_say(problem, ERR_DAMAGED, "the database is corrupt");
+	}
 	member->consent = pair_consent(member->pair);
 	store.stamp = pair_stamp(member->pair, &no_sync);
 	if (!e)
@@ -286,7 +302,8 @@ static enum err open_all(struct member *member, char problem[PAIR_PROBLEM_BYTES]
 		return e;
 	member->stored = store_head(member->store);
 	check_start(member);
-	return pair_start(member->pair, NULL);
+	return pair_start(member->pair,
+			  member->world->has_restores ? (struct verifier *)member : NULL);
 }
 
 /* Stops in the order that pair.h prescribes. */
@@ -309,6 +326,8 @@ static void end_process(struct member *member)
 	pair_close(member->pair);
 	store_close(member->store);
 	assert(!member->threads && !member->transport && !member->loop && !member->caller);
+	sim_disk_free(member->stand_in);
+	member->stand_in = NULL;
 	member->pair = NULL;
 	member->store = NULL;
 	member->reader = NULL;
@@ -353,13 +372,14 @@ void member_crash(struct member *member, bool power)
 void member_start(struct member *member)
 {
 	char problem[PAIR_PROBLEM_BYTES] = "";
+	bool is_corrupt;
 	enum err e;
 
 	if (member->is_running || member->stays_down)
 		return;
 	boxes_current = member;
 	member->is_over = member->must_end = member->restarts = false;
-	member->turn_due = member->asks = false;
+	member->turn_due = member->asks = member->repairs = false;
 	member->observed = 0;
 	member->owes_incident = false;
 	if (member->world->has_restores) /* the database may have been replaced */
@@ -371,9 +391,12 @@ void member_start(struct member *member)
 	if (!e)
 		return;
 	end_process(member);
+	is_corrupt = e == ERR_DAMAGED && corruption_of(member);
+	if (is_corrupt)
+		corruption_repair(member, false);
 	if (sim_disk_is_dead(member->disk))
 		lose_memory(member, chance_one_in(&member->chance, 2));
-	else if (member->is_full)
+	else if (member->is_full || is_corrupt)
 		start_later(member, SUPERVISOR_MS);
 	else
 		boxes_fail(member->world, "start", "%s does not start: %s %s",
@@ -543,10 +566,12 @@ static void end_if_due(struct member *member)
 	if (sim_disk_is_dead(member->disk)) {
 		boxes_count(member->world, BOXES_AT_WORK);
 		member_crash(member, chance_one_in(&member->chance, 2));
-	} else if (member->must_end) {
-		bool restarts = member->restarts;
+	} else if (member->must_end || (member->repairs && member->has_left)) {
+		bool restarts = member->restarts || member->repairs;
 
 		end_process(member);
+		if (member->repairs)
+			corruption_repair(member, true);
 		if (sim_disk_is_dead(member->disk))
 			lose_memory(member, chance_one_in(&member->chance, 2));
 		else

@@ -105,7 +105,7 @@ void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[B
 /* --- faults ----------------------------------------------------------------------------------- */
 
 /* From now on, both members may lead, and may assign the same revision to different writes. */
-static void expect_divergence(struct boxes *world)
+void restores_expect_divergence(struct boxes *world)
 {
 	world->forked = INT64_MAX / 2;
 	world->was_restored = true;
@@ -117,7 +117,7 @@ static void destroy(struct member *member, struct sim_disk *replacement)
 	struct boxes *world = member->world;
 	bool before[BOXES_WRITES_MAX] = {false}, after[BOXES_WRITES_MAX] = {false};
 
-	expect_divergence(world);
+	restores_expect_divergence(world);
 	member_crash(member, true);
 	sim_disk_crash_as(member->disk, SIM_CRASH_LOSES);
 	restores_read_disk(world, member->disk, before);
@@ -126,6 +126,7 @@ static void destroy(struct member *member, struct sim_disk *replacement)
 		restores_read_disk(world, replacement, after);
 	for (uint32_t i = 0; i <= world->last_write; i++)
 		world->kept[i] |= before[i] && !after[i];
+	member->damage.kind = DAMAGE_NONE;
 	member->diverged = 0;
 	member->must_not_lead = false;
 }
@@ -162,7 +163,7 @@ void restores_end(struct boxes *world)
 			sim_disk_free(world->images[whose][i]);
 }
 
-static void put_back(struct member *member, struct sim_disk *image, bool is_new_disk)
+void restores_put_back(struct member *member, struct sim_disk *image, bool is_new_disk)
 {
 	destroy(member, image);
 	member_trace(member, "is restored from an image%s", is_new_disk ? ", on a new disk" : "");
@@ -174,14 +175,14 @@ void restores_restore_member(struct member *member)
 {
 	struct sim_disk *image = *some_image(member->world, member->number);
 
-	put_back(member, image, chance_one_in(&member->world->chance, 3));
+	restores_put_back(member, image, chance_one_in(&member->world->chance, 3));
 }
 
 void restores_restore_witness(struct boxes *world)
 {
 	if (!world->has_witness)
 		return;
-	expect_divergence(world);
+	restores_expect_divergence(world);
 	member_trace(world->members[0], "(the witness is restored from an image)");
 	boxes_count(world, BOXES_WITNESS_RESTORED);
 	witness_stop(world);
@@ -205,7 +206,7 @@ void restores_delete_database(struct member *member)
 
 void restores_move_both(struct boxes *world)
 {
-	expect_divergence(world);
+	restores_expect_divergence(world);
 	boxes_count(world, BOXES_MOVED);
 	for (int i = 0; i < 2; i++) {
 		struct member *member = world->members[i];
@@ -241,7 +242,7 @@ void restores_boot_clone(struct member *member)
 		member_trace(member, "has a clone, which wins the vote for turn %d",
 			     (int)question.epoch + 1);
 		boxes_count(world, BOXES_CLONED);
-		expect_divergence(world);
+		restores_expect_divergence(world);
 		world->vote_was_used = true;
 	}
 	pair_state_close(&state);
@@ -321,7 +322,7 @@ void restores_check_descendant(struct boxes *world)
 	newest = world->acked[world->acked_count - 1].number;
 	member->stays_down = peer->stays_down = true;
 	member_crash(peer, true);
-	put_back(member, image, false);
+	restores_put_back(member, image, false);
 	sim_disk_free(image);
 	first->stays_down = false;
 	member_start(first);
@@ -349,7 +350,7 @@ void restores_check_last_commit(struct boxes *world)
 	boxes_write_once(member);
 	member->stays_down = peer->stays_down = true;
 	member_crash(peer, true);
-	put_back(member, image, false);
+	restores_put_back(member, image, false);
 	sim_disk_free(image);
 	member->stays_down = false;
 	member_start(member);

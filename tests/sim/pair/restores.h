@@ -12,6 +12,8 @@ void restores_end(struct boxes *world);
 void restores_read_disk(struct boxes *world, struct sim_disk *disk, bool holds[BOXES_WRITES_MAX]);
 
 void restores_take_image(struct boxes *world, unsigned whose); /* a member, or 2: the witness */
+void restores_expect_divergence(struct boxes *world);
+void restores_put_back(struct member *member, struct sim_disk *image, bool is_new_disk);
 void restores_restore_member(struct member *member);
 void restores_restore_witness(struct boxes *world);
 void restores_delete_database(struct member *member);

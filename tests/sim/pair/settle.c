@@ -4,6 +4,7 @@
  * one. */
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/pair_internal.h"
+#include "tests/sim/pair/corruption.h"
 #include "tests/sim/pair/restores.h"
 
 #include <stdlib.h>
@@ -19,7 +20,7 @@ static bool is_pair(const struct boxes *world)
 	const struct member *a = world->members[0], *b = world->members[1];
 
 	return a->is_running && b->is_running && !a->must_end && !b->must_end && !a->is_leaving &&
-	       !b->is_leaving &&
+	       !b->is_leaving && !corruption_of(a) && !corruption_of(b) &&
 	       ((a->role == PAIR_LEADER && b->role == PAIR_FOLLOWER) ||
 		(a->role == PAIR_FOLLOWER && b->role == PAIR_LEADER));
 }
@@ -31,6 +32,7 @@ bool boxes_until_pair(struct boxes *world)
 			return true;
 		if (world->was_restored)
 			restores_call_operator(world);
+		corruption_call_operator(world);
 		boxes_pass(world, SETTLE_STEP_MS);
 	}
 	return false;
@@ -154,6 +156,8 @@ static void lose_one(struct boxes *world)
 	dead->stays_down = true;
 	member_crash(dead, true);
 	end_faults(world);
+	dead->damage.kind = DAMAGE_NONE;
+	corruption_mend(left);
 	lead_degraded(world, dead, left);
 	meet_a_copy(left);
 	world->has_lost |= world->forked != 0; /* an earlier promotion may have lost writes */
@@ -205,6 +209,7 @@ void boxes_settle(struct boxes *world)
 		restores_check_descendant(world);
 		if (chance_one_in(&world->chance, 2))
 			restores_check_last_commit(world);
+		corruption_check_repair(world);
 	}
 	boxes_serve_once(world);
 	boxes_pass(world, 1000);

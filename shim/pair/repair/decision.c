@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/pair/repair/decision.h"
+
+#include "shim/pair/mistakes.h"
+
+#include <sys/param.h>
+
+/* --- comparing the histories ------------------------------------------------------------------ */
+
+bool repair_was_replicated(const struct election_facts *facts)
+{
+	return !facts->degraded && !facts->diverged && !facts->unreplicated && !facts->chosen &&
+	       !facts->foreign_from && !facts->peer_restored;
+}
+
+struct term_extent {
+	int64_t end;	    /* 0: the peer lacks the term */
+	bool is_continuous; /* the peer left the term without a restart */
+};
+
+static struct term_extent find_term(const struct lineage *peer, uint64_t mark)
+{
+	const struct terms *terms = &peer->terms;
+
+	for (size_t i = 0; mark && i < terms->count; i++) {
+		bool has_restarted = i + 1 < terms->count ? terms->list[i + 1].is_after_restart
+							  : peer->has_restarted;
+
+		if (terms->list[i].mark == mark)
+			return (struct term_extent){terms_end(terms, i, peer->head),
+						    !has_restarted};
+	}
+	return (struct term_extent){0};
+}
+
+int64_t repair_common(const struct election_facts *facts, const struct pair_history *history,
+		      const struct lineage *peer)
+{
+	const struct history_tip *tip = &history->tip;
+	bool is_in_shared_term = facts->in_sync && repair_was_replicated(facts);
+	int64_t common = find_term(peer, tip->term).end;
+
+	if (!common) {
+		common = find_term(peer, history->shared_term).end;
+		if (!is_in_shared_term)
+			common = MIN(common, history->peer_had);
+	}
+	if (facts->foreign_from)
+		common = MIN(common, facts->foreign_from - 1);
+	return MIN(common, tip->head);
+}
+
+/* The peer has stored every acknowledged write, so it lacks one only if it was rolled back. */
+static enum repair_coverage compare_replicated(const struct election_facts *facts,
+					       const struct pair_history *history,
+					       const struct lineage *peer)
+{
+	const struct history_tip *tip = &history->tip;
+	struct term_extent term = find_term(peer, tip->term ? tip->term : history->shared_term);
+
+	if (!term.end)
+		return COVERAGE_LACKING;
+	/* A member that was catching up may have rows of the peer's later terms. */
+	if (!tip->term && !facts->in_sync && term.end >= history->peer_had)
+		term.end = peer->head;
+	if (term.end < tip->settled)
+		return COVERAGE_LACKING;
+	return term.is_continuous || (term.end >= tip->head && !tip->is_unread) ? COVERAGE_PROVEN
+										: COVERAGE_LIKELY;
+}
+
+enum repair_coverage repair_compare(const struct election_facts *facts,
+				    const struct pair_history *history, const struct lineage *peer)
+{
+	const struct history_tip *tip = &history->tip;
+
+	if (!facts->epoch || has_mistake(COPY_UNCOMPARED))
+		return COVERAGE_PROVEN; /* the member has never been in sync */
+	if (peer->is_chosen && !facts->chosen && peer->cluster_id != history->cluster_id)
+		return COVERAGE_CHOSEN;
+	if (peer->is_stale || tip->users_revision > peer->users_revision)
+		return COVERAGE_LACKING;
+	if (repair_was_replicated(facts))
+		return compare_replicated(facts, history, peer);
+	return tip->is_exact && !facts->chosen && repair_common(facts, history, peer) >= tip->head
+		       ? COVERAGE_PROVEN
+		       : COVERAGE_LACKING;
+}
+
+/* --- the next step ---------------------------------------------------------------------------- */
+
+static struct repair_decision proceed(enum repair_action action)
+{
+	return (struct repair_decision){REPAIR_UNDER_WAY, action};
+}
+
+static struct repair_decision wait_for(enum repair_step step)
+{
+	return (struct repair_decision){step, ACTION_NONE};
+}
+
+static bool is_peer_intact(const struct repair_situation *now)
+{
+	return now->peer_integrity == INTEGRITY_VERIFIED ||
+	       (now->peer_integrity == INTEGRITY_UNKNOWN && now->accepts_loss);
+}
+
+/* A peer that has been repaired since the last attempt may have more rows. */
+static bool may_fetch(const struct repair_situation *now)
+{
+	return !now->is_peer_old &&
+	       !(now->tried & (is_peer_intact(now) ? TRIED_INTACT_DONOR : TRIED_DAMAGED_DONOR));
+}
+
+static struct repair_decision fetch(const struct repair_situation *now)
+{
+	return (struct repair_decision){
+		now->is_fetch_failing ? REPAIR_FETCH_FAILS : REPAIR_UNDER_WAY, ACTION_FETCH};
+}
+
+/* Without a repair, clients are still better served by the intact member. */
+static struct repair_decision run_damaged(const struct repair_situation *now, enum repair_step step)
+{
+	return (struct repair_decision){step, now->role == PAIR_LEADER && is_peer_intact(now)
+						      ? ACTION_SWITCHOVER
+						      : ACTION_NONE};
+}
+
+static bool is_peer_newer(const struct repair_situation *now)
+{
+	return !now->facts.degraded &&
+	       (now->peer.degraded || (now->peer.in_sync && !now->facts.in_sync));
+}
+
+static struct repair_decision decide_running(const struct repair_situation *now)
+{
+	if (now->lacks_room)
+		return run_damaged(now, REPAIR_NO_SPACE);
+	if (now->is_repairable && !(now->tried & TRIED_REBUILD))
+		return proceed(ACTION_REBUILD);
+	if (now->has_donor)
+		return proceed(ACTION_USE_DONOR);
+	if (!now->peer.number)
+		return wait_for(REPAIR_PEER_AWAY);
+	if (now->peer_integrity == INTEGRITY_UNVERIFIED)
+		return proceed(ACTION_NONE);
+	if (may_fetch(now) && !now->is_fetch_failing)
+		return fetch(now);
+	if (is_peer_intact(now) && !now->facts.degraded && !(now->tried & TRIED_SUSPEND))
+		return proceed(ACTION_SUSPEND);
+	if (may_fetch(now))
+		return fetch(now);
+	if (now->peer_integrity == INTEGRITY_DAMAGED && is_peer_newer(now))
+		return wait_for(REPAIR_PEER_DAMAGED);
+	return run_damaged(now, now->is_peer_old ? REPAIR_PEER_TOO_OLD : REPAIR_NO_COPY);
+}
+
+/* Whether the pair may continue with the peer's data.  Rows are tried first where they would keep
+ * a write, or the role of a degraded leader. */
+static bool may_give_way(const struct repair_situation *now)
+{
+	if (!now->peer.number || now->coverage == COVERAGE_UNKNOWN || now->peer.stale)
+		return false;
+	if (now->accepts_loss || now->coverage == COVERAGE_CHOSEN ||
+	    (now->coverage == COVERAGE_PROVEN && !now->facts.degraded))
+		return true;
+	return now->coverage != COVERAGE_LACKING && is_peer_intact(now) &&
+	       (!may_fetch(now) || now->is_fetch_failing || now->lacks_room);
+}
+
+/* Nothing automatic is left. */
+static enum repair_step find_obstacle(const struct repair_situation *now)
+{
+	if (now->peer_integrity == INTEGRITY_DAMAGED)
+		return is_peer_newer(now) ? REPAIR_PEER_DAMAGED : REPAIR_NO_COPY;
+	if (!is_peer_intact(now))
+		return REPAIR_PEER_TOO_OLD;
+	if (now->coverage == COVERAGE_UNKNOWN)
+		return REPAIR_UNDER_WAY;
+	if (may_give_way(now))
+		return REPAIR_LIMIT_REACHED;
+	return now->peer.stale || !now->peer.epoch ? REPAIR_NO_COPY : REPAIR_PEER_BEHIND;
+}
+
+static struct repair_decision decide_suspended(const struct repair_situation *now)
+{
+	bool may_salvage = now->can_salvage && !(now->tried & TRIED_SALVAGE);
+	bool peer_leads = now->peer.role == PAIR_DEGRADED;
+	enum repair_step obstacle = find_obstacle(now);
+
+	if (may_give_way(now) && !now->has_yielded && !now->is_peer_old)
+		return proceed(ACTION_YIELD);
+	if (now->lacks_room)
+		return wait_for(REPAIR_NO_SPACE);
+	if (!(now->tried & TRIED_REBUILD))
+		return proceed(ACTION_REBUILD);
+	if (now->has_donor)
+		return proceed(ACTION_USE_DONOR);
+	if (may_give_way(now) && is_peer_intact(now) && !now->is_at_limit)
+		return proceed(peer_leads || now->is_peer_old ? ACTION_SET_ASIDE : ACTION_NONE);
+	if (may_salvage && now->has_waited && !peer_leads)
+		return proceed(ACTION_SALVAGE);
+	if (!now->peer.number)
+		return wait_for(may_salvage ? REPAIR_UNDER_WAY : REPAIR_PEER_AWAY);
+	if (now->peer_integrity == INTEGRITY_UNVERIFIED)
+		return proceed(ACTION_NONE);
+	if (may_fetch(now))
+		return fetch(now);
+	if (may_salvage && !peer_leads && obstacle != REPAIR_UNDER_WAY)
+		return proceed(ACTION_SALVAGE);
+	return wait_for(obstacle);
+}
+
+/* The peer may have changed since the database was set aside, so it is judged again. */
+static struct repair_decision decide_empty(const struct repair_situation *now)
+{
+	struct repair_decision decision = {REPAIR_UNDER_WAY, ACTION_STAY_OUT};
+
+	if (!now->peer.number)
+		decision.step = REPAIR_PEER_AWAY;
+	else if (now->peer_integrity == INTEGRITY_DAMAGED)
+		decision.step = REPAIR_PEER_DAMAGED;
+	else if (now->peer_integrity == INTEGRITY_UNKNOWN && !now->accepts_loss)
+		decision.step = REPAIR_PEER_TOO_OLD;
+	else if (now->coverage == COVERAGE_LACKING && !now->accepts_loss)
+		decision.step = REPAIR_PEER_BEHIND;
+	else if (is_peer_intact(now))
+		decision.action = ACTION_NONE;
+	return decision;
+}
+
+struct repair_decision repair_decide(const struct repair_situation *situation)
+{
+	struct repair_decision decision = wait_for(REPAIR_NONE);
+
+	switch (situation->phase) {
+	case PHASE_SOUND:
+		break;
+	case PHASE_RUNNING:
+		decision = decide_running(situation);
+		break;
+	case PHASE_SUSPENDED:
+		decision = decide_suspended(situation);
+		break;
+	case PHASE_EMPTY:
+		decision = decide_empty(situation);
+		break;
+	case PHASE_COPIED:
+		decision = wait_for(situation->peer.number ? REPAIR_UNDER_WAY : REPAIR_PEER_AWAY);
+		break;
+	}
+	/* A restart would interrupt the transfer from which the peer repairs itself. */
+	if (decision.action >= ACTION_REBUILD && situation->is_donating)
+		decision.action = ACTION_NONE;
+	return decision;
+}

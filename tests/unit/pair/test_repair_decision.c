@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_repair_decision.c - tables of the states of a corrupt member, and what it does in each. */
+#include "shim/pair/repair/decision.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+/* --- the decision ----------------------------------------------------------------------------- */
+
+#define RUNNING(attempts) .phase = PHASE_RUNNING, .tried = (attempts)
+#define SUSPENDED(attempts) .phase = PHASE_SUSPENDED, .tried = TRIED_REBUILD | (attempts)
+#define EMPTY .phase = PHASE_EMPTY
+#define PEER(integrity) .peer.number = 1, .peer.epoch = 1, .peer_integrity = INTEGRITY_##integrity
+#define LEADER(integrity) PEER(integrity), .peer.role = PAIR_DEGRADED, .peer.degraded = true
+#define HAS(how) .coverage = COVERAGE_##how
+#define YIELDED .has_yielded = true
+#define ALONE .facts.degraded = true
+#define OLD .is_peer_old = true
+#define DONORS (TRIED_DAMAGED_DONOR | TRIED_INTACT_DONOR)
+#define ROW(step, action, ...) {__LINE__, REPAIR_##step, ACTION_##action, {__VA_ARGS__}}
+
+static const struct decision_case {
+	int line;
+	enum repair_step step;
+	enum repair_action action;
+	struct repair_situation situation;
+} decisions[] = {
+	ROW(NONE, NONE, .phase = PHASE_SOUND, PEER(DAMAGED)),
+
+	/* The local rebuild comes first, needs room, and is tried once. */
+	ROW(UNDER_WAY, REBUILD, RUNNING(0), .is_repairable = true, ALONE),
+	ROW(UNDER_WAY, REBUILD, RUNNING(0), .is_repairable = true, PEER(VERIFIED)),
+	ROW(UNDER_WAY, NONE, RUNNING(0), .is_repairable = true, .is_donating = true),
+	ROW(NO_SPACE, NONE, RUNNING(0), .is_repairable = true, .lacks_room = true),
+	ROW(NO_SPACE, SWITCHOVER, RUNNING(0), .lacks_room = true, .role = PAIR_LEADER,
+	    PEER(VERIFIED)),
+	ROW(NO_SPACE, NONE, RUNNING(0), .lacks_room = true, .role = PAIR_LEADER, PEER(DAMAGED)),
+	ROW(PEER_AWAY, NONE, RUNNING(TRIED_REBUILD), .is_repairable = true),
+	ROW(UNDER_WAY, REBUILD, .phase = PHASE_SUSPENDED),
+
+	/* A member with placeholders serves until its peer has something new to offer. */
+	ROW(PEER_AWAY, NONE, RUNNING(0)),
+	ROW(UNDER_WAY, NONE, RUNNING(0), PEER(UNVERIFIED)),
+	ROW(UNDER_WAY, FETCH, RUNNING(0), PEER(DAMAGED)),
+	ROW(UNDER_WAY, FETCH, RUNNING(TRIED_DAMAGED_DONOR), PEER(VERIFIED)),
+	ROW(UNDER_WAY, USE_DONOR, RUNNING(0), .has_donor = true),
+	ROW(FETCH_FAILS, FETCH, RUNNING(0), PEER(DAMAGED), .is_fetch_failing = true),
+	ROW(UNDER_WAY, SUSPEND, RUNNING(0), PEER(VERIFIED), .is_fetch_failing = true),
+	ROW(UNDER_WAY, SUSPEND, RUNNING(0), PEER(VERIFIED), OLD),
+	ROW(PEER_TOO_OLD, NONE, RUNNING(TRIED_SUSPEND), PEER(VERIFIED), OLD),
+	ROW(NO_COPY, NONE, RUNNING(DONORS), PEER(VERIFIED), ALONE),
+	ROW(NO_COPY, NONE, RUNNING(DONORS), PEER(DAMAGED)),
+	ROW(PEER_DAMAGED, NONE, RUNNING(DONORS), LEADER(DAMAGED)),
+
+	/* The database is given up only for a verified leader that has its writes. */
+	ROW(UNDER_WAY, YIELD, SUSPENDED(0), PEER(UNVERIFIED), HAS(PROVEN)),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(0), PEER(VERIFIED), HAS(PROVEN), .lacks_room = true),
+	ROW(UNDER_WAY, NONE, SUSPENDED(0), PEER(VERIFIED), HAS(PROVEN), YIELDED),
+	ROW(UNDER_WAY, SET_ASIDE, SUSPENDED(0), LEADER(VERIFIED), HAS(PROVEN), YIELDED),
+	ROW(UNDER_WAY, SET_ASIDE, SUSPENDED(0), LEADER(VERIFIED), HAS(CHOSEN), YIELDED),
+	ROW(UNDER_WAY, SET_ASIDE, SUSPENDED(0), PEER(VERIFIED), HAS(PROVEN), OLD),
+	ROW(UNDER_WAY, NONE, SUSPENDED(0), LEADER(UNVERIFIED), HAS(PROVEN), YIELDED),
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), LEADER(DAMAGED), HAS(PROVEN), YIELDED),
+	ROW(PEER_TOO_OLD, NONE, SUSPENDED(0), LEADER(UNKNOWN), HAS(PROVEN), OLD),
+	ROW(NO_SPACE, NONE, SUSPENDED(0), LEADER(VERIFIED), HAS(PROVEN), YIELDED,
+	    .lacks_room = true),
+	ROW(LIMIT_REACHED, NONE, SUSPENDED(DONORS), LEADER(VERIFIED), HAS(PROVEN), YIELDED,
+	    .is_at_limit = true),
+	ROW(UNDER_WAY, NONE, SUSPENDED(DONORS), LEADER(VERIFIED), HAS(UNKNOWN)),
+	ROW(PEER_BEHIND, NONE, SUSPENDED(DONORS), LEADER(VERIFIED), HAS(LACKING)),
+	ROW(PEER_BEHIND, NONE, SUSPENDED(0), LEADER(VERIFIED), HAS(LACKING), OLD),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), PEER(VERIFIED), HAS(LACKING),
+	    .accepts_loss = true),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), PEER(VERIFIED), HAS(LACKING), .accepts_loss = true,
+	    .peer.stale = true),
+
+	/* Rows come before a copy if they may save a write or the leadership. */
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), LEADER(VERIFIED), HAS(LACKING)),
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), LEADER(VERIFIED), HAS(LIKELY)),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), LEADER(VERIFIED), HAS(LIKELY)),
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), PEER(VERIFIED), HAS(PROVEN), ALONE),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), PEER(VERIFIED), HAS(PROVEN), ALONE),
+	ROW(UNDER_WAY, USE_DONOR, SUSPENDED(0), .has_donor = true),
+
+	/* Without help, the member serves the rest, or else names the member to repair. */
+	ROW(UNDER_WAY, NONE, SUSPENDED(0), .can_salvage = true),
+	ROW(UNDER_WAY, SALVAGE, SUSPENDED(0), .can_salvage = true, .has_waited = true),
+	ROW(UNDER_WAY, SALVAGE, SUSPENDED(DONORS), .can_salvage = true, PEER(DAMAGED)),
+	ROW(UNDER_WAY, NONE, SUSPENDED(0), .can_salvage = true, .has_waited = true,
+	    LEADER(UNVERIFIED)),
+	ROW(PEER_AWAY, NONE, SUSPENDED(TRIED_SALVAGE), .can_salvage = true, .has_waited = true),
+	ROW(PEER_AWAY, NONE, SUSPENDED(0), .has_waited = true),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), PEER(DAMAGED), HAS(PROVEN), ALONE),
+	ROW(PEER_DAMAGED, NONE, SUSPENDED(DONORS), PEER(DAMAGED), .peer.in_sync = true),
+
+	/* The peer is judged again before the copy. */
+	ROW(UNDER_WAY, NONE, EMPTY, LEADER(VERIFIED)),
+	ROW(PEER_AWAY, STAY_OUT, EMPTY),
+	ROW(UNDER_WAY, STAY_OUT, EMPTY, LEADER(UNVERIFIED)),
+	ROW(PEER_DAMAGED, STAY_OUT, EMPTY, LEADER(DAMAGED), .accepts_loss = true),
+	ROW(PEER_TOO_OLD, STAY_OUT, EMPTY, LEADER(UNKNOWN)),
+	ROW(PEER_BEHIND, STAY_OUT, EMPTY, LEADER(VERIFIED), HAS(LACKING)),
+	ROW(UNDER_WAY, NONE, EMPTY, LEADER(UNKNOWN), HAS(LACKING), .accepts_loss = true),
+	ROW(UNDER_WAY, NONE, .phase = PHASE_COPIED, LEADER(UNVERIFIED)),
+};
+
+static void each_state_leads_to_its_step_and_action(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < sizeof(decisions) / sizeof(*decisions); i++) {
+		struct repair_decision found = repair_decide(&decisions[i].situation);
+
+		if (found.step != decisions[i].step || found.action != decisions[i].action)
+			fail_msg("line %d: step %d, action %d", decisions[i].line, found.step,
+				 found.action);
+	}
+}
+
+/* --- the comparison --------------------------------------------------------------------------- */
+
+/* Both members were in sync in the term SHARED, at least up to revision 50.  The member's head is
+ * 100, and its last group begins after 98.  The peer has left that term at `end`, and is at 200. */
+enum { SHARED = 11, OWN = 22, PEERS = 33 };
+
+#define IN_SYNC .facts.in_sync = true
+#define EXACT(mark) .tip.term = (mark), .tip.is_exact = true
+#define CASE(how, revision, ...) {.line = __LINE__, HAS(how), .common = (revision), __VA_ARGS__}
+
+static const struct comparison_case {
+	int line;
+	enum repair_coverage coverage;
+	int64_t common, end;
+	struct election_facts facts;
+	struct history_tip tip;
+	bool is_continuous, is_stale, is_chosen;
+} comparisons[] = {
+	CASE(PROVEN, 100, .end = 150, IN_SYNC, EXACT(SHARED)),
+	CASE(PROVEN, 100, .end = 100, IN_SYNC),
+	CASE(LIKELY, 98, .end = 98, IN_SYNC),
+	CASE(PROVEN, 98, .end = 98, IN_SYNC, .is_continuous = true),
+	CASE(LACKING, 97, .end = 97, IN_SYNC),
+	CASE(LACKING, 97, .end = 97, IN_SYNC, .is_continuous = true),
+	CASE(LIKELY, 100, .end = 100, IN_SYNC, .tip.is_unread = true),
+	CASE(LACKING, 100, .end = 100, IN_SYNC, .tip.users_revision = 1),
+	CASE(LACKING, 100, .end = 100, IN_SYNC, .is_stale = true),
+	CASE(CHOSEN, 10, .end = 10, IN_SYNC, .is_chosen = true),
+	/* The member was catching up. */
+	CASE(PROVEN, 50, .end = 50),
+	CASE(LACKING, 49, .end = 49),
+	CASE(LACKING, 50, .end = 100, EXACT(OWN)),
+	/* The member may have acknowledged writes by itself. */
+	CASE(PROVEN, 100, .end = 100, ALONE, EXACT(SHARED)),
+	CASE(LACKING, 99, .end = 99, ALONE, EXACT(SHARED), .is_continuous = true),
+	CASE(LACKING, 50, .end = 100, ALONE, IN_SYNC, EXACT(OWN)),
+	CASE(LACKING, 100, .end = 100, ALONE, .tip.term = SHARED),
+	CASE(LACKING, 50, .end = 100, .facts.unreplicated = true),
+	CASE(LACKING, 50, .end = 100, .facts.diverged = true),
+	CASE(LACKING, 50, .end = 100, .facts.peer_restored = true),
+	CASE(LACKING, 100, .end = 100, .facts.chosen = true, EXACT(SHARED), .is_chosen = true),
+	CASE(LACKING, 89, .end = 100, .facts.foreign_from = 90, EXACT(SHARED)),
+};
+
+static void only_a_shared_term_proves_that_the_peer_has_the_writes(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < sizeof(comparisons) / sizeof(*comparisons); i++) {
+		struct comparison_case row = comparisons[i];
+		struct pair_history history = {
+			.shared_term = SHARED, .peer_had = 50, .tip = row.tip};
+		const struct lineage peer = {
+			.terms.count = 2,
+			.terms.list[0] = {.mark = SHARED, .began = 2},
+			.terms.list[1] = {.mark = PEERS,
+					  .began = row.end + 1,
+					  .is_after_restart = !row.is_continuous},
+			.cluster_id = row.is_chosen,
+			.head = 200,
+			.is_stale = row.is_stale,
+			.is_chosen = row.is_chosen,
+		};
+
+		row.facts.epoch = 1;
+		history.tip.head = 100;
+		history.tip.settled = 98;
+		if (repair_compare(&row.facts, &history, &peer) != row.coverage)
+			fail_msg("line %d: wrong coverage", row.line);
+		if (repair_common(&row.facts, &history, &peer) != row.common)
+			fail_msg("line %d: wrong common revision", row.line);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_state_leads_to_its_step_and_action),
+		cmocka_unit_test(only_a_shared_term_proves_that_the_peer_has_the_writes),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
