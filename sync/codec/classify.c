@@ -2,6 +2,7 @@
 #include "sync/codec/classify.h"
 
 #include "shim/base/slice.h"
+#include "sync/codec/scalar.h"
 #include "sync/codec/type.h"
 
 /* The numbers are from generated.proto in k8s.io/api/coordination/v1 and in
@@ -16,6 +17,7 @@ static const struct field_name managed_fields = {"managedFields", 17};
 static const struct field_name managed_time = {"time", 4};
 static const struct field_name spec = {"spec", 2};
 static const struct field_name holder_identity = {"holderIdentity", 1};
+static const struct field_name lease_duration = {"leaseDurationSeconds", 2};
 static const struct field_name renew_time = {"renewTime", 4};
 
 struct lease_comparison {
@@ -158,4 +160,41 @@ bool classify_is_lease_renewal(struct bytes old, struct bytes value, struct aren
 	comparison.format = format_of(type.known.format);
 	return is_equal_except(&comparison, &lease, changing, 2) &&
 	       is_spec_renewed(&comparison, &lease) && is_metadata_renewed(&comparison, &lease);
+}
+
+static int32_t read_duration(const struct lease_comparison *reading, const struct items *fields)
+{
+	const struct item *field = find(reading, fields, lease_duration);
+	const enum object_format format = reading->format->format;
+	int64_t seconds;
+
+	if (!field ||
+	    !scalar_read_number(format, format == OBJECT_PROTO ? field->whole : field->value,
+				&seconds))
+		return 0;
+	return seconds > 0 && seconds <= INT32_MAX ? (int32_t)seconds : 0;
+}
+
+bool classify_read_lease(struct bytes value, struct arena *arena, struct lease_spec *ret_spec)
+{
+	struct lease_comparison reading = {.work = {.arena = arena}};
+	const struct item *holder, *renewed;
+	struct items lease, fields;
+	struct bytes name;
+	struct type type;
+
+	if (!type_find(&reading.work, value, NULL, &type, &lease) ||
+	    !is_type(&type, "coordination.k8s.io/v1", "Lease"))
+		return false;
+	reading.format = format_of(type.known.format);
+	if (!read_struct(&reading, find(&reading, &lease, spec), &fields))
+		return false;
+	holder = find(&reading, &fields, holder_identity);
+	renewed = find(&reading, &fields, renew_time);
+	*ret_spec = (struct lease_spec){.duration_seconds = read_duration(&reading, &fields)};
+	if (holder && reading.format->read_text(holder->value, &name))
+		ret_spec->holder = name;
+	if (renewed)
+		ret_spec->renew_time = renewed->value;
+	return true;
 }

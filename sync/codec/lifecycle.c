@@ -3,6 +3,7 @@
 #include "sync/codec/lifecycle.h"
 
 #include "shim/base/slice.h"
+#include "sync/codec/scalar.h"
 #include "sync/codec/type.h"
 
 struct lifecycle_reader {
@@ -35,66 +36,96 @@ static struct bytes find_text(const struct lifecycle_reader *reader, struct item
 	return item && reader->format->read_text(item->value, &text) ? text : bytes_of(NULL, 0);
 }
 
-static struct bytes uid_of_reference(struct lifecycle_reader *reader, const struct item *reference)
+static int64_t find_number(const struct lifecycle_reader *reader, struct items fields,
+			   const char *name, uint32_t number)
 {
-	return find_text(reader, fields_of(reader, reference), "uid", 4);
+	const struct item *item = find(reader, fields, name, number);
+	enum object_format format = reader->format->format;
+	int64_t value;
+
+	if (!item ||
+	    !scalar_read_number(format, format == OBJECT_PROTO ? item->whole : item->value, &value))
+		return 0;
+	return value;
 }
 
-static struct bytes name_of_template(struct lifecycle_reader *reader, const struct item *template)
-{
-	const struct item *metadata = find(reader, fields_of(reader, template), "metadata", 1);
-
-	return find_text(reader, fields_of(reader, metadata), "name", 1);
-}
-
-typedef struct bytes element_text_fn(struct lifecycle_reader *reader, const struct item *element);
-
-static size_t read_list(struct lifecycle_reader *reader, const struct item *list,
-			element_text_fn *text_of, struct bytes **ret_texts)
+static struct items elements_of(struct lifecycle_reader *reader, const struct item *list)
 {
 	struct items elements;
-	struct bytes *texts;
 
-	if (!list || !reader->format->read_inside(&reader->work, list, true, &elements) ||
-	    !elements.count)
-		return 0;
-	texts = work_alloc(&reader->work, elements.count * sizeof(*texts));
-	if (!texts)
-		return 0;
-	for (size_t i = 0; i < elements.count; i++)
-		texts[i] = text_of(reader, &elements.list[i]);
-	*ret_texts = texts;
-	return elements.count;
+	if (!list || !reader->format->read_inside(&reader->work, list, true, &elements))
+		return (struct items){0};
+	return elements;
+}
+
+/* OwnerReference and ObjectReference have the same numbers for these fields. */
+static struct object_reference read_reference(const struct lifecycle_reader *reader,
+					      struct items fields, struct bytes namespace)
+{
+	return (struct object_reference){
+		.api_version = find_text(reader, fields, "apiVersion", 5),
+		.kind = find_text(reader, fields, "kind", 1),
+		.namespace = namespace,
+		.name = find_text(reader, fields, "name", 3),
+		.uid = find_text(reader, fields, "uid", 4),
+	};
 }
 
 static void read_metadata(struct lifecycle_reader *reader, struct items metadata,
-			  struct lifecycle *lifecycle)
+			  struct lifecycle *object)
 {
-	lifecycle->name = find_text(reader, metadata, "name", 1);
-	lifecycle->namespace = find_text(reader, metadata, "namespace", 3);
-	lifecycle->uid = find_text(reader, metadata, "uid", 5);
-	lifecycle->is_terminating = find(reader, metadata, "deletionTimestamp", 9) != NULL;
-	lifecycle->owner_count = read_list(reader, find(reader, metadata, "ownerReferences", 13),
-					   uid_of_reference, &lifecycle->owners);
+	struct items owners = elements_of(reader, find(reader, metadata, "ownerReferences", 13));
+
+	object->name = find_text(reader, metadata, "name", 1);
+	object->namespace = find_text(reader, metadata, "namespace", 3);
+	object->uid = find_text(reader, metadata, "uid", 5);
+	object->is_terminating = find(reader, metadata, "deletionTimestamp", 9) != NULL;
+	if (owners.count)
+		object->owners = work_alloc(&reader->work, owners.count * sizeof(*object->owners));
+	for (size_t i = 0; object->owners && i < owners.count; i++)
+		object->owners[object->owner_count++] = read_reference(
+			reader, fields_of(reader, &owners.list[i]), object->namespace);
+}
+
+static void read_volume(struct lifecycle_reader *reader, struct items spec,
+			struct lifecycle *volume)
+{
+	struct items claim = fields_of(reader, find(reader, spec, "claimRef", 4));
+
+	volume->claim = read_reference(reader, claim, find_text(reader, claim, "namespace", 2));
+	volume->reclaim_policy = find_text(reader, spec, "persistentVolumeReclaimPolicy", 5);
+	volume->is_retained = slice_is(volume->reclaim_policy, "Retain");
+}
+
+static void read_set(struct lifecycle_reader *reader, struct items spec, struct lifecycle *set)
+{
+	struct items templates = elements_of(reader, find(reader, spec, "volumeClaimTemplates", 4));
+	struct items ordinals = fields_of(reader, find(reader, spec, "ordinals", 11));
+
+	set->replicas = find_number(reader, spec, "replicas", 1);
+	set->first_ordinal = find_number(reader, ordinals, "start", 1);
+	set->has_retention_policy = find(reader, spec, "persistentVolumeClaimRetentionPolicy", 10);
+	if (templates.count)
+		set->templates =
+			work_alloc(&reader->work, templates.count * sizeof(*set->templates));
+	for (size_t i = 0; set->templates && i < templates.count; i++) {
+		struct items template = fields_of(reader, &templates.list[i]);
+		struct items metadata = fields_of(reader, find(reader, template, "metadata", 1));
+
+		set->templates[set->template_count++] = find_text(reader, metadata, "name", 1);
+	}
 }
 
 static void read_spec(struct lifecycle_reader *reader, struct bytes kind, const struct item *spec,
 		      struct lifecycle *lifecycle)
 {
-	struct items fields;
-
-	if (slice_is(kind, "PersistentVolume")) {
-		fields = fields_of(reader, spec);
-		lifecycle->claim_uid =
-			uid_of_reference(reader, find(reader, fields, "claimRef", 4));
-		lifecycle->is_retained = slice_is(
-			find_text(reader, fields, "persistentVolumeReclaimPolicy", 5), "Retain");
-	} else if (slice_is(kind, "StatefulSet")) {
-		fields = fields_of(reader, spec);
-		lifecycle->template_count =
-			read_list(reader, find(reader, fields, "volumeClaimTemplates", 4),
-				  name_of_template, &lifecycle->templates);
-	}
+	if (slice_is(kind, "PersistentVolume"))
+		read_volume(reader, fields_of(reader, spec), lifecycle);
+	else if (slice_is(kind, "StatefulSet"))
+		read_set(reader, fields_of(reader, spec), lifecycle);
+	else if (slice_is(kind, "PersistentVolumeClaim"))
+		lifecycle->has_volume =
+			find_text(reader, fields_of(reader, spec), "volumeName", 3).size > 0;
 }
 
 enum err lifecycle_read(struct bytes value, struct arena *arena, struct lifecycle *ret_lifecycle)
@@ -114,5 +145,16 @@ enum err lifecycle_read(struct bytes value, struct arena *arena, struct lifecycl
 	if (reader.work.no_memory)
 		return fault(ERR_NOMEM, "the metadata of a value of %zu bytes", value.size);
 	*ret_lifecycle = lifecycle;
+	return ERR_OK;
+}
+
+enum err lifecycle_keep_reference(const struct object_reference *reference, struct arena *arena,
+				  struct object_reference *ret_copy)
+{
+	*ret_copy = (struct object_reference){0};
+	if (!arena_copy(arena, reference->namespace, &ret_copy->namespace) ||
+	    !arena_copy(arena, reference->name, &ret_copy->name) ||
+	    !arena_copy(arena, reference->uid, &ret_copy->uid))
+		return fault(ERR_NOMEM, "a reference to an object");
 	return ERR_OK;
 }

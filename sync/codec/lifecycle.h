@@ -9,20 +9,40 @@
 
 #include "sync/codec/object.h"
 
+struct object_reference {
+	struct bytes api_version;
+	struct bytes kind;
+	struct bytes namespace; /* An owner is in its dependent's namespace, or in none. */
+	struct bytes name;
+	struct bytes uid;
+};
+
 struct lifecycle {
 	struct bytes uid;
 	struct bytes namespace;
 	struct bytes name;
-	bool is_terminating;  /* The object has a deletionTimestamp. */
-	struct bytes *owners; /* the UIDs in ownerReferences */
+	bool is_terminating; /* The object has a deletionTimestamp. */
+	struct object_reference *owners;
 	size_t owner_count;
-	bool is_claim;		 /* The object is a PersistentVolumeClaim. */
-	struct bytes claim_uid;	 /* of a PersistentVolume: the UID in claimRef */
-	bool is_retained;	 /* of a PersistentVolume: the reclaim policy is Retain */
-	struct bytes *templates; /* of a StatefulSet: the names of its volumeClaimTemplates */
+	bool is_claim;	 /* The object is a PersistentVolumeClaim. */
+	bool has_volume; /* The claim names its volume. */
+
+	/* These fields describe a PersistentVolume. */
+	struct object_reference claim;
+	struct bytes reclaim_policy; /* a part of the value */
+	bool is_retained;	     /* The reclaim policy is Retain. */
+
+	/* These fields describe a StatefulSet. */
+	struct bytes *templates; /* the names of its volumeClaimTemplates */
 	size_t template_count;
+	int64_t first_ordinal;
+	int64_t replicas;
+	bool has_retention_policy; /* Its controller sets the owners of its claims. */
 };
 
 enum err lifecycle_read(struct bytes value, struct arena *arena, struct lifecycle *ret_lifecycle);
+/* Copies the namespace, the name and the UID to the arena.  The copy has no type. */
+enum err lifecycle_keep_reference(const struct object_reference *reference, struct arena *arena,
+				  struct object_reference *ret_copy);
 
 #endif

@@ -93,6 +93,17 @@ bool scalar_read(const struct column_id *id, struct bytes column, int64_t *ret_n
 	return false;
 }
 
+bool scalar_read_number(enum object_format format, struct bytes value, int64_t *ret_number)
+{
+	struct bytes text = {0};
+
+	*ret_number = 0;
+	if (format == OBJECT_PROTO)
+		return read_proto(value, ret_number);
+	return (format == OBJECT_JSON ? read_json : read_cbor)(value, ret_number, &text) &&
+	       !text.size;
+}
+
 int scalar_compare(const struct column_id *id, struct bytes a, struct bytes b)
 {
 	int64_t numbers[2];

@@ -12,6 +12,9 @@
 bool scalar_read(const struct column_id *id, struct bytes column, int64_t *ret_number,
 		 struct bytes *ret_text);
 
+/* Reads a number from the value of a JSON or CBOR field, or from a whole protobuf field. */
+bool scalar_read_number(enum object_format format, struct bytes value, int64_t *ret_number);
+
 /* Orders two values of one column by what they say; 0 when either says nothing. */
 int scalar_compare(const struct column_id *id, struct bytes a, struct bytes b);
 

@@ -2,10 +2,12 @@
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
 #include "shim/base/grow.h"
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/gate/rejection.h"
 #include "sync/engine/gate/release.h"
 #include "sync/engine/gate/verdict.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/pending_at_site.h"
+#include "sync/ledger/former_owners.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/site_secrets.h"
 
@@ -50,10 +52,12 @@ struct judging {
 	struct bytes only; /* this key, and what goes with it; empty: all that are wanted */
 	struct bytes *keys;
 	size_t count;
+	const char *remark; /* on the plan of a rejection, or NULL */
 	size_t capacity;
 	size_t next; /* the first key of the current page */
 	bool has_released;
-	size_t dependents; /* changes that still wait for other changes */
+	bool skips_owner; /* --all does not approve the return of a former owner. */
+	struct release_counts dependents;
 	size_t done;
 	json_t *left; /* what stays held, and why */
 };
@@ -82,6 +86,11 @@ static bool gather(void *context, struct bytes key, struct bytes record)
 		    ? !bytes_equal(key, judging->only) && !bytes_equal(held.with, judging->only)
 		    : !reply_wants(reply, key) || needs_its_key(reply, key, &held))
 		return true;
+	if (!judging->only.size && judging->verdict == VERDICT_APPROVE &&
+	    bytes_equal(held.why, FORMER_OWNER_WHY)) {
+		judging->skips_owner = true;
+		return true;
+	}
 	if ((judging->count < judging->capacity ||
 	     grow_in_arena(&reply->arena, &judging->keys, &judging->capacity, PAGE_KEYS_MAX,
 			   sizeof(*judging->keys))) &&
@@ -98,10 +107,32 @@ static size_t page_count(const struct judging *judging)
 	return left < PAGE_KEYS_MAX ? left : PAGE_KEYS_MAX;
 }
 
+/* Returns NULL if there is nothing to say. */
+static const char *describe_outcome(const struct judging *judging)
+{
+	if (judging->dependents.rejected)
+		return "Some changes were rejected automatically, because a change that they need "
+		       "was rejected or replaced. The server's log names them.";
+	if (judging->remark)
+		return judging->remark;
+	if (judging->skips_owner)
+		return "The return of a deleted owner is still pending, and `kedge pending list` "
+		       "shows its key. Restart kube-controller-manager, and then approve that key.";
+	if (judging->dependents.waiting)
+		return "This server still holds changes that depend on others. `kedge pending "
+		       "list` shows which.";
+	if (!judging->done)
+		return NULL;
+	return judging->verdict == VERDICT_APPROVE
+		       ? "The approved changes are now visible to local clients."
+		       : "Kept the local versions, which replicate to the other sites.";
+}
+
 static void tell_verdict(struct reply *reply)
 {
 	const struct judging *judging = reply->judging;
 	struct out *out = &reply->out;
+	const char *outcome = describe_outcome(judging);
 	bool approves = judging->verdict == VERDICT_APPROVE;
 
 	if (reply_failed(reply)) {
@@ -114,18 +145,10 @@ static void tell_verdict(struct reply *reply)
 	else
 		json_decref(judging->left);
 	pending_at_site_note(reply);
-	if (judging->dependents) {
-		out_number(out, "dependent", (int64_t)judging->dependents);
-		out_bytes(out, "text",
-			  BYTES_LITERAL("Some changes are still pending because they depend on "
-					"others. `kedge pending list` shows them."));
-	} else if (judging->done)
-		out_bytes(
-			out, "text",
-			approves ? BYTES_LITERAL(
-					   "The approved changes are now visible to local clients.")
-				 : BYTES_LITERAL("Kept the local versions, which replicate to the "
-						 "other sites."));
+	if (judging->dependents.waiting)
+		out_number(out, "dependent", (int64_t)judging->dependents.waiting);
+	if (outcome)
+		out_bytes(out, "text", bytes_of_string(outcome));
 }
 
 static void judge_next(struct reply *reply);
@@ -149,13 +172,13 @@ static void judged(void *context, enum err e, const enum err *results)
 		judge_next(reply);
 }
 
-static void released(void *context, enum err e, size_t waiting)
+static void released(void *context, enum err e, struct release_counts counts)
 {
 	struct reply *reply = context;
 
 	reply->waits = false;
 	reply->judging->has_released = true;
-	reply->judging->dependents = waiting;
+	reply->judging->dependents = counts;
 	reply_error(reply, e);
 	if (!reply->is_asking)
 		judge_next(reply);
@@ -206,6 +229,35 @@ static void preview(struct reply *reply)
 		   (int64_t)judging->done);
 }
 
+static void plan_rejection(struct reply *reply)
+{
+	struct judging *judging = reply->judging;
+	struct rejection_keys plan = {.keys = judging->keys, .count = judging->count};
+
+	if (reply_error(reply, rejection_plan(reply->inspect->config.engine, &reply->arena, &plan)))
+		return;
+	if (plan.refused.size) {
+		struct bytes key = reply_key_text(reply, plan.refused);
+
+		reply_fail(reply, "Approve the change to that object instead",
+			   "the site would delete %.*s and its data, because its former owner or "
+			   "claim is deleted",
+			   (int)key.size, (const char *)key.data);
+	} else if (plan.restores_orphan) {
+		judging->remark = "The owner, claim or namespace of a restored object is gone, so "
+				  "Kubernetes at the site may delete the object again.";
+	} else if (plan.count > judging->count) {
+		judging->remark = "The rejection includes the changes that it depends on, such as "
+				  "the deletion of an owner. The server's log names them.";
+	} else if (plan.undoes_protection) {
+		judging->remark =
+			"The rejection undoes a change to Retain or to the owners of an object. "
+			"From now on, deleting its claim or its old owner deletes the object too.";
+	}
+	judging->keys = plan.keys;
+	judging->count = plan.count;
+}
+
 static void judge(struct reply *reply, enum verdict verdict)
 {
 	struct judging *judging = arena_new(&reply->arena, struct judging);
@@ -233,8 +285,7 @@ static void judge(struct reply *reply, enum verdict verdict)
 	reply_error(reply, engine_records(&reply->inspect->reader, RECORD_HELD, bytes_of(NULL, 0),
 					  gather, reply));
 	if (!reply_failed(reply) && verdict == VERDICT_REJECT)
-		reply_error(reply, verdict_sort_rejections(reply->inspect->config.engine,
-							   judging->keys, judging->count));
+		plan_rejection(reply);
 	if (reply_failed(reply))
 		return;
 	if (reply->question.is_dry_run) {

@@ -235,7 +235,7 @@ void reply_no_key(struct reply *reply)
 
 /* --- sites ------------------------------------------------------------------------------------ */
 
-/* Only a twin at a hub has a key prefix, which ends with the site's name. */
+/* A twin's key prefix ends with the site's name.  With `inside`, it is a site's --etcd-prefix. */
 const char *reply_twin(struct reply *reply)
 {
 	struct bytes prefix = reply->inspect->reader.space->keys;
@@ -243,7 +243,7 @@ const char *reply_twin(struct reply *reply)
 
 	while (at && prefix.data[at - 1] != '/')
 		at--;
-	if (at == prefix.size)
+	if (at == prefix.size || reply->inspect->reader.space->inside.size)
 		return "";
 	return reply_word(reply, PLAIN_WORD, bytes_of(prefix.data + at, prefix.size - at));
 }

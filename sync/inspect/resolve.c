@@ -267,6 +267,11 @@ static void write(struct resolving *resolving, const struct visible *visible)
 
 	if (reply_error(reply, e))
 		return;
+	if (resolving->choices.uids > 1 &&
+	    !bytes_equal(resolving->choices.shown->uid, visible->uid))
+		out_bytes(&reply->out, "note",
+			  BYTES_LITERAL("This choice deletes the effective object. Kubernetes then "
+					"deletes what it owns, which can include claims."));
 	tell(resolving);
 	reply_decide(reply, &decision);
 }

@@ -9,11 +9,14 @@
 
 static bool encode(const struct held_record *held, struct buffer *buffer)
 {
+	bool stores_with = held->with.size || held->cause == HELD_GUARDED;
+
 	return wire_put_number(buffer, RECORD_FORM) && wire_put_number(buffer, held->cause) &&
 	       wire_put_number(buffer, held->deletes) &&
 	       wire_put_number(buffer, (uint64_t)held->since_ms) &&
 	       wire_put_number(buffer, (uint64_t)held->revision) &&
-	       wire_put_bytes(buffer, held->why) && wire_put_bytes(buffer, held->with) &&
+	       wire_put_bytes(buffer, held->why) &&
+	       wire_put_bytes(buffer, stores_with ? held->with : held->prerequisites) &&
 	       wire_put_bytes(buffer, held->view);
 }
 
@@ -33,6 +36,11 @@ bool held_record_decode(struct bytes record, struct held_record *ret_held)
 	    !wire_take_bytes(&wire, SIZE_MAX, &ret_held->with) ||
 	    !wire_take_bytes(&wire, SIZE_MAX, &ret_held->view) || wire_left(&wire))
 		return false;
+	if (cause != HELD_GUARDED && ret_held->with.size &&
+	    memchr(ret_held->with.data, 0, ret_held->with.size)) {
+		ret_held->prerequisites = ret_held->with;
+		ret_held->with = bytes_of(NULL, 0);
+	}
 	ret_held->cause = (enum held_cause)cause;
 	ret_held->deletes = deletes;
 	ret_held->since_ms = (int64_t)since;
@@ -60,6 +68,40 @@ enum err held_record_read(struct space_reader *reader, struct bytes key, struct 
 	return e ? e : take(found, value, ret_held);
 }
 
+/* An older release leaves needs/KEY behind.  The record therefore begins with the revision of the
+ * held record to which it belongs. */
+static enum err put_needs(struct space_apply *apply, struct bytes key,
+			  const struct held_record *held)
+{
+	struct buffer value = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
+	bool fits = wire_put_number(&value, (uint64_t)held->revision) &&
+		    wire_put_bytes(&value, held->prerequisites);
+
+	return record_put(apply, record_of_key(RECORD_NEEDS, key), &value, fits);
+}
+
+static enum err take_needs(struct bytes value, struct held_record *held)
+{
+	struct wire wire = wire_of(value);
+	struct bytes list;
+	int64_t revision;
+
+	if (!revision_take(&wire, &revision) || !wire_take_bytes(&wire, SIZE_MAX, &list))
+		return fault(ERR_DAMAGED, "the prerequisites of a key that is held");
+	if (revision == held->revision)
+		held->prerequisites = list;
+	return ERR_OK;
+}
+
+enum err held_record_read_needs(struct space_reader *reader, struct bytes key, struct arena *arena,
+				struct held_record *held)
+{
+	struct bytes value;
+	enum err e = record_get(reader, record_of_key(RECORD_NEEDS, key), arena, &value);
+
+	return e || !value.size ? e : take_needs(value, held);
+}
+
 enum err held_record_get(struct stamper *stamper, struct space_apply *apply, struct bytes key,
 			 struct held_record *ret_held)
 {
@@ -70,11 +112,17 @@ enum err held_record_get(struct stamper *stamper, struct space_apply *apply, str
 	*ret_held = (struct held_record){.cause = HELD_UNFIT};
 	if (stamper->has_held)
 		e = space_get_state(apply, record_of_key(RECORD_HELD, key), &found, &value);
-	return e ? e : take(found, value, ret_held);
+	if (!e)
+		e = take(found, value, ret_held);
+	if (e || ret_held->cause != HELD_GUARDED)
+		return e;
+	e = space_get_state(apply, record_of_key(RECORD_NEEDS, key), &found, &value);
+	return e || !found ? e : take_needs(value, ret_held);
 }
 
 enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, struct bytes key)
 {
+	struct held_record held;
 	struct bytes value;
 	bool found = false;
 	enum err e = ERR_OK;
@@ -84,7 +132,9 @@ enum err held_record_drop(struct stamper *stamper, struct space_apply *apply, st
 	if (e || !found)
 		return e;
 	atomic_fetch_add(&stamper->notes_changed, 1);
-	return space_delete_state(apply, record_of_key(RECORD_HELD, key));
+	if (held_record_decode(value, &held) && held.cause == HELD_GUARDED)
+		e = space_delete_state(apply, record_of_key(RECORD_NEEDS, key));
+	return e ? e : space_delete_state(apply, record_of_key(RECORD_HELD, key));
 }
 
 enum err held_record_put(struct stamper *stamper, struct space_apply *apply, struct bytes key,
@@ -98,6 +148,8 @@ enum err held_record_put(struct stamper *stamper, struct space_apply *apply, str
 	if (!e)
 		e = space_set_state(apply, record_of_key(RECORD_HELD, key), buffer_bytes(&buffer));
 	buffer_fini(&buffer);
+	if (!e && held->cause == HELD_GUARDED && held->prerequisites.size)
+		e = put_needs(apply, key, held);
 	if (e)
 		return e;
 	stamper->has_held = true;

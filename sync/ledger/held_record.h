@@ -7,7 +7,7 @@
  * what waits (sync/merge/behind.h).
  *
  * Ownership: what is read is in the arena or lives as long as the op.  Threads: the writer's, but
- * for held_record_decode() and held_record_read(). */
+ * for held_record_decode() and the functions that take a reader. */
 #ifndef SYNC_LEDGER_HELD_RECORD_H
 #define SYNC_LEDGER_HELD_RECORD_H
 
@@ -32,14 +32,21 @@ struct held_record {
 			     alone */
 	struct bytes why; /* for people; empty: it is not held */
 	/* GUARDED: the key whose deletion it goes with.  UNFIT: the definition that lacks its
-	 * version (reads.h).  A dependent change: its prerequisites (dependent.h). */
+	 * version (reads.h). */
 	struct bytes with;
+	/* The held changes that this one needs (dependent.h).  Older releases allow no further
+	 * field, so the list is stored in the place of an empty `with`, and recognized by a NUL.
+	 * They read `with` of every GUARDED record, so its list is in the record needs/KEY, which
+	 * only held_record_get() and held_record_read_needs() read. */
+	struct bytes prerequisites;
 	struct bytes view; /* sync/merge/meta.h, beside no value */
 };
 
 bool held_record_decode(struct bytes record, struct held_record *ret_held);
 enum err held_record_read(struct space_reader *reader, struct bytes key, struct arena *arena,
 			  struct held_record *ret_held);
+enum err held_record_read_needs(struct space_reader *reader, struct bytes key, struct arena *arena,
+				struct held_record *held);
 
 enum err held_record_get(struct stamper *stamper, struct space_apply *apply, struct bytes key,
 			 struct held_record *ret_held);

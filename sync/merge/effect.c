@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/merge/effect.h"
 
-#include "sync/codec/lifecycle.h"
 #include "sync/reconcile/digest.h"
 
 #include <endian.h>
@@ -66,22 +65,24 @@ static void sort(struct effects *effects)
 	qsort(effects->list, effects->count, sizeof(*effects->list), compare_effects);
 }
 
-static bool keep(struct effects *effects, struct arena *arena)
+enum err effects_append(struct effects *effects, struct effects more, struct arena *arena)
 {
 	const struct effects old = *effects;
 
-	if (!reserve(effects, old.count + 1, arena))
-		return false;
+	if (!reserve(effects, old.count + more.count + 1, arena))
+		return fault(ERR_NOMEM, "the effects of a change");
 	for (size_t i = 0; i < old.count; i++)
 		add(effects, old.list[i]);
-	return true;
+	for (size_t i = 0; i < more.count; i++)
+		add(effects, more.list[i]);
+	return ERR_OK;
 }
 
 enum err effects_keep(struct change_effects *change, struct arena *arena)
 {
-	return keep(&change->provides, arena) && keep(&change->needs, arena)
-		       ? ERR_OK
-		       : fault(ERR_NOMEM, "the effects of a change");
+	enum err e = effects_append(&change->provides, (struct effects){0}, arena);
+
+	return e ? e : effects_append(&change->needs, (struct effects){0}, arena);
 }
 
 /* --- the properties of one value -------------------------------------------------------------- */
@@ -132,12 +133,12 @@ static enum err read_version(struct shown shown, struct arena *arena,
 		add(properties, property(INTACT, fields->uid));
 	if (fields->is_claim)
 		add(properties, property_of_claim(fields));
-	if (fields->claim_uid.size)
-		add(properties, property(VOLUME_OF, fields->claim_uid));
-	if (fields->claim_uid.size && !fields->is_retained)
-		add(properties, property(DEPENDS_ON, fields->claim_uid));
+	if (fields->claim.uid.size)
+		add(properties, property(VOLUME_OF, fields->claim.uid));
+	if (fields->claim.uid.size && !fields->is_retained)
+		add(properties, property(DEPENDS_ON, fields->claim.uid));
 	for (size_t i = 0; i < fields->owner_count; i++)
-		add(properties, property(DEPENDS_ON, fields->owners[i]));
+		add(properties, property(DEPENDS_ON, fields->owners[i].uid));
 	sort(properties);
 	return ERR_OK;
 }
@@ -155,6 +156,68 @@ enum err effect_is_visible(uint64_t effect, struct shown value, struct arena *ar
 	if (!e)
 		*ret_is = effects_has(&version.properties, effect & ~LOST) == !(effect & LOST);
 	return e;
+}
+
+/* --- protections ------------------------------------------------------------------------------ */
+
+uint64_t effect_of_creation(struct bytes uid)
+{
+	return property(EXISTS, uid);
+}
+
+uint64_t effect_needed_to_delete(struct bytes uid)
+{
+	return property(DEPENDS_ON, uid) | LOST;
+}
+
+/* Returns the effect that is the gain of the first new owner, or 0. */
+static uint64_t find_new_owner(const struct object_version *before, const struct lifecycle *after)
+{
+	for (size_t i = 0; i < after->owner_count; i++)
+		if (!has(before, DEPENDS_ON, after->owners[i].uid))
+			return property(DEPENDS_ON, after->owners[i].uid);
+	return 0;
+}
+
+/* The data of a retained volume outlives the object, so a terminating volume is protected too. */
+static enum err list_protections(const struct object_version *before,
+				 const struct object_version *after, struct arena *arena,
+				 struct protections *found)
+{
+	const struct lifecycle *old = &before->fields;
+	uint64_t new_owner = find_new_owner(before, &after->fields);
+
+	found->count = 0;
+	found->list = arena_calloc(arena, old->owner_count + 1, sizeof(*found->list));
+	if (!found->list)
+		return fault(ERR_NOMEM, "%zu owners", old->owner_count);
+	for (size_t i = 0; i <= old->owner_count; i++) {
+		bool is_claim = i == old->owner_count;
+		struct object_reference owner = is_claim ? old->claim : old->owners[i];
+
+		if (!has(before, DEPENDS_ON, owner.uid) ||
+		    !has(after, is_claim ? EXISTS : INTACT, old->uid))
+			continue;
+		if (!has(after, DEPENDS_ON, owner.uid))
+			found->list[found->count++] = (struct protection){
+				owner, effect_needed_to_delete(owner.uid), is_claim};
+		else if (new_owner && !is_claim)
+			found->list[found->count++] = (struct protection){owner, new_owner, false};
+	}
+	return ERR_OK;
+}
+
+enum err effect_find_protections(struct shown before, struct shown after, struct arena *arena,
+				 struct protections *ret_protections)
+{
+	struct object_version old = {0}, new = {0};
+	enum err e = read_version(before, arena, &old);
+
+	*ret_protections = (struct protections){0};
+	if (e || (!old.fields.owner_count && !old.fields.claim.uid.size))
+		return e;
+	e = read_version(after, arena, &new);
+	return e ? e : list_protections(&old, &new, arena, ret_protections);
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
@@ -191,16 +254,18 @@ static void add_gains(const struct object_version *before, const struct object_v
 		add(&change->provides, property_of_claim(new));
 		add(&change->needs, property(VOLUME_OF, new->uid));
 	}
-	if (new->claim_uid.size && (is_created || !has(before, VOLUME_OF, new->claim_uid))) {
-		add(&change->provides, property(VOLUME_OF, new->claim_uid));
-		add(&change->needs, property(EXISTS, new->claim_uid));
+	if (new->claim.uid.size && (is_created || !has(before, VOLUME_OF, new->claim.uid))) {
+		add(&change->provides, property(VOLUME_OF, new->claim.uid));
+		add(&change->needs, property(EXISTS, new->claim.uid));
 	}
+	if (has(after, DEPENDS_ON, new->claim.uid) && !has(before, DEPENDS_ON, new->claim.uid))
+		add(&change->needs, property(EXISTS, new->claim.uid));
 	/* A provisioner deletes a volume whose status says Released, without reading the claim. */
-	if (new->claim_uid.size && !new->is_retained)
-		add(&change->needs, property(INTACT, new->claim_uid) | LOST);
+	if (new->claim.uid.size && !new->is_retained)
+		add(&change->needs, property(INTACT, new->claim.uid) | LOST);
 	for (size_t i = 0; i < new->owner_count; i++)
-		if (is_created || !has(before, DEPENDS_ON, new->owners[i]))
-			add(&change->needs, property(EXISTS, new->owners[i]));
+		if (is_created || !has(before, DEPENDS_ON, new->owners[i].uid))
+			add(&change->needs, property(EXISTS, new->owners[i].uid));
 	for (size_t i = 0; !new->is_terminating &&i < new->template_count; i++)
 		add(&change->needs, property_of_template(new, new->templates[i]));
 }
@@ -212,16 +277,14 @@ static void add_losses(const struct object_version *before, const struct object_
 	bool is_deleted = !has(after, old->is_terminating ? EXISTS : INTACT, old->uid);
 
 	if (is_deleted)
-		add(&change->needs, property(DEPENDS_ON, old->uid) | LOST);
+		add(&change->needs, effect_needed_to_delete(old->uid));
 	if (is_deleted && !old->is_terminating)
 		add(&change->provides, property(INTACT, old->uid) | LOST);
 	for (size_t i = 0; i <= old->owner_count; i++) {
-		struct bytes uid = i < old->owner_count ? old->owners[i] : old->claim_uid;
+		struct bytes uid = i < old->owner_count ? old->owners[i].uid : old->claim.uid;
 
 		if (is_deleted && uid.size)
 			add(&change->needs, property(INTACT, uid) | LOST);
-		else if (has(before, DEPENDS_ON, uid) && !has(after, DEPENDS_ON, uid))
-			add(&change->provides, property(DEPENDS_ON, uid) | LOST);
 	}
 }
 
@@ -229,15 +292,18 @@ enum err effects_of_change(struct shown before, struct shown after, struct arena
 			   struct change_effects *ret_change)
 {
 	struct object_version old = {0}, new = {0};
+	struct protections protections;
 	struct change_effects change;
 	size_t count;
 	enum err e = read_version(before, arena, &old);
 
 	if (!e)
 		e = read_version(after, arena, &new);
+	if (!e)
+		e = list_protections(&old, &new, arena, &protections);
 	if (e)
 		return e;
-	count = old.fields.owner_count + new.fields.owner_count + new.fields.template_count + 5;
+	count = old.fields.owner_count + new.fields.owner_count + new.fields.template_count + 6;
 	if (!reserve(&change.provides, count, arena) || !reserve(&change.needs, count, arena))
 		return fault(ERR_NOMEM, "the effects of a change");
 	if (new.fields.uid.size)
@@ -245,6 +311,8 @@ enum err effects_of_change(struct shown before, struct shown after, struct arena
 	/* If the new value is encrypted, nothing is known of what the object has lost. */
 	if (old.fields.uid.size && (new.fields.uid.size || !after.present))
 		add_losses(&old, &new, &change);
+	for (size_t i = 0; i < protections.count; i++)
+		add(&change.provides, protections.list[i].effect);
 	sort(&change.provides);
 	sort(&change.needs);
 	*ret_change = change;

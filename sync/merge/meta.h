@@ -33,4 +33,7 @@ enum err meta_encode(const struct state *state, const struct shown *shown, struc
 enum err meta_decode(struct bytes meta, const struct shown *shown, const struct dot *plain,
 		     struct arena *arena, struct state *ret_state);
 
+/* Reads the dot of the oldest birth, which needs no value.  Returns false if there is none. */
+bool meta_first_birth(struct bytes meta, struct arena *arena, struct dot *ret_dot);
+
 #endif

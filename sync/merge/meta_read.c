@@ -297,6 +297,14 @@ enum err meta_decode(struct bytes meta, const struct shown *shown, const struct 
 				  : ERR_MALFORMED;
 }
 
+bool meta_first_birth(struct bytes meta, struct arena *arena, struct dot *ret_dot)
+{
+	struct decoding decoding = {.wire = wire_of(meta), .arena = arena};
+	uint64_t births;
+
+	return take_head(&decoding, &births) && births && take_dot(&decoding, ret_dot);
+}
+
 bool authors_read(struct bytes meta, const struct object *object, struct arena *arena,
 		  struct authors *ret_authors)
 {

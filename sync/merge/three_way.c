@@ -2,12 +2,14 @@
 #include "sync/merge/three_way.h"
 
 #include "sync/merge/choice.h"
+#include "sync/merge/effect.h"
 
 enum { BEFORE, HERE, THERE, SIDES };
 
 struct three_way_state {
 	struct arena *arena;
 	struct policy policy;
+	int winner; /* HERE or THERE */
 	struct shown shown[SIDES];
 	struct object objects[SIDES];
 	struct state states[SIDES];
@@ -23,10 +25,11 @@ static struct actor actor_of(int side)
 static int rank(const struct policy *policy, const struct facts *facts, const struct column_id *id,
 		const struct actor *actor)
 {
-	(void)policy;
+	const struct three_way_state *merging = policy->context;
+
 	(void)facts;
 	(void)id;
-	return actor->site.bytes[0] == HERE;
+	return actor->site.bytes[0] == merging->winner;
 }
 
 static int rank_birth(const struct policy *policy, const struct birth *birth)
@@ -218,12 +221,27 @@ enum err three_way_advance(struct three_way *input, const struct state *state,
 
 /* --- the merge -------------------------------------------------------------------------------- */
 
+static enum err choose_version(struct three_way_state *merging)
+{
+	struct protections protections[SIDES];
+	enum err e = ERR_OK;
+
+	for (int side = HERE; !e && side <= THERE; side++)
+		e = effect_find_protections(merging->shown[BEFORE], merging->shown[side],
+					    merging->arena, &protections[side]);
+	if (!e && protections[THERE].count && !protections[HERE].count)
+		merging->winner = THERE;
+	return e;
+}
+
 enum err three_way_merge(const struct three_way *input, const struct policy *policy,
 			 struct arena *arena, struct three_way_merged *ret_merged)
 {
 	struct three_way_state merging = {
 		.arena = arena,
-		.policy = {.rank = rank,
+		.winner = HERE,
+		.policy = {.context = &merging,
+			   .rank = rank,
 			   .rank_birth = rank_birth,
 			   /* Between two updates this policy decides nothing, and it would lose
 			  * fields. */
@@ -242,7 +260,9 @@ enum err three_way_merge(const struct three_way *input, const struct policy *pol
 		*ret_merged = merged;
 		return ERR_OK;
 	}
-	e = build_states(&merging);
+	e = policy->atomic ? choose_version(&merging) : ERR_OK;
+	if (!e)
+		e = build_states(&merging);
 	if (!e)
 		e = merge(&merging, &merged.shown);
 	if (!e)

@@ -7,6 +7,9 @@
  * delete wins over an update, unless the policy has update_wins.  Only update_wins and `atomic` of
  * the policy are used.
  *
+ * An atomic object wins as a whole.  If only `there` protects it from the deletion of an owner
+ * (effect.h), `there` wins, because the same merge may bring that deletion.
+ *
  * Ownership: results are in the arena and point into the values.  No side effects; any thread.
  * Errors: NOMEM (a fault). */
 #ifndef SYNC_MERGE_THREE_WAY_H

@@ -85,7 +85,7 @@ static const char *const holds_texts[] = {
 			   "away-longer-than in the rule file",
 	[HOLDS_ASKED] = "written before `kedge resume --hold`",
 	[HOLDS_RESTORED] =
-		"written at a site that was restored or copied since the last connection",
+		"written by a peer that was restored or copied since the last connection",
 };
 
 /* The number may be of a newer release that was rolled back. */
@@ -169,6 +169,9 @@ enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, ui
 		return ERR_OK;
 	for (int group = 0; !e && group < GROUPS; group++)
 		e = engine_gain(peer->engine, group, &hello->vectors[group], &peer->backlog[group]);
+	if (!e && hello->rolls_back && hello->head < REV_MAIN_MAX)
+		e = vector_add(&peer->backlog[GROUP_CORE], &hello->self, hello->head + 1,
+			       REV_MAIN_MAX);
 	if (!e && !peer->engine->holds)
 		e = find_holds(peer, hello, known, &holds);
 	if (holds)
@@ -176,6 +179,16 @@ enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, ui
 	if (peer->engine->holds)
 		peer->after_cut = holds_text(peer->engine->holds);
 	return e;
+}
+
+enum err after_cut_update(struct engine_peer *peer, const struct hello *hello)
+{
+	struct vector *backlog = &peer->backlog[GROUP_CORE];
+
+	if (hello->rolls_back || vector_last(backlog, &hello->self) != REV_MAIN_MAX)
+		return ERR_OK;
+	vector_fini(backlog);
+	return engine_gain(peer->engine, GROUP_CORE, &hello->vectors[GROUP_CORE], backlog);
 }
 
 enum err after_cut_left(struct engine_peer *peer, enum group group, struct vector *ret_left)
@@ -222,8 +235,28 @@ struct staged {
 	char why[128]; /* they wait on; empty: they are shown */
 	int64_t changes;
 	int64_t deletes;
+	uint64_t folder;   /* a digest of the folder of the last deletion */
+	int64_t allowance; /* the further deletions in it that the breaker allows */
+	bool is_mass_deletion;
 	enum err e;
 };
+
+/* The breaker has not seen staged deletions.  The keys are sorted, so a folder's are adjacent. */
+static enum err check_breaker(struct staged *staged, struct bytes key)
+{
+	struct engine *engine = staged->pass.engine;
+	uint64_t folder = effect_of_name(0, breaker_folder_of(key));
+	enum err e = ERR_OK;
+
+	if (!engine->config.ledger.gates || engine->config.ledger.is_hub ||
+	    staged->is_mass_deletion)
+		return ERR_OK;
+	if (folder != staged->folder)
+		e = gate_breaker_allowance(engine, key, &staged->allowance);
+	staged->folder = folder;
+	staged->is_mass_deletion = --staged->allowance < 0;
+	return e;
+}
 
 /* The removal of a terminating object completes a deletion that has been counted before. */
 static bool count_staged(void *context, struct bytes key, struct bytes value)
@@ -241,6 +274,8 @@ static bool count_staged(void *context, struct bytes key, struct bytes value)
 	if (!staged->e)
 		staged->e = effect_find_deletion(values[0], values[1], &arena, &step);
 	arena_fini(&arena);
+	if (!staged->e && step == DELETION_BEGINS)
+		staged->e = check_breaker(staged, key);
 	staged->changes++;
 	staged->deletes += step == DELETION_BEGINS;
 	return !staged->e;
@@ -306,6 +341,10 @@ static void say_too_much(struct staged *staged, const struct gates *gates)
 			 "the peer deleted %s while it was disconnected; the "
 			 "limit is %" PRId64,
 			 COUNTED(staged->deletes, "object"), hold_if->deletes);
+	else if (staged->is_mass_deletion)
+		snprintf(staged->why, sizeof(staged->why),
+			 "the peer deleted more objects while it was disconnected than the "
+			 "mass-deletion breaker allows");
 }
 
 /* Also where the gates have changed since. */

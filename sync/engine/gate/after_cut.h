@@ -7,6 +7,9 @@
  * much.  The last can only be known when all of it is here; until then it is staged: merged and
  * held, and then let through at once, or left to wait.
  *
+ * A peer writes a rollback only after it has connected.  If its hello announces one, all its writes
+ * belong to the backlog until another hello says that the rollback is done.
+ *
  * Threads: the engine's. */
 #ifndef SYNC_ENGINE_AFTER_CUT_H
 #define SYNC_ENGINE_AFTER_CUT_H
@@ -19,6 +22,8 @@ enum holds { HOLDS_NOT, HOLDS_LONG_CUT, HOLDS_ASKED, HOLDS_RESTORED };
 /* The peer's first hello on this link, or as another incarnation; known: the one that it had when
  * it was linked before, 0 if it never was. */
 enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, uint32_t known);
+/* Call this for each later hello. */
+enum err after_cut_update(struct engine_peer *peer, const struct hello *hello);
 /* What of the backlog has not come yet; the caller's to end. */
 enum err after_cut_left(struct engine_peer *peer, enum group group, struct vector *ret_left);
 /* The link is gone. */

@@ -86,12 +86,32 @@ static enum err count_made(struct preparing *preparing, struct bytes folder, str
 	return space_count(&preparing->engine->reader, key, end, preparing->arena, ret_count);
 }
 
+enum err gate_next_resource(struct engine *engine, struct bytes *from, struct arena *arena,
+			    struct rules_subject *ret_subject, bool *ret_found)
+{
+	const struct rules_view *view = &engine->stamper->scope->view;
+	struct bytes registry = rules_registry(view->rules), key = {0};
+	enum err e = space_find(&engine->reader, *from, BYTES_LITERAL("0"), arena, &key);
+	bool fits;
+
+	*ret_found =
+		!e && key.size > registry.size && !memcmp(key.data, registry.data, registry.size);
+	if (!*ret_found)
+		return e;
+	rules_subject_of(view, key, ret_subject);
+	fits = slice_join(arena,
+			  (struct bytes[]){registry, ret_subject->key.resource, BYTES_LITERAL("0")},
+			  3, from);
+	if (fits && bytes_compare(*from, key) <= 0)
+		fits = slice_join(arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, from);
+	return fits ? ERR_OK : fault(ERR_NOMEM, "a key");
+}
+
 /* From resource to resource, and of each those of the namespace. */
 static enum err count_namespace(struct preparing *preparing, struct bytes registry,
 				struct bytes name, int64_t *ret_count)
 {
-	const struct rules_view *view = &preparing->engine->stamper->scope->view;
-	struct bytes from = registry, key, folder;
+	struct bytes from = registry, folder;
 	bool found = true;
 	enum err e = ERR_OK;
 
@@ -99,25 +119,15 @@ static enum err count_namespace(struct preparing *preparing, struct bytes regist
 		struct rules_subject subject;
 		int64_t count = 0, made = 0;
 
-		e = space_find(&preparing->engine->reader, from, BYTES_LITERAL("0"),
-			       preparing->arena, &key);
-		found = key.size > registry.size && !memcmp(key.data, registry.data, registry.size);
+		e = gate_next_resource(preparing->engine, &from, preparing->arena, &subject,
+				       &found);
 		if (e || !found)
 			break;
-		rules_subject_of(view, key, &subject);
 		if (!join_in_arena(preparing->arena,
 				   (struct bytes[]){registry, subject.key.resource,
 						    BYTES_LITERAL("/"), name, BYTES_LITERAL("/")},
-				   5, &folder) ||
-		    !join_in_arena(
-			    preparing->arena,
-			    (struct bytes[]){registry, subject.key.resource, BYTES_LITERAL("0")}, 3,
-			    &from))
+				   5, &folder))
 			return fault(ERR_NOMEM, "a key prefix");
-		if (bytes_compare(from, key) <= 0 &&
-		    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2,
-				   &from))
-			return fault(ERR_NOMEM, "a key");
 		if (subject.rule->group != GROUP_EVENTS)
 			e = gate_count_folder(preparing->engine, folder, preparing->arena, &count);
 		if (!e)
@@ -200,7 +210,7 @@ static enum err find_guarded(struct preparing *preparing, struct entry *entries,
 	enum err e = ERR_OK;
 
 	/* A hub's twin has no controllers: there nothing is taken along. */
-	if (engine->config.ledger.space.size)
+	if (!engine_has_controllers(engine))
 		return ERR_OK;
 	for (size_t i = 0; i < count; i++)
 		wanted += rules_find(engine->config.ledger.rules, entries[i].key)->guarded;
@@ -250,10 +260,11 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 		return fault(ERR_NOMEM, "the state of the gates");
 	gating->run->reruns = engine->gate_reruns;
 	engine->gate_reruns = 0;
-	e = held_index_load(engine);
+	e = count ? held_index_load(engine) : ERR_OK;
 	if (e || !gates)
 		return e;
 	gating->now_ms = engine_now(engine);
+	gating->wall_ms = ledger_wall_ms(&engine->config.ledger);
 	if (gating->run->reruns)
 		e = gate_count_for_breaker(engine, entries, count);
 	if (!e)

@@ -38,6 +38,7 @@
 #include "sync/engine/apply/merge.h"
 #include "sync/engine/gate/survey.h"
 #include "sync/ledger/held_record.h"
+#include "sync/merge/effect.h"
 
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
@@ -49,8 +50,9 @@ struct guarded_key {
 
 /* What the writer finds out during one run of a merge. */
 struct gate_run {
-	unsigned reruns; /* that the gates have asked for so far */
-	bool has_passed; /* An entry has passed the gates. */
+	unsigned reruns;  /* that the gates have asked for so far */
+	bool has_entries; /* The prerequisites of an entry have been listed. */
+	bool has_deletes; /* The breaker has counted or held an entry. */
 	bool must_rerun;
 };
 
@@ -61,6 +63,7 @@ struct gating {
 	struct vector backlog; /* what the peer had when it linked, and this site has not yet */
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
 	int64_t now_ms;
+	int64_t wall_ms;
 	struct gate_run *run;
 	struct guarded_key *guarded; /* ascending */
 	size_t guarded_count;
@@ -76,16 +79,23 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 
 /* gate_breaker.c: counts the folders that the previous run of the merge asked for. */
 enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count);
-/* Whether a hub's deletion of the key falls under the limits for cluster-scoped kinds. */
-bool gate_has_cluster_limit(const struct engine *engine, const struct rules_key *key);
+/* Returns how many objects of the key's folder the breaker lets a hub delete at once. */
+enum err gate_breaker_allowance(struct engine *engine, struct bytes key, int64_t *ret_deletes);
 /* Returns NULL unless deleting the key would delete other objects.  Also on the writer. */
 const struct guarded_key *gate_find_guarded(const struct gating *gating, struct bytes key);
+/* Returns the key of the namespace or of the definition, which may be empty.  Any thread. */
+enum err gate_parent_key(const struct rules *rules, const struct rules_key *key, bool definition,
+			 struct arena *arena, struct bytes *ret_key);
 /* Reads the newest row of a key. */
 enum err gate_read_row(struct engine *engine, struct bytes key, struct arena *arena,
 		       struct apply_row *ret_row);
 /* Live keys in a folder, whose name ends with a slash. */
 enum err gate_count_folder(struct engine *engine, struct bytes folder, struct arena *arena,
 			   int64_t *ret_count);
+/* Finds the next resource that has an object, and moves `from` past it.  `from` starts as the
+ * registry prefix. */
+enum err gate_next_resource(struct engine *engine, struct bytes *from, struct arena *arena,
+			    struct rules_subject *ret_subject, bool *ret_found);
 /* Counts the objects that the deletion of a namespace or of a definition would delete too. */
 enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
 			     int64_t *ret_count);
@@ -110,6 +120,18 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 /* Call this after the last entry.  OVERTAKEN: the gates have learned something that may affect
  * earlier entries, so the merge must be undone, prepared and run again, at most five times. */
 enum err gate_conclude(struct merge *merge);
+
+/* gate_guard.c: like effect_find_deletion(), but a guarded object that the peer has deleted and
+ * created again counts as deleted. */
+enum err gate_find_deletion(struct merge *merge, const struct passing *passing,
+			    enum deletion_step *ret_step);
+/* gate_guard.c: holds the deletion of a namespace or definition that has objects, and theirs. */
+enum err gate_check_guards(struct merge *merge, const struct passing *passing,
+			   enum deletion_step step, struct held_record *held);
+
+/* gate_guard.c: holds the creation of a former owner (sync/ledger/former_owners.h). */
+enum err gate_check_return(struct merge *merge, const struct passing *passing,
+			   enum deletion_step step, struct held_record *held);
 
 /* gate_breaker.c: counts a change that begins a deletion, or holds it. */
 enum err gate_check_breaker(struct merge *merge, const struct passing *passing,

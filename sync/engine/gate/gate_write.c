@@ -1,25 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/gate/gate.h"
 
-#include "shim/base/grow.h"
 #include "sync/engine/apply/oversize.h"
 #include "sync/engine/decision/hub_authority.h"
 #include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/gate/reads.h"
-#include "sync/ledger/definition.h"
+#include "sync/ledger/former_owners.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/site_secrets.h"
 
-#include <stdio.h>
-
 /* Each rerun finds at least one more link of a chain of dependent changes.  This rerun assumes that
  * every change is held, which ends the search; release.h then applies what was held in vain. */
 #define RERUN_HOLDING_ALL 4
-#define WHY_BYTES 256
 #define WHY_FORBIDDEN                                                                              \
-	BYTES_LITERAL("peers may not write this object (others-may-write in the rule file)")
+	BYTES_LITERAL("peers may not write this object (others-may-write or " \
+		      "others-may-not-write in the rule file)")
 
 enum err gate_is_forged(const struct apply_row *row, const struct visible *visible,
 			struct arena *arena, bool *ret_forged)
@@ -163,85 +160,6 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 	return e;
 }
 
-/* --- deletions -------------------------------------------------------------------------------- */
-
-static enum err guard(struct merge *merge, const struct passing *passing, struct held_record *held)
-{
-	const struct guarded_key *guarded = gate_find_guarded(merge->gating, passing->entry->key);
-	char why[WHY_BYTES];
-
-	if (!guarded)
-		return ERR_OK;
-	held->cause = HELD_GUARDED;
-	snprintf(why, sizeof(why),
-		 "deleting this object also deletes the objects that it contains (%lld)",
-		 (long long)guarded->inside);
-	return arena_copy(&merge->arena, bytes_of_string(why), &held->why)
-		       ? ERR_OK
-		       : fault(ERR_NOMEM, "a reason");
-}
-
-/* Returns the key whose deletion would also delete this key: its namespace or its
- * CustomResourceDefinition. */
-static enum err parent_key(struct merge *merge, const struct rules_key *key, bool definition,
-			   struct bytes *ret_key)
-{
-	const struct rules *rules = merge->engine->stamper->scope->view.rules;
-	const struct bytes parts[] = {rules_registry(rules), BYTES_LITERAL("namespaces/"),
-				      key->namespace};
-
-	if (definition)
-		return definition_key(rules, key, &merge->arena, ret_key);
-	*ret_key = bytes_of(NULL, 0);
-	if (key->namespace.size && !join_in_arena(&merge->arena, parts, 3, ret_key))
-		return fault(ERR_NOMEM, "a key");
-	return ERR_OK;
-}
-
-/* The deletion of an object is held while the deletion of its namespace or definition is held. */
-static enum err hold_with_parent(struct merge *merge, const struct passing *passing,
-				 struct held_record *held)
-{
-	struct stamper *stamper = merge->engine->stamper;
-	struct rules_key key = scope_key(merge->engine->stamper->scope, passing->entry->key);
-	struct held_record other;
-	struct bytes parent = {0};
-	enum err e = ERR_OK;
-
-	if (!stamper->has_held)
-		return ERR_OK;
-	for (int definition = 0; !e && !held->why.size && definition < 2; definition++) {
-		e = parent_key(merge, &key, definition, &parent);
-		if (e || !parent.size || bytes_equal(parent, passing->entry->key))
-			continue;
-		e = held_record_get(stamper, merge->apply, parent, &other);
-		if (e || other.cause != HELD_GUARDED)
-			continue;
-		held->cause = HELD_GUARDED;
-		held->with = parent;
-		held->why = BYTES_LITERAL("the deletion of its namespace or "
-					  "CustomResourceDefinition is pending approval");
-	}
-	return e;
-}
-
-static bool is_deletion(enum deletion_step step)
-{
-	return step == DELETION_BEGINS || step == DELETION_COMPLETES;
-}
-
-/* A deletionTimestamp in an encrypted value is invisible, so any new ciphertext may have one. */
-static enum err check_guards(struct merge *merge, const struct passing *passing,
-			     enum deletion_step step, struct held_record *held)
-{
-	struct bytes value = passing->visible->value;
-	bool may_delete =
-		step != DELETION_NONE || (passing->row->live && slice_skip(&value, "k8s:enc:"));
-	enum err e = is_deletion(step) ? guard(merge, passing, held) : ERR_OK;
-
-	return e || held->why.size || !may_delete ? e : hold_with_parent(merge, passing, held);
-}
-
 /* --- changes made while disconnected ---------------------------------------------------------- */
 
 /* Whether the entry contains writes that the peer made while it was disconnected. */
@@ -310,7 +228,9 @@ static enum err find_wait(struct merge *merge, const struct passing *passing,
 
 	if (ignore_is_transient(rules_find(rules, passing->entry->key)))
 		return ERR_OK;
-	e = check_guards(merge, passing, step, held);
+	e = gate_check_guards(merge, passing, step, held);
+	if (!e && !held->why.size)
+		e = gate_check_return(merge, passing, step, held);
 	if (!e && !held->why.size)
 		hold_after_cut(merge, passing, held);
 	if (!e && !held->why.size)
@@ -357,7 +277,7 @@ static enum err keep_waiting(struct merge *merge, const struct passing *passing,
 
 	guarded.why = bytes_of(NULL, 0);
 	if (!hub_authority_has_cause(held))
-		e = check_guards(merge, passing, step, &guarded);
+		e = gate_check_guards(merge, passing, step, &guarded);
 	if (e || !guarded.why.size)
 		return e ? e : note_other_causes(merge, passing, true, held);
 	*held = guarded;
@@ -386,26 +306,33 @@ static enum err check_gates(struct merge *merge, const struct passing *passing,
 }
 
 static enum err check_prerequisites(struct merge *merge, const struct passing *passing,
-				    const struct held_record *former, struct held_record *held)
+				    enum deletion_step step, const struct held_record *former,
+				    struct held_record *held)
 {
-	const struct held_index *index = merge->engine->held_index;
+	struct held_index *index = merge->engine->held_index;
+	const struct held_protection *protections = index->protections;
 	struct gate_run *run = merge->gating->run;
 	const struct checked_change change = {
 		.key = passing->entry->key,
 		.before = key_shown(passing->row),
 		.after = visible_shown(passing->visible),
-		.prerequisites = dependent_is_held(former) ? former->with : bytes_of(NULL, 0),
+		.prerequisites = former->prerequisites,
+		.keeps_all = former->deletes && effect_is_deletion(step),
 		.may_be_held = run->reruns == RERUN_HOLDING_ALL,
 	};
 	size_t known = index->by_effect.count;
 	bool passes = !held->why.size;
 	enum err e = dependent_check(merge->engine, &change, &merge->arena, held);
 
+	if (!e)
+		e = held_index_add_losers(index, merge->engine->stamper->scope, change.key,
+					  passing->merged);
 	if (passes)
 		held->cause = former->why.size && former->cause == HELD_UNFIT ? HELD_UNFIT
 									      : HELD_AFTER_CUT;
-	run->must_rerun |= run->has_passed && index->by_effect.count > known;
-	run->has_passed |= passes;
+	run->must_rerun |= run->has_entries && index->by_effect.count > known;
+	run->must_rerun |= index->protections != protections; /* Their ancestors are unknown. */
+	run->has_entries = true;
 	return e;
 }
 
@@ -421,15 +348,18 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 		unsendable_is_held(&former) ? former : (struct held_record){.cause = HELD_UNFIT};
 	if (e || ret_held->why.size)
 		return e;
-	e = effect_find_deletion(key_shown(passing->row), visible_shown(passing->visible),
-				 &merge->arena, &step);
+	e = gate_find_deletion(merge, passing, &step);
 	if (!e)
 		e = check_gates(merge, passing, step, &former, ret_held);
-	if (!e && held_index_applies(merge->engine))
-		e = check_prerequisites(merge, passing, &former, ret_held);
+	if (!e && engine_has_controllers(merge->engine))
+		e = check_prerequisites(merge, passing, step, &former, ret_held);
+	if (!e && !ret_held->why.size)
+		e = former_owners_note(merge->engine->stamper, merge->apply,
+				       key_shown(passing->row), visible_shown(passing->visible),
+				       &merge->arena);
 	if (e || !ret_held->why.size || ret_held->cause == HELD_UNFIT)
 		return e;
-	ret_held->deletes = is_deletion(step);
+	ret_held->deletes = effect_is_deletion(step);
 	if (former.cause == HELD_UNFIT)
 		return begin_wait(merge, passing, ret_held);
 	ret_held->since_ms = former.since_ms;
@@ -441,11 +371,17 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 enum err gate_conclude(struct merge *merge)
 {
 	const struct gate_run *run = merge->gating->run;
+	enum err e = ERR_OK;
 
-	if (!run || !run->must_rerun || run->reruns > RERUN_HOLDING_ALL)
+	if (!run)
 		return ERR_OK;
-	merge->engine->gate_reruns = run->reruns + 1;
-	return ERR_OVERTAKEN;
+	if (run->must_rerun && run->reruns <= RERUN_HOLDING_ALL) {
+		merge->engine->gate_reruns = run->reruns + 1;
+		return ERR_OVERTAKEN;
+	}
+	if (run->reruns) /* Every new protection causes a rerun. */
+		e = dependent_update_guarded(merge->engine, merge->apply);
+	return e || !run->has_deletes ? e : breaker_save(&merge->engine->breaker, merge->apply);
 }
 
 enum err gate_keeps(const struct open_key *open, bool *ret_keeps)

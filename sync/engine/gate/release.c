@@ -2,9 +2,11 @@
 #include "sync/engine/gate/release.h"
 
 #include "shim/base/grow.h"
+#include "sync/engine/gate/ancestors.h"
 #include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/verdict.h"
+#include "sync/engine/gate/withdrawals.h"
 #include "sync/engine/key_report.h"
 
 #define COMMIT_BYTES (8 * MIB)	    /* A commit ends with the group that reaches this size. */
@@ -20,9 +22,13 @@ struct release_job {
 	size_t capacity;
 	size_t selected;	 /* The commit applies the first changes. */
 	struct bytes unreadable; /* a key that the previous run could not apply */
-	struct bytes rejected[PAGE_KEYS_MAX];
+	struct bytes container;	 /* a namespace or definition to reject with its contents */
+	struct bytes *rejected;
+	size_t rejected_capacity;
 	size_t rejected_count;
 	size_t rejected_bytes;
+	struct release_counts counts; /* includes the earlier jobs of this release */
+	bool awaits_owner;	      /* An owner can return without a change to any record. */
 	enum err e;
 	released_fn *fn;
 	void *context;
@@ -30,64 +36,120 @@ struct release_job {
 
 /* --- planning --------------------------------------------------------------------------------- */
 
-static enum err can_be_met(struct release_job *job, const struct prerequisite *prerequisite,
-			   bool *ret_can)
+/* An object that the peer has deleted too needs no protection. */
+static enum err is_met(struct release_job *job, const struct prerequisite *prerequisite,
+		       bool is_protection, bool *ret_is)
+{
+	struct lifecycle merged;
+	struct shown values[2];
+	enum err e = held_values_read(job->job.engine, prerequisite->key, &job->scratch, values);
+
+	if (!e)
+		e = effect_is_visible(prerequisite->effect, values[0], &job->scratch, ret_is);
+	if (e || *ret_is || !is_protection)
+		return e;
+	e = lifecycle_read(values[1].value, &job->scratch, &merged);
+	*ret_is = !e && (!values[1].present || (merged.is_terminating && !merged.claim.uid.size));
+	return e;
+}
+
+/* The sort finds out whether a prerequisite that is a dependent change itself can be applied. */
+static enum err check_prerequisites(struct release_job *job, struct bytes list, bool deletes,
+				    struct ordered_change *change, bool *ret_is_destructive)
 {
 	struct engine *engine = job->job.engine;
-	struct held_record held;
-	struct apply_row row;
-	enum err e;
+	struct prerequisite prerequisite;
+	struct effects awaited = {0};
+	size_t capacity = 0;
+	enum err e = ERR_OK;
 
-	arena_reset(&job->scratch);
-	if (held_index_has(engine->held_index, prerequisite->key, prerequisite->effect)) {
-		e = held_record_read(&engine->reader, prerequisite->key, &job->scratch, &held);
-		*ret_can = dependent_is_held(&held);
-		return e;
+	while (!e && !*ret_is_destructive && dependent_take(&list, &prerequisite)) {
+		const struct held_effect *other =
+			held_index_find(engine->held_index, prerequisite.key, prerequisite.effect);
+		bool is_strict = prerequisite.effect & EFFECT_STRICT, can_be_met = false;
+		struct held_record held;
+
+		arena_reset(&job->scratch);
+		if (prerequisite.effect && bytes_equal(prerequisite.key, change->key))
+			continue;
+		if (other && other->is_withdrawn)
+			other = NULL;
+		if (!other) {
+			e = is_met(job, &prerequisite, is_strict && deletes, &can_be_met);
+			*ret_is_destructive = is_strict && !can_be_met;
+		} else if (!other->has_lost) {
+			e = held_record_read(&engine->reader, other->key, &job->scratch, &held);
+			can_be_met = !e && dependent_is_held(&held);
+		}
+		change->is_blocked |= !can_be_met;
+		if (!other || !can_be_met)
+			continue;
+		if (awaited.count == capacity &&
+		    !grow_in_arena(&job->plan, &awaited.list, &capacity, 1, sizeof(uint64_t)))
+			return fault(ERR_NOMEM, "%zu prerequisites", awaited.count);
+		awaited.list[awaited.count++] = prerequisite.effect;
 	}
-	e = gate_read_row(engine, prerequisite->key, &job->scratch, &row);
-	return e ? e
-		 : effect_is_visible(prerequisite->effect, key_shown(&row), &job->scratch, ret_can);
+	return e ? e : effects_append(&change->effects.needs, awaited, &job->plan);
+}
+
+static enum err add_rejection(struct release_job *job, struct bytes key, size_t bytes)
+{
+	if (job->rejected_bytes >= COMMIT_BYTES)
+		return ERR_OK;
+	if ((job->rejected_count == job->rejected_capacity &&
+	     !grow_in_arena(&job->plan, &job->rejected, &job->rejected_capacity, 64,
+			    sizeof(key))) ||
+	    !arena_copy(&job->plan, key, &job->rejected[job->rejected_count]))
+		return fault(ERR_NOMEM, "%zu rejections", job->rejected_count);
+	job->rejected_count++;
+	job->rejected_bytes += bytes;
+	return ERR_OK;
 }
 
 static enum err add_change(struct release_job *job, struct bytes key,
 			   const struct held_record *held)
 {
-	struct ordered_change change = {0};
-	struct prerequisite prerequisite;
-	struct bytes list = held->with;
+	struct ordered_change change = {.key = key};
 	struct shown values[2];
 	bool is_destructive = false;
-	enum err e = ERR_OK;
+	enum err e;
 
-	while (!e && !is_destructive && dependent_take(&list, &prerequisite)) {
-		bool can = true;
-
-		e = can_be_met(job, &prerequisite, &can);
-		change.is_blocked |= !can;
-		is_destructive = !can && (prerequisite.effect & EFFECT_STRICT) &&
-				 !held_index_has(job->job.engine->held_index, prerequisite.key,
-						 prerequisite.effect);
-	}
-	if (!e)
-		e = held_values_read(job->job.engine, key, &job->scratch, values);
+	arena_reset(&job->scratch);
+	e = held_values_read(job->job.engine, key, &job->scratch, values);
 	if (!e)
 		e = effects_of_change(values[0], values[1], &job->scratch, &change.effects);
 	if (!e)
 		e = effects_keep(&change.effects, &job->plan);
+	if (!e && dependent_lists(held->prerequisites, key))
+		e = ancestors_is_garbage(job->job.engine, values[1], &job->scratch,
+					 &change.is_blocked);
+	job->awaits_owner |= change.is_blocked;
+	if (!e)
+		e = check_prerequisites(job, held->prerequisites, held->deletes, &change,
+					&is_destructive);
 	if (e)
 		return e;
-	change.bytes = key.size + held->with.size + values[0].value.size + values[1].value.size;
+	change.bytes =
+		key.size + held->prerequisites.size + values[0].value.size + values[1].value.size;
 	if (!arena_copy(&job->plan, key, &change.key) ||
 	    (job->count == job->capacity &&
 	     !grow_in_arena(&job->plan, &job->changes, &job->capacity, 64, sizeof(change))))
 		return fault(ERR_NOMEM, "%zu dependent changes", job->count);
-	job->changes[job->count++] = change;
-	if (is_destructive && values[0].present && job->rejected_count < PAGE_KEYS_MAX &&
-	    job->rejected_bytes < COMMIT_BYTES) {
-		job->rejected[job->rejected_count++] = change.key;
-		job->rejected_bytes += change.bytes;
-	}
+	if (dependent_is_held(held))
+		job->changes[job->count++] = change;
+	if (!is_destructive || !values[0].present)
+		return ERR_OK;
+	if (held->cause != HELD_GUARDED || held->with.size)
+		return add_rejection(job, key, change.bytes);
+	job->container = change.key;
 	return ERR_OK;
+}
+
+/* An unfit or staged change is left alone until it is approved, which makes it a dependent one. */
+static bool follows_prerequisites(const struct held_record *held)
+{
+	return dependent_is_held(held) || (held->prerequisites.size && held->cause != HELD_UNFIT &&
+					   held->cause != HELD_STAGED);
 }
 
 static bool visit_record(void *context, struct bytes key, struct bytes record)
@@ -95,9 +157,37 @@ static bool visit_record(void *context, struct bytes key, struct bytes record)
 	struct release_job *job = context;
 	struct held_record held;
 
-	if (held_record_decode(record, &held) && dependent_is_held(&held))
+	if (!held_record_decode(record, &held))
+		return true;
+	if (held.cause == HELD_GUARDED)
+		job->e = held_record_read_needs(&job->job.engine->reader, key, &job->plan, &held);
+	if (!job->e && follows_prerequisites(&held))
 		job->e = add_change(job, key, &held);
 	return !job->e;
+}
+
+static bool visit_contents(void *context, struct bytes key, struct bytes record)
+{
+	struct release_job *job = context;
+	struct held_record held;
+
+	if (held_record_decode(record, &held) && held.cause == HELD_GUARDED &&
+	    bytes_equal(held.with, job->container))
+		job->e = add_rejection(job, key, key.size + record.size);
+	return !job->e;
+}
+
+/* Other rejections wait for the next commit.  Contents that exceed this one stay pending. */
+static enum err reject_container(struct release_job *job)
+{
+	enum err e;
+
+	job->rejected_count = job->rejected_bytes = 0;
+	e = add_rejection(job, job->container, 0);
+	if (!e)
+		e = engine_records(&job->job.engine->reader, RECORD_HELD, bytes_of(NULL, 0),
+				   visit_contents, job);
+	return e ? e : job->e;
 }
 
 static void select_changes(struct release_job *job)
@@ -128,12 +218,15 @@ static enum err prepare_release(struct job *base)
 	if (job->unreadable.size)
 		return ERR_OK;
 	job->count = job->selected = job->rejected_count = job->rejected_bytes = 0;
+	job->container = bytes_of(NULL, 0);
 	e = held_index_build(engine);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), visit_record,
 				   job);
 	if (!e)
 		e = job->e ? job->e : change_order_sort(job->changes, job->count);
+	if (!e && job->container.size)
+		e = reject_container(job);
 	if (e)
 		return e;
 	select_changes(job);
@@ -141,7 +234,8 @@ static enum err prepare_release(struct job *base)
 		return ERR_OK;
 	/* A client's write that was not readable yet may have changed a record. */
 	engine->held_index->is_settled =
-		!job->selected && atomic_load(&engine->stamper->written[GROUP_CORE]) <= readable;
+		!job->selected && !job->awaits_owner &&
+		atomic_load(&engine->stamper->written[GROUP_CORE]) <= readable;
 	return job->selected ? ERR_OK : ERR_AGAIN;
 }
 
@@ -159,7 +253,7 @@ static enum err release_key(struct release_job *job, struct space_apply *apply, 
 		return e ? e : ERR_AGAIN;
 	if (job->unreadable.size) {
 		held.why = BYTES_LITERAL("the local apiserver cannot read the object");
-		held.with = bytes_of(NULL, 0);
+		held.prerequisites = bytes_of(NULL, 0);
 		return held_record_put(engine->stamper, apply, key, &held);
 	}
 	e = key_open(engine->stamper, apply, key, &open);
@@ -180,7 +274,7 @@ static enum err reject_key(struct engine *engine, struct space_apply *apply, str
 	struct open_key open;
 	enum err e = held_record_get(engine->stamper, apply, key, &held);
 
-	if (e || !dependent_is_held(&held))
+	if (e || (!follows_prerequisites(&held) && held.cause != HELD_GUARDED))
 		return e ? e : ERR_AGAIN;
 	e = key_open(engine->stamper, apply, key, &open);
 	if (!e)
@@ -205,20 +299,26 @@ static enum err run_release(struct job *base, struct space_apply *apply)
 
 /* --- the job ---------------------------------------------------------------------------------- */
 
+static void add_job(struct engine *engine, released_fn *fn, void *context,
+		    struct release_counts counts);
+
 static void release_done(struct job *base, enum err e)
 {
 	struct release_job *job = container_of(base, struct release_job, job);
 	released_fn *fn = job->fn;
 
 	job->fn = NULL;
-	for (size_t i = 0; !e && !job->unreadable.size && i < job->rejected_count; i++)
+	for (size_t i = 0; !e && !job->unreadable.size && i < job->rejected_count; i++) {
+		job->counts.rejected++;
 		engine_notice(base->engine, NOTICE_DECIDED, NULL, job->rejected[i],
 			      "the pending change was rejected, because a change that it needs "
 			      "was rejected or replaced");
+	}
+	job->counts.waiting = job->count;
 	if (!e)
-		release_dependents(base->engine, fn, job->context);
+		add_job(base->engine, fn, job->context, job->counts);
 	else if (fn)
-		fn(job->context, e == ERR_AGAIN ? ERR_OK : e, job->count);
+		fn(job->context, e == ERR_AGAIN ? ERR_OK : e, job->counts);
 }
 
 static void release_fini(struct job *base)
@@ -226,12 +326,13 @@ static void release_fini(struct job *base)
 	struct release_job *job = container_of(base, struct release_job, job);
 
 	if (job->fn)
-		job->fn(job->context, ERR_STOPPED, 0);
+		job->fn(job->context, ERR_STOPPED, job->counts);
 	arena_fini(&job->plan);
 	arena_fini(&job->scratch);
 }
 
-void release_dependents(struct engine *engine, released_fn *fn, void *context)
+static void add_job(struct engine *engine, released_fn *fn, void *context,
+		    struct release_counts counts)
 {
 	static const struct job_steps steps = {.prepare = prepare_release,
 					       .run = run_release,
@@ -239,18 +340,24 @@ void release_dependents(struct engine *engine, released_fn *fn, void *context)
 					       .fini = release_fini};
 	struct release_job *job = NULL;
 
-	if (held_index_applies(engine) && !engine_is_over(engine))
+	if (engine_has_controllers(engine) && !engine_is_over(engine))
 		job = job_new(engine, &steps, sizeof(*job));
 	if (!job) {
 		if (fn)
-			fn(context, engine_is_over(engine) ? ERR_STOPPED : ERR_OK, 0);
+			fn(context, engine_is_over(engine) ? ERR_STOPPED : ERR_OK, counts);
 		return;
 	}
 	arena_init(&job->plan, HELD_INDEX_BYTES_MAX);
 	arena_init(&job->scratch, KEY_ARENA_BYTES);
 	job->fn = fn;
 	job->context = context;
+	job->counts = counts;
 	job_add(&job->job);
+}
+
+void release_dependents(struct engine *engine, released_fn *fn, void *context)
+{
+	add_job(engine, fn, context, (struct release_counts){0});
 }
 
 static bool is_due(const struct engine *engine, const struct held_index *index)
@@ -264,7 +371,14 @@ static bool is_due(const struct engine *engine, const struct held_index *index)
 
 void release_tick(struct engine *engine)
 {
-	if (engine_is_ready(engine) && !engine_has_jobs(engine) && engine->stamper->has_held &&
-	    (!engine->held_index || is_due(engine, engine->held_index)))
+	const struct held_index *index;
+
+	if (!engine_is_ready(engine) || engine_has_jobs(engine))
+		return;
+	withdrawals_expire(engine);
+	index = engine->held_index;
+	if ((engine->stamper->has_held ||
+	     (index && (index->protections || index->by_effect.count > index->effect_count))) &&
+	    (!index || is_due(engine, index)))
 		release_dependents(engine, NULL, NULL);
 }

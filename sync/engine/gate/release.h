@@ -14,8 +14,13 @@
 
 #include "sync/engine/gate/held_index.h"
 
-/* waiting: the number of dependent changes that remain held.  STOPPED if the engine has ended. */
-typedef void released_fn(void *context, enum err e, size_t waiting);
+struct release_counts {
+	size_t waiting; /* the dependent changes that remain held */
+	size_t rejected;
+};
+
+/* STOPPED if the engine has ended. */
+typedef void released_fn(void *context, enum err e, struct release_counts counts);
 
 /* Calls `fn` once, possibly before it returns.  `fn` may be NULL. */
 void release_dependents(struct engine *engine, released_fn *fn, void *context);

@@ -49,7 +49,8 @@ enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_value
 		     survey_visit_fn *fn, void *context)
 {
 	uint8_t end[SPACE_NAME_BYTES];
-	const struct keys_op op = {prefix, bytes_of(end, prefix.size), with_values};
+	const struct keys_op op = {
+		.key = prefix, .end = bytes_of(end, prefix.size), .values = with_values};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
 	bool found = true;

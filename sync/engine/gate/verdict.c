@@ -6,7 +6,6 @@
 #include "sync/engine/gate/held_index.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 struct verdict_job {
 	struct job job;
@@ -131,52 +130,4 @@ enum err engine_give_verdict(struct engine *engine, enum verdict verdict, const 
 	job->context = context;
 	job_add(&job->job);
 	return ERR_OK;
-}
-
-/* --- the order of rejections ------------------------------------------------------------------ */
-
-/* The peer sees a rejection as the reverse of the held change. */
-static enum err find_reversals(struct engine *engine, struct ordered_change *changes, size_t count,
-			       struct arena *arena)
-{
-	struct arena scratch;
-	enum err e = ERR_OK;
-
-	arena_init(&scratch, KEY_ARENA_BYTES);
-	for (size_t i = 0; !e && i < count; i++) {
-		struct shown values[2];
-
-		arena_reset(&scratch);
-		e = held_values_read(engine, changes[i].key, &scratch, values);
-		if (!e)
-			e = effects_of_change(values[1], values[0], &scratch, &changes[i].effects);
-		if (!e)
-			e = effects_keep(&changes[i].effects, arena);
-	}
-	arena_fini(&scratch);
-	return e;
-}
-
-enum err verdict_sort_rejections(struct engine *engine, struct bytes *keys, size_t count)
-{
-	struct ordered_change *changes = calloc(count + 1, sizeof(*changes));
-	struct arena arena;
-	size_t at = 0;
-	enum err e;
-
-	if (!changes)
-		return fault(ERR_NOMEM, "the order of %zu rejections", count);
-	for (int is_guarded = 1; is_guarded >= 0; is_guarded--)
-		for (size_t i = 0; i < count; i++)
-			if (rules_find(engine->config.ledger.rules, keys[i])->guarded == is_guarded)
-				changes[at++].key = keys[i];
-	arena_init(&arena, HELD_INDEX_BYTES_MAX);
-	e = find_reversals(engine, changes, count, &arena);
-	if (!e)
-		e = change_order_sort(changes, count);
-	for (size_t i = 0; !e && i < count; i++)
-		keys[i] = changes[i].key;
-	arena_fini(&arena);
-	free(changes);
-	return e;
 }

@@ -25,10 +25,6 @@ typedef void verdict_fn(void *context, enum err e, const enum err *results);
 enum err engine_give_verdict(struct engine *engine, enum verdict verdict, const struct bytes *keys,
 			     size_t count, verdict_fn *fn, void *context);
 
-/* Sorts held keys so that their rejections restore namespaces, definitions and owners at the peer
- * before the objects that its controllers would otherwise delete again. */
-enum err verdict_sort_rejections(struct engine *engine, struct bytes *keys, size_t count);
-
 struct open_key;
 
 /* On the writer: approves or rejects the change of one key that is held. */

@@ -4,7 +4,7 @@ import base64
 import concurrent.futures
 
 import stores
-from api import NAMESPACE
+from api import CLAIM, GROUP, NAMESPACE, owner_reference
 from applications import Ballast, Custom, Database
 from checks import eventually, happens, require
 from machines import encode
@@ -119,6 +119,8 @@ def restore(cluster, store, ballast, kills, stops_controllers):
     else:
         cluster.collect_garbage()
     act_apart(cluster)
+    if store is cluster.site and not stops_controllers:
+        cluster.restart_controllers()
     transfer(cluster, store, ballast, kills)
 
 
@@ -127,7 +129,7 @@ def restore_site(cluster, ballast=SMALL, kills=False):
 
 
 def restore_running_site(cluster):
-    """The controllers keep running, with caches that are newer than the restored data."""
+    """The controllers restart later than the manual says, so they act with caches that are newer than the data."""
     cluster.restart_controllers()
     restore(cluster, cluster.site, SMALL, kills=False, stops_controllers=False)
 
@@ -140,10 +142,90 @@ def restore_scaled_site(cluster):
     for database in databases:
         cluster.record(cluster.at_site, database, database.scale(cluster.at_site, 3))
     cluster.judge()
+    give_up_claim(cluster.at_site, databases[0])
     cluster.link.cut()
     cluster.controllers.kill()
     cluster.site.restore()
     cluster.restart_controllers()
+
+
+def give_up_claim(api, database):
+    """Makes the update of such a controller, because the real one loses that race only now and then."""
+    pod = api.get("Pod", database.name + "-2")["metadata"]
+    owner = {"apiVersion": "v1", "kind": "Pod", "name": pod["name"], "uid": pod["uid"]}
+    api.patch(*database.claim(2), tolerated=[500], metadata={"ownerReferences": [owner]})
+    owners = api.get(*database.claim(2))["metadata"].get("ownerReferences", [])
+    require("a wanted Pod cannot become the owner of its claim", owner not in owners)
+
+
+def create_movable_claim(cluster):
+    custom = cluster.create(cluster.at_site, Custom)
+    cluster.judge()
+    return custom, (CLAIM, custom.name + "-data"), ("Widget", custom.name + "-part")
+
+
+def move(api, claim, owner, uid):
+    api.patch(*claim, metadata={"ownerReferences": [owner_reference(*owner, uid)]})
+
+
+def conflicting_move(cluster, setback=None):
+    """The twin moves a claim away from an owner and deletes that owner, but the site's edit of the claim wins."""
+    cluster.site.save()
+    custom, claim, part = create_movable_claim(cluster)
+    cluster.link.cut()
+    cluster.at_site.patch(*claim, metadata={"labels": {"backup": "daily"}})
+    move(cluster.at_twin, claim, custom.root, custom.objects[custom.root].uid)
+    cluster.at_twin.patch(*part, metadata={"finalizers": None})
+    cluster.at_twin.delete(*part)
+    cluster.link.open()
+    eventually("the site holds the deletion", lambda: cluster.site.link_status().get("held"))
+    cluster.collect_garbage()
+    cluster.settle([custom])
+    if setback:
+        cluster.synchronize()
+        cluster.controllers.kill()
+        setback()
+        cluster.restart_controllers()
+        eventually("the site is in sync", cluster.site.is_in_sync)
+        cluster.collect_garbage()
+        require("the site holds the claim", cluster.site.link_status().get("held"))
+    cluster.site.server.must("conflicts", "resolve", f"persistentvolumeclaims/{NAMESPACE}/{claim[1]}", "--take", "hub")
+    custom.objects[claim].owner = custom.root
+    custom.drop(part)
+    eventually("no change needs an approval", lambda: not cluster.site.link_status().get("held"))
+
+
+def restore_after_conflicting_move(cluster):
+    conflicting_move(cluster, cluster.site.restore)
+
+
+def replace_after_conflicting_move(cluster):
+    def replace():
+        cluster.api_server.kill()
+        for member in cluster.site.members:
+            stores.destroy(member)
+        cluster.join("replace")
+        eventually("the new machine is in sync", cluster.site.is_in_sync)
+        cluster.at_site = cluster.api_server.start(cluster.endpoint)
+    conflicting_move(cluster, replace)
+
+
+def roll_back_move(cluster):
+    """A rollback of the hub moves a claim back to an owner that the garbage collector has seen disappear."""
+    custom, claim, part = create_movable_claim(cluster)
+    cluster.hub.save()
+    interim, garbage = ("Widget", custom.name + "-interim"), ("ConfigMap", custom.name + "-garbage")
+    cluster.at_site.create(*garbage, {"ownerReferences": [owner_reference(*part, custom.objects[part].uid)]})
+    move(cluster.at_site, claim, interim, cluster.at_site.create(*interim))
+    cluster.at_site.patch(*part, metadata={"finalizers": None})
+    cluster.at_site.delete(*part)
+    eventually("the garbage collector sees the deletion", lambda: not cluster.at_site.get(*garbage))
+    cluster.synchronize()
+    stores.restore(cluster.hub.server, "--policy", "rollback")
+    eventually("the site holds the owner", lambda: cluster.site.link_status().get("held"))
+    cluster.collect_garbage()
+    cluster.restart_controllers()
+    cluster.site.server.must("pending", "approve", f"{GROUP}/widgets/{NAMESPACE}/{part[1]}")
 
 
 def restore_hub(cluster, ballast=SMALL, kills=False):
@@ -216,5 +298,7 @@ def large_split_brain(cluster):
 
 # How often each fault occurs in one round.
 WEIGHTS = {slow_link: 3, cut_link: 3, crash_site: 3, force_resync: 4, restore_site: 3, restore_running_site: 1,
-           restore_hub: 3, kill_in_resync: 3, kill_in_large_resync: 1, replace_site: 1, restore_scaled_site: 1}
+           restore_hub: 3, kill_in_resync: 3, kill_in_large_resync: 1, replace_site: 1, restore_scaled_site: 1,
+           conflicting_move: 1, restore_after_conflicting_move: 1, replace_after_conflicting_move: 1, roll_back_move: 1}
+SQLITE_HUB_ONLY = {roll_back_move}
 PAIR_WEIGHTS = WEIGHTS | {split_brain: 4, large_split_brain: 1, replace_member: 1}

@@ -23,8 +23,9 @@ SITES = {"single": stores.SingleSite, "pair": stores.PairSite}
 HUBS = {"sqlite": stores.SqliteHub, "etcd": stores.EtcdHub}
 SETUPS = [f"{site}-{hub}" for site in SITES for hub in HUBS]
 FAULTS = {fault.__name__: fault for fault in faults.PAIR_WEIGHTS}
-SHORT = {"single-etcd": [faults.restore_site, faults.restore_hub, faults.force_resync],
-         "pair-sqlite": [faults.split_brain, faults.kill_in_resync]}
+SHORT = {"single-etcd": [faults.restore_site, faults.restore_hub, faults.force_resync,
+                         faults.replace_after_conflicting_move],
+         "pair-sqlite": [faults.split_brain, faults.kill_in_resync, faults.restore_scaled_site, faults.roll_back_move]}
 
 
 def parse_options():
@@ -32,7 +33,7 @@ def parse_options():
     parser.add_argument("kedge")
     parser.add_argument("--faults", type=int, default=200, help="the number of faults in all setups together")
     parser.add_argument("--seed", type=int, help="default: 1 with --short, and otherwise random")
-    parser.add_argument("--short", action="store_true", help="run five fixed faults in two setups")
+    parser.add_argument("--short", action="store_true", help="run eight fixed faults in two setups")
     parser.add_argument("--setups", nargs="+", choices=SETUPS)
     parser.add_argument("--only", nargs="+", choices=FAULTS, help="run only these kinds of fault")
     options = parser.parse_args()
@@ -49,6 +50,8 @@ def schedule(options, setup):
     if options.short:
         return SHORT.get(setup)
     weights = faults.PAIR_WEIGHTS if setup.startswith("pair") else faults.WEIGHTS
+    if setup.endswith("etcd"):
+        weights = weights | dict.fromkeys(faults.SQLITE_HUB_ONLY, 0)
     one_round = [fault for fault, weight in weights.items() for _ in range(weight)
                  if not options.only or fault.__name__ in options.only]
     chosen, count = [], -(-options.faults // len(options.setups))

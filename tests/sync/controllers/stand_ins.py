@@ -29,6 +29,19 @@ def touch_pods(api, application, objects):
             api.patch("Pod", key[1].removeprefix("data-"), [404], metadata={"annotations": {"at": str(time.time())}})
 
 
+def remove_surplus_claims(api, application, objects):
+    """A controller that has not yet seen the deletion of its StatefulSet can create new claims without an owner."""
+    if application.root in application.objects or application.root in objects:
+        return
+    for key, found in objects.items():
+        if key[0] != CLAIM or not key[1].startswith(f"data-{application.name}-") or key in application.objects:
+            continue
+        is_new = found["metadata"]["uid"] not in application.deleted and not found["spec"].get("volumeName")
+        if is_new and not owners(found) and "deletionTimestamp" not in found["metadata"]:
+            print(f"note: removing the empty surplus claim {key[1]}", flush=True)
+            api.delete(*key)
+
+
 def finalize(api, objects):
     """Deletes released volumes, and lets terminating Widgets go."""
     for (kind, name), found in objects.items():
@@ -46,4 +59,5 @@ def step(api, applications, objects):
     for application in applications:
         provision(api, application, objects)
         touch_pods(api, application, objects)
+        remove_surplus_claims(api, application, objects)
     finalize(api, objects)

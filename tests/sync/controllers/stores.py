@@ -22,10 +22,10 @@ def snapshot_of(member):
     return member.directory.with_suffix(".snapshot")
 
 
-def restore(member):
+def restore(member, *flags):
     member.kill()
     old = member.directory.rename(member.directory.with_suffix(".old"))
-    member.must("snapshot", "restore", snapshot_of(member))
+    member.must("snapshot", "restore", snapshot_of(member), *flags)
     for identity in "sync", "pair":
         if (old / identity).exists():
             shutil.copytree(old / identity, member.directory / identity)

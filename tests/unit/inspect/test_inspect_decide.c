@@ -453,7 +453,7 @@ static void test_what_is_held_is_listed_and_approved(void **state)
 	begin_with_rights();
 	one_is_held();
 	ask(BERLIN, "pending list");
-	says("(others-may-write in the rule file)");
+	says("(others-may-write or others-may-not-write in the rule file)");
 	ask(BERLIN, "conflicts list");
 	says_row("pending approval configmaps/shop/app");
 	ask(BERLIN, "pending diff configmaps/shop/app");

@@ -1,172 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gates count a deletion when it begins, and never separate changes that need each other.  Each
- * test runs with windows, with a full resync of one commit, and with one of many commits. */
-#include "sync/engine/key_report.h"
-#include "tests/unit/inspect/inspect_rig.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#define SHOP "/registry/namespaces/shop"
-#define SET "/registry/statefulsets/shop/db"
-#define CLAIMS "/registry/persistentvolumeclaims/shop/data-db-"
-#define CLAIM CLAIMS "0"
-#define VOLUME "/registry/persistentvolumes/disk"
-#define SECRET "/registry/secrets/shop/owner"
-#define WIDGETS "/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.acme.io"
-#define WIDGET "/registry/acme.io/widgets/shop/widget"
-#define MAPS "/registry/configmaps/shop/map-"
-#define NODES "/registry/minions/node-"
-
-#define TIMESTAMP ",\"deletionTimestamp\":\"2026-01-01T00:00:00Z\""
-#define DELETING TIMESTAMP ",\"finalizers\":[\"keep\"]"
-#define OWNER(uid) ",\"ownerReferences\":[{\"uid\":\"" uid "\"}]"
-#define HOLD(kinds) "{on-reconnect: hold-if, hold-if: {changes-to: [{kinds: [" kinds "]}]}}"
-#define FORBID(kinds) "{others-may-not-write: [{kinds: [" kinds "]}]}"
-#define BREAKER "{breaker: {deletes: 5, percent: 25}}"
-
-static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[BERLIN];
-static enum { BY_WINDOW, BY_ONE_COMMIT, BY_MANY_COMMITS } transfer;
-
-/* The UID of an object is its name. */
-static void put_at(struct rig_site *server, const char *key, const char *kind, const char *metadata,
-		   const char *spec)
-{
-	const char *name = strrchr(key, '/') + 1;
-	char text[1024];
-
-	snprintf(text, sizeof(text),
-		 "{\"kind\":\"%s\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"%s\","
-		 "\"namespace\":\"shop\",\"uid\":\"%s\"%s},\"spec\":{%s}}",
-		 kind, name, name, metadata, spec);
-	rig_put(server, key, text);
-}
-
-static void put(const char *key, const char *metadata)
-{
-	put_at(hub, key, strstr(key, CLAIMS) ? "PersistentVolumeClaim" : "Thing", metadata, "");
-}
-
-static void put_volume(const char *metadata, const char *policy)
-{
-	char spec[128];
-
-	snprintf(spec, sizeof(spec),
-		 "\"claimRef\":{\"uid\":\"data-db-0\"},\"persistentVolumeReclaimPolicy\":\"%s\"",
-		 policy);
-	put_at(hub, VOLUME, "PersistentVolume", metadata, spec);
-}
-
-/* Creates one of a StatefulSet, its claim and its volume. */
-static void put_database_part(unsigned number)
-{
-	if (number == 0)
-		put_at(hub, SET, "StatefulSet", "",
-		       "\"volumeClaimTemplates\":[{\"metadata\":{\"name\":\"data\"}}]");
-	else if (number == 1)
-		put(CLAIM, OWNER("db"));
-	else
-		put_volume("", "Delete");
-}
-
-static void put_database(void)
-{
-	for (unsigned i = 0; i < 3; i++)
-		put_database_part(i);
-}
-
-static const char *numbered(const char *prefix, unsigned number)
-{
-	static char key[128];
-
-	snprintf(key, sizeof(key), "%s%u", prefix, number);
-	return key;
-}
-
-static void put_many(const char *prefix, unsigned from, unsigned end, const char *metadata)
-{
-	for (unsigned i = from; i < end; i++)
-		put(numbered(prefix, i), metadata);
-}
-
-static bool is_intact(struct rig_site *server, const char *key)
-{
-	const char *value = rig_get(server, key);
-
-	return value && !strstr(value, "deletionTimestamp");
-}
-
-static void expect_held(int64_t count)
-{
-	struct conflict_counts counts;
-
-	assert_int_equal(engine_conflicts(site->engine, &counts), ERR_OK);
-	assert_int_equal(counts.held, count);
-}
-
-/* After every commit, a site that shows a StatefulSet or a volume must show the claim too. */
-static void run(void)
-{
-	for (unsigned i = 0; i < 4; i++) {
-		while (rig_step(&rig))
-			if (rig_get(site, SET) || rig_get(site, VOLUME))
-				assert_non_null(rig_get(site, CLAIM));
-		rig.now_ms += 1000;
-		engine_tick(hub->engine);
-		engine_tick(site->engine);
-	}
-}
-
-/* Connects the site, and disconnects it when the hub's changes have arrived. */
-static void deliver(void)
-{
-	unsigned resyncs = site->notices[NOTICE_SESSION_DONE];
-
-	if (transfer != BY_WINDOW) {
-		for (unsigned i = 0; i < 4; i++)
-			rig_put(hub, "/local", "filler");
-		run();
-		rig_compact(hub);
-	}
-	rig_connect(&rig, HUB, BERLIN);
-	run();
-	if (transfer != BY_WINDOW)
-		assert_true(site->notices[NOTICE_SESSION_DONE] > resyncs);
-	part();
-	rig.link_count = 0;
-}
-
-static void start(const char *gates)
-{
-	begin();
-	hub->config.hold_revisions = transfer == BY_WINDOW ? 0 : 1;
-	site->config.reveal_keys = transfer == BY_MANY_COMMITS ? 1 : 0;
-	site->config.page_keys = 1;
-	set_gates(HUB, "{}");
-	set_gates(BERLIN, gates);
-	put(SHOP, "");
-	meet();
-	part();
-}
-
-static void decide(const char *command)
-{
-	ask(BERLIN, command);
-	assert_int_equal(status, ANSWER_OK);
-	run();
-}
-
-static void finish(void)
-{
-	meet();
-	expect_held(0);
-	end();
-}
+/* Gates count a deletion when it begins, and never separate changes that need each other. */
+#include "tests/unit/inspect/lifecycle_rig.h"
 
 static int64_t revision_of(const char *key)
 {
@@ -251,6 +85,27 @@ static void test_the_guard_sees_a_held_edit_become_a_deletion(void **state)
 	finish();
 }
 
+static void test_the_guard_holds_a_namespace_that_was_created_again(void **state)
+{
+	(void)state;
+	for (int approves = 0; approves < 2; approves++) {
+		start("{}");
+		put(CLAIM, "");
+		deliver();
+		rig_delete(hub, CLAIM);
+		rig_delete(hub, SHOP);
+		rig_put(hub, SHOP, config_map("second", "red", "1"));
+		deliver();
+		expect_held(2);
+		decide(approves ? "pending approve " SHOP : "pending reject " SHOP);
+		meet();
+		assert_int_equal(is_intact(hub, CLAIM), !approves);
+		assert_int_equal(strstr(rig_get(site, SHOP), "second") != NULL, approves);
+		expect_held(0);
+		end();
+	}
+}
+
 static void test_the_breaker_counts_each_deletion_once(void **state)
 {
 	(void)state;
@@ -271,6 +126,65 @@ static void test_the_breaker_counts_each_deletion_once(void **state)
 	finish();
 }
 
+static void test_the_breaker_outlasts_a_restart_but_not_its_period(void **state)
+{
+	(void)state;
+	for (int is_later = 0; is_later < 2; is_later++) {
+		start(BREAKER);
+		put_many(CLAIMS, 0, 12, "");
+		deliver();
+		put_many(CLAIMS, 0, 5, DELETING);
+		deliver();
+		rig.now_ms += is_later ? BREAKER_PERIOD_MS : 0;
+		set_gates(BERLIN, BREAKER);
+		put_many(CLAIMS, 5, 8, DELETING);
+		deliver();
+		expect_held(is_later ? 0 : 3);
+		if (!is_later)
+			decide("pending approve --all");
+		set_gates(BERLIN, BREAKER);
+		put_many(CLAIMS, 8, 10, DELETING);
+		deliver();
+		finish();
+	}
+}
+
+static void test_the_breaker_judges_a_resync_as_a_whole(void **state)
+{
+	(void)state;
+	start(BREAKER);
+	put_many(CLAIMS, 0, 8, "");
+	put_many(MAPS, 0, 5, "");
+	deliver();
+	put_many(CLAIMS, 0, 8, DELETING);
+	put_many(MAPS, 0, 5, DELETING);
+	deliver();
+	expect_held(transfer == BY_WINDOW ? 3 : 8);
+	end();
+}
+
+static void test_hold_if_does_not_bypass_the_breaker(void **state)
+{
+	static const struct {
+		const char *prefix;
+		unsigned count;
+		unsigned held;
+	} cases[] = {{CLAIMS, 5, 0}, {CLAIMS, 6, 6 + 5}, {NODES, 1, 1 + 5}};
+
+	(void)state;
+	for (size_t i = 0; i < 3; i++) {
+		start("{on-reconnect: hold-if, hold-if: {changes-more-than: 50}, "
+		      "breaker: {deletes: 5}}");
+		for (int deletes = 0; deletes < 2; deletes++) {
+			put_many(MAPS, 0, 5, deletes ? DELETING : "");
+			put_many(cases[i].prefix, 0, cases[i].count, deletes ? DELETING : "");
+			deliver();
+		}
+		expect_held(cases[i].held);
+		end();
+	}
+}
+
 static void test_only_earlier_creations_offset_deletions(void **state)
 {
 	(void)state;
@@ -286,7 +200,7 @@ static void test_only_earlier_creations_offset_deletions(void **state)
 	put_many(MAPS, 10, 40, "");
 	put_many(MAPS, 62, 72, DELETING);
 	deliver();
-	expect_held(9);
+	expect_held(transfer == BY_WINDOW ? 9 : 10);
 	end();
 }
 
@@ -380,14 +294,14 @@ static void test_a_dependent_waits_for_a_new_uid_across_restarts(void **state)
 static void test_a_long_chain_is_held_and_other_dependents_are_not(void **state)
 {
 	const unsigned length = transfer == BY_WINDOW ? 20 : 150; /* It must arrive in one merge. */
-	char owner[64];
+	char owner[128];
 
 	(void)state;
 	start("{secrets: hold}");
 	put(CLAIM, OWNER("app"));
 	put(APP, "");
 	for (unsigned i = 0; i < length; i++) {
-		snprintf(owner, sizeof(owner), OWNER("map-%u"), i + 1);
+		snprintf(owner, sizeof(owner), OWNER("map-%u"), i + 1, i + 1);
 		put(numbered(MAPS, i), i + 1 < length ? owner : OWNER("owner"));
 	}
 	put(SECRET, "");
@@ -458,6 +372,21 @@ static void test_rejecting_an_owner_does_not_apply_an_adoption(void **state)
 	finish();
 }
 
+static void test_a_held_adoption_can_arrive_before_its_rejected_owner(void **state)
+{
+	(void)state;
+	start("{}");
+	put(CLAIM, "");
+	deliver();
+	set_gates(BERLIN, "{on-reconnect: hold}");
+	put(CLAIM, OWNER("web"));
+	put(WEB, "");
+	deliver();
+	decide("pending reject " WEB);
+	assert_null(strstr(rig_get(site, CLAIM), "ownerReferences"));
+	finish();
+}
+
 /* A site that is restored later must not find the adoption at the hub. */
 static void test_rejecting_an_owner_undoes_an_adoption_at_the_hub(void **state)
 {
@@ -512,6 +441,23 @@ static void test_a_claim_stays_until_its_volume_is_retained(void **state)
 	finish();
 }
 
+static void test_a_namespace_stays_until_its_volumes_are_retained(void **state)
+{
+	(void)state;
+	start("{}");
+	put_database();
+	deliver();
+	set_gates(BERLIN, HOLD("persistentvolumes"));
+	put_volume("", "Retain");
+	put(SHOP, DELETING);
+	deliver();
+	decide("pending approve " SHOP);
+	assert_true(is_intact(site, SHOP));
+	decide("pending approve " VOLUME);
+	assert_false(is_intact(site, SHOP));
+	finish();
+}
+
 static void test_an_owner_that_has_become_unreadable_keeps_its_dependents_held(void **state)
 {
 	(void)state;
@@ -530,6 +476,29 @@ static void test_an_owner_that_has_become_unreadable_keeps_its_dependents_held(v
 	end();
 }
 
+static void test_a_site_with_another_etcd_prefix_has_all_gates(void **state)
+{
+	(void)state;
+	start("{}");
+	site->config.ledger.space = BYTES_LITERAL("/k0s");
+	site->config.ledger.records = BYTES_LITERAL("/k0s/");
+	site->watermark_bytes = 0;
+	set_gates(BERLIN, "{secrets: hold}");
+	put(APP, "");
+	put(SECRET, "");
+	put(CLAIM, OWNER("owner"));
+	deliver();
+	assert_null(rig_get(site, "/k0s/persistentvolumeclaims/shop/data-db-0"));
+	put(SHOP, DELETING);
+	deliver();
+	assert_true(is_intact(site, "/k0s/namespaces/shop"));
+	ask(BERLIN, "pending approve " APP);
+	says("`kedge pending list`");
+	decide("pending approve " SECRET);
+	assert_true(is_intact(site, "/k0s/persistentvolumeclaims/shop/data-db-0"));
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -537,7 +506,11 @@ int main(void)
 		cmocka_unit_test(test_rejecting_a_namespace_deletion_keeps_claims_and_volumes),
 		cmocka_unit_test(test_a_rejection_restores_a_definition_before_its_objects),
 		cmocka_unit_test(test_the_guard_sees_a_held_edit_become_a_deletion),
+		cmocka_unit_test(test_the_guard_holds_a_namespace_that_was_created_again),
 		cmocka_unit_test(test_the_breaker_counts_each_deletion_once),
+		cmocka_unit_test(test_the_breaker_outlasts_a_restart_but_not_its_period),
+		cmocka_unit_test(test_the_breaker_judges_a_resync_as_a_whole),
+		cmocka_unit_test(test_hold_if_does_not_bypass_the_breaker),
 		cmocka_unit_test(test_only_earlier_creations_offset_deletions),
 		cmocka_unit_test(test_cluster_scoped_deletions_are_held_together),
 		cmocka_unit_test(test_a_terminating_node_does_not_count_as_the_last_one),
@@ -549,11 +522,14 @@ int main(void)
 		cmocka_unit_test(test_an_approval_does_not_cover_later_changes),
 		cmocka_unit_test(test_hold_if_releases_owners_first),
 		cmocka_unit_test(test_rejecting_an_owner_does_not_apply_an_adoption),
+		cmocka_unit_test(test_a_held_adoption_can_arrive_before_its_rejected_owner),
 		cmocka_unit_test(test_rejecting_an_owner_undoes_an_adoption_at_the_hub),
 		cmocka_unit_test(test_an_owner_stays_until_all_its_dependents_are_orphaned),
 		cmocka_unit_test(test_a_claim_stays_until_its_volume_is_retained),
+		cmocka_unit_test(test_a_namespace_stays_until_its_volumes_are_retained),
 		cmocka_unit_test(
 			test_an_owner_that_has_become_unreadable_keeps_its_dependents_held),
+		cmocka_unit_test(test_a_site_with_another_etcd_prefix_has_all_gates),
 	};
 	int failed = 0;
 

@@ -221,9 +221,38 @@ static void test_what_a_decision_replaces_is_told(void **state)
 	arena_fini(&arena);
 }
 
+#define OWNED(owner, spec) \
+	"{\"apiVersion\":\"v1\",\"kind\":\"W\",\"metadata\":{\"ownerReferences\":[{\"uid\":" \
+	"\"" owner "\"}],\"uid\":\"1\"},\"spec\":" spec "}"
+
+static void test_the_atomic_version_that_leaves_its_owner_wins(void **state)
+{
+	static const char *const cases[][3] = {
+		{OWNED("old", "2"), OWNED("new", "1"), OWNED("new", "1")},
+		{OWNED("old", "2"), OWNED("old", "3"), OWNED("old", "2")},
+		{OWNED("other", "2"), OWNED("new", "1"), OWNED("other", "2")},
+	};
+	const struct policy policy = {.atomic = true};
+	struct three_way_merged merged;
+	struct arena arena;
+
+	(void)state;
+	arena_init(&arena, MIB);
+	for (size_t i = 0; i < 3; i++) {
+		const struct three_way input = {shown_of(OWNED("old", "1")), shown_of(cases[i][0]),
+						shown_of(cases[i][1])};
+
+		assert_int_equal(three_way_merge(&input, &policy, &arena, &merged), ERR_OK);
+		assert_shown(&merged, cases[i][2]);
+		assert_int_equal(merged.lost_count, 1);
+	}
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_the_atomic_version_that_leaves_its_owner_wins),
 		cmocka_unit_test(test_what_one_changed_is_taken_over),
 		cmocka_unit_test(test_changes_of_different_fields_meet),
 		cmocka_unit_test(test_of_one_field_the_own_value_is_shown_and_the_other_is_told),
