@@ -48,7 +48,7 @@
 #define BREAKER_DELETES_DEFAULT 100  /* of one kind in one namespace: so many are never held, */
 #define BREAKER_PERMILLE_DEFAULT 250 /* nor is this part of them; rollouts stay below it */
 #define LINKED_NOTE_MS 300000	     /* a link that is up is noted so often, where gates ask */
-#define BREAKER_FOLDERS_MAX 1024     /* kinds in namespaces that lose keys at once; 56 KB */
+#define BREAKER_FOLDERS_MAX 1024     /* kinds in namespaces that lose keys at once; 72 KB */
 #define OVERLAY_GRACE_MS 40000	     /* without a link: as kube's node-monitor-grace-period */
 #define LOG_HOLD_REVISIONS_MAX 65536 /* kept for a peer: some 64 MiB of rows of 1 KB */
 #define LOG_HOLD_SHARE 2	     /* ... while the database has less than 1 in 2 of its quota */

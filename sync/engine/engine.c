@@ -8,6 +8,7 @@
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/gate/release.h"
+#include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/reveal.h"
@@ -127,15 +128,19 @@ void engine_tick(struct engine *engine)
 		engine_pump(engine);
 		return;
 	}
+	if (!engine_has_jobs(engine))
+		recovery_conclude(engine);
 	upkeep_tick(engine);
 	answer_tick(engine);
 	cover_tick(engine);
-	release_tick(engine);
+	if (!engine->recovery.may_lack_holds)
+		release_tick(engine);
 	after_cut_tick(engine);
 	show_tick(engine);
 	overlay_tick(engine);
 	reads_tick(engine);
-	review_tick(engine);
+	if (!engine->recovery.groups) /* It would take a lost key for a deleted one. */
+		review_tick(engine);
 	complete_tick(engine);
 	site_holds_tick(engine);
 	list_for_each (node, &engine->peers)
@@ -223,7 +228,7 @@ static bool load_peer(void *context, struct bytes name, struct bytes value)
 	struct engine *engine = loading->engine;
 	struct peer_record *grown;
 
-	if (record_is_of_resync(name))
+	if (record_is_of_resync(name) || bytes_equal(name, BYTES_LITERAL(RECOVERY_RECORD)))
 		return true;
 	grown = reallocarray(engine->records, engine->record_count + 1, sizeof(*grown));
 	if (grown)
@@ -288,7 +293,9 @@ static enum err load(struct engine *engine)
 		e = site_holds_load(engine);
 	if (!e)
 		e = reveal_load(engine);
-	return e ? e : shown_load(engine);
+	if (!e)
+		e = shown_load(engine);
+	return e ? e : recovery_load(engine);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -366,6 +373,7 @@ void engine_close(struct engine *engine)
 	jobs_drop(engine);
 	clock_fini(&engine->clock);
 	claims_fini(&engine->claims);
+	vector_fini(&engine->recovery.own);
 	for (int group = 0; group < GROUPS; group++)
 		revset_fini(&engine->revealed[group].revisions);
 	breaker_fini(&engine->breaker);

@@ -64,9 +64,11 @@ enum notice_kind {
 	NOTICE_TOO_LARGE, /* what is known of the key cannot be told to the peer: text says why */
 	NOTICE_IGNORED,	  /* A change is not applied and needs no operator (ignore.h). */
 	NOTICE_ALLOCATED_TWICE, /* Two Services have the same node port or cluster IP. */
+	NOTICE_MAY_BE_OLDER,	/* A peer's version has replaced a lost value (lost_value.h). */
 	NOTICE_RESENT,		/* A write may be from before a rollback (resent.h). */
 	NOTICE_JOURNAL_FULL,	/* The conflict journal has dropped its oldest values. */
 	NOTICE_NO_ROOM,		/* A full resync does not fit on the disk. */
+	NOTICE_OWNER_LOST,	/* An object is kept without its owner (lost_owner.h). */
 	NOTICE_KINDS
 };
 
@@ -239,6 +241,8 @@ struct conflict_counts {
 enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_counts);
 
 struct actor engine_self(const struct engine *engine);
+/* Whether the identity is that of a present or former hub. */
+bool engine_knows_hub(const struct engine *engine, const struct site *site);
 /* The revision vector, own writes up to the published head included. */
 enum err engine_vector(const struct engine *engine, enum group group, struct vector *ret_vector);
 /* Nothing is under way and no peer that is connected lacks anything. */

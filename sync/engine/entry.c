@@ -46,6 +46,8 @@ enum err entry_make(const struct engine *engine, const struct claims *claims,
 	bool live = row->live;
 	enum err e = overlaid_lift_row(engine->stamper, row->kv.key, &told, arena);
 
+	if (row->is_lost) /* A full resync takes the place of the window (lost_value.h). */
+		return ERR_COMPACTED;
 	if (!e && told.meta.size && told.kv.value.size > ROW_BYTES_MAX)
 		e = leave_out_value(engine, &told, arena);
 	if (!e)

@@ -28,6 +28,7 @@
 #include "sync/ledger/mistakes.h"
 #include "sync/ledger/peer_record.h"
 #include "sync/ledger/records.h"
+#include "sync/ledger/recovery_record.h"
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/message/chunks.h"
@@ -88,6 +89,8 @@ struct engine {
 	struct review_state review;
 	enum rollback rollback; /* a restored backup is to win: rollback.h */
 	struct cover cover;
+	struct recovery_record recovery;
+	int64_t opened_ms;
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking;	/* one comparison at a time */
@@ -99,9 +102,11 @@ struct engine {
 	struct list waiters;
 	size_t waiter_count;
 	uint64_t closed_told;
-	struct breaker breaker; /* while a job runs the writer's */
-	int64_t holds;		/* enum holds: after_cut.h */
-	unsigned gate_reruns;	/* from gate_conclude() to the next gate_prepare() */
+	struct breaker breaker;	 /* while a job runs the writer's */
+	int64_t holds;		 /* enum holds: after_cut.h */
+	unsigned gate_reruns;	 /* from gate_conclude() to the next gate_prepare() */
+	size_t withdrawals_kept; /* in the current round of withdrawals.c */
+	int64_t withdrawals_due_ms;
 	struct held_index *held_index;
 	bool has_counts;
 	uint64_t counts_at;  /* the stamper's notes_changed, before it was counted ... */
@@ -110,6 +115,12 @@ struct engine {
 	struct site_holds *site_holds;	     /* at a hub, or NULL */
 	struct held_reporter *held_reporter; /* at a site, or NULL */
 };
+
+/* Only a twin has none.  A site has a space too if its API server uses another --etcd-prefix. */
+static inline bool engine_has_controllers(const struct engine *engine)
+{
+	return !engine->config.ledger.is_hub || !engine->config.ledger.space.size;
+}
 
 struct room_wait { /* of a full resync that does not fit on the disk (stage.h) */
 	int64_t bytes;

@@ -60,7 +60,7 @@ static enum err run_page(struct job *base, struct space_apply *apply)
 		struct open_key open;
 
 		e = key_open(pass->engine->stamper, apply, page->keys[i], &open);
-		if (!e)
+		if (!e && !open.row.is_lost)
 			e = pass->steps->key(pass, &open);
 		key_close(&open);
 	}

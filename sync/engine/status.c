@@ -72,8 +72,8 @@ static bool group_rests(const struct engine_peer *peer, enum group group)
 {
 	const struct push *push = &peer->pushes[group];
 
-	return is_heard(peer, group) && !peer->pulls[group].wanted && push->acked >= push->sent &&
-	       is_read(peer, push);
+	return is_heard(peer, group) && !peer->pulls[group].wanted &&
+	       !peer->pulls[group].retrying && push->acked >= push->sent && is_read(peer, push);
 }
 
 static bool is_at_rest(const struct engine_peer *peer)
@@ -90,7 +90,8 @@ bool engine_is_silent(const struct engine *engine)
 	    !engine_is_ready(engine) || atomic_load(&engine->stamper->has_due) ||
 	    !list_is_empty(&engine->later))
 		return false;
-	if (engine->stamper->staged && !list_is_empty(&engine->peers))
+	if ((engine->stamper->staged || engine->recovery.revision) &&
+	    !list_is_empty(&engine->peers))
 		return false;
 	list_for_each (node, &engine->peers)
 		if (!is_at_rest(container_of(node, struct engine_peer, node)))

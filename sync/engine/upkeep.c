@@ -193,6 +193,9 @@ enum err upkeep_load(struct engine *engine)
 	e = records_scan(&engine->reader, RECORD_JOURNAL, load_entry, engine->stamper);
 	if (!e)
 		e = records_scan(&engine->reader, RECORD_HELD, load_held, engine->stamper);
+	if (!e)
+		e = breaker_load(&engine->breaker, &engine->reader, engine_now(engine),
+				 ledger_wall_ms(&engine->config.ledger));
 	hold(engine);
 	return e;
 }
@@ -204,6 +207,7 @@ void upkeep_tick(struct engine *engine)
 	site_rules_tick(engine);
 	if (engine_has_jobs(engine))
 		return;
-	fold(engine);
+	if (!engine->recovery.groups) /* recovery_context() needs the steps. */
+		fold(engine);
 	prune(engine);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/markers.h"
 
+#include "shim/base/small_file.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
 
@@ -45,4 +46,25 @@ enum err markers_end_replacing(const char *data_dir, char problem[ENROL_PROBLEM_
 	char sync_dir[PATH_BYTES];
 
 	return file_remove(folder_of(data_dir, sync_dir), MARKER_REPLACING, problem);
+}
+
+void markers_save_prefix(const char *data_dir, const char *prefix)
+{
+	char folder[PATH_BYTES], path[PATH_BYTES], saved[PATH_BYTES];
+
+	markers_read_prefix(data_dir, saved, sizeof(saved));
+	path_join(folder_of(data_dir, folder), "prefix", path);
+	if (strcmp(saved, prefix) != 0)
+		small_file_replace(path, bytes_of_string(prefix), 0600);
+}
+
+void markers_read_prefix(const char *data_dir, char *ret_prefix, size_t size)
+{
+	char folder[PATH_BYTES], path[PATH_BYTES];
+	ssize_t length;
+
+	path_join(folder_of(data_dir, folder), "prefix", path);
+	length = small_file_read(path, ret_prefix, size);
+	if (length < 2 || ret_prefix[0] != '/' || ret_prefix[length - 1] != '/')
+		ret_prefix[0] = 0;
 }

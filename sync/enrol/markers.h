@@ -25,4 +25,9 @@ enum rules_role markers_site_role(const char *data_dir);
 bool markers_is_replacing(const char *data_dir);
 enum err markers_end_replacing(const char *data_dir, char problem[ENROL_PROBLEM_BYTES]);
 
+/* The file sync/prefix keeps a detected --etcd-prefix, such as "/k0s/", in case the database is
+ * lost.  Without the file, the prefix is empty.  Failures to write it are ignored. */
+void markers_save_prefix(const char *data_dir, const char *prefix);
+void markers_read_prefix(const char *data_dir, char *ret_prefix, size_t size);
+
 #endif

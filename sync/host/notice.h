@@ -7,5 +7,7 @@
 
 /* peer: its name, or "". */
 void notice_log(const struct notice *notice, const char *site, const char *peer);
+/* Adds the notice to the loss note if it reports lost data. */
+void notice_record_loss(const struct notice *notice, const char *data_dir);
 
 #endif

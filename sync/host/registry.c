@@ -2,6 +2,7 @@
 #include "sync/host/registry.h"
 
 #include "shim/base/log.h"
+#include "sync/enrol/markers.h"
 #include "sync/host/internal.h"
 
 #include <stdio.h>
@@ -205,14 +206,17 @@ void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
 			 LOG_STRING("prefix", registry->prefix));
 	if (!registry->is_sure && !is_said(daemon, site))
 		look_again(daemon);
-	if (!registry->prefix[0])
+	if (!registry->prefix[0]) {
+		markers_save_prefix(daemon->data_dir, "");
 		return;
+	}
 	log_info("sync: this site's apiserver uses another --etcd-prefix; its objects appear at "
 		 "the hub under " USUAL " as usual",
 		 LOG_STRING("prefix", registry->prefix));
 	snprintf(site->space, sizeof(site->space), "%s", registry->prefix);
 	snprintf(site->records, sizeof(site->records), "%.*s/", (int)sizeof(site->records) - 2,
 		 registry->prefix);
+	markers_save_prefix(daemon->data_dir, site->records);
 	config->space = bytes_of_string(site->space);
 	config->records = bytes_of_string(site->records);
 }

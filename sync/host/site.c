@@ -135,6 +135,7 @@ static void host_notice(void *context, const struct notice *notice)
 		boxes_note(&site->boxes);
 	if (notice->kind == NOTICE_SIBLINGS && site->config.conflict)
 		site->config.conflict(site->config.context, site, notice->key);
+	notice_record_loss(notice, site->config.data_dir);
 	notice_log(notice, site->name, conn ? link_peer(conn->link)->name : "");
 }
 
@@ -320,6 +321,7 @@ static bool name_of(void *context, const struct site *number, char *name, size_t
 	const struct sync_site *site = context;
 	const struct actor self = engine_self(site->engine);
 	bool is_self = !memcmp(&self.site, number, sizeof(*number));
+	bool is_hub = is_self ? site->config.is_hub : engine_knows_hub(site->engine, number);
 
 	if (!is_self)
 		list_for_each (node, &site->conns) {
@@ -334,7 +336,7 @@ static bool name_of(void *context, const struct site *number, char *name, size_t
 		}
 	if (!is_self && !site->config.is_twin)
 		return false;
-	snprintf(name, size, "%s", is_self == site->config.is_hub ? "hub" : site->name);
+	snprintf(name, size, "%s", is_hub ? "hub" : site->name);
 	return true;
 }
 

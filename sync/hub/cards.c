@@ -289,7 +289,7 @@ static void rules_written(void *context, enum err e)
 		hub->cards.published_rules = NULL;
 }
 
-static void publish_rules(struct sync_hub *hub)
+void cards_publish_rules(struct sync_hub *hub)
 {
 	const struct rules *rules = hub->daemon->rules[PROFILE_TWIN];
 	struct object_write *write = &hub->cards.rules_write;
@@ -308,7 +308,7 @@ static void publish_rules(struct sync_hub *hub)
 
 void cards_tick(struct sync_hub *hub)
 {
-	publish_rules(hub);
+	cards_publish_rules(hub);
 	if (hub->cards.write.is_busy)
 		return;
 	hub->cards.is_reported = false; /* each round begins with the sites of this hub */

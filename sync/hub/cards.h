@@ -45,6 +45,8 @@ struct cards {
 };
 
 void cards_tick(struct sync_hub *hub);
+/* Each tick does this.  Call it at the start too, because sites can send data before the first. */
+void cards_publish_rules(struct sync_hub *hub);
 /* Appends, as the repeated protobuf field 2, the name of each site whose object in the hub's
  * registry this process has written, unless the last write failed. */
 void cards_list_current(struct sync_hub *hub, struct buffer *names);

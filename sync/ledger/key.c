@@ -3,6 +3,15 @@
 
 #include "sync/ledger/service_token.h"
 
+/* Only a state that was stored without reference to the value is known. */
+static enum err decode_lost(struct row_meta *meta, struct arena *arena, struct state *ret_state)
+{
+	enum err e = meta_decode(meta->state, &(struct shown){0}, NULL, arena, ret_state);
+
+	meta->overlaid = false;
+	return e == ERR_MALFORMED ? ERR_OK : e;
+}
+
 enum err key_decode_split(const struct stamper *stamper, struct split_row split,
 			  struct arena *arena, struct row_meta *ret_meta, struct state *ret_state)
 {
@@ -12,6 +21,8 @@ enum err key_decode_split(const struct stamper *stamper, struct split_row split,
 			    row->newest_revision};
 	enum err e = row_meta_decode(row->meta, arena, ret_meta);
 
+	if (!e && row->is_lost)
+		return decode_lost(ret_meta, arena, ret_state);
 	if (!e && !ret_meta->state.size && (row->meta.size || !row->live)) {
 		*ret_state = (struct state){0}; /* the key is deleted */
 		return ERR_OK;
@@ -45,7 +56,7 @@ enum err key_has_other_uid(const struct apply_row *row, struct bytes uid, struct
 	struct object object;
 	enum err e = row->live ? object_split(row->kv.value, arena, &object) : ERR_OK;
 
-	*ret_has = !e && row->live && !bytes_equal(object.uid, uid);
+	*ret_has = !e && row->live && !row->is_lost && !bytes_equal(object.uid, uid);
 	return e;
 }
 
@@ -179,6 +190,8 @@ enum err overlaid_lift_row(const struct stamper *stamper, struct bytes key, stru
 	struct state state;
 	enum err e = row_meta_decode(row->meta, arena, &meta);
 
+	if (row->is_lost)
+		return e;
 	/* A row from before sync was on stays one without meta. */
 	if (!e && row->live && !row->meta.size)
 		return service_token_remove(stamper, row->kv.value, arena, &meta.overlaid,

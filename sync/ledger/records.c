@@ -10,9 +10,12 @@
 #include <stdio.h>
 
 static const char *const prefixes[] = {
-	[RECORD_PEERS] = "peer/",      [RECORD_HELD] = "held/",	    [RECORD_SIBLINGS] = "siblings/",
-	[RECORD_JOURNAL] = "journal/", [RECORD_DUE] = "due/",	    [RECORD_LOCAL] = "local/",
-	[RECORD_DELIVER] = "deliver/", [RECORD_STAGED] = "staged/",
+	[RECORD_PEERS] = "peer/",	 [RECORD_HELD] = "held/",
+	[RECORD_SIBLINGS] = "siblings/", [RECORD_JOURNAL] = "journal/",
+	[RECORD_DUE] = "due/",		 [RECORD_LOCAL] = "local/",
+	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged/",
+	[RECORD_NEEDS] = "needs/",	 [RECORD_WITHDRAWN] = "withdrawn/",
+	[RECORD_INTACT] = "intact/",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)

@@ -18,11 +18,16 @@
  *   stamp                       the ceiling of the hybrid clock
  *   peer/SITE                   cursors, acknowledged revisions, remembered points of its log
  *   peer/reveal                 a full resync is partly merged (reveal_record.h)
+ *   peer/recovery, intact/KEY   a repair has lost rows or records (recovery_record.h)
  *   staged/SITE GROUP KEY       a state that a full resync has fetched and not merged (stage.h)
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      vectors that count for some keys (claims.h)
  *   held/KEY                    merged but not shown, and why
+ *   needs/KEY                   the prerequisites of a guarded deletion (held_record.h)
+ *   withdrawn/KEY               protections that have ended here, but not at the peer (withdrawn.h)
+ *   former-owners               the owners that objects have lost (former_owners.h)
+ *   breaker                     the deletes that peers have brought lately (breaker.h)
  *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
  *   hub-decision                at a site: the hub's newest decision (hub_decision.h)
  *   due/KEY                     its deletion is to be completed here (complete.c)
@@ -70,7 +75,10 @@ enum record_kind {
 	RECORD_DUE,
 	RECORD_LOCAL,
 	RECORD_DELIVER,
-	RECORD_STAGED
+	RECORD_STAGED,
+	RECORD_NEEDS,
+	RECORD_INTACT,
+	RECORD_WITHDRAWN
 };
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end);

@@ -177,7 +177,7 @@ enum err space_get(struct space_apply *apply, struct bytes key, struct apply_row
 	enum err e = store_name(apply->space, key, &full);
 
 	if (!e)
-		e = apply_get(apply->store, full.bytes, ret_row);
+		e = apply_get_or_lost(apply->store, full.bytes, ret_row);
 	if (!e && ret_row->live)
 		ret_row->kv.key = found_name(apply->space, ret_row->kv.key, key);
 	free(full.heap);
@@ -392,7 +392,7 @@ enum err space_key_at(struct space_reader *reader, struct bytes key, int64_t rev
 	enum err e = store_name(reader->space, key, &full);
 
 	if (!e)
-		e = store_key_at(reader->store, full.bytes, revision, arena, ret_row);
+		e = store_key_at_or_lost(reader->store, full.bytes, revision, arena, ret_row);
 	if (!e && ret_row->live)
 		ret_row->kv.key = found_name(reader->space, ret_row->kv.key, key);
 	free(full.heap);
@@ -409,8 +409,9 @@ enum err space_keys_open(struct space_reader *reader, const struct keys_op *op,
 	enum err e;
 
 	assert(!range_is_single(op->end));
+	outside.allows_lost = true;
 	if (!reader->space->keys.size)
-		return store_keys_open(reader->store, op, ret_keys, ret_revision);
+		return store_keys_open(reader->store, &outside, ret_keys, ret_revision);
 	/* The site's range, cut to what it has here. */
 	if (bytes_compare(op->key, SPACE_BEGIN) < 0)
 		outside.key = SPACE_BEGIN;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stamping.c - the store's stamping hook, which computes the sync metadata of each client write. */
 #include "shim/base/prefetch.h"
+#include "sync/ledger/former_owners.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
@@ -11,7 +12,9 @@
 #include "sync/ledger/twin_writes.h"
 #include "sync/ledger/unacked.h"
 #include "sync/ledger/unsendable.h"
+#include "sync/ledger/withdrawn.h"
 #include "sync/merge/behind.h"
+#include "sync/merge/choice.h"
 #include "sync/merge/shed.h"
 
 #include <assert.h>
@@ -162,6 +165,13 @@ static enum err write_behind(struct stamping *stamping, const struct policy *pol
 	return held_record_put(stamper, stamping->apply, row->key, &stamping->held);
 }
 
+static bool ends_hidden_version(const struct stamping *stamping)
+{
+	return stamping->held.cause == HELD_UNFIT &&
+	       (stamping->held.why.size ||
+		(stamping->policy.policy.atomic && !state_is_settled(&stamping->known)));
+}
+
 static enum err write_state(struct stamping *stamping)
 {
 	struct stamper *stamper = stamping->stamper;
@@ -188,6 +198,8 @@ static enum err write_state(struct stamping *stamping)
 		e = stamping->held.cause == HELD_UNFIT
 			    ? held_record_drop(stamper, stamping->apply, row->key)
 			    : write_behind(stamping, policy);
+	if (!e && ends_hidden_version(stamping))
+		e = withdrawn_note(stamper, stamping->apply, row, &stamping->known);
 	/* A write that ends an object also ends the changes to it that wait for approval. */
 	write.old = &stamping->known;
 	if (!e)
@@ -260,6 +272,16 @@ static enum err note_unacked(const struct stamping *stamping)
 	return unacked_put(stamping->apply, row->key, row->revision);
 }
 
+static enum err note_former_owners(const struct stamping *stamping)
+{
+	const struct stamp_row *row = stamping->row;
+	struct shown before = {row->old_present, row->old_value, &stamping->old_object};
+	struct shown after = {!row->tombstone, row->value, &stamping->object};
+
+	return former_owners_note(stamping->stamper, stamping->apply, before, after,
+				  &stamping->stamper->arena);
+}
+
 static bool is_unsendable(const struct stamping *stamping)
 {
 	return stamping->stamper->config.is_hub && stamping->row->value.size > ROW_BYTES_MAX;
@@ -296,6 +318,8 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 		e = split_values(&stamping);
 	if (!e)
 		e = note_unacked(&stamping);
+	if (!e)
+		e = note_former_owners(&stamping);
 	*ret_meta = bytes_of(NULL, 0);
 	if (!e && !is_unsendable(&stamping))
 		e = write_meta(&stamping, ret_meta);

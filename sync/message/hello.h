@@ -79,6 +79,7 @@ struct hello {
 	struct bytes proofs;
 	bool has_local_rules; /* sync/engine/peer/site_rules.h */
 	struct bytes local_rules;
+	bool rolls_back; /* The sender has a rollback to write, and says hello again after it. */
 };
 
 #endif

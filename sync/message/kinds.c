@@ -111,6 +111,7 @@ static const struct message_field hello[] = {
 	[41] = PART(BYTES, hello, proofs),
 	[42] = PART(BOOL, hello, has_local_rules),
 	[43] = PART(BYTES, hello, local_rules),
+	[44] = PART(BOOL, hello, rolls_back),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */

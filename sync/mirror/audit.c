@@ -41,6 +41,12 @@ static void clear_seen_marks(const struct mirror *mirror)
 			container_of(node, struct known_key, node)->is_there = false;
 }
 
+/* A broken watch drops the queued delete that would have closed a gap. */
+static bool is_in_store(const struct known_key *known)
+{
+	return known->mod_revision || known->is_gap;
+}
+
 static enum err note_deleted(struct missed_writes *finding, int64_t revision)
 {
 	const struct mirror *mirror = finding->mirror;
@@ -50,7 +56,7 @@ static enum err note_deleted(struct missed_writes *finding, int64_t revision)
 			struct known_key *known = container_of(node, struct known_key, node);
 			struct external_write *external;
 
-			if (known->is_there || !known->mod_revision)
+			if (known->is_there || !is_in_store(known))
 				continue;
 			external = external_write_new(bytes_of(known->key, known->size), NULL,
 						      revision);
@@ -138,7 +144,7 @@ static enum err on_name(void *context, const struct kv *kv, char *problem)
 	const struct known_key *known = known_find(mirror, kv->key);
 
 	(void)problem;
-	counts->there += known && known->mod_revision;
+	counts->there += known && is_in_store(known);
 	counts->different +=
 		external_is_tracked(mirror, kv->key) && (!known || known->as_of < kv->mod_revision);
 	return ERR_OK;
@@ -150,7 +156,7 @@ static size_t count_known(const struct mirror *mirror)
 
 	for (size_t i = 0; i < mirror->known.bucket_count; i++)
 		for (struct table_node *node = mirror->known.buckets[i]; node; node = node->next)
-			count += container_of(node, struct known_key, node)->mod_revision != 0;
+			count += is_in_store(container_of(node, struct known_key, node));
 	return count;
 }
 

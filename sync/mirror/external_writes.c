@@ -52,7 +52,7 @@ const struct external_write *external_write_of(const struct mirror *mirror, stru
 		const struct external_write *external =
 			container_of(node, struct external_write, node);
 
-		if (bytes_equal(external->key, key))
+		if (!external->op.err && bytes_equal(external->key, key))
 			return external;
 	}
 	return NULL;
@@ -159,7 +159,9 @@ struct store_stamp external_hook(struct mirror *mirror)
  * next write to that key has seen the object. */
 void external_submit(struct mirror *mirror)
 {
-	size_t bytes = 0, ops_max = mirror->is_batch_refused ? 1 : EXTERNAL_OPS_MAX;
+	/* An alarm refuses puts but not deletes, which must not pass them. */
+	bool one_by_one = mirror->is_batch_refused || store_alarms(mirror->store);
+	size_t bytes = 0, ops_max = one_by_one ? 1 : EXTERNAL_OPS_MAX;
 
 	/* No new group begins while etcd may or may not have the previous one. */
 	assert(mirror->is_running && !mirror->is_in_doubt);

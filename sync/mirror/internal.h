@@ -133,7 +133,8 @@ void external_drop(struct list *list);
 struct store_stamp external_hook(struct mirror *mirror);
 /* Submits queued writes to the store, and drops those that it has already imported. */
 void external_submit(struct mirror *mirror);
-/* Returns the newest external write to the key in the current group, or NULL. */
+/* Returns the newest external write to the key in the current group, or NULL.  A write that the
+ * store has refused does not count. */
 const struct external_write *external_write_of(const struct mirror *mirror, struct bytes key);
 
 enum err mirror_lose(struct mirror *mirror, const char *why);

@@ -214,7 +214,7 @@ static struct op *next_op(struct mirror *mirror)
 	return node ? container_of(node, struct op, node) : NULL;
 }
 
-/* The store has completed all external writes of the group with the same result.  Writes that were
+/* The store has completed all external writes of the group.  Writes that were refused or
  * rolled back return to the front of the queue. */
 static enum err finish_external_writes(struct mirror *mirror)
 {

@@ -154,8 +154,11 @@ static void on_timer(struct loop_timer *timer)
 
 static void on_begin(struct loop_task *task)
 {
-	(void)task;
+	struct sync_service *service = container_of(task, struct sync_service, begin);
+
 	background_begin();
+	if (service->daemon.hub && !sync_daemon_is_elsewhere(&service->daemon))
+		cards_publish_rules(&service->hub);
 }
 
 static void on_head_moved(struct loop_task *task)

@@ -2,6 +2,7 @@
 #include "tests/lib/twin_rig.h"
 
 #include "shim/pair/replication/snapshot_install.h"
+#include "shim/store/writer_pulse.h"
 #include "tests/lib/shadow.h"
 
 #include <stdio.h>
@@ -76,7 +77,10 @@ static int64_t stalled_ms(void *context)
 {
 	const struct twin *twin = context;
 
-	return atomic_load(&twin->is_up) ? replication_stalled_ms(twin->stream) : 0;
+	if (!atomic_load(&twin->is_up))
+		return 0;
+	pulse_sample_cpu(store_writer_pulse(twin->rig.store));
+	return pulse_stalled_ms(store_writer_pulse(twin->rig.store));
 }
 
 static void on_made(void *context)

@@ -163,7 +163,7 @@ static void note_known(struct sim_site *site, unsigned number)
 	char words[2][128];
 
 	site->now.held[write->key].due = true;
-	if (site->restarted && write->site != site->number)
+	if (site->restarted && write->site != site->number && !known_has(&site->revealing, number))
 		world_fail(world, "I20", "%s: after a restart it knows more: %s", site_name(site),
 			   words_of(world, number, words[0]));
 	if (missing != WRITES_MAX && !world->oracle.writes[missing].lost &&
@@ -653,7 +653,7 @@ static void check_keys_row(struct sim_site *site, const struct keys_row *row)
 
 static void check_all_keys(struct sim_site *site)
 {
-	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true};
+	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true, false};
 	struct world *world = site->world;
 	struct store_keys *keys;
 	struct keys_row row;
@@ -739,6 +739,18 @@ static void check_resumed(struct sim_site *site)
 	free(batches);
 }
 
+static void note_unfinished_reveal(struct sim_site *site)
+{
+	struct space_reader reader = site_reader(site);
+	struct reveal_record record = {0};
+	bool found = false;
+
+	site->revealing = (struct known){0};
+	if (!reveal_record_load(&record, &reader, &found) && found)
+		add_known(site, &record.vector, record.group == GROUP_EVENTS, &site->revealing);
+	reveal_record_fini(&record);
+}
+
 void site_check_started(struct sim_site *site)
 {
 	if (store_head(site->store) < site->now.head)
@@ -750,6 +762,7 @@ void site_check_started(struct sim_site *site)
 	site->starting = site->jumps = false;
 	/* A merge that was under way when it crashed may be on the disk. */
 	site->restarted = !site->crashed;
+	note_unfinished_reveal(site);
 	check_all_keys(site);
 	check_resumed(site);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/clients.h"
 
+#include "shim/store/client_wait.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/topology.h"
 
@@ -409,10 +410,13 @@ unsigned client_changed(const struct client_op *client)
 void client_done(struct sim_site *site, struct client_op *client)
 {
 	struct world *world = site->world;
+	/* A real server queues a compaction that meets a merge in several commits. */
+	bool waits = client->op.kind == OP_COMPACT && client->op.err == ERR_NOT_LEADER &&
+		     (site->host->clients_waited || client_wait_is_on(site->store));
 
 	if (client->op.err == ERR_NO_SPACE)
 		world_count(world, SEEN_DISK_FULL);
-	else if (client->op.err && client->op.err != ERR_COMPACTED &&
+	else if (client->op.err && !waits && client->op.err != ERR_COMPACTED &&
 		 client->op.err != ERR_FUTURE_REVISION)
 		world_fail(world, "host", "%s: a write is answered %s", site_name(site),
 			   err_name(client->op.err));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/faults.h"
 
+#include "sync/engine/internal.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/tokens.h"
@@ -386,6 +387,9 @@ static void do_clone(struct doing *doing)
 	if (site->crashed)
 		site_start(site);
 	if (site->crashed && !site->running)
+		return;
+	/* Both would give the same writes new dots, and the oracle has one alias for each write. */
+	if (site->running && site->engine->heal.common < site->engine->heal.end)
 		return;
 	clone = site_new(world, world->site_count);
 	clone->disk = sim_disk_copy(site->disk, doing->seed);

@@ -80,6 +80,7 @@ empty-leads 100
 used-vote 200
 trust-tail 200
 reuse-deferred 200
+copy-uncompared 60
 MISTAKES
 
 # The assertions in shim/pair detect these mistakes by themselves.

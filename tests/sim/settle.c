@@ -113,8 +113,11 @@ static uint64_t allowed(const struct world *world)
 {
 	/* After slow links, all first resyncs and their barriers may still be to come. */
 	uint64_t each = world->plan->slow_links ? 3 * MESSAGES_EACH : MESSAGES_EACH;
+	/* Even without writes, the first dot of each site must spread, and can set barriers. */
+	uint64_t news =
+		world->oracle.count > world->site_count ? world->oracle.count : world->site_count;
 
-	return world->link_count * (each + (uint64_t)world->oracle.count * MESSAGES_PER_WRITE);
+	return world->link_count * (each + news * MESSAGES_PER_WRITE);
 }
 
 static void wait_for_silence(struct world *world)

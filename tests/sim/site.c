@@ -2,6 +2,7 @@
 #include "tests/sim/site.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/store/client_wait.h"
 #include "sync/engine/gate/verdict.h"
 #include "sync/engine/key_report.h"
 #include "sync/ledger/mistakes.h"
@@ -666,9 +667,12 @@ static bool judge(struct sim_site *site, enum verdict verdict)
 	e = engine_records(&reader, RECORD_HELD, bytes_of(NULL, 0), take_held, &letting);
 	if (!e && letting.count) {
 		site->lets_in |= verdict == VERDICT_APPROVE;
-		for (size_t i = 0; i < letting.count; i++)
-			site->now.held[site_key_of(site, letting.keys[i])].rejected |=
-				verdict == VERDICT_REJECT;
+		for (size_t i = 0; i < letting.count; i++) {
+			struct held_key *key = &site->now.held[site_key_of(site, letting.keys[i])];
+
+			key->rejected |= verdict == VERDICT_REJECT;
+			key->approved |= verdict == VERDICT_APPROVE;
+		}
 		site->world->result
 			->seen[verdict == VERDICT_APPROVE ? SEEN_LET_IN : SEEN_REJECTED] +=
 			letting.count;
@@ -848,6 +852,7 @@ void site_turn(struct sim_site *host)
 	enum err e = ERR_OK;
 
 	host->turn_due = false;
+	host->clients_waited = client_wait_is_on(host->store);
 	turning = host;
 	host->consent.has_clients = false;
 	for (size_t i = 0; i < count; i++)

@@ -61,6 +61,7 @@ struct held_key { /* what the newest row of a key says */
 	struct fact_set facts;
 	struct view view;
 	bool rejected; /* by a person; the row that comes of it was not seen yet */
+	bool approved; /* by a person, and the key was still seen to wait */
 	bool is_ahead; /* of the vector, because an unfinished reveal has merged it */
 	bool due;      /* a new row, or a newly known write: to be compared */
 };
@@ -149,17 +150,19 @@ struct sim_site {
 	int64_t hold_revisions;
 	bool was_ready;
 	bool crashed;
-	bool vanishes;	 /* its machine goes, and its links without a word */
-	bool starting;	 /* its log is read anew: no events come with rows */
-	bool restarted;	 /* nothing may be known but what was */
-	bool jumps;	 /* its revisions may have been moved forward */
-	bool connecting; /* engine_connected() has not given the peer yet */
+	bool vanishes;		/* its machine goes, and its links without a word */
+	bool starting;		/* its log is read anew: no events come with rows */
+	bool restarted;		/* nothing may be known but what was */
+	struct known revealing; /* A reveal that continues after the start adds these writes. */
+	bool jumps;		/* its revisions may have been moved forward */
+	bool connecting;	/* engine_connected() has not given the peer yet */
 	unsigned connecting_link;
 
 	struct waiting *waiting;
 	size_t waiting_count;
 	size_t under_way; /* of them, given to the store */
 	bool turn_due;
+	bool clients_waited; /* A merge made clients wait when the last turn began. */
 	struct consent consent;
 	struct op **done; /* during a turn */
 	size_t done_count;

@@ -121,6 +121,9 @@ const char *waits_check_write(struct sim_site *site, unsigned key, const struct 
 	if (after.is_known && after.waits && is_newest(site, row))
 		wrong = check_write(written, &held->view.facts, &after.facts);
 	facts_fini(&after.facts);
+	/* An approval that changes no value writes no row, and may be in the same commit. */
+	if (held->approved && !after.waits && !check_write(written, &held->facts, &reading->facts))
+		return NULL;
 	return wrong ? wrong
 		     : check_rest(&held->view, &held->facts, &reading->facts, written->number);
 }
@@ -153,6 +156,7 @@ void waits_look(struct sim_site *site)
 			continue;
 		facts_fini(&held->view.facts);
 		read_view(site, key, 0, &held->view);
+		held->approved &= held->view.waits;
 		held->rejected &= held->view.waits;
 		if (!held->view.is_known || !held->due)
 			continue;

@@ -37,9 +37,9 @@ static enum err decide_write(struct engine *engine, struct space_apply *apply,
 {
 	struct stamp_row stamped = {
 		.key = decision->key,
-		.old_meta = row->meta,
+		.old_meta = row->is_lost ? bytes_of(NULL, 0) : row->meta,
 		.old_value = row->kv.value,
-		.old_present = row->live,
+		.old_present = row->live && !row->is_lost,
 		.rule = rules_find(engine->stamper->scope->view.rules, decision->key),
 		.tombstone = deleted,
 		.value = deleted ? bytes_of(NULL, 0) : decision->value,
@@ -88,8 +88,8 @@ enum err decide_anew(struct engine *engine, struct space_apply *apply, struct de
 
 	if (!e)
 		e = space_get(apply, decision->key, &row);
-	if (e)
-		return e;
+	if (e || row.is_lost)
+		return e ? e : ERR_MALFORMED;
 	decision->value = row.kv.value;
 	return decide_write(engine, apply, decision, &row, !row.live);
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/apply/merge.h"
 
+#include "sync/engine/apply/merge_mistakes.h"
 #include "sync/engine/apply/overflow.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/incarnation/resent.h"
+#include "sync/engine/recovery/lost_value.h"
+#include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/journal.h"
@@ -24,6 +27,9 @@ struct one {
 	struct context there;
 	struct vector here_claims; /* more than one claim, as one vector */
 	struct vector there_claims;
+	struct vector proven; /* replaces this site's vector if is_recovered */
+	bool is_recovered;
+	bool stays_lost;
 	struct dot *unknown; /* touches that this site had not heard of */
 	size_t unknown_count;
 	bool changed;
@@ -62,9 +68,20 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 	struct merge *merge = one->merge;
 	bool takes_back = false;
 	enum err e = readmit_takes_back(merge, one->entry->key, &one->old, theirs, &takes_back);
-	bool knows = !takes_back && cover_knows(merge->engine, merge->group, one->entry->key);
+	bool knows = cover_knows(merge->engine, merge->group, one->entry->key);
 
-	one->here.vector = knows ? &merge->local : &none;
+	if (!e)
+		e = recovery_context(merge, one->entry->key, &one->proven, &one->is_recovered);
+	one->here.vector = one->is_recovered ? &one->proven : &merge->local;
+	if (!e && one->row.is_lost)
+		e = lost_value_check(
+			merge,
+			&(struct lost_value){&one->row, one->here.vector, one->entry, theirs},
+			&one->stays_lost);
+	one->is_recovered |= one->row.is_lost;
+	takes_back |= one->row.is_lost;
+	if (!knows || takes_back)
+		one->here.vector = &none;
 	one->there.vector = merge->sender;
 	for (size_t i = 0; !e && !takes_back && i < one->old_meta.claim_count; i++)
 		e = add_claim(&one->here, &one->here_claims,
@@ -190,28 +207,6 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	return e ? e : journal_ended(&ending, theirs, &one->merged);
 }
 
-/* Of MISTAKE_DISCARD: what no rule chooses is dropped. */
-static enum err discard(struct state *state, const struct policy *policy, struct arena *arena)
-{
-	struct judge judge = {.policy = policy};
-	enum err e = state_facts(state, policy, arena, &judge.facts);
-
-	for (size_t i = 0; i < state->count; i++) {
-		for (size_t j = 0; j < state->births[i].count; j++) {
-			struct cell *cell = &state->births[i].cells[j];
-			struct sibling *best = &cell->siblings[0];
-
-			for (size_t k = 1; k < cell->count; k++)
-				if (sibling_compare(&judge, &cell->id, &cell->siblings[k], best) >
-				    0)
-					best = &cell->siblings[k];
-			cell->siblings = best;
-			cell->count = 1;
-		}
-	}
-	return e;
-}
-
 static enum err merge_states(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -222,20 +217,21 @@ static enum err merge_states(struct one *one)
 
 	if (!e)
 		e = find_contexts(one, &theirs);
-	if (!e)
-		e = state_merge(&a, &b, &merge->arena, &one->merged);
+	if (e || one->stays_lost)
+		return e;
+	e = state_merge(&a, &b, &merge->arena, &one->merged);
 	if (!e)
 		e = note_touches(one);
 	if (!e)
 		e = note_ended(one, &theirs);
-	if (!e)
+	if (!e && !one->is_recovered)
 		e = resent_note_merge(merge, one->entry->key, &one->here, &one->old, &one->merged);
 	if (e)
 		return e;
 	hear_stamps(merge, &theirs);
 	scope_policy(merge->engine->stamper->scope, one->entry->key, &policy);
 	if (mistake(&merge->engine->config.ledger, MISTAKE_DISCARD))
-		e = discard(&one->merged, &policy.policy, &merge->arena);
+		e = mistake_discard(&one->merged, &policy.policy, &merge->arena);
 	if (!e)
 		e = overflow_shed(merge, one->entry->key, &policy.policy, &one->merged,
 				  &one->is_shed);
@@ -298,29 +294,11 @@ static enum err row_claims(struct one *one, struct row_meta *meta)
 	return ERR_OK;
 }
 
-static enum err live_dots(struct one *one, struct row_meta *meta)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < one->merged.count; i++)
-		for (size_t j = 0; j < one->merged.births[i].count; j++)
-			count += one->merged.births[i].cells[j].count;
-	meta->touches = arena_calloc(&one->merge->arena, count + 1, sizeof(*meta->touches));
-	meta->touch_count = 0;
-	if (!meta->touches)
-		return fault(ERR_NOMEM, "touches");
-	for (size_t i = 0; i < one->merged.count; i++)
-		for (size_t j = 0; j < one->merged.births[i].count; j++)
-			for (size_t k = 0; k < one->merged.births[i].cells[j].count; k++)
-				meta->touches[meta->touch_count++] =
-					one->merged.births[i].cells[j].siblings[k].dot;
-	return ERR_OK;
-}
-
 static enum err put_row(struct one *one, const struct shown *shown, bool visible)
 {
 	struct merge *merge = one->merge;
-	struct key_write row = {one->entry->key, &one->merged, *shown, 0, visible};
+	struct key_write row = {one->entry->key, &one->merged, *shown,
+				one->row.is_lost ? one->row.kv.lease : 0, visible};
 	struct row_meta meta = {
 		.merged = true,
 		.wildcard = is_wildcard(one),
@@ -331,7 +309,7 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 	enum err e = row_claims(one, &meta);
 
 	if (!e && mistake(&merge->engine->config.ledger, MISTAKE_LIVE_DOTS))
-		e = live_dots(one, &meta);
+		e = mistake_live_dots(&one->merged, &merge->arena, &meta);
 	if (!e)
 		e = key_write(merge->engine->stamper, merge->apply, &row, &meta, &merge->arena);
 	merge->last = space_revision(merge->apply);
@@ -375,6 +353,10 @@ static enum err write_row(struct one *one)
 	bool visible = !shown_equal(shown, key_shown(&one->row));
 	enum err e = ERR_OK;
 
+	if (one->row.is_lost) { /* A held state must not refer to the lost value. */
+		visible = !one->held.why.size;
+		shown.present &= visible;
+	}
 	if (one->entry->revision != merge->sender_revision || merge->session ||
 	    needs_own_revision(merge, one->entry->key))
 		e = space_next_revision(merge->apply);
@@ -447,12 +429,14 @@ static enum err merge_one(struct one *one)
 
 	if (!e)
 		note_claims(one);
-	if (e || (!one->changed && !one->is_shed && !one->unknown_count && !one->claims_more &&
-		  !(one->entry->wildcard && merge->grew)))
+	if (e || one->stays_lost ||
+	    (!one->changed && !one->is_shed && !one->unknown_count && !one->claims_more &&
+	     !(one->entry->wildcard && merge->grew)))
 		return e;
 	passing.unknown = one->unknown;
 	passing.unknown_count = one->unknown_count;
-	e = gate_decide(merge, &passing, &one->held);
+	e = one->is_recovered ? recovery_decide(merge, &passing, &one->held)
+			      : gate_decide(merge, &passing, &one->held);
 	if (!e)
 		e = write_row(one);
 	if (!e)
@@ -496,5 +480,6 @@ enum err merge_entry(struct merge *merge, const struct entry *entry)
 		e = merge_one(&one);
 	vector_fini(&one.here_claims);
 	vector_fini(&one.there_claims);
+	vector_fini(&one.proven);
 	return e;
 }

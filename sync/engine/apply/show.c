@@ -29,14 +29,19 @@ static int compare_sites(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct site));
 }
 
+bool engine_knows_hub(const struct engine *engine, const struct site *site)
+{
+	for (size_t i = 0; i < engine->hub_count; i++)
+		if (!compare_sites(&engine->hubs[i], site))
+			return true;
+	return false;
+}
+
 enum err hubs_add(struct engine *engine, const struct site *site, bool *ret_grew)
 {
 	struct site *grown;
 
-	for (size_t i = 0; i < engine->hub_count; i++)
-		if (!compare_sites(&engine->hubs[i], site))
-			return ERR_OK;
-	if (engine->hub_count == PEERS_MAX)
+	if (engine_knows_hub(engine, site) || engine->hub_count == PEERS_MAX)
 		return ERR_OK;
 	grown = reallocarray(engine->hubs, engine->hub_count + 1, sizeof(*grown));
 	if (!grown)

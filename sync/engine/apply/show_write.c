@@ -7,6 +7,8 @@
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/internal.h"
+#include "sync/engine/recovery/lost_hold.h"
+#include "sync/ledger/former_owners.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
@@ -15,10 +17,11 @@
 static enum err show_change(struct open_key *open, const struct visible *visible)
 {
 	bool is_other = false;
-	enum err e = ERR_OK;
+	enum err e = former_owners_note(open->stamper, open->apply, key_shown(&open->row),
+					visible_shown(visible), &open->arena);
 
 	open->meta.wildcard = false;
-	if (visible->present)
+	if (!e && visible->present)
 		e = key_has_other_uid(&open->row, visible->uid, &open->arena, &is_other);
 	if (!e && is_other)
 		e = key_rewrite(open, (struct shown){.present = false}, true);
@@ -108,20 +111,27 @@ static enum err apply_state(struct engine *engine, struct open_key *open,
 static enum err hold_change(struct engine *engine, struct open_key *open,
 			    const struct visible *visible, struct held_record *held)
 {
-	const struct checked_change change = {
-		.key = open->key, .before = key_shown(&open->row), .after = visible_shown(visible)};
-	struct held_record record = *held;
-	enum err e = dependent_check(engine, &change, &open->arena, held);
+	struct checked_change change = {.key = open->key,
+					.before = key_shown(&open->row),
+					.after = visible_shown(visible),
+					.keeps_all = true};
+	struct held_record record;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &record);
 
+	/* Approving a dependent change overrides the prerequisites that are no longer held. */
+	if (!e && !dependent_is_held(&record))
+		change.prerequisites = record.prerequisites;
+	if (!e)
+		e = dependent_check(engine, &change, &open->arena, held);
 	if (e || !held->why.size)
 		return e;
-	if (dependent_is_held(held)) {
-		e = held_record_get(open->stamper, open->apply, open->key, &record);
-		record.cause = record.cause == HELD_UNFIT ? HELD_UNFIT : HELD_AFTER_CUT;
-		record.why = held->why;
-		record.with = held->with;
-	}
-	return e ? e : held_record_put(open->stamper, open->apply, open->key, &record);
+	if (!dependent_is_held(held))
+		return held_record_put(open->stamper, open->apply, open->key, held);
+	record.cause = record.cause == HELD_UNFIT ? HELD_UNFIT : HELD_AFTER_CUT;
+	record.why = held->why;
+	record.with = bytes_of(NULL, 0);
+	record.prerequisites = held->prerequisites;
+	return held_record_put(open->stamper, open->apply, open->key, &record);
 }
 
 static enum err show(struct engine *engine, struct open_key *open, bool asked, bool is_released)
@@ -136,6 +146,8 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 	if (!asked && open->row.live && stamper_begins(open->stamper, open->key, open->row.meta))
 		return stamp_as_new(open);
 	e = key_read_state(open, NULL);
+	if (!e && open->row.is_lost && open->meta.state.size && !open->state.count)
+		return is_released ? ERR_OK : ERR_MALFORMED;
 	if (!e)
 		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
 	if (!e)
@@ -143,6 +155,8 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 					&has_token);
 	if (!e)
 		e = gate_is_forged(&open->row, &visible, &open->arena, &forged);
+	if (!e && !asked && engine->recovery.may_lack_holds)
+		e = lost_hold_restore(open, &visible);
 	if (!e && !asked)
 		e = gate_keeps(open, &keeps);
 	if (keeps)
@@ -172,7 +186,7 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked)
 	enum err e = show(engine, open, asked, false);
 
 	if (!e && asked)
-		breaker_reset(&engine->breaker, breaker_folder_of(open->key));
+		e = breaker_reset(&engine->breaker, open->apply, breaker_folder_of(open->key));
 	return e;
 }
 

@@ -140,7 +140,8 @@ static enum err end_anew(struct pass *pass, struct space_apply *apply)
 	enum err e = stamper_reserve(engine->stamper, space_revision(apply));
 
 	*last = space_revision(apply) - 1;
-	for (int group = 0; !e && group < GROUPS; group++)
+	/* A recovery needs the earlier steps, and folds them itself. */
+	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++)
 		e = clock_put_base(apply, &engine->clock, group, *last, NULL);
 	if (!e)
 		e = space_delete_state(apply, record_named("healing-seen"));
@@ -151,7 +152,7 @@ static void anew_done(struct pass *pass, enum err e)
 {
 	struct engine *engine = pass->engine;
 
-	for (int group = 0; !e && group < GROUPS; group++)
+	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++)
 		e = clock_fold(&engine->clock, group, container_of(pass, struct anew, pass)->last);
 	if (e) {
 		engine_die(engine, e);

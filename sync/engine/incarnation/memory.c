@@ -335,6 +335,9 @@ struct memory memory_compare(struct engine *engine, const struct hello *hello)
 		memory.common = memory_confirmed(engine);
 	memory.is_lost = comparing.is_forgotten || is_doubted || doubts_cursors(&comparing) ||
 			 has_from_copy(&comparing, memory.common);
+	/* The repair that lost the evidence has begun a new incarnation already. */
+	if (engine->recovery.groups && memory.seen <= engine->recovery.revision)
+		memory.is_lost = false;
 	if (memory.is_lost)
 		raise_to_proofs(engine, hello, &memory.common);
 	if (memory.is_lost &&

@@ -85,6 +85,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.run_before = engine->config.run_before,
 		.turn = engine->config.turn,
 		.proofs_from = memory_confirmed(engine) + 1,
+		.rolls_back = rollback_is_due(engine, GROUP_CORE),
 	};
 	rules_hash(engine->config.ledger.rules, hello->rules_hash);
 	if (is_answer)
@@ -430,8 +431,8 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);
-	if (!e && is_new)
-		e = after_cut_begin(peer, hello, known);
+	if (!e)
+		e = is_new ? after_cut_begin(peer, hello, known) : after_cut_update(peer, hello);
 	if (!e)
 		e = hear_hubs(engine, hello);
 	if (e) {

@@ -51,8 +51,12 @@ static bool has_interrupted_window(const struct engine *engine, const struct pee
 	const struct engine_peer *peer = peer_of_site(engine, &record->site);
 	int64_t whole_to = peer_record_cursor(record, GROUP_CORE);
 
-	if (!whole_to || (peer && peer->pulls[GROUP_CORE].pending))
+	if (peer && peer->pulls[GROUP_CORE].pending)
 		return false;
+	/* If the other group has reached a new incarnation first, the cursor is lost, and nothing
+	 * proves that this group's window did not stop between its parts. */
+	if (!whole_to)
+		return engine->config.one_change && record->incarnation;
 	/* Heartbeats that overtake also leave the cursor behind, but they add a point.  On etcd,
 	 * parts may have followed them.  Elsewhere, only an imported twin can have parts. */
 	if (!engine->config.one_change && record->point_count &&
@@ -68,7 +72,7 @@ enum twin_state twin_state_of(const struct engine *engine)
 
 	if (!engine->config.ledger.is_hub || !engine->config.ledger.space.size)
 		return TWIN_WHOLE;
-	if (engine->reveal)
+	if (engine->reveal || engine->recovery.groups)
 		return TWIN_PARTIAL;
 	if (!engine_peer_lag(engine, &newest))
 		return TWIN_NEVER_SYNCED;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* answer.c - a comparison of states that a peer asks for. */
 #include "sync/engine/incarnation/horizon.h"
+#include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/rollback.h"
 #include "sync/ledger/unseen.h"
@@ -137,7 +138,8 @@ static enum err say_opened(struct engine_peer *peer)
 		.key_count = answering->snapshot->sequence.count,
 	};
 	sequence_root(&answering->snapshot->sequence, opened->root);
-	e = vector_copy(&answering->snapshot->vector, &opened->vector);
+	e = cover_is_mute(engine) ? ERR_OK
+				  : vector_copy(&answering->snapshot->vector, &opened->vector);
 	return e ? e : engine_send(peer, &message);
 }
 
@@ -167,7 +169,7 @@ void answer_pump(struct engine_peer *peer)
 	/* Before its answer came this site may have been set back and not know it. */
 	if (!peer->has_open || !peer->is_ready || peer->engine->running ||
 	    !engine_is_ready(peer->engine) || rollback_holds_answers(peer->engine) ||
-	    cover_is_mute(peer->engine) || !horizon_open(peer))
+	    (cover_is_mute(peer->engine) && !recovery_is_deadlocked(peer)) || !horizon_open(peer))
 		return;
 	e = open_now(peer);
 	if (e)
@@ -213,6 +215,8 @@ static bool is_private(const struct engine *engine, const struct apply_row *key)
 	const struct rule *rule = rules_find(engine->stamper->scope->view.rules, key->kv.key);
 	enum group group;
 
+	if (key->is_lost)
+		return true;
 	/* A hub on etcd does not load such a key, so its absence does not prove a deletion. */
 	if (engine->config.ledger.is_hub && rule->line && rule->flow == FLOW_NEVER)
 		return !key->meta.size;

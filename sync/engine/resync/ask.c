@@ -6,6 +6,7 @@
  * Keys that other merges write meanwhile are fetched too, at the peer's pinned moment, before the
  * reveal: else a key that the peer had deleted could have come in unseen.  One comparison at a
  * time; one that breaks off leaves nothing to undo, and the next finds only what is left. */
+#include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
 
@@ -70,7 +71,7 @@ void ask_pump(struct engine *engine)
 	if (engine->asking || !engine_is_ready(engine) || cover_is_changing(engine))
 		return;
 	/* The new resync reads the stage, so an earlier one must have finished writing it. */
-	if (engine->stage_jobs)
+	if (engine->stage_jobs || recovery_lacks_holds(engine))
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);

@@ -21,13 +21,6 @@ static struct asking *asking_of(const struct revealing *reveal)
 	return ask_has(engine, reveal->batch.merge.session) ? engine->asking : NULL;
 }
 
-static bool has_controllers(const struct engine *engine)
-{
-	const struct ledger_config *ledger = &engine->config.ledger;
-
-	return !ledger->is_hub || !ledger->space.size;
-}
-
 /* --- preparing a commit ----------------------------------------------------------------------- */
 
 /* No other job runs from here to the last commit, so the stage is final. */
@@ -63,7 +56,7 @@ static size_t choose_keys(struct revealing *reveal)
 {
 	const struct engine *engine = reveal->stage.engine;
 	const struct ordered_change *keys = reveal->order.keys;
-	bool is_twin = !has_controllers(engine);
+	bool is_twin = !engine_has_controllers(engine);
 	size_t bytes_max = is_twin ? TWIN_BYTES_MAX : REVEAL_BYTES_MAX;
 	size_t count_max = is_twin ? engine->config.page_keys : engine->config.reveal_keys;
 	size_t count = 0, bytes = 0;
@@ -71,7 +64,8 @@ static size_t choose_keys(struct revealing *reveal)
 	if (engine->config.one_change)
 		count_max = 1;
 	for (reveal->end = reveal->begin; !revealing_is_last(reveal); reveal->end++) {
-		bool is_grouped = !is_twin && count && bytes < 2 * bytes_max &&
+		bool is_grouped = !is_twin && count && count / 2 < REVEAL_KEYS_MAX &&
+				  bytes < 2 * bytes_max &&
 				  keys[reveal->end].group == keys[reveal->end - 1].group;
 
 		bytes += keys[reveal->end].bytes;
@@ -189,7 +183,7 @@ static enum err mark_unfinished(struct revealing *reveal, struct space_apply *ap
 {
 	enum err e = reveal_record_put(apply, &reveal->record);
 
-	if (e || !has_controllers(reveal->stage.engine) ||
+	if (e || !engine_has_controllers(reveal->stage.engine) ||
 	    mistake(&reveal->stage.engine->config.ledger, MISTAKE_SHOW_EARLY))
 		return e;
 	return client_wait_begin(apply->store, CLIENT_WAIT_RESYNC);
@@ -199,7 +193,7 @@ static enum err mark_finished(struct revealing *reveal, struct space_apply *appl
 {
 	enum err e = space_delete_state(apply, record_reveal());
 
-	if (e || !has_controllers(reveal->stage.engine))
+	if (e || !engine_has_controllers(reveal->stage.engine))
 		return e;
 	return client_wait_end(apply->store, CLIENT_WAIT_RESYNC);
 }

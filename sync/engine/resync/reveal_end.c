@@ -2,6 +2,7 @@
 /* reveal_end.c - the end of a full resync: this server adopts the peer's vector, and windows
  * continue from the peer's pinned revision. */
 #include "sync/engine/gate/after_cut.h"
+#include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/revealing.h"
@@ -63,6 +64,8 @@ enum err revealing_describe(struct revealing *reveal, const struct asking *askin
 		snprintf(record->after_cut, sizeof(record->after_cut), "%s", peer->after_cut);
 	if (!e)
 		e = vector_copy(&asking->theirs, &record->vector);
+	if (!e && engine->recovery.may_lack_holds) /* Any change may have been held. */
+		return vector_copy(&asking->theirs, &record->backlog);
 	return e ? e : after_cut_left(peer, asking->group, &record->backlog);
 }
 
@@ -81,6 +84,7 @@ enum err revealing_prepare_end(struct revealing *reveal)
 	struct reveal_record *record = &reveal->record;
 	struct merge_job *batch = &reveal->batch;
 	struct engine *engine = reveal->stage.engine;
+	bool recovers = recovery_is_due(engine, record->group) && is_current(reveal);
 	struct vector now = {0};
 	enum err e = engine_gain(engine, record->group, &record->vector, &batch->step.delta);
 
@@ -91,6 +95,8 @@ enum err revealing_prepare_end(struct revealing *reveal)
 	if (reveal->chain.revision)
 		peer_record_point(&batch->record, reveal->chain);
 	claims_fini(&reveal->kept);
+	if (!e && recovers) /* The records of the vector may have been lost. */
+		e = vector_merge(&batch->step.delta, &engine->recovery.own);
 	if (!e)
 		e = claims_copy(&batch->known, &reveal->kept);
 	if (!e)
@@ -100,7 +106,7 @@ enum err revealing_prepare_end(struct revealing *reveal)
 	/* No window may end inside the reveal, and a resumed one does not know where it began. */
 	if (!e)
 		reveal->folds = claims_prune(&reveal->kept, record->group, &now) ||
-				record->rolls_back || reveal->is_resumed;
+				record->rolls_back || reveal->is_resumed || recovers;
 	vector_fini(&now);
 	return e;
 }
@@ -141,6 +147,8 @@ enum err revealing_write_end(struct revealing *reveal, struct space_apply *apply
 	if (e || !is_current(reveal))
 		return e;
 	e = cover_put_compared(engine, apply, group);
+	if (!e)
+		e = recovery_put_compared(engine, apply, group);
 	return e ? e : readmit_put_compared(engine, apply, group);
 }
 
@@ -179,9 +187,11 @@ enum err revealing_ended(struct revealing *reveal, struct asking *asking)
 	engine->clock_versions[group]++;
 	claims_move(&reveal->kept, &engine->claims);
 	if (reveal->record.rolls_back)
-		engine->rollback = ROLLBACK_NONE;
-	if (is_current(reveal))
+		rollback_end(engine);
+	if (is_current(reveal)) {
 		engine->cover.is_stale[group] = engine->cover.is_readmitted[group] = false;
+		recovery_note_compared(&engine->recovery, group);
+	}
 	if (reveal->record.sets_barrier) {
 		engine->barriers[group] = last;
 		engine_notice(engine, NOTICE_BARRIER, peer, bytes_of(NULL, 0), "");
@@ -198,5 +208,6 @@ enum err revealing_ended(struct revealing *reveal, struct asking *asking)
 		push_check(container_of(node, struct engine_peer, node), group);
 	complete_noted(engine);
 	stage_expire(engine);
+	recovery_conclude(engine);
 	return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/held_index.h"
 #include "sync/engine/window/parts.h"
+#include "sync/merge/choice.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -32,15 +33,27 @@ static enum reveal_rank rank_of(const struct engine *engine, struct bytes key, b
 	return parts.namespace.size ? RANK_OTHER : RANK_CLUSTER_SCOPED;
 }
 
-/* The limit for a cluster-scoped kind holds all deletions of a commit, so they form one group. */
+/* The breaker judges the deletions of one folder together, so they form one group. */
 static enum err join_kind(struct effects *effects, struct bytes key, struct arena *arena)
 {
-	size_t capacity = effects->count;
+	uint64_t kind = effect_of_name(UINT64_MAX, breaker_folder_of(key));
 
-	if (!grow_in_arena(arena, &effects->list, &capacity, 1, sizeof(*effects->list)))
-		return fault(ERR_NOMEM, "the effects of a change");
-	effects->list[effects->count++] = effect_of_name(UINT64_MAX, breaker_folder_of(key));
-	return ERR_OK;
+	return effects_append(effects, (struct effects){&kind, 1}, arena);
+}
+
+/* A version that has lost a conflict may be the one that protects the object. */
+static enum err rank_protection(const struct shown values[2], const struct state *state,
+				struct arena *scratch, struct ordered_change *change)
+{
+	struct protections protections;
+	enum err e;
+
+	if (!values[0].present || change->rank < RANK_DELETION || change->rank == RANK_RECEIPT)
+		return ERR_OK;
+	e = effect_find_protections(values[0], values[1], scratch, &protections);
+	if (protections.count || !state_is_settled(state))
+		change->rank = RANK_PROTECTION;
+	return e;
 }
 
 /* The peer's state stands in for the merged one.  A rollback sends the peer the reverse change. */
@@ -48,7 +61,6 @@ static enum err classify(const struct order_loading *loading, const struct entry
 			 struct shown local, struct arena *scratch, struct ordered_change *change)
 {
 	const struct engine *engine = loading->engine;
-	struct rules_key parts = scope_key(engine->stamper->scope, entry->key);
 	bool is_reversed = loading->record->rolls_back;
 	struct shown values[2] = {local, local};
 	enum deletion_step step;
@@ -65,10 +77,12 @@ static enum err classify(const struct order_loading *loading, const struct entry
 	if (e)
 		return e;
 	change->rank = rank_of(engine, entry->key, step == DELETION_BEGINS);
-	if (!held_index_applies(engine) && !is_reversed)
+	if (!engine_has_controllers(engine) && !is_reversed)
 		return ERR_OK;
-	e = effects_of_change(values[0], values[1], scratch, &change->effects);
-	if (!e && step == DELETION_BEGINS && gate_has_cluster_limit(engine, &parts)) {
+	e = rank_protection(values, &state, scratch, change);
+	if (!e)
+		e = effects_of_change(values[0], values[1], scratch, &change->effects);
+	if (!e && step == DELETION_BEGINS && engine_has_controllers(engine)) {
 		e = join_kind(&change->effects.provides, entry->key, scratch);
 		if (!e)
 			e = join_kind(&change->effects.needs, entry->key, scratch);

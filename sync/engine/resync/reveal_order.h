@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reveal_order.h - lists the keys of a stage in the order in which they are merged.
  *
- * Clients do not depend on this order, but gates do.  A merge of several commits must decide on a
+ * Clients see all keys at once, but gates do not.  A merge of several commits must decide on a
  * key before it reaches the keys that are held with it.  The keys are sorted by rank, and then by
  * their dependencies.  At a site, the keys of one group belong in one commit.
  *
@@ -16,8 +16,9 @@
 enum reveal_rank {
 	RANK_LOCAL_ONLY, /* The peer has never seen the key, so there is nothing to merge. */
 	RANK_CONTAINER_DELETION,
-	RANK_CONTAINER, /* namespaces and definitions */
-	RANK_DELETION,	/* The breaker must count a folder before the reveal adds objects to it. */
+	RANK_CONTAINER,	 /* namespaces and definitions */
+	RANK_PROTECTION, /* Any deletion may cascade to the object that such a change protects. */
+	RANK_DELETION,	 /* The breaker must count a folder before the reveal adds objects to it. */
 	RANK_CLUSTER_SCOPED,
 	RANK_OTHER,
 	RANK_RECEIPT, /* parts_is_receipt() */

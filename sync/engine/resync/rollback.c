@@ -30,6 +30,13 @@ enum err rollback_put_done(const struct engine *engine, struct space_apply *appl
 	return record_put_number(apply, record_named("rollback"), store_restored(engine->store));
 }
 
+void rollback_end(struct engine *engine)
+{
+	engine->rollback = ROLLBACK_NONE;
+	list_for_each (node, &engine->peers)
+		container_of(node, struct engine_peer, node)->owes_introduction = true;
+}
+
 void rollback_cancel(struct engine *engine)
 {
 	engine->rollback = ROLLBACK_NONE;

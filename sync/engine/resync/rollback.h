@@ -32,6 +32,8 @@ enum err rollback_write(struct merge *merge, const struct entry *entry);
 /* There is nothing to undo, or no more. */
 enum err rollback_put_done(const struct engine *engine, struct space_apply *apply);
 
+/* Tells the peers that the rollback is written, which ends their backlogs (after_cut.h). */
+void rollback_end(struct engine *engine);
 /* It is the original's to undo. */
 void rollback_cancel(struct engine *engine);
 

@@ -2,6 +2,7 @@
 #include "sync/engine/resync/snapshot.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define SNAPSHOT_BYTES_MAX (512 * MIB) /* of the keys alone */
 
@@ -71,13 +72,49 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 	if (e)
 		return e;
 	note_row(snapshot, row, meta.tag);
-	if (is_nothing(snapshot, row, &meta) ||
+	if (row->is_lost || is_nothing(snapshot, row, &meta) ||
 	    !rules_covers(snapshot->engine->config.ledger.rules, snapshot->namespaces, row->key))
 		return ERR_OK;
 	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
 	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
 		e = fault(ERR_NOMEM, "the keys of a comparison");
 	return e ? e : sequence_add(&snapshot->sequence, kept, hash);
+}
+
+static enum err note_log_row(void *context, const struct log_row *row)
+{
+	const struct keys_row key = {.meta = row->meta, .newest_revision = row->revision};
+	struct snapshot *snapshot = context;
+	struct row_meta meta;
+	struct arena arena;
+	enum group group;
+	enum err e;
+
+	if (!scope_tells(snapshot->engine->stamper->scope, row->key, row->meta, &group) ||
+	    group != snapshot->group)
+		return ERR_OK;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = row_meta_decode(row->meta, &arena, &meta);
+	if (!e)
+		note_row(snapshot, &key, meta.tag);
+	arena_fini(&arena);
+	return e;
+}
+
+/* The scan of the keys omits a row if a deletion without metadata follows it (cover.c).  If the
+ * peer's point were older than such a row, this server would later conclude that it had been
+ * restored (was_unread() in memory.c). */
+static enum err note_deletions(struct snapshot *snapshot)
+{
+	int64_t from;
+	enum err e;
+
+	do {
+		from = MAX(snapshot->chain.revision, store_swept(snapshot->engine->store));
+		e = space_log_all(&snapshot->engine->reader, from, snapshot->revision, note_log_row,
+				  snapshot, NULL);
+	} while (e == ERR_COMPACTED && from < store_swept(snapshot->engine->store));
+	return e;
 }
 
 static enum err read_keys(struct snapshot *snapshot)
@@ -94,6 +131,8 @@ static enum err read_keys(struct snapshot *snapshot)
 			e = add_key(snapshot, &row, &arena);
 	}
 	arena_fini(&arena);
+	if (!e)
+		e = note_deletions(snapshot);
 	note_beginning(snapshot);
 	return e;
 }
@@ -172,6 +211,7 @@ enum err snapshot_key(struct snapshot *snapshot, struct bytes key, struct arena 
 		return ERR_OK;
 	ret_row->newest_revision = row.newest_revision;
 	ret_row->live = row.live;
+	ret_row->is_lost = row.is_lost;
 	if (arena_copy(arena, row.meta, &ret_row->meta) &&
 	    (!row.live || arena_copy(arena, row.value, &ret_row->kv.value)))
 		return ERR_OK;

@@ -19,7 +19,7 @@ struct snapshot {
 	struct bytes namespaces;  /* of the keys in it */
 	struct claims claims;	  /* that rows of the moment may name */
 	struct claims counted;	  /* of them: those that neither side's vector covers */
-	struct chain_point chain; /* its newest row that still is */
+	struct chain_point chain; /* its newest row, which may be a deletion */
 	struct arena arena;	  /* of the keys */
 	struct sequence sequence;
 };

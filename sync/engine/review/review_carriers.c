@@ -74,6 +74,8 @@ static enum err load(struct open_key *open, const char *prefix, struct bytes nam
 	if (!slice_join(&open->arena, parts, 3, &kv->key))
 		return fault(ERR_NOMEM, "a key");
 	e = space_get(open->apply, kv->key, &row);
+	if (!e && row.is_lost)
+		return ERR_AGAIN;
 	if (!e && row.live && !arena_copy(&open->arena, row.kv.value, &kv->value))
 		return fault(ERR_NOMEM, "an APIService");
 	return e;
@@ -93,7 +95,8 @@ static enum err copy_key(struct pass *pass, struct open_key *open)
 	if (!e)
 		e = load(open, API_SERVICE_KEYS, BYTES_LITERAL(CORE_API_SERVICE), &core);
 	if (e || carrier.value.size > CARRIER_BYTES_MAX || service.value.size > CARRIER_BYTES_MAX)
-		return e;
+		return e == ERR_AGAIN ? ERR_OK
+				      : e; /* The return of a lost value starts a review. */
 	pair.carrier = carrier.value;
 	pair.service = service.value;
 	pair.is_encrypted = slice_skip(&core.value, "k8s:enc:");

@@ -100,7 +100,7 @@ static enum err deliver(struct open_key *open, int64_t since_ms)
 
 	if (!e)
 		e = space_get(open->apply, carrier.key, &row);
-	if (e || !may_deliver(scope, open->key, carrier.key))
+	if (e || row.is_lost || !may_deliver(scope, open->key, carrier.key))
 		return e;
 	pair.carrier = carrier.value = value_of(&row);
 	if (!carrier_deliver(&pair, since_ms, &open->arena))

@@ -42,7 +42,8 @@ void cutting_fini(struct cutting *cutting)
 
 int64_t cut_head(const struct engine *engine)
 {
-	if (!engine_is_ready(engine) || rollback_is_mute(engine) || cover_is_mute(engine))
+	if (!engine_is_ready(engine) || rollback_is_mute(engine) || cover_is_mute(engine) ||
+	    client_wait_has(engine->store, CLIENT_WAIT_RECOVERY))
 		return 0;
 	return engine->running ? engine->cut_max : store_client_settled(engine->store);
 }
@@ -172,7 +173,7 @@ static enum err make_delta(struct cutting *cutting, struct entry *entry)
 	if (!entry->live || cutting->no_deltas || cutting->from < store_swept(engine->store))
 		return ERR_OK;
 	e = space_key_at(&engine->reader, entry->key, cutting->from, &cutting->arena, &before);
-	if (e || !before.live)
+	if (e || !before.live || before.is_lost)
 		return e == ERR_COMPACTED ? ERR_OK : e;
 	e = overlaid_lift_row(engine->stamper, entry->key, &before, &cutting->arena);
 	if (e)

@@ -140,6 +140,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->tells_gated = random_below(2);
 	hello->takes_segments = random_below(2);
 	hello->shares_held = random_below(2);
+	hello->rolls_back = random_below(2);
 	hello->supports_access = random_below(2);
 	hello->proofs_from = random_below(1000);
 	hello->has_local_rules = random_below(2);
@@ -506,8 +507,9 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
 	       a->takes_segments == b->takes_segments && a->shares_held == b->shares_held &&
 	       a->held_digest == b->held_digest && a->run == b->run &&
-	       a->run_before == b->run_before && a->supports_access == b->supports_access &&
-	       a->proofs_from == b->proofs_from && a->has_local_rules == b->has_local_rules;
+	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
+	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
+	       a->has_local_rules == b->has_local_rules;
 }
 
 static inline bool same_access(const struct access_message *a, const struct access_message *b)

@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/recovery/lost_owner.h"
+
+#include "shim/base/grow.h"
+#include "shim/base/slice.h"
+#include "sync/engine/gate/survey.h"
+#include "sync/engine/pass.h"
+#include "sync/engine/recovery/recovery.h"
+#include "sync/engine/review/review.h"
+#include "sync/merge/effect.h"
+
+#include <stdlib.h>
+
+struct uid_set { /* The elements are results of effect_of_creation(). */
+	uint64_t *list;
+	size_t count, capacity;
+};
+
+struct owner_pass {
+	struct pass pass;
+	struct uid_set lost;
+	uint64_t room[];
+};
+
+struct owner_scan;
+typedef enum err owner_scan_fn(struct owner_scan *scan, struct bytes key,
+			       const struct lifecycle *object);
+
+struct owner_scan {
+	struct engine *engine;
+	struct uid_set known, lost;
+	struct pass *pass;
+	bool wants_data;
+	owner_scan_fn *fn;
+	struct arena arena;
+	enum err e;
+};
+
+static int compare_uids(const void *a, const void *b)
+{
+	uint64_t first = *(const uint64_t *)a, second = *(const uint64_t *)b;
+
+	return first < second ? -1 : first > second;
+}
+
+static enum err add_uid(struct uid_set *set, uint64_t digest)
+{
+	if (set->count == set->capacity &&
+	    !grow_on_heap(&set->list, &set->capacity, 256, sizeof(digest)))
+		return fault(ERR_NOMEM, "%zu UIDs", set->count);
+	set->list[set->count++] = digest;
+	return ERR_OK;
+}
+
+static void sort_uids(struct uid_set *set)
+{
+	if (set->count)
+		qsort(set->list, set->count, sizeof(*set->list), compare_uids);
+}
+
+static bool has_uid(const struct uid_set *set, struct bytes uid)
+{
+	uint64_t digest = uid.size ? effect_of_creation(uid) : 0;
+
+	return digest && set->count &&
+	       bsearch(&digest, set->list, set->count, sizeof(digest), compare_uids);
+}
+
+/* Returns the UID of the claim whose deletion would delete this volume, or nothing. */
+static struct bytes owning_claim(const struct lifecycle *object)
+{
+	return slice_is(object->reclaim_policy, "Delete") ? object->claim.uid : bytes_of(NULL, 0);
+}
+
+/* --- on the writer ---------------------------------------------------------------------------- */
+
+static enum err remove_owners(const struct uid_set *lost, struct arena *arena, struct bytes *value)
+{
+	struct object object;
+	size_t kept = 0;
+	enum err e = object_split(*value, arena, &object);
+
+	if (e)
+		return e;
+	for (size_t i = 0; i < object.count; i++) {
+		const struct column_id *id = &object.columns[i].id;
+
+		if (id->part != PART_ENTRY || !slice_is(id->sub, "ownerReferences") ||
+		    !has_uid(lost, id->entry))
+			object.columns[kept++] = object.columns[i];
+	}
+	return kept == object.count ? ERR_OK : object_splice(object.columns, kept, arena, value);
+}
+
+/* Both policies have six letters, so the rest of the value stays valid in every encoding. */
+static enum err retain_volume(struct bytes policy, struct arena *arena, struct bytes *value)
+{
+	size_t offset = (size_t)(policy.data - value->data);
+	const struct bytes parts[] = {
+		bytes_of(value->data, offset), BYTES_LITERAL("Retain"),
+		bytes_of(policy.data + policy.size, value->size - offset - policy.size)};
+
+	return slice_join(arena, parts, 3, value) ? ERR_OK : fault(ERR_NOMEM, "a volume");
+}
+
+static enum err protect_key(struct pass *pass, struct open_key *open)
+{
+	const struct uid_set *lost = &container_of(pass, struct owner_pass, pass)->lost;
+	const struct kv old = {.key = open->key, .value = open->row.kv.value};
+	struct bytes value = old.value;
+	struct lifecycle object;
+	enum err e;
+
+	if (!open->row.live)
+		return ERR_OK;
+	e = lifecycle_read(value, &open->arena, &object);
+	if (!e && has_uid(lost, owning_claim(&object)))
+		e = retain_volume(object.reclaim_policy, &open->arena, &value);
+	if (!e)
+		e = remove_owners(lost, &open->arena, &value);
+	return e ? e : review_store(open, &old, value);
+}
+
+static enum err put_protected(struct pass *pass, struct space_apply *apply)
+{
+	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
+	struct recovery_record after = pass->engine->recovery;
+
+	after.may_lack_owners = false;
+	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
+			  recovery_record_encode(&after, &buffer));
+}
+
+/* --- on the engine's thread ------------------------------------------------------------------- */
+
+static bool visit_object(void *context, const struct keys_row *row)
+{
+	struct owner_scan *scan = context;
+	struct lifecycle object;
+
+	if (!row->live || row->lease) /* An object with a lease expires anyway. */
+		return true;
+	arena_reset(&scan->arena);
+	scan->e = lifecycle_read(row->value, &scan->arena, &object);
+	if (!scan->e && object.uid.size)
+		scan->e = scan->fn(scan, row->key, &object);
+	return !scan->e;
+}
+
+static enum err scan_objects(struct owner_scan *scan, owner_scan_fn *fn)
+{
+	struct bytes registry = rules_registry(scan->engine->config.ledger.rules);
+	enum err e;
+
+	scan->fn = fn;
+	e = survey_scan(scan->engine, registry, true, visit_object, scan);
+	return e ? e : scan->e;
+}
+
+static bool note_intact(void *context, struct bytes name, struct bytes value)
+{
+	struct owner_scan *scan = context;
+	struct intact_key intact = {0};
+
+	(void)name;
+	scan->e = intact_key_decode(value, &intact);
+	if (!scan->e && intact.object)
+		scan->e = add_uid(&scan->known, intact.object);
+	vector_fini(&intact.seen);
+	return !scan->e;
+}
+
+static enum err note_live(struct owner_scan *scan, struct bytes key, const struct lifecycle *object)
+{
+	(void)key;
+	return add_uid(&scan->known, effect_of_creation(object->uid));
+}
+
+static enum err note_lost(struct owner_scan *scan, struct bytes key, const struct lifecycle *object)
+{
+	enum err e = ERR_OK;
+
+	(void)key;
+	for (size_t i = 0; !e && i <= object->owner_count; i++) {
+		struct bytes uid =
+			i < object->owner_count ? object->owners[i].uid : owning_claim(object);
+
+		if (uid.size && !has_uid(&scan->known, uid))
+			e = add_uid(&scan->lost, effect_of_creation(uid));
+	}
+	return e;
+}
+
+static enum err find_lost(struct owner_scan *scan)
+{
+	enum err e = records_scan(&scan->engine->reader, RECORD_INTACT, note_intact, scan);
+
+	if (!e)
+		e = scan->e ? scan->e : scan_objects(scan, note_live);
+	sort_uids(&scan->known);
+	if (!e)
+		e = scan_objects(scan, note_lost);
+	sort_uids(&scan->lost);
+	return e;
+}
+
+static bool holds_data(struct bytes resource)
+{
+	return slice_is(resource, "persistentvolumeclaims") ||
+	       slice_is(resource, "persistentvolumes") || slice_is(resource, "secrets") ||
+	       slice_is(resource, "configmaps");
+}
+
+/* The report precedes the write, so that a crash cannot hide a change. */
+static enum err add_dependent(struct owner_scan *scan, struct bytes key,
+			      const struct lifecycle *object)
+{
+	const char *change = NULL;
+
+	for (size_t i = 0; i < object->owner_count; i++)
+		if (has_uid(&scan->lost, object->owners[i].uid))
+			change = "removed the owner reference";
+	if (has_uid(&scan->lost, owning_claim(object)))
+		change = "set the reclaim policy to Retain";
+	if (!change ||
+	    holds_data(scope_key(scan->engine->stamper->scope, key).resource) != scan->wants_data)
+		return ERR_OK;
+	engine_notice(scan->engine, NOTICE_OWNER_LOST, NULL, key, change);
+	return pass_add(scan->pass, key) ? ERR_OK : fault(ERR_NOMEM, "the keys of a pass");
+}
+
+/* The loss note has little room, so the objects that hold data come first. */
+static enum err add_dependents(struct owner_scan *scan, struct owner_pass *owners)
+{
+	enum err e;
+
+	if (!scan->lost.count)
+		return ERR_OK;
+	memcpy(owners->room, scan->lost.list, scan->lost.count * sizeof(*owners->room));
+	owners->lost = (struct uid_set){.list = owners->room, .count = scan->lost.count};
+	scan->pass = &owners->pass;
+	scan->wants_data = true;
+	e = scan_objects(scan, add_dependent);
+	scan->wants_data = false;
+	return e ? e : scan_objects(scan, add_dependent);
+}
+
+static void protection_done(struct pass *pass, enum err e)
+{
+	if (e)
+		return;
+	pass->engine->recovery.may_lack_owners = false;
+	recovery_conclude(pass->engine);
+}
+
+void lost_owners_protect(struct engine *engine)
+{
+	static const struct pass_steps steps = {
+		.key = protect_key, .end = put_protected, .done = protection_done};
+	struct owner_scan scan = {.engine = engine};
+	struct owner_pass *owners;
+	enum err e;
+
+	arena_init(&scan.arena, KEY_ARENA_BYTES);
+	e = find_lost(&scan);
+	owners = pass_new(engine, &steps, sizeof(*owners) + scan.lost.count * sizeof(uint64_t));
+	if (owners)
+		pass_end(&owners->pass, e ? e : add_dependents(&scan, owners));
+	arena_fini(&scan.arena);
+	free(scan.known.list);
+	free(scan.lost.list);
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lost_owner.h - keeps Kubernetes from taking a lost owner for a deleted one.
+ *
+ * An owner that the hub had not received does not return.  Before its clients go on, the site
+ * therefore removes each reference to a UID that no object has, and retains each volume whose claim
+ * has such a UID.  These are ordinary writes of the site.  An owner whose last version survived the
+ * repair has really been deleted, so its dependents are left to the garbage collector.
+ *
+ * Threads: the engine's.  Errors: a fault ends the engine. */
+#ifndef SYNC_ENGINE_RECOVERY_LOST_OWNER_H
+#define SYNC_ENGINE_RECOVERY_LOST_OWNER_H
+
+#include "sync/engine/internal.h"
+
+/* Clears recovery.may_lack_owners when all writes are durable.  After an error, call it again. */
+void lost_owners_protect(struct engine *engine);
+
+#endif
