@@ -326,9 +326,11 @@ outputs:
         kedge check: >-
           `data-dir`, `rows`, `corrupt-rows`, `findings`, `corrupt`
         kedge repair: >-
-          `data-dir`, `rows`, `corrupt-rows`, `findings`, `repaired-rows`
+          `data-dir`, `rows`, `corrupt-rows`, `findings`, `repaired-rows`, `corrected-bits`, `lost-values`,
+          `lossless`
         kedge snapshot save: >-
-          `file`, `revision`, `totalKey`, `totalSize`. With `--keep`: `deleted`. In a dry run: `would-save`,
+          `file`, `revision`, `totalKey`, `totalSize`. With `--keep`: `deleted`, and `protected` for the snapshots from
+          before a loss, repair or restore. With `--hub-files` at a hub: `hub-files`. In a dry run: `would-save`,
           `would-delete`.
         kedge snapshot status: >-
           `hash`, `revision`, `totalKey`, `totalSize`
@@ -384,7 +386,7 @@ outputs:
           `key`, `peer`, `state` (such as `delivered`, `visible` or `overruled`), `because`, and `unless` if a gate at
           the peer may still hold the change. After a lost conflict: `column`, `shown`.
         kedge conflicts resolve: >-
-          `key`, `taken`, `columns`, and the fields that remain `open`
+          `key`, `taken`, `columns`, the fields that remain `open`, and a `note` if an object is deleted
         kedge conflicts restore: >-
           `key`, `column`, and the version that was `restored`
         kedge pending diff: >-

@@ -40,7 +40,7 @@ groups:
           description: "Reads of the corrupt data fail. A member of a pair repairs itself. Otherwise run `kedge check`, then repair the database or restore a snapshot."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
       - alert: KedgeCannotCommit
-        expr: kedge_problem{problem="KedgeCannotCommit"} == 1
+        expr: kedge_problem{problem="KedgeCannotCommit"} == 1 or on (job, instance) kedge_pair_condition{condition="disk-stalled"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -63,6 +63,14 @@ groups:
           summary: "the data disk of kedge on {{ $labels.instance }} has almost no free inodes"
           description: "kedge cannot renew a certificate or save a backup without creating a file."
           runbook_url: "docs/alerts.md#kedgeinodeslow"
+      - alert: KedgeDiskFailing
+        expr: kedge_problem{problem="KedgeDiskFailing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the disk of kedge on {{ $labels.instance }} has corrupted data"
+          description: "kedge has had to repair its database within the last 30 days. Replace the disk."
+          runbook_url: "docs/alerts.md#kedgediskfailing"
       - alert: KedgeKeptFilesLarge
         expr: kedge_problem{problem="KedgeKeptFilesLarge"} == 1
         for: 1h
@@ -314,7 +322,7 @@ groups:
           description: "A member or the witness was restored or cloned. Run `kedge pair status`, check the cause, then run `kedge pair acknowledge`."
           runbook_url: "docs/alerts.md#kedgepairincident"
       - alert: KedgePairFault
-        expr: kedge_pair_condition{condition=~"fault|unrecognized"} == 1
+        expr: kedge_pair_condition{condition=~"fault|unrecognized|copy-failed"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -271,6 +271,7 @@ tests:
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeCannotCommit"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeStateFileInvalid"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeInodesLow"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeDiskFailing"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeKeptFilesLarge"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeConflictJournalFull"}', values: '1x90'}
       - {series: 'kedge_resent_reports_total{job="kedge",instance="a"}', values: '0x60 2x30'}
@@ -287,6 +288,7 @@ tests:
           - {labels: '{alertname="KedgeCannotCommit"}', value: 1}
           - {labels: '{alertname="KedgeStateFileInvalid"}', value: 1}
           - {labels: '{alertname="KedgeInodesLow"}', value: 1}
+          - {labels: '{alertname="KedgeDiskFailing"}', value: 1}
           - {labels: '{alertname="KedgeKeptFilesLarge"}', value: 1}
           - {labels: '{alertname="KedgeConflictJournalFull"}', value: 1}
           - {labels: '{alertname="KedgeWritesResent"}', value: 1}

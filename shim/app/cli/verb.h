@@ -25,6 +25,7 @@ int pair_replace_run(const struct invocation *call);
 
 int auth_reset_run(const struct invocation *call);
 int check_run(const struct invocation *call);
+#define GIVEN_UP_MAX 32 /* keys in one `kedge repair` */
 int repair_run(const struct invocation *call);
 int config_check_run(const struct invocation *call);
 int config_show_run(const struct invocation *call);

@@ -3,9 +3,11 @@
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/cli/activity.h"
+#include "shim/app/repair/sync_recovery.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "shim/pair/repair/offline.h"
 #include "shim/snapshot/check.h"
 #include "shim/snapshot/input_file.h"
 
@@ -80,9 +82,10 @@ int check_run(const struct invocation *call)
 	out_truth(&out, "corrupt", e == ERR_DAMAGED);
 	if (e == ERR_DAMAGED)
 		plain_line(stderr,
-			   "kedge: the data in %s is corrupt (findings: %lld). If only rows of the"
-			   " log are affected, `kedge repair --from SNAPSHOT` can replace them."
-			   " Otherwise, restore a snapshot into a new --data-dir.",
+			   "kedge: the data in %s is corrupt (findings: %lld). A server repairs "
+			   "what it can by"
+			   " itself. `kedge repair` does the same for a stopped one, and names the"
+			   " choices for data that is lost.",
 			   data_dir, (long long)examination.report.findings);
 	else if (e)
 		verb_cannot(examination.problem, "check %s", data_dir);
@@ -92,36 +95,79 @@ int check_run(const struct invocation *call)
 	return finish(call, &out, e);
 }
 
+/* --- kedge repair ----------------------------------------------------------------------------- */
+
+static enum err repair(const struct invocation *call, const char *snapshot,
+		       struct examination *examination, struct rebuild_outcome *ret_outcome)
+{
+	const struct rebuild_donor donor = {.path = snapshot, .is_required = true};
+	const char *given_up[GIVEN_UP_MAX + 1] = {0};
+	bool accepts_loss = invocation_has(call, "--accept-loss");
+	struct rebuild_options options = {
+		.data_dir = call->location.data_dir,
+		.donors = &donor,
+		.donor_count = snapshot != NULL,
+		.accepted = accepts_loss ? ~0u : LOSSES_SERVED | LOSS_GIVEN_UP,
+		.given_up = given_up,
+		.gives_up_all = accepts_loss,
+		.is_dry_run = invocation_has(call, "--dry-run"),
+	};
+
+	invocation_list(call, "--give-up", given_up, GIVEN_UP_MAX);
+	sync_recovery_prepare(&options);
+	return repair_rebuild(&options, &examination->report, ret_outcome, examination->problem);
+}
+
+static void print_outcome(const struct check_report *report, const struct rebuild_outcome *outcome)
+{
+	printf("%s %s: corrected %s, took %s from other copies, and dropped %s.\n",
+	       outcome->kept[0] ? "Rebuilt" : "Dry run: rebuilt", COUNTED(report->rows, "row"),
+	       COUNTED(outcome->corrected_pages, "flipped bit"),
+	       COUNTED(report->rows_repaired, "row"),
+	       COUNTED(outcome->dropped_rows, "old version"));
+	puts(outcome->kept[0] ? "The old database is kept as kedge.db.damaged."
+			      : "The data was not changed.");
+}
+
 int repair_run(const struct invocation *call)
 {
-	const char *data_dir = call->location.data_dir;
+	const char *data_dir = call->location.data_dir, *from = invocation_text(call, "--from");
 	struct examination examination = {0};
-	struct check_report *report = &examination.report;
-	bool is_dry_run = invocation_has(call, "--dry-run");
-	struct input_file input;
+	struct rebuild_outcome outcome = {0};
+	struct input_file input = {0};
 	struct out out;
 	enum err e;
 
-	if (input_file_open(&input, invocation_text(call, "--from"), examination.problem)) {
+	if (from && input_file_open(&input, from, examination.problem)) {
 		input_file_close(&input);
 		return verb_cannot(examination.problem, "repair %s", data_dir);
 	}
 	begin(&examination, "Repairing");
-	e = (is_dry_run ? store_repair_try : store_repair)(data_dir, input.path, report,
-							   examination.problem);
+	e = repair(call, from ? input.path : NULL, &examination, &outcome);
 	end(call, &examination, &out);
-	input_file_reword(&input, examination.problem);
-	input_file_close(&input);
-	out_truth(&out, "dry-run", is_dry_run);
-	out_number(&out, "repaired-rows", e ? 0 : report->rows_repaired);
+	if (from) {
+		input_file_reword(&input, examination.problem);
+		input_file_close(&input);
+	}
+	out_truth(&out, "dry-run", invocation_has(call, "--dry-run"));
+	out_number(&out, "repaired-rows", e ? 0 : examination.report.rows_repaired);
+	out_number(&out, "corrected-bits", e ? 0 : outcome.corrected_pages);
+	out_number(&out, "lost-values", outcome.lost_values);
+	out_truth(&out, "lossless", !e && !outcome.losses);
 	if (e)
 		verb_cannot(examination.problem, "repair %s", data_dir);
-	else if (call->format == OUTPUT_TEXT && is_dry_run)
-		printf("Dry run: %lld of %s would be repaired. The data was not changed.\n",
-		       (long long)report->rows_repaired, COUNTED(report->rows, "row"));
 	else if (call->format == OUTPUT_TEXT)
-		printf("Repaired %lld of %s. The old database is kept as "
-		       "kedge.db.damaged.\n",
-		       (long long)report->rows_repaired, COUNTED(report->rows, "row"));
-	return finish(call, &out, e);
+		print_outcome(&examination.report, &outcome);
+	if (e || !outcome.lost_values)
+		return finish(call, &out, e);
+	fflush(stdout);
+	plain_line(
+		stderr,
+		"kedge: %s cannot be repaired, so requests that need such a key fail. A running "
+		"site"
+		" gets back the values that its hub has. Otherwise, try another"
+		" snapshot with `kedge repair --from SNAPSHOT`, remove one key with"
+		" `kedge repair --give-up KEY`, or remove all with `kedge repair --accept-loss`.",
+		COUNTED(outcome.lost_values, "value"));
+	return finish(call, &out, ERR_DAMAGED);
 }

@@ -14,6 +14,7 @@
 #include "shim/pair/state.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
+#include "shim/store/files/users_copy.h"
 #include "sync/enrol/file.h"
 
 #include <dirent.h>
@@ -67,8 +68,9 @@ static enum err delete_tree(struct image_task *task, const char *directory, cons
 static int is_state(const struct dirent *entry)
 {
 	static const char *const patterns[] = {
-		(STORE_DB_NAME "*"), SEEN_NAME, LOSS_NOTE_NAME, PEER_URLS_NAME, CONTROL_SOCKET_NAME,
-		PAIR_DIRECTORY,	     "sync",	"sync.left-*",	"last-backup"};
+		(STORE_DB_NAME "*"), SEEN_NAME,		  LOSS_NOTE_NAME, PEER_URLS_NAME,
+		USERS_COPY_NAME,     CONTROL_SOCKET_NAME, PAIR_DIRECTORY, "sync",
+		"sync.left-*",	     "last-backup"};
 
 	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
 		if (!fnmatch(patterns[i], entry->d_name, 0))

@@ -2,15 +2,16 @@
 #include "shim/app/commands/snapshot_keep.h"
 
 #include "shim/app/cli/verb.h"
-#include "shim/base/small_file.h"
+#include "shim/app/commands/hub_archive.h"
+#include "shim/base/plain.h"
+#include "shim/base/replace_file.h"
+#include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/part.h"
+#include "shim/snapshot/save.h"
+#include "shim/snapshot/save_space.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -18,11 +19,7 @@
 #include <unistd.h>
 
 #define NAME_FORMAT "kedge-%Y%m%dT%H%M%SZ.db"
-#define NAME_BYTES 32
-#define ORDER_NAME ".kedge-order" /* one name in each line, the oldest first */
-#define DIGITS_8 "[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]"
-#define DIGITS_6 "[0-9][0-9][0-9][0-9][0-9][0-9]"
-#define NAME_PATTERN "kedge-" DIGITS_8 "T" DIGITS_6 "Z.db"
+#define SLACK_SHARE 16 /* The database may grow between its measurement and the save. */
 
 /* A machine without a clock battery can show the same time twice, so a name that is taken is
  * skipped. */
@@ -30,7 +27,7 @@ static bool choose_path(struct snapshot_rotation *rotation)
 {
 	time_t now = time(NULL);
 	struct stat status;
-	char name[NAME_BYTES];
+	char name[SNAPSHOT_NAME_BYTES];
 	struct tm date;
 
 	do {
@@ -43,7 +40,7 @@ static bool choose_path(struct snapshot_rotation *rotation)
 	return true;
 }
 
-bool snapshot_name(struct snapshot_rotation *rotation)
+static bool prepare_directory(struct snapshot_rotation *rotation)
 {
 	const char *directory = rotation->directory;
 
@@ -57,129 +54,128 @@ bool snapshot_name(struct snapshot_rotation *rotation)
 		verb_cannot(strerror(errno), "create the directory %s", directory);
 		return false;
 	}
-	part_remove_left(directory, NAME_PATTERN ".part"); /* as earlier releases named them */
+	part_remove_left(directory, "*" PART_ENDING);
+	part_remove_left(directory, ROTATED_SNAPSHOT_PATTERN ".part"); /* of earlier releases */
 	return true;
 }
 
-static int is_ours(const struct dirent *entry)
+static bool delete_snapshot(struct snapshot_rotation *rotation, size_t index)
 {
-	return !fnmatch(NAME_PATTERN, entry->d_name, 0);
-}
+	const char *name = rotation->series.list[index].name;
+	char path[PATH_MAX], archive[PATH_MAX];
 
-/* kedge creates only regular files; a link or a directory with such a name is the user's. */
-static bool is_regular(int directory, const char *name)
-{
-	struct stat status;
-
-	return !fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) && S_ISREG(status.st_mode);
-}
-
-/* --- the order of the snapshots --------------------------------------------------------------- */
-
-struct ranked_snapshot {
-	char name[NAME_BYTES];
-	size_t place; /* the line in the order file; a higher one was saved later */
-	bool is_listed;
-};
-
-static int by_age(const void *left, const void *right)
-{
-	const struct ranked_snapshot *a = left, *b = right;
-
-	if (a->place != b->place)
-		return a->place < b->place ? -1 : 1;
-	return a->is_listed != b->is_listed ? b->is_listed - a->is_listed
-					    : strcmp(a->name, b->name);
-}
-
-/* The snapshots are in the order of their names.  One that the file does not list, because an older
- * release saved it, ranks after the listed ones that have an earlier name. */
-static void rank(struct ranked_snapshot *snapshots, size_t count, const char *order_path)
-{
-	static char order[(SNAPSHOTS_KEPT_MAX + 1) * NAME_BYTES];
-	size_t latest = 0;
-
-	if (small_file_read(order_path, order, sizeof(order)) < 0)
-		order[0] = 0;
-	for (size_t i = 0; i < count; i++) {
-		const char *line = strstr(order, snapshots[i].name);
-
-		snapshots[i].is_listed = line;
-		snapshots[i].place = line ? (size_t)(line - order) + 1 : latest;
-		latest = MAX(latest, snapshots[i].place);
+	snprintf(path, sizeof(path), "%s/%s", rotation->directory, name);
+	if (!rotation->is_dry_run) {
+		(void)user_path_remove(hub_archive_path(path, archive), S_IFREG);
+		if (unlink(path) && errno != ENOENT) {
+			verb_cannot(strerror(errno), "delete the old snapshot %s", path);
+			return false;
+		}
 	}
-	qsort(snapshots, count, sizeof(*snapshots), by_age);
+	json_array_append_new(rotation->deleted, json_string(name));
+	snapshot_series_remove(&rotation->series, index);
+	return true;
 }
 
-/* If the file cannot be written, as on a full disk, the next rotation goes by the names. */
-static void write_order(const struct ranked_snapshot *kept, size_t count, const char *fresh,
-			const char *order_path)
+/* Returns the bytes that are missing for the best goal that deletions before `end` can reach.  If
+ * no new snapshot fits, the server still gets back as much as possible of the space it needs. */
+static int64_t bytes_to_free(const struct snapshot_series *series, size_t end,
+			     const struct save_space *space, int64_t new_bytes)
 {
-	struct buffer text = BUFFER_INIT((SNAPSHOTS_KEPT_MAX + 1) * NAME_BYTES);
-	bool ok = true;
+	const int64_t goals[] = {space->desired_bytes + new_bytes,
+				 space->required_bytes + new_bytes, space->required_bytes};
+	int64_t reachable = space->free_bytes;
 
-	for (size_t i = 0; ok && i < count; i++)
-		ok = buffer_append_format(&text, "%s\n", kept[i].name);
-	if (ok && buffer_append_format(&text, "%s\n", fresh))
-		small_file_replace(order_path, buffer_bytes(&text), 0644);
-	buffer_fini(&text);
+	for (size_t i = 0; i < end; i++)
+		reachable += series->list[i].is_protected ? 0 : series->list[i].bytes;
+	for (size_t i = 0; i < sizeof(goals) / sizeof(*goals); i++)
+		if (goals[i] <= reachable)
+			return goals[i] - space->free_bytes;
+	return reachable - space->free_bytes;
 }
 
-/* --- deleting --------------------------------------------------------------------------------- */
-
-/* Returns the earlier snapshots in the order of their names, or NULL with errno. */
-static struct ranked_snapshot *list_others(const char *directory, int fd, const char *fresh,
-					   size_t *ret_count)
+static bool free_space(struct snapshot_rotation *rotation, const struct save_space *space,
+		       int64_t new_bytes)
 {
-	struct dirent **entries = NULL;
-	int found = scandir(directory, &entries, is_ours, alphasort);
-	struct ranked_snapshot *snapshots =
-		found >= 0 ? calloc((size_t)found + 1, sizeof(*snapshots)) : NULL;
+	struct snapshot_series *series = &rotation->series;
+	int64_t missing;
+	size_t end;
 
-	*ret_count = 0;
-	for (int i = 0; i < found; i++) {
-		const char *name = entries[i]->d_name;
-
-		if (snapshots && strcmp(name, fresh) != 0 && is_regular(fd, name))
-			memcpy(snapshots[(*ret_count)++].name, name, strlen(name) + 1);
-		free(entries[i]);
+	if (series->count < 2 || space->free_bytes >= space->desired_bytes + new_bytes)
+		return true;
+	end = snapshot_series_last_intact(series, series->count - 1);
+	missing = bytes_to_free(series, end, space, new_bytes);
+	for (size_t i = 0; i < end && missing > 0;) {
+		if (series->list[i].is_protected) {
+			i++;
+			continue;
+		}
+		if (!rotation->is_dry_run)
+			plain_line(stderr, "kedge: warning: deleting %s/%s to free disk space",
+				   rotation->directory, series->list[i].name);
+		missing -= series->list[i].bytes;
+		if (!delete_snapshot(rotation, i))
+			return false;
+		end--;
 	}
-	free(entries);
-	return snapshots;
+	/* Some file systems report the space as free only after a commit. */
+	directory_sync(rotation->directory);
+	return true;
 }
 
-static bool remove_oldest(const struct snapshot_rotation *rotation, int fd, struct out *deleted)
+bool snapshot_rotation_begin(struct snapshot_rotation *rotation, int64_t extra_bytes)
 {
-	const char *fresh = strrchr(rotation->path, '/') + 1;
-	size_t count, others_max = (size_t)rotation->keep - 1, excess;
-	struct ranked_snapshot *snapshots = list_others(rotation->directory, fd, fresh, &count);
-	char order_path[PATH_MAX];
-	bool ok = true;
+	char problem[STORE_PROBLEM_BYTES] = "";
+	struct save_source source;
+	struct save_space space;
+	enum err e;
 
-	if (!snapshots)
+	rotation->deleted = json_array();
+	if (!prepare_directory(rotation))
 		return false;
-	snprintf(order_path, sizeof(order_path), "%s/" ORDER_NAME, rotation->directory);
-	rank(snapshots, count, order_path);
-	excess = count > others_max ? count - others_max : 0;
-	for (size_t i = excess; ok && i-- > 0;) {
-		out_bytes(deleted, NULL, bytes_of_string(snapshots[i].name));
-		ok = rotation->is_dry_run || !unlinkat(fd, snapshots[i].name, 0);
+	e = save_measure(rotation->data_dir, &source, problem);
+	if (e) {
+		verb_cannot(problem[0] ? problem : err_text(e), "save the snapshot");
+		return false;
 	}
-	if (ok && !rotation->is_dry_run)
-		write_order(snapshots + excess, count - excess, fresh, order_path);
-	free(snapshots);
+	if (!snapshot_series_load(&rotation->series, rotation->directory)) {
+		verb_cannot(strerror(errno), "list the snapshots in %s", rotation->directory);
+		return false;
+	}
+	rotation->cluster_id = source.cluster_id;
+	space = save_space_of(rotation->directory, rotation->data_dir, source.bytes);
+	return free_space(rotation, &space,
+			  source.bytes + source.bytes / SLACK_SHARE + extra_bytes);
+}
+
+bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *out)
+{
+	struct snapshot_series *series = &rotation->series;
+	size_t old_count;
+	bool ok = true;
+
+	if (!rotation->is_dry_run) /* The server may have replaced its database meanwhile. */
+		rotation->cluster_id = save_cluster_id(rotation->path);
+	snapshot_series_add(series, strrchr(rotation->path, '/') + 1, rotation->data_dir,
+			    rotation->cluster_id);
+	old_count = series->count - MIN(series->count, (size_t)rotation->keep);
+	snapshot_series_limit_protected(series, old_count);
+	for (size_t i = old_count; ok && i-- > 0;)
+		ok = series->list[i].is_protected || delete_snapshot(rotation, i);
+	if (!rotation->is_dry_run)
+		snapshot_series_write(series);
+	out_json(out, rotation->is_dry_run ? "would-delete" : "deleted",
+		 json_incref(rotation->deleted));
+	out_begin_list(out, "protected");
+	for (size_t i = 0; i < series->count; i++)
+		if (series->list[i].is_protected)
+			out_bytes(out, NULL, bytes_of_string(series->list[i].name));
+	out_end(out);
 	return ok;
 }
 
-bool snapshot_remove_old(const struct snapshot_rotation *rotation, struct out *deleted)
+void snapshot_rotation_fini(struct snapshot_rotation *rotation)
 {
-	int fd = open(rotation->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool ok = fd >= 0 ? remove_oldest(rotation, fd, deleted)
-			  : rotation->is_dry_run && errno == ENOENT;
-
-	if (!ok)
-		verb_cannot(strerror(errno), "delete old snapshots in %s", rotation->directory);
-	if (fd >= 0)
-		close(fd);
-	return ok;
+	snapshot_series_fini(&rotation->series);
+	json_decref(rotation->deleted);
 }

@@ -4,13 +4,17 @@
 
 #include "shim/app/cli/activity.h"
 #include "shim/app/cli/ownership.h"
+#include "shim/app/commands/hub_archive.h"
 #include "shim/app/commands/snapshot_keep.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "shim/base/stream.h"
 #include "shim/pair/replication/in_sync.h"
 #include "shim/snapshot/input_file.h"
+#include "shim/snapshot/part.h"
 #include "shim/snapshot/save.h"
+#include "shim/store/files/backup.h"
 #include "shim/store/files/new_data.h"
 
 #include <errno.h>
@@ -127,22 +131,58 @@ static int save_to(const struct invocation *call, struct out *out)
 	return status;
 }
 
+/* The archive is written first, but gets its name last.  A failed run then leaves neither file. */
+static int save_with_archive(const struct invocation *call, const char *path, struct bytes archive,
+			     struct out *out)
+{
+	char archive_path[PATH_MAX];
+	struct part_file part;
+	int status;
+
+	if (!archive.size)
+		return save_file(call, path, out);
+	if (part_open(&part, hub_archive_path(path, archive_path)) ||
+	    !stream_write(part.fd, archive) || fsync(part.fd))
+		status = verb_cannot(strerror(errno), "write %s", archive_path);
+	else
+		status = save_file(call, path, out);
+	if (!status && part_finish(part.path, archive_path))
+		status = verb_cannot(strerror(errno), "write %s", archive_path);
+	part_close(&part);
+	if (!status && call->format == OUTPUT_TEXT)
+		plain_line(stdout, "Files of the hub saved at %s", archive_path);
+	out_bytes(out, "hub-files", bytes_of_string(archive_path));
+	return status;
+}
+
+static void print_protected(const struct snapshot_series *series)
+{
+	for (size_t i = 0; i < series->count; i++)
+		if (series->list[i].is_protected)
+			plain_line(stdout, "Keeping %s/%s from before a loss, repair or restore",
+				   series->directory, series->list[i].name);
+}
+
 static int save_and_delete_old(const struct invocation *call, struct snapshot_rotation *rotation,
 			       struct out *out)
 {
-	int status = snapshot_name(rotation) ? EXIT_OK : EXIT_FAILED;
+	struct buffer archive = BUFFER_INIT(HUB_ARCHIVE_BYTES_MAX);
+	bool ok = (!invocation_has(call, "--hub-files") ||
+		   hub_archive_build(rotation->data_dir, &archive)) &&
+		  snapshot_rotation_begin(rotation, (int64_t)archive.size);
 
 	if (rotation->is_dry_run) {
 		out_truth(out, "dry-run", true);
 		out_bytes(out, "would-save", bytes_of_string(rotation->path));
-	} else if (!status) {
-		status = save_file(call, rotation->path, out);
+	} else if (ok) {
+		ok = !save_with_archive(call, rotation->path, buffer_bytes(&archive), out);
 	}
-	out_begin_list(out, rotation->is_dry_run ? "would-delete" : "deleted");
-	if (!status && !snapshot_remove_old(rotation, out))
-		status = EXIT_FAILED;
-	out_end(out);
-	return status;
+	ok = ok && snapshot_rotation_finish(rotation, out);
+	if (ok && !rotation->is_dry_run && call->format == OUTPUT_TEXT)
+		print_protected(&rotation->series);
+	snapshot_rotation_fini(rotation);
+	buffer_fini(&archive);
+	return ok ? EXIT_OK : EXIT_FAILED;
 }
 
 /* The service's timer must be able to use a snapshot directory that root has created or filled. */
@@ -165,6 +205,7 @@ static int save_and_rotate(const struct invocation *call, struct out *out)
 {
 	struct snapshot_rotation rotation = {
 		.directory = call->argument,
+		.data_dir = call->location.data_dir,
 		.keep = (int)invocation_number(call, "--keep"),
 		.is_dry_run = invocation_has(call, "--dry-run"),
 	};
@@ -183,6 +224,8 @@ int snapshot_save_run(const struct invocation *call)
 
 	if (is_dry_run && !rotates)
 		return verb_usage_error(call, "--dry-run needs --keep.");
+	if (invocation_has(call, "--hub-files") && !rotates)
+		return verb_usage_error(call, "--hub-files needs --keep.");
 	out_init(&out);
 	status = rotates ? save_and_rotate(call, &out) : save_to(call, &out);
 	if (!status && out.depth && (is_dry_run || call->format != OUTPUT_TEXT))
@@ -217,6 +260,10 @@ static enum err try_restore(const char *path, const char *data_dir, const struct
 
 static int print_restored(const struct invocation *call, const char *name, const char *note)
 {
+	static const char restart[] =
+		"At a site, restart kube-controller-manager or stop k3s before you start "
+		"kedge. Otherwise it can delete the objects that come back from the hub. "
+		"Before a rollback of a hub, do this at its sites.";
 	const char *data_dir = invocation_text(call, "--data-dir");
 	bool is_dry_run = invocation_has(call, "--dry-run");
 	struct out out;
@@ -229,6 +276,7 @@ static int print_restored(const struct invocation *call, const char *name, const
 		out_begin_list(&out, "notes");
 		if (note[0])
 			out_bytes(&out, NULL, bytes_of_string(note));
+		out_bytes(&out, NULL, bytes_of_string(restart));
 		out_end(&out);
 		return verb_print(call, &out);
 	}
@@ -240,6 +288,7 @@ static int print_restored(const struct invocation *call, const char *name, const
 	plain_line(stdout, "Restored %s into %s", name, data_dir);
 	if (note[0])
 		plain_line(stdout, "NOTE: %s", note);
+	plain_line(stdout, "NOTE: %s", restart);
 	verb_print_start(data_dir);
 	return EXIT_OK;
 }

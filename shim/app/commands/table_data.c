@@ -45,8 +45,13 @@ const struct command data_commands[] = {
 			    "kedge snapshot save /var/lib/kedge/snapshots --keep 7",
 		.flags = FLAGS(FLAG("--keep", "N",
 				    "Treat FILE as a directory: save to a new file in it, named by"
-				    " the time, then delete all but the newest N such files.",
+				    " the time, then delete all but the newest N such files."
+				    " The last snapshot from before a loss, repair or restore is"
+				    " kept too. Fewer are kept if the disk is short of space.",
 				    .kind = FLAG_NUMBER, .least = 1, .most = SNAPSHOTS_KEPT_MAX),
+			       SWITCH("--hub-files",
+				      "With --keep, at a hub, also save a tar archive of its keys,"
+				      " its list of sites and its settings next to the snapshot."),
 			       SWITCH("--dry-run", "With --keep, list the snapshots that would be"
 						   " deleted. Nothing is saved or deleted.")),
 		.traits = USES_DATA_DIR | REPORTS,
@@ -96,14 +101,22 @@ const struct command data_commands[] = {
 	},
 	{
 		.name = "repair",
-		.summary = "Replace corrupt rows with their copies from a snapshot",
-		.details =
-			"Stop the server first. A repair is possible if only rows are corrupt and"
-			" the snapshot contains all of them. The old database is kept as"
-			" kedge.db.damaged.",
-		.examples = "kedge repair --from backup.db",
-		.flags = FLAGS(FLAG("--from", "SNAPSHOT", "The snapshot to read. " INPUT_FORMS,
-				    .kind = FLAG_PATH, .is_required = true),
+		.summary = "Rebuild a corrupt database from its intact rows and from snapshots",
+		.details = "A server does this by itself. Use the command to supply a snapshot from"
+			   " another machine, or to accept a loss. Stop the server first. The old"
+			   " database is kept as kedge.db.damaged. The exit status is 4 if damage "
+			   "remains.",
+		.examples = "kedge repair --from backup.db\n"
+			    "kedge repair --give-up /registry/configmaps/shop/prices",
+		.flags = FLAGS(FLAG("--from", "SNAPSHOT",
+				    "A snapshot to read, besides those that were"
+				    " saved on this machine. " INPUT_FORMS,
+				    .kind = FLAG_PATH),
+			       FLAG("--give-up", "KEY", "Remove this key if its value is lost.",
+				    .repeats_max = GIVEN_UP_MAX),
+			       SWITCH("--accept-loss",
+				      "Remove all keys whose values are lost, and serve"
+				      " the intact data even if unknown keys may be missing."),
 			       SWITCH("--dry-run", "Build the repaired database as a test, then"
 						   " discard it and keep the current one.")),
 		.traits = USES_DATA_DIR | REPORTS,

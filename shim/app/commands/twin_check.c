@@ -31,6 +31,11 @@ static const char *warning_for(const json_t *status, const json_t *row)
 	if (!status || (row && !object_json_is(row, "engine", "ready")))
 		return "no hub reports on this twin now, so it may be incomplete. Check `kedge "
 		       "status` before the new machine joins.";
+	if (object_json_integer(row, "site-holds.count") ||
+	    object_json_integer(row, "held-at-site"))
+		return "the site holds changes, which `kedge pending list` shows. The new machine "
+		       "starts from the twin, where held deletions have already happened. Set the "
+		       "volumes that you need to Retain in the twin before the machine joins.";
 	return NULL;
 }
 

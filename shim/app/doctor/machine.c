@@ -106,7 +106,7 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 	else if (alarms) /* an older server */
 		findings_say(doctor->findings, FINDING_WRONG, "server",
 			     !strcmp(alarms, "CORRUPT")
-				     ? "run kedge check, then kedge repair --from SNAPSHOT"
+				     ? "run kedge check, then kedge repair"
 				     : "free some disk space, then run etcdctl compact REVISION, "
 				       "etcdctl "
 				       "defrag and etcdctl alarm disarm",
@@ -155,10 +155,10 @@ static void judge_pod_access(struct doctor *doctor, const json_t *status)
 /* The doctor's own checks cover the server's other problems. */
 static void judge_problems(struct doctor *doctor, const json_t *status)
 {
-	static const char *const alerts[] = {"KedgeDataDamaged",	"KedgeCannotCommit",
-					     "KedgeStateFileInvalid",	"KedgeInodesLow",
-					     "KedgeKeptFilesLarge",	"KedgeClockWrong",
-					     "KedgeHubEtcdNotCompacted"};
+	static const char *const alerts[] = {"KedgeDataDamaged",      "KedgeCannotCommit",
+					     "KedgeStateFileInvalid", "KedgeInodesLow",
+					     "KedgeDiskFailing",      "KedgeKeptFilesLarge",
+					     "KedgeClockWrong",	      "KedgeHubEtcdNotCompacted"};
 	const char *alert, *severity, *says, *remedy;
 	json_t *problem;
 	size_t i;

@@ -24,6 +24,7 @@ enum site_gap {
 	GAP_SITE_RULES,
 	GAP_HELD,
 	GAP_SOME_HELD,
+	GAP_PARTIAL_TWIN,
 	GAP_UNKNOWN_RULES,
 	GAPS
 };
@@ -37,6 +38,8 @@ static const char *const gap_texts[GAPS] = {
 			   "site.",
 	[GAP_UNKNOWN_RULES] = "The site has other sync rules than the hub, and may keep such "
 			      "objects local. Releases up to 0.5.0 do not report their rules.",
+	[GAP_PARTIAL_TWIN] =
+		"A transfer to the hub is unfinished. It continues while the site is connected.",
 	[GAP_HELD] =
 		"The objects may be among the changes that the hub holds, which `kedge pending "
 		"list` shows.",
@@ -281,6 +284,8 @@ static enum site_gap gap_of(const struct coverage_check *check, const struct get
 		return site->has_key ? GAP_SOME_HELD : GAP_HELD;
 	if (!site->has_data)
 		return GAP_EMPTY;
+	if (site->has_partial_twin)
+		return GAP_PARTIAL_TWIN;
 	return site->has_unknown_rules ? GAP_UNKNOWN_RULES : GAP_NONE;
 }
 

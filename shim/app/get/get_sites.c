@@ -102,6 +102,7 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 		if (object_json_is(object, "status.state", card_states[state]))
 			site->state = state;
 	columns_read_time(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
+	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
 				 site->state == CARD_OBJECTS_TOO_LARGE;
 	/* This covers a hub whose writes hang, and the unconfirmed objects of release 0.4.0. */

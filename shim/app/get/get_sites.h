@@ -20,9 +20,10 @@ struct get_site {
 	int64_t last_sync_s; /* Unix time; 0: unknown */
 	bool is_selected;
 	bool has_held_changes; /* The hub holds changes from the site. */
-	bool has_data;	       /* The twin is known to have an object that the hub did not write. */
-	bool has_key;	       /* The query has read such an object. */
-	bool keeps_objects;    /* Its own rules keep objects of the query local. */
+	bool has_partial_twin;
+	bool has_data;	    /* The twin is known to have an object that the hub did not write. */
+	bool has_key;	    /* The query has read such an object. */
+	bool keeps_objects; /* Its own rules keep objects of the query local. */
 	bool has_unknown_rules;
 	bool has_match; /* The command has printed one of its objects. */
 };

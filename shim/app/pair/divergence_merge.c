@@ -130,6 +130,12 @@ static int64_t now_ms(void *context)
 	return clock_now_ns(&clock_system) / NS_PER_MS;
 }
 
+static int64_t wall_ms(void *context)
+{
+	(void)context;
+	return clock_system.wall_ms(clock_system.context);
+}
+
 static uint64_t no_random(void *context) /* the engine has no peers */
 {
 	(void)context;
@@ -217,6 +223,7 @@ static enum err open_journal(struct program *program)
 {
 	struct divergence_merge *merge = program->merge;
 	struct engine_config config = {
+		.ledger.wall_ms = wall_ms,
 		.host = {.now_ms = now_ms, .random = no_random, .notice = handle_notice}};
 	struct inspect_config inspect = {
 		.store = program->store, .context = program, .decide = decide};

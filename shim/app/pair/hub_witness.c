@@ -173,7 +173,7 @@ enum err hub_witness_new(struct program *program)
 	const struct config *config = &program->config;
 	struct hub_witness *witness;
 
-	if (!config->sync_listen[0])
+	if (!config->sync_listen[0] || !program->sync)
 		return ERR_OK;
 	witness = calloc(1, sizeof(*witness));
 	if (!witness || !(witness->directory = datadir_path(config->data_dir, DIRECTORY))) {

@@ -4,6 +4,7 @@
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
+#include "shim/app/pair/lost_site.h"
 #include "shim/app/pair/paired_report.h"
 #include "shim/app/pair/settings_load.h"
 #include "shim/app/pair/sync_position.h"
@@ -13,6 +14,7 @@
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
+#include "shim/pair/repair/offline.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -134,6 +136,7 @@ static void on_restart(void *context, const char *why)
 
 	if (atomic_exchange(&program->restarts, true))
 		return;
+	atomic_store(&program->restarts_for_disk, why == pair_restart_for_disk);
 	log_info("restarting kedge", LOG_STRING("why", why));
 	kill(getpid(), SIGTERM);
 }
@@ -143,15 +146,22 @@ static void on_repair(void *context)
 	struct program *program = context;
 
 	atomic_store(&program->repairs, true);
+	atomic_store(&program->hands_over, true);
+	on_restart(program, "repairing the corrupt database");
 }
 
 int paired_repair(struct program *program, int status)
 {
 	bool is_wanted = atomic_load(&program->repairs);
+	const struct repair_handoff handoff = {
+		is_wanted, program->stand_in[0] ? NULL : program->last_index, program->last_head};
 
-	if (status != EXIT_DAMAGED && !is_wanted)
+	if (program->stand_in[0] && program->store_started && !is_wanted)
+		repair_files_clean(program->config.data_dir);
+	/* If a suspended member finds corruption, it is not in the database. */
+	if (!is_wanted && (status != EXIT_DAMAGED || program->stand_in[0]))
 		return status;
-	atomic_store(&program->restarts, repair_set_aside(program->config.data_dir, is_wanted));
+	atomic_store(&program->restarts, repair_between_runs(program->config.data_dir, &handoff));
 	return atomic_load(&program->restarts) ? EXIT_OK : EXIT_DAMAGED;
 }
 
@@ -212,9 +222,17 @@ static void on_tick(void *context)
 	pair_set_problems(program->pair, &problems);
 	pair_term_save(&program->member->term);
 	forward_refresh(program->forward);
+	lost_site_tick(program);
 	if (!identity_sync_tick(program->identity) || atomic_exchange(&program->hands_over, true))
 		return;
 	on_restart(program, "the sync identity has changed");
+}
+
+static int64_t stalled_ms(void *context)
+{
+	struct program *program = context;
+
+	return stall_watch_check(&program->stall_watch);
 }
 
 static void on_fault(void *context, enum err e)
@@ -241,6 +259,13 @@ static uint64_t count_connections(void *context)
 	return program->sync ? sync_daemon_connections(program->sync) : 0;
 }
 
+void paired_choose_store(struct program *program)
+{
+	if (repair_starts_suspended(program->config.data_dir))
+		snprintf(program->stand_in, sizeof(program->stand_in), "%s/" REPAIR_STAND_IN,
+			 program->config.data_dir);
+}
+
 bool paired_open(struct program *program)
 {
 	struct pair_hooks hooks = {
@@ -251,6 +276,7 @@ bool paired_open(struct program *program)
 		.on_repair = on_repair,
 		.on_fault = on_fault,
 		.on_tick = on_tick,
+		.stalled_ms = stalled_ms,
 		.merge = divergence_merge_merge,
 		.sync_writes_read = sync_writes_read,
 		.sync_position_read = sync_position_read,
@@ -297,6 +323,8 @@ static bool is_held(void *context)
 	const struct program *program = context;
 	enum pair_role role = pair_role(program->pair);
 
+	if (stall_watch_ms(&program->stall_watch) >= program->watchdog.request_timeout_ms)
+		return false;
 	return role == PAIR_WAITING || role == PAIR_HANDING_OVER || role == PAIR_CATCHING_UP;
 }
 
@@ -312,6 +340,7 @@ void paired_watch(struct program *program)
 {
 	program->watchdog.is_held = is_held;
 	program->watchdog.describe = describe;
+	stall_watch_start(&program->stall_watch, program->loop, program->store);
 }
 
 static bool put_gauge(struct buffer *out, const char *name, const char *help, double value)
@@ -376,7 +405,7 @@ static char **read_list(const char *path)
 
 	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) &&
 	    buffer_append(&all, bytes_of("", 1)))
-		list = calloc(all.size, sizeof(*list));
+		list = calloc(all.size + 1, sizeof(*list)); /* with room for one more string */
 	if (!list) {
 		buffer_fini(&all);
 		return NULL;
@@ -405,7 +434,7 @@ void paired_restore_name(void)
 		prctl(PR_SET_NAME, program_invocation_short_name);
 }
 
-int paired_restart(const struct program *program, int status)
+int paired_restart(struct program *program, int status)
 {
 	char **args, **variables;
 
@@ -414,7 +443,9 @@ int paired_restart(const struct program *program, int status)
 	args = read_list("/proc/self/cmdline");
 	variables = read_list("/proc/self/environ"); /* before systemd_init() changed it */
 	if (variables && is_socket_activated(variables))
-		return EXIT_FAULT;
+		return EXIT_FAULT; /* NOLINT(clang-analyzer-unix.Malloc): the exit frees them */
+	if (variables)
+		restart_backoff_export(&program->backoff, variables);
 	if (args && variables)
 		execve(SELF, args, variables);
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the exit frees the lists */

@@ -10,6 +10,8 @@
 #include "shim/app/runtime/request.h"
 #include "shim/pair/forward/pair_settings.h"
 
+/* Sets program->stand_in if the member is suspended.  Call it first. */
+void paired_choose_store(struct program *program);
 /* Opens the pair.  Call it before the store is opened.  On false, program->problem has the
  * cause. */
 bool paired_open(struct program *program);
@@ -41,7 +43,7 @@ bool paired_write_metrics(const struct program *program, struct buffer *out);
 /* Call it after everything has stopped.  If the pair requested a restart, executes the same program
  * with the same arguments.  Otherwise, or if only a supervisor can restart the program, returns the
  * exit status. */
-int paired_restart(const struct program *program, int status);
+int paired_restart(struct program *program, int status);
 
 /* Restores the process name after such a restart.  Call it before any thread starts. */
 void paired_restore_name(void);
@@ -51,7 +53,7 @@ request_fn paired_answer_status, paired_answer_acknowledge, paired_answer_switch
 	paired_answer_promote;
 
 /* Call it when the server has stopped with this exit status.  A member whose database is corrupt
- * sets it aside if it may, and then restarts.  Returns the new exit status. */
+ * takes the next step of its repair, and then restarts.  Returns the new exit status. */
 int paired_repair(struct program *program, int status);
 
 #endif

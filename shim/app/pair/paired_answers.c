@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* paired_answers.c - the server side of `kedge pair`.  A request goes to the pair's thread, and its
  * result returns to the thread of the control socket. */
+#include "shim/app/pair/lost_site.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/app/pair/paired_report.h"
@@ -20,6 +21,8 @@ struct pair_call {
 	struct program *program;
 	struct answer_to to;
 	const char *refusal;
+	bool is_dry_run;
+	bool recovers; /* the pair only checks the promotion, and lost_site.h performs it */
 };
 
 /* --- answers ---------------------------------------------------------------------------------- */
@@ -30,9 +33,13 @@ static void put_promotion(const struct pair_call *call, struct out *out)
 	char risk[CONDITION_TEXT_BYTES];
 
 	pair_promotion_risk(&request->before, risk);
-	out_format(out, "text", "%s\nWhat may be lost: %s",
-		   request->is_dry_run ? DRY_RUN "This member would become the leader."
-				       : "This member was promoted and is now the leader.",
+	out_format(out, "text", "%s%s\nWhat may be lost: %s",
+		   call->is_dry_run ? DRY_RUN "This member would become the leader."
+		   : call->recovers ? "This member restarts and becomes the leader."
+				    : "This member was promoted and is now the leader.",
+		   call->recovers ? " Its database is empty, so clients wait until the site has "
+				    "recovered from its hub."
+				  : "",
 		   risk);
 	if (call->to.form == OUT_TEXT)
 		return;
@@ -103,7 +110,7 @@ static void send_result(const struct pair_call *call)
 	else
 		paired_report(call->program, &request->status, call->to.form, &out);
 	if (request->intent && call->to.form == OUT_JSON)
-		out_truth(&out, "dry-run", request->is_dry_run);
+		out_truth(&out, "dry-run", call->is_dry_run);
 	answer_out(&call->to, EXIT_OK, &out);
 }
 
@@ -115,6 +122,8 @@ static void answer(struct loop_task *task)
 		refuse(call);
 	else
 		send_result(call);
+	if (call->recovers && !call->refusal && !call->is_dry_run)
+		lost_site_recover(call->program);
 	free(call);
 }
 
@@ -138,6 +147,12 @@ static void ask_pair(struct program *program, const struct answer_to *to,
 		return;
 	}
 	call->request = *request;
+	call->is_dry_run = request->is_dry_run;
+	if (request->intent == INTENT_PROMOTE) {
+		pair_get_status(program->pair, &call->request.before);
+		call->recovers = lost_site_is_empty(program, &call->request.before);
+		call->request.is_dry_run |= call->recovers;
+	}
 	call->request.done = on_done;
 	call->answer.fn = answer;
 	call->program = program;
@@ -147,7 +162,15 @@ static void ask_pair(struct program *program, const struct answer_to *to,
 
 void paired_answer_status(struct program *program, const struct control_request *request)
 {
-	ask_pair(program, &request->to, &(struct pair_request){0});
+	struct pair_call call = {.program = program, .to = request->to};
+
+	if (stall_watch_ms(&program->stall_watch) < PAIR_STALLED_MS) {
+		ask_pair(program, &request->to, &call.request);
+		return;
+	}
+	/* The pair's thread may be the one that is stuck. */
+	pair_get_status(program->pair, &call.request.status);
+	send_result(&call);
 }
 
 void paired_answer_acknowledge(struct program *program, const struct control_request *request)

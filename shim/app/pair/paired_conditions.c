@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "shim/app/pair/disk_condition.h"
 #include "shim/app/pair/repair_conditions.h"
 
 #define NOT_SERVING "This member is not serving: "
@@ -28,6 +29,8 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_DEFRAGMENTING] = {"defragmenting", "critical", "KedgePairWaits"},
 	[CONDITION_NO_SPACE] = {"no-space", "critical", "KedgePairWaits"},
 	[CONDITION_CANNOT_SAVE] = {"cannot-save", "critical", "KedgePairWaits"},
+	[CONDITION_DISK_STALLED] = {"disk-stalled", "critical", "KedgeCannotCommit"},
+	[CONDITION_COPY_FAILED] = {"copy-failed", "critical", "KedgePairFault"},
 	[CONDITION_NO_DATA] = {"no-data", "critical", "KedgePairWaits"},
 	[CONDITION_STALE] = {"stale", "critical", "KedgePairWaits"},
 	[CONDITION_UNMERGED] = {"unmerged", "critical", "KedgePairWaits"},
@@ -195,8 +198,8 @@ static void add_waiting(const struct condition_listing *list)
 		    "This member has just started, and checks that no newer leader exists.");
 	else if (status->cannot_save)
 		add(list, CONDITION_CANNOT_SAVE,
-		    "Free space in the data directory, or fix the error. The member retries every"
-		    " 10 s.",
+		    "Free space in the data directory, or fix the error. The member retries at"
+		    " growing intervals, or at once if you restart it.",
 		    NOT_SERVING "%s.", status->problem);
 	else if (!list->view->has_space && (is_connected || !status->facts.in_sync))
 		add(list, CONDITION_NO_SPACE,
@@ -224,10 +227,14 @@ static void add_alone(const struct condition_listing *list)
 		    "Split brain: both members lead. They have reconnected and are merging.");
 	else if (!peer->number)
 		add(list, CONDITION_DEGRADED,
-		    "Start the other member, or repair the network between the members. If that"
-		    " member is lost for good, " REPLACE_IT,
+		    list->status->transport.is_peer_stalled
+			    ? "Check that member's disk with `dmesg`. If it is lost for "
+			      "good, " REPLACE_IT
+			    : "Start the other member, or repair the network between the members. "
+			      "If that"
+			      " member is lost for good, " REPLACE_IT,
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
-	else if (peer->role == PAIR_WAITING)
+	else if (peer->role == PAIR_WAITING || list->status->stream.is_declined)
 		add(list, CONDITION_DEGRADED,
 		    "Run `kedge pair status` on the other member to see why it waits.",
 		    DEGRADED "the other member is connected, but is not replicating.");
@@ -245,9 +252,13 @@ static void add_alone(const struct condition_listing *list)
 
 static void add_role(const struct condition_listing *list)
 {
+	if (pair_disk_condition(list->view, list->fn, list->context) &&
+	    list->status->role != PAIR_DEGRADED)
+		return;
 	switch (list->status->role) {
 	case PAIR_WAITING:
-		if (!list->status->is_replacing) /* otherwise the repair explains the role */
+		/* Otherwise the repair explains the role. */
+		if (!list->status->is_replacing && !list->status->is_suspended)
 			add_waiting(list);
 		break;
 	case PAIR_DEGRADED:
@@ -439,7 +450,10 @@ void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *
 	const struct pair_status *status = &view->status;
 	struct condition_listing list = {view, status, fn, context, ""};
 
-	if (status->transport.problem[0])
+	if (status->transport.is_peer_stalled)
+		snprintf(list.link_error, sizeof(list.link_error),
+			 " The other member last reported that its disk does not respond.");
+	else if (status->transport.problem[0])
 		snprintf(list.link_error, sizeof(list.link_error), " Last connection error: %s.",
 			 status->transport.problem);
 	add_role(&list);

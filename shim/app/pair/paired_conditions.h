@@ -19,6 +19,7 @@ struct pair_view {
 	struct pair_status status;
 	bool has_space; /* on this member's disk */
 	bool is_defragmenting;
+	bool is_stalled; /* this member is stuck on its disk */
 	size_t mismatch_count;
 	struct setting_mismatch mismatches[PAIR_SETTINGS_MAX];
 	struct {
@@ -36,6 +37,8 @@ enum condition_id {
 	CONDITION_DEFRAGMENTING,
 	CONDITION_NO_SPACE,
 	CONDITION_CANNOT_SAVE,
+	CONDITION_DISK_STALLED,
+	CONDITION_COPY_FAILED,
 	CONDITION_NO_DATA,
 	CONDITION_STALE,
 	CONDITION_UNMERGED,

@@ -80,8 +80,11 @@ static long long witness_age_s(const struct pair_status *status)
 static void view_init(struct pair_view *view, const struct program *program,
 		      const struct pair_status *status)
 {
+	bool is_stalled = stall_watch_ms(&program->stall_watch) >= TRANSPORT_STALLED_MS;
+
 	*view = (struct pair_view){.status = *status,
-				   .has_space = store_has_room(program->store),
+				   .is_stalled = is_stalled,
+				   .has_space = is_stalled || store_has_room(program->store),
 				   .is_defragmenting = store_is_defragmenting(program->store)};
 	view->mismatch_count = paired_mismatches(program, view->mismatches);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* repair_conditions.h - the conditions of a pair that concern corruption (shim/pair/repair.h).
+/* repair_conditions.h - the conditions of a pair that concern corruption (shim/pair/repair).
  * They are part of pair_conditions().  Pure, like that function. */
 #ifndef SHIM_APP_PAIR_REPAIR_CONDITIONS_H
 #define SHIM_APP_PAIR_REPAIR_CONDITIONS_H

@@ -252,7 +252,7 @@ struct file_faults file_check_run(struct file_check *check)
 		if (!directory)
 			continue;
 		found = examine(directory, &rules[i], &check->files[i]);
-		if (found.state && check->files[i].was_faulty)
+		if (found.state && (check->files[i].was_faulty || rules[i].flags & IS_LOSS_NOTE))
 			faults.list[faults.count++] = found;
 		if (found.state && rules[i].flags & IS_DATABASE)
 			faults.is_database_in_place = false;

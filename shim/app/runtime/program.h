@@ -11,8 +11,11 @@
 #include "shim/app/runtime/compactor.h"
 #include "shim/app/runtime/control.h"
 #include "shim/app/runtime/lockout.h"
+#include "shim/app/runtime/restart_backoff.h"
 #include "shim/app/runtime/self_check.h"
+#include "shim/app/runtime/stall_watch.h"
 #include "shim/app/runtime/systemd.h"
+#include "shim/app/runtime/timeout_extender.h"
 #include "shim/app/runtime/watchdog.h"
 #include "shim/base/problem.h"
 #include "shim/metrics/call_metrics.h"
@@ -25,6 +28,7 @@
 #include "shim/watch/hub.h"
 #include "sync/service/service.h"
 
+#include <limits.h>
 #include <stdatomic.h>
 
 struct admin;
@@ -44,6 +48,8 @@ struct program {
 	struct url_list metrics_urls;
 	struct url_list advertise_urls;
 	struct url_list peer_urls; /* told, and no more */
+	/* The directory of a suspended member's store (shim/pair/repair/repair.h); else "". */
+	char stand_in[PATH_MAX];
 	struct store *store;
 	struct hub *hub;
 	struct loop *loop;
@@ -53,6 +59,8 @@ struct program {
 	struct call_metrics calls;
 	struct compactor *compactor;
 	struct verifier *verifier;
+	struct index *last_index; /* of a store that has stopped at last_head for a repair */
+	int64_t last_head;
 	struct mirrors *mirrors;	/* NULL: the store has a hub's sites */
 	struct sync_daemon *sync;	/* NULL: this folder takes no part */
 	struct ha_pair *pair;		/* NULL: this server is in none */
@@ -70,6 +78,10 @@ struct program {
 	struct admin *admin;	      /* NULL: no --listen-admin-urls */
 	struct systemd systemd;
 	struct watchdog watchdog;
+	struct stall_watch stall_watch;
+	struct timeout_extender extender;
+	struct restart_backoff backoff;
+	atomic_bool restarts_for_disk;
 	struct loop_task stop_timers;
 	struct loop_task stop_control;
 	struct health_counts health;
@@ -84,7 +96,8 @@ struct program {
 	enum err open_error;	/* of the store */
 	atomic_bool restarts;	/* when it has ended: the pair wants that */
 	atomic_bool hands_over; /* ... but before, the lead goes to the other box as ever */
-	atomic_bool repairs;	/* ... and the corrupt database is set aside in between */
+	atomic_bool repairs;	/* ... and the corrupt database is repaired in between */
+	atomic_bool recovers;	/* see lost_site.h */
 	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
 };

@@ -3,6 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
+#include "shim/repair/repair_log.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +26,7 @@ static void examine_disk(const char *data_dir, struct self_report *report)
 
 	report->is_read_only = faccessat(AT_FDCWD, data_dir, W_OK, AT_EACCESS) && errno == EROFS;
 	report->kept = set_aside_usage(data_dir, NULL);
+	report->repairs = repair_log_count(data_dir, REPAIR_REPORTED_DAYS);
 	if (statvfs(data_dir, &disk))
 		return;
 	report->free_bytes = (int64_t)(disk.f_bavail * disk.f_frsize);
@@ -47,6 +49,7 @@ static void tick(struct ticker *ticker)
 	examine_disk(sources->data_dir, &report);
 	if (report.files.is_database_in_place) {
 		report.read_error = store_probe(sources->store);
+		sources->consider_repair(sources->context, report.repair_obstacle);
 		control_check(sources->control);
 		if (sources->pod_socket)
 			control_check(sources->pod_socket);

@@ -23,6 +23,8 @@ struct self_report {
 	bool is_read_only;
 	enum err read_error; /* of a read through a new connection */
 	struct file_faults files;
+	int repairs; /* automatic ones in the last REPAIR_REPORTED_DAYS */
+	char repair_obstacle[PROBLEM_BYTES];
 	struct set_aside_usage kept;
 	int64_t free_bytes;
 	int64_t inodes, free_inodes; /* 0 inodes: the file system has no fixed number */
@@ -37,6 +39,7 @@ struct self_check_sources {
 	struct control *pod_socket; /* likewise; may be NULL */
 	/* Lists all problems of the server.  It is called on the check's thread. */
 	struct problem_list (*summarize)(void *context);
+	void (*consider_repair)(void *context, char obstacle[PROBLEM_BYTES]); /* self_repair.h */
 	void *context;
 };
 

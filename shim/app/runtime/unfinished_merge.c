@@ -4,10 +4,42 @@
 #include "shim/base/log.h"
 #include "shim/store/client_wait.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
 #define OR_RESTORE " Otherwise, restore a snapshot into a new data directory."
+
+static const char *recovery_remedy(const char *data_dir)
+{
+	static _Thread_local char text[2 * KIB];
+	int length = (int)strlen(data_dir);
+
+	while (length > 1 && data_dir[length - 1] == '/')
+		length--;
+	snprintf(text, sizeof(text),
+		 "Connect the site to its hub, and approve the changes in `kedge pending list`. "
+		 "That keeps all intact data. If the site cannot wait, stop the server. "
+		 "`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
+		 "may serve an empty cluster, and Kubernetes deletes objects whose owners are "
+		 "missing. A snapshot is consistent, but drops all later changes that the hub "
+		 "lacks. Restore it with `D='%.*s'; mv \"$D\" \"$D.old\" && kedge snapshot restore "
+		 "SNAPSHOT --data-dir \"$D\" && cp -a \"$D.old/sync\" \"$D\"`, and keep the old "
+		 "directory, which has the only copy of those changes.",
+		 length, data_dir);
+	return text;
+}
 
 const char *unfinished_merge_remedy(const struct program *program)
 {
+	if (client_wait_has(program->store, CLIENT_WAIT_RECOVERY) && program->pair)
+		return "Connect the site to its hub, and approve the changes in `kedge pending"
+		       " list`. Without the hub, stop both members, and move the files kedge.db*"
+		       " out of both data directories. Then run `kedge snapshot restore SNAPSHOT"
+		       " --data-dir DIR` on one member, and start both. If that member"
+		       " waits, run `kedge pair promote --force` on it.";
+	if (client_wait_has(program->store, CLIENT_WAIT_RECOVERY))
+		return recovery_remedy(program->config.data_dir);
 	if (client_wait_has(program->store, CLIENT_WAIT_RESYNC) && !program->sync)
 		return "Start the server with its previous sync configuration and identity; the hub"
 		       " does not have to be reachable." OR_RESTORE;
@@ -21,7 +53,10 @@ void unfinished_merge_log(const struct program *program)
 {
 	const char *remedy = unfinished_merge_remedy(program);
 
-	if (remedy)
+	if (remedy && client_wait_has(program->store, CLIENT_WAIT_RECOVERY))
+		log_warn("clients wait until the site has recovered lost data from its hub",
+			 LOG_STRING("remedy", remedy));
+	else if (remedy)
 		log_error("cannot finish the merge for which clients wait: sync or the pair is no"
 			  " longer configured",
 			  LOG_STRING("remedy", remedy));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* unfinished_merge.h - explains a client wait (client_wait.h) that this server cannot end.
+/* unfinished_merge.h - explains a client wait (client_wait.h) that this server cannot end alone.
  * Threads: any. */
 #ifndef SHIM_APP_RUNTIME_UNFINISHED_MERGE_H
 #define SHIM_APP_RUNTIME_UNFINISHED_MERGE_H

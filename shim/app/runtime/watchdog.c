@@ -6,6 +6,7 @@
 #include "shim/base/plural.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
+#include "shim/store/writer_pulse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -169,8 +170,9 @@ static void warn(struct watchdog *watchdog)
 		return;
 	watchdog->has_warned = true;
 	log_warn("the database writer is stuck in a commit; check the disk. Until the commit "
-		 "finishes, writes time out, /health fails, and the systemd watchdog is not "
-		 "notified",
+		 "finishes, writes time out and /health fails. The systemd watchdog is notified "
+		 "only "
+		 "while the disk makes progress",
 		 LOG_INT("waited-ms", waited_ns / NS_PER_MS));
 }
 
@@ -196,9 +198,14 @@ static void on_tick(struct loop_timer *timer)
 	}
 	store_stats(watchdog->store, &stats);
 	if (is_defragmenting(&stats) || is_held(watchdog) ||
-	    store_is_writing_merge(watchdog->store))
+	    store_is_writing_merge(watchdog->store)) {
+		watchdog->has_warned = false;
 		tell(watchdog);
-	else if (!stats.defragment_ns)
+		return;
+	}
+	if (pulse_uses_disk(store_writer_pulse(watchdog->store), (int64_t)timer->repeat_ms))
+		tell(watchdog);
+	if (!stats.defragment_ns)
 		warn(watchdog);
 }
 

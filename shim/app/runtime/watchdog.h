@@ -6,6 +6,7 @@
  * costs no byte of flash: it waits behind the commits of clients, and it is those that show whether
  * the disk answers.  A writer that hangs answers nothing: one line in the log says so, nothing is
  * sent, and systemd restarts the service after WatchdogSec=.
+ * A writer that is slow, but keeps completing disk accesses (pulse.h), counts as alive.
  *
  * A defragmentation keeps the writer for as long as the disk takes to write the database anew.
  * That is no hang: meanwhile the loop alone feeds the watchdog, for no longer than

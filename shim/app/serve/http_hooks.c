@@ -154,7 +154,7 @@ static bool is_stalled(void *context)
 {
 	const struct asking *asking = context;
 
-	return pair_is_stalled(asking->program->pair);
+	return stall_watch_ms(&asking->program->stall_watch) >= PAIR_STALLED_MS;
 }
 
 static void on_health(void *context, bool is_healthy)

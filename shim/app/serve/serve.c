@@ -5,6 +5,7 @@
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
+#include "shim/app/repair/self_repair.h"
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/unfinished_merge.h"
 #include "shim/app/serve/internal.h"
@@ -48,6 +49,7 @@ static void stop_timers(struct loop_task *task)
 
 	compactor_stop(program->compactor);
 	watchdog_stop(&program->watchdog);
+	stall_watch_stop(&program->stall_watch);
 	vitals_stop(&program->vitals);
 	lockout_stop(&program->lockout);
 }
@@ -120,6 +122,7 @@ static void stop_all(struct program *program)
 	identity_sync_free(program->identity);
 	divergence_merge_free(program->merge);
 	hub_witness_free(program->witness);
+	self_repair_remember(program);
 	store_close(program->store);
 	verifier_free(program->verifier);
 	systemd_fini(&program->systemd);
@@ -165,9 +168,7 @@ static void log_ready_quietly(const struct program *program)
 static int stopped_by_fault(enum err e)
 {
 	if (e == ERR_DAMAGED) {
-		log_error("stopped because the data is corrupt. Run `kedge check` and then `kedge "
-			  "repair --from SNAPSHOT`, or restore a snapshot into a new --data-dir",
-			  LOG_STRING("error", err_text(e)));
+		log_error("stopped because the data is corrupt", LOG_STRING("error", err_text(e)));
 		return EXIT_DAMAGED;
 	}
 	log_error("stopped because of a storage error. After a restart, kedge serves the data that "
@@ -188,6 +189,11 @@ static int run(struct program *program, const sigset_t *signals)
 	int number;
 
 	systemd_init(&program->systemd);
+	if (!restart_backoff_wait(&program->backoff, &program->systemd)) {
+		systemd_fini(&program->systemd);
+		return EXIT_OK;
+	}
+	timeout_extender_start(&program->extender, &program->systemd);
 	slowest_init(&program->slowest);
 	vitals_init(&program->vitals);
 	self_check_init(&program->self_check);
@@ -204,12 +210,14 @@ static int run(struct program *program, const sigset_t *signals)
 		audit_take(program->config.data_dir);
 	log_ready(program);
 	log_ready_quietly(program);
+	timeout_extender_stop(&program->extender);
 	systemd_notify(&program->systemd, "READY=1");
 	startup_give_back();
 	while (!sigwait(signals, &number) && number == SIGHUP)
 		reload(program);
 	if (!atomic_load(&program->restarts)) /* the service goes on */
 		systemd_notify(&program->systemd, "STOPPING=1");
+	timeout_extender_start(&program->extender, &program->systemd);
 	log_info("received signal; shutting down", LOG_STRING("signal", strsignal(number)));
 	wait_queue_keys_stop(program->rpc.wait_queue_keys,
 			     program->loop); /* while a pair can still commit */
@@ -284,7 +292,11 @@ int serve_main(int arg_count, char **args)
 		block_signals(&signals);
 		log_writer_start();
 		config_say_warnings(&program->config, &findings);
-		status = paired_repair(program, run(program, &signals));
+		status = self_repair_run(program, run(program, &signals));
+		timeout_extender_stop(&program->extender);
+		restart_backoff_record(&program->backoff, status == EXIT_FAULT ||
+								  status == EXIT_FAILED ||
+								  program->restarts_for_disk);
 		log_writer_stop();
 	}
 	findings_fini(&findings);

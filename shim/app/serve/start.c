@@ -5,6 +5,8 @@
 #include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
+#include "shim/app/repair/self_repair.h"
+#include "shim/app/repair/sync_recovery.h"
 #include "shim/app/serve/answers.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
@@ -19,6 +21,8 @@
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
 #include "sync/host/replacement.h"
+#include "sync/kube/claim_guard.h"
+#include "sync/kube/takeover_guard.h"
 #include "sync/rules/heartbeat.h"
 
 #include <stdio.h>
@@ -98,10 +102,17 @@ static bool open_sync(struct program *program)
 	return e ? fail_with(program, err_text(e)) : true;
 }
 
+static enum err check_replicated_put(struct apply *apply, struct bytes key, struct bytes value)
+{
+	enum err e = takeover_guard_check(apply, key, value);
+
+	return e ? e : claim_guard_check(apply, key, value);
+}
+
 static bool open_store(struct program *program)
 {
 	struct store_config config = {
-		.data_dir = program->config.data_dir,
+		.data_dir = program->stand_in[0] ? program->stand_in : program->config.data_dir,
 		.quota_bytes = program->config.quota_backend_bytes,
 		.memory_bytes = usable_memory_bytes(""),
 		.no_fsync = program->config.unsafe_no_fsync,
@@ -110,11 +121,13 @@ static bool open_store(struct program *program)
 		.clock = &clock_system,
 		.listener = program_listener(program),
 		.consent = pair_consent(program->pair),
+		.check_put = program->sync || program->pair ? check_replicated_put
+							    : takeover_guard_check,
 	};
 	static char why[PROBLEM_BYTES]; /* static, because the store keeps the pointer */
 	enum err e;
 
-	if (members_refuse(&program->config, why, sizeof(why)))
+	if (!program->stand_in[0] && members_refuse(&program->config, why, sizeof(why)))
 		config.refuses_new = why;
 	if (program->pair ? program->config.pair_light_writes : program->config.light_writes)
 		config.light =
@@ -126,9 +139,13 @@ static bool open_store(struct program *program)
 	if (program->sync)
 		config.stamp = sync_daemon_stamp(program->sync);
 	config.stamp = divergence_merge_stamp(program, config.stamp);
-	e = store_open(&config, &program->store, program->problem);
+	e = sync_recovery_check_lost(config.data_dir, program->problem);
+	if (!e)
+		e = store_open(&config, &program->store, program->problem);
 	if (!e && !program->pair && store_loss(program->store)) /* a pair raises an incident */
 		loss_note_add(config.data_dir, store_loss(program->store));
+	if (!e)
+		sync_recovery_await_controllers(config.data_dir, program->store);
 	if (!e)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)
@@ -166,6 +183,7 @@ static bool open_rpc(struct program *program)
 		.hub = program->hub,
 		.name = config->name,
 		.client_urls = program->advertise_urls.urls,
+		.is_stand_in = program->stand_in[0],
 		.snapshot_dir = config->data_dir,
 		.request_bytes_max = config->max_request_bytes,
 		.txn_ops_max = config->max_txn_ops,
@@ -311,6 +329,7 @@ static enum err start_self_check(struct program *program)
 		.store = program->store,
 		.control = program->control,
 		.pod_socket = program->pod_socket,
+		.consider_repair = self_repair_consider,
 		.summarize = own_troubles_summarize,
 		.context = program,
 	};
@@ -384,10 +403,11 @@ bool serve_start(struct program *program)
 	const struct config *config = &program->config;
 	enum err e;
 
+	paired_choose_store(program);
 	if (audit_open(config, program->problem) || !parse_urls(program) ||
-	    !hosting_open(program) || !open_sync(program) || !paired_open(program) ||
-	    !open_store(program) || !open_rpc(program) || !open_port(program) ||
-	    !open_control(program))
+	    (!program->stand_in[0] && (!hosting_open(program) || !open_sync(program))) ||
+	    !paired_open(program) || !open_store(program) || !open_rpc(program) ||
+	    !open_port(program) || !open_control(program))
 		return false;
 	hook_watchdog(program);
 	audit_left_start(&program->audit_left, program->sync, config->data_dir);

@@ -172,16 +172,17 @@ static bool apply_note(const struct setup *setup, const char *verb, const char *
 
 bool unit_bring_up(struct setup *setup, const char *unit)
 {
+	const char *type = strchr(unit, '.') ? "" : ".service";
 	bool is_active = unit_is_active(setup, unit);
 
 	if (!query_unit("is-enabled", unit)) {
-		setup_say(setup, SETUP_CHANGES, "Enable %s.service.", unit);
+		setup_say(setup, SETUP_CHANGES, "Enable %s%s.", unit, type);
 		if (!change_unit(setup, "enable", unit))
 			return false;
 	}
 	if (!setup->has_systemd || (is_active && !has_note(setup, unit)))
 		return true;
-	setup_say(setup, SETUP_CHANGES, "%s %s.service.", is_active ? "Restart" : "Start", unit);
+	setup_say(setup, SETUP_CHANGES, "%s %s%s.", is_active ? "Restart" : "Start", unit, type);
 	return apply_note(setup, "restart", unit);
 }
 

@@ -2,11 +2,13 @@
 /* setup_hub.c - `kedge setup hub`: makes the service a hub, and starts the fleet API server. */
 #include "shim/app/doctor/host_settings.h"
 #include "shim/app/setup/managed_files.h"
+#include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/programs.h"
 #include "shim/app/setup/site_options.h"
 #include "shim/app/twin/kube_version.h"
 #include "shim/base/user_path.h"
 #include "shim/net/host_port.h"
+#include "shim/snapshot/local_snapshots.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -149,20 +151,23 @@ int setup_hub_run(const struct invocation *call)
 	struct managed_files files = {0};
 	struct setup setup;
 	bool ok = setup_begin(&setup, call) && check_machine(&setup) &&
-		  describe_listener(&setup, address, &files) && describe_fleet(&setup, &files) &&
-		  managed_files_check(&files) && managed_files_write(&setup, &files) &&
-		  units_reload(&setup) && unit_bring_up(&setup, "kedge") &&
-		  unit_bring_up(&setup, "kedge-fleet");
+		  describe_listener(&setup, address, &files) && describe_fleet(&setup, &files);
 
+	if (ok)
+		nightly_snapshots_describe(&setup, &files);
+	ok = ok && managed_files_check(&files) && managed_files_write(&setup, &files) &&
+	     units_reload(&setup) && unit_bring_up(&setup, "kedge") &&
+	     nightly_snapshots_enable(&setup) && unit_bring_up(&setup, "kedge-fleet");
 	if (ok) {
 		setup_say(&setup, SETUP_NEXT_STEPS,
 			  "For each site, run `kedge site add NAME --address %s` here. Then run "
 			  "`kedge setup k3s -` at the site, and paste the token.",
 			  address);
 		setup_say(&setup, SETUP_NEXT_STEPS,
-			  "Include %s/sync in your backups. Without that directory, every site has "
-			  "to join again.",
-			  setup.config.data_dir);
+			  "Copy " PACKAGED_SNAPSHOT_DIR
+			  " to another machine regularly, and store it securely. "
+			  "The nightly backup includes the hub's keys, without which every site "
+			  "has to join again.");
 	}
 	managed_files_fini(&files);
 	return setup_end(&setup, ok);

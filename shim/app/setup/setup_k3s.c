@@ -2,6 +2,7 @@
 /* setup_k3s.c - `kedge setup k3s`: the order of its steps, and the connection to the hub. */
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/app/setup/programs.h"
 #include "sync/object/object_json.h"
@@ -82,6 +83,7 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 			  "repeat this command with a token from the hub.");
 	virtual_ip_describe(setup, &plan->ip, plan->k3s.data_dir, files);
 	site_options_describe(setup, &plan->options, files);
+	nightly_snapshots_describe(setup, files);
 	return k3s_config_describe(setup, plan, files) && managed_files_check(files);
 }
 
@@ -95,7 +97,8 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	       managed_files_write(setup, files) && units_reload(setup) &&
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
 	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
-	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived");
+	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
+	       nightly_snapshots_enable(setup);
 }
 
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,

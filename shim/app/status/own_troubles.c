@@ -6,6 +6,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/plural.h"
 #include "shim/pair/pair.h"
+#include "shim/repair/repair_log.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/hub.h"
@@ -41,6 +42,26 @@ static void put_commits(struct program *program, const struct self_report *repor
 	}
 }
 
+static void put_health(struct program *program, int64_t now_s, struct out *out)
+{
+	static const struct trouble_kind damaged = {
+		"KedgeDataDamaged", "critical",
+		"kedge repairs what it can by itself. A site gets lost values back from its hub, "
+		"and a hub from its sites, so connect them first. If this problem stays after "
+		"that, `kedge check` lists the keys that neither has. Stop the server, and run "
+		"`kedge repair --from SNAPSHOT` with a snapshot that has them, or "
+		"`kedge repair --accept-loss` to give them up. Kubernetes then deletes the objects "
+		"that they own, so first remove those owner references from what you need."};
+	struct health health;
+
+	vitals_health(&program->vitals, &health);
+	if (health.corrupt_alarm && program->sync) {
+		trouble_say(out, &damaged, "The database is corrupt.");
+		health.corrupt_alarm = 0;
+	}
+	trouble_put(out, &health, now_s);
+}
+
 static void put_client_wait(struct program *program, struct out *out)
 {
 	const struct trouble_kind stuck = {"KedgeCannotCommit", "critical",
@@ -49,7 +70,11 @@ static void put_client_wait(struct program *program, struct out *out)
 				    ? "a large resync"
 				    : "the merge after a split brain";
 
-	if (stuck.todo) {
+	if (stuck.todo && client_wait_has(program->store, CLIENT_WAIT_RECOVERY)) {
+		trouble_say(out, &stuck,
+			    "The database has lost data, so clients wait until the site has "
+			    "recovered from its hub.");
+	} else if (stuck.todo) {
 		trouble_say(out, &stuck, "Clients wait for %s, which this server cannot finish.",
 			    merge);
 	} else if (client_wait_is_on(program->store)) {
@@ -91,6 +116,23 @@ static void put_files(const struct self_report *report, struct out *out)
 		trouble_say(out, &kept, "The data directory has %s, with %" PRId64 " MiB in all.",
 			    COUNTED(report->kept.count, "kept database"),
 			    report->kept.bytes / (int64_t)MIB);
+}
+
+static void put_repairs(const struct self_report *report, struct out *out)
+{
+	static const struct trouble_kind failing = {
+		"KedgeDiskFailing", "warning",
+		"Replace the disk, and then delete " REPAIR_LOG_NAME " in the data directory."};
+	static const struct trouble_kind blocked = {
+		"KedgeDataDamaged", "critical",
+		"The repair begins by itself when that cause is gone."};
+
+	if (report->repairs)
+		trouble_say(out, &failing, "The database has needed %s in the last %d days.",
+			    COUNTED(report->repairs, "repair"), REPAIR_REPORTED_DAYS);
+	if (report->repair_obstacle[0])
+		trouble_say(out, &blocked, "The database cannot be repaired now: %s.",
+			    report->repair_obstacle);
 }
 
 static void put_clock(struct program *program, int64_t now_s, struct out *out)
@@ -149,15 +191,14 @@ void own_troubles_put(struct program *program, struct out *out)
 	const struct self_report report = self_check_report(&program->self_check);
 	struct kube_certificates kube;
 	struct lockout_report lockout;
-	struct health health;
 
 	lockout_report(&program->lockout, &lockout);
 	trouble_put_lockout(out, &lockout);
-	vitals_health(&program->vitals, &health);
-	trouble_put(out, &health, now_s);
+	put_health(program, now_s, out);
 	put_commits(program, &report, out);
 	put_client_wait(program, out);
 	put_files(&report, out);
+	put_repairs(&report, out);
 	put_clock(program, now_s, out);
 	put_join(program, now_s, out);
 	put_journal(out);

@@ -125,10 +125,11 @@ void trouble_put(struct out *out, const struct health *health, int64_t now_s)
 {
 	static const struct trouble_kind damaged = {
 		"KedgeDataDamaged", "critical",
-		"A member of a pair repairs itself; `kedge pair status` shows the progress. "
-		"Otherwise, run `kedge check` to see what is corrupt. Then run `kedge repair "
-		"--from SNAPSHOT`, or "
-		"restore a backup."};
+		"kedge repairs what it can by itself. If this problem stays, `kedge check` lists "
+		"the "
+		"keys whose values are lost. Stop the server, and run `kedge repair --from "
+		"SNAPSHOT` "
+		"with a snapshot that has them, or `kedge repair --accept-loss` to give them up."};
 	static const struct trouble_kind slow = {
 		"KedgeDiskSlow", "warning",
 		"Check whether other programs write to this disk, and whether the SD card or SSD is"

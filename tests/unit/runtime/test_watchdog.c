@@ -4,6 +4,7 @@
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/base/pulse.h"
 #include "tests/lib/store_rig.h"
 
 #include <poll.h>
@@ -32,6 +33,7 @@ struct fixture {
 	atomic_int described;
 	atomic_bool hold; /* the writer waits in hold_writer() */
 	atomic_bool is_holding;
+	atomic_bool uses_disk; /* while it is held */
 	struct loop_task ask;
 	int64_t ask_timeout_ms;
 	struct watchdog_wait wait;
@@ -146,8 +148,11 @@ static enum err hold_writer(struct apply *apply, void *context)
 
 	(void)apply;
 	atomic_store(&f->is_holding, true);
-	while (atomic_load(&f->hold))
+	while (atomic_load(&f->hold)) {
+		if (atomic_load(&f->uses_disk))
+			pulse_note_access(0);
 		usleep(1000);
+	}
 	return ERR_OK;
 }
 
@@ -201,6 +206,24 @@ static void test_it_starves_while_the_writer_hangs(void **state)
 	atomic_store(&f->hold, false);
 	assert_false(rig_wait(&hang));
 	assert_string_equal(message(f, PATIENCE_MS, text), "WATCHDOG=1\n");
+}
+
+static void test_it_is_fed_while_a_slow_writer_makes_progress(void **state)
+{
+	struct fixture *f = *state;
+	char text[SYSTEMD_MESSAGE_BYTES_MAX];
+	struct rig_op hang = {
+		.op = {.kind = OP_APPLY, .in.apply.fn = hold_writer, .in.apply.context = f}};
+
+	begin(f);
+	message(f, PATIENCE_MS, text);
+	hang_writer(f, &hang);
+	drain(f);
+	atomic_store(&f->uses_disk, true);
+	message(f, PATIENCE_MS, text);
+	atomic_store(&f->hold, false);
+	assert_false(rig_wait(&hang));
+	assert_string_equal(text, "WATCHDOG=1\n");
 }
 
 /* It may be asking at this very moment. */
@@ -293,6 +316,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_it_is_fed_while_the_writer_answers),
 		TEST(test_it_starves_while_the_writer_hangs),
+		TEST(test_it_is_fed_while_a_slow_writer_makes_progress),
 		TEST(test_without_a_watchdog_only_the_status_is_told),
 		TEST(test_without_systemd_nobody_is_told),
 		TEST(test_who_asks_is_told_whether_the_writer_answers_in_time),

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/repair/intact_keys.h"
+
+#include "shim/snapshot/records.h"
+#include "sync/ledger/row_meta.h"
+#include "sync/merge/behind.h"
+#include "sync/merge/effect.h"
+#include "sync/merge/meta.h"
+
+/* The rows of one key, read in the order of their revisions. */
+struct key_history {
+	struct sync_spaces *spaces;
+	bool finds_own;
+	struct bytes key; /* in the arena of the spaces */
+	struct stored_space *space;
+	struct bytes name; /* of the key in that space */
+	struct intact_key intact;
+	struct row visible; /* the newest visible row; version is 0 unless the key is live */
+	bool is_lost;
+	struct arena values; /* of that row */
+	struct arena scratch;
+};
+
+static enum err put_key(struct sync_spaces *spaces, const struct stored_space *space,
+			struct bytes name, const struct intact_key *intact)
+{
+	struct buffer value = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
+	enum err e =
+		intact_key_encode(intact, &value)
+			? sync_spaces_set(spaces, space->prefix, record_of_key(RECORD_INTACT, name),
+					  buffer_bytes(&value))
+			: fault(ERR_NOMEM, "the record of a key");
+
+	buffer_fini(&value);
+	return e;
+}
+
+enum err intact_keys_forget(struct sync_spaces *spaces, struct bytes key)
+{
+	struct stored_space *space;
+	enum err e = sync_spaces_find(spaces, &key, false, &space);
+
+	if (e || !space)
+		return e;
+	space->is_affected = true;
+	return put_key(spaces, space, key, &(struct intact_key){0});
+}
+
+/* A state with an actor's dot reflects all earlier writes of that actor to the key. */
+static enum err add_dots(struct key_history *history, const struct row *row)
+{
+	const struct shown shown = {row->version > 0, history->visible.value, NULL};
+	bool is_own = history->finds_own && !(row->flags & ROW_MERGED);
+	struct vector dots = {0};
+	struct row_meta meta;
+	struct state state;
+	enum err e = row_meta_decode(row->meta, &history->scratch, &meta);
+
+	if (e || !meta.state.size || (shown.present && history->is_lost))
+		return e;
+	e = meta_decode(meta.state, &shown, NULL, &history->scratch, &state);
+	if (!e)
+		e = state_add_dots(&state, &dots);
+	for (size_t i = 0; !e && i < dots.count; i++) {
+		const struct actor *actor = &dots.entries[i].actor;
+		int64_t last = vector_last(&dots, actor);
+
+		e = vector_add(&history->intact.seen, actor, 1, last);
+		/* In a state with several actors, the equal revision could be a coincidence. */
+		if (!e && is_own && dots.count == 1 && last == row_main(row->rev))
+			e = vector_add(&history->space->recovery.own, actor, 1, last);
+	}
+	vector_fini(&dots);
+	return e;
+}
+
+/* The deletion of a terminating object may have orphaned its dependents in rows that are lost. */
+static enum err note_object(struct key_history *history)
+{
+	struct lifecycle object = {0};
+	enum err e = ERR_OK;
+
+	if (!history->is_lost)
+		e = lifecycle_read(history->visible.value, &history->scratch, &object);
+	history->intact.object =
+		object.uid.size && !object.is_terminating ? effect_of_creation(object.uid) : 0;
+	return e;
+}
+
+static enum err read_visible(struct key_history *history, const struct row *row)
+{
+	struct conn *conn = history->spaces->conn;
+	sqlite3_stmt *stmt = conn_stmt(conn, STMT_VALUE_AT);
+	struct bytes stored;
+	bool found = false;
+	enum err e;
+
+	if (!stmt)
+		return conn->unprepared;
+	history->visible =
+		(struct row){.create_revision = row->create_revision, .version = row->version};
+	history->is_lost = false;
+	arena_reset(&history->values);
+	sqlite3_bind_int64(stmt, 1, row->rev);
+	e = conn_step(conn, stmt, &found);
+	if (!e && found && row->version) {
+		stored = records_column(stmt, 0);
+		history->is_lost = row_is_placeholder(row->rev, stored);
+		if (!arena_copy(&history->values, bytes_of(stored.data, row->value.size),
+				&history->visible.value))
+			e = fault(ERR_NOMEM, "a value");
+	}
+	sqlite3_reset(stmt);
+	return e || !row->version ? e : note_object(history);
+}
+
+/* An invisible row has the version of the visible one, except for a change that is held behind a
+ * placeholder. */
+static bool lacks_visible(const struct key_history *history, const struct row *row)
+{
+	if (history->is_lost && !row->version)
+		return false;
+	return row->version != history->visible.version ||
+	       row->create_revision != history->visible.create_revision;
+}
+
+static enum err delete_row(struct conn *conn, int64_t number)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, STMT_ROW_DELETE);
+
+	if (!stmt)
+		return conn->unprepared;
+	sqlite3_bind_int64(stmt, 1, number);
+	return conn_run(conn, stmt);
+}
+
+static enum err add_row(struct key_history *history, const struct row *row)
+{
+	const struct recovery_record *earlier = &history->space->recovery;
+	enum err e = ERR_OK;
+
+	if (!(row->flags & ROW_INVISIBLE))
+		e = read_visible(history, row);
+	else if (lacks_visible(history, row))
+		return delete_row(history->spaces->conn, row->rev);
+	if (e || (!row->meta.size && !row->version))
+		return e;
+	/* During an unfinished recovery, a write proves only what its own state shows. */
+	if (!earlier->groups || row_main(row->rev) <= earlier->revision)
+		history->intact.revision = row_main(row->rev);
+	return add_dots(history, row);
+}
+
+static enum err end_key(struct key_history *history)
+{
+	enum err e = ERR_OK;
+
+	if (history->space && (history->intact.revision || history->intact.seen.count))
+		e = put_key(history->spaces, history->space, history->name, &history->intact);
+	vector_fini(&history->intact.seen);
+	history->intact = (struct intact_key){0};
+	history->visible = (struct row){0};
+	history->is_lost = false;
+	return e;
+}
+
+/* The columns are the row's number, and whether any row of its key has sync metadata. */
+static enum err visit_row(struct key_history *history, sqlite3_stmt *stmt)
+{
+	struct sync_spaces *spaces = history->spaces;
+	struct row row;
+	enum err e;
+
+	arena_reset(&history->scratch);
+	e = conn_row_at(spaces->conn, sqlite3_column_int64(stmt, 0), false, &history->scratch,
+			&row);
+	if (!e && !bytes_equal(row.key, history->key)) {
+		e = end_key(history);
+		arena_reset(&spaces->arena);
+		if (!e && !arena_copy(&spaces->arena, row.key, &history->key))
+			e = fault(ERR_NOMEM, "a key");
+		history->name = history->key;
+		if (!e)
+			e = sync_spaces_find(spaces, &history->name, sqlite3_column_int(stmt, 1),
+					     &history->space);
+	}
+	return e || !history->space ? e : add_row(history, &row);
+}
+
+enum err intact_keys_write(struct sync_spaces *spaces, bool finds_own)
+{
+	static const char sql[] = "SELECT rev, max(size) OVER (PARTITION BY key) FROM (SELECT rev, "
+				  "key, length(meta) AS size FROM log LIMIT -1) ORDER BY key, rev";
+	struct key_history history = {.spaces = spaces, .finds_own = finds_own};
+	sqlite3_stmt *stmt = NULL;
+	int code = sqlite3_prepare_v2(spaces->conn->db, sql, -1, &stmt, NULL);
+	enum err e = code == SQLITE_OK ? conn_rows_flush(spaces->conn)
+				       : conn_error(spaces->conn, code, "sorting the keys");
+	bool found = false;
+
+	arena_init(&history.values, SIZE_MAX);
+	arena_init(&history.scratch, SIZE_MAX);
+	for (struct stored_space *space = spaces->list; !e && space; space = space->next)
+		e = sync_spaces_clear(spaces, space->prefix, RECORD_INTACT);
+	while (!e && !(e = conn_step(spaces->conn, stmt, &found)) && found)
+		e = visit_row(&history, stmt);
+	if (!e)
+		e = end_key(&history);
+	sqlite3_finalize(stmt);
+	vector_fini(&history.intact.seen);
+	arena_fini(&history.values);
+	arena_fini(&history.scratch);
+	return e;
+}

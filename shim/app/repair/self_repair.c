@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/repair/self_repair.h"
+
+#include "shim/app/pair/paired.h"
+#include "shim/app/repair/sync_recovery.h"
+#include "shim/app/runtime/program.h"
+#include "shim/base/exit.h"
+#include "shim/base/log.h"
+#include "shim/pair/repair/offline.h"
+#include "shim/pair/state.h"
+#include "shim/repair/rebuild.h"
+#include "shim/repair/repair_log.h"
+#include "shim/store/load.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+/* A value that the disk has zeroed looks like a placeholder, so those get one attempt too. */
+void self_repair_consider(void *context, char obstacle[PROBLEM_BYTES])
+{
+	struct program *program = context;
+	const char *data_dir = program->config.data_dir;
+	struct verifier_state state = verifier_state(program->verifier);
+	struct store_stats stats;
+
+	if (program->pair || !state.is_confirmed ||
+	    (!state.is_repairable && repair_log_count(data_dir, REPAIR_REPORTED_DAYS)))
+		return;
+	store_stats(program->store, &stats);
+	if (rebuild_check_possible(data_dir, stats.in_use_bytes, obstacle))
+		return;
+	atomic_store(&program->repairs, true);
+	if (atomic_exchange(&program->restarts, true))
+		return;
+	log_warn("restarting kedge to repair the database");
+	kill(getpid(), SIGTERM);
+}
+
+void self_repair_remember(struct program *program)
+{
+	if (!program->store_started ||
+	    (!atomic_load(&program->repairs) && atomic_load(&program->fault) != ERR_DAMAGED))
+		return;
+	program->last_head = store_settled(program->store);
+	program->last_index = load_take_index(program->store);
+}
+
+static void log_outcome(const struct check_report *report, const struct rebuild_outcome *outcome)
+{
+	log_warn(outcome->losses
+			 ? "repaired the database, but some data is lost; see `kedge status`"
+			 : "repaired the database without loss. Replace the disk soon",
+		 LOG_INT("corrected-pages", outcome->corrected_pages),
+		 LOG_INT("rows-from-snapshots", report->rows_repaired),
+		 LOG_INT("dropped-old-versions", outcome->dropped_rows),
+		 LOG_INT("lost-values", outcome->lost_values), LOG_STRING("kept", outcome->kept));
+}
+
+static int repair_alone(struct program *program, int status)
+{
+	struct rebuild_options options = {.data_dir = program->config.data_dir,
+					  .known_head = program->last_head,
+					  .index = program->last_index,
+					  .accepted = LOSSES_SERVED,
+					  .is_automatic = true,
+					  .is_confirmed = atomic_load(&program->repairs)};
+	struct check_report report = {0};
+	struct rebuild_outcome outcome;
+	char problem[PROBLEM_BYTES];
+	enum err e;
+
+	sync_recovery_prepare(&options);
+	e = rebuild_database(&options, &report, &outcome, problem);
+	if (!e) {
+		log_outcome(&report, &outcome);
+		atomic_store(&program->restarts, true);
+		return EXIT_OK;
+	}
+	log_error("cannot repair the database automatically", LOG_STRING("why", problem));
+	/* A server that could run serves its intact data again.  The attempt counts, so that the
+	 * limit ends the restarts. */
+	atomic_store(&program->restarts,
+		     status == EXIT_OK && !repair_log_add(options.data_dir, problem));
+	/* The service manager tries again after a disk error, but not after EXIT_DAMAGED. */
+	return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAULT;
+}
+
+/* The losses are accepted after sync_recovery_prepare(), so that clients wait. */
+static int recover_pair(struct program *program)
+{
+	struct rebuild_options options = {.data_dir = program->config.data_dir};
+	char problem[PROBLEM_BYTES] = "";
+
+	sync_recovery_prepare(&options);
+	options.accepted = ~0u;
+	if (!repair_lead_after_loss(&options, problem))
+		return EXIT_OK;
+	log_error("cannot prepare the recovery from the hub", LOG_STRING("why", problem));
+	atomic_store(&program->restarts, false);
+	return EXIT_FAULT;
+}
+
+static bool is_member(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/state", data_dir);
+	return !access(path, F_OK);
+}
+
+/* A fault and the verifier may both have stopped the server.  The second signal would stay pending,
+ * and end the restarted program. */
+static void drop_own_signal(void)
+{
+	siginfo_t info;
+	sigset_t term;
+
+	sigemptyset(&term);
+	sigaddset(&term, SIGTERM);
+	if (sigtimedwait(&term, &info, &(struct timespec){0}) == SIGTERM && info.si_pid != getpid())
+		kill(getpid(), SIGTERM);
+}
+
+int self_repair_run(struct program *program, int status)
+{
+	drop_own_signal();
+	if (status == EXIT_OK && atomic_load(&program->recovers))
+		status = recover_pair(program);
+	else if (is_member(program->config.data_dir))
+		status = paired_repair(program, status);
+	else if (status == EXIT_DAMAGED || atomic_load(&program->repairs))
+		status = repair_alone(program, status);
+	index_free(program->last_index);
+	return status;
+}

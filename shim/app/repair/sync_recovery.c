@@ -1,0 +1,437 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/repair/sync_recovery.h"
+
+#include "shim/app/repair/intact_keys.h"
+#include "shim/auth/users.h"
+#include "shim/base/log.h"
+#include "shim/base/loss_note.h"
+#include "shim/base/small_file.h"
+#include "shim/pair/state.h"
+#include "shim/snapshot/local_snapshots.h"
+#include "shim/store/client_wait.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/seen.h"
+#include "shim/store/files/users_copy.h"
+#include "shim/store/wait_mark.h"
+#include "sync/engine/recovery/recovery.h"
+#include "sync/enrol/hub.h"
+#include "sync/enrol/identity.h"
+#include "sync/enrol/markers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOSSES_OF_RECORDS (LOSS_RECORDS | LOSS_OUTDATED)
+#define LOSSES_OF_ANY_KEY (LOSS_ROWS | LOSSES_OF_RECORDS)
+#define REMEDY "Restore a snapshot into a new --data-dir, or run `kedge repair --accept-loss`"
+#define RESTART_CONTROLLERS \
+	"restart kube-controller-manager or k3s, unless it has restarted since this loss. It may " \
+	"otherwise delete the objects that return from the hub"
+
+struct sync_loss {
+	struct sync_spaces spaces;
+	const struct rebuild *rebuild;
+	const char *const *given_up;
+	unsigned losses;
+	bool has_unknown_keys; /* as opposed to keys that an operator gives up */
+	bool is_accepted;      /* by an operator */
+	int64_t old_head, new_head;
+	char *problem;
+};
+
+/* Returns -1 if the file is missing. */
+static int64_t file_bytes(const char *data_dir, const char *name)
+{
+	char path[PATH_MAX];
+	struct stat status;
+
+	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
+	return stat(path, &status) ? -1 : status.st_size;
+}
+
+static bool is_single_site(const char *data_dir)
+{
+	return file_bytes(data_dir, "sync/" IDENTITY_FILE) >= 0 &&
+	       !pair_state_is_expected(data_dir);
+}
+
+/* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
+static bool waits_for_hub(const struct sync_loss *loss)
+{
+	return is_single_site(loss->spaces.data_dir) ||
+	       (loss->losses & LOSS_ROWS && !loss->is_accepted &&
+		file_bytes(loss->spaces.data_dir, "sync/" IDENTITY_FILE) >= 0);
+}
+
+static bool may_lack(const struct sync_loss *loss, const char *prefix, const char *name)
+{
+	char whole[SPACE_BYTES_MAX + RECORD_NAME_BYTES_MAX];
+
+	if (loss->losses & LOSS_OUTDATED)
+		return true;
+	snprintf(whole, sizeof(whole), "%s%s", prefix, name);
+	return loss->losses & LOSS_RECORDS &&
+	       rebuild_may_lack(loss->rebuild, bytes_of_string(whole));
+}
+
+/* --- what needs an operator ------------------------------------------------------------------- */
+
+/* The newest commits may have changed the users too, so a valid copy always wins after a loss. */
+static enum err restore_users(struct sync_loss *loss)
+{
+	struct buffer copy = BUFFER_INIT(USERS_COPY_BYTES_MAX);
+	struct bytes stored;
+	bool has_copy = users_copy_read(loss->spaces.data_dir, &copy);
+	enum err e = sync_spaces_get(&loss->spaces, "", record_named(USERS_RECORD), &stored);
+
+	if (!e)
+		e = users_copy_restore(loss->spaces.data_dir, loss->spaces.conn);
+	buffer_fini(&copy);
+	if (e || has_copy || stored.size || loss->is_accepted || !may_lack(loss, "", USERS_RECORD))
+		return e;
+	return problem_say(
+		loss->problem, ERR_DAMAGED,
+		"cannot recover the database: it may have lost its users, and " USERS_COPY_NAME
+		" has no valid copy. " REMEDY " to start without authentication");
+}
+
+static enum err has_fleet(struct conn *conn, bool *ret_has)
+{
+	static const char sql[] = "SELECT 1 FROM log WHERE key >= CAST('/sites.fleet/' AS BLOB) "
+				  "AND key < CAST('/sites.fleet0' AS BLOB)";
+	sqlite3_stmt *stmt = NULL;
+	int code = sqlite3_prepare_v2(conn->db, sql, -1, &stmt, NULL);
+	enum err e = code == SQLITE_OK ? conn_step(conn, stmt, ret_has)
+				       : conn_error(conn, code, "reading the keys");
+
+	sqlite3_finalize(stmt);
+	return e;
+}
+
+/* No site has a copy of the fleet's objects, and no single shared site has those of all others. */
+static enum err check_hub(struct sync_loss *loss)
+{
+	bool is_unsafe = false;
+	enum err e = loss->losses & LOSS_ROWS ? has_fleet(loss->spaces.conn, &is_unsafe) : ERR_OK;
+
+	if (loss->losses & LOSS_ROWS && !loss->spaces.list)
+		is_unsafe = true;
+	for (const struct stored_space *space = loss->spaces.list; space; space = space->next)
+		if (!strcmp(space->prefix, loss->spaces.main_prefix))
+			is_unsafe |= space->peers || may_lack(loss, space->prefix, "peer/");
+	if (e || !is_unsafe)
+		return e;
+	return problem_say(loss->problem, ERR_DAMAGED,
+			   "cannot recover the hub from its sites: the loss may affect fleet "
+			   "delivery or shared sites. " REMEDY
+			   ", after which the lost objects may be deleted at the sites");
+}
+
+/* Shared sites would all recover from the first one that connects, and lose what it lacks. */
+static enum err check_no_shared_sites(const struct sync_loss *loss)
+{
+	for (const struct stored_space *space = loss->spaces.list; space; space = space->next)
+		if (!strcmp(space->prefix, loss->spaces.main_prefix) && space->peers > 1)
+			return problem_say(
+				loss->problem, ERR_DAMAGED,
+				"the lost objects could be deleted at this hub's shared sites. "
+				"Restore a snapshot into a new --data-dir. Without one, move the "
+				"files kedge.db* out of the data directory and start the hub, to "
+				"which the sites then send their objects again");
+	return ERR_OK;
+}
+
+/* --- the records of one engine ---------------------------------------------------------------- */
+
+/* With its old site ID, the engine recognizes its own writes when they return. */
+static enum err restore_identity(struct sync_spaces *spaces, const char *prefix,
+				 struct identity *identity)
+{
+	struct buffer buffer = BUFFER_INIT(4 * KIB);
+	struct watermark watermark;
+	enum err e = ERR_OK;
+
+	sync_spaces_watermark(spaces, prefix, &buffer);
+	if (watermark_decode(buffer_bytes(&buffer), &watermark)) {
+		*identity = (struct identity){
+			.site = watermark.self.site,
+			.incarnations = {{watermark.self.site, watermark.self.incarnation, 0}},
+			.count = 1};
+		buffer.size = 0;
+		e = identity_encode(identity, &buffer)
+			    ? sync_spaces_set(spaces, prefix, record_named("identity"),
+					      buffer_bytes(&buffer))
+			    : fault(ERR_NOMEM, "an identity");
+	}
+	buffer_fini(&buffer);
+	return e;
+}
+
+static enum err add_own_writes(struct sync_loss *loss, struct stored_space *space)
+{
+	struct identity identity = {.count = 0};
+	int64_t end = loss->old_head;
+	struct bytes value;
+	enum err e =
+		sync_spaces_get(&loss->spaces, space->prefix, record_named("identity"), &value);
+
+	if (!e && !identity_decode(value, &identity))
+		e = restore_identity(&loss->spaces, space->prefix, &identity);
+	for (size_t i = identity.count; !e && i > 0; i--) {
+		const struct incarnation *of = &identity.incarnations[i - 1];
+
+		if (of->begin < end)
+			e = vector_add(&space->recovery.own, &(struct actor){of->site, of->number},
+				       of->begin + 1, end);
+		end = MIN(end, of->begin);
+	}
+	return e;
+}
+
+/* The stage of an unfinished resync may be incomplete, so the recovery takes its place. */
+static enum err begin_recovery(struct sync_loss *loss, struct stored_space *space)
+{
+	struct recovery_record *record = &space->recovery;
+	enum err e = add_own_writes(loss, space);
+
+	if (!record->groups)
+		record->revision = loss->new_head;
+	record->groups = (1u << GROUPS) - 1;
+	record->may_lack_holds |= may_lack(loss, space->prefix, "held/");
+	if (e || !(loss->losses & LOSSES_OF_ANY_KEY))
+		return e;
+	record->affects_all = true;
+	record->may_lack_owners = true;
+	record->blocks_clients = waits_for_hub(loss);
+	e = sync_spaces_clear(&loss->spaces, space->prefix, RECORD_STAGED);
+	return e ? e
+		 : sync_spaces_set(&loss->spaces, space->prefix, record_reveal(),
+				   bytes_of(NULL, 0));
+}
+
+static enum err write_recovery(struct sync_loss *loss, struct stored_space *space)
+{
+	struct buffer value = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
+	bool is_affected = space->is_affected || loss->losses & LOSSES_OF_ANY_KEY;
+	enum err e = is_affected ? begin_recovery(loss, space) : ERR_OK;
+
+	if (e || !space->recovery.revision)
+		return e;
+	space->recovery.blocks_clients &= !loss->is_accepted;
+	e = recovery_record_encode(&space->recovery, &value)
+		    ? sync_spaces_set(&loss->spaces, space->prefix, record_named(RECOVERY_RECORD),
+				      buffer_bytes(&value))
+		    : fault(ERR_NOMEM, "the record of a recovery");
+	buffer_fini(&value);
+	return e;
+}
+
+/* --- the whole database ----------------------------------------------------------------------- */
+
+static enum err write_wait(struct sync_loss *loss)
+{
+	uint8_t room[WAIT_MARK_BYTES];
+	struct wait_mark old, mark;
+	enum err e = wait_mark_read(loss->spaces.conn, &old);
+
+	if (e)
+		return e;
+	mark = (struct wait_mark){old.causes & ~(1u << CLIENT_WAIT_RECOVERY), loss->new_head};
+	if (loss->losses & LOSSES_OF_ANY_KEY)
+		mark.causes &= ~(1u << CLIENT_WAIT_RESYNC);
+	for (const struct stored_space *space = loss->spaces.list; space; space = space->next)
+		if (space->recovery.blocks_clients)
+			mark.causes |= 1u << CLIENT_WAIT_RECOVERY;
+	if (mark.causes == old.causes)
+		return ERR_OK;
+	e = sync_spaces_set(&loss->spaces, "", (struct record_name){.key = WAIT_MARK_RECORD},
+			    mark.causes ? wait_mark_encode(mark, room) : bytes_of(NULL, 0));
+	return e ? e
+		 : wait_mark_set_version(loss->spaces.conn,
+					 pair_state_is_expected(loss->spaces.data_dir));
+}
+
+/* A site that has lost all its records still has to wait. */
+static enum err add_site(struct sync_loss *loss)
+{
+	struct sync_spaces *spaces = &loss->spaces;
+	struct bytes key = bytes_of_string(spaces->main_prefix);
+	struct stored_space *space;
+
+	return sync_spaces_find(spaces, &key, waits_for_hub(loss), &space);
+}
+
+static enum err record_loss(struct sync_loss *loss)
+{
+	struct sync_spaces *spaces = &loss->spaces;
+	bool affects_all = loss->losses & LOSSES_OF_ANY_KEY;
+	enum err e;
+
+	spaces->is_hub = enrol_hub_exists(spaces->data_dir);
+	e = sync_spaces_load(spaces);
+	if (!e && loss->losses & (LOSSES_OF_RECORDS | LOSS_TAIL))
+		e = restore_users(loss);
+	if (!e)
+		e = add_site(loss);
+	if (!e && affects_all)
+		e = intact_keys_write(spaces, loss->losses & LOSSES_OF_RECORDS);
+	if (!e && loss->has_unknown_keys && spaces->is_hub)
+		e = check_no_shared_sites(loss);
+	if (!e && affects_all && spaces->is_hub && !loss->is_accepted)
+		e = check_hub(loss);
+	for (const char *const *key = loss->given_up; !e && key && *key; key++)
+		e = intact_keys_forget(spaces, bytes_of_string(*key));
+	for (struct stored_space *space = spaces->list; !e && space; space = space->next)
+		if (spaces->is_hub || !strcmp(space->prefix, spaces->main_prefix))
+			e = write_recovery(loss, space);
+	if (!e)
+		e = write_wait(loss);
+	sync_spaces_fini(spaces);
+	return e;
+}
+
+struct recovery_request {
+	const struct rebuild_options *options;
+	bool is_accepted;
+};
+
+static enum err finish(void *context, const struct rebuild *rebuild, struct conn *target,
+		       const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES])
+{
+	const struct recovery_request *request = context;
+	struct sync_loss loss = {
+		.spaces = {.conn = target, .data_dir = request->options->data_dir},
+		.rebuild = rebuild,
+		.given_up = outcome->losses & LOSS_GIVEN_UP ? request->options->given_up : NULL,
+		.losses = outcome->losses,
+		.has_unknown_keys = outcome->losses & LOSSES_OF_ANY_KEY,
+		.is_accepted = request->is_accepted,
+		.old_head = outcome->head,
+		.problem = problem,
+	};
+	enum err e = conn_setting_get(target, SETTING_HEAD, 1, &loss.new_head);
+
+	problem[0] = 0;
+	if (request->options->gives_up_all && outcome->losses & LOSS_GIVEN_UP)
+		loss.losses |= LOSS_ROWS; /* The names of those keys are not known here. */
+	loss.new_head = MAX(loss.new_head, outcome->head);
+	if (!e)
+		e = record_loss(&loss);
+	if (!e && !request->options->is_dry_run && loss.losses & LOSS_ROWS &&
+	    waits_for_hub(&loss)) {
+		loss_note_add(loss.spaces.data_dir,
+			      "the hub cannot restore keys that do not replicate, such as the "
+			      "site's own credentials, or lost changes that it had not received");
+		loss_note_add(loss.spaces.data_dir, RESTART_CONTROLLERS);
+	}
+	if (e && !problem[0])
+		problem_say(problem, e, "cannot prepare the repaired database for sync: %s",
+			    err_text(e));
+	return e;
+}
+
+void sync_recovery_prepare(struct rebuild_options *options)
+{
+	static struct recovery_request request;
+
+	request = (struct recovery_request){options, options->accepted & LOSS_ROWS};
+	options->finish = finish;
+	options->context = &request;
+	/* A lost file needs a repair even if its WAL has every page. */
+	options->is_confirmed |= file_bytes(options->data_dir, STORE_DB_NAME) < DB_PAGE_BYTES;
+	if (pair_state_is_expected(options->data_dir))
+		return;
+	if (is_single_site(options->data_dir) || enrol_hub_exists(options->data_dir))
+		options->accepted |= LOSSES_OF_ANY_KEY;
+	else if (options->is_automatic)
+		options->accepted |= LOSS_RECORDS;
+}
+
+/* --- a lost database -------------------------------------------------------------------------- */
+
+/* Until its first checkpoint, a database has one page, and its tables are in the WAL. */
+static bool is_empty(const char *data_dir)
+{
+	int64_t bytes = file_bytes(data_dir, STORE_DB_NAME);
+	bool has_wal = file_bytes(data_dir, STORE_DB_NAME "-wal") > 0;
+
+	return bytes <= 0 || (bytes == DB_PAGE_BYTES && !has_wal);
+}
+
+/* An empty hub gets its twins back from the sites, so only another server needs its snapshot. */
+static bool has_better_start(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	return !enrol_hub_exists(data_dir) && local_snapshots(data_dir, &path, 1);
+}
+
+static bool must_not_be_empty(const char *data_dir)
+{
+	struct buffer users = BUFFER_INIT(USERS_COPY_BYTES_MAX);
+	bool has_copy = file_bytes(data_dir, USERS_COPY_NAME) >= 0;
+	bool has_served = file_bytes(data_dir, SEEN_NAME) > 0;
+	bool may_have_users = has_copy && (!users_copy_read(data_dir, &users) || users.size);
+
+	buffer_fini(&users);
+	if (is_single_site(data_dir))
+		return has_served || has_copy;
+	return has_served && (may_have_users || has_better_start(data_dir)) &&
+	       !pair_state_is_expected(data_dir);
+}
+
+enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYTES])
+{
+	char path[PATH_MAX];
+	int lock_fd = -1;
+	enum err e;
+
+	if (!is_empty(data_dir) || !must_not_be_empty(data_dir))
+		return ERR_OK;
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
+	e = datadir_lock(data_dir, &lock_fd, problem);
+	/* SQLite would take an empty file for a new database, and delete its WAL. */
+	if (!e && is_empty(data_dir) &&
+	    !small_file_replace(path, BYTES_LITERAL("This file was missing or empty.\n"), 0600))
+		e = problem_say(problem, ERR_STORAGE, "cannot create %.300s: %s", path,
+				strerror(errno));
+	datadir_unlock(lock_fd);
+	return e ? e
+		 : problem_say(
+			   problem, ERR_DAMAGED,
+			   "cannot open %.300s: the database that clients used is missing or empty",
+			   path);
+}
+
+/* --- a database that was set back ------------------------------------------------------------- */
+
+void sync_recovery_await_controllers(const char *data_dir, struct store *store)
+{
+	char prefix[SPACE_BYTES_MAX + 1], key[SPACE_NAME_BYTES];
+	struct store_reader *reader = NULL;
+	struct apply_row row = {0};
+	struct arena arena;
+
+	if (store_moved(store) < store_head(store) ||
+	    client_wait_has(store, CLIENT_WAIT_RECOVERY) || !is_single_site(data_dir))
+		return;
+	markers_read_prefix(data_dir, prefix, sizeof(prefix));
+	snprintf(key, sizeof(key), "%s" RECOVERY_CONTROLLER_KEY, prefix[0] ? prefix : "/registry/");
+	arena_init(&arena, KEY_ARENA_BYTES);
+	if (store_reader_new(store, &reader) ||
+	    store_key_at(reader, bytes_of_string(key), store_head(store), &arena, &row) ||
+	    row.live) {
+		log_warn("the database was set back; waiting until kube-controller-manager has "
+			 "lost its Lease and restarts",
+			 LOG_STRING("without-leader-election", RESTART_CONTROLLERS),
+			 LOG_INT("seconds", RECOVERY_CONTROLLER_EXIT_S));
+		if (file_bytes(data_dir, LOSS_NOTE_NAME) >= 0)
+			loss_note_add(data_dir, RESTART_CONTROLLERS);
+		sleep(RECOVERY_CONTROLLER_EXIT_S);
+	}
+	store_reader_free(reader);
+	arena_fini(&arena);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sync_recovery.h - makes a database that has lost data safe for sync and authentication.
+ *
+ * It restores the users, and leaves the records with which each engine recovers from its peer
+ * (sync/engine/recovery/recovery.h).  The clients of a single site wait until that is done.
+ *
+ * Threads: one, with one repair at a time.  Errors: in `problem`.  DAMAGED: the loss needs an
+ * operator. */
+#ifndef SHIM_APP_REPAIR_SYNC_RECOVERY_H
+#define SHIM_APP_REPAIR_SYNC_RECOVERY_H
+
+#include "shim/repair/rebuild.h"
+#include "shim/store/store.h"
+
+/* Sets `finish`, and accepts the losses from which this server can recover.  If LOSS_ROWS is
+ * accepted already, clients do not wait.  The options must stay valid during the repair. */
+void sync_recovery_prepare(struct rebuild_options *options);
+
+/* Call it before the store is opened.  If the database is missing or empty, and the directory shows
+ * that the server had users or was a site, it returns DAMAGED, so that a repair follows. */
+enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYTES]);
+
+/* Call it before clients are served.  If a site with a controller manager has just been set back,
+ * it sleeps until that program has exited. */
+void sync_recovery_await_controllers(const char *data_dir, struct store *store);
+
+#endif
