@@ -35,10 +35,11 @@ older() { grep -xF -f tests/tidy/before-c; }
 # clang-tidy sees a header as ./shim/..., and has no way to exclude one. So the filter names every newer header.
 header_filter="^(\./|$PWD/)?($(git ls-files -co --exclude-standard '*.h' | newer | paste -sd '|'))\$"
 
+# Without -Werror, clang-tidy hides compiler warnings, so the result would depend on WERROR.
 tidy_with() { # CHECKS FILE...
 	printf '%s\n' "${@:2}" |
 		xargs -P "$(nproc)" -n 8 clang-tidy --quiet -p . --header-filter="$header_filter" --checks="$1" \
-			${tidy_flags:+"$tidy_flags"} 2>/dev/null
+			--extra-arg=-Werror ${tidy_flags:+"$tidy_flags"} 2>/dev/null
 }
 lint_c() { tidy_with '-clang-analyzer-*' "$@"; }
 # A header that is checked by itself does not use its own inline functions.
