@@ -14,6 +14,7 @@ part permissions tests/etcd/users/run.sh build/kedge "${SEED:-1}" 20000
 part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2
 part power_loss tests/faults/disk/power.sh "${POWER_ROUNDS:-300}"
 part bit_flips tests/faults/disk/flips.sh "${FLIPS:-20000}"
+part corruption tests/faults/corruption/run.py build/kedge --runs "${CORRUPTIONS:-1000}" --seed "${SEED:-1}"
 part io_errors tests/faults/disk/faults.sh "${FAULTS_EVERY:-5}"
 part histories tests/etcd/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
 part overload tests/faults/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}
@@ -30,9 +31,13 @@ part pair_restores tests/pair/matrix.sh --fresh --restores --faults "${PAIR_REST
 part pair_restores_available tests/pair/matrix.sh --fresh --restores --policy available --faults "${PAIR_RESTORES:-300}"
 part pair_lineage tests/pair/lineage.py build/kedge --long
 part pair_merges tests/pair/merges.py build/kedge --long
+part pair_bad_disk tests/pair/bad_disk.py build/kedge --long
 part pair_identity tests/pair/identity.py build/kedge --long
 part health tests/faults/unattended/health.py build/kedge --long
+# shellcheck disable=SC2016
+part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long
+part pair_repair bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/faults/unattended/repair.py build/kedge --long'
 part year tests/faults/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
 part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"

@@ -29,7 +29,8 @@ SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/*.c))
 SIM_MIRROR := $(patsubst %.c,$(OUT)/etcd/%.o,$(filter-out sync/mirror/mirrors.c,$(wildcard sync/mirror/*.c)))
 # The pair is built with its mistakes, and against simulated threads, transport, loop and witness.
 SIM_PAIR_REPLACED := $(patsubst %,shim/pair/transport/%.c,transport handshake dial frame member_key) \
-	$(patsubst %,shim/pair/witness/%.c,witness witness_serve exchange) shim/pair/forward/%
+	$(patsubst %,shim/pair/witness/%.c,witness witness_serve exchange) shim/pair/forward/% \
+	shim/pair/repair/files.c
 SIM_PAIR := $(patsubst %.c,$(OUT)/pair/%.o,$(filter-out $(SIM_PAIR_REPLACED),$(filter shim/pair/%,$(SRC))))
 SIM_OBJ += $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/pair/*.c))
 # The fleet simulator has its own build of the controller, in which the mistakes of sync/fleet/mistakes.h exist.
@@ -56,7 +57,7 @@ $(OUT)/tests/bench/fleet: $(OUT)/tests/bench/fleet.o $(OUT)/tests/bench/fleet_li
 
 ENGINE_TESTS := $(filter-out %_parts %_values,$(filter $(OUT)/tests/unit/engine/% $(OUT)/tests/unit/inspect/%,$(UNIT)))
 $(ENGINE_TESTS): $(OUT)/tests/unit/engine/engine_rig.o
-$(filter %_inspect %_inspect_apart %_decide %_gates,$(ENGINE_TESTS)): $(OUT)/tests/unit/inspect/inspect_rig.o
+$(filter $(OUT)/tests/unit/inspect/%,$(ENGINE_TESTS)): $(OUT)/tests/unit/inspect/inspect_rig.o
 $(ENGINE_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka
 

@@ -33,12 +33,15 @@ part config_agreement tests/cli/agreement.py
 part http2 tests/cli/http2.sh
 part client_access tests/cli/doors.sh
 part user_files tests/cli/files.py
+part backups tests/cli/backups.py build/kedge
 part pair_commands tests/pair/commands.sh
 part pair_lineage tests/pair/lineage.py build/kedge
 part pair_merges tests/pair/merges.py build/kedge
+part pair_bad_disk tests/pair/bad_disk.py build/kedge
 part pair_leases tests/pair/deferred_leases.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge
+part corruption tests/faults/corruption/run.py build/kedge --only 4 5 12 26 45 80 100531
 part health_certificates tests/faults/unattended/certificates.py build/kedge
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh
@@ -75,6 +78,7 @@ part disk_full tests/faults/disk/full.sh
 part bit_flips tests/faults/disk/flips.sh
 part io_errors tests/faults/disk/faults.sh
 part new_sqlite tests/faults/disk/new_sqlite.sh
+part bad_sector tests/faults/disk/bad_sector.sh
 part bad_sqlite tests/faults/disk/bad_sqlite.sh
 part no_memory tests/faults/disk/no_memory.sh
 part site_and_hub tests/sync/partition/pair.sh
@@ -86,6 +90,7 @@ part batch_join bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub
 part image_prepare tests/cli/image.py build/kedge
 part hub_cleanup tests/sync/hub/cleanup.sh
 part hub_restored tests/sync/hub/restored.sh
+part site_recovery tests/sync/hub/recovery.py build/kedge
 part hub_reports tests/sync/hub/reports.sh
 part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh

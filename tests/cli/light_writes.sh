@@ -21,6 +21,7 @@ crash() {
 }
 survives() { write "$@" && crash && [ "$(value "$1")" = "$2" ]; } # KEY VALUE [LEASE]
 is_lost() { local found && write "$@" && crash && found=$(value "$1") && [ "$found" != "$2" ]; }
+is_unavailable() { ask kv/put "{\"key\":\"$(b64 "$1")\",\"value\":\"$(b64 "$2")\"}" | holds '.code == 14'; }
 object() { printf '{"kind":"%s","apiVersion":"%s","metadata":{"name":"x","uid":"1"},"spec":{%s}}' "$2" "$1" "${3:-}"; }
 lease() { # HOLDER SECONDS TIME
 	object coordination.k8s.io/v1 Lease "\"holderIdentity\":\"$1\",\"leaseDurationSeconds\":$2,\"renewTime\":\"$3\""
@@ -41,6 +42,8 @@ for key in /registry/leases/kube-node-lease/berlin /registry/leases/kube-system/
 	ok "the creation of $key survives" survives $key "$(lease a 15 1)"
 	ok "its renewal is deferred" is_lost $key "$(lease a 15 2)"
 	ok "its new duration survives" survives $key "$(lease a 60 3)"
+	ok "a takeover after the crash gets a retryable error" is_unavailable $key "$(lease b 60 4)"
+	ok "the holder renews it" write $key "$(lease a 60 4)"
 	ok "its new holder survives" survives $key "$(lease b 60 4)"
 done
 ask lease/grant '{"TTL":15,"ID":7}' >/dev/null

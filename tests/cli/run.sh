@@ -146,6 +146,7 @@ ok "snapshot save while it runs" [ $? = 0 ]
 ok "snapshot status" says '1 key,' "$work/out"
 "$kedge" snapshot restore "$work/snap" --data-dir "$work/restored" >"$work/out" 2>&1
 ok "snapshot restore" [ $? = 0 ]
+ok "the restore asks for a new controller manager" grep -q "restart kube-controller-manager" "$work/out"
 "$kedge" snapshot restore "$work/snap" --data-dir "$work/restored" >"$work/out" 2>&1
 ok "restore does not overwrite" [ $? = 1 ]
 mkdir "$work/nightly"

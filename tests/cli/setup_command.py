@@ -20,6 +20,7 @@ K3S = "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
 DROP_IN = "/etc/kedge/kedge.yaml.d/50-setup.yaml"
 KEEPALIVED = "/etc/keepalived/keepalived.conf"
 K3S_TOKEN = "/var/lib/kedge-setup/k3s-token"
+TIMER = "kedge-snapshot.timer"
 HUB = "10.0.0.9:2390"
 PAIR = "k3s --virtual-ip 10.0.0.10"
 STAND_INS = r"""
@@ -75,6 +76,9 @@ class Host(Machine):
                                       f"PATH=/opt/interrupt:$PATH exec kedge setup {words}); exit $?", token)
         check(f"`{words}` is killed before its restart", status == 137, output)
 
+    def saves_nightly(self):
+        return self.attempt(f"systemctl is-enabled {TIMER} && systemctl is-active {TIMER}")[0] == 0
+
     def site_token(self, verb, name):
         return json.loads(self.sh(f"kedge site {verb} {name} --address {HUB} --output json"))["token"]
 
@@ -108,6 +112,10 @@ def set_up_hub(hub):
     check("the fleet keeps its range", "10.50.0.128/25" in hub.sh("systemctl show -p Environment kedge-fleet"))
     check("a finished hub needs no change", hub.setup(words)["changes"] == [])
     hub.refuses("k3s", "this machine is a hub")
+    check("a hub saves snapshots", hub.saves_nightly())
+    archived = hub.sh("systemctl start kedge-snapshot; tar -tf $(ls /var/lib/kedge/snapshots/*.tar | tail -n 1)")
+    for path in ("data/sync/ca.pem", "tls/ca.crt", DROP_IN[1:], "kedge-fleet.service.d/50-setup.conf"):
+        check(f"the hub's backup has {path}", path in archived, archived)
 
 
 def refusals(host):
@@ -149,6 +157,18 @@ def single_machine(host):
     host.sh(f"sed -i '$d' {DROP_IN}")
     host.setup("k3s --reset-options --flash")
     check("options can be turned off", host.sh(f"sed 1d {DROP_IN}") == "light-writes: true\nlight-leases: true\n")
+    check("a single machine saves snapshots", host.saves_nightly())
+
+
+def snapshot_settings(host):
+    host.sh("systemctl stop kedge.socket kedge.service; mv /var/lib/kedge/data /srv/data")
+    host.write("/etc/kedge/kedge.yaml.d/60-disk.yaml", "data-dir: /srv/data\n")
+    host.write("/etc/systemd/system/kedge.service.d/disk.conf", "[Service]\nReadWritePaths=/srv/data\n")
+    host.sh(f"mv /etc/systemd/system/{TIMER} /usr/lib/systemd/system; systemctl mask --now {TIMER}")
+    host.setup("k3s")
+    check("a masked timer stays off", not host.saves_nightly())
+    status, output = host.attempt("systemctl start kedge-snapshot && cat /srv/data/last-backup")
+    check("the unit can use another data directory", status == 0 and "/var/lib/kedge/snapshots" in output, output)
 
 
 def drop_in_files(host):
@@ -253,9 +273,11 @@ def image(host, hub, pair_token):
     host.fails(without_systemd.format(PAIR), "systemd is not running")
     host.sh(without_systemd.format("k3s"))
     check("an image gets the settings", "leader-elect=false" in host.sh(f"cat {K3S}"))
+    check("an image gets the timer", host.attempt(f"systemctl is-enabled {TIMER}")[0] == 0)
     token = hub.sh(f"kedge site add --from <(echo till-7) --address {HUB}")
     check("a batch token takes a name", "site till-7" in host.setup("k3s - --name till-7", token)["changes"][0])
     host.refuses("k3s -", "must be empty", pair_token)
+    snapshot_settings(host)
 
 
 def main():
@@ -268,6 +290,7 @@ def main():
         drop_in_files(first)
         first_token = grow_to_a_pair(first, hub)
         join(second, first, first_token)
+        check("the second member saves snapshots", second.saves_nightly())
         second.refuses("k3s --replace-member", "still connected")
         first.sh("systemctl stop kedge.socket kedge.service")
         check("the second takes over", happens(lambda: second.attempt("kedge pair replace --dry-run")[0] == 0))

@@ -26,7 +26,8 @@ NEEDS_ONE_OF = {"join": ("", "--hub"), "pending approve": ("", "--all"), "pendin
 # Flags of etcd, etcdctl, kube-apiserver, kubectl and unzstd.
 FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long"}
 # Each of these must be reported.
-PLANTED = ["Run `kedge repair`.", "then run kedge fleet reset", "`kedge pending approve`", "`kedge status --sight X`",
+PLANTED = ["Run `kedge snapshot restore`.", "then run kedge fleet reset", "`kedge pending approve`",
+           "`kedge status --sight X`",
            "`kedge pair set --address`", "Run `kedge site invite X`.", "`kedge pause X`", "Raise --quota-bytes.",
            "Set sync-proxi to none", "run etcdctl compact and", "<code>kedge status --output xml</code>"]
 

@@ -48,7 +48,7 @@ class Machine:
 
     def __init__(self, site, name):
         self.directory, self.program, self.process = site.directory / name, site.program, None
-        self.address, self.flags = free_address(), site.flags.get(name, [])
+        self.address, self.flags = site.new_address(), site.flags.get(name, [])
         self.launcher = site.launcher
         self.log = site.directory / (name + ".log")
         site.machines.append(self)
@@ -181,7 +181,7 @@ class Etcd(Member):
 class Hub(Member):
     def __init__(self, site):
         super().__init__(site, "hub")
-        self.sync_address = free_address()
+        self.sync_address = site.new_address()
         self.flags = ["--sync-listen", self.sync_address]
 
     def invite(self, member, name="shop"):
@@ -200,6 +200,7 @@ class Site:
         self.directory, self.program, self.machines = directory, KEDGE, []
         self.flags = {}  # of `kedge serve`, by the member's name
         self.launcher = []  # words that precede kedge in the command of each server
+        self.new_address = free_address
         directory.mkdir()
 
     def create(self, witness=False, policy="safe", hub=None):
@@ -207,7 +208,7 @@ class Site:
         self.a, self.b = Member(self, "a"), Member(self, "b")
         if hub:
             hub.invite(self.a)
-        flags = ["--address", free_address(), "--policy", policy, "--output", "json"]
+        flags = ["--address", self.new_address(), "--policy", policy, "--output", "json"]
         if witness:
             self.witness = Witness(self, "witness")
             self.witness.start()

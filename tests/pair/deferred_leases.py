@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""deferred_leases.py KEDGE [SCENARIO...] : which short leases a pair with `light-leases` keeps.
+"""deferred_leases.py KEDGE [SCENARIO...] : which short leases a pair with `light-leases` keeps, and when it
+protects the holder of a Kubernetes Lease.
 
 tests/upgrade/run.sh runs `peer_without_option:old`, with kedge 0.4.0 in OLD_KEDGE.
 """
+import json
 import os
 import sys
+import urllib.error
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import require  # noqa: E402
-from machines import old_program, run_all  # noqa: E402
+from machines import encode, old_program, run_all  # noqa: E402
 
 FLAGS = ["--pair-light-writes", "--light-leases"]
+LEASE = "/registry/leases/shop/operator"
 
 
 def create(site, b_flags=FLAGS):
@@ -74,5 +78,47 @@ def peer_without_option(site, release="new"):
     require("there is no incident", not a.incidents() and not b.incidents())
 
 
-SCENARIOS = "both_crash:a both_crash:b leader_crashes switchover peer_without_option".split()
+def lease(holder, time):
+    spec = {"holderIdentity": holder, "leaseDurationSeconds": 3600, "renewTime": str(time)}
+    return json.dumps({"kind": "Lease", "apiVersion": "coordination.k8s.io/v1", "metadata": {"name": "operator"},
+                       "spec": spec}, separators=(",", ":"))
+
+
+def can_take_over(member):
+    member.put("probe")  # waits until the member accepts writes
+    try:
+        return bool(member.call("kv/put", key=encode(LEASE), value=encode(lease("two", 9))))
+    except urllib.error.HTTPError as error:
+        require("the error is retryable", json.load(error)["code"] == 14)
+        return False
+
+
+def create_with_renewal(site):
+    a, _ = create(site)
+    a.put(LEASE, lease("one", 1))
+    a.put(LEASE, lease("one", 2))
+
+
+def takeover_after_both_crash(site):
+    create_with_renewal(site)
+    site.crash()
+    site.start()
+    leader, follower = site.in_sync()
+    require("both members refuse a takeover", not can_take_over(leader) and not can_take_over(follower))
+    site.lead(follower)
+    require("the next leader refuses it too", not can_take_over(follower))
+    leader.put(LEASE, lease("one", 3))
+    require("a renewal ends the protection", can_take_over(leader))
+
+
+def takeover_after_failovers(site):
+    """The second failover goes to the member that has crashed and caught up."""
+    create_with_renewal(site)
+    site.fail_over()
+    site.fail_over()
+    require("nothing was lost, so a takeover does not wait", can_take_over(site.a))
+
+
+SCENARIOS = """both_crash:a both_crash:b leader_crashes switchover peer_without_option takeover_after_both_crash
+    takeover_after_failovers""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

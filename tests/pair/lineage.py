@@ -125,11 +125,13 @@ def both_copied(site, how):
     site.fail_over()
 
 
-def restore_snapshot_into(site, member):
+def restore_snapshot_into(site, member, kills_follower=False):
     """Leaves both members stopped. Only the other member has the key "new"."""
     snapshot = site.directory / "snapshot"
     site.a.must("snapshot", "save", snapshot)
     site.a.put("new")
+    if kills_follower:
+        site.b.kill()  # The follower has not recorded yet that this write was acknowledged.
     site.stop()
     member.delete_database()
     member.must("snapshot", "restore", snapshot)
@@ -138,7 +140,7 @@ def restore_snapshot_into(site, member):
 def snapshot_restore(site, into):
     a, b = site.create(witness=True)
     restored, peer = (a, b) if into == "a" else (b, a)
-    restore_snapshot_into(site, restored)
+    restore_snapshot_into(site, restored, kills_follower=into == "a")
     site.start()
     site.serves("old")
     require("the peer keeps its data in a file", site.kept_keys(peer) == {"old", "new"})

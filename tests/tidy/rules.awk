@@ -6,12 +6,12 @@ function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what
 # The include rule of docs/internals/architecture.md: a module may include itself and the modules before it.
 # A module contains its subdirectories, unless the list names them.
 BEGIN {
-	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/rpc shim/metrics" \
+	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/repair shim/rpc shim/metrics" \
 	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
 	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
 	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client shim/app/doctor" \
-	      " shim/app/migrate shim/app/pair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
+	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
 	      " shim/app/setup shim/app/commands shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0

@@ -31,14 +31,13 @@ start_hub() {
 	fi
 }
 
-# The archive is created by the command that the manual prints.
+# The backup is made by the nightly unit, with the commands that the manual prints.
 back_up_hub() {
 	if command -v kube-apiserver; then
 		cp /var/lib/kedge/fleet/admin.conf old-admin.conf
 		kubectl --kubeconfig old-admin.conf label site berlin type=shop
 	fi
-	kedge snapshot save backup.db
-	sed -n '/^(umask 077 && tar/,/^tar -tf/p' "$here/../../../docs/how-to/backup-and-restore.md" | bash -e
+	sed -n '/^systemctl start kedge-snapshot/,/^tar -tf/p' "$here/../../../docs/how-to/backup-and-restore.md" | bash -e
 }
 
 # There is no third machine, so the second member runs next to the first.

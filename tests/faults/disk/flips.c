@@ -8,6 +8,7 @@
  * DAMAGED, before and after writes and a restart; and `kedge check` finds it in any case. */
 #include "tests/faults/disk/load.h"
 
+#include "shim/repair/rebuild.h"
 #include "shim/snapshot/check.h"
 #include "shim/store/internal.h"
 
@@ -62,8 +63,8 @@ struct flips {
 	struct book_mark mark;
 	enum kind *kinds; /* of the pages of db */
 	size_t counts[KIND_COUNT][OUTCOME_COUNT];
-	size_t repaired, left; /* by `kedge repair`, and what it refused to touch */
-	size_t unseen;	       /* flips that `kedge check` did not find */
+	size_t repaired;
+	size_t unseen; /* flips that `kedge check` did not find */
 	size_t shown;
 };
 
@@ -191,7 +192,6 @@ static void note_mark(struct flips *flips)
 static void make_store(struct flips *flips)
 {
 	struct op alarm = {.kind = OP_ALARM_SET, .in.alarm = ALARM_NOSPACE};
-	char snapshot[160], problem[STORE_PROBLEM_BYTES];
 
 	rig_open(&flips->rig);
 	snprintf(flips->dir, sizeof(flips->dir), "%s", flips->rig.dir);
@@ -205,8 +205,6 @@ static void make_store(struct flips *flips)
 		put(flips, i % BOOK_KEYS, 0);
 	must(!rig_do(&flips->rig, &alarm), "alarm");
 	note_mark(flips);
-	snprintf(snapshot, sizeof(snapshot), "%s.snapshot", flips->dir);
-	must(!store_snapshot_save(flips->dir, snapshot, problem), "snapshot");
 	flips->wal = file_load(flips->dir, STORE_DB_NAME "-wal", &flips->wal_bytes);
 	flips->wal_db = file_load(flips->dir, STORE_DB_NAME, &flips->wal_db_bytes);
 	rig_down(&flips->rig);
@@ -325,22 +323,20 @@ static enum outcome try_store(struct flips *flips, char *why)
 	return outcome;
 }
 
-/* Either all is as it was, or nothing has changed. */
+/* One flipped bit is always corrected, without a snapshot. */
 static bool try_repair(struct flips *flips, char *why)
 {
 	struct check_report report = {.out = NULL}, after = {.out = NULL};
 	struct op clear = {.kind = OP_ALARM_CLEAR, .in.alarm = ALARM_NOSPACE};
 	struct book_mark mark = flips->mark;
-	char snapshot[160], problem[STORE_PROBLEM_BYTES];
-	enum err e;
+	const struct rebuild_options options = {.data_dir = flips->dir};
+	struct rebuild_outcome outcome;
+	char problem[STORE_PROBLEM_BYTES];
 	bool good;
 
-	snprintf(snapshot, sizeof(snapshot), "%s.snapshot", flips->dir);
-	e = store_repair(flips->dir, snapshot, &report, problem);
-	if (e) {
-		flips->left++;
+	if (rebuild_database(&options, &report, &outcome, problem)) {
 		snprintf(why, BOOK_WHY_BYTES, "repair: %.400s", problem);
-		return e == ERR_DAMAGED && store_check(flips->dir, &after, problem) == ERR_DAMAGED;
+		return false;
 	}
 	flips->repaired++;
 	if (store_check(flips->dir, &after, problem) || rig_up(&flips->rig, problem)) {
@@ -499,8 +495,7 @@ static int report(const struct flips *flips)
 		passed += counts[REFUSED] + counts[FOUND_LATER] + counts[HARMLESS];
 		failed += counts[WRONG];
 	}
-	printf("repaired from a snapshot: %zu, left as they were: %zu\n", flips->repaired,
-	       flips->left);
+	printf("repaired %zu\n", flips->repaired);
 	printf("not found by kedge check, or repaired wrongly: %zu\n%zu passed, %zu failed\n",
 	       flips->unseen, passed, failed);
 	return failed ? 1 : 0;
@@ -535,8 +530,6 @@ int main(int count, char **args)
 	status = report(flips);
 	arena_fini(&flips->rig.arena);
 	rig_remove_folder(flips->dir);
-	strncat(flips->dir, ".snapshot", sizeof(flips->dir) - strlen(flips->dir) - 1);
-	unlink(flips->dir);
 	free(flips->kinds);
 	free(flips->book);
 	free(flips->db);

@@ -134,6 +134,8 @@ class Setting:
             self.rejoin()
         elif "kedge.loss" in advice:
             self.restore_lost(path)
+        elif "kedge.repairs" in advice:
+            (self.victim.directory / "kedge.repairs").unlink()
         elif "`kedge import" in advice:
             self.import_open_database()
         elif "`kedge pair acknowledge`" in advice:
@@ -151,6 +153,8 @@ class Setting:
             self.restart()
         elif "restore a" in advice and not (is_pair and self.victim.process.poll() is None):
             self.restore_snapshot()
+        elif "delete kedge.repairs" in advice:
+            (self.victim.directory / "kedge.repairs").unlink()
         else:
             return False
         return True

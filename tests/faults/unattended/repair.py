@@ -1,21 +1,23 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""repair.py KEDGE [SCENARIO...] : corruption is reported, a pair repairs itself, and no advice or command loses data.
+"""repair.py KEDGE [--long | SCENARIO...] : corruption is reported and repaired, and no advice or command loses data.
 """
 import json
+import re
 import shutil
 import subprocess
 import sys
 import time
 
-from lib import Date, doctor_errors, flip, replacement_token
+from lib import Date, doctor_errors, replacement_token
 from checks import eventually, happens, require
 from machines import (KEDGE, PREFIX, TWIN, Ledger, Member, alerts, becomes_healthy, get, is_healthy, metric, run_all,
-                      single, start_hub, status, values)
+                      old_program, single, start_hub, status, values)
 from ports import free_address
 
 IN_VALUE = "-end-7-"  # in an overflow page, which a start does not read
 IN_KEY = PREFIX + "key-7"  # in a page that every start reads
+PLACES = {"value": IN_VALUE, "key": IN_KEY, "terms": "pair/terms"}
 
 
 def create(site, **options):
@@ -25,10 +27,36 @@ def create(site, **options):
     return a, b, ledger
 
 
+def damage(member, text):
+    """Overwrites the text, which is more than a checksum can correct."""
+    path = member.directory / "kedge.db"
+    content = path.read_bytes()
+    require(f"{path} contains {text}", text.encode() in content)
+    path.write_bytes(content.replace(text.encode(), b"#" * len(text)))
+
+
 def corrupt(member, text=IN_VALUE):
     """A clean stop first moves all rows from the WAL into the file."""
     member.stop()
-    flip(member.directory / "kedge.db", text)
+    damage(member, text)
+
+
+def advice(member):
+    return " ".join(entry["do"] for entry in member.status().get("conditions", []) if entry["condition"] == "repairing")
+
+
+def reports_only_its_disk(*members):
+    eventually("a failing disk is the only problem", lambda: all(map(status, members)) and
+               set().union(*map(alerts, members)) == {"KedgeDiskFailing"})
+
+
+def loses_nothing(site, ledger):
+    for member in site.a, site.b:
+        ledger.check(member)
+    reports_only_its_disk(site.a, site.b)
+    site.reports_nothing()
+    for member in site.a, site.b:
+        require("the database is intact", member.command("check").returncode == 0)
 
 
 def kept(member):
@@ -37,7 +65,7 @@ def kept(member):
 
 def is_repaired(site, member, ledger, count=1):
     eventually("the corrupt database is kept", lambda: len(kept(member)) == count)
-    becomes_healthy(site.a, site.b)
+    reports_only_its_disk(site.a, site.b)
     site.reports_nothing()
     ledger.write(member, 1)
     for each in site.in_sync():
@@ -52,21 +80,11 @@ def single_server(site):
     server, ledger, snapshot = single(site), Ledger(), site.directory / "snapshot"
     ledger.write(server)
     server.must("snapshot", "save", snapshot)
-    for _ in range(2):
-        corrupt(server)
-        server.start()
-        eventually("status reports the damage", lambda: "KedgeDataDamaged" in alerts(server))
-        require("doctor reports it", doctor_errors(server))
-        require("the metric reports it", metric(server, "kedge_corrupt_alarm") == 1)
-        require("no alarm is raised", not server.call("maintenance/alarm").get("alarms"))
-        require("the server stays ready", get(server, "readyz") == get(server, "livez") == "ok\n")
-        server.put("another")
-        server.stop()
-        server.must("repair", "--from", snapshot)
-        server.start()
-        ledger.check(server)
-        becomes_healthy(server)
-    require("each repair kept its database", len(list(server.directory.glob("kedge.db.damaged*"))) == 2)
+    corrupt(server)
+    server.start()
+    reports_only_its_disk(server)
+    ledger.check(server)
+    require("the corrupt database is kept", (server.directory / "kedge.db.repaired/kedge.db").exists())
 
 
 def damage_goes_away(site):
@@ -76,9 +94,14 @@ def damage_goes_away(site):
     server.start()
     happens(lambda: ledger.is_served_by(server), 1)
     eventually("a failed read is reported", lambda: "KedgeDataDamaged" in alerts(server))
+    eventually("the server has tried a repair", lambda: alerts(server) == {"KedgeDataDamaged", "KedgeDiskFailing"})
+    require("doctor reports it", doctor_errors(server))
+    require("the metric reports it", metric(server, "kedge_corrupt_alarm") == 1)
+    require("no alarm is raised", not server.call("maintenance/alarm").get("alarms"))
+    require("the server stays ready", get(server, "readyz") == get(server, "livez") == "ok\n")
     server.put(PREFIX + "key-7", "new")
     server.call("kv/compaction", revision=server.revision(), physical=True)
-    becomes_healthy(server)
+    reports_only_its_disk(server)
 
 
 def member_repairs_itself(site, role, witness):
@@ -97,6 +120,8 @@ def corrupt_at_start(site):
     b.start()
     eventually("the member waits for its peer", lambda: "repairing" in b.conditions())
     require("it does not lead with an empty database", not happens(lambda: b.role() != "waits", 5))
+    require("it offers no snapshot of its stand-in",
+            not happens(lambda: b.etcdctl("snapshot", "save", site.directory / "snapshot") is not None, 1))
     a.start()
     is_repaired(site, b, ledger)
 
@@ -111,18 +136,83 @@ def site_repairs_itself(site):
     site.lead(a)
     ledger.write(a, 1)
     ledger.check(hub, TWIN)
+    for member in a, b:
+        (member.directory / "kedge.repairs").unlink(missing_ok=True)
     becomes_healthy(hub)
 
 
-def only_copy_stays(site):
+def site_loses_both_databases(site, how):
+    hub, snapshot = start_hub(site), site.directory / "snapshot"
+    a, b, ledger = create(site, witness=True, hub=hub)
+    a.call("auth/user/add", name="carol", password="secret")
+    a.must("snapshot", "save", snapshot)
+    ledger.check(hub, TWIN)
+    site.stop()
+    hub.stop()
+    for path in *a.directory.glob("kedge.db*"), *b.directory.glob("kedge.db*"):
+        path.unlink()
+    b.start()
+    if how == "promote":
+        b.becomes("waits")
+        b.must("pair", "promote", "--force")
+        b.becomes("leads alone")
+    a.start()
+    for member in site.in_sync():
+        eventually("the member waits for its hub", lambda: "Connect the site" in json.dumps(status(member)))
+    require("no empty cluster is served", not happens(lambda: values(b, PREFIX) is not None, 1))
+    if how == "restore":
+        site.stop()
+        for path in *a.directory.glob("kedge.db*"), *b.directory.glob("kedge.db*"):
+            path.unlink()
+        b.must("snapshot", "restore", snapshot)
+        a.start()
+        b.start()
+        eventually("the members have met", lambda: "better data" in json.dumps(status(b)))
+        require("the empty member does not lead", not happens(lambda: a.role() != "waits", 3))
+        b.must("pair", "promote", "--force")
+    else:
+        hub.start()
+    for member in a, b:
+        ledger.check(member)
+    require("the users are kept", a.call("auth/user/list").get("users") == ["carol"])
+    if how != "restore":
+        ledger.write(a, 1)
+        ledger.check(hub, TWIN)
+
+
+def rebuild_keeps_the_right_to_lead(site):
+    a, b, ledger = create(site)
+    a.must("snapshot", "save", site.directory / "snapshot")
+    site.stop()
+    site.start()
+    site.crash()
+    damage(a, IN_KEY)
+    a.start()
+    ledger.check(a)
+
+
+def leader_is_corrupt(site, place, writes):
+    """The member led alone, so its peer cannot take over by itself."""
     a, b, ledger = create(site)
     b.stop()
-    ledger.write(a, 1)
-    corrupt(a, IN_KEY)
+    ledger.write(a, int(writes))
+    corrupt(a, PLACES[place])
     b.start()
     a.start()
-    require("the member that led alone exits with 4", a.process.wait(60) == 4)
-    require("its database stays in place", not kept(a) and (a.directory / "kedge.db").exists())
+    loses_nothing(site, ledger)
+
+
+def alone_with_a_lost_value(site):
+    a, b, ledger = create(site)
+    b.stop()
+    corrupt(a)
+    a.start()
+    eventually("the member waits for its peer", lambda: "--give-up" in advice(a) and a.role() == "leads alone")
+    ledger.write(a, 1)
+    require("other keys are served", values(a, PREFIX + "key-8"))
+    require("the lost key does not look deleted", not happens(lambda: values(a, IN_KEY) is not None, 1))
+    b.start()
+    loses_nothing(site, ledger)
 
 
 def peer_is_behind(site):
@@ -139,43 +229,185 @@ def peer_is_behind(site):
     a.restore(image)
     b.start()
     a.start()
-    eventually("the peer leads", lambda: a.role() == "leads alone" or a.command("pair", "promote", "--force") is None)
-    eventually("the member asks for a decision", lambda: "kedge pair acknowledge" in json.dumps(status(b)))
-    require("it takes no copy by itself", not happens(lambda: b.role() != "waits", 5))
-    b.must("pair", "acknowledge")
-    site.in_sync()
-    old = b.directory / kept(b)[0] / "kedge.db"
-    require("the newest write is in the kept database", b"value-22-" in old.read_bytes())
+    for member in site.in_sync():
+        ledger.check(member)
 
 
-def both_corrupt(site):
-    a, b, ledger = create(site)
-    a.must("snapshot", "save", site.directory / "snapshot")
-    corrupt(b)
-    corrupt(a, "-end-8-")
-    site.start()
-    eventually("both know of both", lambda: all({"repairing", "peer-corrupt"} <= each.conditions() for each in (a, b)))
-    ledger.write(a, 1)
-    require("neither gives up its database", not happens(lambda: kept(a) or kept(b), 5))
-    a.stop()
-    a.must("repair", "--from", site.directory / "snapshot")
+def peer_waits_for_a_rebuild(site):
+    """The peer has lost writes without knowing it, and the member that has them disconnects."""
+    a, b, ledger = create(site, witness=True)
+    image = b.image()
+    ledger.write(a, 4)
+    site.witness.stop()
+    site.crash()
     a.start()
-    is_repaired(site, b, ledger)
+    a.becomes("waits")
+    corrupt(a, PREFIX + "key-21")
+    b.restore(image)
+    a.start()
+    b.start()
+    eventually("the member asks for a decision", lambda: "kedge pair acknowledge" in advice(a))
+    site.witness.start()
+    a.kill()
+    require("the peer does not take over", not happens(lambda: b.role() == "leads alone", 8))
 
 
-def repairs_are_limited(site):
+def lost_revisions_are_skipped(site):
+    """The peer is restored within one epoch, and only the corrupt member has the later writes."""
+    a, b, ledger = create(site)
+    image = b.image()
+    ledger.write(a, 4)
+    revision = a.revision()
+    site.crash()
+    a.start()
+    a.becomes("waits")
+    corrupt(a, PREFIX + "key-21")
+    b.restore(image)
+    a.start()
+    b.start()
+    eventually("the member asks for a decision", lambda: "kedge pair acknowledge" in advice(a))
+    a.must("pair", "acknowledge")
+    site.in_sync()
+    require("no revision is used again", b.revision() > revision)
+    site.reports("writes-missing")
+
+
+def hub_is_a_pair(site):
+    """The donor needs several parts, and the suspended member runs without sync."""
+    site.flags = {name: ["--sync-listen", free_address()] for name in "ab"}
+    a, b, ledger = create(site)
+    ledger.write(a, 300)
+    b.stop()
+    corrupt(a, PREFIX + "key-300")
+    a.start()
+    b.start()
+    loses_nothing(site, ledger)
+
+
+def promoted_member_overwrites_a_lost_value(site):
+    a, b, ledger = create(site)
+    corrupt(b)
+    a.stop()
+    b.start()
+    eventually("the value is a placeholder", lambda: kept(b) and b.role() == "waits")
+    b.must("pair", "promote", "--force")
+    b.put(IN_KEY, "new")
+    ledger.entries["key-7"] = "new"
+    ledger.check(b)
+    ledger.write(b, 1)
+    del ledger.entries["key-7"]  # without its base, the write is a conflict
+    a.start()
+    for member in site.in_sync():
+        ledger.check(member)
+
+
+def running_leader_loses_its_wal(site):
+    a, b, ledger = create(site, witness=True)
+    (a.directory / "kedge.db-wal").write_bytes(b"")
+    loses_nothing(site, ledger)
+
+
+def both_corrupt(site, place):
+    a, b, ledger = create(site)
+    corrupt(b, PLACES[place])
+    corrupt(a, PLACES[place].replace("7", "15"))
+    a.start()
+    b.start()
+    loses_nothing(site, ledger)
+
+
+def first_pages_are_lost(site, writes):
+    """The settings and records are lost too. Only a peer that lacks writes needs an operator."""
+    a, b, ledger = create(site)
+    b.stop()
+    ledger.write(a, int(writes))
+    corrupt(a, IN_KEY)
+    with open(a.directory / "kedge.db", "r+b") as file:
+        file.write(bytes(12 * 1024))
+    a.start()
+    b.start()
+    if int(writes):
+        follow_advice(site, ledger, "")
+    else:
+        loses_nothing(site, ledger)
+    require("the peer's database is removed", not (a.directory / "kedge.donor").exists())
+
+
+def follow_advice(site, ledger, lost, flag="--accept-loss"):
+    """Runs the commands that the status names, for an operator who has no backup."""
+    a, b = site.a, site.b
+    eventually("the member asks for an operator", lambda: "Then start both" in advice(a))
+    command, = re.findall(f"`kedge (repair {flag}[^`]*)`", advice(a))
+    b.stop()
+    a.stop()
+    a.must(*command.replace("KEY", PREFIX + lost).split())
+    site.start()
+    if lost:
+        del ledger.entries[lost]
+    for member in a, b:
+        ledger.check(member)
+    eventually("the loss is reported", lambda: "kedge.loss" in json.dumps(status(a)))
+    require("the peer has kept its database", kept(b) or b.kept_files())
+
+
+def no_copy_is_intact(site, place, how):
+    a, b, ledger = create(site)
+    site.stop()
+    if how == "crash":
+        site.start()
+        site.crash()
+    for member in a, b:
+        damage(member, PLACES[place])
+        member.start()
+    follow_advice(site, ledger, "key-7", "--give-up" if place == "value" else "--accept-loss")
+
+
+def only_copy_is_corrupt(site, choice):
+    a, b, ledger = create(site)
+    b.stop()
+    ledger.write(a, 3)
+    corrupt(a, PREFIX + "key-21")
+    b.start()
+    a.start()
+    eventually("the member asks for a decision", lambda: "kedge pair acknowledge" in advice(a))
+    require("it takes no copy by itself", not happens(lambda: kept(a) or b.role() != "waits", 3))
+    require("it cannot be promoted", a.command("pair", "promote", "--force").returncode)
+    if choice == "repair":
+        follow_advice(site, ledger, "key-21")
+        return
+    a.must("pair", "acknowledge")
+    site.in_sync()
+    site.reports("writes-missing")
+    require("the newest write is kept", b"value-22-" in (a.directory / kept(a)[0] / "kedge.db").read_bytes())
+
+
+def peer_has_an_old_release(site):
+    program = old_program()
+    a, b, ledger = create(site)
+    b.stop()
+    b.program = program
+    b.start()
+    site.in_sync()
+    corrupt(a, IN_KEY)
+    a.start()
+    site.in_sync()
+    ledger.check(a)
+
+
+def copies_are_limited(site):
     a, b, ledger = create(site)
     for number in 1, 2, 3:
         (a.directory / f"kedge.db.corrupt-{number}").mkdir()
-    corrupt(a)
+    corrupt(a, PLACES["terms"])
+    ledger.write(b, 1)
     a.start()
-    site.lead(a)
-    eventually("the member says why it stays corrupt", lambda: "Replace the disk" in json.dumps(status(a)))
-    b.becomes("leads")
-    require("it is not repaired again", not happens(lambda: len(kept(a)) > 3, 5))
+    eventually("the member says why it stays corrupt", lambda: "Replace the disk" in advice(a))
+    ledger.check(b)
+    require("it is not repaired again", not happens(lambda: len(kept(a)) > 3, 3))
     (a.directory / "kedge.db.corrupt-1").rmdir()
     eventually("the repair continues", lambda: "kedge.db.corrupt-4" in kept(a))
-    is_repaired(site, a, ledger, 3)
+    site.in_sync()
+    ledger.check(a)
 
 
 def clone_is_acknowledged(site):
@@ -260,10 +492,15 @@ def rotation_ignores_the_clock(site):
     require("no save replaced another", len(saved) == 6)
 
 
-SCENARIOS = """member_repairs_itself:leader:witness member_repairs_itself:follower:witness
-    member_repairs_itself:leader:none site_repairs_itself single_server both_corrupt repairs_are_limited
-    damage_goes_away corrupt_at_start only_copy_stays peer_is_behind clone_is_acknowledged
-    advice_after_replacement:witness advice_after_replacement:none export_keeps_the_target
-    rotation_ignores_the_clock""".split()
+SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_server both_corrupt:key
+    copies_are_limited damage_goes_away corrupt_at_start peer_is_behind rebuild_keeps_the_right_to_lead
+    leader_is_corrupt:key:3 leader_is_corrupt:terms:0 no_copy_is_intact:key:crash only_copy_is_corrupt:repair
+    lost_revisions_are_skipped clone_is_acknowledged advice_after_replacement:witness advice_after_replacement:none
+    export_keeps_the_target rotation_ignores_the_clock first_pages_are_lost:3
+    site_loses_both_databases:unattended""".split()
+LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
+    member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
+    running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
+    site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild""".split()
 
-sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
+sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SCENARIOS))

@@ -76,7 +76,7 @@ class Server(Member):
 
 def usage(machine):
     resident_kib = re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{machine.process.pid}/status").read_text())[1]
-    files = [path for path in machine.files() if ".corrupt-" not in str(path)]
+    files = [path for path in machine.files() if not path.parent.name.startswith("kedge.db.")]
     return {"disk": sum(path.stat().st_size for path in files), "memory": int(resident_kib) * 1024,
             "descriptors": len(os.listdir(f"/proc/{machine.process.pid}/fd"))}
 
@@ -162,7 +162,7 @@ class World:
             site.b.stop()
             flip(site.b.directory / "kedge.db", f"pod-{day - 7}-3")
             site.b.start()
-            eventually("the pair repairs itself", lambda: (site.b.directory / "kedge.db.corrupt-1").exists())
+            eventually("the pair repairs itself", lambda: (site.b.directory / "kedge.repairs").exists())
             site.in_sync()
         if day == 100:  # the depot is closed until its certificate has expired
             depot.stop()

@@ -14,7 +14,7 @@ run_block() {
 	commands=$(sed -n "/$2/,/\`\`\`/p" "$root/docs/how-to/$1" | grep -v '```') && on hub bash -ec "$commands"
 }
 back_up_hub() {
-	on hub kedge snapshot save backup.db && run_block backup-and-restore.md 'umask 077' &&
+	run_block backup-and-restore.md '^systemctl start kedge-snapshot' &&
 		on hub tar -c backup.db hub-files.tar >"$work/hub-backup.tar"
 }
 replace_hub_machine() {

@@ -164,5 +164,21 @@ def local_rules(site, kind, age="new"):
         require(f"get {words} succeeds: {done.stderr}", not done.returncode and ("credentials" in done.stderr) == warns)
 
 
-SCENARIOS = ["local_rules:etcd", "local_rules:sqlite", "full_journal", "full_journal_of_pair", "rollback:new"]
+def held_deletion(site):
+    def warns():
+        return "holds changes" in hub.command("site", "replace", "shop", "--dry-run").stderr
+
+    hub = start_hub(site)
+    shop = connect(site, hub)
+    namespace = TWIN + "/registry/namespaces/pay"
+    for key in "/registry/configmaps/pay/a", "/registry/namespaces/pay":
+        shop.put(key, config_map(""))
+    eventually("the namespace arrives", lambda: hub.call("kv/range", key=encode(namespace)).get("kvs"))
+    require("a site without held changes gets no warning", not warns())
+    hub.call("kv/deleterange", key=encode(namespace))
+    eventually("a replacement warns of the held deletion", warns)
+
+
+SCENARIOS = ["local_rules:etcd", "local_rules:sqlite", "full_journal", "full_journal_of_pair", "rollback:new",
+             "held_deletion"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -6,11 +6,12 @@ Ends with "N passed, N failed".
 """
 import json
 import pathlib
+import subprocess
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, require  # noqa: E402
-from machines import PREFIX, TWIN, Etcd, Member, encode, run_all, start_hub, status, values  # noqa: E402
+from machines import KEDGE, PREFIX, TWIN, Etcd, Member, encode, run_all, start_hub, status, values  # noqa: E402
 
 PEERS = "/sites.sync/shop/r/peer"
 
@@ -42,6 +43,8 @@ def interrupted(site):
     etcd.call("kv/put", key=record["key"], value=record["value"])
     hub.start()
     eventually("the hub reports a partial twin", lambda: all(reports_partial()))
+    query = [KEDGE, "get", "pods", "--endpoints", etcd.address]
+    eventually("a query warns of it", lambda: b"unfinished" in subprocess.run(query, capture_output=True).stderr)
     require("a replacement is refused", hub.command("site", "replace", "shop").returncode == 1)
     hub.must("site", "replace", "shop", "--dry-run", "--accept-partial-twin")
     shop.start()

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# bad_sector.sh [KEDGE]: a server repairs itself if the disk reports an I/O error for a part of its files.
+set -u
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$(cd "$here/../../.." && pwd)
+kedge=$(realpath "${1:-$root/build/kedge}")
+# shellcheck source=tests/lib/checks.sh
+. "$root/tests/lib/checks.sh"
+# shellcheck source=tests/faults/disk/server.sh
+. "$here/server.sh"
+
+ldd "$kedge" >/dev/null 2>&1 || finish "this kedge is linked statically"
+preload bad_sector
+value=$(seq 400 | tr -d '\n')
+
+each() { for key in $(seq 12); do "$1" "k$key" "$value" || return; done; }
+
+repairs() { # FILE OFFSET
+	rm -f "$work/data/kedge.repairs"
+	wrap=(env "LD_PRELOAD=$preloaded" "BAD_INODE=$(stat -c %i "$work/data/$1")" "BAD_OFFSET=$2")
+	start && each has && test -s "$work/data/kedge.repairs" && test ! -e "$work/data/kedge.loss"
+}
+
+check "the server starts" start
+check "put" each put
+check "snapshot save" "$kedge" snapshot save "$work/snapshot" --data-dir "$work/data"
+stop KILL
+truncate -s 4M "$work/data/kedge.db-wal"
+check "an unused part of the WAL" repairs kedge.db-wal $((3 << 20))
+stop TERM
+check "the header and the root of the log" repairs kedge.db 0
+stop TERM
+check "rows that the snapshot has" repairs kedge.db 16384
+finish
