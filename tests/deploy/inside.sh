@@ -69,7 +69,7 @@ shipped=$(exposure kedge.service)
 ok "exposure as shipped is 1.5 at most: $shipped" awk "BEGIN { exit !(\"$shipped\" != \"\" && $shipped <= 1.5) }"
 optional=(kedge-witness.service kedge-fleet.service kedge-twin@berlin.service)
 verify=$(systemd-analyze verify kedge.service kedge.socket kedge-failed.target kedge-snapshot.{service,timer} \
-	kedge-join.service "${optional[@]}" 2>&1)
+	kedge-restart-controllers.{path,service} kedge-join.service "${optional[@]}" 2>&1)
 [ "$(systemctl --version | awk '{ print $2; exit }')" -ge 254 ] || verify=$(grep -v "Unknown key.*RestartMode" <<<"$verify")
 ok "the units are well formed: $verify" [ -z "$verify" ]
 drop_in() { mkdir -p /etc/systemd/system/kedge.service.d && cp "$1" /etc/systemd/system/kedge.service.d/ && systemctl daemon-reload; }

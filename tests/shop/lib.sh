@@ -102,7 +102,7 @@ deploy_web() { web "${@:2}" | kube "$1" apply --validate=false -f -; } # MACHINE
 # refresh NAME : gives a running machine the checkout's program and units. It restarts nothing.
 refresh() {
 	on "$1" install /dev/stdin /usr/bin/kedge <"$root/build/kedge" &&
-		(cd "$root/deploy/systemd" && tar -c ./*.{service,socket,target,timer}) | on "$1" tar -x -C /lib/systemd/system &&
+		(cd "$root/deploy/systemd" && tar -c ./*.{path,service,socket,target,timer}) | on "$1" tar -x -C /lib/systemd/system &&
 		on "$1" systemctl daemon-reload
 }
 end_run() { destroy_machines && rm -rf --one-file-system "$work"; }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/repair/sync_recovery.h"
 
+#include "shim/app/repair/controller_restart.h"
 #include "shim/app/repair/intact_keys.h"
 #include "shim/auth/users.h"
-#include "shim/base/log.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/state.h"
@@ -16,20 +16,15 @@
 #include "sync/engine/recovery/recovery.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/identity.h"
-#include "sync/enrol/markers.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define LOSSES_OF_RECORDS (LOSS_RECORDS | LOSS_OUTDATED)
 #define LOSSES_OF_ANY_KEY (LOSS_ROWS | LOSSES_OF_RECORDS)
 #define REMEDY "Restore a snapshot into a new --data-dir, or run `kedge repair --accept-loss`"
-#define RESTART_CONTROLLERS \
-	"restart kube-controller-manager or k3s, unless it has restarted since this loss. It may " \
-	"otherwise delete the objects that return from the hub"
 
 struct sync_loss {
 	struct sync_spaces spaces;
@@ -52,7 +47,7 @@ static int64_t file_bytes(const char *data_dir, const char *name)
 	return stat(path, &status) ? -1 : status.st_size;
 }
 
-static bool is_single_site(const char *data_dir)
+bool sync_recovery_is_single_site(const char *data_dir)
 {
 	return file_bytes(data_dir, "sync/" IDENTITY_FILE) >= 0 &&
 	       !pair_state_is_expected(data_dir);
@@ -61,7 +56,7 @@ static bool is_single_site(const char *data_dir)
 /* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
 static bool waits_for_hub(const struct sync_loss *loss)
 {
-	return is_single_site(loss->spaces.data_dir) ||
+	return sync_recovery_is_single_site(loss->spaces.data_dir) ||
 	       (loss->losses & LOSS_ROWS && !loss->is_accepted &&
 		file_bytes(loss->spaces.data_dir, "sync/" IDENTITY_FILE) >= 0);
 }
@@ -325,7 +320,7 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 		loss_note_add(loss.spaces.data_dir,
 			      "the hub cannot restore keys that do not replicate, such as the "
 			      "site's own credentials, or lost changes that it had not received");
-		loss_note_add(loss.spaces.data_dir, RESTART_CONTROLLERS);
+		loss_note_add(loss.spaces.data_dir, CONTROLLER_RESTART_ADVICE);
 	}
 	if (e && !problem[0])
 		problem_say(problem, e, "cannot prepare the repaired database for sync: %s",
@@ -344,7 +339,7 @@ void sync_recovery_prepare(struct rebuild_options *options)
 	options->is_confirmed |= file_bytes(options->data_dir, STORE_DB_NAME) < DB_PAGE_BYTES;
 	if (pair_state_is_expected(options->data_dir))
 		return;
-	if (is_single_site(options->data_dir) || enrol_hub_exists(options->data_dir))
+	if (sync_recovery_is_single_site(options->data_dir) || enrol_hub_exists(options->data_dir))
 		options->accepted |= LOSSES_OF_ANY_KEY;
 	else if (options->is_automatic)
 		options->accepted |= LOSS_RECORDS;
@@ -377,7 +372,7 @@ static bool must_not_be_empty(const char *data_dir)
 	bool may_have_users = has_copy && (!users_copy_read(data_dir, &users) || users.size);
 
 	buffer_fini(&users);
-	if (is_single_site(data_dir))
+	if (sync_recovery_is_single_site(data_dir))
 		return has_served || has_copy;
 	return has_served && (may_have_users || has_better_start(data_dir)) &&
 	       !pair_state_is_expected(data_dir);
@@ -404,34 +399,4 @@ enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYT
 			   problem, ERR_DAMAGED,
 			   "cannot open %.300s: the database that clients used is missing or empty",
 			   path);
-}
-
-/* --- a database that was set back ------------------------------------------------------------- */
-
-void sync_recovery_await_controllers(const char *data_dir, struct store *store)
-{
-	char prefix[SPACE_BYTES_MAX + 1], key[SPACE_NAME_BYTES];
-	struct store_reader *reader = NULL;
-	struct apply_row row = {0};
-	struct arena arena;
-
-	if (store_moved(store) < store_head(store) ||
-	    client_wait_has(store, CLIENT_WAIT_RECOVERY) || !is_single_site(data_dir))
-		return;
-	markers_read_prefix(data_dir, prefix, sizeof(prefix));
-	snprintf(key, sizeof(key), "%s" RECOVERY_CONTROLLER_KEY, prefix[0] ? prefix : "/registry/");
-	arena_init(&arena, KEY_ARENA_BYTES);
-	if (store_reader_new(store, &reader) ||
-	    store_key_at(reader, bytes_of_string(key), store_head(store), &arena, &row) ||
-	    row.live) {
-		log_warn("the database was set back; waiting until kube-controller-manager has "
-			 "lost its Lease and restarts",
-			 LOG_STRING("without-leader-election", RESTART_CONTROLLERS),
-			 LOG_INT("seconds", RECOVERY_CONTROLLER_EXIT_S));
-		if (file_bytes(data_dir, LOSS_NOTE_NAME) >= 0)
-			loss_note_add(data_dir, RESTART_CONTROLLERS);
-		sleep(RECOVERY_CONTROLLER_EXIT_S);
-	}
-	store_reader_free(reader);
-	arena_fini(&arena);
 }

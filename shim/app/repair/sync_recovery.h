@@ -20,8 +20,7 @@ void sync_recovery_prepare(struct rebuild_options *options);
  * that the server had users or was a site, it returns DAMAGED, so that a repair follows. */
 enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYTES]);
 
-/* Call it before clients are served.  If a site with a controller manager has just been set back,
- * it sleeps until that program has exited. */
-void sync_recovery_await_controllers(const char *data_dir, struct store *store);
+/* Whether the server has joined a hub, and is not a member of a pair. */
+bool sync_recovery_is_single_site(const char *data_dir);
 
 #endif

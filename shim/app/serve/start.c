@@ -5,6 +5,7 @@
 #include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/paired.h"
+#include "shim/app/repair/controller_restart.h"
 #include "shim/app/repair/self_repair.h"
 #include "shim/app/repair/sync_recovery.h"
 #include "shim/app/serve/answers.h"
@@ -145,7 +146,7 @@ static bool open_store(struct program *program)
 	if (!e && !program->pair && store_loss(program->store)) /* a pair raises an incident */
 		loss_note_add(config.data_dir, store_loss(program->store));
 	if (!e)
-		sync_recovery_await_controllers(config.data_dir, program->store);
+		controller_restart_after_loss(config.data_dir, program->store);
 	if (!e)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)
