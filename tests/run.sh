@@ -91,6 +91,7 @@ part image_prepare tests/cli/image.py build/kedge
 part hub_cleanup tests/sync/hub/cleanup.sh
 part hub_restored tests/sync/hub/restored.sh
 part site_recovery tests/sync/hub/recovery.py build/kedge
+part lost_owners tests/sync/hub/lost_owners.py build/kedge
 part hub_reports tests/sync/hub/reports.sh
 part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh

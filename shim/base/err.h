@@ -152,7 +152,10 @@ enum status {
 	  "kedge: users and roles would exceed their size limit of 4 MiB; delete unused ones") \
 	X(OUTDATED_OWNER, ANSWER, STATUS_ABORTED, \
 	  "kedge: the claim's new owner does not match the current StatefulSet, and Kubernetes" \
-	  " would delete the claim; read the StatefulSet again")
+	  " would delete the claim; read the StatefulSet again") \
+	X(OWNER_UNKNOWN, ANSWER, STATUS_ABORTED, \
+	  "kedge: this encrypted object is kept, because disk damage may have destroyed its" \
+	  " owner. To delete it, change it first, for example with `kubectl annotate`")
 
 enum err {
 #define ERR_ENUM(name, kind, status, text) ERR_##name,

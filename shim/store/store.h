@@ -64,6 +64,8 @@ struct store_config {
 	/* Called on the writer before each put of a client, unless it is NULL.  It may read through
 	 * `apply`.  Its error fails the whole op. */
 	enum err (*check_put)(struct apply *apply, struct bytes key, struct bytes value);
+	/* The same before a client deletes a single key that exists. */
+	enum err (*check_delete)(struct apply *apply, struct bytes key);
 };
 
 #define STORE_PROBLEM_BYTES 512

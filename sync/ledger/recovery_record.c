@@ -30,13 +30,14 @@ bool recovery_record_encode(const struct recovery_record *record, struct buffer 
 	return buffer_append(buffer, bytes_of(mark, sizeof(mark))) &&
 	       wire_put_number(buffer, (uint64_t)record->revision) &&
 	       wire_put_number(buffer, record->groups) && wire_put_number(buffer, flags) &&
+	       wire_put_number(buffer, (uint64_t)record->received) &&
 	       vector_encode(&record->own, buffer);
 }
 
 enum err recovery_record_decode(struct bytes value, struct recovery_record *ret_record)
 {
 	struct wire wire = wire_of(value);
-	uint64_t revision = 0, groups = 0, flags = 0;
+	uint64_t revision = 0, groups = 0, flags = 0, received = 0;
 	struct vector own = {0};
 	struct bytes mark;
 
@@ -44,7 +45,8 @@ enum err recovery_record_decode(struct bytes value, struct recovery_record *ret_
 	    (!wire_take_fixed(&wire, MARK_BYTES, &mark) ||
 	     !wire_take_number(&wire, REV_MAIN_MAX, &revision) ||
 	     !wire_take_number(&wire, (1u << GROUPS) - 1, &groups) ||
-	     !wire_take_number(&wire, FLAGS_MAX, &flags) || vector_decode(&wire, &own)))
+	     !wire_take_number(&wire, FLAGS_MAX, &flags) ||
+	     !wire_take_number(&wire, REV_MAIN_MAX, &received) || vector_decode(&wire, &own)))
 		return malformed();
 	*ret_record = (struct recovery_record){
 		.revision = (int64_t)revision,
@@ -54,6 +56,7 @@ enum err recovery_record_decode(struct bytes value, struct recovery_record *ret_
 		.may_lack_holds = flags & MAY_LACK_HOLDS,
 		.may_lack_owners = flags & MAY_LACK_OWNERS,
 		.own = own,
+		.received = (int64_t)received,
 	};
 	return ERR_OK;
 }

@@ -17,10 +17,11 @@ struct recovery_record {
 	int64_t revision; /* the head after the repair; 0: there is no record */
 	unsigned groups;  /* a bit for each group that has not been compared with the peer since */
 	bool affects_all; /* Otherwise, only the keys that have a record are affected. */
-	bool blocks_clients;
+	bool blocks_clients; /* until the comparison is complete */
 	bool may_lack_holds;
-	bool may_lack_owners; /* Their dependents are not protected yet (lost_owner.h). */
+	bool may_lack_owners; /* Clients wait until the dependents are protected (lost_owner.h). */
 	struct vector own;    /* this server's writes before the repair */
+	int64_t received;     /* the newest of those that the peer has; 0 before the comparison */
 };
 
 /* The record intact/KEY: what the surviving rows of a key prove. */

@@ -47,18 +47,21 @@ static int64_t file_bytes(const char *data_dir, const char *name)
 	return stat(path, &status) ? -1 : status.st_size;
 }
 
+static bool is_site(const char *data_dir)
+{
+	return file_bytes(data_dir, "sync/" IDENTITY_FILE) >= 0;
+}
+
 bool sync_recovery_is_single_site(const char *data_dir)
 {
-	return file_bytes(data_dir, "sync/" IDENTITY_FILE) >= 0 &&
-	       !pair_state_is_expected(data_dir);
+	return is_site(data_dir) && !pair_state_is_expected(data_dir);
 }
 
 /* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
 static bool waits_for_hub(const struct sync_loss *loss)
 {
 	return sync_recovery_is_single_site(loss->spaces.data_dir) ||
-	       (loss->losses & LOSS_ROWS && !loss->is_accepted &&
-		file_bytes(loss->spaces.data_dir, "sync/" IDENTITY_FILE) >= 0);
+	       (loss->losses & LOSS_ROWS && !loss->is_accepted && is_site(loss->spaces.data_dir));
 }
 
 static bool may_lack(const struct sync_loss *loss, const char *prefix, const char *name)
@@ -195,11 +198,12 @@ static enum err begin_recovery(struct sync_loss *loss, struct stored_space *spac
 	if (!record->groups)
 		record->revision = loss->new_head;
 	record->groups = (1u << GROUPS) - 1;
+	record->received = 0;
 	record->may_lack_holds |= may_lack(loss, space->prefix, "held/");
+	record->may_lack_owners |= loss->losses & (LOSS_ROWS | LOSS_GIVEN_UP);
 	if (e || !(loss->losses & LOSSES_OF_ANY_KEY))
 		return e;
 	record->affects_all = true;
-	record->may_lack_owners = true;
 	record->blocks_clients = waits_for_hub(loss);
 	e = sync_spaces_clear(&loss->spaces, space->prefix, RECORD_STAGED);
 	return e ? e
@@ -216,6 +220,7 @@ static enum err write_recovery(struct sync_loss *loss, struct stored_space *spac
 	if (e || !space->recovery.revision)
 		return e;
 	space->recovery.blocks_clients &= !loss->is_accepted;
+	space->recovery.may_lack_owners &= is_site(loss->spaces.data_dir);
 	e = recovery_record_encode(&space->recovery, &value)
 		    ? sync_spaces_set(&loss->spaces, space->prefix, record_named(RECOVERY_RECORD),
 				      buffer_bytes(&value))
@@ -238,7 +243,7 @@ static enum err write_wait(struct sync_loss *loss)
 	if (loss->losses & LOSSES_OF_ANY_KEY)
 		mark.causes &= ~(1u << CLIENT_WAIT_RESYNC);
 	for (const struct stored_space *space = loss->spaces.list; space; space = space->next)
-		if (space->recovery.blocks_clients)
+		if (space->recovery.blocks_clients || space->recovery.may_lack_owners)
 			mark.causes |= 1u << CLIENT_WAIT_RECOVERY;
 	if (mark.causes == old.causes)
 		return ERR_OK;
@@ -317,9 +322,11 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 		e = record_loss(&loss);
 	if (!e && !request->options->is_dry_run && loss.losses & LOSS_ROWS &&
 	    waits_for_hub(&loss)) {
-		loss_note_add(loss.spaces.data_dir,
-			      "the hub cannot restore keys that do not replicate, such as the "
-			      "site's own credentials, or lost changes that it had not received");
+		loss_note_add(
+			loss.spaces.data_dir,
+			"the hub cannot restore keys that do not replicate, such as the "
+			"site's own credentials, or lost changes that it had not received. An "
+			"object may have returned if the record of its deletion was lost");
 		loss_note_add(loss.spaces.data_dir, CONTROLLER_RESTART_ADVICE);
 	}
 	if (e && !problem[0])

@@ -13,7 +13,7 @@
 #include "shim/store/store.h"
 
 /* Sets `finish`, and accepts the losses from which this server can recover.  If LOSS_ROWS is
- * accepted already, clients do not wait.  The options must stay valid during the repair. */
+ * accepted already, clients do not wait for the hub.  The options must outlive the repair. */
 void sync_recovery_prepare(struct rebuild_options *options);
 
 /* Call it before the store is opened.  If the database is missing or empty, and the directory shows

@@ -21,7 +21,7 @@ static const char *recovery_remedy(const char *data_dir)
 		 "Connect the site to its hub, and approve the changes in `kedge pending list`. "
 		 "That keeps all intact data. If the site cannot wait, stop the server. "
 		 "`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
-		 "may serve an empty cluster, and Kubernetes deletes objects whose owners are "
+		 "may serve an empty cluster, and Kubernetes stops the Pods that are "
 		 "missing. A snapshot is consistent, but drops all later changes that the hub "
 		 "lacks. Restore it with `D='%.*s'; mv \"$D\" \"$D.old\" && kedge snapshot restore "
 		 "SNAPSHOT --data-dir \"$D\" && cp -a \"$D.old/sync\" \"$D\"`, and keep the old "

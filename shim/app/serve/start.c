@@ -21,6 +21,7 @@
 #include "shim/base/loss_note.h"
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
+#include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/host/replacement.h"
 #include "sync/kube/claim_guard.h"
 #include "sync/kube/takeover_guard.h"
@@ -124,6 +125,7 @@ static bool open_store(struct program *program)
 		.consent = pair_consent(program->pair),
 		.check_put = program->sync || program->pair ? check_replicated_put
 							    : takeover_guard_check,
+		.check_delete = program->sync ? encrypted_guard_check : NULL,
 	};
 	static char why[PROBLEM_BYTES]; /* static, because the store keeps the pointer */
 	enum err e;

@@ -178,6 +178,18 @@ static enum err delete_prevs(struct batch *batch, const struct bytes *keys, stru
 	return e;
 }
 
+static enum err check_delete(struct batch *batch, struct bytes key)
+{
+	struct apply apply = {.batch = batch, .in_hook = true};
+	enum err e;
+
+	if (!batch->store->config.check_delete)
+		return ERR_OK;
+	e = batch->store->config.check_delete(&apply, key);
+	batch_forget_reads(batch);
+	return e;
+}
+
 enum err batch_delete(struct batch *batch, const struct delete_op *op, struct arena *arena,
 		      struct delete_result *ret_result)
 {
@@ -190,11 +202,12 @@ enum err batch_delete(struct batch *batch, const struct delete_op *op, struct ar
 	if (range_is_single(op->end)) {
 		keys = &one;
 		count = live_version(batch, op->key, &room) != NULL;
+		e = count ? check_delete(batch, op->key) : ERR_OK;
 	} else {
 		e = batch_keys(batch, op->key, op->end, &keys, &count);
-		if (e)
-			return e;
 	}
+	if (e)
+		return e;
 	result.deleted = (int64_t)count;
 	if (count && op->prev_kv && arena) {
 		e = delete_prevs(batch, keys, arena, &result);

@@ -3,13 +3,16 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "shim/store/client_wait.h"
 #include "sync/engine/gate/survey.h"
 #include "sync/engine/pass.h"
+#include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/review/review.h"
 #include "sync/merge/effect.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct uid_set { /* The elements are results of effect_of_creation(). */
 	uint64_t *list;
@@ -19,7 +22,8 @@ struct uid_set { /* The elements are results of effect_of_creation(). */
 struct owner_pass {
 	struct pass pass;
 	struct uid_set lost;
-	uint64_t room[];
+	int64_t last_encrypted; /* the revision of the newest object for the guard; 0: none */
+	uint64_t digests[];
 };
 
 struct owner_scan;
@@ -125,7 +129,13 @@ static enum err put_protected(struct pass *pass, struct space_apply *apply)
 {
 	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
 	struct recovery_record after = pass->engine->recovery;
+	int64_t last = container_of(pass, struct owner_pass, pass)->last_encrypted;
+	enum err e = last ? encrypted_guard_add(apply->store, after.received + 1, last) : ERR_OK;
 
+	if (!e && !after.blocks_clients)
+		e = client_wait_end(apply->store, CLIENT_WAIT_RECOVERY);
+	if (e)
+		return e;
 	after.may_lack_owners = false;
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
@@ -229,18 +239,38 @@ static enum err add_dependent(struct owner_scan *scan, struct bytes key,
 	return pass_add(scan->pass, key) ? ERR_OK : fault(ERR_NOMEM, "the keys of a pass");
 }
 
-/* The loss note has little room, so the objects that hold data come first. */
+/* An object that the hub has received cannot refer to an owner that the hub has not received. */
+static bool note_encrypted(void *context, const struct keys_row *row)
+{
+	struct owner_pass *owners = context;
+	struct engine *engine = owners->pass.engine;
+
+	if (!row->live || row->lease || row->visible_revision <= engine->recovery.received ||
+	    (row->merged && engine->recovery.blocks_clients &&
+	     row->visible_revision > engine->recovery.revision) ||
+	    !encrypted_guard_applies(row->key, row->value))
+		return true;
+	owners->last_encrypted = MAX(owners->last_encrypted, row->visible_revision);
+	engine_notice(engine, NOTICE_OWNER_LOST, NULL, row->key,
+		      "is encrypted, so its owner is unknown; change it before you delete it");
+	return true;
+}
+
+/* The size of the loss note is limited, so the objects that hold data come first. */
 static enum err add_dependents(struct owner_scan *scan, struct owner_pass *owners)
 {
 	enum err e;
 
-	if (!scan->lost.count)
-		return ERR_OK;
-	memcpy(owners->room, scan->lost.list, scan->lost.count * sizeof(*owners->room));
-	owners->lost = (struct uid_set){.list = owners->room, .count = scan->lost.count};
+	if (scan->lost.count)
+		memcpy(owners->digests, scan->lost.list,
+		       scan->lost.count * sizeof(*owners->digests));
+	owners->lost = (struct uid_set){.list = owners->digests, .count = scan->lost.count};
 	scan->pass = &owners->pass;
 	scan->wants_data = true;
 	e = scan_objects(scan, add_dependent);
+	if (!e)
+		e = survey_scan(scan->engine, rules_registry(scan->engine->config.ledger.rules),
+				true, note_encrypted, owners);
 	scan->wants_data = false;
 	return e ? e : scan_objects(scan, add_dependent);
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lost_owner.h - keeps Kubernetes from taking a lost owner for a deleted one.
  *
- * An owner that the hub had not received does not return.  Before its clients go on, the site
- * therefore removes each reference to a UID that no object has, and retains each volume whose claim
- * has such a UID.  These are ordinary writes of the site.  An owner whose last version survived the
- * repair has really been deleted, so its dependents are left to the garbage collector.
+ * An owner that the hub had not received does not return, and others are still missing if an
+ * operator does not wait for the hub.  Before it serves clients, the site therefore removes each
+ * reference to a UID that no object has, and retains each volume whose claim has such a UID.  These
+ * are ordinary writes of the site.  It cannot change encrypted objects, so encrypted_guard.h keeps
+ * them.  An owner whose last version survived the repair has really been deleted, so its dependents
+ * are left to the garbage collector.
  *
  * Threads: the engine's.  Errors: a fault ends the engine. */
 #ifndef SYNC_ENGINE_RECOVERY_LOST_OWNER_H

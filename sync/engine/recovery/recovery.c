@@ -9,6 +9,8 @@
 #include "sync/engine/resync/cover.h"
 #include "sync/merge/behind.h"
 
+#include <sys/param.h>
+
 #define DEADLOCK_MS 20000 /* less than the time after which a resync starts again */
 
 enum err recovery_load(struct engine *engine)
@@ -95,21 +97,29 @@ enum err recovery_decide(struct merge *merge, const struct passing *passing,
 	return e || has_passed ? e : gate_decide(merge, passing, ret_held);
 }
 
-void recovery_note_compared(struct recovery_record *record, enum group group)
+void recovery_note_compared(struct recovery_record *record, enum group group,
+			    const struct vector *theirs)
 {
+	bool is_first = group == GROUP_CORE && record->groups >> group & 1;
+
+	for (size_t i = 0; is_first && i < record->own.count; i++) {
+		int64_t last = vector_last(theirs, &record->own.entries[i].actor);
+
+		record->received = MAX(record->received, last);
+	}
 	record->groups &= ~(1u << group);
 	record->may_lack_holds &= group != GROUP_CORE;
 }
 
 enum err recovery_put_compared(const struct engine *engine, struct space_apply *apply,
-			       enum group group)
+			       enum group group, const struct vector *theirs)
 {
 	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
 	struct recovery_record after = engine->recovery;
 
 	if (!recovery_is_due(engine, group))
 		return ERR_OK;
-	recovery_note_compared(&after, group);
+	recovery_note_compared(&after, group, theirs);
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
 }
@@ -168,8 +178,9 @@ static bool must_clients_wait(struct engine *engine)
 
 	arena_init(&search.arena, KEY_ARENA_BYTES);
 	must_wait = may_have_old_controllers(engine, &search.arena) ||
-		    engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), check_hold,
-				   &search) ||
+		    (engine->recovery.blocks_clients &&
+		     engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), check_hold,
+				    &search)) ||
 		    search.found;
 	arena_fini(&search.arena);
 	return must_wait;
@@ -223,13 +234,16 @@ void recovery_conclude(struct engine *engine)
 	const struct recovery_record *record = &engine->recovery;
 	struct job *job;
 
-	if (!record->revision || record->groups ||
-	    (record->blocks_clients && must_clients_wait(engine)))
+	if (!record->revision || (record->blocks_clients && record->groups))
 		return;
-	if (record->blocks_clients && record->may_lack_owners) {
+	if ((record->blocks_clients || record->may_lack_owners) && must_clients_wait(engine))
+		return;
+	if (record->may_lack_owners) {
 		lost_owners_protect(engine);
 		return;
 	}
+	if (record->groups)
+		return;
 	job = job_new(engine, &steps, sizeof(struct recovery_end));
 	if (job)
 		job_add(job);

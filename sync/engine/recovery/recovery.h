@@ -46,8 +46,9 @@ enum err recovery_decide(struct merge *merge, const struct passing *passing,
 
 /* Call these in the last commit of a full resync, and after it. */
 enum err recovery_put_compared(const struct engine *engine, struct space_apply *apply,
-			       enum group group);
-void recovery_note_compared(struct recovery_record *record, enum group group);
+			       enum group group, const struct vector *theirs);
+void recovery_note_compared(struct recovery_record *record, enum group group,
+			    const struct vector *theirs);
 
 /* Whether this site and its hub each wait for the other to answer a resync.  The site then answers
  * with an empty vector, which deletes nothing. */

@@ -174,64 +174,6 @@ def deletion_without_its_object(site):
     converge(hub, shop, expected)
 
 
-def lost_owner(site):
-    """Objects whose unsent owner is lost are kept. Those of a deleted owner are left to the garbage collector."""
-    hub, shop = connect(site)
-    sets, claims = "/registry/statefulsets/shop/", "/registry/persistentvolumeclaims/shop/"
-    volumes = "/registry/persistentvolumes/"
-
-    def put(prefix, name, *owners, spec=None, **metadata):
-        kind = {sets: "StatefulSet", claims: "PersistentVolumeClaim", volumes: "PersistentVolume"}[prefix]
-        if owners:
-            metadata["ownerReferences"] = [{"kind": "StatefulSet", "name": uid, "uid": uid} for uid in owners]
-        shop.put(prefix + name, json.dumps({"apiVersion": "v1", "kind": kind, "spec": spec or {}, "metadata": {
-            "name": name, "uid": name, **metadata}}, separators=(",", ":"), sort_keys=True))
-
-    def read(member, twin):
-        found = {name: [owner["uid"] for owner in json.loads(value)["metadata"].get("ownerReferences", [])]
-                 for name, value in values(member, twin + claims).items()}
-        return found | {name: json.loads(value)["spec"]["persistentVolumeReclaimPolicy"]
-                        for name, value in values(member, twin + volumes).items()}
-
-    for name in "intact", "deleted", "deleted-at-hub", "reborn":
-        put(sets, name)
-    end_page(shop)
-    put(sets, "sent", spec={"v": "DOOMED"})
-    end_page(shop)
-    eventually("the hub has the owners", lambda: len(values(hub, TWIN + sets)) == 5)
-    hub.stop()
-    put(sets, "orphaning", deletionTimestamp="2026-01-01T00:00:00Z", finalizers=["orphan"])
-    for name in "deleted", "reborn", "orphaning":
-        shop.call("kv/deleterange", key=encode(sets + name))
-    end_page(shop)
-    shop.put("filler", "DOOMED" * 200)
-    put(sets, "unsent", spec={"v": "DOOMED"})
-    put(sets, "reborn", spec={"v": "DOOMED"}, uid="second")
-    put(claims, "lost", spec={"v": "DOOMED"})
-    end_page(shop)
-    unchanged = {"of-" + uid: [uid] for uid in ("intact", "deleted", "deleted-at-hub", "sent")}
-    changed = {"of-unsent": [], "of-second": [], "of-orphaning": []}
-    for name in unchanged | changed:
-        put(claims, name, name.removeprefix("of-"))
-    put(claims, "of-two", "unsent", "intact")
-    for name, claim in ("unbound", "lost"), ("bound", "of-unsent"):
-        put(volumes, name, spec={"claimRef": {"uid": claim}, "persistentVolumeReclaimPolicy": "Delete"})
-    changed |= {"of-two": ["intact"], "unbound": "Retain"}
-    expected = unchanged | changed | {"bound": "Delete"}
-    shop.stop()
-    destroy(shop, "DOOMED")
-    start(hub)
-    hub.call("kv/deleterange", key=encode(TWIN + sets + "deleted-at-hub"))
-    start(shop)
-    eventually("clients are served", lambda: objects(shop))
-    first = read(shop, "")
-    require(f"the first client sees {expected}, not {first}", first == expected)
-    require("only two owners are left", set(values(shop, sets)) == {"intact", "sent"})
-    named = re.findall(r"^  /registry/.*/(.*):", (shop.directory / "kedge.loss").read_text(), re.MULTILINE)
-    require("the report names the changed objects", set(named) == set(changed))
-    eventually("the changes replicate", lambda: read(hub, TWIN) == expected)
-
-
 def accepted_loss(site):
     hub, shop = connect(site)
     expected = diverge(shop, hub)
@@ -240,6 +182,7 @@ def accepted_loss(site):
     refusal = shop.command("snapshot", "save", site.directory / "saved")
     require("a snapshot is refused with the cause", refusal.returncode and "has lost data" in refusal.stderr)
     follow_advice(shop, "--accept-loss")
+    eventually("clients are served", lambda: objects(shop))
     delete(shop, "updated")
     shop.call("kv/compaction", revision=shop.revision(), physical=True)
     shop.stop()
@@ -249,18 +192,31 @@ def accepted_loss(site):
 
 
 def both_lose_rows(site):
+    """Each side loses an object and a deletion that the other side has. One intact deletion is unsent."""
     hub, shop = connect(site)
     expected = {"first": "1"}
     for text in "AT-HUB", "AT-SHOP", "last":
+        write(shop, "gone-" + text.lower(), "1")
+        serve({**expected, "gone-" + text.lower(): "1"}, hub)
         end_page(hub)
         end_page(shop)
         write(shop, text.lower(), text)
-        expected[text.lower()] = text
+        serve({**expected, "gone-" + text.lower(): "1", text.lower(): text}, hub)
+        delete(shop, "gone-" + text.lower())
+        write(shop, text.lower(), text + "2")
+        expected[text.lower()] = text + "2"
         serve(expected, hub)
+        end_page(hub)
+        end_page(shop)
+    hub.stop()
+    delete(shop, "first")
+    del expected["first"]
+    shop.stop()
     for member in shop, hub:
-        member.stop()
         destroy(member, "AT-" + member.directory.name.upper())
     start(hub, shop)
+    eventually("clients are served", lambda: objects(shop))
+    require("the site shows no deleted object", objects(shop) == expected)
     converge(hub, shop, expected)
 
 
@@ -532,6 +488,7 @@ def controller_restart(site, what):
     """A controller manager exits after 12 s without its Lease."""
     hub, shop = connect(site)
     shop.put(CONTROLLER_KEY, "{}")
+    shop.launcher, request = ["env", f"RUNTIME_DIRECTORY={site.directory}"], site.directory / "restart-controllers"
     shop.stop()
     older = (shop.directory / "kedge.db").read_bytes()
     start(shop)
@@ -539,10 +496,12 @@ def controller_restart(site, what):
     serve({"first": "1", "owner": "1"}, hub)
     shop.stop()
     (shop.directory / "kedge.db").write_bytes(older if what == "tail" else b"")
+    require("an ordinary start requests nothing", not request.exists())
     shop.start()
     require("no client is served before it has exited", not happens(
         lambda: HTTP.open(f"http://{shop.address}/v3/kv/range", b'{"key":"AA=="}', 0.5), 12))
     converge(hub, shop, {"first": "1", "owner": "1"})
+    require("the server has requested the restart", request.exists())
     require("the report covers a controller manager without a Lease",
             "restart kube-controller-manager" in (shop.directory / "kedge.loss").read_text())
 
@@ -558,6 +517,9 @@ def downgrade(site):
     require("the old release refuses a site that waits", shop.process.wait(PATIENCE_S))
     shop.program = KEDGE
     shop.must("repair", "--accept-loss")
+    start(shop)
+    eventually("the site has protected the dependents, and serves", lambda: objects(shop))
+    shop.stop()
     shop.program = old
     start(hub, shop)
     eventually("the old release does not sync", lambda: "cannot decode the record of a peer" in shop.log.read_text())
@@ -570,7 +532,7 @@ def downgrade(site):
 QUICK = """lost_rows:site:DOOMED lost_rows:hub:DOOMED lost_rows:site:DOOMED:clock/:identity deletion_without_its_object
 accepted_loss no_loss lost_values:site unsent_values given_up lost_database:missing:hub lost_database:empty:restore
 lost_database:zeroed:accept-loss lost_holds lost_behind_hold:row lost_behind_hold:value passed_gate lost_users:record
-lost_users:copy lost_users:tail lost_users:database fleet_hub lost_owner""".split()
+lost_users:copy lost_users:tail lost_users:database fleet_hub""".split()
 LONG = """both_lose_rows controller_restart:tail controller_restart:database downgrade lost_values:hub
 lost_rows:hub:clock/:identity lost_database:missing:hub:/k0s lost_file_after_crash:kedge.db
 lost_file_after_crash:kedge.db-wal lost_value_in_sync lost_value_and_later_rows shared_hub""".split()

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* encrypted_guard.h - keeps the encrypted objects whose owner a repair may have lost.
+ *
+ * The server can neither read their owners, nor tell the garbage collector from a user.  It
+ * therefore refuses to delete such an object until a client or a sync peer has changed it.
+ *
+ * The state record "kept-encrypted" has the first and the last protected revision as two varints.
+ * Releases up to 0.5.0 ignore it.
+ *
+ * Threads: the writer, for functions with a struct apply.
+ * Errors: OWNER_UNKNOWN; those of the store; DAMAGED and NOMEM (faults). */
+#ifndef SYNC_ENGINE_RECOVERY_ENCRYPTED_GUARD_H
+#define SYNC_ENGINE_RECOVERY_ENCRYPTED_GUARD_H
+
+#include "shim/store/sync.h"
+
+/* Whether the object may have an owner that the server cannot read. */
+bool encrypted_guard_applies(struct bytes key, struct bytes value);
+/* Widens the range of protected revisions so that it includes these. */
+enum err encrypted_guard_add(struct apply *apply, int64_t first, int64_t last);
+/* This is a store_config.check_delete. */
+enum err encrypted_guard_check(struct apply *apply, struct bytes key);
+
+#endif
