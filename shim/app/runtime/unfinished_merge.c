@@ -22,7 +22,8 @@ static const char *recovery_remedy(const char *data_dir)
 		 "That keeps all intact data. If the site cannot wait, stop the server. "
 		 "`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
 		 "may serve an empty cluster, and Kubernetes stops the Pods that are "
-		 "missing. A snapshot is consistent, but drops all later changes that the hub "
+		 "missing. After that command, clients wait for about 20 more seconds. "
+		 "A snapshot is consistent, but drops all later changes that the hub "
 		 "lacks. Restore it with `D='%.*s'; mv \"$D\" \"$D.old\" && kedge snapshot restore "
 		 "SNAPSHOT --data-dir \"$D\" && cp -a \"$D.old/sync\" \"$D\"`, and keep the old "
 		 "directory, which has the only copy of those changes.",
