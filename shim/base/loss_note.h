@@ -12,7 +12,7 @@
 
 /* Adds a line, unless the file has it already. */
 void loss_note_add(const char *data_dir, const char *line);
-/* The same for an entry of a long list.  It leaves room for other lines. */
+/* The same for an entry of a long list.  It leaves space for other lines. */
 void loss_note_add_detail(const char *data_dir, const char *line);
 
 #endif

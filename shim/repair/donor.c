@@ -57,8 +57,8 @@ static enum err open_etcd(struct donor *donor, const char *path, const char *dat
 	return e;
 }
 
-/* Histories that have parted assign the same numbers to different rows.  A row that is identical in
- * both therefore proves the history before it. */
+/* Diverged histories assign the same numbers to different rows.  A row that is identical in both
+ * therefore proves the history before it. */
 static void compare(struct donor *donor, const struct remains *own)
 {
 	const struct remains *other = donor->remains;

@@ -55,7 +55,7 @@ bool rebuild_may_lack(const struct rebuild *rebuild, struct bytes prefix)
 
 /* --- limits ----------------------------------------------------------------------------------- */
 
-static enum err check_room(const char *data_dir, int64_t used_bytes, char *problem)
+static enum err check_space(const char *data_dir, int64_t used_bytes, char *problem)
 {
 	int64_t lacking = used_bytes + SPARE_BYTES - install_spare_bytes(data_dir);
 	struct statvfs disk;
@@ -77,7 +77,7 @@ enum err rebuild_check_possible(const char *data_dir, int64_t used_bytes,
 				char problem[PROBLEM_BYTES])
 {
 	if (repair_log_count(data_dir, 1) < REPAIRS_PER_DAY_MAX)
-		return check_room(data_dir, used_bytes, problem);
+		return check_space(data_dir, used_bytes, problem);
 	return problem_say(problem, ERR_DAMAGED,
 			   "the database was repaired %d times within a day. Replace the disk. To "
 			   "repair it once more, stop the server and run `kedge repair`",
@@ -121,7 +121,7 @@ static enum err check_allowed(const struct row_plan *plan, char *problem)
 				"backup instead, restore it into a new --data-dir",
 				loss_texts[i].text);
 	if (!options->is_automatic)
-		return check_room(options->data_dir, used_bytes, problem);
+		return check_space(options->data_dir, used_bytes, problem);
 	if (!options->is_confirmed && !plan->own->is_damaged && !plan->report->rows_repaired &&
 	    !plan->outcome->dropped_rows && !(plan->outcome->losses & LOSS_GIVEN_UP))
 		return problem_say(problem, ERR_DAMAGED, "a repair would not change the database");

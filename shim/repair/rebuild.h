@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* rebuild.h - builds a sound database from everything that is intact in a damaged one.
+/* rebuild.h - builds a valid database from everything that is intact in a damaged one.
  *
  * This is the one mechanism behind `kedge repair` and the self-repair of a server or a pair.
  *
@@ -33,10 +33,10 @@ enum rebuild_loss {
 	LOSS_GIVEN_UP = 1 << 7, /* all rows of the keys in rebuild_options.given_up */
 };
 
-/* After any other loss, the store continues like one that was set back (set_back.h): with new IDs,
+/* After any other loss, the store continues as after a detected rollback (set_back.h): with new IDs,
  * at a revision that no client has seen, and with its history compacted. */
 #define LOSSES_IN_PLACE (LOSS_VALUES | LOSS_LEASES)
-/* A server that is not in a pair goes on after these without asking. */
+/* A server that is not in a pair accepts these losses automatically. */
 #define LOSSES_SERVED (LOSSES_IN_PLACE | LOSS_SETTINGS | LOSS_TAIL | LOSS_OUTDATED)
 
 struct rebuild_donor {

@@ -25,7 +25,7 @@ static void read_log(const char *data_dir, char path[PATH_MAX], char *text, size
 		text[0] = 0;
 }
 
-/* The newest line comes first, and the oldest falls off the end. */
+/* The newest line comes first, and the oldest is dropped from a full file. */
 enum err repair_log_add(const char *data_dir, char problem[PROBLEM_BYTES])
 {
 	char path[PATH_MAX], text[LOG_BYTES];

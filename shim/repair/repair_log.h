@@ -17,7 +17,7 @@
 /* A repair counts from its start, so that one that always fails or crashes is limited too. */
 enum err repair_log_add(const char *data_dir, char problem[PROBLEM_BYTES]);
 void repair_log_take_back(const char *data_dir);
-/* The repairs within so many days before now, or after now if the clock was set back. */
+/* The repairs within so many days before now, or after now if the clock has moved backwards. */
 int repair_log_count(const char *data_dir, int days);
 
 #endif

@@ -37,7 +37,7 @@ static bool is_dropped(const struct row_plan *plan, struct bytes key, int64_t nu
 	return plan->dropped && number <= index_pair(plan->dropped, key, REV_MAIN_MAX).newest.row;
 }
 
-/* The older rows go too, so that no read can fall back to one of them. */
+/* The older rows are dropped too, so that no read can fall back to one of them. */
 static enum err drop_up_to(struct row_plan *plan, struct bytes key, int64_t number)
 {
 	struct version mark = {.row = number, .tombstone = true};
@@ -198,20 +198,20 @@ static enum err insert_placeholder(struct conn *target, const struct row *row, u
 	sqlite3_stmt *stmt = conn_stmt(target, STMT_ROW_INSERT);
 	size_t size = row->value.size;
 	struct row blank = *row;
-	uint8_t *room;
+	uint8_t *buffer;
 	enum err e;
 
 	if (!stmt)
 		return target->unprepared;
-	room = calloc(2, size + ROW_VALUE_CRC_BYTES);
-	if (!room)
+	buffer = calloc(2, size + ROW_VALUE_CRC_BYTES);
+	if (!buffer)
 		return fault(ERR_NOMEM, "a value of %zu bytes", size);
-	blank.value.data = room + size + ROW_VALUE_CRC_BYTES;
-	row_bind(stmt, 0, &blank, room);
+	blank.value.data = buffer + size + ROW_VALUE_CRC_BYTES;
+	row_bind(stmt, 0, &blank, buffer);
 	value_crc = htole32(value_crc ^ (value_crc == row_value_crc(row->rev, blank.value)));
-	memcpy(room + size, &value_crc, sizeof(value_crc));
+	memcpy(buffer + size, &value_crc, sizeof(value_crc));
 	e = conn_run(target, stmt);
-	free(room);
+	free(buffer);
 	return e;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* check.h - searches a data directory for damage.
  *
- * Threads: the caller's.  A server may run beside a check.
- * Errors: DAMAGED when there is damage; others are in words in `problem`. */
+ * Threads: the caller's.  A server may run during a check.
+ * Errors: DAMAGED when there is damage; others are described in `problem`. */
 #ifndef SHIM_SNAPSHOT_CHECK_H
 #define SHIM_SNAPSHOT_CHECK_H
 

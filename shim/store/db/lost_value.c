@@ -10,7 +10,7 @@
 #include <pthread.h>
 
 #define MESSAGE_BYTES 512
-#define KEY_WORD_BYTES_MAX 300 /* leaves room for the rest of the message */
+#define KEY_WORD_BYTES_MAX 300 /* leaves space for the rest of the message */
 
 static bool is_due(const char *cause, const char *revision)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* users_copy.h - a copy of the users record beside the database.
+/* users_copy.h - a copy of the users record outside the database.
  *
  * Without the record, authentication is off.  The copy lets a repair restore the record, or prove
  * that there was none.  It is written after the commit and before the response, so it has every
