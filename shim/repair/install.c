@@ -2,6 +2,7 @@
 #include "shim/repair/install.h"
 
 #include "shim/base/small_file.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
@@ -13,7 +14,6 @@
 #include <unistd.h>
 
 #define LATEST STORE_DB_NAME ".repaired"
-#define NOTICE "A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
 /* The text lives until the enclosing block ends. */
 #define JOINED(first, second) joined((char[PATH_MAX]){0}, first, second)
 
@@ -126,7 +126,7 @@ enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 	const char *database = JOINED(data_dir, "/" STORE_DB_NAME);
 	enum err e;
 
-	if (!small_file_replace(database, BYTES_LITERAL(NOTICE), 0600))
+	if (!small_file_replace(database, BYTES_LITERAL(WAL_REPAIR_NOTICE), 0600))
 		return cannot("replace", database, problem);
 	e = datadir_sync(data_dir, problem);
 	for (const char *const *suffix = suffixes; **suffix && !e; suffix++)
@@ -141,9 +141,6 @@ enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 
 bool install_was_interrupted(const char *data_dir)
 {
-	char text[sizeof(NOTICE)];
-
 	return !access(JOINED(data_dir, "/" INSTALL_NEW_NAME), F_OK) &&
-	       small_file_read(JOINED(data_dir, "/" STORE_DB_NAME), text, sizeof(text)) > 0 &&
-	       !strcmp(text, NOTICE);
+	       wal_has_repair_notice(JOINED(data_dir, "/" STORE_DB_NAME));
 }

@@ -2,6 +2,7 @@
 #include "shim/store/db/wal.h"
 
 #include "shim/base/limits.h"
+#include "shim/base/small_file.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/db/wal_scan.h"
@@ -73,6 +74,13 @@ static bool has_raced(const struct wal_scan *scan, struct wal_index before, cons
 	       (after.frames != before.frames && scan->recovered >= before.frames);
 }
 
+bool wal_has_repair_notice(const char *db_path)
+{
+	char text[sizeof(WAL_REPAIR_NOTICE)];
+
+	return small_file_read(db_path, text, sizeof(text)) > 0 && !strcmp(text, WAL_REPAIR_NOTICE);
+}
+
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 {
 	struct wal_index before = wal_index_read(db_path);
@@ -80,6 +88,12 @@ enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 	char *path = NULL;
 	enum err e;
 
+	/* SQLite would read the first page from the WAL, and checkpoint it over the notice. */
+	if (wal_has_repair_notice(db_path))
+		return problem_say(problem, ERR_DAMAGED,
+				   "cannot open %s: a repair was interrupted. Starting the server "
+				   "or running `kedge repair` completes it",
+				   db_path);
 	if (asprintf(&path, "%s-wal", db_path) < 0)
 		return fault(ERR_NOMEM, "a path");
 	e = wal_scan_open(&scan, path, db_path);

@@ -9,6 +9,9 @@
 
 #include "shim/store/store.h"
 
+/* The contents of the database file while a repair removes its WAL (shim/repair/install.h). */
+#define WAL_REPAIR_NOTICE "A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
+
 enum wal_sight {
 	WAL_SOUND, /* or there is none */
 	WAL_CUT,   /* it ends within a frame: a process was killed while it wrote, or a copy was */
@@ -19,8 +22,10 @@ enum wal_sight {
 enum wal_sight wal_look(const char *wal_path);
 
 /* For a database of kedge that this process does not have open.  Returns DAMAGED if SQLite would
- * drop a commit, or if the last commit expects more pages than the database and the WAL hold. */
+ * drop a commit, if the last commit expects more pages than the database and the WAL hold, or if
+ * the database file is WAL_REPAIR_NOTICE. */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
+bool wal_has_repair_notice(const char *db_path);
 
 /* Writes the WAL, if there is one, over itself and syncs it.  After a sync that failed Linux takes
  * the pages for clean: they can be read, the next sync succeeds, and they are not on the disk.  A
