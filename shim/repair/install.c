@@ -8,7 +8,6 @@
 #include "shim/store/files/set_aside.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -109,17 +108,6 @@ void install_remove_spare(const char *data_dir)
 }
 
 /* --- replacing -------------------------------------------------------------------------------- */
-
-bool install_has_reader(const char *data_dir)
-{
-	int fd = open(JOINED(data_dir, "/" STORE_DB_NAME), O_RDONLY | O_CLOEXEC);
-	struct flock lock = {.l_type = F_WRLCK};
-	bool is_locked = fd >= 0 && !fcntl(fd, F_GETLK, &lock) && lock.l_type != F_UNLCK;
-
-	if (fd >= 0)
-		close(fd);
-	return is_locked;
-}
 
 enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 {

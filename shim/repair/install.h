@@ -24,9 +24,6 @@ enum keeping {
 	KEEP_LATEST, /* in kedge.db.repaired/, until the next repair; nothing was lost */
 };
 
-/* Whether another process has the database open.  When it closes the old file, SQLite could delete
- * the WAL of the new one. */
-bool install_has_reader(const char *data_dir);
 /* Creates hard links to the database and its WAL.  A directory also gets the report. */
 enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes report,
 		      char ret_kept[PATH_MAX], char problem[PROBLEM_BYTES]);

@@ -84,11 +84,12 @@ enum err rebuild_check_possible(const char *data_dir, int64_t used_bytes,
 			   REPAIRS_PER_DAY_MAX);
 }
 
+/* When another process closes the old file, SQLite could delete the WAL of the new one. */
 static enum err wait_for_readers(const struct rebuild *rebuild)
 {
 	const struct rebuild_options *options = rebuild->plan.options;
 
-	for (int waited_s = 0; install_has_reader(options->data_dir); waited_s++) {
+	for (int waited_s = 0; wal_is_in_use(rebuild->db_path); waited_s++) {
 		if (!options->is_automatic || waited_s == READER_WAIT_S)
 			return problem_say(
 				rebuild->problem, ERR_LOCKED,

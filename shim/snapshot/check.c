@@ -128,7 +128,9 @@ static enum err examine(const char *db_path, struct check_report *report, char *
 	if (e == ERR_DAMAGED) {
 		check_found(report, "%s", problem);
 		problem[0] = 0;
-		e = ERR_OK;
+		/* SQLite's recovery would hide the loss from the repair. */
+		if (wal_is_in_use(db_path))
+			e = ERR_OK;
 	}
 	if (!e)
 		e = check_open(examined, db_path, false);

@@ -4,11 +4,13 @@
 #include "shim/store/client_wait.h"
 #include "shim/store/db/examine.h"
 #include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/files/adopt.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/load.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 static enum err load(struct shell *shell, char *problem)
 {
@@ -82,11 +84,27 @@ enum err shell_open_unfinished(struct shell *shell, const char *data_dir,
 	return e;
 }
 
+/* Without a server, opening the database would discard every commit after a damaged frame. */
+static bool needs_wal_repair(const char *data_dir, char *problem)
+{
+	char *path = datadir_path(data_dir, STORE_DB_NAME);
+	bool is_damaged = path && !access(path, R_OK | W_OK) && !wal_is_in_use(path) &&
+			  wal_check(path, problem) == ERR_DAMAGED;
+
+	free(path);
+	return is_damaged;
+}
+
 enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
 {
-	enum err e = shell_open_unfinished(shell, data_dir, problem);
-	unsigned causes = e ? 0 : shell->store.wait.causes;
+	unsigned causes;
+	enum err e;
 
+	*shell = (struct shell){0};
+	if (needs_wal_repair(data_dir, problem))
+		return ERR_DAMAGED;
+	e = shell_open_unfinished(shell, data_dir, problem);
+	causes = e ? 0 : shell->store.wait.causes;
 	if (!causes)
 		return e;
 	shell_close(shell);

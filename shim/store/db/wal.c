@@ -74,6 +74,17 @@ static bool has_raced(const struct wal_scan *scan, struct wal_index before, cons
 	       (after.frames != before.frames && scan->recovered >= before.frames);
 }
 
+bool wal_is_in_use(const char *db_path)
+{
+	int fd = open(db_path, O_RDONLY | O_CLOEXEC);
+	struct flock lock = {.l_type = F_WRLCK};
+	bool is_locked = fd >= 0 && !fcntl(fd, F_GETLK, &lock) && lock.l_type != F_UNLCK;
+
+	if (fd >= 0)
+		close(fd);
+	return is_locked;
+}
+
 bool wal_has_repair_notice(const char *db_path)
 {
 	char text[sizeof(WAL_REPAIR_NOTICE)];

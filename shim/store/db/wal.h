@@ -26,6 +26,9 @@ enum wal_sight wal_look(const char *wal_path);
  * the database file is WAL_REPAIR_NOTICE. */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 bool wal_has_repair_notice(const char *db_path);
+/* Whether another process has the database open, which this one must not.  If none has, opening it
+ * runs SQLite's recovery, which destroys the evidence that wal_check() needs. */
+bool wal_is_in_use(const char *db_path);
 
 /* Writes the WAL, if there is one, over itself and syncs it.  After a sync that failed Linux takes
  * the pages for clean: they can be read, the next sync succeeds, and they are not on the disk.  A
