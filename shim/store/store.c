@@ -134,11 +134,13 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	if (!store->is_scratch)
 		seen_open(&store->seen, store->data_dir);
 	e = deferred_loss_find(store, conn, &numbers);
+	/* The users come first, because no start detects the loss again after set_back_mend(). */
+	if (!e && !store->config.consent.before_commit &&
+	    set_back_has_loss(&store->seen, row_main(store->newest_row), &numbers))
+		e = users_copy_restore(store->data_dir, conn);
 	if (e)
 		return explain(store->db_path, e, problem);
 	e = set_back_mend(conn, &store->seen, row_main(store->newest_row), &numbers, problem);
-	if (!e && store->seen.loss && !store->config.consent.before_commit)
-		e = users_copy_restore(store->data_dir, conn);
 	if (e)
 		return e;
 	store->identity = numbers.identity;

@@ -27,6 +27,12 @@ static const char *find_loss(const struct seen *seen, const struct schema_number
 			     "used it";
 }
 
+bool set_back_has_loss(const struct seen *seen, int64_t newest,
+		       const struct schema_numbers *numbers)
+{
+	return find_loss(seen, numbers, newest > numbers->head ? newest : numbers->head) != NULL;
+}
+
 static enum err write_numbers(struct conn *conn, const struct schema_numbers *numbers)
 {
 	enum err e =

@@ -11,6 +11,9 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/files/seen.h"
 
+/* Whether set_back_mend() would find that data is missing. */
+bool set_back_has_loss(const struct seen *seen, int64_t newest,
+		       const struct schema_numbers *numbers);
 /* Compares the database with what is remembered, and moves it and the numbers on where it must be.
  * What is remembered fits the database afterwards.  After the log was loaded, whose newest row is
  * of revision `newest`: below a compaction nobody looks for rows that are missing. */
