@@ -97,7 +97,7 @@ enum err small_copy(const struct remains *own, unsigned losses, int64_t next_hea
 		e = copy_table(own, TABLE_ALARMS, STMT_ALARM_SET, target);
 	if (!e)
 		e = copy_table(own, TABLE_STATE, STMT_STATE_SET, target);
-	if (!e && losses & (LOSS_LEASES | LOSS_ROWS | LOSS_OUTDATED))
+	if (!e && losses & (LOSS_LEASES | LOSS_ROWS | LOSS_OUTDATED | LOSS_TAIL))
 		e = conn_exec(target, grant_sql);
 	return e;
 }
