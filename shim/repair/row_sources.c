@@ -142,14 +142,19 @@ enum err row_plan_gather(struct row_plan *plan, char problem[PROBLEM_BYTES])
 	const struct rebuild_options *options = plan->options;
 	struct catalog *log = plan->own->log;
 	enum err e = ERR_OK;
+	bool has_damage;
 
 	plan->report->rows_damaged = count_damaged(log);
 	for (size_t i = 0; i < options->donor_count && !e; i++)
 		e = add_donor(plan, &options->donors[i], problem);
-	if (!e && (log->gap_count || plan->own->losses || count_damaged(log)))
+	has_damage = log->gap_count || plan->own->losses || count_damaged(log);
+	if (!e && has_damage)
 		e = add_local_snapshots(plan, problem);
 	if (!e)
 		e = remains_find_gaps(plan->own, options->known_head == plan->own->head);
+	/* After a dropped write, all pages are valid and only the row numbers show the gap. */
+	if (!e && !has_damage && log->gap_count)
+		e = add_local_snapshots(plan, problem);
 	for (size_t i = 0; i < plan->donor_count && !e; i++)
 		plan->report->rows_repaired += donor_close_gaps(&plan->donors[i], plan->own);
 	if (!e && log->gap_count && options->index)
