@@ -15,6 +15,7 @@
 #include "shim/store/files/set_aside.h"
 #include "shim/store/wait_mark.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
@@ -30,6 +31,7 @@ struct rebuild {
 	char *findings; /* collected for the kept directory if the caller does not print them */
 	size_t findings_size;
 	char *problem;
+	bool was_missing; /* db_path is a stub that this repair has created */
 };
 
 /* The worst comes first. */
@@ -284,7 +286,8 @@ static enum err carry_out(struct rebuild *rebuild)
 /* The database is missing from a directory that had one.  Its WAL may still hold rows. */
 static bool is_lost(const struct rebuild *rebuild)
 {
-	return access(rebuild->db_path, F_OK) && has_served(rebuild->plan.options->data_dir);
+	return access(rebuild->db_path, F_OK) && errno == ENOENT &&
+	       has_served(rebuild->plan.options->data_dir);
 }
 
 static enum err run(struct rebuild *rebuild)
@@ -298,14 +301,16 @@ static enum err run(struct rebuild *rebuild)
 		if (e || (options->is_automatic && !options->is_dry_run))
 			return e;
 	}
+	rebuild->was_missing = is_lost(rebuild);
 	/* The file is not empty, because SQLite would then delete the WAL. */
-	if (is_lost(rebuild) &&
+	if (rebuild->was_missing &&
 	    !small_file_replace(rebuild->db_path, BYTES_LITERAL("This file was missing.\n"), 0600))
 		return problem_say(rebuild->problem, ERR_STORAGE, "cannot create %s",
 				   rebuild->db_path);
 	e = wait_for_readers(rebuild);
 	/* A server has tried to adopt another program's pages at its start. */
-	if (!e && !options->is_automatic && !wal_check(rebuild->db_path, rebuild->problem))
+	if (!e && !options->is_automatic && !rebuild->was_missing &&
+	    !wal_check(rebuild->db_path, rebuild->problem))
 		e = adopt(rebuild->db_path, rebuild->problem);
 	if (e)
 		return e;
@@ -348,6 +353,8 @@ enum err rebuild_database(const struct rebuild_options *options, struct check_re
 		problem_say(problem, e, "%s", e == ERR_NO_SPACE ? "the disk is full" : err_text(e));
 	row_plan_fini(&rebuild.plan);
 	remains_close(rebuild.plan.own);
+	if (rebuild.was_missing && options->is_dry_run)
+		unlink(rebuild.db_path);
 	datadir_unlock(lock_fd);
 	if (!given_out && report->out)
 		fclose(report->out);
