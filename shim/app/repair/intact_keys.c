@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/repair/intact_keys.h"
 
-#include "shim/snapshot/records.h"
+#include "shim/index/index.h"
+#include "shim/store/db/stored_value.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/merge/behind.h"
 #include "sync/merge/effect.h"
@@ -90,27 +91,20 @@ static enum err note_object(struct key_history *history)
 static enum err read_visible(struct key_history *history, const struct row *row)
 {
 	struct conn *conn = history->spaces->conn;
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_VALUE_AT);
 	struct bytes stored;
-	bool found = false;
-	enum err e;
+	enum err e = stored_value_open(conn, row->rev, &stored);
 
-	if (!stmt)
-		return conn->unprepared;
 	history->visible =
 		(struct row){.create_revision = row->create_revision, .version = row->version};
 	history->is_lost = false;
 	arena_reset(&history->values);
-	sqlite3_bind_int64(stmt, 1, row->rev);
-	e = conn_step(conn, stmt, &found);
-	if (!e && found && row->version) {
-		stored = records_column(stmt, 0);
+	if (stored.size && row->version) {
 		history->is_lost = row_is_placeholder(row->rev, stored);
 		if (!arena_copy(&history->values, bytes_of(stored.data, row->value.size),
 				&history->visible.value))
 			e = fault(ERR_NOMEM, "a value");
 	}
-	sqlite3_reset(stmt);
+	stored_value_close(conn);
 	return e || !row->version ? e : note_object(history);
 }
 

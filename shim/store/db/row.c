@@ -3,6 +3,7 @@
 #include "shim/store/db/conn.h"
 
 #include "shim/store/db/lost_value.h"
+#include "shim/store/db/stored_value.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -139,19 +140,33 @@ static void keep(struct conn *conn, int64_t row, size_t value_bytes, const uint8
 		value_cache_put(conn->values, row, bytes_of(value, value_bytes));
 }
 
-static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes, uint8_t *room)
+enum err stored_value_open(struct conn *conn, int64_t row, struct bytes *ret_stored)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_VALUE_AT);
-	struct bytes stored;
 	bool found = false;
 	enum err e;
 
+	*ret_stored = bytes_of(NULL, 0);
 	if (!stmt)
 		return conn->unprepared;
 	sqlite3_bind_int64(stmt, 1, row);
 	e = conn_step(conn, stmt, &found);
+	if (!e && found)
+		*ret_stored = column_bytes(stmt, 0);
+	return e;
+}
+
+void stored_value_close(struct conn *conn)
+{
+	sqlite3_reset(conn->stmt[STMT_VALUE_AT]);
+}
+
+static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes, uint8_t *room)
+{
+	struct bytes stored;
+	enum err e = stored_value_open(conn, row, &stored);
+
 	if (!e) {
-		stored = found ? column_bytes(stmt, 0) : bytes_of(NULL, 0);
 		if (stored.size != value_bytes + ROW_VALUE_CRC_BYTES ||
 		    load_crc(stored.data + value_bytes) !=
 			    row_value_crc(row, bytes_of(stored.data, value_bytes)))
@@ -159,7 +174,7 @@ static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes,
 		else if (value_bytes)
 			memcpy(room, stored.data, value_bytes);
 	}
-	sqlite3_reset(stmt);
+	stored_value_close(conn);
 	return e;
 }
 

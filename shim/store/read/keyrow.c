@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/read/keyrow.h"
 
+#include "shim/store/db/stored_value.h"
+
 static enum err read_value(struct conn *conn, const struct version *version, struct arena *arena,
 			   struct bytes *ret_value)
 {
@@ -62,19 +64,10 @@ enum err keyrow_read(struct conn *conn, const struct index_pair *pair, bool with
 
 static bool is_placeholder(struct conn *conn, int64_t row)
 {
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_VALUE_AT);
-	struct bytes stored = {0};
-	bool found = false;
+	struct bytes stored;
+	bool found = !stored_value_open(conn, row, &stored) && row_is_placeholder(row, stored);
 
-	if (!stmt)
-		return false;
-	sqlite3_bind_int64(stmt, 1, row);
-	if (!conn_step(conn, stmt, &found) && found) {
-		stored.data = sqlite3_column_blob(stmt, 0);
-		stored.size = (size_t)sqlite3_column_bytes(stmt, 0);
-	}
-	found = stored.size && row_is_placeholder(row, stored);
-	sqlite3_reset(stmt);
+	stored_value_close(conn);
 	return found;
 }
 
