@@ -203,4 +203,35 @@ static inline void site_verify(struct site *site)
 	assert_int_equal(failed, site->outcome.lost_values);
 }
 
+/* Key N gets the revision N + 2. */
+static inline void fill(struct site *site)
+{
+	for (int key = 0; key < KEYS; key++)
+		site_write(site, key, 300);
+}
+
+static inline const char *inside(const struct site *site, const char *name)
+{
+	static char path[PATH_BYTES];
+
+	snprintf(path, sizeof(path), "%s/%s", site->rig.dir, name);
+	return path;
+}
+
+static inline off_t find(const char *path, const char *text)
+{
+	struct bytes file = file_contents(path);
+	const uint8_t *found = memmem(file.data, file.size, text, strlen(text));
+
+	assert_non_null(found);
+	return found - file.data;
+}
+
+static inline void assert_exact(struct site *site)
+{
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.losses, 0);
+	site_verify(site);
+}
+
 #endif

@@ -4,35 +4,12 @@
 #include "shim/base/loss_note.h"
 #include "shim/repair/install.h"
 #include "shim/repair/repair_log.h"
+#include "shim/snapshot/local_snapshots.h"
 #include "shim/store/files/set_aside.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_setup, site_teardown)
 
 static const uint8_t zeros[DB_PAGE_BYTES];
-
-/* Key N gets the revision N + 2. */
-static void fill(struct site *site)
-{
-	for (int key = 0; key < KEYS; key++)
-		site_write(site, key, 300);
-}
-
-static const char *inside(const struct site *site, const char *name)
-{
-	static char path[PATH_BYTES];
-
-	snprintf(path, sizeof(path), "%s/%s", site->rig.dir, name);
-	return path;
-}
-
-static off_t find(const char *path, const char *text)
-{
-	struct bytes file = file_contents(path);
-	const uint8_t *found = memmem(file.data, file.size, text, strlen(text));
-
-	assert_non_null(found);
-	return found - file.data;
-}
 
 static void scratch(const char *path, const char *text)
 {
@@ -48,13 +25,6 @@ static void swap_with_copy(struct site *site)
 {
 	rig_down(&site->rig);
 	assert_int_equal(renameat2(AT_FDCWD, site->db, AT_FDCWD, site->copy, RENAME_EXCHANGE), 0);
-}
-
-static void assert_exact(struct site *site)
-{
-	assert_int_equal(site_rebuild(site), ERR_OK);
-	assert_int_equal(site->outcome.losses, 0);
-	site_verify(site);
 }
 
 static void assert_refused(struct site *site, unsigned losses)
@@ -419,6 +389,30 @@ static void test_a_running_server_repairs_a_page_whose_rows_are_all_valid(void *
 	assert_exact(site);
 }
 
+/* The disk has dropped a write, so the page is an older version with a valid checksum. */
+static void test_a_local_snapshot_closes_a_gap_between_valid_pages(void **state)
+{
+	struct site *site = *state;
+	uint8_t page[DB_PAGE_BYTES];
+	off_t at;
+
+	for (int key = 0; key < 20; key++)
+		site_write(site, key, 300);
+	rig_down(&site->rig);
+	at = find(site->db, "value-21-") / DB_PAGE_BYTES * DB_PAGE_BYTES;
+	memcpy(page, file_contents(site->db).data + at, sizeof(page));
+	site_up(site);
+	for (int key = 20; key < KEYS; key++)
+		site_write(site, key, 100);
+	site_copy(site);
+	site->options.donor_count = 0;
+	rig_down(&site->rig);
+	overwrite(site->db, at, page, sizeof(page));
+	assert_refused(site, LOSS_ROWS);
+	local_snapshots_remember(site->rig.dir, site->copy);
+	assert_exact(site);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -438,6 +432,7 @@ int main(void)
 		TEST(test_a_page_that_hides_one_of_its_rows_is_a_gap),
 		TEST(test_a_page_that_belongs_elsewhere_is_not_used),
 		TEST(test_a_running_server_repairs_a_page_whose_rows_are_all_valid),
+		TEST(test_a_local_snapshot_closes_a_gap_between_valid_pages),
 		TEST(test_the_header_and_the_root_hold_no_data),
 		TEST(test_repairs_are_limited_and_keep_one_damaged_file),
 		TEST(test_only_three_databases_with_losses_are_kept),
