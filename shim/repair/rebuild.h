@@ -33,7 +33,7 @@ enum rebuild_loss {
 	LOSS_GIVEN_UP = 1 << 7, /* all rows of the keys in rebuild_options.given_up */
 };
 
-/* After any other loss, the store continues as after a detected rollback (set_back.h): with new IDs,
+/* After any other loss, the store continues as after a rollback (set_back.h): with new IDs,
  * at a revision that no client has seen, and with its history compacted. */
 #define LOSSES_IN_PLACE (LOSS_VALUES | LOSS_LEASES)
 /* A server that is not in a pair accepts these losses automatically. */

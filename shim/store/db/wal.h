@@ -10,7 +10,8 @@
 #include "shim/store/store.h"
 
 /* The contents of the database file while a repair removes its WAL (shim/repair/install.h). */
-#define WAL_REPAIR_NOTICE "A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
+#define WAL_REPAIR_NOTICE \
+	"A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
 
 enum wal_sight {
 	WAL_SOUND, /* or there is none */
