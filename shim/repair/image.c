@@ -183,7 +183,8 @@ uint32_t image_page_count(const struct image *image, enum image_view view)
 {
 	uint32_t frames = image->frames[view];
 
-	return frames ? image->wal.frames[frames - 1].pages_after : image->file_pages;
+	return frames ? MIN(image->wal.frames[frames - 1].pages_after, INT32_MAX)
+		      : image->file_pages;
 }
 
 static enum page_quality read_frame(const struct image *image, uint32_t index, uint8_t *page)
