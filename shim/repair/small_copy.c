@@ -2,6 +2,7 @@
 #include "shim/repair/small_copy.h"
 
 #include "shim/snapshot/records.h"
+#include "shim/store/deferred_loss.h"
 
 #include <sys/param.h>
 
@@ -97,6 +98,8 @@ enum err small_copy(const struct remains *own, unsigned losses, int64_t next_hea
 		e = copy_table(own, TABLE_ALARMS, STMT_ALARM_SET, target);
 	if (!e)
 		e = copy_table(own, TABLE_STATE, STMT_STATE_SET, target);
+	if (!e && next_head && salvage_setting(own->small, SETTING_LIGHT, 0) > own->head)
+		e = deferred_loss_put(target, next_head);
 	if (!e && losses & (LOSS_LEASES | LOSS_ROWS | LOSS_OUTDATED | LOSS_TAIL))
 		e = conn_exec(target, grant_sql);
 	return e;

@@ -25,27 +25,43 @@ static int64_t wall_ms(const struct store *store)
 	return clock->wall_ms ? clock->wall_ms(clock->context) : 0;
 }
 
+static struct deferred_loss_record record_of(int64_t revision, int64_t date_ms)
+{
+	return (struct deferred_loss_record){htobe64((uint64_t)revision),
+					     htobe64((uint64_t)MAX(date_ms, 0))};
+}
+
 static struct deferred_loss_record note_loss(struct store *store, int64_t revision)
 {
 	int64_t opened_ms = wall_ms(store) - uptime_ms(store);
 
 	store->has_found_deferred_loss = true;
-	return (struct deferred_loss_record){htobe64((uint64_t)revision),
-					     htobe64((uint64_t)MAX(opened_ms, 0))};
+	return record_of(revision, opened_ms);
+}
+
+static enum err put_record(struct conn *conn, struct deferred_loss_record record)
+{
+	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SET);
+
+	if (!stmt)
+		return conn->unprepared;
+	sqlite3_bind_blob(stmt, 1, RECORD_NAME, sizeof(RECORD_NAME) - 1, SQLITE_STATIC);
+	sqlite3_bind_blob(stmt, 2, &record, sizeof(record), SQLITE_STATIC);
+	return conn_run(conn, stmt);
 }
 
 static enum err commit_record(struct store *store, struct conn *conn, int64_t revision)
 {
-	const struct deferred_loss_record record = note_loss(store, revision);
-	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SET);
-	enum err e = stmt ? conn_do(conn, STMT_BEGIN) : conn->unprepared;
+	enum err e = conn_do(conn, STMT_BEGIN);
 
-	if (e)
-		return e;
-	sqlite3_bind_blob(stmt, 1, RECORD_NAME, sizeof(RECORD_NAME) - 1, SQLITE_STATIC);
-	sqlite3_bind_blob(stmt, 2, &record, sizeof(record), SQLITE_STATIC);
-	e = conn_run(conn, stmt);
+	if (!e)
+		e = put_record(conn, note_loss(store, revision));
 	return e ? e : conn_do(conn, STMT_COMMIT);
+}
+
+enum err deferred_loss_put(struct conn *conn, int64_t revision)
+{
+	return put_record(conn, record_of(revision, clock_system.wall_ms(NULL)));
 }
 
 enum err deferred_loss_find(struct store *store, struct conn *conn, struct schema_numbers *numbers)

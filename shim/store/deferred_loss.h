@@ -28,6 +28,8 @@ struct deferred_loss {
  * A single server commits the record.  A member of a pair moves numbers->light to
  * store_lost_until() instead, because its peer may still have the writes. */
 enum err deferred_loss_find(struct store *store, struct conn *conn, struct schema_numbers *numbers);
+/* Writes the record in the transaction of a repair that moves the head past the lost revisions. */
+enum err deferred_loss_put(struct conn *conn, int64_t revision);
 /* batch_jump(), which also writes the record if the head passes store_lost_until(). */
 enum err deferred_loss_jump(struct batch *batch, int64_t revision);
 

@@ -8,6 +8,8 @@
 #include "shim/snapshot/save.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/files/users_copy.h"
+#include "sync/kube/takeover_guard.h"
+#include "sync/rules/heartbeat.h"
 
 #include <endian.h>
 
@@ -117,6 +119,42 @@ static void test_a_key_whose_lease_was_lost_with_the_wal_still_expires(void **st
 	assert_null(rig_get(&site->rig, "leased", 0));
 }
 
+static enum err put_lease(struct site *site, const char *holder, int time)
+{
+	char value[KIB];
+	struct op put = {.kind = OP_PUT, .in.put.key = BYTES_LITERAL("/registry/leases/shop/x")};
+
+	snprintf(value, sizeof(value),
+		 "{\"kind\":\"Lease\",\"apiVersion\":\"coordination.k8s.io/v1\","
+		 "\"metadata\":{\"name\":\"x\"},\"spec\":{\"holderIdentity\":\"%s\","
+		 "\"leaseDurationSeconds\":15,\"renewTime\":\"%d\"}}\n",
+		 holder, time);
+	put.in.put.value = bytes_of_string(value);
+	return rig_do(&site->rig, &put);
+}
+
+static void test_a_lease_is_protected_after_a_repair_with_new_revisions(void **state)
+{
+	struct site *site = *state;
+
+	site->rig.config.light = heartbeat_judge;
+	site->rig.config.check_put = takeover_guard_check;
+	fill_file_and_wal(site);
+	assert_int_equal(put_lease(site, "one", 1), ERR_OK);
+	assert_int_equal(put_lease(site, "one", 2), ERR_OK);
+	site->head += 2;
+	site_write(site, 0, 300);
+	site_write(site, 0, 300);
+	kill_store(site, false);
+	cut_last_commit(site);
+	site->options.accepted = LOSSES_SERVED;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	site_up(site);
+	assert_int_equal(put_lease(site, "two", 3), ERR_OVERTAKEN);
+	rig_advance(&site->rig, 15 * NS_PER_SECOND);
+	assert_int_equal(put_lease(site, "two", 3), ERR_OK);
+}
+
 static void test_a_dry_run_creates_no_database(void **state)
 {
 	struct site *site = *state;
@@ -174,6 +212,7 @@ int main(void)
 		TEST(test_a_check_keeps_the_evidence_of_lost_commits),
 		TEST(test_a_backup_does_not_discard_a_damaged_wal),
 		TEST(test_a_key_whose_lease_was_lost_with_the_wal_still_expires),
+		TEST(test_a_lease_is_protected_after_a_repair_with_new_revisions),
 		TEST(test_a_dry_run_creates_no_database),
 		TEST(test_an_older_database_gets_its_users_even_after_a_failed_start),
 	};
