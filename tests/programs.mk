@@ -46,6 +46,10 @@ test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
+# This test replaces functions of replication, which the harness would link a second time.
+$(OUT)/tests/unit/pair/test_catchup_retry: %: %.o $(OUT)/libkedge.a
+	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
+
 $(OUT)/tests/bench/sync: $(OUT)/tests/bench/sync.o $(OUT)/tests/unit/engine/engine_rig.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
