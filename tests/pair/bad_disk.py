@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""bad_disk.py KEDGE [--long | SCENARIO...] : a disk hangs, is slow, fails or has no room.
+"""bad_disk.py KEDGE [--long | SCENARIO...] : a disk hangs, is slow, fails or is full.
 
 strace delays or fails the system calls of a single thread or on a single file.
 """

@@ -154,7 +154,10 @@ int paired_repair(struct program *program, int status)
 {
 	bool is_wanted = atomic_load(&program->repairs);
 	const struct repair_handoff handoff = {
-		is_wanted, program->stand_in[0] ? NULL : program->last_index, program->last_head};
+		.is_requested = is_wanted,
+		.index = program->stand_in[0] ? NULL : program->last_index,
+		.head = program->last_head,
+	};
 
 	if (program->stand_in[0] && program->store_started && !is_wanted)
 		repair_files_clean(program->config.data_dir);
@@ -405,7 +408,7 @@ static char **read_list(const char *path)
 
 	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) &&
 	    buffer_append(&all, bytes_of("", 1)))
-		list = calloc(all.size + 1, sizeof(*list)); /* with room for one more string */
+		list = calloc(all.size + 1, sizeof(*list)); /* with one spare slot */
 	if (!list) {
 		buffer_fini(&all);
 		return NULL;

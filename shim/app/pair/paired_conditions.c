@@ -231,8 +231,7 @@ static void add_alone(const struct condition_listing *list)
 			    ? "Check that member's disk with `dmesg`. If it is lost for "
 			      "good, " REPLACE_IT
 			    : "Start the other member, or repair the network between the members. "
-			      "If that"
-			      " member is lost for good, " REPLACE_IT,
+			      "If that member is lost for good, " REPLACE_IT,
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
 	else if (peer->role == PAIR_WAITING || list->status->stream.is_declined)
 		add(list, CONDITION_DEGRADED,

@@ -38,8 +38,7 @@ static bool sleep_unless_stopped(struct systemd *systemd, unsigned failures)
 	sigaddset(&stops, SIGTERM);
 	sigaddset(&stops, SIGINT);
 	log_warn("delaying the start, because kedge keeps failing. Fix the error that is logged "
-		 "above."
-		 " To start at once, restart the service",
+		 "above. To start at once, restart the service",
 		 LOG_INT("failures", failures), LOG_INT("delay-ms", delay_ms));
 	for (int left_s = (int)(delay_ms / MS_PER_SECOND); left_s > 0; left_s--) {
 		systemd_notify(systemd, "%sSTATUS=failed %u times in a row; starting in %d s",

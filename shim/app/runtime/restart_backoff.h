@@ -22,7 +22,7 @@ struct restart_backoff {
 /* Call it before the start.  False: a signal to stop has ended the wait. */
 bool restart_backoff_wait(struct restart_backoff *backoff, struct systemd *systemd);
 void restart_backoff_record(struct restart_backoff *backoff, bool has_failed);
-/* Puts the count into a NULL-terminated environment that has room for one more variable. */
+/* Puts the count into a NULL-terminated environment that has one spare slot. */
 void restart_backoff_export(struct restart_backoff *backoff, char **variables);
 
 #endif

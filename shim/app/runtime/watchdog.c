@@ -171,8 +171,7 @@ static void warn(struct watchdog *watchdog)
 	watchdog->has_warned = true;
 	log_warn("the database writer is stuck in a commit; check the disk. Until the commit "
 		 "finishes, writes time out and /health fails. The systemd watchdog is notified "
-		 "only "
-		 "while the disk makes progress",
+		 "only while the disk makes progress",
 		 LOG_INT("waited-ms", waited_ns / NS_PER_MS));
 }
 

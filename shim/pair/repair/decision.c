@@ -27,8 +27,8 @@ static struct term_extent find_term(const struct lineage *peer, uint64_t mark)
 							  : peer->has_restarted;
 
 		if (terms->list[i].mark == mark)
-			return (struct term_extent){terms_end(terms, i, peer->head),
-						    !has_restarted};
+			return (struct term_extent){.end = terms_end(terms, i, peer->head),
+						    .is_continuous = !has_restarted};
 	}
 	return (struct term_extent){0};
 }
@@ -91,12 +91,12 @@ enum repair_coverage repair_compare(const struct election_facts *facts,
 
 static struct repair_decision proceed(enum repair_action action)
 {
-	return (struct repair_decision){REPAIR_UNDER_WAY, action};
+	return (struct repair_decision){.step = REPAIR_UNDER_WAY, .action = action};
 }
 
 static struct repair_decision wait_for(enum repair_step step)
 {
-	return (struct repair_decision){step, ACTION_NONE};
+	return (struct repair_decision){.step = step, .action = ACTION_NONE};
 }
 
 static bool is_peer_intact(const struct repair_situation *now)
@@ -115,15 +115,19 @@ static bool may_fetch(const struct repair_situation *now)
 static struct repair_decision fetch(const struct repair_situation *now)
 {
 	return (struct repair_decision){
-		now->is_fetch_failing ? REPAIR_FETCH_FAILS : REPAIR_UNDER_WAY, ACTION_FETCH};
+		.step = now->is_fetch_failing ? REPAIR_FETCH_FAILS : REPAIR_UNDER_WAY,
+		.action = ACTION_FETCH,
+	};
 }
 
 /* Without a repair, clients are still better served by the intact member. */
 static struct repair_decision run_damaged(const struct repair_situation *now, enum repair_step step)
 {
-	return (struct repair_decision){step, now->role == PAIR_LEADER && is_peer_intact(now)
-						      ? ACTION_SWITCHOVER
-						      : ACTION_NONE};
+	return (struct repair_decision){
+		.step = step,
+		.action = now->role == PAIR_LEADER && is_peer_intact(now) ? ACTION_SWITCHOVER
+									  : ACTION_NONE,
+	};
 }
 
 static bool is_peer_newer(const struct repair_situation *now)
@@ -157,7 +161,7 @@ static struct repair_decision decide_running(const struct repair_situation *now)
 
 /* Whether the pair may continue with the peer's data.  Rows are tried first where they would keep
  * a write, or the role of a degraded leader. */
-static bool may_give_way(const struct repair_situation *now)
+static bool may_yield(const struct repair_situation *now)
 {
 	if (!now->peer.number || now->coverage == COVERAGE_UNKNOWN || now->peer.stale)
 		return false;
@@ -177,7 +181,7 @@ static enum repair_step find_obstacle(const struct repair_situation *now)
 		return REPAIR_PEER_TOO_OLD;
 	if (now->coverage == COVERAGE_UNKNOWN)
 		return REPAIR_UNDER_WAY;
-	if (may_give_way(now))
+	if (may_yield(now))
 		return REPAIR_LIMIT_REACHED;
 	return now->peer.stale || !now->peer.epoch ? REPAIR_NO_COPY : REPAIR_PEER_BEHIND;
 }
@@ -188,7 +192,7 @@ static struct repair_decision decide_suspended(const struct repair_situation *no
 	bool peer_leads = now->peer.role == PAIR_DEGRADED;
 	enum repair_step obstacle = find_obstacle(now);
 
-	if (may_give_way(now) && !now->has_yielded && !now->is_peer_old)
+	if (may_yield(now) && !now->has_yielded && !now->is_peer_old)
 		return proceed(ACTION_YIELD);
 	if (now->lacks_room)
 		return wait_for(REPAIR_NO_SPACE);
@@ -196,7 +200,7 @@ static struct repair_decision decide_suspended(const struct repair_situation *no
 		return proceed(ACTION_REBUILD);
 	if (now->has_donor)
 		return proceed(ACTION_USE_DONOR);
-	if (may_give_way(now) && is_peer_intact(now) && !now->is_at_limit)
+	if (may_yield(now) && is_peer_intact(now) && !now->is_at_limit)
 		return proceed(peer_leads || now->is_peer_old ? ACTION_SET_ASIDE : ACTION_NONE);
 	if (may_salvage && now->has_waited && !peer_leads)
 		return proceed(ACTION_SALVAGE);
@@ -214,7 +218,7 @@ static struct repair_decision decide_suspended(const struct repair_situation *no
 /* The peer may have changed since the database was set aside, so it is judged again. */
 static struct repair_decision decide_empty(const struct repair_situation *now)
 {
-	struct repair_decision decision = {REPAIR_UNDER_WAY, ACTION_STAY_OUT};
+	struct repair_decision decision = {.step = REPAIR_UNDER_WAY, .action = ACTION_STAY_OUT};
 
 	if (!now->peer.number)
 		decision.step = REPAIR_PEER_AWAY;

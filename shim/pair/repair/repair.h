@@ -40,7 +40,7 @@ struct pair_repair {
 enum err repair_open(struct pair_repair *repair, char problem[PAIR_PROBLEM_BYTES]);
 void repair_start(struct pair_repair *repair, struct verifier *verifier);
 void repair_stop(struct pair_repair *repair);
-/* A corrupt peer that has not given way may have writes that this member lacks, and disconnects for
+/* A corrupt peer that has not yielded may have writes that this member lacks, and disconnects for
  * each rebuild.  This member must not take over meanwhile. */
 bool repair_awaits_peer(const struct pair_repair *repair);
 void repair_close(struct pair_repair *repair); /* after the loop has ended */

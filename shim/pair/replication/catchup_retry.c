@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #define CHECK_MS 500
-#define NO_ROOM_MS 600000 /* then the member asks again, because the data may have shrunk */
+#define NO_SPACE_MS 600000 /* then the member asks again, because the data may have shrunk */
 #define CHEAP_BYTES ((int64_t)(4 * MIB)) /* a copy that is interrupted earlier restarts at once */
 
-static bool has_room(const struct replication *stream, int64_t bytes)
+static bool has_space(const struct replication *stream, int64_t bytes)
 {
 	struct statvfs disk;
 
@@ -40,7 +40,7 @@ static bool is_due(const struct replication *stream)
 	const struct catchup_retry *retry = &stream->retry;
 
 	return clock_now_ns(&clock_system) >= retry->until_ns ||
-	       (retry->delay.needed_bytes && has_room(stream, retry->delay.needed_bytes));
+	       (retry->delay.needed_bytes && has_space(stream, retry->delay.needed_bytes));
 }
 
 static void on_timer(struct loop_timer *timer)
@@ -63,7 +63,7 @@ bool catchup_retry_postpones(struct replication *stream)
 	return true;
 }
 
-/* The incomplete copy that a crash has left would take the room of the next one. */
+/* An incomplete copy from before a crash may occupy the space that the next one needs. */
 static void remove_leftover(const struct replication *stream)
 {
 	char path[PATH_MAX];
@@ -76,16 +76,16 @@ bool catchup_retry_accepts(struct replication *stream, const Kedge__Stream__Pair
 {
 	int64_t bytes = begin->needed_bytes;
 
-	if (!stream->snapshot && !has_room(stream, bytes))
+	if (!stream->snapshot && !has_space(stream, bytes))
 		remove_leftover(stream);
-	if (stream->role != PAIR_CATCHING_UP || has_room(stream, bytes)) {
+	if (stream->role != PAIR_CATCHING_UP || has_space(stream, bytes)) {
 		set_state(stream, begin->is_copy, (struct catchup_delay){0});
 		return true;
 	}
 	log_error("pair: cannot catch up: the disk is too full for the leader's data. Free space on"
 		  " the disk",
 		  LOG_INT("needed-bytes", bytes));
-	set_state(stream, false, (struct catchup_delay){.ms = NO_ROOM_MS, .needed_bytes = bytes});
+	set_state(stream, false, (struct catchup_delay){.ms = NO_SPACE_MS, .needed_bytes = bytes});
 	follower_send_position(stream);
 	return false;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* catchup_retry.h - keeps a member from requesting the leader's data again and again in vain.
+/* catchup_retry.h - limits how often a member retries a catch-up that fails.
  *
- * The member declines data for which its disk has no room, and requests it when there is room.
+ * The member declines data that does not fit on its disk, and requests it when it fits.
  * After a full copy that failed or was interrupted, it backs off (retry_delay.h).
  *
  * Threads: the loop's, without the stream's lock.  Internal to replication. */

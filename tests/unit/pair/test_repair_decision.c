@@ -30,7 +30,7 @@ static const struct decision_case {
 } decisions[] = {
 	ROW(NONE, NONE, .phase = PHASE_SOUND, PEER(DAMAGED)),
 
-	/* The local rebuild comes first, needs room, and is tried once. */
+	/* The local rebuild comes first, needs disk space, and is tried once. */
 	ROW(UNDER_WAY, REBUILD, RUNNING(0), .is_repairable = true, ALONE),
 	ROW(UNDER_WAY, REBUILD, RUNNING(0), .is_repairable = true, PEER(VERIFIED)),
 	ROW(UNDER_WAY, NONE, RUNNING(0), .is_repairable = true, .is_donating = true),
