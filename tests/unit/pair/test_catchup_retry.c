@@ -103,6 +103,14 @@ static void data_is_declined_until_it_fits(void **state)
 	assert_int_equal(member.retry.delay.ms, 0);
 }
 
+static void the_file_of_a_running_copy_is_not_removed(void **state)
+{
+	member.snapshot = (struct snapshot_receiver *)state; /* never dereferenced */
+	assert_int_equal(close(creat(part_path, 0600)), 0);
+	assert_false(accepts(true, TOO_LARGE));
+	assert_int_equal(access(part_path, F_OK), 0);
+}
+
 /* The leader's commits wait for such a member. */
 static void a_follower_in_sync_never_waits(void **state)
 {
@@ -157,6 +165,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(data_is_declined_until_it_fits),
+		TEST(the_file_of_a_running_copy_is_not_removed),
 		TEST(a_follower_in_sync_never_waits),
 		TEST(each_failed_copy_doubles_the_delay_once),
 		TEST(the_timer_waits_for_the_deadline),
