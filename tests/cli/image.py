@@ -66,6 +66,8 @@ def copies_share_nothing(site):
     image.refuses("in use")
     image.kill()
     image.write("var/lib/kedge/data/notes.txt")
+    for name in "kedge.repairs", "kedge.donor", "kedge.donor-wal", "kedge.stand-in/kedge.db":
+        image.write("var/lib/kedge/data/" + name)
     image.write("var/lib/rancher/k3s/server/manifests/web.yaml")
     before, planned = image.state(), image.deletes("--dry-run")
     require("a dry run deletes nothing", image.state() == before)

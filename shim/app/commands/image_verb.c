@@ -11,7 +11,9 @@
 #include "shim/base/plain.h"
 #include "shim/base/replace_file.h"
 #include "shim/net/cert_dir.h"
+#include "shim/pair/repair/files.h"
 #include "shim/pair/state.h"
+#include "shim/repair/repair_log.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/users_copy.h"
@@ -68,9 +70,10 @@ static enum err delete_tree(struct image_task *task, const char *directory, cons
 static int is_state(const struct dirent *entry)
 {
 	static const char *const patterns[] = {
-		(STORE_DB_NAME "*"), SEEN_NAME,		  LOSS_NOTE_NAME, PEER_URLS_NAME,
-		USERS_COPY_NAME,     CONTROL_SOCKET_NAME, PAIR_DIRECTORY, "sync",
-		"sync.left-*",	     "last-backup"};
+		(STORE_DB_NAME "*"), SEEN_NAME,		  LOSS_NOTE_NAME,  PEER_URLS_NAME,
+		USERS_COPY_NAME,     CONTROL_SOCKET_NAME, PAIR_DIRECTORY,  "sync",
+		"sync.left-*",	     "last-backup",	  REPAIR_LOG_NAME, REPAIR_STAND_IN,
+		(REPAIR_DONOR "*")};
 
 	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
 		if (!fnmatch(patterns[i], entry->d_name, 0))
