@@ -76,6 +76,12 @@ bool catchup_retry_accepts(struct replication *stream, const Kedge__Stream__Pair
 {
 	int64_t bytes = begin->needed_bytes;
 
+	if (bytes > 0 && !begin->is_copy) { /* New rows fill the free pages first. */
+		struct store_stats stats;
+
+		store_stats(stream->store, &stats);
+		bytes -= stats.file_bytes - stats.in_use_bytes;
+	}
 	if (!stream->snapshot && !has_space(stream, bytes))
 		remove_leftover(stream);
 	if (stream->role != PAIR_CATCHING_UP || has_space(stream, bytes)) {

@@ -21,8 +21,15 @@
 static char directory[64], copy_path[96], part_path[96];
 static struct replication member;
 static int position_calls, declines;
+static int64_t free_page_bytes;
 
-/* These two replace the library's functions. */
+/* These three replace the library's functions. */
+void store_stats(const struct store *store, struct store_stats *ret_stats)
+{
+	(void)store;
+	*ret_stats = (struct store_stats){.file_bytes = free_page_bytes};
+}
+
 void follower_send_position(struct replication *stream)
 {
 	(void)stream;
@@ -47,6 +54,7 @@ static int set_up(void **state)
 	snprintf(part_path, sizeof(part_path), "%s/" COPY_NAME FRESH_PART, directory);
 	member = (struct replication){.config.data_dir = directory, .role = PAIR_CATCHING_UP};
 	position_calls = declines = 0;
+	free_page_bytes = 0;
 	return pthread_mutex_init(&member.lock, NULL) || loop_new(&member.loop);
 }
 
@@ -101,6 +109,15 @@ static void data_is_declined_until_it_fits(void **state)
 	assert_true(timer_sends_position());
 	assert_false(catchup_retry_postpones(&member));
 	assert_int_equal(member.retry.delay.ms, 0);
+}
+
+static void free_pages_count_for_rows_but_not_for_a_copy(void **state)
+{
+	(void)state;
+	assert_false(accepts(false, TOO_LARGE));
+	free_page_bytes = TOO_LARGE;
+	assert_true(accepts(false, TOO_LARGE));
+	assert_false(accepts(true, TOO_LARGE));
 }
 
 static void the_file_of_a_running_copy_is_not_removed(void **state)
@@ -165,6 +182,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(data_is_declined_until_it_fits),
+		TEST(free_pages_count_for_rows_but_not_for_a_copy),
 		TEST(the_file_of_a_running_copy_is_not_removed),
 		TEST(a_follower_in_sync_never_waits),
 		TEST(each_failed_copy_doubles_the_delay_once),
