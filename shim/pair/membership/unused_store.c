@@ -2,6 +2,7 @@
 #include "shim/pair/membership/unused_store.h"
 
 #include "shim/store/db/schema.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/files/datadir.h"
 
 #include <limits.h>
@@ -39,9 +40,13 @@ static bool is_empty_up_to(const char *data_dir, int64_t head_max)
 	return is_unused;
 }
 
+/* SQLite would discard the commits of a damaged WAL, and the database could then look empty. */
 bool unused_store_is_in(const char *data_dir)
 {
-	return is_empty_up_to(data_dir, 1);
+	char path[PATH_MAX], problem[STORE_PROBLEM_BYTES];
+
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
+	return (wal_is_in_use(path) || !wal_check(path, problem)) && is_empty_up_to(data_dir, 1);
 }
 
 bool unused_store_may_have_data(const char *data_dir)

@@ -4,6 +4,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/small_file.h"
+#include "shim/pair/membership/unused_store.h"
 #include "shim/repair/install.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/db/wal_index.h"
@@ -84,7 +85,7 @@ static void test_a_check_keeps_the_evidence_of_lost_commits(void **state)
 	assert_int_equal(rig_up(&site->rig, problem), ERR_DAMAGED);
 }
 
-static void test_a_backup_does_not_discard_a_damaged_wal(void **state)
+static void test_a_join_or_a_backup_does_not_discard_a_damaged_wal(void **state)
 {
 	struct site *site = *state;
 	struct snapshot_status status;
@@ -93,6 +94,7 @@ static void test_a_backup_does_not_discard_a_damaged_wal(void **state)
 	fill_file_and_wal(site);
 	kill_store(site, false);
 	overwrite(inside(site, WAL), find(inside(site, WAL), "value-70-"), "w", 1);
+	assert_false(unused_store_is_in(site->rig.dir));
 	e = save_snapshot(site->rig.dir, inside(site, "backup"), &status, problem);
 	find(inside(site, WAL), "walue-70-");
 	assert_int_equal(e, ERR_DAMAGED);
@@ -210,7 +212,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_replacement_that_was_interrupted_before_the_wal_was_removed),
 		TEST(test_a_check_keeps_the_evidence_of_lost_commits),
-		TEST(test_a_backup_does_not_discard_a_damaged_wal),
+		TEST(test_a_join_or_a_backup_does_not_discard_a_damaged_wal),
 		TEST(test_a_key_whose_lease_was_lost_with_the_wal_still_expires),
 		TEST(test_a_lease_is_protected_after_a_repair_with_new_revisions),
 		TEST(test_a_dry_run_creates_no_database),
