@@ -454,6 +454,6 @@ void transport_state(const struct transport *transport, struct transport_state *
 	}
 	snprintf(state.problem, sizeof(state.problem), "%s", transport->problem);
 	state.is_unrecognized = strstr(transport->problem, UNRECOGNIZED_CAUSE);
-	state.is_peer_stalled = transport->is_peer_stalled;
+	state.is_peer_stalled = transport->is_peer_stalled && !state.is_unrecognized;
 	*ret_state = state;
 }
