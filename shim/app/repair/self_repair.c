@@ -109,7 +109,7 @@ static bool is_member(const char *data_dir)
 }
 
 /* A fault and the verifier may both have stopped the server.  The second signal would stay pending,
- * and end the restarted program. */
+ * and end the restarted program.  An operator's signal is raised again with the code SI_QUEUE. */
 static void drop_own_signal(void)
 {
 	siginfo_t info;
@@ -117,8 +117,9 @@ static void drop_own_signal(void)
 
 	sigemptyset(&term);
 	sigaddset(&term, SIGTERM);
-	if (sigtimedwait(&term, &info, &(struct timespec){0}) == SIGTERM && info.si_pid != getpid())
-		kill(getpid(), SIGTERM);
+	if (sigtimedwait(&term, &info, &(struct timespec){0}) == SIGTERM &&
+	    (info.si_pid != getpid() || info.si_code == SI_QUEUE))
+		sigqueue(getpid(), SIGTERM, (union sigval){0});
 }
 
 int self_repair_run(struct program *program, int status)
