@@ -220,6 +220,15 @@ def test_unclaimed(manager):
     manager.stop()
 
 
+def test_repair_at_start(manager):
+    with open(manager.folder + "/data/kedge.db", "r+b") as database:
+        database.write(b"R")  # one bit differs from the S of "SQLite"
+    manager.start(*listen_flags(manager), sockets=(manager.unix, manager.tcp))
+    ok("the start repairs the database", manager.said("repaired the database"))
+    ok("the same start then succeeds", manager.expect("READY=1") and get(manager.port) == b"ok")
+    ok("the repaired server stops", manager.stop() == 0)
+
+
 def test_failed_start(manager):
     manager.start(*listen_flags(manager))  # the port is taken, and nobody handed it over
     ok("a start that fails says why", manager.status("address already in use"))
@@ -229,7 +238,7 @@ def test_failed_start(manager):
 def main():
     with tempfile.TemporaryDirectory(prefix="kedge-service-") as folder:
         manager = Manager(folder)
-        for test in (test_life, test_restart, test_sync, test_unclaimed, test_failed_start):
+        for test in (test_life, test_repair_at_start, test_restart, test_sync, test_unclaimed, test_failed_start):
             try:
                 test(manager)
             except Exception as error:  # one that breaks off is a failure of its own

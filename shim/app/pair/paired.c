@@ -419,7 +419,7 @@ static char **read_list(const char *path)
 	return list;
 }
 
-/* Only systemd can pass the sockets of a socket unit, so systemd must restart the service. */
+/* Once the sockets of a socket unit are closed, only a restart by systemd brings them back. */
 static bool is_socket_activated(char *const *variables)
 {
 	for (; *variables; variables++)
@@ -445,7 +445,7 @@ int paired_restart(struct program *program, int status)
 		return status;
 	args = read_list("/proc/self/cmdline");
 	variables = read_list("/proc/self/environ"); /* before systemd_init() changed it */
-	if (variables && is_socket_activated(variables))
+	if (variables && is_socket_activated(variables) && !program->systemd.has_kept_sockets)
 		return EXIT_FAULT; /* NOLINT(clang-analyzer-unix.Malloc): the exit frees them */
 	if (variables)
 		restart_backoff_export(&program->backoff, variables);

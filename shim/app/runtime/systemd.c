@@ -115,6 +115,7 @@ static void take_sockets(struct systemd *systemd)
 
 	if (count <= 0 || !is_for_us("LISTEN_PID", false))
 		return;
+	systemd->given_count = (size_t)count;
 	for (int64_t i = 0; i < count && i < INT32_MAX - LISTEN_FDS_FIRST; i++) {
 		int fd = LISTEN_FDS_FIRST + (int)i;
 
@@ -127,6 +128,15 @@ static void take_sockets(struct systemd *systemd)
 			 LOG_INT("descriptor", fd), LOG_INT("at-most", INHERITED_SOCKETS_MAX));
 		close(fd);
 	}
+}
+
+void systemd_keep_sockets(struct systemd *systemd)
+{
+	struct inherited_sockets *sockets = &systemd->sockets;
+
+	systemd->has_kept_sockets = sockets->count == systemd->given_count;
+	while (systemd->has_kept_sockets && sockets->count)
+		fcntl(sockets->fds[--sockets->count], F_SETFD, 0);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

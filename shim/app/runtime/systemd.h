@@ -28,11 +28,15 @@ struct systemd {
 	socklen_t address_size;
 	int64_t watchdog_ns; /* WATCHDOG=1 is due within it; 0: no watchdog */
 	struct inherited_sockets sockets;
+	size_t given_count; /* of sockets, from LISTEN_FDS */
+	bool has_kept_sockets;
 	atomic_bool has_failed; /* ... and was logged */
 };
 
 void systemd_init(struct systemd *systemd);
 void systemd_fini(struct systemd *systemd); /* closes what nobody took */
+/* If no socket has been taken, leaves all of them open for execve(), and sets has_kept_sockets. */
+void systemd_keep_sockets(struct systemd *systemd);
 
 /* Lines of NAME=VALUE, as sd_notify(3) lists them. */
 void systemd_notify(struct systemd *systemd, const char *format, ...)

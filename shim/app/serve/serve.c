@@ -201,6 +201,9 @@ static int run(struct program *program, const sigset_t *signals)
 	if (!serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));
 		systemd_notify(&program->systemd, "STATUS=%s", program->problem);
+		/* The process must outlive its repair, or `systemctl start` reports a failure. */
+		if (program->open_error == ERR_DAMAGED)
+			systemd_keep_sockets(&program->systemd);
 		stop_all(program);
 		return program->open_error == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
