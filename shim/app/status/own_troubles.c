@@ -50,8 +50,8 @@ static void put_health(struct program *program, int64_t now_s, struct out *out)
 		"and a hub from its sites, so connect them first. If this problem stays after "
 		"that, `kedge check` lists the keys that neither has. Stop the server, and run "
 		"`kedge repair --from SNAPSHOT` with a snapshot that has them, or "
-		"`kedge repair --accept-loss` to give them up. Kubernetes then deletes the objects "
-		"that they own, so first remove those owner references from what you need."};
+		"`kedge repair --accept-loss` to give them up. In a pair, stop both members first. "
+		"A site keeps the objects that those keys own."};
 	struct health health;
 
 	vitals_health(&program->vitals, &health);

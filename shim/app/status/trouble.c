@@ -126,9 +126,8 @@ void trouble_put(struct out *out, const struct health *health, int64_t now_s)
 	static const struct trouble_kind damaged = {
 		"KedgeDataDamaged", "critical",
 		"kedge repairs what it can by itself. If this problem stays, `kedge check` lists "
-		"the "
-		"keys whose values are lost. Stop the server, and run `kedge repair --from "
-		"SNAPSHOT` "
+		"the keys whose values are lost. Stop the server, or both members of a pair, and "
+		"run `kedge repair --from SNAPSHOT` "
 		"with a snapshot that has them, or `kedge repair --accept-loss` to give them up."};
 	static const struct trouble_kind slow = {
 		"KedgeDiskSlow", "warning",
