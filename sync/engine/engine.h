@@ -69,6 +69,7 @@ enum notice_kind {
 	NOTICE_JOURNAL_FULL,	/* The conflict journal has dropped its oldest values. */
 	NOTICE_NO_ROOM,		/* A full resync does not fit on the disk. */
 	NOTICE_OWNER_LOST,	/* An object is kept without its owner (lost_owner.h). */
+	NOTICE_OWNERS_BACK,	/* The controller manager has to restart (recovery.h). */
 	NOTICE_KINDS
 };
 

@@ -90,7 +90,7 @@ struct engine {
 	enum rollback rollback; /* a restored backup is to win: rollback.h */
 	struct cover cover;
 	struct recovery_record recovery;
-	int64_t opened_ms;
+	int64_t wait_began_ms;
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking;	/* one comparison at a time */

@@ -40,6 +40,7 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_MAY_BE_OLDER] =
 		"sync: replaced a lost value with the peer's version, which may be older",
 	[NOTICE_OWNER_LOST] = "sync: keeping an object whose owner or claim is lost",
+	[NOTICE_OWNERS_BACK] = "sync: lost objects are back; kube-controller-manager must restart",
 	[NOTICE_RESENT] = "sync: a rollback may have undone a deletion; see `kedge conflicts list`",
 	[NOTICE_JOURNAL_FULL] = "sync: the conflict journal is full; dropped its oldest values",
 };
@@ -77,6 +78,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_ALLOCATED_TWICE:
 	case NOTICE_MAY_BE_OLDER:
 	case NOTICE_OWNER_LOST:
+	case NOTICE_OWNERS_BACK:
 	case NOTICE_RESENT:
 	case NOTICE_JOURNAL_FULL:
 		return LOG_WARN;

@@ -9,6 +9,7 @@
 #include "sync/host/decision_audit.h"
 #include "sync/host/notice.h"
 #include "sync/host/peer_history.h"
+#include "sync/host/restart_request.h"
 #include "sync/host/root_watch.h"
 #include "sync/ledger/identity.h"
 #include "sync/ledger/stamper.h"
@@ -135,6 +136,8 @@ static void host_notice(void *context, const struct notice *notice)
 		boxes_note(&site->boxes);
 	if (notice->kind == NOTICE_SIBLINGS && site->config.conflict)
 		site->config.conflict(site->config.context, site, notice->key);
+	if (notice->kind == NOTICE_OWNERS_BACK)
+		restart_request_write();
 	notice_record_loss(notice, site->config.data_dir);
 	notice_log(notice, site->name, conn ? link_peer(conn->link)->name : "");
 }

@@ -6,7 +6,8 @@ enum {
 	BLOCKS_CLIENTS = 2,
 	MAY_LACK_HOLDS = 4,
 	MAY_LACK_OWNERS = 8,
-	FLAGS_MAX = 15
+	HAS_SHOWN_ORPHANS = 16,
+	FLAGS_MAX = 31
 };
 
 /* A peer's record has a number after its site ID, and no number begins with so many such bytes. */
@@ -23,7 +24,8 @@ bool recovery_record_encode(const struct recovery_record *record, struct buffer 
 	unsigned flags = (record->affects_all ? AFFECTS_ALL : 0) |
 			 (record->blocks_clients ? BLOCKS_CLIENTS : 0) |
 			 (record->may_lack_holds ? MAY_LACK_HOLDS : 0) |
-			 (record->may_lack_owners ? MAY_LACK_OWNERS : 0);
+			 (record->may_lack_owners ? MAY_LACK_OWNERS : 0) |
+			 (record->has_shown_orphans ? HAS_SHOWN_ORPHANS : 0);
 	uint8_t mark[MARK_BYTES];
 
 	memset(mark, MARK_BYTE, sizeof(mark));
@@ -55,6 +57,7 @@ enum err recovery_record_decode(struct bytes value, struct recovery_record *ret_
 		.blocks_clients = flags & BLOCKS_CLIENTS,
 		.may_lack_holds = flags & MAY_LACK_HOLDS,
 		.may_lack_owners = flags & MAY_LACK_OWNERS,
+		.has_shown_orphans = flags & HAS_SHOWN_ORPHANS,
 		.own = own,
 		.received = (int64_t)received,
 	};

@@ -4,29 +4,13 @@
 #include "shim/app/repair/sync_recovery.h"
 #include "shim/base/log.h"
 #include "shim/base/loss_note.h"
-#include "shim/base/small_file.h"
 #include "shim/store/client_wait.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/enrol/markers.h"
+#include "sync/host/restart_request.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
-
-static void request_restart(void)
-{
-	const char *directories = getenv("RUNTIME_DIRECTORY");
-	char path[PATH_MAX];
-
-	if (!directories)
-		return;
-	snprintf(path, sizeof(path), "%.*s/restart-controllers", (int)strcspn(directories, ":"),
-		 directories);
-	if (!small_file_replace(path, BYTES_LITERAL("The site has lost data.\n"), 0600))
-		log_warn("cannot request a restart of kube-controller-manager",
-			 LOG_STRING("path", path), LOG_STRING("why", strerror(errno)));
-}
 
 static bool may_have_controllers(const char *data_dir, struct store *store)
 {
@@ -51,13 +35,13 @@ void controller_restart_after_loss(const char *data_dir, struct store *store)
 	char note[PATH_MAX];
 
 	if (client_wait_has(store, CLIENT_WAIT_RECOVERY)) {
-		request_restart();
+		restart_request_write();
 		return;
 	}
 	if (store_moved(store) < store_head(store) || !sync_recovery_is_single_site(data_dir) ||
 	    !may_have_controllers(data_dir, store))
 		return;
-	request_restart();
+	restart_request_write();
 	log_warn("the database has lost writes; waiting for kube-controller-manager to restart",
 		 LOG_STRING("remedy", CONTROLLER_RESTART_ADVICE),
 		 LOG_INT("seconds", RECOVERY_CONTROLLER_EXIT_S));

@@ -2,8 +2,7 @@
 /* controller_restart.h - ends the controller manager of a site that has lost data.
  *
  * sync/engine/recovery/recovery.h explains why it must not see the objects disappear.  One with
- * leader election exits by itself while clients wait.  For the others, the server creates a file
- * that kedge-restart-controllers.path watches, because it has no right to restart them itself.
+ * leader election exits by itself while clients wait.  The others need restart_request.h.
  *
  * Threads: one.  Errors: a line in the log. */
 #ifndef SHIM_APP_REPAIR_CONTROLLER_RESTART_H

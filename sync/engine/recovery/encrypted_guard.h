@@ -4,7 +4,8 @@
  * The server can neither read their owners, nor tell the garbage collector from a user.  It
  * therefore refuses to delete such an object until a client or a sync peer has changed it.
  *
- * The state record "kept-encrypted" has the first and the last protected revision as two varints.
+ * The state record "kept-encrypted" has three varints: the first and the last protected revision,
+ * and the revision up to which everything is protected until the hub has answered.
  * Releases up to 0.5.0 ignore it.
  *
  * Threads: the writer, for functions with a struct apply.
@@ -16,8 +17,11 @@
 
 /* Whether the object may have an owner that the server cannot read. */
 bool encrypted_guard_applies(struct bytes key, struct bytes value);
-/* Widens the range of protected revisions so that it includes these. */
-enum err encrypted_guard_add(struct apply *apply, int64_t first, int64_t last);
+/* Protects all objects up to this revision. */
+enum err encrypted_guard_add(struct apply *apply, int64_t last);
+/* Releases those of them that the hub had received, because it has then had their owners too.
+ * The objects of an earlier loss stay protected. */
+enum err encrypted_guard_settle(struct apply *apply, int64_t received);
 /* This is a store_config.check_delete. */
 enum err encrypted_guard_check(struct apply *apply, struct bytes key);
 

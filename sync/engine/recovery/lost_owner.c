@@ -125,18 +125,26 @@ static enum err protect_key(struct pass *pass, struct open_key *open)
 	return e ? e : review_store(open, &old, value);
 }
 
+static void note_protected(struct pass *pass, struct recovery_record *record)
+{
+	record->may_lack_owners = false;
+	if (!record->blocks_clients && record->groups)
+		record->has_shown_orphans |=
+			container_of(pass, struct owner_pass, pass)->last_encrypted > 0;
+}
+
 static enum err put_protected(struct pass *pass, struct space_apply *apply)
 {
 	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
 	struct recovery_record after = pass->engine->recovery;
 	int64_t last = container_of(pass, struct owner_pass, pass)->last_encrypted;
-	enum err e = last ? encrypted_guard_add(apply->store, after.received + 1, last) : ERR_OK;
+	enum err e = last ? encrypted_guard_add(apply->store, last) : ERR_OK;
 
 	if (!e && !after.blocks_clients)
 		e = client_wait_end(apply->store, CLIENT_WAIT_RECOVERY);
 	if (e)
 		return e;
-	after.may_lack_owners = false;
+	note_protected(pass, &after);
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
 }
@@ -279,7 +287,7 @@ static void protection_done(struct pass *pass, enum err e)
 {
 	if (e)
 		return;
-	pass->engine->recovery.may_lack_owners = false;
+	note_protected(pass, &pass->engine->recovery);
 	recovery_conclude(pass->engine);
 }
 

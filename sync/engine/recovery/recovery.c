@@ -4,6 +4,7 @@
 #include "shim/base/slice.h"
 #include "shim/store/client_wait.h"
 #include "sync/engine/key_report.h"
+#include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/engine/recovery/lost_owner.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
@@ -20,7 +21,7 @@ enum err recovery_load(struct engine *engine)
 	struct arena arena;
 	enum err e;
 
-	engine->opened_ms = engine_now(engine);
+	engine->wait_began_ms = engine_now(engine);
 	arena_init(&arena, 2 * RECOVERY_RECORD_BYTES_MAX);
 	e = record_get(&engine->reader, record_named(RECOVERY_RECORD), &arena, &value);
 	if (!e)
@@ -158,32 +159,66 @@ static bool check_hold(void *context, struct bytes key, struct bytes record)
 	return !search->found;
 }
 
-static bool may_have_old_controllers(struct engine *engine, struct arena *arena)
+static bool has_holds(struct engine *engine)
+{
+	struct hold_search search = {.engine = engine};
+	enum err e;
+
+	arena_init(&search.arena, KEY_ARENA_BYTES);
+	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), check_hold, &search);
+	arena_fini(&search.arena);
+	return e || search.found;
+}
+
+static bool may_have_old_controllers(struct engine *engine)
 {
 	const struct bytes parts[] = {rules_registry(engine->config.ledger.rules),
 				      BYTES_LITERAL(RECOVERY_CONTROLLER_KEY)};
 	struct apply_row row;
+	struct arena arena;
 	struct bytes key;
+	bool may_have;
 
-	if (engine_now(engine) - engine->opened_ms >= RECOVERY_CONTROLLER_EXIT_S * INT64_C(1000))
+	if (engine_now(engine) - engine->wait_began_ms >=
+	    RECOVERY_CONTROLLER_EXIT_S * INT64_C(1000))
 		return false;
-	return !slice_join(arena, parts, 2, &key) || gate_read_row(engine, key, arena, &row) ||
-	       row.live;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	may_have = !slice_join(&arena, parts, 2, &key) ||
+		   gate_read_row(engine, key, &arena, &row) || row.live;
+	arena_fini(&arena);
+	return may_have;
 }
 
-static bool must_clients_wait(struct engine *engine)
+static enum err write_pause(struct job *job, struct space_apply *apply)
 {
-	struct hold_search search = {.engine = engine};
-	bool must_wait;
+	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
+	struct recovery_record after = job->engine->recovery;
+	enum err e = client_wait_begin(apply->store, CLIENT_WAIT_RECOVERY);
 
-	arena_init(&search.arena, KEY_ARENA_BYTES);
-	must_wait = may_have_old_controllers(engine, &search.arena) ||
-		    (engine->recovery.blocks_clients &&
-		     engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), check_hold,
-				    &search)) ||
-		    search.found;
-	arena_fini(&search.arena);
-	return must_wait;
+	after.blocks_clients = true;
+	return e ? e
+		 : record_put(apply, record_named(RECOVERY_RECORD), &buffer,
+			      recovery_record_encode(&after, &buffer));
+}
+
+static void pause_done(struct job *job, enum err e)
+{
+	if (e)
+		return;
+	job->engine->recovery.blocks_clients = true;
+	job->engine->wait_began_ms = engine_now(job->engine);
+	engine_notice(job->engine, NOTICE_OWNERS_BACK, NULL, bytes_of(NULL, 0), "");
+}
+
+/* The running garbage collector remembers the owners that it has missed, so it has to exit before
+ * their encrypted dependents are released. */
+static void pause_clients(struct engine *engine)
+{
+	static const struct job_steps steps = {.run = write_pause, .done = pause_done};
+	struct job *job = job_new(engine, &steps, sizeof(*job));
+
+	if (job)
+		job_add(job);
 }
 
 struct recovery_end {
@@ -215,6 +250,8 @@ static enum err write_end(struct job *job, struct space_apply *apply)
 		return space_delete_states(apply, from, end,
 					   (int64_t)stage_records_max(job->engine));
 	e = space_delete_state(apply, record_named(RECOVERY_RECORD));
+	if (!e)
+		e = encrypted_guard_settle(apply->store, job->engine->recovery.received);
 	return e ? e : client_wait_end(apply->store, CLIENT_WAIT_RECOVERY);
 }
 
@@ -236,7 +273,9 @@ void recovery_conclude(struct engine *engine)
 
 	if (!record->revision || (record->blocks_clients && record->groups))
 		return;
-	if ((record->blocks_clients || record->may_lack_owners) && must_clients_wait(engine))
+	if ((record->blocks_clients || record->may_lack_owners) && may_have_old_controllers(engine))
+		return;
+	if (record->blocks_clients && !record->has_shown_orphans && has_holds(engine))
 		return;
 	if (record->may_lack_owners) {
 		lost_owners_protect(engine);
@@ -244,6 +283,11 @@ void recovery_conclude(struct engine *engine)
 	}
 	if (record->groups)
 		return;
+	if (record->has_shown_orphans && !record->blocks_clients) {
+		if (!has_holds(engine))
+			pause_clients(engine);
+		return;
+	}
 	job = job_new(engine, &steps, sizeof(struct recovery_end));
 	if (job)
 		job_add(job);

@@ -126,7 +126,9 @@ def without_hub(site, flag):
     expected = {"first": "1", "owner": "DOOMED", "dependent": "1"}
     serve(expected, hub)
     hub.stop()
+    write_secret(shop, "unsent")
     shop.stop()
+    shop.launcher, request = ["env", f"RUNTIME_DIRECTORY={site.directory}"], site.directory / "restart-controllers"
     destroy(shop, "DOOMED", whole_page=flag == "accept-loss")
     shop.must("repair", "--" + flag, *[PREFIX + "owner"] * (flag == "give-up"))
     shop.start()
@@ -134,8 +136,12 @@ def without_hub(site, flag):
     eventually("clients are served", lambda: answers.append(values(shop, PREFIX)) or True)
     require("the first client sees no reference to the lost owner", "owner" not in answers[0]["dependent"])
     require("the Secret is kept", not deletes(shop, SECRETS + "sent"))
+    request.unlink()
     start(hub)
+    eventually("the controllers restart again when the owner is back", request.exists)
     converge(hub, shop, expected)
+    require("the Secret that the hub had is released", deletes(shop, SECRETS + "sent"))
+    require("the other one is kept", not deletes(shop, SECRETS + "unsent"))
 
 
 if __name__ == "__main__":
