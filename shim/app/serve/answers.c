@@ -65,7 +65,9 @@ static void say_off(const struct program *program, char text[OFF_BYTES])
 	struct enrol_self *self = NULL;
 
 	snprintf(list, sizeof(list), "%s/sync/sites.txt", folder);
-	if (!enrol_self_open(folder, &self, problem) && self) {
+	if (program->stand_in[0]) {
+		snprintf(text, OFF_BYTES, "off until this member's database is repaired");
+	} else if (!enrol_self_open(folder, &self, problem) && self) {
 		enrol_self_identity(self, &identity);
 		snprintf(text, OFF_BYTES,
 			 "off until kedge is restarted: this server has joined a hub as the site %s"
