@@ -6,7 +6,7 @@ enum {
 	BLOCKS_CLIENTS = 2,
 	MAY_LACK_HOLDS = 4,
 	MAY_LACK_OWNERS = 8,
-	HAS_SHOWN_ORPHANS = 16,
+	HAS_SERVED = 16,
 	FLAGS_MAX = 31
 };
 
@@ -25,7 +25,7 @@ bool recovery_record_encode(const struct recovery_record *record, struct buffer 
 			 (record->blocks_clients ? BLOCKS_CLIENTS : 0) |
 			 (record->may_lack_holds ? MAY_LACK_HOLDS : 0) |
 			 (record->may_lack_owners ? MAY_LACK_OWNERS : 0) |
-			 (record->has_shown_orphans ? HAS_SHOWN_ORPHANS : 0);
+			 (record->has_served ? HAS_SERVED : 0);
 	uint8_t mark[MARK_BYTES];
 
 	memset(mark, MARK_BYTE, sizeof(mark));
@@ -57,7 +57,7 @@ enum err recovery_record_decode(struct bytes value, struct recovery_record *ret_
 		.blocks_clients = flags & BLOCKS_CLIENTS,
 		.may_lack_holds = flags & MAY_LACK_HOLDS,
 		.may_lack_owners = flags & MAY_LACK_OWNERS,
-		.has_shown_orphans = flags & HAS_SHOWN_ORPHANS,
+		.has_served = flags & HAS_SERVED,
 		.own = own,
 		.received = (int64_t)received,
 	};

@@ -20,9 +20,9 @@ struct recovery_record {
 	bool blocks_clients; /* until the comparison is complete */
 	bool may_lack_holds;
 	bool may_lack_owners; /* Clients wait until the dependents are protected (lost_owner.h). */
-	bool has_shown_orphans; /* Clients may have seen encrypted objects without their owners. */
-	struct vector own;	/* this server's writes before the repair */
-	int64_t received;	/* the newest of those that the peer has; 0 before the comparison */
+	bool has_served;      /* Clients were served before the comparison. */
+	struct vector own;    /* this server's writes before the repair */
+	int64_t received;     /* the newest of those that the peer has; 0 before the comparison */
 };
 
 /* The record intact/KEY: what the surviving rows of a key prove. */

@@ -205,7 +205,6 @@ static enum err begin_recovery(struct sync_loss *loss, struct stored_space *spac
 		return e;
 	record->affects_all = true;
 	record->blocks_clients = waits_for_hub(loss);
-	record->has_shown_orphans &= !record->blocks_clients;
 	e = sync_spaces_clear(&loss->spaces, space->prefix, RECORD_STAGED);
 	return e ? e
 		 : sync_spaces_set(&loss->spaces, space->prefix, record_reveal(),

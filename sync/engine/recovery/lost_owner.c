@@ -125,12 +125,10 @@ static enum err protect_key(struct pass *pass, struct open_key *open)
 	return e ? e : review_store(open, &old, value);
 }
 
-static void note_protected(struct pass *pass, struct recovery_record *record)
+static void note_protected(struct recovery_record *record)
 {
 	record->may_lack_owners = false;
-	if (!record->blocks_clients && record->groups)
-		record->has_shown_orphans |=
-			container_of(pass, struct owner_pass, pass)->last_encrypted > 0;
+	record->has_served = record->groups >> GROUP_CORE & 1;
 }
 
 static enum err put_protected(struct pass *pass, struct space_apply *apply)
@@ -144,7 +142,7 @@ static enum err put_protected(struct pass *pass, struct space_apply *apply)
 		e = client_wait_end(apply->store, CLIENT_WAIT_RECOVERY);
 	if (e)
 		return e;
-	note_protected(pass, &after);
+	note_protected(&after);
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
 }
@@ -254,7 +252,7 @@ static bool note_encrypted(void *context, const struct keys_row *row)
 	struct engine *engine = owners->pass.engine;
 
 	if (!row->live || row->lease || row->visible_revision <= engine->recovery.received ||
-	    (row->merged && engine->recovery.blocks_clients &&
+	    (row->merged && !recovery_is_due(engine, GROUP_CORE) &&
 	     row->visible_revision > engine->recovery.revision) ||
 	    !encrypted_guard_applies(row->key, row->value))
 		return true;
@@ -287,7 +285,7 @@ static void protection_done(struct pass *pass, enum err e)
 {
 	if (e)
 		return;
-	note_protected(pass, &pass->engine->recovery);
+	note_protected(&pass->engine->recovery);
 	recovery_conclude(pass->engine);
 }
 

@@ -98,8 +98,8 @@ enum err recovery_decide(struct merge *merge, const struct passing *passing,
 	return e || has_passed ? e : gate_decide(merge, passing, ret_held);
 }
 
-void recovery_note_compared(struct recovery_record *record, enum group group,
-			    const struct vector *theirs)
+static void note_compared(struct recovery_record *record, enum group group,
+			  const struct vector *theirs)
 {
 	bool is_first = group == GROUP_CORE && record->groups >> group & 1;
 
@@ -108,6 +108,7 @@ void recovery_note_compared(struct recovery_record *record, enum group group,
 
 		record->received = MAX(record->received, last);
 	}
+	record->may_lack_owners |= is_first && record->has_served;
 	record->groups &= ~(1u << group);
 	record->may_lack_holds &= group != GROUP_CORE;
 }
@@ -120,9 +121,32 @@ enum err recovery_put_compared(const struct engine *engine, struct space_apply *
 
 	if (!recovery_is_due(engine, group))
 		return ERR_OK;
-	recovery_note_compared(&after, group, theirs);
+	note_compared(&after, group, theirs);
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
+}
+
+/* The garbage collector remembers the owners that it has missed.  A client may also have created
+ * one of them again, and then only one of the two UIDs remains. */
+static bool needs_second_wait(const struct engine *engine, enum group group)
+{
+	return group == GROUP_CORE && recovery_is_due(engine, group) && engine->recovery.has_served;
+}
+
+enum err recovery_put_wait(const struct engine *engine, struct space_apply *apply, enum group group)
+{
+	return needs_second_wait(engine, group)
+		       ? client_wait_begin(apply->store, CLIENT_WAIT_RECOVERY)
+		       : ERR_OK;
+}
+
+void recovery_note_compared(struct engine *engine, enum group group, const struct vector *theirs)
+{
+	if (needs_second_wait(engine, group)) {
+		engine->wait_began_ms = engine_now(engine);
+		engine_notice(engine, NOTICE_OWNERS_BACK, NULL, bytes_of(NULL, 0), "");
+	}
+	note_compared(&engine->recovery, group, theirs);
 }
 
 bool recovery_is_deadlocked(const struct engine_peer *peer)
@@ -189,38 +213,6 @@ static bool may_have_old_controllers(struct engine *engine)
 	return may_have;
 }
 
-static enum err write_pause(struct job *job, struct space_apply *apply)
-{
-	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
-	struct recovery_record after = job->engine->recovery;
-	enum err e = client_wait_begin(apply->store, CLIENT_WAIT_RECOVERY);
-
-	after.blocks_clients = true;
-	return e ? e
-		 : record_put(apply, record_named(RECOVERY_RECORD), &buffer,
-			      recovery_record_encode(&after, &buffer));
-}
-
-static void pause_done(struct job *job, enum err e)
-{
-	if (e)
-		return;
-	job->engine->recovery.blocks_clients = true;
-	job->engine->wait_began_ms = engine_now(job->engine);
-	engine_notice(job->engine, NOTICE_OWNERS_BACK, NULL, bytes_of(NULL, 0), "");
-}
-
-/* The running garbage collector remembers the owners that it has missed, so it has to exit before
- * their encrypted dependents are released. */
-static void pause_clients(struct engine *engine)
-{
-	static const struct job_steps steps = {.run = write_pause, .done = pause_done};
-	struct job *job = job_new(engine, &steps, sizeof(*job));
-
-	if (job)
-		job_add(job);
-}
-
 struct recovery_end {
 	struct job job;
 	bool has_keys;
@@ -275,19 +267,17 @@ void recovery_conclude(struct engine *engine)
 		return;
 	if ((record->blocks_clients || record->may_lack_owners) && may_have_old_controllers(engine))
 		return;
-	if (record->blocks_clients && !record->has_shown_orphans && has_holds(engine))
+	if (record->blocks_clients && has_holds(engine))
 		return;
 	if (record->may_lack_owners) {
+		if (has_holds(
+			    engine)) /* An owner that the hub has received may still be missing. */
+			engine->recovery.received = 0;
 		lost_owners_protect(engine);
 		return;
 	}
 	if (record->groups)
 		return;
-	if (record->has_shown_orphans && !record->blocks_clients) {
-		if (!has_holds(engine))
-			pause_clients(engine);
-		return;
-	}
 	job = job_new(engine, &steps, sizeof(struct recovery_end));
 	if (job)
 		job_add(job);

@@ -44,11 +44,12 @@ enum err recovery_context(struct merge *merge, struct bytes key, struct vector *
 enum err recovery_decide(struct merge *merge, const struct passing *passing,
 			 struct held_record *ret_held);
 
-/* Call these in the last commit of a full resync, and after it. */
+/* Call these before and after the rows of the last commit of a full resync, and after it. */
+enum err recovery_put_wait(const struct engine *engine, struct space_apply *apply,
+			   enum group group);
 enum err recovery_put_compared(const struct engine *engine, struct space_apply *apply,
 			       enum group group, const struct vector *theirs);
-void recovery_note_compared(struct recovery_record *record, enum group group,
-			    const struct vector *theirs);
+void recovery_note_compared(struct engine *engine, enum group group, const struct vector *theirs);
 
 /* Whether this site and its hub each wait for the other to answer a resync.  The site then answers
  * with an empty vector, which deletes nothing. */

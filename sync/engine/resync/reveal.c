@@ -226,6 +226,8 @@ static enum err write_commit(struct job *job, struct space_apply *apply)
 		if (reveal->batch.entry_count && !revealing_is_last(reveal))
 			e = mark_unfinished(reveal, apply);
 	}
+	if (!e && revealing_is_last(reveal))
+		e = revealing_write_wait(reveal, apply);
 	for (size_t i = reveal->begin; !e && i < reveal->end; i++)
 		e = space_delete_state(apply,
 				       stage_record(&reveal->stage, reveal->order.keys[i].key));

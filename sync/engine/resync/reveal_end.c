@@ -125,6 +125,13 @@ static enum err write_barrier(struct space_apply *apply, enum group group)
 	return e ? e : space_next_revision(apply);
 }
 
+enum err revealing_write_wait(struct revealing *reveal, struct space_apply *apply)
+{
+	return is_current(reveal)
+		       ? recovery_put_wait(reveal->stage.engine, apply, reveal->record.group)
+		       : ERR_OK;
+}
+
 enum err revealing_write_end(struct revealing *reveal, struct space_apply *apply)
 {
 	const struct engine *engine = reveal->stage.engine;
@@ -190,7 +197,7 @@ enum err revealing_ended(struct revealing *reveal, struct asking *asking)
 		rollback_end(engine);
 	if (is_current(reveal)) {
 		engine->cover.is_stale[group] = engine->cover.is_readmitted[group] = false;
-		recovery_note_compared(&engine->recovery, group, &reveal->record.vector);
+		recovery_note_compared(engine, group, &reveal->record.vector);
 	}
 	if (reveal->record.sets_barrier) {
 		engine->barriers[group] = last;

@@ -32,6 +32,8 @@ static inline bool revealing_is_last(const struct revealing *reveal)
 
 /* Fills the record from the resync and its connection. */
 enum err revealing_describe(struct revealing *reveal, const struct asking *asking);
+/* Call it before the rows of the last commit.  It makes clients wait if a recovery needs that. */
+enum err revealing_write_wait(struct revealing *reveal, struct space_apply *apply);
 /* These three are the job's `prepare`, `run` and `done` for the end of the last commit.  `asking`
  * is NULL if the resync has lost its connection. */
 enum err revealing_prepare_end(struct revealing *reveal);

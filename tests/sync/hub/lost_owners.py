@@ -10,7 +10,8 @@ import urllib.error
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, require  # noqa: E402
 from machines import PREFIX, TWIN, encode, run_all, values  # noqa: E402
-from recovery import configmap, connect, converge, destroy, end_page, objects, serve, start, write  # noqa: E402
+from recovery import (CONTROLLER_KEY, configmap, connect, converge, destroy, end_page, objects, serve,  # noqa: E402
+                      start, write)
 
 SECRETS = "/registry/secrets/shop/"
 HELM_RELEASE = "sh.helm.release.v1.web.v1"
@@ -74,6 +75,12 @@ def lost_owner(site):
     eventually("the changes replicate", lambda: read(hub, TWIN) == expected)
 
 
+def write_object(shop, name, **metadata):
+    value = json.loads(configmap(name, "1"))
+    value["metadata"].update(metadata)
+    shop.put(PREFIX + name, json.dumps(value, separators=(",", ":"), sort_keys=True))
+
+
 def write_secret(shop, name, text="1"):
     shop.put(SECRETS + name, "k8s:enc:aescbc:v1:key:" + text)
 
@@ -119,10 +126,8 @@ def without_hub(site, flag):
     end_page(shop)
     write(shop, "owner", "DOOMED")
     end_page(shop)
-    dependent = json.loads(configmap("dependent", "1"))
-    dependent["metadata"]["ownerReferences"] = [{"kind": "ConfigMap", "name": "owner", "uid": "owner"}]
     write_secret(shop, "sent")
-    shop.put(PREFIX + "dependent", json.dumps(dependent, separators=(",", ":"), sort_keys=True))
+    write_object(shop, "dependent", ownerReferences=[{"kind": "ConfigMap", "name": "owner", "uid": "owner"}])
     expected = {"first": "1", "owner": "DOOMED", "dependent": "1"}
     serve(expected, hub)
     hub.stop()
@@ -144,6 +149,29 @@ def without_hub(site, flag):
     require("the other one is kept", not deletes(shop, SECRETS + "unsent"))
 
 
+def created_again(site):
+    """A lost owner is created again before the hub returns the original, so one of two UIDs disappears."""
+    hub, shop = connect(site)
+    end_page(shop)
+    write(shop, "owner", "DOOMED")
+    end_page(shop)
+    serve({"first": "1", "owner": "DOOMED"}, hub)
+    hub.stop()
+    shop.stop()
+    destroy(shop, "DOOMED")
+    shop.must("repair", "--accept-loss")
+    start(shop)
+    serve({"first": "1"}, shop)
+    shop.put(CONTROLLER_KEY, "{}")
+    write_object(shop, "owner", uid="second")
+    write_object(shop, "dependent", ownerReferences=[{"kind": "ConfigMap", "name": "owner", "uid": "second"}])
+    start(hub)
+    answers = []
+    eventually("the original returns",
+               lambda: answers.append(values(shop, PREFIX)) or "second" not in answers[-1]["owner"])
+    require("no client sees the dependent without its owner", "second" not in answers[-1]["dependent"])
+
+
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "lost_owner", "encrypted", "without_hub:accept-loss", "without_hub:give-up"]))
+        "created_again", "lost_owner", "encrypted", "without_hub:accept-loss", "without_hub:give-up"]))
