@@ -320,8 +320,8 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 	loss.new_head = MAX(loss.new_head, outcome->head);
 	if (!e)
 		e = record_loss(&loss);
-	if (!e && !request->options->is_dry_run && loss.losses & LOSS_ROWS &&
-	    waits_for_hub(&loss)) {
+	if (!e && !request->options->is_dry_run && loss.losses & (LOSS_ROWS | LOSS_GIVEN_UP) &&
+	    is_site(loss.spaces.data_dir)) {
 		loss_note_add(
 			loss.spaces.data_dir,
 			"the hub cannot restore keys that do not replicate, such as the "

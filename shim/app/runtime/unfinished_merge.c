@@ -18,7 +18,8 @@ static const char *recovery_remedy(const char *data_dir)
 	while (length > 1 && data_dir[length - 1] == '/')
 		length--;
 	snprintf(text, sizeof(text),
-		 "Connect the site to its hub, and approve the changes in `kedge pending list`. "
+		 "Connect the site to its hub, resume sync if it is paused, and approve the "
+		 "changes in `kedge pending list`. "
 		 "That keeps all intact data. If the site cannot wait, stop the server. "
 		 "`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
 		 "may serve an empty cluster, and Kubernetes stops the Pods that are "

@@ -141,6 +141,7 @@ def without_hub(site, flag):
     eventually("clients are served", lambda: answers.append(values(shop, PREFIX)) or True)
     require("the first client sees no reference to the lost owner", "owner" not in answers[0]["dependent"])
     require("the Secret is kept", not deletes(shop, SECRETS + "sent"))
+    require("the report asks for a restart", "restart kube-controller" in (shop.directory / "kedge.loss").read_text())
     request.unlink()
     start(hub)
     eventually("the controllers restart again when the owner is back", request.exists)

@@ -342,6 +342,7 @@ def lost_database(site, how, remedy, registry="/registry"):
     waits(shop)
     if remedy != "hub":
         follow_advice(shop, remedy, site.directory / "saved")
+        eventually("the wait ends", lambda: "KedgeCannotCommit" not in alerts(shop))
         require("the site serves without its hub", remedy != "restore" and not objects(shop) or objects(shop)["first"])
     start(hub)
     converge(hub, shop, {"first": "1", "second": "2"})
