@@ -270,8 +270,8 @@ void recovery_conclude(struct engine *engine)
 	if (record->blocks_clients && has_holds(engine))
 		return;
 	if (record->may_lack_owners) {
-		if (has_holds(
-			    engine)) /* An owner that the hub has received may still be missing. */
+		/* A gate may still hide an owner that the hub has received. */
+		if (has_holds(engine))
 			engine->recovery.received = 0;
 		lost_owners_protect(engine);
 		return;
