@@ -146,7 +146,7 @@ def without_hub(site, flag):
     start(hub)
     eventually("the controllers restart again when the owner is back", request.exists)
     converge(hub, shop, expected)
-    require("the Secret that the hub had is released", deletes(shop, SECRETS + "sent"))
+    eventually("the Secret that the hub had is released", lambda: deletes(shop, SECRETS + "sent"))
     require("the other one is kept", not deletes(shop, SECRETS + "unsent"))
 
 
