@@ -54,10 +54,10 @@ static void commit(int number)
 {
 	static uint8_t value[5000];
 	static struct rig_random random = {1};
-	struct op op = {.kind = OP_PUT,
-			.in.put = {.key = BYTES_LITERAL("key"),
-				   .value = bytes_of(value, sizeof(value))},
-			.on_done = on_done};
+	struct op op = {
+		.kind = OP_PUT,
+		.in.put = {.key = BYTES_LITERAL("key"), .value = bytes_of(value, sizeof(value))},
+		.on_done = on_done};
 	struct writer *writer = rig.store->writer;
 
 	for (size_t i = 0; i < sizeof(value); i++)
