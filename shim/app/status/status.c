@@ -2,6 +2,7 @@
 #include "shim/app/status/status.h"
 
 #include "shim/app/status/own_troubles.h"
+#include "shim/app/status/status_sites.h"
 #include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
@@ -22,7 +23,7 @@ static int64_t wall_ms(void)
 
 /* --- this server ------------------------------------------------------------------------------ */
 
-static void put_figures(struct out *out, const struct health *health)
+void status_put_figures(struct out *out, const struct health *health)
 {
 	out_time(out, "started", health->start_timestamp_seconds * 1000);
 	out_number(out, "revision", health->revision);
@@ -112,100 +113,6 @@ void status_put_authentication(struct program *program, struct out *out)
 	out_end(out);
 }
 
-/* --- the other sides -------------------------------------------------------------------------- */
-
-static const char *state_of(const struct fleet_site *site)
-{
-	if (site->enrolled.state == SITE_INVITED)
-		return "invited";
-	if (!site->is_linked)
-		return "away";
-	return site->is_even ? "even" : "sending";
-}
-
-/* The words of `kedge status`; state_of() has the released ones. */
-static const char *status_of(const struct fleet_site *site)
-{
-	if (site->enrolled.state == SITE_INVITED)
-		return "invited";
-	if (site->stall)
-		return "stalled";
-	if (!site->is_linked)
-		return "disconnected";
-	return site->is_even ? "in sync" : "sending";
-}
-
-static void put_lags(struct out *out, const struct fleet *fleet, const struct fleet_site *site)
-{
-	uint32_t lags[FLEET_SLOTS];
-	size_t count = fleet_lags(fleet, site, lags);
-
-	out_begin_list(out, "lag-history");
-	for (size_t i = 0; i < count; i++)
-		if (lags[i] == FLEET_LAG_AWAY)
-			out_json(out, NULL, json_null());
-		else
-			out_number(out, NULL, lags[i]);
-	out_end(out);
-}
-
-static void put_site(struct out *out, const struct fleet *fleet, const struct fleet_site *site)
-{
-	int64_t now_s = wall_ms() / 1000;
-
-	out_begin(out, NULL);
-	out_format(out, "site", "%s", site->enrolled.name);
-	out_format(out, "state", "%s", state_of(site));
-	out_format(out, "status", "%s", status_of(site));
-	out_time(out, "seen", site->seen_ms);
-	out_number(out, "lag-revisions", site->lag_revisions);
-	out_number(out, "lag-ms", site->lag_ms);
-	put_lags(out, fleet, site);
-	out_begin_list(out, "troubles");
-	trouble_put_site(out, site, now_s);
-	trouble_sort(out->open[out->depth - 1]);
-	out_end(out);
-	if (site->told_ms) {
-		out_format(out, "version", "%s", site->version);
-		out_time(out, "told", site->told_ms);
-		out_number(out, "conflicts", site->health.conflicts);
-		out_number(out, "held", site->health.held);
-		out_number(out, "unsent-seconds", site->health.unsent_seconds);
-		put_figures(out, &site->health);
-	}
-	out_end(out);
-}
-
-/* Whoever may need a look. */
-static bool is_first(const struct fleet_site *site)
-{
-	return site->enrolled.state == SITE_JOINED &&
-	       (!site->is_linked || site->lag_ms / 1000 > TROUBLE_LAG_S || site->held_deletes ||
-		site->stall || site->oversized || site->has_duplicate || site->holds.count ||
-		problem_list_has_any(&site->problems));
-}
-
-static void put_fleet(struct program *program, struct out *out)
-{
-	const struct fleet *fleet = sync_daemon_fleet(program->sync);
-	size_t linked = 0, put = 0;
-
-	out_begin_list(out, "sites");
-	for (int round = 0; round < 2; round++)
-		for (size_t i = 0; i < fleet->count && put < STATUS_SITES_MAX; i++) {
-			if (is_first(&fleet->sites[i]) != !round)
-				continue;
-			put_site(out, fleet, &fleet->sites[i]);
-			put++;
-		}
-	out_end(out);
-	for (size_t i = 0; i < fleet->count; i++)
-		linked += fleet->sites[i].is_linked;
-	out_number(out, "sites-count", (int64_t)fleet->count);
-	out_number(out, "sites-linked", (int64_t)linked);
-	out_number(out, "lag-history-seconds-between", FLEET_SLOT_S);
-}
-
 /* --- the pair --------------------------------------------------------------------------------- */
 
 void status_put_pair(struct program *program, struct out *out)
@@ -252,7 +159,7 @@ void status_page_put(struct program *program, struct out *out)
 	status_put_authentication(program, out);
 	status_put_pair(program, out);
 	complete_troubles(out);
-	put_figures(out, &health);
+	status_put_figures(out, &health);
 	put_history(program, out);
 	put_slowest(program, out);
 	if (!program->sync) {
@@ -260,6 +167,6 @@ void status_page_put(struct program *program, struct out *out)
 		return;
 	}
 	status_put_role(program->sync, out);
-	put_fleet(program, out);
+	status_sites_put(program, out);
 	status_put_conflicts(program->sync, out, STATUS_CONFLICTS_MAX);
 }

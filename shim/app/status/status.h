@@ -13,8 +13,9 @@
 #include "shim/output/out.h"
 
 #define STATUS_CONFLICTS_MAX 20 /* with explanations: some ms of sync's loop */
-#define STATUS_SITES_MAX 500	/* those in trouble first */
 
+/* The figures of this server or of a site. */
+void status_put_figures(struct out *out, const struct health *health);
 /* The JSON members "pair" and "pair-status"; nothing without a pair. */
 void status_put_pair(struct program *program, struct out *out);
 /* Whether authentication locks out clients; nothing while it is disabled. */
