@@ -91,6 +91,12 @@
 	X("sync-hub-decisions", sync_hub_decisions, BOOL, "false",                                 \
 	  "On a site, let operators at the hub approve or reject the namespace, CRD and mass"      \
 	  " deletions that the built-in guards hold.")                                             \
+	X("sync-hub-promotion", sync_hub_promotion, BOOL, "false",                                 \
+	  "On a site that is an HA pair, let operators at the hub promote a waiting member."       \
+	  " Requires pair-virtual-ip.")                                                            \
+	X("pair-virtual-ip", pair_virtual_ip, STRING, "",                                          \
+	  "The pair's virtual IP as IP or IP:PORT (default port 6443), or none. A promotion from"  \
+	  " the hub is refused while another machine answers there.")                              \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("sync-proxy", sync_proxy, STRING, "",                                                    \

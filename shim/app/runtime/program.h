@@ -33,6 +33,7 @@
 
 struct admin;
 struct forward;
+struct hub_promotion;
 struct hub_witness;
 struct ha_pair;
 struct pair_member;
@@ -71,7 +72,8 @@ struct program {
 	struct hub_witness *witness;	/* NULL: this server is no hub */
 	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
 	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
-	struct server_config port; /* of the clients */
+	struct hub_promotion *promotion; /* NULL without a pair */
+	struct server_config port;	 /* of the clients */
 	struct control *control;
 	struct control *pod_socket;   /* NULL unless this server is a hub */
 	struct audit_left audit_left; /* on the control socket's loop */
